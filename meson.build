@@ -14,6 +14,10 @@ add_project_arguments(cc.get_supported_arguments(
   '-fvisibility=hidden', '-D_GNU_SOURCE', '-D_FORTIFY_SOURCE=2', '-fstack-protector-strong'),
   language: 'c')
 
+if get_option('b_sanitize') != 'none'
+  add_project_arguments('-DPATIENCE_FACTOR=4', language: 'c') # tests/support/await.h
+endif
+
 fs = import('fs')
 top = include_directories('.')
 crypto = dependency('libcrypto', version: '>= 3.0')
@@ -55,9 +59,7 @@ craton_pkcs11 = shared_library('craton-pkcs11', link_whole: pkcs11_lib, dependen
 
 # Everything below uses the programs.
 subdir('packaging')
+subdir('bench')
 if get_option('tests')
-  cunit = dependency('cunit')
-  inih = dependency('inih')
-  subdir('bench')
   subdir('tests')
 endif

@@ -177,7 +177,7 @@ static int run_stories(void)
 		SAY(a_deed_fails_as_ordered_until_it_is_taken_back), SAY(what_fails_has_written_nothing),
 		SAY(only_the_named_files_below_the_folder_are_concerned), SAY(each_order_that_strikes_is_told_once),
 		SAY(a_slow_disk_takes_its_time), SAY(a_hung_disk_goes_on_when_that_is_taken_back) };
-	return check_run("disk", sentences, sizeof sentences / sizeof *sentences);
+	return check_run(&(struct check_program){ "disk", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
 }
 
 int main(int argc, char **argv)

@@ -20,3 +20,8 @@ kill_at_program = executable('kill-at', 'kill_at_program.c', dependencies: kill_
 # Preloaded into stock programs too, so never with a sanitizer.
 prime_pool = shared_library('prime-pool', 'prime_pool.c', dependencies: crypto, override_options: ['b_sanitize=none'],
   c_args: ['-fno-sanitize=all', '-DPRIME_POOL="@0@"'.format(meson.current_build_dir() / 'primes')])
+
+# A clock that the test steps (stepped_clock.h).
+stepped_clock_lib = static_library('stepped-clock', 'stepped_clock.c', include_directories: top)
+stepped_clock_dep = declare_dependency(link_whole: stepped_clock_lib, dependencies: threads,
+  link_args: '-Wl,--wrap=clock_gettime,--wrap=poll,--wrap=__poll_chk,--wrap=pthread_cond_clockwait')

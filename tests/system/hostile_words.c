@@ -1,4 +1,5 @@
 /* Any message, any order, any size: refused, and no key is used without a login. The seed makes it the same each time. */
+#include "tests/support/await.h"
 #include "tests/system/hostile_any.h"
 #include "base/clock.h"
 #include <errno.h>
@@ -7,7 +8,6 @@
 #include <unistd.h>
 
 #define ROUNDS 1000
-#define PATIENCE_MS 60000
 
 /* ---- what a node may answer to that */
 

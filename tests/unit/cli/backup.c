@@ -477,7 +477,7 @@ int main(void)
 	}
 	if (!file || fputs("[timeouts]\ncommand = 1s\n", file) < 0 || fclose(file) != 0)
 		return 2;
-	int status = check_run("cli backup", sentences, sizeof sentences / sizeof *sentences);
+	int status = check_run(&(struct check_program){ "cli backup", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
 	for (int i = 0; i < 2; i++) {
 		fake_node_stop(nodes[i].node);
 		unlink(in_folder(nodes[i].name));

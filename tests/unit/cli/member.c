@@ -320,7 +320,7 @@ int main(void)
 	}
 	if (!file || fclose(file) != 0)
 		return 2;
-	int status = check_run("cli member", sentences, sizeof sentences / sizeof *sentences);
+	int status = check_run(&(struct check_program){ "cli member", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
 	for (int i = 0; i < 2; i++) {
 		fake_node_stop(nodes[i]);
 		unlink(in_folder(i ? "b" : "a"));

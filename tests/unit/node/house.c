@@ -7,7 +7,7 @@
 #include "node/daemon/lifecycle.h"
 #include "node/server/dispatch.h"
 #include "store/members.h"
-#include "tests/support/free_port.h"
+#include "tests/support/reserved_port.h"
 #include <fcntl.h>
 #include <ftw.h>
 #include <sched.h>
@@ -91,7 +91,7 @@ void house_prepare(struct node_house *house)
 {
 	static const char *const labels[] = { "a" };
 	struct complaint complaint = { "" };
-	*house = (struct node_house){ .folder = "/tmp/craton-node-XXXXXX", .raft_port = free_port() };
+	*house = (struct node_house){ .folder = "/tmp/craton-node-XXXXXX", .raft_port = reserve_port() };
 	log_to_stderr(getenv("CRATON_TEST_LOG") ? LOG_DEBUG_LINE : LOG_ERROR_LINE);
 	if (!mkdtemp(house->folder))
 		abort();

@@ -48,5 +48,5 @@ int main(int argc, char **argv)
 	};
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	manual_begin(argc > 1 ? argv[1] : ".");
-	return check_run("node manual", sentences, sizeof sentences / sizeof *sentences);
+	return check_run(&(struct check_program){ "node manual", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
 }

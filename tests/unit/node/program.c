@@ -564,5 +564,5 @@ int main(int argc, char **argv)
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	signal(SIGPIPE, SIG_IGN);
 	program = argc > 1 ? argv[1] : "./cratond";
-	return check_run("node program", sentences, sizeof sentences / sizeof *sentences);
+	return check_run(&(struct check_program){ "node program", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
 }

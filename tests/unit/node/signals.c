@@ -140,5 +140,5 @@ int main(int argc, char **argv)
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	if (argc > 1 && strcmp(argv[1], "again") == 0)
 		return begun_again();
-	return check_run("node signals", sentences, sizeof sentences / sizeof *sentences);
+	return check_run(&(struct check_program){ "node signals", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
 }

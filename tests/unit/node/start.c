@@ -2,7 +2,7 @@
 #include "backend/domain/domain.h"
 #include "base/file.h"
 #include "node/daemon/lifecycle.h"
-#include "tests/support/free_port.h"
+#include "tests/support/reserved_port.h"
 #include "tests/unit/node/fake_consensus.h"
 #include "tests/unit/node/house.h"
 #include <fcntl.h>
@@ -159,7 +159,7 @@ static void where_somebody_else_listens(void)
 	char more[64], port[16];
 	int fd;
 	begin();
-	address.port = free_port();
+	address.port = reserve_port();
 	snprintf(port, sizeof port, "%u", address.port);
 	snprintf(more, sizeof more, "tls = 127.0.0.1:%s\n", port);
 	house_settings(&house, more);

@@ -1,18 +1,18 @@
+#include "tests/support/await.h"
 #include "tests/unit/raft/cluster.h"
 #include "raft/consensus_private.h"
 #include "base/buf.h"
-#include "tests/support/free_port.h"
+#include "tests/support/reserved_port.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define PATIENCE_MS 30000
 
 /* ------------------------------------------------------------------ nodes */
 
 static void node_init(struct node *node, struct cluster *cluster, uint64_t id)
 {
 	static const uint8_t key[32] = "the cluster's secret, 32 bytes.";
-	*node = (struct node){ .cluster = cluster, .id = id, .port = free_port() };
+	*node = (struct node){ .cluster = cluster, .id = id, .port = reserve_port() };
 	snprintf(node->name, sizeof node->name, "%c", (char)('a' + id - 1));
 	scratch_make(&node->folder);
 	node->tls = test_authority_tls(cluster->authority, IDENTITY_NODE, node->name);

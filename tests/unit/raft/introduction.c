@@ -9,7 +9,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PATIENCE_MS 20000
 
 /* Node a calls; node b's host waits. */
 static struct cluster cluster;

@@ -1,6 +1,6 @@
 /* Who belongs, and who leads. */
 #include "tests/check.h"
-#include "tests/support/free_port.h"
+#include "tests/support/reserved_port.h"
 #include "tests/unit/raft/cluster.h"
 
 static struct cluster cluster;
@@ -83,11 +83,11 @@ static void a_node_comes_back_at_another_address(void)
 	struct node *node = cluster_follower(&cluster);
 	node_propose(node, 1);
 	node_stop(node);
-	node->port = free_port();
+	node->port = reserve_port();
 	move(node, node->port);
 	node_must_start(node);
 	node_propose(node, 2);
-	uint16_t port = free_port();
+	uint16_t port = reserve_port();
 	node = cluster_leader(&cluster);
 	move(node, port);
 	node_propose(node, 3); /* connections that are open stay */
@@ -106,7 +106,7 @@ static void a_node_that_was_away_finds_the_others_at_their_new_addresses(void)
 	node_stop(away);
 	for (size_t i = 0; i < 3; i++) {
 		struct node *node = &cluster.nodes[i];
-		uint16_t port = free_port();
+		uint16_t port = reserve_port();
 		if (node == away)
 			continue;
 		move(node, port);
