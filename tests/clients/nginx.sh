@@ -33,12 +33,12 @@ visits() { while [ -d "$dir" ] && [ ! -e enough ]; do asks 2>&1 || echo "curl: $
 served() { cat visits.* 2>/dev/null | grep -c '^served$'; }
 served_at_least() { [ "$(served)" -ge "$1" ]; }
 # What has just been done to a node is done to one that is asked.
-serves_on() { until_true 60 "ten more visits" served_at_least $(($(served) + 10)); }
+serves_on() { until_true "ten more visits" served_at_least $(($(served) + 10)); }
 
 serves_while_nodes_die() {
 	local visitor visitors=() node
 	serve nginx -e stderr -c "$dir/nginx.conf"
-	until_true 20 "nginx listens" listens_at "$dir/tls"
+	until_true "nginx listens" listens_at "$dir/tls"
 	asks
 	for visitor in 1 2 3; do
 		visits $visitor &

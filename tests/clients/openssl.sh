@@ -58,7 +58,7 @@ decrypts_a_message() { # KEY
 serves_tls() { # KEY VERSION
 	rm -f tls
 	serve openssl s_server -unix "$dir/tls" "${by[@]}" -key "$(private "$1")" -cert "$1.pem" -www -quiet
-	until_true 20 "s_server listens" listens_at "$dir/tls"
+	until_true "s_server listens" listens_at "$dir/tls"
 	local i
 	for i in 1 2 3 4 5; do
 		echo | judge s_client -unix "$dir/tls" "-$2" -CAfile ca.pem -verify_return_error -verify_hostname localhost
@@ -69,7 +69,7 @@ shows_a_client_certificate() {
 	rm -f tls
 	OPENSSL_CONF=/dev/null serve openssl s_server -unix "$dir/tls" -key server.key -cert server.pem -Verify 1 -CAfile ca.pem \
 		-verify_return_error -www
-	until_true 20 "s_server listens" listens_at "$dir/tls"
+	until_true "s_server listens" listens_at "$dir/tls"
 	printf 'GET / HTTP/1.0\r\n\r\n' | ssl s_client -unix "$dir/tls" -quiet "${by[@]}" -key "$(private ec)" -cert ec.pem -CAfile server.pem >page
 	grep 's_server' page
 }

@@ -23,7 +23,7 @@ collects_cluster() { collect "$@" && [ -e craton-debug/node-b/events.log ] && [ 
 
 check_archive_of_running_cluster() {
 	"$craton" slot create --label "$CRATON_SO_PIN" >/dev/null || fail "slot create"
-	until_true 60 "the archive has the cluster's files" collects_cluster
+	until_true "the archive has the cluster's files" collects_cluster
 	[ "$(stat -c %a debug.tar)" = 600 ] || fail "others can read the archive"
 	archive_has node-b/events.log 'info node: ready'
 	archive_has node-a/files.txt 'URI:craton:node:a'
@@ -31,7 +31,7 @@ check_archive_of_running_cluster() {
 	! grep -F '[removed]' craton-debug/*/*.conf || fail "ordinary settings were removed"
 	python3 -c 'import json, sys; [json.load(open(name)) for name in sys.argv[1:]]' craton-debug/cluster/*.json || fail "no JSON"
 	! "$craton" debug debug.tar 2>/dev/null || fail "a file was replaced without --force"
-	CRATON_ADMIN_CONF='' until_true 60 "the nodes' sockets stand in for an administrator's file" collects_cluster
+	CRATON_ADMIN_CONF='' until_true "the nodes' sockets stand in for an administrator's file" collects_cluster
 	mkdir -p elsewhere/x && cp "$cluster/craton.conf" elsewhere && : >elsewhere/x/cratond.conf
 	collect -c elsewhere/craton.conf
 	[ ! -e craton-debug/cluster ] && archive_has not-included.txt CRATON_ADMIN_CONF || fail "a client got an administrator's files"

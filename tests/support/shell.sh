@@ -14,21 +14,40 @@ stop_started() {
 fail() { echo "FAILED: $*" >&2; exit 1; }
 passed() { echo "ok: $*"; }
 
-# until_true SECONDS WHAT COMMAND...: looks again and again; the time is for giving up, not for passing.
+# The tally counts these lines. skip WHAT REASON: nothing of the test can run here. skip_part WHAT REASON: the rest goes on.
+skip_part() { echo "skipped: $1: $2"; }
+skip() { skip_part "$1" "$2"; exit 77; }
+
+# The limit of every wait that is expected to end. It only ends a test that has failed. The scripts set PATIENCE_FACTOR for builds with a sanitizer.
+patience_seconds=$((120 * ${PATIENCE_FACTOR:-1}))
+
+# until_true WHAT COMMAND...: repeats the command until it succeeds. The pause grows with the wait, so that long waits cost little.
 until_true() {
-	local end=$((SECONDS + $1)) what=$2
-	shift 2
+	local until_start=$SECONDS until_what=$1 until_pause=0.05
+	shift
 	until "$@"; do
-		[ $SECONDS -ge $end ] && fail "after a long wait still not so: $what"
-		read -rt 0.05 <> <(:) || true
+		((SECONDS - until_start < patience_seconds)) || fail "waited $patience_seconds s in vain: $until_what"
+		((SECONDS - until_start < 2)) || until_pause=0.2
+		read -rt $until_pause <> <(:) || true
 	done
 }
 
 listens() { (echo >"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 
-# An unused port below the ephemeral range, where an outgoing connection could take it first.
-free_port() {
-	local port
-	while port=$((10240 + RANDOM % 22528)) && listens "$port"; do :; done
-	echo "$port"
+# reserve_port VARIABLE: a TCP port on the loopback that is reserved until this test ends. reserved_port.h has the method.
+reserve_port() {
+	local reserved_port
+	reserved_port=$(LD_PRELOAD='' python3 -ISc '
+import os, socket, sys, time
+holder = socket.socket()
+holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+holder.bind(("127.0.0.1", 0))
+print(holder.getsockname()[1], flush=True)
+if os.fork() == 0:
+    os.closerange(0, holder.fileno())
+    os.closerange(holder.fileno() + 1, 1024)
+    while os.path.exists("/proc/" + sys.argv[1]):
+        time.sleep(0.2)
+' $$) || fail "cannot reserve a port"
+	printf -v "$1" %s "$reserved_port"
 }
