@@ -7,10 +7,8 @@ conformance_suite = executable('conformance-suite',
     'states_keys.c', 'states_messages.c', 'states_objects.c', 'states_signatures.c', 'suite.c', 'token.c') + files('../support/inventory.c'),
   include_directories: top, dependencies: [p11kit_header, cunit, crypto, threads, cc.find_library('dl')])
 
-# The tables are of what the first two layers saw, and so come after all else.
-foreach layer : ['softhsm', 'one', 'tables', 'three', 'three-dying']
-  test('conformance: ' + layer, find_program('run'), args: [layer], suite: 'conformance',
-    depends: [conformance_suite, craton, cratond, craton_pkcs11],
-    env: ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_SOFTHSM=' + softhsm],
-    is_parallel: layer != 'tables', priority: layer == 'tables' ? -100 : 0, timeout: 300)
+foreach layer, tiers : { 'three': ['quick', 'tsan'], 'three-dying': ['soak', 'asan'], 'one': ['soak'] }
+  test('conformance: ' + layer, find_program('run'), args: [layer], suite: ['conformance'] + tiers,
+    depends: [conformance_suite, prime_pool, craton, cratond, craton_pkcs11],
+    env: ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_SOFTHSM=' + softhsm], priority: 50, timeout: 600)
 endforeach

@@ -15,7 +15,7 @@ finds "a token that hangs" 1 '^ERROR +member b: .*token'
 : >"$cluster/b/shim.conf"
 finds "the token is back" 0
 
-[ "$EUID" = 0 ] || { echo "left out: other users and a host without a network need root"; return; }
+[ "$EUID" = 0 ] || { skip_part "other users and a host without a network" "they need root"; return; }
 edit 's/127.0.0.1/node.invalid/'
 before=(unshare --net)
 library_says 'cannot connect to member name=a .*cannot be resolved'

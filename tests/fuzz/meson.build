@@ -1,9 +1,4 @@
-# Every parser of bytes that somebody else made. Here they are replayed over what was found
-# worth keeping; to look for more:
-#
-#   CC=clang meson setup build-fuzz -Db_sanitize=address,undefined -Db_lundef=false -Dc_args=-fsanitize=fuzzer-no-link
-#   ninja -C build-fuzz tests/fuzz/fuzz-frame
-#   build-fuzz/tests/fuzz/fuzz-frame -max_total_time=60 tests/fuzz/corpus/frame
+# A fuzzer for each parser of outside bytes. The tests replay its corpus; `scripts/soak fuzz` tries new inputs.
 fuzzers = {
   'address': wire_dep,
   'attribute_form': wire_dep,
@@ -38,5 +33,5 @@ foreach name, needs : fuzzers
     fuzzer = executable('fuzz-' + name, name + '.c', 'replay.c', include_directories: top, dependencies: needs)
   endif
   # -runs=0: each file of the folder once, and nothing more
-  test('fuzz: ' + name, fuzzer, args: is_fuzzing ? ['-runs=0', corpus] : [corpus], suite: 'fuzz')
+  test('fuzz: ' + name, fuzzer, args: is_fuzzing ? ['-runs=0', corpus] : [corpus], suite: 'fuzz', timeout: 300)
 endforeach

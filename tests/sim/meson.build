@@ -4,17 +4,23 @@ sim_sources = files('access.c', 'client.c', 'connection.c', 'copies.c', 'disk.c'
 sim = executable('sim', sim_sources, dependencies: raft_dep)
 # what a sanitizer finds ends the seed
 sim_environment = ['UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1']
-sim_seeds = get_option('b_sanitize') == 'none' ? 1 : 40 # sanitizers are slow: a fortieth of the seeds
-foreach plan : [['1', 300], ['2', 300], ['3', 900], ['5', 250], ['7', 80], ['15', 40]]
-  test('sim: ' + plan[0] + ' nodes', sim, suite: 'sim', timeout: 900, env: sim_environment,
-    args: ['--nodes', plan[0], '--seeds', '@0@'.format(plan[1] / sim_seeds)])
+# Name, arguments, the number of seeds for scripts/test, and of further ones for .ci/run. Sanitizers are slow, and get a tenth of the first.
+foreach plan : [
+  ['1 nodes', ['--nodes', '1'], 60, 240],
+  ['2 nodes', ['--nodes', '2'], 60, 240],
+  ['3 nodes', ['--nodes', '3'], 300, 600],
+  ['5 nodes', ['--nodes', '5'], 50, 200],
+  ['7 nodes', ['--nodes', '7'], 20, 60],
+  ['15 nodes', ['--nodes', '15'], 10, 30],
+  ['3 nodes, the leader stopped at each step', ['--leader-stops', '--nodes', '3'], 20, 60],
+  ['5 nodes, the leader stopped at each step', ['--leader-stops', '--nodes', '5'], 20, 60],
+  ['far learners cost the others nothing', ['--far-learners', '--nodes', '15'], 10, 30],
+]
+  first_seeds = get_option('b_sanitize') == 'none' ? plan[2] : plan[2] / 10
+  test('sim: ' + plan[0], sim, suite: ['sim', 'quick', 'asan'], timeout: 900, env: sim_environment, args: plan[1] + ['--seeds', first_seeds.to_string()])
+  test('sim: ' + plan[0] + ', further seeds', sim, suite: 'sim', timeout: 900, env: sim_environment, priority: -10,
+    args: plan[1] + ['--seed', (plan[2] + 1).to_string(), '--seeds', plan[3].to_string()])
 endforeach
-foreach nodes : ['3', '5']
-  test('sim: ' + nodes + ' nodes, the leader stopped at each step', sim, suite: 'sim', timeout: 900, env: sim_environment,
-    args: ['--leader-stops', '--nodes', nodes, '--seeds', '@0@'.format(80 / sim_seeds)])
-endforeach
-test('sim: far learners cost the others nothing', sim, suite: 'sim', timeout: 900, env: sim_environment,
-  args: ['--far-learners', '--nodes', '15', '--seeds', sim_seeds == 1 ? '40' : '1'])
 # The same program but for one file of the driver's with a mistake in it, which is linked before the library that has it without. That
 # the mistakes are found is no sanitizer's business.
 foreach mistake, file : get_option('b_sanitize') == 'none' ? {
@@ -26,6 +32,6 @@ foreach mistake, file : get_option('b_sanitize') == 'none' ? {
   test('sim: finds ' + mistake.replace('_', ' '),
     executable('sim-' + mistake.replace('_', '-'), '../../raft' / file, objects: sim.extract_all_objects(recursive: false),
       dependencies: raft_dep, c_args: '-DPLANT_' + mistake.to_upper()),
-    suite: 'sim', timeout: 900, env: sim_environment,
+    suite: ['sim', 'soak'], timeout: 900, env: sim_environment,
     args: (mistake == 'wait_for_far' ? ['--far-learners', '--nodes', '15'] : ['--nodes', '3']) + ['--seeds', '1000', '--expect-violation'])
 endforeach
