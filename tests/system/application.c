@@ -1,11 +1,11 @@
 /* application STORY: what an application may do with the whole library, against real nodes. Ends with 0 if all was as the standard
  * has it. */
 #include "tests/system/application.h"
+#include "tests/support/await.h"
 #include "tests/support/inventory.h"
 #include <dlfcn.h>
 #include <malloc.h>
 #include <pthread.h>
-#include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -189,8 +189,7 @@ void *use_until_the_end(void *unused)
 void wait_for_uses(int more)
 {
 	int enough = atomic_load(&uses) + more;
-	while (atomic_load(&uses) < enough)
-		sched_yield();
+	AWAIT("the threads to use the key", atomic_load(&uses) >= enough);
 }
 
 static void finalize_under_threads(void *arguments)

@@ -1,6 +1,7 @@
 /* An application that closes every descriptor, also the library's, and has files and sockets of its own under the same numbers. The
  * library may neither write to, read from nor close them, and its calls succeed. */
 #include "tests/system/application.h"
+#include "tests/support/await.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -19,8 +20,7 @@ static struct stat own[LAST + 1];
 static void place(int fd, int number)
 {
 	int placed;
-	while ((placed = dup2(fd, number)) < 0 && errno == EBUSY)
-		;
+	AWAIT("the descriptor's number to be free", (placed = dup2(fd, number)) >= 0 || errno != EBUSY);
 	EXPECT_TRUE(placed == number);
 	close(fd);
 }

@@ -1,7 +1,7 @@
 /* All members are lost at once, and back: what an application that lives on is told, with [recovery] mode = enhanced and with basic.
  * Needs CRATON and CRATON_CLUSTER, the command and the cluster's folder. */
 #include "tests/system/application.h"
-#include <sched.h>
+#include "tests/support/await.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,8 +42,7 @@ static void get_all_back(void)
 {
 	CK_TOKEN_INFO info;
 	dev("start");
-	while (p11->C_GetTokenInfo(slot, &info) != CKR_OK)
-		sched_yield();
+	AWAIT("the token to be back", p11->C_GetTokenInfo(slot, &info) == CKR_OK);
 }
 
 static CK_SESSION_HANDLE start_logged_in(void)

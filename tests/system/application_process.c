@@ -1,8 +1,8 @@
 /* An application's process: it forks, with threads at work or without, and it exits when it likes. */
+#include "tests/support/await.h"
 #include "tests/support/inventory.h"
 #include "tests/support/sanitizer.h"
 #include "tests/system/application.h"
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #define NOT_HERE 77   /* the status of a story that cannot be told by a program built as this one is */
-#define PATIENCE_S 60 /* for a process that hangs, which its alarm then ends */
+#define PATIENCE_S (PATIENCE_MS / 1000) /* for a process that hangs, which its alarm then ends */
 
 static void expect_good_end(pid_t pid)
 {
@@ -191,12 +191,6 @@ void run_exit(void)
 
 /* ---- in calls that nobody answers */
 
-static void wait_until(const char *path, char state)
-{
-	while (task_state(path) != state)
-		sched_yield();
-}
-
 /* The node, the only one that the application knows: it takes connections still, and says nothing. */
 static pid_t node(void)
 {
@@ -212,7 +206,7 @@ void stop_node(void)
 	char path[64];
 	snprintf(path, sizeof path, "/proc/%d/stat", node());
 	EXPECT_TRUE(kill(node(), SIGSTOP) == 0);
-	wait_until(path, 'T');
+	AWAIT("the node to stop", task_state(path) == 'T');
 }
 
 void continue_node(void)
@@ -235,10 +229,9 @@ void note_caller(void)
 static void wait_until_asleep(_Atomic pid_t *caller)
 {
 	char path[64];
-	while (!atomic_load(caller))
-		sched_yield();
+	AWAIT("a caller to begin", atomic_load(caller) != 0);
 	snprintf(path, sizeof path, "/proc/self/task/%d/stat", atomic_load(caller));
-	wait_until(path, 'S');
+	AWAIT("a caller to wait for its reply", task_state(path) == 'S');
 }
 
 /* Looks at each twice: the first time it may be waiting for a lock. */

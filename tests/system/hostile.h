@@ -1,6 +1,7 @@
 /* A client that speaks the wire protocol itself, as whoever its certificate says, and says what it likes. */
 #pragma once
 #include "base/id.h"
+#include "tests/support/await.h"
 #include "wire/call.h"
 #include "wire/client_config.h"
 #include "wire/cryptoki.h"

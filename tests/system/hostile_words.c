@@ -164,7 +164,7 @@ static void no_handshake(struct stage *stage)
 		shutdown(fd, SHUT_WR);
 		ssize_t size;
 		while ((size = recv(fd, answer, sizeof answer, 0)) > 0 || (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)))
-			;
+			wait_for(fd, POLLIN);
 		close(fd);
 	}
 }

@@ -9,7 +9,7 @@ import time
 from manual_page import Untrue
 
 SOURCES = os.path.realpath(os.path.dirname(os.path.abspath(__file__)) + "/../..")
-PATIENCE_SECONDS = 300    # for giving up, not for passing
+PATIENCE_SECONDS = 120 * int(os.environ.get("PATIENCE_FACTOR", 1))    # for giving up, not for passing
 FOUNDERS, FURTHER = "abc", "def"
 PIN, SO_PIN = "123456", "87654321"
 

@@ -10,6 +10,7 @@ hosts do, `<!-- status 1 -->` how the next command ends; any other comment is an
 import os
 import pty
 import re
+import select
 import subprocess
 import termios
 import threading
@@ -91,7 +92,13 @@ class Terminal:
         self.reader.start()
 
     def read(self):
+        """Until all that the command wrote is read. A daemon that it left behind may keep the terminal."""
         while True:
+            has_ended = self.process.poll() is not None
+            if not select.select([self.master], [], [], 0 if has_ended else 0.1)[0]:
+                if has_ended:
+                    return
+                continue
             try:
                 data = os.read(self.master, 4096)
             except OSError:    # the last process has closed it
@@ -105,13 +112,13 @@ class Terminal:
 
     def wait_for_silence(self, is_secret):
         """Some programs ask first, then turn the echo off, and forget what was typed before."""
-        while is_secret and termios.tcgetattr(self.master)[3] & termios.ECHO:
+        while is_secret and termios.tcgetattr(self.master)[3] & termios.ECHO and self.process.poll() is None:
             time.sleep(0.01)
 
     def end(self):
         """Status and lines of a command that has ended."""
         status = self.process.wait()
-        self.reader.join(1)    # a daemon that it left behind may keep the terminal
+        self.reader.join()
         return status, self.text.splitlines()
 
 

@@ -132,8 +132,8 @@ def run_on_hosts(purpose, task):
     """task(hosts) on hosts of its own, where a cluster serves; the exit status."""
     def work(why_not):
         if why_not is not None:
-            print("left out: this system permits no network namespaces (%s)" % why_not)
-            return 0
+            print("skipped: the manual's commands for %s: this system permits no network namespaces (%s)" % (purpose, why_not))
+            return 77
         with tempfile.TemporaryDirectory(prefix="craton-%s-" % purpose) as folder:
             hosts = Hosts(folder, BUILD, SOURCES, ["hsm-" + name for name in FOUNDERS + FURTHER] + ["admin", "app"])
             try:

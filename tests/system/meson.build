@@ -8,7 +8,7 @@ hostile_program = executable('hostile', 'hostile.c', 'hostile_any.c', 'hostile_s
 application_program = executable('application-program', 'application.c', 'application_load.c', 'application_loss.c',
   'application_descriptors.c', 'application_pins.c', 'application_process.c', 'application_told.c', '../support/inventory.c', include_directories: top,
   dependencies: [p11kit_header, threads, cc.find_library('dl')])
-away_program = executable('away-program', 'away.c', link_with: bench_module_lib, include_directories: top,
+rejoin_program = executable('rejoin-program', 'rejoin.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, threads, cc.find_library('dl')])
 beside_program = executable('beside', 'beside.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, threads, cc.find_library('dl')])
@@ -16,47 +16,138 @@ big_data_program = executable('big_data', 'big_data.c', link_with: bench_module_
   dependencies: [p11kit_header, crypto, cc.find_library('dl')])
 teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, cc.find_library('dl')])
+hold_backup = shared_library('hold-backup', 'hold_backup.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 
-# Two savings of processor time; `scripts/soak matrices` runs without them. Tokens take their primes from a pool, unless the test is about the
-# application's process. And where an application only has to see no error during a long procedure, it signs at a moderate rate.
+# Two savings of processor time. Tokens take their primes from a pool, unless the test is about the application's process. And where an application only
+# has to see no error during a procedure, it signs at a moderate rate; the suite `soak` has those tests at full load.
 plain_env = ['CRATON_BUILD=' + meson.project_build_root()]
 pooled_env = plain_env + (get_option('b_sanitize') == 'none' ? ['LD_PRELOAD=' + prime_pool.full_path()] : [])
 paced_env = pooled_env + ['LOAD_PAUSE_MS=5']
-system_envs = {
-  'application': plain_env, 'p11-kit': plain_env, 'process': plain_env, 'unreachable': plain_env,
-  'backup': paced_env, 'join': paced_env, 'member-changes': paced_env, 'replaced': paced_env, 'spare': paced_env, 'upgrade': paced_env,
+
+# The programs that each script needs beside the products.
+system_needs = {
+  'application': application_program,
+  'backup': [keys_program, hold_backup],
+  'balance': [bench, beside_program, fault_token],
+  'bench': bench,
+  'big-data': [bench, big_data_program],
+  'damage': keys_program,
+  'domain-check': standin_token,
+  'duty': [bench, craton_load, fault_token],
+  'join': [keys_program, fault_token],
+  'kinds-differ': standin_token,
+  'leader-killed': keys_program,
+  'logins': application_program,
+  'member-changes': keys_program,
+  'members-differ': [bench, craton_load, fault_token],
+  'membership': teller_program,
+  'minority': [teller_program, fault_relay],
+  'p11-kit': application_program,
+  'process': application_program,
+  'recertified': application_program,
+  'recover': [keys_program, teller_program, application_program, kill_at_program, fault_disk],
+  'recovery': teller_program,
+  'rejoin': [keys_program, rejoin_program],
+  'restore': teller_program,
+  'restore-faults': [keys_program, kill_at_program, fault_disk],
+  'slots': [keys_program, hostile_program],
+  'unreachable': unreachable_program,
+  'upgrade': [keys_program, application_program],
+  '../standin/alone': [standin_token, standin_kinds],
+  '../standin/cluster': [standin_token, standin_kinds],
+  '../../scripts/scale': [bench, craton_objects],
 }
-foreach name : ['backup', 'bench', 'big-data', 'dev', 'p11-kit', 'leader-killed', 'damage', 'unreachable', 'slots', 'logins', 'application', 'process', 'rejoin', 'join', 'levels', 'spare', 'member-changes', 'recover', 'replaced', 'recertified', 'restore', 'restore-faults', 'restored', 'away', 'balance', 'members-differ', 'upgrade']
-  test('system: ' + name, find_program(name), suite: 'system', timeout: 600, is_parallel: name != 'balance', # which compares rates
-    priority: name == 'balance' ? -100 : 0,
-    depends: [prime_pool, beside_program, teller_program, kill_at_program, fault_disk, craton_load, bench, fault_token, away_program, big_data_program, keys_program, unreachable_program, hostile_program, application_program, craton, cratond, craton_pkcs11],
-    env: system_envs.get(name, pooled_env))
+
+# A test runs the script of its name, unless `run` has a script and arguments. `in` has its tier and further suites; without a tier it belongs to .ci/run.
+# `waits` is about how many seconds it takes, so that the long ones begin first.
+system_tests = {
+  'leader-killed': { 'in': ['quick', 'asan', 'tsan'], 'waits': 10 },
+  'logins': { 'in': ['quick'] },
+  'slots': { 'in': ['quick'] },
+
+  'application': { 'env': plain_env },
+  'backup': {},
+  'bench': {},
+  'big-data': { 'run': ['big-data', '1'] },
+  'damage': { 'waits': 30 },
+  'dev': { 'waits': 25 },
+  'domain-check': {},
+  'duty': {},
+  'fork-busy': { 'run': ['process', 'fork-busy'], 'env': plain_env },
+  'join': { 'waits': 25 },
+  'kinds-differ': {},
+  'levels': {},
+  # The slow token is asked for keys before it has made its samples.
+  'makers': { 'run': ['../standin/cluster', 'kryoptic', 'opencryptoki,slow-pairs=300'], 'waits': 20 },
+  'makers, keys that never open': { 'run': ['../standin/alone'] },
+  'member-changes': { 'waits': 40 },
+  'members-differ': { 'waits': 20 },
+  'minority': { 'env': plain_env, 'waits': 50 },
+  'nss-member': { 'waits': 20 },
+  'p11-kit': { 'env': plain_env },
+  'process': { 'in': ['asan'], 'env': plain_env, 'waits': 20 },
+  'recertified': {},
+  'recover': { 'waits': 40 },
+  'rejoin': { 'in': ['asan'], 'waits': 20 },
+  'restore': { 'waits': 25 },
+  'restore-faults': {},
+  'service': { 'env': plain_env },
+  'unreachable': { 'in': ['asan'], 'env': plain_env },
+
+  # The manual's own commands, on hosts that are network namespaces.
+  'membership': { 'in': ['integration', 'manual'], 'waits': 60 },
+  'recovery': { 'in': ['integration', 'manual'], 'waits': 90 },
+}
+
+# Rates, matrices and long forms.
+system_soak_runs = {
+  'backup, at full load': ['backup'],
+  'balance': ['balance'],
+  'big-data, on three nodes': ['big-data', '3'],
+  'damage, many bytes': ['damage', '16'],
+  'join, at full load': ['join'],
+  'leader-killed, often': ['leader-killed', '12'],
+  'many-keys': ['../../scripts/scale', '50000', '--originals', '16'],
+  'member-changes, at full load': ['member-changes'],
+  'members-differ, in every way': ['members-differ', '--all'],
+  'membership, at full load': ['membership'],
+  'recover, killed at each change': ['recover', '--stride', '1'],
+  'recovery, interrupted': ['recovery', '--interrupt'],
+  'rejoin, many keys': ['rejoin', '10000'],
+  'restore-faults, killed at each change': ['restore-faults', '--stride', '1'],
+}
+foreach pair : [['kryoptic', 'nss'], ['nshield', 'cloudhsm'], ['luna-export', 'opencryptoki']]
+  system_soak_runs += { 'makers, ' + ' and '.join(pair): ['../standin/cluster', pair[0], pair[1], 'a', 'b', 'c'] }
 endforeach
-# With tokens like those of other makers: two of them beside a SoftHSM token, and one that can't open what it has sealed.
-# The slow one is asked for keys before it has made its samples.
-foreach name, script : { 'makers': ['cluster', 'kryoptic', 'opencryptoki,slow-pairs=300'], 'makers, keys that never open': ['alone'] }
-  test('system: ' + name, find_program('../standin' / script[0]), args: script.length() > 1 ? [script[1], script[2]] : [], suite: 'system', timeout: 600,
-    depends: [prime_pool, standin_token, standin_kinds, craton, cratond, craton_pkcs11], env: pooled_env)
+
+# Mixed versions; tests/support/build-released has the commit of each release.
+foreach release : ['0.1.0', '0.2.0']
+  system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'waits': 30 } }
+  system_soak_runs += {
+    'upgrade from @0@, at full load'.format(release): ['upgrade', release],
+    'recover a cluster of ' + release: ['recover', '--release', release],
+  }
 endforeach
-# A small run of what docs/performance.md has a million keys for.
-test('system: many-keys', find_program('../../scripts/scale'), args: ['400', '--originals', '8'], suite: 'system', timeout: 600,
-  depends: [prime_pool, bench, craton_objects, craton, cratond, craton_pkcs11], env: pooled_env)
-test('system: kinds-differ', find_program('kinds-differ'), suite: 'system', timeout: 600, depends: [prime_pool, standin_token, craton, cratond, craton_pkcs11],
-  env: pooled_env)
-test('system: nss-member', find_program('nss-member'), suite: 'system', timeout: 600, depends: [prime_pool, craton, cratond, craton_pkcs11],
-  env: pooled_env)
-test('system: domain-check', find_program('domain-check'), suite: 'system', timeout: 600, depends: [prime_pool, standin_token, cratond],
-  env: pooled_env)
-test('system: service', find_program('service'), suite: 'system', env: plain_env)
-# Network namespaces, and the cluster of tests/fault in them.
-foreach name, arguments : { 'recovered': [], 'recovered, of the first release': ['released'] }
-  test('system: ' + name, find_program('recovered'), args: arguments, suite: 'system', timeout: 600,
-    depends: [prime_pool, teller_program, craton, cratond, craton_pkcs11], env: plain_env)
+
+foreach name, run : system_soak_runs
+  system_tests += { name: { 'run': run, 'in': ['soak'], 'env': pooled_env } }
 endforeach
-test('system: minority', find_program('minority'), suite: 'system', timeout: 600,
-  depends: [prime_pool, teller_program, fault_relay, craton, cratond, craton_pkcs11], env: plain_env)
-# The manual's own commands, on hosts that are network namespaces.
-foreach name : ['membership', 'recovery']
-  test('system: ' + name, find_program(name), suite: 'system', timeout: 600,
-    depends: [prime_pool, teller_program, craton, cratond, craton_pkcs11], env: paced_env)
+foreach name, about : system_tests
+  script = ''
+  arguments = []
+  foreach word : about.get('run', [name])
+    if script == ''
+      script = word
+    else
+      arguments += word
+    endif
+  endforeach
+  suites = about.get('in', [])
+  test('system: ' + name, find_program(script), args: arguments, suite: ['system'] + suites, env: about.get('env', paced_env),
+    depends: [prime_pool, craton, cratond, craton_pkcs11, system_needs.get(script, [])], timeout: 'soak' in suites ? 1800 : 600,
+    priority: about.get('waits', 0), is_parallel: name != 'balance') # which compares rates
+endforeach
+foreach profile : ['kryoptic', 'nss', 'nshield', 'cloudhsm', 'luna-export', 'opencryptoki']
+  test('system: backend like ' + profile, find_program('../standin/backend'), args: [profile, 'seal', 'operate'], suite: ['system', 'soak'], env: pooled_env,
+    depends: [prime_pool, standin_token, backend_programs['seal'], backend_programs['operate']], timeout: 1800)
 endforeach

@@ -1,16 +1,13 @@
 /* An application whose nodes are all down: it starts, sees its slot, and its calls fail within the timeout; when
  * a node is up, they work. The script beside this one stops and starts the nodes: it is told by lines on
  * stdout and answers with lines on stdin. */
+#include "tests/support/await.h"
 #include "wire/cryptoki.h"
 #include <dlfcn.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-
-#define LOOKS_MAX 600
-#define LOOK_EVERY_NS 50000000
 
 static CK_FUNCTION_LIST *p11;
 
@@ -43,12 +40,8 @@ static CK_RV draw(CK_SESSION_HANDLE session)
  * until then. How it ends when it no longer does. */
 static CK_RV once_found(CK_RV (*call)(CK_ULONG), CK_ULONG handle)
 {
-	const struct timespec pause = { .tv_nsec = LOOK_EVERY_NS };
-	CK_RV rv = call(handle);
-	for (int i = 0; is_gone(rv) && i < LOOKS_MAX; i++) {
-		nanosleep(&pause, NULL);
-		rv = call(handle);
-	}
+	CK_RV rv;
+	AWAIT("the library to find the node", !is_gone(rv = call(handle)));
 	return rv;
 }
 

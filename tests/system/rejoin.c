@@ -1,11 +1,12 @@
-/* away make FIRST COUNT THREADS   makes COUNT generic secret keys, labelled with their numbers from FIRST
- * away use COUNT                  prints the HMAC of each of the newest sixteen of COUNT keys
- * away ask COUNT STOP             asks for the newest over and over, from before anybody listens until the file STOP is there. From
- *                                 the first answer on each one is found and works. Prints the same as `use`, and on stderr when (the
- *                                 clock's milliseconds) the first key worked
+/* rejoin make FIRST COUNT THREADS   makes COUNT generic secret keys, labelled with their numbers from FIRST
+ * rejoin use COUNT                  prints the HMAC of each of the newest sixteen of COUNT keys
+ * rejoin ask COUNT STOP             asks for the newest over and over, from before anybody listens until the file STOP is there. From
+ *                                   the first answer on each one is found and works. Prints the same as `use`, and on stderr when (the
+ *                                   clock's milliseconds) the first key worked
  *
  * The module, slot and PIN come from the environment (bench/module.h). */
 #include "bench/module.h"
+#include "tests/support/await.h"
 #include <pthread.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -103,7 +104,7 @@ static void use_one(CK_SESSION_HANDLE session, long number, CK_BYTE out[MAC_SIZE
 	CK_ULONG found = 0;
 	module_must(find(session, number, &key, &found), "searching");
 	if (!found) {
-		fprintf(stderr, "away: key %ld exists and is not found\n", number);
+		fprintf(stderr, "rejoin: key %ld exists and is not found\n", number);
 		exit(1);
 	}
 	module_must(mac(session, key, out), "signing");
@@ -129,17 +130,13 @@ static int use(long count)
 	return 0;
 }
 
-/* Nobody listens, or not yet to us. */
-static int is_no_answer(CK_RV rv)
+/* False while the node does not listen or serve yet. Any other error ends the process. */
+static int check_answer(CK_RV rv, const char *what)
 {
-	return rv == CKR_TOKEN_NOT_PRESENT || rv == CKR_DEVICE_REMOVED;
-}
-
-static void answered(CK_RV rv, const char *what)
-{
-	if (!is_no_answer(rv))
-		module_must(rv, what);
-	nanosleep(&(struct timespec){ .tv_nsec = 2000000 }, NULL);
+	if (rv == CKR_TOKEN_NOT_PRESENT || rv == CKR_DEVICE_REMOVED)
+		return 0;
+	module_must(rv, what);
+	return 1;
 }
 
 /* As module_open, by an application that does not give up. */
@@ -147,13 +144,10 @@ static void open_patiently(void)
 {
 	const char *pin = getenv("CRATON_PIN");
 	CK_ULONG one = 1;
-	CK_RV rv;
 	module_load(&module);
 	module_must(module.p11->C_GetSlotList(CK_FALSE, &module.slot, &one), "C_GetSlotList");
-	while ((rv = module.p11->C_OpenSession(module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &module.session)) != CKR_OK)
-		answered(rv, "C_OpenSession");
-	while ((rv = module.p11->C_Login(module.session, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)pin, strlen(pin))) != CKR_OK)
-		answered(rv, "C_Login");
+	AWAIT("a session", check_answer(module.p11->C_OpenSession(module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &module.session), "C_OpenSession"));
+	AWAIT("a login", check_answer(module.p11->C_Login(module.session, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)pin, strlen(pin)), "C_Login"));
 }
 
 /* The first answer to a question about a key. */
@@ -161,11 +155,9 @@ static void ask_first(long number)
 {
 	CK_OBJECT_HANDLE key;
 	CK_ULONG found = 0;
-	CK_RV rv;
-	while ((rv = find(module.session, number, &key, &found)) != CKR_OK)
-		answered(rv, "searching");
+	AWAIT("a search", check_answer(find(module.session, number, &key, &found), "searching"));
 	if (!found) {
-		fprintf(stderr, "away: the first answer: key %ld is not there\n", number);
+		fprintf(stderr, "rejoin: the first answer: key %ld is not there\n", number);
 		exit(1);
 	}
 }
@@ -195,6 +187,6 @@ int main(int argc, char **argv)
 		return use(atol(argv[2]));
 	if (argc == 4 && strcmp(argv[1], "ask") == 0 && atol(argv[2]) >= NEWEST)
 		return ask(atol(argv[2]), argv[3]);
-	fprintf(stderr, "usage: away make FIRST COUNT THREADS | use COUNT | ask COUNT STOP\n");
+	fprintf(stderr, "usage: rejoin make FIRST COUNT THREADS | use COUNT | ask COUNT STOP\n");
 	return 2;
 }
