@@ -27,9 +27,7 @@ enum node_state { NODE_STARTING, NODE_SERVING, NODE_STOPPING, NODE_TOKEN_OUT, NO
 struct attempts;
 struct backups;
 struct daemon_events;
-struct founding;
 struct health;
-struct housekeeping;
 struct last_run;
 struct membership;
 struct multiparts;
@@ -46,14 +44,14 @@ struct node {
 	struct token *token;
 	struct domain *domain;
 	struct key_cache *key_cache;
-	struct housekeeping *housekeeping;
+	struct routine *housekeeping; /* removes destroyed keys from the token */
 	struct preinit *preinit;
 	struct multiparts *multiparts;
 	struct capabilities capabilities;
 	struct directory *directory;
 	struct consensus *consensus;
 	struct attempts *attempts;
-	struct founding *founding;
+	struct routine *founding; /* node/admin/founding.h */
 	struct routine *gate;    /* node/admin/gate.h */
 	struct membership *membership;
 	struct proofs *proofs;   /* node/health/proof.h */

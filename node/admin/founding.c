@@ -1,27 +1,18 @@
 #include "node/admin/founding.h"
 #include "base/digest.h"
 #include "base/log.h"
-#include "base/wait.h"
 #include "node/admin/founders.h"
 #include "node/admin/gate.h"
 #include "node/admin/settings.h"
 #include "node/health/cluster_domain.h"
 #include "node/node.h"
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PATIENCE_MS 1000 /* how long one request to the cluster may hold up founding_stop */
+#define PATIENCE_MS 1000 /* how long one request to the cluster may hold up the end of the routine */
 #define REST_MS 100      /* before the request is sent again */
-
-struct founding {
-	struct node *node;
-	pthread_t thread;
-	pthread_mutex_t lock;
-	pthread_cond_t stop;
-	bool stopping;
-};
+#define NEVER_MS INT64_MAX
 
 static bool is_agreed(struct node *node, const char *name)
 {
@@ -79,67 +70,26 @@ static bool agree(struct node *node)
 	return is_agreed(node, SETTING_CLUSTER) && is_agreed(node, SETTING_DOMAIN);
 }
 
-/* Until it is time to ask again; false if there is no need to. */
-static bool rest(struct founding *founding)
+static int64_t take_turn(void *context)
 {
-	deadline_ms deadline = deadline_in(REST_MS);
-	pthread_mutex_lock(&founding->lock);
-	while (!founding->stopping && wait_until(&founding->stop, &founding->lock, deadline))
-		;
-	bool go_on = !founding->stopping;
-	pthread_mutex_unlock(&founding->lock);
-	return go_on;
-}
-
-static void *run(void *context)
-{
-	struct founding *founding = context;
+	struct node *node = context;
 	struct consensus_status status;
 	struct id cluster;
 	char text[ID_TEXT_SIZE];
-	while (!agree(founding->node))
-		if (!rest(founding))
-			return NULL;
-	consensus_status(founding->node->consensus, &status);
-	founders_compare(founding->node->config, &status);
-	if (node_learn_domain(founding->node) && founding_cluster_id(founding->node, &cluster)) {
+	if (!agree(node))
+		return REST_MS;
+	consensus_status(node->consensus, &status);
+	founders_compare(node->config, &status);
+	if (node_learn_domain(node) && founding_cluster_id(node, &cluster)) {
 		id_text(&cluster, text);
 		log_info("node", "cluster identified cluster=%s", text);
 	}
-	return NULL;
+	return NEVER_MS;
 }
 
-static void founding_destroy(struct founding *founding)
+struct routine *founding_create(struct node *node)
 {
-	pthread_cond_destroy(&founding->stop);
-	pthread_mutex_destroy(&founding->lock);
-	free(founding);
-}
-
-struct founding *founding_start(struct node *node)
-{
-	struct founding *founding = calloc(1, sizeof *founding);
-	if (!founding)
-		return NULL;
-	founding->node = node;
-	pthread_mutex_init(&founding->lock, NULL);
-	pthread_cond_init(&founding->stop, NULL);
-	if (pthread_create(&founding->thread, NULL, run, founding) == 0)
-		return founding;
-	founding_destroy(founding);
-	return NULL;
-}
-
-void founding_stop(struct founding *founding)
-{
-	if (!founding)
-		return;
-	pthread_mutex_lock(&founding->lock);
-	founding->stopping = true;
-	pthread_cond_signal(&founding->stop);
-	pthread_mutex_unlock(&founding->lock);
-	pthread_join(founding->thread, NULL);
-	founding_destroy(founding);
+	return routine_create(take_turn, node);
 }
 
 bool founding_cluster_id(struct node *node, struct id *out)

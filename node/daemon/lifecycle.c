@@ -10,7 +10,6 @@
 #include "node/admin/settings.h"
 #include "node/crypt/multipart.h"
 #include "node/daemon/daemon.h"
-#include "node/daemon/housekeeping.h"
 #include "node/health/cluster_domain.h"
 #include "node/health/health.h"
 #include "node/health/proof.h"
@@ -35,14 +34,14 @@ static void object_gone(void *context, const struct id *id)
 {
 	struct node *node = context;
 	key_cache_remove(node->key_cache, id);
-	housekeeping_due(node->housekeeping);
+	routine_wake(node->housekeeping);
 }
 
 static void slot_reset(void *context, uint32_t slot)
 {
 	struct node *node = context;
 	key_cache_remove_slot(node->key_cache, slot);
-	housekeeping_due(node->housekeeping);
+	routine_wake(node->housekeeping);
 }
 
 static void setting_changed(void *context)
@@ -58,12 +57,19 @@ static void everything(void *context)
 {
 	struct node *node = context;
 	key_cache_remove_all(node->key_cache);
-	housekeeping_due(node->housekeeping);
+	routine_wake(node->housekeeping);
 	settings_learn(node);
 	node_learn_domain(node);
 	routine_wake(node->gate);
 	membership_wake(node->membership);
 	proofs_wake(node->proofs);
+}
+
+/* Housekeeping: a destroyed key leaves the token also on a node that gets no further request. The raft thread makes no token calls, and only wakes it. */
+static int64_t clean_key_cache(void *key_cache)
+{
+	key_cache_clean(key_cache);
+	return INT64_MAX;
 }
 
 /* What uses the token is there before the token is opened: it may be opened later, and again. */
@@ -76,7 +82,7 @@ static enum err load_token(struct node *node, bool is_fresh, struct complaint *c
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && !(node->key_cache = key_cache_create(node->domain, (size_t)node->config->keys)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && !(node->housekeeping = housekeeping_start(node->key_cache)))
+	if (err == ERR_OK && !(node->housekeeping = routine_create(clean_key_cache, node->key_cache)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && !(node->preinit = preinit_create(node->key_cache, (size_t)node->config->sessions)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -145,8 +151,8 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 		return err;
 	node_learn_domain(node);
 	settings_learn(node);
-	if (!(node->gate = gate_create(node)) || !(node->membership = membership_create(node)) || !(node->backups = backups_create(node)) ||
-	    !(node->proofs = proofs_create(node)))
+	if (!(node->founding = founding_create(node)) || !(node->gate = gate_create(node)) || !(node->membership = membership_create(node)) ||
+	    !(node->backups = backups_create(node)) || !(node->proofs = proofs_create(node)))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	directory_set_watch(node->directory, &watch);
 	return ERR_OK;
@@ -327,7 +333,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	if (err != ERR_OK)
 		return err;
 	last_run_note_log(node->last_run);
-	if (!(node->founding = founding_start(node)) || !routine_start(node->gate) || !membership_start(node->membership) ||
+	if (!routine_start(node->housekeeping) || !routine_start(node->founding) || !routine_start(node->gate) || !membership_start(node->membership) ||
 	    !backups_start(node->backups) || !proofs_start(node->proofs))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (config->has_joined)
@@ -346,8 +352,7 @@ void node_stop(struct node *node, deadline_ms deadline)
 {
 	node_set_state(node, NODE_STOPPING);
 	health_stop(node->health, deadline_in(0)); /* the watch, which uses consensus; whoever is in the token keeps nobody from leading in our place */
-	founding_stop(node->founding);
-	node->founding = NULL;
+	routine_stop(node->founding);
 	backups_stop(node->backups);
 	routine_stop(node->gate);
 	membership_stop(node->membership);
@@ -378,7 +383,8 @@ static bool leave_token(struct node *node)
 
 static void close_token(struct node *node)
 {
-	housekeeping_stop(node->housekeeping);
+	routine_stop(node->housekeeping);
+	routine_destroy(node->housekeeping);
 	preinit_destroy(node->preinit);
 	multiparts_destroy(node->multiparts);
 	key_cache_destroy(node->key_cache);
@@ -403,6 +409,7 @@ bool node_close(struct node *node)
 	proofs_destroy(node->proofs);   /* the same */
 	if (node->directory)
 		directory_close(node->directory);
+	routine_destroy(node->founding);
 	routine_destroy(node->gate);
 	membership_destroy(node->membership);
 	close_token(node);
