@@ -1,5 +1,6 @@
 #include "backend/token/token_private.h"
 #include "base/log.h"
+#include "base/wait.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,16 +53,12 @@ uint64_t token_generation(const struct token *token)
 static struct token *token_create(const struct token_config *config)
 {
 	struct token *token = calloc(1, sizeof *token);
-	pthread_condattr_t attr;
 	if (!token)
 		return NULL;
 	pthread_mutex_init(&token->lock, NULL);
-	pthread_condattr_init(&attr);
-	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-	pthread_cond_init(&token->returned, &attr);
-	pthread_cond_init(&token->keeper_left, &attr);
-	pthread_cond_init(&token->left, &attr);
-	pthread_condattr_destroy(&attr);
+	pthread_cond_init(&token->returned, NULL);
+	pthread_cond_init(&token->keeper_left, NULL);
+	pthread_cond_init(&token->left, NULL);
 	token->is_shut = true;
 	token->lease_count = token->lease_max = config->sessions_max ? config->sessions_max : SESSIONS_DEFAULT;
 	token->leases = calloc(token->lease_count, sizeof *token->leases);
@@ -167,18 +164,12 @@ static bool is_left_locked(const struct token *token)
 	return is_left;
 }
 
-static struct timespec monotonic(int64_t ms)
-{
-	return (struct timespec){ .tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000 };
-}
-
 bool token_is_left(struct token *token, deadline_ms deadline)
 {
-	struct timespec until = monotonic(deadline);
 	bool is_left;
 	pthread_mutex_lock(&token->lock);
 	while (!(is_left = is_left_locked(token) && token->service.state != LEASE_OUT) && !deadline_passed(deadline))
-		pthread_cond_timedwait(&token->left, &token->lock, &until);
+		wait_until(&token->left, &token->lock, deadline);
 	pthread_mutex_unlock(&token->lock);
 	return is_left;
 }
