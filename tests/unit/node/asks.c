@@ -10,7 +10,7 @@ void begin(void)
 {
 	static unsigned number;
 	char label[16];
-	if (!number)
+	if (!house.authority)
 		house_open(&house, false);
 	snprintf(label, sizeof label, "slot %u", ++number);
 	talk_begin(&talk, &house, 0);

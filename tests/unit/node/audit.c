@@ -1,17 +1,8 @@
 /* Results in the log that tests/log/audit can't bring about with the programs. A real token, consensus of one. */
 #include "base/log_history.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
 #include <string.h>
-
-static int64_t frozen_ms;
-static _Thread_local bool is_frozen;
-
-int64_t __real_clock_ms(void);
-int64_t __wrap_clock_ms(void);
-int64_t __wrap_clock_ms(void)
-{
-	return is_frozen ? frozen_ms : __real_clock_ms();
-}
 
 static size_t count_lines(const char *start, const char *part)
 {
@@ -25,7 +16,6 @@ static size_t count_lines(const char *start, const char *part)
 static void unconfirmed_destruction_is_logged_as_unknown(void)
 {
 	Craton__Fault fault;
-	log_history_start();
 	begin();
 	struct id id = generate_token_key("doomed");
 	fake_settles(false);
@@ -46,24 +36,20 @@ static void remove_slot_as(const char *name)
 
 static void refusals_are_limited_for_each_client(void)
 {
-	log_history_start();
 	begin();
-	frozen_ms = clock_ms();
-	is_frozen = true;
 	for (int i = 0; i < 50; i++)
 		remove_slot_as("noisy");
 	remove_slot_as("quiet");
 	CU_ASSERT_EQUAL(count_lines("remove slot", "result=refused reason=\"noisy may not administer"), 20);
 	CU_ASSERT_EQUAL(count_lines("remove slot", "result=refused reason=\"quiet may not administer"), 1);
-	frozen_ms += 1000;
+	stepped_clock_advance(1000);
 	remove_slot_as("noisy");
 	CU_ASSERT_EQUAL(count_lines("remove slot", "suppressed=30"), 1);
-	is_frozen = false;
 }
 
-static void node_closes(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node/audit", SAY(unconfirmed_destruction_is_logged_as_unknown), SAY(refusals_are_limited_for_each_client), SAY(node_closes))
+TESTS_WITH("node/audit", log_history_start, tear_down, SAY(unconfirmed_destruction_is_logged_as_unknown), SAY(refusals_are_limited_for_each_client))

@@ -5,7 +5,6 @@
 #include "node/request/ticket.h"
 #include "tests/unit/node/asks.h"
 #include <fcntl.h>
-#include <poll.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -24,10 +23,12 @@ int __wrap_fstatvfs64(int fd, struct statvfs64 *about)
 	return result;
 }
 
+/* With the thread that writes them: a turn lowers the priority of the thread that runs it. */
 static void begin_without_backups(void)
 {
+	house_renew(&house);
 	begin();
-	backups_expire(house.node->backups, clock_ms() + BACKUP_KEPT_MS + 1);
+	routines_start_thread(house.node->backups);
 }
 
 static ProtobufCBinaryData data_of(struct id *id)
@@ -43,16 +44,20 @@ static Craton__Reply *ask_begin(struct id *id)
 	return talk_ask(&talk, &request);
 }
 
+static bool has_ended(struct id *id, uint64_t *size, Craton__Fault *fault)
+{
+	Craton__Reply *reply = ask_begin(id);
+	*fault = reply->fault;
+	*size = reply->body_case == CRATON__REPLY__BODY_BACKUP_STATE ? reply->backup_state->size : 0;
+	reply_free(reply);
+	return *size || *fault != CRATON__FAULT__FAULT_NONE;
+}
+
 /* The fault that a backup ends with, if it does; *size: of its file. */
 static Craton__Fault take(struct id *id, uint64_t *size)
 {
-	Craton__Fault fault = CRATON__FAULT__FAULT_NONE;
-	for (*size = 0; !*size && fault == CRATON__FAULT__FAULT_NONE; poll(NULL, 0, 1)) {
-		Craton__Reply *reply = ask_begin(id);
-		fault = reply->fault;
-		*size = reply->body_case == CRATON__REPLY__BODY_BACKUP_STATE ? reply->backup_state->size : 0;
-		reply_free(reply);
-	}
+	Craton__Fault fault;
+	AWAIT("the backup to be written or refused", has_ended(id, size, &fault));
 	return fault;
 }
 
@@ -181,11 +186,11 @@ static void too_many_backups_are_refused_until_one_has_gone(void)
 	}
 	ids[BACKUPS_MAX] = id_random();
 	CU_ASSERT_EQUAL(take(&ids[BACKUPS_MAX], &size), CRATON__FAULT__FAULT_BUSY);
-	backups_expire(house.node->backups, clock_ms() + BACKUP_KEPT_MS - 60000);
+	backups_expire(house.node->backups, clock_ms() + BACKUP_KEPT_MS);
 	CU_ASSERT_EQUAL(read_fault(&ids[0]), CRATON__FAULT__FAULT_NONE);
 	end(&ids[1], 0, &fault);
 	CU_ASSERT_EQUAL(take(&ids[BACKUPS_MAX], &size), CRATON__FAULT__FAULT_NONE);
-	backups_expire(house.node->backups, clock_ms() + BACKUP_KEPT_MS + 60000);
+	backups_expire(house.node->backups, clock_ms() + BACKUP_KEPT_MS + 1);
 	for (size_t i = 0; i <= BACKUPS_MAX; i++)
 		CU_ASSERT_EQUAL(read_fault(&ids[i]), CRATON__FAULT__FAULT_UNKNOWN_OBJECT);
 }
@@ -244,7 +249,7 @@ static void a_node_that_stops_ends_its_backups(void)
 	struct id id = id_random();
 	begin_without_backups();
 	reply_free(ask_begin(&id));
-	house_close(&house);
+	house_stop(&house);
 }
 
 static void a_cluster_of_an_older_version_is_backed_up_without_a_note(void)
@@ -254,15 +259,18 @@ static void a_cluster_of_an_older_version_is_backed_up_without_a_note(void)
 	Craton__Fault fault;
 	fake_keep_gate_closed();
 	house_keep_gate_closed();
-	house_open(&house, false);
-	talk_begin(&talk, &house, 0);
+	begin_without_backups();
 	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_EQUAL(end(&id, 1766000000000, &fault), CKR_OK);
 	CU_ASSERT_EQUAL(last_ms(), 0);
+}
+
+static void tear_down(void)
+{
 	house_close(&house);
 }
 
-TESTS("node backup",
+TESTS_WITH("node backup", NULL, tear_down,
       SAY(a_fetched_backup_is_forgotten_and_its_time_noted),
       SAY(a_backup_holds_the_keys_and_is_authenticated_by_the_token),
       SAY(too_many_backups_are_refused_until_one_has_gone),

@@ -1,41 +1,25 @@
 /* Calls that last: what their askers hear meanwhile, and what becomes of them when the node stops. */
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/node/doors.h"
+#include <poll.h>
 #include <pthread.h>
-#include <sched.h>
 #include <string.h>
 
 /* A call that lasts until it is let go on: in the fake consensus, right before its proposal is applied. */
 struct gate {
-	pthread_mutex_t lock;
-	pthread_cond_t changed;
-	bool is_reached, is_open;
+	atomic_bool is_reached, is_open;
 };
 
 static void wait_at(void *context)
 {
 	struct gate *gate = context;
-	pthread_mutex_lock(&gate->lock);
 	gate->is_reached = true;
-	pthread_cond_broadcast(&gate->changed);
-	while (!gate->is_open)
-		pthread_cond_wait(&gate->changed, &gate->lock);
-	pthread_mutex_unlock(&gate->lock);
-}
-
-static void wait_until_reached(struct gate *gate)
-{
-	pthread_mutex_lock(&gate->lock);
-	while (!gate->is_reached)
-		pthread_cond_wait(&gate->changed, &gate->lock);
-	pthread_mutex_unlock(&gate->lock);
+	AWAIT("the test to let the call go on", gate->is_open);
 }
 
 static void let_go(struct gate *gate)
 {
-	pthread_mutex_lock(&gate->lock);
 	gate->is_open = true;
-	pthread_cond_broadcast(&gate->changed);
-	pthread_mutex_unlock(&gate->lock);
 }
 
 static enum err send_slot_create(struct channel *channel)
@@ -48,10 +32,10 @@ static enum err send_slot_create(struct channel *channel)
 	request.request_id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
 	request.body_case = CRATON__REQUEST__BODY_SLOT_CREATE;
 	request.slot_create = &body;
-	return channel_send_message(channel, FRAME_REQUEST, &request.base, deadline_in(5000));
+	return channel_send_message(channel, FRAME_REQUEST, &request.base, deadline_in(PATIENCE_MS));
 }
 
-#define CLOSED_GATE { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, false, false }
+#define CLOSED_GATE { false, false }
 
 /* A client whose call has come to the gate. */
 static struct channel *waits_at(struct gate *gate)
@@ -59,14 +43,14 @@ static struct channel *waits_at(struct gate *gate)
 	struct channel *channel = welcome();
 	fake_before_next(wait_at, gate);
 	CU_ASSERT_EQUAL(send_slot_create(channel), ERR_OK);
-	wait_until_reached(gate);
+	AWAIT("the call to reach the gate", gate->is_reached);
 	return channel;
 }
 
 static enum frame_kind next_frame(struct channel *channel)
 {
 	struct frame frame;
-	CU_ASSERT_EQUAL_FATAL(channel_await_frame(channel, FRAME_SIZE_MAX, deadline_in(30000), 5000, &frame), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_await_frame(channel, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS), PATIENCE_MS, &frame), ERR_OK);
 	channel_release_frame(channel);
 	return frame.kind;
 }
@@ -76,8 +60,10 @@ static void a_long_call_gives_signs_of_life(void)
 	struct gate gate = CLOSED_GATE;
 	doors_open(0, 0);
 	struct channel *channel = waits_at(&gate);
-	CU_ASSERT_EQUAL(next_frame(channel), FRAME_HEARTBEAT);
-	CU_ASSERT_EQUAL(next_frame(channel), FRAME_HEARTBEAT);
+	for (int i = 0; i < 2; i++) {
+		stepped_clock_advance(2000);
+		CU_ASSERT_EQUAL(next_frame(channel), FRAME_HEARTBEAT);
+	}
 	let_go(&gate);
 	CU_ASSERT_EQUAL(next_frame(channel), FRAME_REPLY);
 	CU_ASSERT_TRUE(is_served(channel));
@@ -99,23 +85,29 @@ static void where_all_are_at_work_a_client_is_told_that_the_node_is_busy_and_an_
 	doors_close();
 }
 
+struct stopping {
+	struct gate gate;
+	int idle_fd;
+};
+
 static void *let_go_when_stopping(void *context)
 {
-	while (node_state(house.node) != NODE_STOPPING)
-		sched_yield();
-	let_go(context);
+	struct stopping *stopping = context;
+	struct pollfd idle = { .fd = stopping->idle_fd, .events = POLLIN };
+	AWAIT("the server to close the idle connection", poll(&idle, 1, 0) == 1);
+	let_go(&stopping->gate);
 	return NULL;
 }
 
 static void a_call_in_progress_is_finished_before_the_node_stops(void)
 {
-	struct gate gate = CLOSED_GATE;
+	struct stopping stopping = { .gate = CLOSED_GATE };
 	pthread_t thread;
 	doors_open(0, 0);
-	struct channel *idle = welcome(), *busy = waits_at(&gate);
-	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, let_go_when_stopping, &gate), 0);
-	node_set_state(house.node, NODE_STOPPING);
-	CU_ASSERT_TRUE(server_stop(house.server, deadline_in(10000)));
+	struct channel *idle = welcome(), *busy = waits_at(&stopping.gate);
+	stopping.idle_fd = channel_fd(idle);
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, let_go_when_stopping, &stopping), 0);
+	CU_ASSERT_TRUE(server_stop(house.server, deadline_in(PATIENCE_MS)));
 	pthread_join(thread, NULL);
 	CU_ASSERT_EQUAL(next_frame(busy), FRAME_REPLY);
 	CU_ASSERT_FALSE(is_served(idle));
@@ -129,13 +121,14 @@ static void a_call_that_does_not_end_does_not_keep_the_node_from_stopping(void)
 	struct gate gate = CLOSED_GATE;
 	doors_open(0, 0);
 	struct channel *channel = waits_at(&gate);
+	stepped_clock_expire_waits(true);
 	CU_ASSERT_FALSE(server_stop(house.server, deadline_in(50)));
+	stepped_clock_expire_waits(false);
 	let_go(&gate);
 	channel_close(channel);
 	doors_close();
 }
 
-/* The node stops in the last story but one, for good. */
-TESTS("node calls", SAY(a_long_call_gives_signs_of_life),
+TESTS_WITH("node calls", NULL, the_end, SAY(a_long_call_gives_signs_of_life),
       SAY(where_all_are_at_work_a_client_is_told_that_the_node_is_busy_and_an_administrator_is_not), SAY(a_call_that_does_not_end_does_not_keep_the_node_from_stopping),
-      SAY(a_call_in_progress_is_finished_before_the_node_stops), SAY(the_end))
+      SAY(a_call_in_progress_is_finished_before_the_node_stops))

@@ -1,8 +1,9 @@
 /* The end of a node's certificate, and of its authority's, is said when it comes near, and when it is there; once each. */
 #include "node/admin/certificate.h"
 #include "tests/unit/node/house.h"
-#include <sched.h>
+#include <openssl/asn1.h>
 #include <string.h>
+#include <time.h>
 
 #define DAY_S (24 * 3600l)
 
@@ -10,14 +11,25 @@ static struct test_authority *authority;
 static struct node_config config;
 static struct node node;
 
+/* OpenSSL reads the time by itself, so the stepped clock does not reach it. Linked with --wrap. */
+static long ahead_s;
+
+int __real_ASN1_TIME_diff(int *days, int *seconds, const ASN1_TIME *from, const ASN1_TIME *to);
+int __wrap_ASN1_TIME_diff(int *days, int *seconds, const ASN1_TIME *from, const ASN1_TIME *to);
+int __wrap_ASN1_TIME_diff(int *days, int *seconds, const ASN1_TIME *from, const ASN1_TIME *to)
+{
+	ASN1_TIME *now = ASN1_TIME_set(NULL, time(NULL) + ahead_s);
+	int is_done = __real_ASN1_TIME_diff(days, seconds, from ? from : now, to);
+	ASN1_TIME_free(now);
+	return is_done;
+}
+
 /* Good for so many seconds. Read anew, or for the first time. */
 static void has_certificate(long until_s)
 {
 	struct identity who = { IDENTITY_NODE, "a" };
 	struct complaint complaint = { "" };
 	const char *files[3];
-	if (!authority)
-		authority = test_authority_create();
 	test_authority_issue(authority, "a", &(struct test_certificate){ .uris = { "craton:node:a" }, .from_s = -DAY_S, .until_s = until_s });
 	files[0] = test_authority_file(authority, "authority", "crt");
 	files[1] = test_authority_file(authority, "a", "crt");
@@ -30,6 +42,24 @@ static void has_certificate(long until_s)
 	node.config = &config;
 }
 
+static void release_node(void)
+{
+	if (node.tls)
+		tls_destroy(node.tls);
+	if (authority)
+		test_authority_destroy(authority);
+}
+
+/* A node that has said nothing yet. */
+static void begin_with_certificate(long until_s)
+{
+	release_node();
+	memset(&node, 0, sizeof node);
+	ahead_s = 0;
+	authority = test_authority_create();
+	has_certificate(until_s);
+}
+
 static unsigned says(const char *words)
 {
 	log_listen();
@@ -40,19 +70,21 @@ static unsigned says(const char *words)
 
 static void one_that_is_good_for_long_is_no_news(void)
 {
-	has_certificate(15 * DAY_S);
+	begin_with_certificate(15 * DAY_S);
 	CU_ASSERT_EQUAL(says("certificate"), 0);
 	CU_ASSERT_TRUE(certificate_seconds(&node) > CERTIFICATE_SOON_S);
 }
 
 static void one_that_ends_soon_is_said_to_once(void)
 {
-	has_certificate(13 * DAY_S + DAY_S / 2);
+	begin_with_certificate(13 * DAY_S + DAY_S / 2);
 	CU_ASSERT_EQUAL(says("certificate expires soon of=node days=13 file=a.crt"), 1);
 }
 
 static void a_new_one_is_good_again(void)
 {
+	begin_with_certificate(DAY_S);
+	CU_ASSERT_EQUAL(says("certificate expires soon"), 1);
 	has_certificate(30 * DAY_S);
 	CU_ASSERT_EQUAL(says("certificate renewed of=node"), 1);
 }
@@ -65,6 +97,7 @@ static void has_authority(long until_s)
 
 static void the_authoritys_is_said_to_end_soon_as_well(void)
 {
+	begin_with_certificate(30 * DAY_S);
 	has_authority(5 * DAY_S + DAY_S / 2);
 	CU_ASSERT_TRUE(certificate_authority_seconds(&node) < 6 * DAY_S);
 	CU_ASSERT_EQUAL(says("certificate expires soon of=authority days=5 file=authority.crt"), 1);
@@ -73,25 +106,16 @@ static void the_authoritys_is_said_to_end_soon_as_well(void)
 	CU_ASSERT_EQUAL(says("certificate renewed of=authority"), 1);
 }
 
-static bool has_ended(int64_t (*seconds)(struct node *node))
-{
-	deadline_ms deadline = deadline_in(60000);
-	while (seconds(&node) > 0 && !deadline_passed(deadline))
-		sched_yield();
-	return seconds(&node) < 0;
-}
-
 static void those_that_have_ended_are_said_to_have(void)
 {
-	test_authority_renew(authority, 5);
-	has_certificate(5);
-	CU_ASSERT_TRUE(has_ended(certificate_seconds));
-	CU_ASSERT_TRUE(has_ended(certificate_authority_seconds));
+	begin_with_certificate(30 * DAY_S);
+	has_authority(30 * DAY_S);
+	ahead_s = 31 * DAY_S;
+	CU_ASSERT_TRUE(certificate_seconds(&node) < 0);
+	CU_ASSERT_TRUE(certificate_authority_seconds(&node) < 0);
 	CU_ASSERT_EQUAL(says("certificate has expired"), 2);
-	tls_destroy(node.tls);
-	test_authority_destroy(authority);
 }
 
-TESTS("node certificate", SAY(one_that_is_good_for_long_is_no_news), SAY(one_that_ends_soon_is_said_to_once), SAY(a_new_one_is_good_again),
+TESTS_WITH("node certificate", NULL, release_node, SAY(one_that_is_good_for_long_is_no_news), SAY(one_that_ends_soon_is_said_to_once), SAY(a_new_one_is_good_again),
       SAY(the_authoritys_is_said_to_end_soon_as_well),
       SAY(those_that_have_ended_are_said_to_have))

@@ -274,12 +274,12 @@ static void who_may_no_longer_see_a_slot_sees_it_nowhere(void)
 	CU_ASSERT_EQUAL(fake_settled(), applied());
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node contact", SAY(a_minority_that_serves_uses_its_keys_and_makes_none),
+TESTS_WITH("node contact", NULL, tear_down, SAY(a_minority_that_serves_uses_its_keys_and_makes_none),
       SAY(a_minority_that_refuses_answers_nothing_until_it_is_back), SAY(a_minority_that_refuses_still_tells_how_it_is),
       SAY(contact_is_waited_for_once), SAY(whoever_waits_for_contact_is_answered_as_of_now),
       SAY(linearizable_questions_are_answered_as_of_now),
@@ -288,4 +288,4 @@ TESTS("node contact", SAY(a_minority_that_serves_uses_its_keys_and_makes_none),
       SAY(a_destroyed_key_is_destroyed_everywhere),
       SAY(a_destruction_that_not_everybody_knows_of_is_not_done), SAY(no_use_that_was_forbidden_is_left_anywhere),
       SAY(an_old_pin_is_good_nowhere), SAY(a_slot_that_is_begun_anew_is_so_everywhere),
-      SAY(who_may_no_longer_see_a_slot_sees_it_nowhere), SAY(the_end))
+      SAY(who_may_no_longer_see_a_slot_sees_it_nowhere))

@@ -251,13 +251,13 @@ static void dsa_parameters_may_be_longer_than_the_tokens_list_says(void)
 	}
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node copying", SAY(the_same_request_again_is_the_same_object), SAY(a_copy_goes_where_it_is_told),
+TESTS_WITH("node copying", NULL, tear_down, SAY(the_same_request_again_is_the_same_object), SAY(a_copy_goes_where_it_is_told),
       SAY(a_key_that_becomes_closed_is_sealed_closed), SAY(key_that_can_not_be_opened_is_left_to_another_member), SAY(data_is_copied_with_its_value),
       SAY(a_derived_key_is_the_same_from_a_copy_of_its_base), SAY(nothing_is_derived_from_a_key_that_is_not_for_it),
       SAY(an_objects_size_is_what_is_kept_of_it), SAY(domain_parameters_are_made_for_keys),
-      SAY(dsa_parameters_may_be_longer_than_the_tokens_list_says), SAY(the_end))
+      SAY(dsa_parameters_may_be_longer_than_the_tokens_list_says))

@@ -183,12 +183,12 @@ static void a_token_of_another_domain_stops_serving(void)
 	status_says("needs enrolment");
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node dispatch", SAY(a_member_that_is_behind_says_so), SAY(who_has_seen_nothing_is_answered_as_of_now),
+TESTS_WITH("node dispatch", NULL, tear_down, SAY(a_member_that_is_behind_says_so), SAY(who_has_seen_nothing_is_answered_as_of_now),
       SAY(only_an_administrator_makes_slots),
       SAY(a_request_that_changes_something_needs_an_id),
       SAY(a_request_without_a_body_is_malformed),
@@ -196,5 +196,4 @@ TESTS("node dispatch", SAY(a_member_that_is_behind_says_so), SAY(who_has_seen_no
       SAY(a_private_key_needs_the_user),
       SAY(one_slots_key_is_nothing_in_another),
       SAY(status_and_lists_are_answered),
-      SAY(a_token_of_another_domain_stops_serving),
-      SAY(the_end))
+      SAY(a_token_of_another_domain_stops_serving))

@@ -38,7 +38,6 @@ static enum err show(void)
 
 static void token_opens_a_backup_of_its_domain(void)
 {
-	begin();
 	write_backup(domain_id(house.node->domain), true);
 	CU_ASSERT_EQUAL(show(), ERR_OK);
 }
@@ -58,13 +57,12 @@ static void forged_backup_is_told(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "altered"));
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node: domain_backup",
+TESTS_WITH("node: domain_backup", begin, tear_down,
 	SAY(token_opens_a_backup_of_its_domain),
 	SAY(backup_of_another_domain_is_told),
-	SAY(forged_backup_is_told),
-	SAY(the_end))
+	SAY(forged_backup_is_told))

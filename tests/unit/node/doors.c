@@ -1,7 +1,8 @@
 #include "tests/unit/node/doors.h"
 #include "tests/support/reserved_port.h"
-#include <sched.h>
 #include <stdio.h>
+
+#define DAY_MS (24 * 60 * 60 * 1000ll)
 
 struct node_house house;
 unsigned tls_port;
@@ -22,8 +23,8 @@ void doors_open(int64_t patience_ms, int64_t connections)
 	struct complaint complaint = { "" };
 	if (!house.node)
 		start_node();
-	house.config.hello_ms = patience_ms ? patience_ms : 5000;
-	house.config.frame_ms = patience_ms ? patience_ms : 10000;
+	house.config.hello_ms = patience_ms ? patience_ms : DAY_MS;
+	house.config.frame_ms = patience_ms ? patience_ms : DAY_MS;
 	house.config.connections = connections ? connections : 1024;
 	for (unsigned i = 0; i < COUNTER_COUNT; i++)
 		before[i] = counter_value(&house.node->counters, (enum counter)i);
@@ -33,7 +34,7 @@ void doors_open(int64_t patience_ms, int64_t connections)
 
 void doors_close(void)
 {
-	CU_ASSERT_TRUE(server_stop(house.server, deadline_in(10000)));
+	CU_ASSERT_TRUE(server_stop(house.server, deadline_in(PATIENCE_MS)));
 	server_close(house.server);
 	house.server = NULL;
 }
@@ -46,7 +47,7 @@ void the_end(void)
 struct channel *connect_to(const struct address *address, struct tls *tls)
 {
 	struct channel *channel = NULL;
-	CU_ASSERT_EQUAL_FATAL(channel_connect(address, tls, NULL, deadline_in(5000), &channel), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_connect(address, tls, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
 	return channel;
 }
 
@@ -60,7 +61,7 @@ struct address unix_door(void)
 enum err hello(struct channel *channel)
 {
 	Craton__HelloReply *reply = NULL;
-	enum err err = call_hello(channel, "test", deadline_in(5000), &reply);
+	enum err err = call_hello(channel, "test", deadline_in(PATIENCE_MS), &reply);
 	if (err == ERR_OK) {
 		CU_ASSERT_STRING_EQUAL(reply->node, "a");
 		craton__hello_reply__free_unpacked(reply, NULL);
@@ -72,7 +73,7 @@ enum err tls_hello(struct tls *tls)
 {
 	struct address address = { .host = "127.0.0.1", .port = (uint16_t)tls_port };
 	struct channel *channel = NULL;
-	enum err err = channel_connect(&address, tls, NULL, deadline_in(5000), &channel);
+	enum err err = channel_connect(&address, tls, NULL, deadline_in(PATIENCE_MS), &channel);
 	if (err == ERR_OK)
 		err = hello(channel);
 	channel_close(channel);
@@ -95,7 +96,7 @@ bool is_served(struct channel *channel)
 	Craton__Reply *reply = NULL;
 	request.body_case = CRATON__REQUEST__BODY_STATUS;
 	request.status = &body;
-	enum err err = call(channel, &request, 5000, deadline_in(5000), &reply);
+	enum err err = call(channel, &request, PATIENCE_MS, deadline_in(PATIENCE_MS), &reply);
 	bool ok = err == ERR_OK && reply->body_case == CRATON__REPLY__BODY_STATUS;
 	reply_free(reply);
 	return ok;
@@ -106,16 +107,8 @@ uint64_t counted(enum counter counter)
 	return counter_value(&house.node->counters, counter) - before[counter];
 }
 
-void comes_to_at_least(enum counter counter, uint64_t value)
-{
-	deadline_ms deadline = deadline_in(10000);
-	while (counted(counter) < value && !deadline_passed(deadline))
-		sched_yield();
-	CU_ASSERT_TRUE(counted(counter) >= value);
-}
-
 void comes_to(enum counter counter, uint64_t value)
 {
-	comes_to_at_least(counter, value);
+	AWAIT(counter_name(counter), counted(counter) >= value);
 	CU_ASSERT_EQUAL(counted(counter), value);
 }

@@ -8,10 +8,10 @@
 extern struct node_house house;
 extern unsigned tls_port;
 
-/* `hello` and `frame` in milliseconds, and how many connections; 0: as usual. */
+/* `hello` and `frame` in milliseconds, and how many connections; 0: no limit that a test reaches. */
 void doors_open(int64_t patience_ms, int64_t connections);
 void doors_close(void);
-void the_end(void); /* of the node, too: the last sentence */
+void the_end(void); /* of the node, too: the tear-down */
 
 struct channel *connect_to(const struct address *address, struct tls *tls);
 struct address unix_door(void);
@@ -26,4 +26,3 @@ bool is_served(struct channel *channel);
 uint64_t counted(enum counter counter);
 /* The count follows the deed: it is waited for. */
 void comes_to(enum counter counter, uint64_t value);
-void comes_to_at_least(enum counter counter, uint64_t value);

@@ -187,20 +187,6 @@ void consensus_stop(struct consensus *consensus, deadline_ms deadline)
 	free(consensus);
 }
 
-bool __real_proofs_start(struct proofs *proofs);
-bool __wrap_proofs_start(struct proofs *proofs);
-
-bool __wrap_proofs_start(struct proofs *proofs)
-{
-	(void)proofs;
-	return true;
-}
-
-bool fake_start_proofs(struct proofs *proofs)
-{
-	return __real_proofs_start(proofs);
-}
-
 static bool gate_stays_closed;
 
 void fake_keep_gate_closed(void)

@@ -2,11 +2,6 @@
 #pragma once
 #include "raft/consensus.h"
 
-struct proofs;
-
-/* The thread of node/health/proof.h proposes, waits for barriers and calls the token at any time, which would use up the faults that a test has planned.
- * With this consensus it runs only after this call. */
-bool fake_start_proofs(struct proofs *proofs);
 /* Without a majority a proposal is ERR_TIMEOUT at once (nobody waits in a test), and nothing is applied. */
 void fake_majority(bool there_is_one);
 /* From here on the version gate can't be opened (store/level.h). Before a node starts. */

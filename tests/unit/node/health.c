@@ -2,9 +2,9 @@
 #include "node/health/health.h"
 #include "node/daemon/lifecycle.h"
 #include "node/restart.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
 #include <pthread.h>
-#include <sched.h>
 #include <stdatomic.h>
 
 static CK_FUNCTION_LIST real;
@@ -31,26 +31,11 @@ static CK_RV tell_info(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 	return rv;
 }
 
-static void open_house(void)
-{
-	if (house.node)
-		return;
-	house_prepare(&house);
-	house.config.answer_limit_ms = 3000;
-	house.config.restart_after_ms = 0;
-	house_start(&house, false);
-	talk_begin(&talk, &house, 0);
-	talk_create_slot(&talk, "health");
-	CU_ASSERT_EQUAL_FATAL(talk_login(&talk, CRATON__ROLE__ROLE_USER, USER_PIN), CKR_OK);
-	key = generate_token_key("key");
-}
+#define STEP_MS 50
 
-static bool comes_to(enum node_state state)
+static void await_state(enum node_state state)
 {
-	deadline_ms deadline = deadline_in(60000);
-	while (node_state(house.node) != state && !deadline_passed(deadline))
-		sched_yield();
-	return node_state(house.node) == state;
+	AWAIT_STEPPING(node_state_name(state), STEP_MS, node_state(house.node) == state);
 }
 
 static bool signs(void)
@@ -81,8 +66,7 @@ static atomic_bool sign_hangs, random_hangs, is_inside, is_let_go;
 static void hang(void)
 {
 	is_inside = true;
-	while (!is_let_go)
-		sched_yield();
+	AWAIT("the test to let the call return", is_let_go);
 }
 
 static CK_RV sign(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *out, CK_ULONG *out_size)
@@ -101,10 +85,40 @@ static void refuses(CK_RV rv, int times)
 	refusals = times;
 }
 
+static atomic_bool generation_fails, unwrap_fails;
+
+static void set_up(void)
+{
+	house_prepare(&house);
+	house.keeps_health_threads = true;
+	house.config.restart_after_ms = 0;
+}
+
+/* A new node for each case, so that no check of the token is left over from another. */
+static void start_node(void)
+{
+	is_let_go = true;
+	house_stop(&house);
+	is_another = is_newer = sign_hangs = random_hangs = is_inside = is_let_go = generation_fails = unwrap_fails = false;
+	refusals = restarts = 0;
+	house_start(&house, false);
+	begin();
+	key = generate_token_key("key");
+	CU_ASSERT_TRUE_FATAL(signs()); /* the first use also signs with the keys of the domain */
+}
+
+/* The node checks a token that had trouble. It must have found it ill before it is well again: the finding could come at any time otherwise. */
+static void await_out_and_recover(void)
+{
+	await_state(NODE_TOKEN_OUT);
+	refusals = 0;
+	await_state(NODE_SERVING);
+}
+
 static void one_sessions_trouble_is_not_the_tokens(void)
 {
 	Craton__Fault fault;
-	open_house();
+	start_node();
 	uint64_t generation = token_generation(house.node->token);
 	CU_ASSERT_TRUE(signs());
 	refuses(CKR_SESSION_HANDLE_INVALID, 1);
@@ -118,16 +132,16 @@ static void one_sessions_trouble_is_not_the_tokens(void)
 static void a_token_that_fails_is_started_afresh_and_serves_again(void)
 {
 	Craton__Fault fault;
-	open_house();
+	start_node();
 	uint64_t generation = token_generation(house.node->token);
 	refuses(CKR_DEVICE_ERROR, ALWAYS);
 	mac_rv(&key, NULL, &fault);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
-	CU_ASSERT_TRUE(comes_to(NODE_TOKEN_OUT));
+	await_state(NODE_TOKEN_OUT);
 	mac_rv(&key, NULL, &fault);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
 	refusals = 0;
-	CU_ASSERT_TRUE(comes_to(NODE_SERVING));
+	await_state(NODE_SERVING);
 	CU_ASSERT_TRUE(signs()); /* its key is loaded anew */
 	CU_ASSERT_TRUE(token_generation(house.node->token) > generation);
 }
@@ -136,34 +150,28 @@ static void a_login_that_is_lost_is_made_again(void)
 {
 	CK_SESSION_HANDLE session;
 	Craton__Fault fault;
-	open_house();
+	start_node();
 	CU_ASSERT_EQUAL_FATAL(token_borrow(house.node->token, &session), CKR_OK);
 	CU_ASSERT_EQUAL(real.C_Logout(session), CKR_OK);
 	token_return(house.node->token, session, CKR_OK);
 	mac_rv(&key, NULL, &fault);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
-	deadline_ms deadline = deadline_in(60000);
-	while (!signs() && !deadline_passed(deadline))
-		sched_yield();
-	CU_ASSERT_TRUE(signs());
+	AWAIT_STEPPING("a signature", STEP_MS, signs());
 }
 
 /* "General error" is what some tokens say of odd arguments: where the token is well otherwise, the caller hears it. */
 static void a_doubtful_answer_is_the_callers_if_the_token_is_well(void)
 {
 	Craton__Fault fault;
-	open_house();
+	start_node();
 	refuses(CKR_GENERAL_ERROR, 1);
 	CU_ASSERT_EQUAL(mac_rv(&key, NULL, &fault), CKR_GENERAL_ERROR);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NONE);
 	refuses(CKR_GENERAL_ERROR, ALWAYS);
 	mac_rv(&key, NULL, &fault);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
-	refusals = 0;
-	CU_ASSERT_TRUE(comes_to(NODE_SERVING));
+	await_out_and_recover();
 }
-
-static atomic_bool generation_fails, unwrap_fails;
 
 static CK_RV generate_pair_or_fail(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *public_, CK_ULONG public_count,
                                    CK_ATTRIBUTE *private_, CK_ULONG private_count, CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
@@ -207,7 +215,7 @@ static CK_RV unwrap_one(struct key *with, Craton__Fault *fault)
 static void nor_is_anything_wrong_with_curve_or_wrapped_key_where_the_token_is_ill(void)
 {
 	Craton__Fault fault;
-	open_house();
+	start_node();
 	struct key with = wrapping_key();
 	generation_fails = true;
 	CU_ASSERT_EQUAL(make_pair_on_a_curve(&fault), CKR_CURVE_NOT_SUPPORTED);
@@ -215,85 +223,71 @@ static void nor_is_anything_wrong_with_curve_or_wrapped_key_where_the_token_is_i
 	refuses(CKR_GENERAL_ERROR, ALWAYS);
 	make_pair_on_a_curve(&fault);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
-	refusals = 0;
 	generation_fails = false;
-	CU_ASSERT_TRUE(comes_to(NODE_SERVING));
+	await_out_and_recover();
 	CU_ASSERT_EQUAL(unwrap_one(&with, &fault), CKR_WRAPPED_KEY_INVALID);
 	unwrap_fails = true;
 	refuses(CKR_GENERAL_ERROR, ALWAYS);
 	unwrap_one(&with, &fault);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
-	refusals = 0;
 	unwrap_fails = false;
-	CU_ASSERT_TRUE(comes_to(NODE_SERVING));
+	await_out_and_recover();
 	reply_free(with.reply);
 }
 
-static bool is_started_afresh(void)
+static void swap_token(bool is_other_one)
 {
 	Craton__Fault fault;
-	deadline_ms deadline = deadline_in(60000);
 	uint64_t before = token_generation(house.node->token);
+	is_another = is_other_one;
 	refuses(CKR_DEVICE_ERROR, 1);
 	mac_rv(&key, NULL, &fault); /* it has trouble, so it is looked at */
-	while (token_generation(house.node->token) == before && !deadline_passed(deadline))
-		sched_yield();
-	return token_generation(house.node->token) != before && comes_to(NODE_SERVING);
+	AWAIT_STEPPING("the token to be reopened", STEP_MS, token_generation(house.node->token) != before);
+	await_state(NODE_SERVING);
 }
 
 static void another_token_in_its_place_means_a_new_beginning(void)
 {
-	open_house();
-	is_another = true;
-	CU_ASSERT_TRUE(is_started_afresh());
+	start_node();
+	swap_token(true);
 	CU_ASSERT_EQUAL(restarts, 1);
 	CU_ASSERT_EQUAL(domain_probe(house.node->domain), CKR_OK);
-	is_another = false; /* the one that was tried is back */
-	CU_ASSERT_TRUE(is_started_afresh());
+	swap_token(false); /* the one that was tried is back */
 	CU_ASSERT_EQUAL(restarts, 1);
 }
 
-static bool goes_out_and_comes_back(void)
+static void remove_and_insert_token(void)
 {
 	refuses(CKR_DEVICE_REMOVED, ALWAYS);
 	signs();
-	bool is_out = comes_to(NODE_TOKEN_OUT);
-	refusals = 0;
-	return is_out && comes_to(NODE_SERVING);
+	await_out_and_recover();
 }
 
 /* What was found out about it may not be so any more. */
 static void so_does_new_firmware(void)
 {
-	open_house();
-	int before = restarts;
+	start_node();
 	CK_BYTE minor = token_info(house.node->token).firmwareVersion.minor;
 	is_newer = true;
-	CU_ASSERT_TRUE(goes_out_and_comes_back());
-	CU_ASSERT_EQUAL(restarts, before + 1);
+	remove_and_insert_token();
+	CU_ASSERT_EQUAL(restarts, 1);
 	CU_ASSERT_EQUAL(token_info(house.node->token).firmwareVersion.minor, minor + 1); /* what is said of it is the newest, too */
 	is_newer = false;
-	CU_ASSERT_TRUE(goes_out_and_comes_back());
-	CU_ASSERT_EQUAL(restarts, before + 1);
+	remove_and_insert_token();
+	CU_ASSERT_EQUAL(restarts, 1);
 }
 
 static void a_leader_without_its_token_hands_over_again_and_again(void)
 {
-	open_house();
+	start_node();
 	refuses(CKR_DEVICE_REMOVED, ALWAYS);
 	signs();
 	unsigned before = fake_transfers();
-	deadline_ms deadline = deadline_in(60000);
-	while (fake_transfers() < before + 2 && !deadline_passed(deadline))
-		sched_yield();
-	CU_ASSERT_TRUE(fake_transfers() >= before + 2);
+	AWAIT_STEPPING("two attempts to hand over", STEP_MS, fake_transfers() >= before + 2);
 	CU_ASSERT_TRUE(fake_declines()); /* so that nobody whose token is out, too, hands leadership back */
 	refusals = 0;
-	CU_ASSERT_TRUE(comes_to(NODE_SERVING));
-	deadline = deadline_in(60000);
-	while (fake_declines() && !deadline_passed(deadline))
-		sched_yield();
-	CU_ASSERT_FALSE(fake_declines());
+	await_state(NODE_SERVING);
+	AWAIT_STEPPING("the node to accept leadership", STEP_MS, !fake_declines());
 }
 
 static CK_RV generate_random(CK_SESSION_HANDLE session, CK_BYTE *out, CK_ULONG size)
@@ -335,34 +329,31 @@ static void a_call_that_does_not_return_takes_the_token_out_until_it_does(void)
 {
 	Craton__Fault fault, its_fault;
 	pthread_t thread;
-	open_house();
-	is_inside = is_let_go = false;
+	start_node();
 	random_hangs = true;
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, ask_for_random, &its_fault), 0);
-	CU_ASSERT_TRUE(comes_to(NODE_TOKEN_HANGS));
-	CU_ASSERT_TRUE(is_inside);
+	AWAIT("the call to enter the token", is_inside);
+	stepped_clock_advance(house.config.answer_limit_ms);
+	await_state(NODE_TOKEN_HANGS);
 	mac_rv(&key, NULL, &fault); /* at once, and without the token */
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
 	is_let_go = true;
 	pthread_join(thread, NULL);
 	CU_ASSERT_EQUAL(its_fault, CRATON__FAULT__FAULT_NONE);
-	CU_ASSERT_TRUE(comes_to(NODE_SERVING));
+	await_state(NODE_SERVING);
 	CU_ASSERT_TRUE(signs());
-	random_hangs = false;
 }
 
 /* The node's own thread is in a token that has just begun to hang. */
 static void leadership_is_handed_over_before_anybody_in_the_token_is_waited_for(void)
 {
-	open_house();
-	is_inside = is_let_go = false;
+	start_node();
 	sign_hangs = true;
 	health_tell(house.node->health);
-	deadline_ms deadline = deadline_in(60000);
-	while (!is_inside && !deadline_passed(deadline))
-		sched_yield();
-	CU_ASSERT_TRUE(is_inside);
-	node_stop(house.node, deadline_in(10000));
+	AWAIT_STEPPING("the check to enter the token", STEP_MS, is_inside);
+	stepped_clock_expire_waits(true);
+	node_stop(house.node, deadline_in(PATIENCE_MS));
+	stepped_clock_expire_waits(false);
 	CU_ASSERT_TRUE(fake_stopped_in_time());
 	is_let_go = true;
 }
@@ -371,17 +362,23 @@ static void leadership_is_handed_over_before_anybody_in_the_token_is_waited_for(
 static void a_node_is_not_closed_around_a_call_that_is_in_its_token(void)
 {
 	CK_SESSION_HANDLE session;
-	open_house();
-	house.config.stop_ms = 0;
+	start_node();
+	AWAIT("the health threads to end", health_stop(house.node->health, deadline_in(0)));
 	CU_ASSERT_EQUAL_FATAL(token_borrow(house.node->token, &session), CKR_OK);
+	stepped_clock_expire_waits(true);
 	CU_ASSERT_FALSE_FATAL(node_close(house.node));
+	stepped_clock_expire_waits(false);
 	token_return(house.node->token, session, CKR_OK);
 	CU_ASSERT_TRUE(node_close(house.node));
 	house.node = NULL;
+}
+
+static void tear_down(void)
+{
 	house_close(&house);
 }
 
-TESTS("node health", SAY(one_sessions_trouble_is_not_the_tokens), SAY(a_token_that_fails_is_started_afresh_and_serves_again),
+TESTS_WITH("node health", set_up, tear_down, SAY(one_sessions_trouble_is_not_the_tokens), SAY(a_token_that_fails_is_started_afresh_and_serves_again),
       SAY(a_login_that_is_lost_is_made_again), SAY(a_doubtful_answer_is_the_callers_if_the_token_is_well),
       SAY(nor_is_anything_wrong_with_curve_or_wrapped_key_where_the_token_is_ill),
       SAY(another_token_in_its_place_means_a_new_beginning), SAY(so_does_new_firmware),

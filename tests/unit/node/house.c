@@ -4,13 +4,14 @@
 #include "base/file.h"
 #include "base/id.h"
 #include "base/log.h"
+#include "node/admin/founding.h"
 #include "node/daemon/lifecycle.h"
+#include "node/health/health.h"
 #include "node/server/dispatch.h"
 #include "store/members.h"
 #include "tests/support/reserved_port.h"
 #include <fcntl.h>
 #include <ftw.h>
-#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -50,18 +51,21 @@ void house_write(const struct node_house *house, const char *name, const char *t
 
 void house_settings(struct node_house *house, const char *more)
 {
-	char text[4096];
+	char text[4096], limits[128] = "";
 	struct complaint complaint = { "" };
+	if (!strstr(more, "[limits]"))
+		snprintf(limits, sizeof limits, "[limits]\nhello = 60s\nframe = %dms\ncommand = %dms\nstop = %dms\n", PATIENCE_MS, PATIENCE_MS, PATIENCE_MS);
 	node_config_release(&house->config);
 	snprintf(text, sizeof text,
 	         "[node]\nid = 1\nname = a\nstate = state\n"
 	         "[raft]\nlisten = 127.0.0.1:%u\nsecret_file = secret\nelection = 200ms\nheartbeat = 20ms\n"
 	         "[founder a]\nid = 1\naddress = 127.0.0.1:%u\n"
 	         "[tls]\nauthority = %s\ncertificate = %s\nkey = %s\n"
-	         "[token]\nmodule = %s\nuri = pkcs11:token=a\npin_file = pin\n"
+	         "[token]\nmodule = %s\nuri = pkcs11:token=a\npin_file = pin\nanswer_limit = 600s\ngenerate_limit = 3600s\n"
+	         "[http]\nlisten = off\n%s"
 	         "[listen]\nunix = socket\n%s", house->raft_port, house->raft_port,
 	         test_authority_file(house->authority, "authority", "crt"), test_authority_file(house->authority, "a", "crt"),
-	         test_authority_file(house->authority, "a", "key"), softhsm_module(), more);
+	         test_authority_file(house->authority, "a", "key"), softhsm_module(), limits, more);
 	house_write(house, "cratond.conf", text, 0600);
 	must(node_config_parse(house_file(house, "cratond.conf"), text, strlen(text), &house->config, &complaint), &complaint,
 	     "settings");
@@ -76,6 +80,16 @@ static int remove_one(const char *path, const struct stat *st, int type, struct 
 void house_forget(struct node_house *house)
 {
 	nftw(house_file(house, "state"), remove_one, 16, FTW_DEPTH | FTW_PHYS);
+}
+
+static int remove_unless_probe(const char *path, const struct stat *st, int type, struct FTW *ftw)
+{
+	return ftw->level == 0 || strcmp(path + ftw->base, "probe") == 0 ? 0 : remove_one(path, st, type, ftw);
+}
+
+void house_forget_cluster(struct node_house *house)
+{
+	nftw(house_file(house, "state"), remove_unless_probe, 16, FTW_DEPTH | FTW_PHYS);
 }
 
 void house_mend(struct node_house *house)
@@ -109,12 +123,14 @@ void house_keep_gate_closed(void)
 	gate_stays_closed = true;
 }
 
-/* What the node proposes by itself when it founds its cluster is done before a test counts proposals, or refuses one. */
-static void await_gate(struct node *node)
+/* Runs the routines that found a cluster. True when they have nothing left to propose. */
+static bool found_cluster(struct node *node)
 {
-	deadline_ms deadline = deadline_in(30000);
-	while (!gate_stays_closed && !directory_members_version(node->directory) && !deadline_passed(deadline))
-		sched_yield();
+	struct id cluster;
+	routines_run_turn(node->founding);
+	routines_run_turn(node->gate);
+	bool is_settled = routines_run_turn(node->membership) > 0;
+	return is_settled && founding_cluster_id(node, &cluster) && (gate_stays_closed || directory_members_version(node->directory));
 }
 
 void house_start(struct node_house *house, bool serves)
@@ -124,8 +140,10 @@ void house_start(struct node_house *house, bool serves)
 	if (serves)
 		must(server_open(&house->config, false, &house->server, &complaint), &complaint, "opening the doors");
 	must(node_start(house->node, &complaint), &complaint, "starting the node");
-	node_await_token(house->node, DEADLINE_NEVER);
-	await_gate(house->node);
+	AWAIT("the token to be probed", node_await_token(house->node, deadline_in(0)));
+	if (!house->keeps_health_threads)
+		AWAIT("the health threads to end", health_stop(house->node->health, deadline_in(0)));
+	AWAIT("the cluster to be founded", found_cluster(house->node));
 	if (serves)
 		must(server_start(house->server, house->node, &complaint), &complaint, "letting clients in");
 }
@@ -133,9 +151,9 @@ void house_start(struct node_house *house, bool serves)
 void house_stop(struct node_house *house)
 {
 	if (house->server)
-		CU_ASSERT_TRUE(server_stop(house->server, deadline_in(5000)));
+		CU_ASSERT_TRUE(server_stop(house->server, deadline_in(PATIENCE_MS)));
 	if (house->node)
-		node_stop(house->node, deadline_in(1000));
+		node_stop(house->node, deadline_in(PATIENCE_MS));
 	server_close(house->server);
 	node_close(house->node);
 	house->server = NULL;
@@ -144,10 +162,22 @@ void house_stop(struct node_house *house)
 
 void house_clear(struct node_house *house)
 {
+	if (!house->authority)
+		return;
 	node_config_release(&house->config);
 	test_authority_destroy(house->authority);
+	house->authority = NULL;
 	softhsm_stop(&house->softhsm);
 	nftw(house->folder, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+}
+
+void house_renew(struct node_house *house)
+{
+	if (!house->authority)
+		house_prepare(house);
+	house_stop(house);
+	house_forget_cluster(house);
+	house_start(house, false);
 }
 
 void house_open(struct node_house *house, bool serves)

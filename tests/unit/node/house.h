@@ -1,5 +1,6 @@
 /* One node in a test: a SoftHSM token in a domain of its own, an authority, settings, and the node itself, whose
- * consensus is fake_consensus.h or the real one, as the test was linked. */
+ * consensus is fake_consensus.h or the real one, as the test was linked. A started node has no background thread of its own unless the
+ * test asks for it: see routines.h and keeps_health_threads. Its timeouts are PATIENCE_MS or longer. */
 #pragma once
 #include "node/node.h"
 #include "node/request/context.h"
@@ -7,6 +8,7 @@
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include "tests/support/softhsm.h"
+#include "tests/unit/node/routines.h"
 
 #define SO_PIN "so-pin-1"
 #define USER_PIN "user-pin-1"
@@ -16,6 +18,7 @@ struct node_house {
 	struct test_authority *authority;
 	char folder[64];
 	unsigned raft_port;
+	bool keeps_health_threads; /* set after house_prepare; otherwise house_start ends them once they have opened the token */
 	struct node_config config;
 	struct node *node;
 	struct server *server;
@@ -27,12 +30,16 @@ void house_prepare(struct node_house *house);
 void house_mend(struct node_house *house);
 /* The node begins anew, as if it had never been a member. */
 void house_forget(struct node_house *house);
+/* The same, but it remembers what its token can do, which saves the probe. */
+void house_forget_cluster(struct node_house *house);
 /* Settings anew, with more lines at the end: "[limits]\nhello = 200ms\n". Also as the file cratond.conf. */
 void house_settings(struct node_house *house, const char *more);
-/* Opens and starts the node; and lets clients in, if `serves`. */
+/* Opens and starts the node, founds its cluster and opens the version gate; and lets clients in, if `serves`. */
 void house_start(struct node_house *house, bool serves);
 void house_stop(struct node_house *house);
-void house_clear(struct node_house *house);
+void house_clear(struct node_house *house); /* accepts a house that was not prepared */
+/* A running node in a new cluster, whether the house is open or not. The fake consensus forgets its faults. */
+void house_renew(struct node_house *house);
 /* A node is then not waited for until its version gate is open: fake_keep_gate_closed. */
 void house_keep_gate_closed(void);
 /* house_prepare and house_start. */

@@ -18,10 +18,11 @@ static void a_key_is_made_found_used_and_destroyed(void)
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_UNKNOWN_OBJECT);
 }
 
-/* A token without memory for another key, until one is taken out; by whoever makes one, not by who tidies up beside. */
+/* A token without memory for another key, until one is taken out. */
 static CK_C_GenerateKey generate_really;
 static CK_C_DestroyObject destroy_really;
-static _Thread_local bool is_full;
+static bool is_full;
+static atomic_uint destructions;
 
 static CK_RV generate_if_there_is_room(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *attributes, CK_ULONG count,
                                        CK_OBJECT_HANDLE *out)
@@ -32,6 +33,7 @@ static CK_RV generate_if_there_is_room(CK_SESSION_HANDLE session, CK_MECHANISM *
 static CK_RV destroy_and_make_room(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
 {
 	is_full = false;
+	destructions++;
 	return destroy_really(session, object);
 }
 
@@ -76,16 +78,33 @@ static void key_creation_succeeds_when_unused_new_keys_fill_the_token(void)
 {
 	Craton__Fault fault;
 	begin();
-	if (!token_traits(house.node->token).shares_objects)
-		return; /* new keys don't wait there for their first use */
 	key_cache_remove_all(house.node->key_cache);
 	key_cache_clean(house.node->key_cache);
 	struct id unused = generate_token_key("unused");
-	is_full = true;
+	is_full = token_traits(house.node->token).shares_objects; /* on other tokens a new key takes no memory until its first use */
 	struct id next = generate_token_key("next");
 	CU_ASSERT_FALSE(is_full);
 	CU_ASSERT_EQUAL(mac_rv(&unused, NULL, &fault), CKR_OK);
 	CU_ASSERT_EQUAL(mac_rv(&next, NULL, &fault), CKR_OK);
+}
+
+/* Twice, because the thread's first turn needs no waking. */
+static void housekeeping_removes_destroyed_keys_from_the_token(void)
+{
+	Craton__Fault fault;
+	house_renew(&house);
+	begin();
+	struct id ids[] = { generate_token_key("first"), generate_token_key("second") };
+	for (size_t i = 0; i < 2; i++)
+		CU_ASSERT_EQUAL(mac_rv(&ids[i], NULL, &fault), CKR_OK);
+	routines_run_turn(house.node->housekeeping);
+	routines_start_thread(house.node->housekeeping);
+	for (size_t i = 0; i < 2; i++) {
+		unsigned before = destructions;
+		CU_ASSERT_EQUAL(destroy(&ids[i], &fault), CKR_OK);
+		AWAIT("the key to leave the token", destructions > before);
+	}
+	house_renew(&house);
 }
 
 static void the_same_request_again_is_the_same_key(void)
@@ -402,14 +421,15 @@ static void a_pair_that_cannot_be_made_is_refused_by_its_right_name(void)
 	CU_ASSERT_EQUAL(curve_rv("\x06\x08\x2a\x86", 4), CKR_DOMAIN_PARAMS_INVALID);
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node keys", SAY(a_key_is_made_found_used_and_destroyed),
+TESTS_WITH("node keys", NULL, tear_down, SAY(a_key_is_made_found_used_and_destroyed),
       SAY(where_the_token_is_full_keys_that_nobody_has_in_hand_make_room),
       SAY(key_creation_succeeds_when_unused_new_keys_fill_the_token),
+      SAY(housekeeping_removes_destroyed_keys_from_the_token),
       SAY(the_same_request_again_is_the_same_key),
       SAY(the_same_request_after_a_restore_is_the_same_key),
       SAY(a_request_that_another_node_finished_first_answers_what_it_made),
@@ -422,5 +442,4 @@ TESTS("node keys", SAY(a_key_is_made_found_used_and_destroyed),
       SAY(so_is_one_that_two_nodes_made_at_once),
       SAY(a_carried_public_key_cannot_be_forged),
       SAY(a_key_of_a_hundred_megabytes_is_refused_at_once),
-      SAY(a_pair_that_cannot_be_made_is_refused_by_its_right_name),
-      SAY(the_end))
+      SAY(a_pair_that_cannot_be_made_is_refused_by_its_right_name))

@@ -82,13 +82,15 @@ static void shell(const char *format, const char *a, const char *b)
 	CU_ASSERT_EQUAL(system(command), 0);
 }
 
+static void set_up(void)
+{
+	secret = secret_create("0123456789abcdef0123456789abcdef", 32);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(top));
+}
+
 static void begin(void)
 {
 	static unsigned number;
-	if (!secret) {
-		secret = secret_create("0123456789abcdef0123456789abcdef", 32);
-		CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(top));
-	}
 	snprintf(folder, sizeof folder, "%s/%u", top, ++number);
 	snprintf(copy, sizeof copy, "%s/%u-copy", top, number);
 	CU_ASSERT_EQUAL(file_make_folder(folder, 0700), ERR_OK);
@@ -271,14 +273,14 @@ static void death_at_any_step_accuses_nobody(void)
 	CU_ASSERT(deaths >= 2 * 2 * 8);
 }
 
-static void the_folders_are_removed(void)
+static void tear_down(void)
 {
 	shell("rm -rf '%s'%s", top, "");
 	secret_destroy(secret);
 }
 
-TESTS("node: last run", SAY(its_own_folder_is_known_however_it_ended), SAY(an_older_copy_has_forgotten),
+TESTS_WITH("node: last run", set_up, tear_down, SAY(its_own_folder_is_known_however_it_ended), SAY(an_older_copy_has_forgotten),
       SAY(a_device_that_was_set_back_is_noticed_by_the_tokens_count), SAY(a_folder_may_be_moved_after_a_clean_stop),
       SAY(one_copied_from_a_running_node_has_forgotten), SAY(another_token_accuses_nobody),
       SAY(a_folder_of_a_program_that_did_not_count_goes_on), SAY(a_file_that_was_altered_is_not_believed),
-      SAY(death_at_any_step_accuses_nobody), SAY(the_folders_are_removed))
+      SAY(death_at_any_step_accuses_nobody))

@@ -1,18 +1,9 @@
 /* PINs and tickets of a virtual slot: what a wrong one costs, and how long a right one is good. */
 #include "base/clock.h"
 #include "node/login/guess.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/node/pin_asks.h"
-#include <stdatomic.h>
 #include <string.h>
-
-/* Time passes as a test says: linked with --wrap. */
-static atomic_llong ahead_ms;
-int64_t __real_clock_wall_ms(void);
-int64_t __wrap_clock_wall_ms(void);
-int64_t __wrap_clock_wall_ms(void)
-{
-	return __real_clock_wall_ms() + atomic_load(&ahead_ms);
-}
 
 /* The same slot, as another client sees it. */
 static struct talk as(const char *name)
@@ -68,7 +59,7 @@ static void a_lock_expires(void)
 		CU_ASSERT_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_PIN_LOCKED);
 	CU_ASSERT_EQUAL(set_pin(USER, USER_PIN, "a new pin"), CKR_PIN_LOCKED);
 	CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED, CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_LOCKED);
-	ahead_ms += GUESS_LOCK_MS;
+	stepped_clock_advance(GUESS_LOCK_MS);
 	CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED, CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY);
 	CU_ASSERT_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_OK);
 	CU_ASSERT_EQUAL(pin_flags() & LOW_FINAL_LOCKED, 0);
@@ -422,12 +413,12 @@ static void a_slot_that_is_not_there_has_no_login(void)
 	CU_ASSERT_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_SLOT_ID_INVALID);
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node login", SAY(a_label_is_printable_and_short), SAY(each_role_has_its_pin), SAY(a_lock_expires),
+TESTS_WITH("node login", NULL, tear_down, SAY(a_label_is_printable_and_short), SAY(each_role_has_its_pin), SAY(a_lock_expires),
       SAY(a_client_locks_no_other_and_no_other_clears_its_count), SAY(guessing_under_many_names_stops_strangers_alone),
       SAY(whatever_shows_a_pin_counts), SAY(a_client_unlocks_nothing_itself), SAY(the_so_unlocks_by_setting_a_new_pin), SAY(without_a_majority_one_wrong_pin_passes),
       SAY(one_request_id_is_no_shelter_for_many_guesses), SAY(a_patient_guesser_holds_nobody_up), SAY(right_pin_clears_the_count_while_contact_lapses),
@@ -436,4 +427,4 @@ TESTS("node login", SAY(a_label_is_printable_and_short), SAY(each_role_has_its_p
       SAY(a_pins_length_has_bounds), SAY(only_the_so_initialises_the_users_pin),
       SAY(initialising_the_token_needs_the_so_pin_and_forgets_the_user), SAY(an_so_pin_that_is_replaced_meanwhile_initialises_nothing),
       SAY(the_users_may_be_changed_meanwhile), SAY(a_ticket_of_one_slot_is_no_use_in_another),
-      SAY(a_slot_that_is_not_there_has_no_login), SAY(the_end))
+      SAY(a_slot_that_is_not_there_has_no_login))

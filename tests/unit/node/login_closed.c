@@ -2,10 +2,14 @@
 #include "tests/unit/node/pin_asks.h"
 #include <string.h>
 
-static void the_gate_is_closed(void)
+static void keep_gate_closed(void)
 {
 	fake_keep_gate_closed();
 	house_keep_gate_closed();
+}
+
+static void the_gate_is_closed(void)
+{
 	begin();
 	CU_ASSERT_EQUAL(directory_level(house.node->directory), LEVEL_FIRST);
 }
@@ -117,12 +121,12 @@ static void what_needs_the_gate_says_so(void)
 	reply_free(reply);
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node login, gate closed", SAY(the_gate_is_closed), SAY(a_wrong_pin_is_counted_and_a_right_one_clears_the_count),
+TESTS_WITH("node login, gate closed", keep_gate_closed, tear_down, SAY(the_gate_is_closed), SAY(a_wrong_pin_is_counted_and_a_right_one_clears_the_count),
       SAY(too_many_wrong_pins_lock_it), SAY(without_a_majority_guesses_are_counted_here), SAY(what_was_counted_late_is_counted_once),
       SAY(a_new_pin_makes_older_tickets_void_but_not_its_makers), SAY(a_retried_change_of_pin_is_the_same_change),
-      SAY(what_needs_the_gate_says_so), SAY(the_end))
+      SAY(what_needs_the_gate_says_so))

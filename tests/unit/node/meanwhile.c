@@ -163,10 +163,10 @@ static void a_pin_that_was_changed_meanwhile_is_changed_and_no_guess_was_wrong(v
 	CU_ASSERT_EQUAL(talk_login(&talk, CRATON__ROLE__ROLE_USER, "new-pin!"), CKR_OK);
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node meanwhile", SAY(what_was_destroyed_meanwhile_is_destroyed), SAY(what_was_set_for_good_meanwhile_is_set), SAY(a_change_says_as_of_when_it_was_asked_for),
-      SAY(a_pin_that_was_changed_meanwhile_is_changed_and_no_guess_was_wrong), SAY(the_end))
+TESTS_WITH("node meanwhile", NULL, tear_down, SAY(what_was_destroyed_meanwhile_is_destroyed), SAY(what_was_set_for_good_meanwhile_is_set), SAY(a_change_says_as_of_when_it_was_asked_for),
+      SAY(a_pin_that_was_changed_meanwhile_is_changed_and_no_guess_was_wrong))

@@ -40,7 +40,11 @@ static void signature_looks_its_mechanism_up_once(void)
 	if (look_ups != 1)
 		printf("\n\tlook_ups=%u", look_ups);
 	CU_ASSERT_EQUAL(look_ups, 1);
+}
+
+static void tear_down(void)
+{
 	house_close(&house);
 }
 
-TESTS("node: mechanism", SAY(signature_looks_its_mechanism_up_once))
+TESTS_WITH("node: mechanism", NULL, tear_down, SAY(signature_looks_its_mechanism_up_once))

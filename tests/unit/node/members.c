@@ -1,7 +1,7 @@
 /* Requests of administrators that change the cluster's members, and the configuration that follows. A real node; consensus in memory. */
 #include "node/admin/member.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
-#include <sched.h>
 #include <string.h>
 
 #define TEXT(literal) (char *)(uintptr_t)(literal)
@@ -72,11 +72,10 @@ static const char *look(uint64_t id)
 	return text;
 }
 
-static void await(uint64_t id, const char *text)
+/* Lets the configuration follow the records. */
+static void check_settled(uint64_t id, const char *text)
 {
-	deadline_ms deadline = deadline_in(30000);
-	while (strcmp(look(id), text) != 0 && !deadline_passed(deadline))
-		sched_yield();
+	AWAIT("the last change of the configuration", routines_run_turn(house.node->membership) > 0);
 	CU_ASSERT_STRING_EQUAL(look(id), text);
 }
 
@@ -84,13 +83,24 @@ static uint64_t join(const char *name, const char *address, bool learner)
 {
 	uint64_t id = add(name, address, learner);
 	CU_ASSERT_NOT_EQUAL_FATAL(id, 0);
-	CU_ASSERT_EQUAL(member_admitted(house.node, id, deadline_in(10000)), ERR_OK);
+	CU_ASSERT_EQUAL(member_admitted(house.node, id, deadline_in(PATIENCE_MS)), ERR_OK);
 	return id;
+}
+
+/* A new cluster of a, b and c, or of the first of them, with the ids 1, 2 and 3. */
+static void begin_with_voters(unsigned count)
+{
+	house_renew(&house);
+	begin();
+	if (count > 1)
+		check_settled(join("b", "hsm-b:7410", false), "b hsm-b:7410 voter");
+	if (count > 2)
+		check_settled(join("c", "hsm-c:7410", false), "c hsm-c:7410 voter");
 }
 
 static void founder_has_a_record(void)
 {
-	begin();
+	begin_with_voters(1);
 	CU_ASSERT_PTR_NOT_NULL(strstr(look(1), "voter"));
 	Craton__Reply *reply = list();
 	CU_ASSERT_EQUAL(reply->member_list->n_members, 1);
@@ -101,29 +111,29 @@ static void founder_has_a_record(void)
 
 static void added_member_votes_after_its_token_was_admitted(void)
 {
-	begin();
+	begin_with_voters(1);
 	CU_ASSERT_EQUAL(add("b", "hsm-b:7410", false), 2);
 	CU_ASSERT_EQUAL(add("b", "hsm-b:7410", false), 2);
 	CU_ASSERT_STRING_EQUAL(look(2), "b hsm-b:7410 out");
-	CU_ASSERT_EQUAL(member_admitted(house.node, 2, deadline_in(10000)), ERR_OK);
-	await(2, "b hsm-b:7410 voter");
-	CU_ASSERT_EQUAL(member_admitted(house.node, 2, deadline_in(10000)), ERR_OK);
-	CU_ASSERT_EQUAL(member_admitted(house.node, 99, deadline_in(10000)), ERR_NOT_FOUND);
+	CU_ASSERT_EQUAL(member_admitted(house.node, 2, deadline_in(PATIENCE_MS)), ERR_OK);
+	check_settled(2, "b hsm-b:7410 voter");
+	CU_ASSERT_EQUAL(member_admitted(house.node, 2, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL(member_admitted(house.node, 99, deadline_in(PATIENCE_MS)), ERR_NOT_FOUND);
 }
 
 static void learner_votes_when_it_is_promoted(void)
 {
-	begin();
+	begin_with_voters(2);
 	uint64_t id = join("c", "hsm-c:7410", true);
-	await(id, "c hsm-c:7410 learner");
+	check_settled(id, "c hsm-c:7410 learner");
 	CU_ASSERT_EQUAL(promote("c"), id);
-	await(id, "c hsm-c:7410 voter");
+	check_settled(id, "c hsm-c:7410 voter");
 	CU_ASSERT_EQUAL(promote("c"), id);
 }
 
 static void moved_member_has_its_new_address(void)
 {
-	begin();
+	begin_with_voters(3);
 	CU_ASSERT_EQUAL(move("c", "[::1]:7411"), 3);
 	CU_ASSERT_STRING_EQUAL(look(3), "c [::1]:7411 voter");
 	CU_ASSERT_EQUAL(move("c", "hsm-b:7410"), 0);
@@ -133,23 +143,25 @@ static void moved_member_has_its_new_address(void)
 
 static void removed_member_leaves_and_its_id_stays_taken(void)
 {
-	begin();
+	begin_with_voters(3);
 	CU_ASSERT_EQUAL(remove_member("c"), 3);
 	CU_ASSERT_EQUAL(remove_member("c"), 3);
 	CU_ASSERT_EQUAL(remove_member("z"), 0);
-	await(3, "c [::1]:7411 out");
+	check_settled(3, "c hsm-c:7410 out");
 	CU_ASSERT_TRUE(directory_has_removed(house.node->directory, 3));
 	CU_ASSERT_FALSE(directory_has_removed(house.node->directory, 2));
 	CU_ASSERT_EQUAL(join("c", "hsm-c:7410", false), 4);
-	await(4, "c hsm-c:7410 voter");
+	check_settled(4, "c hsm-c:7410 voter");
 }
 
 static void removal_that_costs_the_majority_is_refused(void)
 {
-	begin();
-	CU_ASSERT_EQUAL(remove_member("c"), 4);
-	await(4, "c hsm-c:7410 out");
+	begin_with_voters(3);
+	CU_ASSERT_EQUAL(remove_member("c"), 3);
+	check_settled(3, "c hsm-c:7410 out");
+	stepped_clock_expire_waits(true);
 	CU_ASSERT_EQUAL(remove_member("b"), 0);
+	stepped_clock_expire_waits(false);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "without b"));
 	CU_ASSERT_STRING_EQUAL(look(2), "b hsm-b:7410 voter");
 }
@@ -157,30 +169,29 @@ static void removal_that_costs_the_majority_is_refused(void)
 /* The request of a client that asks again may come after others have gone on. */
 static void late_retry_of_a_removal_spares_the_successor(void)
 {
-	begin();
+	begin_with_voters(2);
 	uint64_t first = join("d", "hsm-d:7410", false);
-	await(first, "d hsm-d:7410 voter");
+	check_settled(first, "d hsm-d:7410 voter");
 	talk.request = id_random();
 	talk.keep_request = true;
 	CU_ASSERT_EQUAL(remove_member("d"), first);
 	talk.keep_request = false;
 	struct id removal = talk.request;
-	await(first, "d hsm-d:7410 out"); /* until then its name is taken */
-	await(first, "d hsm-d:7410 out");
+	check_settled(first, "d hsm-d:7410 out"); /* until then its name is taken */
 	uint64_t second = join("d", "hsm-d:7410", false);
 	CU_ASSERT_NOT_EQUAL(second, first);
 	talk.request = removal;
 	talk.keep_request = true;
 	CU_ASSERT_NOT_EQUAL(remove_member("d"), 0);
 	talk.keep_request = false;
-	await(second, "d hsm-d:7410 voter");
+	check_settled(second, "d hsm-d:7410 voter");
 }
 
 static void names_and_addresses_are_checked(void)
 {
 	static const char *const names[] = { "", "a b", "x/y", "n\n" };
 	static const char *const addresses[] = { "", "hsm-e", "hsm-e:", "hsm-e:0", "unix:/run/e", "hsm-e:99999", ":7410" };
-	begin();
+	begin_with_voters(2);
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		CU_ASSERT_EQUAL(add(names[i], "hsm-e:7410", false), 0);
 	for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++)
@@ -192,7 +203,8 @@ static void names_and_addresses_are_checked(void)
 static void clients_learn_where_applications_are_served_and_which_members_were_removed(void)
 {
 	size_t removed = 0;
-	begin();
+	begin_with_voters(3);
+	CU_ASSERT_EQUAL(remove_member("c"), 3);
 	talk.client.may_administer = false;
 	Craton__Reply *reply = list();
 	for (size_t i = 0; i < reply->member_list->n_members; i++) {
@@ -209,7 +221,7 @@ static void clients_learn_where_applications_are_served_and_which_members_were_r
 
 static void node_without_majority_says_how_many_it_reaches(void)
 {
-	begin();
+	begin_with_voters(3);
 	Craton__StatusRequest body = CRATON__STATUS_REQUEST__INIT;
 	REQUEST(STATUS, status, body);
 	Craton__Reply *reply = talk_ask(&talk, &request);
@@ -222,12 +234,12 @@ static void node_without_majority_says_how_many_it_reaches(void)
 	fake_majority(true);
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node: members",
+TESTS_WITH("node: members", NULL, tear_down,
 	SAY(founder_has_a_record),
 	SAY(added_member_votes_after_its_token_was_admitted),
 	SAY(learner_votes_when_it_is_promoted),
@@ -237,5 +249,4 @@ TESTS("node: members",
 	SAY(late_retry_of_a_removal_spares_the_successor),
 	SAY(names_and_addresses_are_checked),
 	SAY(clients_learn_where_applications_are_served_and_which_members_were_removed),
-	SAY(node_without_majority_says_how_many_it_reaches),
-	SAY(the_end))
+	SAY(node_without_majority_says_how_many_it_reaches))

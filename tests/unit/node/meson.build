@@ -14,67 +14,70 @@ foreach name, part : {
 endforeach
 foreach file : ['command_audit', 'config', 'founders', 'joining', 'gate', 'membership', 'last_run', 'monitor', 'proof', 'signals', 'ticket']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_dep, cunit]),
-    suite: ['unit', 'node'])
+    suite: ['unit', 'node'], timeout: 300)
 endforeach
 # Pure: links the rules and what is below them.
 foreach file : ['rules_keys', 'rules_making', 'rules_objects', 'rules_use']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [rules_dep, cunit]), suite: ['unit', 'node'])
+  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [rules_dep, cunit]), suite: ['unit', 'node'], timeout: 300)
 endforeach
 test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [node_dep, manual_support_dep, cunit]),
-  args: [meson.project_source_root()], suite: ['unit', 'node'])
+  args: [meson.project_source_root()], suite: ['unit', 'node'], timeout: 300)
 test('node: enrolment', executable('test-node-enrolment', 'enrolment.c', include_directories: top,
-  dependencies: [node_dep, certificates_support_dep, cunit]), suite: ['unit', 'node'])
+  dependencies: [node_dep, certificates_support_dep, cunit]), suite: ['unit', 'node'], timeout: 300)
 
 # A whole node on a SoftHSM token.
-node_house_lib = static_library('node-house', 'house.c', include_directories: top,
+node_house_lib = static_library('node-house', 'house.c', 'routines.c', include_directories: top,
   dependencies: [node_dep, certificates_support_dep, softhsm_support_dep, cunit])
-node_house_dep = declare_dependency(link_with: node_house_lib, include_directories: top,
+node_house_dep = declare_dependency(link_whole: node_house_lib, include_directories: top,
+  link_args: '-Wl,--wrap=routine_create,--wrap=routine_start,--wrap=routine_destroy',
   dependencies: [node_dep, certificates_support_dep, softhsm_support_dep, cunit])
 # The same, with consensus of one in memory: what is linked whole comes before the real one is looked for.
 fake_consensus_lib = static_library('fake-consensus', 'fake_consensus.c', include_directories: top, dependencies: [node_dep])
-node_house_fake_dep = declare_dependency(link_whole: fake_consensus_lib, link_args: '-Wl,--wrap=proofs_start', dependencies: node_house_dep)
+node_house_fake_dep = declare_dependency(link_whole: fake_consensus_lib, dependencies: node_house_dep)
+# The same, with a clock that the test steps.
+node_house_stepped_dep = declare_dependency(dependencies: [node_house_fake_dep, stepped_clock_dep])
 # A test replaces functions of the token when the module is loaded: later the node's threads read the function list.
 patches_token = '-Wl,--wrap=p11_kit_module_load'
 
 foreach file : ['contact', 'dispatch', 'domain_backup', 'keys', 'members', 'objects', 'outcomes', 'parts', 'policy', 'proofs', 'settings', 'slots', 'spare']
-  exe = executable('test-node-' + file, file + '.c', 'asks.c', include_directories: top, dependencies: node_house_fake_dep,
+  exe = executable('test-node-' + file, file + '.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
     link_args: file == 'keys' ? patches_token : [])
-  test('node: ' + file, exe, suite: ['unit', 'node'], timeout: 120)
+  test('node: ' + file, exe, suite: ['unit', 'node'], timeout: 300)
   if file in ['keys', 'parts'] # and with a token that is used through one session
-    test('node: ' + file + ', one session', exe, suite: ['unit', 'node'], timeout: 120, depends: standin_token,
+    test('node: ' + file + ', one session', exe, suite: ['unit', 'node'], timeout: 300, depends: standin_token,
       env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=own-objects'])
   endif
 endforeach
 foreach file : ['copying', 'health', 'wrapping']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', 'asks.c', 'key_asks.c', include_directories: top, dependencies: node_house_fake_dep,
-    link_args: file == 'health' ? patches_token : []), suite: ['unit', 'node'], timeout: 120)
+  test('node: ' + file, executable('test-node-' + file, file + '.c', 'asks.c', 'key_asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+    link_args: file == 'health' ? patches_token : []), suite: ['unit', 'node'], timeout: 300)
 endforeach
-test('node: meanwhile', executable('test-node-meanwhile', 'meanwhile.c', 'asks.c', include_directories: top, dependencies: node_house_fake_dep,
-  link_args: ['-Wl,--wrap=directory_object', '-Wl,--wrap=attempts_enter', '-Wl,--wrap=audit_target_read']), suite: ['unit', 'node'], timeout: 120)
-test('node: audit', executable('test-node-audit', 'audit.c', 'asks.c', include_directories: top, dependencies: node_house_fake_dep,
-  link_args: '-Wl,--wrap=clock_ms'), suite: ['unit', 'node'], timeout: 120)
-test('node: mechanism', executable('test-node-mechanism', 'mechanism.c', 'asks.c', include_directories: top, dependencies: node_house_fake_dep,
-  link_args: ['-Wl,--wrap=mechanism_find', '-Wl,--wrap=mechanism_facts', '-Wl,--wrap=capabilities_take_bytes']), suite: ['unit', 'node'], timeout: 120)
-test('node: backup', executable('test-node-backup', 'backup.c', 'asks.c', include_directories: top, dependencies: node_house_fake_dep,
-  link_args: '-Wl,--wrap=fstatvfs64'), suite: ['unit', 'node'], timeout: 120)
-test('node: certificate', executable('test-node-certificate', 'certificate.c', include_directories: top, dependencies: node_house_dep),
-  suite: ['unit', 'node'], timeout: 120)
+test('node: meanwhile', executable('test-node-meanwhile', 'meanwhile.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+  link_args: ['-Wl,--wrap=directory_object', '-Wl,--wrap=attempts_enter', '-Wl,--wrap=audit_target_read']), suite: ['unit', 'node'], timeout: 300)
+test('node: audit', executable('test-node-audit', 'audit.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep),
+  suite: ['unit', 'node'], timeout: 300)
+test('node: mechanism', executable('test-node-mechanism', 'mechanism.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+  link_args: ['-Wl,--wrap=mechanism_find', '-Wl,--wrap=mechanism_facts', '-Wl,--wrap=capabilities_take_bytes']), suite: ['unit', 'node'], timeout: 300)
+test('node: backup', executable('test-node-backup', 'backup.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+  link_args: '-Wl,--wrap=fstatvfs64'), suite: ['unit', 'node'], timeout: 300)
+test('node: certificate', executable('test-node-certificate', 'certificate.c', include_directories: top, dependencies: [node_house_dep, crypto],
+  link_args: '-Wl,--wrap=ASN1_TIME_diff'), suite: ['unit', 'node'], timeout: 300)
 foreach file : ['calls', 'server']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', 'doors.c', include_directories: top, dependencies: node_house_fake_dep),
-    suite: ['unit', 'node'], timeout: 120)
+  test('node: ' + file, executable('test-node-' + file, file + '.c', 'doors.c', include_directories: top, dependencies: node_house_stepped_dep,
+    link_args: file == 'server' ? '-Wl,--wrap=pthread_mutex_timedlock' : []), suite: ['unit', 'node'], timeout: 300)
 endforeach
-test('node: login', executable('test-node-login', 'login.c', 'pin_asks.c', include_directories: top, dependencies: node_house_fake_dep,
-  link_args: '-Wl,--wrap=clock_wall_ms'), suite: ['unit', 'node'], timeout: 120)
+test('node: login', executable('test-node-login', 'login.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep),
+  suite: ['unit', 'node'], timeout: 300)
 test('node: login_closed', executable('test-node-login_closed', 'login_closed.c', 'pin_asks.c', include_directories: top,
-  dependencies: node_house_fake_dep), suite: ['unit', 'node'], timeout: 120)
+  dependencies: node_house_stepped_dep), suite: ['unit', 'node'], timeout: 300)
 # With a token that is faulty on command.
-foreach file : ['start', 'trial']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_house_fake_dep), suite: ['unit', 'node'],
-    timeout: 120, depends: fault_token, env: ['FAULT_TOKEN=' + fault_token.full_path()])
+foreach file, house : {'start': node_house_stepped_dep, 'trial': node_house_fake_dep}
+  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: house), suite: ['unit', 'node'],
+    timeout: 300, depends: fault_token, env: ['FAULT_TOKEN=' + fault_token.full_path()])
 endforeach
 test('node: single', executable('test-node-single', 'single.c', include_directories: top, dependencies: node_house_dep),
-  suite: ['unit', 'node'], timeout: 120)
+  suite: ['unit', 'node'], timeout: 300)
 test('node: program', executable('test-node-program', 'program.c', include_directories: top, dependencies: node_house_dep),
-  args: cratond, suite: ['unit', 'node'], timeout: 180, depends: fault_token, env: ['FAULT_TOKEN=' + fault_token.full_path()])
+  suite: ['unit', 'node'], timeout: 300, depends: [cratond, fault_token], env: ['CRATOND=' + cratond.full_path(), 'FAULT_TOKEN=' + fault_token.full_path()])
 test('node: membership_simulation', executable('test-node-membership_simulation', 'membership_simulation.c', include_directories: top,
   link_with: store_world, dependencies: [node_dep, threads]), suite: ['unit', 'node'], timeout: 300)

@@ -168,14 +168,14 @@ static void one_large_value_asked_for_many_times_is_too_much(void)
 	reply_free(made);
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node objects", SAY(private_data_is_not_stored_in_the_clear),
+TESTS_WITH("node objects", NULL, tear_down, SAY(private_data_is_not_stored_in_the_clear),
       SAY(a_sensitive_value_is_never_read),
       SAY(a_changed_key_is_found_and_used_under_its_new_attributes),
       SAY(a_change_that_another_overtook_is_made_anew), SAY(a_change_that_many_overtook_is_made_all_the_same),
       SAY(a_changed_session_key_is_another_object),
-      SAY(one_large_value_asked_for_many_times_is_too_much), SAY(the_end))
+      SAY(one_large_value_asked_for_many_times_is_too_much))

@@ -168,11 +168,11 @@ static void a_slot_is_made_once_and_removed(void)
 	CU_ASSERT_EQUAL(directory_slot(house.node->directory, removal.slot, &record), ERR_NOT_FOUND);
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node outcomes", SAY(a_key_is_there_once_and_whole), SAY(an_object_is_there_once_and_so_is_its_copy),
+TESTS_WITH("node outcomes", NULL, tear_down, SAY(a_key_is_there_once_and_whole), SAY(an_object_is_there_once_and_so_is_its_copy),
       SAY(an_attribute_is_changed), SAY(an_object_is_gone_and_stays_so), SAY(a_pin_is_the_new_one), SAY(a_token_is_begun_anew),
-      SAY(a_slot_is_made_once_and_removed), SAY(the_end))
+      SAY(a_slot_is_made_once_and_removed))

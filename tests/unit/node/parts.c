@@ -1,6 +1,7 @@
 /* Operations in parts, as a connection asks for them. */
 #include "node/crypt/crypt.h"
 #include "node/crypt/multipart.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
 #include <stdlib.h>
 #include <string.h>
@@ -188,9 +189,7 @@ static void the_one_silent_longest_makes_room(void)
 	struct id id = generate_token_key("silent");
 	struct talk a = another(), b = another(), c = another();
 	EXPECT_RV(&a, &id, FIRST, "data", CKR_OK);
-	int64_t begun_ms = clock_ms();
-	while (clock_ms() == begun_ms)
-		; /* so that one of them is the older */
+	stepped_clock_advance(1); /* so that one of them is the older */
 	EXPECT_RV(&b, &id, FIRST, "data", CKR_OK);
 	EXPECT_RV(&c, &id, FIRST, "data", CKR_OK);
 	EXPECT_FAULT(&a, &id, PART, "data", CRATON__FAULT__FAULT_BUSY);
@@ -222,8 +221,8 @@ static struct channel *connected(void)
 	struct channel *channel = NULL;
 	Craton__HelloReply *hello = NULL;
 	snprintf(address.host, sizeof address.host, "%s", house_file(&house, "socket"));
-	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(5000), &channel), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(call_hello(channel, "test", deadline_in(5000), &hello), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(call_hello(channel, "test", deadline_in(PATIENCE_MS), &hello), ERR_OK);
 	craton__hello_reply__free_unpacked(hello, NULL);
 	return channel;
 }
@@ -235,7 +234,7 @@ static void begin_on(struct channel *channel, const struct id *id)
 	stage_init(&stage, id, FIRST, "data");
 	REQUEST(CRYPT, crypt, stage.body);
 	request.slot = talk.slot;
-	CU_ASSERT_EQUAL_FATAL(call(channel, &request, 5000, DEADLINE_NEVER, &reply), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(call(channel, &request, PATIENCE_MS, deadline_in(PATIENCE_MS), &reply), ERR_OK);
 	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_EQUAL(reply->rv, CKR_OK);
 	reply_free(reply);
@@ -263,13 +262,13 @@ static void a_refusal_before_the_operation_is_looked_at_ends_it_too(void)
 	stage_init(&stage, &id, PART, "data");
 	REQUEST(CRYPT, crypt, stage.body);
 	request.slot = talk.slot + 77;
-	CU_ASSERT_EQUAL_FATAL(call(channel, &request, 5000, DEADLINE_NEVER, &reply), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(call(channel, &request, PATIENCE_MS, deadline_in(PATIENCE_MS), &reply), ERR_OK);
 	CU_ASSERT_EQUAL(reply->rv, CKR_SLOT_ID_INVALID);
 	CU_ASSERT_EQUAL(multiparts_count(house.node->multiparts), 0);
 	reply_free(reply);
 	begin_on(channel, &id); /* and that connection serves as before */
 	channel_close(channel);
-	CU_ASSERT_TRUE(server_stop(server, deadline_in(5000)));
+	CU_ASSERT_TRUE(server_stop(server, deadline_in(PATIENCE_MS)));
 	server_close(server);
 }
 
@@ -285,21 +284,21 @@ static void a_connection_serves_nothing_else_meanwhile_and_its_end_is_the_operat
 	Craton__Random body = CRATON__RANDOM__INIT;
 	Craton__Reply *reply = NULL;
 	REQUEST(RANDOM, random, body);
-	CU_ASSERT_EQUAL(call(one, &request, 5000, DEADLINE_NEVER, &reply), ERR_CLOSED);
+	CU_ASSERT_EQUAL(call(one, &request, PATIENCE_MS, deadline_in(PATIENCE_MS), &reply), ERR_CLOSED);
 	channel_close(one);
 	channel_close(two);
-	CU_ASSERT_TRUE(server_stop(server, deadline_in(5000)));
+	CU_ASSERT_TRUE(server_stop(server, deadline_in(PATIENCE_MS)));
 	CU_ASSERT_EQUAL(multiparts_count(house.node->multiparts), 0);
 	server_close(server);
 }
 
-static void all_is_closed(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node parts", SAY(in_parts_is_the_same_as_whole), SAY(what_was_not_begun_is_not_gone_on_with), SAY(what_is_refused_leaves_nothing_open),
+TESTS_WITH("node parts", NULL, tear_down, SAY(in_parts_is_the_same_as_whole), SAY(what_was_not_begun_is_not_gone_on_with), SAY(what_is_refused_leaves_nothing_open),
 	SAY(a_key_destroyed_ends_its_operation_at_the_next_part), SAY(a_key_with_another_label_is_the_same_key),
 	SAY(who_is_logged_out_does_not_go_on), SAY(no_more_are_open_than_may_be), SAY(the_one_silent_longest_makes_room),
 	SAY(a_refusal_before_the_operation_is_looked_at_ends_it_too),
-	SAY(a_connection_serves_nothing_else_meanwhile_and_its_end_is_the_operations), SAY(all_is_closed))
+	SAY(a_connection_serves_nothing_else_meanwhile_and_its_end_is_the_operations))

@@ -371,13 +371,13 @@ static void keys_named_by_a_parameter_are_judged_too(void)
 	reply_free(other_made);
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node policy", SAY(nothing_private_is_made_without_a_ticket), SAY(the_officer_sees_no_private_object_and_makes_none),
+TESTS_WITH("node policy", NULL, tear_down, SAY(nothing_private_is_made_without_a_ticket), SAY(the_officer_sees_no_private_object_and_makes_none),
       SAY(only_the_officer_trusts), SAY(what_is_fixed_stays_as_it_is), SAY(a_key_does_what_it_is_for_by_the_mechanisms_it_is_for),
       SAY(a_key_for_one_hash_signs_nothing_else),
       SAY(a_carried_key_that_was_made_looser_is_no_key_of_ours), SAY(a_careful_key_asks_for_the_pin_each_time),
-      SAY(guessing_with_a_careful_key_locks_the_pin), SAY(keys_named_by_a_parameter_are_judged_too), SAY(the_end))
+      SAY(guessing_with_a_careful_key_locks_the_pin), SAY(keys_named_by_a_parameter_are_judged_too))

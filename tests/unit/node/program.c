@@ -1,11 +1,11 @@
 /* cratond as a process: one line and a status where it doesn't start, a good end where it did, and the domain's
- * ceremony between two nodes. argv: the program. */
+ * ceremony between two nodes. $CRATOND is the program. */
 #include "base/file.h"
+#include "tests/support/reserved_port.h"
 #include "tests/unit/node/house.h"
 #include "wire/call.h"
 #include <fcntl.h>
 #include <poll.h>
-#include <sched.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdlib.h>
@@ -46,6 +46,13 @@ static void start(struct child *child, const char *const *arguments)
 	child->err = err[0];
 }
 
+static ssize_t read_patiently(int fd, void *bytes, size_t size)
+{
+	struct pollfd readable = { .fd = fd, .events = POLLIN };
+	AWAIT("output of cratond", poll(&readable, 1, 0) == 1);
+	return read(fd, bytes, size);
+}
+
 /* All that comes until the other side closes it; the text is the caller's. */
 static char *all_of(int fd)
 {
@@ -53,7 +60,7 @@ static char *all_of(int fd)
 	buf_init(&text, 1 << 20);
 	for (;;) {
 		uint8_t bytes[4096];
-		ssize_t size = read(fd, bytes, sizeof bytes);
+		ssize_t size = read_patiently(fd, bytes, sizeof bytes);
 		if (size <= 0)
 			break;
 		buf_add(&text, bytes, (size_t)size);
@@ -66,7 +73,7 @@ static char *all_of(int fd)
 static int ended(struct child *child)
 {
 	int status = -1;
-	CU_ASSERT_EQUAL(waitpid(child->pid, &status, 0), child->pid);
+	AWAIT("cratond to end", waitpid(child->pid, &status, WNOHANG) == child->pid);
 	close(child->out);
 	close(child->err);
 	if (child->in >= 0)
@@ -77,10 +84,8 @@ static int ended(struct child *child)
 /* Never started, and nothing wrong with it. */
 static void begin(void)
 {
-	if (!house.authority)
-		house_prepare(&house);
 	house_mend(&house);
-	house_forget(&house);
+	house_forget_cluster(&house);
 }
 
 #define ARGUMENTS(...) (const char *const[]){ __VA_ARGS__, NULL }
@@ -131,6 +136,7 @@ static void settings_are_judged_without_starting_anything(void)
 {
 	struct child child;
 	begin();
+	house_forget(&house);
 	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "--check"));
 	CU_ASSERT_EQUAL(ended(&child), EX_OK);
 	CU_ASSERT_NOT_EQUAL(access(house_file(&house, "state"), F_OK), 0);
@@ -153,13 +159,16 @@ static void a_cluster_secret_may_end_in_any_byte(void)
 /* Until its log says so. */
 static void wait_until_it_says(struct child *child, const char *words)
 {
-	char line[512];
-	FILE *log = fdopen(dup(child->err), "r");
+	char line[1024];
+	size_t size = 0;
 	bool is_said = false;
-	setvbuf(log, NULL, _IONBF, 0); /* what follows is for the next who reads */
-	while (!is_said && fgets(line, sizeof line, log))
+	while (!is_said && read_patiently(child->err, &line[size], 1) == 1) { /* byte by byte: the next call reads the rest */
+		if (line[size] != '\n' && ++size < sizeof line - 1)
+			continue;
+		line[size] = '\0';
+		size = 0;
 		is_said = strstr(line, words) != NULL;
-	fclose(log);
+	}
 	CU_ASSERT_TRUE(is_said);
 }
 
@@ -178,8 +187,8 @@ static void it_starts_says_so_and_ends_well_when_told(void)
 	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf")));
 	wait_until_ready(&child);
 	snprintf(address.host, sizeof address.host, "%s", house_file(&house, "socket"));
-	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(5000), &channel), ERR_OK);
-	CU_ASSERT_EQUAL(call_hello(channel, "test", deadline_in(5000), &hello), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
+	CU_ASSERT_EQUAL(call_hello(channel, "test", deadline_in(PATIENCE_MS), &hello), ERR_OK);
 	if (hello)
 		craton__hello_reply__free_unpacked(hello, NULL);
 	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf")), EX_TEMPFAIL, "another process");
@@ -206,21 +215,13 @@ static void settings_with_a_hanging_token(void)
 	unsetenv("SOFTHSM_MODULE");
 }
 
-static void wait_until_there_is(const char *name)
-{
-	deadline_ms deadline = deadline_in(60000);
-	while (access(house_file(&house, name), F_OK) != 0 && !deadline_passed(deadline))
-		sched_yield();
-	CU_ASSERT_EQUAL(access(house_file(&house, name), F_OK), 0);
-}
-
 static void told_to_stop_before_its_token_has_ever_answered_it_ends_well(void)
 {
 	struct child child;
 	begin();
 	settings_with_a_hanging_token();
 	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf")));
-	wait_until_there_is("state/node.lock"); /* signals are held by then */
+	AWAIT("the lock of the state folder", access(house_file(&house, "state/node.lock"), F_OK) == 0); /* signals are held by then */
 	kill(child.pid, SIGTERM);
 	CU_ASSERT_EQUAL(ended(&child), EX_OK);
 	CU_ASSERT_NOT_EQUAL(access(house_file(&house, "state/node"), F_OK), 0); /* no member yet, and nothing begun */
@@ -251,7 +252,7 @@ static void hand(int from, int to)
 	struct buf text;
 	buf_init(&text, 1 << 20);
 	while (!is_whole) {
-		ssize_t size = read(from, bytes, sizeof bytes);
+		ssize_t size = read_patiently(from, bytes, sizeof bytes);
 		if (size <= 0)
 			break;
 		buf_add(&text, bytes, (size_t)size);
@@ -268,9 +269,9 @@ static void settings_of_b(void)
 	char text[2048];
 	test_authority_issue_identity(house.authority, "b", &b);
 	snprintf(text, sizeof text,
-	         "[node]\nid = 2\nname = b\nstate = state-b\n[raft]\nlisten = 127.0.0.1:47404\nsecret_file = secret\n"
+	         "[node]\nid = 2\nname = b\nstate = state-b\n[raft]\nlisten = 127.0.0.1:%u\nsecret_file = secret\n[http]\nlisten = off\n"
 	         "[tls]\nauthority = %s\ncertificate = %s\nkey = %s\n"
-	         "[token]\nmodule = %s\nuri = pkcs11:token=b\npin_file = pin\n[listen]\nunix = socket-b\n",
+	         "[token]\nmodule = %s\nuri = pkcs11:token=b\npin_file = pin\n[listen]\nunix = socket-b\n", reserve_port(),
 	         test_authority_file(house.authority, "authority", "crt"), test_authority_file(house.authority, "b", "crt"),
 	         test_authority_file(house.authority, "b", "key"), softhsm_module());
 	house_write(&house, "b.conf", text, 0600);
@@ -479,7 +480,7 @@ static void a_member_opens_its_socket_once_its_folder_is_there(void)
 	CU_ASSERT_EQUAL(mkdir(house_file(&house, "run"), 0700), 0);
 	wait_until_it_says(&child, "listening setting=\"[listen] unix\"");
 	snprintf(address.host, sizeof address.host, "%s", house_file(&house, "run/socket"));
-	CU_ASSERT_EQUAL(channel_connect(&address, NULL, NULL, deadline_in(5000), &channel), ERR_OK);
+	CU_ASSERT_EQUAL(channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
 	channel_close(channel);
 	stop(&child);
 }
@@ -505,8 +506,11 @@ static void is_found(const char *from, const char *to, const char *because)
 
 static void settings_that_cannot_start_are_found(void)
 {
+	char tls[32], more[128];
 	begin();
-	house_settings(&house, "tls = 127.0.0.1:7400\n[environment SOFTHSM2_CONF]\nvalue = /etc/passwd\n");
+	snprintf(tls, sizeof tls, "tls = 127.0.0.1:%u", reserve_port());
+	snprintf(more, sizeof more, "%s\n[environment SOFTHSM2_CONF]\nvalue = /etc/passwd\n", tls);
+	house_settings(&house, more);
 	house_write(&house, "short", "0011\n", 0600);
 	house_write(&house, "open", SOFTHSM_PIN "\n", 0644);
 	house_write(&house, "empty", "", 0600);
@@ -528,41 +532,40 @@ static void settings_that_cannot_start_are_found(void)
 	is_found("state = state", "state = /dev/null/state", "Not a directory");
 	is_found("state = state", "state = secret", "not a folder");
 	is_found("state = state", "state = shared", "for this node alone");
-	is_found("tls = 127.0.0.1:7400", "tls = 127.0.0.1:0", "port 0");
+	is_found(tls, "tls = 127.0.0.1:0", "port 0");
 	is_found("address = 127.0.0.1:", "address = 127.0.0.2:", "is not where this node listens");
 	is_found("unix = socket", "unix = nowhere/socket", "no socket can be made");
 	is_found("unix = socket", "unix = secret", "not a socket");
-	is_found("tls = 127.0.0.1:7400", "users = nobody-of-that-name", "there is no user");
+	is_found(tls, "users = nobody-of-that-name", "there is no user");
 	test_authority_issue(house.authority, "a", &(struct test_certificate){ .uris = { "craton:node:a" }, .usage = "serverAuth" });
 	is_found("certificate = ", "certificate = ", "extendedKeyUsage");
 }
 
-static void the_end(void)
+static void set_up(void)
+{
+	program = getenv("CRATOND");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(program);
+	signal(SIGPIPE, SIG_IGN);
+	house_prepare(&house);
+}
+
+static void tear_down(void)
 {
 	house_clear(&house);
 }
 
-int main(int argc, char **argv)
-{
-	static const struct sentence sentences[] = {
-		SAY(what_it_refuses_is_one_line_and_a_status),
-		SAY(settings_are_judged_without_starting_anything),
-		SAY(a_cluster_secret_may_end_in_any_byte),
-		SAY(it_starts_says_so_and_ends_well_when_told),
-		SAY(told_to_stop_before_its_token_has_ever_answered_it_ends_well),
-		SAY(a_hangup_makes_it_read_its_certificates_anew),
-		SAY(a_member_waits_until_its_certificate_is_valid),
-		SAY(a_member_opens_its_socket_once_its_folder_is_there),
-		SAY(a_member_serves_before_the_user_database_does),
-		SAY(a_member_waits_for_its_files),
-		SAY(whatever_keeps_a_members_token_from_starting_is_waited_for),
-		SAY(settings_that_cannot_start_are_found),
-		SAY(an_answer_to_another_request_is_refused),
-		SAY(a_second_token_is_enrolled_by_word_of_the_first),
-		SAY(the_end),
-	};
-	setvbuf(stdout, NULL, _IOLBF, 0);
-	signal(SIGPIPE, SIG_IGN);
-	program = argc > 1 ? argv[1] : "./cratond";
-	return check_run(&(struct check_program){ "node program", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
-}
+TESTS_WITH("node program", set_up, tear_down,
+	SAY(what_it_refuses_is_one_line_and_a_status),
+	SAY(settings_are_judged_without_starting_anything),
+	SAY(a_cluster_secret_may_end_in_any_byte),
+	SAY(it_starts_says_so_and_ends_well_when_told),
+	SAY(told_to_stop_before_its_token_has_ever_answered_it_ends_well),
+	SAY(a_hangup_makes_it_read_its_certificates_anew),
+	SAY(a_member_waits_until_its_certificate_is_valid),
+	SAY(a_member_opens_its_socket_once_its_folder_is_there),
+	SAY(a_member_serves_before_the_user_database_does),
+	SAY(a_member_waits_for_its_files),
+	SAY(whatever_keeps_a_members_token_from_starting_is_waited_for),
+	SAY(settings_that_cannot_start_are_found),
+	SAY(an_answer_to_another_request_is_refused),
+	SAY(a_second_token_is_enrolled_by_word_of_the_first))

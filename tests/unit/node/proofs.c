@@ -4,7 +4,6 @@
 #include "node/health/proof.h"
 #include "node/health/proof_view.h"
 #include "tests/unit/node/asks.h"
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,7 +31,7 @@ static void write_record(const char *name, const Craton__TokenRecord *record)
 	setting_event_init(&event, name, value, size);
 	uint8_t *packed = malloc(craton__event__get_packed_size(&event.event));
 	size = craton__event__pack(&event.event, packed);
-	CU_ASSERT_EQUAL(consensus_propose(house.node->consensus, &request, packed, size, deadline_in(10000), &index), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_propose(house.node->consensus, &request, packed, size, deadline_in(PATIENCE_MS), &index), ERR_OK);
 	free(packed);
 	free(value);
 }
@@ -45,7 +44,7 @@ static void set_member(Craton__MemberStage stage, uint64_t version)
 	member.address = TEXT("127.0.0.1:1");
 	member.learner = true;
 	member.stage = stage;
-	CU_ASSERT_EQUAL(member_write(house.node, &member, version, deadline_in(10000)), ERR_OK);
+	CU_ASSERT_EQUAL(member_write(house.node, &member, version, deadline_in(PATIENCE_MS)), ERR_OK);
 }
 
 static CK_RV generate_rv(void)
@@ -57,21 +56,14 @@ static CK_RV generate_rv(void)
 	return rv;
 }
 
-static void await_rv(CK_RV rv)
+static void test_samples(void)
 {
-	deadline_ms deadline = deadline_in(60000);
-	CK_RV last;
-	while ((last = generate_rv()) != rv && !deadline_passed(deadline))
-		poll(NULL, 0, 20);
-	CU_ASSERT_EQUAL(last, rv);
+	routines_run_turn(house.node->proofs);
 }
 
-static Craton__TokenRecord *await_own_record(void)
+static Craton__TokenRecord *read_own_record(void)
 {
-	deadline_ms deadline = deadline_in(60000);
-	Craton__TokenRecord *record;
-	while (!(record = read_record(SETTING_TOKEN_PREFIX "1")) && !deadline_passed(deadline))
-		poll(NULL, 0, 20);
+	Craton__TokenRecord *record = read_record(SETTING_TOKEN_PREFIX "1");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(record);
 	return record;
 }
@@ -88,24 +80,37 @@ static void leave_out(Craton__TokenRecord *record, const char *kind)
 	record->n_samples = kept;
 }
 
+static void begin_with_other_member(void)
+{
+	house_renew(&house);
+	begin();
+	test_samples();
+	set_member(CRATON__MEMBER_STAGE__MEMBER_ADMITTED, 0);
+}
+
+/* The other member's token is like ours, but has no generic secrets. */
+static void write_record_without_secrets(void)
+{
+	Craton__TokenRecord *record = read_own_record();
+	CU_ASSERT_STRING_EQUAL(record->level, "trusted");
+	leave_out(record, "generic secret");
+	write_record(SETTING_TOKEN_PREFIX "2", record);
+	craton__token_record__free_unpacked(record, NULL);
+}
+
 static void keys_that_no_other_member_could_open_are_refused(void)
 {
-	begin();
-	CU_ASSERT_FATAL(fake_start_proofs(house.node->proofs));
-	Craton__TokenRecord *record = await_own_record();
-	CU_ASSERT_STRING_EQUAL(record->level, "trusted");
+	begin_with_other_member();
 	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
-	leave_out(record, "generic secret");
-	set_member(CRATON__MEMBER_STAGE__MEMBER_ADMITTED, 0);
-	write_record(SETTING_TOKEN_PREFIX "2", record);
-	await_rv(CKR_MECHANISM_INVALID);
-	craton__token_record__free_unpacked(record, NULL);
+	write_record_without_secrets();
+	test_samples();
+	CU_ASSERT_EQUAL(generate_rv(), CKR_MECHANISM_INVALID);
 }
 
 /* The other member's token is like ours, and also has this mechanism. */
 static void write_record_with(CK_MECHANISM_TYPE type)
 {
-	Craton__TokenRecord *record = await_own_record();
+	Craton__TokenRecord *record = read_own_record();
 	record->mechanisms[0]->type = type;
 	record->mechanisms[0]->flags = CKF_GENERATE;
 	write_record(SETTING_TOKEN_PREFIX "2", record);
@@ -121,7 +126,6 @@ static Craton__Fault generate_fault(void)
 	return fault;
 }
 
-/* Without the thread that tests samples. */
 static void restart_node(void)
 {
 	house_stop(&house);
@@ -132,49 +136,51 @@ static void restart_node(void)
 /* FAULT_UNABLE would end the application's call if no other member can be reached. */
 static void key_creation_is_retried_until_samples_are_tested(void)
 {
+	begin_with_other_member();
 	write_record_with(CKM_SEED_KEY_GEN);
 	restart_node();
 	CU_ASSERT_EQUAL(generate_fault(), CRATON__FAULT__FAULT_BUSY);
 	CU_ASSERT_TRUE(proofs_offers(house.node, CKM_SEED_KEY_GEN, CKF_GENERATE));
 	CU_ASSERT_TRUE(proofs_offers(house.node, CKM_AES_KEY_GEN, CKF_GENERATE));
 	CU_ASSERT_FALSE(proofs_offers(house.node, CKM_SEED_KEY_GEN, CKF_SIGN));
-	CU_ASSERT_FATAL(fake_start_proofs(house.node->proofs));
-	await_rv(CKR_OK);
+	test_samples();
+	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
 }
 
 /* As on a node that joins: its directory is filled after it has started. */
 static void samples_that_arrive_after_the_start_delay_key_creation(void)
 {
+	begin_with_other_member();
 	write_record(SETTING_TOKEN_PREFIX "2", &(Craton__TokenRecord)CRATON__TOKEN_RECORD__INIT);
 	restart_node();
 	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
-	Craton__TokenRecord *record = await_own_record();
-	leave_out(record, "generic secret");
-	write_record(SETTING_TOKEN_PREFIX "2", record);
-	craton__token_record__free_unpacked(record, NULL);
+	write_record_without_secrets();
 	CU_ASSERT_EQUAL(generate_fault(), CRATON__FAULT__FAULT_BUSY);
-	CU_ASSERT_FATAL(fake_start_proofs(house.node->proofs));
-	await_rv(CKR_MECHANISM_INVALID);
+	test_samples();
+	CU_ASSERT_EQUAL(generate_rv(), CKR_MECHANISM_INVALID);
 }
 
 static void the_record_of_a_removed_member_does_not_count_and_goes(void)
 {
 	struct members members;
-	Craton__TokenRecord *record;
+	begin_with_other_member();
+	write_record_without_secrets();
+	test_samples();
+	CU_ASSERT_EQUAL(generate_rv(), CKR_MECHANISM_INVALID);
 	CU_ASSERT_EQUAL_FATAL(members_read(house.node->directory, &members), ERR_OK);
 	set_member(CRATON__MEMBER_STAGE__MEMBER_REMOVED, members_find_id(&members, OTHER)->version);
 	members_release(&members);
-	await_rv(CKR_OK);
-	deadline_ms deadline = deadline_in(60000);
-	while ((record = read_record(SETTING_TOKEN_PREFIX "2")) && !deadline_passed(deadline)) {
-		craton__token_record__free_unpacked(record, NULL);
-		poll(NULL, 0, 20);
-	}
-	CU_ASSERT_PTR_NULL(record);
+	test_samples();
+	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
+	CU_ASSERT_PTR_NULL(read_record(SETTING_TOKEN_PREFIX "2"));
+}
+
+static void tear_down(void)
+{
 	house_close(&house);
 }
 
-TESTS("node: proofs",
+TESTS_WITH("node: proofs", NULL, tear_down,
       SAY(keys_that_no_other_member_could_open_are_refused),
       SAY(key_creation_is_retried_until_samples_are_tested),
       SAY(samples_that_arrive_after_the_start_delay_key_creation),

@@ -1,15 +1,23 @@
 /* A node's doors: who comes in, who is thrown out, and that the others notice nothing. */
 #include "node/request/access.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/node/doors.h"
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
-#include <sched.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+
+/* The log of refused handshakes waits for its lock until a time of the wall clock, which is long past while that stands still. Linked with --wrap. */
+int __wrap_pthread_mutex_timedlock(pthread_mutex_t *lock, const struct timespec *until);
+int __wrap_pthread_mutex_timedlock(pthread_mutex_t *lock, const struct timespec *until)
+{
+	(void)until;
+	return pthread_mutex_lock(lock);
+}
 
 /* A socket that speaks no protocol of ours. */
 static int raw(void)
@@ -21,21 +29,32 @@ static int raw(void)
 	return fd;
 }
 
-/* Waits until the node hangs up, which it must. */
+static bool has_hung_up(int fd)
+{
+	struct pollfd wait = { .fd = fd, .events = POLLIN };
+	return poll(&wait, 1, 0) != 0;
+}
+
+/* Waits until the node hangs up, which it must while the clock stands still. */
 static void hung_up(int fd)
 {
 	char byte;
-	struct pollfd wait = { .fd = fd, .events = POLLIN };
-	CU_ASSERT_EQUAL(poll(&wait, 1, 10000), 1);
+	AWAIT("the node to hang up", has_hung_up(fd));
 	CU_ASSERT_TRUE(read(fd, &byte, 1) <= 0);
 	close(fd);
+}
+
+static void hung_up_in_time(int fd)
+{
+	AWAIT_STEPPING("the connection to time out", 100, has_hung_up(fd));
+	hung_up(fd);
 }
 
 static void who_says_nothing_is_dropped_in_time(void)
 {
 	doors_open(100, 0);
 	struct channel *other = welcome();
-	hung_up(raw());
+	hung_up_in_time(raw());
 	comes_to(COUNTER_CONNECTIONS_DROPPED, 1);
 	CU_ASSERT_TRUE(is_served(other));
 	channel_close(other);
@@ -64,10 +83,10 @@ static void who_stops_in_the_middle_of_a_frame_is_dropped_in_time(void)
 	struct channel *other = welcome(), *late = welcome();
 	int fd = raw();
 	CU_ASSERT_EQUAL(send(fd, half, sizeof half, MSG_NOSIGNAL), sizeof half);
-	hung_up(fd);
+	hung_up_in_time(fd);
 	comes_to(COUNTER_CONNECTIONS_DROPPED, 1);
 	CU_ASSERT_EQUAL(send(channel_fd(late), half, sizeof half, MSG_NOSIGNAL), sizeof half); /* after Hello the same */
-	hung_up(dup(channel_fd(late)));
+	hung_up_in_time(dup(channel_fd(late)));
 	comes_to(COUNTER_CONNECTIONS_DROPPED, 2);
 	CU_ASSERT_TRUE(is_served(other));
 	channel_close(late);
@@ -105,8 +124,7 @@ static enum err hello_in_era(uint64_t era)
 	enum received received = RECEIVED_NOTHING;
 	short events;
 	CU_ASSERT_EQUAL(call_send_hello(channel, "test", era), ERR_OK);
-	while (received == RECEIVED_NOTHING && call_receive_reply(channel, FRAME_SIZE_MAX_EARLY, 5000, &received, &reply, &events) == ERR_OK)
-		;
+	AWAIT("the reply to hello", call_receive_reply(channel, FRAME_SIZE_MAX_EARLY, PATIENCE_MS, &received, &reply, &events) != ERR_OK || received != RECEIVED_NOTHING);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(reply);
 	enum err err = call_judge_hello(reply);
 	reply_free(reply);
@@ -149,7 +167,7 @@ static void beyond_the_limit_the_idle_give_way(void)
 
 static void but_not_for_strangers(void)
 {
-	doors_open(60000, 2);
+	doors_open(0, 2);
 	struct channel *one = welcome(), *two = welcome();
 	CU_ASSERT_TRUE(is_served(one));
 	CU_ASSERT_TRUE(is_served(two));
@@ -165,17 +183,11 @@ static void but_not_for_strangers(void)
 	doors_close();
 }
 
-static bool has_hung_up(int fd)
-{
-	struct pollfd wait = { .fd = fd, .events = POLLIN };
-	return poll(&wait, 1, 0) != 0;
-}
-
 /* Far more than there are places for, of clients and of connections that have not said who they are. */
 static void silent_connections_take_no_place_from_clients(void)
 {
 	int silent[300];
-	doors_open(60000, 4);
+	doors_open(0, 4);
 	struct channel *one = welcome();
 	for (size_t i = 0; i < 300; i++)
 		silent[i] = raw();
@@ -206,15 +218,16 @@ static struct rlimit room_for_one(void)
 
 static void without_descriptors_clients_wait_until_there_are_some_again(void)
 {
-	struct address address = unix_door();
 	doors_open(0, 0);
+	struct address address = unix_door();
 	struct channel *other = welcome();
 	log_listen();
 	struct rlimit before = room_for_one();
 	struct channel *waiting = connect_to(&address, NULL);
-	comes_to_at_least(COUNTER_ACCEPTS_FAILED, 3);
+	AWAIT_STEPPING("three failures of accept", 100, counted(COUNTER_ACCEPTS_FAILED) >= 3);
 	CU_ASSERT_TRUE(is_served(other));
 	CU_ASSERT_EQUAL(setrlimit(RLIMIT_NOFILE, &before), 0);
+	AWAIT_STEPPING("the waiting client to be accepted", 100, counted(COUNTER_CONNECTIONS) == 2);
 	CU_ASSERT_EQUAL(hello(waiting), ERR_OK);
 	CU_ASSERT_TRUE(is_served(waiting));
 	CU_ASSERT_EQUAL(log_heard("cannot accept connections"), 1);
@@ -282,10 +295,10 @@ static void only_an_admin_certificate_administers(void)
 	CU_ASSERT_FALSE(access_administers(&other));
 }
 
-TESTS("node server", SAY(who_says_nothing_is_dropped_in_time), SAY(who_talks_garbage_is_dropped_at_once),
+TESTS_WITH("node server", NULL, the_end, SAY(who_says_nothing_is_dropped_in_time), SAY(who_talks_garbage_is_dropped_at_once),
       SAY(who_stops_in_the_middle_of_a_frame_is_dropped_in_time), SAY(a_stranger_cannot_make_us_take_memory),
       SAY(hello_comes_first), SAY(applications_that_know_a_later_era_are_refused_and_that_is_logged_once),
       SAY(beyond_the_limit_the_idle_give_way), SAY(but_not_for_strangers),
       SAY(silent_connections_take_no_place_from_clients),
       SAY(without_descriptors_clients_wait_until_there_are_some_again), SAY(many_come_and_go_at_once),
-      SAY(certificates_say_who_may_come), SAY(only_an_admin_certificate_administers), SAY(the_end))
+      SAY(certificates_say_who_may_come), SAY(only_an_admin_certificate_administers))

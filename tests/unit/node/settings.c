@@ -52,7 +52,7 @@ static void agree(const char *name, const char *value)
 	uint64_t index;
 	setting_event_init(&event, name, value, strlen(value));
 	size_t size = craton__event__pack(&event.event, packed);
-	CU_ASSERT_EQUAL(consensus_propose(house.node->consensus, &request, packed, size, deadline_in(1000), &index), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_propose(house.node->consensus, &request, packed, size, deadline_in(PATIENCE_MS), &index), ERR_OK);
 }
 
 static void start_again(void)
@@ -242,20 +242,20 @@ static void a_removed_node_leaves_its_duty_to_nobody(void)
 }
 
 /* The other nodes of these tests come and go without records. */
-static void gate_stays_closed(void)
+static void keep_gate_closed(void)
 {
 	fake_keep_gate_closed();
 	house_keep_gate_closed();
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node settings", SAY(gate_stays_closed), SAY(what_was_set_holds_and_is_kept), SAY(every_member_in_contact_goes_by_it_when_it_is_set),
+TESTS_WITH("node settings", keep_gate_closed, tear_down, SAY(what_was_set_holds_and_is_kept), SAY(every_member_in_contact_goes_by_it_when_it_is_set),
       SAY(what_is_no_setting_is_refused), SAY(what_this_version_does_not_know_is_as_if_it_were_not_set),
       SAY(only_an_administrator_sets_anything), SAY(every_answer_tells_the_members_duty),
       SAY(the_last_member_that_serves_is_not_drained), SAY(of_two_that_are_drained_at_once_one_is_left), SAY(a_member_that_was_removed_is_nobody_to_count_on),
       SAY(members_are_not_changed_before_the_version_gate_is_open), SAY(a_name_that_no_node_has_is_refused),
-      SAY(a_removed_node_leaves_its_duty_to_nobody), SAY(the_end))
+      SAY(a_removed_node_leaves_its_duty_to_nobody))

@@ -4,7 +4,6 @@
 #include "node/signals.h"
 #include "tests/check.h"
 #include <pthread.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -33,7 +32,7 @@ static int ends_with(int (*story)(void))
 		restart_prepare(again);
 		_exit(signals_hold() ? story() : OTHERWISE);
 	}
-	CU_ASSERT_EQUAL(waitpid(pid, &status, 0), pid);
+	AWAIT("the child to end", waitpid(pid, &status, WNOHANG) == pid);
 	return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
@@ -52,7 +51,7 @@ static void one_that_nobody_has_taken_outlasts_it(void)
 static int takes_and_restarts(void)
 {
 	kill(getpid(), SIGTERM);
-	if (signals_take(60000) != SIGTERM)
+	if (signals_take(PATIENCE_MS) != SIGTERM)
 		return OTHERWISE;
 	restart_process();
 	return RETURNED;
@@ -70,7 +69,7 @@ static _Atomic int taken;
 static void *take(void *context)
 {
 	taker = (int)syscall(SYS_gettid);
-	taken = signals_take(60000);
+	taken = signals_take(PATIENCE_MS);
 	return context;
 }
 
@@ -96,8 +95,7 @@ static int hears_of_it_in_between(void)
 	kill(getpid(), SIGTERM);
 	if (pthread_create(&thread, NULL, take, NULL) != 0)
 		return OTHERWISE;
-	while (!taken && !(taker && is_asleep(taker)))
-		sched_yield();
+	AWAIT("the thread to take the signal or to sleep", taken || (taker && is_asleep(taker)));
 	return taken ? TAKEN : begun_again();
 }
 
@@ -109,7 +107,7 @@ static void one_that_comes_after_the_decision_is_not_taken(void)
 static int hangs_up_and_restarts(void)
 {
 	kill(getpid(), SIGHUP);
-	if (signals_take(60000) != SIGHUP)
+	if (signals_take(PATIENCE_MS) != SIGHUP)
 		return OTHERWISE;
 	kill(getpid(), SIGTERM);
 	restart_process();

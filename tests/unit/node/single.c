@@ -6,20 +6,21 @@
 #include "tests/unit/node/house.h"
 #include "wire/call.h"
 #include <fcntl.h>
-#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 static struct node_house house;
 
-/* One node for all stories: it runs. */
-static void open_house(void)
+/* A new cluster for each case, with one slot. */
+static void begin(void)
 {
-	if (!house.authority)
-		house_prepare(&house);
-	if (!house.node)
-		house_start(&house, true);
+	struct talk talk;
+	house_stop(&house);
+	house_forget_cluster(&house);
+	house_start(&house, true);
+	talk_begin(&talk, &house, 0);
+	talk_create_slot(&talk, "first");
 }
 
 static void restart(void)
@@ -28,13 +29,9 @@ static void restart(void)
 	house_start(&house, true);
 }
 
-/* Until the cluster has agreed on what it is. */
-static struct id founded(void)
+static struct id read_cluster_id(void)
 {
 	struct id cluster;
-	deadline_ms deadline = deadline_in(30000);
-	while (!founding_cluster_id(house.node, &cluster) && !deadline_passed(deadline))
-		sched_yield();
 	CU_ASSERT_TRUE_FATAL(founding_cluster_id(house.node, &cluster));
 	return cluster;
 }
@@ -45,25 +42,25 @@ static struct channel *connected(void)
 	struct channel *channel = NULL;
 	Craton__HelloReply *hello = NULL;
 	snprintf(address.host, sizeof address.host, "%s", house_file(&house, "socket"));
-	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(5000), &channel), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(call_hello(channel, "test", deadline_in(5000), &hello), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(call_hello(channel, "test", deadline_in(PATIENCE_MS), &hello), ERR_OK);
 	craton__hello_reply__free_unpacked(hello, NULL);
 	return channel;
 }
 
 static void it_founds_its_cluster_once(void)
 {
-	open_house();
-	struct id first = founded();
+	begin();
+	struct id first = read_cluster_id();
 	restart();
-	struct id second = founded();
+	struct id second = read_cluster_id();
 	CU_ASSERT_TRUE(id_equal(&first, &second));
 }
 
 static void what_it_acknowledged_is_there_after_a_restart(void)
 {
 	struct talk talk;
-	open_house();
+	begin();
 	talk_begin(&talk, &house, 0);
 	uint32_t slot = talk_create_slot(&talk, "kept");
 	CU_ASSERT_EQUAL(talk_login(&talk, CRATON__ROLE__ROLE_USER, "wrong"), CKR_PIN_INCORRECT);
@@ -71,7 +68,7 @@ static void what_it_acknowledged_is_there_after_a_restart(void)
 	talk_begin(&talk, &house, slot);
 	struct slot_record record;
 	struct guess_state guesses;
-	CU_ASSERT_EQUAL_FATAL(consensus_barrier(house.node->consensus, deadline_in(30000), &(uint64_t){ 0 }), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(consensus_barrier(house.node->consensus, deadline_in(PATIENCE_MS), &(uint64_t){ 0 }), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(directory_slot(house.node->directory, slot, &record), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(record.label, "kept");
 	CU_ASSERT_EQUAL(guess_state(house.node, &talk.client.identity, slot, CRATON__ROLE__ROLE_USER, &guesses), ERR_OK);
@@ -83,8 +80,7 @@ static void what_it_acknowledged_is_there_after_a_restart(void)
 static void a_reply_carries_the_applied_index(void)
 {
 	struct talk talk;
-	open_house();
-	founded();
+	begin();
 	talk_begin(&talk, &house, 0);
 	uint64_t before = consensus_applied(house.node->consensus);
 	talk_create_slot(&talk, "indexed");
@@ -95,7 +91,7 @@ static void a_reply_carries_the_applied_index(void)
 	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
 	request.slot_list = &body;
 	request.index_min = before + 1;
-	CU_ASSERT_EQUAL_FATAL(call(channel, &request, 5000, deadline_in(5000), &reply), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(call(channel, &request, PATIENCE_MS, deadline_in(PATIENCE_MS), &reply), ERR_OK);
 	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_TRUE(reply->index > before);
 	CU_ASSERT_EQUAL(reply->slot_list->n_list, 2);
@@ -124,17 +120,29 @@ static void refused(const char *file, const char *why)
 	CU_ASSERT_PTR_NULL(strchr(complaint.text, '\n'));
 }
 
-/* One file at a time, which is put back after that. */
+static void check_starts_with_its_slot(void)
+{
+	struct slot_record *slots;
+	size_t count;
+	house_start(&house, true);
+	CU_ASSERT_EQUAL_FATAL(directory_slots(house.node->directory, &slots, &count), ERR_OK);
+	CU_ASSERT_EQUAL(count, 1);
+	free(slots);
+}
+
+/* One file at a time, which is accepted again once it is put back. */
 static void damage(const char *file, void (*deed)(const char *path))
 {
 	struct buf whole;
 	buf_init(&whole, 64u << 20);
+	begin();
 	house_stop(&house);
 	CU_ASSERT_EQUAL_FATAL(file_read(house_file(&house, file), &whole), ERR_OK);
 	deed(house_file(&house, file));
 	refused(file, "damaged");
 	CU_ASSERT_EQUAL(file_write(house_file(&house, file), whole.data, whole.size, 0600), ERR_OK);
 	buf_finish(&whole);
+	check_starts_with_its_slot();
 }
 
 static void remove_it(const char *path)
@@ -200,26 +208,28 @@ static void setting_refused(const char *setting)
 /* Else an operator would empty a folder with which nothing is wrong. */
 static void a_wrong_setting_is_not_taken_for_damage(void)
 {
+	begin();
+	house_stop(&house);
 	house_write(&house, "secret", "ff112233445566778899aabbccddeeff00112233445566778899aabbccddeeff\n", 0600);
 	setting_refused("[raft] secret_file");
 	house_mend(&house);
 	house.config.id++;
 	setting_refused("[node] state");
 	house.config.id--;
+	check_starts_with_its_slot();
 }
 
-static void put_back_as_it_was_it_is_taken(void)
+static void set_up(void)
 {
-	struct slot_record *slots;
-	size_t count;
-	house_start(&house, true);
-	CU_ASSERT_EQUAL_FATAL(directory_slots(house.node->directory, &slots, &count), ERR_OK);
-	CU_ASSERT_EQUAL(count, 2);
-	free(slots);
+	house_prepare(&house);
+}
+
+static void tear_down(void)
+{
 	house_close(&house);
 }
 
-TESTS("node single", SAY(it_founds_its_cluster_once), SAY(what_it_acknowledged_is_there_after_a_restart),
+TESTS_WITH("node single", set_up, tear_down, SAY(it_founds_its_cluster_once), SAY(what_it_acknowledged_is_there_after_a_restart),
       SAY(a_reply_carries_the_applied_index), SAY(a_log_that_is_gone_is_refused), SAY(a_log_that_is_shorter_is_refused),
       SAY(a_log_whose_bytes_were_changed_is_refused), SAY(a_directory_that_is_gone_is_refused),
-      SAY(a_directory_whose_bytes_were_changed_is_refused), SAY(a_wrong_setting_is_not_taken_for_damage), SAY(put_back_as_it_was_it_is_taken))
+      SAY(a_directory_whose_bytes_were_changed_is_refused), SAY(a_wrong_setting_is_not_taken_for_damage))

@@ -274,12 +274,12 @@ static void the_same_creation_asked_again_is_the_same_slot(void)
 	talk.keep_request = false;
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node slots", SAY(an_open_slot_is_every_clients),
+TESTS_WITH("node slots", NULL, tear_down, SAY(an_open_slot_is_every_clients),
       SAY(a_slot_is_there_only_for_those_on_its_list),
       SAY(root_may_use_every_slot_and_an_admin_certificate_none),
       SAY(lists_are_shown_to_administrators_alone),
@@ -289,5 +289,4 @@ TESTS("node slots", SAY(an_open_slot_is_every_clients),
       SAY(the_same_removal_asked_again_is_done_once),
       SAY(the_same_creation_asked_again_is_the_same_slot),
       SAY(only_administrators_open_close_and_remove),
-      SAY(a_name_that_is_none_is_refused_in_words),
-      SAY(the_end))
+      SAY(a_name_that_is_none_is_refused_in_words))

@@ -44,9 +44,22 @@ static const char *spares(void)
 	return text;
 }
 
+static void begin_without_spares(void)
+{
+	house_renew(&house);
+	begin();
+}
+
+static void begin_with_two_spares(void)
+{
+	begin_without_spares();
+	CU_ASSERT_EQUAL(set("safe-1", "11", false), CKR_OK);
+	CU_ASSERT_EQUAL(set("safe-2", "22", false), CKR_OK);
+}
+
 static void spare_tokens_are_kept_by_name(void)
 {
-	begin();
+	begin_without_spares();
 	CU_ASSERT_STRING_EQUAL(spares(), "");
 	CU_ASSERT_EQUAL(set("safe-2", "22", false), CKR_OK);
 	CU_ASSERT_EQUAL(set("safe-1", "11", false), CKR_OK);
@@ -57,6 +70,7 @@ static void spare_tokens_are_kept_by_name(void)
 
 static void removed_spare_token_is_forgotten(void)
 {
+	begin_with_two_spares();
 	CU_ASSERT_EQUAL(set("safe-1", "", true), CKR_OK);
 	talk.keep_request = true; /* the reply was lost */
 	CU_ASSERT_EQUAL(set("safe-1", "", true), CKR_OK);
@@ -92,6 +106,7 @@ static void administrator_sees_who_asks_before_keys_are_given(void)
 	const struct bytes key = { "a transport key", 15 };
 	struct complaint complaint = { "" };
 	struct buf text;
+	begin();
 	buf_init(&text, ENROLMENT_TEXT_MAX);
 	CU_ASSERT_PTR_NOT_NULL(strstr(meet(&text), "expected a message"));
 	CU_ASSERT_EQUAL_FATAL(enrolment_unsigned_write(&spare, &key, &text, &complaint), ERR_OK);
@@ -106,21 +121,21 @@ static void administrator_sees_who_asks_before_keys_are_given(void)
 static void malformed_spare_tokens_are_refused(void)
 {
 	char name[58] = { [0 ... 56] = 'a' };
+	begin_with_two_spares();
 	CU_ASSERT_NOT_EQUAL(set("", "1", false), CKR_OK);
 	CU_ASSERT_NOT_EQUAL(set("a b", "1", false), CKR_OK);
 	CU_ASSERT_NOT_EQUAL(set(name, "1", false), CKR_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(refusal, "not a valid name"));
-	CU_ASSERT_STRING_EQUAL(spares(), "safe-1 13, safe-2 22");
+	CU_ASSERT_STRING_EQUAL(spares(), "safe-1 11, safe-2 22");
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node: spare",
+TESTS_WITH("node: spare", NULL, tear_down,
 	SAY(spare_tokens_are_kept_by_name),
 	SAY(removed_spare_token_is_forgotten),
 	SAY(administrator_sees_who_asks_before_keys_are_given),
-	SAY(malformed_spare_tokens_are_refused),
-	SAY(the_end))
+	SAY(malformed_spare_tokens_are_refused))

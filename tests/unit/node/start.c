@@ -3,10 +3,10 @@
 #include "base/file.h"
 #include "node/daemon/lifecycle.h"
 #include "tests/support/reserved_port.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/node/fake_consensus.h"
 #include "tests/unit/node/house.h"
 #include <fcntl.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,13 +15,16 @@
 
 static struct node_house house;
 
+static void set_up(void)
+{
+	house_prepare(&house);
+}
+
 /* Never a member, and nothing wrong with it. */
 static void begin(void)
 {
-	if (!house.authority)
-		house_prepare(&house);
 	house_mend(&house);
-	house_forget(&house);
+	house_forget_cluster(&house);
 }
 
 static void refuses(enum err expected, const char *because)
@@ -168,23 +171,14 @@ static void where_somebody_else_listens(void)
 	close(fd);
 }
 
-/* A node that has been a member, with what it had. Such a one begins without a token that takes longer than this to be opened. */
+/* A node that has been a member, and has one slot. */
 static void was_a_member(void)
 {
-	static bool is_one;
 	struct talk talk;
-	house_mend(&house);
-	house.config.answer_limit_ms = 600000;
-	if (is_one)
-		return;
-	is_one = true;
-	house_forget(&house);
+	begin();
 	house_start(&house, false);
 	talk_begin(&talk, &house, 0);
-	talk_create_slot(&talk, "kept"); /* after the founding, or in the middle of it: */
-	deadline_ms deadline = deadline_in(10000);
-	while (directory_applied(house.node->directory) < 3 && !deadline_passed(deadline))
-		sched_yield();
+	talk_create_slot(&talk, "kept");
 	house_stop(&house);
 }
 
@@ -271,9 +265,9 @@ static sigset_t sigterm(void)
 
 static void be_told_while_nobody_confirms(void *context)
 {
-	(void)context;
 	fake_majority(false);
 	kill(getpid(), SIGTERM);
+	AWAIT_STEPPING("the node to notice the signal", 50, node_state(context) == NODE_STOPPING);
 }
 
 /* Its threads leave the signal to the main thread, which takes none while it begins. */
@@ -286,7 +280,7 @@ static void what_is_told_to_stop_while_it_catches_up_does(void)
 	was_a_member();
 	pthread_sigmask(SIG_BLOCK, &set, NULL);
 	CU_ASSERT_EQUAL_FATAL(node_open(&house.config, &node, &complaint), ERR_OK);
-	fake_with_barrier(be_told_while_nobody_confirms, NULL);
+	fake_with_barrier(be_told_while_nobody_confirms, node);
 	CU_ASSERT_EQUAL(node_start(node, &complaint), ERR_CLOSED);
 	CU_ASSERT_EQUAL(node_state(node), NODE_STOPPING);
 	fake_majority(true);
@@ -312,26 +306,24 @@ static void what_cannot_be_opened_around_a_call_that_hangs_is_not_let_go(void)
 {
 	struct complaint complaint = { "" };
 	struct node *node = NULL;
-	bool is_closed = false;
 	was_a_member();
 	hangs(house_file(&house, "shim.conf"));
 	unlink(house_file(&house, "state/directory.db"));
+	stepped_clock_expire_waits(true);
 	CU_ASSERT_EQUAL(node_open(&house.config, &node, &complaint), ERR_DAMAGED);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(node);
 	CU_ASSERT_FALSE_FATAL(node_close(node));
 	unlink(house_file(&house, "shim.conf")); /* the call comes back */
-	deadline_ms deadline = deadline_in(60000);
-	while (!is_closed && !deadline_passed(deadline))
-		is_closed = node_close(node);
-	CU_ASSERT_TRUE(is_closed);
+	stepped_clock_expire_waits(false);
+	CU_ASSERT_TRUE(node_close(node));
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_clear(&house);
 }
 
-TESTS("node start", SAY(without_the_clusters_secret), SAY(with_a_short_one), SAY(with_one_that_is_no_hex),
+TESTS_WITH("node start", set_up, tear_down, SAY(without_the_clusters_secret), SAY(with_a_short_one), SAY(with_one_that_is_no_hex),
       SAY(with_one_that_all_can_read), SAY(with_another_nodes_certificate), SAY(with_a_clients_certificate),
       SAY(with_a_wrong_pin), SAY(without_a_pin), SAY(with_a_module_that_is_not_there),
       SAY(with_a_token_that_is_not_there), SAY(with_a_token_that_is_in_no_domain),
@@ -340,5 +332,4 @@ TESTS("node start", SAY(without_the_clusters_secret), SAY(with_a_short_one), SAY
       SAY(with_a_token_of_another_domain_it_votes_and_serves_nobody), SAY(with_a_token_without_our_keys_it_votes_and_serves_nobody),
       SAY(with_its_token_wiped_it_votes_and_serves_nobody), SAY(but_not_with_a_wrong_pin),
       SAY(what_is_sound_starts_again_with_what_it_had), SAY(what_is_told_to_stop_while_it_catches_up_does),
-      SAY(what_cannot_be_opened_around_a_call_that_hangs_is_not_let_go),
-      SAY(the_end))
+      SAY(what_cannot_be_opened_around_a_call_that_hangs_is_not_let_go))

@@ -3,7 +3,6 @@
 #include "node/daemon/lifecycle.h"
 #include "tests/unit/node/fake_consensus.h"
 #include "tests/unit/node/house.h"
-#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -106,15 +105,6 @@ static bool status_says(const char *state, const char *waits_for)
 	return says;
 }
 
-static bool comes_to_say(const char *state, const char *waits_for)
-{
-	deadline_ms deadline = deadline_in(60000);
-	bool says;
-	while (!(says = status_says(state, waits_for)) && !deadline_passed(deadline))
-		sched_yield();
-	return says;
-}
-
 static void start_with(const char *control_text)
 {
 	struct complaint complaint = { "" };
@@ -128,21 +118,21 @@ static void start_with(const char *control_text)
 static void status_tells_what_a_slow_token_is_doing(void)
 {
 	start_with("hang = yes\nhang_function = C_GenerateKeyPair\n");
-	CU_ASSERT_TRUE(comes_to_say("starting", "CKM_RSA_PKCS_KEY_PAIR_GEN"));
+	AWAIT("the probe to reach RSA", status_says("starting", "CKM_RSA_PKCS_KEY_PAIR_GEN"));
 	CU_ASSERT_FALSE(node_await_token(house.node, deadline_in(0)));
 	order("");
-	CU_ASSERT_TRUE(node_await_token(house.node, DEADLINE_NEVER));
+	AWAIT("the probe to end", node_await_token(house.node, deadline_in(0)));
 	CU_ASSERT_TRUE(status_says("serving", ""));
 	CU_ASSERT_TRUE(offers(CKM_RSA_PKCS_KEY_PAIR_GEN));
 	end();
 }
 
-/* Its token's module would hang for as long as [token] generate_limit allows: two minutes. */
+/* Its token's module would hang for as long as [token] generate_limit allows: an hour. */
 static void node_stops_while_its_token_is_tried(void)
 {
 	start_with("hang = yes\nhang_function = C_GenerateKeyPair\n");
-	CU_ASSERT_TRUE(comes_to_say("starting", "CKM_RSA_PKCS_KEY_PAIR_GEN"));
-	node_stop(house.node, deadline_in(1000));
+	AWAIT("the probe to reach RSA", status_says("starting", "CKM_RSA_PKCS_KEY_PAIR_GEN"));
+	node_stop(house.node, deadline_in(PATIENCE_MS));
 	CU_ASSERT_TRUE(node_close(house.node));
 	house.node = NULL;
 	end();
@@ -151,7 +141,7 @@ static void node_stops_while_its_token_is_tried(void)
 static void token_for_one_process_is_left_to_the_other(void)
 {
 	start_with("one_process = yes\n");
-	CU_ASSERT_TRUE(node_await_token(house.node, DEADLINE_NEVER));
+	AWAIT("the probe to end", node_await_token(house.node, deadline_in(0)));
 	CU_ASSERT_TRUE(status_says("serving", ""));
 	end();
 }
@@ -159,7 +149,7 @@ static void token_for_one_process_is_left_to_the_other(void)
 static void node_whose_token_can_use_no_key_does_not_serve(void)
 {
 	start_with("error = 0x54\nerror_function = C_CreateObject C_DeriveKey C_EncryptInit C_VerifyInit\n");
-	CU_ASSERT_TRUE(node_await_token(house.node, DEADLINE_NEVER));
+	AWAIT("the probe to end", node_await_token(house.node, deadline_in(0)));
 	CU_ASSERT_TRUE(status_says("token out", "domain check"));
 	CU_ASSERT_EQUAL(access(house_file(&house, "state/probe"), F_OK), -1); /* the next start tries it again */
 	end();

@@ -148,11 +148,11 @@ static void unwrapped_key_is_stored_if_the_unwrap_template_says_so(void)
 	reply_free(made);
 }
 
-static void the_end(void)
+static void tear_down(void)
 {
 	house_close(&house);
 }
 
-TESTS("node wrapping", SAY(a_wrapped_key_comes_back_the_same_wherever_the_two_are), SAY(a_key_that_is_not_to_leave_does_not),
+TESTS_WITH("node wrapping", NULL, tear_down, SAY(a_wrapped_key_comes_back_the_same_wherever_the_two_are), SAY(a_key_that_is_not_to_leave_does_not),
       SAY(each_key_of_a_wrapping_has_its_own_errors), SAY(nobody_wraps_or_unwraps_without_a_ticket),
-      SAY(a_wrapping_keys_templates_are_obeyed), SAY(unwrapped_key_is_stored_if_the_unwrap_template_says_so), SAY(the_end))
+      SAY(a_wrapping_keys_templates_are_obeyed), SAY(unwrapped_key_is_stored_if_the_unwrap_template_says_so))
