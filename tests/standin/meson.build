@@ -4,6 +4,6 @@ standin_token = shared_module('standin-token', 'module.c', 'attributes.c', 'keys
   'wrap.c', name_prefix: '', include_directories: top, dependencies: [p11kit_header, crypto, threads, cc.find_library('dl')],
   c_args: ['-DSOFTHSM_MODULE="' + softhsm + '"', standin_apart], link_args: standin_apart)
 test('standin: settings', executable('test-standin', 'standin_test.c', include_directories: top,
-  dependencies: [softhsm_support_dep, crypto, cunit, cc.find_library('dl')]), suite: 'standin', depends: standin_token,
+  dependencies: [softhsm_support_dep, crypto, cunit, cc.find_library('dl')]), suite: ['standin', 'soak'], timeout: 300, depends: standin_token,
   env: ['STANDIN_TOKEN=' + standin_token.full_path()])
 standin_kinds = executable('kinds', 'kinds.c', link_with: bench_module_lib, include_directories: top, dependencies: [p11kit_header, cc.find_library('dl')])

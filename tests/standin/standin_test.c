@@ -48,7 +48,6 @@ static void load(void)
 	void *library = dlopen(getenv("STANDIN_TOKEN"), RTLD_NOW | RTLD_LOCAL);
 	CK_C_GetFunctionList get = library ? (CK_C_GetFunctionList)dlsym(library, "C_GetFunctionList") : NULL;
 	CU_ASSERT_FATAL(get && get(&p11) == CKR_OK);
-	atexit(stop);
 }
 
 static CK_RV initialize(const char *text)
@@ -75,8 +74,6 @@ static void start(const char *settings)
 	CK_SLOT_ID slots[8] = { 0 };
 	CK_ULONG count = 8;
 	CK_TOKEN_INFO info = { .flags = 0 };
-	if (!p11)
-		load();
 	p11->C_Finalize(NULL);
 	setenv("CRATON_STANDIN", settings, 1);
 	CU_ASSERT_FATAL(initialize(NULL) == CKR_OK && p11->C_GetSlotList(CK_TRUE, slots, &count) == CKR_OK);
@@ -508,7 +505,8 @@ static void a_mechanism_ends_the_process_or_is_missing(void)
 		mechanism.mechanism = 0x103;
 		_exit(p11->C_SignInit(session, &mechanism, 1) == CKR_OK);
 	}
-	CU_ASSERT_FATAL(pid > 0 && waitpid(pid, &status, 0) == pid);
+	CU_ASSERT_FATAL(pid > 0);
+	AWAIT("the child to end", waitpid(pid, &status, WNOHANG) == pid);
 	CU_ASSERT(WIFSIGNALED(status) && WTERMSIG(status) == SIGSEGV);
 }
 
@@ -526,7 +524,7 @@ static void profiles_are_known_and_mistakes_are_told(void)
 	}
 }
 
-TESTS("stand-in", SAY(without_settings_it_is_softhsm), SAY(rfc5649_goes_by_another_number), SAY(pkcs7_padding_is_of_that_kind),
+TESTS_WITH("stand-in", load, stop, SAY(without_settings_it_is_softhsm), SAY(rfc5649_goes_by_another_number), SAY(pkcs7_padding_is_of_that_kind),
       SAY(a_wrapped_secret_keeps_its_length), SAY(a_wrapping_key_is_known_to_the_next_process), SAY(keys_of_some_curves_do_not_wrap_or_unwrap),
       SAY(unwrapping_is_particular), SAY(unwrapped_keys_are_readable_until_they_are_made_sensitive), SAY(copying_and_changing_are_missing_or_lax),
       SAY(attributes_are_refused_ignored_or_not_told), SAY(foreign_uses_and_clear_secrets_are_refused), SAY(data_objects_are_refused),

@@ -102,10 +102,10 @@ static void while_it_is_shut_nobody_gets_in_and_nobody_is_waited_for_in_vain(voi
 	token_shut(token);
 	CU_ASSERT(token_borrow(token, &other) == CKR_TOKEN_NOT_PRESENT);
 	CU_ASSERT(token_keeper_enter(token, &other) == CKR_TOKEN_NOT_PRESENT);
-	CU_ASSERT_FALSE(token_is_left(token, deadline_in(1)));
+	CU_ASSERT_FALSE(token_is_left(token, deadline_in(0)));
 	CU_ASSERT(token_reopen(token, false, &complaint) == ERR_BUSY);
 	token_return(token, session, CKR_DEVICE_ERROR);
-	CU_ASSERT(token_is_left(token, deadline_in(1000)));
+	CU_ASSERT(token_is_left(token, deadline_in(PATIENCE_MS)));
 	CU_ASSERT(token_reopen(token, true, &complaint) == ERR_OK);
 	token_admit(token);
 	CU_ASSERT(token_borrow(token, &session) == CKR_OK);

@@ -48,8 +48,10 @@ static void begin(CK_MECHANISM_TYPE type, CK_RV rv)
 	trouble.type = type;
 	trouble.rv = rv;
 	trouble.making = trouble.signing = trouble.telling = 0;
-	if (p11)
-		return;
+}
+
+static void set_up(void)
+{
 	house_open(&house, 1);
 	p11 = token_functions(house.tokens[0]);
 	real = *p11;
@@ -191,7 +193,6 @@ static CK_RV tell_slowly(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_I
 	return real.C_GetMechanismInfo(slot, type, info);
 }
 
-/* Last: ends the house. */
 static void each_question_has_its_own_time(void)
 {
 	begin(CKM_AES_CTR, CKR_OK);
@@ -199,11 +200,16 @@ static void each_question_has_its_own_time(void)
 	CU_ASSERT_EQUAL(identify(), ERR_OK);
 	CU_ASSERT_TRUE(questions > 10);
 	CU_ASSERT_EQUAL(continued, 0);
+	p11->C_GetMechanismInfo = tell_mechanism;
+}
+
+static void tear_down(void)
+{
 	*p11 = real;
 	house_close(&house);
 }
 
-TESTS("backend: answer",
+TESTS_WITH("backend: answer", set_up, tear_down,
       SAY(what_the_node_makes_in_a_moments_trouble_is_in_doubt),
       SAY(a_vendors_own_words_are_in_doubt),
       SAY(codes_have_their_class),

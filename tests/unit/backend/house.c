@@ -70,7 +70,7 @@ void start_afresh(struct token *token)
 {
 	struct complaint complaint = { "" };
 	token_shut(token);
-	if (!token_is_left(token, deadline_in(10000)))
+	if (!token_is_left(token, deadline_in(PATIENCE_MS)))
 		abort();
 	must(token_reopen(token, false, &complaint), &complaint);
 	token_admit(token);

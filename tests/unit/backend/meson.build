@@ -4,17 +4,18 @@ wrapped = {
   'probe_memory': ['-Wl,--wrap=file_read', '-Wl,--wrap=p11_kit_module_load'],
   'probe_process': '-Wl,--wrap=p11_kit_module_load',
 }
+stepped = ['preinit', 'probe_process', 'sessions']
 backend_programs = {}
 foreach name : ['afresh', 'answer', 'preinit', 'attack', 'domain', 'import', 'key_cache', 'operate', 'pool', 'probe', 'probe_memory', 'probe_process', 'seal', 'sessions', 'token', 'wrap', 'derive', 'reseal', 'held', 'import_keys', 'run_count', 'domain_pair', 'sample', 'traits', 'plan']
   exe = executable('test-backend-' + name, name + '.c', include_directories: top, link_with: backend_house,
-    dependencies: [backend_dep, softhsm_support_dep, crypto, cunit],
+    dependencies: [backend_dep, softhsm_support_dep, crypto, cunit] + (name in stepped ? [stepped_clock_dep] : []),
     link_args: wrapped.get(name, []))
   backend_programs += {name: exe}
   test('backend: ' + name, exe, suite: ['unit', 'backend'], timeout: 600,
     env: ['TSAN_OPTIONS=suppressions=' + meson.project_source_root() / 'tests/support/tsan.supp'])
 endforeach
 # With tokens like those of other makers (tests/standin/profiles.h), to the level that each can reach. Luna's wraps no private keys here, and wolfPKCS11's no EC
-# keys. scripts/soak runs more of them. Not among the suites that run under sanitizers: they see this code with SoftHSM.
+# keys. The three that differ most are in no tier, so .ci/run has them; the others are for scripts/soak. The sanitizers see this code with SoftHSM.
 foreach profile, names : {
   'luna': ['reseal'],
   'luna-export': ['reseal', 'derive'],
@@ -29,8 +30,8 @@ foreach profile, names : {
   foreach name : names
     programs += backend_programs[name]
   endforeach
-  test('standin: ' + profile, find_program('../../standin/backend'), args: [profile] + names, suite: ['standin', 'system'], timeout: 600, depends: programs,
-    env: ['CRATON_BUILD=' + meson.project_build_root()])
+  test('standin: ' + profile, find_program('../../standin/backend'), args: [profile] + names, timeout: 600, depends: programs,
+    suite: profile in ['cloudhsm', 'nss', 'wolfpkcs11'] ? ['standin'] : ['standin', 'soak'], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 # With the stand-in for other makers' tokens.
 foreach name : ['level', 'single']
@@ -39,7 +40,7 @@ foreach name : ['level', 'single']
     env: ['SOFTHSM_MODULE=' + standin_token.full_path()])
 endforeach
 test('backend: run_count without data objects', executable('test-backend-run_count-no-data', 'run_count.c', include_directories: top, link_with: backend_house,
-  dependencies: [backend_dep, softhsm_support_dep, crypto, cunit]), suite: ['unit', 'backend'], depends: standin_token,
+  dependencies: [backend_dep, softhsm_support_dep, crypto, cunit]), suite: ['unit', 'backend'], timeout: 300, depends: standin_token,
   env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=no-data'])
 # Each links one part of backend/ whole, with the parts that it may call and no other: any other call does not link. The token is a few lines of the test.
 foreach name, part : {
@@ -47,10 +48,10 @@ foreach name, part : {
   'key_info': [backend_key_lib, backend_domain_dep],
 }
   test('backend: ' + name, executable('test-backend-' + name, name + '.c', include_directories: top, link_whole: part[0],
-    dependencies: [part[1], crypto, cunit]), suite: ['unit', 'backend'])
+    dependencies: [part[1], crypto, cunit]), suite: ['unit', 'backend'], timeout: 300)
 endforeach
 # No token: what OpenSSL makes of a key's attributes.
 foreach name : ['learn', 'peer_value', 'plain_points', 'unwrap']
   test('backend: ' + name, executable('test-backend-' + name, name + '.c', include_directories: top,
-    dependencies: [backend_dep, crypto, cunit]), suite: ['unit', 'backend'])
+    dependencies: [backend_dep, crypto, cunit]), suite: ['unit', 'backend'], timeout: 300)
 endforeach

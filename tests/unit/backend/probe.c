@@ -6,10 +6,8 @@
 static struct house house;
 static struct capabilities plain; /* without wishes */
 
-static void begin(void)
+static void set_up(void)
 {
-	if (house.count)
-		return;
 	house_open(&house, 1);
 	CU_ASSERT_EQUAL_FATAL(probe(house.domains[0], NULL, &plain), ERR_OK);
 }
@@ -25,7 +23,6 @@ static void what_the_token_can_seal_and_use_is_offered(void)
 		CKM_DSA_KEY_PAIR_GEN, CKM_DSA, CKM_DSA_SHA1, CKM_DSA_SHA256, CKM_DH_PKCS_KEY_PAIR_GEN, CKM_DSA_PARAMETER_GEN,
 		CKM_DH_PKCS_PARAMETER_GEN, CKM_DES2_KEY_GEN, CKM_DES3_ECB, CKM_DES3_CBC, CKM_DES3_CMAC,
 	};
-	begin();
 	for (size_t i = 0; i < sizeof wanted / sizeof *wanted; i++) {
 		const Craton__MechanismInfo *info = capabilities_find(&plain, wanted[i]);
 		CU_ASSERT_PTR_NOT_NULL(info);
@@ -41,7 +38,6 @@ static void what_the_token_can_seal_and_use_is_offered(void)
 /* SoftHSM 2.6.1 makes Ed25519 keys, signs with them, and says CKM_EDDSA; but it can't wrap them. */
 static void what_can_not_be_sealed_is_not_offered(void)
 {
-	begin();
 	CU_ASSERT_PTR_NULL(capabilities_find(&plain, CKM_EC_EDWARDS_KEY_PAIR_GEN));
 	CU_ASSERT_PTR_NULL(capabilities_find(&plain, CKM_EDDSA));
 	CU_ASSERT_PTR_NULL(capabilities_find(&plain, CKM_SHA256)); /* the library's */
@@ -57,7 +53,6 @@ static void what_the_operator_allows_is_offered(void)
 {
 	static const struct probe_wishes wishes = { .bytes = { 0x80000001 }, .bytes_count = 1, .node_generated = HELD_ED25519 };
 	struct capabilities capabilities;
-	begin();
 	CU_ASSERT_FATAL(probe(house.domains[0], &wishes, &capabilities) == ERR_OK);
 	const Craton__MechanismInfo *generation = capabilities_find(&capabilities, CKM_EC_EDWARDS_KEY_PAIR_GEN);
 	const Craton__MechanismInfo *signing = capabilities_find(&capabilities, CKM_EDDSA);
@@ -76,7 +71,6 @@ static void a_declared_mechanism_is_offered_as_the_token_says(void)
 	static const struct probe_wishes wishes = { .bytes = { CKM_AES_CTR }, .bytes_count = 1 };
 	struct capabilities capabilities;
 	CK_MECHANISM_INFO says = { 0 };
-	begin();
 	CU_ASSERT_FATAL(probe(house.domains[0], &wishes, &capabilities) == ERR_OK);
 	CU_ASSERT(token_functions(house.tokens[0])->C_GetMechanismInfo(token_slot(house.tokens[0]), CKM_AES_CTR, &says) == CKR_OK);
 	const Craton__MechanismInfo *info = capabilities_find(&capabilities, CKM_AES_CTR);
@@ -96,7 +90,6 @@ static void keys_come_out_of_keys_where_the_token_does_it(void)
 		{ CKM_AES_CBC_ENCRYPT_DATA, CKF_DERIVE }, { CKM_DES3_ECB_ENCRYPT_DATA, CKF_DERIVE }, { CKM_DES3_CBC_ENCRYPT_DATA, CKF_DERIVE },
 		{ CKM_DSA_PARAMETER_GEN, CKF_GENERATE }, { CKM_DH_PKCS_PARAMETER_GEN, CKF_GENERATE },
 	};
-	begin();
 	for (size_t i = 0; i < sizeof wanted / sizeof *wanted; i++) {
 		const Craton__MechanismInfo *info = capabilities_find(&plain, wanted[i].type);
 		CU_ASSERT(info && (info->flags & wanted[i].flags) == wanted[i].flags);
@@ -160,7 +153,6 @@ static CK_RV make_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_AT
 static void only_known_and_vendor_mechanisms_are_tried(void)
 {
 	struct capabilities capabilities;
-	begin();
 	CK_FUNCTION_LIST *p11 = token_functions(house.tokens[0]);
 	real = *p11;
 	p11->C_GetMechanismList = list_more;
@@ -175,10 +167,8 @@ static void only_known_and_vendor_mechanisms_are_tried(void)
 	capabilities_finish(&capabilities);
 }
 
-/* Last: ends the house. */
 static void sizes_and_flags_are_those_that_work(void)
 {
-	begin();
 	const Craton__MechanismInfo *ec = capabilities_find(&plain, CKM_EC_KEY_PAIR_GEN);
 	CU_ASSERT_FATAL(ec != NULL);
 	CU_ASSERT(ec->key_size_min == 256 && ec->key_size_max == 521);
@@ -189,11 +179,15 @@ static void sizes_and_flags_are_those_that_work(void)
 	const Craton__MechanismInfo *hashed = capabilities_find(&plain, CKM_ECDSA_SHA256);
 	CU_ASSERT_FATAL(hashed != NULL);
 	CU_ASSERT((hashed->flags & (CKF_SIGN | CKF_VERIFY)) == (CKF_SIGN | CKF_VERIFY));
+}
+
+static void tear_down(void)
+{
 	capabilities_finish(&plain);
 	house_close(&house);
 }
 
-TESTS("backend: probe",
+TESTS_WITH("backend: probe", set_up, tear_down,
       SAY(what_the_token_can_seal_and_use_is_offered),
       SAY(what_can_not_be_sealed_is_not_offered),
       SAY(what_the_operator_allows_is_offered),

@@ -124,23 +124,29 @@ static void write_memory(size_t size)
 	CU_ASSERT_EQUAL_FATAL(file_write(memory, file.data, size, 0600), ERR_OK);
 }
 
-/* The token is tried once for all of these, and the file of then is there again. */
-static void begin(void)
+static void reset_token(void)
 {
 	memset(&token, 0, sizeof token);
 	wishes = (struct probe_wishes){ .bytes = { CKM_AES_CTR }, .bytes_count = 1, .node_generated = HELD_ED25519 };
-	if (p11) {
-		identify();
-		write_memory(file.size);
-		return;
-	}
-	open_house();
 	identify();
+}
+
+/* The token is tried once for all cases. */
+static void set_up(void)
+{
+	open_house();
+	reset_token();
 	CU_ASSERT_EQUAL_FATAL(probe(subject.domain, &wishes, &found), ERR_OK);
 	CU_ASSERT_FALSE(found.is_doubtful);
 	CU_ASSERT_TRUE(token.made > 0);
 	probe_remember(&subject, memory, &found);
 	CU_ASSERT_EQUAL_FATAL(file_read(memory, &file), ERR_OK);
+}
+
+static void begin(void)
+{
+	reset_token();
+	write_memory(file.size);
 }
 
 static void is_recalled(enum err expected)
@@ -378,7 +384,7 @@ static void exclusions_are_remembered_also_of_doubtful_findings(void)
 	capabilities_finish(&recalled);
 }
 
-/* A token that had other trouble meanwhile may be able to do more. Last: ends the house. */
+/* A token that had other trouble meanwhile may be able to do more. */
 static void what_is_in_doubt_is_not_remembered(void)
 {
 	struct capabilities doubtful;
@@ -392,13 +398,17 @@ static void what_is_in_doubt_is_not_remembered(void)
 	probe_remember(&subject, memory, &doubtful);
 	is_recalled(ERR_NOT_FOUND);
 	capabilities_finish(&doubtful);
+}
+
+static void tear_down(void)
+{
 	capabilities_finish(&found);
 	buf_finish(&file);
 	*p11 = real;
 	house_close(&house);
 }
 
-TESTS("backend: probe_memory",
+TESTS_WITH("backend: probe_memory", set_up, tear_down,
       SAY(what_was_found_is_remembered_and_nothing_is_tried_again),
       SAY(what_the_node_makes_in_the_tokens_stead_is_remembered_too),
       SAY(whatever_may_change_what_it_can_do_means_a_new_trial),

@@ -2,6 +2,7 @@
 #include "backend/domain/domain_private.h"
 #include "backend/probe/probe_child.h"
 #include "backend/probe/probe_process.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/backend/house.h"
 #include <signal.h>
 #include <stdlib.h>
@@ -66,10 +67,17 @@ static bool is_wanted(void *context)
 	return !is_unwanted;
 }
 
+/* Time passes only in the step that hangs, however long the others take. */
+static void pass_time_there(void *context, const char *text)
+{
+	(void)context;
+	stepped_clock_expire_waits(strstr(text, "CKM_DSA with") != NULL);
+}
+
 /* Ends the process while it is at the mechanism. */
 static void stop_there(void *context, const char *text)
 {
-	(void)context;
+	pass_time_there(context, text);
 	is_unwanted = strstr(text, "CKM_DSA with") != NULL;
 }
 
@@ -83,13 +91,14 @@ static void begin(const char *trouble)
 	setenv(TROUBLE, trouble, 1);
 	is_unwanted = false;
 	wishes = (struct probe_wishes){ 0 };
-	if (house.count)
-		return;
+}
+
+static void set_up(void)
+{
 	house_open(&house, 1);
 	config = softhsm_config(&house.softhsm, 0);
 	unsetenv(TROUBLE);
 	CU_ASSERT_EQUAL_FATAL(probe(house.domains[0], NULL, &expected), ERR_OK);
-	setenv(TROUBLE, trouble, 1);
 	token_shut(house.tokens[0]);
 	CU_ASSERT_EQUAL_FATAL(token_stop(house.tokens[0]), ERR_OK);
 }
@@ -97,7 +106,9 @@ static void begin(const char *trouble)
 static enum err run(void (*tell)(void *context, const char *text), struct capabilities *out, struct complaint *why)
 {
 	const struct probe_job job = { .token = &config, .wishes = &wishes, .is_wanted = is_wanted, .tell = tell };
-	return probe_run(house.domains[0], &job, out, why);
+	enum err err = probe_run(house.domains[0], &job, out, why);
+	stepped_clock_expire_waits(false);
+	return err;
 }
 
 static bool is_same(const Craton__MechanismInfo *a, const Craton__MechanismInfo *b)
@@ -134,7 +145,7 @@ static void excludes_one_step_at(const char *trouble)
 	struct complaint why = { "" };
 	begin(trouble);
 	wishes.limits_ms[TOKEN_WORK_SHORT] = 3000;
-	CU_ASSERT_EQUAL_FATAL(run(hear_nothing, &found, &why), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(run(strcmp(trouble, "hang") == 0 ? pass_time_there : hear_nothing, &found, &why), ERR_OK);
 	is_found(&found, false);
 	CU_ASSERT_EQUAL_FATAL(found.exclusion_count, 1);
 	CU_ASSERT_EQUAL(found.exclusions[0].mechanism, TROUBLED);
@@ -198,7 +209,6 @@ static void token_that_cannot_be_opened_is_a_failure(void)
 	capabilities_finish(&found);
 }
 
-/* Last: ends the house. */
 static void mechanism_excluded_with_two_keys_is_excluded_with_all(void)
 {
 	struct capabilities found = {
@@ -212,10 +222,14 @@ static void mechanism_excluded_with_two_keys_is_excluded_with_all(void)
 	CU_ASSERT_TRUE(capabilities_exclude(&found, &third));
 	CU_ASSERT_FALSE(capabilities_exclude(&found, &other));
 	CU_ASSERT_FALSE(capabilities_exclude(&found, &(struct probe_step){ CKM_EC_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, 3 })); /* another curve */
+}
+
+static void tear_down(void)
+{
 	capabilities_finish(&expected);
 	house_close(&house);
 }
 
-TESTS("backend: probe_process", SAY(another_process_finds_what_this_one_does), SAY(crash_excludes_one_step), SAY(exit_of_the_module_excludes_one_step),
+TESTS_WITH("backend: probe_process", set_up, tear_down, SAY(another_process_finds_what_this_one_does), SAY(crash_excludes_one_step), SAY(exit_of_the_module_excludes_one_step),
       SAY(hang_excludes_one_step), SAY(process_killed_from_outside_is_no_finding), SAY(unwanted_process_is_ended_at_once),
       SAY(token_that_cannot_be_opened_is_a_failure), SAY(mechanism_excluded_with_two_keys_is_excluded_with_all))

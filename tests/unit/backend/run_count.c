@@ -28,12 +28,15 @@ static void a_token_without_a_count_says_so(void)
 	struct run_count count = read_count();
 	CU_ASSERT(id_is_zero(&count.folder));
 	CU_ASSERT_EQUAL(count.runs, 0);
+	house_close(&house);
 }
 
 static void the_last_count_lasts(void)
 {
 	struct complaint complaint = { "" };
 	struct run_count first = { id_random(), 7 }, second = { first.folder, 8 }, other = { id_random(), 1 };
+	house_open(&house, 1);
+	reopen();
 	CU_ASSERT_EQUAL(run_count_write(house.tokens[0], &first, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(run_count_write(house.tokens[0], &second, &complaint), ERR_OK);
 	reopen();

@@ -11,11 +11,9 @@ static struct house house;
 static struct samples samples;
 static struct capabilities offered;
 
-static void begin(void)
+static void set_up(void)
 {
 	static const struct probe_wishes wishes = { .node_generated = HELD_ED25519 };
-	if (house.count)
-		return;
 	house_open(&house, 2);
 	CU_ASSERT_EQUAL_FATAL(probe(house.domains[0], &wishes, &offered), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(samples_make(house.domains[0], &offered, &samples), CKR_OK);
@@ -33,7 +31,6 @@ static Craton__KeySample *find(const char *name)
 static void each_kind_that_is_offered_has_a_sample(void)
 {
 	static const char *const names[] = { "RSA", "EC P-256", "EC P-384", "EC P-521", "DSA", "DH", "AES-128", "AES-192", "AES-256", "DES3", "generic secret", "Ed25519" };
-	begin();
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		CU_ASSERT_EQUAL(find(names[i])->object->slot, 0);
 	CU_ASSERT_EQUAL(samples.list[0]->object->sealed->kind, SEAL_CLOSED);
@@ -45,7 +42,6 @@ static void each_kind_that_is_offered_has_a_sample(void)
 static void another_token_of_the_domain_opens_them(void)
 {
 	bool is_final;
-	begin();
 	domain_set_held(house.domains[1], HELD_ED25519, HELD_ED25519);
 	for (size_t i = 0; i < samples.count; i++) {
 		CK_RV rv = sample_open(house.domains[1], &offered, samples.list[i], &is_final);
@@ -59,7 +55,6 @@ static void another_token_of_the_domain_opens_them(void)
 static void a_kind_that_the_operator_does_not_allow_stays_closed(void)
 {
 	bool is_final;
-	begin();
 	domain_set_held(house.domains[1], 0, 0);
 	CU_ASSERT_EQUAL(sample_open(house.domains[1], &offered, find("Ed25519"), &is_final), CKR_KEY_FUNCTION_NOT_PERMITTED);
 	CU_ASSERT(is_final);
@@ -69,7 +64,6 @@ static void a_kind_that_the_operator_does_not_allow_stays_closed(void)
 static void another_key_is_noticed(void)
 {
 	bool is_final;
-	begin();
 	Craton__KeySample *sample = find("AES-256");
 	sample->result.data[0] ^= 1;
 	CU_ASSERT_EQUAL(sample_open(house.domains[1], &offered, sample, &is_final), CKR_WRAPPED_KEY_INVALID);
@@ -80,18 +74,15 @@ static void another_key_is_noticed(void)
 static void a_token_that_is_out_proves_nothing(void)
 {
 	bool is_final;
-	begin();
 	token_shut(house.tokens[1]);
 	CU_ASSERT(sample_open(house.domains[1], &offered, samples.list[0], &is_final) != CKR_OK);
 	CU_ASSERT(!is_final);
 	token_admit(house.tokens[1]);
 }
 
-/* Last: ends the house. */
 static void tokens_of_one_model_have_one_digest(void)
 {
 	uint8_t digests[2][SHA256_SIZE];
-	begin();
 	for (size_t i = 0; i < 2; i++)
 		sample_model(house.tokens[i], &offered, digests[i]);
 	CU_ASSERT_EQUAL(memcmp(digests[0], digests[1], SHA256_SIZE), 0);
@@ -99,12 +90,16 @@ static void tokens_of_one_model_have_one_digest(void)
 	sample_model(house.tokens[1], &offered, digests[1]);
 	CU_ASSERT_NOT_EQUAL(memcmp(digests[0], digests[1], SHA256_SIZE), 0);
 	offered.count++;
+}
+
+static void tear_down(void)
+{
 	samples_release(&samples);
 	capabilities_finish(&offered);
 	house_close(&house);
 }
 
-TESTS("backend: sample",
+TESTS_WITH("backend: sample", set_up, tear_down,
       SAY(each_kind_that_is_offered_has_a_sample),
       SAY(another_token_of_the_domain_opens_them),
       SAY(a_kind_that_the_operator_does_not_allow_stays_closed),

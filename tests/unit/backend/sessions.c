@@ -1,8 +1,8 @@
 /* Borrowing a token's sessions: never too many, each for one at a time, and watched. */
 #include "backend/token/token_private.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/backend/house.h"
 #include <pthread.h>
-#include <sched.h>
 #include <stdatomic.h>
 
 static const char *const one[] = { "a" };
@@ -277,9 +277,8 @@ static void a_call_beyond_its_limit_is_told_of(void)
 	CU_ASSERT_FATAL(token_borrow(token, &session) == CKR_OK);
 	CU_ASSERT(token_call_of(token, pthread_self(), &call) && call.work == TOKEN_WORK_SHORT);
 	CU_ASSERT_FALSE(token_overdue(token, ample, &call));
-	deadline_ms deadline = deadline_in(10000);
-	while (!token_overdue(token, none, &call) && !deadline_passed(deadline))
-		sched_yield();
+	stepped_clock_advance(1);
+	CU_ASSERT_TRUE(token_overdue(token, none, &call));
 	CU_ASSERT(call.age_ms > 0);
 	/* Between the parts of an operation nobody is in the token. */
 	uint64_t ticket = token_lay_aside(token, session);

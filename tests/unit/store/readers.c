@@ -4,7 +4,6 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <sched.h>
 #include <sqlite3.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -60,8 +59,7 @@ static void readers_see_whole_entries_and_all_that_was_acknowledged(void)
 		create_pair(&scene.world, i);
 		scene.created = 2 * (i + 1);
 	}
-	while (scene.answers < 200 && !scene.wrong)
-		sched_yield();
+	AWAIT("200 searches", scene.answers >= 200 || scene.wrong);
 	scene.stop = true;
 	for (size_t i = 0; i < THREADS; i++)
 		pthread_join(threads[i], NULL);
@@ -151,7 +149,7 @@ __attribute__((visibility("default"))) int fdatasync(int fd)
 	while (disk.is_slow && !pthread_equal(disk.writer, pthread_self()) && disk.commits < until)
 		pthread_cond_wait(&disk.moved, &disk.lock);
 	pthread_mutex_unlock(&disk.lock);
-	return fsync(fd);
+	return 0; /* the real disk would add a pace of its own */
 }
 
 static void disk_set(bool is_slow, unsigned commits)
@@ -175,6 +173,13 @@ static uint32_t wal_beginnings(const struct world *world)
 	return (uint32_t)number[0] << 24 | (uint32_t)number[1] << 16 | (uint32_t)number[2] << 8 | number[3];
 }
 
+/* A checkpoint takes its next step only after a commit, so a wait for one commits at each look. */
+static void commit_object(struct world *world, const char *label)
+{
+	world_create(world, object_make(1, (unsigned)world->index, label, CKO_DATA, false));
+	disk_set(disk.is_slow, 1);
+}
+
 static void a_wal_begins_anew_though_commits_come_faster_than_the_disk(void)
 {
 	struct world world;
@@ -184,12 +189,8 @@ static void a_wal_begins_anew_though_commits_come_faster_than_the_disk(void)
 	uint32_t before = wal_beginnings(&world);
 	disk_set(true, 0);
 	disk.copies = disk.copies_by_others = 0;
-	for (unsigned i = 0; i < 1000 && wal_beginnings(&world) == before; i++) {
-		world_create(&world, object_make(1, i, big, CKO_DATA, false));
-		disk_set(true, 1);
-	}
+	AWAIT("the WAL to begin anew", (commit_object(&world, big), wal_beginnings(&world) != before));
 	disk_set(false, 0);
-	CU_ASSERT_NOT_EQUAL(wal_beginnings(&world), before);
 	CU_ASSERT(disk.copies > 0);
 	CU_ASSERT_EQUAL(disk.copies_by_others, 0);
 	world_end(&world);
@@ -215,23 +216,19 @@ static unsigned disk_stuck(void)
 static void a_wal_is_kept_until_its_pages_are_on_the_disk(void)
 {
 	struct world world;
-	unsigned next = 0;
 	static char big[200000];
 	memset(big, 'x', sizeof big - 1);
 	world_begin_with_slot(&world);
 	disk_set(false, 0);
 	disk_stick(true);
-	while (!disk_stuck() && next < 1000)
-		world_create(&world, object_make(1, next++, big, CKO_DATA, false));
+	AWAIT("the sync of the directory's file", (commit_object(&world, big), disk_stuck()));
 	uint32_t before = wal_beginnings(&world);
 	CU_ASSERT_EQUAL(disk_stuck(), 1);
 	for (unsigned i = 0; i < 20; i++)
-		world_create(&world, object_make(1, next++, "small", CKO_DATA, false));
+		commit_object(&world, "small");
 	CU_ASSERT_EQUAL(wal_beginnings(&world), before);
 	disk_stick(false);
-	while (wal_beginnings(&world) == before && next < 5000)
-		world_create(&world, object_make(1, next++, "small", CKO_DATA, false));
-	CU_ASSERT_NOT_EQUAL(wal_beginnings(&world), before);
+	AWAIT("the WAL to begin anew", (commit_object(&world, "small"), wal_beginnings(&world) != before));
 	world_end(&world);
 }
 

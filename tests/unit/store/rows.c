@@ -27,7 +27,7 @@ static bool same(const struct hash *a, const struct hash *b)
 	return !memcmp(a->bytes, b->bytes, sizeof a->bytes);
 }
 
-static void there_is_a_key(void)
+static void set_up(void)
 {
 	key_of("a secret");
 }
@@ -98,16 +98,14 @@ static void a_name_and_its_value_cannot_be_shifted_against_each_other(void)
 	CU_ASSERT(!same(&a, &b));
 }
 
-static void there_is_no_key_any_more(void)
+static void tear_down(void)
 {
 	row_key_finish(&key);
 }
 
-TESTS("store: rows",
-	SAY(there_is_a_key),
+TESTS_WITH("store: rows", set_up, tear_down,
 	SAY(what_was_added_can_be_taken_away_in_any_order),
 	SAY(carries_run_through_all_bytes),
 	SAY(every_field_and_the_key_are_part_of_a_rows_hash),
 	SAY(a_copied_key_makes_the_same_hashes),
-	SAY(a_name_and_its_value_cannot_be_shifted_against_each_other),
-	SAY(there_is_no_key_any_more))
+	SAY(a_name_and_its_value_cannot_be_shifted_against_each_other))

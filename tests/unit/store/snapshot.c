@@ -162,8 +162,10 @@ static void a_snapshot_taken_while_entries_come_is_of_one_moment(void)
 	struct copier copier = { .world = &world };
 	world_begin_with_slot(&world);
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, copy_all_along, &copier), 0);
-	for (unsigned i = 0; i < 400 || copier.copies < 3; i++)
+	for (unsigned i = 0; i < 400; i++) {
 		world_create(&world, object_make(1, i, "key", CKO_SECRET_KEY, true));
+		AWAIT("a further copy", copier.copies >= i / 100);
+	}
 	copier.stop = true;
 	pthread_join(thread, NULL);
 	CU_ASSERT_EQUAL(copier.wrong, 0);
