@@ -1,0 +1,210 @@
+/* The boundaries of the driver's majorities and votes: half of the voters, learners, and logs that differ by one entry or one term. */
+#include "tests/check.h"
+#include "tests/unit/raft/fake_contact.h"
+
+#define LEARNER 9
+
+/* Node 1 leads voters 1 to `voters` and one learner; all have its log. */
+static struct fake_world *start_leader(unsigned voters)
+{
+	struct fake_world *world = calloc(1, sizeof *world);
+	struct saved_state saved = fake_saved(voters, 1, 0, 1);
+	entry_drop(saved.entries[0]);
+	saved.entries[0] = fake_configuration(1, voters, LEARNER);
+	CU_ASSERT_EQUAL_FATAL(fake_start(world, &saved, 0), ERR_OK);
+	fake_pass(world, 2500);
+	for (unsigned round = 0; round < 2; round++) {
+		for (uint64_t from = 2; from <= voters / 2 + 1; from++) {
+			struct message vote = { .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = { .granted = true, .pre_vote = round == 0 } };
+			fake_receive(world, from, &vote);
+		}
+	}
+	CU_ASSERT_TRUE_FATAL(driver_leads(world->driver));
+	fake_followers_agree(world, LEARNER);
+	return world;
+}
+
+/* With the leader's own, `answer` gives the answers of the learner and of half of the voters, and then that of one more voter. */
+static void check_majority(void (*begin)(struct fake_world *world), void (*answer)(struct fake_world *world, uint64_t from),
+                           bool (*is_done)(const struct fake_world *world))
+{
+	for (unsigned voters = 2; voters <= 7; voters++) {
+		struct fake_world *world = start_leader(voters);
+		begin(world);
+		answer(world, LEARNER);
+		for (uint64_t from = 2; from <= voters / 2; from++)
+			answer(world, from);
+		CU_ASSERT_FALSE(is_done(world));
+		answer(world, voters / 2 + 1);
+		CU_ASSERT_TRUE(is_done(world));
+		fake_destroy(world);
+	}
+}
+
+static void begin_proposal(struct fake_world *world)
+{
+	fake_propose(world, 1);
+	fake_written_all(world);
+}
+
+static void acknowledge_log(struct fake_world *world, uint64_t from)
+{
+	fake_append_result(world, from, 0, memory_log_last(&world->driver->log));
+}
+
+static bool is_applied(const struct fake_world *world)
+{
+	return fake_was_applied(world, 1);
+}
+
+static void entry_is_applied_only_with_more_than_half_of_the_voters(void)
+{
+	check_majority(begin_proposal, acknowledge_log, is_applied);
+}
+
+static void begin_read(struct fake_world *world)
+{
+	driver_barrier(world->driver, world->now, 5, world->now.ms + 60000);
+	fake_settle(world);
+}
+
+static void confirm_round(struct fake_world *world, uint64_t from)
+{
+	struct message m = { .kind = MESSAGE_ROUND_RESULT, .term = 2, .round.number = world->driver->round };
+	fake_receive(world, from, &m);
+}
+
+static bool is_read(const struct fake_world *world)
+{
+	return world->ticket == 5;
+}
+
+static void read_is_confirmed_only_by_more_than_half_of_the_voters(void)
+{
+	check_majority(begin_read, confirm_round, is_read);
+}
+
+static void renew_contact(struct fake_world *world, uint64_t from)
+{
+	contact_say(world, from, 2, true);
+}
+
+static void lease_is_granted_only_with_more_than_half_of_the_voters(void)
+{
+	check_majority(fake_forget, renew_contact, is_in_contact);
+}
+
+static void status_lists_voters_and_learners(void)
+{
+	struct fake_world *world = start_leader(3);
+	struct consensus_status status = { 0 };
+	driver_status(world->driver, &status);
+	CU_ASSERT_EQUAL(status.peer_count, 3);
+	CU_ASSERT_EQUAL(status.peers[1].node.id, 3);
+	CU_ASSERT_EQUAL(status.peers[2].node.id, LEARNER);
+	CU_ASSERT_FALSE(status.peers[2].node.voter);
+	fake_destroy(world);
+}
+
+static void leader_applies_no_entry_before_it_is_on_its_own_disk(void)
+{
+	struct fake_world *world = fake_settled_leader();
+	fake_propose(world, 1);
+	acknowledge_log(world, 2);
+	CU_ASSERT_FALSE(is_applied(world));
+	acknowledge_log(world, 3);
+	CU_ASSERT_FALSE(is_applied(world));
+	fake_written_all(world);
+	CU_ASSERT_TRUE(is_applied(world));
+	fake_destroy(world);
+}
+
+static void follower_applies_only_entries_that_are_committed_and_on_its_disk(void)
+{
+	struct fake_world *world = fake_following(2);
+	struct entry *entries[] = { fake_command(2, 1), fake_command(2, 2) };
+	fake_append(world, 2, 2, 1, 1, 2, entries, 2);
+	CU_ASSERT_EQUAL(world->applied_index, 1);
+	fake_written_all(world);
+	CU_ASSERT_EQUAL(world->applied_index, 2);
+	fake_destroy(world);
+}
+
+/* Node 1 is a learner by its newest configuration, so the driver decides on its vote instead of the engine. Its log ends at index 2, in term 2. */
+static struct fake_world *start_demoted_node(void)
+{
+	struct fake_world *world = fake_follower(3, 1, 0, 1);
+	struct entry *demotion = fake_configuration(2, 3, 1);
+	fake_append(world, 2, 2, 1, 1, 1, &demotion, 1);
+	fake_written_all(world);
+	fake_pass(world, 60000);
+	return world;
+}
+
+static bool grants_vote(struct fake_world *world, uint64_t term, uint64_t last_index, uint64_t last_term)
+{
+	fake_forget(world);
+	fake_vote(world, 3, term, last_index, last_term, false);
+	const struct message *result = fake_last(world, MESSAGE_VOTE_RESULT, 3);
+	return result && result->vote_result.granted;
+}
+
+static void demoted_node_votes_only_for_a_log_that_is_as_new_as_its_own(void)
+{
+	struct fake_world *world = start_demoted_node();
+	CU_ASSERT_FALSE(grants_vote(world, 3, 1, 2));
+	CU_ASSERT_FALSE(grants_vote(world, 4, 9, 1));
+	CU_ASSERT_TRUE(grants_vote(world, 5, 2, 2));
+	CU_ASSERT_TRUE(grants_vote(world, 6, 1, 3));
+	fake_destroy(world);
+}
+
+static void demoted_node_does_not_vote_in_an_earlier_term(void)
+{
+	struct fake_world *world = start_demoted_node();
+	CU_ASSERT_FALSE(grants_vote(world, 5, 1, 1));
+	CU_ASSERT_FALSE(grants_vote(world, 4, 9, 2));
+	CU_ASSERT_EQUAL(world->vote, 0);
+	fake_destroy(world);
+}
+
+static void vote_within_a_known_term_is_saved(void)
+{
+	struct fake_world *world = start_demoted_node();
+	CU_ASSERT_FALSE(grants_vote(world, 5, 1, 1));
+	CU_ASSERT_EQUAL(world->term, 5);
+	CU_ASSERT_TRUE(grants_vote(world, 5, 2, 2));
+	CU_ASSERT_EQUAL(world->vote, 3);
+	fake_destroy(world);
+}
+
+static void node_cannot_request_a_vote_for_another(void)
+{
+	struct fake_world *world = fake_follower(3, 1, 0, 1);
+	struct message m = { .kind = MESSAGE_VOTE, .term = 2, .vote = { .candidate = 2, .last_index = 9, .last_term = 1, .disrupt_leader = true } };
+	fake_receive(world, 3, &m);
+	CU_ASSERT_EQUAL(world->vote, 0);
+	fake_destroy(world);
+}
+
+static void leader_starts_no_round_for_a_node_outside_its_configuration(void)
+{
+	struct fake_world *world = fake_settled_leader();
+	struct message m = { .kind = MESSAGE_READ, .term = 2, .read.number = 1 };
+	fake_receive(world, 8, &m);
+	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_ROUND, 2));
+	fake_destroy(world);
+}
+
+TESTS("raft: driver_quorum",
+	SAY(entry_is_applied_only_with_more_than_half_of_the_voters),
+	SAY(read_is_confirmed_only_by_more_than_half_of_the_voters),
+	SAY(lease_is_granted_only_with_more_than_half_of_the_voters),
+	SAY(status_lists_voters_and_learners),
+	SAY(leader_applies_no_entry_before_it_is_on_its_own_disk),
+	SAY(follower_applies_only_entries_that_are_committed_and_on_its_disk),
+	SAY(demoted_node_votes_only_for_a_log_that_is_as_new_as_its_own),
+	SAY(demoted_node_does_not_vote_in_an_earlier_term),
+	SAY(vote_within_a_known_term_is_saved),
+	SAY(node_cannot_request_a_vote_for_another),
+	SAY(leader_starts_no_round_for_a_node_outside_its_configuration))
