@@ -5,6 +5,7 @@
  * It evaluates the condition until it holds. After PATIENCE_MS of real time it prints what it waited for and ends the program. It works on any thread,
  * without CUnit, and with a stepped clock (stepped_clock.h). */
 #pragma once
+#include <pthread.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,14 +27,19 @@ static inline int64_t await_real_ms(void)
 	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+static inline void await_check_patience(int64_t start_ms, const char *what, const char *file, int line)
+{
+	if (await_real_ms() - start_ms <= (int64_t)PATIENCE_MS)
+		return;
+	fprintf(stderr, "%s:%d: FAILED: waited %d s for %s\n", file, line, PATIENCE_MS / 1000, what);
+	abort();
+}
+
 /* The pause grows with the wait, so that short waits end early and long ones cost little. */
 static inline void await_pause(int64_t start_ms, const char *what, const char *file, int line)
 {
 	int64_t waited_ms = await_real_ms() - start_ms;
-	if (waited_ms > PATIENCE_MS) {
-		fprintf(stderr, "%s:%d: FAILED: waited %d s for %s\n", file, line, PATIENCE_MS / 1000, what);
-		abort();
-	}
+	await_check_patience(start_ms, what, file, line);
 	nanosleep(&(struct timespec){ .tv_nsec = waited_ms < 5 ? 50000 : waited_ms < 200 ? 1000000 : 5000000 }, NULL);
 }
 
@@ -42,3 +48,6 @@ static inline void await_pause(int64_t start_ms, const char *what, const char *f
 		for (int64_t await_start = await_real_ms(); !(condition);)  \
 			await_pause(await_start, what, __FILE__, __LINE__); \
 	} while (0)
+
+/* pthread_join with the same limit. */
+#define AWAIT_THREAD(thread, result) AWAIT("the end of " #thread, pthread_tryjoin_np(thread, result) == 0)

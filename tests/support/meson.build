@@ -22,6 +22,7 @@ prime_pool = shared_library('prime-pool', 'prime_pool.c', dependencies: crypto, 
   c_args: ['-fno-sanitize=all', '-DPRIME_POOL="@0@"'.format(meson.current_build_dir() / 'primes')])
 
 # A clock that the test steps (stepped_clock.h).
-stepped_clock_lib = static_library('stepped-clock', 'stepped_clock.c', include_directories: top)
+stepped_clock_lib = static_library('stepped-clock', 'stepped_clock.c', 'thread_rest.c', include_directories: top,
+  override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 stepped_clock_dep = declare_dependency(link_whole: stepped_clock_lib, dependencies: threads,
-  link_args: '-Wl,--wrap=clock_gettime,--wrap=poll,--wrap=__poll_chk,--wrap=pthread_cond_clockwait')
+  link_args: '-Wl,--wrap=clock_gettime,--wrap=poll,--wrap=__poll_chk,--wrap=pthread_cond_clockwait,--wrap=pthread_cond_signal,--wrap=pthread_cond_broadcast')
