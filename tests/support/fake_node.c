@@ -1,4 +1,5 @@
 #include "tests/support/fake_node.h"
+#include "tests/support/await.h"
 #include <assert.h>
 #include <poll.h>
 #include <pthread.h>
@@ -111,7 +112,7 @@ static enum err answer_one(struct peer *peer, const Craton__Request *request)
 		node->answer(node->context, &call, request, &reply);
 		atomic_fetch_add(&node->requests, 1);
 	}
-	enum err err = call_answer(peer->channel, &reply, deadline_in(5000));
+	enum err err = call_answer(peer->channel, &reply, deadline_in(PATIENCE_MS));
 	call_done(&call);
 	return err;
 }
@@ -122,7 +123,7 @@ static void *serve(void *argument)
 	Craton__Request *request;
 	enum err err = ERR_OK;
 	while (err == ERR_OK) {
-		err = call_receive(peer->channel, FRAME_SIZE_MAX, DEADLINE_NEVER, 5000, &request);
+		err = call_receive(peer->channel, FRAME_SIZE_MAX, DEADLINE_NEVER, PATIENCE_MS, &request);
 		if (err != ERR_OK)
 			break;
 		err = answer_one(peer, request);
@@ -137,7 +138,7 @@ static void *serve(void *argument)
 static bool add_peer(struct fake_node *node, int fd)
 {
 	struct channel *channel;
-	if (channel_accept(fd, NULL, deadline_in(5000), &channel) != ERR_OK)
+	if (channel_accept(fd, NULL, deadline_in(PATIENCE_MS), &channel) != ERR_OK)
 		return true;
 	pthread_mutex_lock(&node->lock);
 	bool taken = !node->stopping && node->count < CONNECTIONS_MAX;
@@ -187,10 +188,10 @@ void fake_node_stop(struct fake_node *node)
 		channel_interrupt(node->peers[i].channel);
 	pthread_mutex_unlock(&node->lock);
 	shutdown(node->listening, SHUT_RDWR);
-	pthread_join(node->acceptor, NULL);
+	AWAIT_THREAD(node->acceptor, NULL);
 	close(node->listening);
 	for (unsigned i = 0; i < node->count; i++) {
-		pthread_join(node->peers[i].thread, NULL);
+		AWAIT_THREAD(node->peers[i].thread, NULL);
 		channel_close(node->peers[i].channel);
 	}
 	pthread_mutex_destroy(&node->lock);

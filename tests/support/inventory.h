@@ -9,8 +9,5 @@ size_t threads_alive(void);
 bool threads_settle_at(size_t count);
 /* How many there are beside the one that asks. */
 size_t threads_beside(void);
-/* Until each of them waits for something: whoever forks then leaves nobody in the middle of something in the child, if none of them is
- * woken by anybody but itself. */
-void threads_rest(void);
 /* What a process or thread does, by its "stat" (proc(5)): 'S', it waits; 'T', it is stopped. 0: it is gone. */
 char task_state(const char *path);

@@ -46,8 +46,8 @@ static void child_ends_with_the_thread_that_started_it(void)
 	int status = 0;
 	CU_ASSERT_EQUAL_FATAL(pipe2(ends, O_CLOEXEC), 0);
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, start_and_end, NULL), 0);
-	pthread_join(thread, NULL);
-	CU_ASSERT_EQUAL(waitpid(pid, &status, 0), pid);
+	AWAIT_THREAD(thread, NULL);
+	AWAIT("the child to end", waitpid(pid, &status, WNOHANG) == pid);
 	CU_ASSERT_TRUE(WIFSIGNALED(status));
 	CU_ASSERT_EQUAL(WTERMSIG(status), SIGKILL);
 	close(ends[0]);

@@ -114,7 +114,7 @@ static void many_threads_may_digest_at_once(void)
 	for (size_t i = 0; i < 8; i++)
 		pthread_create(&threads[i], NULL, digest_much, &failures[i]);
 	for (size_t i = 0; i < 8; i++) {
-		pthread_join(threads[i], NULL);
+		AWAIT_THREAD(threads[i], NULL);
 		sum += failures[i];
 	}
 	CU_ASSERT_EQUAL(sum, 0);
@@ -143,7 +143,7 @@ static void *ask_for_algorithms(void *unused)
 static int child_of_fork(const OSSL_LIB_CTX *parents)
 {
 	uint8_t out[SHA256_SIZE];
-	alarm(20); /* a child that hangs is ended */
+	alarm(PATIENCE_MS / 1000); /* a child that hangs is ended */
 	digest_leave_to_parent();
 	sha256(NULL, 0, out);
 	return digest_context() == parents || !digest_algorithm("SHA384") ||
@@ -165,12 +165,12 @@ static void a_forked_child_has_its_own(void)
 		pid_t child = fork();
 		if (child == 0)
 			_exit(child_of_fork(parents));
-		CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+		AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
 		CU_ASSERT(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 	}
 	atomic_store(&is_over, true);
 	for (int i = 0; i < BUSY_WHILE_FORKING; i++)
-		pthread_join(threads[i], NULL);
+		AWAIT_THREAD(threads[i], NULL);
 	CU_ASSERT_PTR_EQUAL(digest_context(), parents);
 }
 

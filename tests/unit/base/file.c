@@ -95,6 +95,7 @@ static void what_a_killed_writer_left_is_swept(void)
 	for (size_t i = 0; i < sizeof others / sizeof *others; i++)
 		CU_ASSERT_EQUAL(file_write(in_folder(others[i]), "", 0, 0600), ERR_OK);
 	CU_ASSERT_EQUAL(file_write(in_folder("a.Ab12z7"), "", 0, 0600), ERR_OK);
+	CU_ASSERT_EQUAL(file_write(in_folder("a"), "", 0, 0600), ERR_OK);
 	file_sweep(in_folder("a"));
 	CU_ASSERT_FALSE(is_there("a.Ab12z7"));
 	CU_ASSERT_TRUE(is_there("a"));
@@ -103,18 +104,19 @@ static void what_a_killed_writer_left_is_swept(void)
 	file_sweep(in_folder("nowhere/a"));
 }
 
-static void all_is_removed(void)
+static void remove_folder(void)
 {
-	static const char *const left[] = { "a", "b", "c", "x/f", "x/y/z", "x/y", "x", "" };
+	static const char *const left[] = { "a", "b", "c", "x/f", "x/y/z", "x/y", "x" };
 	for (size_t i = 0; i < sizeof left / sizeof *left; i++)
-		CU_ASSERT_EQUAL(remove(in_folder(left[i])), 0); /* nothing half-written lies about, either */
+		remove(in_folder(left[i]));
+	CU_ASSERT_EQUAL(rmdir(folder), 0); /* nothing half-written lies about, either */
 }
 
-static void there_is_a_folder(void)
+static void make_folder(void)
 {
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
 }
 
-TESTS("base/file", SAY(there_is_a_folder), SAY(what_is_written_is_read_back), SAY(writing_replaces_the_whole),
+TESTS_WITH("base/file", make_folder, remove_folder, SAY(what_is_written_is_read_back), SAY(writing_replaces_the_whole),
       SAY(a_file_beyond_the_limit_is_too_big), SAY(a_file_that_is_not_there_is_not_found),
-      SAY(folders_are_made_with_their_parents), SAY(paths_join), SAY(what_a_killed_writer_left_is_swept), SAY(all_is_removed))
+      SAY(folders_are_made_with_their_parents), SAY(paths_join), SAY(what_a_killed_writer_left_is_swept))

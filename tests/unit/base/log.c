@@ -118,6 +118,7 @@ static void under_systemd_a_line_carries_its_priority(void)
 
 static void say_strange_things(void)
 {
+	log_to_stderr(LOG_INFO_LINE);
 	log_error("node", "hello program=%s", "a\nb\x1b[31m\x7f");
 	log_error("node", "%3000d", 1);
 	errno = EDOM;

@@ -32,7 +32,7 @@ static void history_keeps_the_newest_lines_in_order(void)
 	log_history_start();
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, log_many, NULL), 0);
 	log_history_read(events, LOG_HISTORY_MAX); /* for the thread sanitizer */
-	pthread_join(thread, NULL);
+	AWAIT_THREAD(thread, NULL);
 	CU_ASSERT_EQUAL(log_history_read(events, LOG_HISTORY_MAX + 1), LOG_HISTORY_MAX);
 	CU_ASSERT_STRING_EQUAL(events[0].text, "line n=251");
 	CU_ASSERT_EQUAL(log_history_read(events, 2), 2);
@@ -48,7 +48,7 @@ static void forked_child_has_no_history(void)
 	log_info("node", "forked");
 	if (pid == 0)
 		_exit((int)log_history_read(events, 1));
-	waitpid(pid, &status, 0);
+	AWAIT("the child to end", waitpid(pid, &status, WNOHANG) == pid);
 	CU_ASSERT_EQUAL(status, 0);
 }
 

@@ -1,5 +1,6 @@
 #include "base/reminder.h"
 #include "tests/check.h"
+#include "tests/support/stepped_clock.h"
 
 static void a_condition_is_logged_when_it_begins_and_not_at_every_look(void)
 {
@@ -15,10 +16,10 @@ static void a_condition_that_lasts_is_logged_again(void)
 {
 	struct reminder reminder = { 0 };
 	CU_ASSERT_TRUE(reminder_is_due(&reminder, "no address"));
-	reminder.logged_ms -= 11000;
+	stepped_clock_advance(11000);
 	CU_ASSERT_FALSE(reminder_is_due(&reminder, "no address"));
 	CU_ASSERT_TRUE(reminder_is_due(&reminder, "no name"));
-	reminder.logged_ms -= 601000;
+	stepped_clock_advance(601000);
 	CU_ASSERT_TRUE(reminder_is_due(&reminder, "no name"));
 }
 

@@ -1,13 +1,22 @@
 #include "tests/support/syslog.h"
 #include "tests/check.h"
+#include "tests/support/stepped_clock.h"
 #include <dirent.h>
 #include <errno.h>
 #include <string.h>
 #include <syslog.h>
 
-static void nothing_reaches_syslog_unless_it_was_asked_for(void)
+#define MINUTE_MS 60000
+
+static void set_up(void)
 {
 	syslog_open();
+	report_to_syslog(true);
+}
+
+static void nothing_reaches_syslog_unless_it_was_asked_for(void)
+{
+	report_to_syslog(false);
 	report_line(LOG_ERROR_LINE, "ha", NULL, "for the log only");
 	CU_ASSERT_STRING_EQUAL(syslog_line(), "");
 	report_to_syslog(true);
@@ -29,6 +38,9 @@ static void each_cause_is_told_once_a_minute(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(syslog_line(), "lost for the time 0"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(syslog_line(), "another"));
 	CU_ASSERT_STRING_EQUAL(syslog_line(), "");
+	stepped_clock_advance(MINUTE_MS);
+	report_line(LOG_WARN_LINE, "ha", "lost", "lost again");
+	CU_ASSERT_PTR_NOT_NULL(strstr(syslog_line(), "lost again"));
 }
 
 static size_t count_descriptors(void)
@@ -68,20 +80,20 @@ static void a_syslog_that_takes_no_more_holds_nothing_up(void)
 		CU_ASSERT_STRING_EQUAL(line, "x");
 	syslog_close();
 	report_line(LOG_ERROR_LINE, "ha", NULL, "to nobody");
+	syslog_open();
 }
 
 static void causes_without_end_are_a_few_lines(void)
 {
 	int count = 0;
-	syslog_open();
+	stepped_clock_advance(MINUTE_MS); /* the causes of other cases are forgotten */
 	for (int i = 0; i < 1000; i++) {
 		report_line(LOG_ERROR_LINE, "ha", NULL, "line %d", i);
 		count += *syslog_line() != '\0';
 	}
-	CU_ASSERT(count < 16);
-	syslog_close();
+	CU_ASSERT_EQUAL(count, 16);
 }
 
-TESTS("base/report", SAY(nothing_reaches_syslog_unless_it_was_asked_for), SAY(a_line_names_its_program), SAY(each_cause_is_told_once_a_minute),
+TESTS_WITH("base/report", set_up, syslog_close, SAY(nothing_reaches_syslog_unless_it_was_asked_for), SAY(a_line_names_its_program), SAY(each_cause_is_told_once_a_minute),
       SAY(no_descriptor_is_kept_and_the_applications_log_is_left_alone), SAY(a_syslog_that_takes_no_more_holds_nothing_up),
       SAY(causes_without_end_are_a_few_lines))

@@ -1,7 +1,8 @@
 /* A thread that takes turns. */
 #include "base/routine.h"
+#include "base/clock.h"
 #include "tests/check.h"
-#include <sched.h>
+#include "tests/support/stepped_clock.h"
 #include <stdatomic.h>
 
 #define NEVER_MS (24 * 60 * 60 * 1000)
@@ -18,21 +19,15 @@ static int64_t take_turn(void *context)
 	return work->wait_ms;
 }
 
-static void await_turns(const struct work *work, unsigned turns)
-{
-	while (atomic_load(&work->turns) < turns)
-		sched_yield();
-}
-
 static void routine_takes_a_turn_when_woken(void)
 {
 	struct work work = { .wait_ms = NEVER_MS };
 	struct routine *routine = routine_create(take_turn, &work);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(routine);
 	CU_ASSERT_TRUE(routine_start(routine));
-	await_turns(&work, 1);
+	AWAIT("the first turn", work.turns >= 1);
 	routine_wake(routine);
-	await_turns(&work, 2);
+	AWAIT("the second turn", work.turns >= 2);
 	routine_stop(routine);
 	unsigned turns = atomic_load(&work.turns);
 	routine_wake(routine);
@@ -46,7 +41,9 @@ static void routine_takes_a_turn_when_its_time_has_come(void)
 	struct routine *routine = routine_create(take_turn, &work);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(routine);
 	CU_ASSERT_TRUE(routine_start(routine));
-	await_turns(&work, 3);
+	int64_t start_ms = clock_ms();
+	AWAIT_EXPIRING("three turns", work.turns >= 3);
+	CU_ASSERT_EQUAL(clock_ms() - start_ms, 2 * work.wait_ms);
 	routine_stop(routine);
 	routine_destroy(routine);
 }

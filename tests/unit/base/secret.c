@@ -121,19 +121,19 @@ static void then_the_environment_then_the_credential(void)
 	CU_ASSERT_PTR_NULL(secret);
 }
 
-static void there_is_a_folder(void)
+static void make_folder(void)
 {
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
 }
 
-static void all_is_removed(void)
+static void remove_folder(void)
 {
 	remove(in_folder("pin"));
 	remove(in_folder("token-pin"));
 	CU_ASSERT_EQUAL(remove(folder), 0);
 }
 
-TESTS("base/secret", SAY(there_is_a_folder), SAY(a_secret_is_a_copy), SAY(equal_is_equal_in_size_and_bytes),
+TESTS_WITH("base/secret", make_folder, remove_folder, SAY(a_secret_is_a_copy), SAY(equal_is_equal_in_size_and_bytes),
       SAY(a_file_of_ours_is_read_without_its_newline), SAY(a_file_that_others_may_read_is_refused),
       SAY(a_length_out_of_bounds_is_refused), SAY(what_is_no_file_is_refused),
-      SAY(then_the_environment_then_the_credential), SAY(all_is_removed))
+      SAY(then_the_environment_then_the_credential))

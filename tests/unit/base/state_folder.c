@@ -116,7 +116,7 @@ static void second_process_is_told_which_process_has_the_folder(void)
 		_exit(err == ERR_BUSY && !second && strstr(complaint.text, expected) && strstr(complaint.text, place) ? 0 : 1);
 	}
 	int status = -1;
-	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+	AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
 	CU_ASSERT_EQUAL(status, 0);
 	state_folder_unlock(folder);
 	state_folder_unlock(lock());

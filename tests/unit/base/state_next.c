@@ -152,7 +152,10 @@ static void an_adoption_that_is_killed_leaves_the_old_contents_or_the_new_ones(v
 		begin();
 		put_old();
 		put_next();
-		CU_ASSERT_FATAL(kill_at(call, adopt, NULL, &status));
+		if (!kill_at(call, adopt, NULL, &status)) {
+			end();
+			CHECK_SKIP("this process may not trace its children");
+		}
 		CU_ASSERT(WIFSIGNALED(status) || WEXITSTATUS(status) == 0);
 		int killed = status;
 		kill_at(1 + call % 5, finish, NULL, &status);

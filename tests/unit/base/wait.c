@@ -35,7 +35,7 @@ static void what_comes_is_noticed(void)
 		while (!is_so)
 			CU_ASSERT(wait_until(&changed, &lock, deadlines[i]));
 		pthread_mutex_unlock(&lock);
-		pthread_join(thread, NULL);
+		AWAIT_THREAD(thread, NULL);
 	}
 }
 

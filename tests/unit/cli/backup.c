@@ -4,6 +4,7 @@
 #include "cli/command.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
+#include "tests/support/stepped_clock.h"
 #include "wire/cryptoki.h"
 #include <dirent.h>
 #include <fcntl.h>
@@ -261,13 +262,16 @@ static void a_backup_is_saved_checked_and_noted(void)
 static void a_file_that_exists_is_replaced_by_force_alone(void)
 {
 	reset();
+	close(open(file_name(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_FAILED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "exists; --force replaces it"));
 	CU_ASSERT_EQUAL(nodes[0].begun, 0);
 	CU_ASSERT_EQUAL(RUN("save", file_name(), "--force"), COMMAND_OK);
 	CU_ASSERT_EQUAL(RUN("save", folder), COMMAND_FAILED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "is a folder"));
-	CU_ASSERT_EQUAL(RUN("save", "/dev/null", "--force"), COMMAND_FAILED);
+	unlink(file_name());
+	CU_ASSERT_EQUAL(mkfifo(file_name(), 0600), 0);
+	CU_ASSERT_EQUAL(RUN("save", file_name(), "--force"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("save"), COMMAND_USAGE);
 	CU_ASSERT_EQUAL(RUN("save", file_name(), "--keep", "3"), COMMAND_USAGE);
 	unlink(file_name());
@@ -449,35 +453,25 @@ static void an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent(void)
 	CU_ASSERT_EQUAL(system(said), 0);
 }
 
-int main(void)
+static void start_nodes(void)
 {
-	static const struct sentence sentences[] = {
-		SAY(a_backup_is_saved_checked_and_noted),
-		SAY(a_file_that_exists_is_replaced_by_force_alone),
-		SAY(a_lost_connection_is_made_again_and_the_backup_goes_on),
-		SAY(another_member_takes_a_backup_when_the_first_has_lost_its_own),
-		SAY(a_repeated_command_goes_on_where_the_first_ended),
-		SAY(a_member_without_its_token_is_passed_over),
-		SAY(a_full_disk_leaves_nothing_behind),
-		SAY(damaged_and_short_files_are_told_from_whole_ones),
-		SAY(a_folder_keeps_the_newest_backups_and_every_other_file),
-		SAY(a_new_backup_stays_after_the_clock_was_set_back),
-		SAY(an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent),
-	};
-	setvbuf(stdout, NULL, _IOLBF, 0);
-	if (!mkdtemp(folder))
-		return 2;
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	stepped_clock_expire_waits(true);
 	snprintf(conf, sizeof conf, "%s", in_folder("conf"));
 	snprintf(out_path, sizeof out_path, "%s", in_folder("out"));
 	setenv("CRATON_ADMIN_CONF", conf, 1);
 	FILE *file = fopen(conf, "we");
-	for (int i = 0; file && i < 2; i++) {
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	for (int i = 0; i < 2; i++) {
 		fprintf(file, "[member %s]\naddress = unix:%s\n", nodes[i].name, in_folder(nodes[i].name));
 		nodes[i].node = fake_node_start(nodes[i].name, in_folder(nodes[i].name), answer, &nodes[i]);
 	}
-	if (!file || fputs("[timeouts]\ncommand = 1s\n", file) < 0 || fclose(file) != 0)
-		return 2;
-	int status = check_run(&(struct check_program){ "cli backup", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
+	fputs("[timeouts]\ncommand = 1s\n", file);
+	CU_ASSERT_EQUAL(fclose(file), 0);
+}
+
+static void stop_nodes(void)
+{
 	for (int i = 0; i < 2; i++) {
 		fake_node_stop(nodes[i].node);
 		unlink(in_folder(nodes[i].name));
@@ -486,5 +480,17 @@ int main(void)
 	unlink(conf);
 	unlink(out_path);
 	rmdir(folder);
-	return status;
 }
+
+TESTS_WITH("cli backup", start_nodes, stop_nodes,
+	SAY(a_backup_is_saved_checked_and_noted),
+	SAY(a_file_that_exists_is_replaced_by_force_alone),
+	SAY(a_lost_connection_is_made_again_and_the_backup_goes_on),
+	SAY(another_member_takes_a_backup_when_the_first_has_lost_its_own),
+	SAY(a_repeated_command_goes_on_where_the_first_ended),
+	SAY(a_member_without_its_token_is_passed_over),
+	SAY(a_full_disk_leaves_nothing_behind),
+	SAY(damaged_and_short_files_are_told_from_whole_ones),
+	SAY(a_folder_keeps_the_newest_backups_and_every_other_file),
+	SAY(a_new_backup_stays_after_the_clock_was_set_back),
+	SAY(an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent))

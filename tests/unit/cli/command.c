@@ -7,6 +7,27 @@
 
 #define RUN(...) run((char *[]){ "craton", __VA_ARGS__, NULL })
 
+static char folder[] = "/tmp/craton-test-XXXXXX", file[64], missing[64];
+
+/* No command finds the settings or the cluster of this host or user. */
+static void make_folder(void)
+{
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	snprintf(file, sizeof file, "%s/file", folder);
+	snprintf(missing, sizeof missing, "%s/missing", folder);
+	close(open(file, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+	setenv("CRATON_ADMIN_CONF", missing, 1);
+	setenv("CRATON_CONF", missing, 1);
+	setenv("XDG_DATA_HOME", folder, 1);
+	setenv("HOME", folder, 1);
+}
+
+static void remove_folder(void)
+{
+	unlink(file);
+	CU_ASSERT_EQUAL(rmdir(folder), 0);
+}
+
 /* What it says is of no interest here. */
 static int run(char **argv)
 {
@@ -62,14 +83,16 @@ static void what_makes_no_sense_is_refused(void)
 	CU_ASSERT_EQUAL(RUN("cluster", "set", "minority", "refuse", "now"), COMMAND_USAGE);
 	CU_ASSERT_EQUAL(RUN("member", "set", "a"), COMMAND_USAGE);
 	CU_ASSERT_EQUAL(RUN("member", "set", "a", "idle"), COMMAND_FAILED);
-	CU_ASSERT_EQUAL(RUN("-c", "/nowhere", "dev", "status"), COMMAND_USAGE);
+	CU_ASSERT_EQUAL(RUN("-c", missing, "dev", "status"), COMMAND_USAGE);
 }
 
 static void a_cluster_that_is_not_there_is_not_touched(void)
 {
-	CU_ASSERT_EQUAL(RUN("dev", "status", "--dir", "/nonexistent/craton"), COMMAND_FAILED);
-	CU_ASSERT_EQUAL(RUN("dev", "destroy", "--dir=/usr"), COMMAND_FAILED);
-	CU_ASSERT_EQUAL(access("/usr/bin", F_OK), 0);
+	CU_ASSERT_EQUAL(RUN("dev", "status", "--dir", missing), COMMAND_FAILED);
+	char option[64];
+	snprintf(option, sizeof option, "--dir=%s", folder);
+	CU_ASSERT_EQUAL(RUN("dev", "destroy", option), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(access(file, F_OK), 0);
 }
 
 static void every_option_that_a_command_takes_exists(void)
@@ -84,7 +107,7 @@ static void every_option_that_a_command_takes_exists(void)
 	}
 }
 
-TESTS("cli command",
+TESTS_WITH("cli command", make_folder, remove_folder,
       SAY(help_is_an_answer),
       SAY(what_makes_no_sense_is_refused),
       SAY(a_cluster_that_is_not_there_is_not_touched),

@@ -1,4 +1,4 @@
-/* The client's settings and the commands, as their manual has them. argv: the top of the source tree. */
+/* The client's settings and the commands, as their manual has them. It runs in the top of the source tree. */
 #include "cli/command.h"
 #include "tests/check.h"
 #include "tests/support/manual.h"
@@ -31,14 +31,10 @@ static void every_command_and_option_is_in_the_page(void)
 	free(page);
 }
 
-int main(int argc, char **argv)
+static void set_up(void)
 {
-	static const struct sentence sentences[] = {
-		SAY(every_setting_is_in_the_page),
-		SAY(every_setting_and_preset_is_in_the_example),
-		SAY(every_command_and_option_is_in_the_page),
-	};
-	setvbuf(stdout, NULL, _IOLBF, 0);
-	manual_begin(argc > 1 ? argv[1] : ".");
-	return check_run(&(struct check_program){ "cli manual", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
+	manual_begin(".");
 }
+
+TESTS_WITH("cli manual", set_up, NULL, SAY(every_setting_is_in_the_page), SAY(every_setting_and_preset_is_in_the_example),
+	SAY(every_command_and_option_is_in_the_page))

@@ -2,6 +2,7 @@
 #include "cli/member.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
+#include "tests/support/stepped_clock.h"
 #include "wire/cryptoki.h"
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -294,33 +295,24 @@ static void progress_follows_from_record_and_configuration(void)
 	CU_ASSERT_EQUAL(member_progress(MEMBER_JOINS, NULL), MEMBER_IS_GONE);
 }
 
-int main(void)
+static void start_nodes(void)
 {
-	static const struct sentence sentences[] = {
-		SAY(progress_follows_from_record_and_configuration),
-		SAY(add_returns_when_the_node_is_a_member),
-		SAY(add_goes_on_when_the_reply_to_the_admission_is_lost),
-		SAY(no_key_is_given_for_another_fingerprint),
-		SAY(a_wrong_so_pin_is_tried_once),
-		SAY(a_token_with_the_keys_is_not_admitted),
-		SAY(a_member_is_removed_once),
-		SAY(an_address_is_checked_before_any_node_is_asked),
-		SAY(commands_go_on_with_the_member_that_is_left),
-	};
-	setvbuf(stdout, NULL, _IOLBF, 0);
-	if (!mkdtemp(folder))
-		return 2;
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	stepped_clock_expire_waits(true);
 	snprintf(conf, sizeof conf, "%s", in_folder("conf"));
 	snprintf(out_path, sizeof out_path, "%s", in_folder("out"));
 	FILE *file = fopen(conf, "we");
-	for (int i = 0; file && i < 2; i++) {
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	for (int i = 0; i < 2; i++) {
 		const char *name = i ? "b" : "a";
 		fprintf(file, "[member %s]\naddress = unix:%s\n", name, in_folder(name));
 		nodes[i] = fake_node_start(name, in_folder(name), answer, i ? "hsm-b" : "hsm-a");
 	}
-	if (!file || fclose(file) != 0)
-		return 2;
-	int status = check_run(&(struct check_program){ "cli member", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
+	CU_ASSERT_EQUAL(fclose(file), 0);
+}
+
+static void stop_nodes(void)
+{
 	for (int i = 0; i < 2; i++) {
 		fake_node_stop(nodes[i]);
 		unlink(in_folder(i ? "b" : "a"));
@@ -328,5 +320,15 @@ int main(void)
 	unlink(conf);
 	unlink(out_path);
 	rmdir(folder);
-	return status;
 }
+
+TESTS_WITH("cli member", start_nodes, stop_nodes,
+	SAY(progress_follows_from_record_and_configuration),
+	SAY(add_returns_when_the_node_is_a_member),
+	SAY(add_goes_on_when_the_reply_to_the_admission_is_lost),
+	SAY(no_key_is_given_for_another_fingerprint),
+	SAY(a_wrong_so_pin_is_tried_once),
+	SAY(a_token_with_the_keys_is_not_admitted),
+	SAY(a_member_is_removed_once),
+	SAY(an_address_is_checked_before_any_node_is_asked),
+	SAY(commands_go_on_with_the_member_that_is_left))

@@ -34,7 +34,7 @@ static void added_member_serves_calls_that_wait_for_one(void)
 	start(SAYS(GONE), SAYS(GOOD));
 	struct group *group = group_of_one(&waiting);
 	pthread_t thread = read_begin(group);
-	fake_wait_probes(&a, 2);
+	AWAIT_EXPIRING("2 probes at a", a.probes >= 2);
 	atomic_store(&b.probe_err, ERR_OK);
 	CU_ASSERT_EQUAL(group_add(group, &b.member), ERR_OK);
 	CU_ASSERT_EQUAL(read_end(thread), ERR_OK);
@@ -61,7 +61,7 @@ static void dropped_member_finishes_its_request_and_gets_no_other(void)
 	start(SAYS(LATE), SAYS(GOOD));
 	struct group *group = group_of_two(&alone);
 	pthread_t thread = read_begin(group);
-	fake_wait_calls(&a, 1);
+	AWAIT_EXPIRING("a request at a", a.calls >= 1);
 	CU_ASSERT(group_drop(group, &a.member));
 	CU_ASSERT_EQUAL(atomic_load(&a.retirements), 1);
 	for (int i = 0; i < 10; i++)
@@ -109,7 +109,7 @@ static void dropped_member_keeps_its_operation_in_parts(void)
 	CU_ASSERT(group_drop(group, multipart.member));
 	CU_ASSERT_EQUAL(group_add(group, another(0)), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, ask_part_in_thread, group), 0);
-	fake_wait_calls(mine, 2);
+	AWAIT_EXPIRING("2 requests at the member", mine->calls >= 2);
 	CU_ASSERT_EQUAL(group_add(group, another(1)), ERR_OK);
 	CU_ASSERT_EQUAL(atomic_load(&mine->ends), 0);
 	fake_speak(mine);
@@ -163,7 +163,7 @@ static void group_has_a_limit_of_members(void)
 	group_destroy(group);
 }
 
-TESTS("ha changing group", SAY(added_member_serves_where_the_others_cannot), SAY(added_member_serves_calls_that_wait_for_one),
+TESTS_WITH("ha changing group", expire_waits, NULL, SAY(added_member_serves_where_the_others_cannot), SAY(added_member_serves_calls_that_wait_for_one),
 	SAY(member_that_was_never_reached_is_asked_last), SAY(dropped_member_finishes_its_request_and_gets_no_other),
 	SAY(dropped_member_keeps_its_operation_in_parts), SAY(lost_member_is_dropped_without_a_trace), SAY(last_member_stays),
 	SAY(group_has_a_limit_of_members))

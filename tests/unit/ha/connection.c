@@ -1,8 +1,7 @@
 #include "ha/connection_private.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
-#include "tests/unit/ha/latch.h"
-#include "wire/socket.h"
+#include "tests/support/stepped_clock.h"
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -13,8 +12,7 @@
 
 static char folder[] = "/tmp/craton-test-XXXXXX";
 static char path[64];
-/* What a hanging node waits for; how many of its calls have. */
-static struct latch released = LATCH_INIT, hanging = LATCH_INIT;
+static atomic_uint hanging; /* requests */
 static atomic_bool hangs;
 
 static void answer(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
@@ -24,38 +22,33 @@ static void answer(void *context, struct fake_call *call, const Craton__Request 
 	reply->index = request->index_min + 1;
 	if (!atomic_load(&hangs))
 		return;
-	latch_add(&hanging, 1);
-	latch_wait(&released, 1);
+	atomic_fetch_add(&hanging, 1);
+	AWAIT("the release of the hanging node", !hangs);
 }
 
 static void hang(void)
 {
-	latch_set(&hanging, 0);
-	latch_set(&released, 0);
+	atomic_store(&hanging, 0);
 	atomic_store(&hangs, true);
 }
 
 static void hang_no_more(void)
 {
 	atomic_store(&hangs, false);
-	latch_set(&released, 1);
 }
 
 static struct member *member_named(const char *name)
 {
 	struct client_member config = { .name = (char *)(uintptr_t)name, .address = { .is_unix = true } };
-	if (!path[0])
-		snprintf(path, sizeof path, "%s/node.sock", mkdtemp(folder));
 	snprintf(config.address.host, sizeof config.address.host, "%s", path);
-	return node_member_create(&config, NULL, 60000, true);
+	return node_member_create(&config, NULL, PATIENCE_MS, true);
 }
 
 /* Until there is an event. */
 static enum err wait_for(struct member *member, struct member_connection **connection, struct connection_poll *poll)
 {
 	enum err err;
-	while ((err = member->ops->poll(member, connection, 0, poll)) == ERR_OK && poll->event == CONNECTION_SILENT)
-		socket_wait(poll->fd, poll->events, poll->until);
+	AWAIT("an event on the connection", (err = member->ops->poll(member, connection, 0, poll)) != ERR_OK || poll->event != CONNECTION_SILENT);
 	return err;
 }
 
@@ -160,6 +153,11 @@ static void probes_leave_only_a_few_connections(void)
 	fake_node_stop(node);
 }
 
+static bool is_readable(int fd)
+{
+	return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, 0) == 1;
+}
+
 /* Where a second member was quicker, the reply comes when nothing waits for it. */
 static void leave_outstanding_reply(struct member *member)
 {
@@ -175,10 +173,10 @@ static void leave_outstanding_reply(struct member *member)
 	CU_ASSERT_EQUAL(member->ops->send(member, &connection, &request, REUSE_ANY, &state), ERR_OK);
 	CU_ASSERT_EQUAL(state, CONNECTION_FRESH);
 	CU_ASSERT(member->ops->poll(member, &connection, 0, &poll) == ERR_OK && poll.event == CONNECTION_SILENT);
-	latch_wait(&hanging, 1);
+	AWAIT("the request to hang", hanging >= 1);
 	member->ops->release(member, connection, RELEASE_OWING);
 	hang_no_more();
-	CU_ASSERT(socket_wait(poll.fd, POLLIN, deadline_in(10000)) == ERR_OK); /* here it is */
+	AWAIT("the outstanding reply", is_readable(poll.fd));
 }
 
 static void connection_is_used_again_once_its_outstanding_reply_has_come(void)
@@ -190,15 +188,6 @@ static void connection_is_used_again_once_its_outstanding_reply_has_come(void)
 	CU_ASSERT_EQUAL(fake_node_connections(node), 1);
 	member->ops->destroy(member);
 	fake_node_stop(node);
-}
-
-static void age(struct member *member, int64_t ms)
-{
-	const struct pool *pool = &((struct node_member *)member)->pool;
-	for (struct member_connection *connection = pool->free; connection; connection = connection->next)
-		connection->heard_ms -= ms;
-	for (struct member_connection *connection = pool->owing; connection; connection = connection->next)
-		connection->heard_ms -= ms;
 }
 
 static struct member_connection *send_one(struct member *member, enum connection_reuse reuse, enum connection_state *state)
@@ -218,7 +207,7 @@ static void idle_connection_is_only_used_where_that_is_allowed(void)
 	struct fake_node *node = fake_node_start("a", path, answer, NULL);
 	enum connection_state state;
 	CU_ASSERT_EQUAL(ask(member), ERR_OK);
-	age(member, IDLE_MS);
+	stepped_clock_advance(IDLE_MS);
 	struct member_connection *fresh = send_one(member, REUSE_FRESH, &state);
 	CU_ASSERT_EQUAL(state, CONNECTION_CONNECTING);
 	struct member_connection *idle = send_one(member, REUSE_ANY, &state);
@@ -236,7 +225,7 @@ static void outstanding_reply_makes_no_connection_fresh(void)
 	struct fake_node *node = fake_node_start("a", path, answer, NULL);
 	enum connection_state state;
 	leave_outstanding_reply(member);
-	age(member, IDLE_MS);
+	stepped_clock_advance(IDLE_MS);
 	struct member_connection *fresh = send_one(member, REUSE_FRESH, &state);
 	CU_ASSERT_EQUAL(state, CONNECTION_CONNECTING);
 	struct member_connection *idle = send_one(member, REUSE_ANY, &state);
@@ -257,7 +246,7 @@ static void connections_that_were_silent_since_a_time_are_closed(void)
 	for (int i = 0; i < 3; i++)
 		CU_ASSERT_EQUAL(probe(member), ERR_OK);
 	CU_ASSERT_EQUAL(pool->free_count, 3);
-	age(member, IDLE_MS);
+	stepped_clock_advance(IDLE_MS);
 	int64_t before_ms = clock_ms();
 	connections[0] = send_one(member, REUSE_ANY, &state);
 	CU_ASSERT_EQUAL(state, CONNECTION_IDLE);
@@ -284,16 +273,15 @@ static void node_of_another_name_is_refused(void)
 
 static void *turn_one_away(void *listening)
 {
-	struct pollfd wanted = { .fd = *(int *)listening, .events = POLLIN };
 	Craton__Reply reply = CRATON__REPLY__INIT;
 	Craton__Request *request;
 	struct channel *channel;
 	reply.fault = CRATON__FAULT__FAULT_BUSY;
-	poll(&wanted, 1, -1);
-	int fd = accept4(wanted.fd, NULL, NULL, SOCK_CLOEXEC);
+	AWAIT("a connection", is_readable(*(int *)listening));
+	int fd = accept4(*(int *)listening, NULL, NULL, SOCK_CLOEXEC);
 	if (fd < 0 || channel_accept(fd, NULL, DEADLINE_NEVER, &channel) != ERR_OK)
 		return NULL;
-	if (call_receive(channel, FRAME_SIZE_MAX_EARLY, DEADLINE_NEVER, 60000, &request) == ERR_OK) {
+	if (call_receive(channel, FRAME_SIZE_MAX_EARLY, DEADLINE_NEVER, PATIENCE_MS, &request) == ERR_OK) {
 		call_answer(channel, &reply, DEADLINE_NEVER);
 		request_free(request);
 	}
@@ -320,7 +308,7 @@ static void node_without_room_refuses_the_connection(void)
 	CU_ASSERT(poll.reply && poll.reply->fault == CRATON__FAULT__FAULT_BUSY);
 	reply_free(poll.reply);
 	CU_ASSERT_EQUAL(((struct node_member *)member)->pool.free_count, 0);
-	pthread_join(thread, NULL);
+	AWAIT_THREAD(thread, NULL);
 	close(listening);
 	member->ops->destroy(member);
 }
@@ -338,16 +326,14 @@ static void interrupt_ends_the_wait_for_a_reply(void)
 	void *result;
 	hang();
 	pthread_create(&thread, NULL, ask_in_thread, member);
-	latch_wait(&hanging, 1);
+	AWAIT("the request to hang", hanging >= 1);
 	member->ops->interrupt(member);
-	pthread_join(thread, &result);
+	AWAIT_THREAD(thread, &result);
 	CU_ASSERT_EQUAL((enum err)(uintptr_t)result, ERR_CLOSED);
 	CU_ASSERT_EQUAL(ask(member), ERR_CLOSED);
 	hang_no_more();
 	member->ops->destroy(member);
 	fake_node_stop(node);
-	unlink(path);
-	rmdir(folder);
 }
 
 static void retired_member_keeps_no_connection(void)
@@ -365,7 +351,19 @@ static void retired_member_keeps_no_connection(void)
 	fake_node_stop(node);
 }
 
-TESTS("ha connection", SAY(one_connection_serves_many_calls), SAY(restart_of_the_node_costs_the_caller_nothing),
+static void make_folder(void)
+{
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	snprintf(path, sizeof path, "%s/node.sock", folder);
+}
+
+static void remove_folder(void)
+{
+	unlink(path);
+	CU_ASSERT_EQUAL(rmdir(folder), 0);
+}
+
+TESTS_WITH("ha connection", make_folder, remove_folder, SAY(one_connection_serves_many_calls), SAY(restart_of_the_node_costs_the_caller_nothing),
 	SAY(missing_node_is_an_error_at_once), SAY(connection_is_used_again_once_its_outstanding_reply_has_come),
 	SAY(probes_leave_only_a_few_connections), SAY(idle_connection_is_only_used_where_that_is_allowed),
 	SAY(outstanding_reply_makes_no_connection_fresh),

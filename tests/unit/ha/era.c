@@ -2,8 +2,8 @@
 #include "ha/connection.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/ha/requests.h"
-#include "wire/socket.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -11,7 +11,7 @@
 #define LATER 1797926400
 
 static const struct group_settings settings = {
-	.slot = 1, .command_ms = 20000, .recovery_retries = -1, .recovery_interval_ms = 10, .recovery_wait_ms = 20000, .may_start_threads = true,
+	.slot = 1, .command_ms = PATIENCE_MS, .recovery_retries = -1, .recovery_interval_ms = 10, .recovery_wait_ms = PATIENCE_MS, .may_start_threads = true,
 };
 
 struct host {
@@ -41,12 +41,13 @@ static struct member *host_member(const struct host *host)
 {
 	struct client_member config = { .name = (char *)(uintptr_t)host->name, .address = { .is_unix = true } };
 	snprintf(config.address.host, sizeof config.address.host, "%s", host->path);
-	return node_member_create(&config, NULL, 5000, true);
+	return node_member_create(&config, NULL, PATIENCE_MS, true);
 }
 
 static struct group *begin(uint64_t era_of_a, uint64_t era_of_b)
 {
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	stepped_clock_expire_waits(true);
 	host_start(&a, era_of_a);
 	host_start(&b, era_of_b);
 	struct member *members[] = { host_member(&a), host_member(&b) };
@@ -68,8 +69,7 @@ static void end(struct group *group)
 static void read_until_served_by(struct group *group, const struct host *host)
 {
 	unsigned before = fake_node_requests(host->node);
-	for (deadline_ms deadline = deadline_in(20000); fake_node_requests(host->node) == before && !deadline_passed(deadline);)
-		CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+	AWAIT_STEPPING("a read at the node", 10, read_once(group) != ERR_OK || fake_node_requests(host->node) != before);
 	CU_ASSERT_NOT_EQUAL(fake_node_requests(host->node), before);
 }
 
@@ -95,10 +95,7 @@ static void an_application_tells_the_latest_era_that_it_knows(void)
 	read_until_served_by(group, &b);
 	fake_node_stop(b.node);
 	host_start(&b, 0);
-	while (!fake_node_connections(b.node)) /* it is probed */
-		CU_ASSERT_EQUAL(read_once(group), ERR_OK);
-	while (!fake_node_era_heard(b.node))
-		CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+	AWAIT_STEPPING("a probe at b", 10, read_once(group) != ERR_OK || fake_node_era_heard(b.node));
 	CU_ASSERT_EQUAL(fake_node_era_heard(b.node), LATER);
 	CU_ASSERT_EQUAL(fake_node_requests(b.node), 0);
 	end(group);
@@ -114,13 +111,12 @@ static void a_reply_of_an_earlier_era_is_refused(void)
 	enum connection_state state;
 	struct request request = a_read();
 	CU_ASSERT_EQUAL(member->ops->send(member, &connection, &request.message, REUSE_ANY, &state), ERR_OK);
-	while (poll.event == CONNECTION_SILENT && member->ops->poll(member, &connection, 0, &poll) == ERR_OK)
-		socket_wait(poll.fd, poll.events, poll.until);
+	AWAIT("the welcome", member->ops->poll(member, &connection, 0, &poll) != ERR_OK || poll.event != CONNECTION_SILENT);
 	CU_ASSERT_EQUAL_FATAL(poll.event, CONNECTION_WELCOME);
 	reply_free(poll.reply);
 	CU_ASSERT_EQUAL(member->ops->send(member, &connection, &request.message, REUSE_ANY, &state), ERR_OK);
 	atomic_store(&member->era, LATER);
-	CU_ASSERT_EQUAL(member->ops->poll(member, &connection, 5000, &poll), ERR_REFUSED);
+	CU_ASSERT_EQUAL(member->ops->poll(member, &connection, PATIENCE_MS, &poll), ERR_REFUSED);
 	CU_ASSERT_PTR_NULL(connection);
 	member->ops->destroy(member);
 	end(group);

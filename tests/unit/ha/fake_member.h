@@ -1,6 +1,7 @@
-/* Members that follow a script, behind the functions of the real ones. */
+/* Members that follow a script, behind the functions of the real ones. For programs with the stepped clock. */
 #pragma once
 #include "ha/call.h"
+#include "tests/support/stepped_clock.h"
 #include "wire/call.h"
 #include <poll.h>
 #include <pthread.h>
@@ -57,7 +58,6 @@ struct fake {
 	int64_t answers_after_ms;
 	atomic_bool interrupted, speaks;
 	pthread_mutex_t lock;
-	pthread_cond_t changed;
 	struct member_connection *open;
 	/* the last requests */
 	struct id request_ids[SCRIPT_MAX];
@@ -96,6 +96,7 @@ static inline bool fake_beats(struct fake *fake, struct member_connection *conne
 	if (!atomic_load(&fake->beats))
 		return false;
 	atomic_fetch_sub(&fake->beats, 1);
+	stepped_clock_advance(1); /* a caller that always finds a heartbeat never waits */
 	return true;
 }
 
@@ -104,7 +105,6 @@ static inline void fake_ring_all(struct fake *fake)
 	pthread_mutex_lock(&fake->lock);
 	for (struct member_connection *connection = fake->open; connection; connection = connection->next)
 		eventfd_write(connection->fd, 1);
-	pthread_cond_broadcast(&fake->changed);
 	pthread_mutex_unlock(&fake->lock);
 }
 
@@ -174,7 +174,6 @@ static inline enum err fake_send(struct member *member, struct member_connection
 		fake_take_request_locked(fake, *connection, request);
 	*state = (*connection)->is_new ? CONNECTION_CONNECTING : (*connection)->is_dead ? CONNECTION_IDLE : CONNECTION_FRESH;
 	eventfd_write((*connection)->fd, 1);
-	pthread_cond_broadcast(&fake->changed);
 	pthread_mutex_unlock(&fake->lock);
 	return ERR_OK;
 }
@@ -278,10 +277,7 @@ static inline void fake_close_free(struct member *member, int64_t heard_before_m
 {
 	(void)heard_before_ms;
 	struct fake *fake = (struct fake *)member;
-	pthread_mutex_lock(&fake->lock);
 	atomic_fetch_add(&fake->closes, 1);
-	pthread_cond_broadcast(&fake->changed);
-	pthread_mutex_unlock(&fake->lock);
 }
 
 static inline bool fake_learn_address(struct member *member, const struct address *address)
@@ -310,7 +306,6 @@ static inline void fake_destroy(struct member *member)
 	struct fake *fake = (struct fake *)member;
 	atomic_fetch_add(&fake->ends, 1);
 	pthread_mutex_destroy(&fake->lock);
-	pthread_cond_destroy(&fake->changed);
 }
 
 static inline void fake_release(struct member *member, struct member_connection *connection, enum connection_release how)
@@ -337,40 +332,21 @@ static inline struct member *fake_init(struct fake *fake, const char *name, cons
 	fake->length = length;
 	atomic_store(&fake->probe_err, ERR_CLOSED);
 	pthread_mutex_init(&fake->lock, NULL);
-	pthread_cond_init(&fake->changed, NULL);
 	return &fake->member;
 }
 
-static inline void fake_wait(struct fake *fake, atomic_uint *number, unsigned count)
-{
-	pthread_mutex_lock(&fake->lock);
-	while (atomic_load(number) < count)
-		pthread_cond_wait(&fake->changed, &fake->lock);
-	pthread_mutex_unlock(&fake->lock);
-}
-
-/* Until it got so many requests or probes, or had its connections closed so often. */
-static inline void fake_wait_calls(struct fake *fake, unsigned count)
-{
-	fake_wait(fake, &fake->calls, count);
-}
-
-static inline void fake_wait_closes(struct fake *fake, unsigned count)
-{
-	fake_wait(fake, &fake->closes, count);
-}
-
-static inline void fake_wait_probes(struct fake *fake, unsigned count)
-{
-	fake_wait(fake, &fake->probes, count);
-}
-
-static inline void wait_until_recovered(struct group *group, const struct member *member)
+static inline bool read_flag(struct group *group, const bool *flag)
 {
 	pthread_mutex_lock(&group->lock);
-	while (member->is_lost)
-		group_wait(group, DEADLINE_NEVER);
+	bool value = *flag;
 	pthread_mutex_unlock(&group->lock);
+	return value;
+}
+
+/* A set-up: time passes while a call on the test's thread has nothing but a timeout to wait for. */
+static inline void expire_waits(void)
+{
+	stepped_clock_expire_waits(true);
 }
 
 #define SAYS(...) (const struct say[]){ __VA_ARGS__ }, sizeof((const struct say[]){ __VA_ARGS__ }) / sizeof(struct say)
@@ -382,7 +358,7 @@ static inline void wait_until_recovered(struct group *group, const struct member
 
 #define LONG_MS 100000 /* longer than any story */
 
-/* No member is asked because another is slow: on some machine at some time each is. */
+/* No member is asked because another is slow. */
 static const struct group_settings patient = {
 	.slot = 1, .command_ms = 60000, .recovery_retries = -1, .recovery_interval_ms = 50, .may_start_threads = true,
 	.may_hedge = true, .hedge_least_ms = LONG_MS, .hedge_most_ms = LONG_MS,

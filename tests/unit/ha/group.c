@@ -43,7 +43,6 @@ static void member_that_cannot_serve_rests_while_another_can(void)
 	int64_t before = clock_ms();
 	CU_ASSERT_EQUAL(fault_of(group, a_read()), CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT(a.member.rests_until_ms > before);
-	a.member.rests_until_ms = DEADLINE_NEVER; /* so that no time passes for it */
 	CU_ASSERT_EQUAL(fault_of(group, a_read()), CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_EQUAL(atomic_load(&a.calls), 1);
 	CU_ASSERT_EQUAL(atomic_load(&b.calls), 2);
@@ -202,9 +201,11 @@ static void stop_ends_every_wait(void)
 	a.waits = true;
 	struct group *group = group_of_one(&patient);
 	pthread_t thread = read_begin(group);
-	fake_wait_calls(&a, 1);
+	AWAIT_EXPIRING("a request at a", a.calls >= 1);
+	int64_t stopped_ms = clock_ms();
 	group_stop(group);
 	CU_ASSERT_EQUAL(read_end(thread), ERR_CLOSED);
+	CU_ASSERT_EQUAL(clock_ms(), stopped_ms);
 	CU_ASSERT_EQUAL(read_once(group), ERR_CLOSED);
 	CU_ASSERT_EQUAL(group_total_losses(group), 0);
 	group_stop(group);
@@ -219,7 +220,7 @@ static void member_without_room_for_a_connection_is_asked_again(void)
 	struct group *group = group_of_one(&patient);
 	a.duty = a.member.duty = CRATON__DUTY__DUTY_STANDBY;
 	pthread_t thread = read_begin(group);
-	fake_wait(&a, &a.connections, 3);
+	AWAIT_EXPIRING("3 connections to a", a.connections >= 3);
 	CU_ASSERT_EQUAL(a.member.duty, CRATON__DUTY__DUTY_STANDBY); /* the refusal told nothing of that */
 	atomic_store(&a.is_full, false);
 	CU_ASSERT_EQUAL(read_end(thread), ERR_OK);
@@ -271,7 +272,7 @@ static void calls_cut_off_by_a_loss_do_not_count_as_probes(void)
 	group_destroy(group);
 }
 
-TESTS("ha group", SAY(request_whose_reply_is_lost_is_sent_to_another_member), SAY(mutation_keeps_its_request_id_and_read_has_none),
+TESTS_WITH("ha group", expire_waits, NULL, SAY(request_whose_reply_is_lost_is_sent_to_another_member), SAY(mutation_keeps_its_request_id_and_read_has_none),
 	SAY(member_that_cannot_serve_rests_while_another_can),
 	SAY(members_that_cannot_serve_are_asked_again_after_a_pause), SAY(rest_of_a_reply_is_awaited_without_spinning),
 	SAY(last_fault_is_the_reply_when_the_time_is_up),

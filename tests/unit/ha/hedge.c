@@ -25,10 +25,9 @@ static void suspect_member_that_answers_a_probe_is_trusted_again(void)
 	atomic_store(&a.probe_err, ERR_OK);
 	struct group *group = group_of_two(&watchful);
 	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
-	fake_wait_probes(&a, 1);
+	AWAIT_EXPIRING("a probe at a", a.probes >= 1);
 	pthread_mutex_lock(&group->lock);
-	while (a.member.is_suspect)
-		group_wait(group, clock_ms() + 1);
+	CU_ASSERT_FALSE(a.member.is_suspect);
 	CU_ASSERT_FALSE(a.member.is_lost);
 	pthread_mutex_unlock(&group->lock);
 	group_destroy(group);
@@ -40,11 +39,8 @@ static void suspect_member_whose_probe_fails_is_lost(void)
 	atomic_store(&a.probe_err, ERR_TIMEOUT);
 	struct group *group = group_of_two(&watchful);
 	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
-	pthread_mutex_lock(&group->lock);
-	while (!a.member.is_lost)
-		group_wait(group, clock_ms() + 1);
-	CU_ASSERT_FALSE(a.member.is_suspect);
-	pthread_mutex_unlock(&group->lock);
+	AWAIT("the loss of a", read_flag(group, &a.member.is_lost));
+	CU_ASSERT_FALSE(read_flag(group, &a.member.is_suspect));
 	group_destroy(group);
 }
 
@@ -53,7 +49,7 @@ static void first_reply_is_the_result(void)
 	start_quick(SAYS(LATE), SAYS(LATE));
 	struct group *group = group_of_two(&watchful);
 	pthread_t thread = read_begin(group);
-	fake_wait_calls(&b, 1);
+	AWAIT_EXPIRING("a request at b", b.calls >= 1);
 	fake_speak(&a);
 	CU_ASSERT_EQUAL(read_end(thread), ERR_OK);
 	CU_ASSERT_EQUAL(a.freed, 1);
@@ -67,7 +63,7 @@ static void call_continues_when_the_second_member_fails(void)
 	start_quick(SAYS(LATE, GOOD), SAYS(GONE));
 	struct group *group = group_of_two(&watchful);
 	pthread_t thread = read_begin(group);
-	fake_wait_calls(&b, 1);
+	AWAIT_EXPIRING("a request at b", b.calls >= 1);
 	fake_speak(&a);
 	CU_ASSERT_EQUAL(read_end(thread), ERR_OK);
 	CU_ASSERT(b.member.is_lost);
@@ -123,9 +119,9 @@ static void standby_member_is_not_asked_while_one_of_two_is_alive(void)
 	c.duty = c.member.duty = CRATON__DUTY__DUTY_STANDBY;
 	struct group *group = group_create(&settings, members, 3);
 	pthread_t thread = read_begin(group);
-	fake_wait_calls(&b, 1);
+	AWAIT_EXPIRING("a request at b", b.calls >= 1);
 	fake_speak(&a);
-	fake_wait_closes(&a, 1);
+	AWAIT_EXPIRING("the loss of a", a.closes >= 1);
 	fake_speak(&b);
 	CU_ASSERT_EQUAL(read_end(thread), ERR_OK);
 	CU_ASSERT_EQUAL(atomic_load(&c.calls), 0);
@@ -201,7 +197,7 @@ static void member_that_cannot_serve_is_tried_by_one_call_at_a_time(void)
 	group_destroy(group);
 }
 
-TESTS("ha hedge", SAY(silent_member_has_a_second_one_asked), SAY(suspect_member_that_answers_a_probe_is_trusted_again),
+TESTS_WITH("ha hedge", expire_waits, NULL, SAY(silent_member_has_a_second_one_asked), SAY(suspect_member_that_answers_a_probe_is_trusted_again),
 	SAY(suspect_member_whose_probe_fails_is_lost), SAY(first_reply_is_the_result),
 	SAY(call_continues_when_the_second_member_fails), SAY(without_hedging_only_silence_of_a_second_moves_a_call), SAY(hedges_have_a_budget),
 	SAY(standby_member_is_not_asked_because_another_is_slow), SAY(standby_member_is_not_asked_while_one_of_two_is_alive),

@@ -1,12 +1,11 @@
 /* The group follows the cluster's list of members. */
-#include "tests/unit/ha/latch.h"
 #include "tests/unit/ha/two.h"
 
 #define LISTED_MAX 5
 
 /* Members that the library makes of nodes on the list, by the order in which it does. */
 static struct fake made[LISTED_MAX];
-static struct latch made_count = LATCH_INIT;
+static atomic_ulong made_count;
 
 static Craton__Member listed[LISTED_MAX];
 static Craton__MemberListReply list;
@@ -14,11 +13,11 @@ static Craton__MemberListReply list;
 static struct member *make_fake(const struct member_source *source, const struct client_member *node)
 {
 	(void)source;
-	struct fake *fake = &made[latch_value(&made_count)];
+	struct fake *fake = &made[atomic_load(&made_count)];
 	fake_init(fake, "", SAYS(GOOD));
 	fake->member.name = strcmp(node->name, "d") == 0 ? "d" : "e";
 	fake->address = node->address;
-	latch_add(&made_count, 1);
+	atomic_fetch_add(&made_count, 1);
 	return &fake->member;
 }
 
@@ -50,7 +49,7 @@ static struct group *group_that_follows(void)
 	static const struct member_source source = { .create = make_fake };
 	struct group_settings alone = patient;
 	alone.may_start_threads = false;
-	latch_set(&made_count, 0);
+	atomic_store(&made_count, 0);
 	start(SAYS(GOOD), SAYS(GOOD));
 	struct group *group = group_of_two(&alone);
 	group_follow_list(group, &source);
@@ -80,7 +79,7 @@ static void listed_member_is_added_and_serves(void)
 	list_add("a", "hsm-a:7400", ADMITTED);
 	list_add("d", "hsm-d:7400", ADMITTED);
 	read_newest_list(group);
-	CU_ASSERT_EQUAL(latch_value(&made_count), 1);
+	CU_ASSERT_EQUAL(atomic_load(&made_count), 1);
 	CU_ASSERT_STRING_EQUAL(made[0].address.host, "hsm-d");
 	CU_ASSERT_EQUAL(group->count, 3);
 	CU_ASSERT_EQUAL(read_once(group), ERR_OK); /* which is its probe */
@@ -161,7 +160,7 @@ static void changed_address_is_learned(void)
 	list_add("a", "hsm-a:7401", ADMITTED);
 	read_newest_list(group);
 	CU_ASSERT_EQUAL(a.address.port, 7401);
-	CU_ASSERT_EQUAL(latch_value(&made_count), 0);
+	CU_ASSERT_EQUAL(atomic_load(&made_count), 0);
 	group_destroy(group);
 }
 
@@ -175,7 +174,7 @@ static void node_that_applications_cannot_reach_is_not_added(void)
 	list_add("d", "hsm-d", ADMITTED);
 	list_add("d d", "hsm-d:7400", ADMITTED);
 	read_newest_list(group);
-	CU_ASSERT_EQUAL(latch_value(&made_count), 0);
+	CU_ASSERT_EQUAL(atomic_load(&made_count), 0);
 	group_destroy(group);
 }
 
@@ -209,7 +208,7 @@ static void list_is_followed_in_the_background(void)
 	list_begin(7);
 	list_add("d", "hsm-d:7400", ADMITTED);
 	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
-	latch_wait(&made_count, 1);
+	AWAIT("the listed member to be made", made_count == 1);
 	group_destroy(group);
 }
 
@@ -250,7 +249,7 @@ static void craton_conf_can_forbid_other_members(void)
 	CU_ASSERT_FALSE(follows_list("hsm-a:7400", false));
 }
 
-TESTS("ha membership", SAY(listed_member_is_added_and_serves), SAY(list_is_asked_for_once_per_version), SAY(removed_member_is_dropped),
+TESTS_WITH("ha membership", expire_waits, NULL, SAY(listed_member_is_added_and_serves), SAY(list_is_asked_for_once_per_version), SAY(removed_member_is_dropped),
 	SAY(all_members_can_be_replaced), SAY(name_of_a_removed_member_may_be_given_again), SAY(member_that_is_not_listed_stays),
 	SAY(changed_address_is_learned), SAY(node_that_applications_cannot_reach_is_not_added), SAY(older_list_is_not_followed),
 	SAY(node_without_a_list_is_not_asked_for_one), SAY(list_is_followed_in_the_background), SAY(process_that_ends_soon_asks_for_no_list),

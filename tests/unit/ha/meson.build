@@ -1,16 +1,16 @@
 fake_node_sources = files('../../support/fake_node.c')
 foreach file : ['brief', 'call', 'changing_group', 'connection', 'endpoints', 'era', 'group', 'hedge', 'member', 'membership', 'multipart', 'mutations', 'recovery', 'request', 'storm', 'table', 'wake']
   test('ha: ' + file, executable('test-ha-' + file, [file + '.c', file in ['connection', 'era', 'storm'] ? fake_node_sources : []],
-    include_directories: top, dependencies: [ha_dep, cunit, threads]), suite: ['unit', 'ha'])
+    include_directories: top, dependencies: [ha_dep, cunit, file == 'wake' ? threads : stepped_clock_dep]), suite: ['unit', 'ha'], timeout: 300)
 endforeach
 
 # What was looked up is old at once.
 test('ha: names', executable('test-ha-names', 'names.c', '../../../ha/names.c', fake_node_sources, include_directories: top,
-  c_args: '-DNAMES_FRESH_MS=0', dependencies: [ha_dep, cunit, threads]), suite: ['unit', 'ha'])
+  c_args: '-DNAMES_FRESH_MS=0', dependencies: [ha_dep, cunit, stepped_clock_dep]), suite: ['unit', 'ha'], timeout: 300)
 
 # Whoever lets go of the lock is disturbed at once.
 test('ha: objects', executable('test-ha-objects', 'objects.c', '../../../ha/objects.c', include_directories: top,
-  c_args: '-Dpthread_mutex_unlock=unlock_and_be_disturbed', dependencies: [ha_dep, cunit, threads]), suite: ['unit', 'ha'])
+  c_args: '-Dpthread_mutex_unlock=unlock_and_be_disturbed', dependencies: [ha_dep, cunit, threads]), suite: ['unit', 'ha'], timeout: 300)
 
 # Every kind of request, through whatever can go wrong; a seed that fails is named, and fails again.
 call_simulation_wraps = []
@@ -20,5 +20,6 @@ endforeach
 call_simulation = executable('test-ha-call_simulation', 'call_simulation.c', 'call_simulation_clock.c', 'call_simulation_cluster.c',
   'call_simulation_members.c', 'call_simulation_mistakes.c', '../../sim/random.c', include_directories: top, dependencies: [ha_dep, threads], link_args: call_simulation_wraps)
 test('ha: call simulation', call_simulation, suite: ['unit', 'ha'], timeout: 300,
-  args: ['--seeds', get_option('b_sanitize') == 'none' ? '100000' : '2000']) # sanitizers are slow
+  args: ['--seeds', get_option('b_sanitize') == 'none' ? '20000' : '2000']) # sanitizers are slow
+test('ha: call simulation, many seeds', call_simulation, suite: 'soak', timeout: 300, args: ['--seeds', '100000'])
 test('ha: call simulation finds mistakes', call_simulation, suite: ['unit', 'ha'], timeout: 300, args: '--finds-mistakes')

@@ -132,6 +132,6 @@ static void operation_ends_despite_heartbeats(void)
 	group_destroy(group);
 }
 
-TESTS("ha multipart", SAY(operation_stays_with_its_member_to_the_end), SAY(operation_begins_at_a_member_that_can_serve),
+TESTS_WITH("ha multipart", expire_waits, NULL, SAY(operation_stays_with_its_member_to_the_end), SAY(operation_begins_at_a_member_that_can_serve),
 	SAY(operation_is_lost_with_its_member), SAY(fault_ends_the_operation),
 	SAY(repeatable_operation_does_not_wait_in_silence), SAY(operation_ends_despite_heartbeats))

@@ -127,7 +127,7 @@ static void silent_member_does_not_hold_up_the_others(void)
 	group_destroy(group);
 }
 
-TESTS("ha mutations", SAY(long_mutation_goes_to_a_second_member_after_a_silent_second), SAY(short_mutation_goes_to_a_second_member_when_the_heartbeat_is_missing),
+TESTS_WITH("ha mutations", expire_waits, NULL, SAY(long_mutation_goes_to_a_second_member_after_a_silent_second), SAY(short_mutation_goes_to_a_second_member_when_the_heartbeat_is_missing),
 	SAY(working_member_is_waited_for),
 	SAY(long_work_that_fails_leaves_time_for_another_member), SAY(waiting_for_a_majority_wins_no_time),
 	SAY(once_only_request_is_not_sent_twice), SAY(once_only_request_is_not_hedged),

@@ -2,7 +2,6 @@
 #include "ha/names.h"
 #include "ha/connection.h"
 #include "tests/support/fake_node.h"
-#include "tests/unit/ha/latch.h"
 #include "tests/unit/ha/two.h"
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -11,7 +10,7 @@
 
 /* ---- the name server: replaces libc's function */
 
-static struct latch asked = LATCH_INIT, answers = LATCH_INIT, answered = LATCH_INIT;
+static atomic_ulong asked, answers, answered;
 
 typedef int looking(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **out);
 
@@ -22,28 +21,28 @@ int getaddrinfo(const char *restrict host, const char *restrict port, const stru
 		return libc(host, port, hints, out);
 	if (hints->ai_flags & AI_NUMERICHOST)
 		return EAI_NONAME;
-	latch_add(&asked, 1);
-	latch_wait(&answers, latch_value(&asked));
+	unsigned long number = ++asked;
+	AWAIT("the name server's turn to answer", answers >= number);
 	int error = strcmp(host, "slow.test") == 0 ? libc("127.0.0.1", port, hints, out) : EAI_NONAME;
-	latch_add(&answered, 1);
+	atomic_fetch_add(&answered, 1);
 	return error;
 }
 
 /* It answers that many requests. */
 static void start_server(unsigned long count)
 {
-	latch_set(&asked, 0);
-	latch_set(&answered, 0);
-	latch_set(&answers, count);
+	atomic_store(&asked, 0);
+	atomic_store(&answered, 0);
+	atomic_store(&answers, count);
 }
 
 /* Waits until it has had that many requests, and answered them. */
 static void stop_server(unsigned long count)
 {
-	latch_wait(&asked, count);
-	latch_set(&answers, count);
-	latch_wait(&answered, count);
-	CU_ASSERT_EQUAL(latch_value(&asked), count);
+	AWAIT("requests at the name server", asked >= count);
+	atomic_store(&answers, count);
+	AWAIT("the name server's answers", answered >= count);
+	CU_ASSERT_EQUAL(atomic_load(&asked), count);
 }
 
 static struct names *names_of(const char *host, bool may_start_threads)
@@ -57,9 +56,9 @@ static struct names *names_of(const char *host, bool may_start_threads)
 
 static struct resolved where;
 
-static bool is_readable(int fd, int wait_ms)
+static bool is_readable(int fd)
 {
-	return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, wait_ms) == 1;
+	return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, 0) == 1;
 }
 
 static void address_is_not_looked_up(void)
@@ -79,12 +78,12 @@ static void descriptor_is_readable_once_a_name_is_resolved(void)
 	CU_ASSERT_EQUAL(names_resolve(names, &where), ERR_OK);
 	CU_ASSERT_EQUAL(where.count, 0);
 	CU_ASSERT_EQUAL(names_resolve(names, &where), ERR_OK); /* one look-up serves all callers */
-	CU_ASSERT(!is_readable(names_fd(names), 0));
-	latch_set(&answers, 1);
-	CU_ASSERT(is_readable(names_fd(names), 10000));
+	CU_ASSERT(!is_readable(names_fd(names)));
+	atomic_store(&answers, 1);
+	AWAIT("the end of the look-up", is_readable(names_fd(names)));
 	CU_ASSERT_EQUAL(names_result(names, &where), ERR_OK);
 	CU_ASSERT_EQUAL(where.count, 1);
-	CU_ASSERT(is_readable(names_fd(names), 0)); /* for other callers, too */
+	CU_ASSERT(is_readable(names_fd(names))); /* for other callers, too */
 	names_destroy(names);
 	stop_server(1);
 }
@@ -94,10 +93,10 @@ static void last_result_is_used_during_the_next_look_up(void)
 	start_server(1);
 	struct names *names = names_of("slow.test", true);
 	names_resolve(names, &where);
-	CU_ASSERT(is_readable(names_fd(names), 10000));
+	AWAIT("the end of the look-up", is_readable(names_fd(names)));
 	CU_ASSERT_EQUAL(names_resolve(names, &where), ERR_OK);
 	CU_ASSERT_EQUAL(where.count, 1);
-	latch_wait(&asked, 2);
+	AWAIT("the second look-up", asked >= 2);
 	CU_ASSERT_EQUAL(names_resolve(names, &where), ERR_OK);
 	CU_ASSERT_EQUAL(where.count, 1);
 	names_destroy(names);
@@ -109,7 +108,7 @@ static void unknown_host_is_looked_up_again(void)
 	start_server(2);
 	struct names *names = names_of("nowhere.test", true);
 	names_resolve(names, &where);
-	CU_ASSERT(is_readable(names_fd(names), 10000));
+	AWAIT("the end of the look-up", is_readable(names_fd(names)));
 	CU_ASSERT_EQUAL(names_result(names, &where), ERR_NOT_FOUND);
 	names_resolve(names, &where);
 	names_destroy(names);
@@ -133,7 +132,7 @@ static void destroying_does_not_wait_for_the_name_server(void)
 	struct names *names = names_of("slow.test", true);
 	names_resolve(names, &where);
 	names_destroy(names);
-	CU_ASSERT_EQUAL(latch_value(&answered), 0);
+	CU_ASSERT_EQUAL(atomic_load(&answered), 0);
 	stop_server(1);
 }
 
@@ -143,7 +142,7 @@ static void interrupt_ends_the_wait_for_a_name(void)
 	struct names *names = names_of("slow.test", true);
 	names_resolve(names, &where);
 	names_interrupt(names);
-	CU_ASSERT(is_readable(names_fd(names), 10000));
+	AWAIT("the end of the look-up", is_readable(names_fd(names)));
 	CU_ASSERT_EQUAL(names_result(names, &where), ERR_CLOSED);
 	names_destroy(names);
 	stop_server(1);
@@ -159,8 +158,8 @@ static void name_is_resolved_although_the_application_closed_the_descriptor(void
 	CU_ASSERT_EQUAL(dup2(file, number), number);
 	CU_ASSERT_EQUAL(names_result(names, &where), ERR_OK);
 	CU_ASSERT_NOT_EQUAL(names_fd(names), number);
-	latch_set(&answers, 1);
-	CU_ASSERT(is_readable(names_fd(names), 10000));
+	atomic_store(&answers, 1);
+	AWAIT("the end of the look-up", is_readable(names_fd(names)));
 	CU_ASSERT_EQUAL(names_result(names, &where), ERR_OK);
 	CU_ASSERT_EQUAL(where.count, 1);
 	names_destroy(names);
@@ -189,10 +188,12 @@ static void slow_name_server_delays_no_call_that_another_member_can_serve(void)
 	snprintf(by_path.address.host, sizeof by_path.address.host, "%s/b", folder);
 	start_server(0);
 	struct fake_node *node = fake_node_start("b", by_path.address.host, answer, NULL);
-	struct member *members[] = { node_member_create(&by_name, NULL, 3600000, true), node_member_create(&by_path, NULL, 60000, true) };
+	struct member *members[] = { node_member_create(&by_name, NULL, 3600000, true), node_member_create(&by_path, NULL, PATIENCE_MS, true) };
 	struct group *group = group_create(&watchful, members, 2);
+	stepped_clock_expire_waits(true);
 	for (int i = 0; i < 10; i++)
 		CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+	stepped_clock_expire_waits(false);
 	CU_ASSERT(members[0]->is_suspect);
 	group_destroy(group);
 	stop_server(1);

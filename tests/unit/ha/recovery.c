@@ -26,10 +26,10 @@ static void a_lost_member_is_probed_in_the_background_until_it_is_back(void)
 	struct group *group = group_of_two(&patient);
 	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
 	CU_ASSERT(group->has_thread);
-	fake_wait_probes(&a, 3);
+	AWAIT_EXPIRING("3 probes at a", a.probes >= 3);
 	CU_ASSERT_EQUAL(atomic_load(&a.calls), 1);
 	atomic_store(&a.probe_err, ERR_OK);
-	wait_until_recovered(group, &a.member);
+	AWAIT_EXPIRING("the recovery of a", !read_flag(group, &a.member.is_lost));
 	CU_ASSERT_EQUAL(atomic_load(&b.probes), 0);
 	group_destroy(group);
 }
@@ -41,7 +41,7 @@ static void one_that_turns_its_probe_away_is_back(void)
 	atomic_store(&a.probe_err, ERR_OK);
 	struct group *group = group_of_two(&patient);
 	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
-	wait_until_recovered(group, &a.member);
+	AWAIT_EXPIRING("the recovery of a", !read_flag(group, &a.member.is_lost));
 	group_destroy(group);
 }
 
@@ -54,7 +54,7 @@ static void probe_that_the_end_interrupts_is_no_loss(void)
 	pthread_mutex_lock(&group->lock);
 	member_lose(group, &a.member, ERR_CLOSED, clock_ms());
 	pthread_mutex_unlock(&group->lock);
-	fake_wait_probes(&a, 1);
+	AWAIT_EXPIRING("a probe at a", a.probes >= 1);
 	group_stop(group);
 	CU_ASSERT_EQUAL(group_total_losses(group), 0);
 	group_destroy(group);
@@ -80,10 +80,9 @@ static void after_so_many_retries_a_member_is_given_up(void)
 	start(SAYS(GONE), SAYS(GOOD));
 	struct group *group = group_of_two(&settings);
 	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
-	fake_wait_probes(&a, 2);
+	AWAIT_EXPIRING("2 probes at a", a.probes >= 2);
 	pthread_mutex_lock(&group->lock);
-	while (a.member.probes < 2)
-		group_wait(group, clock_ms() + 1);
+	CU_ASSERT_EQUAL(a.member.probes, 2);
 	CU_ASSERT_EQUAL(a.member.probe_at_ms, DEADLINE_NEVER);
 	pthread_mutex_unlock(&group->lock);
 	group_destroy(group);
@@ -169,10 +168,9 @@ static void after_the_interval_a_call_finds_the_members_again(void)
 	CU_ASSERT_EQUAL(read_once(group), ERR_CLOSED);
 	atomic_store(&a.probe_err, ERR_OK);
 	atomic_store(&b.probe_err, ERR_OK);
-	enum err err = ERR_CLOSED;
-	for (int64_t end = clock_ms() + 10000; err != ERR_OK && clock_ms() < end;)
-		err = read_once(group);
-	CU_ASSERT_EQUAL(err, ERR_OK);
+	CU_ASSERT_EQUAL(read_once(group), ERR_CLOSED);
+	stepped_clock_advance(2 * settings.recovery_interval_ms);
+	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
 	group_destroy(group);
 }
 
@@ -187,29 +185,26 @@ static void a_call_waits_for_a_member_as_long_as_the_settings_say(void)
 	group_destroy(group);
 }
 
-/* Back only after it was certain that nobody was there. */
-static void *come_back(void *argument)
+/* Member a is back only after it was certain that none was there. */
+static enum err read_until_a_is_back(struct group *group)
 {
-	struct fake *fake = argument;
-	fake_wait_probes(fake, 3);
-	atomic_store(&fake->probe_err, ERR_OK);
-	return NULL;
+	pthread_t thread = read_begin(group);
+	AWAIT_EXPIRING("3 probes at a", a.probes >= 3);
+	atomic_store(&a.probe_err, ERR_OK);
+	return read_end(thread);
 }
 
 static void while_it_waits_a_call_finds_who_comes_back(void)
 {
 	struct group_settings settings = patient;
-	pthread_t thread;
 	settings.recovery_wait_ms = 60000;
 	settings.command_ms = 60000;
 	settings.recovery_interval_ms = 20;
 	start(SAYS(GONE, GOOD), SAYS(GONE, GOOD));
 	struct group *group = group_of_two(&settings);
-	pthread_create(&thread, NULL, come_back, &a);
-	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+	CU_ASSERT_EQUAL(read_until_a_is_back(group), ERR_OK);
 	CU_ASSERT_EQUAL(group_total_losses(group), 1);
 	CU_ASSERT_EQUAL(group_changes(group), 2); /* gone, and there again */
-	pthread_join(thread, NULL);
 	group_destroy(group);
 }
 
@@ -254,10 +249,7 @@ static void those_given_up_are_tried_when_somebody_asks(void)
 	settings.command_ms = 60000;
 	start(SAYS(GONE, GOOD), SAYS(GONE, GOOD));
 	struct group *group = group_of_two(&settings);
-	pthread_t thread;
-	pthread_create(&thread, NULL, come_back, &a);
-	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
-	pthread_join(thread, NULL);
+	CU_ASSERT_EQUAL(read_until_a_is_back(group), ERR_OK);
 	group_destroy(group);
 }
 
@@ -270,8 +262,7 @@ static void without_threads_a_silent_member_is_tried_again_too(void)
 	struct group *group = group_of_two(&settings);
 	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
 	CU_ASSERT(a.member.is_suspect);
-	for (int64_t end = clock_ms() + 10000; atomic_load(&a.calls) < 3 && clock_ms() < end;)
-		CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+	AWAIT_STEPPING("3 requests at a", 1, read_once(group) != ERR_OK || a.calls >= 3);
 	CU_ASSERT_EQUAL(atomic_load(&a.calls), 3);
 	CU_ASSERT(!a.member.is_suspect && !a.member.is_lost);
 	group_destroy(group);
@@ -284,8 +275,8 @@ static void without_threads_a_call_is_the_probe(void)
 	settings.recovery_interval_ms = 8;
 	start(SAYS(GONE, GOOD), SAYS(GOOD));
 	struct group *group = group_of_two(&settings);
-	for (int64_t end = clock_ms() + 10000; atomic_load(&a.calls) < 2 && clock_ms() < end;)
-		CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+	AWAIT_STEPPING("2 requests at a", 1, read_once(group) != ERR_OK || a.calls >= 2);
+	CU_ASSERT_EQUAL(atomic_load(&a.calls), 2);
 	CU_ASSERT(!a.member.is_lost);
 	CU_ASSERT(!group->has_thread);
 	CU_ASSERT_EQUAL(atomic_load(&a.probes), 0);
@@ -299,7 +290,7 @@ static void a_call_at_a_silent_member_finds_who_comes_back(void)
 	a.swallows_probes = true;
 	struct group *group = group_of_two(&watchful);
 	pthread_t thread = read_begin(group);
-	fake_wait_probes(&b, 6); /* so long that the other's silence is no slowness any more */
+	AWAIT_EXPIRING("6 probes at b", b.probes >= 6); /* so long that the other's silence is no slowness any more */
 	atomic_store(&b.probe_err, ERR_OK);
 	CU_ASSERT_EQUAL(read_end(thread), ERR_OK);
 	CU_ASSERT_EQUAL(atomic_load(&b.calls), 2);
@@ -360,7 +351,7 @@ static void it_hurries_the_look_for_one_that_is_only_far_off_too(void)
 static void *ask_often(void *argument)
 {
 	uintptr_t failures = 0;
-	for (int i = 0; i < 500; i++)
+	for (int i = 0; i < 500 || a.calls < a.length; i++)
 		failures += read_once(argument) != ERR_OK;
 	return (void *)failures;
 }
@@ -373,16 +364,17 @@ static void many_threads_share_a_group_that_loses_and_regains_a_member(void)
 	struct group *group = group_of_two(&patient);
 	for (size_t i = 0; i < 8; i++)
 		pthread_create(&threads[i], NULL, ask_often, group);
+	AWAIT_STEPPING("member a to serve again", 10, a.calls >= a.length);
 	for (size_t i = 0; i < 8; i++) {
 		void *failures;
-		pthread_join(threads[i], &failures);
+		AWAIT_THREAD_EXPIRING(threads[i], &failures);
 		CU_ASSERT_PTR_NULL(failures);
 	}
 	CU_ASSERT_EQUAL(a.member.outstanding + b.member.outstanding, 0);
 	group_destroy(group);
 }
 
-TESTS("ha recovery", SAY(no_thread_is_started_before_a_member_is_lost),
+TESTS_WITH("ha recovery", expire_waits, NULL, SAY(no_thread_is_started_before_a_member_is_lost),
 	SAY(a_lost_member_is_probed_in_the_background_until_it_is_back), SAY(one_that_turns_its_probe_away_is_back),
 	SAY(probe_that_the_end_interrupts_is_no_loss), SAY(the_thread_takes_no_signals),
 	SAY(after_so_many_retries_a_member_is_given_up), SAY(when_the_last_is_lost_those_that_are_back_are_found_at_once),

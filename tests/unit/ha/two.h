@@ -49,6 +49,6 @@ static inline pthread_t read_begin(struct group *group)
 static inline enum err read_end(pthread_t thread)
 {
 	void *err;
-	pthread_join(thread, &err);
+	AWAIT_THREAD_EXPIRING(thread, &err);
 	return (enum err)(uintptr_t)err;
 }

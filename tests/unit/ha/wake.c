@@ -89,7 +89,7 @@ static void applications_sockets_are_left_alone(void)
 
 static void *poll_it(void *fd)
 {
-	return is_readable(*(int *)fd, 10000) ? fd : NULL;
+	return is_readable(*(int *)fd, PATIENCE_MS) ? fd : NULL;
 }
 
 static void thread_that_polls_wakes_up_when_the_application_closes_both(void)
@@ -102,7 +102,7 @@ static void thread_that_polls_wakes_up_when_the_application_closes_both(void)
 	pthread_create(&thread, NULL, poll_it, &fd);
 	close(wake.fds[0]);
 	close(wake.fds[1]);
-	pthread_join(thread, &woken);
+	AWAIT_THREAD(thread, &woken);
 	CU_ASSERT_PTR_NOT_NULL(woken);
 	wake_close(&wake);
 }

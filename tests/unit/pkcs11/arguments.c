@@ -12,11 +12,15 @@ static CK_MECHANISM aes_key = { CKM_AES_KEY_GEN, NULL, 0 }, sha256 = { CKM_SHA25
 	cbc = { CKM_AES_CBC, bytes, 16 }, pair = { CKM_EC_KEY_PAIR_GEN, NULL, 0 };
 static CK_ATTRIBUTE label = { CKA_LABEL, bytes, 4 };
 
+static void get_list(void)
+{
+	CU_ASSERT_EQUAL_FATAL(C_GetFunctionList(&list), CKR_OK);
+}
+
 static void every_function_is_in_the_list(void)
 {
 	void *const *functions;
 	EXPECT(C_GetFunctionList(NULL), CKR_ARGUMENTS_BAD);
-	EXPECT(C_GetFunctionList(&list), CKR_OK);
 	CU_ASSERT(list->version.major == 2 && list->version.minor == 40);
 	functions = (void *const *)&list->C_Initialize;
 	for (int i = 0; i < 68; i++)
@@ -285,7 +289,7 @@ static void objects_that_are_none_are_said_so(void)
 	module_stop();
 }
 
-TESTS("pkcs11 arguments", SAY(every_function_is_in_the_list), SAY(nothing_is_done_before_initialization),
+TESTS_WITH("pkcs11 arguments", get_list, NULL, SAY(every_function_is_in_the_list), SAY(nothing_is_done_before_initialization),
 	SAY(no_session_and_no_slot_that_is_none_is_accepted), SAY(null_pointers_are_bad_arguments),
 	SAY(lengths_without_bytes_and_absurd_lengths_are_bad_arguments), SAY(results_without_a_place_are_bad_arguments),
 	SAY(templates_that_lie_are_refused), SAY(mechanism_parameters_that_lie_are_refused),

@@ -2,7 +2,6 @@
 #include "tests/unit/pkcs11/module.h"
 #include "pkcs11/session/login.h"
 #include <pthread.h>
-#include <sched.h>
 
 static CK_SESSION_HANDLE main_session;
 static CK_OBJECT_HANDLE key;
@@ -34,7 +33,7 @@ static void begin(struct caller *caller, calling *function)
 
 static CK_RV end_of(struct caller *caller)
 {
-	pthread_join(caller->thread, NULL);
+	AWAIT_THREAD(caller->thread, NULL);
 	return caller->rv;
 }
 
@@ -42,13 +41,6 @@ static void start(void)
 {
 	main_session = module_start();
 	key = make_aes(main_session, true, "key");
-}
-
-/* While the answers to deeds are held back. */
-static void wait_for(const atomic_uint *count, unsigned enough)
-{
-	while (atomic_load(count) < enough)
-		sched_yield();
 }
 
 /* ---- a PIN */
@@ -92,10 +84,10 @@ static void a_change_of_pin_is_no_end_of_other_threads_calls(void)
 	pthread_mutex_lock(&module.toy.afterthought);
 	unsigned done = atomic_load(&module.toy.done), asked = atomic_load(&module.toy.asked);
 	begin(&changer, set_pin);
-	wait_for(&module.toy.done, done + 1);
+	AWAIT("the mutation to be applied", module.toy.done >= done + 1);
 	for (size_t i = 0; i < COUNT(calls); i++)
 		begin(&others[i], calls[i]);
-	wait_for(&module.toy.asked, asked + 1 + COUNT(calls));
+	AWAIT("the requests of all threads", module.toy.asked >= asked + 1 + COUNT(calls));
 	pthread_mutex_unlock(&module.toy.afterthought);
 	EXPECT(end_of(&changer), CKR_OK);
 	for (size_t i = 0; i < COUNT(calls); i++)
@@ -164,7 +156,7 @@ static void what_is_made_while_the_login_ends_ends_with_it(void)
 	pthread_mutex_lock(&module.toy.afterthought);
 	unsigned done = atomic_load(&module.toy.done);
 	begin(&maker, generate);
-	wait_for(&module.toy.done, done + 1);
+	AWAIT("the mutation to be applied", module.toy.done >= done + 1);
 	EXPECT(C_Logout(main_session), CKR_OK);
 	pthread_mutex_unlock(&module.toy.afterthought);
 	EXPECT(end_of(&maker), CKR_OK); /* as if it had come first */
@@ -210,7 +202,7 @@ static void two_changes_of_a_session_object_both_stay(void)
 	unsigned done = atomic_load(&module.toy.done);
 	begin(&one, set_label);
 	begin(&other, set_id);
-	wait_for(&module.toy.done, done + 2);
+	AWAIT("the mutation to be applied", module.toy.done >= done + 2);
 	pthread_mutex_unlock(&module.toy.afterthought);
 	EXPECT(end_of(&one), CKR_OK);
 	EXPECT(end_of(&other), CKR_OK);

@@ -2,7 +2,6 @@
 #include "tests/unit/pkcs11/module.h"
 #include "base/clock.h"
 #include <pthread.h>
-#include <sched.h>
 
 static void prepare(size_t count)
 {
@@ -38,8 +37,7 @@ static void the_last_members_loss_and_a_members_return_are_events(void)
 	CU_ASSERT_EQUAL(slot, SLOT);
 	EXPECT(event(&slot), CKR_NO_EVENT);
 	node_start(1);
-	while (ask() != CKR_OK)
-		sched_yield();
+	AWAIT_EXPIRING("the member's recovery", ask() == CKR_OK);
 	EXPECT(event(&slot), CKR_OK);
 	EXPECT(event(&slot), CKR_NO_EVENT);
 	module_stop();
@@ -59,12 +57,12 @@ static void who_waits_is_told_of_a_loss_that_nobody_else_met(void)
 	EXPECT(ask(), CKR_OK);
 	pthread_create(&thread, NULL, wait_for_one, &slot);
 	node_stop(0);
-	pthread_join(thread, &rv);
+	AWAIT_THREAD_EXPIRING(thread, &rv);
 	CU_ASSERT_EQUAL((CK_RV)(uintptr_t)rv, CKR_OK);
 	CU_ASSERT_EQUAL(slot, SLOT);
 	pthread_create(&thread, NULL, wait_for_one, &slot);
 	node_start(0);
-	pthread_join(thread, &rv);
+	AWAIT_THREAD_EXPIRING(thread, &rv);
 	CU_ASSERT_EQUAL((CK_RV)(uintptr_t)rv, CKR_OK);
 	module_stop();
 }
@@ -77,11 +75,12 @@ static void the_end_ends_waiting(void)
 	EXPECT(ask(), CKR_OK);
 	for (size_t i = 0; i < COUNT(threads); i++)
 		pthread_create(&threads[i], NULL, wait_for_one, &slots[i]);
+	stepped_clock_settle();
 	EXPECT(ask(), CKR_OK);
 	EXPECT(C_Finalize(NULL), CKR_OK);
 	for (size_t i = 0; i < COUNT(threads); i++) {
 		void *rv;
-		pthread_join(threads[i], &rv);
+		AWAIT_THREAD(threads[i], &rv);
 		CU_ASSERT_EQUAL((CK_RV)(uintptr_t)rv, CKR_CRYPTOKI_NOT_INITIALIZED);
 	}
 	module_finish();
@@ -119,12 +118,11 @@ static void who_waits_for_a_slot_without_a_number_rests_meanwhile(void)
 	node_start_as(0, "stranger");
 	EXPECT(C_Initialize(&arguments), CKR_OK);
 	pthread_create(&thread, NULL, wait_for_one, &slot);
-	while (fake_node_connections(module.nodes[0]) < 50)
-		sched_yield();
+	AWAIT_EXPIRING("50 probes", fake_node_connections(module.nodes[0]) >= 50);
 	CU_ASSERT(atomic_load(&looks) < 50);
 	node_stop(0);
 	node_start(0);
-	pthread_join(thread, &rv);
+	AWAIT_THREAD_EXPIRING(thread, &rv);
 	CU_ASSERT_EQUAL((CK_RV)(uintptr_t)rv, CKR_OK); /* both changes in one: it was lost, and is back */
 	CU_ASSERT_EQUAL(slot, SLOT);
 	module_stop();
@@ -145,11 +143,10 @@ static void nor_does_a_look_for_the_number_wait_for_anybody_to_come_back(void)
 	atomic_store(&looks, 0);
 	EXPECT(C_Initialize(&arguments), CKR_OK);
 	pthread_create(&thread, NULL, wait_for_one, &slot);
-	while (atomic_load(&looks) < 4) /* one on entering, and one for each look that has ended */
-		sched_yield();
+	AWAIT_EXPIRING("three looks", looks >= 4); /* one on entering, and one for each look that has ended */
 	CU_ASSERT(fake_node_connections(module.nodes[0]) < 20);
 	EXPECT(C_Finalize(NULL), CKR_OK);
-	pthread_join(thread, &rv);
+	AWAIT_THREAD(thread, &rv);
 	CU_ASSERT_EQUAL((CK_RV)(uintptr_t)rv, CKR_CRYPTOKI_NOT_INITIALIZED);
 	module_finish();
 }

@@ -1,7 +1,6 @@
 /* The application's view of members that come and go. */
 #include "tests/unit/pkcs11/module.h"
 #include <pthread.h>
-#include <sched.h>
 
 static CK_MECHANISM ecdsa = { CKM_ECDSA, NULL, 0 };
 
@@ -63,6 +62,7 @@ static void *sign_on(void *argument)
 
 static void of_many_threads_none_notices_that_members_restart_one_after_the_other(void)
 {
+	module_command = "1h"; /* the clock is stepped while calls run */
 	CK_SESSION_HANDLE session = start_three();
 	CK_OBJECT_HANDLE open;
 	struct signers signers = { .over = false };
@@ -73,15 +73,13 @@ static void of_many_threads_none_notices_that_members_restart_one_after_the_othe
 	for (size_t round = 0; round < 12; round++) {
 		unsigned before = atomic_load(&signers.signatures);
 		node_stop(round % 3);
-		while (atomic_load(&signers.signatures) < before + 4 * THREADS)
-			sched_yield();
+		AWAIT_STEPPING("signatures without the member", 5, signers.signatures >= before + 4 * THREADS);
 		node_start(round % 3);
-		while (!fake_node_requests(module.nodes[round % 3])) /* it was found again */
-			sched_yield();
+		AWAIT_STEPPING("a request at the restarted member", 20, fake_node_requests(module.nodes[round % 3])); /* it was found again */
 	}
 	atomic_store(&signers.over, true);
 	for (size_t i = 0; i < THREADS; i++)
-		pthread_join(threads[i], NULL);
+		AWAIT_THREAD_EXPIRING(threads[i], NULL);
 	CU_ASSERT_EQUAL(signers.failures, 0);
 	module_stop();
 }
@@ -97,10 +95,7 @@ static void all_gone_is_an_error_and_all_back_is_none(void)
 	EXPECT(sign(session, key), CKR_DEVICE_REMOVED);
 	EXPECT(C_GetTokenInfo(SLOT, &info), CKR_TOKEN_NOT_PRESENT);
 	node_start(1);
-	CK_RV rv = CKR_DEVICE_REMOVED;
-	for (int64_t end = clock_ms() + 10000; rv != CKR_OK && clock_ms() < end;)
-		rv = sign(session, key);
-	CU_ASSERT_EQUAL(rv, CKR_OK); /* the same session, handle and login */
+	AWAIT_EXPIRING("the recovery of b", sign(session, key) == CKR_OK); /* the same session, handle and login */
 	module_stop();
 }
 
@@ -119,24 +114,24 @@ static void what_the_cluster_says_comes_through(void)
 	module_stop();
 }
 
-static void *serve_soon(void *unused)
+static void *make_key(void *session)
 {
-	(void)unused;
-	while (module_requests() < 6)
-		sched_yield();
-	module.toy.fault = CRATON__FAULT__FAULT_NONE;
-	return NULL;
+	return (void *)(uintptr_t)make_aes(*(CK_SESSION_HANDLE *)session, true, "after the election");
 }
 
 /* As while a leader is elected. */
 static void a_call_waits_while_no_member_can_serve(void)
 {
 	CK_SESSION_HANDLE session = start_three();
+	unsigned before = module_requests();
 	pthread_t thread;
+	void *key;
 	module.toy.fault = CRATON__FAULT__FAULT_NO_MAJORITY;
-	pthread_create(&thread, NULL, serve_soon, NULL);
-	CU_ASSERT(make_aes(session, true, "after the election") != CK_INVALID_HANDLE);
-	pthread_join(thread, NULL);
+	pthread_create(&thread, NULL, make_key, &session);
+	AWAIT_EXPIRING("two rounds of attempts", module_requests() >= before + 6);
+	module.toy.fault = CRATON__FAULT__FAULT_NONE;
+	AWAIT_THREAD_EXPIRING(thread, &key);
+	CU_ASSERT_NOT_EQUAL((uintptr_t)key, CK_INVALID_HANDLE);
 	module_stop();
 }
 

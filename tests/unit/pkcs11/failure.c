@@ -12,6 +12,14 @@ static CK_SESSION_HANDLE start_with_syslog(size_t nodes, const char *recovery)
 	return open_session(RW);
 }
 
+/* The next line, which another thread may be about to write. */
+static const char *await_line(void)
+{
+	const char *line;
+	AWAIT_EXPIRING("a line in syslog", *(line = syslog_line()));
+	return line;
+}
+
 static void stop_without_further_lines(void)
 {
 	module_stop();
@@ -31,11 +39,11 @@ static void loss_of_all_members_and_recovery_are_reported_once(void)
 	for (int i = 0; i < 3; i++)
 		EXPECT(C_GenerateRandom(session, random, sizeof random), CKR_DEVICE_REMOVED);
 	for (size_t i = 0, used = 0; i < 2; i++) /* two threads write them, in any order */
-		used += (size_t)snprintf(lines + used, sizeof lines - used, "%s", syslog_wait());
+		used += (size_t)snprintf(lines + used, sizeof lines - used, "%s", await_line());
 	CHECK_CONTAINS(lines, "no member reachable reason=\"a: no connection, b: no connection\"");
 	CHECK_CONTAINS(lines, "request failed request=random slot=1 rv=CKR_DEVICE_REMOVED member=none");
 	node_start(1);
-	CHECK_CONTAINS(syslog_wait(), "cluster reachable again name=b");
+	CHECK_CONTAINS(await_line(), "cluster reachable again name=b");
 	stop_without_further_lines();
 }
 

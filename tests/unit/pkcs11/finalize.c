@@ -1,7 +1,6 @@
 /* C_Finalize while other threads wait for something that will not come: each comes out, and is told. */
 #include "tests/unit/pkcs11/module.h"
 #include <pthread.h>
-#include <sched.h>
 
 #define THREADS 4
 #define FOR_EVER "1h" /* longer than anybody lets a test run */
@@ -12,6 +11,7 @@ static void prepare(const char *settings)
 {
 	module_command = FOR_EVER;
 	module_prepare(2, settings);
+	stepped_clock_expire_waits(false); /* no timeout may end a wait in place of C_Finalize */
 	EXPECT(C_Initialize(NULL), CKR_OK);
 }
 
@@ -62,18 +62,13 @@ static void begin(pthread_t threads[THREADS], void *(*wait)(void *))
 
 static void expect_end(pthread_t threads[THREADS])
 {
+	stepped_clock_settle();
 	EXPECT(C_Finalize(NULL), CKR_OK);
 	for (size_t i = 0; i < THREADS; i++) {
 		void *rv;
-		pthread_join(threads[i], &rv);
+		AWAIT_THREAD(threads[i], &rv);
 		EXPECT((CK_RV)(uintptr_t)rv, CKR_CRYPTOKI_NOT_INITIALIZED);
 	}
-}
-
-static void finish(void)
-{
-	module_finish();
-	module_command = "5s";
 }
 
 /* So many requests have come, and none is answered. */
@@ -83,11 +78,10 @@ static void expect_end_in_silence(void *(*wait)(void *), unsigned requests)
 	pthread_mutex_lock(&module.toy.silence);
 	unsigned before = atomic_load(&module.toy.asked);
 	begin(threads, wait);
-	while (atomic_load(&module.toy.asked) < before + requests)
-		sched_yield();
+	AWAIT("the requests to arrive", module.toy.asked >= before + requests);
 	expect_end(threads);
 	pthread_mutex_unlock(&module.toy.silence);
-	finish();
+	module_finish();
 }
 
 static void who_waits_for_an_answer(void)
@@ -132,15 +126,13 @@ static void who_waits_for_a_change_of_pin(void)
 	pthread_mutex_lock(&module.toy.afterthought);
 	unsigned done = atomic_load(&module.toy.done), asked = atomic_load(&module.toy.asked);
 	pthread_create(&threads[0], NULL, set_pin, &sessions[0]);
-	while (atomic_load(&module.toy.done) == done)
-		sched_yield();
+	AWAIT("the PIN to change", module.toy.done != done);
 	for (size_t i = 1; i < THREADS; i++)
 		pthread_create(&threads[i], NULL, draw, &sessions[i]);
-	while (atomic_load(&module.toy.asked) < asked + THREADS)
-		sched_yield();
+	AWAIT("the requests of all threads", module.toy.asked >= asked + THREADS);
 	expect_end(threads);
 	pthread_mutex_unlock(&module.toy.afterthought);
-	finish();
+	module_finish();
 }
 
 static void who_looks_for_the_slot(void)
@@ -159,7 +151,7 @@ static void who_waits_for_any_member_to_come_back(void)
 	begin(threads, draw);
 	EXPECT(C_WaitForSlotEvent(0, &slot, NULL), CKR_OK); /* all are lost */
 	expect_end(threads);
-	finish();
+	module_finish();
 }
 
 TESTS("pkcs11 finalize", SAY(who_waits_for_an_answer), SAY(who_waits_for_a_deed), SAY(who_waits_for_the_member_that_has_an_operation),

@@ -2,7 +2,6 @@
 #include "tests/support/inventory.h"
 #include "tests/support/syslog.h"
 #include <pthread.h>
-#include <sched.h>
 #include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -109,10 +108,7 @@ static void no_node_is_needed_to_start_nor_to_show_the_slot(void)
 	CK_SESSION_HANDLE session = open_session(RO);
 	EXPECT(C_GenerateRandom(session, random, sizeof random), CKR_DEVICE_REMOVED);
 	node_start(0);
-	CK_RV rv = CKR_TOKEN_NOT_PRESENT;
-	for (int64_t end = clock_ms() + 10000; rv != CKR_OK && clock_ms() < end;)
-		rv = C_GetTokenInfo(SLOT, &info);
-	CU_ASSERT_EQUAL(rv, CKR_OK);
+	AWAIT_EXPIRING("the member's recovery", C_GetTokenInfo(SLOT, &info) == CKR_OK);
 	EXPECT(C_GenerateRandom(session, random, sizeof random), CKR_OK);
 	module_stop();
 }
@@ -138,7 +134,7 @@ static void fifteen_rounds_leave_nothing_behind(void)
 			threads = threads_alive();
 		}
 		CU_ASSERT_EQUAL(files_open(), files);
-		CU_ASSERT(threads_settle_at(threads));
+		AWAIT("threads to end", threads_alive() <= threads);
 		node_start(0);
 	}
 	module_finish();
@@ -161,7 +157,7 @@ static void of_many_threads_that_initialize_one_does(void)
 		pthread_create(&threads[i], NULL, initialize, &count);
 	for (size_t i = 0; i < COUNT(threads); i++) {
 		void *good;
-		pthread_join(threads[i], &good);
+		AWAIT_THREAD(threads[i], &good);
 		CU_ASSERT_PTR_NOT_NULL(good);
 	}
 	CU_ASSERT_EQUAL(count, 1);
@@ -192,11 +188,11 @@ static void a_forked_child_starts_afresh_and_its_parent_goes_on(void)
 	unsigned connections = fake_node_connections(module.nodes[0]);
 	for (int i = 0; i < 3; i++) {
 		int status = -1;
-		threads_rest(); /* the node's: AddressSanitizer's locks are no child's (tests/support/sanitizer.h) */
+		stepped_clock_settle(); /* the node's: AddressSanitizer's locks are no child's (tests/support/sanitizer.h) */
 		pid_t child = fork();
 		if (child == 0)
 			_exit(child_of_fork(session));
-		CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+		AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
 		CU_ASSERT(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 		EXPECT(C_GenerateRandom(session, random, 4), CKR_OK);
 	}
@@ -210,7 +206,7 @@ static void a_process_may_end_without_a_word(void)
 	module_prepare(2, "interval = 10ms");
 	node_stop(1);
 	fflush(NULL);
-	threads_rest();
+	stepped_clock_settle();
 	pid_t child = fork();
 	if (child == 0) {
 		CK_BYTE random[4];
@@ -220,7 +216,7 @@ static void a_process_may_end_without_a_word(void)
 			C_GenerateRandom(session, random, 4); /* one of them starts the recovery thread */
 		exit(0);
 	}
-	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+	AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
 	CU_ASSERT(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 	module_finish();
 }

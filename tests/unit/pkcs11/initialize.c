@@ -152,11 +152,10 @@ static void who_waits_for_an_event_lets_others_in(void)
 	CK_SESSION_HANDLE session = open_session(RO);
 	int before = locked;
 	pthread_create(&thread, NULL, wait_for_event, &slot);
-	while (locked == before || locked != unlocked)
-		sched_yield();
+	AWAIT("the waiting thread to unlock the mutex", locked != before && locked == unlocked);
 	EXPECT(C_GenerateRandom(session, random, sizeof random), CKR_OK);
 	atomic_store(&lock_gives, CKR_MUTEX_BAD);
-	pthread_join(thread, &rv);
+	AWAIT_THREAD_EXPIRING(thread, &rv);
 	CU_ASSERT_EQUAL((CK_RV)(uintptr_t)rv, CKR_GENERAL_ERROR);
 	atomic_store(&lock_gives, CKR_OK);
 	EXPECT(C_Finalize(NULL), CKR_OK); /* nobody is inside */
@@ -178,6 +177,8 @@ static void *work(void *unused)
 			rv = C_GenerateRandom(session, random, sizeof random);
 		if (rv == CKR_OK)
 			rv = C_CloseSession(session);
+		if (rv == CKR_CRYPTOKI_NOT_INITIALIZED)
+			sched_yield(); /* to the thread that initializes */
 		surprises += rv != CKR_OK && rv != CKR_CRYPTOKI_NOT_INITIALIZED && rv != CKR_SESSION_HANDLE_INVALID;
 	}
 	return (void *)surprises;
@@ -193,15 +194,14 @@ static void open_and_close_under_threads(CK_C_INITIALIZE_ARGS *arguments)
 	for (int i = 0; i < 20; i++) {
 		unsigned before = module_requests();
 		EXPECT(C_Initialize(arguments), CKR_OK);
-		while (module_requests() < before + 20)
-			sched_yield();
+		AWAIT("20 requests", module_requests() >= before + 20);
 		EXPECT(C_Finalize(NULL), CKR_OK);
 		CU_ASSERT_EQUAL(created, destroyed);
 	}
 	atomic_store(&over, true);
 	for (size_t i = 0; i < COUNT(threads); i++) {
 		void *surprises;
-		pthread_join(threads[i], &surprises);
+		AWAIT_THREAD(threads[i], &surprises);
 		CU_ASSERT_PTR_NULL(surprises);
 	}
 }
@@ -239,12 +239,9 @@ static void where_no_thread_may_be_started_the_calls_find_lost_nodes_again(void)
 	size_t threads = threads_alive();
 	for (int i = 0; i < 4; i++)
 		EXPECT(C_GenerateRandom(session, random, sizeof random), CKR_DEVICE_REMOVED);
-	CU_ASSERT(threads_settle_at(threads));
+	AWAIT("threads to end", threads_alive() <= threads);
 	node_start(0);
-	CK_RV rv = CKR_DEVICE_REMOVED;
-	for (int64_t end = clock_ms() + 10000; rv != CKR_OK && clock_ms() < end;)
-		rv = C_GenerateRandom(session, random, sizeof random);
-	CU_ASSERT_EQUAL(rv, CKR_OK);
+	AWAIT_STEPPING("a call to find the node", 10, C_GenerateRandom(session, random, sizeof random) == CKR_OK);
 	module_stop();
 }
 
@@ -259,8 +256,9 @@ static size_t threads_at_rest(void)
 {
 	pthread_t thread;
 	size_t threads = 0;
+	stepped_clock_settle(); /* threads of earlier cases are gone */
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, count_others, &threads), 0);
-	pthread_join(thread, NULL);
+	AWAIT_THREAD(thread, NULL);
 	return threads;
 }
 
@@ -275,12 +273,12 @@ static void one_thread_looks_for_all_that_are_lost_and_none_before(void)
 	EXPECT(C_GenerateRandom(session, random, sizeof random), CKR_OK);
 	for (size_t i = 0; i < 3; i++)
 		node_stop(i);
-	CU_ASSERT(threads_settle_at(threads));
+	AWAIT("threads to end", threads_alive() <= threads);
 	for (int i = 0; i < 4; i++)
 		EXPECT(C_GenerateRandom(session, random, sizeof random), CKR_DEVICE_REMOVED);
 	CU_ASSERT_EQUAL(threads_alive(), threads + 1);
 	EXPECT(C_Finalize(NULL), CKR_OK);
-	CU_ASSERT(threads_settle_at(threads));
+	AWAIT("threads to end", threads_alive() <= threads);
 	module_finish();
 }
 

@@ -292,7 +292,7 @@ static void every_call_waits_when_all_are_lost_until_one_is_back(void)
 		node_stop(1);
 		pthread_create(&thread, NULL, get_one_back, &slot);
 		struct effect effect = run_in(call, &scene, 0);
-		pthread_join(thread, &rv);
+		AWAIT_THREAD_EXPIRING(thread, &rv);
 		EXPECT((CK_RV)(uintptr_t)rv, CKR_OK);
 		CU_ASSERT(is_same(&effect, &quiet, call, 0));
 		module_stop();

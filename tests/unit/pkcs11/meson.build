@@ -3,13 +3,13 @@ pkcs11_support = static_library('pkcs11-support', 'lost_kinds.c', 'module.c', 'p
 foreach file : ['arguments', 'beside', 'cipher', 'digest', 'door', 'dual', 'events', 'failover', 'failure', 'finalize', 'fitness', 'general', 'initialize', 'interfaces', 'long', 'lost', 'lost_calls',
   'messages', 'objects', 'once', 'parts', 'parts_cipher', 'replaced', 'seed', 'sessions', 'sign', 'state', 'total_loss', 'wary', 'wrap']
   test('pkcs11: ' + file, executable('test-pkcs11-' + file, file + '.c', include_directories: top,
-    link_with: pkcs11_support, dependencies: [pkcs11_dep, cunit, threads]), suite: ['unit', 'pkcs11'], timeout: 120)
+    link_with: pkcs11_support, dependencies: [pkcs11_dep, cunit, stepped_clock_dep]), suite: ['unit', 'pkcs11'], timeout: 300)
 endforeach
 # Each links one part of pkcs11/ whole, without the parts that come before it: a call upward does not link.
 test('pkcs11: text', executable('test-pkcs11-text', 'text.c', include_directories: top, link_whole: pkcs11_session_lib,
-  dependencies: [ha_dep, cunit]), suite: ['unit', 'pkcs11'])
+  dependencies: [ha_dep, cunit]), suite: ['unit', 'pkcs11'], timeout: 300)
 test('pkcs11: stream', executable('test-pkcs11-stream', 'stream.c', include_directories: top, link_whole: pkcs11_operation_lib,
-  dependencies: [pkcs11_session_dep, cunit]), suite: ['unit', 'pkcs11'])
+  dependencies: [pkcs11_session_dep, cunit]), suite: ['unit', 'pkcs11'], timeout: 300)
 test('pkcs11: reload', executable('test-pkcs11-reload', 'reload.c', '../../support/inventory.c', include_directories: top, export_dynamic: true,
-  dependencies: [base_dep, cunit, p11kit_header, cc.find_library('dl')]), suite: ['unit', 'pkcs11'], depends: craton_pkcs11,
+  dependencies: [base_dep, cunit, p11kit_header, cc.find_library('dl')]), suite: ['unit', 'pkcs11'], timeout: 300, depends: craton_pkcs11,
   env: ['CRATON_MODULE=' + craton_pkcs11.full_path()])

@@ -3,8 +3,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#define DEFAULT_COMMAND "5s"
+
 struct module module;
-const char *module_command = "5s";
+const char *module_command = DEFAULT_COMMAND;
 static const char *const names[] = { "a", "b", "c" };
 
 /* A forked child that starts a thread, as one of ours does, is too much for ThreadSanitizer's taste. */
@@ -58,7 +60,7 @@ unsigned module_requests(void)
 	return sum;
 }
 
-/* Requests are counted, so none is asked of a second member because the machine was busy for a moment. */
+/* Requests are counted, so none is hedged. */
 static void write_settings(const char *recovery)
 {
 	char path[64];
@@ -77,6 +79,7 @@ void module_prepare(size_t count, const char *recovery)
 	strcpy(module.folder, "/tmp/craton-test-XXXXXX");
 	if (!mkdtemp(module.folder))
 		abort();
+	stepped_clock_expire_waits(true);
 	toy_init(&module.toy);
 	module.count = count;
 	write_settings(recovery);
@@ -96,6 +99,7 @@ void module_finish(void)
 	unlink(path);
 	rmdir(module.folder);
 	toy_finish(&module.toy);
+	module_command = DEFAULT_COMMAND;
 }
 
 CK_SESSION_HANDLE open_session(CK_FLAGS flags)

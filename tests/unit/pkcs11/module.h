@@ -1,6 +1,7 @@
-/* The library with a toy slot behind it. */
+/* The library with a toy slot behind it, on the stepped clock. Time passes while a call on the test's thread has nothing but a timeout to wait for. */
 #pragma once
 #include "tests/check.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/support/toy_token.h"
 #include "wire/cryptoki.h"
 #include <stdlib.h>
@@ -18,7 +19,7 @@ struct module {
 	size_t count;
 };
 extern struct module module;
-extern const char *module_command; /* [timeouts] command: "5s" */
+extern const char *module_command; /* [timeouts] command: "5s" again after module_finish */
 
 /* Nodes a, b, c that are one cluster, craton.conf and CRATON_CONF; nothing is initialized. `recovery`: lines of that section. */
 void module_prepare(size_t count, const char *recovery);

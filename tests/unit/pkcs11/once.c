@@ -1,9 +1,8 @@
 /* Keys that each signature uses up (stateful hash-based ones): what a lost member may have signed is an error, once, and no leaf
  * signs for it again; whatever the way in which the signature is asked for. */
 #include "tests/unit/pkcs11/parts.h"
+#include "ha/call.h"
 #include <pthread.h>
-#include <sched.h>
-#include <time.h>
 
 #define LONG_SIZE (35u << 20) /* bytes: more than goes in one request */
 
@@ -138,28 +137,35 @@ static void what_goes_in_pieces_is_begun_once(void)
 	module_stop();
 }
 
-static void *fall_silent(void *unused)
+static void *sign_long_data(void *session)
 {
-	const struct timespec more_than_others_are_given = { .tv_sec = 1, .tv_nsec = 200 * 1000000 };
-	(void)unused;
-	while (!module.toy.parts.firsts)
-		sched_yield();
-	pthread_mutex_lock(&module.toy.silence);
-	nanosleep(&more_than_others_are_given, NULL);
-	pthread_mutex_unlock(&module.toy.silence);
-	return NULL;
+	CK_BYTE *data = long_data(LONG_SIZE);
+	size = sizeof signature;
+	CK_RV rv = C_Sign(*(CK_SESSION_HANDLE *)session, data, LONG_SIZE, signature, &size);
+	free(data);
+	return (void *)(uintptr_t)rv;
 }
 
 /* A member that is silent in the middle of another key's operation is left for one that begins it anew; here that would be the end of it. */
 static void what_is_begun_once_is_waited_for(void)
 {
 	struct keys keys = start();
-	CK_BYTE *data = long_data(LONG_SIZE);
 	pthread_t thread;
-	pthread_create(&thread, NULL, fall_silent, NULL);
-	EXPECT(sign_data(&keys, data, LONG_SIZE), CKR_OK);
-	pthread_join(thread, NULL);
-	free(data);
+	void *rv;
+	EXPECT(C_SignInit(keys.session, &hss, keys.closed), CKR_OK);
+	pthread_mutex_lock(&module.toy.lock); /* holds the first request behind the silence, which so meets the second */
+	pthread_create(&thread, NULL, sign_long_data, &keys.session);
+	stepped_clock_settle();
+	pthread_mutex_lock(&module.toy.silence);
+	pthread_mutex_unlock(&module.toy.lock);
+	stepped_clock_settle();
+	CU_ASSERT_EQUAL(module.toy.parts.firsts, 1);
+	CU_ASSERT_EQUAL(module.toy.leaves, 0);
+	stepped_clock_advance(2 * SILENCE_MS);
+	stepped_clock_settle();
+	pthread_mutex_unlock(&module.toy.silence);
+	AWAIT_THREAD(thread, &rv);
+	EXPECT((CK_RV)(uintptr_t)rv, CKR_OK);
 	module_stop();
 }
 

@@ -1,6 +1,5 @@
 /* Signatures and MACs in parts. */
 #include "tests/unit/pkcs11/parts.h"
-#include "tests/support/inventory.h"
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -90,11 +89,11 @@ static void an_operation_goes_on_whatever_a_forked_child_does(void)
 	EXPECT(C_SignInit(session, &hmac, key), CKR_OK);
 	EXPECT(C_SignUpdate(session, text, 200), CKR_OK);
 	fflush(NULL);
-	threads_rest(); /* the node's: AddressSanitizer's locks are no child's (tests/support/sanitizer.h) */
+	stepped_clock_settle(); /* the node's: AddressSanitizer's locks are no child's (tests/support/sanitizer.h) */
 	pid_t child = fork();
 	if (child == 0)
 		_exit(child_of_fork(session));
-	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+	AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
 	CU_ASSERT(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 	EXPECT(C_SignUpdate(session, text + 200, 200), CKR_OK);
 	EXPECT(C_SignFinal(session, mac, &size), CKR_OK);

@@ -19,6 +19,11 @@ static void write_settings(void)
 	setenv("CRATON_CONF", settings, 1);
 }
 
+static void remove_settings(void)
+{
+	unlink(settings);
+}
+
 static CK_FUNCTION_LIST *load(void **library)
 {
 	CK_FUNCTION_LIST *list = NULL;
@@ -33,7 +38,6 @@ static CK_FUNCTION_LIST *load(void **library)
 static void closing_and_loading_again_works_and_leaves_nothing(void)
 {
 	size_t files = 0, threads = 0;
-	write_settings();
 	for (int i = 0; i < 6; i++) {
 		void *library;
 		CK_TOKEN_INFO info;
@@ -47,7 +51,7 @@ static void closing_and_loading_again_works_and_leaves_nothing(void)
 			threads = threads_alive();
 		}
 		CU_ASSERT_EQUAL(files_open(), files);
-		CU_ASSERT(threads_settle_at(threads));
+		AWAIT("threads to end", threads_alive() <= threads);
 	}
 }
 
@@ -75,7 +79,6 @@ static void only_the_standards_functions_leave_the_library(void)
 	CU_ASSERT_PTR_NOT_NULL(dlsym(library, "C_Sign"));
 	CU_ASSERT_PTR_NOT_NULL(dlsym(library, "C_WaitForSlotEvent"));
 	dlclose(library);
-	unlink(settings);
 }
 
 /* As an application has that is linked with another PKCS#11 library. The program exports it. */
@@ -95,5 +98,5 @@ static void its_function_list_holds_its_own_functions(void)
 	dlclose(library);
 }
 
-TESTS("pkcs11 reload", SAY(its_function_list_holds_its_own_functions), SAY(closing_and_loading_again_works_and_leaves_nothing), SAY(closing_without_a_word_harms_nobody),
+TESTS_WITH("pkcs11 reload", write_settings, remove_settings, SAY(its_function_list_holds_its_own_functions), SAY(closing_and_loading_again_works_and_leaves_nothing), SAY(closing_without_a_word_harms_nobody),
 	SAY(only_the_standards_functions_leave_the_library))

@@ -1,7 +1,5 @@
 /* All nodes are replaced while the application runs: the cluster was restored at other addresses, or recovered from one node. */
-#include "tests/support/inventory.h"
 #include "tests/unit/pkcs11/parts.h"
-#include <sched.h>
 #include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -93,8 +91,7 @@ static void mistake_in_craton_conf_changes_nothing_and_can_be_mended(void)
 	EXPECT(C_GenerateRandom(session, &byte, 1), CKR_DEVICE_REMOVED);
 	node_start(0);
 	node_start(1);
-	while (C_GenerateRandom(session, &byte, 1) != CKR_OK)
-		sched_yield();
+	AWAIT_EXPIRING("a member's recovery", C_GenerateRandom(session, &byte, 1) == CKR_OK);
 	replace_all("c");
 	goes_on(session);
 	module_stop();
@@ -121,8 +118,7 @@ static void application_that_has_seen_more_goes_on(void)
 	CK_ULONG size;
 	make_ec(session, true, &open_lost, &lost);
 	recover();
-	while (sign(session, stored) != CKR_OK)
-		sched_yield();
+	AWAIT_EXPIRING("the survivor's recovery", sign(session, stored) == CKR_OK);
 	goes_on(session);
 	EXPECT(sign(other, stored), CKR_OK);
 	EXPECT(sign(session, lost), CKR_KEY_HANDLE_INVALID);
@@ -141,8 +137,8 @@ static void leave_behind_a(CK_SESSION_HANDLE session)
 	module.toy.index = LATER << 16;
 	node_start(1);
 	fake_node_enter_era(module.nodes[1], LATER);
-	while (!fake_node_requests(module.nodes[1]))
-		EXPECT(C_GenerateRandom(session, &byte, 1), CKR_OK);
+	AWAIT_STEPPING("a request at b", 10, C_GenerateRandom(session, &byte, 1) != CKR_OK || fake_node_requests(module.nodes[1]));
+	CU_ASSERT_NOT_EQUAL(fake_node_requests(module.nodes[1]), 0);
 }
 
 /* What is kept of the data goes to another node; a longer operation is lost with the node that has it. */
@@ -186,11 +182,11 @@ static void forked_child_finds_the_nodes_of_the_later_era_and_the_parent_goes_on
 	leave_behind_a(session);
 	node_stop(0);
 	fflush(NULL);
-	threads_rest(); /* as in parts.c */
+	stepped_clock_settle(); /* as in parts.c */
 	pid_t child = fork();
 	if (child == 0)
 		_exit(sign_in_child());
-	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+	AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
 	CU_ASSERT_EQUAL(status, 0);
 	goes_on(session);
 	module_stop();

@@ -1,6 +1,5 @@
 #include "tests/unit/pkcs11/module.h"
 #include <pthread.h>
-#include <sched.h>
 
 static CK_STATE state_of(CK_SESSION_HANDLE session)
 {
@@ -109,12 +108,11 @@ static CK_RV close_under(CK_SESSION_HANDLE session, void *(*ask)(void *))
 	pthread_mutex_lock(&module.toy.silence);
 	unsigned before = atomic_load(&module.toy.asked);
 	pthread_create(&thread, NULL, ask, &session);
-	while (atomic_load(&module.toy.asked) == before)
-		sched_yield();
+	AWAIT("the request to arrive", module.toy.asked != before);
 	EXPECT(C_CloseSession(session), CKR_OK);
 	EXPECT(C_CloseSession(session), CKR_SESSION_HANDLE_INVALID);
 	pthread_mutex_unlock(&module.toy.silence);
-	pthread_join(thread, &rv);
+	AWAIT_THREAD(thread, &rv);
 	return (CK_RV)(uintptr_t)rv;
 }
 

@@ -2,7 +2,6 @@
 #include "tests/unit/pkcs11/module.h"
 #include "base/clock.h"
 #include <pthread.h>
-#include <sched.h>
 
 static CK_BYTE bytes[4];
 static CK_MECHANISM sha256 = { CKM_SHA256, NULL, 0 }, ecdsa = { CKM_ECDSA, NULL, 0 };
@@ -33,8 +32,7 @@ static CK_RV ask_token(void)
 static void get_one_back(void)
 {
 	node_start(1);
-	while (ask_token() != CKR_OK)
-		sched_yield();
+	AWAIT_EXPIRING("the recovery of b", ask_token() == CKR_OK);
 }
 
 static CK_STATE state_of(CK_SESSION_HANDLE session)
@@ -185,8 +183,7 @@ static void *use_on(void *argument)
 static void wait_for_rounds(atomic_uint *rounds)
 {
 	unsigned enough = atomic_load(rounds) + 50;
-	while (atomic_load(rounds) < enough)
-		sched_yield();
+	AWAIT_STEPPING("50 more calls", 1, *rounds >= enough);
 }
 
 static void basic_threads_find_their_way(void)
@@ -195,6 +192,7 @@ static void basic_threads_find_their_way(void)
 	atomic_uint rounds = 0;
 	struct user user = { &over, &rounds };
 	pthread_t threads[8];
+	module_command = "1h"; /* the clock is stepped while calls run */
 	start("mode = basic\ninterval = 1ms");
 	for (size_t i = 0; i < COUNT(threads); i++)
 		pthread_create(&threads[i], NULL, use_on, &user);
@@ -209,7 +207,7 @@ static void basic_threads_find_their_way(void)
 	atomic_store(&over, true);
 	for (size_t i = 0; i < COUNT(threads); i++) {
 		void *surprises;
-		pthread_join(threads[i], &surprises);
+		AWAIT_THREAD_EXPIRING(threads[i], &surprises);
 		CU_ASSERT_PTR_NULL(surprises);
 	}
 	module_stop();

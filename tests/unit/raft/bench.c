@@ -10,6 +10,21 @@
 #include <string.h>
 #include <time.h>
 
+/* The benchmark runs on the real clock, in place of the stepped one that cluster.c drives. */
+void stepped_clock_expire_waits(bool is_on)
+{
+	(void)is_on;
+}
+
+void stepped_clock_settle(void)
+{
+}
+
+void stepped_clock_expire_next(void)
+{
+	usleep(5000);
+}
+
 #define SIZE 1024
 #define SAMPLES_MAX 1000000
 
@@ -157,7 +172,6 @@ int main(int argc, char **argv)
 	log_to_stderr(LOG_WARN_LINE);
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	cluster_init(&cluster, 3, 0);
-	cluster_is_busy(&cluster);
 	cluster.snapshot_entries = 8192; /* a node's own presets */
 	cluster.trailing_entries = 1024;
 	cluster_start(&cluster);

@@ -1,4 +1,3 @@
-#include "tests/support/await.h"
 #include "tests/unit/raft/cluster.h"
 #include "raft/consensus_private.h"
 #include "base/buf.h"
@@ -6,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define ELECTION_MS  1000
+#define HEARTBEAT_MS 100
 
 /* ------------------------------------------------------------------ nodes */
 
@@ -23,16 +24,10 @@ static void node_init(struct node *node, struct cluster *cluster, uint64_t id)
 void cluster_init(struct cluster *cluster, size_t founders, size_t joiners)
 {
 	*cluster = (struct cluster){ .founders = founders, .count = founders + joiners, .snapshot_entries = 100000,
-		                     .trailing_entries = 1000, .election_ms = 400, .heartbeat_ms = 40 };
+		                     .trailing_entries = 1000 };
 	cluster->authority = test_authority_create();
 	for (size_t i = 0; i < cluster->count; i++)
 		node_init(&cluster->nodes[i], cluster, i + 1);
-}
-
-void cluster_is_busy(struct cluster *cluster)
-{
-	cluster->election_ms = 1000;
-	cluster->heartbeat_ms = 100;
 }
 
 /* Nobody hands leadership over to those that are about to be stopped, too. */
@@ -115,6 +110,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 {
 	struct cluster *cluster = node->cluster;
 	struct consensus_node founders[CLUSTER_MAX];
+	stepped_clock_expire_waits(true); /* also in a forked child */
 	enum err err = open_state(node, complaint);
 	for (size_t i = 0; i < cluster->founders; i++)
 		founders[i] = node_describe(&cluster->nodes[i]);
@@ -126,8 +122,8 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.founder_count = node->id <= cluster->founders ? cluster->founders : 0,
 		.tls = node->tls,
 		.secret = node->secret,
-		.election_ms = cluster->election_ms,
-		.heartbeat_ms = cluster->heartbeat_ms,
+		.election_ms = ELECTION_MS,
+		.heartbeat_ms = HEARTBEAT_MS,
 		.message_age_ms_max = 30000,
 		.level = 2,
 		.snapshot_entries = cluster->snapshot_entries,
@@ -183,19 +179,11 @@ static bool has_answered(struct consensus *consensus)
 struct consensus_status node_status(struct node *node)
 {
 	struct consensus_status status = { 0 };
-	do
-		consensus_status(node->consensus, &status);
-	while (!has_answered(node->consensus));
+	AWAIT("a fresh status", (consensus_status(node->consensus, &status), has_answered(node->consensus)));
 	return status;
 }
 
 /* ------------------------------------------------------------------ waiting */
-
-static void pause_briefly(void)
-{
-	struct timespec brief = { .tv_nsec = 5000000 };
-	nanosleep(&brief, NULL);
-}
 
 static void give_up(const char *what)
 {
@@ -230,32 +218,39 @@ static bool follows(struct node *node, const struct node *leader, const struct c
 	return true;
 }
 
+static struct node *find_followed_leader(struct cluster *cluster)
+{
+	struct consensus_status status = { 0 };
+	struct node *leader = newest_leader(cluster, &status);
+	for (size_t i = 0; leader && i < cluster->count; i++)
+		if (cluster->nodes[i].consensus && !follows(&cluster->nodes[i], leader, &status))
+			return NULL;
+	return leader;
+}
+
 struct node *cluster_leader(struct cluster *cluster)
 {
-	for (deadline_ms deadline = deadline_in(PATIENCE_MS); !deadline_passed(deadline); pause_briefly()) {
-		struct consensus_status status = { 0 };
-		struct node *leader = newest_leader(cluster, &status);
-		bool all_follow = leader != NULL;
-		for (size_t i = 0; all_follow && i < cluster->count; i++)
-			if (cluster->nodes[i].consensus)
-				all_follow = follows(&cluster->nodes[i], leader, &status);
-		if (all_follow)
-			return leader;
+	struct node *leader;
+	AWAIT_EXPIRING("a leader that all follow", (leader = find_followed_leader(cluster)));
+	return leader;
+}
+
+static struct node *find_follower(struct cluster *cluster)
+{
+	struct node *leader = find_followed_leader(cluster);
+	for (size_t i = 0; leader && i < cluster->count; i++) {
+		struct node *node = &cluster->nodes[i];
+		if (node->consensus && node != leader && node_status(node).role == ROLE_FOLLOWER)
+			return node;
 	}
-	give_up("a leader that all follow");
 	return NULL;
 }
 
 struct node *cluster_follower(struct cluster *cluster)
 {
-	struct node *leader = cluster_leader(cluster);
-	for (size_t i = 0; i < cluster->count; i++) {
-		struct node *node = &cluster->nodes[i];
-		if (node->consensus && node != leader && node_status(node).role == ROLE_FOLLOWER)
-			return node;
-	}
-	give_up("a follower");
-	return NULL;
+	struct node *follower;
+	AWAIT_EXPIRING("a follower", (follower = find_follower(cluster)));
+	return follower;
 }
 
 enum err node_try(struct node *node, const struct id *request, uint64_t value, int64_t ms, uint64_t *index)
@@ -284,12 +279,8 @@ void node_catches_up(struct node *node, uint64_t index)
 
 void node_becomes(struct node *node, bool (*is_so)(const struct consensus_status *status), const char *what)
 {
-	for (deadline_ms deadline = deadline_in(PATIENCE_MS); !deadline_passed(deadline); pause_briefly()) {
-		struct consensus_status status = node_status(node);
-		if (is_so(&status))
-			return;
-	}
-	give_up(what);
+	struct consensus_status status;
+	AWAIT_EXPIRING(what, (status = node_status(node), is_so(&status)));
 }
 
 static bool has_refused(const struct consensus_status *status)

@@ -1,6 +1,10 @@
-/* Nodes of a cluster in one process: real logs, real TLS on the loopback, a small state machine. */
+/* Nodes of a cluster in one process: real logs, real TLS on the loopback, a small state machine.
+ *
+ * They run on the stepped clock, which moves only while the test's thread waits and no node has work to do. So a busy machine causes no election and
+ * ends no lease. */
 #pragma once
 #include "tests/support/certificates.h"
+#include "tests/support/stepped_clock.h"
 #include "tests/unit/raft/cluster_machine.h"
 #include "tests/unit/raft/scratch.h"
 
@@ -28,15 +32,11 @@ struct cluster {
 	struct node nodes[CLUSTER_MAX];
 	size_t founders, count;
 	uint64_t snapshot_entries, trailing_entries;
-	int64_t election_ms, heartbeat_ms;
 	_Atomic uint64_t removed; /* the node of this id was, as all machines know; 0: none */
 };
 
-/* `founders` nodes that know each other, and `joiners` that wait to be taken in; none runs yet. Ids from 1. Elections are short, since
- * most stories only wait for them. */
+/* `founders` nodes that know each other, and `joiners` that wait to be taken in; none runs yet. Ids from 1. */
 void cluster_init(struct cluster *cluster, size_t founders, size_t joiners);
-/* Before any of them runs: they will have so much to do, or so much depends on who leads, that elections take what they take by default. */
-void cluster_is_busy(struct cluster *cluster);
 void cluster_finish(struct cluster *cluster);
 enum err node_start(struct node *node, struct complaint *complaint);
 void node_must_start(struct node *node); /* aborts if it can't */
@@ -45,7 +45,7 @@ void cluster_start(struct cluster *cluster); /* the founders; aborts if one can'
 struct consensus_node node_describe(const struct node *node);
 struct consensus_status node_status(struct node *node);
 
-/* These abort with a line that says what did not come about within half a minute. */
+/* These abort with a line that says what did not come about within PATIENCE_MS. */
 struct node *cluster_leader(struct cluster *cluster); /* one that all who belong follow */
 struct node *cluster_follower(struct cluster *cluster); /* a running voter that isn't the leader */
 void node_propose(struct node *node, uint64_t value);

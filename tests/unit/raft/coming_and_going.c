@@ -73,7 +73,7 @@ static void *propose_many(void *context)
 	for (size_t i = 0; i < proposer->count; i++) {
 		struct id request = id_random();
 		uint64_t index;
-		if (node_try(proposer->node, &request, proposer->first + i, 30000, &index) == ERR_OK)
+		if (node_try(proposer->node, &request, proposer->first + i, PATIENCE_MS, &index) == ERR_OK)
 			proposer->acknowledged++;
 	}
 	return NULL;
@@ -82,7 +82,6 @@ static void *propose_many(void *context)
 static void proposals_survive_the_leaders_leaving(void)
 {
 	cluster_init(&cluster, 3, 0);
-	cluster_is_busy(&cluster);
 	cluster_start(&cluster);
 	struct node *leader = cluster_leader(&cluster), *stays = cluster_follower(&cluster);
 	struct proposer proposers[4];
@@ -94,7 +93,7 @@ static void proposals_survive_the_leaders_leaving(void)
 	node_catches_up(stays, 20);
 	node_stop(leader);
 	for (size_t i = 0; i < 4; i++) {
-		pthread_join(threads[i], NULL);
+		AWAIT_THREAD_EXPIRING(threads[i], NULL);
 		CU_ASSERT_EQUAL(proposers[i].acknowledged, 100);
 	}
 	CU_ASSERT(cluster_is_equal(&cluster));
@@ -102,13 +101,12 @@ static void proposals_survive_the_leaders_leaving(void)
 	cluster_finish(&cluster);
 }
 
-static void until_somebody_waits(struct consensus *consensus)
+static size_t count_callers(struct consensus *consensus)
 {
-	for (size_t inside = 0; !inside; sched_yield()) {
-		pthread_mutex_lock(&consensus->waiter_lock);
-		inside = consensus->inside;
-		pthread_mutex_unlock(&consensus->waiter_lock);
-	}
+	pthread_mutex_lock(&consensus->waiter_lock);
+	size_t inside = consensus->inside;
+	pthread_mutex_unlock(&consensus->waiter_lock);
+	return inside;
 }
 
 static void stopping_releases_whoever_waits(void)
@@ -118,9 +116,9 @@ static void stopping_releases_whoever_waits(void)
 	struct proposer proposer = { &cluster.nodes[0], 1, 1, 0 };
 	pthread_t thread;
 	pthread_create(&thread, NULL, propose_many, &proposer);
-	until_somebody_waits(cluster.nodes[0].consensus);
+	AWAIT("the proposal to begin", count_callers(cluster.nodes[0].consensus) > 0);
 	consensus_stop(cluster.nodes[0].consensus, deadline_in(100));
-	pthread_join(thread, NULL); /* well before the half minute it was ready to wait */
+	AWAIT_THREAD(thread, NULL); /* while the clock stands still */
 	CU_ASSERT_EQUAL(proposer.acknowledged, 0);
 	cluster.nodes[0].consensus = NULL;
 	cluster_finish(&cluster);

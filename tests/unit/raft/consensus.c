@@ -23,7 +23,7 @@ static void a_proposer_reads_its_own_write(void)
 	for (uint64_t value = 100; value < 110; value++) {
 		struct id request = id_random();
 		uint64_t index = 0;
-		CU_ASSERT_EQUAL(node_try(node, &request, value, 10000, &index), ERR_OK);
+		CU_ASSERT_EQUAL(node_try(node, &request, value, PATIENCE_MS, &index), ERR_OK);
 		CU_ASSERT(machine_has(&node->machine, value));
 		CU_ASSERT(consensus_applied(node->consensus) >= index);
 	}
@@ -37,8 +37,8 @@ static void a_retry_under_the_same_id_happens_once(void)
 	struct node *leader = cluster_leader(&cluster), *follower = cluster_follower(&cluster);
 	struct id request = id_random();
 	uint64_t index;
-	CU_ASSERT_EQUAL(node_try(leader, &request, 7, 10000, &index), ERR_OK);
-	CU_ASSERT_EQUAL(node_try(follower, &request, 7, 10000, &index), ERR_OK);
+	CU_ASSERT_EQUAL(node_try(leader, &request, 7, PATIENCE_MS, &index), ERR_OK);
+	CU_ASSERT_EQUAL(node_try(follower, &request, 7, PATIENCE_MS, &index), ERR_OK);
 	CU_ASSERT(cluster_is_equal(&cluster));
 	CU_ASSERT_EQUAL(machine_count(&leader->machine), 1);
 	cluster_finish(&cluster);
@@ -80,8 +80,8 @@ static void a_barrier_is_behind_all_that_was_acknowledged(void)
 	for (uint64_t value = 0; value < 10; value++) {
 		uint64_t index = 0;
 		node_propose(leader, value);
-		CU_ASSERT_EQUAL(consensus_barrier(follower->consensus, deadline_in(10000), &index), ERR_OK);
-		CU_ASSERT_EQUAL(consensus_read_settled(follower->consensus, deadline_in(10000), &index), ERR_OK);
+		CU_ASSERT_EQUAL(consensus_barrier(follower->consensus, deadline_in(PATIENCE_MS), &index), ERR_OK);
+		CU_ASSERT_EQUAL(consensus_read_settled(follower->consensus, deadline_in(PATIENCE_MS), &index), ERR_OK);
 		CU_ASSERT(machine_has(&follower->machine, value));
 		CU_ASSERT(consensus_applied(follower->consensus) >= index);
 	}
@@ -95,7 +95,7 @@ static void what_is_too_big_or_too_late_is_said_so(void)
 	node_must_start(&cluster.nodes[0]); /* alone: no majority */
 	struct id request = id_random();
 	uint64_t index;
-	CU_ASSERT_EQUAL(consensus_propose(cluster.nodes[0].consensus, &request, huge, sizeof huge, deadline_in(1000), &index),
+	CU_ASSERT_EQUAL(consensus_propose(cluster.nodes[0].consensus, &request, huge, sizeof huge, deadline_in(PATIENCE_MS), &index),
 	                ERR_TOO_BIG);
 	CU_ASSERT_EQUAL(node_try(&cluster.nodes[0], &request, 1, 50, &index), ERR_TIMEOUT);
 	CU_ASSERT_EQUAL(consensus_wait(cluster.nodes[0].consensus, 5, deadline_in(50)), ERR_TIMEOUT);
@@ -106,13 +106,12 @@ static void what_is_too_big_or_too_late_is_said_so(void)
 static void a_large_entry_goes_through(void)
 {
 	cluster_init(&cluster, 3, 0);
-	cluster_is_busy(&cluster);
 	cluster_start(&cluster);
 	struct node *follower = cluster_follower(&cluster);
 	uint8_t *large = calloc(1, 2u << 20);
 	struct id request = id_random();
 	uint64_t index;
-	CU_ASSERT_EQUAL(consensus_propose(follower->consensus, &request, large, 2u << 20, deadline_in(20000), &index), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_propose(follower->consensus, &request, large, 2u << 20, deadline_in(PATIENCE_MS), &index), ERR_OK);
 	CU_ASSERT(cluster_is_equal(&cluster));
 	free(large);
 	cluster_finish(&cluster);

@@ -3,7 +3,6 @@
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
 #include "wire/channel.h"
-#include <time.h>
 
 #define LATER 1797926400
 
@@ -11,8 +10,7 @@ static struct cluster cluster;
 
 static void becomes_left_behind(const struct node *node)
 {
-	for (deadline_ms deadline = deadline_in(20000); !node->left_behind && !deadline_passed(deadline);)
-		nanosleep(&(struct timespec){ .tv_nsec = 5000000 }, NULL);
+	AWAIT_EXPIRING("the node to hear of the later era", node->left_behind);
 	CU_ASSERT_EQUAL(node->left_behind, 1);
 	CU_ASSERT_EQUAL(node->expelled, 0);
 	CU_ASSERT_EQUAL(node->fatals, 0);
@@ -77,8 +75,8 @@ static enum err call(struct caller *caller, struct node *as, uint64_t id, struct
 		.self = id, .tls = as->tls, .secret = as->secret, .age_ms_max = 30000, .payload_max = 1 << 20, .level = 2, .era = caller_era,
 		.copy = caller_copy, .address = no_address, .access = anybody, .is_remembered = any_incarnation, .context = caller,
 	};
-	CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(5000), &fd), ERR_OK);
-	return greeting_open(&caller->greeter, fd, to, at->name, deadline_in(5000), &caller->with);
+	CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(PATIENCE_MS), &fd), ERR_OK);
+	return greeting_open(&caller->greeter, fd, to, at->name, deadline_in(PATIENCE_MS), &caller->with);
 }
 
 /* ------------------------------------------------------------------ stories */

@@ -49,9 +49,9 @@ static enum err hostile_connect_as(struct hostile *hostile, uint64_t id, struct 
 	};
 	struct address address = { .host = "127.0.0.1", .port = to->port };
 	int fd;
-	if (address_connect(&address, deadline_in(5000), &fd) != ERR_OK)
+	if (address_connect(&address, deadline_in(PATIENCE_MS), &fd) != ERR_OK)
 		return ERR_CLOSED;
-	return greeting_open(&hostile->greeter, fd, to->id, to->name, deadline_in(5000), &hostile->with);
+	return greeting_open(&hostile->greeter, fd, to->id, to->name, deadline_in(PATIENCE_MS), &hostile->with);
 }
 
 static enum err hostile_connect(struct hostile *hostile, struct node *as, struct node *to, int64_t age_ms_max)
@@ -77,13 +77,13 @@ static void end(struct hostile *hostile, struct buf *frames)
 
 static enum err say(struct hostile *hostile, const struct buf *bytes)
 {
-	return stream_write_all(&hostile->with.stream, bytes->data, bytes->size, 5000);
+	return stream_write_all(&hostile->with.stream, bytes->data, bytes->size, PATIENCE_MS);
 }
 
 static bool is_closed_by_peer(struct hostile *hostile)
 {
 	uint8_t byte;
-	return stream_read_all(&hostile->with.stream, &byte, 1, deadline_in(10000)) != ERR_TIMEOUT;
+	return stream_read_all(&hostile->with.stream, &byte, 1, deadline_in(PATIENCE_MS)) != ERR_TIMEOUT;
 }
 
 static void must_be_refused(struct hostile *hostile, const struct buf *frame)
@@ -236,8 +236,7 @@ static void a_node_in_contact_refuses_an_id_it_never_heard_of(void)
 	node_must_start(&cluster.nodes[1]);
 	node_must_start(&cluster.nodes[2]);
 	node_propose(&cluster.nodes[0], 1);
-	for (deadline_ms deadline = deadline_in(20000); !consensus_in_contact(cluster.nodes[0].consensus) && !deadline_passed(deadline);)
-		node_propose(&cluster.nodes[0], 1);
+	AWAIT_EXPIRING("the node to be in contact", consensus_in_contact(cluster.nodes[0].consensus));
 	CU_ASSERT_NOT_EQUAL(hostile_connect_as(&hostile, 9, &cluster.nodes[3], &cluster.nodes[0], 30000), ERR_OK);
 	cluster_finish(&cluster);
 }

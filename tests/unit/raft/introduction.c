@@ -70,7 +70,7 @@ static void host_start(struct host *host, struct node *node)
 
 static void host_end(struct host *host)
 {
-	pthread_join(host->thread, NULL);
+	AWAIT_THREAD_EXPIRING(host->thread, NULL);
 	close(host->listening);
 }
 

@@ -30,7 +30,7 @@ static void run_until_killed(int fd, uint64_t acknowledged)
 	uint64_t index;
 	cluster_start(&cluster);
 	struct node *node = cluster_leader(&cluster);
-	if (consensus_barrier(node->consensus, deadline_in(30000), &index) != ERR_OK)
+	if (consensus_barrier(node->consensus, deadline_in(PATIENCE_MS), &index) != ERR_OK)
 		_exit(4);
 	for (size_t i = 0; i < cluster.count; i++) {
 		node_catches_up(&cluster.nodes[i], index);
@@ -62,7 +62,7 @@ static uint64_t run_a_round(uint64_t acknowledged, uint64_t more)
 			break;
 	}
 	kill(child, SIGKILL);
-	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+	AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
 	CU_ASSERT(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL); /* it did not end by itself */
 	close(ends[0]);
 	return value;
@@ -73,8 +73,6 @@ static void nodes_killed_at_any_moment_keep_what_they_acknowledged(size_t count)
 	uint64_t acknowledged = 0;
 	cluster_init(&cluster, count, 0);
 	cluster.snapshot_entries = 40;
-	cluster.election_ms = 500;
-	cluster.heartbeat_ms = 50;
 	cluster.trailing_entries = 5;
 	for (uint64_t round = 0; round < ROUNDS; round++) {
 		uint64_t next = run_a_round(acknowledged, 5 + round * 17);

@@ -11,7 +11,6 @@ struct saved_state saved;
 struct complaint complaint;
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
 size_t written, fatals;
 
 static void on_written(void *context, struct log_job *jobs)
@@ -23,7 +22,6 @@ static void on_written(void *context, struct log_job *jobs)
 	log_jobs_release(jobs);
 	pthread_mutex_lock(&lock);
 	written += count;
-	pthread_cond_broadcast(&changed);
 	pthread_mutex_unlock(&lock);
 }
 
@@ -32,16 +30,20 @@ static void on_fatal(void *context)
 	(void)context;
 	pthread_mutex_lock(&lock);
 	fatals++;
-	pthread_cond_broadcast(&changed);
 	pthread_mutex_unlock(&lock);
+}
+
+static bool has_written(size_t count)
+{
+	pthread_mutex_lock(&lock);
+	bool is_over = written >= count || fatals;
+	pthread_mutex_unlock(&lock);
+	return is_over;
 }
 
 void wait_written(size_t count)
 {
-	pthread_mutex_lock(&lock);
-	while (written < count && !fatals)
-		pthread_cond_wait(&changed, &lock);
-	pthread_mutex_unlock(&lock);
+	AWAIT("the log to be written", has_written(count));
 }
 
 enum err open_at(const struct scratch *where)

@@ -246,7 +246,7 @@ static void a_disk_error_is_fatal_once_and_nothing_is_promised_after_it(void)
 		_exit(ok && fatals == 1 ? 0 : 1);
 	}
 	int status = -1;
-	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+	AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
 	CU_ASSERT_EQUAL(status, 0);
 	CU_ASSERT_EQUAL_FATAL(open_at(&live), ERR_OK); /* what was promised is there */
 	CU_ASSERT_EQUAL(saved.term, 0);

@@ -14,7 +14,6 @@ static void a_node_joins_as_learner_votes_and_leaves(void)
 {
 	struct complaint complaint;
 	cluster_init(&cluster, 3, 1);
-	cluster_is_busy(&cluster);
 	cluster_start(&cluster);
 	struct node *joiner = &cluster.nodes[3];
 	node_must_start(joiner);
@@ -22,20 +21,20 @@ static void a_node_joins_as_learner_votes_and_leaves(void)
 	for (uint64_t value = 0; value < 20; value++)
 		node_propose(leader, value);
 	struct consensus_node described = node_describe(joiner);
-	enum err err = consensus_add(leader->consensus, &described, deadline_in(10000), &complaint);
+	enum err err = consensus_add(leader->consensus, &described, deadline_in(PATIENCE_MS), &complaint);
 	CU_ASSERT_EQUAL(err, ERR_OK);
 	node_catches_up(joiner, consensus_applied(leader->consensus));
 	CU_ASSERT_EQUAL(node_status(joiner).role, ROLE_LEARNER);
 	node_propose(joiner, 20);
-	CU_ASSERT_EQUAL(consensus_promote(leader->consensus, 4, deadline_in(20000), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_promote(leader->consensus, 4, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
 	CU_ASSERT(cluster_is_equal(&cluster));
 	CU_ASSERT_EQUAL(machine_count(&joiner->machine), 21);
-	CU_ASSERT_EQUAL(consensus_transfer(leader->consensus, 4, deadline_in(10000), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_transfer(leader->consensus, 4, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
 	CU_ASSERT_PTR_EQUAL(cluster_leader(&cluster), joiner);
-	CU_ASSERT_EQUAL(consensus_transfer(joiner->consensus, 0, deadline_in(10000), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_transfer(joiner->consensus, 0, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
 	leader = cluster_leader(&cluster);
 	CU_ASSERT_PTR_NOT_EQUAL(leader, joiner);
-	CU_ASSERT_EQUAL(consensus_remove(leader->consensus, 4, deadline_in(10000), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_remove(leader->consensus, 4, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
 	node_stop(joiner);
 	node_becomes(leader, leads_three, "a configuration of three");
 	node_propose(leader, 21);
@@ -47,13 +46,12 @@ static void membership_is_the_leaders_business(void)
 {
 	struct complaint complaint;
 	cluster_init(&cluster, 3, 1);
-	cluster_is_busy(&cluster);
 	cluster_start(&cluster);
 	struct node *follower = cluster_follower(&cluster);
 	struct consensus_node described = node_describe(&cluster.nodes[3]);
-	CU_ASSERT_EQUAL(consensus_add(follower->consensus, &described, deadline_in(5000), &complaint), ERR_NOT_LEADER);
+	CU_ASSERT_EQUAL(consensus_add(follower->consensus, &described, deadline_in(PATIENCE_MS), &complaint), ERR_NOT_LEADER);
 	CU_ASSERT(complaint.text[0] != '\0');
-	CU_ASSERT_EQUAL(consensus_remove(follower->consensus, 1, deadline_in(5000), &complaint), ERR_NOT_LEADER);
+	CU_ASSERT_EQUAL(consensus_remove(follower->consensus, 1, deadline_in(PATIENCE_MS), &complaint), ERR_NOT_LEADER);
 	cluster_finish(&cluster);
 }
 
@@ -62,9 +60,8 @@ static void move(struct node *node, uint16_t port)
 	struct complaint complaint = { "" };
 	struct address address = { .host = "127.0.0.1", .port = port };
 	enum err err;
-	do
-		err = consensus_move(cluster_leader(&cluster)->consensus, node->id, &address, deadline_in(10000), &complaint);
-	while (err == ERR_NOT_LEADER);
+	AWAIT_EXPIRING("a leader that stays for the move",
+	               (err = consensus_move(cluster_leader(&cluster)->consensus, node->id, &address, deadline_in(PATIENCE_MS), &complaint)) != ERR_NOT_LEADER);
 	CU_ASSERT_EQUAL(err, ERR_OK);
 	CU_ASSERT_STRING_EQUAL(complaint.text, "");
 }
@@ -122,14 +119,14 @@ static void remove_member(struct node *node)
 {
 	struct complaint complaint = { "" };
 	cluster.removed = node->id;
-	CU_ASSERT_EQUAL(consensus_remove(cluster_leader(&cluster)->consensus, node->id, deadline_in(10000), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_remove(cluster_leader(&cluster)->consensus, node->id, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(complaint.text, "");
 }
 
 static void becomes_expelled(const struct node *node)
 {
-	for (deadline_ms deadline = deadline_in(20000); !node->expelled && !deadline_passed(deadline);)
-		node_propose(&cluster.nodes[node == &cluster.nodes[0]], 1);
+	AWAIT_EXPIRING("the node to hear of its removal", node->expelled);
+	node_propose(&cluster.nodes[node == &cluster.nodes[0]], 1);
 	CU_ASSERT_EQUAL(node->expelled, 1);
 	CU_ASSERT_EQUAL(node->fatals, 0);
 }

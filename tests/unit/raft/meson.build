@@ -7,29 +7,30 @@ foreach name, part : {
   'id_map': [raft_driver_lib, [raft_types_dep]],
 }
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', include_directories: top, link_whole: part[0],
-    dependencies: [part[1], cunit]), suite: ['unit', 'raft'], timeout: 120)
+    dependencies: [part[1], cunit]), suite: ['unit', 'raft'], timeout: 300)
 endforeach
 # One executable per file under test.
 foreach name : ['chain', 'snapshot_stream', 'incarnations', 'memory_log', 'envelope']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [raft_dep, cunit]),
-    suite: ['unit', 'raft'], timeout: 120)
+    suite: ['unit', 'raft'], timeout: 300)
 endforeach
 foreach name : ['log_sqlite', 'log_damage']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', 'log_fixture.c', dependencies: [raft_dep, cunit]),
-    suite: ['unit', 'raft'], timeout: 120)
+    suite: ['unit', 'raft'], timeout: 300)
 endforeach
 # The driver, in a world where everything happens when the test says so; and each guard beside what the bare engine does.
 driver_support = static_library('raft_test_driver', 'bare.c', 'fake_contact.c', 'fake_world.c', dependencies: [raft_dep, cunit])
 foreach name : ['message_codec', 'driver_abstain', 'driver_start', 'driver_propose', 'driver_snapshot', 'driver_member', 'driver_transfer', 'driver_read',
     'contact', 'settle', 'guard_log', 'guard_member', 'guard_vote']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', link_with: driver_support, dependencies: [raft_dep, cunit]),
-    suite: ['unit', 'raft'], timeout: 120)
+    suite: ['unit', 'raft'], timeout: 300)
 endforeach
 # Whole nodes in one process: real disks, threads and sockets.
 cluster_support = static_library('raft_test_cluster', 'cluster.c', 'cluster_machine.c',
-  dependencies: [raft_dep, certificates_support_dep])
+  dependencies: [raft_dep, certificates_support_dep, unoptimised])
 cluster_dep = declare_dependency(link_with: cluster_support, dependencies: [raft_dep, certificates_support_dep, cunit])
 foreach name : ['consensus', 'coming_and_going', 'snapshots', 'membership', 'strangers', 'introduction', 'hostile', 'era', 'killed', 'refounding', 'snapshot_killed']
-  test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: cluster_dep), suite: ['unit', 'raft'], timeout: 300)
+  test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [cluster_dep, stepped_clock_dep],
+    link_args: name == 'snapshots' ? '-Wl,--wrap=snapshot_source_next' : []), suite: ['unit', 'raft'], timeout: 300)
 endforeach
 executable('bench-raft', 'bench.c', dependencies: cluster_dep, build_by_default: false)

@@ -57,15 +57,14 @@ static void join(struct node *leader, struct node *joiner)
 {
 	struct consensus_node described = node_describe(joiner);
 	node_must_start(joiner);
-	CU_ASSERT_EQUAL(consensus_add(leader->consensus, &described, deadline_in(20000), &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(consensus_promote(leader->consensus, joiner->id, deadline_in(20000), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_add(leader->consensus, &described, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_promote(leader->consensus, joiner->id, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
 }
 
 static void the_survivor_has_all_that_its_log_holds_and_new_nodes_get_it(void)
 {
 	struct consensus_past past;
 	cluster_init(&cluster, 3, 2);
-	cluster_is_busy(&cluster);
 	cluster.snapshot_entries = 30;
 	cluster.trailing_entries = 5;
 	struct node *survivor = lose_two_of_three(100);

@@ -47,7 +47,7 @@ static void take_snapshots(void)
 {
 	uint64_t index;
 	for (size_t i = 0; i < 2; i++)
-		if (consensus_snapshot(cluster.nodes[i].consensus, deadline_in(30000), &index) != ERR_OK)
+		if (consensus_snapshot(cluster.nodes[i].consensus, deadline_in(PATIENCE_MS), &index) != ERR_OK)
 			_exit(5);
 }
 
@@ -101,7 +101,7 @@ static void run_child(void (*die)(void))
 		die();
 		_exit(0);
 	}
-	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+	AWAIT("the child to end", waitpid(child, &status, WNOHANG) == child);
 	CU_ASSERT(WIFSIGNALED(status)); /* it did not get through */
 }
 
@@ -109,7 +109,7 @@ static void expect_all(void)
 {
 	uint64_t index;
 	cluster_start(&cluster);
-	CU_ASSERT_EQUAL(consensus_barrier(cluster_leader(&cluster)->consensus, deadline_in(30000), &index), ERR_OK);
+	CU_ASSERT_EQUAL(consensus_barrier(cluster_leader(&cluster)->consensus, deadline_in(PATIENCE_MS), &index), ERR_OK);
 	for (size_t i = 0; i < cluster.count; i++) {
 		node_catches_up(&cluster.nodes[i], index);
 		CU_ASSERT_EQUAL(machine_count(&cluster.nodes[i].machine), VALUES);
@@ -122,8 +122,6 @@ static void after(void (*die)(void))
 	cluster_init(&cluster, 3, 0);
 	cluster.snapshot_entries = 0; /* when asked */
 	cluster.trailing_entries = 5;
-	cluster.election_ms = 500;
-	cluster.heartbeat_ms = 50;
 	run_child(die);
 	expect_all();
 	cluster_finish(&cluster);

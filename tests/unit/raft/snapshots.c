@@ -2,10 +2,30 @@
 #include "tests/check.h"
 #include "raft/consensus_private.h"
 #include "raft/peer/peers_private.h"
+#include "raft/snapshot/chunk.h"
 #include "tests/unit/raft/cluster.h"
+#include <stdatomic.h>
 #include <sys/socket.h>
 
+#define BALLAST (4u << 20)
+#define CHUNKS_PER_CONNECTION (BALLAST / CHUNK_SIZE / 4)
+
 static struct cluster cluster;
+
+/* The linker puts this before each chunk that a node sends, so a test can act at a fixed place of a transfer. */
+static void (*_Atomic before_chunk)(void);
+static atomic_uint chunks;
+
+enum err __real_snapshot_source_next(struct snapshot_source *source, struct buf *piece, bool *is_last);
+enum err __wrap_snapshot_source_next(struct snapshot_source *source, struct buf *piece, bool *is_last);
+enum err __wrap_snapshot_source_next(struct snapshot_source *source, struct buf *piece, bool *is_last)
+{
+	void (*act)(void) = before_chunk;
+	chunks++;
+	if (act)
+		act();
+	return __real_snapshot_source_next(source, piece, is_last);
+}
 
 /* The others go on to `count` proposals, and forget what came before their snapshot. */
 static uint64_t leave_behind(struct node *away, uint64_t count)
@@ -20,7 +40,7 @@ static uint64_t leave_behind(struct node *away, uint64_t count)
 		struct node *node = &cluster.nodes[i];
 		if (node == away)
 			continue;
-		CU_ASSERT_EQUAL(consensus_snapshot(node->consensus, deadline_in(20000), &index), ERR_OK);
+		CU_ASSERT_EQUAL(consensus_snapshot(node->consensus, deadline_in(PATIENCE_MS), &index), ERR_OK);
 		CU_ASSERT_EQUAL(node_status(node).snapshot_index, index);
 		node_stop(node); /* with it goes what it had queued for the one that is away */
 	}
@@ -46,24 +66,44 @@ static void a_node_that_was_away_too_long_gets_a_snapshot(void)
 	cluster_finish(&cluster);
 }
 
-static void work_goes_on_while_a_large_snapshot_is_on_its_way(void)
+static struct node *_Atomic sender, *_Atomic receiver;
+
+/* Starts a node that needs a large snapshot. Returns the snapshot's index. */
+static uint64_t begin_large_transfer(void (*act)(void))
 {
 	cluster_init(&cluster, 3, 0);
-	cluster_is_busy(&cluster);
 	cluster.trailing_entries = 5;
 	for (size_t i = 0; i < 3; i++)
-		cluster.nodes[i].machine.ballast = 16u << 20;
+		cluster.nodes[i].machine.ballast = BALLAST;
 	cluster_start(&cluster);
-	struct node *away = cluster_follower(&cluster);
-	uint64_t index = leave_behind(away, 20);
+	receiver = cluster_follower(&cluster);
+	uint64_t index = leave_behind(receiver, 20);
 	for (size_t i = 0; i < 3; i++)
-		if (&cluster.nodes[i] != away)
+		if (&cluster.nodes[i] != receiver)
 			node_must_start(&cluster.nodes[i]);
-	struct node *leader = cluster_leader(&cluster);
-	node_must_start(away);
-	for (uint64_t value = 20; consensus_wait(away->consensus, index, deadline_in(1)) != ERR_OK; value++)
-		node_propose(leader, value);
-	CU_ASSERT(node_status(away).snapshots_installed > 0);
+	sender = cluster_leader(&cluster);
+	chunks = 0;
+	before_chunk = act;
+	node_must_start(receiver);
+	return index;
+}
+
+static void hold_transfer(void)
+{
+	AWAIT("the proposals during the transfer", chunks < CHUNKS_PER_CONNECTION || !before_chunk);
+}
+
+static void work_goes_on_while_a_large_snapshot_is_on_its_way(void)
+{
+	uint64_t index = begin_large_transfer(hold_transfer);
+	AWAIT_EXPIRING("a part of the snapshot to be sent", chunks >= CHUNKS_PER_CONNECTION);
+	for (uint64_t value = 20; value < 23; value++)
+		node_propose(sender, value);
+	CU_ASSERT_EQUAL(node_status(receiver).snapshots_installed, 0);
+	before_chunk = NULL;
+	AWAIT("the transfer to go on", chunks > CHUNKS_PER_CONNECTION);
+	node_catches_up(receiver, index);
+	CU_ASSERT(node_status(receiver).snapshots_installed > 0);
 	CU_ASSERT(cluster_is_equal(&cluster));
 	cluster_finish(&cluster);
 }
@@ -78,34 +118,19 @@ static void cut_connection(struct node *from, const struct node *to)
 	pthread_mutex_unlock(&peer->lock);
 }
 
+static void cut_transfer(void)
+{
+	if (chunks % CHUNKS_PER_CONNECTION == 0)
+		cut_connection(sender, receiver);
+}
+
 static void a_snapshot_arrives_though_no_connection_lasts_for_all_of_it(void)
 {
-	cluster_init(&cluster, 3, 0);
-	cluster_is_busy(&cluster);
-	cluster.trailing_entries = 5;
-	for (size_t i = 0; i < 3; i++)
-		cluster.nodes[i].machine.ballast = 16u << 20;
-	cluster_start(&cluster);
-	struct node *away = cluster_follower(&cluster);
-	uint64_t index = leave_behind(away, 20), seen = 0;
-	for (size_t i = 0; i < 3; i++)
-		if (&cluster.nodes[i] != away)
-			node_must_start(&cluster.nodes[i]);
-	struct node *leader = cluster_leader(&cluster);
-	int cuts = 0;
-	node_must_start(away);
-	deadline_ms end = deadline_in(60000);
-	while (!deadline_passed(end) && consensus_wait(away->consensus, index, deadline_in(1)) != ERR_OK) {
-		uint64_t offset = peers_received(away->consensus->peers, leader->id).offset;
-		if (offset < seen + (2u << 20))
-			continue;
-		seen = offset;
-		cut_connection(leader, away);
-		cuts++;
-	}
-	CU_ASSERT_FALSE_FATAL(deadline_passed(end));
-	CU_ASSERT(cuts > 1);
-	CU_ASSERT_EQUAL(node_status(away).snapshots_installed, 1);
+	uint64_t index = begin_large_transfer(cut_transfer);
+	node_catches_up(receiver, index);
+	before_chunk = NULL;
+	CU_ASSERT(chunks > 2 * CHUNKS_PER_CONNECTION);
+	CU_ASSERT_EQUAL(node_status(receiver).snapshots_installed, 1);
 	CU_ASSERT(cluster_is_equal(&cluster));
 	cluster_finish(&cluster);
 }

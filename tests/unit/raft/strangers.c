@@ -66,13 +66,13 @@ static void a_node_that_lost_its_folder_is_refused_and_stops(void)
 	away->machine.applied = away->machine.reached = 0;
 	node_must_start(away);
 	struct node *other = away == &cluster.nodes[0] ? &cluster.nodes[1] : &cluster.nodes[0];
-	for (deadline_ms deadline = deadline_in(20000); !away->fatals && !deadline_passed(deadline);)
-		node_propose(other, 2);
+	AWAIT_EXPIRING("the node to stop", away->fatals);
+	node_propose(other, 2);
 	CU_ASSERT_EQUAL(away->fatals, 1);
 	CU_ASSERT_EQUAL(machine_count(&away->machine), 0);
 	struct id request = id_random();
 	uint64_t index;
-	CU_ASSERT_EQUAL(node_try(away, &request, 1, 1000, &index), ERR_CLOSED);
+	CU_ASSERT_EQUAL(node_try(away, &request, 1, PATIENCE_MS, &index), ERR_CLOSED);
 	cluster_finish(&cluster);
 }
 
@@ -85,9 +85,9 @@ static void silent_connections_give_way_and_keep_no_node_out(void)
 	node_must_start(&cluster.nodes[0]);
 	struct address address = { .host = "127.0.0.1", .port = cluster.nodes[0].port };
 	for (int i = 0; i < SILENT; i++)
-		CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(10000), &silent[i]), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(PATIENCE_MS), &silent[i]), ERR_OK);
 	struct pollfd oldest = { .fd = silent[0], .events = POLLIN }, newest = { .fd = silent[SILENT - 1], .events = POLLIN };
-	CU_ASSERT_EQUAL(poll(&oldest, 1, 30000), 1);
+	AWAIT("the oldest connection to be closed", poll(&oldest, 1, 0) == 1);
 	CU_ASSERT_EQUAL(poll(&newest, 1, 0), 0);
 	node_must_start(&cluster.nodes[1]);
 	node_propose(&cluster.nodes[1], 1);

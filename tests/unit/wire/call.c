@@ -1,6 +1,5 @@
 #include "wire/call.h"
 #include "tests/unit/wire/pair.h"
-#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -29,17 +28,17 @@ static void *serve(void *at)
 {
 	struct server *server = at;
 	Craton__Request *request;
-	while ((server->err = call_receive(server->channel, FRAME_SIZE_MAX, deadline_in(20000), 5000, &request)) == ERR_OK) {
+	while ((server->err = call_receive(server->channel, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS), PATIENCE_MS, &request)) == ERR_OK) {
 		Craton__Reply reply = CRATON__REPLY__INIT;
 		Craton__HelloReply hello = CRATON__HELLO_REPLY__INIT;
 		for (int i = 0; i < server->heartbeats; i++)
-			channel_send(server->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(1000));
+			channel_send(server->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(PATIENCE_MS));
 		reply.index = request->index_min + 1;
 		reply.fault = server->fault;
 		if (request->body_case == CRATON__REQUEST__BODY_HELLO && !server->fault)
 			answer_hello(server, &reply, &hello);
 		if (!server->is_mute)
-			call_answer(server->channel, &reply, deadline_in(1000));
+			call_answer(server->channel, &reply, deadline_in(PATIENCE_MS));
 		server->served++;
 		request_free(request);
 	}
@@ -57,7 +56,7 @@ static pthread_t start(struct server *server, struct pair *pair)
 static void stop(struct pair *pair, pthread_t thread)
 {
 	channel_interrupt(pair->a);
-	pthread_join(thread, NULL);
+	AWAIT_THREAD(thread, NULL);
 	pair_close(pair);
 }
 
@@ -72,7 +71,7 @@ static void a_question_gets_its_answer(void)
 			Craton__Request request = CRATON__REQUEST__INIT;
 			Craton__Reply *reply = NULL;
 			request.index_min = n;
-			CU_ASSERT_EQUAL_FATAL(call(pair.a, &request, 10000, DEADLINE_NEVER, &reply), ERR_OK);
+			CU_ASSERT_EQUAL_FATAL(call(pair.a, &request, PATIENCE_MS, DEADLINE_NEVER, &reply), ERR_OK);
 			CU_ASSERT_EQUAL(reply->index, n + 1);
 			reply_free(reply);
 		}
@@ -89,7 +88,7 @@ static void heartbeats_are_heard_and_passed_over(void)
 	Craton__Reply *reply = NULL;
 	pair_open_unix(&pair);
 	pthread_t thread = start(&server, &pair);
-	CU_ASSERT_EQUAL(call(pair.a, &request, 10000, DEADLINE_NEVER, &reply), ERR_OK);
+	CU_ASSERT_EQUAL(call(pair.a, &request, PATIENCE_MS, DEADLINE_NEVER, &reply), ERR_OK);
 	reply_free(reply);
 	stop(&pair, thread);
 }
@@ -102,7 +101,7 @@ struct beating {
 static void *beat_for_ever(void *at)
 {
 	struct beating *beating = at;
-	while ((beating->err = channel_send(beating->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(5000))) == ERR_OK)
+	while ((beating->err = channel_send(beating->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(PATIENCE_MS))) == ERR_OK)
 		;
 	return NULL;
 }
@@ -117,10 +116,10 @@ static void a_call_ends_at_the_last_however_the_heart_beats(void)
 	pair_open_unix(&pair);
 	struct beating beating = { .channel = pair.b };
 	pthread_create(&thread, NULL, beat_for_ever, &beating);
-	CU_ASSERT_EQUAL(call(pair.a, &request, 60000, deadline_in(50), &reply), ERR_TIMEOUT);
+	CU_ASSERT_EQUAL(call(pair.a, &request, PATIENCE_MS, deadline_in(50), &reply), ERR_TIMEOUT);
 	CU_ASSERT_PTR_NULL(reply);
 	channel_interrupt(pair.a);
-	pthread_join(thread, NULL);
+	AWAIT_THREAD(thread, NULL);
 	pair_close(&pair);
 }
 
@@ -145,7 +144,7 @@ static void a_peer_that_left_is_closed(void)
 	pair_open_unix(&pair);
 	channel_close(pair.b);
 	pair.b = NULL;
-	CU_ASSERT_EQUAL(call(pair.a, &request, 5000, DEADLINE_NEVER, &reply), ERR_CLOSED);
+	CU_ASSERT_EQUAL(call(pair.a, &request, PATIENCE_MS, DEADLINE_NEVER, &reply), ERR_CLOSED);
 	pair_close(&pair);
 }
 
@@ -159,9 +158,9 @@ static void a_question_that_is_too_big_is_not_asked(void)
 	pair_open_unix(&pair);
 	pthread_t thread = start(&server, &pair);
 	request.ticket = (ProtobufCBinaryData){ FRAME_SIZE_MAX, much };
-	CU_ASSERT_EQUAL(call(pair.a, &request, 5000, DEADLINE_NEVER, &reply), ERR_TOO_BIG);
+	CU_ASSERT_EQUAL(call(pair.a, &request, PATIENCE_MS, DEADLINE_NEVER, &reply), ERR_TOO_BIG);
 	request.ticket.len = 3;
-	CU_ASSERT_EQUAL(call(pair.a, &request, 5000, DEADLINE_NEVER, &reply), ERR_OK); /* the channel is as good as before */
+	CU_ASSERT_EQUAL(call(pair.a, &request, PATIENCE_MS, DEADLINE_NEVER, &reply), ERR_OK); /* the channel is as good as before */
 	reply_free(reply);
 	stop(&pair, thread);
 	free(much);
@@ -177,8 +176,8 @@ static void an_answer_that_is_none_is_malformed(void)
 		Craton__Request request = CRATON__REQUEST__INIT;
 		Craton__Reply *reply = NULL;
 		pair_open_unix(&pair);
-		channel_send(pair.b, wrong[i].kind, wrong[i].bytes, wrong[i].size, deadline_in(1000));
-		CU_ASSERT_EQUAL(call(pair.a, &request, 5000, DEADLINE_NEVER, &reply), ERR_MALFORMED);
+		channel_send(pair.b, wrong[i].kind, wrong[i].bytes, wrong[i].size, deadline_in(PATIENCE_MS));
+		CU_ASSERT_EQUAL(call(pair.a, &request, PATIENCE_MS, DEADLINE_NEVER, &reply), ERR_MALFORMED);
 		CU_ASSERT_PTR_NULL(reply);
 		pair_close(&pair);
 	}
@@ -189,12 +188,12 @@ static void a_question_that_is_none_is_malformed(void)
 	struct pair pair;
 	Craton__Request *request = NULL;
 	pair_open_unix(&pair);
-	channel_send(pair.a, FRAME_REPLY, "", 0, deadline_in(1000));
-	CU_ASSERT_EQUAL(call_receive(pair.b, 100, deadline_in(1000), 1000, &request), ERR_MALFORMED);
-	channel_send(pair.a, FRAME_REQUEST, "\xff", 1, deadline_in(1000));
-	CU_ASSERT_EQUAL(call_receive(pair.b, 100, deadline_in(1000), 1000, &request), ERR_MALFORMED);
-	channel_send(pair.a, FRAME_REQUEST, "0123456789", 10, deadline_in(1000));
-	CU_ASSERT_EQUAL(call_receive(pair.b, 10, deadline_in(1000), 1000, &request), ERR_TOO_BIG);
+	channel_send(pair.a, FRAME_REPLY, "", 0, deadline_in(PATIENCE_MS));
+	CU_ASSERT_EQUAL(call_receive(pair.b, 100, deadline_in(PATIENCE_MS), PATIENCE_MS, &request), ERR_MALFORMED);
+	channel_send(pair.a, FRAME_REQUEST, "\xff", 1, deadline_in(PATIENCE_MS));
+	CU_ASSERT_EQUAL(call_receive(pair.b, 100, deadline_in(PATIENCE_MS), PATIENCE_MS, &request), ERR_MALFORMED);
+	channel_send(pair.a, FRAME_REQUEST, "0123456789", 10, deadline_in(PATIENCE_MS));
+	CU_ASSERT_EQUAL(call_receive(pair.b, 10, deadline_in(PATIENCE_MS), PATIENCE_MS, &request), ERR_TOO_BIG);
 	CU_ASSERT_PTR_NULL(request);
 	pair_close(&pair);
 }
@@ -205,7 +204,7 @@ static enum err greet(struct server *server)
 	Craton__HelloReply *hello = NULL;
 	pair_open_unix(&pair);
 	pthread_t thread = start(server, &pair);
-	enum err err = call_hello(pair.a, "test", deadline_in(10000), &hello);
+	enum err err = call_hello(pair.a, "test", deadline_in(PATIENCE_MS), &hello);
 	CU_ASSERT_EQUAL(hello != NULL, err == ERR_OK);
 	if (hello) {
 		CU_ASSERT_STRING_EQUAL(hello->node, "a");
@@ -230,7 +229,7 @@ static enum err receive(struct channel *channel, int64_t wait_ms, enum received 
 	short events;
 	enum err err;
 	while ((err = call_receive_reply(channel, FRAME_SIZE_MAX, wait_ms, received, reply, &events)) == ERR_OK && *received == RECEIVED_NOTHING)
-		if ((err = socket_wait(channel_fd(channel), events, deadline_in(10000))) != ERR_OK)
+		if ((err = socket_wait(channel_fd(channel), events, deadline_in(PATIENCE_MS))) != ERR_OK)
 			break;
 	return err;
 }
@@ -259,9 +258,9 @@ static void requests_get_heartbeats_and_replies(bool is_tls, int64_t wait_ms)
 static void request_gets_heartbeats_and_reply(void)
 {
 	requests_get_heartbeats_and_replies(false, 0);
-	requests_get_heartbeats_and_replies(false, 5000);
+	requests_get_heartbeats_and_replies(false, PATIENCE_MS);
 	requests_get_heartbeats_and_replies(true, 0);
-	requests_get_heartbeats_and_replies(true, 5000);
+	requests_get_heartbeats_and_replies(true, PATIENCE_MS);
 }
 
 static void request_larger_than_the_socket_buffer_is_sent_by_receive(void)
@@ -275,11 +274,11 @@ static void request_larger_than_the_socket_buffer_is_sent_by_receive(void)
 	request.ticket = (ProtobufCBinaryData){ 8 << 20, calloc(1, 8 << 20) };
 	CU_ASSERT_EQUAL(call_send_request(pair.a, &request), ERR_OK);
 	CU_ASSERT(channel_is_sending(pair.a));
-	CU_ASSERT_EQUAL(call_receive_reply(pair.a, FRAME_SIZE_MAX, 5000, &received, &reply, &events), ERR_OK);
+	CU_ASSERT_EQUAL(call_receive_reply(pair.a, FRAME_SIZE_MAX, PATIENCE_MS, &received, &reply, &events), ERR_OK);
 	CU_ASSERT(received == RECEIVED_NOTHING && events == POLLOUT);
 	struct server server = { 0 };
 	pthread_t thread = start(&server, &pair);
-	CU_ASSERT(receive(pair.a, 5000, &received, &reply) == ERR_OK && received == RECEIVED_REPLY);
+	CU_ASSERT(receive(pair.a, PATIENCE_MS, &received, &reply) == ERR_OK && received == RECEIVED_REPLY);
 	CU_ASSERT_FALSE(channel_is_sending(pair.a));
 	reply_free(reply);
 	free(request.ticket.data);
@@ -317,12 +316,12 @@ struct waiting {
 	enum received received;
 };
 
-static void *wait_a_minute(void *at)
+static void *wait_for_reply(void *at)
 {
 	struct waiting *waiting = at;
 	Craton__Reply *reply = NULL;
 	short events;
-	waiting->err = call_receive_reply(waiting->channel, FRAME_SIZE_MAX, 60000, &waiting->received, &reply, &events);
+	waiting->err = call_receive_reply(waiting->channel, FRAME_SIZE_MAX, 2 * PATIENCE_MS, &waiting->received, &reply, &events);
 	waiting->is_over = true;
 	return NULL;
 }
@@ -334,9 +333,9 @@ static void interrupt_ends_the_wait_for_a_reply(void)
 		pthread_t thread;
 		i ? pair_open_tls(&pair) : pair_open_unix(&pair);
 		struct waiting waiting = { .channel = pair.a };
-		pthread_create(&thread, NULL, wait_a_minute, &waiting);
+		pthread_create(&thread, NULL, wait_for_reply, &waiting);
 		channel_interrupt(pair.a);
-		pthread_join(thread, NULL);
+		AWAIT_THREAD(thread, NULL);
 		CU_ASSERT_EQUAL(waiting.err, ERR_CLOSED);
 		pair_close(&pair);
 	}
@@ -357,12 +356,9 @@ static void signal_ends_the_wait_for_a_reply(void)
 		pthread_t thread;
 		i ? pair_open_tls(&pair) : pair_open_unix(&pair);
 		struct waiting waiting = { .channel = pair.a };
-		pthread_create(&thread, NULL, wait_a_minute, &waiting);
-		while (!waiting.is_over) {
-			pthread_kill(thread, SIGUSR1);
-			sched_yield();
-		}
-		pthread_join(thread, NULL);
+		pthread_create(&thread, NULL, wait_for_reply, &waiting);
+		AWAIT("a signal to end the wait", waiting.is_over || (pthread_kill(thread, SIGUSR1), false));
+		AWAIT_THREAD(thread, NULL);
 		CU_ASSERT(waiting.err == ERR_OK && waiting.received == RECEIVED_NOTHING);
 		pair_close(&pair);
 	}

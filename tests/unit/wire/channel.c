@@ -6,8 +6,6 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
 
 static struct buf in;
 static enum frame_kind kind;
@@ -28,7 +26,7 @@ static enum err receive_within(struct channel *channel, size_t size_max, deadlin
 
 static enum err receive(struct channel *channel)
 {
-	return receive_within(channel, FRAME_SIZE_MAX, deadline_in(10000), 10000);
+	return receive_within(channel, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS), PATIENCE_MS);
 }
 
 /* A raw end that can send whatever it likes. */
@@ -36,7 +34,7 @@ static int raw_pair(struct channel **channel)
 {
 	int fds[2];
 	CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
-	CU_ASSERT_EQUAL_FATAL(channel_accept(fds[0], NULL, deadline_in(5000), channel), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_accept(fds[0], NULL, deadline_in(PATIENCE_MS), channel), ERR_OK);
 	return fds[1];
 }
 
@@ -45,18 +43,18 @@ static enum err receive_raw(const void *bytes, size_t size, size_t size_max, int
 	struct channel *channel;
 	int fd = raw_pair(&channel);
 	CU_ASSERT_EQUAL(write(fd, bytes, size), (ssize_t)size);
-	enum err err = receive_within(channel, size_max, deadline_in(10000), rest_ms);
+	enum err err = receive_within(channel, size_max, deadline_in(PATIENCE_MS), rest_ms);
 	close(fd);
 	channel_close(channel);
 	return err;
 }
 
-static void there_is_a_buffer(void)
+static void init_buffer(void)
 {
 	buf_init(&in, FRAME_SIZE_MAX);
 }
 
-static void the_buffer_goes(void)
+static void finish_buffer(void)
 {
 	buf_finish(&in);
 }
@@ -67,7 +65,7 @@ static void frames_arrive_as_they_were_sent(struct pair *pair)
 		{ FRAME_REQUEST, "a question" }, { FRAME_HEARTBEAT, "" }, { FRAME_REPLY, "an answer" },
 	};
 	for (size_t i = 0; i < 3; i++) /* all three, so that they may arrive in one piece */
-		CU_ASSERT_EQUAL(channel_send(pair->a, frames[i].kind, frames[i].text, strlen(frames[i].text), deadline_in(5000)), ERR_OK);
+		CU_ASSERT_EQUAL(channel_send(pair->a, frames[i].kind, frames[i].text, strlen(frames[i].text), deadline_in(PATIENCE_MS)), ERR_OK);
 	for (size_t i = 0; i < 3; i++) {
 		CU_ASSERT_EQUAL_FATAL(receive(pair->b), ERR_OK);
 		CU_ASSERT_EQUAL(kind, frames[i].kind);
@@ -111,7 +109,7 @@ static void *send_many(void *at)
 	uint8_t *data = malloc(sending->size + 1);
 	for (size_t i = 0; i < sending->count && sending->err == ERR_OK; i++) {
 		memset(data, (int)i, sending->size);
-		sending->err = channel_send(sending->channel, FRAME_REQUEST, data, sending->size, deadline_in(60000));
+		sending->err = channel_send(sending->channel, FRAME_REQUEST, data, sending->size, deadline_in(PATIENCE_MS));
 	}
 	free(data);
 	return NULL;
@@ -131,7 +129,7 @@ static void large_frames_arrive_whole(struct pair *pair)
 		pthread_create(&thread, NULL, send_many, &sending);
 		CU_ASSERT_EQUAL(receive(pair->b), ERR_OK);
 		CU_ASSERT(in.size == sizes[i] && is_uniform(&in));
-		pthread_join(thread, NULL);
+		AWAIT_THREAD(thread, NULL);
 		CU_ASSERT_EQUAL(sending.err, ERR_OK);
 	}
 }
@@ -168,7 +166,7 @@ static void crowd(struct pair *pair)
 	for (size_t i = 0; i < 50; i++)
 		wrong += receive(pair->a) != ERR_OK || !is_uniform(&in);
 	for (size_t i = 0; i < 3; i++) {
-		pthread_join(threads[i], NULL);
+		AWAIT_THREAD(threads[i], NULL);
 		wrong += sendings[i].err != ERR_OK;
 	}
 	CU_ASSERT_EQUAL(wrong, 0);
@@ -197,7 +195,7 @@ static void frames_come_in_whatever_pieces(void)
 	static const uint8_t frames[] = { 0, 0, 0, 3, FRAME_REPLY, 'h', 'i', 0, 0, 0, 1, FRAME_HEARTBEAT };
 	for (size_t i = 0; i < 4; i++) /* not even a header */
 		CU_ASSERT_EQUAL(write(fd, frames + i, 1), 1);
-	CU_ASSERT_EQUAL(receive_within(channel, 100, deadline_in(10000), 1), ERR_TIMEOUT);
+	CU_ASSERT_EQUAL(receive_within(channel, 100, deadline_in(PATIENCE_MS), 1), ERR_TIMEOUT);
 	CU_ASSERT_EQUAL(write(fd, frames + 4, sizeof frames - 4), (ssize_t)sizeof frames - 4);
 	CU_ASSERT_EQUAL(receive(channel), ERR_OK);
 	CU_ASSERT(kind == FRAME_REPLY && in.size == 2 && !memcmp(in.data, "hi", 2));
@@ -209,17 +207,17 @@ static void frames_come_in_whatever_pieces(void)
 
 static void what_is_no_frame_is_malformed(void)
 {
-	CU_ASSERT_EQUAL(receive_raw("\0\0\0\0\1", 5, 100, 1000), ERR_MALFORMED);
-	CU_ASSERT_EQUAL(receive_raw("\0\0\0\2\0x", 6, 100, 1000), ERR_MALFORMED);
-	CU_ASSERT_EQUAL(receive_raw("\0\0\0\2\4x", 6, 100, 1000), ERR_MALFORMED);
-	CU_ASSERT_EQUAL(receive_raw("GET / HTTP/1.1\r\n", 16, FRAME_SIZE_MAX, 1000), ERR_MALFORMED);
+	CU_ASSERT_EQUAL(receive_raw("\0\0\0\0\1", 5, 100, PATIENCE_MS), ERR_MALFORMED);
+	CU_ASSERT_EQUAL(receive_raw("\0\0\0\2\0x", 6, 100, PATIENCE_MS), ERR_MALFORMED);
+	CU_ASSERT_EQUAL(receive_raw("\0\0\0\2\4x", 6, 100, PATIENCE_MS), ERR_MALFORMED);
+	CU_ASSERT_EQUAL(receive_raw("GET / HTTP/1.1\r\n", 16, FRAME_SIZE_MAX, PATIENCE_MS), ERR_MALFORMED);
 }
 
 static void a_frame_beyond_the_limit_is_too_big_before_memory_is_taken(void)
 {
-	CU_ASSERT_EQUAL(receive_raw("\0\0\0\4\1abc", 8, 3, 1000), ERR_TOO_BIG);
-	CU_ASSERT_EQUAL(receive_raw("\xff\xff\xff\xff\1abc", 8, FRAME_SIZE_MAX, 1000), ERR_TOO_BIG);
-	CU_ASSERT_EQUAL(receive_raw("\0\0\0\4\1abc", 8, 4, 1000), ERR_OK);
+	CU_ASSERT_EQUAL(receive_raw("\0\0\0\4\1abc", 8, 3, PATIENCE_MS), ERR_TOO_BIG);
+	CU_ASSERT_EQUAL(receive_raw("\xff\xff\xff\xff\1abc", 8, FRAME_SIZE_MAX, PATIENCE_MS), ERR_TOO_BIG);
+	CU_ASSERT_EQUAL(receive_raw("\0\0\0\4\1abc", 8, 4, PATIENCE_MS), ERR_OK);
 }
 
 static void memory_grows_with_the_bytes_that_came(void)
@@ -227,7 +225,7 @@ static void memory_grows_with_the_bytes_that_came(void)
 	struct channel *channel;
 	int fd = raw_pair(&channel);
 	CU_ASSERT_EQUAL(write(fd, "\4\0\0\0\1abc", 8), 8);
-	CU_ASSERT_EQUAL(receive_within(channel, FRAME_SIZE_MAX, deadline_in(10000), 20), ERR_TIMEOUT);
+	CU_ASSERT_EQUAL(receive_within(channel, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS), 20), ERR_TIMEOUT);
 	CU_ASSERT(channel->large.capacity <= 64u << 10);
 	close(fd);
 	channel_close(channel);
@@ -238,7 +236,7 @@ static void silence_and_half_a_frame_time_out(void)
 	CU_ASSERT_EQUAL(receive_raw("\0\0\0\4\1ab", 7, 100, 20), ERR_TIMEOUT);
 	struct channel *channel;
 	int fd = raw_pair(&channel);
-	CU_ASSERT_EQUAL(receive_within(channel, 100, deadline_in(20), 10000), ERR_TIMEOUT);
+	CU_ASSERT_EQUAL(receive_within(channel, 100, deadline_in(20), PATIENCE_MS), ERR_TIMEOUT);
 	close(fd);
 	CU_ASSERT_EQUAL(receive(channel), ERR_CLOSED);
 	channel_close(channel);
@@ -252,7 +250,7 @@ static void a_peer_that_does_not_read_times_out_and_one_that_left_is_closed(void
 	CU_ASSERT_EQUAL(channel_send(pair.a, FRAME_REPLY, much, 8 << 20, deadline_in(20)), ERR_TIMEOUT);
 	channel_close(pair.b);
 	pair.b = NULL;
-	CU_ASSERT_EQUAL(channel_send(pair.a, FRAME_REPLY, much, 8 << 20, deadline_in(5000)), ERR_CLOSED); /* and no SIGPIPE */
+	CU_ASSERT_EQUAL(channel_send(pair.a, FRAME_REPLY, much, 8 << 20, deadline_in(PATIENCE_MS)), ERR_CLOSED); /* and no SIGPIPE */
 	CU_ASSERT_EQUAL(receive(pair.a), ERR_CLOSED);
 	pair_close(&pair);
 	free(much);
@@ -262,7 +260,7 @@ static void too_much_is_not_sent(void)
 {
 	struct pair pair;
 	pair_open_unix(&pair);
-	CU_ASSERT_EQUAL(channel_send(pair.a, FRAME_REPLY, "x", FRAME_SIZE_MAX, deadline_in(20)), ERR_TOO_BIG);
+	CU_ASSERT_EQUAL(channel_send(pair.a, FRAME_REPLY, "x", FRAME_SIZE_MAX, deadline_in(PATIENCE_MS)), ERR_TOO_BIG);
 	frames_arrive_as_they_were_sent(&pair); /* and no harm is done */
 	pair_close(&pair);
 }
@@ -271,7 +269,7 @@ static void *wait_for_a_frame(void *at)
 {
 	struct sending *sending = at;
 	struct frame frame;
-	sending->err = channel_await_frame(sending->channel, 100, DEADLINE_NEVER, 1000, &frame);
+	sending->err = channel_await_frame(sending->channel, 100, DEADLINE_NEVER, PATIENCE_MS, &frame);
 	return NULL;
 }
 
@@ -284,7 +282,7 @@ static void whoever_waits_can_be_interrupted(void)
 		struct sending waiting = { .channel = pair.b };
 		pthread_create(&thread, NULL, wait_for_a_frame, &waiting);
 		channel_interrupt(pair.b);
-		pthread_join(thread, NULL);
+		AWAIT_THREAD(thread, NULL);
 		CU_ASSERT_EQUAL(waiting.err, ERR_CLOSED);
 		pair_close(&pair);
 	}
@@ -338,8 +336,7 @@ static void refused_connection_is_not_one_that_the_application_closed(void)
 	short events;
 	enum err err;
 	struct channel *channel = dial_port(&pair, &port);
-	while ((err = channel_dial_on(channel, &events)) == ERR_OK && events)
-		socket_wait(channel_fd(channel), events, deadline_in(10000));
+	AWAIT("the refusal", (err = channel_dial_on(channel, &events)) != ERR_OK || !events);
 	CU_ASSERT_EQUAL(err, ERR_CLOSED);
 	CU_ASSERT(channel_has_socket(channel));
 	channel_close(channel);
@@ -368,7 +365,7 @@ static void applications_file_under_the_channels_number_stays_open(void)
 
 static bool socket_is_readable(int fd)
 {
-	return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, 10000) == 1;
+	return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, PATIENCE_MS) == 1;
 }
 
 static void idle_is_who_has_nothing_unread_and_is_still_there(void)
@@ -377,8 +374,8 @@ static void idle_is_who_has_nothing_unread_and_is_still_there(void)
 		struct pair pair;
 		i ? pair_open_tls(&pair) : pair_open_unix(&pair);
 		CU_ASSERT(channel_is_idle(pair.a) && channel_is_idle(pair.b));
-		channel_send(pair.a, FRAME_REPLY, "x", 1, deadline_in(1000));
-		channel_send(pair.a, FRAME_REPLY, "y", 1, deadline_in(1000));
+		channel_send(pair.a, FRAME_REPLY, "x", 1, deadline_in(PATIENCE_MS));
+		channel_send(pair.a, FRAME_REPLY, "y", 1, deadline_in(PATIENCE_MS));
 		CU_ASSERT_EQUAL(socket_is_readable(channel_fd(pair.b)), true);
 		CU_ASSERT(!channel_is_idle(pair.b));
 		receive(pair.b);
@@ -398,7 +395,7 @@ static void descriptors_close_on_exec_and_do_not_block(void)
 	int fds[2];
 	struct channel *channel;
 	CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-	CU_ASSERT_EQUAL_FATAL(channel_accept(fds[0], NULL, deadline_in(100), &channel), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_accept(fds[0], NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
 	CU_ASSERT(fcntl(channel_fd(channel), F_GETFD) & FD_CLOEXEC);
 	CU_ASSERT(fcntl(channel_fd(channel), F_GETFL) & O_NONBLOCK);
 	channel_close(channel);
@@ -437,56 +434,54 @@ static void a_unix_socket_of_ours_is_trusted_and_none_there_is_closed(void)
 	int listening;
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
 	snprintf(address.host, sizeof address.host, "%s/s", folder);
-	CU_ASSERT_EQUAL(channel_connect(&address, NULL, NULL, deadline_in(1000), &channel), ERR_CLOSED);
+	CU_ASSERT_EQUAL(channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_CLOSED);
 	CU_ASSERT_EQUAL_FATAL(address_listen(&address, 0600, &listening, NULL), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(1000), &channel), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
 	channel_close(channel);
 	close(listening);
 	unlink(address.host);
 	rmdir(folder);
 }
 
-/* Listens as nobody in particular, in a folder of somebody else's; tells when it does. */
-static void listen_as_another(const struct address *address, int tell, int until)
+/* The linker puts this in place of geteuid, so that any user can play two. */
+static bool is_another_user;
+
+uid_t __real_geteuid(void);
+uid_t __wrap_geteuid(void);
+uid_t __wrap_geteuid(void)
 {
-	int listening;
-	char ignored;
-	if (setuid(65534) == 0 && address_listen(address, 0666, &listening, NULL) == ERR_OK && write(tell, "x", 1) == 1)
-		(void)!read(until, &ignored, 1);
-	_exit(0);
+	return __real_geteuid() + is_another_user;
 }
 
-/* Only root can be somebody else for a while; for anybody else this says nothing. */
 static void a_socket_of_a_stranger_is_refused(void)
 {
-	char folder[] = "/tmp/craton-test-XXXXXX", ignored;
-	struct address address = { .is_unix = true };
+	char folder[] = "/tmp/craton-test-XXXXXX", name[32];
+	struct address in_own_folder = { .is_unix = true }, in_tmp = { .is_unix = true };
 	struct channel *channel;
-	int tell[2], until[2];
-	if (geteuid() != 0)
-		return;
-	CU_ASSERT_FATAL(mkdtemp(folder) && chmod(folder, 0777) == 0 && pipe(tell) == 0 && pipe(until) == 0);
-	snprintf(address.host, sizeof address.host, "%s/s", folder);
-	pid_t child = fork();
-	if (child == 0)
-		listen_as_another(&address, tell[1], until[0]);
-	CU_ASSERT_EQUAL(read(tell[0], &ignored, 1), 1);
-	CU_ASSERT_EQUAL(channel_connect(&address, NULL, NULL, deadline_in(5000), &channel), ERR_REFUSED);
-	CU_ASSERT_EQUAL(chown(folder, 65534, (gid_t)-1), 0); /* in a folder of its own it may well stand */
-	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, NULL, NULL, deadline_in(5000), &channel), ERR_OK);
-	CU_ASSERT_STRING_EQUAL(channel_peer(channel)->name, "uid:65534");
+	int listening[2];
+	uid_t self = geteuid(), stranger = self ? self : 65534; /* root is trusted anywhere */
+	CU_ASSERT_EQUAL_FATAL(seteuid(stranger), 0);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	snprintf(in_own_folder.host, sizeof in_own_folder.host, "%s/s", folder);
+	snprintf(in_tmp.host, sizeof in_tmp.host, "%s.s", folder);
+	CU_ASSERT_EQUAL_FATAL(address_listen(&in_own_folder, 0666, &listening[0], NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(address_listen(&in_tmp, 0666, &listening[1], NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(seteuid(self), 0);
+	is_another_user = true;
+	CU_ASSERT_EQUAL(channel_connect(&in_tmp, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_REFUSED);
+	CU_ASSERT_EQUAL_FATAL(channel_connect(&in_own_folder, NULL, NULL, deadline_in(PATIENCE_MS), &channel), ERR_OK);
+	is_another_user = false;
+	snprintf(name, sizeof name, "uid:%u", stranger);
+	CU_ASSERT_STRING_EQUAL(channel_peer(channel)->name, name);
 	channel_close(channel);
-	CU_ASSERT_EQUAL(write(until[1], "x", 1), 1);
-	CU_ASSERT_EQUAL(waitpid(child, NULL, 0), child);
-	for (int i = 0; i < 2; i++) {
-		close(tell[i]);
-		close(until[i]);
-	}
-	unlink(address.host);
+	close(listening[0]);
+	close(listening[1]);
+	unlink(in_own_folder.host);
+	unlink(in_tmp.host);
 	rmdir(folder);
 }
 
-TESTS("wire/channel", SAY(there_is_a_buffer), SAY(frames_arrive_over_a_unix_socket), SAY(frames_arrive_over_tls),
+TESTS_WITH("wire/channel", init_buffer, finish_buffer, SAY(frames_arrive_over_a_unix_socket), SAY(frames_arrive_over_tls),
       SAY(large_frames_arrive_whole_over_a_unix_socket), SAY(large_frames_arrive_whole_over_tls),
       SAY(two_senders_and_a_receiver_share_a_unix_socket), SAY(two_senders_and_a_receiver_share_tls),
       SAY(frames_come_in_whatever_pieces), SAY(what_is_no_frame_is_malformed),
@@ -497,4 +492,4 @@ TESTS("wire/channel", SAY(there_is_a_buffer), SAY(frames_arrive_over_a_unix_sock
       SAY(idle_is_who_has_nothing_unread_and_is_still_there),
       SAY(descriptors_close_on_exec_and_do_not_block), SAY(idle_tcp_connections_are_probed_from_both_ends),
       SAY(a_unix_socket_of_ours_is_trusted_and_none_there_is_closed),
-      SAY(a_socket_of_a_stranger_is_refused), SAY(the_buffer_goes))
+      SAY(a_socket_of_a_stranger_is_refused))

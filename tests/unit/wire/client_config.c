@@ -37,9 +37,10 @@ static void refuses(const char *text, const char *words)
 	CU_ASSERT(!config.file && !config.members);
 }
 
-static void there_is_a_folder(void)
+static void make_folder(void)
 {
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	CU_ASSERT_EQUAL_FATAL(chdir(folder), 0);
 	unsetenv("CRATON_CONF");
 }
 
@@ -130,14 +131,25 @@ static void finds_none(const char *words)
 #define AT_HOME ".config/craton/craton.conf"
 #define AT_XDG "xdg/craton/craton.conf"
 
-static void the_first_of_four_places_counts(void)
+/* The system's file and the one in the home folder exist. */
+static void reset_places(void)
 {
 	static char system_file[300];
 	snprintf(system_file, sizeof system_file, "%s", in_folder("system.conf"));
 	config_system_file = system_file;
 	setenv("HOME", folder, 1);
-	setenv("XDG_CONFIG_HOME", in_folder("xdg"), 1);
+	unsetenv("XDG_CONFIG_HOME");
 	CU_ASSERT_EQUAL(file_make_folder(in_folder(".config/craton"), 0700), ERR_OK);
+	write_file("system.conf", "system");
+	write_file(AT_HOME, "home");
+}
+
+static void the_first_of_four_places_counts(void)
+{
+	reset_places();
+	remove(in_folder("system.conf"));
+	remove(in_folder(AT_HOME));
+	setenv("XDG_CONFIG_HOME", in_folder("xdg"), 1);
 	CU_ASSERT_EQUAL(file_make_folder(in_folder("xdg/craton"), 0700), ERR_OK);
 	finds_none("no craton.conf: write ~/.config/craton/craton.conf or /etc/craton/craton.conf, or set CRATON_CONF");
 	write_file("system.conf", "system");
@@ -161,9 +173,7 @@ static void the_first_of_four_places_counts(void)
 static void a_home_that_is_none_is_passed(void)
 {
 	static const char *const homes[] = { "", "/nonexistent", "/dev/null", ".", "relative", "/" };
-	char before[256];
-	CU_ASSERT_PTR_NOT_NULL_FATAL(getcwd(before, sizeof before));
-	CU_ASSERT_EQUAL_FATAL(chdir(folder), 0); /* where "." has one */
+	reset_places(); /* "." is the home folder */
 	for (size_t i = 0; i < sizeof homes / sizeof *homes; i++) {
 		setenv("HOME", homes[i], 1);
 		setenv("XDG_CONFIG_HOME", homes[i], 1);
@@ -173,12 +183,12 @@ static void a_home_that_is_none_is_passed(void)
 	finds("system");
 	unsetenv("XDG_CONFIG_HOME");
 	setenv("HOME", folder, 1);
-	CU_ASSERT_EQUAL_FATAL(chdir(before), 0);
 }
 
 /* With another file's right in its place, too: a link, a folder, a FIFO. */
 static void what_cannot_be_read_is_passed(void)
 {
+	reset_places();
 	remove(in_folder(AT_HOME));
 	CU_ASSERT_EQUAL(symlink("nowhere", in_folder(AT_HOME)), 0);
 	finds("system");
@@ -198,7 +208,7 @@ static void what_cannot_be_read_is_passed(void)
 static void without_descriptors_no_other_file_is_taken(void)
 {
 	struct rlimit before, none;
-	write_file(AT_HOME, "home");
+	reset_places();
 	getrlimit(RLIMIT_NOFILE, &before);
 	none = before;
 	none.rlim_cur = 0;
@@ -211,17 +221,28 @@ static void without_descriptors_no_other_file_is_taken(void)
 
 static void a_mistake_in_the_users_own_file_is_not_passed(void)
 {
+	reset_places();
 	CU_ASSERT_EQUAL(file_write(in_folder(AT_HOME), "[membre a]\n", 11, 0600), ERR_OK);
 	finds_none(AT_HOME ":1: [membre a]: there is no such section");
 	CU_ASSERT_EQUAL(file_write(in_folder(AT_HOME), "", 0, 0600), ERR_OK);
 	finds_none("needs at least 1 section [member NAME]");
 }
 
-/* As root, who may be another user for a while and own files of another. Who isn't has the first half with a file that is closed to its owner. */
+/* The linker puts this in place of geteuid, so that any user's files can be another's. */
+static bool is_another_user;
+
+uid_t __real_geteuid(void);
+uid_t __wrap_geteuid(void);
+uid_t __wrap_geteuid(void)
+{
+	return __real_geteuid() + is_another_user;
+}
+
+/* No file is closed to root, which therefore is another user for a while. */
 static void another_users_home_is_passed_where_it_is_of_no_use(void)
 {
 	bool is_root = geteuid() == 0;
-	write_file(AT_HOME, "home");
+	reset_places();
 	CU_ASSERT_EQUAL(chmod(folder, 0755), 0);
 	CU_ASSERT_EQUAL(chmod(in_folder(is_root ? ".config" : AT_HOME), 0), 0);
 	CU_ASSERT_EQUAL_FATAL(seteuid(is_root ? 65534 : geteuid()), 0);
@@ -229,14 +250,14 @@ static void another_users_home_is_passed_where_it_is_of_no_use(void)
 	CU_ASSERT_EQUAL_FATAL(seteuid(is_root ? 0 : geteuid()), 0);
 	CU_ASSERT_EQUAL(chmod(in_folder(".config"), 0755), 0);
 	CU_ASSERT_EQUAL(chmod(in_folder(AT_HOME), 0644), 0);
-	if (is_root) {
-		CU_ASSERT_EQUAL(chown(in_folder(AT_HOME), 65534, 65534), 0);
-		finds("home");
-		CU_ASSERT_EQUAL(file_write(in_folder(AT_HOME), "[tls]\nauthority=a\ncertificate=b\nkey=c\n[slot]\nid=7\n[member h]\naddress=h:1\n", 73, 0644), ERR_OK);
-		CU_ASSERT_EQUAL(chown(in_folder(AT_HOME), 65534, 65534), 0);
-		finds("system");
-		CU_ASSERT_EQUAL(config.slot, 1); /* nothing of the other file is left */
-	}
+	is_another_user = true;
+	CU_ASSERT_EQUAL(chown(in_folder(AT_HOME), is_root ? 65534 : (uid_t)-1, (gid_t)-1), 0); /* root's files are never foreign */
+	finds("home");
+	CU_ASSERT_EQUAL(file_write(in_folder(AT_HOME), "[tls]\nauthority=a\ncertificate=b\nkey=c\n[slot]\nid=7\n[member h]\naddress=h:1\n", 73, 0644), ERR_OK);
+	CU_ASSERT_EQUAL(chown(in_folder(AT_HOME), is_root ? 65534 : (uid_t)-1, (gid_t)-1), 0);
+	finds("system");
+	CU_ASSERT_EQUAL(config.slot, 1); /* nothing of the other file is left */
+	is_another_user = false;
 	remove(in_folder(AT_HOME));
 }
 
@@ -257,7 +278,7 @@ unsigned long __wrap_getauxval(unsigned long type)
 
 static void a_privileged_program_reads_the_systems_file_only(void)
 {
-	write_file(AT_HOME, "home");
+	reset_places();
 	setenv("CRATON_CONF", in_folder(AT_HOME), 1);
 	is_privileged = true;
 	finds("system");
@@ -307,15 +328,16 @@ static void its_tls_is_that_of_its_files(void)
 	test_authority_destroy(authority);
 }
 
-static void all_is_removed(void)
+static void remove_folder(void)
 {
-	static const char *const left[] = { AT_HOME, ".config/craton", ".config", "xdg/craton", "xdg", "craton.conf", "" };
+	static const char *const left[] = { AT_HOME, ".config/craton", ".config", "xdg/craton", "xdg", "craton.conf", "system.conf" };
 	for (size_t i = 0; i < sizeof left / sizeof *left; i++)
-		CU_ASSERT_EQUAL(remove(in_folder(left[i])), 0);
+		remove(in_folder(left[i]));
+	CU_ASSERT_EQUAL(rmdir(folder), 0);
 }
 
-TESTS("wire/client_config", SAY(there_is_a_folder), SAY(one_member_is_enough), SAY(everything_can_be_said), SAY(a_slot_has_a_number_or_a_label), SAY(a_mistake_is_told),
+TESTS_WITH("wire/client_config", make_folder, remove_folder, SAY(one_member_is_enough), SAY(everything_can_be_said), SAY(a_slot_has_a_number_or_a_label), SAY(a_mistake_is_told),
       SAY(the_first_of_four_places_counts), SAY(a_home_that_is_none_is_passed),
       SAY(what_cannot_be_read_is_passed), SAY(without_descriptors_no_other_file_is_taken), SAY(a_mistake_in_the_users_own_file_is_not_passed),
       SAY(another_users_home_is_passed_where_it_is_of_no_use), SAY(a_privileged_program_reads_the_systems_file_only),
-      SAY(a_time_without_a_unit_is_taken_as_it_always_was), SAY(only_a_written_command_limits_the_wait), SAY(its_tls_is_that_of_its_files), SAY(all_is_removed))
+      SAY(a_time_without_a_unit_is_taken_as_it_always_was), SAY(only_a_written_command_limits_the_wait), SAY(its_tls_is_that_of_its_files))

@@ -1,14 +1,19 @@
+wire_wraps = {
+  'channel': '-Wl,--wrap=geteuid',
+  'client_config': '-Wl,--wrap=secure_getenv,--wrap=getauxval,--wrap=geteuid',
+  'socket': '-Wl,--wrap=getaddrinfo',
+}
 foreach file : ['address', 'attribute_form', 'attributes', 'attributes_native', 'call', 'channel', 'client_config', 'descriptors', 'identity', 'mechanism', 'mechanism_cipher', 'mechanism_derive', 'mechanism_table', 'result_size', 'socket', 'tls', 'tls_files', 'unpack']
   exe = executable('test-wire-' + file, file + '.c', include_directories: top,
-    link_args: file == 'client_config' ? ['-Wl,--wrap=secure_getenv', '-Wl,--wrap=getauxval'] : [],
+    link_args: wire_wraps.get(file, []),
     dependencies: [wire_dep, certificates_support_dep, cunit, threads])
-  test('wire: ' + file, exe, suite: ['unit', 'wire'])
+  test('wire: ' + file, exe, suite: ['unit', 'wire'], timeout: 300)
   if file in ['channel', 'tls', 'tls_files']
     # An application's OpenSSL may be set up in ways that would break or weaken us.
-    test('wire: ' + file + ' in an odd process', exe, suite: ['unit', 'wire'], env: {'OPENSSL_CONF': meson.current_source_dir() / 'odd-openssl.cnf'})
+    test('wire: ' + file + ' in an odd process', exe, suite: ['unit', 'wire'], timeout: 300, env: {'OPENSSL_CONF': meson.current_source_dir() / 'odd-openssl.cnf'})
   endif
 endforeach
 
 # TLS keys change after millions of frames; here they do so all the time.
 test('wire: channel whose keys change', executable('test-wire-rekey', 'channel.c', '../../../wire/channel.c', include_directories: top,
-  c_args: '-DFRAMES_PER_KEY=3', dependencies: [wire_dep, certificates_support_dep, cunit, threads]), suite: ['unit', 'wire'])
+  c_args: '-DFRAMES_PER_KEY=3', link_args: wire_wraps['channel'], dependencies: [wire_dep, certificates_support_dep, cunit, threads]), suite: ['unit', 'wire'], timeout: 300)

@@ -22,16 +22,16 @@ static inline void pair_open_unix(struct pair *pair)
 	int fds[2];
 	*pair = (struct pair){ .listening = -1 };
 	CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
-	CU_ASSERT_EQUAL_FATAL(channel_accept(fds[0], NULL, deadline_in(5000), &pair->a), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(channel_accept(fds[1], NULL, deadline_in(5000), &pair->b), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_accept(fds[0], NULL, deadline_in(PATIENCE_MS), &pair->a), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(channel_accept(fds[1], NULL, deadline_in(PATIENCE_MS), &pair->b), ERR_OK);
 }
 
 static inline void *pair_accept(void *at)
 {
 	struct pair *pair = at;
-	socket_wait(pair->listening, POLLIN, deadline_in(10000));
+	socket_wait(pair->listening, POLLIN, deadline_in(PATIENCE_MS));
 	int fd = accept4(pair->listening, NULL, NULL, SOCK_CLOEXEC);
-	pair->err = channel_accept(fd, pair->server, deadline_in(10000), &pair->b);
+	pair->err = channel_accept(fd, pair->server, deadline_in(PATIENCE_MS), &pair->b);
 	return NULL;
 }
 
@@ -50,8 +50,8 @@ static inline void pair_open_tls(struct pair *pair)
 	CU_ASSERT_EQUAL_FATAL(getsockname(pair->listening, (struct sockaddr *)&name, &size), 0);
 	address.port = (uint16_t)(((uint8_t *)&name)[2] << 8 | ((uint8_t *)&name)[3]);
 	pthread_create(&thread, NULL, pair_accept, pair);
-	enum err err = channel_connect(&address, pair->client, &(struct identity){ IDENTITY_NODE, "a" }, deadline_in(10000), &pair->a);
-	pthread_join(thread, NULL);
+	enum err err = channel_connect(&address, pair->client, &(struct identity){ IDENTITY_NODE, "a" }, deadline_in(PATIENCE_MS), &pair->a);
+	AWAIT_THREAD(thread, NULL);
 	CU_ASSERT_FATAL(err == ERR_OK && pair->err == ERR_OK);
 }
 

@@ -1,7 +1,9 @@
 #include "wire/socket.h"
+#include "tests/support/reserved_port.h"
 #include "wire/channel.h"
 #include "tests/check.h"
 #include <fcntl.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -20,7 +22,7 @@ static struct address unix_address(const char *name)
 	return address;
 }
 
-static void there_is_a_folder(void)
+static void make_folder(void)
 {
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
 }
@@ -33,18 +35,21 @@ static void a_unix_socket_has_its_mode_and_closes_on_exec(void)
 	CU_ASSERT_EQUAL_FATAL(address_listen(&address, 0660, &listening, &complaint), ERR_OK);
 	CU_ASSERT(stat(address.host, &st) == 0 && (st.st_mode & 0777) == 0660);
 	CU_ASSERT(fcntl(listening, F_GETFD) & FD_CLOEXEC);
-	CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(5000), &connected), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(PATIENCE_MS), &connected), ERR_OK);
 	CU_ASSERT(fcntl(connected, F_GETFD) & FD_CLOEXEC);
 	CU_ASSERT(fcntl(connected, F_GETFL) & O_NONBLOCK);
 	close(connected);
-	close(listening); /* and leaves its name behind, as a process that died would */
+	close(listening);
+	unlink(address.host);
 }
 
 static void a_dead_socket_is_replaced_and_a_live_one_is_not(void)
 {
 	struct address address = unix_address("s");
 	int first, second;
-	CU_ASSERT_EQUAL(address_connect(&address, deadline_in(5000), &second), ERR_CLOSED);
+	CU_ASSERT_EQUAL_FATAL(address_listen(&address, 0600, &first, &complaint), ERR_OK);
+	close(first); /* and leaves its name behind, as a process that died would */
+	CU_ASSERT_EQUAL(address_connect(&address, deadline_in(PATIENCE_MS), &second), ERR_CLOSED);
 	CU_ASSERT_EQUAL_FATAL(address_listen(&address, 0600, &first, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(address_listen(&address, 0600, &second, &complaint), ERR_CONFIG);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "another process listens there"));
@@ -75,16 +80,15 @@ static uint16_t port_of(int fd)
 
 static void tcp_listens_and_connects(void)
 {
-	struct address address = { .host = "127.0.0.1" };
+	struct address address = { .host = "127.0.0.1", .port = reserve_port() };
 	int listening, connected, again;
 	CU_ASSERT_EQUAL_FATAL(address_listen(&address, 0, &listening, &complaint), ERR_OK);
-	address.port = port_of(listening);
-	CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(5000), &connected), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(PATIENCE_MS), &connected), ERR_OK);
 	CU_ASSERT_EQUAL(address_listen(&address, 0, &again, &complaint), ERR_CONFIG);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "cannot listen there"));
 	close(connected);
 	close(listening);
-	CU_ASSERT_EQUAL(address_connect(&address, deadline_in(5000), &connected), ERR_CLOSED);
+	CU_ASSERT_EQUAL(address_connect(&address, deadline_in(PATIENCE_MS), &connected), ERR_CLOSED);
 }
 
 static void the_peer_is_known_after_it_has_reset_the_connection(void)
@@ -95,18 +99,28 @@ static void the_peer_is_known_after_it_has_reset_the_connection(void)
 	int listening, connected;
 	CU_ASSERT_EQUAL_FATAL(address_listen(&address, 0, &listening, &complaint), ERR_OK);
 	address.port = port_of(listening);
-	CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(5000), &connected), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(address_connect(&address, deadline_in(PATIENCE_MS), &connected), ERR_OK);
 	uint16_t port = port_of(connected);
-	CU_ASSERT_EQUAL(socket_wait(listening, POLLIN, deadline_in(5000)), ERR_OK);
+	CU_ASSERT_EQUAL(socket_wait(listening, POLLIN, deadline_in(PATIENCE_MS)), ERR_OK);
 	int accepted = accept(listening, NULL, NULL);
 	CU_ASSERT_EQUAL(setsockopt(connected, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
 	close(connected);
-	CU_ASSERT_EQUAL(socket_wait(accepted, POLLIN, deadline_in(5000)), ERR_OK);
+	CU_ASSERT_EQUAL(socket_wait(accepted, POLLIN, deadline_in(PATIENCE_MS)), ERR_OK);
 	CU_ASSERT_FATAL(socket_get_peer(accepted, &peer));
 	CU_ASSERT_EQUAL(ntohs(((struct sockaddr_in *)&peer.name)->sin_port), port);
 	CU_ASSERT_FALSE(socket_get_peer(listening, &peer));
 	close(accepted);
 	close(listening);
+}
+
+/* The linker puts this in place of getaddrinfo, so that no name server is asked. */
+int __real_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **out);
+int __wrap_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **out);
+int __wrap_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **out)
+{
+	struct addrinfo numeric = *hints;
+	numeric.ai_flags |= AI_NUMERICHOST;
+	return __real_getaddrinfo(host, port, &numeric, out);
 }
 
 static void a_host_that_is_none_is_told(void)
@@ -115,7 +129,7 @@ static void a_host_that_is_none_is_told(void)
 	int fd;
 	CU_ASSERT_EQUAL(address_listen(&address, 0, &fd, &complaint), ERR_CONFIG);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "there is no such host"));
-	CU_ASSERT_EQUAL(address_connect(&address, deadline_in(5000), &fd), ERR_CLOSED);
+	CU_ASSERT_EQUAL(address_connect(&address, deadline_in(PATIENCE_MS), &fd), ERR_CLOSED);
 }
 
 /* A listener that doesn't accept: its queue fills up, and then a connect waits no longer than it is told. */
@@ -148,12 +162,12 @@ static void waiting_ends_with_bytes_a_hangup_or_the_deadline(void)
 	CU_ASSERT_EQUAL(socket_wait(fds[0], POLLIN, DEADLINE_NEVER), ERR_CLOSED);
 }
 
-static void all_is_removed(void)
+static void remove_folder(void)
 {
 	CU_ASSERT_EQUAL(rmdir(folder), 0);
 }
 
-TESTS("wire/socket", SAY(there_is_a_folder), SAY(a_unix_socket_has_its_mode_and_closes_on_exec),
+TESTS_WITH("wire/socket", make_folder, remove_folder, SAY(a_unix_socket_has_its_mode_and_closes_on_exec),
       SAY(a_dead_socket_is_replaced_and_a_live_one_is_not), SAY(what_is_no_socket_is_not_removed), SAY(tcp_listens_and_connects),
       SAY(a_host_that_is_none_is_told), SAY(a_full_queue_times_out), SAY(waiting_ends_with_bytes_a_hangup_or_the_deadline),
-      SAY(the_peer_is_known_after_it_has_reset_the_connection), SAY(all_is_removed))
+      SAY(the_peer_is_known_after_it_has_reset_the_connection))

@@ -18,13 +18,13 @@ static struct test_authority *authority;
 static struct complaint complaint;
 static const struct identity node_a = { IDENTITY_NODE, "a" };
 
-static void there_is_an_authority(void)
+static void create_authority(void)
 {
 	authority = test_authority_create();
 	test_authority_issue_identity(authority, "a", &node_a);
 }
 
-static void the_authority_goes(void)
+static void destroy_authority(void)
 {
 	test_authority_destroy(authority);
 }
@@ -42,7 +42,7 @@ struct side {
 static void *shake(void *at)
 {
 	struct side *side = at;
-	side->err = tls_handshake(side->tls, side->is_server, side->fd, side->expected, deadline_in(10000), &side->ssl, &side->peer);
+	side->err = tls_handshake(side->tls, side->is_server, side->fd, side->expected, deadline_in(PATIENCE_MS), &side->ssl, &side->peer);
 	if (side->err != ERR_OK)
 		shutdown(side->fd, SHUT_RDWR); /* as whoever owned the socket would */
 	return NULL;
@@ -59,7 +59,7 @@ static void meet(struct side *client, struct side *server)
 	client->ssl = server->ssl = NULL;
 	pthread_create(&thread, NULL, shake, server);
 	shake(client);
-	pthread_join(thread, NULL);
+	AWAIT_THREAD(thread, NULL);
 }
 
 static void part(struct side *client, struct side *server)
@@ -74,8 +74,7 @@ static enum err read_once(struct side *side, void *data, size_t size, size_t *do
 {
 	short events = 0;
 	enum err err;
-	while ((err = tls_read(side->ssl, data, size, done, &events)) == ERR_OK && !*done)
-		poll(&(struct pollfd){ .fd = side->fd, .events = events }, 1, 10000);
+	AWAIT("bytes or an error", (err = tls_read(side->ssl, data, size, done, &events)) != ERR_OK || *done);
 	return err;
 }
 
@@ -187,7 +186,7 @@ static void a_certificate_that_says_two_names_is_nobody(void)
 	SSL *ssl = SSL_new(context);
 	SSL_set_fd(ssl, fds[0]);
 	CU_ASSERT_EQUAL(SSL_connect(ssl), 1);
-	pthread_join(thread, NULL);
+	AWAIT_THREAD(thread, NULL);
 	CU_ASSERT_EQUAL(server.err, ERR_REFUSED);
 	SSL_free(ssl);
 	SSL_CTX_free(context);
@@ -210,7 +209,7 @@ static enum err greeted_by(int version, bool with_certificate)
 	SSL *ssl = SSL_new(context);
 	SSL_set_fd(ssl, fds[0]);
 	SSL_connect(ssl);
-	pthread_join(thread, NULL);
+	AWAIT_THREAD(thread, NULL);
 	SSL_free(ssl);
 	SSL_CTX_free(context);
 	tls_close(server.ssl);
@@ -238,12 +237,12 @@ static void garbage_is_refused_and_silence_times_out(void)
 	CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
 	CU_ASSERT_EQUAL(tls_handshake(tls, true, fds[0], NULL, deadline_in(50), &ssl, &peer), ERR_TIMEOUT);
 	CU_ASSERT_EQUAL(write(fds[1], "GET / HTTP/1.1\r\n\r\n", 18), 18);
-	CU_ASSERT_EQUAL(tls_handshake(tls, true, fds[0], NULL, deadline_in(10000), &ssl, &peer), ERR_REFUSED);
+	CU_ASSERT_EQUAL(tls_handshake(tls, true, fds[0], NULL, deadline_in(PATIENCE_MS), &ssl, &peer), ERR_REFUSED);
 	close(fds[0]);
 	close(fds[1]);
 	CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
 	close(fds[1]);
-	CU_ASSERT_EQUAL(tls_handshake(tls, true, fds[0], NULL, deadline_in(10000), &ssl, &peer), ERR_CLOSED);
+	CU_ASSERT_EQUAL(tls_handshake(tls, true, fds[0], NULL, deadline_in(PATIENCE_MS), &ssl, &peer), ERR_CLOSED);
 	close(fds[0]);
 	tls_destroy(tls);
 }
@@ -324,9 +323,8 @@ static void what_was_read_anew_holds_for_the_next_connection(void)
 	test_authority_destroy(next);
 }
 
-TESTS("wire/tls", SAY(there_is_an_authority), SAY(both_learn_who_the_other_is), SAY(a_node_of_another_name_is_not_the_one_we_meant),
+TESTS_WITH("wire/tls", create_authority, destroy_authority, SAY(both_learn_who_the_other_is), SAY(a_node_of_another_name_is_not_the_one_we_meant),
       SAY(strangers_are_refused_by_both_sides), SAY(a_client_of_another_authority_hears_that_it_is_not_welcome),
       SAY(a_certificate_that_says_two_names_is_nobody), SAY(nothing_below_1_3_and_nobody_without_a_certificate),
       SAY(garbage_is_refused_and_silence_times_out), SAY(the_threads_error_queue_is_left_alone),
-      SAY(reader_waits_for_the_rest_of_a_record), SAY(what_was_read_anew_holds_for_the_next_connection),
-      SAY(the_authority_goes))
+      SAY(reader_waits_for_the_rest_of_a_record), SAY(what_was_read_anew_holds_for_the_next_connection))

@@ -9,12 +9,12 @@
 static struct test_authority *authority;
 static struct complaint complaint;
 
-static void there_is_an_authority(void)
+static void create_authority(void)
 {
 	authority = test_authority_create();
 }
 
-static void the_authority_goes(void)
+static void destroy_authority(void)
 {
 	test_authority_destroy(authority);
 }
@@ -157,9 +157,9 @@ static void missing_and_empty_files_are_told(void)
 	refuses("empty", NULL, "holds no certificate");
 }
 
-TESTS("wire/tls files", SAY(there_is_an_authority), SAY(a_good_certificate_is_loaded), SAY(a_certificate_may_be_its_own_authority),
+TESTS_WITH("wire/tls files", create_authority, destroy_authority, SAY(a_good_certificate_is_loaded), SAY(a_certificate_may_be_its_own_authority),
       SAY(somebody_elses_certificate_is_refused),
       SAY(a_certificate_must_say_who_it_is_exactly_once), SAY(a_certificate_out_of_its_dates_is_refused),
       SAY(a_certificate_must_be_good_for_what_its_owner_does),
       SAY(a_key_that_is_not_its_own_or_not_its_own_alone_is_refused), SAY(a_certificate_of_another_authority_is_refused),
-      SAY(missing_and_empty_files_are_told), SAY(the_authority_goes))
+      SAY(missing_and_empty_files_are_told))
