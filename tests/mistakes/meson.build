@@ -10,18 +10,27 @@ foreach file, link_args : {
   'credentials': [],
   'gate_members': [],
   'object_access': [],
+  'object_end': [],
   'permissions': '-Wl,--wrap=audit_answer',
 }
   test('node: ' + file, executable('test-node-' + file, '../unit/node' / file + '.c', '../unit/node/asks.c', '../unit/node/key_asks.c', include_directories: top,
-    dependencies: node_house_fake_dep, link_args: link_args), suite: ['unit', 'node'], timeout: 120)
+    dependencies: node_house_fake_dep, link_args: link_args), suite: ['unit', 'node'], timeout: 300)
 endforeach
-test('raft: driver_quorum', executable('test-raft-driver_quorum', '../unit/raft/driver_quorum.c', link_with: driver_support, dependencies: [raft_dep, cunit]),
-  suite: ['unit', 'raft'], timeout: 120)
+foreach file : ['credentials_closed', 'pin']
+  test('node: ' + file, executable('test-node-' + file, '../unit/node' / file + '.c', '../unit/node/pin_asks.c', include_directories: top,
+    dependencies: node_house_fake_dep), suite: ['unit', 'node'], timeout: 300)
+endforeach
+foreach file : ['driver_quorum', 'driver_safety']
+  test('raft: ' + file, executable('test-raft-' + file, '../unit/raft' / file + '.c', link_with: driver_support, dependencies: [raft_dep, cunit]),
+    suite: ['unit', 'raft'], timeout: 300)
+endforeach
+test('wire: certificate_names', executable('test-wire-certificate_names', '../unit/wire/certificate_names.c', include_directories: top,
+  dependencies: [wire_dep, cunit]), suite: ['unit', 'wire'])
 test('raft: log_rows', executable('test-raft-log_rows', '../unit/raft/log_rows.c', '../unit/raft/log_fixture.c', dependencies: [raft_dep, cunit]),
-  suite: ['unit', 'raft'], timeout: 120)
+  suite: ['unit', 'raft'], timeout: 300)
 test('raft: peer_access', executable('test-raft-peer_access', '../unit/raft/peer_access.c', dependencies: [raft_dep, certificates_support_dep, cunit]),
-  suite: ['unit', 'raft'], timeout: 120)
+  suite: ['unit', 'raft'], timeout: 300)
 test('wire: wiping', executable('test-wire-wiping', '../unit/wire/wiping.c', include_directories: top, dependencies: [wire_dep, certificates_support_dep, cunit, threads],
-  link_args: '-Wl,--wrap=free,--wrap=munmap,--wrap=mlock,--wrap=madvise'), suite: ['unit', 'wire'], timeout: 120)
+  link_args: '-Wl,--wrap=free,--wrap=munmap,--wrap=mlock,--wrap=madvise'), suite: ['unit', 'wire'], timeout: 300)
 test('base: secret_owner', executable('test-base-secret_owner', '../unit/base/secret_owner.c', include_directories: top, dependencies: [base_dep, cunit],
   link_args: '-Wl,--wrap=fstat64'), suite: ['unit', 'base'])

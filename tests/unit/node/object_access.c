@@ -303,6 +303,49 @@ static void key_that_always_authenticates_needs_the_pin_to_sign_or_decrypt(void)
 	reply_free(pair);
 }
 
+static size_t count_found(const Craton__Find *body)
+{
+	Craton__Find search = *body;
+	REQUEST(FIND, find, search);
+	Craton__Reply *reply = talk_ask(&talk, &request);
+	CU_ASSERT_EQUAL_FATAL(reply->body_case, CRATON__REPLY__BODY_FIND);
+	size_t count = reply->find->n_list;
+	reply_free(reply);
+	return count;
+}
+
+static void continued_search_finds_a_private_key_for_its_user_only(void)
+{
+	struct id lowest = { .bytes[ID_SIZE - 1] = 1 };
+	Craton__Find body = CRATON__FIND__INIT;
+	body.after = (ProtobufCBinaryData){ ID_SIZE, lowest.bytes };
+	begin();
+	generate_token_key("private");
+	CU_ASSERT_EQUAL(count_found(&body), 1);
+	log_out();
+	CU_ASSERT_EQUAL(count_found(&body), 0);
+	begin();
+	CU_ASSERT_EQUAL(count_found(&body), 0);
+}
+
+static void unwrapping_needs_its_own_attribute(void)
+{
+	begin();
+	struct key key = wrapping_key(), target = loose_key(false);
+	Craton__Reply *blob = wrap(&key.ref, &target.ref);
+	struct key only_unwraps = { copy(&key.ref, FLAGS({ CKA_WRAP, false })), CRATON__OBJECT_REF__INIT };
+	struct key only_wraps = { copy(&key.ref, FLAGS({ CKA_UNWRAP, false })), CRATON__OBJECT_REF__INIT };
+	only_unwraps.ref = made_in(only_unwraps.reply);
+	only_wraps.ref = made_in(only_wraps.reply);
+	CU_ASSERT_EQUAL(rv_of(unwrap(&only_unwraps.ref, &blob->crypt->data, NULL, 0)), CKR_OK);
+	CU_ASSERT_EQUAL(rv_of(unwrap(&only_wraps.ref, &blob->crypt->data, NULL, 0)), CKR_KEY_FUNCTION_NOT_PERMITTED);
+	reply_free(only_wraps.reply);
+	reply_free(only_unwraps.reply);
+	reply_free(blob);
+	reply_free(target.reply);
+	reply_free(key.reply);
+}
+
 static void start_node(void)
 {
 	begin();
@@ -321,4 +364,6 @@ TESTS_WITH("node: object_access", start_node, stop_node,
 	SAY(session_key_is_refused_under_another_id),
 	SAY(destroyed_key_cannot_be_carried_back),
 	SAY(operation_in_parts_does_not_go_on_with_the_login_of_another_slot),
-	SAY(key_that_always_authenticates_needs_the_pin_to_sign_or_decrypt))
+	SAY(key_that_always_authenticates_needs_the_pin_to_sign_or_decrypt),
+	SAY(continued_search_finds_a_private_key_for_its_user_only),
+	SAY(unwrapping_needs_its_own_attribute))

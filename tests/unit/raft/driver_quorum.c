@@ -4,8 +4,8 @@
 
 #define LEARNER 9
 
-/* Node 1 leads voters 1 to `voters` and one learner; all have its log. */
-static struct fake_world *start_leader(unsigned voters)
+/* Node 1 stands for election among voters 1 to `voters` and one learner. */
+static struct fake_world *start_candidate(unsigned voters)
 {
 	struct fake_world *world = calloc(1, sizeof *world);
 	struct saved_state saved = fake_saved(voters, 1, 0, 1);
@@ -13,12 +13,22 @@ static struct fake_world *start_leader(unsigned voters)
 	saved.entries[0] = fake_configuration(1, voters, LEARNER);
 	CU_ASSERT_EQUAL_FATAL(fake_start(world, &saved, 0), ERR_OK);
 	fake_pass(world, 2500);
-	for (unsigned round = 0; round < 2; round++) {
-		for (uint64_t from = 2; from <= voters / 2 + 1; from++) {
-			struct message vote = { .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = { .granted = true, .pre_vote = round == 0 } };
-			fake_receive(world, from, &vote);
-		}
-	}
+	return world;
+}
+
+/* The pre-votes, and then the votes. */
+static void give_votes(struct fake_world *world, uint64_t first, uint64_t last)
+{
+	for (unsigned round = 0; round < 2; round++)
+		for (uint64_t from = first; from <= last; from++)
+			fake_receive(world, from, &(struct message){ .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = { .granted = true, .pre_vote = round == 0 } });
+}
+
+/* All nodes have its log. */
+static struct fake_world *start_leader(unsigned voters)
+{
+	struct fake_world *world = start_candidate(voters);
+	give_votes(world, 2, voters / 2 + 1);
 	CU_ASSERT_TRUE_FATAL(driver_leads(world->driver));
 	fake_followers_agree(world, LEARNER);
 	return world;
@@ -196,6 +206,29 @@ static void leader_starts_no_round_for_a_node_outside_its_configuration(void)
 	fake_destroy(world);
 }
 
+static void vote_of_a_learner_does_not_count(void)
+{
+	struct fake_world *world = start_candidate(3);
+	give_votes(world, LEARNER, LEARNER);
+	CU_ASSERT_FALSE(driver_leads(world->driver));
+	give_votes(world, 2, 2);
+	CU_ASSERT_TRUE(driver_leads(world->driver));
+	fake_destroy(world);
+}
+
+static void removal_is_refused_if_only_a_learner_would_make_up_the_majority(void)
+{
+	struct fake_world *world = start_leader(3);
+	for (unsigned i = 0; i < 4; i++) {
+		fake_pass(world, CONTACT_MS / 2);
+		acknowledge_log(world, 2);
+		acknowledge_log(world, LEARNER);
+	}
+	driver_remove(world->driver, world->now, 5, world->now.ms + 60000, 2);
+	CU_ASSERT_TRUE(fake_was_refused(world, ERR_REFUSED, "no majority"));
+	fake_destroy(world);
+}
+
 TESTS("raft: driver_quorum",
 	SAY(entry_is_applied_only_with_more_than_half_of_the_voters),
 	SAY(read_is_confirmed_only_by_more_than_half_of_the_voters),
@@ -207,4 +240,6 @@ TESTS("raft: driver_quorum",
 	SAY(demoted_node_does_not_vote_in_an_earlier_term),
 	SAY(vote_within_a_known_term_is_saved),
 	SAY(node_cannot_request_a_vote_for_another),
-	SAY(leader_starts_no_round_for_a_node_outside_its_configuration))
+	SAY(leader_starts_no_round_for_a_node_outside_its_configuration),
+	SAY(vote_of_a_learner_does_not_count),
+	SAY(removal_is_refused_if_only_a_learner_would_make_up_the_majority))

@@ -218,6 +218,13 @@ static void node_of_another_era_or_of_a_copy_is_refused(void)
 	check_is_refused_by(&callee);
 }
 
+/* The keys of a connection depend on it, so that its frames cannot be replayed on another. */
+static void each_hello_has_a_new_nonce(void)
+{
+	struct link_hello first = link_hello_make(1, 2), second = link_hello_make(1, 2);
+	CU_ASSERT_NOT_EQUAL(memcmp(first.nonce, second.nonce, sizeof first.nonce), 0);
+}
+
 static void create_credentials(void)
 {
 	authority = test_authority_create();
@@ -252,4 +259,5 @@ TESTS_WITH("raft: peer_access", create_credentials, destroy_credentials,
 	SAY(node_with_another_secret_is_refused),
 	SAY(node_without_access_is_refused_on_both_ends),
 	SAY(node_with_another_state_folder_is_refused_on_both_ends),
-	SAY(node_of_another_era_or_of_a_copy_is_refused))
+	SAY(node_of_another_era_or_of_a_copy_is_refused),
+	SAY(each_hello_has_a_new_nonce))

@@ -1,0 +1,89 @@
+/* While the version gate is closed, a change of PIN ends all logins of its slot. Only the retry of that very change may come with its old ticket. */
+#include "tests/unit/node/pin_asks.h"
+
+static Craton__Fault send_init_pin(struct talk *from)
+{
+	Craton__Fault fault;
+	Craton__InitPin body = CRATON__INIT_PIN__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	body.pin = bytes(USER_PIN);
+	request.body_case = CRATON__REQUEST__BODY_INIT_PIN;
+	request.init_pin = &body;
+	talk_rv(from, &request, &fault);
+	return fault;
+}
+
+/* Leaves `talk` with the ticket that the change has ended, and with the change's request id. */
+static void change_pin_and_lose_the_reply(void)
+{
+	begin();
+	CU_ASSERT_EQUAL_FATAL(talk_login(&talk, SO, SO_PIN), CKR_OK);
+	CU_ASSERT_EQUAL(send_init_pin(&talk), CRATON__FAULT__FAULT_NONE);
+	talk.keep_request = true;
+}
+
+static void retry_does_not_make_the_old_ticket_valid_for_other_requests(void)
+{
+	change_pin_and_lose_the_reply();
+	CU_ASSERT_EQUAL(send_init_pin(&talk), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_EQUAL(ticket_fault(), CRATON__FAULT__FAULT_TICKET);
+}
+
+static void old_ticket_is_refused_for_a_new_change_of_pin(void)
+{
+	change_pin_and_lose_the_reply();
+	talk.keep_request = false;
+	CU_ASSERT_EQUAL(send_init_pin(&talk), CRATON__FAULT__FAULT_TICKET);
+}
+
+static void retry_is_refused_after_a_later_change_of_pin(void)
+{
+	change_pin_and_lose_the_reply();
+	struct talk other = talk;
+	other.keep_request = false;
+	CU_ASSERT_EQUAL_FATAL(talk_login(&other, SO, SO_PIN), CKR_OK);
+	CU_ASSERT_EQUAL(send_init_pin(&other), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_EQUAL(send_init_pin(&talk), CRATON__FAULT__FAULT_TICKET);
+}
+
+/* A node of the first release has no other key to check it with. */
+static void ticket_is_made_with_the_key_from_the_clusters_secret(void)
+{
+	struct ticket ticket;
+	begin();
+	CU_ASSERT_EQUAL_FATAL(talk_login(&talk, USER, USER_PIN), CKR_OK);
+	CU_ASSERT_EQUAL(ticket_check(house.node->ticket_key, &talk.client.identity, talk.ticket, TICKET_SIZE, &ticket), ERR_OK);
+}
+
+/* A node of the first release would stop at its event. */
+static void logout_of_all_clients_is_refused(void)
+{
+	Craton__Fault fault;
+	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	begin();
+	body.slot = talk.slot;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_LOGOUT;
+	request.slot_logout = &body;
+	talk_rv(&talk, &request, &fault);
+	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_REFUSED);
+}
+
+static void start_node(void)
+{
+	fake_keep_gate_closed();
+	house_keep_gate_closed();
+	begin();
+}
+
+static void stop_node(void)
+{
+	house_close(&house);
+}
+
+TESTS_WITH("node: credentials_closed", start_node, stop_node,
+	SAY(retry_does_not_make_the_old_ticket_valid_for_other_requests),
+	SAY(old_ticket_is_refused_for_a_new_change_of_pin),
+	SAY(retry_is_refused_after_a_later_change_of_pin),
+	SAY(ticket_is_made_with_the_key_from_the_clusters_secret),
+	SAY(logout_of_all_clients_is_refused))
