@@ -52,7 +52,7 @@ run_tests() {
 
 # configure_clang FOLDER MESON-OPTIONS...: without optimisation, for these tests spend most of their time in libraries.
 configure_clang() {
-	[[ -f $1/build.ninja ]] || CC=clang CC_LD=lld meson setup "$1" -Doptimization=0 -Db_lundef=false "${@:2}"
+	[[ -f $1/build.ninja ]] || CC=clang CC_LD=lld meson setup "$1" -Doptimization=0 -Db_lundef=false "${@:2}" 2>&1 | tail -n 20
 }
 
 # AddressSanitizer, UndefinedBehaviorSanitizer and libFuzzer.

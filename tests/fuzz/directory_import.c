@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "store/transfer.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/support/memory_folder.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -30,7 +31,7 @@ static void clean_up(void)
 
 static void set_up(void)
 {
-	snprintf(folder, sizeof folder, "%s/craton-fuzz-XXXXXX", access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
+	snprintf(folder, sizeof folder, "%s/craton-fuzz-XXXXXX", memory_folder_choose());
 	key = secret_create("thirty-two bytes for the fuzzer.", 32);
 	log_to_stderr(LOG_ERROR_LINE);
 	if (!mkdtemp(folder) || !key)

@@ -1,5 +1,6 @@
 /* A folder of a test's own, gone at its end, and files in it. */
 #pragma once
+#include "tests/support/memory_folder.h"
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdbool.h>
@@ -30,10 +31,7 @@ static inline void scratch_make(struct scratch *scratch)
 /* For what is written thousands of times: in memory where that can be had. */
 static inline void scratch_make_in_memory(struct scratch *scratch)
 {
-	if (access("/dev/shm", W_OK) == 0)
-		scratch_make_in(scratch, "/dev/shm");
-	else
-		scratch_make(scratch);
+	scratch_make_in(scratch, memory_folder_choose());
 }
 
 static inline int scratch_remove_one(const char *path, const struct stat *about, int type, struct FTW *place)

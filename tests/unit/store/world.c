@@ -1,5 +1,6 @@
 #include "tests/unit/store/world.h"
 #include "base/digest.h"
+#include "tests/support/memory_folder.h"
 #include <assert.h>
 #include <dirent.h>
 #include <stdio.h>
@@ -16,7 +17,7 @@ static void begin(struct world *world, const char *secret)
 {
 	*world = (struct world){ .time_ms = 1700000000000 };
 	/* In memory where that may be: thousands of directories are opened, and none has to outlive the machine. */
-	snprintf(world->folder, sizeof world->folder, "%s/craton-store-XXXXXX", access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
+	snprintf(world->folder, sizeof world->folder, "%s/craton-store-XXXXXX", memory_folder_choose());
 	bool made = mkdtemp(world->folder) != NULL;
 	assert(made);
 	world->key = secret_create(secret, 32);
