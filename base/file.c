@@ -131,11 +131,20 @@ void file_sweep(const char *path)
 	free(folder);
 }
 
+/* Through "..", which is right for any spelling of the path. A parent that may not be read, or whose file system syncs no folders, is no error. */
+static bool sync_parent(const char *folder)
+{
+	char *entry = file_path(folder, "../.");
+	bool synced = entry && (sync_folder_of(entry) || errno == EACCES || errno == EINVAL || errno == EROFS);
+	free(entry);
+	return synced;
+}
+
 static bool make_one(const char *path, unsigned mode)
 {
 	struct stat st;
 	if (mkdir(path, (mode_t)mode) == 0)
-		return true;
+		return sync_parent(path);
 	if (stat(path, &st) < 0)
 		return false;
 	if (!S_ISDIR(st.st_mode))
@@ -154,7 +163,8 @@ enum err file_make_folder(const char *path, unsigned mode)
 		made = make_one(copy, mode);
 		*slash = '/';
 	}
-	made = made && make_one(copy, mode);
+	/* Also for a folder that exists: the process that created it may not have synced its name. */
+	made = made && make_one(copy, mode) && sync_parent(copy);
 	free(copy);
 	return made ? ERR_OK : ERR_IO;
 }

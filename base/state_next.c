@@ -105,7 +105,7 @@ static bool move_folder(int folder, const char *name, int depth, int to)
 	if (mkdirat(to, name, 0700) != 0 && errno != EEXIST)
 		return false;
 	int target = open_folder_at(to, name);
-	bool is_moved = target >= 0 && visit(open_folder_at(folder, name), depth, move_entry, target) && fsync(target) == 0;
+	bool is_moved = target >= 0 && visit(open_folder_at(folder, name), depth, move_entry, target) && fsync(target) == 0 && fsync(to) == 0;
 	if (target >= 0)
 		close(target);
 	return is_moved && unlinkat(folder, name, AT_REMOVEDIR) == 0;
@@ -116,9 +116,11 @@ static bool move_entry(int folder, const char *name, int depth, int to)
 	return is_folder_at(folder, name) ? move_folder(folder, name, depth, to) : renameat(folder, name, to, name) == 0;
 }
 
-/* The outdated files go for good before a new one comes. */
+/* The adoption is durable before an outdated file goes, also if its process was killed. The outdated files go for good before a new one comes. */
 static bool move_in(int folder)
 {
+	if (fsync(folder) != 0)
+		return false;
 	for (size_t i = 0; i < sizeof outdated / sizeof *outdated; i++)
 		if (unlinkat(folder, outdated[i], 0) != 0 && errno != ENOENT)
 			return false;
@@ -160,8 +162,6 @@ enum err state_next_adopt(const char *folder, struct complaint *complaint)
 	int fd = open_state_folder(folder);
 	bool is_adopted = fd >= 0 && is_complete(fd) && force_entry(fd, NEXT_FOLDER, FOLDERS_DEPTH_MAX, 0) && renameat(fd, NEXT_FOLDER, fd, ADOPTED_FOLDER) == 0;
 	enum err err = is_adopted ? ERR_OK : complain(complaint, ERR_IO, "%s/" NEXT_FOLDER ": cannot be adopted: %s", folder, strerror(errno));
-	if (err == ERR_OK && fsync(fd) != 0)
-		err = complain(complaint, ERR_IO, "%s: cannot be flushed to disk: %s", folder, strerror(errno));
 	if (err == ERR_OK)
 		err = finish(folder, fd, complaint);
 	if (fd >= 0)
