@@ -96,6 +96,20 @@ enum err log_table_make(const char *path, const struct chain *chain, struct log_
 	return open_file(path, chain, true, out, complaint);
 }
 
+/* A process that was killed before its sync leaves a commit in the WAL that is readable but not durable. */
+static enum err sync_wal(struct log_table *table, struct complaint *complaint)
+{
+	sqlite3_file *wal = NULL;
+	int result = sqlite3_file_control(table->db, "main", SQLITE_FCNTL_JOURNAL_POINTER, (void *)&wal);
+	if (result == SQLITE_OK && wal && wal->pMethods)
+		result = wal->pMethods->xSync(wal, SQLITE_SYNC_NORMAL);
+	if (result == SQLITE_OK)
+		return ERR_OK;
+	enum err err = complain(complaint, ERR_IO, "%s-wal cannot be flushed to disk: %s", table->path, strerror(errno));
+	log_table_close(table);
+	return err;
+}
+
 enum err log_table_open(const char *path, const struct chain *chain, struct log_table *out,
                         struct complaint *complaint)
 {
@@ -107,7 +121,8 @@ enum err log_table_open(const char *path, const struct chain *chain, struct log_
 		return complain(complaint, ERR_IO, "%s cannot be opened: %s", path, strerror(errno));
 	if (about.st_size == 0) /* SQLite would take it for a new one */
 		return complain_of_damage(complaint, path, "empty");
-	return open_file(path, chain, false, out, complaint);
+	enum err err = open_file(path, chain, false, out, complaint);
+	return err == ERR_OK ? sync_wal(out, complaint) : err;
 }
 
 void log_table_close(struct log_table *table)
