@@ -8,6 +8,7 @@ import re
 import select
 import shutil
 import signal
+import socket
 import subprocess
 import time
 
@@ -37,6 +38,17 @@ def write(path, text):
     os.rename(path + ".new", path)
 
 
+def reserve_ports(folder):
+    """Sockets that keep the ports of a stopped `craton dev` cluster from other tests, as in tests/support/reserved_port.h."""
+    reservations = []
+    with open(folder + "/dev.conf") as file:
+        for port in re.findall(r"(?m)^(?:peer|client)_port = (\d+)", file.read()):
+            reservations.append(socket.socket())
+            reservations[-1].setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            reservations[-1].bind(("127.0.0.1", int(port)))
+    return reservations
+
+
 def ask(program, conf, *words):
     return subprocess.Popen([program, "-c", conf, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
@@ -55,6 +67,7 @@ class Node:
         self.name, self.folder, self.inside = name, folder, inside
         self.cratond, self.craton = build + "/cratond", build + "/craton"
         self.process, self.ending, self.environment = None, None, {}     # ending: readable once the process has ended
+        self.disk = None     # its state folder, if that can lose power (faults_power.py)
         self.is_wanted = False     # to run: while it is, it may not end
         self.status_to_come = None     # what it has to end with, now that it was told to; None: whatever it is
 
@@ -149,6 +162,7 @@ class Cluster:
         conf.read(self.folder + "/dev.conf")
         self.names = [section.split()[1] for section in conf.sections() if section.startswith("node ")]
         ports = {name: conf["node " + name] for name in self.names}
+        self.reservations = [] if self.network else reserve_ports(self.folder)
         for name in self.names:
             shutil.rmtree("%s/%s/state" % (self.folder, name))
             os.mkdir("%s/%s/state" % (self.folder, name), 0o700)

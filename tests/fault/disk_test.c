@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -43,15 +42,12 @@ static int open_one(const char *name)
 static void start(void)
 {
 	char path[256];
-	if (file < 0) {
-		folder = getenv("CRATON_DISK_FOLDER");
-		path_of("a", path);
-		CU_ASSERT_FATAL(mkdir(path, 0700) == 0);
-		file = open_one("a/file");
-		other = open_one("a/other");
-		outside = open_one("../outside");
-	}
-	order("");
+	folder = getenv("CRATON_DISK_FOLDER");
+	path_of("a", path);
+	CU_ASSERT_FATAL(mkdir(path, 0700) == 0);
+	file = open_one("a/file");
+	other = open_one("a/other");
+	outside = open_one("../outside");
 }
 
 /* What each deed on a file gives: 0 or an errno. */
@@ -74,13 +70,13 @@ static int writes(int fd)
 
 static void without_orders_the_disk_is_itself(void)
 {
-	start();
+	order("");
 	CU_ASSERT(syncs(file) == 0 && writes(file) == 0);
 }
 
 static void a_deed_fails_as_ordered_until_it_is_taken_back(void)
 {
-	start();
+	order("");
 	order("fsync_error = yes\n");
 	CU_ASSERT(syncs(file) == EIO && writes(file) == 0);
 	order("write_error = ENOSPC\n");
@@ -94,7 +90,7 @@ static void a_deed_fails_as_ordered_until_it_is_taken_back(void)
 static void what_fails_has_written_nothing(void)
 {
 	struct stat status;
-	start();
+	order("");
 	CU_ASSERT(ftruncate(file, 0) == 0);
 	order("write_error = yes\n");
 	CU_ASSERT(writes(file) == EIO);
@@ -103,7 +99,7 @@ static void what_fails_has_written_nothing(void)
 
 static void only_the_named_files_below_the_folder_are_concerned(void)
 {
-	start();
+	order("");
 	order("fsync_error = yes\nwrite_error = yes\n");
 	CU_ASSERT(syncs(outside) == 0 && writes(outside) == 0);
 	CU_ASSERT(syncs(other) == EIO);
@@ -121,7 +117,7 @@ static off_t times_met(void)
 
 static void each_order_that_strikes_is_told_once(void)
 {
-	start();
+	order("");
 	off_t before = times_met();
 	order("fsync_us = 1\n");
 	CU_ASSERT(writes(file) == 0 && syncs(outside) == 0 && times_met() == before);
@@ -135,7 +131,7 @@ static void each_order_that_strikes_is_told_once(void)
 static void a_slow_disk_takes_its_time(void)
 {
 	struct timespec begin, end;
-	start();
+	order("");
 	order("fsync_us = 30000\n");
 	clock_gettime(CLOCK_MONOTONIC, &begin);
 	CU_ASSERT(fsync(file) == 0);
@@ -155,13 +151,15 @@ static void *sync_once(void *nothing)
 static void a_hung_disk_goes_on_when_that_is_taken_back(void)
 {
 	pthread_t thread;
-	start();
+	order("");
+	off_t before = times_met();
 	order("fsync_us = 3600000000\n");
 	CU_ASSERT_FATAL(pthread_create(&thread, NULL, sync_once, NULL) == 0);
+	AWAIT("the sync to hang", times_met() > before);
 	CU_ASSERT(writes(file) == 0 && fsync(outside) == 0 && !atomic_load(&is_through));
 	order("");
+	AWAIT("the sync to return", atomic_load(&is_through));
 	pthread_join(thread, NULL);
-	CU_ASSERT(atomic_load(&is_through));
 }
 
 static int remove_one(const char *path, const struct stat *info, int kind, struct FTW *at)
@@ -177,7 +175,7 @@ static int run_stories(void)
 		SAY(a_deed_fails_as_ordered_until_it_is_taken_back), SAY(what_fails_has_written_nothing),
 		SAY(only_the_named_files_below_the_folder_are_concerned), SAY(each_order_that_strikes_is_told_once),
 		SAY(a_slow_disk_takes_its_time), SAY(a_hung_disk_goes_on_when_that_is_taken_back) };
-	return check_run(&(struct check_program){ "disk", .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
+	return check_run(&(struct check_program){ "disk", .set_up = start, .cases = sentences, .case_count = sizeof sentences / sizeof *sentences });
 }
 
 int main(int argc, char **argv)

@@ -3,8 +3,10 @@ import glob
 import os
 import shutil
 import subprocess
+import tempfile
 
 from cluster import Unable, write
+from faults_power import UNSUPPORTED, Disk
 
 STATE_SIZE = "128m"    # of the small file system a state folder is on
 # Applications wait for members to be back when all are lost (preset: they don't), and for a majority, however busy the machine is.
@@ -19,12 +21,12 @@ MONOTONIC_IS_TRUE = {"FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTO
 class Equipment:
     def __init__(self, build, why_not_apart):
         self.token_module, self.disk_library = build + "/tests/fault/fault-token.so", build + "/tests/fault/libfault-disk.so"
-        self.relay = build + "/tests/fault/relay"
+        self.build, self.relay = build, build + "/tests/fault/relay"
         self.clock_library = next(iter(glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")), None)
-        for path in (self.token_module, self.disk_library, self.relay):
+        for path in (self.token_module, self.disk_library, self.relay, build + "/tests/fault/power"):
             if not os.path.exists(path):
                 raise Unable("not built: " + path)
-        self.why_not = why_not(why_not_apart, lacking_programs("ip", "nft", "ss"), self.clock_library)
+        self.why_not = why_not(why_not_apart, lacking_programs("ip", "nft", "ss"), self.clock_library, why_no_power(build))
         self.there = {name for name, why in self.why_not.items() if why is None}
 
     def where(self):
@@ -44,6 +46,10 @@ class Equipment:
     def equip_host(self, node, needs):
         if "space" in needs:
             subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=0700,size=" + STATE_SIZE, "tmpfs", node.path("state")], check=True)
+        if "power" in needs:
+            node.disk = Disk(self.build, node.path("state"))
+            if not node.disk.begin():
+                raise Unable("%s: %s" % (node.disk.root, UNSUPPORTED))
         self.preload(node, needs)
 
     def preload(self, node, needs):
@@ -52,17 +58,26 @@ class Equipment:
             libraries.append(self.clock_library)
             write(node.path("clock"), "+0\n")
             node.environment.update(FAKETIME_TIMESTAMP_FILE=node.path("clock"), FAKETIME_CACHE_DURATION="1", **MONOTONIC_IS_TRUE)
-        if "disk" in needs:
+        if needs & {"disk", "power"}:
             libraries.append(self.disk_library)
+        if "power" in needs:
+            node.environment.update(CRATON_DISK_POWER=node.disk.root)
+        if "disk" in needs:
             write(node.path("disk.control"), "")
             node.environment.update(CRATON_DISK_CONTROL=node.path("disk.control"), CRATON_DISK_FOLDER=node.path("state"))
         if libraries:
             node.environment["LD_PRELOAD"] = ":".join(libraries)
 
 
-def why_not(apart, missing_programs, clock_library):
+def why_no_power(build):
+    with tempfile.TemporaryDirectory() as folder:
+        os.mkdir(folder + "/disk")
+        return None if Disk(build, folder + "/disk").begin() else UNSUPPORTED
+
+
+def why_not(apart, missing_programs, clock_library, no_power=None):
     """What faults may need: None, or what is in the way of it."""
-    return {"network": missing_programs or apart, "space": apart, "token": None, "disk": None, "wait": None,
+    return {"network": missing_programs or apart, "space": apart, "token": None, "disk": None, "power": no_power, "wait": None,
             "clock": None if clock_library else NOT_INSTALLED + "libfaketime"}
 
 

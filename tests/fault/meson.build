@@ -6,19 +6,21 @@ fault_token = shared_module('fault-token', 'token/module.c', 'token/faults.c', '
   include_directories: top, dependencies: [p11kit_header, inih, threads, cc.find_library('dl')],
   c_args: ['-DSOFTHSM_MODULE="' + softhsm + '"', fault_apart], link_args: fault_apart)
 test('fault: token', executable('test-fault-token', 'token_test.c', include_directories: top,
-  dependencies: [softhsm_support_dep, cunit, threads, cc.find_library('dl')]), suite: 'fault', depends: fault_token,
+  dependencies: [softhsm_support_dep, cunit, threads, cc.find_library('dl')]), suite: ['soak', 'fault'], depends: fault_token,
   env: ['FAULT_TOKEN=' + fault_token.full_path()])
-# For LD_PRELOAD: a disk that is slow, full or broken on command (disk/disk.c).
-fault_disk = shared_library('fault-disk', 'disk/disk.c', 'control.c', include_directories: top, dependencies: [inih, threads, cc.find_library('dl')],
-  c_args: fault_apart, link_args: fault_apart)
-test('fault: disk', executable('test-fault-disk', 'disk_test.c', include_directories: top, dependencies: [cunit, threads]), suite: 'fault',
+# For LD_PRELOAD: a disk that is slow, full or broken on command (disk/disk.c), or that loses power (disk/power.h).
+fault_power_sources = files('disk/power_sync.c', 'disk/power_fail.c')
+fault_disk = shared_library('fault-disk', 'disk/disk.c', 'disk/power_sync.c', 'control.c', include_directories: top,
+  dependencies: [inih, threads, cc.find_library('dl')], c_args: fault_apart, link_args: fault_apart)
+fault_power = executable('power', 'disk/power_program.c', fault_power_sources, include_directories: top)
+test('fault: disk', executable('test-fault-disk', 'disk_test.c', include_directories: top, dependencies: [cunit, threads]), suite: ['soak', 'fault'],
   depends: fault_disk, env: ['FAULT_DISK=' + fault_disk.full_path(), 'ASAN_OPTIONS=verify_asan_link_order=0'])
 # The application under load that writes down all it asks and is told (client.c).
 fault_client = executable('fault-client', 'client.c', 'client_board.c', 'client_loads.c', 'client_objects.c', 'client_parts.c',
   'client_reference.c', 'client_use.c', 'history.c', '../conformance/names.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, crypto, threads, cunit.partial_dependency(includes: true, compile_args: true), cc.find_library('dl')])
 test('fault: history', executable('test-fault-history', 'history_test.c', 'history.c', 'client_board.c', '../conformance/names.c',
-  include_directories: top, dependencies: [p11kit_header, cunit]), suite: 'fault')
+  include_directories: top, dependencies: [p11kit_header, cunit]), suite: ['soak', 'fault'])
 # Real clusters under load, and what is done to them (run). They take long and wait mostly, at this pace: so they begin first, and the
 # other suites have what is left of the processors.
 fault_relay = executable('relay', 'relay.c')
@@ -27,27 +29,27 @@ fault_kinds = ['token-hang', 'token-stuck', 'token-error', 'token-removed', 'tok
   'disk-full', 'partition-full', 'partition-minority', 'partition-leader', 'partition-kill', 'partition-bridge', 'partition-one-way',
   'partition-clients', 'loss', 'half-open', 'half-open-clients', 'reset', 'delay', 'stall', 'drip', 'cut', 'kill', 'kill-leader', 'kill-majority',
   'kill-all', 'kill-leaders', 'rolling-restart', 'stop', 'stop-leader', 'snapshot-restart', 'kill-client', 'clock', 'clock-stopped', 'certificate-expiry',
-  'member-added', 'member-removed', 'member-replaced', 'member-moved']
+  'member-added', 'member-removed', 'member-replaced', 'member-moved', 'power-one', 'power-all']
 fault_cutting = ['partition-full', 'partition-minority', 'partition-leader', 'partition-kill', 'partition-bridge', 'partition-one-way', 'stop',
   'stop-leader', 'clock-stopped', 'half-open', 'half-open-clients', 'loss', 'stall', 'cut', 'kill-leader', 'kill-majority', 'reset']
-# Each once and no more, under sanitizers (scripts/test): libfaketime, for clocks, asks for memory before AddressSanitizer has any to give.
-fault_few = ['rolling-restart', 'kill-leader', 'stop', 'partition-leader', 'half-open', 'cut', 'token-error', 'token-restart', 'token-stuck',
-  'snapshot-restart', 'slow-disk']
+# Name: suites, seconds, seed, kinds, further arguments. A run of 0 seconds injects each kind once; together those cover every family of faults.
+# Clock faults can't run under AddressSanitizer: libfaketime asks for memory before the sanitizer has any to give.
 fault_runs = {
-  'each of a few': ['--seconds', '0', '--seed', '20261124', '--only', ','.join(fault_few)],
-  'members': ['--seconds', '0', '--seed', '20261222', '--only', 'member-added,member-removed,member-moved'],
-  'mix': ['--seconds', '300', '--seed', '20261122', '--only', ','.join(fault_kinds)],
-  'cut off, refuse and linearizable': ['--seconds', '90', '--seed', '20261123', '--minority', 'refuse', '--reads', 'linearizable',
-    '--only', ','.join(fault_cutting)],
+  'processes, tokens and power': [['asan'], 0, 20261124, ['kill-leader', 'stop', 'token-error', 'token-restart', 'power-one', 'power-all', 'cut'], []],
+  'network, disks, clocks and members': [[], 0, 20261222, ['partition-leader', 'half-open', 'fsync-error', 'disk-full', 'clock', 'member-replaced'], []],
+  'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
+  'mix': [['soak'], 300, 20261122, fault_kinds, []],
+  'power mix': [['soak'], 90, 20261225, ['power-one', 'power-all', 'kill', 'kill-all'], []],
+  'cut off, refuse and linearizable': [['soak'], 90, 20261123, fault_cutting, ['--minority', 'refuse', '--reads', 'linearizable']],
 }
-foreach name, arguments : fault_runs
-  test('fault: ' + name, find_program('run'), args: arguments + ['--each', '--complete', '--pace-us', '100000'],
-    suite: ['fault', name == 'each of a few' ? 'faults-few' : 'faults-injected'], priority: 100, timeout: 1800,
-    depends: [fault_relay, fault_client, fault_token, fault_disk, craton, cratond, craton_pkcs11],
+foreach name, run : fault_runs
+  test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800,
+    args: ['--seconds', run[1].to_string(), '--seed', run[2].to_string(), '--only', ','.join(run[3]), '--each', '--complete', '--pace-us', '100000'] + run[4],
+    depends: [fault_relay, fault_client, fault_token, fault_disk, fault_power, craton, cratond, craton_pkcs11],
     env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 # What judges the histories (check) and tells of them (report).
-test('fault: checker', find_program('python3'), args: files('check_test.py'), suite: 'fault', timeout: 120)
-test('fault: nodes', find_program('python3'), args: files('cluster_test.py'), suite: 'fault')
-test('fault: plan', find_program('python3'), args: files('plan_test.py'), suite: 'fault', env: ['FAULT_KINDS=' + ','.join(fault_kinds)])
-test('fault: report', find_program('python3'), args: files('report_test.py'), suite: 'fault', timeout: 120)
+test('fault: checker', find_program('python3'), args: files('check_test.py'), suite: ['soak', 'fault'], timeout: 120)
+test('fault: nodes', find_program('python3'), args: files('cluster_test.py'), suite: ['soak', 'fault'])
+test('fault: plan', find_program('python3'), args: files('plan_test.py'), suite: ['soak', 'fault'], env: ['FAULT_KINDS=' + ','.join(fault_kinds)])
+test('fault: report', find_program('python3'), args: files('report_test.py'), suite: ['soak', 'fault'], timeout: 120)

@@ -7,7 +7,7 @@ from equipment import NOT_INSTALLED
 
 
 def possible(asked, why_not, is_complete):
-    """Those kinds for which there is what they need; says which are not. `is_complete`: what is not installed may not be the reason,
+    """Those kinds for which there is what they need; the others are counted as skipped. `is_complete`: what is not installed may not be the reason,
     what the system denies (namespaces) may."""
     kinds = []
     for kind in asked:
@@ -17,9 +17,7 @@ def possible(asked, why_not, is_complete):
         elif is_complete and any(NOT_INSTALLED in reason for reason in reasons):
             raise Unable("not possible here: %s (needs %s)" % (kind.name, ", ".join(reasons)))
         else:
-            print("not possible here: %s (needs %s)" % (kind.name, ", ".join(reasons)))
-    if not kinds:
-        raise Unable("none of the faults asked for is possible here")
+            print("skipped: fault %s: needs %s" % (kind.name, ", ".join(reasons)))
     return kinds
 
 

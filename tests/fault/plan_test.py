@@ -10,7 +10,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import faults_device, faults_members, faults_network, faults_process  # noqa: E401,E402,F401: they fill KINDS
+import faults_device, faults_members, faults_network, faults_power, faults_process  # noqa: E401,E402,F401: they fill KINDS
 from cluster import Unable  # noqa: E402
 from equipment import lacking_programs, why_not  # noqa: E402
 from plan import kills, mix, possible  # noqa: E402
@@ -41,7 +41,7 @@ class Plan(unittest.TestCase):
     def test_without_namespaces_all_others_come_and_it_is_said(self):
         kinds, said = what_comes(apart="Operation not permitted")
         self.assertEqual(sorted(kinds), sorted(name for name in FAULT_KINDS if not KINDS[name].needs & APART))
-        self.assertIn("partition-leader (needs network: Operation not permitted)", said)
+        self.assertIn("skipped: fault partition-leader: needs network: Operation not permitted\n", said)
         self.assertIn("kill-leader", kinds)
 
     def test_what_is_not_installed_fails_with_and_without_namespaces(self):
@@ -52,9 +52,9 @@ class Plan(unittest.TestCase):
             self.assertIn("not installed", said)
             self.assertTrue(kinds)
 
-    def test_a_run_of_nothing_fails(self):
-        with contextlib.redirect_stdout(io.StringIO()):
-            self.assertRaises(Unable, possible, [KINDS["loss"]], why_not("Operation not permitted", None, "there"), False)
+    def test_each_kind_that_is_left_out_has_one_line_of_skip(self):
+        kinds, said = what_comes(apart="Operation not permitted")
+        self.assertEqual([line.startswith("skipped: ") for line in said.splitlines()], [True] * (len(FAULT_KINDS) - len(kinds)))
 
     def test_each_kind_comes_in_the_first_round_however_short_the_time(self):
         for seed in range(20):

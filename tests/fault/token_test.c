@@ -3,7 +3,6 @@
 #include "tests/support/softhsm.h"
 #include <dlfcn.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -43,7 +42,7 @@ static void stop(void)
 	softhsm_stop(&softhsm);
 }
 
-/* Once for all: the module looks for its control file when it is loaded. */
+/* The module looks for its control file when it is loaded. */
 static void start(void)
 {
 	static const char *const labels[] = { "a" };
@@ -51,16 +50,11 @@ static void start(void)
 	CK_SLOT_ID slots[8];
 	CK_ULONG count = 8;
 	CK_TOKEN_INFO info = { .flags = 0 };
-	if (p11) {
-		order("");
-		return;
-	}
 	softhsm_start(&softhsm, labels, 1);
 	snprintf(control, sizeof control, "%s/shim.conf", softhsm.folder);
 	void *library = dlopen(getenv("FAULT_TOKEN"), RTLD_NOW | RTLD_LOCAL);
 	CK_C_GetFunctionList get = library ? (CK_C_GetFunctionList)dlsym(library, "C_GetFunctionList") : NULL;
 	CU_ASSERT_FATAL(get && get(&p11) == CKR_OK && p11->C_Initialize(&arguments) == CKR_OK);
-	atexit(stop);
 	CU_ASSERT_FATAL(p11->C_GetSlotList(CK_TRUE, slots, &count) == CKR_OK);
 	for (CK_ULONG i = 0; i < count && !(info.flags & CKF_TOKEN_INITIALIZED); i++) {
 		slot = slots[i];
@@ -112,7 +106,7 @@ static uint64_t now_us(void)
 static void without_orders_the_token_is_itself(void)
 {
 	CK_TOKEN_INFO info;
-	start();
+	order("");
 	CU_ASSERT(operation() == CKR_OK);
 	CU_ASSERT(p11->C_GetTokenInfo(slot, &info) == CKR_OK && info.label[0] == 'a');
 	CU_ASSERT(p11->C_SignUpdate(session, info.label, 1) == CKR_OPERATION_NOT_INITIALIZED);
@@ -144,7 +138,7 @@ static uint64_t four_threads_us(int each)
 
 static void an_operation_takes_its_time_and_its_turn(void)
 {
-	start();
+	order("");
 	order("latency_us = 10000\n");
 	CU_ASSERT(four_threads_us(3) >= 3 * 10000);
 	order("latency_us = 10000\nat_once = 1\n");
@@ -156,7 +150,7 @@ static void an_operation_takes_its_time_and_its_turn(void)
 /* An hour each: that these come back at all shows that they took none. */
 static void only_work_takes_time_or_what_is_named(void)
 {
-	start();
+	order("");
 	order("latency_us = 3600000000\nat_once = 1\n");
 	CU_ASSERT(question() == CKR_OK);
 	order("latency_us = 3600000000\nlatency_function = C_Sign, C_GetInfo\n");
@@ -177,7 +171,7 @@ static off_t times_met(void)
 
 static void each_order_that_slows_a_call_is_told_once(void)
 {
-	start();
+	order("");
 	off_t before = times_met();
 	order("latency_us = 1\n");
 	CU_ASSERT(question() == CKR_OK && times_met() == before);
@@ -208,8 +202,7 @@ static void hangs_until_told_otherwise(const char *text)
 	off_t before = times_met();
 	order(text);
 	CU_ASSERT_FATAL(pthread_create(&thread, NULL, operate, &once) == 0);
-	while (hung() != 1)
-		poll(NULL, 0, 1);
+	AWAIT("the call to hang", hung() == 1);
 	CU_ASSERT(atomic_load(&done) == 0 && times_met() == before + 1);
 	order("");
 	pthread_join(thread, NULL);
@@ -219,7 +212,7 @@ static void hangs_until_told_otherwise(const char *text)
 
 static void a_call_hangs_until_told_otherwise(void)
 {
-	start();
+	order("");
 	hangs_until_told_otherwise("hang = yes\n");
 	hangs_until_told_otherwise("hang = yes\nhang_when = after\n");
 	hangs_until_told_otherwise("hang_function = C_GenerateRandom\n");
@@ -232,12 +225,11 @@ static void a_hung_call_keeps_its_turn(void)
 {
 	int once = 1;
 	pthread_t first, second;
-	start();
+	order("");
 	atomic_store(&done, 0);
 	order("at_once = 1\nhang_function = C_GenerateRandom\n");
 	CU_ASSERT_FATAL(pthread_create(&first, NULL, operate, &once) == 0);
-	while (hung() != 1)
-		poll(NULL, 0, 1);
+	AWAIT("the call to hang", hung() == 1);
 	CU_ASSERT_FATAL(pthread_create(&second, NULL, operate, &once) == 0);
 	CU_ASSERT(question() == CKR_OK && atomic_load(&done) == 0 && hung() == 1);
 	order("");
@@ -250,7 +242,7 @@ static void calls_answer_the_error_as_often_as_ordered(void)
 {
 	CK_OBJECT_HANDLE object;
 	CK_INFO info;
-	start();
+	order("");
 	order("error = 0x30\n");
 	CU_ASSERT(operation() == CKR_DEVICE_ERROR && question() == CKR_DEVICE_ERROR && operation() == CKR_DEVICE_ERROR);
 	CU_ASSERT(p11->C_GetInfo(&info) == CKR_OK);
@@ -272,7 +264,7 @@ static void calls_answer_the_error_as_often_as_ordered(void)
 
 static void the_same_order_given_again_counts_anew(void)
 {
-	start();
+	order("");
 	for (int i = 0; i < 3; i++) {
 		order("error = 0x30\nerror_count = 1\n");
 		CU_ASSERT(operation() == CKR_DEVICE_ERROR && operation() == CKR_OK);
@@ -282,7 +274,7 @@ static void the_same_order_given_again_counts_anew(void)
 static void sessions_and_their_objects_are_lost_once_for_each_order(void)
 {
 	CK_OBJECT_HANDLE object;
-	start();
+	order("");
 	CU_ASSERT(make_object(&object) == CKR_OK && objects() == 1);
 	order("lose_sessions = 1\n");
 	CU_ASSERT(operation() == CKR_SESSION_HANDLE_INVALID);
@@ -300,7 +292,7 @@ static void a_removed_token_is_not_in_its_slot_and_has_forgotten_its_sessions(vo
 	CK_SESSION_HANDLE other;
 	CK_TOKEN_INFO info;
 	CK_ULONG count = 0, slots = 0;
-	start();
+	order("");
 	order("removed = yes\n");
 	CU_ASSERT(operation() == CKR_DEVICE_REMOVED && question() == CKR_DEVICE_REMOVED);
 	CU_ASSERT(p11->C_GetTokenInfo(slot, &info) == CKR_TOKEN_NOT_PRESENT);
@@ -333,7 +325,7 @@ static int ending(const char *text)
 
 static void a_crash_ends_the_process(void)
 {
-	start();
+	order("");
 	CU_ASSERT(WIFEXITED(ending("")) && WEXITSTATUS(ending("")) == 0);
 	CU_ASSERT(WIFSIGNALED(ending("crash = yes\n")) && WTERMSIG(ending("crash = yes\n")) == SIGABRT);
 	CU_ASSERT(WIFSIGNALED(ending("crash = yes\ncrash_function = C_GetSessionInfo\ncrash_when = after\n")));
@@ -344,12 +336,12 @@ static void an_order_that_is_not_understood_does_not_pass_in_silence(void)
 {
 	static const char *const bad[] = { "latncy_us = 1\n", "hang = maybe\n", "error = device\n", "hang_function = C_Sing\n",
 		"crash_when = later\n", "latency_us = -1\n", "[token]\nhang = yes\n" };
-	start();
+	order("");
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		CU_ASSERT(WEXITSTATUS(ending(bad[i])) == 86);
 }
 
-TESTS("token", SAY(without_orders_the_token_is_itself), SAY(an_operation_takes_its_time_and_its_turn),
+TESTS_WITH("token", start, stop, SAY(without_orders_the_token_is_itself), SAY(an_operation_takes_its_time_and_its_turn),
       SAY(only_work_takes_time_or_what_is_named), SAY(each_order_that_slows_a_call_is_told_once),
       SAY(a_call_hangs_until_told_otherwise), SAY(a_hung_call_keeps_its_turn),
       SAY(calls_answer_the_error_as_often_as_ordered), SAY(the_same_order_given_again_counts_anew),

@@ -3,8 +3,9 @@
  *	CRATON_DISK_FOLDER     files below it are concerned, no others; without it none
  *	CRATON_DISK_CONTROL    the control file; otherwise disk.conf in that folder's folder in which the process writes first, so that
  *	                       with CRATON_DISK_FOLDER=DIR every node of `craton dev start --dir DIR` has its own: DIR/NODE/disk.conf
+ *	CRATON_DISK_POWER      syncs below this folder are recorded for a power failure (power.h), in place of being carried out
  *
- * Its lines (see tests/fault/control.h):
+ * The control file's lines (see tests/fault/control.h):
  *
  *	fsync_error = yes      fsync and fdatasync fail with EIO; or with the error that is named: ENOSPC, EDQUOT, EROFS
  *	write_error = ENOSPC   write, pwrite and ftruncate fail, likewise
@@ -14,6 +15,7 @@
  */
 #undef _FILE_OFFSET_BITS /* else pwrite would be another name of pwrite64, and both are wanted */
 #include "tests/fault/control.h"
+#include "tests/fault/disk/power.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <limits.h>
@@ -35,7 +37,7 @@ struct faults {
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static char folder[PATH_MAX], control_path[PATH_MAX];
+static char folder[PATH_MAX], control_path[PATH_MAX], power_root[PATH_MAX];
 static struct control control;
 static struct faults current;
 
@@ -46,6 +48,11 @@ __attribute__((constructor)) static void find_folder(void)
 		folder[0] = '\0';
 	if (orders)
 		snprintf(control_path, sizeof control_path, "%s", orders);
+	const char *root = getenv("CRATON_DISK_POWER");
+	if (root && !realpath(root, power_root)) {
+		perror(root);
+		abort();
+	}
 }
 
 static int error_of(const char *name, const char *value)
@@ -161,6 +168,11 @@ static int strike(int fd, enum deed deed)
 	return faults.error[deed];
 }
 
+static bool record_sync(int fd)
+{
+	return power_root[0] && power_sync(power_root, fd);
+}
+
 /* Defines `name` to be what the next library has under that name, unless a fault strikes. */
 #define AROUND(type, name, deed, parameters, arguments)                             \
 	EXPORT type name parameters;                                                \
@@ -170,6 +182,8 @@ static int strike(int fd, enum deed deed)
 		int error = strike(fd, deed);                                       \
 		if (!next)                                                          \
 			next = (type (*) parameters)dlsym(RTLD_NEXT, #name);        \
+		if (!error && deed == SYNC && record_sync(fd))                      \
+			return 0;                                                   \
 		if (!error)                                                         \
 			return next arguments;                                      \
 		errno = error;                                                      \

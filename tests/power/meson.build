@@ -1,0 +1,28 @@
+# Power failures (tests/fault/disk/power.h): of single modules at each of their syncs, and of real daemons.
+power_scenario = static_library('power-scenario', 'scenario.c', fault_power_sources, include_directories: top, dependencies: [base_dep, cunit])
+power_programs = {
+  'model': [],
+  'files': [cli_dep],
+  'log': [raft_log_dep],
+  'directory': [store_dep, sqlite, declare_dependency(link_with: store_world)],
+}
+foreach name, modules : power_programs
+  test('power: ' + name, executable('test-power-' + name, name + '.c', include_directories: top, link_whole: power_scenario,
+    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'], timeout: 300)
+endforeach
+
+power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'restore', 'recovery', 'founding']
+# Name: suites, arguments.
+power_runs = {
+  'daemons after success': [['quick'], power_procedures],
+  'three nodes': [[], ['--stride', '4', 'creation', 'installation']],
+  'joining node': [[], ['--stride', '19', 'join']],
+  'one node': [[], ['--stride', '7', 'snapshot', 'backup', 'restore', 'recovery', 'founding']],
+}
+foreach name : power_procedures
+  power_runs += {'every cut of ' + name: [['soak'], ['--stride', '1', '--all-survivors', name]]}
+endforeach
+foreach name, run : power_runs
+  test('power: ' + name, find_program('daemons'), args: run[1], suite: ['power'] + run[0], timeout: run[0] == ['soak'] ? 3600 : 600,
+    depends: [fault_disk, fault_power, keys_program, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
+endforeach
