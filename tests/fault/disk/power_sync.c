@@ -109,7 +109,7 @@ static struct folder_entries list_stable(int fd)
 	struct folder_entries entries = power_list_folder(fd);
 	for (bool is_stable = false; !is_stable;) {
 		struct folder_entries again = power_list_folder(fd);
-		is_stable = again.count == entries.count && (!again.at || !entries.at || memcmp(again.at, entries.at, again.count * sizeof *again.at) == 0);
+		is_stable = again.count == entries.count && (!again.count || memcmp(again.at, entries.at, again.count * sizeof *again.at) == 0);
 		free(entries.at);
 		entries = again;
 	}
@@ -122,7 +122,7 @@ static void replace_file(const char *path, const void *data, size_t size)
 	char draft[PATH_MAX];
 	power_format_path(draft, "%s.new", path);
 	int fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	power_require(fd >= 0 && (!data || write(fd, data, size) == (ssize_t)size) && close(fd) == 0 && rename(draft, path) == 0, "write", path);
+	power_require(fd >= 0 && (!size || write(fd, data, size) == (ssize_t)size) && close(fd) == 0 && rename(draft, path) == 0, "write", path);
 }
 
 static void record_folder(int fd, const char *record)
@@ -141,8 +141,10 @@ static void record_folder(int fd, const char *record)
 static void copy_changes(int from, const char *record)
 {
 	char *present = malloc(2 * COPY_SIZE);
+	if (!present)
+		abort();
 	int to = open(record, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	power_require(present && to >= 0, "open", record);
+	power_require(to >= 0, "open", record);
 	char *recorded = present + COPY_SIZE;
 	off_t offset = 0;
 	ssize_t size;
