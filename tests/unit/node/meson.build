@@ -12,12 +12,12 @@ foreach name, part : {
 }
   executable('node-part-' + name, 'part.c', include_directories: top, link_whole: part[0], dependencies: part[1])
 endforeach
-foreach file : ['command_audit', 'config', 'founders', 'joining', 'gate', 'membership', 'last_run', 'monitor', 'proof', 'signals', 'ticket']
+foreach file : ['access', 'command_audit', 'config', 'founders', 'joining', 'gate', 'membership', 'last_run', 'monitor', 'proof', 'signals', 'ticket']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_dep, cunit]),
     suite: ['unit', 'node'], timeout: 300)
 endforeach
 # Pure: links the rules and what is below them.
-foreach file : ['rules_keys', 'rules_making', 'rules_objects', 'rules_use']
+foreach file : ['rules_keys', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_use']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [rules_dep, cunit]), suite: ['unit', 'node'], timeout: 300)
 endforeach
 test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [node_dep, manual_support_dep, cunit]),
@@ -48,9 +48,20 @@ foreach file : ['contact', 'dispatch', 'domain_backup', 'keys', 'members', 'obje
       env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=own-objects'])
   endif
 endforeach
-foreach file : ['copying', 'health', 'wrapping']
+foreach file, link_args : {
+  'admission': ['-Wl,--wrap=introduction_open,--wrap=introduction_send,--wrap=introduction_end',
+    '-Wl,--wrap=enrolment_call_send,--wrap=enrolment_reply_receive,--wrap=admission_run'],
+  'copying': [],
+  'credentials': [],
+  'gate_members': [],
+  'health': patches_token,
+  'object_access': [],
+  'object_end': [],
+  'permissions': '-Wl,--wrap=audit_answer',
+  'wrapping': [],
+}
   test('node: ' + file, executable('test-node-' + file, file + '.c', 'asks.c', 'key_asks.c', include_directories: top, dependencies: node_house_stepped_dep,
-    link_args: file == 'health' ? patches_token : []), suite: ['unit', 'node'], timeout: 300)
+    link_args: link_args), suite: ['unit', 'node'], timeout: 300)
 endforeach
 test('node: meanwhile', executable('test-node-meanwhile', 'meanwhile.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
   link_args: ['-Wl,--wrap=directory_object', '-Wl,--wrap=attempts_enter', '-Wl,--wrap=audit_target_read']), suite: ['unit', 'node'], timeout: 300)
@@ -66,10 +77,10 @@ foreach file : ['calls', 'server']
   test('node: ' + file, executable('test-node-' + file, file + '.c', 'doors.c', include_directories: top, dependencies: node_house_stepped_dep,
     link_args: file == 'server' ? '-Wl,--wrap=pthread_mutex_timedlock' : []), suite: ['unit', 'node'], timeout: 300)
 endforeach
-test('node: login', executable('test-node-login', 'login.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep),
-  suite: ['unit', 'node'], timeout: 300)
-test('node: login_closed', executable('test-node-login_closed', 'login_closed.c', 'pin_asks.c', include_directories: top,
-  dependencies: node_house_stepped_dep), suite: ['unit', 'node'], timeout: 300)
+foreach file : ['credentials_closed', 'login', 'login_closed', 'pin']
+  test('node: ' + file, executable('test-node-' + file, file + '.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep),
+    suite: ['unit', 'node'], timeout: 300)
+endforeach
 # With a token that is faulty on command.
 foreach file, house : {'start': node_house_stepped_dep, 'trial': node_house_fake_dep}
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: house), suite: ['unit', 'node'],

@@ -14,14 +14,16 @@ foreach name : ['chain', 'snapshot_stream', 'incarnations', 'memory_log', 'envel
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [raft_dep, cunit]),
     suite: ['unit', 'raft'], timeout: 300)
 endforeach
-foreach name : ['log_sqlite', 'log_damage']
+foreach name : ['log_sqlite', 'log_damage', 'log_rows']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', 'log_fixture.c', dependencies: [raft_dep, cunit]),
     suite: ['unit', 'raft'], timeout: 300)
 endforeach
+test('raft: peer_access', executable('test-raft-peer_access', 'peer_access.c', dependencies: [raft_dep, certificates_support_dep, cunit]),
+  suite: ['unit', 'raft'], timeout: 300)
 # The driver, in a world where everything happens when the test says so; and each guard beside what the bare engine does.
 driver_support = static_library('raft_test_driver', 'bare.c', 'fake_contact.c', 'fake_world.c', dependencies: [raft_dep, cunit])
 foreach name : ['message_codec', 'driver_abstain', 'driver_start', 'driver_propose', 'driver_snapshot', 'driver_member', 'driver_transfer', 'driver_read',
-    'contact', 'settle', 'guard_log', 'guard_member', 'guard_vote']
+    'driver_quorum', 'driver_safety', 'contact', 'settle', 'guard_log', 'guard_member', 'guard_vote']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', link_with: driver_support, dependencies: [raft_dep, cunit]),
     suite: ['unit', 'raft'], timeout: 300)
 endforeach

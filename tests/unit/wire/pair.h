@@ -39,7 +39,7 @@ static inline void *pair_accept(void *at)
 static inline void pair_open_tls(struct pair *pair)
 {
 	struct address address = { .is_unix = false };
-	struct sockaddr_storage name;
+	struct sockaddr_storage name = { 0 };
 	socklen_t size = sizeof name;
 	pthread_t thread;
 	*pair = (struct pair){ .authority = test_authority_create() };
