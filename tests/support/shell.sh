@@ -37,7 +37,7 @@ until_true() {
 	local until_start=$SECONDS until_what=$1 until_pause=0.05
 	shift
 	until "$@"; do
-		((SECONDS - until_start < patience_seconds)) || fail "waited $patience_seconds s in vain: $until_what"
+		((SECONDS - until_start < patience_seconds)) || fail "waited $patience_seconds s for this: $until_what"
 		((SECONDS - until_start < 2)) || until_pause=0.2
 		read -rt $until_pause <> <(:) || true
 	done

@@ -33,7 +33,7 @@ static void format_held_path(char path[PATH_MAX], const struct power_failure *fa
 /* ------------------------------------------------------------------ reading both trees */
 
 /* Lists the present tree and empties it. Its files move to HELD_FOLDER. */
-static void dismantle_folder(struct power_failure *failure, int fd) /* NOLINT(misc-no-recursion): folders nest */
+static void dismantle_folder(struct power_failure *failure, int fd)
 {
 	struct folder_entries entries = power_list_folder(fd);
 	for (size_t i = 0; i < entries.count; i++) {
@@ -175,7 +175,7 @@ static void rebuild_file(const struct power_failure *failure, const struct folde
 	close(fd);
 }
 
-static void rebuild_folder(const struct power_failure *failure, struct inode_id folder, const char *path) /* NOLINT(misc-no-recursion): folders nest */
+static void rebuild_folder(const struct power_failure *failure, struct inode_id folder, const char *path)
 {
 	for (size_t i = 0; i < failure->surviving.count; i++) {
 		const struct folder_entry *entry = &failure->surviving.at[i];

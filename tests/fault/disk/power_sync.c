@@ -249,7 +249,7 @@ void power_remove_tree(const char *path)
 	power_require(nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT, "remove", path);
 }
 
-static void record_tree(const char *root, int folder, const char *name, bool is_folder) /* NOLINT(misc-no-recursion): folders nest */
+static void record_tree(const char *root, int folder, const char *name, bool is_folder)
 {
 	int fd = openat(folder, name, O_RDONLY | O_CLOEXEC);
 	power_require(fd >= 0, "open", name);

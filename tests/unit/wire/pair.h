@@ -4,6 +4,7 @@
 #include "tests/support/certificates.h"
 #include "wire/channel.h"
 #include "wire/socket.h"
+#include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/socket.h>
@@ -39,7 +40,7 @@ static inline void *pair_accept(void *at)
 static inline void pair_open_tls(struct pair *pair)
 {
 	struct address address = { .is_unix = false };
-	struct sockaddr_storage name = { 0 };
+	struct sockaddr_in name = { 0 };
 	socklen_t size = sizeof name;
 	pthread_t thread;
 	*pair = (struct pair){ .authority = test_authority_create() };
@@ -48,7 +49,7 @@ static inline void pair_open_tls(struct pair *pair)
 	snprintf(address.host, sizeof address.host, "127.0.0.1");
 	CU_ASSERT_EQUAL_FATAL(address_listen(&address, 0, &pair->listening, NULL), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(getsockname(pair->listening, (struct sockaddr *)&name, &size), 0);
-	address.port = (uint16_t)(((uint8_t *)&name)[2] << 8 | ((uint8_t *)&name)[3]);
+	address.port = ntohs(name.sin_port);
 	pthread_create(&thread, NULL, pair_accept, pair);
 	enum err err = channel_connect(&address, pair->client, &(struct identity){ IDENTITY_NODE, "a" }, deadline_in(PATIENCE_MS), &pair->a);
 	AWAIT_THREAD(thread, NULL);
