@@ -2,6 +2,7 @@
 #include "backup/file.h"
 #include "tests/check.h"
 #include "tests/unit/backup/forge.h"
+#include "tests/unit/base/failing_sync.h"
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -424,6 +425,26 @@ static void message_that_takes_much_memory_is_refused(void)
 	expect_refusal(end_forged(&out), ERR_DAMAGED, "was altered");
 }
 
+static bool try_seal(unsigned call)
+{
+	struct backup_writer *writer;
+	uint8_t hash[SHA256_SIZE];
+	Craton__BackupHead head = head_of(0, 0, 0);
+	int fd = new_file();
+	CU_ASSERT_EQUAL_FATAL(backup_writer_begin(fd, NAME, &head, &writer, NULL), ERR_OK);
+	CU_ASSERT_EQUAL(backup_writer_close(writer, hash, NULL), ERR_OK);
+	syncs_until_failure = call;
+	bool has_failed = check_sync_result(backup_writer_seal(writer, mac, NULL));
+	backup_writer_destroy(writer);
+	close(fd);
+	return has_failed;
+}
+
+static void backup_fails_if_a_sync_fails(void)
+{
+	fail_each_sync(try_seal);
+}
+
 TESTS("backup: file",
       SAY(records_come_back_as_they_were_written),
       SAY(largest_record_is_written_and_read),
@@ -439,4 +460,5 @@ TESTS("backup: file",
       SAY(numbers_of_records_must_be_right),
       SAY(false_sizes_are_refused),
       SAY(compression_bomb_ends_at_its_first_record),
-      SAY(message_that_takes_much_memory_is_refused))
+      SAY(message_that_takes_much_memory_is_refused),
+      SAY(backup_fails_if_a_sync_fails))

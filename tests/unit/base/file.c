@@ -1,5 +1,6 @@
 #include "base/file.h"
 #include "tests/check.h"
+#include "tests/unit/base/failing_sync.h"
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -117,6 +118,27 @@ static void make_folder(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
 }
 
+static bool try_write(unsigned call)
+{
+	syncs_until_failure = call;
+	return check_sync_result(file_write(in_folder("a"), "hello", 5, 0600));
+}
+
+static bool try_make_folder(unsigned call)
+{
+	syncs_until_failure = call;
+	bool has_failed = check_sync_result(file_make_folder(in_folder("d"), 0700));
+	CU_ASSERT_EQUAL(rmdir(in_folder("d")), 0);
+	return has_failed;
+}
+
+static void failed_sync_of_a_file_or_folder_is_reported(void)
+{
+	fail_each_sync(try_write);
+	fail_each_sync(try_make_folder);
+}
+
 TESTS_WITH("base/file", make_folder, remove_folder, SAY(what_is_written_is_read_back), SAY(writing_replaces_the_whole),
       SAY(a_file_beyond_the_limit_is_too_big), SAY(a_file_that_is_not_there_is_not_found),
-      SAY(folders_are_made_with_their_parents), SAY(paths_join), SAY(what_a_killed_writer_left_is_swept))
+      SAY(folders_are_made_with_their_parents), SAY(paths_join), SAY(what_a_killed_writer_left_is_swept),
+      SAY(failed_sync_of_a_file_or_folder_is_reported))

@@ -3,6 +3,7 @@
 #include "base/state_folder.h"
 #include "tests/check.h"
 #include "tests/support/kill_at.h"
+#include "tests/unit/base/failing_sync.h"
 #include "tests/unit/raft/scratch.h"
 #include <errno.h>
 #include <signal.h>
@@ -171,6 +172,25 @@ static void an_adoption_that_is_killed_leaves_the_old_contents_or_the_new_ones(v
 	CU_ASSERT(new > 5);
 }
 
+static bool try_adopt(unsigned call)
+{
+	begin();
+	put_old();
+	put_next();
+	syncs_until_failure = call;
+	bool has_failed = check_sync_result(state_next_adopt(scratch.path, &complaint));
+	CU_ASSERT_EQUAL(state_next_finish(scratch.path, &complaint), ERR_OK);
+	CU_ASSERT(is_old() || is_new());
+	end();
+	return has_failed;
+}
+
+static void adoption_fails_if_a_sync_fails(void)
+{
+	fail_each_sync(try_adopt);
+}
+
 TESTS("state_next", SAY(adopted_contents_take_the_places_of_the_old_ones), SAY(contents_that_were_not_adopted_are_removed_at_the_next_start),
       SAY(a_database_that_is_still_open_is_not_adopted), SAY(adopted_files_are_found_before_they_are_in_their_places),
-      SAY(an_adoption_that_is_killed_leaves_the_old_contents_or_the_new_ones))
+      SAY(an_adoption_that_is_killed_leaves_the_old_contents_or_the_new_ones),
+      SAY(adoption_fails_if_a_sync_fails))

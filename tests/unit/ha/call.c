@@ -484,6 +484,31 @@ static void loss_of_all_members_extends_the_deadline_once(void)
 	finish();
 }
 
+static enum err welcome_member(struct id cluster, uint64_t era)
+{
+	Craton__HelloReply hello = CRATON__HELLO_REPLY__INIT;
+	Craton__Reply reply = CRATON__REPLY__INIT;
+	struct member_change change = { 0 };
+	hello.cluster = (ProtobufCBinaryData){ ID_SIZE, cluster.bytes };
+	hello.era = era;
+	reply.hello = &hello;
+	return member_welcome(&group, &members[0], &reply, now_ms, &change);
+}
+
+static void member_of_an_earlier_era_or_with_another_cluster_id_is_refused(void)
+{
+	const struct id cluster = { { 7, 7 } };
+	start(1);
+	CU_ASSERT_EQUAL(welcome_member(cluster, 2), ERR_OK);
+	CU_ASSERT_EQUAL(welcome_member(cluster, 1), ERR_REFUSED);
+	for (size_t i = 0; i < ID_SIZE; i++) {
+		struct id other = cluster;
+		other.bytes[i] ^= 1;
+		CU_ASSERT_EQUAL(welcome_member(other, 3), ERR_REFUSED);
+	}
+	CU_ASSERT_EQUAL(welcome_member(cluster, 2), ERR_OK);
+}
+
 TESTS("ha call", SAY(loss_of_all_members_extends_the_deadline_once),
 	SAY(stale_reply_to_a_hedge_does_not_end_a_search),
       SAY(search_without_a_member_in_contact_takes_the_newest_reply), SAY(search_takes_a_stale_reply_when_other_members_fail),
@@ -495,4 +520,5 @@ TESTS("ha call", SAY(loss_of_all_members_extends_the_deadline_once),
 	SAY(worker_that_dies_or_falls_silent_leaves_the_whole_time), SAY(waiting_for_a_majority_wins_no_time),
 	SAY(call_ends_after_thirty_times_its_time), SAY(one_call_at_a_time_probes_a_lost_member_where_there_is_no_thread),
 	SAY(member_is_given_up_after_connecting_only_for_what_is_new),
-	SAY(lost_member_that_is_due_replaces_one_that_failed_where_there_is_no_thread), SAY(stale_connection_is_no_probe_of_a_lost_member))
+	SAY(lost_member_that_is_due_replaces_one_that_failed_where_there_is_no_thread), SAY(stale_connection_is_no_probe_of_a_lost_member),
+	SAY(member_of_an_earlier_era_or_with_another_cluster_id_is_refused))

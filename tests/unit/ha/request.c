@@ -62,5 +62,15 @@ static void member_without_majority_does_not_rest(void)
 	CU_ASSERT_EQUAL(fault_rule(CRATON__FAULT__FAULT_NO_MAJORITY)->rest_ms, 0);
 }
 
+static void only_faults_that_precede_the_token_allow_a_second_one_time_signature(void)
+{
+	for (int fault = 0; fault < 32; fault++) {
+		bool is_before = fault == CRATON__FAULT__FAULT_BEHIND || fault == CRATON__FAULT__FAULT_UNKNOWN_OBJECT ||
+		                 fault == CRATON__FAULT__FAULT_BUSY || fault == CRATON__FAULT__FAULT_UNABLE;
+		CU_ASSERT_EQUAL(fault_rule((Craton__Fault)fault)->is_before_token, is_before);
+	}
+}
+
 TESTS("ha request", SAY(signature_that_uses_up_its_key_is_made_once), SAY(each_request_has_its_kind),
-	SAY(fault_of_a_newer_node_is_retried_elsewhere), SAY(member_without_majority_does_not_rest))
+	SAY(fault_of_a_newer_node_is_retried_elsewhere), SAY(member_without_majority_does_not_rest),
+	SAY(only_faults_that_precede_the_token_allow_a_second_one_time_signature))

@@ -113,6 +113,40 @@ static void a_seal_holds_for_its_own_kind_and_bytes_only(void)
 	chain_destroy(chain);
 }
 
+/* The expected values were computed with another implementation of HKDF and HMAC. Stored logs depend on them. */
+static void hashes_have_their_known_values(void)
+{
+	struct secret *secret = secret_create("the cluster's secret, 32 bytes..", 32);
+	struct chain *chain = chain_create(secret, 1);
+	struct log_row row = { .index = 11, .term = 3, .type = 1, .data = "one", .size = 3 };
+	uint8_t head[CHAIN_SIZE];
+	chain_anchor(chain, 10, 2, head);
+	CU_ASSERT_EQUAL(memcmp(head, "\x60\xe1\xa1\x07\xec\x71\xcf\x96\xaf\x5b\x04\x29\xfa\x0c\x89\x76", 16), 0);
+	chain_append(chain, head, &row);
+	CU_ASSERT_EQUAL(memcmp(head, "\x31\xc6\x5e\x37\xe6\x17\xca\x62\x42\x02\x1e\xae\xf4\xb3\x75\xe8", 16), 0);
+	chain_destroy(chain);
+	secret_destroy(secret);
+}
+
+static void every_byte_of_a_seal_and_of_a_row_hash_is_compared(void)
+{
+	struct chain *chain = chain_of(1);
+	struct log_row rows[ROWS];
+	uint8_t seal[CHAIN_SIZE];
+	uint64_t bad = 0;
+	for (size_t i = 0; i < CHAIN_SIZE; i++) {
+		chain_seal(chain, "vote", "abc", 3, seal);
+		seal[i] ^= 1;
+		CU_ASSERT_FALSE(chain_seal_holds(chain, "vote", "abc", 3, seal));
+		fill(chain, rows);
+		rows[ROWS - 1].hash[i] ^= 1;
+		CU_ASSERT_EQUAL(verify(chain, rows, ROWS, &bad), ERR_DAMAGED);
+	}
+	chain_destroy(chain);
+}
+
 TESTS("chain", SAY(an_untouched_log_verifies), SAY(any_field_changed_breaks_the_chain_there),
       SAY(a_row_dropped_moved_or_doubled_breaks_the_chain), SAY(another_nodes_log_is_not_ours),
-      SAY(a_seal_holds_for_its_own_kind_and_bytes_only))
+      SAY(a_seal_holds_for_its_own_kind_and_bytes_only),
+      SAY(hashes_have_their_known_values),
+      SAY(every_byte_of_a_seal_and_of_a_row_hash_is_compared))

@@ -229,6 +229,58 @@ static void removal_is_refused_if_only_a_learner_would_make_up_the_majority(void
 	fake_destroy(world);
 }
 
+/* As if the configuration were older than any lease. */
+static void age_configuration(struct fake_world *world)
+{
+	world->driver->configured_ms = NEVER_MS;
+}
+
+static void report_parting(struct fake_world *world, uint64_t from)
+{
+	fake_receive(world, from, &(struct message){ .kind = MESSAGE_PARTED, .term = 2, .parted.since_ms = 2000 });
+}
+
+static bool is_wait_shortened(const struct fake_world *world)
+{
+	return driver_contact_earlier_ms(world->driver) < world->driver->led_since_ms;
+}
+
+static void wait_for_earlier_leases_is_shortened_only_by_more_than_half_of_the_voters(void)
+{
+	check_majority(age_configuration, report_parting, is_wait_shortened);
+}
+
+static void wait_for_earlier_leases_begins_no_earlier_than_the_last_change_of_members(void)
+{
+	struct fake_world *world = start_leader(3);
+	world->driver->configured_ms = world->driver->led_since_ms - 10;
+	report_parting(world, 2);
+	CU_ASSERT_EQUAL(driver_contact_earlier_ms(world->driver), world->driver->configured_ms);
+	fake_destroy(world);
+}
+
+static void acknowledgement_of_an_earlier_term_commits_nothing(void)
+{
+	struct fake_world *world = start_leader(3);
+	begin_proposal(world);
+	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_APPEND_RESULT, .term = 1, .append_result = { .last_index = 3, .features = 1 } });
+	CU_ASSERT_FALSE(is_applied(world));
+	acknowledge_log(world, 2);
+	CU_ASSERT_TRUE(is_applied(world));
+	fake_destroy(world);
+}
+
+static void vote_of_an_earlier_term_does_not_count(void)
+{
+	struct fake_world *world = start_candidate(3);
+	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = { .granted = true, .pre_vote = true } });
+	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_VOTE_RESULT, .term = 1, .vote_result.granted = true });
+	CU_ASSERT_FALSE(driver_leads(world->driver));
+	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result.granted = true });
+	CU_ASSERT_TRUE(driver_leads(world->driver));
+	fake_destroy(world);
+}
+
 TESTS("raft: driver_quorum",
 	SAY(entry_is_applied_only_with_more_than_half_of_the_voters),
 	SAY(read_is_confirmed_only_by_more_than_half_of_the_voters),
@@ -242,4 +294,8 @@ TESTS("raft: driver_quorum",
 	SAY(node_cannot_request_a_vote_for_another),
 	SAY(leader_starts_no_round_for_a_node_outside_its_configuration),
 	SAY(vote_of_a_learner_does_not_count),
-	SAY(removal_is_refused_if_only_a_learner_would_make_up_the_majority))
+	SAY(removal_is_refused_if_only_a_learner_would_make_up_the_majority),
+	SAY(wait_for_earlier_leases_is_shortened_only_by_more_than_half_of_the_voters),
+	SAY(wait_for_earlier_leases_begins_no_earlier_than_the_last_change_of_members),
+	SAY(acknowledgement_of_an_earlier_term_commits_nothing),
+	SAY(vote_of_an_earlier_term_does_not_count))

@@ -123,6 +123,43 @@ static void only_reports_of_its_own_term_shorten_a_leaders_wait_for_earlier_leas
 	fake_destroy(world);
 }
 
+/* Commits the entry at index 2, and destroys the world. */
+static void check_stop(struct fake_world *world, struct entry *entry, enum err expected)
+{
+	fake_append(world, 2, 2, 1, 1, 2, &entry, 1);
+	fake_written_all(world);
+	CU_ASSERT_EQUAL(fake_settle(world), expected);
+	CU_ASSERT_EQUAL(world->applied_index, 1);
+	fake_destroy(world);
+}
+
+static void node_stops_if_an_entry_cannot_be_written_applied_or_flushed(void)
+{
+	for (size_t i = 0; i < 3; i++) {
+		struct fake_world *world = fake_following(2);
+		enum err *errors[] = { &world->write_error, &world->apply_error, &world->flush_error };
+		*errors[i] = ERR_IO;
+		check_stop(world, fake_command(2, 1), ERR_IO);
+	}
+}
+
+static void node_stops_at_a_committed_entry_with_a_wrong_checksum(void)
+{
+	struct entry *entry = fake_command(2, 1);
+	entry->data[entry->size - 1] ^= 1;
+	check_stop(fake_following(2), entry, ERR_DAMAGED);
+}
+
+static void timeout_now_of_an_earlier_term_starts_no_election(void)
+{
+	struct fake_world *world = fake_following(2);
+	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_TIMEOUT_NOW, .term = 1, .timeout_now = { .last_index = 1, .last_term = 1 } });
+	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_VOTE, 3));
+	fake_receive(world, 2, &(struct message){ .kind = MESSAGE_TIMEOUT_NOW, .term = 2, .timeout_now = { .last_index = 1, .last_term = 1 } });
+	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_VOTE, 3));
+	fake_destroy(world);
+}
+
 TESTS("raft: driver_safety",
 	SAY(saved_vote_binds_a_restarted_node),
 	SAY(nodes_that_have_all_forgotten_elect_the_later_term_before_the_longer_log),
@@ -131,4 +168,7 @@ TESTS("raft: driver_safety",
 	SAY(change_of_a_leader_with_another_log_does_not_confirm_the_pending_one),
 	SAY(grant_with_a_stamp_from_the_future_gives_no_lease),
 	SAY(leader_does_not_believe_that_it_was_heard_in_the_future),
-	SAY(only_reports_of_its_own_term_shorten_a_leaders_wait_for_earlier_leases))
+	SAY(only_reports_of_its_own_term_shorten_a_leaders_wait_for_earlier_leases),
+	SAY(node_stops_if_an_entry_cannot_be_written_applied_or_flushed),
+	SAY(node_stops_at_a_committed_entry_with_a_wrong_checksum),
+	SAY(timeout_now_of_an_earlier_term_starts_no_election))

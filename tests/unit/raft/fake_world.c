@@ -107,7 +107,7 @@ static enum err machine_apply(void *context, const struct committed *entry)
 	struct fake_world *world = context;
 	assert(entry->index > world->machine_applied);
 	world->commands++;
-	return ERR_OK;
+	return world->apply_error;
 }
 
 static enum err machine_flush(void *context, uint64_t index)
@@ -115,7 +115,7 @@ static enum err machine_flush(void *context, uint64_t index)
 	struct fake_world *world = context;
 	world->machine_applied = index;
 	world->flushes++;
-	return ERR_OK;
+	return world->flush_error;
 }
 
 static uint64_t machine_size(void *machine)

@@ -36,6 +36,7 @@ struct fake_world {
 	uint64_t machine_applied, machine_size;
 	unsigned flushes;
 	uint64_t commands;
+	enum err apply_error, flush_error;
 	/* what finished last */
 	uint64_t ticket;
 	enum err result;

@@ -171,7 +171,31 @@ static void a_hello_reads_back_and_nonsense_does_not(void)
 	CU_ASSERT_EQUAL(link_hello_read(bytes, &read), ERR_MALFORMED);
 }
 
+static void check_known_mac(bool forward, const char *expected)
+{
+	static const uint8_t secret[] = "the cluster's secret, 32 bytes..";
+	struct link link;
+	opener = link_hello_make(1, 2);
+	accepter = link_hello_make(2, 1);
+	memset(opener.nonce, 'o', sizeof opener.nonce);
+	memset(accepter.nonce, 'a', sizeof accepter.nonce);
+	make(&link, secret, forward);
+	buf_init(&out, 4096);
+	CU_ASSERT_EQUAL_FATAL(link_seal(&link, LINK_CONFIRM, &(struct bytes){ "hello", 5 }, 1, NOW, &out), ERR_OK);
+	CU_ASSERT_EQUAL(memcmp(out.data + out.size - SHA256_SIZE, expected, 16), 0);
+	buf_finish(&out);
+	link_finish(&link);
+}
+
+/* The expected values were computed with another implementation of HKDF and HMAC. Nodes of other releases depend on them. */
+static void frames_of_both_directions_have_their_known_macs(void)
+{
+	check_known_mac(true, "\xae\x45\xb7\x92\x1f\x41\x09\x6b\xca\x9c\x03\x5c\xe4\x08\x64\x1f");
+	check_known_mac(false, "\x4d\x78\xcf\x2b\x97\x91\x5c\x5b\xaf\x1d\xe5\xd4\x27\x9f\x21\x47");
+}
+
 TESTS("link", SAY(what_is_sealed_opens_in_order), SAY(a_frame_that_is_not_all_there_is_waited_for),
       SAY(any_flipped_bit_is_refused), SAY(a_replayed_or_reordered_frame_is_refused),
       SAY(a_frame_from_too_long_ago_or_ahead_is_refused), SAY(another_secret_direction_or_nonce_is_refused),
-      SAY(a_size_beyond_the_limit_is_refused_before_its_bytes_come), SAY(a_hello_reads_back_and_nonsense_does_not))
+      SAY(a_size_beyond_the_limit_is_refused_before_its_bytes_come), SAY(a_hello_reads_back_and_nonsense_does_not),
+      SAY(frames_of_both_directions_have_their_known_macs))

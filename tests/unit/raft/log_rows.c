@@ -1,4 +1,5 @@
-/* A log that is a valid database but has lost or gained a whole row is refused. */
+/* A log that is a valid database but has lost or gained a whole row, or holds parts of another history, is refused. */
+#include "raft/log/watermark.h"
 #include "tests/check.h"
 #include "tests/unit/raft/log_fixture.h"
 #include <sqlite3.h>
@@ -39,7 +40,77 @@ static void log_with_a_row_after_its_last_is_refused(void)
 	CU_ASSERT_EQUAL(open_after("INSERT INTO log SELECT 6, term, type, hash, data FROM log WHERE idx = 5"), ERR_DAMAGED);
 }
 
+/* Runs the statement on the closed log, with its earlier copy attached as `earlier`. */
+static void mix_with_copy(const char *statement)
+{
+	char path[600];
+	sqlite3 *db;
+	snprintf(path, sizeof path, "%s/log.db", live.path);
+	CU_ASSERT_EQUAL_FATAL(sqlite3_open(path, &db), SQLITE_OK);
+	char *text = sqlite3_mprintf("ATTACH '%q/log.db' AS earlier; %s", copy.path, statement);
+	CU_ASSERT_EQUAL(sqlite3_exec(db, text, NULL, NULL, NULL), SQLITE_OK);
+	sqlite3_free(text);
+	sqlite3_close(db);
+}
+
+static void log_with_the_rows_of_a_replaced_history_is_refused(void)
+{
+	begin();
+	write_entries(1, 1, 5);
+	wait_written(1);
+	copy_log();
+	write_entries(4, 2, 2);
+	wait_written(2);
+	shut();
+	mix_with_copy("REPLACE INTO main.log SELECT * FROM earlier.log");
+	CU_ASSERT_EQUAL(open_at(&live), ERR_DAMAGED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "not the one that was written last"));
+	finish();
+}
+
+static void log_with_an_earlier_snapshot_record_is_refused(void)
+{
+	begin();
+	write_entries(1, 1, 20);
+	write_snapshot(LOG_SNAPSHOT, 10, 1, 8);
+	wait_written(2);
+	copy_log();
+	write_snapshot(LOG_SNAPSHOT, 15, 1, 12);
+	wait_written(3);
+	shut();
+	mix_with_copy("REPLACE INTO main.record SELECT * FROM earlier.record WHERE name = 'snapshot'");
+	CU_ASSERT_EQUAL(open_at(&live), ERR_DAMAGED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "not the newest"));
+	finish();
+}
+
+static void log_that_differs_from_the_watermark_of_the_same_commit_is_refused(void)
+{
+	char path[600];
+	struct watermark *watermark = NULL;
+	struct watermark_mark mark;
+	begin();
+	shut();
+	snprintf(path, sizeof path, "%s/watermark", live.path);
+	CU_ASSERT_EQUAL_FATAL(watermark_open(path, chain, &watermark, &mark, NULL), ERR_OK);
+	watermark_close(watermark);
+	struct watermark_mark changed[] = { mark, mark, mark, mark };
+	changed[0].term++;
+	changed[1].vote++;
+	changed[2].last_index++;
+	changed[3].head[CHAIN_SIZE - 1] ^= 1;
+	for (size_t i = 0; i < sizeof changed / sizeof *changed; i++) {
+		CU_ASSERT_EQUAL(watermark_create(path, chain, &changed[i], NULL), ERR_OK);
+		CU_ASSERT_EQUAL_FATAL(open_at(&live), ERR_DAMAGED);
+		CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "differs from its watermark"));
+	}
+	finish();
+}
+
 TESTS("raft: log_rows",
 	SAY(log_whose_rows_were_rewritten_unchanged_opens),
 	SAY(log_without_its_first_a_middle_or_its_last_row_is_refused),
-	SAY(log_with_a_row_after_its_last_is_refused))
+	SAY(log_with_a_row_after_its_last_is_refused),
+	SAY(log_with_the_rows_of_a_replaced_history_is_refused),
+	SAY(log_with_an_earlier_snapshot_record_is_refused),
+	SAY(log_that_differs_from_the_watermark_of_the_same_commit_is_refused))

@@ -1,6 +1,8 @@
+#include "raft/log/watermark.h"
 #include "tests/check.h"
 #include "tests/unit/raft/log_fixture.h"
 #include <signal.h>
+#include <stdatomic.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 
@@ -253,6 +255,26 @@ static void a_disk_error_is_fatal_once_and_nothing_is_promised_after_it(void)
 	finish();
 }
 
+static atomic_bool is_watermark_broken;
+
+enum err __real_watermark_put(struct watermark *watermark, const struct watermark_mark *mark);
+enum err __wrap_watermark_put(struct watermark *watermark, const struct watermark_mark *mark);
+
+enum err __wrap_watermark_put(struct watermark *watermark, const struct watermark_mark *mark)
+{
+	return is_watermark_broken ? ERR_IO : __real_watermark_put(watermark, mark);
+}
+
+static void vote_fails_if_the_watermark_cannot_be_written(void)
+{
+	begin();
+	is_watermark_broken = true;
+	CU_ASSERT_EQUAL(log_store_vote(store, 2, 1), ERR_IO);
+	finish();
+	is_watermark_broken = false;
+	CU_ASSERT_EQUAL(fatals, 1);
+}
+
 TESTS("log_sqlite", SAY(what_was_written_is_what_is_loaded),
       SAY(a_vote_makes_durable_what_was_queued_before_it), SAY(jobs_that_wait_together_share_a_commit),
       SAY(newer_entries_replace_what_conflicts),
@@ -262,4 +284,5 @@ TESTS("log_sqlite", SAY(what_was_written_is_what_is_loaded),
       SAY(an_installed_snapshot_empties_the_log_and_overtakes_an_older_one),
       SAY(a_snapshot_that_was_placed_and_not_recorded_is_forgotten),
       SAY(a_snapshot_that_was_recorded_before_the_older_one_went_counts), SAY(a_missing_snapshot_is_refused),
-      SAY(a_disk_error_is_fatal_once_and_nothing_is_promised_after_it))
+      SAY(a_disk_error_is_fatal_once_and_nothing_is_promised_after_it),
+      SAY(vote_fails_if_the_watermark_cannot_be_written))

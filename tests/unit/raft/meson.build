@@ -7,6 +7,7 @@ foreach name, part : {
   'id_map': [raft_driver_lib, [raft_types_dep]],
 }
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', include_directories: top, link_whole: part[0],
+    link_args: name in ['snapshot_file', 'watermark'] ? '-Wl,--wrap=fsync' : [],
     dependencies: [part[1], cunit]), suite: ['unit', 'raft'], timeout: 300)
 endforeach
 # One executable per file under test.
@@ -15,7 +16,8 @@ foreach name : ['chain', 'snapshot_stream', 'incarnations', 'memory_log', 'envel
     suite: ['unit', 'raft'], timeout: 300)
 endforeach
 foreach name : ['log_sqlite', 'log_damage', 'log_rows']
-  test('raft: ' + name, executable('test-raft-' + name, name + '.c', 'log_fixture.c', dependencies: [raft_dep, cunit]),
+  test('raft: ' + name, executable('test-raft-' + name, name + '.c', 'log_fixture.c', dependencies: [raft_dep, cunit],
+    link_args: name == 'log_sqlite' ? '-Wl,--wrap=watermark_put' : []),
     suite: ['unit', 'raft'], timeout: 300)
 endforeach
 test('raft: peer_access', executable('test-raft-peer_access', 'peer_access.c', dependencies: [raft_dep, certificates_support_dep, cunit]),

@@ -1,5 +1,6 @@
 #include "raft/snapshot/file.h"
 #include "tests/check.h"
+#include "tests/unit/base/failing_sync.h"
 #include "tests/unit/raft/scratch.h"
 
 static const uint8_t key[32] = { 3 }, other_key[32] = { 4 };
@@ -154,7 +155,82 @@ static void unfinished_files_go_at_start_and_old_ones_when_told(void)
 	end();
 }
 
+static enum err wrap_check_and_place(const char *path)
+{
+	struct snapshot_meta meta = meta_of(10);
+	enum err err = snapshots_wrap(snapshots, &meta, plain, path, NULL);
+	if (err == ERR_OK)
+		err = snapshots_check_received(snapshots, path, 10, 3, NULL);
+	return err == ERR_OK ? snapshots_place(snapshots, path, 10, 3, NULL) : err;
+}
+
+static bool try_keep(unsigned call)
+{
+	begin();
+	char *path = snapshots_scratch(snapshots);
+	scratch_write(plain, "state", 5);
+	syncs_until_failure = call;
+	bool has_failed = check_sync_result(wrap_check_and_place(path));
+	free(path);
+	end();
+	return has_failed;
+}
+
+static void snapshot_is_not_kept_if_a_sync_fails(void)
+{
+	fail_each_sync(try_keep);
+}
+
+static void snapshot_under_the_name_of_another_is_refused(void)
+{
+	begin();
+	make(10, 5);
+	char *path = snapshots_path(snapshots, 10, 3), *other_index = snapshots_path(snapshots, 11, 3), *other_term = snapshots_path(snapshots, 10, 4);
+	CU_ASSERT_EQUAL(rename(path, other_index), 0);
+	CU_ASSERT_EQUAL(snapshots_unwrap(snapshots, 11, 3, back, NULL), ERR_DAMAGED);
+	CU_ASSERT_EQUAL(rename(other_index, other_term), 0);
+	CU_ASSERT_EQUAL(snapshots_unwrap(snapshots, 10, 4, back, NULL), ERR_DAMAGED);
+	free(path);
+	free(other_index);
+	free(other_term);
+	end();
+}
+
+static void snapshot_and_its_unwrapped_copy_are_private(void)
+{
+	struct stat about;
+	mode_t mask = umask(0);
+	begin();
+	make(10, 5);
+	char *path = snapshots_path(snapshots, 10, 3);
+	CU_ASSERT_EQUAL(snapshots_unwrap(snapshots, 10, 3, back, NULL), ERR_OK);
+	CU_ASSERT(stat(path, &about) == 0 && (about.st_mode & 0777) == 0600);
+	CU_ASSERT(stat(back, &about) == 0 && (about.st_mode & 0777) == 0600);
+	free(path);
+	end();
+	umask(mask);
+}
+
+static void every_byte_of_the_secret_protects_a_snapshot(void)
+{
+	begin();
+	make(10, 5);
+	for (size_t i = 0; i < sizeof key; i++) {
+		uint8_t changed[sizeof key];
+		memcpy(changed, key, sizeof key);
+		changed[i] ^= 1;
+		struct snapshots *others = open_with(changed);
+		CU_ASSERT_EQUAL(snapshots_unwrap(others, 10, 3, back, NULL), ERR_DAMAGED);
+		snapshots_close(others);
+	}
+	end();
+}
+
 TESTS("snapshot_file", SAY(what_is_unwrapped_is_what_was_wrapped),
       SAY(any_flipped_byte_is_refused_before_anything_is_unwrapped), SAY(another_clusters_snapshot_is_refused),
       SAY(a_received_file_must_be_the_one_that_was_announced),
-      SAY(space_is_asked_for_before_it_is_used), SAY(unfinished_files_go_at_start_and_old_ones_when_told))
+      SAY(space_is_asked_for_before_it_is_used), SAY(unfinished_files_go_at_start_and_old_ones_when_told),
+      SAY(snapshot_is_not_kept_if_a_sync_fails),
+      SAY(snapshot_under_the_name_of_another_is_refused),
+      SAY(snapshot_and_its_unwrapped_copy_are_private),
+      SAY(every_byte_of_the_secret_protects_a_snapshot))

@@ -1,5 +1,6 @@
 #include "raft/log/watermark.h"
 #include "tests/check.h"
+#include "tests/unit/base/failing_sync.h"
 #include "tests/unit/raft/scratch.h"
 
 static const uint8_t key[32] = { 3 };
@@ -92,5 +93,20 @@ static void a_file_without_a_valid_mark_is_damaged_and_none_is_not_found(void)
 	end();
 }
 
+static bool try_create(unsigned call)
+{
+	begin();
+	syncs_until_failure = call;
+	bool has_failed = check_sync_result(watermark_create(path, chain, &(struct watermark_mark){ .generation = 1 }, NULL));
+	end();
+	return has_failed;
+}
+
+static void creation_fails_if_a_sync_fails(void)
+{
+	fail_each_sync(try_create);
+}
+
 TESTS("watermark", SAY(the_newest_mark_is_what_is_read), SAY(any_flipped_byte_costs_one_commit_at_most),
-      SAY(a_file_without_a_valid_mark_is_damaged_and_none_is_not_found))
+      SAY(a_file_without_a_valid_mark_is_damaged_and_none_is_not_found),
+      SAY(creation_fails_if_a_sync_fails))

@@ -179,6 +179,19 @@ static void bytes_give_the_same_again(void)
 	buf_finish(&packed);
 }
 
+static void clients_that_differ_in_one_byte_have_separate_counts(void)
+{
+	struct guesses guesses = { .count = 0 };
+	fail(&guesses, alice, 1, NOW);
+	for (size_t i = 0; i < GUESSER_SIZE; i++) {
+		uint8_t other[GUESSER_SIZE];
+		memcpy(other, alice, sizeof other);
+		other[i] ^= 1;
+		CU_ASSERT_EQUAL(guesses_of(&guesses, other, NOW).failures, 0);
+	}
+	CU_ASSERT_EQUAL(guesses_of(&guesses, alice, NOW).failures, 1);
+}
+
 TESTS("store: guesses",
 	SAY(a_client_has_some_wrong_pins_and_is_warned_before_the_last),
 	SAY(a_lock_expires_and_the_next_is_twice_as_long),
@@ -189,4 +202,5 @@ TESTS("store: guesses",
 	SAY(a_locked_client_is_not_forgotten_for_others),
 	SAY(unlocking_frees_every_client_and_keeps_who_is_known),
 	SAY(a_lock_set_by_a_wrong_clock_is_ignored_after_correction),
-	SAY(bytes_give_the_same_again))
+	SAY(bytes_give_the_same_again),
+	SAY(clients_that_differ_in_one_byte_have_separate_counts))

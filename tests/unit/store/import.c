@@ -1,8 +1,10 @@
 /* Records that no cluster can have written are refused, and leave nothing. */
 #include "store/transfer.h"
 #include "tests/check.h"
+#include "tests/unit/base/failing_sync.h"
 #include "tests/unit/store/world.h"
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -277,6 +279,24 @@ static void failed_writing_leaves_nothing(void)
 	end(&import);
 }
 
+static bool try_finish(unsigned call)
+{
+	struct import import;
+	char path[128];
+	begin(&import);
+	syncs_until_failure = call;
+	bool has_failed = check_sync_result(directory_import_finish(import.import, &import.complaint));
+	snprintf(path, sizeof path, "%s/directory.db", import.folder);
+	unlink(path);
+	end(&import);
+	return has_failed;
+}
+
+static void import_fails_if_a_sync_fails(void)
+{
+	fail_each_sync(try_finish);
+}
+
 TESTS("store: import",
       SAY(invalid_settings_are_refused),
       SAY(invalid_slots_are_refused),
@@ -285,4 +305,5 @@ TESTS("store: import",
       SAY(invalid_objects_are_refused),
       SAY(backup_of_a_later_level_is_refused),
       SAY(backup_without_a_place_in_the_log_is_refused),
-      SAY(failed_writing_leaves_nothing))
+      SAY(failed_writing_leaves_nothing),
+      SAY(import_fails_if_a_sync_fails))

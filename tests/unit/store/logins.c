@@ -200,6 +200,46 @@ static void a_snapshot_carries_counts_and_logins(void)
 	world_end(&from);
 }
 
+static void unlock_frees_the_so_too(void)
+{
+	struct world world;
+	world_begin_with_slot(&world);
+	open_gate(&world);
+	for (unsigned i = 0; i < GUESSES_FREE; i++)
+		CU_ASSERT_EQUAL(fail(&world, SO, bob), OUTCOME_DONE);
+	CU_ASSERT_TRUE(state(&world, SO, bob).is_locked);
+	CU_ASSERT_EQUAL(unlock(&world, 1), OUTCOME_DONE);
+	CU_ASSERT_FALSE(state(&world, SO, bob).is_locked);
+	world_end(&world);
+}
+
+static enum outcome init_token(struct world *world, uint64_t generation)
+{
+	uint8_t salt[16] = { 0 }, mac[32] = { 0 };
+	Craton__PinVerifier pin = CRATON__PIN_VERIFIER__INIT;
+	Craton__TokenInitialised change = CRATON__TOKEN_INITIALISED__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	pin.salt = (ProtobufCBinaryData){ sizeof salt, salt };
+	pin.mac = (ProtobufCBinaryData){ sizeof mac, mac };
+	change.slot = 1;
+	change.so_pin = &pin;
+	change.generation = generation;
+	event.change_case = CRATON__EVENT__CHANGE_TOKEN_INITIALISED;
+	event.token_initialised = &change;
+	return world_do(world, &event, NULL);
+}
+
+static void init_token_that_was_checked_against_an_earlier_pin_is_refused(void)
+{
+	struct world world;
+	world_begin_with_slot(&world);
+	uint64_t generation = world_slot_record(&world, 1).generation;
+	CU_ASSERT_EQUAL(world_pin(&world, 1, SO, false, generation), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(init_token(&world, generation), OUTCOME_STALE);
+	CU_ASSERT_EQUAL(init_token(&world, generation + 1), OUTCOME_DONE);
+	world_end(&world);
+}
+
 TESTS("store: logins",
 	SAY(wrong_pins_are_counted_by_client_and_role),
 	SAY(a_slot_that_was_locked_before_the_gate_opened_can_be_used),
@@ -207,4 +247,6 @@ TESTS("store: logins",
 	SAY(a_login_outlives_a_change_of_its_pin_but_not_one_by_the_so),
 	SAY(the_number_of_logins_only_grows),
 	SAY(taking_access_away_ends_logins_and_giving_it_does_not),
-	SAY(a_snapshot_carries_counts_and_logins))
+	SAY(a_snapshot_carries_counts_and_logins),
+	SAY(unlock_frees_the_so_too),
+	SAY(init_token_that_was_checked_against_an_earlier_pin_is_refused))

@@ -1,5 +1,6 @@
 /* A copy is the directory as of one index, and becomes one again. */
 #include "tests/check.h"
+#include "tests/unit/base/failing_sync.h"
 #include "store/parts.h"
 #include "tests/unit/store/world.h"
 #include <fcntl.h>
@@ -180,10 +181,49 @@ static void a_snapshot_taken_while_entries_come_is_of_one_moment(void)
 	world_end(&world);
 }
 
+static bool try_snapshot_and_restore(unsigned call)
+{
+	struct world world;
+	char path[128];
+	uint64_t index = 0;
+	world_begin_with_slot(&world);
+	syncs_until_failure = call;
+	enum err err = directory_machine.snapshot(world.directory, world_path(&world, "copy", path), &index);
+	bool has_failed = check_sync_result(err == ERR_OK ? directory_machine.restore(world.directory, path, index) : err);
+	world_end(&world);
+	return has_failed;
+}
+
+static void snapshot_and_restore_fail_if_a_sync_fails(void)
+{
+	fail_each_sync(try_snapshot_and_restore);
+}
+
+static bool try_create(unsigned call)
+{
+	struct world world;
+	struct complaint complaint;
+	char path[128];
+	world_begin(&world);
+	world_close(&world);
+	CU_ASSERT_EQUAL(unlink(world_path(&world, "directory.db", path)), 0);
+	syncs_until_failure = call;
+	bool has_failed = check_sync_result(world_open(&world, true, &complaint));
+	world_end(&world);
+	return has_failed;
+}
+
+static void new_directory_does_not_open_if_a_sync_fails(void)
+{
+	fail_each_sync(try_create);
+}
+
 TESTS("store: snapshot",
 	SAY(a_snapshot_restores_the_same_directory_elsewhere),
 	SAY(a_directory_beyond_the_limit_is_not_copied),
 	SAY(the_watch_hears_of_a_restored_snapshot),
 	SAY(a_snapshot_that_was_altered_or_is_of_another_index_is_refused),
 	SAY(a_snapshot_of_another_cluster_is_refused),
-	SAY(a_snapshot_taken_while_entries_come_is_of_one_moment))
+	SAY(a_snapshot_taken_while_entries_come_is_of_one_moment),
+	SAY(snapshot_and_restore_fail_if_a_sync_fails),
+	SAY(new_directory_does_not_open_if_a_sync_fails))
