@@ -160,6 +160,26 @@ static void remembered_slot_is_hidden_once_its_list_changes(void)
 	CU_ASSERT_EQUAL(read_slot_info(talk.slot), CKR_SLOT_ID_INVALID);
 }
 
+static void slot_that_is_created_with_a_list_is_hidden_from_other_clients(void)
+{
+	char name[] = "client:mail", label[] = "listed", *allowed = name;
+	Craton__SlotCreate body = CRATON__SLOT_CREATE__INIT;
+	body.label = label;
+	body.so_pin = (ProtobufCBinaryData){ strlen(SO_PIN), (uint8_t *)SO_PIN };
+	body.allowed = &allowed;
+	body.n_allowed = 1;
+	REQUEST(SLOT_CREATE, slot_create, body);
+	begin();
+	Craton__Reply *reply = talk_ask(&talk, &request);
+	CU_ASSERT_EQUAL_FATAL(reply->body_case, CRATON__REPLY__BODY_SLOT_CREATE);
+	talk.ticket_size = 0;
+	connect_as("web");
+	CU_ASSERT_EQUAL(read_slot_info(reply->slot_create->slot), CKR_SLOT_ID_INVALID);
+	connect_as("mail");
+	CU_ASSERT_EQUAL(read_slot_info(reply->slot_create->slot), CKR_OK);
+	reply_free(reply);
+}
+
 static void start_node(void)
 {
 	begin();
@@ -178,4 +198,5 @@ TESTS_WITH("node: credentials", start_node, stop_node,
 	SAY(ticket_is_refused_to_another_client),
 	SAY(repeated_change_of_pin_does_not_renew_an_ended_login),
 	SAY(remembered_slot_does_not_open_a_hidden_one),
-	SAY(remembered_slot_is_hidden_once_its_list_changes))
+	SAY(remembered_slot_is_hidden_once_its_list_changes),
+	SAY(slot_that_is_created_with_a_list_is_hidden_from_other_clients))

@@ -1,4 +1,5 @@
 #include "tests/unit/node/house.h"
+#include "backup/file.h"
 #include "backend/domain/domain.h"
 #include "backend/probe/probe_child.h"
 #include "base/file.h"
@@ -90,6 +91,25 @@ static int remove_unless_probe(const char *path, const struct stat *st, int type
 void house_forget_cluster(struct node_house *house)
 {
 	nftw(house_file(house, "state"), remove_unless_probe, 16, FTW_DEPTH | FTW_PHYS);
+}
+
+void house_write_backup(const struct node_house *house, const uint8_t domain[DOMAIN_ID_SIZE], bool is_sealed)
+{
+	Craton__BackupHead head = CRATON__BACKUP_HEAD__INIT;
+	struct backup_writer *writer = NULL;
+	struct complaint complaint = { "" };
+	uint8_t hash[SHA256_SIZE], mac[SHA256_SIZE] = { 1 };
+	const char *path = house_file(house, "backup");
+	head.domain = (ProtobufCBinaryData){ DOMAIN_ID_SIZE, (uint8_t *)(uintptr_t)domain };
+	int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	CU_ASSERT_FATAL(fd >= 0);
+	CU_ASSERT_EQUAL_FATAL(backup_writer_begin(fd, path, &head, &writer, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(backup_writer_close(writer, hash, &complaint), ERR_OK);
+	if (is_sealed)
+		CU_ASSERT_EQUAL(domain_mac(house->node->domain, BACKUP_PURPOSE, &(struct bytes){ hash, sizeof hash }, 1, mac), CKR_OK);
+	CU_ASSERT_EQUAL(backup_writer_seal(writer, mac, &complaint), ERR_OK);
+	backup_writer_destroy(writer);
+	close(fd);
 }
 
 void house_mend(struct node_house *house)

@@ -50,6 +50,8 @@ void house_close(struct node_house *house);
 /* folder/NAME, in one of a few buffers that take turns. */
 const char *house_file(const struct node_house *house, const char *name);
 void house_write(const struct node_house *house, const char *name, const char *text, unsigned mode);
+/* The file "backup", without objects, as the running node writes it; but of this domain, and with a wrong MAC unless `is_sealed`. */
+void house_write_backup(const struct node_house *house, const uint8_t domain[DOMAIN_ID_SIZE], bool is_sealed);
 
 /* What the log says from here on; then, how often it has said these words. */
 void log_listen(void);

@@ -413,6 +413,26 @@ static void a_slot_that_is_not_there_has_no_login(void)
 	CU_ASSERT_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_SLOT_ID_INVALID);
 }
 
+static void token_without_a_user_pin_is_initialised_only_with_the_so_pin(void)
+{
+	begin();
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "no user"), CKR_OK);
+	CU_ASSERT_EQUAL(init_token("another pin", "taken"), CKR_PIN_INCORRECT);
+	CU_ASSERT_EQUAL(talk_login(&talk, SO, SO_PIN), CKR_OK);
+}
+
+static void ticket_from_a_change_of_pin_has_the_role_of_the_login(void)
+{
+	begin();
+	CU_ASSERT_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_OK);
+	CU_ASSERT_EQUAL(set_pin(USER, USER_PIN, "a new pin"), CKR_OK);
+	CU_ASSERT_EQUAL(init_pin("set by the user"), CKR_USER_NOT_LOGGED_IN);
+	CU_ASSERT_EQUAL(talk_login(&talk, SO, SO_PIN), CKR_OK);
+	CU_ASSERT_EQUAL(set_pin(USER, "a new pin", USER_PIN), CKR_OK);
+	CU_ASSERT_EQUAL(init_pin("set by the SO"), CKR_OK);
+	CU_ASSERT_EQUAL(init_pin("set once more"), CKR_OK);
+}
+
 static void tear_down(void)
 {
 	house_close(&house);
@@ -427,4 +447,6 @@ TESTS_WITH("node login", NULL, tear_down, SAY(a_label_is_printable_and_short), S
       SAY(a_pins_length_has_bounds), SAY(only_the_so_initialises_the_users_pin),
       SAY(initialising_the_token_needs_the_so_pin_and_forgets_the_user), SAY(an_so_pin_that_is_replaced_meanwhile_initialises_nothing),
       SAY(the_users_may_be_changed_meanwhile), SAY(a_ticket_of_one_slot_is_no_use_in_another),
-      SAY(a_slot_that_is_not_there_has_no_login))
+      SAY(a_slot_that_is_not_there_has_no_login),
+	SAY(token_without_a_user_pin_is_initialised_only_with_the_so_pin),
+	SAY(ticket_from_a_change_of_pin_has_the_role_of_the_login))

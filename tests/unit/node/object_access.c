@@ -233,10 +233,14 @@ static void session_key_is_refused_under_another_id(void)
 {
 	begin();
 	struct key key = make_key(false, FLAGS(ALL_USES));
-	struct id other = id_random();
+	struct id other = id_of(&key.ref);
 	key.ref.id.data = other.bytes;
-	check_is_denied(encrypt_whole(&key.ref));
-	check_is_denied(read_value(&key.ref));
+	for (size_t i = 0; i < ID_SIZE; i++) {
+		other.bytes[i] ^= 1;
+		check_is_denied(encrypt_whole(&key.ref));
+		check_is_denied(read_value(&key.ref));
+		other.bytes[i] ^= 1;
+	}
 	reply_free(key.reply);
 }
 

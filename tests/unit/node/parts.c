@@ -152,6 +152,20 @@ static void who_is_logged_out_does_not_go_on(void)
 	CU_ASSERT_PTR_NULL(talk.client.multipart);
 }
 
+static void last_part_needs_the_login_and_the_key(void)
+{
+	begin();
+	struct id id = generate_token_key("key");
+	struct talk other = another();
+	EXPECT_RV(&other, &id, FIRST, "data", CKR_OK);
+	other.ticket_size = 0;
+	EXPECT_RV(&other, &id, LAST, "", CKR_USER_NOT_LOGGED_IN);
+	other = another();
+	EXPECT_RV(&other, &id, FIRST, "data", CKR_OK);
+	CU_ASSERT_EQUAL(destroy(&id, NULL), CKR_OK);
+	EXPECT_RV(&other, &id, LAST, "", CKR_KEY_HANDLE_INVALID);
+}
+
 /* The node's own, with other limits, for one test. */
 static struct multiparts *limits(size_t count_max, int64_t silence_ms)
 {
@@ -301,4 +315,5 @@ TESTS_WITH("node parts", NULL, tear_down, SAY(in_parts_is_the_same_as_whole), SA
 	SAY(a_key_destroyed_ends_its_operation_at_the_next_part), SAY(a_key_with_another_label_is_the_same_key),
 	SAY(who_is_logged_out_does_not_go_on), SAY(no_more_are_open_than_may_be), SAY(the_one_silent_longest_makes_room),
 	SAY(a_refusal_before_the_operation_is_looked_at_ends_it_too),
-	SAY(a_connection_serves_nothing_else_meanwhile_and_its_end_is_the_operations))
+	SAY(a_connection_serves_nothing_else_meanwhile_and_its_end_is_the_operations),
+	SAY(last_part_needs_the_login_and_the_key))

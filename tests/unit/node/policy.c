@@ -371,6 +371,27 @@ static void keys_named_by_a_parameter_are_judged_too(void)
 	reply_free(other_made);
 }
 
+static void derive_template_of_a_key_in_the_parameter_is_obeyed(void)
+{
+	uint8_t packed[32];
+	struct template template_, inner = { .count = 0 };
+	Craton__Attributes message = CRATON__ATTRIBUTES__INIT;
+	Craton__Reply *base_made, *other_made;
+	begin();
+	template_number(&inner, CKA_VALUE_LEN, 32); /* derive_with asks for 16 */
+	message.list = inner.list;
+	message.n_list = inner.count;
+	aes(&template_, false);
+	template_bool(&template_, CKA_DERIVE, true);
+	CU_ASSERT_EQUAL_FATAL(create(&template_, &base_made), CKR_OK);
+	template_bytes(&template_, CKA_DERIVE_TEMPLATE, packed, craton__attributes__pack(&message, packed));
+	CU_ASSERT_EQUAL_FATAL(create(&template_, &other_made), CKR_OK);
+	Craton__ObjectRef base = first_of(base_made), other = first_of(other_made), *others[] = { &other };
+	CU_ASSERT_EQUAL(rv_of(derive_with(&base, others, 1)), CKR_TEMPLATE_INCONSISTENT);
+	reply_free(base_made);
+	reply_free(other_made);
+}
+
 static void tear_down(void)
 {
 	house_close(&house);
@@ -380,4 +401,5 @@ TESTS_WITH("node policy", NULL, tear_down, SAY(nothing_private_is_made_without_a
       SAY(only_the_officer_trusts), SAY(what_is_fixed_stays_as_it_is), SAY(a_key_does_what_it_is_for_by_the_mechanisms_it_is_for),
       SAY(a_key_for_one_hash_signs_nothing_else),
       SAY(a_carried_key_that_was_made_looser_is_no_key_of_ours), SAY(a_careful_key_asks_for_the_pin_each_time),
-      SAY(guessing_with_a_careful_key_locks_the_pin), SAY(keys_named_by_a_parameter_are_judged_too))
+      SAY(guessing_with_a_careful_key_locks_the_pin), SAY(keys_named_by_a_parameter_are_judged_too),
+	SAY(derive_template_of_a_key_in_the_parameter_is_obeyed))

@@ -1,6 +1,7 @@
 /* cratond as a process: one line and a status where it doesn't start, a good end where it did, and the domain's
  * ceremony between two nodes. $CRATOND is the program. */
 #include "base/file.h"
+#include "node/admin/enrolment.h"
 #include "tests/support/reserved_port.h"
 #include "tests/unit/node/house.h"
 #include "wire/call.h"
@@ -15,7 +16,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-static const char *program;
+static const char *program, *fault_token;
 static struct node_house house;
 
 struct child {
@@ -25,9 +26,8 @@ struct child {
 
 static void start(struct child *child, const char *const *arguments)
 {
-	extern char **environ;
 	const char *argv[12] = { program };
-	int in[2], out[2], err[2];
+	int in[2] = { -1, -1 }, out[2] = { -1, -1 }, err[2] = { -1, -1 };
 	posix_spawn_file_actions_t actions;
 	for (size_t i = 0; arguments[i]; i++)
 		argv[i + 1] = arguments[i];
@@ -209,7 +209,7 @@ static void settings_with_a_hanging_token(void)
 	char control[160];
 	snprintf(control, sizeof control, "%s", house_file(&house, "shim.conf"));
 	setenv("CRATON_SHIM_CONTROL", control, 1);
-	setenv("SOFTHSM_MODULE", getenv("FAULT_TOKEN"), 1);
+	setenv("SOFTHSM_MODULE", fault_token, 1);
 	house_write(&house, "shim.conf", "hang = yes\n", 0600);
 	house_settings(&house, "[limits]\nstop = 0ms\n");
 	unsetenv("SOFTHSM_MODULE");
@@ -341,6 +341,81 @@ static void a_second_token_is_enrolled_by_word_of_the_first(void)
 	free(b_said);
 }
 
+/* Of the transport key "abc", which no token takes: FIPS 180-4's example. */
+#define FINGERPRINT_31 "ba7816bf8f01cfea414140de5dae222"
+#define FINGERPRINT_32 "ba7816bf8f01cfea414140de5dae2223"
+
+/* The request is signed by no certificate. */
+static void check_admit_refuses(enum domain_level level, const char *fingerprint, const char *because)
+{
+	struct enrolment_asker asker = { .name = "b", .level = level };
+	struct complaint complaint = { "" };
+	struct child child;
+	struct buf request;
+	begin();
+	house_write(&house, "so-pin", SOFTHSM_SO_PIN "\n", 0600);
+	buf_init(&request, ENROLMENT_TEXT_MAX);
+	CU_ASSERT_EQUAL_FATAL(enrolment_unsigned_write(&asker, &(struct bytes){ "abc", 3 }, &request, &complaint), ERR_OK);
+	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit", "--so-pin-file", house_file(&house, "so-pin"),
+	                        "--fingerprint", fingerprint, "--accept-level", "adopted"));
+	CU_ASSERT_EQUAL(write(child.in, request.data, request.size), (ssize_t)request.size);
+	char *said = all_of(child.err), *answer = all_of(child.out);
+	CU_ASSERT_NOT_EQUAL(ended(&child), EX_OK);
+	says(said, because);
+	CU_ASSERT_STRING_EQUAL(answer, "");
+	free(answer);
+	free(said);
+	buf_finish(&request);
+}
+
+static void admit_refuses_a_wrong_or_short_fingerprint(void)
+{
+	check_admit_refuses(DOMAIN_TRUSTED, FINGERPRINT_31 "0", "not the fingerprint");
+	check_admit_refuses(DOMAIN_TRUSTED, FINGERPRINT_31, "only 31 digits");
+}
+
+static void admit_refuses_a_lower_level_than_was_accepted(void)
+{
+	check_admit_refuses(DOMAIN_USER, FINGERPRINT_32, "--accept-level user");
+}
+
+static void admit_refuses_a_signed_request_with_another_fingerprint(void)
+{
+	struct child b, a;
+	begin_with_b();
+	start(&b, ARGUMENTS("-c", house_file(&house, "b.conf"), "domain", "enroll", "--so-pin-file", house_file(&house, "so-pin")));
+	start(&a, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit", "--so-pin-file", house_file(&house, "so-pin"),
+	                    "--fingerprint", FINGERPRINT_32));
+	hand(b.out, a.in);
+	char *said = all_of(a.err);
+	CU_ASSERT_NOT_EQUAL(ended(&a), EX_OK);
+	says(said, "not the fingerprint");
+	close(b.in);
+	b.in = -1;
+	CU_ASSERT_NOT_EQUAL(ended(&b), EX_OK);
+	free(said);
+}
+
+/* ---- restoring */
+
+static void check_restore_refuses(int status, const char *because)
+{
+	refuses(ARGUMENTS("-c", house_file(&house, "cratond.conf"), "restore", house_file(&house, "backup"), "--yes"), status, because);
+}
+
+static void restore_refuses_a_used_state_folder_and_a_forged_backup(void)
+{
+	begin();
+	house_start(&house, false);
+	house_write_backup(&house, domain_id(house.node->domain), false);
+	house_stop(&house);
+	check_restore_refuses(EX_CONFIG, "holds a node's state");
+	house_forget(&house);
+	check_restore_refuses(EX_DATAERR, "altered");
+	house_write(&house, "state/notes", "", 0600);
+	check_restore_refuses(EX_CONFIG, "is not empty");
+}
+
 /* ---- what a member waits for, and a first start does not */
 
 static void stop(struct child *child)
@@ -421,7 +496,7 @@ static void mend_pin(void)
 
 static void mend_module(void)
 {
-	CU_ASSERT_EQUAL(symlink(getenv("FAULT_TOKEN"), house_file(&house, "module.so")), 0);
+	CU_ASSERT_EQUAL(symlink(fault_token, house_file(&house, "module.so")), 0);
 }
 
 static void whatever_keeps_a_members_token_from_starting_is_waited_for(void)
@@ -544,7 +619,9 @@ static void settings_that_cannot_start_are_found(void)
 static void set_up(void)
 {
 	program = getenv("CRATOND");
+	fault_token = getenv("FAULT_TOKEN");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(program);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(fault_token);
 	signal(SIGPIPE, SIG_IGN);
 	house_prepare(&house);
 }
@@ -567,5 +644,9 @@ TESTS_WITH("node program", set_up, tear_down,
 	SAY(a_member_waits_for_its_files),
 	SAY(whatever_keeps_a_members_token_from_starting_is_waited_for),
 	SAY(settings_that_cannot_start_are_found),
+	SAY(admit_refuses_a_signed_request_with_another_fingerprint),
 	SAY(an_answer_to_another_request_is_refused),
-	SAY(a_second_token_is_enrolled_by_word_of_the_first))
+	SAY(a_second_token_is_enrolled_by_word_of_the_first),
+	SAY(admit_refuses_a_wrong_or_short_fingerprint),
+	SAY(admit_refuses_a_lower_level_than_was_accepted),
+	SAY(restore_refuses_a_used_state_folder_and_a_forged_backup))

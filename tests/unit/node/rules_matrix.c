@@ -250,6 +250,99 @@ static void wrap_template_refuses_a_key_that_lacks_its_attribute(void)
 	attribute_list_finish(&key);
 }
 
+static void allowed_mechanisms_are_compared_in_every_bit(void)
+{
+	static const CK_MECHANISM_TYPE allowed[] = { CKM_AES_ECB, CKM_AES_CBC };
+	struct attribute_list key = generated(aes_to_generate());
+	set(&key, CKA_ALLOWED_MECHANISMS, "\x81\x10\0\0\0\0\0\0" "\x82\x10\0\0\0\0\0\0", 16);
+	for (size_t i = 0; i < COUNT(allowed); i++) {
+		CU_ASSERT_EQUAL(rules_use(&user, &key, CKF_ENCRYPT, mechanism_find(allowed[i])), CKR_OK);
+		for (unsigned bit = 0; bit < 8 * sizeof *allowed; bit++)
+			CU_ASSERT_EQUAL(rules_use(&user, &key, CKF_ENCRYPT, mechanism_find(allowed[i] ^ 1UL << bit)), CKR_MECHANISM_INVALID);
+	}
+	attribute_list_finish(&key);
+}
+
+static const CK_ATTRIBUTE_TYPE denied_uses[] = { CKA_ENCRYPT, CKA_DECRYPT, CKA_SIGN };
+
+/* A key whose template of this type sets all of denied_uses to false. */
+static struct attribute_list with_denying_template(CK_ATTRIBUTE_TYPE type)
+{
+	uint8_t packed[64];
+	struct attribute_list inner = { 0 }, key = { 0 };
+	Craton__Attributes message = CRATON__ATTRIBUTES__INIT;
+	for (size_t i = 0; i < COUNT(denied_uses); i++)
+		set_bool(&inner, denied_uses[i], false);
+	message.list = inner.items;
+	message.n_list = inner.count;
+	set(&key, type, packed, craton__attributes__pack(&message, packed));
+	attribute_list_finish(&inner);
+	return key;
+}
+
+static void every_attribute_of_a_wrap_template_is_compared(void)
+{
+	struct attribute_list wrapper = with_denying_template(CKA_WRAP_TEMPLATE), key = aes();
+	set_bool(&key, CKA_EXTRACTABLE, true);
+	for (size_t given = 0; given <= COUNT(denied_uses); given++) {
+		for (size_t i = 0; i < COUNT(denied_uses); i++)
+			set_bool(&key, denied_uses[i], i == given);
+		CU_ASSERT_EQUAL(rules_wrap(&user, &wrapper, &key), given < COUNT(denied_uses) ? CKR_KEY_HANDLE_INVALID : CKR_OK);
+	}
+	attribute_list_finish(&wrapper);
+	attribute_list_finish(&key);
+}
+
+static void every_attribute_of_an_unwrap_or_derive_template_is_applied(void)
+{
+	struct attribute_list unwrapper = with_denying_template(CKA_UNWRAP_TEMPLATE), base = with_denying_template(CKA_DERIVE_TEMPLATE);
+	struct attribute_list wanted = of_class(CKO_SECRET_KEY, CKA_KEY_TYPE, CKK_AES), unwrapped, derived;
+	CU_ASSERT_EQUAL_FATAL(rules_unwrap(&user, &unwrapper, &wanted, &id, &unwrapped), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(rules_derive(&user, CKM_ECDH1_DERIVE, &base, 1, &wanted, &id, &derived), CKR_OK);
+	for (size_t i = 0; i < COUNT(denied_uses); i++) {
+		struct attribute_list out;
+		CU_ASSERT_TRUE(is_false(&unwrapped, denied_uses[i]));
+		CU_ASSERT_TRUE(is_false(&derived, denied_uses[i]));
+		set_bool(&wanted, denied_uses[i], true);
+		CU_ASSERT_EQUAL(rules_unwrap(&user, &unwrapper, &wanted, &id, &out), CKR_TEMPLATE_INCONSISTENT);
+		CU_ASSERT_EQUAL(rules_derive(&user, CKM_ECDH1_DERIVE, &base, 1, &wanted, &id, &out), CKR_TEMPLATE_INCONSISTENT);
+		attribute_list_remove(&wanted, denied_uses[i]);
+	}
+	attribute_list_finish(&derived);
+	attribute_list_finish(&unwrapped);
+	attribute_list_finish(&wanted);
+	attribute_list_finish(&base);
+	attribute_list_finish(&unwrapper);
+}
+
+static void wrap_template_cannot_be_changed(void)
+{
+	struct attribute_list keys[] = { made(&user, rsa_public_to_create()), made(&user, aes_to_create()) };
+	for (size_t i = 0; i < COUNT(keys); i++) {
+		attribute_list_remove(&keys[i], CKA_WRAP_TEMPLATE); /* a copy may repeat the original's value */
+		CU_ASSERT_EQUAL(changing(&user, &keys[i], CKA_WRAP_TEMPLATE, "", 0), CKR_ATTRIBUTE_READ_ONLY);
+		CU_ASSERT_EQUAL(copy_with(&user, &keys[i], CKA_WRAP_TEMPLATE, "", 0), CKR_ATTRIBUTE_READ_ONLY);
+		attribute_list_finish(&keys[i]);
+	}
+}
+
+static void derived_key_has_a_history_flag_only_if_every_base_key_has_it(void)
+{
+	struct attribute_list bases[] = { generated(aes_to_generate()), generated(aes_to_generate()) }, out;
+	for (unsigned flags = 0; flags < 16; flags++) {
+		set_bool(&bases[0], CKA_ALWAYS_SENSITIVE, flags & 1);
+		set_bool(&bases[1], CKA_ALWAYS_SENSITIVE, flags & 2);
+		set_bool(&bases[0], CKA_NEVER_EXTRACTABLE, flags & 4);
+		set_bool(&bases[1], CKA_NEVER_EXTRACTABLE, flags & 8);
+		CU_ASSERT_EQUAL_FATAL(rules_derive(&user, CKM_CONCATENATE_BASE_AND_KEY, bases, 2, &no_attributes, &id, &out), CKR_OK);
+		CU_ASSERT_EQUAL(is_true(&out, CKA_ALWAYS_SENSITIVE), (flags & 3) == 3);
+		CU_ASSERT_EQUAL(is_true(&out, CKA_NEVER_EXTRACTABLE), (flags & 12) == 12);
+		attribute_list_finish(&out);
+	}
+	attribute_list_finish(&bases[0]);
+	attribute_list_finish(&bases[1]);
+}
+
 TESTS("node: rules_matrix",
 	SAY(secret_parts_are_sealed_fixed_and_read_only_if_extractable_and_not_sensitive),
 	SAY(no_change_and_no_copy_weakens_a_flag),
@@ -261,4 +354,9 @@ TESTS("node: rules_matrix",
 	SAY(only_the_so_marks_a_key_or_certificate_as_trusted),
 	SAY(each_use_needs_its_own_attribute),
 	SAY(derivation_that_reveals_its_base_key_keeps_its_protection),
-	SAY(wrap_template_refuses_a_key_that_lacks_its_attribute))
+	SAY(wrap_template_refuses_a_key_that_lacks_its_attribute),
+	SAY(allowed_mechanisms_are_compared_in_every_bit),
+	SAY(every_attribute_of_a_wrap_template_is_compared),
+	SAY(every_attribute_of_an_unwrap_or_derive_template_is_applied),
+	SAY(wrap_template_cannot_be_changed),
+	SAY(derived_key_has_a_history_flag_only_if_every_base_key_has_it))

@@ -2,6 +2,7 @@
 #include "backend/domain/domain.h"
 #include "base/file.h"
 #include "node/daemon/lifecycle.h"
+#include "node/health/cluster_domain.h"
 #include "tests/support/reserved_port.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/fake_consensus.h"
@@ -218,6 +219,21 @@ static void with_a_token_of_another_domain_it_votes_and_serves_nobody(void)
 	is_there_but_does_not_serve(NODE_NEEDS_ENROLMENT);
 }
 
+static void every_byte_of_the_domain_id_is_compared(void)
+{
+	struct complaint complaint = { "" };
+	begin();
+	house_start(&house, false);
+	uint8_t *id = (uint8_t *)(uintptr_t)domain_id(house.node->domain); /* the node has no thread that reads it */
+	for (size_t i = 0; i < DOMAIN_ID_SIZE; i++) {
+		id[i] ^= 1;
+		CU_ASSERT_EQUAL(node_check_domain(house.node, &complaint), ERR_CONFIG);
+		id[i] ^= 1;
+	}
+	CU_ASSERT_EQUAL(node_check_domain(house.node, &complaint), ERR_OK);
+	house_stop(&house);
+}
+
 static void with_a_token_without_our_keys_it_votes_and_serves_nobody(void)
 {
 	was_a_member();
@@ -332,4 +348,5 @@ TESTS_WITH("node start", set_up, tear_down, SAY(without_the_clusters_secret), SA
       SAY(with_a_token_of_another_domain_it_votes_and_serves_nobody), SAY(with_a_token_without_our_keys_it_votes_and_serves_nobody),
       SAY(with_its_token_wiped_it_votes_and_serves_nobody), SAY(but_not_with_a_wrong_pin),
       SAY(what_is_sound_starts_again_with_what_it_had), SAY(what_is_told_to_stop_while_it_catches_up_does),
-      SAY(what_cannot_be_opened_around_a_call_that_hangs_is_not_let_go))
+      SAY(what_cannot_be_opened_around_a_call_that_hangs_is_not_let_go),
+	SAY(every_byte_of_the_domain_id_is_compared))

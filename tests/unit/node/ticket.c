@@ -1,5 +1,6 @@
 /* A ticket is good on every node of the cluster, for whom it was made out and nobody else. */
 #include "node/request/ticket.h"
+#include "base/digest.h"
 #include "tests/check.h"
 #include <string.h>
 
@@ -99,6 +100,23 @@ static void no_two_are_alike(void)
 	secret_destroy(key);
 }
 
+/* The ticket is sealed again after each change, so that only the digest of the name differs. */
+static void whole_digest_of_the_name_is_compared(void)
+{
+	const size_t name_at = 15, name_size = 16, body_size = TICKET_SIZE - SHA256_SIZE;
+	struct secret *key = key_of(cluster_bytes, 32);
+	uint8_t bytes[TICKET_SIZE];
+	struct ticket out;
+	for (size_t i = 0; i <= name_size; i++) {
+		ticket_make(key, &application, &user, bytes);
+		bytes[name_at + i] ^= 1; /* the last round changes a random byte behind the name */
+		hmac_sha256(key->data, key->size, &(struct bytes){ bytes, body_size }, 1, bytes + body_size);
+		CU_ASSERT_EQUAL(ticket_check(key, &application, bytes, sizeof bytes, &out), i < name_size ? ERR_REFUSED : ERR_OK);
+	}
+	secret_destroy(key);
+}
+
 TESTS("node ticket", SAY(another_node_reads_what_this_one_wrote), SAY(a_changed_bit_makes_it_void),
       SAY(another_clusters_is_void), SAY(it_is_no_use_to_another_client),
-      SAY(an_application_may_change_its_transport), SAY(no_two_are_alike))
+      SAY(an_application_may_change_its_transport), SAY(no_two_are_alike),
+	SAY(whole_digest_of_the_name_is_compared))

@@ -144,6 +144,20 @@ static void a_change_of_pin_that_outlives_its_login_renews_no_other(void)
 	login_finish(&login);
 }
 
+static void late_refusal_of_an_old_ticket_does_not_end_the_next_login(void)
+{
+	ProtobufCBinaryData second = ticket("second");
+	struct ticket_copy now, dead = { "first", 5, 1 };
+	struct login login = { .ends = 0 };
+	login_init(&login);
+	EXPECT(login_begin(&login, CRATON__ROLE__ROLE_USER, &second, 2), CKR_OK);
+	CU_ASSERT_FALSE(login_end_of(&login, &dead));
+	CU_ASSERT_EQUAL(login_role(&login), CRATON__ROLE__ROLE_USER);
+	login_copy(&login, &now);
+	CU_ASSERT_TRUE(login_end_of(&login, &now));
+	login_finish(&login);
+}
+
 /* ---- a login */
 
 static void what_is_made_while_the_login_ends_ends_with_it(void)
@@ -232,4 +246,5 @@ static void a_length_that_was_asked_for_is_forgotten_when_the_value_is_changed(v
 TESTS("pkcs11 beside", SAY(a_change_of_pin_is_no_end_of_other_threads_calls), SAY(of_two_changes_of_pin_one_finds_the_other_made),
 	SAY(a_change_of_pin_that_outlives_its_login_renews_no_other),
 	SAY(what_is_made_while_the_login_ends_ends_with_it), SAY(two_changes_of_a_session_object_both_stay),
-	SAY(a_length_that_was_asked_for_is_forgotten_when_the_value_is_changed))
+	SAY(a_length_that_was_asked_for_is_forgotten_when_the_value_is_changed),
+	SAY(late_refusal_of_an_old_ticket_does_not_end_the_next_login))

@@ -63,6 +63,19 @@ static void changing_the_pin_keeps_the_login(void)
 	module_stop();
 }
 
+/* The toy slot takes TOY_PIN as the old PIN of either role, and replies with a ticket of the role that the request names. */
+static void change_of_pin_by_the_so_names_the_so(void)
+{
+	CK_SESSION_HANDLE session = module_start();
+	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
+	CK_OBJECT_HANDLE key;
+	EXPECT(C_Logout(session), CKR_OK);
+	EXPECT(login(session, CKU_SO, TOY_SO_PIN), CKR_OK);
+	EXPECT(C_SetPIN(session, BYTES(TOY_PIN), 4, BYTES("5678"), 4), CKR_OK);
+	EXPECT(C_GenerateKey(session, &generation, NULL, 0, &key), CKR_USER_NOT_LOGGED_IN);
+	module_stop();
+}
+
 /* Another application has changed the PIN. */
 static void a_ticket_that_died_ends_the_login(void)
 {
@@ -74,6 +87,38 @@ static void a_ticket_that_died_ends_the_login(void)
 	CU_ASSERT_EQUAL(state_of(session), CKS_RW_PUBLIC_SESSION);
 	EXPECT(login(session, CKU_USER, TOY_PIN), CKR_OK);
 	EXPECT(C_GenerateKey(session, &mechanism, NULL, 0, &key), CKR_OK);
+	module_stop();
+}
+
+static CK_OBJECT_HANDLE make_private_key(CK_SESSION_HANDLE session)
+{
+	CK_BBOOL is_private = CK_TRUE;
+	CK_ATTRIBUTE template_[] = { { CKA_PRIVATE, &is_private, sizeof is_private } };
+	CK_MECHANISM mechanism = { CKM_AES_KEY_GEN, NULL, 0 };
+	CK_OBJECT_HANDLE key = CK_INVALID_HANDLE;
+	EXPECT(C_GenerateKey(session, &mechanism, template_, COUNT(template_), &key), CKR_OK);
+	return key;
+}
+
+static void private_key_and_its_operation_do_not_return_with_the_next_login(void)
+{
+	CK_SESSION_HANDLE session = module_start();
+	CK_BYTE block[16] = { 0 }, cipher[32];
+	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 }, cbc_pad = { CKM_AES_CBC_PAD, block, sizeof block };
+	for (int is_ended_by_cluster = 0; is_ended_by_cluster < 2; is_ended_by_cluster++) {
+		CK_OBJECT_HANDLE key = make_private_key(session), other;
+		CK_ULONG size = sizeof cipher;
+		EXPECT(C_EncryptInit(session, &cbc_pad, key), CKR_OK);
+		if (is_ended_by_cluster) {
+			module.toy.generation++;
+			EXPECT(C_GenerateKey(session, &generation, NULL, 0, &other), CKR_USER_NOT_LOGGED_IN);
+		} else {
+			EXPECT(C_Logout(session), CKR_OK);
+		}
+		EXPECT(login(session, CKU_USER, TOY_PIN), CKR_OK);
+		EXPECT(C_Encrypt(session, block, sizeof block, cipher, &size), CKR_KEY_HANDLE_INVALID);
+		EXPECT(C_GetObjectSize(session, key, &size), CKR_OBJECT_HANDLE_INVALID);
+	}
 	module_stop();
 }
 
@@ -194,4 +239,6 @@ TESTS("pkcs11 sessions", SAY(state_is_the_applications_whatever_the_session), SA
 	SAY(closing_a_session_leaves_the_call_in_it_its_answer), SAY(ten_thousand_sessions_cost_no_round_trip),
 	SAY(opening_is_refused_where_the_standard_says_so),
 	SAY(initializing_the_token_needs_all_sessions_closed_and_forgets_every_object),
-	SAY(token_texts_are_padded_and_cut_between_characters))
+	SAY(token_texts_are_padded_and_cut_between_characters),
+	SAY(private_key_and_its_operation_do_not_return_with_the_next_login),
+	SAY(change_of_pin_by_the_so_names_the_so))

@@ -141,5 +141,21 @@ static void logging_out_forgets_pins_in_every_session(void)
 	module_stop();
 }
 
+static void login_that_the_cluster_ends_takes_its_pins_along(void)
+{
+	CK_SESSION_HANDLE session = module_start(), other = open_session(RW);
+	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
+	CK_OBJECT_HANDLE key;
+	EXPECT(C_SignInit(session, &ecdsa_sha256, make_wary(session)), CKR_OK);
+	EXPECT(login(session, CKU_CONTEXT_SPECIFIC, TOY_PIN), CKR_OK);
+	EXPECT(login(session, CKU_CONTEXT_SPECIFIC, TOY_PIN), CKR_OPERATION_NOT_INITIALIZED); /* the operation has its PIN */
+	module.toy.generation++;
+	EXPECT(C_GenerateKey(other, &generation, NULL, 0, &key), CKR_USER_NOT_LOGGED_IN);
+	EXPECT(login(other, CKU_USER, TOY_PIN), CKR_OK);
+	EXPECT(login(session, CKU_CONTEXT_SPECIFIC, TOY_PIN), CKR_OK);
+	module_stop();
+}
+
 TESTS("pkcs11 wary", SAY(a_missing_pin_is_told_before_anything_else), SAY(each_message_wants_its_pin), SAY(logging_out_forgets_pins_in_every_session), SAY(a_wary_key_wants_the_pin_for_each_use),
-	SAY(a_login_is_for_one_use_also_where_the_room_was_too_small))
+	SAY(a_login_is_for_one_use_also_where_the_room_was_too_small),
+	SAY(login_that_the_cluster_ends_takes_its_pins_along))
