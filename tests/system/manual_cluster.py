@@ -62,7 +62,7 @@ def prepare_node(hosts, name):
 
 
 def initialise_token(hosts, name):
-    hosts.run("hsm-" + name, "softhsm2-util --init-token --free --label hsm-%s --pin %s --so-pin %s" % (name, PIN, SO_PIN))
+    subprocess.run([SOURCES + "/tests/support/add-token", hosts.path("hsm-" + name, "tokens"), "hsm-" + name, PIN, SO_PIN], check=True)
 
 
 def prepare_client(hosts, host, certificate):
