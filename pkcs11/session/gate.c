@@ -209,13 +209,12 @@ static void shut_gate_at_exit(void)
 }
 
 /* "Functions … are called in the reverse order of their registration" (atexit): OpenSSL registers its own function when it
- * is initialized, so that must happen before ours is registered. */
+ * is initialized, if at all, so that must happen before ours is registered. */
 static void register_exit_handler(void)
 {
 	static atomic_bool is_registered;
 	if (atomic_exchange(&is_registered, true))
 		return;
-	OPENSSL_init_crypto(0, NULL);
 	atexit(shut_gate_at_exit);
 }
 
@@ -241,6 +240,9 @@ static CK_RV create_library_locked(struct call_gate *gate, const CK_C_INITIALIZE
 	release_inherited_locked(gate);
 	log_as_environment_says();
 	report_to_syslog(true); /* until craton.conf says otherwise */
+	/* Calls that exit() ends let their threads end, and OpenSSL's own exit handler crashes beside an ending thread. No effect if the application
+	 * has initialized OpenSSL. */
+	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
 	enum err err = library_create(functions, may_start_threads, &gate->library, &complaint);
 	if (err == ERR_OK) {
 		register_exit_handler();
