@@ -16,7 +16,7 @@
 #include <inttypes.h>
 
 #define LEVEL_FIRST 1 /* the first release; its events have Event.level 0 */
-#define LEVEL_KNOWN 2 /* the highest that this program knows */
+#define LEVEL_KNOWN 3 /* the highest that this program knows */
 
 /* Settings of the directory: the cluster's level, and per node id what its program knows, as "LEVEL VERSION TIME": decimal, without a
  * blank, the node's wall clock in ms when it announced it. No such setting: a program of the first release. */
