@@ -1,5 +1,6 @@
 #include "base/log.h"
 #include "base/log_text.h"
+#include "base/log_write.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -14,11 +15,14 @@
 #include <unistd.h>
 
 #define LINE_MAX_SIZE (LOG_TEXT_SIZE + 64) /* bytes, with its newline: a pipe keeps lines this short whole */
+#define BURST_WAIT_MS 20 /* for a reader that has kept up until now */
 
 static atomic_int log_fd = -1;
 static _Atomic uint64_t log_file; /* identity of the file that CRATON_DEBUG names */
 static atomic_int log_level_max = LOG_ERROR_LINE;
 static atomic_bool log_to_journal;
+static atomic_bool may_drop;
+static _Atomic uint64_t dropped, dropped_unreported;
 static log_observer *_Atomic observer;
 
 void log_to_stderr(enum log_level level)
@@ -26,6 +30,16 @@ void log_to_stderr(enum log_level level)
 	log_level_max = (int)level;
 	log_to_journal = getenv("JOURNAL_STREAM") != NULL;
 	log_fd = STDERR_FILENO;
+}
+
+void log_drop_when_stuck(void)
+{
+	may_drop = true;
+}
+
+uint64_t log_dropped(void)
+{
+	return dropped;
 }
 
 enum log_level log_level(void)
@@ -70,6 +84,7 @@ void log_as_environment_says(void)
 		return;
 	log_fd = none;
 	log_level_max = LOG_DEBUG_LINE;
+	log_drop_when_stuck();
 	int fd = open_as_environment_says();
 	if (atomic_compare_exchange_strong(&log_fd, &none, fd))
 		log_file = file_of(fd);
@@ -115,6 +130,29 @@ static bool is_observed(enum log_level level)
 	return level <= LOG_INFO_LINE && observer;
 }
 
+/* One write, so that lines of several threads do not mix. */
+static bool write_line(int fd, enum log_level level, const char *module, const char *text, int wait_ms)
+{
+	char line[LINE_MAX_SIZE];
+	size_t size = put_start(line, sizeof line, level, module);
+	snprintf(line + size, sizeof line - size, "%s\n", text);
+	return may_drop ? log_write_line(fd, line, wait_ms) : write(fd, line, strlen(line)) >= 0;
+}
+
+/* False: the log is still stuck. */
+static bool report_dropped(int fd)
+{
+	char text[64];
+	uint64_t count = atomic_exchange(&dropped_unreported, 0);
+	if (!count)
+		return true;
+	snprintf(text, sizeof text, LOG_GAP_FORMAT, (unsigned long long)count);
+	if (write_line(fd, LOG_WARN_LINE, "log", text, 0))
+		return true;
+	dropped_unreported += count;
+	return false;
+}
+
 void log_formatted(enum log_level level, const char *module, const char *text)
 {
 	int fd = log_fd;
@@ -122,12 +160,11 @@ void log_formatted(enum log_level level, const char *module, const char *text)
 		atomic_load(&observer)(level, module, text);
 	if ((int)level > log_level_max || !is_ours(fd))
 		return;
-	char line[LINE_MAX_SIZE];
-	size_t size = put_start(line, sizeof line, level, module);
-	snprintf(line + size, sizeof line - size, "%s\n", text);
-	/* One write, so that lines of several threads do not mix. A failure is ignored. */
-	ssize_t ignored = write(fd, line, strlen(line));
-	(void)ignored;
+	int wait_ms = dropped_unreported ? 0 : BURST_WAIT_MS;
+	if (report_dropped(fd) && write_line(fd, level, module, text, wait_ms))
+		return;
+	dropped++;
+	dropped_unreported++;
 }
 
 void log_line(enum log_level level, const char *module, const char *format, ...)

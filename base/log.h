@@ -13,13 +13,18 @@
  * prints nothing unless CRATON_DEBUG is set: "stderr", or the name of a file to
  * append to. */
 #pragma once
+#include <stdint.h>
 
 enum log_level { LOG_ERROR_LINE, LOG_WARN_LINE, LOG_INFO_LINE, LOG_DEBUG_LINE };
 
 /* For a daemon or command: lines at or above `level` go to stderr. */
 void log_to_stderr(enum log_level level);
 enum log_level log_level(void); /* as it was set last */
-/* For the library: as CRATON_DEBUG says. Safe to call again. */
+/* For a daemon, whose threads must not wait for the log's reader: a line that finds no room is dropped and counted. */
+void log_drop_when_stuck(void);
+uint64_t log_dropped(void); /* lines, since the start */
+#define LOG_GAP_FORMAT "log lines dropped count=%llu" /* the warning that follows them */
+/* For the library: as CRATON_DEBUG says, and dropping as a daemon does. Safe to call again. */
 void log_as_environment_says(void);
 
 /* "error", "warn", "info" or "debug". */

@@ -19,6 +19,7 @@
 
 const char *report_socket = "/dev/log";
 static atomic_bool is_on;
+static atomic_uint dropped; /* lines that syslog did not take, and that are not reported yet */
 /* Each cause of the last minute, as a hash, and when it was told; 0: free. Without a lock, which a forked child might find held. */
 static _Atomic uint64_t causes[CAUSES_MAX];
 
@@ -65,19 +66,33 @@ static bool claim_minute(const char *cause)
 }
 
 /* No time in it: syslog puts its own, and localtime() takes a lock. */
-static void send_line(enum log_level level, const char *text)
+static bool send_line(enum log_level level, const char *text)
 {
 	static const int severities[] = { 3, 4, 6, 7 };
 	struct sockaddr_un address = { .sun_family = AF_UNIX };
 	char line[LOG_TEXT_SIZE + 128], plain[sizeof line];
 	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
-		return;
+		return false;
 	snprintf(line, sizeof line, "<%d>craton[%d]: %.40s: %s", FACILITY_USER + severities[level], (int)getpid(), program_invocation_short_name, text);
 	escape_controls(plain, sizeof plain, line);
 	snprintf(address.sun_path, sizeof address.sun_path, "%s", report_socket);
-	sendto(fd, plain, strlen(plain), MSG_DONTWAIT | MSG_NOSIGNAL, (const struct sockaddr *)&address, sizeof address);
+	ssize_t sent = sendto(fd, plain, strlen(plain), MSG_DONTWAIT | MSG_NOSIGNAL, (const struct sockaddr *)&address, sizeof address);
 	close(fd);
+	return sent >= 0;
+}
+
+static void send_or_count(enum log_level level, const char *text)
+{
+	char gap[64];
+	if (!send_line(level, text)) {
+		dropped++;
+		return;
+	}
+	unsigned count = atomic_exchange(&dropped, 0);
+	snprintf(gap, sizeof gap, LOG_GAP_FORMAT, (unsigned long long)count);
+	if (count && !send_line(LOG_WARN_LINE, gap))
+		dropped += count;
 }
 
 void report_line(enum log_level level, const char *module, const char *cause, const char *format, ...)
@@ -90,6 +105,6 @@ void report_line(enum log_level level, const char *module, const char *cause, co
 	va_end(args);
 	log_formatted(level, module, text);
 	if (is_on && claim_minute(cause ? cause : text))
-		send_line(level, text);
+		send_or_count(level, text);
 	errno = saved;
 }

@@ -2,7 +2,7 @@
  * library, the same in the host's syslog, as "craton[PID]: PROGRAM: text".
  *
  * syslog(3) keeps a descriptor, which an application that closes all of its descriptors would then find under a number of its own. So each
- * line is one datagram on a socket that is closed at once. It is never waited for: a line that syslog can't take is dropped. */
+ * line is one datagram on a socket that is closed at once. It is never waited for: a line that syslog can't take is dropped and counted. */
 #pragma once
 #include "base/log.h"
 #include <stdbool.h>

@@ -283,6 +283,7 @@ int dev_supervise_run(const struct options *options)
 	struct complaint complaint = { "" };
 	char dir[DEV_PATH_MAX];
 	log_to_stderr(LOG_INFO_LINE);
+	log_drop_when_stuck();
 	enum err err = dev_folder(options, dir, &complaint);
 	if (err == ERR_OK)
 		err = dev_load(dir, &supervisor.dev, &complaint);

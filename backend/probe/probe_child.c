@@ -67,6 +67,7 @@ static enum err answer(const struct buf *packet, struct complaint *why)
 	struct token *token = NULL;
 	enum err err = probe_request_read(packet, &request);
 	log_to_stderr(request.log_level);
+	log_drop_when_stuck();
 	if (err == ERR_OK)
 		err = token_open(&request.token, &token, why);
 	if (err == ERR_OK) {

@@ -1,5 +1,6 @@
 /* What an operator wants to know of a node, and the few things an operator may tell it. */
 #include "node/admin/backup.h"
+#include "base/log.h"
 #include "node/admin/certificate.h"
 #include "node/admin/diagnosis.h"
 #include "node/admin/duty.h"
@@ -53,6 +54,7 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 		{ "snapshots_taken", consensus->snapshots_taken },
 		{ "snapshots_installed", consensus->snapshots_installed },
 		{ "log_syncs", consensus->log_syncs },
+		{ "log_lines_dropped", log_dropped() },
 	};
 	size_t other_count = sizeof others / sizeof *others;
 	body->counters = calloc(COUNTER_COUNT + other_count, sizeof *body->counters);

@@ -237,6 +237,7 @@ int daemon_run(const struct node_config *config, const struct daemon_events *eve
 	struct beginning beginning = { .config = config, .events = events, .is_member = state_folder_is_claimed(config->state_folder) };
 
 	log_to_stderr((enum log_level)config->log_level);
+	log_drop_when_stuck();
 	log_history_start();
 	keep_memory();
 	umask(0077); /* for whatever a library of ours or the token's makes */

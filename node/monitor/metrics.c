@@ -1,5 +1,6 @@
 /* /metrics. docs/monitoring.md lists them; tests/monitoring compares that list, the rules and the dashboard with what is written here. */
 #include "node/admin/backup.h"
+#include "base/log.h"
 #include "node/monitor/findings.h"
 #include "node/monitor/monitor_private.h"
 #include "wire/duty.h"
@@ -187,6 +188,7 @@ static void write_resources(struct exposition *to, const struct overview *overvi
 		write_gauge(to, "disk_size_bytes", numbers[VITAL_DISK_SIZE], "Size of the file system of the state folder.");
 	}
 	write_gauge(to, "directory_size_bytes", (int64_t)overview->directory_size, "Size of the directory's file.");
+	write_counter(to, "log_lines_dropped", log_dropped(), "Log lines that could not be written.");
 	write_gauge(to, "objects", (int64_t)overview->objects, "Objects in all slots.");
 	if (overview->level >= BACKUP_LEVEL)
 		write_gauge(to, "backup_timestamp_seconds", overview->backup_ms / 1000, "When the cluster's last complete backup was taken; 0: never.");

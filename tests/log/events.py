@@ -46,6 +46,7 @@ def split_arguments(source, start):
 
 def find_calls():
     """Place, levels and format of each call that logs. Anything in a format that is not a literal counts as a conversion."""
+    yield "base/log.h", {"warn"}, re.search(r'LOG_GAP_FORMAT "(.*)"', (ROOT / "base/log.h").read_text(encoding="utf-8"))[1]
     for path in sorted(path for module in MODULES for path in (ROOT / module).rglob("*.[ch]")):
         source = path.read_text(encoding="utf-8")
         if (path.parent.name == "base" and path.stem in LOGGER) or not any(name in source for name in FORMAT_POSITION):

@@ -81,6 +81,9 @@ static void a_syslog_that_takes_no_more_holds_nothing_up(void)
 	syslog_close();
 	report_line(LOG_ERROR_LINE, "ha", NULL, "to nobody");
 	syslog_open();
+	report_line(LOG_ERROR_LINE, "ha", NULL, "after the gap");
+	CU_ASSERT_PTR_NOT_NULL(strstr(syslog_line(), "after the gap"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(syslog_line(), "log lines dropped count=2"));
 }
 
 static void causes_without_end_are_a_few_lines(void)
