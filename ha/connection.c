@@ -315,6 +315,8 @@ static enum err finish_dialing(struct node_member *node, struct member_connectio
 	enum err err = channel_dial_on(connection->channel, events);
 	if (err != ERR_OK || *events)
 		return err;
+	if (connection->endpoint->names)
+		names_prefer(connection->endpoint->names, channel_place(connection->channel));
 	connection->stage = STAGE_GREETING;
 	snprintf(program, sizeof program, "libcraton-pkcs11 in %s", program_invocation_short_name);
 	return call_send_hello(connection->channel, program, atomic_load(&node->member.era));
@@ -359,6 +361,8 @@ static enum err poll_connecting(struct node_member *node, struct member_connecti
 		err = resolve_address(node, connection, &out->events);
 	if (err == ERR_OK && connection->stage == STAGE_CONNECTING)
 		err = finish_dialing(node, connection, &out->events);
+	if (err == ERR_OK && connection->stage == STAGE_CONNECTING && channel_dial_until(connection->channel) < out->until)
+		out->until = channel_dial_until(connection->channel);
 	if (err == ERR_OK && connection->stage == STAGE_GREETING)
 		err = receive_hello(node, connection, out);
 	if (err == ERR_OK && out->event == CONNECTION_SILENT && deadline_passed(connection->deadline))

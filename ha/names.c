@@ -14,6 +14,7 @@ struct names {
 	pthread_mutex_t lock;     /* guards all below */
 	struct wake wake;         /* once open, it is signalled while no look-up runs */
 	struct resolved known;    /* the last result */
+	struct place preferred;   /* size 0: none */
 	enum err err;             /* of the last look-up */
 	int64_t looked_up_ms;
 	bool is_looking_up, is_interrupted;
@@ -115,6 +116,7 @@ static bool is_due(const struct names *names)
 static enum err result_locked(struct names *names, struct resolved *out)
 {
 	*out = names->known;
+	resolved_prefer(out, &names->preferred);
 	if (names->is_interrupted)
 		return ERR_CLOSED;
 	if (names->is_looking_up && !wake_open(&names->wake)) /* the application may have closed it */
@@ -146,4 +148,11 @@ int names_fd(struct names *names)
 	int fd = wake_fd(&names->wake);
 	pthread_mutex_unlock(&names->lock);
 	return fd;
+}
+
+void names_prefer(struct names *names, const struct place *place)
+{
+	pthread_mutex_lock(&names->lock);
+	names->preferred = *place;
+	pthread_mutex_unlock(&names->lock);
 }

@@ -18,3 +18,5 @@ enum err names_resolve(struct names *names, struct resolved *out);
 /* The same without starting a look-up. */
 enum err names_result(struct names *names, struct resolved *out);
 int names_fd(struct names *names);
+/* This address has worked: it comes first from now on, also after a look-up. */
+void names_prefer(struct names *names, const struct place *place);

@@ -18,6 +18,7 @@
 enum frame_kind { FRAME_REQUEST = 1, FRAME_REPLY = 2, FRAME_HEARTBEAT = 3 };
 
 struct channel;
+struct place;
 struct resolved;
 
 /* `tls` may be NULL for a Unix address. `expected` as in tls_handshake; over a Unix socket the peer must
@@ -70,6 +71,12 @@ void channel_release_frame(struct channel *channel);
 enum err channel_dial(const struct address *address, const struct resolved *where, struct tls *tls, const struct identity *expected,
                       struct channel **out); /* where: the host's addresses, copied; NULL: resolves the host's name, and waits for the name server */
 enum err channel_dial_on(struct channel *channel, short *events);
+/* When to call channel_dial_on again even without an event: the host has further addresses (wire/dial.h). The descriptor may change then. */
+deadline_ms channel_dial_until(const struct channel *channel);
+/* Calls channel_dial_on and polls until it is done. */
+enum err channel_dial_through(struct channel *channel, deadline_ms deadline);
+/* The address that accepted the connection; NULL before, and for a Unix socket. */
+const struct place *channel_place(const struct channel *channel);
 /* Packs a frame. channel_send_on then sends as much of it as the socket accepts. */
 enum err channel_pack(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message);
 enum err channel_send_on(struct channel *channel, short *events);

@@ -26,7 +26,9 @@ static struct channel *channel_create(int fd)
 
 static void close_socket(struct channel *channel)
 {
-	if (channel->fd >= 0 && (!channel->cookie || descriptor_closing(channel->fd, channel->cookie)))
+	if (channel->is_dialing)
+		dial_finish(&channel->dial);
+	else if (channel->fd >= 0 && (!channel->cookie || descriptor_closing(channel->fd, channel->cookie)))
 		close(channel->fd);
 	channel->fd = -1;
 	channel->cookie = 0;
@@ -111,19 +113,14 @@ static void set_socket(struct channel *channel, int fd, uint64_t cookie)
 	channel->fd = fd;
 }
 
-/* From one of the host's addresses to the next, until one does not refuse at once. */
-static enum err dial_next(struct channel *channel, enum err err)
+static enum err step_dial(struct channel *channel)
 {
-	int fd;
-	uint64_t cookie;
-	close_socket(channel);
-	for (; channel->tried < channel->where.count; channel->tried++) {
-		err = socket_dial(&channel->where.places[channel->tried], &fd, &cookie);
-		if (err == ERR_OK) {
-			set_socket(channel, fd, cookie);
-			return ERR_OK;
-		}
-	}
+	const struct dial *dial = &channel->dial;
+	enum err err = dial_step(&channel->dial);
+	if (err == ERR_OK)
+		set_socket(channel, dial->sockets[dial->current].fd, dial->sockets[dial->current].cookie);
+	else
+		close_socket(channel);
 	return err;
 }
 
@@ -140,11 +137,12 @@ static enum err dial_unix(struct channel *channel, const struct address *address
 
 static enum err dial_tcp(struct channel *channel, const struct address *address, const struct resolved *where)
 {
-	if (where)
-		channel->where = *where;
-	else if (socket_resolve(address, &channel->where) != ERR_OK)
+	struct resolved found;
+	if (!where && socket_resolve(address, &found) != ERR_OK)
 		return ERR_CLOSED;
-	return dial_next(channel, ERR_CLOSED);
+	dial_init(&channel->dial, where ? where : &found);
+	channel->is_dialing = true;
+	return step_dial(channel);
 }
 
 enum err channel_dial(const struct address *address, const struct resolved *where, struct tls *tls, const struct identity *expected,
@@ -166,25 +164,18 @@ enum err channel_dial(const struct address *address, const struct resolved *wher
 	return err;
 }
 
-/* Connected, refused (then the next address is tried), or neither yet. */
 static enum err connect_on(struct channel *channel, short *events)
 {
-	while (channel->tried < channel->where.count) {
-		bool is_done = false;
-		enum err err = socket_dialled(channel->fd, &is_done);
-		if (err == ERR_OK && !is_done) {
-			*events = POLLOUT;
-			return ERR_OK;
-		}
-		if (err == ERR_OK) {
-			channel->tried = channel->where.count;
-			return tls_start(channel->tls, false, channel->fd, channel->cookie, &channel->ssl);
-		}
-		channel->tried++;
-		if ((err = dial_next(channel, err)) != ERR_OK)
-			return err;
+	enum err err = channel->is_dialing ? step_dial(channel) : ERR_OK;
+	if (err != ERR_OK || !channel->is_dialing)
+		return err;
+	if (!channel->dial.is_connected) {
+		*events = POLLOUT;
+		return ERR_OK;
 	}
-	return ERR_OK;
+	dial_take(&channel->dial);
+	channel->is_dialing = false;
+	return tls_start(channel->tls, false, channel->fd, channel->cookie, &channel->ssl);
 }
 
 enum err channel_dial_on(struct channel *channel, short *events)
@@ -203,12 +194,22 @@ enum err channel_dial_on(struct channel *channel, short *events)
 	return err;
 }
 
-static enum err dial_through(struct channel *channel, deadline_ms deadline)
+deadline_ms channel_dial_until(const struct channel *channel)
+{
+	return channel->is_dialing ? channel->dial.until : DEADLINE_NEVER;
+}
+
+const struct place *channel_place(const struct channel *channel)
+{
+	return channel->dial.is_connected ? &channel->dial.where.places[channel->dial.current] : NULL;
+}
+
+enum err channel_dial_through(struct channel *channel, deadline_ms deadline)
 {
 	short events;
 	enum err err;
 	while ((err = channel_dial_on(channel, &events)) == ERR_OK && events)
-		if ((err = socket_wait(channel->fd, events, deadline)) != ERR_OK)
+		if ((err = socket_wait_until(channel->fd, events, channel_dial_until(channel), deadline)) != ERR_OK)
 			break;
 	return err;
 }
@@ -235,7 +236,7 @@ enum err channel_connect(const struct address *address, struct tls *tls,
 	assert(tls || address->is_unix);
 	enum err err = address->is_unix ? connect_unix(address, deadline, &channel) : channel_dial(address, NULL, tls, expected, &channel);
 	if (err == ERR_OK)
-		err = dial_through(channel, deadline);
+		err = channel_dial_through(channel, deadline);
 	if (err == ERR_OK)
 		*out = channel;
 	else

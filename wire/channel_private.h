@@ -1,7 +1,7 @@
 /* The channel, for the source files that implement it. */
 #pragma once
 #include "wire/channel.h"
-#include "wire/socket.h"
+#include "wire/dial.h"
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -17,8 +17,8 @@ struct channel {
 	struct identity peer;
 	pthread_mutex_t ssl_lock;     /* guards the SSL's state, never a wait */
 	/* Used while connecting. */
-	struct resolved where;        /* the host's addresses */
-	size_t tried;                 /* index of the address that is being tried; where.count once connected */
+	struct dial dial;
+	bool is_dialing;              /* `dial` owns the sockets, and `fd` is the one to poll */
 	struct tls *tls;
 	struct identity expected;
 	bool expects_anybody;         /* any identity is accepted, and `expected` is not used */

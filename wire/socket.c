@@ -1,6 +1,7 @@
 #include "wire/socket.h"
 #include "wire/channel.h"
 #include "wire/descriptors.h"
+#include "wire/dial.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -27,6 +28,12 @@ enum err socket_wait(int fd, short events, deadline_ms deadline)
 	if (!ready)
 		return deadline_passed(deadline) ? ERR_TIMEOUT : ERR_OK;
 	return wanted.revents & POLLNVAL ? ERR_CLOSED : ERR_OK;
+}
+
+enum err socket_wait_until(int fd, short events, deadline_ms until, deadline_ms deadline)
+{
+	enum err err = socket_wait(fd, events, until < deadline ? until : deadline);
+	return err == ERR_TIMEOUT && until < deadline ? ERR_OK : err;
 }
 
 enum err socket_failure(short wanted, short *events)
@@ -94,6 +101,18 @@ enum err socket_resolve(const struct address *address, struct resolved *out)
 enum err socket_resolve_number(const struct address *address, struct resolved *out)
 {
 	return resolve(address, AI_NUMERICHOST, out);
+}
+
+void resolved_prefer(struct resolved *where, const struct place *place)
+{
+	for (size_t i = 1; i < where->count; i++) {
+		struct place found = where->places[i];
+		if (found.size != place->size || memcmp(&found.name, &place->name, found.size) != 0)
+			continue;
+		memmove(&where->places[1], &where->places[0], i * sizeof found);
+		where->places[0] = found;
+		return;
+	}
 }
 
 bool address_is_wildcard(const struct address *address)
@@ -165,7 +184,7 @@ static int open_client(int family, uint64_t *cookie)
 	return *cookie ? made : -1; /* the number is the application's already */
 }
 
-static void close_client(int fd, uint64_t cookie)
+void socket_close_dialled(int fd, uint64_t cookie)
 {
 	if (descriptor_closing(fd, cookie))
 		close(fd);
@@ -181,19 +200,20 @@ enum err socket_dial(const struct place *place, int *fd, uint64_t *cookie)
 		*fd = made;
 		return ERR_OK;
 	}
-	close_client(made, *cookie);
+	int error = errno;
+	socket_close_dialled(made, *cookie);
+	errno = error;
 	return ERR_CLOSED;
 }
 
-enum err socket_dialled(int fd, bool *is_done)
+int socket_dialled(int fd)
 {
 	int failure = 0;
 	socklen_t size = sizeof failure;
 	struct pollfd wanted = { .fd = fd, .events = POLLOUT };
-	*is_done = poll(&wanted, 1, 0) == 1;
-	if (!*is_done)
-		return ERR_OK;
-	return getsockopt(fd, SOL_SOCKET, SO_ERROR, &failure, &size) < 0 || failure ? ERR_CLOSED : ERR_OK;
+	if (poll(&wanted, 1, 0) != 1)
+		return EINPROGRESS;
+	return getsockopt(fd, SOL_SOCKET, SO_ERROR, &failure, &size) < 0 ? errno : failure;
 }
 
 enum err socket_dial_unix(const struct address *address, int *fd, uint64_t *cookie)
@@ -207,35 +227,21 @@ enum err socket_dial_unix(const struct address *address, int *fd, uint64_t *cook
 		return ERR_OK;
 	}
 	enum err err = errno == EAGAIN ? ERR_TIMEOUT : ERR_CLOSED;
-	close_client(made, *cookie);
-	return err;
-}
-
-static enum err connect_tcp(const struct place *place, deadline_ms deadline, int *fd)
-{
-	bool is_done = false;
-	uint64_t ignored;
-	enum err err = socket_dial(place, fd, &ignored);
-	if (err != ERR_OK)
-		return err;
-	while (err == ERR_OK && !is_done) {
-		err = socket_wait(*fd, POLLOUT, deadline);
-		if (err == ERR_OK)
-			err = socket_dialled(*fd, &is_done);
-	}
-	if (err != ERR_OK)
-		close(*fd);
+	socket_close_dialled(made, *cookie);
 	return err;
 }
 
 static enum err connect_any_tcp(const struct address *address, deadline_ms deadline, int *fd)
 {
 	struct resolved resolved;
-	enum err err = ERR_CLOSED;
+	struct dial dial;
 	if (socket_resolve(address, &resolved) != ERR_OK)
 		return ERR_CLOSED;
-	for (size_t i = 0; i < resolved.count && err != ERR_OK && err != ERR_TIMEOUT; i++)
-		err = connect_tcp(&resolved.places[i], deadline, fd);
+	dial_init(&dial, &resolved);
+	enum err err = dial_wait(&dial, deadline);
+	if (err == ERR_OK)
+		*fd = dial_take(&dial).fd;
+	dial_finish(&dial);
 	return err;
 }
 

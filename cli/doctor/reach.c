@@ -1,4 +1,5 @@
 #include "cli/doctor/reach.h"
+#include "wire/dial.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <openssl/ssl.h>
@@ -90,34 +91,33 @@ static bool resolve_host(struct reach *reach)
 
 /* ---- the socket */
 
-/* 0 with *fd, or an errno. */
-static int connect_socket(const struct sockaddr *name, socklen_t size, deadline_ms deadline, int *fd)
+static int connect_unix(const struct address *address, int *fd)
 {
-	*fd = socket(name->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	struct sockaddr_un name = { .sun_family = AF_UNIX };
+	snprintf(name.sun_path, sizeof name.sun_path, "%.*s", (int)sizeof name.sun_path - 1, address->host);
+	*fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (*fd < 0)
 		return errno;
-	int error = connect(*fd, name, size) == 0 ? 0 : errno;
-	if (error == EINPROGRESS && socket_wait(*fd, POLLOUT, deadline) != ERR_OK)
-		error = ETIMEDOUT;
-	else if (error == EINPROGRESS)
-		getsockopt(*fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){ sizeof error });
+	int error = connect(*fd, (const struct sockaddr *)&name, sizeof name) == 0 ? 0 : errno;
 	if (error)
 		close(*fd);
 	return error;
 }
 
+/* 0 with *fd, or an errno. */
 static int connect_member(const struct reach *reach, int *fd)
 {
-	deadline_ms deadline = deadline_in(reach->timeout_ms);
-	int error = EHOSTUNREACH;
-	if (reach->member->address.is_unix) {
-		struct sockaddr_un name = { .sun_family = AF_UNIX };
-		snprintf(name.sun_path, sizeof name.sun_path, "%.*s", (int)sizeof name.sun_path - 1, reach->member->address.host);
-		return connect_socket((const struct sockaddr *)&name, sizeof name, deadline, fd);
-	}
-	for (size_t i = 0; i < reach->where.count && error && error != ETIMEDOUT; i++)
-		error = connect_socket((const struct sockaddr *)&reach->where.places[i].name, reach->where.places[i].size, deadline, fd);
-	return error;
+	struct dial dial;
+	if (reach->member->address.is_unix)
+		return connect_unix(&reach->member->address, fd);
+	dial_init(&dial, &reach->where);
+	enum err err = dial_wait(&dial, deadline_in(reach->timeout_ms));
+	if (err == ERR_OK)
+		*fd = dial_take(&dial).fd;
+	dial_finish(&dial);
+	if (err == ERR_OK)
+		return 0;
+	return err == ERR_TIMEOUT ? ETIMEDOUT : dial.error;
 }
 
 static bool fail_connecting(struct reach *reach, int error)
@@ -259,11 +259,10 @@ struct channel *reach_connect(struct reach *reach)
 	struct identity expected = { .kind = IDENTITY_NODE };
 	deadline_ms deadline = deadline_in(reach->timeout_ms);
 	struct channel *channel = NULL;
-	short events = 0;
 	snprintf(expected.name, sizeof expected.name, "%s", member->name);
 	enum err err = channel_dial(&member->address, &reach->where, reach->tls, &expected, &channel);
-	while (err == ERR_OK && (err = channel_dial_on(channel, &events)) == ERR_OK && events)
-		err = socket_wait(channel_fd(channel), events, deadline);
+	if (err == ERR_OK)
+		err = channel_dial_through(channel, deadline);
 	if (err == ERR_OK)
 		return channel;
 	channel_close(channel);
