@@ -24,8 +24,17 @@ static uint32_t decode(const uint8_t *at, size_t *size)
 /* ISO 6429's two rows and DEL; Unicode's line ends and marks of direction. */
 static bool is_control(uint32_t code)
 {
-	return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x200e || code == 0x200f ||
-	       (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+	return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x61c || code == 0x200e || code == 0x200f ||
+	       (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x206f);
+}
+
+struct text_character escape_read_character(const char *text)
+{
+	size_t size;
+	uint32_t code = decode((const uint8_t *)text, &size);
+	if (!size)
+		return (struct text_character){ .code = (uint8_t)*text, .size = 1 };
+	return (struct text_character){ .code = code, .size = size, .is_utf8 = true, .is_plain = !is_control(code) };
 }
 
 bool escape_is_utf8(const char *text)
@@ -51,4 +60,21 @@ void escape_controls(char *out, size_t size_max, const char *text)
 		used += is_plain ? size : 4 * size;
 	}
 	out[used] = '\0';
+}
+
+void escape_write(FILE *out, const char *text, size_t size, const char *kept)
+{
+	size_t written = 0;
+	for (size_t at = 0; at < size;) {
+		struct text_character character = escape_read_character(text + at);
+		size_t end = at + character.size;
+		if (!character.is_plain && !(text[at] && strchr(kept, text[at]))) {
+			fwrite(text + written, 1, at - written, out);
+			for (; at < end; at++)
+				fprintf(out, "\\x%02x", (uint8_t)text[at]);
+			written = end;
+		}
+		at = end;
+	}
+	fwrite(text + written, 1, size - written, out);
 }

@@ -1,9 +1,22 @@
-/* Text from files, certificates and peers, made fit to be shown. */
+/* Text from users, files, tokens, certificates and peers, made fit to be shown. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
 
-/* Copies `text` as UTF-8 and writes each control character, each that changes the direction of writing, and each byte that is not
- * UTF-8 as \xNN, so that nothing can start a line of its own or drive a terminal. Cuts what does not fit between two characters. */
+struct text_character {
+	uint32_t code;
+	size_t size;   /* bytes; 1 for a byte that is not UTF-8 */
+	bool is_utf8;
+	bool is_plain; /* UTF-8, and neither a control character, a line separator nor a mark of direction */
+};
+/* The first character of a NUL-terminated text. */
+struct text_character escape_read_character(const char *text);
+
+/* Copies `text` and writes each byte of a character that is not plain as \xNN, so that nothing can start a line of its own or drive a
+ * terminal. Cuts what does not fit between two characters. Escaping the result again does not change it. */
 void escape_controls(char *out, size_t size_max, const char *text);
+/* The same for `size` bytes, to a stream. text[size] is NUL or ASCII. The control characters in `kept` are written as they are. */
+void escape_write(FILE *out, const char *text, size_t size, const char *kept);
 bool escape_is_utf8(const char *text);

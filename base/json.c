@@ -1,16 +1,21 @@
 #include "base/json.h"
+#include "base/escape.h"
 #include <inttypes.h>
 
 void json_text(FILE *out, const char *text)
 {
 	fputc('"', out);
-	for (const unsigned char *at = (const unsigned char *)text; *at; at++) {
-		if (*at == '"' || *at == '\\')
-			fprintf(out, "\\%c", *at);
-		else if (*at < 0x20)
-			fprintf(out, "\\u%04x", *at);
+	while (*text) {
+		struct text_character character = escape_read_character(text);
+		if (!character.is_utf8)
+			fprintf(out, "\\\\x%02" PRIx32, character.code);
+		else if (!character.is_plain)
+			fprintf(out, "\\u%04" PRIx32, character.code);
+		else if (*text == '"' || *text == '\\')
+			fprintf(out, "\\%c", *text);
 		else
-			fputc(*at, out);
+			fwrite(text, 1, character.size, out);
+		text += character.size;
 	}
 	fputc('"', out);
 }

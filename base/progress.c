@@ -1,4 +1,5 @@
 #include "base/progress.h"
+#include "base/output.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -20,7 +21,7 @@ void progress_show(struct progress *progress, const char *format, ...)
 		return;
 	fputs(CLEAR_LINE, stderr);
 	va_start(arguments, format);
-	vfprintf(stderr, format, arguments);
+	output_vprintf(stderr, format, arguments);
 	va_end(arguments);
 	fflush(stderr);
 	progress->is_shown = true;

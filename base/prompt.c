@@ -1,4 +1,5 @@
 #include "base/prompt.h"
+#include "base/escape.h"
 #include <fcntl.h>
 #include <string.h>
 #include <stdio.h>
@@ -6,6 +7,7 @@
 #include <unistd.h>
 
 #define LINE_SIZE_MAX 512
+#define QUESTION_SIZE_MAX 4096
 
 /* Bytes up to the end of the line or of the room; a longer line is read to its end. */
 static size_t read_line(int fd, char *line, size_t size_max)
@@ -18,6 +20,15 @@ static size_t read_line(int fd, char *line, size_t size_max)
 	return size;
 }
 
+/* A question may begin with an empty line. The rest may contain labels and names. */
+static void write_question(int fd, const char *question, const char *end)
+{
+	char escaped[QUESTION_SIZE_MAX];
+	bool has_gap = *question == '\n';
+	escape_controls(escaped, sizeof escaped, has_gap ? question + 1 : question);
+	dprintf(fd, "%s%s%s", has_gap ? "\n" : "", escaped, end);
+}
+
 /* The question comes once nothing typed is shown or lost any more. */
 static size_t read_unseen(int fd, const char *question, char *line, size_t size_max)
 {
@@ -27,7 +38,7 @@ static size_t read_unseen(int fd, const char *question, char *line, size_t size_
 	unseen = before;
 	unseen.c_lflag &= ~(tcflag_t)ECHO;
 	tcsetattr(fd, TCSAFLUSH, &unseen);
-	dprintf(fd, "%s: ", question);
+	write_question(fd, question, ": ");
 	size_t size = read_line(fd, line, size_max);
 	tcsetattr(fd, TCSAFLUSH, &before);
 	dprintf(fd, "\n");
@@ -58,7 +69,7 @@ enum err prompt_yes(const char *question, struct complaint *complaint)
 	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
 	if (fd < 0)
 		return complain(complaint, ERR_CONFIG, "there is no terminal to ask on: say --yes if you are sure");
-	dprintf(fd, "%s ", question);
+	write_question(fd, question, " ");
 	size_t size = read_line(fd, line, sizeof line);
 	close(fd);
 	return size == 3 && memcmp(line, "yes", 3) == 0 ? ERR_OK : complain(complaint, ERR_REFUSED, "nothing was done");
@@ -69,7 +80,7 @@ enum err prompt_line(const char *question, char *out, size_t size, struct compla
 	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
 	if (fd < 0)
 		return complain(complaint, ERR_CONFIG, "%s: there is no terminal to ask on", question);
-	dprintf(fd, "%s ", question);
+	write_question(fd, question, " ");
 	out[read_line(fd, out, size - 1)] = '\0';
 	close(fd);
 	return ERR_OK;

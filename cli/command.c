@@ -45,8 +45,11 @@ static void print_help(const struct command *command)
 {
 	printf("usage: craton %s%s%s [OPTION]...\n\n%s\n", command->name, command->operand ? " " : "",
 	       command->operand ? command->operand : "", command->summary);
-	if (command->help)
-		printf("\n%s\n", command->help);
+	if (command->help) {
+		printf("\n");
+		fputs(command->help, stdout);
+		printf("\n");
+	}
 	printf("\n");
 	for (const struct option *option = command_options; option->name; option++) {
 		char usage[64];

@@ -155,7 +155,7 @@ static void print_quoted(const char *text, size_t size, const char *asterisk)
 
 static void begin_case(const struct shell *shell, const char *pattern)
 {
-	printf("%s", shell->case_begin);
+	fputs(shell->case_begin, stdout);
 	print_quoted(pattern, strlen(pattern), shell->wildcard);
 	printf("%s printf '%%s\\t%%s\\n'", shell->case_middle);
 }
@@ -187,7 +187,7 @@ static void print_values(const struct shell *shell, const char *placeholder)
 	else
 		for (const char *at = placeholder; at; at = strchr(at, '|'))
 			print_candidate("", at += *at == '|', "");
-	printf("%s", shell->case_end);
+	fputs(shell->case_end, stdout);
 }
 
 static void print_first_words(const struct shell *shell)
@@ -198,11 +198,11 @@ static void print_first_words(const struct shell *shell)
 	for (const struct command *command = commands; command->name; command++)
 		if (!command->hidden && !strchr(command->name, ' '))
 			print_candidate("", command->name, command->summary);
-	printf("%s", shell->case_end);
+	fputs(shell->case_end, stdout);
 	begin_case(shell, "-:");
 	print_candidate("--", "help", "list the commands");
 	print_candidate("--", "version", "show the version");
-	printf("%s", shell->case_end);
+	fputs(shell->case_end, stdout);
 }
 
 static void print_second_words(const struct shell *shell, const char *first)
@@ -212,7 +212,7 @@ static void print_second_words(const struct shell *shell, const char *first)
 	for (const struct command *command = commands; command->name; command++)
 		if (!command->hidden && strncmp(command->name, first, size) == 0 && command->name[size] == ' ')
 			print_candidate("", command->name + size + 1, command->summary);
-	printf("%s", shell->case_end);
+	fputs(shell->case_end, stdout);
 }
 
 static const char *find_choices(const char *after)
@@ -231,7 +231,7 @@ static void print_command(const struct shell *shell, const struct command *comma
 	for (const struct option *option = command_options; option->name; option++)
 		if (command_takes(command, option->name))
 			print_candidate("--", option->name, option->summary);
-	printf("%s", shell->case_end);
+	fputs(shell->case_end, stdout);
 	if (!command->operand || find_choices(command->name))
 		return;
 	begin_case_after(shell, command->name);
@@ -252,7 +252,7 @@ static void print_option_values(const struct shell *shell)
 
 static void print_script(const struct shell *shell)
 {
-	printf("%s", shell->head);
+	fputs(shell->head, stdout);
 	print_first_words(shell);
 	for (const struct command_group *group = command_groups; group->name; group++)
 		print_second_words(shell, group->name);
@@ -264,7 +264,7 @@ static void print_script(const struct shell *shell)
 		print_values(shell, choice->values);
 	}
 	print_option_values(shell);
-	printf("%s", shell->tail);
+	fputs(shell->tail, stdout);
 }
 
 int completion_run(const struct options *options)

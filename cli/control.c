@@ -1,5 +1,6 @@
 #include "cli/control.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -58,7 +59,7 @@ static enum err converse(const struct dev *dev, const char *line, char answer[AN
 	int fd = control_connect(dev);
 	if (fd < 0)
 		return complain(complaint, ERR_CLOSED, "the cluster in %s is not running; `craton dev start --dir %s` starts it",
-		                dev->dir, dev->dir);
+		                dev->dir, shell_word_quote(dev->dir).text);
 	dprintf(fd, "%s\n", line);
 	while (size < ANSWER_SIZE_MAX - 1 && (got = read(fd, answer + size, ANSWER_SIZE_MAX - 1 - size)) > 0)
 		size += (size_t)got;

@@ -1,6 +1,7 @@
 /* craton dev start | add | kill | stop | destroy. */
 #include "cli/dev.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "cli/dev_run.h"
 #include "cli/slots.h"
 #include <errno.h>
@@ -126,7 +127,8 @@ static enum err start_existing(const struct options *options, struct held *held,
 	if (options->operand && !only)
 		return ERR_NOT_FOUND;
 	if (!dev->is_made)
-		return complain(complaint, ERR_CONFIG, "the cluster in %s was not set up completely; run `craton dev destroy --dir %s`, then start again", dev->dir, dev->dir);
+		return complain(complaint, ERR_CONFIG, "the cluster in %s was not set up completely; run `craton dev destroy --dir %s`, then start again", dev->dir,
+		                shell_word_quote(dev->dir).text);
 	if (options->nodes || options->module || options->transport)
 		return complain(complaint, ERR_CONFIG, "%s has a cluster already, whose settings cannot be changed; leave out --nodes, --module and --transport", dev->dir);
 	if (!control_is_answered(dev))
@@ -144,7 +146,7 @@ static enum err start_existing(const struct options *options, struct held *held,
 static void say_serving(const struct dev *dev)
 {
 	size_t count = dev_count_members(dev);
-	printf("%zu node%s serving; use it from a shell with\n  . %s\n", count, count == 1 ? " is" : "s are", dev_path(dev, NULL, "env"));
+	printf("%zu node%s serving; use it from a shell with\n  . %s\n", count, count == 1 ? " is" : "s are", shell_word_quote(dev_path(dev, NULL, "env")).text);
 }
 
 int dev_start_run(const struct options *options)

@@ -1,6 +1,7 @@
 /* craton dev add: one more node, by the same commands as on hosts of their own: `cratond join` and `craton member add`. */
 #include "base/clock.h"
 #include "base/fingerprint.h"
+#include "base/shell_word.h"
 #include "cli/ask.h"
 #include "cli/control.h"
 #include "cli/dev_run.h"
@@ -50,7 +51,7 @@ static enum err find_running(const struct dev *dev, const struct dev_node **out,
 	asker_close(&asker);
 	if (*out)
 		return ERR_OK;
-	complain(complaint, ERR_BUSY, "no node serves; start the cluster first: craton dev start --dir %s", dev->dir);
+	complain(complaint, ERR_BUSY, "no node serves; start the cluster first: craton dev start --dir %s", shell_word_quote(dev->dir).text);
 	return ERR_BUSY;
 }
 
@@ -153,7 +154,7 @@ static enum err hand_over(struct dev *dev, struct dev_node *node, struct complai
 enum err dev_add(struct dev *dev, const struct dev_programs *programs, const struct dev_node **out, struct complaint *complaint)
 {
 	if (!control_is_answered(dev))
-		return complain(complaint, ERR_CLOSED, "the cluster in %s is not running; `craton dev start --dir %s` starts it", dev->dir, dev->dir);
+		return complain(complaint, ERR_CLOSED, "the cluster in %s is not running; `craton dev start --dir %s` starts it", dev->dir, shell_word_quote(dev->dir).text);
 	enum err err = prepare(dev, complaint);
 	struct dev_node *node = &dev->nodes[dev->node_count - 1];
 	if (err == ERR_OK)

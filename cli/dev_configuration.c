@@ -2,6 +2,7 @@
 #include "base/file.h"
 #include "base/id.h"
 #include "base/secret.h"
+#include "base/shell_word.h"
 #include "cli/certificates.h"
 #include "cli/dev.h"
 #include "wire/tls.h"
@@ -219,7 +220,7 @@ static enum err write_environment(const struct dev *dev, const struct dev_progra
 	struct text text;
 	if (!text_open(&text))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	fprintf(text.file, "# For a shell: . %s\n", dev_path(dev, NULL, "env"));
+	fprintf(text.file, "# For a shell: . %s\n", shell_word_quote(dev_path(dev, NULL, "env")).text);
 	print_quoted(text.file, "CRATON_CONF", dev_path(dev, NULL, "craton.conf"));
 	print_quoted(text.file, "CRATON_ADMIN_CONF", dev_path(dev, NULL, "admin.conf"));
 	print_quoted(text.file, "CRATON_MODULE", programs->module);

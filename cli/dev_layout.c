@@ -1,4 +1,5 @@
 /* Where things are in a dev cluster's folder, and its dev.conf. */
+#include "base/shell_word.h"
 #include "cli/dev.h"
 #include "base/config.h"
 #include "base/file.h"
@@ -67,7 +68,7 @@ enum err dev_hold(const char *dir, int *fd, struct complaint *complaint)
 	*fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (*fd < 0)
 		return complain(complaint, ERR_NOT_FOUND, "%s: %s; `craton dev start --dir %s` makes a cluster there", dir,
-		                strerror(errno), dir);
+		                strerror(errno), shell_word_quote(dir).text);
 	if (flock(*fd, LOCK_EX) == 0)
 		return ERR_OK;
 	enum err err = complain(complaint, ERR_IO, "%s: cannot be locked: %s", dir, strerror(errno));

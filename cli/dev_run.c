@@ -1,6 +1,7 @@
 #include "cli/dev_run.h"
 #include "base/advice.h"
 #include "base/clock.h"
+#include "base/shell_word.h"
 #include "cli/spawn.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -80,7 +81,7 @@ static enum err say_no_majority(const struct dev *dev, const struct dev_node *no
 		if (processes[i].state != PROCESS_STOPPED)
 			continue;
 		size += (size_t)snprintf(text + size, sizeof text - size, "%scraton dev start %s --dir %s", named ? "; " : "",
-		                         dev->nodes[i].name, dev->dir);
+		                         dev->nodes[i].name, shell_word_quote(dev->dir).text);
 		named++;
 	}
 	return complain(complaint, ERR_REFUSED, "node %s is started, but has no majority until %zu more of the %zu nodes run%s: %s", node->name, missing,

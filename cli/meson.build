@@ -7,7 +7,7 @@ cli_sources = files(
   'member.c', 'member_admission.c', 'member_commands.c',
   'print.c', 'slot_changes.c', 'slots.c', 'spare.c', 'spare_admission.c', 'spawn.c', 'status.c', 'status_backup.c', 'status_command.c', 'status_tokens.c', 'status_trouble.c', 'supervisor.c')
 cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [backup_dep, wire_dep],
-  c_args: [
+  c_args: escaped_output + [
     '-DCRATON_VERSION="@0@"'.format(meson.project_version()),
     '-DCRATON_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
     '-DCRATON_LIBDIR="@0@"'.format(get_option('prefix') / get_option('libdir') / 'pkcs11'),

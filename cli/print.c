@@ -1,7 +1,10 @@
 #include "cli/print.h"
+#include "base/escape.h"
 #include <assert.h>
+#include <locale.h>
 #include <stdarg.h>
 #include <string.h>
+#include <wchar.h>
 
 void table_init(struct table *table, const char *titles)
 {
@@ -29,20 +32,45 @@ void table_add(struct table *table, const char *format, ...)
 	va_end(arguments);
 }
 
+/* The columns that a cell takes on a terminal. Without the locale C.UTF-8, each character counts as one. */
+static int measure_width(const char *text)
+{
+	int width = 0;
+	while (*text) {
+		struct text_character character = escape_read_character(text);
+		int columns = character.is_plain ? wcwidth((wchar_t)character.code) : (int)(character.size * strlen("\\xNN"));
+		width += columns < 0 ? 1 : columns;
+		text += character.size;
+	}
+	return width;
+}
+
 static int column_width(const struct table *table, size_t column)
 {
-	size_t width = 0;
+	int width = 0;
 	for (size_t row = 0; row < table->rows; row++)
-		if (strlen(table->cells[row][column]) > width)
-			width = strlen(table->cells[row][column]);
-	return (int)width;
+		if (measure_width(table->cells[row][column]) > width)
+			width = measure_width(table->cells[row][column]);
+	return width;
+}
+
+static void print_row(const struct table *table, size_t row, FILE *out)
+{
+	for (size_t column = 0; column < table->columns; column++) {
+		const char *cell = table->cells[row][column];
+		escape_write(out, cell, strlen(cell), "");
+		if (column + 1 < table->columns)
+			fprintf(out, "%*s  ", column_width(table, column) - measure_width(cell), "");
+	}
+	fputc('\n', out);
 }
 
 void table_print(const struct table *table, FILE *out)
 {
-	for (size_t row = 0; row < table->rows; row++) {
-		for (size_t column = 0; column + 1 < table->columns; column++)
-			fprintf(out, "%-*s  ", column_width(table, column), table->cells[row][column]);
-		fprintf(out, "%s\n", table->cells[row][table->columns - 1]);
-	}
+	locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0), before = uselocale(utf8);
+	for (size_t row = 0; row < table->rows; row++)
+		print_row(table, row, out);
+	uselocale(before);
+	if (utf8)
+		freelocale(utf8);
 }

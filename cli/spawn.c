@@ -33,7 +33,7 @@ __attribute__((noreturn)) static void become(const struct spawn *spawn, pid_t pa
 	for (const char *const *pair = spawn->environment; pair && *pair; pair++)
 		putenv((char *)(uintptr_t)*pair);
 	execvp(spawn->argv[0], (char **)(uintptr_t)spawn->argv);
-	dprintf(2, "%s: %s\n", spawn->argv[0], strerror(errno));
+	fprintf(stderr, "%s: %s\n", spawn->argv[0], strerror(errno));
 	_exit(127);
 }
 

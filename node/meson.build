@@ -55,7 +55,7 @@ node_lib = static_library('node',
   'daemon/domain_enroll.c', 'daemon/domain_note.c', 'daemon/domain_pair.c', 'daemon/front.c',
   'daemon/join.c', 'daemon/lifecycle.c', 'daemon/node_id.c', 'daemon/reception.c', 'daemon/recover.c', 'daemon/refound.c', 'daemon/restore.c', 'daemon/running_member.c',
   'daemon/command_audit.c', 'daemon/service_user.c', 'daemon/so_pin.c', 'daemon/takeover.c',
-  include_directories: top, dependencies: [node_server_dep, node_monitor_dep])
+  include_directories: top, dependencies: [node_server_dep, node_monitor_dep], c_args: escaped_output)
 node_dep = declare_dependency(link_with: node_lib, include_directories: top, dependencies: [node_server_dep, node_monitor_dep])
 
 # The program itself is declared at the top, so that it lands at the top of the build folder.

@@ -1,4 +1,5 @@
 #include "cli/debug/archive.h"
+#include "base/escape.h"
 #include "base/file.h"
 #include "base/secret.h"
 #include <errno.h>
@@ -40,7 +41,7 @@ static void write_header(FILE *tar, const struct archive_file *file, size_t size
 	                             .prefix = "craton-debug" };
 	uint8_t bytes[sizeof header];
 	unsigned sum = 0;
-	memcpy(header.name, file->name, sizeof header.name);
+	escape_controls(header.name, sizeof header.name, file->name);
 	snprintf(header.size, sizeof header.size, "%011o", (unsigned)size);
 	snprintf(header.time, sizeof header.time, "%011o", (unsigned)time(NULL));
 	memset(header.checksum, ' ', sizeof header.checksum);
@@ -57,7 +58,8 @@ static bool close_stream(FILE *stream)
 	return fclose(stream) == 0 && ok;
 }
 
-static bool write_file(FILE *tar, const struct redactor *redactor, const struct archive_file *file)
+/* The files are read with `tar -xO`, on a terminal. */
+static bool write_text(FILE *out, const struct redactor *redactor, const struct archive_file *file)
 {
 	char *text = NULL;
 	size_t size = 0;
@@ -66,6 +68,21 @@ static bool write_file(FILE *tar, const struct redactor *redactor, const struct 
 		return false;
 	redact_secrets(redactor, file->text, file->size, redacted);
 	bool ok = close_stream(redacted);
+	if (ok)
+		escape_write(out, text, size, "\n\t");
+	free(text);
+	return ok;
+}
+
+static bool write_file(FILE *tar, const struct redactor *redactor, const struct archive_file *file)
+{
+	char *text = NULL;
+	size_t size = 0;
+	FILE *out = open_memstream(&text, &size);
+	if (!out)
+		return false;
+	bool ok = write_text(out, redactor, file);
+	ok = close_stream(out) && ok;
 	if (ok) {
 		write_header(tar, file, size);
 		fwrite(text, 1, size, tar);

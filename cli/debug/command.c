@@ -1,4 +1,5 @@
 /* craton debug. */
+#include "base/shell_word.h"
 #include "cli/command.h"
 #include "base/escape.h"
 #include "cli/debug/debug_private.h"
@@ -53,7 +54,7 @@ static void print_summary(const struct debug_archive *archive, const char *path)
 {
 	const struct archive_file *missing = &archive->files[0];
 	printf("Wrote %s: %zu files, without PINs, keys and secrets.\n", path, archive->count);
-	printf("It names hosts, users, slots and key labels. Read it before you send it: tar -xOf %s | less\n", finding_quote(path).text);
+	printf("It names hosts, users, slots and key labels. Read it before you send it: tar -xOf %s | less\n", shell_word_quote(path).text);
 	if (missing->size)
 		printf("\nNot included:\n");
 	redact_secrets(archive->redactor, missing->text, missing->size, stdout);

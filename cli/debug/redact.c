@@ -1,7 +1,9 @@
 #include "cli/debug/redact.h"
 #include "base/config_inside.h"
+#include "base/escape.h"
 #include "base/file.h"
 #include "base/secret.h"
+#include "base/shell_word.h"
 #include <ctype.h>
 #include <regex.h>
 #include <stdlib.h>
@@ -183,12 +185,35 @@ void redact_settings(struct redactor *redactor, const char *folder, const char *
 
 /* ---- rule 2 */
 
-/* The number of bytes at text[at] that belong to the secret. JSON, log lines and suggested commands put backslashes into it. */
+/* The number of bytes of the text that spell the secret's next character as an escape: \xNN, $'\xNN' or \uNNNN. */
+static size_t match_escape(const struct secret *secret, size_t *same, const char *text, size_t size)
+{
+	char raw[5] = "", hex[4 * 4 + 1], unicode[16];
+	memcpy(raw, secret->data + *same, secret->size - *same < 4 ? secret->size - *same : 4);
+	struct text_character character = escape_read_character(raw);
+	raw[character.size] = '\0';
+	escape_controls(hex, sizeof hex, raw);
+	snprintf(unicode, sizeof unicode, "\\u%04x", (unsigned)character.code);
+	struct shell_word word = shell_word_quote(raw);
+	const char *const spellings[] = { hex, word.text, unicode };
+	size_t matched = 0;
+	for (size_t i = 0; !character.is_plain && !matched && i < sizeof spellings / sizeof *spellings; i++)
+		if (strlen(spellings[i]) <= size && memcmp(text, spellings[i], strlen(spellings[i])) == 0)
+			matched = strlen(spellings[i]);
+	*same += matched ? character.size : 0;
+	return matched;
+}
+
+/* The number of bytes at text[at] that belong to the secret. JSON, log lines and suggested commands put backslashes and escapes into it. */
 static size_t match_secret(const struct secret *secret, const char *text, size_t size, size_t at)
 {
 	size_t same = 0, end = at;
 	for (; same < secret->size && end < size; end++) {
-		if ((uint8_t)text[end] == secret->data[same])
+		bool may_be_escape = (text[end] == '\\' || text[end] == '$') && (secret->data[same] < 0x20 || secret->data[same] >= 0x7f);
+		size_t escape_size = may_be_escape ? match_escape(secret, &same, text + end, size - end) : 0;
+		if (escape_size)
+			end += escape_size - 1;
+		else if ((uint8_t)text[end] == secret->data[same])
 			same++;
 		else if (text[end] != '\\' || !same)
 			break;

@@ -1,4 +1,5 @@
 /* The checks of C_Initialize, by the same functions: craton.conf and the TLS files that it names. */
+#include "base/shell_word.h"
 #include "cli/doctor/doctor_private.h"
 #include "wire/client_config_search.h"
 #include <errno.h>
@@ -13,7 +14,7 @@ static bool is_denied(const char *path)
 
 static void advise_access(const struct doctor *doctor, struct finding *finding, const char *path, const char *need)
 {
-	finding_advise(finding, "User %s must %s, and have search access to its folders: see `namei -l %s`.", doctor->user, need, finding_quote(path).text);
+	finding_advise(finding, "User %s must %s, and have search access to its folders: see `namei -l %s`.", doctor->user, need, shell_word_quote(path).text);
 }
 
 static void advise_on_file(const struct doctor *doctor, struct finding *finding)
@@ -60,7 +61,7 @@ static void advise_on_tls(const struct doctor *doctor, struct finding *finding)
 		return;
 	}
 	finding_advise(finding, "[tls] needs the cluster's authority, a valid client certificate issued by it, and its key (mode 0600): "
-	               "see `openssl x509 -noout -issuer -dates -ext subjectAltName -in %s`.", finding_quote(config->certificate_file).text);
+	               "see `openssl x509 -noout -issuer -dates -ext subjectAltName -in %s`.", shell_word_quote(config->certificate_file).text);
 }
 
 static void check_certificate(struct doctor *doctor, struct finding *finding)

@@ -1,4 +1,5 @@
 /* Findings about the slot and its user PIN. */
+#include "base/shell_word.h"
 #include "cli/doctor/doctor_private.h"
 #include "wire/cryptoki.h"
 #include <inttypes.h>
@@ -42,12 +43,12 @@ static struct shell_word name_client(const struct doctor *doctor, const struct m
 {
 	char name[IDENTITY_TEXT_SIZE];
 	if (visit->health)
-		return finding_quote(visit->health->client);
+		return shell_word_quote(visit->health->client);
 	if (visit->member.address.is_unix)
 		snprintf(name, sizeof name, "user:%s", doctor->user);
 	else
 		snprintf(name, sizeof name, "client:%s", tls_identity(doctor->tls)->name);
-	return finding_quote(name);
+	return shell_word_quote(name);
 }
 
 /* Nodes do not tell a client whether a slot exists that it may not use. */
@@ -57,7 +58,7 @@ static void describe_missing_slot(const struct doctor *doctor, const struct memb
 	char visible[400], id[24];
 	snprintf(id, sizeof id, "%" PRId64, config->slot);
 	list_slots(visit->slots->slot_list, visible, sizeof visible);
-	struct shell_word slot = finding_quote(config->slot_label ? config->slot_label : id), client = name_client(doctor, visit);
+	struct shell_word slot = shell_word_quote(config->slot_label ? config->slot_label : id), client = name_client(doctor, visit);
 	if (visit->slots_matching > 1) {
 		finding_set(finding, FINDING_ERROR, "several slots have the label \"%s\"; visible slots: %s", config->slot_label, visible);
 		finding_advise(finding, "Write `id = NUMBER` instead of the label under [slot] in %s.", config->file);

@@ -2,7 +2,6 @@
 #include "base/escape.h"
 #include "base/json.h"
 #include <assert.h>
-#include <ctype.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -75,15 +74,4 @@ void findings_print_json(FILE *out, const struct findings *findings)
 		fprintf(out, "}");
 	}
 	fprintf(out, "]");
-}
-
-struct shell_word finding_quote(const char *text)
-{
-	struct shell_word word = { "" };
-	for (size_t used = 0; *text && used + 2 < sizeof word.text; text++) {
-		if (*text == ' ' || (ispunct((unsigned char)*text) && !strchr("/._-:@+,", *text)))
-			word.text[used++] = '\\';
-		word.text[used++] = *text;
-	}
-	return word;
 }

@@ -28,9 +28,3 @@ size_t findings_count(const struct findings *findings, enum finding_level level)
 void findings_print(FILE *out, const struct findings *findings);
 /* As a JSON array. */
 void findings_print_json(FILE *out, const struct findings *findings);
-
-/* A path or label as one word of a command that a remedy suggests. */
-struct shell_word {
-	char text[512];
-};
-struct shell_word finding_quote(const char *text);

@@ -1,4 +1,5 @@
 #include "cli/doctor/reach.h"
+#include "base/shell_word.h"
 #include "wire/dial.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -85,7 +86,7 @@ static bool resolve_host(struct reach *reach)
 		return true;
 	finding_set(&reach->problem, FINDING_ERROR, "the host name %s cannot be resolved%s", address->host,
 	            err == ERR_TIMEOUT ? ": the name server does not answer" : "");
-	finding_advise(&reach->problem, "Correct the address, DNS or /etc/hosts until `getent hosts %s` shows it.", finding_quote(address->host).text);
+	finding_advise(&reach->problem, "Correct the address, DNS or /etc/hosts until `getent hosts %s` shows it.", shell_word_quote(address->host).text);
 	return false;
 }
 
@@ -129,7 +130,7 @@ static bool fail_connecting(struct reach *reach, int error)
 	finding_set(problem, FINDING_ERROR, "cannot connect to %s: %s", member->address_text, strerror(error));
 	if (member->address.is_unix && error == EACCES)
 		finding_advise(problem, "This user needs write access to the socket ([listen] unix_mode in cratond.conf) and search access to its folders: "
-		               "see `namei -l %s`.", finding_quote(member->address.host).text);
+		               "see `namei -l %s`.", shell_word_quote(member->address.host).text);
 	else if (member->address.is_unix || error == ECONNREFUSED)
 		finding_advise(problem, "Start the node: `systemctl start cratond@%s` on its host. If it runs, compare the address with its [listen] %s.",
 		               member->name, member->address.is_unix ? "unix" : "tls");

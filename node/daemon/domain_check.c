@@ -209,7 +209,8 @@ static void show_levels(const struct requirements_report *report)
 	static const char *const words[] = { [FINDING_MET] = "yes", [FINDING_MISSED] = "no", [FINDING_UNKNOWN] = "unknown" };
 	printf("levels:   ");
 	for (int level = DOMAIN_LEVEL_COUNT - 1; level >= 0; level--)
-		printf("%s %s%s", domain_level_name((enum domain_level)level), words[requirements_level(report, (enum domain_level)level)], level ? ", " : "\n");
+		printf("%s %s%s", domain_level_name((enum domain_level)level), words[requirements_level(report, (enum domain_level)level)], level ? ", " : "");
+	putchar('\n');
 }
 
 static void show_token(const CK_TOKEN_INFO *token)

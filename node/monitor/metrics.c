@@ -1,4 +1,5 @@
 /* /metrics. docs/monitoring.md lists them; tests/monitoring compares that list, the rules and the dashboard with what is written here. */
+#include "base/escape.h"
 #include "node/admin/backup.h"
 #include "base/log.h"
 #include "node/monitor/findings.h"
@@ -12,6 +13,7 @@ struct exposition {
 	const char *name, *suffix; /* of the samples that come next */
 };
 
+#define LABEL_SIZE 512 /* bytes of a value */
 #define LABELS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
 static void begin_family(struct exposition *to, const char *type, const char *name, const char *help)
@@ -22,11 +24,13 @@ static void begin_family(struct exposition *to, const char *type, const char *na
 	fprintf(to->out, "# HELP craton_%s%s %s\n# TYPE craton_%s%s %s\n", name, suffix, help, name, suffix, type);
 }
 
-/* Values are UTF-8 without control characters. */
+/* A value that is not UTF-8 would fail the whole scrape. */
 static void write_label(FILE *out, char separator, const char *name, const char *value)
 {
+	char escaped[LABEL_SIZE];
+	escape_controls(escaped, sizeof escaped, value);
 	fprintf(out, "%c%s=\"", separator, name);
-	for (; *value; value++) {
+	for (value = escaped; *value; value++) {
 		if (*value == '"' || *value == '\\')
 			fputc('\\', out);
 		fputc(*value, out);

@@ -64,6 +64,7 @@ system_tests = {
   'leader-killed': { 'in': ['quick', 'asan', 'tsan'], 'waits': 10 },
   'logins': { 'in': ['quick'] },
   'slots': { 'in': ['quick'] },
+  'text': { 'in': ['quick'] },
 
   'application': { 'env': plain_env },
   'backup': {},

@@ -16,6 +16,30 @@ static void text_with_quotes_and_lines_stays_one_json_string(void)
 	free(text);
 }
 
+static void json_is_valid_and_drives_no_terminal(void)
+{
+	FILE *out = open_memstream(&text, &text_size);
+	json_text(out, "ü \xfc\x9b \x7f\xc2\x9b\xe2\x80\x8f\xe2\x80\xa9 \xed\xa0\x80\xe2\x82");
+	fclose(out);
+	CU_ASSERT_STRING_EQUAL(text, "\"ü \\\\xfc\\\\x9b \\u007f\\u009b\\u200f\\u2029 \\\\xed\\\\xa0\\\\x80\\\\xe2\\\\x82\"");
+	free(text);
+}
+
+static void columns_are_measured_as_they_are_shown(void)
+{
+	static struct table table;
+	FILE *out = open_memstream(&text, &text_size);
+	table_init(&table, "A B");
+	table_add(&table, "%s", "\x9b");
+	table_add(&table, "%d", 1);
+	table_add(&table, "%s", "üü");
+	table_add(&table, "%s", "\n");
+	table_print(&table, out);
+	fclose(out);
+	CU_ASSERT_STRING_EQUAL(text, "A     B\n\\x9b  1\nüü    \\x0a\n");
+	free(text);
+}
+
 static void members_are_separated_as_asked(void)
 {
 	FILE *out = open_memstream(&text, &text_size);
@@ -56,6 +80,8 @@ static void what_does_not_fit_is_cut(void)
 
 TESTS("cli print",
       SAY(text_with_quotes_and_lines_stays_one_json_string),
+      SAY(json_is_valid_and_drives_no_terminal),
+      SAY(columns_are_measured_as_they_are_shown),
       SAY(members_are_separated_as_asked),
       SAY(columns_are_as_wide_as_their_widest_cell),
       SAY(what_does_not_fit_is_cut))
