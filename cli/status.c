@@ -163,6 +163,7 @@ void status_add_json(FILE *out, const struct member_status *status)
 	json_member(out, ",", "state", body->state);
 	json_member(out, ",", "duty", duty_text(body->duty));
 	fprintf(out, ",\"in_contact\":%s,\"abstains\":%s", body->in_contact ? "true" : "false", body->abstains ? "true" : "false");
+	fprintf(out, ",\"suspended\":%s", body->is_suspended ? "true" : "false");
 	add_cluster(out, status);
 	json_member(out, ",", "version", status_version(body->version));
 	json_number(out, ",", "level", body->level ? body->level : 1);

@@ -145,7 +145,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} is running out of disk space"
-          description: "Free space on the file system of [node] state. A node with a full disk stops."
+          description: "Free space on the file system of [node] state. A node with a full disk takes no changes."
+
+      - alert: CratonDiskWriteFailed
+        expr: max_over_time(craton_raft_suspended[5m]) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot write to its disk"
+          description: "Free space on the file system of [node] state, or repair the disk. The node resumes by itself."
 
       - alert: CratonBackupOld
         expr: time() - max by (job) (craton_backup_timestamp_seconds) > 8 * 86400 and on (job) craton_objects > 0

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 /* ------------------------------------------------------------------ the queue */
 
@@ -39,7 +40,7 @@ static bool take_events(struct consensus *c, int64_t until_ms, struct event **ev
 {
 	deadline_ms until = until_ms - consensus_slept_ms() + 1; /* clocks are read in whole milliseconds: late rather than in vain */
 	pthread_mutex_lock(&c->queue_lock);
-	while (!c->first && !c->is_ending && wait_until(&c->queue_changed, &c->queue_lock, until))
+	while (!c->first && !c->is_ending && !c->has_write_failed && wait_until(&c->queue_changed, &c->queue_lock, until))
 		;
 	*events = c->first;
 	c->first = NULL;
@@ -87,15 +88,24 @@ static enum err turn(struct consensus *c, struct event *events)
 	c->contact_until = driver_contact_until(c->driver);
 	c->asks_until = driver_asks_until(c->driver);
 	c->heard = driver_commit_heard(c->driver);
-	return err;
+	if (c->may_defer && consensus_has_majority(c))
+		c->may_defer = false;
+	return err == ERR_IO || (err == ERR_OK && c->has_write_failed) ? suspension_begin(c) : err;
+}
+
+/* The events include all that the last driver's threads have left, so that none reaches the next driver. */
+static enum err turn_suspended(struct consensus *c, struct event *events)
+{
+	run_events(c, NULL, consensus_moment(), events);
+	return suspension_tick(c);
 }
 
 static void *raft_forever(void *context)
 {
 	struct consensus *c = context;
 	struct event *events;
-	while (take_events(c, driver_timeout(c->driver), &events)) {
-		enum err err = turn(c, events);
+	while (take_events(c, c->driver ? driver_timeout(c->driver) : suspension_timeout(c), &events)) {
+		enum err err = c->driver ? turn(c, events) : turn_suspended(c, events);
 		if (err == ERR_OK && !c->has_failed)
 			continue;
 		if (err != ERR_OK)
@@ -123,6 +133,7 @@ static enum err open_log(struct consensus *c, struct saved_state *saved, struct 
 		.chain = c->chain,
 		.snapshots = c->snapshots,
 		.written = consensus_written,
+		.write_failed = consensus_note_failed_write,
 		.fatal = on_log_failed,
 		.context = c,
 	};
@@ -161,7 +172,7 @@ static enum err make_driver(struct consensus *c, struct saved_state *saved, stru
 		.contact_ms = c->config.contact_ms,
 		.snapshot_entries = c->config.snapshot_entries,
 		.trailing_entries = c->config.trailing_entries,
-		.has_forgotten = c->config.has_forgotten,
+		.has_forgotten = c->abstains,
 		.world_ops = &consensus_world,
 		.world = c,
 		.machine_ops = c->config.machine_ops,
@@ -169,7 +180,6 @@ static enum err make_driver(struct consensus *c, struct saved_state *saved, stru
 	};
 	snprintf(config.self_node.name, sizeof config.self_node.name, "%s", tls_identity(c->config.tls)->name);
 	random_bytes(&config.seed, sizeof config.seed);
-	c->abstains = c->config.has_forgotten;
 	enum err err = driver_start(&config, saved, consensus_moment(), &c->driver, complaint);
 	if (err == ERR_OK)
 		c->applied = config.machine_ops->applied(config.machine); /* known also while there is no majority */
@@ -183,6 +193,38 @@ static enum err start_thread(pthread_t *thread, bool *has_thread, void *(*run)(v
 	return *has_thread ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "a thread of consensus can't be started");
 }
 
+/* Takes what is in `saved`. */
+static enum err start_driver(struct consensus *c, struct saved_state *saved, struct complaint *complaint)
+{
+	enum err err = make_driver(c, saved, complaint); /* takes the references, not the array */
+	free(saved->entries);
+	if (err != ERR_OK)
+		return err;
+	pthread_mutex_lock(&c->task_lock);
+	c->no_more_tasks = false;
+	pthread_mutex_unlock(&c->task_lock);
+	return start_thread(&c->snapshot_thread, &c->has_snapshot_thread, consensus_snapshot_forever, c, complaint);
+}
+
+enum err consensus_restart_driver(struct consensus *c, struct complaint *complaint)
+{
+	struct saved_state saved = { 0 };
+	enum err err = open_log(c, &saved, complaint);
+	return err == ERR_OK ? start_driver(c, &saved, complaint) : err;
+}
+
+/* A driver may have to write at its start: a sole voter's term, or a snapshot to the machine. A node that has something to serve starts without it. */
+static enum err start_driver_or_suspend(struct consensus *c, struct saved_state *saved, struct complaint *complaint)
+{
+	struct configuration members;
+	driver_saved_configuration(saved, &members);
+	enum err err = start_driver(c, saved, complaint);
+	if (err != ERR_IO || !c->config.machine_ops->applied(c->config.machine))
+		return err;
+	suspension_take_members(c, &members);
+	return suspension_begin(c);
+}
+
 static enum err start(struct consensus *c, struct complaint *complaint)
 {
 	struct saved_state saved = { 0 };
@@ -193,15 +235,13 @@ static enum err start(struct consensus *c, struct complaint *complaint)
 	if (err == ERR_OK) {
 		struct peers_config config = consensus_peers_config(c);
 		config.is_patient = !is_first;
+		suspension_remember_log(c);
 		err = peers_create(&config, &c->peers, complaint);
 	}
-	if (err == ERR_OK) {
-		err = make_driver(c, &saved, complaint); /* takes the references, not the array */
-		free(saved.entries);
-	} else
-		saved_state_release(&saved);
 	if (err == ERR_OK)
-		err = start_thread(&c->snapshot_thread, &c->has_snapshot_thread, consensus_snapshot_forever, c, complaint);
+		err = start_driver_or_suspend(c, &saved, complaint);
+	else
+		saved_state_release(&saved);
 	if (err == ERR_OK)
 		err = start_thread(&c->raft_thread, &c->has_raft_thread, raft_forever, c, complaint);
 	return err == ERR_OK ? peers_start(c->peers, complaint) : err;
@@ -215,10 +255,13 @@ enum err consensus_start(const struct consensus_config *config, struct consensus
 	if (!c)
 		return complain(complaint, ERR_NO_MEMORY, "no memory to start");
 	c->config = *config;
+	c->abstains = config->has_forgotten;
+	c->suspension.log_fd = -1;
 	c->last = &c->first;
 	c->last_task = &c->first_task;
 	pthread_mutex_init(&c->queue_lock, NULL);
 	pthread_mutex_init(&c->task_lock, NULL);
+	pthread_mutex_init(&c->service_lock, NULL);
 	pthread_cond_init(&c->task_changed, NULL);
 	consensus_calls_init(c);
 	enum err err = start(c, complaint);
@@ -249,11 +292,11 @@ static void release(struct consensus *c)
 	end_raft_thread(c);
 	if (c->peers)
 		peers_stop(c->peers);
-	consensus_end_tasks(c);
-	if (c->has_snapshot_thread)
-		pthread_join(c->snapshot_thread, NULL);
-	consensus_drop_tasks(c);
+	consensus_end_snapshot_thread(c);
 	log_store_close(c->log);
+	c->log = NULL;
+	if (c->suspension.log_fd >= 0)
+		close(c->suspension.log_fd);
 	run_events(c, NULL, consensus_moment(), c->first);
 	driver_destroy(c->driver);
 	peers_destroy(c->peers);
@@ -262,6 +305,7 @@ static void release(struct consensus *c)
 	chain_destroy(c->chain);
 	consensus_calls_finish(c);
 	pthread_cond_destroy(&c->task_changed);
+	pthread_mutex_destroy(&c->service_lock);
 	pthread_mutex_destroy(&c->task_lock);
 	pthread_mutex_destroy(&c->queue_lock);
 	free(c);
@@ -283,7 +327,7 @@ void consensus_stop(struct consensus *c, deadline_ms deadline)
 	if (!c)
 		return;
 	consensus_decline(c, false); /* to one that would rather not is better than to nobody */
-	if (!c->has_failed)
+	if (!c->has_failed && !c->is_suspended)
 		hand_over(c, deadline);
 	release(c);
 }

@@ -49,9 +49,11 @@ struct consensus_config {
 	/* Once, from any thread: another node's state is of a later era, so this one was left behind when the cluster was restored or recovered. It is
 	 * refused everywhere, and must end. NULL: fatal. */
 	void (*left_behind)(void *context, uint64_t era);
+	/* Does this report (consensus_get_report) say that its sender is in contact? Asked about older peers while suspended. NULL: none does. */
+	bool (*report_has_contact)(const struct peer_report *report);
 	const struct machine_ops *machine_ops;
 	void *machine;
-	/* Called once, from any thread, when consensus can't go on (storage error, second leader …): the
+	/* Called once, from any thread, when consensus can't go on (damage, second leader …): the
 	 * process must end. The complaint is already logged. */
 	void (*fatal)(void *context);
 	void *context;
@@ -67,6 +69,14 @@ enum err consensus_start(const struct consensus_config *config, struct consensus
  * none may begin any more. */
 void consensus_stop(struct consensus *consensus, deadline_ms deadline);
 
+/* After a failed write consensus is *suspended*: the node neither votes nor applies entries, and holds no lease. Calls that wait for other nodes give
+ * ERR_TIMEOUT at once. When the disk works again, consensus resumes from the disk by itself, as after a restart. consensus_start may succeed in this
+ * state. `why` gets the write that failed; cheap if it is NULL. */
+bool consensus_is_suspended(struct consensus *consensus, struct complaint *why);
+/* True if this node must not serve, because it reaches a peer that is in contact, or one that has applied a revocation that this node lacks. Only
+ * from a suspension until the node is in contact again; cheap at other times. */
+bool consensus_defers(struct consensus *consensus);
+
 /* On any node: gets the entry committed, through the leader whoever that is, and returns once it is applied
  * here (its index in *index). Sent again when leaders change, so the machine must recognise
  * request ids. ERR_TIMEOUT (it may yet be applied), ERR_TOO_BIG, ERR_CLOSED when stopping. */
@@ -76,7 +86,7 @@ enum err consensus_propose(struct consensus *consensus, const struct id *request
 enum err consensus_wait(struct consensus *consensus, uint64_t index, deadline_ms deadline);
 uint64_t consensus_applied(struct consensus *consensus); /* cheap: an atomic */
 /* The highest index of which this node has heard that it is committed, applied here or not: of any leader, in the first word that it
- * hears of one. Never below consensus_applied. Cheap. */
+ * hears of one. Never below consensus_applied, and equal to it while suspended. Cheap. */
 uint64_t consensus_heard(struct consensus *consensus);
 /* An index such that everything acknowledged before this call is at or below it, applied here
  * (linearizable reads; Raft dissertation §6.4). */

@@ -1,7 +1,8 @@
 /* What the files of consensus share: consensus.c (threads, beginning and end), consensus_world.c (what the driver asks of
  * the world), consensus_calls.c (what others ask of consensus), consensus_waiter.c (how they wait), consensus_status.c,
- * consensus_snapshot.c (the snapshot thread). */
+ * consensus_snapshot.c (the snapshot thread), consensus_suspend.c and consensus_defer.c (after a failed write). */
 #pragma once
+#include "base/reminder.h"
 #include "raft/peer/incarnations.h"
 #include "raft/log/chain.h"
 #include "raft/consensus.h"
@@ -43,6 +44,22 @@ struct task {
 	char *path;              /* CHECK */
 };
 
+/* The raft thread's. Times are of clock_boot_ms(). */
+struct suspension {
+	struct consensus_status status; /* as the last driver left it */
+	int64_t attempt_ms, announce_ms; /* when the next one is due */
+	int64_t pause_ms, resumed_ms;
+	struct reminder reminder;
+	int log_fd;              /* O_PATH: the file log.db that this process started with; -1: none */
+};
+
+/* The last word of a peer on whether it serves. */
+struct peer_service {
+	uint64_t id, revoked;
+	deadline_ms until_ms;    /* it counts until then */
+	bool is_in_contact, is_suspended;
+};
+
 #define PROPOSAL_BUCKETS 1024
 /* Bytes of peers' messages that wait for the raft thread; what comes beyond is lost. */
 #define ARRIVALS_MAX (128u << 20)
@@ -54,11 +71,19 @@ struct consensus {
 	struct incarnations *incarnations;
 	struct log_store *log;
 	struct peers *peers;
-	struct driver *driver;   /* the raft thread's */
+	struct driver *driver;   /* the raft thread's; NULL while suspended, as is `log` */
 	atomic_uint_fast64_t applied, heard;
 	atomic_int_fast64_t contact_until, asks_until;
 	atomic_bool has_failed, declines;
 	bool abstains;           /* the raft thread's: votes_again is still to be called */
+
+	struct suspension suspension;
+	atomic_bool has_write_failed; /* and the raft thread has not suspended consensus yet */
+	atomic_bool is_suspended;     /* changed under waiter_lock */
+	struct complaint write_failure; /* under waiter_lock; empty: none */
+	atomic_bool may_defer;
+	pthread_mutex_t service_lock;
+	struct peer_service services[NODES_MAX];
 
 	pthread_t raft_thread, snapshot_thread;
 	bool has_raft_thread, has_snapshot_thread;
@@ -94,6 +119,25 @@ int64_t consensus_slept_ms(void);
 void consensus_post(struct consensus *consensus, struct event *event);
 /* It can't go on. From any thread; the first call counts. */
 void consensus_fail(struct consensus *consensus);
+/* Opens the log, and starts a driver and the snapshot thread. After an error some of them may be there. */
+enum err consensus_restart_driver(struct consensus *consensus, struct complaint *complaint);
+
+/* consensus_suspend.c. The raft thread's, except the first. An error ends the process. */
+void consensus_note_failed_write(void *consensus, const char *reason);
+void suspension_remember_log(struct consensus *consensus); /* once, when the log is open */
+enum err suspension_begin(struct consensus *consensus);
+/* Before suspension_begin, if no driver has run yet. */
+void suspension_take_members(struct consensus *consensus, const struct configuration *members);
+int64_t suspension_timeout(const struct consensus *consensus);
+enum err suspension_tick(struct consensus *consensus); /* may resume */
+
+/* consensus_defer.c. From any thread, except the last two. */
+bool deferral_owns(const struct message *message); /* the driver does not get it */
+void deferral_note(struct consensus *consensus, const struct message *message); /* every message that arrives */
+void deferral_await_peers(struct consensus *consensus); /* defers until the peers have had time to connect */
+bool deferral_is_suspended(struct consensus *consensus, uint64_t id);
+void deferral_announce(struct consensus *consensus);
+void deferral_answer(struct consensus *consensus, uint64_t to);
 
 /* consensus_world.c */
 extern const struct world_ops consensus_world;
@@ -105,8 +149,8 @@ void consensus_arrive(struct consensus *consensus, struct arrival *first);
 void *consensus_snapshot_forever(void *consensus);
 void consensus_task(struct consensus *consensus, enum task_kind kind, struct log_job *job, struct arrival *install,
                     char *path);
-void consensus_end_tasks(struct consensus *consensus); /* the thread ends after the task it is at */
-void consensus_drop_tasks(struct consensus *consensus);
+/* Waits for the task that the thread is at. The others are dropped, as are new ones until the thread starts again. */
+void consensus_end_snapshot_thread(struct consensus *consensus);
 void file_remove(char *path); /* unlinks and frees; accepts NULL */
 
 /* consensus_waiter.c: the lists are guarded by waiter_lock. */
@@ -130,3 +174,5 @@ void consensus_tell_finished(struct consensus *consensus, uint64_t ticket, enum 
 void consensus_close_calls(struct consensus *consensus);
 /* The same without waiting for them. */
 void consensus_tell_closed(struct consensus *consensus);
+/* While consensus is suspended, all waiters get ERR_TIMEOUT at once. */
+void consensus_tell_suspended(struct consensus *consensus, bool is_suspended);

@@ -84,27 +84,31 @@ static void take(struct consensus *c)
 /* ------------------------------------------------------------------ wrapping */
 
 /* The plain copy becomes a snapshot's file; then it is the log's turn. */
-static enum err wrap(struct consensus *c, struct log_job *job)
+static enum err wrap(struct consensus *c, struct log_job *job, struct complaint *complaint)
 {
-	struct complaint complaint = { "no memory" };
 	char *path = snapshots_scratch(c->snapshots);
-	enum err err = path ? snapshots_wrap(c->snapshots, &job->meta, job->file, path, &complaint) : ERR_NO_MEMORY;
+	enum err err = path ? snapshots_wrap(c->snapshots, &job->meta, job->file, path, complaint) : ERR_NO_MEMORY;
 	file_remove(job->file);
 	job->file = path;
 	if (err != ERR_OK)
-		log_error("raft", "snapshot not saved index=%" PRIu64 " reason=\"%s\"", job->meta.index, complaint.text);
+		log_error("raft", "snapshot not saved index=%" PRIu64 " reason=\"%s\"", job->meta.index, complaint->text);
 	return err;
 }
 
 static void wrap_and_write(struct consensus *c, struct log_job *job)
 {
-	if (wrap(c, job) == ERR_OK) {
+	struct complaint complaint = { "no memory" };
+	enum err err = wrap(c, job, &complaint);
+	if (err == ERR_OK) {
 		log_store_write(c->log, job);
 		return;
 	}
 	job->next = NULL;
 	log_jobs_release(job);
-	consensus_fail(c);
+	if (err == ERR_IO)
+		consensus_note_failed_write(c, complaint.text);
+	else
+		consensus_fail(c);
 }
 
 /* ------------------------------------------------------------------ checking */
@@ -191,27 +195,32 @@ void consensus_task(struct consensus *c, enum task_kind kind, struct log_job *jo
 	}
 	*task = (struct task){ .kind = kind, .job = job, .install = install, .path = path };
 	pthread_mutex_lock(&c->task_lock);
-	*c->last_task = task;
-	c->last_task = &task->next;
-	pthread_cond_signal(&c->task_changed);
+	bool is_taken = !c->no_more_tasks;
+	if (is_taken) {
+		*c->last_task = task;
+		c->last_task = &task->next;
+		pthread_cond_signal(&c->task_changed);
+	}
 	pthread_mutex_unlock(&c->task_lock);
+	if (!is_taken)
+		drop_task(task);
 }
 
-void consensus_end_tasks(struct consensus *c)
+void consensus_end_snapshot_thread(struct consensus *c)
 {
 	pthread_mutex_lock(&c->task_lock);
+	struct task *task = c->first_task;
+	c->first_task = NULL;
+	c->last_task = &c->first_task;
 	c->no_more_tasks = true;
 	pthread_cond_signal(&c->task_changed);
 	pthread_mutex_unlock(&c->task_lock);
-}
-
-void consensus_drop_tasks(struct consensus *c)
-{
-	for (struct task *task = c->first_task; task;) {
+	if (c->has_snapshot_thread)
+		pthread_join(c->snapshot_thread, NULL);
+	c->has_snapshot_thread = false;
+	while (task) {
 		struct task *next = task->next;
 		drop_task(task);
 		task = next;
 	}
-	c->first_task = NULL;
-	c->last_task = &c->first_task;
 }

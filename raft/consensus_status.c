@@ -12,21 +12,26 @@ static void add_what_the_world_knows(struct consensus *c, struct consensus_statu
 		status->peers[i].connected = state.connected;
 		status->peers[i].heard_ms_ago = state.heard_ms_ago;
 		status->peers[i].level = state.level;
+		status->peers[i].is_suspended = deferral_is_suspended(c, status->peers[i].node.id);
 	}
 	status->frames_refused = peers_refused(c->peers);
-	status->log_syncs = log_store_syncs(c->log);
+	if (c->log)
+		status->log_syncs = log_store_syncs(c->log);
 }
 
 static void run_status(struct consensus *c, struct driver *driver, struct moment now, struct event *event)
 {
 	(void)now;
 	free(event);
-	if (!driver)
+	if (!driver && !c->is_suspended)
 		return;
 	struct consensus_status *status = calloc(1, sizeof *status);
 	if (!status)
 		return;
-	driver_status(driver, status);
+	if (driver)
+		driver_status(driver, status);
+	else
+		*status = c->suspension.status;
 	add_what_the_world_knows(c, status);
 	pthread_mutex_lock(&c->waiter_lock);
 	c->status = *status;

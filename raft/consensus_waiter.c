@@ -3,6 +3,9 @@
 #include "base/wait.h"
 #include <string.h>
 
+#define STOPPING "this node is stopping"
+#define SUSPENDED "this node cannot write to its disk; see craton status"
+
 void consensus_calls_init(struct consensus *c)
 {
 	pthread_mutex_init(&c->waiter_lock, NULL);
@@ -49,6 +52,8 @@ bool waiter_enter(struct consensus *c, struct waiter **list, struct waiter *wait
 		c->inside++;
 		put_in_locked(list, waiter);
 	}
+	if (is_open && c->is_suspended)
+		waiter_tell_locked(waiter, complain(waiter->complaint, ERR_TIMEOUT, SUSPENDED), 0);
 	pthread_mutex_unlock(&c->waiter_lock);
 	if (!is_open)
 		pthread_cond_destroy(&waiter->told);
@@ -131,23 +136,39 @@ void consensus_tell_finished(struct consensus *c, uint64_t ticket, enum err err,
 	pthread_mutex_unlock(&c->waiter_lock);
 }
 
-static void tell_all_locked(struct waiter *waiter, enum err err)
+static void tell_list_locked(struct waiter *waiter, enum err err, const char *why)
 {
 	for (; waiter; waiter = waiter->next) {
 		if (!waiter->done)
-			complain(waiter->complaint, err, "this node is stopping");
+			complain(waiter->complaint, err, "%s", why);
 		waiter_tell_locked(waiter, err, 0);
 	}
+}
+
+static void tell_all_locked(struct consensus *c, enum err err, const char *why)
+{
+	for (size_t i = 0; i < PROPOSAL_BUCKETS; i++)
+		tell_list_locked(c->proposals[i], err, why);
+	tell_list_locked(c->tickets, err, why);
+	tell_list_locked(c->indexes, err, why);
+}
+
+void consensus_tell_suspended(struct consensus *c, bool is_suspended)
+{
+	pthread_mutex_lock(&c->waiter_lock);
+	c->is_suspended = is_suspended;
+	if (is_suspended)
+		tell_all_locked(c, ERR_TIMEOUT, SUSPENDED);
+	else
+		c->write_failure.text[0] = '\0';
+	pthread_mutex_unlock(&c->waiter_lock);
 }
 
 void consensus_tell_closed(struct consensus *c)
 {
 	pthread_mutex_lock(&c->waiter_lock);
 	c->is_closed = true;
-	for (size_t i = 0; i < PROPOSAL_BUCKETS; i++)
-		tell_all_locked(c->proposals[i], ERR_CLOSED);
-	tell_all_locked(c->tickets, ERR_CLOSED);
-	tell_all_locked(c->indexes, ERR_CLOSED);
+	tell_all_locked(c, ERR_CLOSED, STOPPING);
 	pthread_cond_broadcast(&c->status_changed);
 	pthread_mutex_unlock(&c->waiter_lock);
 }

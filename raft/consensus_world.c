@@ -64,6 +64,8 @@ static enum err restore(void *world, const struct snapshot_meta *meta)
 	struct complaint complaint = { "no memory" };
 	char *plain = snapshots_scratch(c->snapshots);
 	enum err err = plain ? snapshots_unwrap(c->snapshots, meta->index, meta->term, plain, &complaint) : ERR_NO_MEMORY;
+	if (err == ERR_IO)
+		consensus_note_failed_write(c, complaint.text);
 	if (err != ERR_OK)
 		log_error("raft", "snapshot not restored index=%" PRIu64 " reason=\"%s\"", meta->index, complaint.text);
 	else if ((err = c->config.machine_ops->restore(c->config.machine, plain, meta->index)) != ERR_OK)
@@ -151,7 +153,7 @@ static void deliver(struct driver *driver, struct moment now, struct arrival *ar
 {
 	while (arrival) {
 		struct arrival *next = arrival->next;
-		if (driver)
+		if (driver && !deferral_owns(&arrival->message))
 			driver_receive(driver, now, &arrival->message); /* its error comes back from driver_settle */
 		if (arrival->message.kind == MESSAGE_INSTALL)
 			file_remove(arrival->message.install.file); /* NULL if the driver took it */
@@ -163,8 +165,11 @@ static void deliver(struct driver *driver, struct moment now, struct arrival *ar
 
 static void run_arrivals(struct consensus *c, struct driver *driver, struct moment now, struct event *event)
 {
-	(void)c;
-	deliver(driver, now, ((struct arrival_event *)event)->first);
+	struct arrival *first = ((struct arrival_event *)event)->first;
+	for (const struct arrival *arrival = first; driver && arrival; arrival = arrival->next)
+		if (arrival->message.kind == MESSAGE_SUSPENDED)
+			deferral_answer(c, arrival->message.from);
+	deliver(driver, now, first);
 	free(event);
 }
 
@@ -180,8 +185,10 @@ void consensus_arrive(struct consensus *c, struct arrival *first)
 {
 	struct arrival_event *event = calloc(1, sizeof *event);
 	size_t size = 0;
-	for (struct arrival *arrival = first; arrival; arrival = arrival->next)
+	for (struct arrival *arrival = first; arrival; arrival = arrival->next) {
 		size += arrival->size;
+		deferral_note(c, &arrival->message);
+	}
 	if (!event || !has_room(c, size)) {
 		free(event);
 		deliver(NULL, (struct moment){ 0 }, first); /* lost, as a network may lose it */

@@ -46,6 +46,8 @@ static enum err apply_setting(struct directory *directory, const Craton__Setting
 static enum err apply_change(struct directory *directory, uint64_t index, const Craton__Event *event,
                              struct request_record *record)
 {
+	if (event->change_case != CRATON__EVENT__CHANGE_OBJECT_CREATED && event->change_case != CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED)
+		directory->revoked = index;
 	switch (event->change_case) {
 	case CRATON__EVENT__CHANGE_OBJECT_CREATED:
 		return apply_object_created(directory, index, event->object_created, record);

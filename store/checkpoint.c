@@ -1,5 +1,6 @@
 #include "store/checkpoint.h"
 #include "base/log.h"
+#include "base/sqlite_file.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -83,8 +84,8 @@ static bool force(struct checkpoint *checkpoint, int which)
 	return is_running;
 }
 
-/* ERR_BUSY: not yet. What could not be forced once may be lost although the next attempt succeeds, so that is the end: the WAL
- * still has all of it, and the next start begins from there. */
+/* ERR_BUSY: not yet. What could not be forced once may be lost although the next attempt succeeds, so there is none: the WAL
+ * still has all of it, until the next start or checkpoint_rewrite. */
 static enum err forced(struct checkpoint *checkpoint, bool waits)
 {
 	pthread_mutex_lock(&checkpoint->lock);
@@ -97,18 +98,37 @@ static enum err forced(struct checkpoint *checkpoint, bool waits)
 	return err;
 }
 
+static void set_failed(struct checkpoint *checkpoint, bool has_failed)
+{
+	pthread_mutex_lock(&checkpoint->lock);
+	checkpoint->has_failed = has_failed;
+	pthread_mutex_unlock(&checkpoint->lock);
+}
+
+bool checkpoint_await_failure(struct checkpoint *checkpoint)
+{
+	pthread_mutex_lock(&checkpoint->lock);
+	while (checkpoint->forcing)
+		pthread_cond_wait(&checkpoint->changed, &checkpoint->lock);
+	bool has_failed = checkpoint->has_failed;
+	pthread_mutex_unlock(&checkpoint->lock);
+	return has_failed;
+}
+
 /* ------------------------------------------------------------------ the writer */
 
-/* PASSIVE never waits for readers, and copies what none of them needs to find in the WAL. A disk that is really broken fails the writer,
- * too, which stops the node. */
-static void move(struct checkpoint *checkpoint, struct database *writer)
+/* PASSIVE never waits for readers, and copies what none of them needs to find in the WAL. */
+static enum err move(struct checkpoint *checkpoint, struct database *writer)
 {
 	int moved = 0;
 	int rv = sqlite3_wal_checkpoint_v2(writer->db, NULL, SQLITE_CHECKPOINT_PASSIVE, NULL, &moved);
 	if (rv == SQLITE_OK)
 		checkpoint->moved = moved;
-	else if (rv != SQLITE_BUSY)
-		database_failure(writer, "checkpoint");
+	if (rv == SQLITE_OK || rv == SQLITE_BUSY)
+		return ERR_OK;
+	if (sqlite3_extended_errcode(writer->db) == SQLITE_IOERR_FSYNC)
+		set_failed(checkpoint, true);
+	return database_failure(writer, "checkpoint");
 }
 
 static bool run(struct database *database, const char *sql)
@@ -125,25 +145,27 @@ static void end_round(struct checkpoint *checkpoint)
 
 /* Right after a commit there is a page that was not copied yet. A reader that begins then keeps the WAL as it is; one that finds
  * all copied would not. */
-static void begin_round(struct checkpoint *checkpoint, struct database *writer)
+static enum err begin_round(struct checkpoint *checkpoint, struct database *writer)
 {
 	struct database *reader = &checkpoint->reader;
 	bool is_open = reader->db || database_open(reader, checkpoint->path, DATABASE_READ, NULL) == ERR_OK;
 	if (is_open && run(reader, "BEGIN; SELECT 1 FROM sqlite_master LIMIT 1") && force(checkpoint, SQLITE_FCNTL_JOURNAL_POINTER)) {
 		checkpoint->step = STEP_WAL;
-		return;
+		return ERR_OK;
 	}
 	end_round(checkpoint);
-	move(checkpoint, writer);
+	return move(checkpoint, writer);
 }
 
 static enum err copy(struct checkpoint *checkpoint, struct database *writer)
 {
 	if (!run(writer, "PRAGMA synchronous = OFF"))
 		return database_failure(writer, "checkpoint");
-	move(checkpoint, writer);
+	enum err err = move(checkpoint, writer);
 	if (!run(writer, "PRAGMA synchronous = NORMAL"))
 		return database_failure(writer, "checkpoint");
+	if (err != ERR_OK)
+		return err;
 	checkpoint->step = STEP_FILE;
 	return force(checkpoint, SQLITE_FCNTL_FILE_POINTER) ? ERR_OK : ERR_IO;
 }
@@ -152,7 +174,7 @@ static enum err copy(struct checkpoint *checkpoint, struct database *writer)
  * then the writer moves the little that is left, and the next commit starts the WAL from its beginning. */
 enum err checkpoint_consider(struct checkpoint *checkpoint, struct database *writer, int pages)
 {
-	enum err err = checkpoint->step == STEP_IDLE ? ERR_OK : forced(checkpoint, false);
+	enum err err = forced(checkpoint, false);
 	if (err != ERR_OK)
 		return err == ERR_BUSY ? ERR_OK : err;
 	if (checkpoint->step == STEP_WAL)
@@ -163,10 +185,8 @@ enum err checkpoint_consider(struct checkpoint *checkpoint, struct database *wri
 		checkpoint->moved = 0;
 	int left = pages - checkpoint->moved;
 	if (pages >= PAGES_MANY && left < pages / PART_LEFT)
-		move(checkpoint, writer);
-	else if (left >= PAGES_MAX || pages >= PAGES_MANY)
-		begin_round(checkpoint, writer);
-	return ERR_OK;
+		return move(checkpoint, writer);
+	return left >= PAGES_MAX || pages >= PAGES_MANY ? begin_round(checkpoint, writer) : ERR_OK;
 }
 
 enum err checkpoint_move_all(struct checkpoint *checkpoint, struct database *writer)
@@ -175,14 +195,29 @@ enum err checkpoint_move_all(struct checkpoint *checkpoint, struct database *wri
 	if (err != ERR_OK)
 		return err;
 	end_round(checkpoint);
-	move(checkpoint, writer);
-	return ERR_OK;
+	return move(checkpoint, writer);
+}
+
+static bool rewrite_file(struct database *writer, int which)
+{
+	sqlite3_file *file = NULL;
+	return sqlite3_file_control(writer->db, "main", which, (void *)&file) == SQLITE_OK && file && file->pMethods &&
+	       sqlite_file_rewrite(file) == SQLITE_OK && file->pMethods->xSync(file, SQLITE_SYNC_FULL) == SQLITE_OK;
+}
+
+enum err checkpoint_rewrite(struct checkpoint *checkpoint, struct database *writer)
+{
+	bool is_durable = rewrite_file(writer, SQLITE_FCNTL_JOURNAL_POINTER) && rewrite_file(writer, SQLITE_FCNTL_FILE_POINTER);
+	set_failed(checkpoint, !is_durable);
+	return is_durable ? ERR_OK : ERR_IO;
 }
 
 /* A commit is in the WAL, or a checkpoint has moved it into the file and forced it there. */
 enum err checkpoint_sync(struct checkpoint *checkpoint)
 {
 	char *wal = NULL;
+	if (forced(checkpoint, false) == ERR_IO)
+		return ERR_IO;
 	if (asprintf(&wal, "%s-wal", checkpoint->path) < 0)
 		return ERR_NO_MEMORY;
 	int fd = open(wal, O_RDONLY | O_CLOEXEC);
@@ -190,6 +225,8 @@ enum err checkpoint_sync(struct checkpoint *checkpoint)
 	if ((fd < 0 && errno != ENOENT) || (fd >= 0 && fsync(fd) != 0)) {
 		log_error("store", "database sync failed file=%s reason=\"%s\"", wal, strerror(errno));
 		err = ERR_IO;
+		if (fd >= 0)
+			set_failed(checkpoint, true);
 	}
 	if (fd >= 0)
 		close(fd);

@@ -16,9 +16,13 @@
 struct checkpoint;
 struct checkpoint *checkpoint_create(const char *path); /* NULL without memory */
 void checkpoint_destroy(struct checkpoint *checkpoint); /* before the writer is closed; waits for the disk */
-/* The writer's thread, after a commit that left so many pages in the WAL. ERR_IO: the disk has failed, the process must end. */
+/* The writer's thread, after a commit that left so many pages in the WAL. ERR_IO: the disk has failed. */
 enum err checkpoint_consider(struct checkpoint *checkpoint, struct database *writer, int pages);
 /* The writer's thread: all of it at once, waiting for the disk. */
 enum err checkpoint_move_all(struct checkpoint *checkpoint, struct database *writer);
 /* What is committed by now is on the disk when it returns, in the WAL or in the file. Any thread; blocks nobody. */
 enum err checkpoint_sync(struct checkpoint *checkpoint);
+/* Has a sync failed? Then all of the above fail without another one, until checkpoint_rewrite succeeds. Waits for a sync that is under way. */
+bool checkpoint_await_failure(struct checkpoint *checkpoint);
+/* The writer's thread: writes the WAL and the file once more, and syncs them. ERR_IO. */
+enum err checkpoint_rewrite(struct checkpoint *checkpoint, struct database *writer);

@@ -9,6 +9,10 @@
 enum err database_failure(struct database *database, const char *doing)
 {
 	int code = database->db ? sqlite3_errcode(database->db) & 0xff : SQLITE_NOMEM;
+	if (!database->failure) {
+		database->failure = code;
+		database->failure_errno = code == SQLITE_IOERR ? sqlite3_system_errno(database->db) : 0;
+	}
 	if (database->is_trusted)
 		log_error("store", "database failure doing=\"%s\" code=%d reason=\"%s\"", doing, code,
 		          database->db ? sqlite3_errmsg(database->db) : "out of memory");
@@ -16,6 +20,17 @@ enum err database_failure(struct database *database, const char *doing)
 		return ERR_NO_MEMORY;
 	/* SQLITE_ERROR: a format or tables that the statements do not fit. */
 	return code == SQLITE_CORRUPT || code == SQLITE_NOTADB || code == SQLITE_ERROR ? ERR_DAMAGED : ERR_IO;
+}
+
+enum err database_take_failure(struct database *database, const char *path, struct complaint *complaint)
+{
+	int code = database->failure, error = database->failure_errno;
+	database->failure = 0;
+	if (!code)
+		return ERR_OK;
+	bool is_of_disk = code == SQLITE_FULL || code == SQLITE_IOERR || code == SQLITE_READONLY || code == SQLITE_CANTOPEN || code == SQLITE_PERM ||
+	                  code == SQLITE_BUSY;
+	return complain(complaint, is_of_disk ? ERR_IO : ERR_DAMAGED, "%s: %s", path, error ? strerror(error) : sqlite3_errstr(code));
 }
 
 static bool pragma(struct database *database, const char *sql)
@@ -91,6 +106,8 @@ enum err database_step(struct database *database, sqlite3_stmt *statement)
 		return ERR_OK;
 	if (rv == SQLITE_DONE)
 		return ERR_NOT_FOUND;
+	if (rv == SQLITE_ERROR)
+		sqlite3_reset(statement); /* only then is the code of a failed checkpoint known */
 	return database_failure(database, statement ? sqlite3_sql(statement) : "step");
 }
 

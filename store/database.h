@@ -24,6 +24,7 @@ struct database {
 	sqlite3 *db;
 	sqlite3_stmt *statements[STATEMENT_COUNT];
 	bool is_trusted;   /* opened, and checked where that is done: from now on a failure is news, and logged */
+	int failure, failure_errno; /* SQLite's code and the system's, of the first database_failure; 0: none */
 };
 
 enum database_mode {
@@ -45,6 +46,8 @@ enum err database_do(struct database *database, enum statement which);
 enum err database_step(struct database *database, sqlite3_stmt *statement);
 /* What SQLite says, logged and as an err. */
 enum err database_failure(struct database *database, const char *doing);
+/* Describes the first database_failure since the last call. ERR_OK: there was none; ERR_IO: the disk's; ERR_DAMAGED: any other. */
+enum err database_take_failure(struct database *database, const char *path, struct complaint *complaint);
 
 void bind_u64(sqlite3_stmt *statement, int place, uint64_t value);
 void bind_bytes(sqlite3_stmt *statement, int place, const void *data, size_t size); /* must outlive the step */

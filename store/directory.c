@@ -6,6 +6,7 @@
 #include "base/state_folder.h"
 #include "store/parts.h"
 #include "store/schema.h"
+#include "store/suspend.h"
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -20,7 +21,7 @@ static int committed(void *context, sqlite3 *db, const char *name, int pages)
 	(void)db;
 	(void)name;
 	struct directory *directory = context;
-	/* an error becomes the commit's, and ends the process */
+	/* an error becomes the commit's, and suspends consensus */
 	return checkpoint_consider(directory->checkpoint, &directory->writer, pages) == ERR_OK ? SQLITE_OK : SQLITE_IOERR;
 }
 
@@ -86,6 +87,7 @@ enum err directory_open(const char *folder, const struct secret *key, bool fresh
 	}
 	sqlite3_wal_hook(directory->writer.db, committed, directory);
 	atomic_store(&directory->applied, directory->state.applied);
+	directory->revoked = directory->state.applied;
 	*out = directory;
 	return ERR_OK;
 }
@@ -94,6 +96,8 @@ void directory_close(struct directory *directory)
 {
 	if (!directory)
 		return;
+	if (directory->writer.db && checkpoint_await_failure(directory->checkpoint))
+		directory_keep_wal(directory, true);
 	checkpoint_destroy(directory->checkpoint);
 	readers_destroy(directory->readers);
 	if (directory->in_batch)
@@ -120,6 +124,11 @@ static uint64_t size(void *machine)
 	return directory_size(machine);
 }
 
+static uint64_t get_revoked(void *machine)
+{
+	return ((struct directory *)machine)->revoked;
+}
+
 const struct machine_ops directory_machine = {
 	.applied = applied,
 	.apply = directory_apply,
@@ -127,4 +136,7 @@ const struct machine_ops directory_machine = {
 	.size = size,
 	.snapshot = directory_snapshot,
 	.restore = directory_restore,
+	.suspend = directory_suspend,
+	.resume = directory_resume,
+	.revoked = get_revoked,
 };

@@ -36,11 +36,16 @@ struct directory {
 	struct buf carried;       /* of the request being applied: what its asker keeps, packed */
 	struct directory_watch watch;
 	_Atomic uint64_t applied; /* as of the last commit */
+	uint64_t revoked;         /* machine_ops.revoked */
 	struct readers *readers;
 	struct checkpoint *checkpoint;
 	struct size_limits size_limits;
 	bool defers_search;       /* between table_search_defer and table_search_load */
 };
+
+/* snapshot.c: takes the file's contents, whose state row this is, in place of all that was known. */
+enum err directory_take_state(struct directory *directory, const struct state_row *state);
+void directory_publish_state(struct directory *directory); /* after that: tells the watch that anything may have changed */
 
 enum err news_gone(struct news *news, const struct id *id);
 enum err news_reset(struct news *news, uint32_t slot);

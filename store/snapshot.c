@@ -134,16 +134,28 @@ enum err directory_restore(void *machine, const char *path, uint64_t index)
 		log_error("store", "snapshot not restored err=%s reason=\"%s\"", err_name(err), complaint.text);
 		return err;
 	}
-	err = directory_take_level(directory);
+	err = directory_take_state(directory, &state);
+	if (err == ERR_OK)
+		directory_publish_state(directory);
+	return err;
+}
+
+enum err directory_take_state(struct directory *directory, const struct state_row *state)
+{
+	enum err err = directory_take_level(directory);
 	if (err == ERR_OK)
 		err = directory_take_members(directory);
 	if (err == ERR_OK)
 		err = directory_take_era(directory);
-	if (err != ERR_OK)
-		return err;
-	directory->state = state;
-	atomic_store(&directory->applied, index);
+	if (err == ERR_OK)
+		directory->state = *state;
+	return err;
+}
+
+void directory_publish_state(struct directory *directory)
+{
+	directory->revoked = directory->state.applied;
+	atomic_store(&directory->applied, directory->state.applied);
 	if (directory->watch.everything)
 		directory->watch.everything(directory->watch.context);
-	return ERR_OK;
 }

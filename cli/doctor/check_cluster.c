@@ -89,11 +89,20 @@ static const Craton__NodeHealth *find_best_health(const struct doctor *doctor)
 
 static void check_isolation(struct doctor *doctor, const struct member_visit *visit)
 {
-	if (!get_health(visit) || visit->health->in_contact)
+	if (!get_health(visit) || visit->health->in_contact || visit->health->is_suspended)
 		return;
 	struct finding *finding = findings_add(&doctor->findings, "majority", visit->member.name);
 	finding_set(finding, FINDING_ERROR, "this node is cut off from the other nodes and does not learn of new or destroyed keys");
 	finding_advise(finding, "Check its clock and that it reaches their [raft] listen: run `journalctl -u cratond@%s` on its host.", visit->member.name);
+}
+
+static void check_disk(struct doctor *doctor, const struct member_visit *visit)
+{
+	if (!get_health(visit) || !visit->health->is_suspended)
+		return;
+	struct finding *finding = findings_add(&doctor->findings, "majority", visit->member.name);
+	finding_set(finding, FINDING_ERROR, "this node cannot write to its disk, and does not count towards the majority");
+	finding_advise(finding, "Free space on its host, or repair the disk: `craton status` names the file. The node resumes by itself.");
 }
 
 static void check_majority(struct doctor *doctor, const Craton__NodeHealth *best)
@@ -110,6 +119,8 @@ static void check_majority(struct doctor *doctor, const Craton__NodeHealth *best
 	}
 	for (size_t i = 0; i < doctor->visit_count && best->in_contact; i++)
 		check_isolation(doctor, &doctor->visits[i]);
+	for (size_t i = 0; i < doctor->visit_count; i++)
+		check_disk(doctor, &doctor->visits[i]);
 }
 
 /* ---- clocks and versions */

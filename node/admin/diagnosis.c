@@ -32,6 +32,7 @@ bool diagnosis_add_health(struct node *node, const struct client *client, const 
 	health->version = strdup(CRATON_VERSION);
 	health->state = strdup(node_state_name(node_state(node)));
 	health->in_contact = consensus_has_majority(node->consensus);
+	health->is_suspended = consensus_is_suspended(node->consensus, NULL);
 	health->wall_ms = clock_wall_ms();
 	return health->client && health->version && health->state && count_voters(node, health);
 }

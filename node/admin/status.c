@@ -109,14 +109,17 @@ static void describe_isolation(const struct consensus_status *consensus, char *t
 		snprintf(text, size, "waits until a cluster has added it: `craton member add`");
 }
 
-/* What keeps the node from serving: its token, or the other nodes. */
+/* What keeps the node from serving: its token, its disk, or the other nodes. */
 static char *describe_wait(struct node *node, const struct consensus_status *consensus)
 {
 	struct complaint why;
-	char text[sizeof why.text + 32] = "";
+	char text[sizeof why.text + 256] = "";
 	node_token_why(node, &why);
 	if (*why.text)
 		snprintf(text, sizeof text, "waits for its token: %s", why.text);
+	else if (consensus_is_suspended(node->consensus, &why))
+		snprintf(text, sizeof text, "cannot write to its disk (%s), so it takes no changes and %s; free space or repair the disk, and it resumes by itself",
+		         why.text, consensus_defers(node->consensus) ? "leaves requests to the other nodes" : "acts as a node without a majority");
 	else if (!consensus_has_majority(node->consensus))
 		describe_isolation(consensus, text, sizeof text);
 	return strdup(text);
@@ -140,6 +143,7 @@ static bool add_self(struct node *node, const struct consensus_status *consensus
 	body->started_ms_ago = clock_ms() - node->started_ms;
 	body->duty = (Craton__Duty)atomic_load(&node->settings.duty);
 	body->in_contact = consensus_has_majority(node->consensus);
+	body->is_suspended = consensus_is_suspended(node->consensus, NULL);
 	body->abstains = consensus->abstains;
 	body->certificate_seconds = certificate_seconds(node);
 	body->authority_seconds = certificate_authority_seconds(node);

@@ -16,6 +16,7 @@
 #include "node/last_run.h"
 #include "node/left_behind.h"
 #include "node/login/attempts.h"
+#include "node/monitor/vitals.h"
 #include "node/node_secrets.h"
 #include "node/request/ticket.h"
 #include "node/signals.h"
@@ -293,6 +294,8 @@ static void await_cluster(struct node *node)
 			node_set_state(node, NODE_STOPPING);
 		show_progress(node);
 		consensus_barrier(node->consensus, deadline_in(JOINING_LOOK_MS), &index);
+		if (consensus_is_suspended(node->consensus, NULL))
+			usleep(JOINING_LOOK_MS * 1000); /* the barrier has not waited */
 	}
 }
 
@@ -324,6 +327,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.era = get_era,
 		.copy = get_copy,
 		.left_behind = left_behind,
+		.report_has_contact = vitals_have_majority,
 		.machine_ops = &directory_machine,
 		.machine = node->directory,
 		.fatal = consensus_failed,

@@ -81,7 +81,7 @@ static void judge_resources(const struct judging *judging, const int64_t numbers
 	judge_certificate(judging, numbers[VITAL_AUTHORITY_S], "authority certificate",
 	                  "Add a new authority to `[tls] authority` on every host, reload the nodes, then renew all certificates.");
 	if (numbers[VITAL_DISK_SIZE] && numbers[VITAL_DISK_FREE] < DISK_FREE_MIN + 2 * (int64_t)judging->overview->directory_size)
-		add_finding(judging, SEVERITY_WARNING, "disk_low", "Free space on the file system of `[node] state`. A node with a full disk stops.",
+		add_finding(judging, SEVERITY_WARNING, "disk_low", "Free space on the file system of `[node] state`. A node with a full disk takes no changes.",
 		            "Node %s has %" PRId64 " MiB of disk space left", judging->name, numbers[VITAL_DISK_FREE] / (1 << 20));
 	if (numbers[VITAL_CONNECTIONS] >= numbers[VITAL_CONNECTIONS_MAX] - numbers[VITAL_CONNECTIONS_MAX] / 10)
 		add_finding(judging, SEVERITY_WARNING, "connections_high", "Raise `[limits] connections`, then `systemctl restart cratond@NODE`.",
@@ -93,7 +93,7 @@ static void judge_vitals(const struct judging *judging, const struct overview_me
 {
 	const int64_t *numbers = member->vitals.numbers;
 	judge_state(judging, &member->vitals);
-	if (!has_majority(member) && has_majority(&judging->overview->members[0]))
+	if (!member->is_suspended && !has_majority(member) && has_majority(&judging->overview->members[0]))
 		add_finding(judging, SEVERITY_WARNING, "member_isolated", "Check that it reaches the leader's `[raft] listen` address, and that its disk works.",
 		            "Node %s is out of contact with the leader", judging->name);
 	if (numbers[VITAL_ABSTAINS])
@@ -106,6 +106,15 @@ static void judge_vitals(const struct judging *judging, const struct overview_me
 	judge_resources(judging, numbers);
 }
 
+static void judge_writes(const struct judging *judging, const struct overview_member *member)
+{
+	const char *why = member == &judging->overview->members[0] ? judging->overview->write_failure.text : "";
+	if (member->is_suspended)
+		add_finding(judging, SEVERITY_WARNING, "disk_write_failed",
+		            "Free space on the file system of `[node] state`, or repair the disk. The node resumes by itself. See `journalctl -u cratond@NODE`.",
+		            "Node %s cannot write to its disk, and does not count towards the majority%s%s", judging->name, *why ? ": " : "", why);
+}
+
 static void judge_member(const struct judging *judging, const struct overview_member *member)
 {
 	if (!member->is_reachable) {
@@ -114,6 +123,7 @@ static void judge_member(const struct judging *judging, const struct overview_me
 		            "Node %s is unreachable", judging->name);
 		return;
 	}
+	judge_writes(judging, member);
 	if (member->has_vitals)
 		judge_vitals(judging, member);
 	else if (judging->overview->level >= VITALS_LEVEL)
@@ -132,14 +142,18 @@ static void judge_member(const struct judging *judging, const struct overview_me
 static void judge_majority(const struct judging *judging)
 {
 	const struct overview *overview = judging->overview;
-	size_t voters = 0, reached = 0;
+	size_t voters = 0, reached = 0, suspended = 0;
 	for (size_t i = 0; i < overview->member_count; i++) {
 		voters += overview->members[i].node.voter;
+		suspended += overview->members[i].is_suspended;
 		reached += overview->members[i].node.voter && overview->members[i].is_reachable;
 	}
 	if (!overview->consensus.self.id)
 		add_finding(judging, SEVERITY_CRITICAL, "not_a_member", "Run `craton member add NODE --address HOST:PORT`, and wait for it to finish.",
 		            "Node %s is not a member of a cluster yet", judging->name);
+	else if (!has_majority(&overview->members[0]) && suspended)
+		add_finding(judging, SEVERITY_CRITICAL, "no_majority", "Free space on the nodes listed here, or repair their disks.",
+		            "Node %s has no majority: %zu of %zu nodes cannot write to disk", judging->name, suspended, overview->member_count);
 	else if (!has_majority(&overview->members[0]))
 		add_finding(judging, SEVERITY_CRITICAL, "no_majority",
 		            "Start the missing nodes, or repair the network between them. If they are lost for good, see `cratond recover` in cratond(8).",

@@ -11,6 +11,7 @@
 #define IDLE_S 30
 #define HEADERS_SIZE_MAX (32u << 10)
 #define PLAIN_TEXT "text/plain; charset=utf-8"
+#define DISK_FAILED "cannot write to its disk"
 #define OPENMETRICS "application/openmetrics-text"
 
 struct http {
@@ -39,11 +40,13 @@ static unsigned reply_line(struct http_exchange *exchange, unsigned status, cons
 	return status;
 }
 
-/* ---- health checks: they read atomics only */
+/* ---- health checks: they never wait */
 
 static unsigned serve_health(struct http_exchange *exchange)
 {
 	enum node_state state = node_state(exchange->sampler->node);
+	if (state == NODE_SERVING && consensus_is_suspended(exchange->sampler->node->consensus, NULL))
+		return reply_line(exchange, MHD_HTTP_OK, "alive, but " DISK_FAILED); /* a restart would not help, and would end its service */
 	if (state == NODE_SERVING || state == NODE_STARTING)
 		return reply_line(exchange, MHD_HTTP_OK, "ok");
 	return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, node_state_name(state));
@@ -62,11 +65,12 @@ static unsigned serve_ready(struct http_exchange *exchange)
 	if (consensus_has_majority(node->consensus))
 		return reply_line(exchange, MHD_HTTP_OK, "ready");
 	uint64_t committed = consensus_heard(node->consensus), applied = consensus_applied(node->consensus);
-	if (committed > applied)
-		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "catching up");
+	bool is_suspended = consensus_is_suspended(node->consensus, NULL);
+	if (committed > applied || consensus_defers(node->consensus))
+		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, is_suspended ? DISK_FAILED : "catching up");
 	if (needs_majority || applied <= 1 || !overview_serves_minority(node)) /* the first entry is the founders' configuration */
-		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "no majority");
-	return reply_line(exchange, MHD_HTTP_OK, "ready for existing keys only: no majority");
+		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, is_suspended ? DISK_FAILED : "no majority");
+	return reply_line(exchange, MHD_HTTP_OK, is_suspended ? "ready for existing keys only: " DISK_FAILED : "ready for existing keys only: no majority");
 }
 
 /* ---- metrics and the page */

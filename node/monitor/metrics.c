@@ -155,6 +155,7 @@ static void write_raft(struct exposition *to, const struct overview *overview)
 	write_gauge(to, "raft_leader", raft->role == ROLE_LEADER, "1 on the leader.");
 	write_gauge(to, "raft_voter", self->node.voter && !raft->abstains, "1 if the node votes.");
 	write_gauge(to, "raft_contact", self->vitals.numbers[VITAL_HAS_MAJORITY], "1 while the node is in contact with a leader that has a majority.");
+	write_gauge(to, "raft_suspended", self->is_suspended, "1 from a failed write until the disk works again.");
 	write_gauge(to, "raft_term", (int64_t)raft->term, "The current term.");
 	write_counter(to, "raft_elections", overview->elections, "Terms begun since the node first knew a leader.");
 	write_gauge(to, "raft_last_index", (int64_t)raft->last_index, "The last entry of the node's log.");

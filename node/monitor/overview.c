@@ -76,6 +76,7 @@ static void view_peer(struct node *node, const struct consensus_status *consensu
 	const int64_t *numbers = out->vitals.numbers;
 	bool has_report = consensus_get_report(node->consensus, peer->node.id, &report) && vitals_unpack(&report, &out->vitals);
 	out->node = peer->node;
+	out->is_suspended = peer->is_suspended;
 	out->heard_ms_ago = peer->heard_ms_ago;
 	out->is_reachable = peer->connected && peer->heard_ms_ago >= 0 && peer->heard_ms_ago < SILENCE_MS;
 	out->has_vitals = has_report && out->is_reachable && clock_ms() - report.received_ms < REPORT_AGE_MS_MAX;
@@ -96,6 +97,7 @@ static struct overview *view_members(const struct sampler *sampler)
 	struct consensus_status *consensus = &overview->consensus;
 	consensus_status(sampler->node->consensus, consensus);
 	view_self(sampler, consensus, &overview->members[0]);
+	overview->members[0].is_suspended = consensus_is_suspended(sampler->node->consensus, &overview->write_failure);
 	for (size_t i = 0; i < consensus->peer_count; i++)
 		view_peer(sampler->node, consensus, &consensus->peers[i], &overview->members[i + 1]);
 	overview->member_count = consensus->peer_count + 1;

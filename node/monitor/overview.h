@@ -10,6 +10,7 @@
 struct overview_member {
 	struct consensus_node node;
 	bool is_reachable;    /* from this node */
+	bool is_suspended;    /* it cannot write to its disk */
 	bool has_vitals;      /* recent ones */
 	int64_t heard_ms_ago; /* -1: never */
 	int64_t lag;          /* committed entries that it has not applied; -1: not known */
@@ -27,6 +28,7 @@ struct overview {
 	uint64_t objects, directory_size, elections;
 	uint32_t level;
 	bool serves_minority;       /* existing keys are used without a majority, too */
+	struct complaint write_failure; /* why this node is suspended */
 	Craton__Status *tokens;     /* only its tokens and protection_level are set */
 };
 

@@ -55,3 +55,9 @@ bool vitals_unpack(const struct peer_report *report, struct vitals *out)
 	}
 	return !in.failed && out->numbers[VITAL_STATE] >= 0 && out->numbers[VITAL_STATE] <= NODE_NEEDS_ENROLMENT;
 }
+
+bool vitals_have_majority(const struct peer_report *report)
+{
+	struct vitals vitals;
+	return vitals_unpack(report, &vitals) && vitals.numbers[VITAL_HAS_MAJORITY];
+}

@@ -1,5 +1,5 @@
 /* A node's vitals: its state, load and resources in a few numbers. Each node measures its own and reports them to the others, so that any node's status
- * page shows the whole cluster. Nothing but monitoring depends on them. */
+ * page shows the whole cluster. Only monitoring and consensus_defers depend on them. */
 #pragma once
 #include "raft/types/node.h"
 
@@ -40,3 +40,4 @@ void vitals_set_text(struct vitals *vitals, enum vital_text which, const void *t
 bool vitals_pack(const struct vitals *vitals, struct peer_report *out);
 /* False if fields are missing or out of range. Further fields are skipped. */
 bool vitals_unpack(const struct peer_report *report, struct vitals *out);
+bool vitals_have_majority(const struct peer_report *report);

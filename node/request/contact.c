@@ -76,6 +76,13 @@ bool contact_reach(struct context *context, uint64_t index)
 	return false;
 }
 
+static bool defer_to_peer(struct context *context)
+{
+	count_one(&context->node->counters, COUNTER_CALLS_BEHIND);
+	context_fail(context, CRATON__FAULT__FAULT_BEHIND, "a write to this node's disk has failed, and another member has newer state; see craton status");
+	return false;
+}
+
 bool contact_may_answer(struct context *context)
 {
 	struct node *node = context->node;
@@ -85,6 +92,8 @@ bool contact_may_answer(struct context *context)
 		return true;
 	if (atomic_load(&node->settings.minority) == MINORITY_REFUSE)
 		return confirm(context);
+	if (consensus_defers(node->consensus))
+		return defer_to_peer(context);
 	context->reply->may_be_stale = true;
 	return contact_reach(context, consensus_heard(node->consensus)); /* it may be of a key's end that it has heard */
 }

@@ -2,8 +2,8 @@
  * made good here. No clock, disk, socket or thread: the world (world.h) has those and tells the driver what happened
  * and when. All calls come from one thread.
  *
- * Each function returns ERR_OK or what ended it: then this driver is dead, says the same for ever, and the process must
- * stop. Errors that are answers (ERR_BUSY, ERR_NOT_LEADER, ERR_TOO_BIG) end nothing; they come from driver_propose alone and
+ * Each function returns ERR_OK or what ended it: then this driver is dead, says the same for ever, and only a new one
+ * that starts from the disk can go on. Errors that are answers (ERR_BUSY, ERR_NOT_LEADER, ERR_TOO_BIG) end nothing; they come from driver_propose alone and
  * through finished(). */
 #pragma once
 #include "raft/driver/world.h"
@@ -44,6 +44,8 @@ enum err driver_engine_check(struct complaint *complaint);
  * log_vote, restore, configuration. A founder whose log is empty founds. */
 enum err driver_start(const struct driver_config *config, struct saved_state *saved, struct moment now,
                       struct driver **out, struct complaint *complaint);
+/* The newest configuration of a saved state; without nodes if it has none. */
+void driver_saved_configuration(const struct saved_state *saved, struct configuration *out);
 void driver_destroy(struct driver *driver); /* accepts NULL; whoever waits for something is not told */
 
 /* A message that came from message->from, which the link has verified. Entries and meta stay the caller's
@@ -90,7 +92,10 @@ void driver_transfer(struct driver *driver, struct moment now, uint64_t ticket, 
 void driver_decline(struct driver *driver, bool declines);
 /* Any node; index of the snapshot, which may be an older one if nothing has been applied since. */
 void driver_snapshot(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline);
+/* Takes no snapshot unasked for a while, as after one that failed. */
+void driver_postpone_snapshot(struct driver *driver, struct moment now);
 
+bool driver_leads(const struct driver *driver);
 /* In contact (consensus.h) until then, on the clock of struct moment; as of the last driver_settle. */
 int64_t driver_contact_until(const struct driver *driver);
 /* Until then it is a learner that is not waited for, of a leader with a majority (consensus_has_majority). */

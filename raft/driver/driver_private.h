@@ -259,7 +259,6 @@ struct step {
 void driver_step(struct driver *d, struct step *step);
 void driver_fail(struct driver *d, enum err err, const char *what);
 uint64_t driver_term_of(const struct driver *d, uint64_t index); /* 0: unknown */
-bool driver_leads(const struct driver *d);
 bool driver_own_term_committed(const struct driver *d); /* what a leader's own commit index is worth */
 bool driver_is_voter(const struct driver *d, uint64_t id);
 /* receive.c */

@@ -101,6 +101,11 @@ void driver_snapshot(struct driver *d, struct moment now, uint64_t ticket, int64
 	d->snapshot_tickets = waiting;
 }
 
+void driver_postpone_snapshot(struct driver *d, struct moment now)
+{
+	d->snapshot_again_ms = now.ms + FAILED_PAUSE_ELECTIONS * d->config.election_ms;
+}
+
 void driver_snapshot_tick(struct driver *d)
 {
 	for (struct ticket **link = &d->snapshot_tickets; *link;) {
@@ -184,7 +189,7 @@ enum err driver_snapshot_taken(struct driver *d, struct moment now, enum err err
 		d->config.world_ops->file_discard(d->config.world, file);
 	d->taking = false;
 	if (err != ERR_OK) {
-		d->snapshot_again_ms = now.ms + FAILED_PAUSE_ELECTIONS * d->config.election_ms;
+		driver_postpone_snapshot(d, now);
 		tickets_finish(d, err, "the state machine could not be copied");
 	}
 	return d->dead;

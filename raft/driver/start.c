@@ -138,6 +138,16 @@ static bool newest_configuration(const struct driver *d, struct configuration *o
 	return d->snapshot.index;
 }
 
+void driver_saved_configuration(const struct saved_state *saved, struct configuration *out)
+{
+	for (size_t i = saved->count; i > 0; i--) {
+		const struct entry *entry = saved->entries[i - 1];
+		if (entry->type == ENTRY_CONFIGURATION && configuration_decode(entry->data, entry->size, out) == ERR_OK)
+			return;
+	}
+	*out = saved->has_snapshot ? saved->snapshot.configuration : (struct configuration){ .count = 0 };
+}
+
 /* A sole voter leads from the start, and in the term it was stopped in: entries of one term could then
  * differ at one index. It begins a new one. No other node could remember what it has forgotten. */
 static void begin_sole_term(struct driver *d, struct saved_state *saved)

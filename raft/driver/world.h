@@ -12,7 +12,7 @@
  *	}
  *
  * An error from any of these is the end: the driver does nothing more, returns it from every call, and the
- * process must stop (fail-stop; a log that can't be written is not guessed about). */
+ * driver is dead (fail-stop; a log that can't be written is not guessed about). */
 #pragma once
 #include "base/err.h"
 #include "base/id.h"

@@ -23,7 +23,7 @@ void disk_space_watch(struct disk_space *space)
 	uint64_t free_bytes = (uint64_t)about.f_bavail * about.f_frsize;
 	bool is_low = free_bytes < DISK_SPACE_LOW;
 	if (is_low && !space->is_low)
-		log_warn("raft", "disk nearly full folder=%s free_mib=%" PRIu64 " do=\"free disk space: the node stops when the disk is full\"",
+		log_warn("raft", "disk nearly full folder=%s free_mib=%" PRIu64 " do=\"free disk space: a node with a full disk takes no changes\"",
 		         space->folder, free_bytes >> 20);
 	if (!is_low && space->is_low)
 		log_info("raft", "disk space recovered folder=%s free_mib=%" PRIu64, space->folder, free_bytes >> 20);

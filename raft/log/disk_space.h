@@ -1,4 +1,4 @@
-/* A full disk stops a node, so it is announced before it happens. */
+/* A full disk suspends consensus, so it is announced before it happens. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>

@@ -6,9 +6,8 @@
 
 enum err log_store_fail(struct log_store *store, int result)
 {
-	struct complaint complaint;
-	enum err err = log_table_complain(&store->table, result, &complaint);
-	log_error("raft", "log write failed reason=\"%s\"", complaint.text);
+	enum err err = log_table_complain(&store->table, result, &store->failure);
+	log_error("raft", "log write failed reason=\"%s\"", store->failure.text);
 	return err;
 }
 
@@ -45,10 +44,9 @@ static enum err write_entries(struct log_store *store, const struct log_job *job
 /* The file gets its name before the log speaks of it: one that no log speaks of is removed at start. */
 static enum err place_file(struct log_store *store, struct log_job *job)
 {
-	struct complaint complaint;
-	enum err err = snapshots_place(store->config.snapshots, job->file, job->meta.index, job->meta.term, &complaint);
+	enum err err = snapshots_place(store->config.snapshots, job->file, job->meta.index, job->meta.term, &store->failure);
 	if (err != ERR_OK)
-		log_error("raft", "snapshot not saved reason=\"%s\"", complaint.text);
+		log_error("raft", "snapshot not saved reason=\"%s\"", store->failure.text);
 	free(job->file);
 	job->file = NULL;
 	return err;

@@ -20,6 +20,7 @@ struct log_store {
 	struct watermark *watermark;
 	struct disk_space space;
 	int64_t slow_ms;                 /* when it was last said that the disk is slow */
+	struct complaint failure;        /* the writer's: why it has stopped */
 	pthread_t writer;
 	bool has_writer;
 	atomic_uint_fast64_t syncs;

@@ -64,8 +64,9 @@ static enum err commit(struct log_store *store, struct log_job *jobs, const stru
 	struct watermark_mark mark = log_mark(&store->record);
 	err = watermark_put(store->watermark, &mark);
 	if (err != ERR_OK) {
-		log_error("raft", "watermark write failed folder=%s reason=\"%s\"", store->config.folder, strerror(errno));
-		return err;
+		const char *reason = strerror(errno);
+		log_error("raft", "watermark write failed folder=%s reason=\"%s\"", store->config.folder, reason);
+		return complain(&store->failure, err, "%s/watermark: %s", store->config.folder, reason);
 	}
 	if (replaced_snapshot(jobs))
 		snapshots_keep_only(store->config.snapshots, store->snapshot_index, store->snapshot_term);
@@ -97,6 +98,15 @@ static void end_vote(struct log_store *store, bool failed)
 	pthread_mutex_unlock(&store->lock);
 }
 
+static void report_failure(struct log_store *store, enum err err)
+{
+	log_table_abandon(&store->table);
+	if (err == ERR_IO && store->config.write_failed)
+		store->config.write_failed(store->config.context, store->failure.text);
+	else
+		store->config.fatal(store->config.context);
+}
+
 static void *write_forever(void *context)
 {
 	struct log_store *store = context;
@@ -108,7 +118,7 @@ static void *write_forever(void *context)
 			end_vote(store, err != ERR_OK);
 		if (err != ERR_OK) {
 			log_jobs_release(jobs);
-			store->config.fatal(store->config.context);
+			report_failure(store, err);
 			break; /* fail-stop: what comes later is neither written nor given back */
 		}
 		if (jobs)

@@ -6,7 +6,7 @@
  * transaction, and its gist goes to the watermark after each, before anybody hears of the commit. So a lost tail, a lost
  * vote, a row changed, dropped or moved, is found when the log is opened.
  *
- * Any error of the disk is the end: `fatal` is called once, nothing is written any more. */
+ * Any error is the end of this store: `write_failed` or `fatal` is called once, and nothing is written any more, also not when it is closed. */
 #pragma once
 #include "raft/log/chain.h"
 #include "raft/snapshot/file.h"
@@ -20,6 +20,7 @@ struct log_store_config {
 	struct snapshots *snapshots;
 	/* On the writer's thread: these are durable, in this order, linked by `next`. */
 	void (*written)(void *context, struct log_job *jobs);
+	void (*write_failed)(void *context, const char *reason); /* an error of the disk; NULL: fatal */
 	void (*fatal)(void *context);
 	void *context;
 };

@@ -1,5 +1,6 @@
 #include "raft/log/table.h"
 #include "base/buf.h"
+#include "base/sqlite_file.h"
 #include "base/state_folder.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 #include <unistd.h>
 
 #define RECORD_SIZE_MAX (64u << 10)
+#define CHECKPOINT_PAGES 4096 /* 16 MiB: proposals wait while a checkpoint runs, so they should be seldom */
 #define RECORD_NAME "log"
 #define SNAPSHOT_NAME "snapshot"
 
@@ -16,14 +18,12 @@ static const char schema[] =
 	" hash BLOB NOT NULL, data BLOB NOT NULL);"
 	"CREATE TABLE record(name TEXT PRIMARY KEY, body BLOB NOT NULL, seal BLOB NOT NULL) WITHOUT ROWID;";
 
-/* Exclusive: nobody else opens it, so the WAL needs no shared memory file. Checkpoints of 16 MiB: proposals wait while one
- * runs, so they should be seldom. */
+/* Exclusive: nobody else opens it, so the WAL needs no shared memory file. */
 static const char settings[] =
 	"PRAGMA locking_mode = EXCLUSIVE;"
 	"PRAGMA journal_mode = WAL;"
 	"PRAGMA synchronous = FULL;"
 	"PRAGMA cell_size_check = ON;"
-	"PRAGMA wal_autocheckpoint = 4096;"
 	"PRAGMA journal_size_limit = 67108864;";
 
 enum err log_table_complain(const struct log_table *table, int result, struct complaint *complaint)
@@ -33,16 +33,24 @@ enum err log_table_complain(const struct log_table *table, int result, struct co
 	case SQLITE_NOMEM:
 		return complain(complaint, ERR_NO_MEMORY, "no memory to use %s", table->path);
 	case SQLITE_FULL:
-		return complain(complaint, ERR_IO, "%s: the disk is full: free some space and start again", table->path);
+		return complain(complaint, ERR_IO, "%s: the disk is full: free some space", table->path);
 	case SQLITE_IOERR:
 	case SQLITE_CANTOPEN:
 	case SQLITE_PERM:
+	case SQLITE_READONLY:
 	case SQLITE_BUSY:
 		return complain(complaint, ERR_IO, "%s: %s (%s)", table->path, says,
 		                strerror(table->db ? sqlite3_system_errno(table->db) : errno));
 	default:
 		return complain_of_damage(complaint, table->path, "%s", says);
 	}
+}
+
+/* SQLite's automatic checkpoint ignores errors, and tries again after the next commit. Here they become the commit's. */
+static int checkpoint_if_due(void *context, sqlite3 *db, const char *name, int pages)
+{
+	const struct log_table *table = context;
+	return pages >= table->checkpoint_pages ? sqlite3_wal_checkpoint(db, name) : SQLITE_OK;
 }
 
 static int prepare(struct log_table *table)
@@ -70,7 +78,7 @@ static int prepare(struct log_table *table)
 static enum err open_file(const char *path, const struct chain *chain, bool make, struct log_table *out,
                           struct complaint *complaint)
 {
-	*out = (struct log_table){ .chain = chain, .path = strdup(path) };
+	*out = (struct log_table){ .chain = chain, .path = strdup(path), .checkpoint_pages = CHECKPOINT_PAGES };
 	if (!out->path)
 		return complain(complaint, ERR_NO_MEMORY, "no memory to open %s", path);
 	int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | (make ? SQLITE_OPEN_CREATE : 0);
@@ -83,8 +91,10 @@ static enum err open_file(const char *path, const struct chain *chain, bool make
 		result = sqlite3_exec(out->db, schema, NULL, NULL, NULL);
 	if (result == SQLITE_OK)
 		result = prepare(out);
-	if (result == SQLITE_OK)
+	if (result == SQLITE_OK) {
+		sqlite3_wal_hook(out->db, checkpoint_if_due, out);
 		return ERR_OK;
+	}
 	enum err err = log_table_complain(out, result, complaint);
 	log_table_close(out);
 	return err;
@@ -96,16 +106,20 @@ enum err log_table_make(const char *path, const struct chain *chain, struct log_
 	return open_file(path, chain, true, out, complaint);
 }
 
-/* A process that was killed before its sync leaves a commit in the WAL that is readable but not durable. */
+/* A process that was killed before its sync leaves a commit in the WAL that is readable but not durable. So does a sync that failed. */
 static enum err sync_wal(struct log_table *table, struct complaint *complaint)
 {
 	sqlite3_file *wal = NULL;
 	int result = sqlite3_file_control(table->db, "main", SQLITE_FCNTL_JOURNAL_POINTER, (void *)&wal);
-	if (result == SQLITE_OK && wal && wal->pMethods)
+	bool has_wal = result == SQLITE_OK && wal && wal->pMethods;
+	if (has_wal)
+		result = sqlite_file_rewrite(wal);
+	if (has_wal && result == SQLITE_OK)
 		result = wal->pMethods->xSync(wal, SQLITE_SYNC_NORMAL);
 	if (result == SQLITE_OK)
 		return ERR_OK;
 	enum err err = complain(complaint, ERR_IO, "%s-wal cannot be flushed to disk: %s", table->path, strerror(errno));
+	log_table_abandon(table);
 	log_table_close(table);
 	return err;
 }
@@ -125,6 +139,11 @@ enum err log_table_open(const char *path, const struct chain *chain, struct log_
 	return err == ERR_OK ? sync_wal(out, complaint) : err;
 }
 
+void log_table_abandon(struct log_table *table)
+{
+	sqlite3_db_config(table->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, (int *)NULL);
+}
+
 void log_table_close(struct log_table *table)
 {
 	sqlite3_stmt *all[] = { table->begin, table->commit, table->insert, table->cut, table->trim, table->hash_at, table->put, table->get };
@@ -141,7 +160,7 @@ static int run(sqlite3_stmt *statement)
 {
 	int result = sqlite3_step(statement);
 	int reset = sqlite3_reset(statement);
-	return result == SQLITE_DONE ? reset : result;
+	return result == SQLITE_DONE || reset != SQLITE_OK ? reset : result; /* only the reset has the code of a failed checkpoint */
 }
 
 int log_table_begin(struct log_table *table)

@@ -21,6 +21,7 @@ struct log_table {
 	char *path;
 	const struct chain *chain;
 	sqlite3 *db;
+	int checkpoint_pages;              /* in the WAL; in place of PRAGMA wal_autocheckpoint, which would hide errors */
 	sqlite3_stmt *begin, *commit, *insert, *cut, *trim, *hash_at, *put, *get;
 };
 
@@ -30,6 +31,8 @@ enum err log_table_make(const char *path, const struct chain *chain, struct log_
 enum err log_table_open(const char *path, const struct chain *chain, struct log_table *out,
                         struct complaint *complaint);
 void log_table_close(struct log_table *table);
+/* After a failed write: closing leaves the files as they are, without another sync. */
+void log_table_abandon(struct log_table *table);
 /* ERR_DAMAGED, ERR_IO or ERR_NO_MEMORY for what SQLite said last, in its words. */
 enum err log_table_complain(const struct log_table *table, int result, struct complaint *complaint);
 

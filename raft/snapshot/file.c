@@ -1,6 +1,7 @@
 #include "raft/snapshot/io.h"
 #include "base/digest.h"
 #include "base/file.h"
+#include "base/id.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -48,7 +49,7 @@ enum err snapshots_open(const char *folder, const struct secret *secret, struct 
 		return complain(complaint, ERR_NO_MEMORY, "no memory to open %s", folder);
 	}
 	hkdf_sha256(secret->data, secret->size, NULL, 0, "craton snapshot", snapshots->key->data, SNAPSHOT_MAC_SIZE);
-	remove_those(folder, ".tmp", NULL);
+	snapshots_remove_unfinished(snapshots);
 	*out = snapshots;
 	return ERR_OK;
 }
@@ -91,6 +92,37 @@ enum err snapshots_check_space(const struct snapshots *snapshots, uint64_t bytes
 		return ERR_OK;
 	return complain(complaint, ERR_IO, "the disk of %s has %" PRIu64 " MiB left, and %" PRIu64 " MiB are needed", snapshots->folder,
 	                free_bytes >> 20, bytes >> 20);
+}
+
+/* Random bytes, because a file system that compresses needs no space for zeros. */
+static enum err write_random(int fd, size_t bytes)
+{
+	uint8_t piece[64 << 10];
+	enum err err = ERR_OK;
+	random_bytes(piece, sizeof piece);
+	for (size_t done = 0; err == ERR_OK && done < bytes; done += sizeof piece)
+		err = write_all(fd, piece, sizeof piece);
+	return err;
+}
+
+enum err snapshots_try_writing(struct snapshots *snapshots, size_t bytes, struct complaint *complaint)
+{
+	char *path = snapshots_scratch(snapshots);
+	if (!path)
+		return complain(complaint, ERR_NO_MEMORY, "no memory to try the disk");
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	bool works = fd >= 0 && write_random(fd, bytes) == ERR_OK && fdatasync(fd) == 0;
+	enum err err = works ? ERR_OK : complain(complaint, ERR_IO, "%s takes no file of %zu MiB: %s", snapshots->folder, bytes >> 20, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	unlink(path);
+	free(path);
+	return err;
+}
+
+void snapshots_remove_unfinished(struct snapshots *snapshots)
+{
+	remove_those(snapshots->folder, ".tmp", NULL);
 }
 
 void snapshots_keep_only(struct snapshots *snapshots, uint64_t index, uint64_t term)

@@ -31,6 +31,9 @@ char *snapshots_scratch(struct snapshots *snapshots);
 
 /* Is there so much space left on the folder's disk? ERR_IO with what there is and what is needed. */
 enum err snapshots_check_space(const struct snapshots *snapshots, uint64_t bytes, struct complaint *complaint);
+/* Writes and syncs a new file of so many bytes, and removes it. ERR_IO, ERR_NO_MEMORY. */
+enum err snapshots_try_writing(struct snapshots *snapshots, size_t bytes, struct complaint *complaint);
+void snapshots_remove_unfinished(struct snapshots *snapshots);
 
 /* Wraps the file at `plain` into a new one at `path`, fsynced. ERR_TOO_BIG, ERR_NO_MEMORY, ERR_IO;
  * then there is no file at `path`. */

@@ -17,7 +17,7 @@ struct committed {
 };
 
 /* What consensus keeps in step. Called on the raft thread except where said. Applying is
- * deterministic and never fails for reasons of content; any error stops the process. */
+ * deterministic and never fails for reasons of content; ERR_IO suspends consensus, any other error stops the process. */
 struct machine_ops {
 	/* Highest index whose effect survives a crash of this process. */
 	uint64_t (*applied)(void *machine);
@@ -31,4 +31,11 @@ struct machine_ops {
 	enum err (*snapshot)(void *machine, const char *path, uint64_t *index);
 	/* Becomes what the file says, which is the state as of `index`. */
 	enum err (*restore)(void *machine, const char *path, uint64_t index);
+	/* After a failed write, its own or another: forgets the unfinished batch, and serves readers as of `applied`. If its own write failed, the
+	 * complaint says why. May be NULL, as may the next two. */
+	enum err (*suspend)(void *machine, struct complaint *complaint);
+	/* Before it is written to again: makes durable what a failed sync has left in doubt. ERR_IO: not yet. */
+	enum err (*resume)(void *machine, struct complaint *complaint);
+	/* An index at or above that of the last entry that took something back, such as a key or a login. NULL: any entry may have. */
+	uint64_t (*revoked)(void *machine);
 };

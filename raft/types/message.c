@@ -87,6 +87,11 @@ static enum err put_body(const struct message *m, struct buf *out)
 	case MESSAGE_LEFT_BEHIND:
 		buf_add_u64(out, m->left_behind.era);
 		return ERR_OK;
+	case MESSAGE_SUSPENDED:
+	case MESSAGE_SUSPENDED_RESULT:
+		buf_add_u64(out, m->suspended.revoked);
+		buf_add_u8(out, m->suspended.is_in_contact);
+		return ERR_OK;
 	}
 	return ERR_MALFORMED;
 }
@@ -271,6 +276,10 @@ static enum err get_body(struct cursor *in, struct message *m)
 	case MESSAGE_LEFT_BEHIND:
 		m->left_behind.era = cursor_u64(in);
 		return ERR_OK;
+	case MESSAGE_SUSPENDED:
+	case MESSAGE_SUSPENDED_RESULT:
+		m->suspended.revoked = cursor_u64(in);
+		return get_flag(in, &m->suspended.is_in_contact) ? ERR_OK : ERR_MALFORMED;
 	}
 	return ERR_MALFORMED;
 }
@@ -286,7 +295,7 @@ enum err message_decode(const void *data, size_t size, struct message *out)
 	out->term = cursor_u64(&in);
 	if (in.failed || version != MESSAGE_VERSION || kind < MESSAGE_VOTE)
 		return ERR_MALFORMED;
-	if (kind > MESSAGE_LEFT_BEHIND)
+	if (kind > MESSAGE_SUSPENDED_RESULT)
 		return ERR_NOT_FOUND;
 	out->kind = (enum message_kind)kind;
 	enum err err = get_body(&in, out);

@@ -40,7 +40,12 @@ enum message_kind {
 	MESSAGE_ABSTAINS,        /* "I have forgotten what I promised, and don't vote" (driver/abstain.c) */
 	MESSAGE_PARTED,          /* to a new leader: "I have followed none before you for so long" (driver/contact.c) */
 	MESSAGE_LEFT_BEHIND,     /* "the cluster is in a later era than the two of us", for the peers, not their drivers */
+	/* from here on for nodes that know SUSPENDED_LEVEL; not for their drivers (consensus_defer.c) */
+	MESSAGE_SUSPENDED,       /* "I cannot write to my disk", to all peers, every heartbeat */
+	MESSAGE_SUSPENDED_RESULT,
 };
+
+#define SUSPENDED_LEVEL 3
 
 struct message {
 	enum message_kind kind;
@@ -107,6 +112,10 @@ struct message {
 		struct {
 			uint64_t era;
 		} left_behind;
+		struct {
+			uint64_t revoked;       /* the sender's machine_ops.revoked */
+			bool is_in_contact;
+		} suspended;                    /* SUSPENDED, SUSPENDED_RESULT */
 	};
 };
 

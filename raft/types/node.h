@@ -31,6 +31,7 @@ enum consensus_role { ROLE_FOLLOWER, ROLE_CANDIDATE, ROLE_LEADER, ROLE_LEARNER }
 struct consensus_peer {
 	struct consensus_node node;
 	bool connected;          /* in either direction */
+	bool is_suspended;       /* it says that it cannot write to its disk */
 	uint64_t match_index;    /* known to the leader only */
 	int64_t heard_ms_ago;    /* -1: never */
 	uint32_t level;          /* what its program knows, as of its last connection; 0: none since this process started */

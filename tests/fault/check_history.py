@@ -129,9 +129,21 @@ def _facts(path):
         return {name.strip(): value.strip() for name, _, value in (line.partition("=") for line in file)}
 
 
+FULL_DISK_KNOWN_US = 10_000_000  # nodes go by their peers' reports of free space for so long
+
+
+def mark_full_disks(calls, faults):
+    """Calls during which a node may have known of a full disk."""
+    for fault in (fault for fault in faults if fault.kind.startswith("disk-full")):
+        for call in calls:
+            if fault.start <= call.ret and call.invoke <= fault.end + FULL_DISK_KNOWN_US:
+                call.detail["disk_full"] = "yes"
+
+
 def read_run(folder):
     histories = sorted(glob.glob(os.path.join(folder, "*.history")))
     if not histories:
         raise BadInput(f"{folder}: no histories")
-    return Run(_facts(os.path.join(folder, "run.txt")), [call for path in histories for call in read_history(path)],
-               read_faults(os.path.join(folder, "nemesis.log")))
+    calls, faults = [call for path in histories for call in read_history(path)], read_faults(os.path.join(folder, "nemesis.log"))
+    mark_full_disks(calls, faults)
+    return Run(_facts(os.path.join(folder, "run.txt")), calls, faults)

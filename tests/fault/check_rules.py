@@ -158,6 +158,8 @@ def is_error(call):
     """Something that an application would not have seen without faults. Beyond the replay limit a loss is promised to be an error."""
     if call.outcome in GONE | {"CKR_OK", "invoked"}:
         return False
+    if call.outcome == "CKR_DEVICE_MEMORY" and "disk_full" in call.detail and CHANGES.get(call.name) in ("create", "write"):
+        return False  # growth is refused
     return not (call.outcome == "CKR_DEVICE_ERROR" and "beyond" in call.detail)
 
 

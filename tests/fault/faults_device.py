@@ -1,10 +1,11 @@
 """Faults of what a node stands on: its token (token/) and its disk (disk/)."""
 import contextlib
+import json
 import os
 import signal
 import time
 
-from cluster import write
+from cluster import ask, write
 from world import fault
 
 # DEVICE_ERROR, DEVICE_REMOVED, TOKEN_NOT_PRESENT, SESSION_HANDLE_INVALID, SESSION_CLOSED, USER_NOT_LOGGED_IN
@@ -106,9 +107,6 @@ def slow_disk(world, dice):
                 orders_met_from_now(node.path("disk.control")))
 
 
-STOPS_RATHER_THAN_GUESS = os.EX_SOFTWARE    # cratond(8), EXIT STATUS
-
-
 def end_by(world, dice, harm, status):
     """What harm(node) does ends the process of a node, in this way and no other: it is started again when all is put right."""
     choose, seconds = world.pick("any", dice), dice.uniform(0.1, 1)
@@ -127,10 +125,42 @@ def token_crash(world, dice):
     end_by(world, dice, lambda node: token_is(node, "crash = yes\n"), -signal.SIGABRT)
 
 
+def await_suspension(cluster, nodes, count=1):
+    """Until so many of these nodes have failed to write. Applications may be refused before they write, so a setting is set to the value that it has."""
+    def is_suspended():
+        if sum(bool(node.status().get("suspended")) for node in nodes) >= count:
+            return True
+        ask(cluster.craton, cluster.folder + "/status.conf", "cluster", "set", "minority", read_settings(nodes[0])["minority"]).communicate()
+        return False
+    cluster.until("%d of the nodes %s are suspended" % (count, ",".join(node.name for node in nodes)), is_suspended)
+
+
+def read_settings(node):
+    """The cluster's."""
+    return json.loads(node.ask("cluster", "show", "--json").communicate()[0])
+
+
+def suspend_by(world, dice, harm):
+    """What harm(node) does makes a write of the node fail. Its process goes on, and resumes by itself."""
+    choose, seconds = world.pick("any", dice), dice.uniform(0.5, 2)
+    node = choose()
+    world.begins(node, "seconds=%.1f" % seconds)
+    with harm(node):
+        await_suspension(world.cluster, [node])
+        world.hold(seconds)
+
+
 @fault("fsync-error", "disk")
 def fsync_error(world, dice):
-    """What was written may not be there: the node stops rather than guess."""
-    end_by(world, dice, lambda node: disk_is(node, "fsync_error = yes\n"), STOPS_RATHER_THAN_GUESS)
+    """What was written may not be there: the node leaves consensus rather than guess."""
+    suspend_by(world, dice, lambda node: disk_is(node, "fsync_error = yes\n"))
+
+
+@fault("write-error", "disk")
+def write_error(world, dice):
+    """Of all files, or of one."""
+    error, name = dice.choice(("EIO", "EDQUOT", "EROFS")), dice.choice(("", "log.db", "watermark", "directory.db"))
+    suspend_by(world, dice, lambda node: disk_is(node, "write_error = %s\nfile = %s\n" % (error, name)))
 
 
 @contextlib.contextmanager
@@ -149,4 +179,35 @@ def full(path):
 
 @fault("disk-full", "space")
 def disk_full(world, dice):
-    end_by(world, dice, lambda node: full(node.path("state/filler")), STOPS_RATHER_THAN_GUESS)
+    suspend_by(world, dice, lambda node: full(node.path("state/filler")))
+
+
+def await_success(world, name, *calls):
+    """Until the history of this application has one more of these calls that has succeeded."""
+    def count():
+        world.clients.check_alive()
+        if not os.path.exists(world.clients.history(name)):
+            return 0
+        with open(world.clients.history(name)) as history:
+            return sum(fields[4] in calls and fields[6] == "CKR_OK" for fields in (line.split("\t") for line in history) if len(fields) == 8)
+    before = count()
+    world.cluster.until("%s succeeds in %s" % (name, " or ".join(calls)), lambda: count() > before)
+
+
+@fault("disk-full-all", "space", "wait")
+def disk_full_all(world, dice):
+    """All disks are full: changes wait, while old and new applications sign. After a majority has failed, the other nodes may get nothing to write."""
+    nodes, seconds = world.cluster.nodes, dice.uniform(0.5, 2)
+    settings, signer = read_settings(nodes[0]), next(iter(world.clients.running))    # which also creates
+    world.begins(",".join(node.name for node in nodes), "seconds=%.1f" % seconds)
+    with contextlib.ExitStack() as disks:
+        for node in nodes:
+            disks.enter_context(full(node.path("state/filler")))
+        await_suspension(world.cluster, nodes, (len(nodes) + 1) // 2)
+        world.hold(seconds)
+        if settings["minority"] == "serve" and settings["reads"] == "session":
+            late = world.clients.start("late", "sign=1")
+            await_success(world, signer, "C_Sign")
+            await_success(world, late, "C_Sign")
+            world.clients.kill(late)
+    await_success(world, signer, "C_GenerateKeyPair", "C_GenerateKey", "C_CreateObject")

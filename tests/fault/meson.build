@@ -25,8 +25,8 @@ test('fault: history', executable('test-fault-history', 'history_test.c', 'histo
 # other suites have what is left of the processors.
 fault_relay = executable('relay', 'relay.c')
 # All that there are: one that is not injected any more, or that nobody has put here, fails (plan_test.py, run).
-fault_kinds = ['token-hang', 'token-stuck', 'token-error', 'token-removed', 'token-restart', 'token-crash', 'slow-token', 'slow-disk', 'fsync-error',
-  'disk-full', 'partition-full', 'partition-minority', 'partition-leader', 'partition-kill', 'partition-bridge', 'partition-one-way',
+fault_kinds = ['token-hang', 'token-stuck', 'token-error', 'token-removed', 'token-restart', 'token-crash', 'slow-token', 'slow-disk', 'fsync-error', 'write-error',
+  'disk-full', 'disk-full-all', 'partition-full', 'partition-minority', 'partition-leader', 'partition-kill', 'partition-bridge', 'partition-one-way',
   'partition-clients', 'loss', 'half-open', 'half-open-clients', 'reset', 'delay', 'stall', 'drip', 'cut', 'kill', 'kill-leader', 'kill-majority',
   'kill-all', 'kill-leaders', 'rolling-restart', 'stop', 'stop-leader', 'snapshot-restart', 'kill-client', 'clock', 'clock-stopped', 'certificate-expiry',
   'member-added', 'member-removed', 'member-replaced', 'member-moved', 'power-one', 'power-all']
@@ -37,6 +37,7 @@ fault_cutting = ['partition-full', 'partition-minority', 'partition-leader', 'pa
 fault_runs = {
   'processes, tokens and power': [['asan'], 0, 20261124, ['kill-leader', 'stop', 'token-error', 'token-restart', 'power-one', 'power-all', 'cut'], []],
   'network, disks, clocks and members': [[], 0, 20261222, ['partition-leader', 'half-open', 'fsync-error', 'disk-full', 'clock', 'member-replaced'], []],
+  'all disks full': [[], 0, 20261226, ['disk-full-all'], []],
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
   'mix': [['soak'], 300, 20261122, fault_kinds, []],
   'power mix': [['soak'], 90, 20261225, ['power-one', 'power-all', 'kill', 'kill-all'], []],

@@ -34,6 +34,7 @@ system_needs = {
   'damage': keys_program,
   'domain-check': standin_token,
   'duty': [bench, craton_load, fault_token],
+  'full-disks': [teller_program, fault_relay],
   'join': [keys_program, fault_token],
   'kinds-differ': standin_token,
   'leader-killed': keys_program,
@@ -75,6 +76,7 @@ system_tests = {
   'domain-check': {},
   'duty': {},
   'fork-busy': { 'run': ['process', 'fork-busy'], 'env': plain_env },
+  'full-disks': { 'env': plain_env },
   'join': { 'waits': 25 },
   'kinds-differ': {},
   'levels': {},
@@ -126,6 +128,7 @@ foreach release : ['0.1.0', '0.2.0']
   system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'waits': 30 } }
   system_soak_runs += {
     'upgrade from @0@, at full load'.format(release): ['upgrade', release],
+    'full disk beside ' + release: ['full-disks', release],
     'recover a cluster of ' + release: ['recover', '--release', release],
   }
 endforeach

@@ -46,6 +46,24 @@ static void a_minority_that_serves_uses_its_keys_and_makes_none(void)
 	fake_majority(true);
 }
 
+static void suspended_node_serves_as_a_minority_unless_it_defers(void)
+{
+	Craton__Fault fault;
+	begin();
+	struct id id = generate_token_key("kept");
+	fake_suspend(true, false);
+	CHECK_EQUAL(mac_rv(&id, NULL, &fault), CKR_OK);
+	fake_suspend(true, true);
+	mac_rv(&id, NULL, &fault);
+	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_BEHIND);
+	fake_suspend(false, false);
+	set("minority", "refuse");
+	fake_suspend(true, false);
+	CHECK_EQUAL(find_fault(), CRATON__FAULT__FAULT_NO_MAJORITY);
+	fake_suspend(false, false);
+	set("minority", "serve");
+}
+
 static void a_minority_that_refuses_answers_nothing_until_it_is_back(void)
 {
 	Craton__Fault fault;
@@ -281,6 +299,7 @@ static void tear_down(void)
 
 TESTS_WITH("node contact", NULL, tear_down, SAY(a_minority_that_serves_uses_its_keys_and_makes_none),
       SAY(a_minority_that_refuses_answers_nothing_until_it_is_back), SAY(a_minority_that_refuses_still_tells_how_it_is),
+      SAY(suspended_node_serves_as_a_minority_unless_it_defers),
       SAY(contact_is_waited_for_once), SAY(whoever_waits_for_contact_is_answered_as_of_now),
       SAY(linearizable_questions_are_answered_as_of_now),
       SAY(a_member_that_comes_back_is_behind_what_it_has_heard_of), SAY(what_does_not_come_is_waited_for_once),

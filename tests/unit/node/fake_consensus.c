@@ -24,6 +24,7 @@ struct consensus {
 static struct {
 	pthread_mutex_t lock;
 	_Atomic bool no_majority; /* consensus_barrier reads it without the lock */
+	_Atomic bool is_suspended, defers;
 	bool out_of_contact, never_settles, stopped_in_time;
 	uint64_t heard, settled, since;
 	unsigned barriers, waits;
@@ -168,6 +169,7 @@ enum err consensus_start(const struct consensus_config *config, struct consensus
 	consensus->applied = consensus->ops->applied(consensus->machine);
 	fake.consensus = consensus;
 	fake.no_majority = fake.out_of_contact = fake.never_settles = false;
+	fake.is_suspended = fake.defers = false;
 	fake.heard = fake.settled = 0;
 	fake.peer_count = 0;
 	for (size_t i = 0; i < config->founder_count; i++)
@@ -317,6 +319,26 @@ bool consensus_in_contact(struct consensus *consensus)
 enum err consensus_read_settled(struct consensus *consensus, deadline_ms deadline, uint64_t *index)
 {
 	return consensus_barrier(consensus, deadline, index);
+}
+
+void fake_suspend(bool is_suspended, bool defers)
+{
+	fake_majority(!is_suspended);
+	fake.is_suspended = is_suspended;
+	fake.defers = defers;
+}
+
+bool consensus_is_suspended(struct consensus *consensus, struct complaint *why)
+{
+	(void)consensus;
+	complain(why, ERR_IO, "%s", fake.is_suspended ? "log.db: the disk is full" : "");
+	return fake.is_suspended;
+}
+
+bool consensus_defers(struct consensus *consensus)
+{
+	(void)consensus;
+	return fake.defers;
 }
 
 bool consensus_has_majority(struct consensus *consensus)

@@ -21,6 +21,8 @@ uint64_t fake_since(void);
 unsigned fake_proposals(void);
 /* Without contact, yet with a majority: a barrier, which waits for it, succeeds. Without a majority there is no contact either. */
 void fake_contact(bool in_contact);
+/* A write has failed, so there is no majority either. `defers`: as consensus_defers. */
+void fake_suspend(bool is_suspended, bool defers);
 /* A leader has said that so much is committed. */
 void fake_hear(uint64_t index);
 /* The index that was settled last; 0: none was. */

@@ -133,6 +133,16 @@ static void each_bad_vital_of_another_member_has_its_finding(void)
 	}
 }
 
+static void failed_write_is_reported_in_place_of_isolation(void)
+{
+	struct overview *overview = make_healthy_cluster();
+	overview->members[2].is_suspended = true;
+	overview->members[2].vitals.numbers[VITAL_HAS_MAJORITY] = 0;
+	CU_ASSERT_STRING_EQUAL(list_findings(overview), "disk_write_failed");
+	overview->members[0].vitals.numbers[VITAL_HAS_MAJORITY] = 0;
+	CU_ASSERT_STRING_EQUAL(list_findings(overview), "no_majority! disk_write_failed");
+}
+
 static void last_failing_token_is_critical(void)
 {
 	struct overview *overview = make_healthy_cluster();
@@ -168,6 +178,7 @@ TESTS("node monitor",
       SAY(percentile_is_of_requests_between_two_sums),
       SAY(vitals_of_later_version_are_read_and_short_ones_refused),
       SAY(each_bad_vital_of_another_member_has_its_finding),
+      SAY(failed_write_is_reported_in_place_of_isolation),
       SAY(last_failing_token_is_critical),
       SAY(reports_and_backups_are_expected_only_once_the_gate_is_open),
       SAY(names_of_other_sites_are_not_own_hosts))

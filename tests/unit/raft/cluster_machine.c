@@ -3,6 +3,7 @@
 #include "base/file.h"
 #include "tests/unit/raft/scratch.h"
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,6 +41,9 @@ static enum err machine_apply(void *context, const struct committed *entry)
 	struct machine *machine = context;
 	struct cursor cursor = cursor_over(entry->data, entry->size);
 	uint64_t value = cursor_u64(&cursor);
+	enum err err = (enum err)atomic_exchange(&machine->next_error, ERR_OK);
+	if (err != ERR_OK)
+		return err;
 	pthread_mutex_lock(&machine->lock);
 	if (entry->index <= machine->reached)
 		abort(); /* an index is applied once */
@@ -106,12 +110,18 @@ static enum err machine_restore(void *context, const char *path, uint64_t index)
 	return ERR_OK;
 }
 
+static uint64_t machine_get_revoked(void *context)
+{
+	return ((struct machine *)context)->revoked;
+}
+
 const struct machine_ops cluster_machine_ops = {
 	.applied = machine_applied,
 	.apply = machine_apply,
 	.flush = machine_flush,
 	.snapshot = machine_snapshot,
 	.restore = machine_restore,
+	.revoked = machine_get_revoked,
 };
 
 bool machine_has(struct machine *machine, uint64_t value)

@@ -16,6 +16,8 @@ struct machine {
 	uint64_t reached;        /* not yet flushed */
 	size_t repeats;          /* requests that came again */
 	size_t ballast;          /* bytes a snapshot has beside the items */
+	_Atomic int next_error;  /* an enum err, which the next apply gives */
+	_Atomic uint64_t revoked; /* machine_ops.revoked */
 	bool dies_restoring;     /* the process, by SIGKILL */
 };
 extern const struct machine_ops cluster_machine_ops;

@@ -33,7 +33,8 @@ endforeach
 cluster_support = static_library('raft_test_cluster', 'cluster.c', 'cluster_machine.c',
   dependencies: [raft_dep, certificates_support_dep, unoptimised])
 cluster_dep = declare_dependency(link_with: cluster_support, dependencies: [raft_dep, certificates_support_dep, cunit])
-foreach name : ['consensus', 'coming_and_going', 'snapshots', 'membership', 'strangers', 'introduction', 'hostile', 'era', 'killed', 'refounding', 'snapshot_killed']
+foreach name : ['consensus', 'coming_and_going', 'snapshots', 'membership', 'strangers', 'introduction', 'hostile', 'era', 'killed', 'refounding', 'snapshot_killed',
+    'suspension']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [cluster_dep, stepped_clock_dep],
     link_args: name == 'snapshots' ? '-Wl,--wrap=snapshot_source_next' : []), suite: ['unit', 'raft'], timeout: 300)
 endforeach

@@ -37,7 +37,7 @@ static void a_kind_that_is_not_known_is_told_from_garbage(void)
 {
 	struct message m = { .kind = MESSAGE_CONTACT_WANTED, .term = 3 }, got;
 	struct buf bytes = encoded(&m);
-	bytes.data[1] = MESSAGE_LEFT_BEHIND + 1;
+	bytes.data[1] = MESSAGE_SUSPENDED_RESULT + 1;
 	CU_ASSERT_EQUAL(message_decode(bytes.data, bytes.size, &got), ERR_NOT_FOUND);
 	bytes.data[1] = 0;
 	CU_ASSERT_EQUAL(message_decode(bytes.data, bytes.size, &got), ERR_MALFORMED);
@@ -145,6 +145,9 @@ static void words_of_contact_come_back(void)
 	m = (struct message){ .kind = MESSAGE_LEFT_BEHIND };
 	m.left_behind.era = 1797926400;
 	CU_ASSERT_EQUAL(back(&m).left_behind.era, 1797926400);
+	m = (struct message){ .kind = MESSAGE_SUSPENDED_RESULT, .suspended = { .revoked = 9, .is_in_contact = true } };
+	CU_ASSERT_EQUAL(back(&m).suspended.revoked, 9);
+	CU_ASSERT_TRUE(back(&m).suspended.is_in_contact);
 }
 
 static void a_proposal_and_a_snapshots_announcement_come_back(void)
