@@ -54,6 +54,10 @@ craton = executable('craton', 'cli/main.c', dependencies: cli_dep, include_direc
 # functions (Bsymbolic), whatever else in the process has the same names.
 pkcs11_link_args = ['-Wl,--version-script=' + meson.project_source_root() / 'pkcs11/craton-pkcs11.map', '-Wl,-Bsymbolic-functions', '-Wl,-z,nodelete',
   '-Wl,-z,relro,-z,now']
+# pkcs11/allocator.c
+foreach function : ['strdup', 'strndup', 'reallocarray', 'asprintf', '__asprintf_chk', 'protobuf_c_message_unpack', 'protobuf_c_message_free_unpacked']
+  pkcs11_link_args += '-Wl,--wrap=' + function
+endforeach
 craton_pkcs11 = shared_library('craton-pkcs11', link_whole: pkcs11_lib, dependencies: [pkcs11_operation_dep], name_prefix: 'lib',
   link_args: pkcs11_link_args, link_depends: pkcs11_map, install: not get_option('portable'), install_dir: get_option('libdir') / 'pkcs11')
 

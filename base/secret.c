@@ -103,7 +103,8 @@ static enum err keep_file(const struct source *source, int fd, struct secret **o
 	return err;
 }
 
-/* Who else could read it, or could have put it there? */
+/* Who else could read it, or could have put it there? Root may use a service's file, and share its own with one group. No advice changes the owner:
+ * this process does not know which service depends on it. */
 static enum err judge_file(const struct source *source, int fd, const char *path)
 {
 	struct stat st;
@@ -111,13 +112,15 @@ static enum err judge_file(const struct source *source, int fd, const char *path
 		return complain(source->complaint, ERR_CONFIG, "%s: %s", source->what, strerror(errno));
 	if (!S_ISREG(st.st_mode))
 		return complain(source->complaint, ERR_CONFIG, "%s: is not a regular file", source->what);
-	if (st.st_uid != 0 && st.st_uid != geteuid())
-		return complain(source->complaint, ERR_CONFIG, "%s: belongs to user %u; run: chown %u %s",
-		                source->what, st.st_uid, geteuid(), path);
-	if (st.st_mode & 077)
-		return complain(source->complaint, ERR_CONFIG, "%s: others may read it (mode %04o); run: chmod 600 %s",
-		                source->what, (unsigned)st.st_mode & 07777, path);
-	return ERR_OK;
+	if (st.st_uid != 0 && st.st_uid != geteuid() && geteuid() != 0)
+		return complain(source->complaint, ERR_CONFIG, "%s: belongs to user %u; use a copy of your own, or a file of root's with mode 0640 "
+		                "and a group that all its readers are in", source->what, st.st_uid);
+	mode_t forbidden = st.st_uid == 0 ? S_IWGRP | S_IXGRP | S_IRWXO : S_IRWXG | S_IRWXO;
+	if (!(st.st_mode & forbidden))
+		return ERR_OK;
+	return complain(source->complaint, ERR_CONFIG, "%s: others may %s it (mode %04o); %s: chmod 600 %s", source->what,
+	                st.st_mode & forbidden & (S_IRGRP | S_IROTH) ? "read" : "access", (unsigned)st.st_mode & 07777,
+	                st.st_uid == 0 ? "if a service reads it, give it the service's group and mode 0640, else run" : "run", path);
 }
 
 static enum err load_file(const char *path, bool judged, struct source source, struct secret **out)

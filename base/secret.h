@@ -19,7 +19,7 @@ bool secret_equal(const void *a, size_t a_size, const void *b, size_t b_size);
 void secret_wipe(void *data, size_t size);
 
 /* A secret an operator keeps for us, looked for in this order: the file (must be
- * a regular file of ours or root's, mode 0600 or stricter), the environment
+ * a regular file: ours with mode 0600 or stricter, or root's with 0640 or stricter; root takes every user's as its own), the environment
  * variable, the file of that name in $CREDENTIALS_DIRECTORY. Any of the names
  * may be NULL. One trailing newline is not part of it. size_max is in bytes.
  * ERR_CONFIG with a complaint that says what to do: also where `file` is named but is

@@ -1,4 +1,5 @@
 #include "ha/names.h"
+#include "ha/names_inherited.h"
 #include "ha/quiet_thread.h"
 #include "ha/wake.h"
 #include <stdlib.h>
@@ -67,6 +68,10 @@ static void look_up(struct names *names)
 {
 	struct resolved found;
 	enum err err = socket_resolve(&names->address, &found);
+	if (err == ERR_OK)
+		names_keep_result(&names->address, &found);
+	else if (names_find_inherited(&names->address, &found))
+		err = ERR_OK;
 	pthread_mutex_lock(&names->lock);
 	names->err = err;
 	if (err == ERR_OK)

@@ -1,5 +1,6 @@
 #include "ha/settings_file.h"
 #include "ha/group_private.h"
+#include "ha/renewal.h"
 #include "base/report.h"
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -21,6 +22,7 @@ struct settings_file {
 	struct client_config own;
 	struct member_source source;
 	struct tls *tls;         /* if only a later version of the file has a [tls] */
+	struct renewal *renewal; /* NULL without [tls] */
 	struct stamps stamps;
 };
 
@@ -57,15 +59,18 @@ static bool has_changed(const struct stamps *before, const struct stamps *now)
 static void follow_tls(struct settings_file *file, const struct client_config *config)
 {
 	struct complaint why = { "" };
-	enum err err = ERR_OK;
-	if (file->source.tls && config->authority_file) {
-		err = tls_reload(file->source.tls, config->authority_file, config->certificate_file, config->key_file, &why);
-	} else if (!file->source.tls) {
-		err = client_config_tls(config, &file->tls, &why);
-		file->source.tls = file->tls;
-	}
-	if (err != ERR_OK)
+	if (!config->authority_file)
+		return;
+	if (!file->source.tls && client_config_tls(config, &file->tls, &why) != ERR_OK) {
 		report_line(LOG_WARN_LINE, "ha", NULL, "client certificates not reloaded reason=\"%s\"", why.text);
+		return;
+	}
+	if (!file->source.tls)
+		file->source.tls = file->tls;
+	if (file->renewal)
+		renewal_set_files(file->renewal, config);
+	else
+		file->renewal = renewal_create(config, file->source.tls);
 }
 
 /* The new ones first: the last member is never dropped. */
@@ -118,6 +123,8 @@ struct settings_file *settings_file_create(const struct client_config *config, c
 	file->config = config;
 	file->source = *source;
 	file->stamps = look_at_all(config);
+	if (source->tls)
+		file->renewal = renewal_create(config, source->tls);
 	return file;
 }
 
@@ -126,6 +133,7 @@ void settings_file_destroy(struct settings_file *file)
 	if (!file)
 		return;
 	client_config_release(&file->own);
+	renewal_destroy(file->renewal);
 	tls_destroy(file->tls);
 	free(file);
 }

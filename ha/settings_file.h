@@ -1,6 +1,6 @@
 /* craton.conf is read again while every member is lost, if it or a file of its [tls] has changed: the cluster may have been restored at other addresses,
  * also long before an idle application makes its next call. The group then has the members that the file names, as after a restart of the application.
- * While a member can be reached nothing looks at the file. */
+ * While a member can be reached, only the certificates are renewed (ha/renewal.h). */
 #pragma once
 #include "ha/membership.h"
 

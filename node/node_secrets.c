@@ -3,6 +3,7 @@
 #include "base/state_folder.h"
 #include <ctype.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define SECRET_SIZE 32
@@ -82,6 +83,10 @@ enum err node_load_token_pin(const struct node_config *config, struct secret **o
 enum err node_load_tls(const struct node_config *config, struct tls **out, struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
+	struct stat key;
+	/* The service could not use the files that root would make. */
+	if (geteuid() == 0 && stat(config->key_file, &key) == 0 && key.st_uid != 0)
+		return complain(complaint, ERR_CONFIG, "file %s: belongs to user %u; run the node as that user, not as root", config->key_file, key.st_uid);
 	memcpy(expected.name, config->name, strlen(config->name) + 1); /* judged by config_check.c */
 	/* A cluster of one that runs with a certificate for servers only may go on with it. */
 	bool is_alone = config->founder_count == 1 && !config->has_joined && state_folder_is_claimed(config->state_folder);

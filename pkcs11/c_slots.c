@@ -60,13 +60,35 @@ static CK_RV slot_leave(CK_RV rv)
 	return rv_for_slot(rv);
 }
 
+/* CKF_HW_SLOT depends on the cluster's tokens, and is requested once. While no member replies, the slot is present without it. */
+static CK_FLAGS get_slot_flags(struct library *library)
+{
+	struct request request = REQUEST_INIT;
+	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
+	Craton__Reply *reply;
+	CK_FLAGS flags = atomic_load(&library->slot_flags);
+	if (flags)
+		return flags;
+	body.wants_slot_flags = true;
+	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
+	request.message.slot_info = &body;
+	request.is_look = true;
+	request.most_ms = library->config.connect_ms;
+	if (request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, &reply) != CKR_OK)
+		return CKF_TOKEN_PRESENT;
+	flags = CKF_TOKEN_PRESENT | ((CK_FLAGS)reply->slot_info->slot_flags & CKF_HW_SLOT);
+	reply_free(reply);
+	atomic_store(&library->slot_flags, flags);
+	return flags;
+}
+
 CK_RV C_GetSlotInfo(CK_SLOT_ID slot, CK_SLOT_INFO_PTR info)
 {
 	struct library *library;
 	CK_RV rv = slot_enter(slot, info, &library);
 	if (rv != CKR_OK)
 		return rv;
-	*info = (CK_SLOT_INFO){ .flags = CKF_TOKEN_PRESENT, .firmwareVersion = { 0, 1 } };
+	*info = (CK_SLOT_INFO){ .flags = get_slot_flags(library), .firmwareVersion = { 0, 1 } };
 	PAD(info->slotDescription, "Craton HA virtual slot");
 	PAD(info->manufacturerID, "Craton");
 	return slot_leave(CKR_OK);

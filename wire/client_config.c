@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DAY_MS 86400000
@@ -17,7 +18,7 @@ static const char *const hedge_modes[] = { [HEDGE_AUTO] = "auto", [HEDGE_OFF] = 
 const struct config_key client_config_keys[] = {
 	{ "tls", "authority", CONFIG_PATH, AT(authority_file), .hint = "the file of the cluster authority's certificate" },
 	{ "tls", "certificate", CONFIG_PATH, AT(certificate_file), .hint = "the file of this client's certificate" },
-	{ "tls", "key", CONFIG_PATH, AT(key_file), .hint = "the file (mode 0600) of this client's private key" },
+	{ "tls", "key", CONFIG_PATH, AT(key_file), .hint = "the file of this client's private key (mode 0600, or root's with 0640)" },
 	{ "slot", "id", CONFIG_NUMBER, AT(slot), .min = 1, .max = INT32_MAX, .hint = "the virtual slot's number, for example 1" },
 	{ "slot", "label", CONFIG_TEXT, AT(slot_label), .hint = "the virtual slot's label, for example payments" },
 	{ "timeouts", "connect", CONFIG_MS, AT(connect_ms), .preset = "2s", .min = 1, .max = DAY_MS, .low = 100, .hint = "for example 2s" },
@@ -127,8 +128,11 @@ static enum err read_file(const char *path, struct client_config *out, struct co
 static enum err read_foreign(const char *path, struct client_config *out, struct config_warnings *warnings, struct complaint *complaint)
 {
 	struct tls *tls = NULL;
+	struct stat key;
 	size_t count = warnings->count;
 	enum err err = read_file(path, out, warnings, complaint);
+	if (err == ERR_OK && out->key_file && stat(out->key_file, &key) == 0 && key.st_uid != 0 && key.st_uid != geteuid())
+		err = complain(complaint, ERR_CONFIG, "%s: its key %s belongs to another user", path, out->key_file); /* root could read it */
 	if (err == ERR_OK)
 		err = client_config_tls(out, &tls, complaint);
 	tls_destroy(tls);

@@ -94,7 +94,7 @@ static CK_RV put_parameter(const struct form *form, const CK_MECHANISM *from, Cr
 {
 	switch (form->kind) {
 	case FORM_NOTHING:
-		return from->ulParameterLen ? CKR_MECHANISM_PARAM_INVALID : CKR_OK;
+		return CKR_OK;
 	case FORM_BYTES:
 		return put_bytes(form, from, to);
 	case FORM_NUMBER:
@@ -110,7 +110,8 @@ CK_RV mechanism_to_wire(const CK_MECHANISM *mechanism, bool takes_bytes, Craton_
 {
 	struct mechanism_row row = mechanism_find(mechanism->mechanism);
 	const struct form *form = mechanism_form(row, takes_bytes);
-	if (mechanism->ulParameterLen && !mechanism->pParameter)
+	bool takes_none = form && form->kind == FORM_NOTHING;
+	if (!takes_none && mechanism->ulParameterLen && !mechanism->pParameter)
 		return CKR_MECHANISM_PARAM_INVALID;
 	if (!form && mechanism->ulParameterLen)
 		return CKR_MECHANISM_INVALID;

@@ -12,6 +12,7 @@ struct mechanism_row; /* wire/mechanism_table.h */
 /* An application's mechanism, whose parameter may lie at any address. CKR_MECHANISM_PARAM_INVALID for a size, length or
  * pointer that makes no sense; a mechanism whose parameter we do not know travels only without one (CKR_MECHANISM_INVALID
  * otherwise), unless `takes_bytes`: it is declared to be a byte string. CKR_HOST_MEMORY.
+ * Of a mechanism that has no parameter only the type is read: applications leave the other fields uninitialised, which SoftHSM accepts.
  * Objects that the parameter names by handle are not in *out: mechanism_keys. */
 CK_RV mechanism_to_wire(const CK_MECHANISM *mechanism, bool takes_bytes, Craton__Mechanism **out); /* craton__mechanism__free_unpacked */
 

@@ -22,7 +22,7 @@ static struct mechanism_row *find_row(size_t count, uint64_t type)
 	return bsearch(&wanted, rows, count, sizeof *rows, compare_types);
 }
 
-/* A known mechanism without a form takes no parameter: one that is given is wrong, not the mechanism. */
+/* A known mechanism without a form takes no parameter. */
 static void add_facts(void)
 {
 	static const struct form plain = { CKM_VENDOR_DEFINED, FORM_NOTHING, 0, 0 };

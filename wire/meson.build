@@ -9,7 +9,7 @@ craton_pb_dep = declare_dependency(link_with: craton_pb_lib, sources: craton_pb[
 
 wire_sources = files('address.c', 'address_await.c', 'attribute_form.c', 'attributes.c', 'attributes_native.c', 'bytes.c', 'call.c', 'canonical.c', 'channel.c', 'channel_connect.c',
   'client_config.c', 'client_config_search.c', 'curve.c', 'descriptors.c', 'dial.c', 'duty.c', 'identity.c', 'mechanism.c', 'mechanism_field.c', 'mechanism_form.c', 'mechanism_kdf.c',
-  'mechanism_layout.c', 'mechanism_row.c', 'mechanism_table.c', 'socket.c', 'tls.c', 'tls_refusal.c', 'tls_stream.c', 'unpacking.c')
+  'mechanism_layout.c', 'mechanism_row.c', 'mechanism_table.c', 'socket.c', 'tls.c', 'tls_refusal.c', 'tls_stream.c', 'tls_texts.c', 'unpacking.c')
 wire_lib = static_library('wire', wire_sources, include_directories: top,
   dependencies: [base_dep, craton_pb_dep, ssl, p11kit_header], pic: true)
 wire_dep = declare_dependency(link_with: wire_lib, include_directories: top,

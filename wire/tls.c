@@ -3,6 +3,7 @@
 #include "base/secret.h"
 #include "wire/identity.h"
 #include "wire/tls_private.h"
+#include "wire/tls_texts.h"
 #include <errno.h>
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -15,8 +16,10 @@
 /* What tls_create is about. */
 struct loading {
 	const char *authority_file, *certificate_file, *key_file;
+	struct tls_texts texts;   /* borrowed; a file that has none is opened */
 	struct tls *tls;
 	X509 *certificate;
+	STACK_OF(X509) *chain;    /* the certificates that are sent after ours; NULL: OpenSSL takes them from the authority's file */
 	EVP_PKEY *key;
 	struct complaint *complaint;
 	bool is_alone;            /* a node that has no others to connect to */
@@ -28,8 +31,10 @@ struct loading {
 
 /* Files */
 
-static BIO *file_open(const char *path)
+static BIO *file_open(const char *path, const struct buf *text)
 {
+	if (text->size)
+		return BIO_new_mem_buf(text->data, (int)text->size);
 	return path ? BIO_new_file(path, "r") : NULL;
 }
 
@@ -45,7 +50,7 @@ static X509 *next_certificate(BIO *file)
 static enum err load_authority(struct loading *l)
 {
 	X509_STORE *store = SSL_CTX_get_cert_store(l->tls->context);
-	BIO *file = file_open(l->authority_file);
+	BIO *file = file_open(l->authority_file, &l->texts.authority);
 	if (!file)
 		return NOT_YET(l, "%s: the authority's certificate cannot be read: %s", l->authority_file, strerror(errno));
 	X509 *certificate;
@@ -61,13 +66,13 @@ static enum err load_authority(struct loading *l)
 /* Ours first, then whatever leads from it to the authority. */
 static enum err load_certificate(struct loading *l)
 {
-	BIO *file = file_open(l->certificate_file);
+	BIO *file = file_open(l->certificate_file, &l->texts.certificate);
 	if (!file)
 		return NOT_YET(l, "%s: the certificate cannot be read: %s", l->certificate_file, strerror(errno));
 	l->certificate = next_certificate(file);
 	X509 *between;
 	while (l->certificate && (between = next_certificate(file)))
-		if (!SSL_CTX_add0_chain_cert(l->tls->context, between))
+		if ((!l->chain && !(l->chain = sk_X509_new_null())) || !sk_X509_push(l->chain, between))
 			X509_free(between);
 	BIO_free(file);
 	return l->certificate ? ERR_OK : CONFIG_ERROR(l, "%s: holds no certificate in PEM form", l->certificate_file);
@@ -82,14 +87,15 @@ static int no_passphrase(char *buf, int size, int writing, void *user)
 
 static enum err load_key(struct loading *l)
 {
-	struct secret *text = NULL;
-	enum err err = secret_load(l->key_file, NULL, NULL, 1, 64 << 10, &text, l->complaint);
+	struct secret *loaded = NULL;
+	enum err err = l->texts.key ? ERR_OK : secret_load(l->key_file, NULL, NULL, 1, TLS_KEY_SIZE_MAX, &loaded, l->complaint);
 	if (err != ERR_OK)
 		return err == ERR_CONFIG && l->key_file && access(l->key_file, F_OK) != 0 ? ERR_NOT_YET : err;
+	const struct secret *text = l->texts.key ? l->texts.key : loaded;
 	BIO *bio = BIO_new_mem_buf(text->data, (int)text->size);
 	l->key = bio ? PEM_read_bio_PrivateKey_ex(bio, NULL, no_passphrase, NULL, digest_context(), NULL) : NULL;
 	BIO_free(bio);
-	secret_destroy(text);
+	secret_destroy(loaded);
 	return l->key ? ERR_OK : CONFIG_ERROR(l, "%s: holds no private key in PEM form without a passphrase", l->key_file);
 }
 
@@ -130,6 +136,13 @@ static void keep_first_to_end(struct tls *tls, STACK_OF(X509) *chain)
 	X509_up_ref(tls->issuer);
 }
 
+/* Intermediate certificates may also stand in the authority's file, and the peer may know only the root. */
+static void complete_chain(STACK_OF(X509) *chain, STACK_OF(X509) *verified)
+{
+	for (int i = 1; i < sk_X509_num(verified); i++)
+		X509_add_cert(chain, sk_X509_value(verified, i), X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP | X509_ADD_FLAG_NO_SS);
+}
+
 /* What the peers of each kind check: a node is a client of the other nodes, too. */
 struct purpose {
 	const char *name;        /* as OpenSSL has it, for a chain that is judged by the other side */
@@ -152,14 +165,14 @@ static enum err explain(struct loading *l, const struct purpose *purpose, int er
 static enum err check_purpose(struct loading *l, const struct purpose *purpose)
 {
 	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
-	STACK_OF(X509) *chain = NULL;
-	SSL_CTX_get0_chain_certs(l->tls->context, &chain);
-	bool good = check && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(l->tls->context), l->certificate, chain) &&
+	bool good = check && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(l->tls->context), l->certificate, l->chain) &&
 	            X509_STORE_CTX_set_default(check, purpose->name) && X509_verify_cert(check) == 1;
 	enum err err = good ? ERR_OK : explain(l, purpose, check ? X509_STORE_CTX_get_error(check) : X509_V_ERR_OUT_OF_MEM,
 	                                       check ? X509_STORE_CTX_get_error_depth(check) : 0);
 	if (good && !l->tls->issuer)
 		keep_first_to_end(l->tls, X509_STORE_CTX_get0_chain(check));
+	if (good && l->chain)
+		complete_chain(l->chain, X509_STORE_CTX_get0_chain(check));
 	X509_STORE_CTX_free(check);
 	return err;
 }
@@ -176,6 +189,9 @@ static enum err check_key(struct loading *l)
 		return CONFIG_ERROR(l, "%s: the key does not belong to the certificate %s", l->key_file, l->certificate_file);
 	if (!SSL_CTX_use_certificate(l->tls->context, l->certificate) || !SSL_CTX_use_PrivateKey(l->tls->context, l->key))
 		return CONFIG_ERROR(l, "%s: too weak or of a kind that TLS 1.3 can't use; use an EC P-256 key", l->certificate_file);
+	/* Only now: OpenSSL has a chain for each kind of key, and adds to that of the certificate set last. It leaves out weak certificates. */
+	for (int i = 0; i < sk_X509_num(l->chain); i++)
+		SSL_CTX_add1_chain_cert(l->tls->context, sk_X509_value(l->chain, i));
 	return ERR_OK;
 }
 
@@ -241,6 +257,7 @@ static enum err create(struct loading *l, const struct identity *expected, struc
 		pthread_mutex_init(&l->tls->lock, NULL);
 	enum err err = load_all(l, expected);
 	X509_free(l->certificate);
+	sk_X509_pop_free(l->chain, X509_free);
 	EVP_PKEY_free(l->key);
 	ERR_pop_to_mark();
 	if (err != ERR_OK) {
@@ -266,11 +283,24 @@ enum err tls_create_alone(const char *authority_file, const char *certificate_fi
 	return create(&loading, expected, out);
 }
 
+enum err tls_create_from_texts(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *texts,
+                               struct tls **out, struct complaint *complaint)
+{
+	struct loading loading = { authority_file, certificate_file, key_file, *texts, .complaint = complaint };
+	return create(&loading, NULL, out);
+}
+
 enum err tls_reload(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file,
                     struct complaint *complaint)
 {
+	return tls_reload_from_texts(tls, authority_file, certificate_file, key_file, &(struct tls_texts){ .key = NULL }, complaint);
+}
+
+enum err tls_reload_from_texts(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file,
+                               const struct tls_texts *texts, struct complaint *complaint)
+{
 	struct tls *fresh;
-	struct loading loading = { authority_file, certificate_file, key_file, .complaint = complaint, .is_alone = tls->is_alone };
+	struct loading loading = { authority_file, certificate_file, key_file, *texts, .complaint = complaint, .is_alone = tls->is_alone };
 	enum err err = create(&loading, &tls->self, &fresh);
 	if (err != ERR_OK)
 		return err;
@@ -284,6 +314,12 @@ enum err tls_reload(struct tls *tls, const char *authority_file, const char *cer
 	fresh->issuer = issuer;
 	tls_destroy(fresh);
 	return ERR_OK;
+}
+
+void tls_set_connect_hook(struct tls *tls, void (*hook)(void *context), void *context)
+{
+	tls->connect_hook = hook;
+	tls->hook_context = context;
 }
 
 void tls_destroy(struct tls *tls)

@@ -24,7 +24,7 @@ bool identity_parse(struct identity *identity, const char *text, size_t size);
 
 /* Authority, certificate and key of this side; may be shared by threads. */
 struct tls;
-/* Loads and checks: files are readable, the key belongs to the certificate, is 0600, the certificate is
+/* Loads and checks: files are readable, the key belongs to the certificate, is private (secret_load), the certificate is
  * within its dates, was issued by the authority for what it is used for (a node's for servers and clients, others for clients)
  * and says `expected` (NULL: any identity; its name may be empty: any name of that kind). Otherwise, with an actionable line,
  * ERR_CONFIG, or ERR_NOT_YET: a file is missing or a certificate out of its dates, which a mount or the clock may put right. */
@@ -37,6 +37,14 @@ enum err tls_create_alone(const char *authority_file, const char *certificate_fi
  * are there go on. On an error all stays as it was. From any thread. */
 enum err tls_reload(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file,
                     struct complaint *complaint);
+/* As tls_create for any identity, and tls_reload. A file whose text is in `texts` is not opened. */
+struct tls_texts;
+enum err tls_create_from_texts(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *texts,
+                               struct tls **out, struct complaint *complaint);
+enum err tls_reload_from_texts(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file,
+                               const struct tls_texts *texts, struct complaint *complaint);
+/* `hook` runs before each outgoing handshake, in its thread, and may reload `tls`. NULL: none. Set it while no handshake begins. */
+void tls_set_connect_hook(struct tls *tls, void (*hook)(void *context), void *context);
 /* Once every SSL and channel made with it is gone; accepts NULL. */
 void tls_destroy(struct tls *tls);
 /* Who our own certificate says we are. */

@@ -12,6 +12,8 @@ struct tls {
 	BIO_METHOD *method;
 	struct identity self;
 	bool is_alone;         /* tls_create_alone */
+	void (*connect_hook)(void *context);
+	void *hook_context;
 };
 
 /* tls_refusal.c: logs why the peer is refused, or refuses us: `reason`, or what OpenSSL says (NULL), which is in the thread's error queue

@@ -209,6 +209,8 @@ static enum err judge(SSL *ssl, const struct identity *expected, struct identity
 
 enum err tls_start(struct tls *tls, bool is_server, int fd, uint64_t cookie, SSL **out)
 {
+	if (!is_server && tls->connect_hook)
+		tls->connect_hook(tls->hook_context);
 	ERR_set_mark();
 	*out = stream_create(tls, fd, cookie);
 	if (*out && is_server)

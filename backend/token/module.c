@@ -153,13 +153,12 @@ static CK_RV list_slots(const struct module *module, CK_SLOT_ID **slots, CK_ULON
 	return rv;
 }
 
-static bool slot_matches(const struct module *module, P11KitUri *uri, CK_SLOT_ID slot, CK_TOKEN_INFO *info)
+static bool slot_matches(const struct module *module, P11KitUri *uri, CK_SLOT_ID slot, CK_TOKEN_INFO *info, CK_SLOT_INFO *slot_info)
 {
-	CK_SLOT_INFO slot_info;
 	CK_SLOT_ID wanted = p11_kit_uri_get_slot_id(uri);
-	return module->p11->C_GetSlotInfo(slot, &slot_info) == CKR_OK &&
+	return module->p11->C_GetSlotInfo(slot, slot_info) == CKR_OK &&
 	       (wanted == (CK_SLOT_ID)-1 || wanted == slot) &&
-	       p11_kit_uri_match_slot_info(uri, &slot_info) == 1 &&
+	       p11_kit_uri_match_slot_info(uri, slot_info) == 1 &&
 	       p11_kit_uri_match_token_info(uri, info) == 1;
 }
 
@@ -187,16 +186,18 @@ enum err module_choose(struct module *module, struct complaint *complaint)
 	CK_RV rv = list_slots(module, &slots, &count);
 	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++) {
 		CK_TOKEN_INFO info;
+		CK_SLOT_INFO slot_info;
 		bool answers = module->p11->C_GetTokenInfo(slots[i], &info) == CKR_OK;
 		is_silent = is_silent || !answers;
 		if (!answers || !(info.flags & CKF_TOKEN_INITIALIZED))
 			continue;
 		name_token(present, &info);
-		if (!slot_matches(module, uri, slots[i], &info))
+		if (!slot_matches(module, uri, slots[i], &info, &slot_info))
 			continue;
 		name_token(matching, &info);
 		module->slot = slots[i];
 		module->info = info;
+		module->is_hardware = slot_info.flags & CKF_HW_SLOT;
 		found++;
 	}
 	free(slots);

@@ -16,6 +16,7 @@ struct module {
 	/* As it was last started. */
 	CK_SLOT_ID slot;
 	CK_TOKEN_INFO info;
+	bool is_hardware; /* the slot has CKF_HW_SLOT */
 	struct traits traits; /* once the user has logged in */
 	bool is_brief;    /* complaints are part of a list, and name neither token nor other commands */
 	bool is_started;  /* C_Initialize was ours and succeeded */

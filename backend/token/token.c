@@ -33,6 +33,14 @@ CK_TOKEN_INFO token_info(struct token *token)
 	return info;
 }
 
+bool token_is_hardware(struct token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	bool is_hardware = token->module.is_hardware;
+	pthread_mutex_unlock(&token->lock);
+	return is_hardware;
+}
+
 size_t token_text_size(const CK_UTF8CHAR *text, size_t size)
 {
 	while (size > 0 && text[size - 1] == ' ')
@@ -234,6 +242,7 @@ static void take_over(struct token *token, const struct module *now)
 	memcpy(token->module.files, now->files, sizeof now->files);
 	token->module.slot = now->slot;
 	token->module.info = now->info;
+	token->module.is_hardware = now->is_hardware;
 	token->module.is_started = now->is_started;
 	token->module.is_known = now->is_known;
 	pthread_mutex_unlock(&token->lock);

@@ -39,6 +39,8 @@ void token_close(struct token *token); /* accepts NULL; nobody is at work in it 
 CK_FUNCTION_LIST *token_functions(struct token *token);
 /* A copy of what it said of itself when it was last opened; all zeros before. */
 CK_TOKEN_INFO token_info(struct token *token);
+/* Whether its slot had CKF_HW_SLOT then. */
+bool token_is_hardware(struct token *token);
 /* The length of one of its texts, which are padded with blanks and have no end. */
 size_t token_text_size(const CK_UTF8CHAR *text, size_t size);
 CK_SLOT_ID token_slot(const struct token *token);

@@ -55,12 +55,12 @@ static void advise_on_tls(const struct doctor *doctor, struct finding *finding)
 		if (access(paths[i], R_OK) == 0)
 			continue;
 		if (is_denied(paths[i]))
-			advise_access(doctor, finding, paths[i], paths[i] == config->key_file ? "own the key (mode 0600)" : "be able to read the file");
+			advise_access(doctor, finding, paths[i], paths[i] == config->key_file ? "be in the group of the key (owner root, mode 0640) or have a key of its own" : "be able to read the file");
 		else
 			finding_advise(finding, "Copy the file there, or correct [tls]. A relative path begins in the folder of craton.conf.");
 		return;
 	}
-	finding_advise(finding, "[tls] needs the cluster's authority, a valid client certificate issued by it, and its key (mode 0600): "
+	finding_advise(finding, "[tls] needs the cluster's authority, a valid client certificate issued by it, and its key (mode 0600, or root's with 0640): "
 	               "see `openssl x509 -noout -issuer -dates -ext subjectAltName -in %s`.", shell_word_quote(config->certificate_file).text);
 }
 

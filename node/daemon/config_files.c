@@ -1,6 +1,7 @@
 /* Opens what the settings name, so that a mistake in them is found before a start, and told with its line. */
 #include "backend/token/token.h"
 #include "node/daemon/config_private.h"
+#include "node/daemon/service_user.h"
 #include "node/node.h"
 #include "node/node_secrets.h"
 #include "node/request/access.h"
@@ -250,7 +251,7 @@ enum err node_config_try(const struct node_config *config, struct complaint *com
 enum err config_become_owner(const struct node_config *config, struct complaint *complaint)
 {
 	struct stat st;
-	if (geteuid() != 0 || (stat(config->state_folder, &st) != 0 && stat(config->key_file, &st) != 0) || st.st_uid == 0)
+	if (geteuid() != 0 || (stat(config->state_folder, &st) != 0 && !service_user_find(config, &st)) || st.st_uid == 0)
 		return ERR_OK;
 	struct passwd *user = getpwuid(st.st_uid);
 	bool is_done = user ? initgroups(user->pw_name, user->pw_gid) == 0 : setgroups(0, NULL) == 0;

@@ -3,6 +3,7 @@
 #include "node/daemon/config_private.h"
 #include "node/node_secrets.h"
 #include <errno.h>
+#include <grp.h>
 #include <libgen.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -75,13 +76,31 @@ static enum err set_user_variables(const struct node_config *config)
 	return ERR_OK;
 }
 
+bool service_user_find(const struct node_config *config, struct stat *owner)
+{
+	struct stat state;
+	if (stat(config->key_file, owner) != 0)
+		return false;
+	if (owner->st_uid != 0 || !(owner->st_mode & S_IRGRP))
+		return true;
+	if (stat(config->state_folder, &state) == 0) {
+		*owner = state;
+		return true;
+	}
+	const struct group *group = getgrgid(owner->st_gid);
+	const struct passwd *user = group ? getpwnam(group->gr_name) : NULL;
+	if (user && user->pw_gid == owner->st_gid)
+		owner->st_uid = user->pw_uid;
+	return true;
+}
+
 enum err service_user_become(struct node_config *config, struct so_pin_source *so_pin, struct complaint *complaint)
 {
 	struct stat owner;
 	if (geteuid() != 0)
 		return ERR_OK;
 	hold_secrets(config);
-	if (stat(config->key_file, &owner) != 0)
+	if (!service_user_find(config, &owner))
 		return ERR_OK;
 	mode_t mask = umask(0022); /* with a stricter one the service's user could not pass the parent folders */
 	enum err err = make_folders(config, &owner, complaint);

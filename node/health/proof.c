@@ -3,6 +3,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/routine.h"
+#include "node/health/hardware.h"
 #include "node/health/health.h"
 #include "node/health/proof_view.h"
 #include <inttypes.h>
@@ -142,6 +143,7 @@ static enum err pack_record(struct proofs *proofs, const struct samples *samples
 	record.n_refusals = refusals->count;
 	record.mechanisms = mechanisms;
 	record.has_pair = domain_has_pair(node->domain);
+	record.is_hardware = directory_level(node->directory) >= HARDWARE_LEVEL && token_is_hardware(node->token);
 	record.n_mechanisms = capabilities->count;
 	buf_reset(out);
 	uint8_t *packed = buf_extend(out, craton__token_record__get_packed_size(&record));

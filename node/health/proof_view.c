@@ -123,8 +123,8 @@ static enum err add_to_digest(void *context, const char *name, const struct byte
 
 enum err proof_records_digest(struct directory *directory, uint8_t out[SHA256_SIZE])
 {
-	uint64_t version = directory_members_version(directory);
-	sha256(&(struct bytes){ &version, sizeof version }, 1, out);
+	uint64_t versions[] = { directory_members_version(directory), directory_level(directory) };
+	sha256(&(struct bytes){ versions, sizeof versions }, 1, out);
 	return directory_settings(directory, SETTING_TOKEN_PREFIX, add_to_digest, out);
 }
 

@@ -40,7 +40,7 @@ void proof_view_free(struct proof_view *view); /* accepts NULL */
 void proof_member_set(struct proof_member *member, Craton__TokenRecord *record);
 struct proof_member *proof_view_find(struct proof_view *view, uint64_t id); /* NULL: it is no member */
 
-/* Changes with any record. */
+/* Changes with any record, and with the cluster's level. */
 enum err proof_records_digest(struct directory *directory, uint8_t out[SHA256_SIZE]);
 /* This node's record is this one from now on. */
 enum err proof_record_announce(struct node *node, const struct buf *packed);

@@ -1,5 +1,6 @@
 /* Virtual slots: what they look like, and who sees them. */
 #include "node/request/access.h"
+#include "node/health/hardware.h"
 #include "node/login/guess.h"
 #include <stdlib.h>
 #include <string.h>
@@ -91,13 +92,16 @@ CK_RV answer_slot_info(struct context *context)
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID : context_fail_err(context, err, "reading the slot");
-	CK_FLAGS flags;
+	CK_FLAGS flags, slot_flags = 0;
 	err = token_flags(context, &slot, false, &flags);
+	if (err == ERR_OK && context->request->slot_info && context->request->slot_info->wants_slot_flags)
+		err = hardware_read_flags(context->node, &slot_flags);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
 	Craton__SlotInfo *info = slot_info(&slot, flags);
 	if (!info)
 		return CKR_HOST_MEMORY;
+	info->slot_flags = slot_flags;
 	context->reply->body_case = CRATON__REPLY__BODY_SLOT_INFO;
 	context->reply->slot_info = info;
 	return CKR_OK;

@@ -31,16 +31,6 @@ static void wipe_memory(void *memory, size_t size)
 }
 PROVIDE(explicit_bzero, wipe_memory);
 
-static void *resize_array(void *array, size_t count, size_t element_size)
-{
-	size_t size;
-	if (!__builtin_mul_overflow(count, element_size, &size))
-		return realloc(array, size);
-	errno = ENOMEM;
-	return NULL;
-}
-PROVIDE(reallocarray, resize_array);
-
 /* ---- random bytes */
 
 /* Linux has the system call since 3.17. */

@@ -14,6 +14,7 @@ CK_RV digest_end(struct digest *digest, CK_RV rv)
 	return rv;
 }
 
+/* No digest has a parameter, and PowerDNS leaves both fields uninitialised. */
 CK_RV digest_init(struct digest *digest, const CK_MECHANISM *mechanism)
 {
 	if (!mechanism)
@@ -23,8 +24,6 @@ CK_RV digest_init(struct digest *digest, const CK_MECHANISM *mechanism)
 	const struct hash_facts *facts = hash_facts(mechanism->mechanism);
 	if (!facts || !digest_algorithm(facts->name))
 		return CKR_MECHANISM_INVALID;
-	if (mechanism->ulParameterLen)
-		return CKR_MECHANISM_PARAM_INVALID;
 	digest->facts = facts;
 	digest->has_parts = false;
 	digest->context = digest_begin(facts);

@@ -2,6 +2,7 @@
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/session.h"
 #include "base/secret.h"
+#include "ha/inheritance.h"
 #include "ha/membership.h"
 #include "wire/call.h"
 #include <stdlib.h>
@@ -18,10 +19,8 @@ enum err library_create(const struct operation_functions *functions, bool may_st
 	pthread_mutex_init(&library->slot_lock, NULL);
 	library->operation_functions = functions;
 	library->shared_operations = functions->create_shared();
-	enum err err = client_config_load(NULL, &library->config, complaint);
+	enum err err = inheritance_load(&library->config, &library->tls, complaint);
 	library->slot = (CK_SLOT_ID)library->config.slot;
-	if (err == ERR_OK)
-		err = client_config_tls(&library->config, &library->tls, complaint);
 	if (err == ERR_OK && (!library->shared_operations || !(library->objects = objects_create())))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && !(library->group = group_create_configured(&library->config, library->tls, may_start_threads)))
@@ -53,6 +52,5 @@ void library_destroy(struct library *library)
 	seed_finish(&library->seed);
 	offer_finish(&library->offer);
 	login_finish(&library->login);
-	client_config_release(&library->config);
 	free(library);
 }

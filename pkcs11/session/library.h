@@ -13,7 +13,7 @@
 #include <stdatomic.h>
 
 struct library {
-	struct client_config config;
+	struct client_config config; /* borrowed (ha/inheritance.h) */
 	struct tls *tls;
 	struct group *group;
 	struct objects *objects;
@@ -24,6 +24,7 @@ struct library {
 	struct shared_operations *shared_operations;
 	atomic_uint_fast64_t changes_seen; /* changes of the group (ha/changes.h) that C_WaitForSlotEvent has reported */
 	atomic_ulong slot;           /* slot id; 0: craton.conf gives the label, and the id has not been looked up yet */
+	atomic_ulong slot_flags;     /* of CK_SLOT_INFO; 0: no member has told them yet */
 	pthread_mutex_t slot_lock;   /* held while the slot id is looked up */
 	/* sessions (session.c) */
 	pthread_mutex_t sessions_lock;

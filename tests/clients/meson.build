@@ -13,3 +13,5 @@ test('clients: nodes dying', find_program('with-slot'), args: ['3', '--killing',
 # Not in .ci/run, where a skip fails: Debian 13 has no OpenDNSSEC.
 test('clients: opendnssec', find_program('with-slot'), args: ['3', files('opendnssec')], suite: ['clients', 'integration', 'opendnssec'],
   timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
+test('clients: servers', find_program('with-slot'), args: ['3', '--tls', '--each', files('web-servers', 'name-servers')], suite: ['clients', 'integration', 'servers'],
+  timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])

@@ -31,7 +31,7 @@ chmod 755 "$dir" && chmod 644 both.pem client.pem edited.conf
 	as_nobody
 	finds "an unreadable file" 1 '^ERROR +settings: .*Permission denied' 'User nobody must be able to read'
 	as_nobody && edit "s|$cluster/certificates/||; s/^authority = .*/authority = both.pem/"
-	finds "an unreadable key" 1 '^ERROR +certificate: .*client.key' 'User nobody must own the key'
+	finds "an unreadable key" 1 '^ERROR +certificate: .*client.key' 'User nobody must be in the group of the key'
 	printf '[member a]\naddress = unix:%s\n' "$cluster/a/socket" >edited.conf
 	export CRATON_CONF=$dir/edited.conf
 	as_nobody && library_says 'no permission to open the socket'

@@ -131,6 +131,14 @@ static CK_RV get_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO_PTR info)
 	return rv;
 }
 
+static CK_RV get_slot_info(CK_SLOT_ID slot, CK_SLOT_INFO_PTR info)
+{
+	CK_RV rv = real->C_GetSlotInfo(slot, info);
+	if (rv == CKR_OK && switch_on(HARDWARE))
+		info->flags |= CKF_HW_SLOT;
+	return rv;
+}
+
 void sessions_take_place(CK_FUNCTION_LIST *list)
 {
 	list->C_Initialize = initialize;
@@ -139,5 +147,6 @@ void sessions_take_place(CK_FUNCTION_LIST *list)
 	list->C_OpenSession = open_session;
 	list->C_CloseSession = close_session;
 	list->C_CloseAllSessions = close_all_sessions;
+	list->C_GetSlotInfo = get_slot_info;
 	list->C_GetTokenInfo = get_token_info;
 }

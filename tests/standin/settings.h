@@ -34,6 +34,7 @@ SETTING(HIDES, "hides")                               /* =ATTRIBUTES that C_GetA
 SETTING(NO_SO_LOGIN, "no-so-login")                   /* there is no security officer: CKR_USER_TYPE_INVALID */
 SETTING(NO_SO_KEYS, "no-so-keys")                     /* the security officer can log in, but makes no keys */
 SETTING(SESSIONS, "sessions")                         /* =N at a time; one more is CKR_SESSION_COUNT */
+SETTING(HARDWARE, "hardware")                         /* the slot has CKF_HW_SLOT */
 SETTING(SLOW_PAIRS, "slow-pairs")                     /* =MILLISECONDS that a key pair takes more */
 SETTING(SLOW_STORAGE, "slow-storage")                 /* =MILLISECONDS that a secret key takes more, after it was made in the token to stay */
 SETTING(INIT_ARGUMENTS, "init-arguments")             /* C_Initialize wants a text in pReserved: $CRATON_STANDIN_ARGUMENTS, if that is set */

@@ -17,6 +17,7 @@ big_data_program = executable('big_data', 'big_data.c', link_with: bench_module_
 teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, cc.find_library('dl')])
 hold_backup = shared_library('hold-backup', 'hold_backup.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
+own_malloc = shared_library('own-malloc', 'own_malloc.c', override_options: ['b_sanitize=none'], c_args: ['-fno-sanitize=all', '-fno-builtin'])
 
 # Two savings of processor time. Tokens take their primes from a pool, unless the test is about the application's process. And where an application only
 # has to see no error during a procedure, it signs at a moderate rate; the suite `soak` has those tests at full load.
@@ -43,6 +44,7 @@ system_needs = {
   'members-differ': [bench, craton_load, fault_token],
   'membership': teller_program,
   'minority': [teller_program, fault_relay],
+  'own-malloc': [own_malloc, application_program, conformance_suite],
   'p11-kit': application_program,
   'process': application_program,
   'recertified': application_program,
@@ -132,6 +134,11 @@ foreach release : ['0.1.0', '0.2.0']
     'recover a cluster of ' + release: ['recover', '--release', release],
   }
 endforeach
+
+# AddressSanitizer allows neither another malloc nor RTLD_DEEPBIND.
+if get_option('b_sanitize') == 'none'
+  system_tests += { 'own-malloc': { 'env': plain_env } }
+endif
 
 foreach name, run : system_soak_runs
   system_tests += { name: { 'run': run, 'in': ['soak'], 'env': pooled_env } }

@@ -72,7 +72,7 @@ static void a_file_of_ours_is_read_without_its_newline(void)
 static void a_file_that_others_may_read_is_refused(void)
 {
 	struct secret *secret = NULL;
-	put("pin", "1234", 0640);
+	put("pin", "1234", 0644);
 	CU_ASSERT_EQUAL(secret_load(in_folder("pin"), NULL, NULL, 4, 4, &secret, &complaint), ERR_CONFIG);
 	CU_ASSERT(complains_of("chmod 600"));
 	CU_ASSERT_PTR_NULL(secret);

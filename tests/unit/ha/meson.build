@@ -7,6 +7,9 @@ endforeach
 test('ha: addresses', executable('test-ha-addresses', 'addresses.c', include_directories: top, link_args: '-Wl,--wrap=socket_resolve',
   dependencies: [ha_dep, certificates_support_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
 
+test('ha: inheritance', executable('test-ha-inheritance', 'inheritance.c', include_directories: top,
+  dependencies: [ha_dep, certificates_support_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
+
 # What was looked up is old at once.
 test('ha: names', executable('test-ha-names', 'names.c', '../../../ha/names.c', fake_node_sources, include_directories: top,
   c_args: '-DNAMES_FRESH_MS=0', dependencies: [ha_dep, cunit, stepped_clock_dep]), suite: ['unit', 'ha'], timeout: 300)

@@ -7,10 +7,12 @@
 #include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>
+#include <sys/wait.h>
 
 /* ---- the name server: replaces libc's function */
 
 static atomic_ulong asked, answers, answered;
+static atomic_bool is_unreachable;
 
 typedef int looking(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **out);
 
@@ -23,7 +25,7 @@ int getaddrinfo(const char *restrict host, const char *restrict port, const stru
 		return EAI_NONAME;
 	unsigned long number = ++asked;
 	AWAIT("the name server's turn to answer", answers >= number);
-	int error = strcmp(host, "slow.test") == 0 ? libc("127.0.0.1", port, hints, out) : EAI_NONAME;
+	int error = !is_unreachable && strcmp(host, "slow.test") == 0 ? libc("127.0.0.1", port, hints, out) : EAI_NONAME;
 	atomic_fetch_add(&answered, 1);
 	return error;
 }
@@ -125,6 +127,20 @@ static void without_threads_the_caller_looks_it_up(void)
 	stop_server(1);
 }
 
+static void child_without_a_name_server_uses_its_parents_result(void)
+{
+	int status;
+	without_threads_the_caller_looks_it_up();
+	pid_t child = fork();
+	if (child == 0) {
+		is_unreachable = true;
+		start_server(1);
+		_exit(names_resolve(names_of("slow.test", false), &where) != ERR_OK || where.count != 1);
+	}
+	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+	CU_ASSERT_EQUAL(status, 0);
+}
+
 /* So C_Finalize does not, either. */
 static void destroying_does_not_wait_for_the_name_server(void)
 {
@@ -206,4 +222,4 @@ TESTS("ha names", SAY(address_is_not_looked_up), SAY(descriptor_is_readable_once
 	SAY(last_result_is_used_during_the_next_look_up), SAY(unknown_host_is_looked_up_again),
 	SAY(without_threads_the_caller_looks_it_up), SAY(destroying_does_not_wait_for_the_name_server),
 	SAY(interrupt_ends_the_wait_for_a_name), SAY(name_is_resolved_although_the_application_closed_the_descriptor),
-	SAY(slow_name_server_delays_no_call_that_another_member_can_serve))
+	SAY(child_without_a_name_server_uses_its_parents_result), SAY(slow_name_server_delays_no_call_that_another_member_can_serve))

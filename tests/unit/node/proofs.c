@@ -1,6 +1,7 @@
 /* A node makes only keys that another member can open, too. A real node; the other member is a record in the directory. */
 #include "node/admin/member.h"
 #include "node/admin/settings.h"
+#include "node/health/hardware.h"
 #include "node/health/proof.h"
 #include "node/health/proof_view.h"
 #include "tests/unit/node/asks.h"
@@ -175,6 +176,29 @@ static void the_record_of_a_removed_member_does_not_count_and_goes(void)
 	CU_ASSERT_PTR_NULL(read_record(SETTING_TOKEN_PREFIX "2"));
 }
 
+static uint64_t read_slot_flags(void)
+{
+	CK_FLAGS flags;
+	CU_ASSERT_EQUAL(hardware_read_flags(house.node, &flags), ERR_OK);
+	return flags;
+}
+
+static void slot_is_hardware_only_if_all_records_say_so(void)
+{
+	begin_with_other_member();
+	Craton__TokenRecord *record = read_own_record();
+	CU_ASSERT_EQUAL(read_slot_flags(), 0);
+	record->is_hardware = true;
+	write_record(SETTING_TOKEN_PREFIX "1", record);
+	CU_ASSERT_EQUAL(read_slot_flags(), CKF_HW_SLOT); /* the other member has no record yet */
+	write_record(SETTING_TOKEN_PREFIX "2", record);
+	CU_ASSERT_EQUAL(read_slot_flags(), CKF_HW_SLOT);
+	record->is_hardware = false;
+	write_record(SETTING_TOKEN_PREFIX "2", record);
+	CU_ASSERT_EQUAL(read_slot_flags(), 0);
+	craton__token_record__free_unpacked(record, NULL);
+}
+
 static void tear_down(void)
 {
 	house_close(&house);
@@ -182,6 +206,7 @@ static void tear_down(void)
 
 TESTS_WITH("node: proofs", NULL, tear_down,
       SAY(keys_that_no_other_member_could_open_are_refused),
+      SAY(slot_is_hardware_only_if_all_records_say_so),
       SAY(key_creation_is_retried_until_samples_are_tested),
       SAY(samples_that_arrive_after_the_start_delay_key_creation),
       SAY(the_record_of_a_removed_member_does_not_count_and_goes))

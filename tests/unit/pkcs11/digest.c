@@ -35,12 +35,13 @@ static void digests_need_no_member_and_are_those_of_the_standard(void)
 static void a_digest_is_begun_and_ended(void)
 {
 	CK_SESSION_HANDLE session = module_start();
-	CK_MECHANISM sha256 = { CKM_SHA256, NULL, 0 }, cbc = { CKM_AES_CBC, NULL, 0 }, odd = { CKM_SHA256, &sha256, 3 };
+	CK_MECHANISM sha256 = { CKM_SHA256, NULL, 0 }, cbc = { CKM_AES_CBC, NULL, 0 }, odd = { CKM_SHA256, (void *)1, 0x80000000 };
 	CK_BYTE out[32];
 	CK_ULONG size = sizeof out;
 	EXPECT(C_DigestInit(session, NULL), CKR_ARGUMENTS_BAD);
 	EXPECT(C_DigestInit(session, &cbc), CKR_MECHANISM_INVALID);
-	EXPECT(C_DigestInit(session, &odd), CKR_MECHANISM_PARAM_INVALID);
+	EXPECT(C_DigestInit(session, &odd), CKR_OK); /* its parameter fields are never read */
+	EXPECT(C_DigestInit(session, NULL), CKR_OK);
 	EXPECT(C_DigestUpdate(session, out, 1), CKR_OPERATION_NOT_INITIALIZED);
 	EXPECT(C_DigestInit(session, &sha256), CKR_OK);
 	EXPECT(C_DigestInit(session, &sha256), CKR_OPERATION_ACTIVE);

@@ -198,7 +198,9 @@ static void a_vendors_bytes_arrive_if_they_are_declared(void)
 	vendors.ulParameterLen = (64u << 10) + 1;
 	CU_ASSERT_EQUAL(mechanism_to_wire(&vendors, true, &wire), CKR_MECHANISM_PARAM_INVALID);
 	vendors = (CK_MECHANISM){ CKM_ECDSA, "bytes", 5 }; /* no declaration changes the standard's */
-	CU_ASSERT_EQUAL(mechanism_to_wire(&vendors, true, &wire), CKR_MECHANISM_PARAM_INVALID);
+	CU_ASSERT_EQUAL_FATAL(mechanism_to_wire(&vendors, true, &wire), CKR_OK);
+	CU_ASSERT_EQUAL(wire->parameter_case, CRATON__MECHANISM__PARAMETER__NOT_SET);
+	craton__mechanism__free_unpacked(wire, NULL);
 }
 
 /* Every *_GENERAL has a number; what a token makes of it is the token's. */
@@ -223,6 +225,17 @@ static void ctr_arrives(void)
 	free(back);
 }
 
+static void fields_of_a_mechanism_without_parameter_are_ignored(void)
+{
+	static const CK_MECHANISM_TYPE types[] = { CKM_ECDSA, CKM_SHA256_RSA_PKCS, CKM_AES_ECB, CKM_SHA256_HMAC, CKM_EC_KEY_PAIR_GEN };
+	for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+		Craton__Mechanism *wire = wire_of(types[i], (void *)1, 0x80000000);
+		CU_ASSERT_EQUAL(wire->parameter_case, CRATON__MECHANISM__PARAMETER__NOT_SET);
+		craton__mechanism__free_unpacked(wire, NULL);
+		CU_ASSERT_EQUAL(judged(types[i], NULL, 7), CKR_OK);
+	}
+}
+
 static void a_wrong_parameter_is_invalid(void)
 {
 	CK_ULONG number = 5, absurd = 1ul << 40;
@@ -234,7 +247,6 @@ static void a_wrong_parameter_is_invalid(void)
 	CU_ASSERT_EQUAL(judged(CKM_AES_CBC, NULL, 16), CKR_MECHANISM_PARAM_INVALID);
 	CU_ASSERT_EQUAL(judged(CKM_AES_CBC, "012345678", 8), CKR_MECHANISM_PARAM_INVALID);
 	CU_ASSERT_EQUAL(judged(CKM_AES_CBC, "x", (CK_ULONG)-1), CKR_MECHANISM_PARAM_INVALID);
-	CU_ASSERT_EQUAL(judged(CKM_ECDSA, &number, sizeof number), CKR_MECHANISM_PARAM_INVALID);
 	CU_ASSERT_EQUAL(judged(CKM_SHA256_HMAC_GENERAL, &number, 4), CKR_MECHANISM_PARAM_INVALID);
 	CU_ASSERT_EQUAL(judged(CKM_SHA256_HMAC_GENERAL, &absurd, sizeof absurd), CKR_MECHANISM_PARAM_INVALID);
 	CU_ASSERT_EQUAL(judged(CKM_RSA_PKCS_PSS, NULL, 0), CKR_MECHANISM_PARAM_INVALID);
@@ -294,5 +306,6 @@ TESTS("wire/mechanism", SAY(without_a_parameter_any_mechanism_travels), SAY(an_i
       SAY(no_more_of_an_iv_is_told_than_was_given), SAY(a_new_iv_goes_where_the_old_one_was), SAY(gcm_without_an_iv_encrypts_nothing),
       SAY(only_aead_has_an_iv_to_tell),
       SAY(a_vendors_bytes_arrive_if_they_are_declared), SAY(every_general_mac_has_its_number), SAY(ctr_arrives),
-      SAY(a_wrong_parameter_is_invalid), SAY(an_unknown_mechanism_with_a_parameter_is_refused),
+      SAY(a_wrong_parameter_is_invalid),
+      SAY(fields_of_a_mechanism_without_parameter_are_ignored), SAY(an_unknown_mechanism_with_a_parameter_is_refused),
       SAY(a_parameter_of_another_mechanism_is_refused))

@@ -1,0 +1,9 @@
+/* Whether virtual slots have CKF_HW_SLOT: they do if the slots of all members' tokens have it. The answer comes from the members' records in the
+ * directory, so every member gives the same. Before the version gate opens it is no. */
+#pragma once
+#include "node/node.h"
+
+#define HARDWARE_LEVEL 3 /* TokenRecord.is_hardware is written from this level on (store/level.h) */
+
+/* Reads all records, so it is not for frequent requests. ERR_NO_MEMORY, ERR_IO. */
+enum err hardware_read_flags(struct node *node, CK_FLAGS *out);

@@ -1,0 +1,157 @@
+/* Settings and credentials in forked children, and renewed certificates. A removed file stands for one that a worker may not read. */
+#include "ha/inheritance.h"
+#include "base/file.h"
+#include "ha/renewal.h"
+#include "tests/check.h"
+#include "tests/support/certificates.h"
+#include "wire/client_config_search.h"
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#define HOUR_S 3600L
+#define YEAR_S (365 * 24 * HOUR_S)
+
+static struct test_authority *authority;
+static struct client_config config;
+static struct tls *tls;
+
+static const char *name_file(const char *name, const char *suffix)
+{
+	return test_authority_file(authority, name, suffix);
+}
+
+static void issue_certificate(const char *name, long until_s)
+{
+	test_authority_issue(authority, name, &(struct test_certificate){ .uris = { "craton:client:app" }, .from_s = -HOUR_S, .until_s = until_s });
+}
+
+static void write_settings(const char *file, const char *name, int slot)
+{
+	char text[256];
+	snprintf(text, sizeof text, "[tls]\nauthority=authority.crt\ncertificate=%s.crt\nkey=%s.key\n[slot]\nid=%d\n[member a]\naddress=127.0.0.1:1\n", name, name, slot);
+	CU_ASSERT_EQUAL(file_write(name_file(file, "conf"), text, strlen(text), 0644), ERR_OK);
+}
+
+static bool load_slot(int slot)
+{
+	struct complaint complaint = { "" };
+	tls_destroy(tls);
+	tls = NULL;
+	return inheritance_load(&config, &tls, &complaint) == ERR_OK && config.slot == slot && tls;
+}
+
+static void load_as_parent(void)
+{
+	test_authority_renew(authority, 2 * YEAR_S);
+	issue_certificate("app", HOUR_S);
+	write_settings("craton", "app", 7);
+	setenv("CRATON_CONF", name_file("craton", "conf"), 1);
+	CU_ASSERT_FATAL(load_slot(7));
+}
+
+static void create_authority(void)
+{
+	authority = test_authority_create();
+}
+
+static void remove_all(void)
+{
+	tls_destroy(tls);
+	tls = NULL;
+	test_authority_destroy(authority);
+}
+
+/* It loads twice, as after C_Finalize. */
+static void check_child_loads(int slot, bool is_renewed)
+{
+	int status;
+	pid_t child = fork();
+	if (child == 0) {
+		bool is_first_loaded = load_slot(slot);
+		_exit(!is_first_loaded || !load_slot(slot) || (tls_seconds_left(tls) > HOUR_S) != is_renewed);
+	}
+	CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+	CU_ASSERT_EQUAL(status, 0);
+}
+
+static bool connects_with_renewed(void)
+{
+	SSL *ssl = NULL;
+	CU_ASSERT_EQUAL(tls_start(tls, false, -1, 0, &ssl), ERR_OK);
+	tls_close(ssl);
+	return tls_seconds_left(tls) > HOUR_S;
+}
+
+static void child_goes_on_without_any_file(void)
+{
+	load_as_parent();
+	unlink(name_file("app", "key"));
+	check_child_loads(7, false);
+	unlink(name_file("app", "crt"));
+	unlink(name_file("authority", "crt"));
+	unlink(name_file("craton", "conf"));
+	check_child_loads(7, false);
+	CU_ASSERT_FALSE(load_slot(7)); /* the parent is no heir */
+}
+
+static void child_without_environment_ignores_the_systems_file(void)
+{
+	static char system_file[PATH_MAX];
+	load_as_parent();
+	write_settings("system", "app", 8);
+	snprintf(system_file, sizeof system_file, "%s", name_file("system", "conf"));
+	config_system_file = system_file;
+	unsetenv("CRATON_CONF");
+	unsetenv("XDG_CONFIG_HOME");
+	unsetenv("HOME");
+	check_child_loads(7, false);
+}
+
+static void child_that_names_another_file_uses_it(void)
+{
+	load_as_parent();
+	write_settings("other", "app", 8);
+	setenv("CRATON_CONF", name_file("other", "conf"), 1);
+	check_child_loads(8, false);
+}
+
+static void child_uses_renewed_certificate_only_with_its_key(void)
+{
+	load_as_parent();
+	issue_certificate("app", YEAR_S);
+	check_child_loads(7, true);
+	unlink(name_file("app", "key"));
+	check_child_loads(7, false);
+}
+
+static void next_connection_uses_renewed_certificate_once_it_is_complete(void)
+{
+	load_as_parent();
+	struct renewal *renewal = renewal_create(&config, tls);
+	issue_certificate("new", YEAR_S);
+	CU_ASSERT_EQUAL(rename(name_file("new", "crt"), name_file("app", "crt")), 0);
+	CU_ASSERT_FALSE(connects_with_renewed());
+	CU_ASSERT_EQUAL(rename(name_file("new", "key"), name_file("app", "key")), 0);
+	CU_ASSERT(connects_with_renewed());
+	renewal_destroy(renewal);
+	unlink(name_file("app", "key"));
+	check_child_loads(7, true);
+}
+
+static void other_file_names_are_followed_on_the_last_day(void)
+{
+	load_as_parent();
+	struct renewal *renewal = renewal_create(&config, tls);
+	issue_certificate("new", YEAR_S);
+	write_settings("craton", "new", 7);
+	CU_ASSERT(connects_with_renewed());
+	write_settings("craton", "app", 7);
+	CU_ASSERT(connects_with_renewed());
+	renewal_destroy(renewal);
+}
+
+TESTS_WITH("ha: inheritance", create_authority, remove_all, SAY(child_goes_on_without_any_file), SAY(child_without_environment_ignores_the_systems_file),
+	SAY(child_that_names_another_file_uses_it), SAY(child_uses_renewed_certificate_only_with_its_key),
+	SAY(next_connection_uses_renewed_certificate_once_it_is_complete), SAY(other_file_names_are_followed_on_the_last_day))
