@@ -123,7 +123,7 @@ void consensus_fail(struct consensus *consensus);
 enum err consensus_restart_driver(struct consensus *consensus, struct complaint *complaint);
 
 /* consensus_suspend.c. The raft thread's, except the first. An error ends the process. */
-void consensus_note_failed_write(void *consensus, const char *reason);
+void consensus_note_failed_write(void *context, const char *reason);
 void suspension_remember_log(struct consensus *consensus); /* once, when the log is open */
 enum err suspension_begin(struct consensus *consensus);
 /* Before suspension_begin, if no driver has run yet. */
