@@ -1,6 +1,7 @@
 /* craton spare admit: carries the request of a spare token to a node, and the domain's keys back, wrapped for that token. */
 #include "base/armour.h"
 #include "base/fingerprint.h"
+#include "base/shell_word.h"
 #include "cli/member.h"
 #include "cli/spare.h"
 #include <stdio.h>
@@ -52,8 +53,8 @@ static void note_spare(const struct asker *asker, Craton__SpareToken *spare)
 	if (err == ERR_OK)
 		fprintf(stderr, "The cluster knows spare token %s from now on.\n", spare->name);
 	else
-		fprintf(stderr, "The cluster does not know of spare token %s (%s). If it is enrolled, run: craton spare add %s --label \"%s\" --serial %s\n", spare->name,
-		        why.text, spare->name, spare->label, spare->serial);
+		fprintf(stderr, "The cluster does not know of spare token %s (%s). If it is enrolled, run: craton spare add %s --label %s --serial %s\n", spare->name,
+		        why.text, spare->name, shell_word_quote(spare->label).text, shell_word_quote(spare->serial).text);
 }
 
 static enum err admit(struct ask_cursor *cursor, const struct options *options, const struct buf *text, struct complaint *complaint)

@@ -1,5 +1,6 @@
 #include "ha/objects.h"
 #include "ha/table.h"
+#include "wire/attribute_match.h"
 #include "wire/call.h"
 #include <pthread.h>
 #include <stdlib.h>
@@ -284,18 +285,6 @@ void objects_forget_all(struct objects *objects)
 	table_finish(&all);
 }
 
-static bool has_all(const struct object *object, const struct attribute_list *wanted)
-{
-	for (size_t i = 0; i < wanted->count; i++) {
-		const Craton__Attribute *want = wanted->items[i];
-		const Craton__Attribute *have = attribute_list_get(&object->attributes, want->type);
-		if (!have || have->value.len != want->value.len ||
-		    (want->value.len && memcmp(have->value.data, want->value.data, want->value.len) != 0))
-			return false;
-	}
-	return true;
-}
-
 /* The order of creation, for handles count up. */
 static int by_handle(const void *a, const void *b)
 {
@@ -307,12 +296,13 @@ enum err objects_find_carried(struct objects *objects, const struct attribute_li
                               CK_OBJECT_HANDLE **handles, size_t *count)
 {
 	const struct object *object;
+	struct match_cache cache = { .next = 0 };
 	size_t place = 0;
 	*count = 0;
 	pthread_mutex_lock(&objects->lock);
 	*handles = malloc((objects->carried.count + 1) * sizeof **handles);
 	while (*handles && (object = table_next(&objects->carried, &place)))
-		if ((with_private || !object_is_private(object)) && has_all(object, wanted))
+		if ((with_private || !object_is_private(object)) && attributes_match(&object->attributes, wanted, &cache))
 			(*handles)[(*count)++] = object->handle;
 	pthread_mutex_unlock(&objects->lock);
 	if (*count)

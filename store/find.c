@@ -1,6 +1,7 @@
 /* Searches, in the order of creation or of ids. Whatever way the candidates are found, each is compared whole. */
 #include "store/parts.h"
 #include "store/search.h"
+#include "wire/attribute_match.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@ struct find {
 	struct database *reader;
 	uint32_t slot;
 	const struct attribute_list *wanted;
+	struct match_cache cache;
 	bool with_private;
 	struct id after;          /* by id: the last one known */
 	uint64_t place;           /* in the order of creation */
@@ -39,10 +41,11 @@ static enum err count_candidates(const struct find *find, const struct search_ke
 }
 
 /* The key with the fewest candidates, of which `many` are counted; NULL: there is none, look at every object. */
-static enum err choose(const struct find *find, const struct search_key *keys, size_t key_count, uint64_t many,
+static enum err choose(const struct find *find, struct search_key keys[SEARCH_KEYS_MAX], uint64_t many,
                        const struct search_key **best, uint64_t *fewest)
 {
-	enum err err = ERR_OK;
+	size_t key_count;
+	enum err err = search_find_keys(find->reader, find->slot, find->wanted, keys, &key_count);
 	*fewest = UINT64_MAX;
 	*best = NULL;
 	for (size_t i = 0; err == ERR_OK && i < key_count && *fewest > FEW; i++) {
@@ -96,7 +99,7 @@ static enum err judge(struct find *find, sqlite3_stmt *statement)
 	Craton__Object *object = craton__object__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 1),
 	                                                sqlite3_column_blob(statement, 1));
 	enum err err = object ? ERR_OK : ERR_NO_MEMORY;
-	if (object && search_matches(object, find->wanted)) {
+	if (object && attributes_match(&(struct attribute_list){ object->attributes, object->n_attributes }, find->wanted, &find->cache)) {
 		if (find->count_max && find->out->n_list == find->count_max)
 			find->out->more = true;
 		else
@@ -112,7 +115,7 @@ static enum err walk_by_id(struct find *find)
 	struct search_key keys[SEARCH_KEYS_MAX];
 	const struct search_key *key;
 	uint64_t ignored;
-	enum err err = choose(find, keys, search_keys(find->wanted, keys), MANY, &key, &ignored);
+	enum err err = choose(find, keys, MANY, &key, &ignored);
 	sqlite3_stmt *statement = err == ERR_OK ? candidates(find, key) : NULL;
 	if (err == ERR_OK && !statement)
 		return ERR_IO;
@@ -150,7 +153,7 @@ static enum err places(const struct find *find, sqlite3_stmt **out)
 	if (err != ERR_OK)
 		return err;
 	uint64_t many = state.objects / SORTED_SHARE > SORTED_MIN ? state.objects / SORTED_SHARE : SORTED_MIN;
-	err = choose(find, keys, search_keys(find->wanted, keys), many, &key, &count);
+	err = choose(find, keys, many, &key, &count);
 	bool has_key = key && count < many;
 	if (err == ERR_OK && !has_key)
 		err = count_of_slot(find, many, &count);

@@ -1,5 +1,6 @@
 /* What objects are found by: for each searchable attribute a row (slot, type, hash of the value, id). */
 #pragma once
+#include "base/digest.h"
 #include "wire/attributes.h"
 
 struct search_key {
@@ -10,5 +11,10 @@ struct search_key {
 
 /* The keys of the searchable, non-empty attributes in a list, those first that tend to single out one object. */
 size_t search_keys(const struct attribute_list *attributes, struct search_key keys[SEARCH_KEYS_MAX]);
-/* Does the object have every attribute of `wanted`, with the same value? */
-bool search_matches(const Craton__Object *object, const struct attribute_list *wanted);
+uint64_t search_hash(struct bytes value);
+
+struct database;
+/* The keys for a search, each of which leads to all objects that match the template: a number or point has the key of the form in which the slot
+ * stores it, and no key if the slot has several forms of it. */
+enum err search_find_keys(struct database *reader, uint32_t slot, const struct attribute_list *wanted, struct search_key keys[SEARCH_KEYS_MAX],
+                          size_t *count);

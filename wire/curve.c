@@ -1,10 +1,12 @@
 #include "wire/curve.h"
 #include <openssl/asn1.h>
 #include <openssl/ec.h>
+#include <openssl/err.h>
 #include <openssl/objects.h>
 #include <string.h>
 
-#define PARAMS_SIZE_MAX 4096 /* bytes; parameters in full have a few hundred */
+#define PARAMS_SIZE_MAX CURVE_PARAMS_SIZE_MAX
+#define NAMED_CURVES_MAX 128 /* OpenSSL 3 has 82 */
 #define POINT_SIZE_MAX 1024
 #define NAME_SIZE_MAX 64
 #define P256 { "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10 }
@@ -32,22 +34,27 @@ struct der {
 };
 
 /* By hand, for OpenSSL would leave errors in the thread's queue, and in an application's process that is the application's. */
-static bool read_der(struct bytes bytes, struct der *out)
+static bool read_next_der(struct cursor *cursor, struct der *out)
 {
-	struct cursor cursor = cursor_over(bytes.data, bytes.size);
-	uint8_t tag = cursor_u8(&cursor);
-	size_t size = cursor_u8(&cursor);
+	uint8_t tag = cursor_u8(cursor);
+	size_t size = cursor_u8(cursor);
 	if (size == 0x81) {
-		size = cursor_u8(&cursor);
+		size = cursor_u8(cursor);
 	} else if (size == 0x82) {
-		size = (size_t)cursor_u8(&cursor) << 8;
-		size |= cursor_u8(&cursor);
+		size = (size_t)cursor_u8(cursor) << 8;
+		size |= cursor_u8(cursor);
 	} else if (size >= 0x80) {
 		return false;
 	}
 	out->tag = tag & 0x1f;
-	out->content = (struct bytes){ cursor.data, size };
-	return !cursor.failed && !(tag & 0xc0) && size == cursor.size && bytes.size <= PARAMS_SIZE_MAX;
+	out->content = (struct bytes){ cursor_bytes(cursor, size), size };
+	return !cursor->failed && !(tag & 0xc0);
+}
+
+static bool read_der(struct bytes bytes, struct der *out)
+{
+	struct cursor cursor = cursor_over(bytes.data, bytes.size);
+	return read_next_der(&cursor, out) && !cursor.size && bytes.size <= PARAMS_SIZE_MAX;
 }
 
 static bool same(struct bytes a, struct bytes b)
@@ -157,6 +164,42 @@ CK_RV curve_params(struct bytes params, struct buf *out)
 	if (!group && der.tag == V_ASN1_SEQUENCE)
 		return CKR_DOMAIN_PARAMS_INVALID;
 	return nid == NID_undef ? add(out, params.data, params.size) : add_oid(nid, out);
+}
+
+struct curve_oid curve_find_oid(struct bytes params)
+{
+	struct curve_oid oid = { .size = 0 };
+	struct buf form;
+	buf_init(&form, PARAMS_SIZE_MAX);
+	ERR_set_mark();
+	if (curve_params(params, &form) == CKR_OK && form.data[0] == V_ASN1_OBJECT && form.size <= sizeof oid.der) {
+		memcpy(oid.der, form.data, form.size);
+		oid.size = form.size;
+	}
+	ERR_pop_to_mark();
+	buf_finish(&form);
+	return oid;
+}
+
+bool curve_is_standard_form(struct bytes params)
+{
+	struct der der;
+	return read_der(params, &der) && (der.tag == V_ASN1_SEQUENCE || (der.tag == V_ASN1_PRINTABLESTRING && find_modern(params)));
+}
+
+/* SEC 1, C.2: SEQUENCE { version, fieldID, curve, base, order, … }. */
+size_t curve_explicit_order_size(struct bytes params)
+{
+	struct der der;
+	if (!read_der(params, &der) || der.tag != V_ASN1_SEQUENCE)
+		return 0;
+	struct cursor fields = cursor_over(der.content.data, der.content.size);
+	for (int i = 0; i < 5; i++)
+		if (!read_next_der(&fields, &der))
+			return 0;
+	if (der.tag != V_ASN1_INTEGER || !der.content.size)
+		return 0;
+	return der.content.size - (*(const uint8_t *)der.content.data == 0 ? 1 : 0);
 }
 
 const char *curve_algorithm(struct bytes params)
@@ -270,6 +313,98 @@ CK_RV curve_any_point_der(struct bytes point, struct buf *out)
 	for (size_t i = 0; is_octets && i < sizeof moderns / sizeof *moderns; i++)
 		is_point |= der.content.size == moderns[i].size;
 	return is_point ? add(out, point.data, point.size) : add_octets(point, out);
+}
+
+/* ---- the forms of a public value */
+
+struct form_visit {
+	form_visitor *visit;
+	void *context;
+};
+
+static void visit_in_der(const struct form_visit *to, uint8_t tag, struct bytes raw)
+{
+	uint8_t der[4 + UINT8_MAX] = { tag };
+	size_t unused_bits = tag == V_ASN1_BIT_STRING ? 1 : 0, size = unused_bits + raw.size, at = 1;
+	if (size > UINT8_MAX)
+		return;
+	if (size >= 0x80)
+		der[at++] = 0x81;
+	der[at++] = (uint8_t)size;
+	memcpy(der + at + unused_bits, raw.data, raw.size);
+	to->visit(to->context, (struct bytes){ der, at + size });
+}
+
+static void visit_encodings(const struct form_visit *to, struct bytes raw)
+{
+	to->visit(to->context, raw);
+	visit_in_der(to, V_ASN1_OCTET_STRING, raw);
+	visit_in_der(to, V_ASN1_BIT_STRING, raw);
+}
+
+/* `whole` has both coordinates. Only the curve tells which sign is the point's, so both are visited. */
+static void visit_compressions(const struct form_visit *to, struct bytes whole)
+{
+	static const uint8_t forms[] = { 2, 3, 4, 6, 7 };
+	uint8_t point[UINT8_MAX];
+	if (whole.size > sizeof point)
+		return;
+	memcpy(point, whole.data, whole.size);
+	for (size_t i = 0; i < sizeof forms; i++) {
+		point[0] = forms[i];
+		visit_encodings(to, (struct bytes){ point, forms[i] < 4 ? 1 + whole.size / 2 : whole.size });
+	}
+}
+
+/* Takes the group. */
+static void visit_expansion(const struct form_visit *to, EC_GROUP *group, struct bytes compressed)
+{
+	struct buf whole;
+	buf_init(&whole, POINT_SIZE_MAX);
+	if (group && add_uncompressed(group, compressed, &whole) == CKR_OK)
+		visit_compressions(to, (struct bytes){ whole.data, whole.size });
+	buf_finish(&whole);
+	EC_GROUP_free(group);
+}
+
+static void visit_expansions(const struct form_visit *to, struct bytes params, struct bytes compressed)
+{
+	EC_builtin_curve curves[NAMED_CURVES_MAX];
+	size_t count = params.size ? 0 : EC_get_builtin_curves(curves, NAMED_CURVES_MAX);
+	ERR_set_mark();
+	if (params.size)
+		visit_expansion(to, group_of(params), compressed);
+	ERR_pop_to_mark();
+	for (size_t i = 0; i < count && i < NAMED_CURVES_MAX; i++) {
+		ERR_set_mark();
+		visit_expansion(to, EC_GROUP_new_by_curve_name(curves[i].nid), compressed);
+		ERR_pop_to_mark();
+	}
+}
+
+static void visit_raw_point(const struct form_visit *to, struct bytes params, struct bytes raw)
+{
+	visit_encodings(to, raw);
+	if (!has_point_form(raw))
+		return;
+	if (*(const uint8_t *)raw.data < 4)
+		visit_expansions(to, params, raw);
+	else
+		visit_compressions(to, raw);
+}
+
+void curve_visit_point_forms(struct bytes params, struct bytes point, form_visitor *visit, void *context)
+{
+	const struct form_visit to = { visit, context };
+	struct der der;
+	if (!point.size || point.size > POINT_SIZE_MAX)
+		return;
+	visit_raw_point(&to, params, point);
+	if (!read_der(point, &der) || der.content.size < 2)
+		return;
+	struct bytes raw = take_out(point, der.content.size - (der.tag == V_ASN1_BIT_STRING ? 1 : 0));
+	if (raw.size)
+		visit_raw_point(&to, params, raw);
 }
 
 /* ---- private values */

@@ -1,4 +1,5 @@
 #include "wire/mechanism_table.h"
+#include "wire/curve.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -340,7 +341,11 @@ size_t curve_order_size(const void *ec_params, size_t size)
 size_t key_order_size(const struct attribute_list *key)
 {
 	const Craton__Attribute *params = attribute_list_get(key, CKA_EC_PARAMS);
-	return params && params->value.len ? curve_order_size(params->value.data, params->value.len) : 0;
+	if (!params || !params->value.len)
+		return 0;
+	struct bytes given = { params->value.data, params->value.len }, named = curve_named(given);
+	size_t size = named.size ? curve_order_size(named.data, named.size) : curve_order_size(given.data, given.size);
+	return size ? size : curve_explicit_order_size(given);
 }
 
 size_t key_modulus_size(const struct attribute_list *key)

@@ -3,6 +3,7 @@
 #include "backend/key/key_info.h"
 #include "backend/key/learn.h"
 #include "backend/key/seal_private.h"
+#include "wire/curve.h"
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 #include <string.h>
@@ -10,18 +11,17 @@
 
 #define POINT_SIZE_MAX 57
 
-/* RFC 8410: the curves' object identifiers; PKCS#11 v3.0, 2.3.5: their names, as a PrintableString. */
+/* RFC 8410: the curves' object identifiers. */
 static const struct curve {
 	enum held kind;
 	const char *name;       /* the operator's and OpenSSL's */
 	uint8_t oid[5];
-	const char *curve_name;
 	size_t size;            /* bytes of the private and of the public value */
 } curves[] = {
-	{ HELD_ED25519, "ED25519", { 0x06, 0x03, 0x2b, 0x65, 0x70 }, "edwards25519", 32 },
-	{ HELD_ED448, "ED448", { 0x06, 0x03, 0x2b, 0x65, 0x71 }, "edwards448", 57 },
-	{ HELD_X25519, "X25519", { 0x06, 0x03, 0x2b, 0x65, 0x6e }, "curve25519", 32 },
-	{ HELD_X448, "X448", { 0x06, 0x03, 0x2b, 0x65, 0x6f }, "curve448", 56 },
+	{ HELD_ED25519, "ED25519", { 0x06, 0x03, 0x2b, 0x65, 0x70 }, 32 },
+	{ HELD_ED448, "ED448", { 0x06, 0x03, 0x2b, 0x65, 0x71 }, 57 },
+	{ HELD_X25519, "X25519", { 0x06, 0x03, 0x2b, 0x65, 0x6e }, 32 },
+	{ HELD_X448, "X448", { 0x06, 0x03, 0x2b, 0x65, 0x6f }, 56 },
 };
 
 unsigned held_named(const char *name)
@@ -34,11 +34,8 @@ unsigned held_named(const char *name)
 
 static bool is_curve(const struct curve *curve, const ProtobufCBinaryData *parameters)
 {
-	size_t size = strlen(curve->curve_name);
-	if (parameters->len == sizeof curve->oid)
-		return memcmp(parameters->data, curve->oid, sizeof curve->oid) == 0;
-	return parameters->len == size + 2 && parameters->data[0] == 0x13 && parameters->data[1] == size &&
-	       memcmp(parameters->data + 2, curve->curve_name, size) == 0;
+	struct bytes oid = curve_named((struct bytes){ parameters->data, parameters->len });
+	return oid.size == sizeof curve->oid && memcmp(oid.data, curve->oid, sizeof curve->oid) == 0;
 }
 
 static const struct curve *curve_of(const Craton__Object *object)

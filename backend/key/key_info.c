@@ -66,8 +66,9 @@ static struct bytes bytes_of(const struct attribute_list *key, CK_ATTRIBUTE_TYPE
 
 static const char *group_name(struct bytes params)
 {
-	const unsigned char *at = params.data;
-	ASN1_OBJECT *oid = params.size ? d2i_ASN1_OBJECT(NULL, &at, (long)params.size) : NULL;
+	struct curve_oid curve = curve_find_oid(params);
+	const unsigned char *at = curve.der;
+	ASN1_OBJECT *oid = curve.size ? d2i_ASN1_OBJECT(NULL, &at, (long)curve.size) : NULL;
 	int nid = oid ? OBJ_obj2nid(oid) : NID_undef;
 	ASN1_OBJECT_free(oid);
 	return nid == NID_undef ? NULL : OBJ_nid2sn(nid);

@@ -1,6 +1,7 @@
 #include "backend/key/learn.h"
 #include "backend/key/key_info.h"
 #include "wire/attribute_form.h"
+#include "wire/curve.h"
 #include <string.h>
 
 #define VALUE_SIZE_MAX (5u << 20)
@@ -176,10 +177,19 @@ static CK_RV learn_facts(const struct learning *learning, const size_t *wanted, 
 	return rv;
 }
 
-/* Tokens of 3.1 give Edwards' points as plain bytes, others give numbers with zeros before them. */
+/* Tokens of 3.1 give Edwards' points as plain bytes, others give numbers with zeros before them. Explicit parameters stay: the token has them
+ * from the key that it unwrapped. */
 static CK_RV set_forms(struct attribute_list *list)
 {
-	CK_RV rv = attributes_set_forms(list, list);
+	const Craton__Attribute *params = attribute_list_get(list, CKA_EC_PARAMS);
+	struct buf explicit;
+	buf_init(&explicit, CURVE_PARAMS_SIZE_MAX);
+	if (params && curve_explicit_order_size((struct bytes){ params->value.data, params->value.len }))
+		buf_add(&explicit, params->value.data, params->value.len);
+	CK_RV rv = explicit.failed ? CKR_HOST_MEMORY : attributes_set_forms(list, list);
+	if (rv == CKR_OK && explicit.size && attribute_list_set(list, CKA_EC_PARAMS, explicit.data, explicit.size) != ERR_OK)
+		rv = CKR_HOST_MEMORY;
+	buf_finish(&explicit);
 	return rv == CKR_OK || rv == CKR_HOST_MEMORY ? rv : CKR_DEVICE_ERROR;
 }
 

@@ -117,18 +117,14 @@ static bool take_primes(struct rsa *rsa)
 	       (BN_is_zero(other) || BN_cmp(other, quotient) == 0) && BN_copy(other, quotient);
 }
 
-/* One that was given has to be this. */
-static enum err set_number(struct rsa *rsa, struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *number)
+/* Replaces a number that was given. */
+static enum err set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *number)
 {
-	BIGNUM *said = BN_CTX_get(rsa->context);
 	struct secret *bytes = secret_create(NULL, (size_t)BN_num_bytes(number));
-	if (!bytes || !said) {
-		secret_destroy(bytes);
+	if (!bytes)
 		return ERR_NO_MEMORY;
-	}
 	BN_bn2bin(number, bytes->data);
-	bool fits = read_number(list, type, said) && (BN_is_zero(said) || BN_cmp(said, number) == 0);
-	enum err err = fits ? attribute_list_set(list, type, bytes->data, bytes->size) : ERR_MALFORMED;
+	enum err err = attribute_list_set(list, type, bytes->data, bytes->size);
 	secret_destroy(bytes);
 	return err;
 }
@@ -140,7 +136,7 @@ static enum err set_exponent(struct rsa *rsa, struct attribute_list *list, CK_AT
 	if (!product || !BN_copy(less_1, prime) || !BN_sub_word(less_1, 1) || !BN_mod(exponent, rsa->d, less_1, rsa->context) ||
 	    !BN_mod_mul(product, exponent, rsa->e, less_1, rsa->context))
 		return ERR_NO_MEMORY;
-	return BN_is_one(product) ? set_number(rsa, list, type, exponent) : ERR_MALFORMED;
+	return BN_is_one(product) ? set_number(list, type, exponent) : ERR_MALFORMED;
 }
 
 static enum err set_parts(struct rsa *rsa, struct attribute_list *list)
@@ -150,14 +146,14 @@ static enum err set_parts(struct rsa *rsa, struct attribute_list *list)
 		return ERR_NO_MEMORY;
 	if (!BN_mod_inverse(coefficient, rsa->q, rsa->p, rsa->context))
 		return ERR_MALFORMED;
-	enum err err = set_number(rsa, list, CKA_PRIME_1, rsa->p);
+	enum err err = set_number(list, CKA_PRIME_1, rsa->p);
 	if (err == ERR_OK)
-		err = set_number(rsa, list, CKA_PRIME_2, rsa->q);
+		err = set_number(list, CKA_PRIME_2, rsa->q);
 	if (err == ERR_OK)
 		err = set_exponent(rsa, list, CKA_EXPONENT_1, rsa->p);
 	if (err == ERR_OK)
 		err = set_exponent(rsa, list, CKA_EXPONENT_2, rsa->q);
-	return err == ERR_OK ? set_number(rsa, list, CKA_COEFFICIENT, coefficient) : err;
+	return err == ERR_OK ? set_number(list, CKA_COEFFICIENT, coefficient) : err;
 }
 
 static bool read_parts(struct rsa *rsa, const struct attribute_list *shown, const struct attribute_list *secret)
@@ -191,7 +187,7 @@ static enum err complete(struct rsa *rsa, struct attribute_list *shown, struct a
 	enum err err = read_parts(rsa, shown, secret) ? find_missing(rsa) : ERR_MALFORMED;
 	if (err == ERR_OK)
 		err = set_parts(rsa, secret);
-	return err == ERR_OK ? set_number(rsa, shown, CKA_PUBLIC_EXPONENT, rsa->e) : err;
+	return err == ERR_OK ? set_number(shown, CKA_PUBLIC_EXPONENT, rsa->e) : err;
 }
 
 static CK_RV rv_of(enum err err)

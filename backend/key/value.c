@@ -3,6 +3,7 @@
 #include "backend/domain/domain_private.h"
 #include "backend/key/held.h"
 #include "backend/key/seal_private.h"
+#include "wire/curve.h"
 #include <string.h>
 
 #define LENGTH_SIZE 8
@@ -126,6 +127,16 @@ CK_RV unseal_bare(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 	return rv;
 }
 
+/* Not every token knows the name that the application gave. */
+static void add_curve(struct physical *physical, const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	const Craton__Attribute *params = attribute_list_get(&list, CKA_EC_PARAMS);
+	struct bytes oid = params ? curve_named((struct bytes){ params->value.data, params->value.len }) : (struct bytes){ NULL, 0 };
+	if (oid.size)
+		physical_bytes(physical, CKA_EC_PARAMS, oid.data, oid.size);
+}
+
 CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical,
                    CK_OBJECT_HANDLE *out)
 {
@@ -138,7 +149,7 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 		rv = unseal_bare(domain, session, object->sealed, &value);
 	if (rv != CKR_OK)
 		return rv;
-	physical_from(physical, object, CKA_EC_PARAMS);
+	add_curve(physical, object);
 	physical_bytes(physical, CKA_VALUE, value->data, value->size);
 	rv = token_functions(domain_token(domain))->C_CreateObject(session, physical->list, physical->count, out);
 	secret_destroy(value);

@@ -6,6 +6,7 @@
 #include "backend/key/trial.h"
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
+#include "wire/curve.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,7 +47,8 @@ static bool has_curve(const struct trial_key *key, const Craton__Object *object,
 	unsigned held = held_kind(object);
 	if (held || !params)
 		return held && held == held_named(key->name);
-	return params->value.len == key->curve_size && memcmp(params->value.data, key->curve, key->curve_size) == 0;
+	struct curve_oid oid = curve_find_oid((struct bytes){ params->value.data, params->value.len });
+	return oid.size == key->curve_size && memcmp(oid.der, key->curve, key->curve_size) == 0;
 }
 
 static bool is_like(const struct trial_key *key, const Craton__Object *object)

@@ -2,6 +2,7 @@
 #include "base/accept_level.h"
 #include "base/armour.h"
 #include "base/fingerprint.h"
+#include "base/shell_word.h"
 #include "node/daemon/domain_private.h"
 #include <stdio.h>
 #include <string.h>
@@ -96,8 +97,8 @@ static void note_spare(const struct domain_task *task, const struct enrolment_as
 	if (err == ERR_OK)
 		fprintf(stderr, "cratond: the cluster knows spare token %s from now on; see: craton spare list\n", spare->name);
 	else
-		fprintf(stderr, "cratond: the cluster does not know of spare token %s (%s). If it is enrolled, run on an administrator's machine: craton spare add %s --label \"%s\" "
-		        "--serial %s\n", spare->name, why.text, spare->name, spare->label, spare->serial);
+		fprintf(stderr, "cratond: the cluster does not know of spare token %s (%s). If it is enrolled, run on an administrator's machine: craton spare add %s --label %s "
+		        "--serial %s\n", spare->name, why.text, spare->name, shell_word_quote(spare->label).text, shell_word_quote(spare->serial).text);
 }
 
 /* ------------------------------------------------------------------ the command */

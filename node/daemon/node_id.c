@@ -1,5 +1,6 @@
 #include "node/daemon/node_id.h"
 #include "base/log.h"
+#include "base/shell_word.h"
 #include "base/state_folder.h"
 #include <string.h>
 
@@ -50,5 +51,5 @@ enum err node_id_require(const struct node_config *config, struct complaint *com
 	if (config->id)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "%s: this node belongs to no cluster yet. To join one: cratond -c %s join. To found one, write a "
-	                "[founder NAME] section for each node", config->file, config->file);
+	                "[founder NAME] section for each node", config->file, shell_word_quote(config->file).text);
 }

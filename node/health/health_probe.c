@@ -3,6 +3,7 @@
 #include "backend/probe/probe_process.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/shell_word.h"
 #include "node/health/health_private.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,7 +63,8 @@ static enum err run_probe(struct health *health, const struct probe_wishes *wish
 
 static enum err refuse_token(const struct health *health, struct complaint *why)
 {
-	return complain(why, ERR_TOKEN, "no kind of key works with it: `cratond -c %s domain check` tells what it lacks", health->node->config->file);
+	return complain(why, ERR_TOKEN, "no kind of key works with it: `cratond -c %s domain check` tells what it lacks",
+	                shell_word_quote(health->node->config->file).text);
 }
 
 /* Operators change a token's policy, of which its identity tells nothing, so a token that can do nothing is tried again later. */

@@ -260,6 +260,8 @@ static CK_RV run(struct creation *creation, const struct creation_kind *kind, si
 	if (rv == CKR_OK && !is_done)
 		rv = make(creation, kind->make);
 	if (rv == CKR_OK && !is_done)
+		rv = creation_keep_given_curve(creation);
+	if (rv == CKR_OK && !is_done)
 		rv = commit(creation);
 	if (rv == CKR_OK)
 		count_one(&creation->context->node->counters, kind->counter);

@@ -44,5 +44,8 @@ struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_
  * no such keys (node/health/proof.h). */
 CK_RV creation_add(struct creation *creation, const struct id *id, struct attribute_list *attributes, Craton__Object **out);
 
+/* Gives the complete objects CKA_EC_PARAMS in the form of the first template, and seals them again. */
+CK_RV creation_keep_given_curve(struct creation *creation);
+
 /* Replies with a session object that takes the place of another; takes `object`. */
 CK_RV creation_reply_changed(struct context *context, Craton__Object *object);

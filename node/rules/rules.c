@@ -2,6 +2,7 @@
 #include "node/rules/rules.h"
 #include "base/secret.h"
 #include "node/rules/rules_private.h"
+#include "wire/attribute_match.h"
 #include <string.h>
 
 struct attribute_list rules_view(const Craton__Object *object)
@@ -269,11 +270,9 @@ CK_RV rules_wrap(const struct asker *asker, const struct attribute_list *wrapper
 	if (attribute_list_bool(target, CKA_WRAP_WITH_TRUSTED, false) && !attribute_list_bool(wrapper, CKA_TRUSTED, false))
 		return CKR_KEY_NOT_WRAPPABLE;
 	CK_RV rv = rules_template(wrapper, CKA_WRAP_TEMPLATE, &template_);
-	for (size_t i = 0; rv == CKR_OK && template_ && i < template_->n_list; i++) {
-		const Craton__Attribute *has = attribute_list_get(target, template_->list[i]->type);
-		if (!has || !rules_same_value(has, template_->list[i]))
+	for (size_t i = 0; rv == CKR_OK && template_ && i < template_->n_list; i++)
+		if (!attribute_matches(target, template_->list[i]))
 			rv = CKR_KEY_HANDLE_INVALID;
-	}
 	if (template_)
 		craton__attributes__free_unpacked(template_, NULL);
 	return rv;

@@ -1,5 +1,6 @@
 /* Changing an object, and copying it with changes. */
 #include "node/rules/rules_private.h"
+#include "wire/attribute_match.h"
 #include <string.h>
 
 /* "Trusted certificates cannot be modified." Nor is one by being copied, for the copy is trusted too. */
@@ -16,7 +17,7 @@ static CK_RV check_one(const struct asker *asker, const struct family *family, c
 	const Craton__Attribute *was = attribute_list_get(before, wanted->type);
 	if (!rule)
 		return family->open && was ? CKR_ATTRIBUTE_READ_ONLY : CKR_ATTRIBUTE_TYPE_INVALID;
-	if (copies && was && rules_same_value(was, wanted))
+	if (copies && attribute_matches(before, wanted))
 		return CKR_OK;
 	if ((rule->notes & TO_NOTHING) && wanted->value.len == 0)
 		return CKR_OK;
@@ -30,9 +31,9 @@ static CK_RV check_one(const struct asker *asker, const struct family *family, c
 	return CKR_OK;
 }
 
-/* `wanted` has the form of the object's own values by now: a copy's template may repeat them in another. */
-static CK_RV apply_formed(const struct asker *asker, const struct attribute_list *before,
-                          const struct attribute_list *wanted, bool copies, struct attribute_list *out)
+/* A copy's template may repeat a value in another form. The copy keeps the original's. */
+static CK_RV apply(const struct asker *asker, const struct attribute_list *before,
+                   const struct attribute_list *wanted, bool copies, struct attribute_list *out)
 {
 	const struct family *family = family_of_object(before);
 	CK_RV rv = family ? rules_check_values(wanted) : CKR_ATTRIBUTE_READ_ONLY;
@@ -40,20 +41,11 @@ static CK_RV apply_formed(const struct asker *asker, const struct attribute_list
 		rv = check_one(asker, family, before, wanted->items[i], copies);
 	if (rv == CKR_OK)
 		rv = rules_add_all(out, before);
-	return rv == CKR_OK ? rules_add_all(out, wanted) : rv;
-}
-
-static CK_RV apply(const struct asker *asker, const struct attribute_list *before,
-                   const struct attribute_list *wanted, bool copies, struct attribute_list *out)
-{
-	struct attribute_list formed = { 0 };
-	CK_RV rv = rules_add_all(&formed, wanted);
-	/* What has no such form is another value, and none of these can be changed: that is said below. */
-	if (rv == CKR_OK && attributes_set_forms(before, &formed) == CKR_HOST_MEMORY)
-		rv = CKR_HOST_MEMORY;
-	if (rv == CKR_OK)
-		rv = apply_formed(asker, before, &formed, copies, out);
-	rules_wipe(&formed);
+	for (size_t i = 0; rv == CKR_OK && i < wanted->count; i++) {
+		const Craton__Attribute *change = wanted->items[i];
+		if (!attribute_matches(before, change))
+			rv = rules_rv(attribute_list_set(out, change->type, change->value.data, change->value.len));
+	}
 	return rv;
 }
 

@@ -77,6 +77,20 @@ static CK_RV check_access(const struct asker *asker, const struct family *family
 	return is_private && asker->role != CRATON__ROLE__ROLE_USER ? CKR_USER_NOT_LOGGED_IN : CKR_OK;
 }
 
+/* Programs write 0 for a part of an RSA key that they lack. The node computes these three in any case. */
+static void remove_zero_parts(struct attribute_list *key)
+{
+	static const CK_ATTRIBUTE_TYPE derived[] = { CKA_EXPONENT_1, CKA_EXPONENT_2, CKA_COEFFICIENT };
+	for (size_t i = 0; i < sizeof derived / sizeof *derived; i++) {
+		const Craton__Attribute *part = attribute_list_get(key, derived[i]);
+		uint8_t bits = 0;
+		for (size_t at = 0; part && at < part->value.len; at++)
+			bits |= part->value.data[at];
+		if (part && !bits)
+			attribute_list_remove(key, derived[i]);
+	}
+}
+
 /* `out` has the wanted attributes and the class and kind by now. */
 static CK_RV make(const struct asker *asker, const struct origin *origin, const struct id *id, struct attribute_list *out)
 {
@@ -88,6 +102,8 @@ static CK_RV make(const struct asker *asker, const struct origin *origin, const 
 		rv = check_said(asker, origin, family, out);
 	if (rv == CKR_OK)
 		rv = complete(origin, family, out);
+	if (rv == CKR_OK && family->class == CKO_PRIVATE_KEY && family->kind == CKK_RSA)
+		remove_zero_parts(out);
 	if (rv == CKR_OK)
 		rv = attributes_set_forms(out, out);
 	if (rv == CKR_OK)

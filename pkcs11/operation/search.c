@@ -78,6 +78,15 @@ static CK_RV request_page(struct session *session, struct search *search)
 	return rv;
 }
 
+/* Older nodes compare bytes: 0.1.0 stored numbers and points as they were given, 0.2.0 in canonical form. */
+static CK_RV request_first_page(struct session *session, struct search *search)
+{
+	CK_RV rv = request_page(session, search);
+	if (rv != CKR_OK || search->total || search->has_more || !attributes_set_forms_sought(&search->wanted))
+		return rv;
+	return request_page(session, search);
+}
+
 /* Finds session objects in the library and token objects on a member. CKA_TOKEN in the template may exclude either. */
 static CK_RV start_search(struct session *session, struct search *search)
 {
@@ -85,19 +94,7 @@ static CK_RV start_search(struct session *session, struct search *search)
 	bool wants_token = attribute_list_bool(&search->wanted, CKA_TOKEN, true);
 	if (objects_find_carried(session->library->objects, &search->wanted, is_user, &search->handles, &search->count) != ERR_OK)
 		return CKR_HOST_MEMORY;
-	return wants_token ? request_page(session, search) : CKR_OK;
-}
-
-/* A node may keep numbers and points of a key in another form than the template has. Searches first with the template as given, because older
- * nodes kept that form, then with the converted template. */
-static CK_RV start_in_each_form(struct session *session, struct search *search)
-{
-	CK_RV rv = start_search(session, search);
-	if (rv != CKR_OK || search->count || search->has_more || !attributes_set_forms_sought(&search->wanted))
-		return rv;
-	free(search->handles);
-	search->handles = NULL;
-	return start_search(session, search);
+	return wants_token ? request_first_page(session, search) : CKR_OK;
 }
 
 CK_RV search_begin(struct session *session, struct attribute_list *wanted, struct search **out)
@@ -108,7 +105,7 @@ CK_RV search_begin(struct session *session, struct attribute_list *wanted, struc
 		return CKR_HOST_MEMORY;
 	}
 	search->wanted = *wanted;
-	CK_RV rv = start_in_each_form(session, search);
+	CK_RV rv = start_search(session, search);
 	if (rv == CKR_OK)
 		*out = search;
 	else

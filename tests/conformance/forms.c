@@ -3,12 +3,13 @@
 #include "tests/conformance/reference.h"
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
+#include <openssl/x509.h>
 
 static CK_BYTE p256[] = { 0x06, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7 }, by_name[] = "\x13\x09secp256r1";
 #define RESULT_MAX 4096 /* bytes that the reference may write */
 #define OPEN ATTR_BOOL(CKA_SENSITIVE, CK_FALSE), ATTR_BOOL(CKA_EXTRACTABLE, CK_TRUE)
 
-struct value { CK_BYTE bytes[300]; size_t size; };
+struct value { CK_BYTE bytes[400]; size_t size; };
 
 static struct value read_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type)
 {
@@ -41,11 +42,6 @@ static struct value in_octets(struct value raw)
 	return value;
 }
 
-static bool is_compressed(struct value point)
-{
-	return point.size < 65;
-}
-
 static void a_public_key_verifies_however_its_point_is_written(void)
 {
 	static const CK_BYTE hash[32] = { 1, 2, 3 };
@@ -69,7 +65,7 @@ static void a_public_key_verifies_however_its_point_is_written(void)
 		EXPECT(verify(session, public_key, hash, signature, size), CKR_OK);
 		struct value point = read_value(session, public_key, CKA_EC_POINT);
 		CU_ASSERT(point.size == forms[0].point.size && memcmp(point.bytes, forms[0].point.bytes, point.size) == 0);
-		CU_ASSERT(is_compressed(forms[i].point) || count_objects(session, template_, COUNT(template_), NULL) == 1); /* by what it was made of */
+		CU_ASSERT(count_objects(session, template_, COUNT(template_), NULL) == 1); /* by what it was made of */
 		EXPECT(P11->C_DestroyObject(session, public_key), CKR_OK);
 	}
 	EVP_PKEY_free(key);
@@ -194,7 +190,129 @@ static void an_rsa_key_of_two_numbers_signs(void)
 	session_close(session);
 }
 
+static struct value explicit_p256(void)
+{
+	struct value value = { .size = 0 };
+	CK_BYTE *end = value.bytes;
+	EC_GROUP *group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
+	EC_GROUP_set_asn1_flag(group, OPENSSL_EC_EXPLICIT_CURVE);
+	value.size = (size_t)i2d_ECPKParameters(group, &end);
+	EC_GROUP_free(group);
+	return value;
+}
+
+static void check_curve(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE curve)
+{
+	struct value read = read_value(session, key, CKA_EC_PARAMS);
+	CU_ASSERT(read.size == curve.ulValueLen && memcmp(read.bytes, curve.pValue, read.size) == 0);
+}
+
+/* forms[0] is the one that the pair is generated with; all forms find it. */
+static void check_pair(CK_SESSION_HANDLE session, CK_MECHANISM_TYPE generates, CK_MECHANISM_TYPE signs, const CK_ATTRIBUTE *forms, CK_BBOOL is_token)
+{
+	CK_MECHANISM generate = { generates, NULL, 0 }, sign = { signs, NULL, 0 };
+	CK_OBJECT_HANDLE keys[3] = { CK_INVALID_HANDLE };
+	CK_BYTE hash[32] = { 1 }, signature[64], id[] = "forms";
+	CK_ULONG size = 0;
+	TEMPLATE(public_, ATTR_BYTES(CKA_ID, id), forms[0], ATTR_BOOL(CKA_TOKEN, is_token), ATTR_BOOL(CKA_VERIFY, CK_TRUE));
+	TEMPLATE(private_, ATTR_BYTES(CKA_ID, id), ATTR_BOOL(CKA_TOKEN, is_token), ATTR_BOOL(CKA_SIGN, CK_TRUE));
+	EXPECT(P11->C_GenerateKeyPair(session, &generate, public_, COUNT(public_), private_, COUNT(private_), &keys[0], &keys[1]), CKR_OK);
+	EXPECT(P11->C_CopyObject(session, keys[1], public_, 2, &keys[2]), CKR_OK);
+	EXPECT(P11->C_SignInit(session, &sign, keys[2]), CKR_OK);
+	EXPECT(P11->C_Sign(session, hash, sizeof hash, NULL, &size), CKR_OK);
+	CU_ASSERT_FATAL(size == sizeof signature);
+	EXPECT(P11->C_Sign(session, hash, sizeof hash, signature, &size), CKR_OK);
+	EXPECT(P11->C_VerifyInit(session, &sign, keys[0]), CKR_OK);
+	EXPECT(P11->C_Verify(session, hash, sizeof hash, signature, size), CKR_OK);
+	for (size_t i = 0; i < 3; i++) {
+		TEMPLATE(wanted, ATTR_BYTES(CKA_ID, id), forms[i]);
+		CHECK_EQUAL(count_objects(session, wanted, COUNT(wanted), NULL), 3);
+	}
+	for (size_t i = 0; i < COUNT(keys); i++) {
+		check_curve(session, keys[i], forms[0]);
+		EXPECT(P11->C_DestroyObject(session, keys[i]), CKR_OK);
+	}
+}
+
+static void a_curve_reads_back_as_given_and_is_found_in_each_form(void)
+{
+	static CK_BYTE name[] = "\x13\x0c" "edwards25519", oid[] = { 6, 3, 0x2b, 0x65, 0x70 }, gnupg[] = { 6, 9, 0x2b, 6, 1, 4, 1, 0xda, 0x47, 0x0f, 1 };
+	if (token.is_softhsm) /* it compares bytes, and knows fewer names */
+		return;
+	CK_SESSION_HANDLE session = session_open(RW);
+	struct value explicit = explicit_p256();
+	const CK_ATTRIBUTE prime[] = { { CKA_EC_PARAMS, explicit.bytes, explicit.size }, { CKA_EC_PARAMS, by_name, sizeof by_name - 1 },
+	                               ATTR_BYTES(CKA_EC_PARAMS, p256) };
+	const CK_ATTRIBUTE edwards[] = { { CKA_EC_PARAMS, name, sizeof name - 1 }, ATTR_BYTES(CKA_EC_PARAMS, gnupg), ATTR_BYTES(CKA_EC_PARAMS, oid) };
+	for (size_t i = 0; i < 6; i++) {
+		const CK_ATTRIBUTE primes[] = { prime[i % 3], prime[(i + 1) % 3], prime[(i + 2) % 3] };
+		const CK_ATTRIBUTE edwardses[] = { edwards[i % 3], edwards[(i + 1) % 3], edwards[(i + 2) % 3] };
+		check_pair(session, CKM_EC_KEY_PAIR_GEN, CKM_ECDSA, primes, i < 3);
+		check_pair(session, CKM_EC_EDWARDS_KEY_PAIR_GEN, CKM_EDDSA, edwardses, i < 3);
+	}
+	session_close(session);
+}
+
+static void explicit_parameters_survive_import_and_unwrapping(void)
+{
+	CK_SESSION_HANDLE session = session_open(RO);
+	struct value explicit = explicit_p256();
+	CK_ATTRIBUTE curve = { CKA_EC_PARAMS, explicit.bytes, explicit.size };
+	CK_OBJECT_HANDLE key = CK_INVALID_HANDLE, aes = CK_INVALID_HANDLE;
+	CK_BYTE secret[32] = { 7 }, plain[600], wrapped[sizeof plain + 16], *end = plain;
+	TEMPLATE(imported, ATTR_ULONG(CKA_CLASS, CKO_PRIVATE_KEY), ATTR_ULONG(CKA_KEY_TYPE, CKK_EC), curve, ATTR_BYTES(CKA_VALUE, secret));
+	EXPECT(P11->C_CreateObject(session, imported, COUNT(imported), &key), CKR_OK);
+	check_curve(session, key, curve);
+
+	EVP_PKEY *pair = EVP_EC_gen("P-256");
+	CU_ASSERT_EQUAL_FATAL(EVP_PKEY_set_utf8_string_param(pair, OSSL_PKEY_PARAM_EC_ENCODING, "explicit"), 1);
+	PKCS8_PRIV_KEY_INFO *info = EVP_PKEY2PKCS8(pair);
+	EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
+	int size = i2d_PKCS8_PRIV_KEY_INFO(info, &end);
+	CU_ASSERT_FATAL(EVP_EncryptInit(cipher, EVP_aes_256_wrap_pad(), secret, NULL) == 1 && EVP_EncryptUpdate(cipher, wrapped, &size, plain, size) == 1);
+	CK_MECHANISM unwrap = { CKM_AES_KEY_WRAP_PAD, NULL, 0 };
+	TEMPLATE(wrapping, ATTR_ULONG(CKA_CLASS, CKO_SECRET_KEY), ATTR_ULONG(CKA_KEY_TYPE, CKK_AES), ATTR_BYTES(CKA_VALUE, secret), ATTR_BOOL(CKA_UNWRAP, CK_TRUE));
+	EXPECT(P11->C_CreateObject(session, wrapping, COUNT(wrapping), &aes), CKR_OK);
+	EXPECT(P11->C_UnwrapKey(session, &unwrap, aes, wrapped, (CK_ULONG)size, imported, 2, &key), CKR_OK);
+	check_curve(session, key, curve);
+	EVP_CIPHER_CTX_free(cipher);
+	PKCS8_PRIV_KEY_INFO_free(info);
+	EVP_PKEY_free(pair);
+	session_close(session);
+}
+
+static void an_rsa_key_with_wrong_derived_parts_signs(void)
+{
+	static const char *const names[] = { OSSL_PKEY_PARAM_RSA_N, OSSL_PKEY_PARAM_RSA_E, OSSL_PKEY_PARAM_RSA_D, OSSL_PKEY_PARAM_RSA_FACTOR1,
+	                                     OSSL_PKEY_PARAM_RSA_FACTOR2 };
+	CK_SESSION_HANDLE session = session_open(RO);
+	CK_OBJECT_HANDLE key = CK_INVALID_HANDLE;
+	CK_MECHANISM rsa = { CKM_RSA_PKCS, NULL, 0 };
+	struct value parts[COUNT(names)];
+	CK_BYTE signature[256], expected[RESULT_MAX], text[] = "signed by both", wrong[] = { 5 }, zero[] = { 0 };
+	CK_ULONG size = sizeof signature;
+	for (size_t i = 0; i < COUNT(names); i++) {
+		BIGNUM *number = NULL;
+		CU_ASSERT_EQUAL_FATAL(EVP_PKEY_get_bn_param(reference_rsa(), names[i], &number), 1);
+		parts[i].size = (size_t)BN_bn2bin(number, parts[i].bytes);
+		BN_clear_free(number);
+	}
+	TEMPLATE(template_, ATTR_ULONG(CKA_CLASS, CKO_PRIVATE_KEY), ATTR_ULONG(CKA_KEY_TYPE, CKK_RSA), { CKA_MODULUS, parts[0].bytes, parts[0].size },
+		{ CKA_PUBLIC_EXPONENT, parts[1].bytes, parts[1].size }, { CKA_PRIVATE_EXPONENT, parts[2].bytes, parts[2].size },
+		{ CKA_PRIME_1, parts[3].bytes, parts[3].size }, { CKA_PRIME_2, parts[4].bytes, parts[4].size }, ATTR_BYTES(CKA_EXPONENT_1, wrong),
+		ATTR_BYTES(CKA_EXPONENT_2, zero), ATTR_BYTES(CKA_COEFFICIENT, wrong), ATTR_BOOL(CKA_SIGN, CK_TRUE));
+	struct reference_signature how = { .key = reference_rsa(), .padding = 1 };
+	EXPECT(P11->C_CreateObject(session, template_, COUNT(template_), &key), CKR_OK);
+	EXPECT(P11->C_SignInit(session, &rsa, key), CKR_OK);
+	EXPECT(P11->C_Sign(session, text, sizeof text, signature, &size), CKR_OK);
+	CU_ASSERT(reference_sign(&how, text, sizeof text, expected) == size && memcmp(signature, expected, size) == 0);
+	session_close(session);
+}
+
 CHAPTER(forms,
+	SAY(a_curve_reads_back_as_given_and_is_found_in_each_form),
+	SAY(explicit_parameters_survive_import_and_unwrapping),
+	SAY(an_rsa_key_with_wrong_derived_parts_signs),
 	SAY(a_public_key_verifies_however_its_point_is_written),
 	SAY(an_ecdsa_signature_may_lack_its_zeros),
 	SAY(a_private_value_comes_back_with_its_zeros),

@@ -2,6 +2,7 @@
 #include "tests/fuzz/fuzz.h"
 #include "base/buf.h"
 #include "wire/attribute_form.h"
+#include "wire/attribute_match.h"
 #include <assert.h>
 #include <string.h>
 
@@ -14,6 +15,11 @@ static void set(struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct curso
 		attribute_list_set(key, type, value, size);
 }
 
+static void read_form(void *context, struct bytes form)
+{
+	sha256(&form, 1, context);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const CK_KEY_TYPE types[] = { CKK_EC, CKK_EC_EDWARDS, CKK_EC_MONTGOMERY, CKK_DSA, CKK_RSA, CKK_AES };
@@ -24,7 +30,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	set(&key, CKA_EC_POINT, &input);
 	set(&key, CKA_VALUE, &input);
 	set(&key, CKA_MODULUS, &input);
+	struct attribute_list given = { NULL, 0 };
+	struct match_cache cache = { .next = 0 };
+	uint8_t digest[SHA256_SIZE];
+	attribute_list_copy(&given, key.items, key.count);
+	for (size_t i = 0; i < key.count; i++)
+		attribute_visit_forms(&key, key.items[i]->type, read_form, digest);
+	curve_explicit_order_size((struct bytes){ data, size });
 	if (attributes_set_forms(&key, &key) == CKR_OK && attribute_list_copy(&again, key.items, key.count) == ERR_OK) {
+		attributes_match(&key, &given, &cache);
 		assert(attributes_set_forms(&again, &again) == CKR_OK && again.count == key.count);
 		for (size_t i = 0; i < key.count; i++)
 			assert(again.items[i]->value.len == key.items[i]->value.len &&
@@ -33,5 +47,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	attributes_set_forms_sought(&key);
 	attribute_list_finish(&key);
+	attribute_list_finish(&given);
 	return 0;
 }

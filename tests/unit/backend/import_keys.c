@@ -157,8 +157,9 @@ static void an_rsa_key_of_numbers_that_do_not_fit_is_refused(void)
 			object_set_bytes(object, CKA_PUBLIC_EXPONENT, &one, 1);
 		else
 			CU_ASSERT_FATAL(attribute_list_set(&secret, CKA_PRIVATE_EXPONENT, &one, 1) == ERR_OK);
-		CU_ASSERT_EQUAL(seal_import(shop.domain, &secret, object), CKR_ATTRIBUTE_VALUE_INVALID);
-		CU_ASSERT_PTR_NULL(object->sealed);
+		bool is_computed = i >= 5 && i < 8; /* the CRT exponents and the coefficient */
+		CU_ASSERT_EQUAL(seal_import(shop.domain, &secret, object), is_computed ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID);
+		CU_ASSERT_EQUAL(object->sealed != NULL, is_computed);
 		attribute_list_finish(&secret);
 		object_free(object);
 	}

@@ -54,6 +54,7 @@ foreach file, link_args : {
   'copying': [],
   'credentials': [],
   'gate_members': [],
+  'given_curve': [],
   'health': patches_token,
   'object_access': [],
   'object_end': [],

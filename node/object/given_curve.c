@@ -1,0 +1,45 @@
+/* CKA_EC_PARAMS reads back as the application gave it, because programs rebuild public keys from it. The rules and the token work with the
+ * curve's object identifier, so the given form is put back when the objects are complete. */
+#include "backend/key/physical.h"
+#include "node/object/creation.h"
+#include "wire/attribute_match.h"
+#include <string.h>
+
+#define GIVEN_CURVE_LEVEL 3 /* from this level on, every node loads a key whose curve has any form */
+
+/* The seal covers the attributes. */
+static CK_RV set_curve(struct context *context, const Craton__Attribute *given, Craton__Object *object)
+{
+	Craton__Object *before = object_copy(object);
+	struct attribute_list list = object_list(object);
+	CK_RV rv = before && attribute_list_set(&list, CKA_EC_PARAMS, given->value.data, given->value.len) == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	object_take_list(object, &list);
+	if (rv == CKR_OK && object->sealed)
+		rv = context_check_rv(context, seal_again(context->node->domain, before, object));
+	object_destroy(before);
+	return rv;
+}
+
+static bool has_other_form(const Craton__Object *object, const Craton__Attribute *given)
+{
+	struct attribute_list list = object_list(object);
+	const Craton__Attribute *stored = attribute_list_get(&list, CKA_EC_PARAMS);
+	bool is_equal = stored && stored->value.len == given->value.len && memcmp(stored->value.data, given->value.data, given->value.len) == 0;
+	return !is_equal && attribute_matches(&list, given);
+}
+
+CK_RV creation_keep_given_curve(struct creation *creation)
+{
+	const Craton__Attribute *given = attribute_list_get(&creation->templates[0], CKA_EC_PARAMS);
+	if (!given || !given->value.len)
+		return CKR_OK;
+	/* Older nodes pass some stored forms to their token, which knows only those of the standard. */
+	bool is_standard = curve_is_standard_form((struct bytes){ given->value.data, given->value.len });
+	if (!is_standard && directory_level(creation->context->node->directory) < GIVEN_CURVE_LEVEL)
+		return CKR_OK;
+	CK_RV rv = CKR_OK;
+	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
+		if (has_other_form(creation->objects[i], given))
+			rv = set_curve(creation->context, given, creation->objects[i]);
+	return rv;
+}

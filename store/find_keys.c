@@ -1,0 +1,67 @@
+/* The rows of the search table that lead to a template's objects. A row has the hash of a value as it is stored, which may be another form
+ * than the template's. */
+#include "store/parts.h"
+#include "store/search.h"
+#include "wire/attribute_match.h"
+
+struct form_lookup {
+	struct database *reader;
+	uint32_t slot;
+	struct search_key key; /* of the form that has rows, if one has */
+	bool has_rows, has_several_forms;
+	enum err err;
+};
+
+static enum err count_rows(const struct form_lookup *lookup, uint64_t hash, uint64_t *count)
+{
+	static const struct id first = { { 0 } };
+	sqlite3_stmt *statement = database_statement(lookup->reader, SEARCH_COUNT);
+	if (!statement)
+		return ERR_IO;
+	bind_u64(statement, 1, lookup->slot);
+	bind_u64(statement, 2, lookup->key.type);
+	bind_u64(statement, 3, hash);
+	bind_id(statement, 4, &first);
+	bind_u64(statement, 5, 1);
+	enum err err = database_step(lookup->reader, statement);
+	if (err == ERR_OK)
+		*count = column_u64(statement, 0);
+	sqlite3_reset(statement);
+	return err;
+}
+
+static void look_up_form(void *context, struct bytes form)
+{
+	struct form_lookup *lookup = context;
+	uint64_t hash = search_hash(form), count = 0;
+	if (lookup->err != ERR_OK || (lookup->has_rows && hash == lookup->key.value))
+		return;
+	lookup->err = count_rows(lookup, hash, &count);
+	if (!count)
+		return;
+	lookup->has_several_forms = lookup->has_rows;
+	lookup->has_rows = true;
+	lookup->key.value = hash;
+}
+
+static bool has_forms(CK_ATTRIBUTE_TYPE type)
+{
+	return type == CKA_MODULUS || type == CKA_EC_POINT || type == CKA_VALUE;
+}
+
+enum err search_find_keys(struct database *reader, uint32_t slot, const struct attribute_list *wanted, struct search_key keys[SEARCH_KEYS_MAX],
+                          size_t *count)
+{
+	size_t all = search_keys(wanted, keys);
+	*count = 0;
+	for (size_t i = 0; i < all; i++) {
+		struct form_lookup lookup = { .reader = reader, .slot = slot, .key = keys[i] };
+		if (has_forms(keys[i].type))
+			attribute_visit_forms(wanted, keys[i].type, look_up_form, &lookup);
+		if (lookup.err != ERR_OK)
+			return lookup.err;
+		if (!lookup.has_several_forms)
+			keys[(*count)++] = lookup.key;
+	}
+	return ERR_OK;
+}
