@@ -1,5 +1,6 @@
 #include "base/secret.h"
 #include "base/log.h"
+#include "base/shell_word.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -120,7 +121,8 @@ static enum err judge_file(const struct source *source, int fd, const char *path
 		return ERR_OK;
 	return complain(source->complaint, ERR_CONFIG, "%s: others may %s it (mode %04o); %s: chmod 600 %s", source->what,
 	                st.st_mode & forbidden & (S_IRGRP | S_IROTH) ? "read" : "access", (unsigned)st.st_mode & 07777,
-	                st.st_uid == 0 ? "if a service reads it, give it the service's group and mode 0640, else run" : "run", path);
+	                st.st_uid == 0 ? "if a service reads it, give it the service's group and mode 0640, else run" : "run",
+	                shell_word_quote(path).text);
 }
 
 static enum err load_file(const char *path, bool judged, struct source source, struct secret **out)

@@ -92,6 +92,20 @@ static bool store_option(const struct option_row *row, const char *value, FILE *
 	return true;
 }
 
+/* getopt's own message would repeat the argument without escaping it. */
+static bool refuse_option(int result, const char *word, FILE *messages)
+{
+	if (result == ':')
+		fprintf(messages, "cratond: option %s requires an argument\n", word);
+	else if (optopt >= FIRST_OPTION)
+		fprintf(messages, "cratond: option %s allows no argument\n", word);
+	else if (optopt)
+		fprintf(messages, "cratond: unrecognized option -%c\n", optopt);
+	else
+		fprintf(messages, "cratond: unrecognized or ambiguous option %s\n", word);
+	return false;
+}
+
 /* given[row] becomes the option's value, or "" for a flag. */
 static bool read_options(int argc, char **argv, FILE *messages, const char *given[], struct arguments *out)
 {
@@ -99,8 +113,10 @@ static bool read_options(int argc, char **argv, FILE *messages, const char *give
 	for (size_t i = 0; i < COUNT(option_rows); i++)
 		options[i] = (struct option){ option_rows[i].name, option_rows[i].type == OPTION_FLAG ? no_argument : required_argument, NULL, FIRST_OPTION + (int)i };
 	optind = 0;
-	for (int option; !out->wants_help && !out->wants_version && (option = getopt_long(argc, argv, "c:h", options, NULL)) != -1;) {
+	for (int option; !out->wants_help && !out->wants_version && (option = getopt_long(argc, argv, ":c:h", options, NULL)) != -1;) {
 		const char *value = optarg ? optarg : "";
+		if (option == '?' || option == ':')
+			return refuse_option(option, argv[optind - 1], messages);
 		if (option == 'c')
 			out->config_file = value;
 		else if (option == 'h')
