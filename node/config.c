@@ -73,6 +73,13 @@ const struct config_key node_config_keys[] = {
 	{ .section = "token", .key = "restart_after", .type = CONFIG_MS, .offset = FIELD(restart_after_ms), .preset = "30s",
 	  .min = 0, .max = 86400000, .low = 1000, .hint = "how long the token may hang before the node restarts itself, for example 30s; 0: never" },
 
+	{ .section = "token", .key = "rsa_bits", .type = CONFIG_NUMBER, .offset = FIELD(rsa_bits), .preset = "8192",
+	  .min = 1024, .max = 16384, .hint = "the largest RSA key pair that is generated, in bits, for example 8192" },
+	{ .section = "token", .key = "dsa_bits", .type = CONFIG_NUMBER, .offset = FIELD(dsa_bits), .preset = "4096",
+	  .min = 1024, .max = 16384, .hint = "the largest DSA and X9.42 parameters that are generated, in bits, for example 4096" },
+	{ .section = "token", .key = "dh_bits", .type = CONFIG_NUMBER, .offset = FIELD(dh_bits), .preset = "3072",
+	  .min = 1024, .max = 16384, .hint = "the largest PKCS #3 Diffie-Hellman parameters that are generated, in bits, for example 3072" },
+
 	{ .section = "token", .key = "wrap_mechanism", .type = CONFIG_WORD, .offset = FIELD(wrap_mechanism_text),
 	  .hint = "the token's number for AES key wrap with padding (RFC 5649), for example 0x80000001" },
 
@@ -101,6 +108,8 @@ const struct config_key node_config_keys[] = {
 
 	{ .section = "limits", .key = "connections", .type = CONFIG_NUMBER, .offset = FIELD(connections), .preset = "1024",
 	  .min = 1, .max = 100000, .hint = "how many connections are served at once, for example 1024" },
+	{ .section = "limits", .key = "frame_memory", .type = CONFIG_NUMBER, .offset = FIELD(frame_memory_mib), .preset = "192",
+	  .min = 16, .max = 2048, .hint = "how many MiB of large messages the node handles at once, for example 192" },
 	{ .section = "limits", .key = "hello", .type = CONFIG_MS, .offset = FIELD(hello_ms), .preset = "5s",
 	  .min = 100, .max = 60000, .low = 500, .hint = "how long a new connection may take to authenticate, for example 5s" },
 	{ .section = "limits", .key = "frame", .type = CONFIG_MS, .offset = FIELD(frame_ms), .preset = "10s",

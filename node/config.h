@@ -59,6 +59,7 @@ struct node_config {
 	char *module, *uri, *init_arguments, *pin_file, *wrap_mechanism_text, *node_generated_text;
 	CK_MECHANISM_TYPE wrap_mechanism; /* 0: found by trying */
 	int64_t sessions, keys;
+	int64_t rsa_bits, dsa_bits, dh_bits; /* the largest sizes that are generated */
 	int64_t answer_limit_ms, generate_limit_ms, restart_after_ms; /* of a call that stays in the token; 0: never */
 	/* [mechanism NUMBER]: a vendor's, and what its parameter is */
 	struct node_mechanism *mechanisms;
@@ -81,6 +82,7 @@ struct node_config {
 	bool listens_http;
 	struct address http_listen;
 	/* [limits] */
+	int64_t frame_memory_mib;
 	int64_t connections, hello_ms, frame_ms, command_ms, catch_up_ms, stop_ms;
 	/* Read by service_user_become, before the process could not read them any more; NULL: it did not */
 	struct secret *cluster_secret, *token_pin;

@@ -16,7 +16,8 @@
 	X(CONNECTIONS_DROPPED, "connections_dropped")                                   \
 	X(CONNECTIONS_REFUSED, "connections_refused") X(CONNECTIONS_BUSY, "connections_busy") \
 	X(CONNECTIONS_GAVE_WAY, "connections_gave_way")                                 \
-	X(ACCEPTS_FAILED, "accepts_failed") X(HEARTBEATS, "heartbeats")
+	X(ACCEPTS_FAILED, "accepts_failed") X(HEARTBEATS, "heartbeats")                \
+	X(GENERATIONS_ABANDONED, "generations_abandoned")
 
 enum counter {
 #define X(name, text) COUNTER_##name,

@@ -9,6 +9,7 @@
 #define MANY 256  /* beyond it, more are not counted */
 #define SORTED_MIN 4096  /* candidates that are sorted for each page rather than walked in order, */
 #define SORTED_SHARE 16  /* or one in so many of all objects */
+#define PAGE_SIZE_MAX (3u << 19) /* bytes of briefs, unless one alone has more; 4096 usual ones fit */
 
 struct find {
 	struct database *reader;
@@ -20,6 +21,7 @@ struct find {
 	uint64_t place;           /* in the order of creation */
 	uint32_t count_max;
 	size_t capacity;          /* of out->list */
+	size_t size;              /* of its briefs, packed */
 	Craton__FindReply *out;
 };
 
@@ -87,7 +89,12 @@ static enum err add(struct find *find, const Craton__Object *object)
 	object_brief(object, &out->list[out->n_list]);
 	if (!out->list[out->n_list])
 		return ERR_NO_MEMORY;
-	out->n_list++;
+	find->size += craton__object_brief__get_packed_size(out->list[out->n_list]);
+	out->more = out->n_list && find->size > PAGE_SIZE_MAX;
+	if (out->more)
+		craton__object_brief__free_unpacked(out->list[out->n_list], NULL);
+	else
+		out->n_list++;
 	return ERR_OK;
 }
 

@@ -6,6 +6,7 @@
 
 #define PROTOCOL 1
 #define UNFOLD_FACTOR 16              /* memory for a byte of a message; a list of boolean attributes takes 8 */
+#define REQUEST_GROWTH_MAX (1u << 20) /* bytes beyond its own size; the lists of a request are short */
 #define UNFOLD_SIZE_MIN (256u << 10)  /* bytes; a small message may always unfold to this */
 
 /* Memory for one message. An empty sub-message is two bytes on the wire and fifty in memory, so a
@@ -33,14 +34,19 @@ static void wipe_and_free(void *user, void *at)
 	free(at);
 }
 
-ProtobufCMessage *unpack(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size)
+static ProtobufCMessage *unpack_within(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size, size_t memory_max)
 {
 	static const uint8_t nothing[1];
 	struct budget budget = {
 		.allocator = { .alloc = budget_take, .free = wipe_and_free, .allocator_data = &budget },
-		.left = UNFOLD_SIZE_MIN + size * UNFOLD_FACTOR,
+		.left = UNFOLD_SIZE_MIN + memory_max,
 	};
 	return protobuf_c_message_unpack(descriptor, &budget.allocator, size, size ? data : nothing);
+}
+
+ProtobufCMessage *unpack(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size)
+{
+	return unpack_within(descriptor, data, size, size * UNFOLD_FACTOR);
 }
 
 static void *plain_take(void *user, size_t size)
@@ -53,7 +59,8 @@ ProtobufCAllocator unpack_wiping = { .alloc = plain_take, .free = wipe_and_free 
 
 Craton__Request *request_unpack(const void *data, size_t size)
 {
-	return (Craton__Request *)unpack(&craton__request__descriptor, data, size);
+	size_t growth = size * (UNFOLD_FACTOR - 1);
+	return (Craton__Request *)unpack_within(&craton__request__descriptor, data, size, size + (growth < REQUEST_GROWTH_MAX ? growth : REQUEST_GROWTH_MAX));
 }
 
 Craton__Reply *reply_unpack(const void *data, size_t size)

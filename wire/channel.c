@@ -251,6 +251,30 @@ enum err channel_await_frame(struct channel *channel, size_t size_max, deadline_
 	return err;
 }
 
+enum err channel_await_header(struct channel *channel, size_t size_max, int64_t rest_ms, size_t *size)
+{
+	deadline_ms deadline = DEADLINE_NEVER;
+	enum err err = ERR_OK;
+	for (int64_t wait_ms = WAIT_FOREVER; err == ERR_OK && !channel->frame_size; wait_ms = 0) {
+		short events = 0;
+		channel->has_waited = false;
+		err = read_header(channel, size_max, wait_ms, &events);
+		if (err != ERR_OK || !events)
+			break;
+		if (deadline == DEADLINE_NEVER && has_begun(channel))
+			deadline = deadline_in(rest_ms);
+		err = socket_wait(channel->fd, events, deadline);
+	}
+	*size = err == ERR_OK ? channel->frame_size - 1 : 0;
+	return err;
+}
+
+void channel_trim(struct channel *channel)
+{
+	buf_finish(&channel->large);
+	buf_finish(&channel->outbox);
+}
+
 bool channel_is_idle(struct channel *channel)
 {
 	if (channel->in_end > channel->in_start || channel->frame_size)

@@ -57,13 +57,17 @@ struct frame {
  * ERR_MALFORMED: the frame's header is invalid. ERR_TOO_BIG: the header announces more than size_max bytes; no memory was allocated for them.
  * Memory grows with the bytes received, not with the announced size. */
 enum err channel_await_frame(struct channel *channel, size_t size_max, deadline_ms idle, int64_t rest_ms, struct frame *frame);
-/* The same for a thread that serves several channels: waits for up to wait_ms (0: not at all). ERR_OK with *events not 0: there is no complete
+/* Waits only for the header, with the same errors, and gives the size of the message. channel_await_frame then receives that. */
+enum err channel_await_header(struct channel *channel, size_t size_max, int64_t rest_ms, size_t *size);
+/* The same as channel_await_frame for a thread that serves several channels: waits for up to wait_ms (0: not at all). ERR_OK with *events not 0: there is no complete
  * frame yet; poll the descriptor for *events, then call again. (Poll only after such a result: TLS reads ahead, and poll() cannot see bytes that
  * were read already.) */
 enum err channel_receive_frame(struct channel *channel, size_t size_max, int64_t wait_ms, struct frame *frame, short *events);
 #define WAIT_FOREVER INT64_MAX
 /* Wipes the received frame. Must be called before the next frame is received. */
 void channel_release_frame(struct channel *channel);
+/* Frees the buffers that large frames have left. Between frames, while no other thread sends. */
+void channel_trim(struct channel *channel);
 
 /* Connecting and sending without waiting, for a thread that serves several channels. channel_dial begins to connect, and channel_dial_on continues.
  * Each call does what is possible now. ERR_OK with *events not 0: poll the descriptor for *events, then call again; *events 0: done. (Poll only

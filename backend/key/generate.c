@@ -104,7 +104,9 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	add_parts(&public_half, public_object);
 	plan_new_key(&private_half, &plan, private_object);
 	physical_from(&private_half, private_object, CKA_VALUE_BITS);
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG }, &session);
+	struct attribute_list wanted = object_list(public_object);
+	enum token_hold hold = attribute_list_get(&wanted, CKA_EC_PARAMS) ? TOKEN_HOLD_CURVE_PAIR : TOKEN_HOLD_GENERATION;
+	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG, .hold = hold }, &session);
 	if (rv != CKR_OK)
 		return rv;
 	rv = p11->C_GenerateKeyPair(session, &own, public_half.list, public_half.count,
@@ -158,7 +160,7 @@ CK_RV generate_parameters(struct domain *domain, CK_MECHANISM *mechanism, Craton
 	CK_FUNCTION_LIST *p11 = token_functions(token);
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE parameters = 0;
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG }, &session);
+	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG, .hold = TOKEN_HOLD_GENERATION }, &session);
 	if (rv != CKR_OK)
 		return rv;
 	rv = make_parameters(token_module(token), session, mechanism, object, true, &parameters);

@@ -9,6 +9,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#define USUAL_KEY_SIZE (32u << 10) /* bytes, packed; RSA-16384 has less than half */
+#define EXCESS_MAX (32u << 20)     /* bytes by which all keys together may be larger */
+
 struct key_cache {
 	struct domain *domain;
 	size_t capacity;
@@ -79,9 +82,9 @@ static void drop_borrower_locked(struct key_cache *cache, struct entry *entry)
 static void evict_locked(struct key_cache *cache, size_t count_max)
 {
 	struct entry *entry = cache->table.oldest;
-	while (entry && cache->table.count > count_max) {
+	while (entry && (cache->table.count > count_max || cache->table.excess > EXCESS_MAX)) {
 		struct entry *newer = entry->newer;
-		if (entry->borrowers == 0) {
+		if (entry->borrowers == 0 && (cache->table.count > count_max || entry->excess)) {
 			remove_locked(cache, entry);
 			cache->counts.evictions++;
 		}
@@ -260,6 +263,8 @@ static struct entry *entry_create(Craton__Object *object, const struct id *id)
 	struct entry *entry = calloc(1, sizeof *entry);
 	if (!entry)
 		return NULL;
+	size_t size = craton__object__get_packed_size(object);
+	entry->excess = size > USUAL_KEY_SIZE ? size - USUAL_KEY_SIZE : 0;
 	entry->key.object = object;
 	entry->id = *id;
 	entry->slot = object->slot;

@@ -62,6 +62,7 @@ void key_table_insert(struct key_table *table, struct entry *entry)
 	*bucket = entry;
 	entry->in_table = true;
 	table->count++;
+	table->excess += entry->excess;
 	use_link(table, entry);
 }
 
@@ -82,4 +83,5 @@ void key_table_remove(struct key_table *table, struct entry *entry)
 	use_unlink(table, entry);
 	entry->in_table = false;
 	table->count--;
+	table->excess -= entry->excess;
 }

@@ -17,6 +17,7 @@ struct entry {
 	CK_RV rv;              /* why, if it failed */
 	bool in_table;
 	size_t borrowers;
+	size_t excess;         /* bytes by which its object is larger than any usual key */
 	struct entry *next;    /* in its bucket, or in the list of removed entries */
 	struct entry *newer, *older; /* by last use, of those in the table */
 };
@@ -27,6 +28,7 @@ struct key_table {
 	size_t bucket_mask;
 	struct entry *newest, *oldest;
 	size_t count;
+	size_t excess;         /* of all entries */
 };
 
 bool key_table_init(struct key_table *table, size_t capacity); /* false without memory */

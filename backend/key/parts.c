@@ -39,8 +39,8 @@ static CK_RV keep_parts(struct parts *parts, struct token *token, Craton__CryptK
 	return CKR_OK;
 }
 
-CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
-                  const struct loaded_key *key)
+static CK_RV begin_parts(struct parts *parts, struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
+                         const struct loaded_key *key, enum token_hold hold)
 {
 	init_function init = init_of(token_functions(token), kind);
 	CK_SESSION_HANDLE session;
@@ -48,7 +48,7 @@ CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind ki
 		return CKR_FUNCTION_NOT_SUPPORTED;
 	if (token_sessions(token, 2) == 1)
 		return keep_parts(parts, token, kind, mechanism, key);
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation }, &session);
+	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation, .hold = hold }, &session);
 	if (rv != CKR_OK)
 		return rv;
 	rv = init(session, mechanism, key->handle);
@@ -56,6 +56,20 @@ CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind ki
 		*parts = (struct parts){ .token = token, .ticket = token_lay_aside(token, session), .kind = kind };
 	else
 		token_return(token, session, rv);
+	return rv;
+}
+
+CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
+                  const struct loaded_key *key)
+{
+	return begin_parts(parts, token, kind, mechanism, key, TOKEN_HOLD_PARTS);
+}
+
+CK_RV parts_try(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism, const struct loaded_key *key)
+{
+	struct parts parts = { .token = NULL };
+	CK_RV rv = begin_parts(&parts, token, kind, mechanism, key, TOKEN_HOLD_NONE);
+	parts_end(&parts, CKR_OPERATION_ACTIVE);
 	return rv;
 }
 

@@ -24,3 +24,5 @@ CK_RV parts_final(struct parts *parts, const struct bytes *signature, struct buf
 /* Gives the session back; `rv` is what the last call gave, CKR_OPERATION_ACTIVE for an operation that is given up. Nothing for one
  * that is not open. */
 void parts_end(struct parts *parts, CK_RV rv);
+/* Begins an operation and ends it at once. Unlike parts_begin, it needs no share of the sessions (backend/token/share.h). */
+CK_RV parts_try(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism, const struct loaded_key *key);

@@ -51,8 +51,17 @@ enum token_work {
 	TOKEN_WORK_LONG,   /* making key pairs or parameters; starting the module */
 	TOKEN_WORK_COUNT,
 };
+/* Why a client keeps a session for long. Such sessions have a share of the pool (share.h). */
+enum token_hold {
+	TOKEN_HOLD_NONE,
+	TOKEN_HOLD_PARTS,      /* a multi-part operation */
+	TOKEN_HOLD_GENERATION, /* of a key pair or parameters, at a cost that the client chooses */
+	TOKEN_HOLD_CURVE_PAIR, /* of a key pair on a curve */
+	TOKEN_HOLD_COUNT,
+};
 struct token_need {
 	enum token_work work;
+	enum token_hold hold; /* CKR_SESSION_COUNT if the share is used up, unless a generation can wait for the end of another */
 	uint64_t generation; /* of a key's handle; 0: of none */
 	bool is_fresh;       /* a session opened for this */
 	bool is_spare;       /* only if another session is left for the next borrower and no long call is at work, else CKR_SESSION_COUNT at once */
@@ -90,7 +99,7 @@ struct token_call {
 };
 /* Of those that are there longer than limits_ms[work], the one that is furthest beyond; false if none is. Others may have to wait for a long
  * one's end: the time in which that was last seen within its own limit is not counted, up to two limits of theirs. For one watch, to be asked
- * again and again. */
+ * again and again. A client's generation does not count while the token is open and has a session for other calls: these show whether it hangs. */
 bool token_overdue(struct token *token, const int64_t limits_ms[TOKEN_WORK_COUNT], struct token_call *out);
 /* This thread's; false if it is not in the token. */
 bool token_call_of(struct token *token, pthread_t thread, struct token_call *out);

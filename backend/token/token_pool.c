@@ -2,10 +2,23 @@
 #include "backend/token/token_private.h"
 #include <assert.h>
 
+#define SESSIONS_TRIED 32 /* opened before one is held for long: its share depends on how many the token gives */
+
 void lease_enter_locked(struct lease *lease, enum token_work work)
 {
+	struct token_borrower *borrower = share_get_borrower();
+	if (lease->state != LEASE_ASIDE)
+		lease->hold = TOKEN_HOLD_NONE;
 	lease->state = LEASE_OUT;
-	lease->stay = (struct stay){ .since_us = clock_us(), .work = work, .thread = pthread_self() };
+	lease->stay = (struct stay){ .since_us = clock_us(), .work = work, .thread = pthread_self(), .borrower = borrower,
+	                             .client = borrower ? borrower->client : 0 };
+}
+
+static void announce_free_locked(struct token *token)
+{
+	share_wake_next_locked(token);
+	if (token->is_single)
+		pthread_cond_signal(&token->returned);
 }
 
 static void count_stay_locked(struct token *token, const struct lease *lease)
@@ -24,6 +37,7 @@ void token_shut(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
 	atomic_store(&token->is_shut, true);
+	share_wake_all_locked(token);
 	pthread_cond_broadcast(&token->returned);
 	pthread_cond_broadcast(&token->keeper_left);
 	pthread_mutex_unlock(&token->lock);
@@ -86,19 +100,26 @@ struct taken {
 	bool is_usable;            /* else it is to be closed, and another opened */
 };
 
-static CK_RV lease_take_locked(struct token *token, const struct token_need *need, bool tries_absent, struct taken *out)
+static CK_RV await_lease_locked(struct token *token, const struct token_need *need, bool tries_absent, struct waiter *waiter, struct lease **out)
 {
-	struct lease *lease;
-	CK_RV rv;
 	for (;;) {
-		if ((rv = may_enter_locked(token, need->generation)) != CKR_OK)
+		CK_RV rv = may_enter_locked(token, need->generation);
+		if (rv != CKR_OK)
 			return rv;
-		if (need->is_spare && !has_spare_locked(token))
+		enum share_turn turn = share_judge_locked(token, waiter);
+		if (turn == SHARE_CANCELLED)
+			return CKR_FUNCTION_CANCELED;
+		if (turn == SHARE_FULL || (need->is_spare && (turn != SHARE_TAKE || !has_spare_locked(token))))
 			return CKR_SESSION_COUNT;
-		if ((lease = lease_choose_locked(token, need->is_fresh, tries_absent)))
-			break;
-		pthread_cond_wait(&token->returned, &token->lock);
+		*out = turn == SHARE_TAKE ? lease_choose_locked(token, need->is_fresh, tries_absent) : NULL;
+		if (*out)
+			return CKR_OK;
+		share_wait_locked(token, waiter, turn);
 	}
+}
+
+static CK_RV lease_take_locked(struct token *token, const struct token_need *need, struct lease *lease, struct taken *out)
+{
 	bool has_session = lease->state == LEASE_IDLE || lease->state == LEASE_READY;
 	bool is_usable = lease->state == LEASE_IDLE && (!need->is_fresh || token->is_single);
 	if (!is_usable && token->is_single)
@@ -107,7 +128,22 @@ static CK_RV lease_take_locked(struct token *token, const struct token_need *nee
 	if (!is_usable)
 		lease->session = CK_INVALID_HANDLE; /* once it is closed the token may give its number to another */
 	lease_enter_locked(lease, need->work);
+	lease->hold = need->hold;
+	token->last_client = lease->stay.client;
 	return CKR_OK;
+}
+
+static CK_RV take_lease(struct token *token, const struct token_need *need, bool tries_absent, struct taken *out)
+{
+	struct waiter waiter = share_make_waiter(need->hold);
+	struct lease *lease = NULL;
+	pthread_mutex_lock(&token->lock);
+	CK_RV rv = await_lease_locked(token, need, tries_absent, &waiter, &lease);
+	if (rv == CKR_OK)
+		rv = lease_take_locked(token, need, lease, out);
+	share_leave_locked(token, &waiter);
+	pthread_mutex_unlock(&token->lock);
+	return rv;
 }
 
 /* The place stays empty if the token has no more sessions, until it is found to have one again: the borrower waits for
@@ -126,7 +162,7 @@ static bool lease_lost(struct token *token, struct lease *lease, CK_RV rv)
 		if (!wait)
 			lease->state = LEASE_CLOSED;
 	}
-	pthread_cond_signal(&token->returned);
+	announce_free_locked(token);
 	pthread_cond_broadcast(&token->left);
 	pthread_mutex_unlock(&token->lock);
 	return wait;
@@ -145,11 +181,11 @@ static CK_RV open_session(struct token *token, struct lease *lease, CK_SESSION_H
 
 CK_RV token_borrow_for(struct token *token, const struct token_need *need, CK_SESSION_HANDLE *session)
 {
+	if (need->hold != TOKEN_HOLD_NONE && share_get_borrower())
+		token_sessions(token, SESSIONS_TRIED);
 	for (bool is_first = true;; is_first = false) {
 		struct taken taken = { .session = CK_INVALID_HANDLE };
-		pthread_mutex_lock(&token->lock);
-		CK_RV rv = lease_take_locked(token, need, is_first, &taken);
-		pthread_mutex_unlock(&token->lock);
+		CK_RV rv = take_lease(token, need, is_first, &taken);
 		*session = taken.session;
 		if (rv != CKR_OK || taken.is_usable)
 			return rv;
@@ -253,7 +289,7 @@ void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv)
 	assert(lease);
 	bool keep = leaves_session_clean(rv) && !token_is_shut(token);
 	lease_leave_locked(token, lease, keep ? LEASE_IDLE : give_back_locked(token, lease, rv));
-	pthread_cond_signal(&token->returned);
+	announce_free_locked(token);
 	pthread_mutex_unlock(&token->lock);
 }
 
@@ -275,7 +311,7 @@ static uint64_t lay_aside(struct token *token, CK_SESSION_HANDLE session, enum l
 	uint64_t ticket = lease->ticket = ++token->last_ticket;
 	lease_leave_locked(token, lease, state);
 	if (state == LEASE_READY)
-		pthread_cond_signal(&token->returned);
+		announce_free_locked(token);
 	pthread_mutex_unlock(&token->lock);
 	return ticket;
 }
@@ -359,7 +395,10 @@ void token_keeper_leave(struct token *token)
 		token->leases[0].nested--;
 	} else {
 		lease_leave_locked(token, token->is_single ? &token->leases[0] : &token->keeper, LEASE_IDLE);
-		pthread_cond_signal(token->is_single ? &token->returned : &token->keeper_left);
+		if (token->is_single)
+			announce_free_locked(token);
+		else
+			pthread_cond_signal(&token->keeper_left);
 	}
 	pthread_mutex_unlock(&token->lock);
 }

@@ -1,6 +1,7 @@
 /* What token.c (opening) and token_pool.c (sessions) share. Inside backend/ only. */
 #pragma once
 #include "backend/token/module.h"
+#include "backend/token/share.h"
 #include <pthread.h>
 #include <stdatomic.h>
 
@@ -18,6 +19,8 @@ struct stay {
 	int64_t since_us;
 	enum token_work work;
 	pthread_t thread;
+	struct token_borrower *borrower; /* the thread's; NULL: it works for the node */
+	uint64_t client;                 /* the borrower's, or 0; stays valid while the session is laid aside */
 };
 
 /* A place in the pool. */
@@ -26,7 +29,17 @@ struct lease {
 	CK_SESSION_HANDLE session;
 	uint64_t ticket;      /* of LEASE_ASIDE and LEASE_READY; never another's */
 	struct stay stay;     /* of LEASE_OUT */
+	enum token_hold hold; /* of LEASE_OUT and LEASE_ASIDE */
 	unsigned nested;      /* single token: how often its thread has entered the keeper besides */
+};
+
+/* A thread that wants a session of the pool. */
+struct waiter {
+	uint64_t client;
+	enum token_hold hold;
+	pthread_cond_t woken;
+	bool is_listed;
+	struct waiter *next;
 };
 
 struct token {
@@ -37,7 +50,7 @@ struct token {
 	_Atomic uint64_t generation;
 	_Atomic bool is_shut;
 	pthread_mutex_t lock; /* guards all below, module.info and module.traits */
-	pthread_cond_t returned;    /* a session of the pool */
+	pthread_cond_t returned;    /* a single token's session, for the keeper */
 	pthread_cond_t keeper_left;
 	pthread_cond_t left;        /* by one of those who were at work in it when it was shut */
 	struct lease keeper;  /* holds the login (a token forgets it with its last session) and owns the loaded keys */
@@ -47,6 +60,8 @@ struct token {
 	/* The token has one session, or shows session objects only to the session that made them. So there is one lease, and its session is the
 	 * keeper's: it is never closed, and keeps the state LEASE_READY if the token does not end an operation on it, until the token is restarted. */
 	bool is_single;
+	struct waiter *waiters; /* the oldest first */
+	uint64_t last_client;   /* that got a session */
 	uint64_t last_ticket;
 	uint64_t busy_us;     /* of all stays that have ended */
 	int64_t long_work_ms; /* when a long call was last seen at work (token_overdue) */
@@ -54,6 +69,24 @@ struct token {
 
 /* Its thread is in the token from here on. */
 void lease_enter_locked(struct lease *lease, enum token_work work);
+
+/* share.c. A borrower makes a waiter, judges and waits in turns, and leaves the queue in any case. */
+enum share_turn {
+	SHARE_TAKE,      /* a session, if one is free */
+	SHARE_YIELD,     /* to a client that has fewer */
+	SHARE_WAIT,      /* for a generation to end */
+	SHARE_FULL,
+	SHARE_CANCELLED,
+};
+struct token_borrower *share_get_borrower(void); /* of the calling thread, or NULL */
+struct waiter share_make_waiter(enum token_hold hold);
+enum share_turn share_judge_locked(struct token *token, const struct waiter *waiter);
+void share_wait_locked(struct token *token, struct waiter *waiter, enum share_turn turn);
+void share_leave_locked(struct token *token, struct waiter *waiter);
+void share_wake_next_locked(struct token *token); /* after a session has become free */
+void share_wake_all_locked(struct token *token);
+/* Whether this call may exceed its limit without the token counting as hanging. */
+bool share_may_overrun_locked(const struct token *token, const struct lease *lease);
 
 /* The thread that sees to the token, and calls it without a borrowed session; there is one. */
 void token_service_begin(struct token *token, enum token_work work);

@@ -38,7 +38,7 @@ bool token_overdue(struct token *token, const int64_t limits_ms[TOKEN_WORK_COUNT
 		const struct lease *lease = lease_at_locked(token, i);
 		int64_t age_ms = lease->state == LEASE_OUT ? age_locked(token, &lease->stay, limits_ms[lease->stay.work], now_ms) : 0;
 		int64_t beyond_ms = age_ms - limits_ms[lease->stay.work];
-		if (lease->state != LEASE_OUT || beyond_ms <= worst_ms)
+		if (lease->state != LEASE_OUT || beyond_ms <= worst_ms || share_may_overrun_locked(token, lease))
 			continue;
 		worst_ms = beyond_ms;
 		*out = (struct token_call){ lease->stay.work, age_ms };

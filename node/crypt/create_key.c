@@ -1,7 +1,18 @@
 /* New keys and domain parameters: C_GenerateKey, C_GenerateKeyPair, C_DeriveKey. */
+#include "backend/token/share.h"
 #include "node/crypt/crypt.h"
 #include "node/object/creation.h"
 #include <stdlib.h>
+
+/* The client of an abandoned generation has had its reply, so the result must not be stored. */
+static CK_RV check_generated(struct context *context, CK_RV rv)
+{
+	if (token_is_generation_abandoned(context->node->token))
+		return CKR_FUNCTION_CANCELED;
+	if (rv == CKR_SESSION_COUNT)
+		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "the token has no session left for a generation");
+	return context_check_rv(context, rv);
+}
 
 /* ---- C_GenerateKey */
 
@@ -9,7 +20,7 @@ static CK_RV generate(struct context *context, CK_MECHANISM *mechanism, Craton__
 {
 	struct domain *domain = context->node->domain;
 	if (rules_makes_parameters(mechanism->mechanism))
-		return context_check_rv(context, generate_parameters(domain, mechanism, object));
+		return check_generated(context, generate_parameters(domain, mechanism, object));
 	return context_check_sealed(context, generate_key(domain, mechanism, object));
 }
 
@@ -74,9 +85,11 @@ static CK_RV generate_halves(struct creation *creation, const CK_MECHANISM *mech
 	struct context *context = creation->context;
 	const struct attribute_list *wanted = &creation->templates[0];
 	CK_RV rv = mechanism_check_size(context, mechanism->mechanism, wanted, CKA_MODULUS_BITS);
+	if (rv == CKR_OK)
+		rv = mechanism_check_pair(wanted, &creation->templates[1]);
 	if (rv != CKR_OK)
 		return rv;
-	rv = context_check_rv(context, generate_key_pair(context->node->domain, mechanism, creation->objects[0], creation->objects[1]));
+	rv = check_generated(context, generate_key_pair(context->node->domain, mechanism, creation->objects[0], creation->objects[1]));
 	return mechanism_rv_of_size(context, mechanism->mechanism, wanted, CKA_MODULUS_BITS, rv_of_curve(wanted, rv));
 }
 

@@ -235,14 +235,12 @@ static CK_RV try(struct context *context)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
 	struct loaded_key *key = NULL;
-	struct parts parts = { .token = NULL };
 	struct buf nothing;
 	CK_MECHANISM *mechanism = NULL;
 	buf_init(&nothing, 0);
 	CK_RV rv = take(context, &mechanism, &key);
 	if (rv == CKR_OK) {
-		rv = parts_begin(&parts, context->node->token, crypt->kind, mechanism, key);
-		parts_end(&parts, CKR_OPERATION_ACTIVE);
+		rv = parts_try(context->node->token, crypt->kind, mechanism, key);
 		rv = keys_used(context, &key, 1, rv_of_trial(crypt, rv));
 	}
 	key_cache_return(context->node->key_cache, key);
@@ -290,6 +288,9 @@ CK_RV answer_random(struct context *context)
 	uint32_t size = context->request->random->size;
 	if (size > RANDOM_SIZE_MAX)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "a request may ask for at most %u random bytes", RANDOM_SIZE_MAX);
+	CK_RV rv = context_claim_memory(context, size);
+	if (rv != CKR_OK)
+		return rv;
 	Craton__RandomReply *body = malloc(sizeof *body);
 	uint8_t *bytes = malloc(size ? size : 1);
 	if (!body || !bytes) {

@@ -9,9 +9,12 @@ CK_RV mechanism_offered(struct context *context, const Craton__Mechanism *wire, 
 /* The native form, free(). `keys`: handles for wire->keys, in its order; NULL if it names none. Of any mechanism, offered or not. */
 CK_RV mechanism_take(struct context *context, const Craton__Mechanism *wire, const CK_OBJECT_HANDLE *keys,
                      CK_MECHANISM **out);
-/* May the token make numbers of so many bits? CKR_ATTRIBUTE_VALUE_INVALID where it might try for hours: beyond its list and what anyone needs. */
+/* May the token make numbers of so many bits? CKR_ATTRIBUTE_VALUE_INVALID where it might try for hours: beyond its list and what anyone needs,
+ * or beyond [token] rsa_bits, dsa_bits or dh_bits. */
 CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type, const struct attribute_list *wanted,
                            CK_ATTRIBUTE_TYPE bits);
+/* The same for the other numbers in the templates of a key pair that decide how long the token works. */
+CK_RV mechanism_check_pair(const struct attribute_list *public_wanted, const struct attribute_list *private_wanted);
 /* What it then answered, after context_check_rv: a size that is not on its list may be refused in a word that says nothing (SoftHSM: CKR_GENERAL_ERROR). */
 CK_RV mechanism_rv_of_size(struct context *context, CK_MECHANISM_TYPE type, const struct attribute_list *wanted,
                            CK_ATTRIBUTE_TYPE bits, CK_RV rv);

@@ -37,6 +37,25 @@ static uint64_t bits_max(CK_MECHANISM_TYPE type)
 	}
 }
 
+/* The operator's limit for a generation whose time grows steeply with its size; 0 for other mechanisms. X9.42 parameters are made like those of DSA,
+ * PKCS #3 needs a safe prime. */
+static uint64_t find_bits_allowed(const struct node_config *config, CK_MECHANISM_TYPE type)
+{
+	switch (type) {
+	case CKM_DSA_PARAMETER_GEN: case CKM_X9_42_DH_PARAMETER_GEN: return (uint64_t)config->dsa_bits;
+	case CKM_DH_PKCS_PARAMETER_GEN: return (uint64_t)config->dh_bits;
+	case CKM_RSA_PKCS_KEY_PAIR_GEN: case CKM_RSA_X9_31_KEY_PAIR_GEN: return (uint64_t)config->rsa_bits;
+	default: return 0;
+	}
+}
+
+static void limit_listed_size(const struct node_config *config, Craton__MechanismInfo *info)
+{
+	uint64_t allowed = find_bits_allowed(config, info->type);
+	if (allowed && (!info->key_size_max || info->key_size_max > allowed))
+		info->key_size_max = allowed;
+}
+
 /* True if no size is said, or the token names none. */
 static bool is_listed_size(const Craton__MechanismInfo *info, const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE bits)
 {
@@ -50,8 +69,31 @@ CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type, cons
 {
 	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities, type);
 	uint64_t size = attribute_list_ulong(wanted, bits, 0);
+	uint64_t allowed = find_bits_allowed(context->node->config, type);
+	if (allowed && (size > allowed || attribute_list_ulong(wanted, CKA_SUB_PRIME_BITS, 0) > size) && attribute_list_get(wanted, bits))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
 	bool may_work = is_listed_size(info, wanted, bits) || (size >= BITS_MIN && size <= bits_max(type));
 	return may_work ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
+}
+
+#define EXPONENT_SIZE_MAX 32 /* bytes; FIPS 186-4, B.3.1: e < 2^256 */
+
+/* No prime fits an even exponent, and a token may search for ever. */
+static bool is_usable_exponent(const ProtobufCBinaryData *exponent)
+{
+	size_t zeros = 0;
+	while (zeros < exponent->len && !exponent->data[zeros])
+		zeros++;
+	return exponent->len - zeros <= EXPONENT_SIZE_MAX && (!exponent->len || (exponent->data[exponent->len - 1] & 1u));
+}
+
+CK_RV mechanism_check_pair(const struct attribute_list *public_wanted, const struct attribute_list *private_wanted)
+{
+	const Craton__Attribute *exponent = attribute_list_get(public_wanted, CKA_PUBLIC_EXPONENT);
+	const Craton__Attribute *prime = attribute_list_get(public_wanted, CKA_PRIME);
+	if (exponent && !is_usable_exponent(&exponent->value))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return prime && attribute_list_ulong(private_wanted, CKA_VALUE_BITS, 0) > 8 * prime->value.len ? CKR_ATTRIBUTE_VALUE_INVALID : CKR_OK;
 }
 
 CK_RV mechanism_rv_of_size(struct context *context, CK_MECHANISM_TYPE type, const struct attribute_list *wanted,
@@ -84,6 +126,8 @@ CK_RV answer_mechanism_list(struct context *context)
 	context->reply->body_case = CRATON__REPLY__BODY_MECHANISM_LIST;
 	context->reply->mechanism_list = body;
 	Craton__MechanismInfo *offered = proofs_list_offered(context->node, &count);
+	for (size_t i = 0; offered && i < count; i++)
+		limit_listed_size(context->node->config, &offered[i]);
 	CK_RV rv = fill_list(body, offered, count);
 	free(offered);
 	return rv;

@@ -3,6 +3,7 @@
 #include "node/object/object.h"
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define PIECE_SIZE_MAX (1u << 20)           /* bytes of a result in one answer */
 #define RESULT_SIZE_MAX ((size_t)1 << 31)   /* bytes that a token may hold back until the end */
@@ -18,6 +19,7 @@ struct multipart {
 	struct loaded_key *key;
 	CK_MECHANISM *mechanism;
 	struct id id;             /* the key's */
+	const char *client;       /* the name in its connection's struct client */
 	bool is_stored;           /* the directory knows the key */
 	CK_RV rv;                 /* the last call's: how the session is given back */
 	bool is_done;             /* the token has given all of it */
@@ -122,14 +124,24 @@ static bool has_room_locked(struct multiparts *multiparts)
 	return multiparts->count < multiparts->count_max && (open == 1 || open >= 2 * (multiparts->count + 1));
 }
 
+/* One client may fill all places, so half as many again are kept for clients that have none. */
+static bool has_reserve_locked(const struct multiparts *multiparts, const char *client)
+{
+	for (const struct multipart *m = multiparts->list; m; m = m->next)
+		if (strcmp(m->client, client) == 0)
+			return false;
+	return multiparts->list && multiparts->count < multiparts->count_max + multiparts->count_max / 2;
+}
+
 /* A place for one more. The one that was ended for it belongs to its connection still: only what it held is taken, and off the list
  * and marked as ended nobody else touches that. */
-static bool take_place(struct multiparts *multiparts)
+static bool take_place(struct multiparts *multiparts, const char *client)
 {
 	struct multipart ended = { .state = MULTIPART_ENDED };
 	pthread_mutex_lock(&multiparts->lock);
 	bool has_room = has_room_locked(multiparts);
 	struct multipart *silent = has_room ? NULL : find_silent_locked(multiparts);
+	has_room = has_room || (!silent && has_reserve_locked(multiparts, client));
 	if (silent) {
 		remove_locked(silent);
 		silent->state = MULTIPART_ENDED;
@@ -170,16 +182,22 @@ static struct multipart *multipart_create(struct loaded_key *key, CK_MECHANISM *
 	return multipart;
 }
 
+static CK_RV refuse_as_busy(struct context *context)
+{
+	return context_fail(context, CRATON__FAULT__FAULT_BUSY, "too many multi-part operations are open on this node; raise [token] sessions");
+}
+
 static CK_RV open_parts(struct context *context, struct multipart *multipart)
 {
 	struct multiparts *multiparts = context->node->multiparts;
-	if (!take_place(multiparts))
-		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "too many multi-part operations are open on this node; raise [token] sessions");
+	multipart->client = context->client->name;
+	if (!take_place(multiparts, multipart->client))
+		return refuse_as_busy(context);
 	CK_RV rv = parts_begin(&multipart->parts, context->node->token, context->request->crypt->kind, multipart->mechanism,
 	                       multipart->key);
 	if (rv != CKR_OK) {
 		leave_place(multiparts);
-		return keys_used(context, &multipart->key, 1, rv);
+		return rv == CKR_SESSION_COUNT ? refuse_as_busy(context) : keys_used(context, &multipart->key, 1, rv);
 	}
 	pthread_mutex_lock(&multiparts->lock);
 	add_locked(multiparts, multipart);

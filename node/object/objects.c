@@ -132,6 +132,9 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
 			return rv;
 		if ((total += answer->value.len) > FRAME_SIZE_MAX)
 			return CKR_DEVICE_MEMORY;
+		rv = context_claim_memory(context, total);
+		if (rv != CKR_OK)
+			return rv;
 	}
 	return CKR_OK;
 }

@@ -1,6 +1,7 @@
 #include "node/request/context.h"
 #include "backend/token/answer.h"
 #include "node/health/health.h"
+#include "node/request/budget.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,6 +85,13 @@ CK_RV context_check_sealed(struct context *context, CK_RV rv)
 	if (rv == CKR_FUNCTION_NOT_SUPPORTED)
 		return context_fail(context, CRATON__FAULT__FAULT_UNABLE, "the node's token does not import plaintext keys or data");
 	return context_check_rv(context, rv);
+}
+
+CK_RV context_claim_memory(struct context *context, size_t size)
+{
+	if (budget_extend(context->client->claim, size))
+		return CKR_OK;
+	return context_fail(context, CRATON__FAULT__FAULT_BUSY, "the node's memory for large messages is in use; raise [limits] frame_memory");
 }
 
 bool context_has_role(const struct context *context, Craton__Role role)

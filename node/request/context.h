@@ -31,6 +31,7 @@ struct client {
 	bool has_ticket;
 	struct multipart *multipart; /* the operation in parts that is open on this connection; NULL: none */
 	struct preinit_last last_signature;
+	struct budget_claim *claim;  /* the connection's part of the memory for messages; NULL: no limit */
 };
 
 struct context {
@@ -62,6 +63,8 @@ CK_RV context_check_rv(struct context *context, CK_RV rv);
 CK_RV context_check_opened(struct context *context, CK_RV rv);
 /* The same of making and sealing a key or a value: only that this token takes no values (CKR_FUNCTION_NOT_SUPPORTED) becomes FAULT_UNABLE. */
 CK_RV context_check_sealed(struct context *context, CK_RV rv);
+/* Before so many bytes of an object or a reply are kept in memory. FAULT_BUSY if the budget has no room (budget.h). */
+CK_RV context_claim_memory(struct context *context, size_t size);
 bool context_has_role(const struct context *context, Craton__Role role);
 
 /* Handler of one kind of request: sets the body of the reply, or returns a CK_RV, or sets a fault. */

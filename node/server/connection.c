@@ -1,4 +1,5 @@
 #include "node/server/connection.h"
+#include "base/digest.h"
 #include "base/log.h"
 #include "node/admin/diagnosis.h"
 #include "node/admin/founding.h"
@@ -8,6 +9,7 @@
 #include "node/request/seldom.h"
 #include "node/server/dispatch.h"
 #include "node/server/server.h"
+#include "store/members.h"
 #include "store/refounding.h"
 #include "wire/socket.h"
 #include <fcntl.h>
@@ -21,7 +23,6 @@
 #define PROTOCOL 1
 #define HEARTBEAT_FIRST_MS 200
 #define HEARTBEAT_MS 2000
-#define HEARTBEAT_SEND_MS 200 /* a client whose buffer is full of unread heartbeats is not waiting for one */
 
 struct connection *connection_create(struct server *server, struct node *node, struct tls *tls, int fd)
 {
@@ -45,14 +46,22 @@ void connection_destroy(struct connection *connection)
 	free(connection);
 }
 
+static void interrupt_locked(struct connection *connection)
+{
+	channel_interrupt(connection->channel);
+	token_cancel_borrower(connection->node->token, &connection->borrower);
+	budget_cancel(&connection->claim);
+}
+
 void connection_end(struct connection *connection, bool now)
 {
 	pthread_mutex_lock(&connection->lock);
 	connection->is_closing = true;
+	budget_cancel(&connection->claim);
 	if (connection->handshake_fd >= 0)
 		shutdown(connection->handshake_fd, SHUT_RDWR);
 	else if (connection->channel && (now || !connection->is_busy))
-		channel_interrupt(connection->channel);
+		interrupt_locked(connection);
 	pthread_mutex_unlock(&connection->lock);
 }
 
@@ -68,25 +77,74 @@ static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 	return call.age_ms <= (call.work == TOKEN_WORK_LONG ? node->config->generate_limit_ms : node->config->answer_limit_ms);
 }
 
+/* A reply that no handler made. */
+static Craton__Reply make_bare_reply(struct node *node)
+{
+	Craton__Reply reply = CRATON__REPLY__INIT;
+	reply.index = consensus_applied(node->consensus);
+	reply.duty = (Craton__Duty)atomic_load(&node->settings.duty);
+	reply.members = directory_members_version(node->directory);
+	return reply;
+}
+
+/* The reply is a result, not a fault: after a fault or silence, every library sends the request to the next member. The connection's thread is still
+ * in the token, so the connection cannot serve another request. */
+static void abandon_generation_locked(struct connection *connection)
+{
+	struct node *node = connection->node;
+	Craton__Reply reply = make_bare_reply(node);
+	reply.rv = CKR_FUNCTION_FAILED;
+	count_one(&node->counters, COUNTER_GENERATIONS_ABANDONED);
+	call_answer(connection->channel, &reply, deadline_in(0));
+	connection->is_closing = true;
+	connection->beat_ms = INT64_MAX;
+	interrupt_locked(connection);
+	log_warn("node", "generation abandoned client=%s origin=%s generate_limit_ms=%lld", connection->client->name, connection->client->origin,
+	         (long long)node->config->generate_limit_ms);
+}
+
+/* The watchdog serves all connections, so it waits for none: a client whose buffer is full is not waiting for a heartbeat. */
+static void send_heartbeat_locked(struct connection *connection)
+{
+	if (channel_send(connection->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(0)) != ERR_OK)
+		interrupt_locked(connection);
+	count_one(&connection->node->counters, COUNTER_HEARTBEATS);
+}
+
+static void watch_call_locked(struct connection *connection, int64_t now_ms)
+{
+	const struct node *node = connection->node;
+	int64_t left_ms;
+	connection->beat_ms = now_ms + HEARTBEAT_MS;
+	switch (token_watch_generation(node->token, &connection->borrower, node->config->generate_limit_ms, &left_ms)) {
+	case GENERATION_ABANDONED:
+		abandon_generation_locked(connection);
+		break;
+	case GENERATION_ACTIVE:
+		connection->at_work_ms = now_ms;
+		connection->beat_ms = now_ms + (left_ms < HEARTBEAT_MS ? left_ms : HEARTBEAT_MS);
+		send_heartbeat_locked(connection);
+		break;
+	case GENERATION_NONE:
+		if (is_at_work_locked(connection, now_ms))
+			send_heartbeat_locked(connection);
+		break;
+	}
+}
+
 /* The lock is held while the heartbeat goes out, so that none follows the reply; it goes out at once or not at all. */
 int64_t connection_heartbeat(struct connection *connection, int64_t now_ms)
 {
 	pthread_mutex_lock(&connection->lock);
-	if (connection->is_busy && connection->beat_ms <= now_ms) {
-		connection->beat_ms = now_ms + HEARTBEAT_MS;
-		if (is_at_work_locked(connection, now_ms)) {
-			if (channel_send(connection->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(HEARTBEAT_SEND_MS)) != ERR_OK)
-				channel_interrupt(connection->channel);
-			count_one(&connection->node->counters, COUNTER_HEARTBEATS);
-		}
-	}
+	if (connection->is_busy && connection->beat_ms <= now_ms)
+		watch_call_locked(connection, now_ms);
 	int64_t due_ms = connection->is_busy ? connection->beat_ms : INT64_MAX;
 	pthread_mutex_unlock(&connection->lock);
 	return due_ms;
 }
 
 /* false if the connection is to end. */
-static bool call_begin(struct connection *connection, const Craton__Request *request)
+static bool call_begin(struct connection *connection, int64_t patience_ms)
 {
 	int64_t now_ms = clock_ms();
 	pthread_mutex_lock(&connection->lock);
@@ -94,7 +152,7 @@ static bool call_begin(struct connection *connection, const Craton__Request *req
 	connection->is_busy = go_on;
 	connection->idle_since_ms = 0;
 	connection->thread = pthread_self();
-	connection->patience_ms = dispatch_patience_ms(connection->node, request);
+	connection->patience_ms = patience_ms;
 	connection->at_work_ms = now_ms;
 	connection->beat_ms = now_ms + HEARTBEAT_FIRST_MS;
 	pthread_mutex_unlock(&connection->lock);
@@ -138,25 +196,76 @@ static Craton__Reply *answer(struct connection *connection, struct client *clien
 	return reply;
 }
 
+/* The client gets heartbeats meanwhile, as it does while its request waits for a token session. */
+static enum err await_memory(struct connection *connection, size_t size)
+{
+	int64_t patience_ms = connection->node->config->command_ms;
+	int64_t idle_since_ms = connection->idle_since_ms;
+	bool go_on = call_begin(connection, patience_ms);
+	connection->idle_since_ms = idle_since_ms; /* it gives way like an idle connection until the request is complete */
+	bool is_granted = go_on && budget_await(&connection->claim, size, deadline_in(patience_ms));
+	if (!call_end(connection))
+		return ERR_CLOSED;
+	return is_granted ? ERR_OK : ERR_BUSY;
+}
+
+/* A large message stays in the socket until the budget has room for it. */
+static enum err receive_request(struct connection *connection, Craton__Request **out)
+{
+	int64_t frame_ms = connection->node->config->frame_ms;
+	size_t size;
+	enum err err = channel_await_header(connection->channel, FRAME_SIZE_MAX, frame_ms, &size);
+	if (err == ERR_OK && size > CLAIM_FREE_SIZE)
+		err = await_memory(connection, size);
+	return err == ERR_OK ? call_receive(connection->channel, FRAME_SIZE_MAX, DEADLINE_NEVER, frame_ms, out) : err;
+}
+
+/* Any request but Crypt may be sent again, so its reply gives way to FAULT_BUSY. The reply to Crypt is about as large as the request, or belongs to
+ * one of the few multi-part operations. */
+static void claim_reply(struct connection *connection, const Craton__Request *request, Craton__Reply **reply)
+{
+	if (!*reply || request->body_case == CRATON__REQUEST__BODY_CRYPT || budget_extend(&connection->claim, craton__reply__get_packed_size(*reply)))
+		return;
+	reply_free(*reply);
+	*reply = malloc(sizeof **reply);
+	if (!*reply)
+		return;
+	**reply = make_bare_reply(connection->node);
+	(*reply)->fault = CRATON__FAULT__FAULT_BUSY;
+}
+
+static void release_memory(struct connection *connection)
+{
+	if (connection->claim.size)
+		channel_trim(connection->channel);
+	budget_release(&connection->claim);
+}
+
 /* One request, one reply. Work that the client need not wait for follows it: the next signature is prepared, and evicted keys leave the token. */
 static enum err serve_one(struct connection *connection, struct client *client)
 {
 	struct node *node = connection->node;
 	Craton__Request *request = NULL;
-	enum err err = call_receive(connection->channel, FRAME_SIZE_MAX, DEADLINE_NEVER, node->config->frame_ms, &request);
+	enum err err = receive_request(connection, &request);
 	if (err != ERR_OK)
 		return err;
 	bool is_out_of_place = client->multipart && !crypt_is_part(request);
-	if (is_out_of_place || !call_begin(connection, request)) {
+	if (is_out_of_place || !call_begin(connection, dispatch_patience_ms(node, request))) {
 		request_free(request);
 		return is_out_of_place ? ERR_MALFORMED : ERR_CLOSED;
 	}
 	Craton__Reply *reply = answer(connection, client, request);
+	claim_reply(connection, request, &reply);
+	if (connection->claim.size) { /* before the reply is packed, which takes as much again */
+		request_free(request);
+		request = NULL;
+	}
 	connection->idle_since_ms = client->multipart ? 0 : clock_ms(); /* for whoever makes room: the reply goes out first */
 	err = reply ? send_reply(connection, reply) : ERR_NO_MEMORY;
 	bool go_on = call_end(connection);
 	request_free(request);
 	reply_free(reply);
+	release_memory(connection);
 	if (!go_on)
 		return ERR_CLOSED;
 	if (err == ERR_OK)
@@ -269,6 +378,16 @@ static void read_origin(int fd, struct client *client)
 		snprintf(client->origin, sizeof client->origin, peer.name.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
 }
 
+/* Connections with the same certificate name, or of the same local user, are one client. */
+static uint64_t number_client(const struct client *client)
+{
+	uint8_t digest[SHA256_SIZE];
+	uint64_t number;
+	sha256(&(struct bytes){ client->name, strlen(client->name) }, 1, digest);
+	memcpy(&number, digest, sizeof number);
+	return number | 1u;
+}
+
 static enum err serve(struct connection *connection, struct client *client)
 {
 	deadline_ms deadline = deadline_in(connection->node->config->hello_ms);
@@ -279,6 +398,11 @@ static enum err serve(struct connection *connection, struct client *client)
 	client->identity = *channel_peer(connection->channel);
 	identity_text(&client->identity, client->name);
 	client->may_administer = access_administers(&client->identity);
+	connection->client = client;
+	connection->borrower.client = number_client(client);
+	connection->claim.client = connection->borrower.client;
+	client->claim = &connection->claim;
+	token_set_borrower(&connection->borrower);
 	err = be_greeted(connection, client, deadline);
 	connection->idle_since_ms = clock_ms();
 	while (err == ERR_OK)
@@ -310,6 +434,8 @@ void connection_run(struct connection *connection)
 	struct client client = { .may_administer = false };
 	enum err err = serve(connection, &client);
 	crypt_give_up(connection->node, &client);
+	release_memory(connection);
+	token_set_borrower(NULL);
 	note_end(connection, &client, err);
 	secret_wipe(&client, sizeof client);
 }

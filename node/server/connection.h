@@ -1,5 +1,7 @@
 /* One client's connection and the thread that serves it. server.c keeps them on a list. */
 #pragma once
+#include "backend/token/share.h"
+#include "node/request/budget.h"
 #include "node/request/context.h"
 #include "wire/channel.h"
 #include <pthread.h>
@@ -13,12 +15,15 @@ struct connection {
 	int fd;                   /* accepted; channel_accept takes it */
 	bool is_busy_here;        /* it was told that there is no place for it */
 	_Atomic int64_t idle_since_ms; /* it has been answered and asks nothing; 0: it is being greeted, at work, or in the middle of an operation */
+	struct token_borrower borrower; /* its `client` is set before the connection is known */
+	struct budget_claim claim;
 	/* under `lock` */
 	pthread_mutex_t lock;
 	struct channel *channel;  /* NULL while the handshake lasts */
 	int handshake_fd;         /* a duplicate, to cut a handshake short; -1 otherwise */
 	bool is_busy;             /* a call is in progress */
 	_Atomic bool is_closing;  /* no further call; anybody may look */
+	const struct client *client; /* valid while it is busy */
 	pthread_t thread;         /* whose call it is, */
 	int64_t patience_ms;      /* how long its asker waits for a sign of life, */
 	int64_t at_work_ms;       /* when it began, or was last seen in the token, */
@@ -38,5 +43,6 @@ void connection_destroy(struct connection *connection);
 /* No further call: at once if idle or `now`, else after the call in progress. */
 void connection_end(struct connection *connection, bool now);
 /* Tells a client whose call takes long that it is being worked on: soon, that the node lives, then now and then, while the token
- * is believed to be at work. Returns when the next is due; INT64_MAX where none is. */
+ * is believed to be at work. Returns when the next is due; INT64_MAX where none is. A generation that exceeds [token] generate_limit
+ * gets its reply here, and its connection ends. */
 int64_t connection_heartbeat(struct connection *connection, int64_t now_ms);

@@ -48,6 +48,7 @@ enum err server_open(const struct node_config *config, bool is_patient, struct s
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	server->config = config;
 	server->is_patient = is_patient;
+	budget_init(&server->budget, (size_t)config->frame_memory_mib << 20);
 	pthread_mutex_init(&server->lock, NULL);
 	pthread_cond_init(&server->changed, NULL);
 	if ((server->stop_fd = eventfd(0, EFD_CLOEXEC)) < 0)
@@ -126,6 +127,7 @@ static void admit(struct server *server, int fd, struct tls *tls)
 	if (server_expect_locked(server))
 		connection = connection_create(server, server->node, tls, fd);
 	if (connection) {
+		connection->claim.budget = &server->budget;
 		list_add_locked(server, connection);
 		if (!start_thread(connection)) {
 			list_remove_locked(server, connection);
@@ -330,6 +332,7 @@ void server_close(struct server *server)
 		close_door(&server->listeners[i]);
 	if (server->stop_fd >= 0)
 		close(server->stop_fd);
+	budget_finish(&server->budget);
 	pthread_cond_destroy(&server->changed);
 	pthread_mutex_destroy(&server->lock);
 	free(server);

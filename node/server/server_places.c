@@ -10,46 +10,87 @@
 #define ENDING_MS 1000         /* so long, and are closed then */
 #define ADMINS_MAX 128         /* administrators beyond [limits] connections */
 
-static void end_idle(struct server *server, struct connection *connection)
+static void end_displaced(struct server *server, struct connection *connection)
 {
 	static struct seldom seldom;
 	unsigned untold;
-	connection_end(connection, false);
+	connection_end(connection, !connection->idle_since_ms);
 	count_one(&server->node->counters, COUNTER_CONNECTIONS_GAVE_WAY);
 	if (seldom_may_tell(&seldom, &untold))
 		log_warn("node", "connection limit reached limit=%lld suppressed=%u",
 		         (long long)server->config->connections, untold);
 }
 
-/* Of those who have said who they are, the one that has asked nothing for longest; NULL if all are at work. */
-static struct connection *find_idle_locked(struct server *server, size_t *staying)
+static bool is_staying(const struct connection *connection)
 {
-	struct connection *idle = NULL;
+	return connection->is_known && !connection->is_closing;
+}
+
+/* The connections of one client, or of all. */
+struct places {
+	size_t count;
+	struct connection *idle;   /* for the longest time; NULL if all are at work */
+	struct connection *newest;
+};
+
+static struct places count_places_locked(struct server *server, uint64_t client)
+{
+	struct places places = { 0 };
 	int64_t longest_ms = INT64_MAX;
-	*staying = 0;
 	for (struct connection *connection = server->connections; connection; connection = connection->next) {
 		int64_t since_ms = connection->idle_since_ms;
-		if (connection->is_closing || !connection->is_known)
+		if (!is_staying(connection) || (client && connection->borrower.client != client))
 			continue;
-		(*staying)++;
+		if (!places.count++)
+			places.newest = connection;
 		if (!since_ms || since_ms >= longest_ms)
 			continue;
 		longest_ms = since_ms;
-		idle = connection;
+		places.idle = connection;
 	}
-	return idle;
+	return places;
+}
+
+/* The client with more than half of the connections if there is one, else any (Boyer and Moore's majority vote). */
+static uint64_t find_majority_locked(const struct server *server)
+{
+	uint64_t client = 0;
+	size_t lead = 0;
+	for (const struct connection *connection = server->connections; connection; connection = connection->next) {
+		if (!is_staying(connection))
+			continue;
+		if (!lead)
+			client = connection->borrower.client;
+		lead = connection->borrower.client == client ? lead + 1 : lead - 1;
+	}
+	return client;
+}
+
+/* The connection that gives way to a newcomer, or NULL. A client that has half of the places displaces only itself, and one that has more loses even
+ * a connection that is at work; but not to an administrator, who has further places. */
+static struct connection *choose_displaced_locked(struct server *server, const struct connection *newcomer, bool may_administer)
+{
+	size_t half = ((size_t)server->config->connections + 1) / 2;
+	struct places own = count_places_locked(server, newcomer->borrower.client);
+	if (own.count >= half)
+		return own.idle;
+	struct places most = count_places_locked(server, find_majority_locked(server));
+	if (most.count > half && (most.idle || !may_administer))
+		return most.idle ? most.idle : most.newest;
+	return count_places_locked(server, 0).idle;
 }
 
 bool server_accept_client(struct server *server, struct connection *connection, bool may_administer)
 {
-	size_t staying, limit = (size_t)server->config->connections;
+	size_t limit = (size_t)server->config->connections;
 	pthread_mutex_lock(&server->lock);
 	bool has_room = server->known < limit;
 	if (!has_room) {
-		struct connection *idle = find_idle_locked(server, &staying);
-		if (staying >= limit && idle)
-			end_idle(server, idle);
-		has_room = staying < limit || idle || (may_administer && staying < limit + ADMINS_MAX);
+		size_t staying = count_places_locked(server, 0).count;
+		struct connection *displaced = staying >= limit ? choose_displaced_locked(server, connection, may_administer) : NULL;
+		if (displaced)
+			end_displaced(server, displaced);
+		has_room = staying < limit || displaced || (may_administer && staying < limit + ADMINS_MAX);
 	}
 	connection->is_known = has_room;
 	server->known += has_room;

@@ -1,6 +1,7 @@
 /* What server.c (doors and threads) and server_places.c (who may stay) share. */
 #pragma once
 #include "node/node.h"
+#include "node/request/budget.h"
 #include "node/server/server.h"
 #include <pthread.h>
 
@@ -23,6 +24,7 @@ struct server {
 	struct listener listeners[LISTENERS_MAX];
 	size_t listener_count;
 	int stop_fd;              /* an eventfd that becomes readable when we stop */
+	struct frame_budget budget;
 	pthread_t watchdog;
 	bool has_watchdog;
 	pthread_mutex_t lock;     /* guards all below */

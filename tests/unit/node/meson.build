@@ -78,6 +78,8 @@ foreach file : ['calls', 'server']
   test('node: ' + file, executable('test-node-' + file, file + '.c', 'doors.c', include_directories: top, dependencies: node_house_stepped_dep,
     link_args: file == 'server' ? '-Wl,--wrap=pthread_mutex_timedlock' : []), suite: ['unit', 'node'], timeout: 300)
 endforeach
+test('node: greedy', executable('test-node-greedy', 'greedy.c', 'doors.c', include_directories: top, dependencies: node_house_stepped_dep,
+  link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
 foreach file : ['credentials_closed', 'login', 'login_closed', 'pin']
   test('node: ' + file, executable('test-node-' + file, file + '.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep),
     suite: ['unit', 'node'], timeout: 300)

@@ -1,0 +1,249 @@
+/* The queue for a token's sessions, and each client's share of them. */
+#include "backend/token/token_private.h"
+
+static _Thread_local struct token_borrower *current;
+
+void token_set_borrower(struct token_borrower *borrower)
+{
+	current = borrower;
+}
+
+struct token_borrower *share_get_borrower(void)
+{
+	return current;
+}
+
+/* ---- shares */
+
+static bool is_generation(enum token_hold hold)
+{
+	return hold == TOKEN_HOLD_GENERATION || hold == TOKEN_HOLD_CURVE_PAIR;
+}
+
+static bool is_lent(const struct lease *lease)
+{
+	return lease->state == LEASE_OUT || lease->state == LEASE_ASIDE;
+}
+
+struct holdings {
+	size_t lent;
+	size_t held;                 /* of these, for long */
+	size_t kinds[TOKEN_HOLD_COUNT];
+	size_t running;              /* generations that are not abandoned */
+};
+
+struct census {
+	size_t sessions;             /* that the token gives, as far as known */
+	struct holdings all, own;
+};
+
+static void add_lease(struct holdings *holdings, const struct lease *lease)
+{
+	holdings->lent++;
+	holdings->held += lease->hold != TOKEN_HOLD_NONE;
+	holdings->kinds[lease->hold]++;
+	holdings->running += is_generation(lease->hold) && !(lease->stay.borrower && lease->stay.borrower->is_abandoned);
+}
+
+static struct census count_leases_locked(const struct token *token, uint64_t client)
+{
+	struct census census = { .sessions = 0 };
+	bool has_refused = false;
+	for (size_t i = 0; i < token->lease_count; i++) {
+		const struct lease *lease = &token->leases[i];
+		has_refused |= lease->state == LEASE_ABSENT;
+		census.sessions += lease->state != LEASE_ABSENT && lease->state != LEASE_CLOSED;
+		if (is_lent(lease))
+			add_lease(&census.all, lease);
+		if (is_lent(lease) && lease->stay.client == client)
+			add_lease(&census.own, lease);
+	}
+	if (!has_refused)
+		census.sessions = token->lease_count;
+	return census;
+}
+
+/* A generation waits only for one that ends or is abandoned within the limit. The first one does not depend on multi-part operations, which may
+ * belong to the same thread of the application. */
+static enum share_turn judge_hold(const struct census *census, enum token_hold hold)
+{
+	const struct holdings *all = &census->all, *own = &census->own;
+	if (hold == TOKEN_HOLD_NONE)
+		return SHARE_TAKE;
+	if (own->held >= census->sessions / 2 && own->kinds[hold])
+		return is_generation(hold) && own->running ? SHARE_WAIT : SHARE_FULL;
+	if (!all->held || all->held < census->sessions * 3 / 4)
+		return SHARE_TAKE;
+	if (is_generation(hold) && all->held == all->kinds[TOKEN_HOLD_PARTS])
+		return SHARE_TAKE;
+	return is_generation(hold) && all->running ? SHARE_WAIT : SHARE_FULL;
+}
+
+/* ---- the queue */
+
+struct standing {
+	enum share_turn turn;
+	size_t rank; /* the lowest is served first */
+};
+
+/* Clients with equally many sessions take turns. */
+static struct standing find_standing_locked(const struct token *token, const struct waiter *waiter)
+{
+	struct census census = count_leases_locked(token, waiter->client);
+	return (struct standing){ judge_hold(&census, waiter->hold), (2 * census.own.lent) + (waiter->client == token->last_client) };
+}
+
+static bool is_alike(const struct waiter *waiter, const struct waiter *other)
+{
+	return other && waiter->client == other->client && waiter->hold == other->hold;
+}
+
+/* The waiter that gets the next free session, or NULL. Wakes those that have nothing left to wait for. */
+static struct waiter *find_next_locked(struct token *token, size_t *rank)
+{
+	struct waiter *next = NULL;
+	const struct waiter *judged = NULL;
+	struct standing standing = { SHARE_WAIT, 0 };
+	for (struct waiter *waiter = token->waiters; waiter; waiter = waiter->next) {
+		if (is_alike(waiter, next))
+			continue;
+		if (!is_alike(waiter, judged))
+			standing = find_standing_locked(token, waiter);
+		judged = waiter;
+		if (standing.turn == SHARE_FULL)
+			pthread_cond_signal(&waiter->woken);
+		if (standing.turn == SHARE_TAKE && (!next || standing.rank < *rank)) {
+			next = waiter;
+			*rank = standing.rank;
+		}
+	}
+	return next;
+}
+
+static bool has_free_locked(const struct token *token)
+{
+	for (size_t i = 0; i < token->lease_count; i++)
+		if (!is_lent(&token->leases[i]) && token->leases[i].state != LEASE_ABSENT)
+			return true;
+	return false;
+}
+
+void share_wake_next_locked(struct token *token)
+{
+	size_t rank = 0;
+	struct waiter *next = find_next_locked(token, &rank);
+	if (next && has_free_locked(token))
+		pthread_cond_signal(&next->woken);
+}
+
+void share_wake_all_locked(struct token *token)
+{
+	for (struct waiter *waiter = token->waiters; waiter; waiter = waiter->next)
+		pthread_cond_signal(&waiter->woken);
+}
+
+struct waiter share_make_waiter(enum token_hold hold)
+{
+	return (struct waiter){ .client = current ? current->client : 0, .hold = hold, .woken = PTHREAD_COND_INITIALIZER };
+}
+
+/* A borrower may pass the waiters of its own client: that saves a switch of threads. */
+enum share_turn share_judge_locked(struct token *token, const struct waiter *waiter)
+{
+	size_t rank = 0;
+	if (!token->waiters && waiter->hold == TOKEN_HOLD_NONE)
+		return SHARE_TAKE;
+	if (is_generation(waiter->hold) && current && current->is_cancelled)
+		return SHARE_CANCELLED;
+	struct standing standing = find_standing_locked(token, waiter);
+	if (standing.turn != SHARE_TAKE)
+		return standing.turn;
+	return find_next_locked(token, &rank) && rank < standing.rank ? SHARE_YIELD : SHARE_TAKE;
+}
+
+static struct waiter **find_link_locked(struct token *token, const struct waiter *waiter)
+{
+	struct waiter **link = &token->waiters;
+	while (*link != waiter)
+		link = &(*link)->next;
+	return link;
+}
+
+void share_wait_locked(struct token *token, struct waiter *waiter, enum share_turn turn)
+{
+	if (!waiter->is_listed)
+		*find_link_locked(token, NULL) = waiter;
+	waiter->is_listed = true;
+	if (current)
+		current->is_queued |= turn == SHARE_WAIT;
+	if (turn != SHARE_TAKE) /* it may have been woken for a session that it leaves to another */
+		share_wake_next_locked(token);
+	pthread_cond_wait(&waiter->woken, &token->lock);
+}
+
+void share_leave_locked(struct token *token, struct waiter *waiter)
+{
+	if (waiter->is_listed) {
+		*find_link_locked(token, waiter) = waiter->next;
+		pthread_cond_destroy(&waiter->woken);
+	}
+	if (current)
+		current->is_queued = false;
+	share_wake_next_locked(token);
+}
+
+/* ---- generations beyond the limit */
+
+void token_cancel_borrower(struct token *token, struct token_borrower *borrower)
+{
+	pthread_mutex_lock(&token->lock);
+	borrower->is_cancelled = true;
+	if (borrower->is_queued)
+		share_wake_all_locked(token);
+	pthread_mutex_unlock(&token->lock);
+}
+
+static const struct lease *find_generation_locked(const struct token *token, const struct token_borrower *borrower)
+{
+	for (size_t i = 0; i < token->lease_count; i++) {
+		const struct lease *lease = &token->leases[i];
+		if (lease->state == LEASE_OUT && is_generation(lease->hold) && lease->stay.borrower == borrower)
+			return lease;
+	}
+	return NULL;
+}
+
+enum generation_state token_watch_generation(struct token *token, struct token_borrower *borrower, int64_t limit_ms, int64_t *left_ms)
+{
+	pthread_mutex_lock(&token->lock);
+	const struct lease *lease = find_generation_locked(token, borrower);
+	enum generation_state state = lease || borrower->is_queued ? GENERATION_ACTIVE : GENERATION_NONE;
+	*left_ms = limit_ms + 1 - (lease ? clock_ms() - (lease->stay.since_us / 1000) : 0);
+	if (*left_ms <= 0) {
+		state = GENERATION_ABANDONED;
+		borrower->is_abandoned = true;
+		share_wake_next_locked(token);
+	}
+	pthread_mutex_unlock(&token->lock);
+	return state;
+}
+
+bool token_is_generation_abandoned(struct token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	bool is_abandoned = current && current->is_abandoned;
+	pthread_mutex_unlock(&token->lock);
+	return is_abandoned;
+}
+
+bool share_may_overrun_locked(const struct token *token, const struct lease *lease)
+{
+	if (!is_generation(lease->hold) || !lease->stay.borrower || token_is_shut(token))
+		return false;
+	for (size_t i = 0; i < token->lease_count; i++) {
+		const struct lease *other = &token->leases[i];
+		if (other->state != LEASE_ABSENT && !(is_lent(other) && other->hold != TOKEN_HOLD_NONE))
+			return true;
+	}
+	return false;
+}

@@ -1,0 +1,121 @@
+#include "node/request/budget.h"
+#include "base/wait.h"
+
+#define MEDIUM_SIZE_MAX (2u << 20) /* a part of a stream, or a page of a search */
+
+void budget_init(struct frame_budget *budget, size_t size)
+{
+	*budget = (struct frame_budget){ .size = size };
+	pthread_mutex_init(&budget->lock, NULL);
+	pthread_cond_init(&budget->changed, NULL);
+}
+
+void budget_finish(struct frame_budget *budget)
+{
+	pthread_cond_destroy(&budget->changed);
+	pthread_mutex_destroy(&budget->lock);
+}
+
+static bool is_large(size_t size)
+{
+	return size > MEDIUM_SIZE_MAX;
+}
+
+static bool is_within(size_t used, size_t size, size_t limit)
+{
+	return !used || used + size <= limit;
+}
+
+/* The waiting claims of one client are granted in order. */
+static bool has_room_locked(const struct budget_claim *claim, size_t size)
+{
+	const struct frame_budget *budget = claim->budget;
+	size_t part = is_large(size) ? budget->size / 4 * 3 : budget->size / 4;
+	size_t all = 0;
+	size_t own = 0;
+	bool is_earlier = claim->is_waiting;
+	for (const struct budget_claim *other = budget->claims; other; other = other->next) {
+		is_earlier = is_earlier && other != claim;
+		if (other == claim || is_large(other->size) != is_large(size))
+			continue;
+		if (other->is_waiting && is_earlier && other->client == claim->client)
+			return false;
+		all += other->is_waiting ? 0 : other->size;
+		own += other->is_waiting || other->client != claim->client ? 0 : other->size;
+	}
+	return is_within(own, size, part / 2) && is_within(all, size, part);
+}
+
+static struct budget_claim **find_link_locked(struct frame_budget *budget, const struct budget_claim *claim)
+{
+	struct budget_claim **link = &budget->claims;
+	while (*link != claim)
+		link = &(*link)->next;
+	return link;
+}
+
+static void set_size_locked(struct budget_claim *claim, size_t size)
+{
+	if (!claim->size) {
+		claim->next = NULL;
+		*find_link_locked(claim->budget, NULL) = claim;
+	}
+	if (!size)
+		*find_link_locked(claim->budget, claim) = claim->next;
+	claim->size = size;
+}
+
+bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
+{
+	struct frame_budget *budget = claim->budget;
+	if (size <= CLAIM_FREE_SIZE)
+		return true;
+	pthread_mutex_lock(&budget->lock);
+	set_size_locked(claim, size);
+	claim->is_waiting = true;
+	bool is_granted = has_room_locked(claim, size);
+	bool has_waited = false;
+	while (!is_granted && !claim->is_cancelled && !deadline_passed(deadline)) {
+		wait_until(&budget->changed, &budget->lock, deadline);
+		is_granted = has_room_locked(claim, size);
+		has_waited = true;
+	}
+	claim->is_waiting = false;
+	if (!is_granted)
+		set_size_locked(claim, 0);
+	if (has_waited) /* the next one of its client was behind it */
+		pthread_cond_broadcast(&budget->changed);
+	pthread_mutex_unlock(&budget->lock);
+	return is_granted;
+}
+
+bool budget_extend(struct budget_claim *claim, size_t size)
+{
+	if (!claim || size <= claim->size + CLAIM_FREE_SIZE)
+		return true;
+	pthread_mutex_lock(&claim->budget->lock);
+	bool is_granted = has_room_locked(claim, size);
+	if (is_granted)
+		set_size_locked(claim, size);
+	pthread_mutex_unlock(&claim->budget->lock);
+	return is_granted;
+}
+
+void budget_release(struct budget_claim *claim)
+{
+	if (!claim->size)
+		return;
+	pthread_mutex_lock(&claim->budget->lock);
+	set_size_locked(claim, 0);
+	pthread_cond_broadcast(&claim->budget->changed);
+	pthread_mutex_unlock(&claim->budget->lock);
+}
+
+void budget_cancel(struct budget_claim *claim)
+{
+	pthread_mutex_lock(&claim->budget->lock);
+	claim->is_cancelled = true;
+	if (claim->is_waiting)
+		pthread_cond_broadcast(&claim->budget->changed);
+	pthread_mutex_unlock(&claim->budget->lock);
+}
