@@ -4,6 +4,7 @@
  *	blocks, each u32 plain size ‖ u32 size ‖ zstd frame; plain: records, each u32 size ‖ BackupRecord
  *	eight zeros
  *	SHA-256 of all before it ‖ MAC
+ *	SHA-256 of that hash and the MAC; not in BACKUP_FORMAT_FIRST
  *
  * Every format begins with the first line, so that each program can tell which version wrote a file that it can't read. */
 #pragma once
@@ -31,3 +32,4 @@ bool backup_count_is_complete(const struct backup_count *count);
 
 /* SHA-256 of what passes. NULL without memory; EVP_MD_CTX_free. */
 EVP_MD_CTX *backup_hash_begin(void);
+void backup_hash_seal(const uint8_t hash[SHA256_SIZE], const uint8_t mac[SHA256_SIZE], uint8_t out[SHA256_SIZE]);

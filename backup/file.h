@@ -1,7 +1,7 @@
 /* A backup's file: a head that says what it is of, and records: the settings, slots and objects of one moment. Written and read in one pass, in
  * memory that does not depend on its size. Independent of the cluster's secret, of its certificates and of how the directory is stored.
  *
- * The file ends with a SHA-256 of all before it, and with a MAC over that hash which only a token of the domain can make and check: every program can
+ * The file ends with a SHA-256 of all before it, a MAC over that hash which only a token of the domain can make and check, and a checksum of both: every program can
  * tell a damaged file from a whole one, and a restore can tell a genuine one from a forged one.
  *
  * Complaints name the file and say what to do. */
@@ -11,14 +11,16 @@
 #include "base/err.h"
 #include <stdint.h>
 
-#define BACKUP_FORMAT 1
+#define BACKUP_FORMAT 2
+#define BACKUP_FORMAT_FIRST 1 /* lacks the last checksum: only a token can tell that its MAC is damaged */
+#define BACKUP_FORMAT_LEVEL 3 /* of the cluster (store/level.h), from which on all nodes restore BACKUP_FORMAT */
 #define BACKUP_RECORD_MAX (17u << 20) /* bytes of one, packed: an object is at most a log entry (ENTRY_SIZE_MAX) */
 #define BACKUP_PURPOSE "backup"       /* of the MAC: domain_mac(domain, BACKUP_PURPOSE, the hash alone) */
 
 /* ---- writing */
 
 struct backup_writer;
-/* `fd` stays the caller's; `name` is the file's, for complaints. The head's format is filled in. ERR_NO_MEMORY, ERR_IO. */
+/* `fd` stays the caller's; `name` is the file's, for complaints. The format is BACKUP_FORMAT unless the head names the first one. ERR_NO_MEMORY, ERR_IO. */
 enum err backup_writer_begin(int fd, const char *name, const Craton__BackupHead *head, struct backup_writer **out, struct complaint *complaint);
 /* In the order and number that the head says. ERR_NO_MEMORY, ERR_IO, ERR_TOO_BIG. */
 enum err backup_writer_add(struct backup_writer *writer, const Craton__BackupRecord *record, struct complaint *complaint);

@@ -48,3 +48,8 @@ EVP_MD_CTX *backup_hash_begin(void)
 	EVP_MD_CTX_free(hash);
 	return NULL;
 }
+
+void backup_hash_seal(const uint8_t hash[SHA256_SIZE], const uint8_t mac[SHA256_SIZE], uint8_t out[SHA256_SIZE])
+{
+	sha256((struct bytes[]){ { hash, SHA256_SIZE }, { mac, SHA256_SIZE } }, 2, out);
+}

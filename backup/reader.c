@@ -219,6 +219,14 @@ const Craton__BackupHead *backup_reader_head(const struct backup_reader *reader)
 
 /* ------------------------------------------------------------------ records */
 
+static enum err read_last_checksum(struct backup_reader *reader, struct complaint *complaint)
+{
+	uint8_t expected[SHA256_SIZE], found[SHA256_SIZE];
+	backup_hash_seal(reader->hash_value, reader->mac, expected);
+	enum err err = read_all(reader, found, sizeof found, complaint);
+	return err == ERR_OK && memcmp(found, expected, sizeof found) != 0 ? complain_of_change(reader, complaint) : err;
+}
+
 static enum err read_end(struct backup_reader *reader, struct complaint *complaint)
 {
 	uint8_t hash[SHA256_SIZE];
@@ -227,6 +235,8 @@ static enum err read_end(struct backup_reader *reader, struct complaint *complai
 	enum err err = read_all(reader, hash, sizeof hash, complaint);
 	if (err == ERR_OK)
 		err = read_all(reader, reader->mac, sizeof reader->mac, complaint);
+	if (err == ERR_OK && reader->head->format > BACKUP_FORMAT_FIRST)
+		err = read_last_checksum(reader, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (memcmp(hash, reader->hash_value, sizeof hash) != 0)

@@ -10,6 +10,7 @@
 struct backup_writer {
 	int fd;
 	char *name;
+	uint32_t format;
 	EVP_MD_CTX *hash;      /* of all that was written */
 	uint8_t hash_value[SHA256_SIZE]; /* once closed */
 	ZSTD_CCtx *zstd;
@@ -50,7 +51,7 @@ static enum err put_head(struct backup_writer *writer, const Craton__BackupHead 
 	Craton__BackupHead whole = *head;
 	uint8_t hash[SHA256_SIZE];
 	struct buf out;
-	whole.format = BACKUP_FORMAT;
+	whole.format = writer->format;
 	size_t size = craton__backup_head__get_packed_size(&whole);
 	if (size > BACKUP_HEAD_MAX)
 		return complain(complaint, ERR_TOO_BIG, "%s can't be written: the cluster had too many members", writer->name);
@@ -74,6 +75,7 @@ enum err backup_writer_begin(int fd, const char *name, const Craton__BackupHead 
 	if (!writer)
 		return ERR_NO_MEMORY;
 	writer->fd = fd;
+	writer->format = head->format == BACKUP_FORMAT_FIRST ? BACKUP_FORMAT_FIRST : BACKUP_FORMAT;
 	writer->name = strdup(name);
 	writer->hash = backup_hash_begin();
 	writer->zstd = ZSTD_createCCtx();
@@ -154,9 +156,13 @@ enum err backup_writer_close(struct backup_writer *writer, uint8_t hash[SHA256_S
 
 enum err backup_writer_seal(struct backup_writer *writer, const uint8_t mac[SHA256_SIZE], struct complaint *complaint)
 {
+	uint8_t checksum[SHA256_SIZE];
+	backup_hash_seal(writer->hash_value, mac, checksum);
 	enum err err = write_all(writer, writer->hash_value, SHA256_SIZE, complaint);
 	if (err == ERR_OK)
 		err = write_all(writer, mac, SHA256_SIZE, complaint);
+	if (err == ERR_OK && writer->format > BACKUP_FORMAT_FIRST)
+		err = write_all(writer, checksum, sizeof checksum, complaint);
 	if (err == ERR_OK && fsync(writer->fd) != 0)
 		err = complain(complaint, ERR_IO, "%s can't be flushed to disk: %s", writer->name, strerror(errno));
 	return err;

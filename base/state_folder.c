@@ -1,9 +1,9 @@
 #include "base/state_folder.h"
 #include "base/advice.h"
 #include "base/file.h"
+#include "base/state_access.h"
 #include "base/state_next.h"
 #include "base/state_record.h"
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -96,35 +96,6 @@ static enum err read_file(const char *folder, const char *name, struct buf *out,
 
 /* ------------------------------------------------------------------ the lock */
 
-/* The folder holds other things than a node's state: /tmp, a home. */
-static bool has_other_use(const char *path)
-{
-	bool is_used = false;
-	DIR *folder = opendir(path);
-	for (struct dirent *entry; folder && !is_used && (entry = readdir(folder));)
-		is_used = strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
-	if (folder)
-		closedir(folder);
-	return is_used && !state_folder_is_claimed(path);
-}
-
-static enum err check_access(const char *path, struct complaint *complaint)
-{
-	struct stat st;
-	if (stat(path, &st) != 0)
-		return complain(complaint, ERR_IO, "%s: %s", path, strerror(errno));
-	if (!S_ISDIR(st.st_mode))
-		return complain(complaint, ERR_CONFIG, "%s: not a folder; name one in [node] state", path);
-	if (st.st_uid == geteuid() && !(st.st_mode & 077))
-		return ERR_OK;
-	if (has_other_use(path))
-		return complain(complaint, ERR_CONFIG, "%s: holds unrelated files, and other users have access to it; name a folder for this node "
-		                "alone in [node] state",
-		                path);
-	return complain(complaint, ERR_CONFIG, "%s: other users have access to the node's state; run: chown %u '%s' && chmod 700 '%s'", path,
-	                (unsigned)geteuid(), path, path);
-}
-
 /* The lock file names the process that has it; the first release leaves it empty. */
 static enum err complain_of_lock(const struct state_folder *folder, struct complaint *complaint)
 {
@@ -178,7 +149,7 @@ enum err state_folder_lock(const char *path, struct state_folder **out, struct c
 	if (err != ERR_OK)
 		complain(complaint, err, "%s: cannot make the state folder: %s", path, strerror(errno));
 	if (err == ERR_OK)
-		err = check_access(path, complaint);
+		err = state_access_check(path, true, complaint);
 	if (err == ERR_OK)
 		err = take_lock(folder, complaint);
 	if (err == ERR_OK)
@@ -373,7 +344,7 @@ enum err state_folder_check(const char *path, uint64_t id, const char *name, str
 {
 	if (access(path, F_OK) != 0 && errno == ENOENT)
 		return ERR_NOT_FOUND;
-	enum err err = check_access(path, complaint);
+	enum err err = state_access_check(path, false, complaint);
 	if (err == ERR_OK)
 		err = check_node_file(path, id, name, complaint);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;

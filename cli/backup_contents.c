@@ -175,11 +175,19 @@ static void print_slots(FILE *out, const struct backup_contents *contents)
 		        plain(contents->slots[i].label, label));
 }
 
+static void print_verdict(FILE *out, const char *name, const Craton__BackupHead *head)
+{
+	if (head->format > BACKUP_FORMAT_FIRST)
+		fprintf(out, "%s: complete and undamaged\n\n", name);
+	else
+		fprintf(out, "%s: complete, but its last %d bytes were not checked\nIn format 1 that needs a token: cratond -c FILE domain show BACKUP\n\n", name, SHA256_SIZE);
+}
+
 void backup_contents_print(FILE *out, const char *name, const struct backup_contents *contents)
 {
 	const Craton__BackupHead *head = contents->head;
 	char text[TEXT_SIZE], other[TEXT_SIZE], taken[TIME_SIZE], changed[TIME_SIZE], size[TIME_SIZE];
-	fprintf(out, "%s: complete and undamaged\n\n", name);
+	print_verdict(out, name, head);
 	fprintf(out, "cluster   %s", digits(&head->cluster, text));
 	if (head->era)
 		fprintf(out, ", restored or recovered %s", time_text((int64_t)(head->era / 1000), taken));
@@ -217,5 +225,6 @@ void backup_contents_print_json(FILE *out, const char *name, const struct backup
 	}
 	fputc(']', out);
 	print_json_members(out, head);
+	json_number(out, ",", "unchecked_bytes", head->format > BACKUP_FORMAT_FIRST ? 0 : SHA256_SIZE);
 	fprintf(out, "}\n");
 }

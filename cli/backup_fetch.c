@@ -1,4 +1,5 @@
 #include "cli/backup_fetch.h"
+#include "backup/file.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -71,6 +72,7 @@ static enum err ask_state(struct backup_fetch *fetch, uint64_t *objects, uint64_
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	body.id = id_data(fetch);
+	body.format_max = BACKUP_FORMAT;
 	request.body_case = CRATON__REQUEST__BODY_BACKUP_BEGIN;
 	request.backup_begin = &body;
 	enum err err = ask(fetch, &request, CRATON__REPLY__BODY_BACKUP_STATE, &reply, complaint);

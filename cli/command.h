@@ -11,6 +11,7 @@ struct options {
 	const char *address;     /* --address HOST:PORT */
 	const char *allow;       /* --allow WHO[,WHO...] */
 	const char *conf;        /* --conf FILE, -c FILE */
+	const char *date;        /* --date YYYY-MM-DD */
 	const char *dir;         /* --dir DIR */
 	const char *fingerprint; /* --fingerprint TEXT */
 	const char *folder;      /* --folder DIR */
@@ -101,6 +102,7 @@ int member_set_run(const struct options *options);
 int spare_add_run(const struct options *options);
 int spare_admit_run(const struct options *options);
 int spare_list_run(const struct options *options);
+int spare_passed_run(const struct options *options);
 int spare_remove_run(const struct options *options);
 int dev_add_run(const struct options *options);
 int dev_start_run(const struct options *options);

@@ -3,6 +3,7 @@
 #include "base/fingerprint.h"
 #include "base/prompt.h"
 #include "cli/member.h"
+#include "cli/member_removal.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -200,6 +201,8 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	const Craton__Member *member = member_find(reply->member_list, name);
 	uint64_t id = member ? member->id : 0;
 	bool is_present = member && member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED;
+	if (is_present)
+		member_removal_check(task, name);
 	if (!member)
 		err = complain(complaint, ERR_NOT_FOUND, "the cluster has no member %s; `craton member list` shows all", name);
 	else if (is_present && !task->options->yes)
@@ -210,6 +213,8 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	request.member_remove = &body;
 	if (err == ERR_OK && is_present)
 		err = change(task, &request, &id, complaint);
+	if (err == ERR_OK)
+		member_removal_advise(name);
 	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;
 }
 

@@ -1,4 +1,4 @@
-/* craton spare list | add | remove (spare_admission.c: admit), and what `craton status` says of spare tokens. */
+/* craton spare list | add | passed | remove (spare_admission.c: admit), and what `craton status` says of spare tokens. */
 #include "cli/spare.h"
 #include "cli/print.h"
 #include "cli/status.h"
@@ -8,6 +8,9 @@
 #include <time.h>
 
 #define SPARE_LEVEL 2 /* clusters of an earlier one know none (store/level.h) */
+#define SPARE_PASSED_LEVEL 3 /* clusters of an earlier one keep no date of a check */
+#define DAY_MS (INT64_C(24) * 60 * 60 * 1000)
+#define CHECK_AGE_MAX_MS (400 * DAY_MS) /* yearly checks need no reminder */
 
 /* What the best informed member says; NULL if none answers, or if it can't know. */
 static const Craton__Status *find_knowing(const struct member_status *statuses, size_t count)
@@ -36,6 +39,22 @@ static const char *find_user(const struct member_status *statuses, size_t count,
 	return NULL;
 }
 
+static bool is_check_due(const Craton__SpareToken *spare)
+{
+	return spare->passed_ms < clock_wall_ms() - CHECK_AGE_MAX_MS;
+}
+
+static void print_check(FILE *out, const Craton__SpareToken *spare)
+{
+	char date[16];
+	format_date(spare->passed_ms, date);
+	if (spare->passed_ms)
+		fprintf(out, "cluster: %s last passed its check on %s", spare->name, date);
+	else
+		fprintf(out, "cluster: %s has never passed a recorded check", spare->name);
+	fprintf(out, "%s\n", is_check_due(spare) ? "; run `cratond -c FILE domain show BACKUP` with it" : "");
+}
+
 /* Lines begin with a word and a colon, as all below the table do. */
 void spares_print_status(FILE *out, const struct member_status *statuses, size_t count)
 {
@@ -50,6 +69,8 @@ void spares_print_status(FILE *out, const struct member_status *statuses, size_t
 			fprintf(out, "cluster: token %s is spare no longer, node %s uses it: craton spare remove %s\n", spare->name, user, spare->name);
 		else
 			fprintf(out, "cluster: spare token %s, label %s, serial %s, since %s\n", spare->name, spare->label, spare->serial, date);
+		if (!user && body->level >= SPARE_PASSED_LEVEL)
+			print_check(out, spare);
 		spare_count += !user;
 	}
 	if (body && !spare_count)
@@ -64,6 +85,10 @@ static void add_list(FILE *out, const Craton__Status *body)
 		json_member(out, ",", "label", body->spares[i]->label);
 		json_member(out, ",", "serial", body->spares[i]->serial);
 		json_number(out, ",", "enrolled_ms", (uint64_t)body->spares[i]->enrolled_ms);
+		if (body->level >= SPARE_PASSED_LEVEL) {
+			json_number(out, ",", "passed_ms", (uint64_t)body->spares[i]->passed_ms);
+			fprintf(out, ",\"is_check_due\":%s", is_check_due(body->spares[i]) ? "true" : "false");
+		}
 		fputc('}', out);
 	}
 	fputc(']', out);
@@ -158,6 +183,50 @@ int spare_add_run(const struct options *options)
 		return set_named(options, false);
 	complain(&complaint, ERR_CONFIG, "spare add: --label TEXT and --serial TEXT are required; `cratond -c FILE domain show` shows them");
 	return command_failed(&complaint);
+}
+
+/* NULL: today. */
+static enum err parse_day(const char *text, int64_t *day_ms, struct complaint *complaint)
+{
+	struct tm date = { 0 };
+	char again[16];
+	int64_t now_ms = clock_wall_ms();
+	*day_ms = text && strptime(text, "%Y-%m-%d", &date) ? (int64_t)timegm(&date) * 1000 : now_ms - now_ms % DAY_MS;
+	format_date(*day_ms, again);
+	if (text && (strcmp(text, again) != 0 || *day_ms <= 0 || *day_ms > now_ms + DAY_MS))
+		return complain(complaint, ERR_CONFIG, "--date %s: must be the day of the check as YYYY-MM-DD, and not in the future", text);
+	return ERR_OK;
+}
+
+static enum err record_check(const struct asker *asker, const Craton__Status *body, const struct options *options, struct complaint *complaint)
+{
+	size_t at = 0;
+	if (!body || body->level < SPARE_PASSED_LEVEL)
+		return complain(complaint, ERR_CLOSED, "no reachable member can record a check; see `craton status`, and run `craton cluster upgrade` after an upgrade");
+	while (at < body->n_spares && strcmp(body->spares[at]->name, options->operand) != 0)
+		at++;
+	if (at == body->n_spares)
+		return complain(complaint, ERR_NOT_FOUND, "the cluster knows no spare token %s; see craton spare list", options->operand);
+	Craton__SpareToken token = *body->spares[at];
+	if (!options->serial || strcmp(options->serial, token.serial) != 0)
+		return complain(complaint, ERR_CONFIG, "spare token %s has serial %s; give the --serial that `cratond -c FILE domain show BACKUP` printed. "
+		                "If they differ, another token was checked", token.name, token.serial);
+	enum err err = parse_day(options->date, &token.passed_ms, complaint);
+	return err == ERR_OK ? spare_set(asker, &token, false, complaint) : err;
+}
+
+int spare_passed_run(const struct options *options)
+{
+	struct member_status statuses[MEMBERS_MAX] = { 0 };
+	struct complaint complaint = { "" };
+	struct asker asker;
+	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	ask_status(&asker, statuses);
+	enum err err = record_check(&asker, find_knowing(statuses, asker.config.member_count), options, &complaint);
+	member_status_release(statuses, asker.config.member_count);
+	asker_close(&asker);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
 int spare_remove_run(const struct options *options)

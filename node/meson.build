@@ -51,7 +51,7 @@ node_server_lib = static_library('node-server',
 node_server_dep = declare_dependency(link_with: node_server_lib, include_directories: top, dependencies: [node_crypt_dep, node_admin_dep])
 
 node_lib = static_library('node',
-  'daemon/arguments.c',
+  'daemon/arguments.c', 'daemon/backup_trial.c',
   'daemon/backup_check.c', 'daemon/config_addresses.c', 'daemon/config_files.c', 'daemon/config_module.c', 'daemon/daemon.c', 'daemon/domain_admit.c', 'daemon/domain_backup.c', 'daemon/domain_check.c', 'daemon/domain_command.c',
   'daemon/domain_enroll.c', 'daemon/domain_note.c', 'daemon/domain_pair.c', 'daemon/front.c',
   'daemon/join.c', 'daemon/lifecycle.c', 'daemon/node_id.c', 'daemon/reception.c', 'daemon/recover.c', 'daemon/refound.c', 'daemon/restore.c', 'daemon/running_member.c',

@@ -296,6 +296,23 @@ CK_RV sample_open(struct domain *domain, const struct capabilities *capabilities
 	return rv;
 }
 
+CK_RV sample_unseal(struct domain *domain, const Craton__Object *object)
+{
+	CK_SESSION_HANDLE session;
+	CK_OBJECT_HANDLE key = 0;
+	CK_RV rv = token_borrow(domain_token(domain), &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = unseal_key(domain, session, object, &key);
+	seal_session_return(domain, session, rv, &key, 1);
+	return rv;
+}
+
+void samples_allow_held(struct domain *domain, unsigned allowed)
+{
+	domain_set_held(domain, allowed, 0);
+}
+
 /* ---- models */
 
 void sample_model(struct token *token, const struct capabilities *capabilities, uint8_t out[SHA256_SIZE])

@@ -32,6 +32,11 @@ void samples_release(struct samples *samples);
  * and would say so again. `capabilities`: what the token was seen to do; nothing else is tried. */
 CK_RV sample_open(struct domain *domain, const struct capabilities *capabilities, const Craton__KeySample *sample, bool *is_final);
 
+/* Unseals any key into the token, and destroys it again. */
+CK_RV sample_unseal(struct domain *domain, const Craton__Object *object);
+/* For a process that opens keys without a probe: the kinds (enum held) whose values it may see. */
+void samples_allow_held(struct domain *domain, unsigned allowed);
+
 /* Tokens with the same digest seal alike: maker, model, versions, traits and what they offer. */
 void sample_model(struct token *token, const struct capabilities *capabilities, uint8_t out[SHA256_SIZE]);
 

@@ -46,7 +46,7 @@ static bool begin(struct context *context, const struct id *id)
 	}
 	if (!catch_up(context))
 		return false;
-	if (backups_add(context->node->backups, id, &is_new) == ERR_OK)
+	if (backups_add(context->node->backups, id, context->request->backup_begin->format_max, &is_new) == ERR_OK)
 		return true;
 	context_fail(context, CRATON__FAULT__FAULT_BUSY, "%d backups on this node have not been fetched yet; try again when they are fetched or have expired",
 	             BACKUPS_MAX);

@@ -71,8 +71,8 @@ void backup_release_nodes(Craton__MemberListReply *nodes)
 }
 
 /* The directory is read no longer than necessary: changes made during that time stay in its write-ahead log. */
-static enum err write_records(struct node *node, int fd, const Craton__MemberListReply *nodes, struct backup_writer **writer, backup_progress *progress, void *context,
-                              struct complaint *complaint)
+static enum err write_records(struct node *node, int fd, uint32_t format_max, const Craton__MemberListReply *nodes, struct backup_writer **writer,
+                              backup_progress *progress, void *context, struct complaint *complaint)
 {
 	struct directory_export *export = NULL;
 	int64_t taken_ms = clock_wall_ms();
@@ -80,6 +80,7 @@ static enum err write_records(struct node *node, int fd, const Craton__MemberLis
 	if (err != ERR_OK)
 		return err;
 	Craton__BackupHead head = *directory_export_head(export);
+	head.format = head.level >= BACKUP_FORMAT_LEVEL && format_max >= BACKUP_FORMAT ? BACKUP_FORMAT : BACKUP_FORMAT_FIRST;
 	head.version = (char *)(uintptr_t)CRATON_VERSION; /* protobuf-c's strings are not const; packing only reads them */
 	head.node = (char *)(uintptr_t)node->config->name;
 	head.taken_ms = taken_ms;
@@ -103,11 +104,12 @@ static enum err authenticate(struct node *node, const uint8_t hash[SHA256_SIZE],
 	return complain(complaint, ERR_NOT_YET, "its token failed to authenticate the backup: %s", answer_describe(rv).text);
 }
 
-enum err backup_write(struct node *node, int fd, const Craton__MemberListReply *nodes, backup_progress *progress, void *context, struct complaint *complaint)
+enum err backup_write(struct node *node, int fd, uint32_t format_max, const Craton__MemberListReply *nodes, backup_progress *progress, void *context,
+                      struct complaint *complaint)
 {
 	struct backup_writer *writer = NULL;
 	uint8_t hash[SHA256_SIZE], mac[SHA256_SIZE];
-	enum err err = write_records(node, fd, nodes, &writer, progress, context, complaint);
+	enum err err = write_records(node, fd, format_max, nodes, &writer, progress, context, complaint);
 	if (err == ERR_OK)
 		err = backup_writer_close(writer, hash, complaint);
 	if (err == ERR_OK)

@@ -19,4 +19,5 @@ typedef bool backup_progress(void *context, uint64_t objects, uint64_t objects_w
 
 /* ERR_BUSY: the disk is nearly full; ERR_NOT_YET: the token does not authenticate it; ERR_CLOSED, ERR_NO_MEMORY, ERR_IO. `fd` stays the caller's.
  * `nodes` are for a cluster that has no records of its members yet: a restore must know their ids and names, too. */
-enum err backup_write(struct node *node, int fd, const Craton__MemberListReply *nodes, backup_progress *progress, void *context, struct complaint *complaint);
+enum err backup_write(struct node *node, int fd, uint32_t format_max, const Craton__MemberListReply *nodes, backup_progress *progress, void *context,
+                      struct complaint *complaint);

@@ -22,6 +22,7 @@ enum step { BACKUP_NONE, BACKUP_WAITS, BACKUP_IS_WRITTEN, BACKUP_IS_COMPLETE, BA
 struct backup {
 	enum step step;
 	struct id id;
+	uint32_t format_max;        /* that its client reads */
 	int fd;                     /* once complete */
 	struct backup_state state;
 	int64_t asked_ms;           /* when its client was heard last */
@@ -108,7 +109,7 @@ static enum err list_nodes(struct backups *backups, Craton__MemberListReply *nod
 	return err == ERR_OK ? err : complain(complaint, err, "the cluster's nodes can't be listed (%s)", err_name(err));
 }
 
-static enum err write_file(struct backups *backups, int *fd, uint64_t *size, struct complaint *complaint)
+static enum err write_file(struct backups *backups, uint32_t format_max, int *fd, uint64_t *size, struct complaint *complaint)
 {
 	Craton__MemberListReply nodes = CRATON__MEMBER_LIST_REPLY__INIT;
 	struct stat about;
@@ -117,7 +118,7 @@ static enum err write_file(struct backups *backups, int *fd, uint64_t *size, str
 		return ERR_IO;
 	enum err err = list_nodes(backups, &nodes, complaint);
 	if (err == ERR_OK)
-		err = backup_write(backups->node, *fd, &nodes, note_progress, backups, complaint);
+		err = backup_write(backups->node, *fd, format_max, &nodes, note_progress, backups, complaint);
 	backup_release_nodes(&nodes);
 	if (err == ERR_OK && fstat(*fd, &about) != 0)
 		err = complain(complaint, ERR_IO, "the backup's file: %s", strerror(errno));
@@ -130,12 +131,14 @@ static enum err write_file(struct backups *backups, int *fd, uint64_t *size, str
 }
 
 /* The next one, if one waits. */
-static bool begin_next(struct backups *backups)
+static bool begin_next(struct backups *backups, uint32_t *format_max)
 {
 	pthread_mutex_lock(&backups->lock);
 	struct backup *next = backups->is_stopping ? NULL : find_step_locked(backups, BACKUP_WAITS);
-	if (next)
+	if (next) {
 		next->step = BACKUP_IS_WRITTEN;
+		*format_max = next->format_max;
+	}
 	pthread_mutex_unlock(&backups->lock);
 	return next;
 }
@@ -160,12 +163,12 @@ static int64_t take_turn(void *context)
 	struct backups *backups = context;
 	setpriority(PRIO_PROCESS, 0, NICENESS); /* of this thread: calls come first */
 	backups_expire(backups, clock_ms());
-	while (begin_next(backups)) {
+	for (uint32_t format_max = 0; begin_next(backups, &format_max);) {
 		struct complaint complaint = { "" };
 		uint64_t size = 0;
 		int64_t begun_ms = clock_ms();
 		int fd = -1;
-		enum err err = write_file(backups, &fd, &size, &complaint);
+		enum err err = write_file(backups, format_max, &fd, &size, &complaint);
 		if (err == ERR_OK)
 			log_info("node", "backup written size=%" PRIu64 " ms=%" PRId64, size, clock_ms() - begun_ms);
 		else if (err != ERR_CLOSED)
@@ -177,14 +180,14 @@ static int64_t take_turn(void *context)
 
 /* ------------------------------------------------------------------ for its clients */
 
-enum err backups_add(struct backups *backups, const struct id *id, bool *is_new)
+enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool *is_new)
 {
 	enum err err = ERR_OK;
 	pthread_mutex_lock(&backups->lock);
 	*is_new = !find_locked(backups, id);
 	struct backup *place = *is_new ? find_step_locked(backups, BACKUP_NONE) : NULL;
 	if (place)
-		*place = (struct backup){ .step = BACKUP_WAITS, .id = *id, .asked_ms = clock_ms() };
+		*place = (struct backup){ .step = BACKUP_WAITS, .id = *id, .format_max = format_max, .asked_ms = clock_ms() };
 	else if (*is_new)
 		err = ERR_BUSY;
 	pthread_mutex_unlock(&backups->lock);

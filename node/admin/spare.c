@@ -87,6 +87,7 @@ static size_t pack_token(const Craton__SpareToken *from, int64_t now_ms, uint8_t
 	token.label = from->label;
 	token.serial = from->serial;
 	token.enrolled_ms = from->enrolled_ms ? from->enrolled_ms : now_ms;
+	token.passed_ms = from->passed_ms;
 	return craton__spare_token__pack(&token, out);
 }
 
@@ -98,7 +99,7 @@ CK_RV answer_spare_set(struct context *context)
 	uint8_t packed[SPARE_SIZE_MAX];
 	CK_RV rv = check_token(context, body->token);
 	if (rv == CKR_OK)
-		rv = gate_require(context, SPARE_LEVEL);
+		rv = gate_require(context, body->token->passed_ms ? SPARE_PASSED_LEVEL : SPARE_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
 	snprintf(setting, sizeof setting, SETTING_SPARE "%s", body->token->name);

@@ -100,6 +100,37 @@ static bool add_troubles(const struct proof_view *view, const struct proof_kind 
 	return ok;
 }
 
+/* A member that has no record yet is not known to open anything. */
+static bool is_opened_by_other(const struct proof_view *view, size_t index, const Craton__KeySample *sample)
+{
+	bool is = false;
+	for (size_t i = 0; i < view->count; i++) {
+		const struct proof_member *other = &view->members[i];
+		is = is || (i != index && other->record && (sample ? proof_refusal(other, sample) == CKR_OK : other->record->has_pair));
+	}
+	return is;
+}
+
+static bool add_sole_kind(Craton__MemberToken *token, const char *name)
+{
+	for (size_t i = 0; i < token->n_sole_kinds; i++)
+		if (strcmp(token->sole_kinds[i], name) == 0)
+			return true;
+	return add_text(&token->sole_kinds, &token->n_sole_kinds, name);
+}
+
+/* The RSA pair has no sample. */
+static bool add_sole_kinds(const struct proof_view *view, size_t index, Craton__MemberToken *token)
+{
+	const struct proof_member *member = &view->members[index];
+	bool ok = !member->record->has_pair || is_opened_by_other(view, index, NULL) || add_sole_kind(token, "secret sealed under the domain's RSA pair");
+	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
+		for (size_t way = 0; ok && way < SAMPLE_WAY_COUNT; way++)
+			if (member->samples[kind][way] && !is_opened_by_other(view, index, member->samples[kind][way]))
+				ok = add_sole_kind(token, sample_kind_name(kind));
+	return ok;
+}
+
 static bool add_token(const struct proof_view *view, const struct proof_kind judged[SAMPLE_KINDS_MAX], size_t index, Craton__Status *status)
 {
 	const struct proof_member *member = &view->members[index];
@@ -110,7 +141,7 @@ static bool add_token(const struct proof_view *view, const struct proof_kind jud
 	status->tokens[status->n_tokens++] = token;
 	token->node = strdup(member->name);
 	token->level = strdup(member->record->level);
-	return token->node && token->level && add_troubles(view, judged, index, token);
+	return token->node && token->level && add_troubles(view, judged, index, token) && add_sole_kinds(view, index, token);
 }
 
 static bool set_level(const struct proof_view *view, Craton__Status *status)

@@ -49,6 +49,7 @@ static const struct option_row {
 	{ "from-so-pin-file", OPTION_TEXT, FIELD(domain.from_so_pin_file), DO_DOMAIN_ENROLL_FROM, 0, "domain enroll --from" },
 	{ "fingerprint", OPTION_TEXT, FIELD(domain.fingerprint), DO_DOMAIN_ADMIT, ENROLLING, "domain admit" },
 	{ "accept-level", OPTION_TEXT, FIELD(domain.accept_level), DO_DOMAIN_ADMIT | DO_DOMAIN_ENROLL_FROM, 0, "domain admit and domain enroll --from" },
+	{ "wait", OPTION_FLAG, FIELD(domain.is_waiting), DO_DOMAIN_ENROLL, 0, "domain enroll" },
 	{ "json", OPTION_FLAG, FIELD(domain.is_json), DO_DOMAIN_CHECK, 0, "domain check" },
 	{ "yes", OPTION_FLAG, FIELD(restore.is_yes), DO_RECOVER | DO_RESTORE, 0, "recover and restore" },
 	{ "address", OPTION_TEXT, FIELD(restore.address), DO_RECOVER | DO_RESTORE, DO_RUN | DO_JOIN, "recover and restore" },

@@ -1,4 +1,5 @@
 /* Whether ports and addresses make sense together, without looking at the network. */
+#include "base/state_folder.h"
 #include "node/daemon/config_private.h"
 #include "wire/socket.h"
 #include <stdio.h>
@@ -54,18 +55,24 @@ static enum err wrong_address(const struct node_config *config, const struct nod
 	return complain(complaint, ERR_CONFIG, "%s: [founder %s] address: \"%s\" %s", config->file, founder->name, founder->address_text, why);
 }
 
-/* Where the address is translated on the way it need not be the one that the node listens on; then it listens on all it has. */
-static enum err review_own(const struct node_config *config, const struct node_founder *founder, struct complaint *complaint)
+static bool may_listen_at(const struct node_config *config, const struct address *address)
 {
-	const struct address *listen = &config->raft_listen, *address = &founder->address;
-	enum reach here = reach_of(listen), there = reach_of(address);
-	char why[384];
-	bool is_comparable = here != REACH_ANY && here != REACH_NAMED && there != REACH_NAMED;
-	if (here == REACH_ANY || (listen->port == address->port && (!is_comparable || is_same_host(listen, address))))
-		return ERR_OK;
-	snprintf(why, sizeof why, "is not where this node listens ([raft] listen = %.100s), so the others would not find it; make both say the same, or "
-	         "listen on 0.0.0.0:PORT if the address is translated on the way", config->raft_listen_text);
-	return wrong_address(config, founder, complaint, why);
+	const struct address *listen = &config->raft_listen;
+	enum reach here = reach_of(listen);
+	bool is_comparable = here == REACH_NUMBER && reach_of(address) != REACH_NAMED;
+	return here == REACH_ANY || (listen->port == address->port && (!is_comparable || is_same_host(listen, address)));
+}
+
+/* A wildcard address leads to the own host. */
+static bool are_founders_local(const struct node_config *config)
+{
+	bool are = true;
+	for (size_t i = 0; i < config->founder_count; i++) {
+		const struct address *address = &config->founders[i].address;
+		are = are && (reach_of(address) == REACH_ANY || strncmp(address->host, "127.", 4) == 0 || strcmp(address->host, "::1") == 0 ||
+		              strcmp(address->host, "localhost") == 0);
+	}
+	return are;
 }
 
 static enum err review_founder(const struct node_config *config, size_t i, struct complaint *complaint)
@@ -73,23 +80,27 @@ static enum err review_founder(const struct node_config *config, size_t i, struc
 	const struct node_founder *founder = &config->founders[i];
 	if (!founder->address.port)
 		return wrong_address(config, founder, complaint, "has port 0; write the port of that node's [raft] listen");
-	if (reach_of(&founder->address) == REACH_ANY)
-		return wrong_address(config, founder, complaint, "is a wildcard address, which other nodes can't connect to; write its host's address");
 	for (size_t j = 0; j < i; j++) {
 		const struct node_founder *other = &config->founders[j];
 		if (other->address.port == founder->address.port && is_same_host(&other->address, &founder->address))
 			return wrong_address(config, founder, complaint, "is another founder's address, too; give each node its own");
 	}
-	return strcmp(founder->name, config->name) == 0 ? review_own(config, founder, complaint) : ERR_OK;
+	if (reach_of(&founder->address) == REACH_ANY) {
+		wrong_address(config, founder, complaint, "is a wildcard address, which other hosts can't connect to; write its host's address");
+		return are_founders_local(config) ? config_warn(config, complaint) : ERR_CONFIG;
+	}
+	if (strcmp(founder->name, config->name) != 0 || may_listen_at(config, &founder->address))
+		return ERR_OK;
+	wrong_address(config, founder, complaint, "is not where this node listens; unless that address is forwarded to [raft] listen, make both say the same");
+	return config_warn(config, complaint);
 }
 
 static const struct address *find_founder_address(const struct node_config *config)
 {
-	struct complaint unasked;
 	for (size_t i = 0; i < config->founder_count; i++) {
 		const struct node_founder *founder = &config->founders[i];
 		if (strcmp(founder->name, config->name) == 0 && founder->address.port && reach_of(&founder->address) != REACH_ANY &&
-		    review_own(config, founder, &unasked) == ERR_OK)
+		    may_listen_at(config, &founder->address))
 			return &founder->address;
 	}
 	return NULL;
@@ -111,14 +122,22 @@ enum err config_find_address(const struct node_config *config, const char *wish,
 	                wish ? "--address " : "[raft] listen = ", text);
 }
 
+/* A sole founder is called by no other node, and the founders' addresses count only for a first start. */
 enum err config_review_addresses(const struct node_config *config, struct complaint *complaint)
 {
-	enum err err = ERR_OK;
-	if (!config->raft_listen.port)
-		return no_port(config, "[raft] listen", config->raft_listen_text, complaint);
+	bool is_alone = config->founder_count == 1 && !config->has_joined;
 	if (config->listens_tls && !config->tls_listen.port)
 		return no_port(config, "[listen] tls", config->tls_listen_text, complaint);
-	for (size_t i = 0; err == ERR_OK && !config->has_joined && i < config->founder_count; i++)
-		err = review_founder(config, i, complaint);
-	return err;
+	if (!config->raft_listen.port) {
+		no_port(config, "[raft] listen", config->raft_listen_text, complaint);
+		return is_alone ? config_warn(config, complaint) : ERR_CONFIG;
+	}
+	for (size_t i = 0; !config->has_joined && i < config->founder_count; i++) {
+		if (review_founder(config, i, complaint) == ERR_OK)
+			continue;
+		if (!is_alone && !state_folder_is_claimed(config->state_folder))
+			return ERR_CONFIG;
+		config_warn(config, complaint);
+	}
+	return ERR_OK;
 }

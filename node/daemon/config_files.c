@@ -1,5 +1,6 @@
 /* Opens what the settings name, so that a mistake in them is found before a start, and told with its line. */
 #include "backend/token/token.h"
+#include "base/state_access.h"
 #include "node/daemon/config_private.h"
 #include "node/daemon/service_user.h"
 #include "node/node.h"
@@ -17,6 +18,14 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+enum err config_warn(const struct node_config *config, struct complaint *complaint)
+{
+	node_config_add_line(config->file, complaint);
+	fprintf(stderr, "cratond: warning: %s\n", complaint->text);
+	*complaint->text = '\0';
+	return ERR_OK;
+}
 
 /* ---- files */
 
@@ -101,23 +110,52 @@ static enum err try_named_secrets(const struct node_config *config, struct compl
 	return err == ERR_OK && config->pin_file ? try_secret(config, node_load_token_pin, "[token] pin_file", complaint) : err;
 }
 
-/* Those that the settings leave to the environment. */
-static enum err try_credentials(const struct node_config *config, struct complaint *complaint)
+/* A secret that the settings leave to the environment may be set only in the service's. The packaged unit takes it from `file`. */
+static bool may_come_from_service(const struct node_config *config, const char *variable, const char *file)
+{
+	char path[PATH_MAX];
+	if (getenv(variable) || getenv("CREDENTIALS_DIRECTORY") || config_find_credential(config, file, path))
+		return false;
+	return !config_find_credential(config, ".", path) || state_folder_is_claimed(config->state_folder);
+}
+
+static enum err try_cluster_credential(const struct node_config *config, struct complaint *complaint)
 {
 	struct node_config with = *config;
-	char secret_file[PATH_MAX], pin_file[PATH_MAX];
+	char path[PATH_MAX];
 	enum err err = config->secret_file ? ERR_OK : try_secret(config, node_load_cluster_secret, "[raft] secret_file", complaint);
-	if (err != ERR_OK && config_find_credential(config, "cluster.secret", secret_file)) {
-		with.secret_file = secret_file;
-		err = try_secret(&with, node_load_cluster_secret, "[raft] secret_file", complaint);
-	}
-	if (err != ERR_OK || config->pin_file)
+	if (err == ERR_OK || !config_find_credential(config, "cluster.secret", path))
 		return err;
-	err = try_secret(config, node_load_token_pin, "[token] pin_file", complaint);
-	if (err == ERR_OK || !config_find_credential(config, "token.pin", pin_file))
+	with.secret_file = path;
+	return try_secret(&with, node_load_cluster_secret, "[raft] secret_file", complaint);
+}
+
+static enum err try_pin_credential(const struct node_config *config, struct complaint *complaint)
+{
+	struct node_config with = *config;
+	char path[PATH_MAX];
+	enum err err = config->pin_file ? ERR_OK : try_secret(config, node_load_token_pin, "[token] pin_file", complaint);
+	if (err == ERR_OK || !config_find_credential(config, "token.pin", path))
 		return err;
-	with.pin_file = pin_file;
+	with.pin_file = path;
 	return try_secret(&with, node_load_token_pin, "[token] pin_file", complaint);
+}
+
+static enum err try_credentials(const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = try_cluster_credential(config, complaint);
+	return err == ERR_OK ? try_pin_credential(config, complaint) : err;
+}
+
+static enum err review_credentials(const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = try_cluster_credential(config, complaint);
+	if (err != ERR_OK && !may_come_from_service(config, "CRATON_CLUSTER_SECRET", "cluster.secret"))
+		return err;
+	if (err != ERR_OK)
+		config_warn(config, complaint);
+	err = try_pin_credential(config, complaint);
+	return err != ERR_OK && may_come_from_service(config, "CRATON_TOKEN_PIN", "token.pin") ? config_warn(config, complaint) : err;
 }
 
 /* The complaint begins with the file it is about. */
@@ -163,8 +201,11 @@ static enum err review_variables(const struct node_config *config, struct compla
 		bool is_path = strchr(variable->value, '/') && !strchr(variable->value, ':');
 		if (!is_path || !names_settings(variable->name) || access(variable->value, F_OK) == 0)
 			continue;
-		return complain(complaint, ERR_CONFIG, "%s: [environment %s] value: %s: %s; write the path of a file that is there", config->file,
-		                variable->name, variable->value, strerror(errno));
+		complain(complaint, ERR_CONFIG, "%s: [environment %s] value: %s: %s; write the path of a file that is there", config->file, variable->name,
+		         variable->value, strerror(errno));
+		if (strcmp(variable->name, "SOFTHSM2_CONF") == 0) /* of other variables it is only a guess that the file must exist */
+			return ERR_CONFIG;
+		config_warn(config, complaint);
 	}
 	return ERR_OK;
 }
@@ -223,7 +264,21 @@ bool config_is_made_later(const char *path, const char *above)
 static enum err review_folders(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = config_is_made_later(config->state_folder, "/var/lib/craton/") ? ERR_OK : try_state_folder(config, complaint);
-	return err != ERR_OK || config_is_made_later(config->unix_path, "/run/craton/") ? err : try_socket_folder(config, complaint);
+	if (err != ERR_OK || config_is_made_later(config->unix_path, "/run/craton/"))
+		return err;
+	char socket[PATH_MAX];
+	snprintf(socket, sizeof socket, "%s", config->unix_path ? config->unix_path : "");
+	const char *folder = dirname(socket);
+	bool is_runtime = config_is_made_later(folder, "/run/") || config_is_made_later(folder, "/var/run/"); /* another unit may make it */
+	err = try_socket_folder(config, complaint);
+	return err != ERR_OK && is_runtime ? config_warn(config, complaint) : err;
+}
+
+/* Only a first start needs all of them. */
+static enum err review_users(const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = access_find_users(config, complaint);
+	return err != ERR_OK && state_folder_is_claimed(config->state_folder) ? config_warn(config, complaint) : err;
 }
 
 /* ---- all of it */
@@ -248,14 +303,27 @@ enum err node_config_try(const struct node_config *config, struct complaint *com
 	return take_steps(steps, config, complaint);
 }
 
+bool config_stat_state_owner(const struct node_config *config, struct stat *out)
+{
+	char lock[PATH_MAX];
+	struct stat file;
+	if (stat(config->state_folder, out) != 0)
+		return false;
+	snprintf(lock, sizeof lock, "%s/node.lock", config->state_folder);
+	if (out->st_uid == 0 && state_access_is_group_volume(out) && (lstat(lock, &file) == 0 || stat(config->key_file, &file) == 0))
+		out->st_uid = file.st_uid;
+	return true;
+}
+
 enum err config_become_owner(const struct node_config *config, struct complaint *complaint)
 {
 	struct stat st;
-	if (geteuid() != 0 || (stat(config->state_folder, &st) != 0 && !service_user_find(config, &st)) || st.st_uid == 0)
+	if (geteuid() != 0 || (!config_stat_state_owner(config, &st) && !service_user_find(config, &st)) || st.st_uid == 0)
 		return ERR_OK;
 	struct passwd *user = getpwuid(st.st_uid);
 	bool is_done = user ? initgroups(user->pw_name, user->pw_gid) == 0 : setgroups(0, NULL) == 0;
-	if (is_done && setgid(user ? user->pw_gid : st.st_gid) == 0 && setuid(st.st_uid) == 0)
+	bool is_by_group = !user || (S_ISDIR(st.st_mode) && state_access_is_group_volume(&st));
+	if (is_done && setgid(is_by_group ? st.st_gid : user->pw_gid) == 0 && setuid(st.st_uid) == 0)
 		return ERR_OK;
 	return complain(complaint, ERR_IO, "cannot switch to user %u, who owns the node's files: %s", (unsigned)st.st_uid, strerror(errno));
 }
@@ -263,8 +331,8 @@ enum err config_become_owner(const struct node_config *config, struct complaint 
 enum err node_config_review(const struct node_config *config, struct complaint *complaint)
 {
 	static step *const steps[] = {
-		try_credentials, config_become_owner, try_files, try_named_secrets, try_tls, config_try_addresses, config_review_addresses, try_token,
-		review_variables, review_folders, access_find_users, NULL,
+		review_credentials, config_become_owner, try_files, try_named_secrets, try_tls, config_try_addresses, config_review_addresses, try_token,
+		review_variables, review_folders, review_users, NULL,
 	};
 	return take_steps(steps, config, complaint);
 }

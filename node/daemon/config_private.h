@@ -2,7 +2,10 @@
 #pragma once
 #include "node/config.h"
 #include <limits.h>
+#include <sys/stat.h>
 
+/* For --check: prints the complaint as a warning, because a node can run well with such a setting, and clears it. Returns ERR_OK. */
+enum err config_warn(const struct node_config *config, struct complaint *complaint);
 /* config_module.c: loads it in a child process, which it may crash or keep. ERR_CONFIG. */
 enum err config_try_module(const char *module, struct complaint *complaint);
 /* config_addresses.c; no name is looked up. Whether this node can listen on all it is to. */
@@ -19,3 +22,5 @@ bool config_is_made_later(const char *path, const char *above);
 /* Root may read anything, and would be told that files of the node's own user are not its own. So a process of root goes on as that user, who owns the
  * state folder, or else the certificate's key. */
 enum err config_become_owner(const struct node_config *config, struct complaint *complaint);
+/* stat() of the state folder. For root's volume of a group, st_uid is the owner of the node's files in it, or else of the key. */
+bool config_stat_state_owner(const struct node_config *config, struct stat *out);

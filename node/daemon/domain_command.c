@@ -92,19 +92,19 @@ static enum err show(struct domain_task *task)
 	enum err err = token_open(&task->token, &token, &task->complaint);
 	if (err != ERR_OK)
 		return err;
+	CK_TOKEN_INFO info = token_info(token);
 	err = domain_open(token, &domain, &task->complaint);
 	if (err == ERR_OK) {
-		CK_TOKEN_INFO info = token_info(token);
 		show_id(stdout, "domain: ", domain_id(domain), DOMAIN_ID_SIZE);
 		show_text("token:  ", info.label, sizeof info.label);
 		show_text("serial: ", info.serialNumber, sizeof info.serialNumber);
 		printf("level:  %s\n", domain_level_name(domain_level(domain)));
 		if (task->options->backup)
-			err = domain_show_backup(domain, task->backup, task->options->backup, &task->complaint);
+			err = domain_check_backup(domain, task->backup, task->options->backup, &task->complaint);
 		domain_close(domain);
 	}
 	token_close(token);
-	return err;
+	return err == ERR_OK && task->options->backup ? domain_try_backup(task, &info) : err;
 }
 
 static enum err create(struct domain_task *task)

@@ -10,6 +10,10 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+/* Without input: for the cluster's first call, and for the next one, before which an administrator compares the fingerprint. */
+#define FIRST_CALL_MS 10000
+#define NEXT_CALL_MS 600000
+
 /* No certificate speaks for it: a spare token has none, and domain_pair_run needs none. */
 static bool is_unsigned(const struct domain_task *task)
 {
@@ -90,6 +94,25 @@ static enum err take_call(struct domain_task *task, struct reception *reception,
 	return err;
 }
 
+static enum err await_keys(struct domain_task *task, struct reception *reception, struct reception_guest *guest)
+{
+	bool has_input = reception->listening < 0 || !is_nothing(STDIN_FILENO), is_limited = !has_input && !task->options->is_waiting;
+	struct pollfd wanted[] = { { .fd = has_input ? STDIN_FILENO : -1, .events = POLLIN }, { .fd = reception->listening, .events = POLLIN } };
+	deadline_ms first = deadline_in(FIRST_CALL_MS), last = deadline_in(NEXT_CALL_MS);
+	for (;;) {
+		int64_t left_ms = (*guest->caller ? last : first) - clock_ms();
+		if (is_limited && left_ms <= 0)
+			return complain(&task->complaint, ERR_CLOSED, "stdin has no answer, and the cluster sent no keys. To wait for `craton member admit %s` "
+			                "without a limit, add --wait", task->config->name);
+		if (poll(wanted, 2, is_limited ? (int)left_ms : -1) <= 0)
+			continue;
+		if (wanted[0].revents)
+			return take_answer(task, guest->enrolment, guest->transport_key);
+		if (take_call(task, reception, guest) == ERR_OK)
+			return ERR_OK;
+	}
+}
+
 /* From stdin, or from a node of the cluster that calls, whichever is first. */
 static enum err await_answer(struct domain_task *task, struct enrolment *enrolment, const struct buf *transport_key)
 {
@@ -103,13 +126,7 @@ static enum err await_answer(struct domain_task *task, struct enrolment *enrolme
 	if (err != ERR_OK)
 		fprintf(stderr, "cratond: the cluster can't connect to this host: %s\n", why.text);
 	guest.id = state_folder_is_claimed(config->state_folder) ? (uint64_t)config->id : 0;
-	struct pollfd wanted[] = { { .fd = reception.listening >= 0 && is_nothing(STDIN_FILENO) ? -1 : STDIN_FILENO, .events = POLLIN },
-		                   { .fd = reception.listening, .events = POLLIN } };
-	do {
-		wanted[0].revents = wanted[1].revents = 0;
-		poll(wanted, 2, -1);
-		err = wanted[0].revents ? take_answer(task, enrolment, transport_key) : wanted[1].revents ? take_call(task, &reception, &guest) : ERR_TIMEOUT;
-	} while (err != ERR_OK && !wanted[0].revents);
+	err = await_keys(task, &reception, &guest);
 	reception_close(&reception);
 	return err;
 }

@@ -30,8 +30,10 @@ enum err domain_admit_other(struct domain_task *task);
 /* ERR_CONFIG: the token can't be a member. */
 enum err domain_check_token(struct domain_task *task);
 
-/* Says of a backup whether a token of `domain` opens it. `name` is the file's. ERR_CONFIG: it is of another one; else as backup_reader_next. */
-enum err domain_show_backup(struct domain *domain, int fd, const char *name, struct complaint *complaint);
+/* Whether a backup is whole, genuine and of `domain`. `name` is the file's. ERR_CONFIG: it is of another one; else as backup_reader_next. */
+enum err domain_check_backup(struct domain *domain, int fd, const char *name, struct complaint *complaint);
+/* After that, with the token closed: says whether it opens each kind of key in the backup. Errors as backup_trial_run. */
+enum err domain_try_backup(struct domain_task *task, const CK_TOKEN_INFO *token);
 /* None where `level` needs none. */
 enum err domain_take_so_pin(struct domain_task *task);
 enum err domain_take_voucher(struct domain_task *task);

@@ -33,6 +33,7 @@ static const char usage[] =
 	"       cratond -c FILE domain enroll        import the domain's keys into this node's token, or into a spare one\n"
 	"                       [--from FILE [--from-so-pin-file FILE]]   from a token that this host reaches, too\n"
 	"                       [--level user]                            as above\n"
+	"                       [--wait]                                  for craton member admit without a limit, if stdin is /dev/null\n"
 	"       cratond -c FILE domain admit         export them to a token that runs domain enroll\n"
 	"                       [--fingerprint TEXT]                      of its transport key\n"
 	"                       [--accept-level user]                     also if it protects them less than this one\n"

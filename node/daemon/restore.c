@@ -3,6 +3,7 @@
 #include "base/escape.h"
 #include "base/progress.h"
 #include "node/daemon/backup_check.h"
+#include "node/daemon/backup_trial.h"
 #include "node/daemon/config_private.h"
 #include "node/daemon/refound.h"
 #include "node/daemon/running_member.h"
@@ -128,6 +129,17 @@ static enum err check_backup(struct restoration *restoration)
 		                   &restoration->refound.complaint);
 	close_token(restoration);
 	return err;
+}
+
+/* Only a warning: this may be the last token, and the keys that it does open are needed. */
+static void warn_of_unopened_keys(const struct restoration *restoration)
+{
+	const struct node_config *config = restoration->refound.config;
+	struct token_config token = node_config_token(config, restoration->pin);
+	struct complaint why = { "" };
+	if (backup_trial_run(config, &token, restoration->fd, restoration->options->backup, &why) != ERR_OK)
+		fprintf(stderr, "cratond: warning: %s. Keys that it cannot open are restored, but cannot be used until a node joins whose token opens them. "
+		        "If no such token is left, they are lost\n", why.text);
 }
 
 static enum err import_records(struct restoration *restoration, struct directory_import *import)
@@ -260,6 +272,7 @@ static enum err restore(struct restoration *restoration)
 	if (err != ERR_OK)
 		return err;
 	show_backup(restoration);
+	warn_of_unopened_keys(restoration);
 	err = refuse_running(restoration);
 	if (err == ERR_OK)
 		err = refound_confirm(&restoration->refound, "\nGo on from this backup? Type yes:", restoration->options->is_yes);

@@ -1,5 +1,6 @@
 #include "node/daemon/service_user.h"
 #include "base/file.h"
+#include "base/state_access.h"
 #include "node/daemon/config_private.h"
 #include "node/node_secrets.h"
 #include <errno.h>
@@ -44,12 +45,24 @@ static enum err make_folder(const char *path, mode_t mode, const struct stat *ow
 	return complain(complaint, ERR_IO, "%s: cannot be made: %s", path, strerror(errno));
 }
 
+/* A new volume is root's, unless it was given to a group. */
+static enum err take_volume(const char *path, const struct stat *owner, struct complaint *complaint)
+{
+	struct stat st;
+	if (owner->st_uid == 0 || stat(path, &st) != 0 || st.st_uid != 0 || state_access_is_group_volume(&st) || !state_access_is_new_volume(path) ||
+	    chown(path, owner->st_uid, owner->st_gid) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_IO, "%s: cannot be given to the node's user: %s", path, strerror(errno));
+}
+
 static enum err make_folders(const struct node_config *config, const struct stat *owner, struct complaint *complaint)
 {
 	char socket[PATH_MAX];
 	enum err err = ERR_OK;
 	if (access(config->state_folder, F_OK) != 0)
 		err = make_folder(config->state_folder, STATE_MODE, owner, complaint);
+	else
+		err = take_volume(config->state_folder, owner, complaint);
 	snprintf(socket, sizeof socket, "%s", config->unix_path ? config->unix_path : "");
 	const char *folder = dirname(socket);
 	return err == ERR_OK && config_is_made_later(folder, "/run/craton/") ? make_folder(folder, SOCKET_MODE, owner, complaint) : err;
@@ -83,7 +96,7 @@ bool service_user_find(const struct node_config *config, struct stat *owner)
 		return false;
 	if (owner->st_uid != 0 || !(owner->st_mode & S_IRGRP))
 		return true;
-	if (stat(config->state_folder, &state) == 0) {
+	if (config_stat_state_owner(config, &state) && (state.st_uid != 0 || !state_access_is_new_volume(config->state_folder))) {
 		*owner = state;
 		return true;
 	}

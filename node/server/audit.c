@@ -264,6 +264,8 @@ void audit_spare_set(struct audit *audit)
 	const Craton__SpareToken *token = audit->request->spare_set->token;
 	if (audit->request->spare_set->is_removed)
 		log_audit(audit, "remove spare token name=%s", token ? token->name : "");
+	else if (token && token->passed_ms)
+		log_audit(audit, "record spare token check name=%s serial=%s", token->name, token->serial);
 	else
 		log_audit(audit, "add spare token name=%s serial=%s", token ? token->name : "", token ? token->serial : "");
 }

@@ -97,6 +97,8 @@ system_tests = {
   'restore': { 'waits': 25 },
   'restore-faults': {},
   'service': { 'env': plain_env },
+  'spare-check': { 'waits': 10 },
+  'state-volume': {},
   'unreachable': { 'in': ['asan'], 'env': plain_env },
 
   # The manual's own commands, on hosts that are network namespaces.

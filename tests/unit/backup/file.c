@@ -243,7 +243,7 @@ static void every_altered_byte_is_found(void)
 	struct complaint complaint;
 	size_t count, found = 0, expected = 0;
 	int fd = write_backup(3);
-	size_t size = size_of(fd) - SHA256_SIZE; /* the MAC is a token's to check */
+	size_t size = size_of(fd);
 	for (size_t i = 0; i < size; i++) {
 		for (unsigned bit = 0; bit < 8; bit += 3) {
 			uint8_t byte, altered;
@@ -338,7 +338,7 @@ static void unknown_kind_of_record_is_refused(void)
 {
 	static const uint8_t record[] = { 0, 0, 0, 2, 15 << 3, 1 }; /* field 15 */
 	struct buf out;
-	begin_forged(&out, BACKUP_FORMAT, 1);
+	begin_forged(&out, BACKUP_FORMAT_FIRST, 1);
 	forge_block(&out, record, sizeof record);
 	expect_refusal(end_forged(&out), ERR_REFUSED, "was written by cratond 1.2.3: use that version, or a later one");
 }
@@ -349,7 +349,7 @@ static void unknown_field_of_a_record_is_ignored(void)
 	struct buf out;
 	struct complaint complaint;
 	size_t count;
-	begin_forged(&out, BACKUP_FORMAT, 1);
+	begin_forged(&out, BACKUP_FORMAT_FIRST, 1);
 	forge_block(&out, record, sizeof record);
 	int fd = end_forged(&out);
 	CU_ASSERT_EQUAL(read_backup(fd, &count, &complaint), ERR_OK);
@@ -360,10 +360,10 @@ static void unknown_field_of_a_record_is_ignored(void)
 static void numbers_of_records_must_be_right(void)
 {
 	struct buf out;
-	begin_forged(&out, BACKUP_FORMAT, 3);
+	begin_forged(&out, BACKUP_FORMAT_FIRST, 3);
 	add_objects(&out, 2);
 	expect_refusal(end_forged(&out), ERR_DAMAGED, "holds fewer records than it announces");
-	begin_forged(&out, BACKUP_FORMAT, 1);
+	begin_forged(&out, BACKUP_FORMAT_FIRST, 1);
 	add_objects(&out, 2);
 	expect_refusal(end_forged(&out), ERR_DAMAGED, "holds other records than it announces");
 }
@@ -372,7 +372,7 @@ static void numbers_of_records_must_be_right(void)
 static void expect_false_sizes(uint32_t plain_size, uint32_t size)
 {
 	struct buf out, sizes;
-	begin_forged(&out, BACKUP_FORMAT, 8);
+	begin_forged(&out, BACKUP_FORMAT_FIRST, 8);
 	size_t place = out.size;
 	add_objects(&out, 8);
 	buf_init(&sizes, 8);
@@ -398,7 +398,7 @@ static void compression_bomb_ends_at_its_first_record(void)
 	struct buf out;
 	uint8_t *zeros = calloc(1, BACKUP_BLOCK_MAX);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(zeros);
-	begin_forged(&out, BACKUP_FORMAT, UINT64_MAX);
+	begin_forged(&out, BACKUP_FORMAT_FIRST, UINT64_MAX);
 	for (int i = 0; i < 3; i++)
 		forge_block(&out, zeros, BACKUP_BLOCK_MAX);
 	free(zeros);
@@ -416,7 +416,7 @@ static void message_that_takes_much_memory_is_refused(void)
 		fields[2 * i] = 15 << 3;
 		fields[2 * i + 1] = 1;
 	}
-	begin_forged(&out, BACKUP_FORMAT, 1);
+	begin_forged(&out, BACKUP_FORMAT_FIRST, 1);
 	buf_init(&plain, 2 * FIELDS + 4);
 	forge_record(&plain, fields, 2 * FIELDS);
 	forge_block(&out, plain.data, plain.size);

@@ -103,6 +103,34 @@ static void folder_that_others_can_reach_is_refused(void)
 	end();
 }
 
+static void new_volume_is_made_private(void)
+{
+	struct stat st;
+	begin();
+	char *lost = file_path(place, "lost+found");
+	CU_ASSERT_FATAL(mkdir(place, 0700) == 0 && chmod(place, 0755) == 0 && mkdir(lost, 0700) == 0);
+	CHECK_EQUAL(state_folder_check(place, 5, "e", &complaint), ERR_OK);
+	state_folder_unlock(lock());
+	CHECK_EQUAL(stat(place, &st), 0);
+	CHECK_EQUAL(st.st_mode & 07777, 0700);
+	rmdir(lost);
+	free(lost);
+	end();
+}
+
+static void volume_of_the_own_group_is_used_unless_all_may_write(void)
+{
+	begin();
+	CU_ASSERT_FATAL(mkdir(place, 0700) == 0 && chown(place, geteuid(), getegid()) == 0 && chmod(place, 02775) == 0);
+	state_folder_unlock(lock());
+	put("directory.db"); /* a first start that was interrupted */
+	CHECK_EQUAL(chmod(place, 02770), 0);
+	state_folder_unlock(lock());
+	CHECK_EQUAL(chmod(place, 02777), 0);
+	CHECK_EQUAL(state_folder_check(place, 5, "e", &complaint), ERR_CONFIG);
+	end();
+}
+
 static void second_process_is_told_which_process_has_the_folder(void)
 {
 	begin();
@@ -293,6 +321,7 @@ static void owners_are_compared_without_a_change(void)
 }
 
 TESTS("state_folder", SAY(folder_is_created_for_its_owner_alone), SAY(folder_that_others_can_reach_is_refused),
+      SAY(new_volume_is_made_private), SAY(volume_of_the_own_group_is_used_unless_all_may_write),
       SAY(second_process_is_told_which_process_has_the_folder), SAY(interrupted_writes_are_removed),
       SAY(first_start_is_repeated_from_where_it_was_interrupted), SAY(claim_without_a_state_file_is_repeated),
       SAY(incarnation_is_kept_once_the_folder_is_complete), SAY(folder_of_another_node_or_cluster_is_refused),

@@ -55,6 +55,16 @@ static void spare_tokens_are_listed(void)
 	CU_ASSERT_TRUE(prints(spares_add_json, &status, "\"spares\":[{\"name\":\"safe-1\",\"label\":\"spare\",\"serial\":\"11\",\"enrolled_ms\":86400000}]"));
 }
 
+static void last_check_of_a_spare_token_is_shown(void)
+{
+	struct member_status status = member(1);
+	body.level = 3;
+	CU_ASSERT_TRUE(prints(spares_print_status, &status, "safe-1 has never passed a recorded check; run"));
+	spare.passed_ms = 2 * spare.enrolled_ms;
+	CU_ASSERT_TRUE(prints(spares_print_status, &status, "safe-1 last passed its check on 1970-01-03; run"));
+	CU_ASSERT_TRUE(prints(spares_add_json, &status, "\"passed_ms\":172800000,\"is_check_due\":true"));
+}
+
 static void cluster_without_one_is_reminded(void)
 {
 	struct member_status status = member(0);
@@ -81,4 +91,4 @@ static void clusters_that_cannot_know_are_not_reminded(void)
 }
 
 TESTS("cli: spare", SAY(spare_tokens_are_listed), SAY(cluster_without_one_is_reminded), SAY(token_that_a_node_uses_is_not_spare),
-      SAY(clusters_that_cannot_know_are_not_reminded))
+      SAY(last_check_of_a_spare_token_is_shown), SAY(clusters_that_cannot_know_are_not_reminded))

@@ -252,6 +252,30 @@ static void a_node_that_stops_ends_its_backups(void)
 	house_stop(&house);
 }
 
+static uint32_t take_format(uint32_t format_max)
+{
+	struct id id = id_random();
+	struct backup_reader *reader = NULL;
+	uint64_t size;
+	Craton__BackupBegin body = CRATON__BACKUP_BEGIN__INIT;
+	body.id = data_of(&id);
+	body.format_max = format_max;
+	REQUEST(BACKUP_BEGIN, backup_begin, body);
+	reply_free(talk_ask(&talk, &request));
+	CU_ASSERT_EQUAL_FATAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_EQUAL_FATAL(backup_reader_open(fetch(&id, size), &reader, NULL), ERR_OK);
+	uint32_t format = backup_reader_head(reader)->format;
+	backup_reader_close(reader);
+	return format;
+}
+
+static void backup_has_the_format_that_its_client_reads(void)
+{
+	begin_without_backups();
+	CHECK_EQUAL(take_format(0), BACKUP_FORMAT_FIRST);
+	CHECK_EQUAL(take_format(BACKUP_FORMAT), BACKUP_FORMAT);
+}
+
 static void a_cluster_of_an_older_version_is_backed_up_without_a_note(void)
 {
 	struct id id = id_random();
@@ -263,6 +287,7 @@ static void a_cluster_of_an_older_version_is_backed_up_without_a_note(void)
 	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_EQUAL(end(&id, 1766000000000, &fault), CKR_OK);
 	CU_ASSERT_EQUAL(last_ms(), 0);
+	CHECK_EQUAL(take_format(BACKUP_FORMAT), BACKUP_FORMAT_FIRST);
 }
 
 static void tear_down(void)
@@ -279,4 +304,5 @@ TESTS_WITH("node backup", NULL, tear_down,
       SAY(only_administrators_take_backups),
       SAY(a_node_that_is_cut_off_gives_what_it_has),
       SAY(a_node_that_stops_ends_its_backups),
+      SAY(backup_has_the_format_that_its_client_reads),
       SAY(a_cluster_of_an_older_version_is_backed_up_without_a_note))

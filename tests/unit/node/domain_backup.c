@@ -11,7 +11,7 @@ static enum err show(void)
 {
 	const char *path = house_file(&house, "backup");
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	enum err err = domain_show_backup(house.node->domain, fd, path, &complaint);
+	enum err err = domain_check_backup(house.node->domain, fd, path, &complaint);
 	close(fd);
 	return err;
 }

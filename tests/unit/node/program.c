@@ -609,12 +609,32 @@ static void settings_that_cannot_start_are_found(void)
 	is_found("state = state", "state = secret", "not a folder");
 	is_found("state = state", "state = shared", "for this node alone");
 	is_found(tls, "tls = 127.0.0.1:0", "port 0");
-	is_found("address = 127.0.0.1:", "address = 127.0.0.2:", "is not where this node listens");
 	is_found("unix = socket", "unix = nowhere/socket", "no socket can be made");
 	is_found("unix = socket", "unix = secret", "not a socket");
 	is_found(tls, "users = nobody-of-that-name", "there is no user");
 	test_authority_issue(house.authority, "a", &(struct test_certificate){ .uris = { "craton:node:a" }, .usage = "serverAuth" });
 	is_found("certificate = ", "certificate = ", "extendedKeyUsage");
+}
+
+static void expect_warning(const char *from, const char *to, const char *because)
+{
+	struct child child;
+	write_changed("odd.conf", from, to);
+	start(&child, ARGUMENTS("-c", house_file(&house, "odd.conf"), "--check"));
+	char *said = all_of(child.err);
+	CHECK_EQUAL(ended(&child), EX_OK);
+	says(said, "cratond: warning: ");
+	says(said, because);
+	free(said);
+}
+
+static void settings_that_can_run_well_pass_with_a_warning(void)
+{
+	begin();
+	expect_warning("address = 127.0.0.1:", "address = 192.0.2.1:", "is not where this node listens");
+	expect_warning("address = 127.0.0.1:", "address = 0.0.0.0:", "wildcard");
+	expect_warning("pin_file = pin", "", "pin_file");
+	expect_warning("[token]", "[environment CONFIG_CACHE]\nvalue = /nowhere/cache\n[token]", "CONFIG_CACHE");
 }
 
 static void set_up(void)
@@ -645,6 +665,7 @@ TESTS_WITH("node program", set_up, tear_down,
 	SAY(a_member_waits_for_its_files),
 	SAY(whatever_keeps_a_members_token_from_starting_is_waited_for),
 	SAY(settings_that_cannot_start_are_found),
+	SAY(settings_that_can_run_well_pass_with_a_warning),
 	SAY(admit_refuses_a_signed_request_with_another_fingerprint),
 	SAY(an_answer_to_another_request_is_refused),
 	SAY(a_second_token_is_enrolled_by_word_of_the_first),
