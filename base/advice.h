@@ -5,6 +5,9 @@
 #define ADVICE_REPLACE_NODE \
 	"replace the node: `craton member remove NAME`, then `craton member add NAME` and `cratond -c FILE join` with an empty folder"
 
+/* For a second process that runs as a node, beside the original. */
+#define ADVICE_STOP_CLONE "stop the clone and empty its state folder; to use its host, add it under a name of its own with `craton member add`"
+
 /* After what is wrong in a node's state folder, and where. */
 #define ADVICE_DAMAGED_FOLDER \
 	"This node can't start with this state folder; the others keep serving while they are a majority. Keep the folder, and " ADVICE_REPLACE_NODE

@@ -1,6 +1,8 @@
 #include "cli/ask.h"
 #include "base/clock.h"
 #include "base/id.h"
+#include "cli/cluster_choice.h"
+#include "wire/census.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -20,6 +22,8 @@ enum err asker_open(const char *conf, struct asker *asker, struct complaint *com
 	const char *named = conf ? conf : variable && *variable ? variable : NULL;
 	*asker = (struct asker){ 0 };
 	enum err err = client_config_load(named, &asker->config, complaint);
+	if (err == ERR_OK && !(asker->cluster = calloc(1, sizeof *asker->cluster)))
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && asker->config.certificate_file) {
 		struct identity admin = { .kind = IDENTITY_ADMIN };
 		err = tls_create(asker->config.authority_file, asker->config.certificate_file, asker->config.key_file,
@@ -34,6 +38,7 @@ enum err asker_open(const char *conf, struct asker *asker, struct complaint *com
 
 void asker_close(struct asker *asker)
 {
+	free(asker->cluster);
 	tls_destroy(asker->tls);
 	client_config_release(&asker->config);
 	*asker = (struct asker){ 0 };
@@ -107,7 +112,8 @@ static enum err complain_of_silence(const struct client_member *member, enum err
 	                err_name(err), hint);
 }
 
-enum err ask_connect(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
+/* Of whatever cluster it is. */
+static enum err connect_member(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
 	*out = (struct ask_connection){ .asker = asker, .member = member };
@@ -119,6 +125,15 @@ enum err ask_connect(const struct asker *asker, const struct client_member *memb
 		return ERR_OK;
 	ask_disconnect(out);
 	return complain_of_silence(member, err, complaint);
+}
+
+enum err ask_connect(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
+{
+	enum err err = connect_member(asker, member, out, complaint);
+	if (err != ERR_OK || !cluster_choice_excludes(asker, member, &out->cluster))
+		return err;
+	ask_disconnect(out);
+	return complain(complaint, ERR_CLOSED, "%s: belongs to another cluster than the others", member->name);
 }
 
 void ask_disconnect(struct ask_connection *connection)
@@ -148,7 +163,7 @@ static enum err ask_stranger(const struct asker *asker, const struct client_memb
 {
 	struct ask_connection connection;
 	*out = NULL;
-	enum err err = ask_connect(asker, member, &connection, complaint);
+	enum err err = connect_member(asker, member, &connection, complaint);
 	if (err == ERR_OK)
 		err = ask_through(&connection, request, patience_ms, out, complaint);
 	*cluster = connection.cluster;
@@ -159,8 +174,13 @@ static enum err ask_stranger(const struct asker *asker, const struct client_memb
 enum err ask_member(const struct asker *asker, const struct client_member *member, const Craton__Request *request,
                     int64_t patience_ms, Craton__Reply **out, struct complaint *complaint)
 {
-	struct id cluster;
-	return ask_stranger(asker, member, request, patience_ms, out, &cluster, complaint);
+	struct ask_connection connection;
+	*out = NULL;
+	enum err err = ask_connect(asker, member, &connection, complaint);
+	if (err == ERR_OK)
+		err = ask_through(&connection, request, patience_ms, out, complaint);
+	ask_disconnect(&connection);
+	return err;
 }
 
 enum err ask_any(const struct asker *asker, const Craton__Request *request, Craton__Reply **out,
@@ -281,20 +301,19 @@ static void find_left_behind(struct member_status *statuses, size_t count)
 	}
 }
 
-/* Whose cluster most members name is the one that is meant; of as many, the first one's. */
+static struct id find_cluster(const struct member_status *statuses, size_t count)
+{
+	struct census_vote votes[MEMBERS_MAX] = { 0 };
+	for (size_t i = 0; i < count; i++) {
+		const Craton__Status *body = member_status(&statuses[i]);
+		votes[i] = (struct census_vote){ CENSUS_DONE, statuses[i].cluster, body ? body->era : 0, body ? body->applied_index : 0 };
+	}
+	return census_find_winner(votes, count);
+}
+
 void members_find_strange(struct member_status *statuses, size_t count)
 {
-	size_t most = 0;
-	struct id meant = { { 0 } };
-	for (size_t i = 0; i < count; i++) {
-		size_t same = 0;
-		for (size_t j = 0; j < count; j++)
-			same += id_equal(&statuses[i].cluster, &statuses[j].cluster);
-		if (id_is_zero(&statuses[i].cluster) || same <= most)
-			continue;
-		most = same;
-		meant = statuses[i].cluster;
-	}
+	struct id meant = find_cluster(statuses, count);
 	for (size_t i = 0; i < count; i++)
 		statuses[i].is_strange = !id_is_zero(&statuses[i].cluster) && !id_equal(&statuses[i].cluster, &meant);
 	find_left_behind(statuses, count);
@@ -315,6 +334,7 @@ static void ask_status_once(const struct asker *asker, struct member_status *out
 		if (questions[i].started)
 			pthread_join(questions[i].thread, NULL);
 	members_find_strange(out, count);
+	asker->cluster->id = find_cluster(out, count);
 }
 
 /* A learner that is far from the others is never in contact: it asks the leader before each answer. */

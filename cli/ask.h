@@ -7,9 +7,16 @@
 #include "wire/call.h"
 #include "wire/client_config.h"
 
+/* The cluster that the command is about (cli/cluster_choice.h). */
+struct asker_cluster {
+	struct id id;                 /* zero: not chosen yet */
+	bool is_foreign[MEMBERS_MAX]; /* the member was found to be of another one, and reported */
+};
+
 struct asker {
 	struct client_config config;
 	struct tls *tls;         /* NULL if every member is on a Unix socket */
+	struct asker_cluster *cluster;
 	bool wants_events;       /* ask_status also fetches each node's latest log lines */
 };
 
@@ -26,7 +33,7 @@ struct ask_connection {
 	struct channel *channel; /* NULL: there is none */
 	struct id cluster;       /* that the member says it belongs to; zero: to none yet */
 };
-/* After an error there is nothing to disconnect. */
+/* After an error there is nothing to disconnect. A member of another cluster than most counts as unreachable: ERR_CLOSED. */
 enum err ask_connect(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint);
 void ask_disconnect(struct ask_connection *connection);
 /* As ask_member. After ERR_CLOSED, ERR_TIMEOUT or ERR_MALFORMED only ask_disconnect is left. ERR_NOT_FOUND: the member does not know the object. */

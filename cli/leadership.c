@@ -39,7 +39,7 @@ int snapshot_run(const struct options *options)
 		const struct client_member *member = &asker.config.members[i];
 		if (options->operand && strcmp(options->operand, member->name) != 0)
 			continue;
-		if (snapshot_member(&asker, member, &complaint) != ERR_OK)
+		if (snapshot_member(&asker, member, &complaint) != ERR_OK && (options->operand || !asker.cluster->is_foreign[i]))
 			exit_status = command_failed(&complaint);
 	}
 	asker_close(&asker);
@@ -54,7 +54,7 @@ static const struct client_member *find_leader(const struct asker *asker, struct
 	ask_status(asker, statuses);
 	for (size_t i = 0; i < asker->config.member_count; i++) {
 		const Craton__Status *body = member_status(&statuses[i]);
-		if (body && strcmp(body->role, "leader") == 0)
+		if (body && !statuses[i].is_strange && strcmp(body->role, "leader") == 0)
 			leader = &asker->config.members[i];
 	}
 	member_status_release(statuses, asker->config.member_count);

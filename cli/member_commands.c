@@ -4,6 +4,7 @@
 #include "base/prompt.h"
 #include "cli/member.h"
 #include "cli/member_removal.h"
+#include "cli/status.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -167,7 +168,9 @@ static enum err move(struct member_task *task, struct complaint *complaint)
 	body.address = (char *)(uintptr_t)task->options->address;
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_MOVE;
 	request.member_move = &body;
-	enum err err = change(task, &request, &id, complaint);
+	enum err err = status_check_move(&task->asker, task->options->operand, task->options->address, complaint);
+	if (err == ERR_OK)
+		err = change(task, &request, &id, complaint);
 	return err == ERR_OK ? await_and_show(task, MEMBER_MOVES, id, complaint) : err;
 }
 

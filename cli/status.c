@@ -56,7 +56,7 @@ static void print_gate(FILE *out, const struct member_status *statuses, size_t c
 {
 	const Craton__Status *body = NULL;
 	for (size_t i = 0; i < count && !body; i++)
-		if (member_status(&statuses[i]) && member_status(&statuses[i])->level_known > member_status(&statuses[i])->level)
+		if (!statuses[i].is_strange && member_status(&statuses[i]) && member_status(&statuses[i])->level_known > member_status(&statuses[i])->level)
 			body = member_status(&statuses[i]);
 	if (!body)
 		return;
@@ -99,6 +99,7 @@ void status_print_warnings(FILE *out, const struct member_status *statuses, size
 		warn_of_end(out, statuses[i].name, "its", body->certificate_seconds);
 		warn_of_end(out, statuses[i].name, "its authority's", body->authority_seconds);
 	}
+	status_print_clones(out, statuses, count);
 	print_gate(out, statuses, count);
 	size_t informed = status_find_informed(statuses, count);
 	if (informed < count)
@@ -121,6 +122,8 @@ void status_add_peer(FILE *out, const char *separator, const Craton__PeerStatus 
 	json_number(out, ",", "match_index", peer->match_index);
 	json_member(out, ",", "duty", duty_text(peer->duty));
 	json_member(out, ",", "version", status_version(peer->version));
+	if (peer->clone[0])
+		json_member(out, ",", "clone", peer->clone);
 }
 
 static void add_peers(FILE *out, const Craton__Status *body)

@@ -33,3 +33,7 @@ void status_add_json(FILE *out, const struct member_status *status);
 void status_add_peer(FILE *out, const char *separator, const Craton__PeerStatus *peer);
 /* As the node says it, or as it is known of one that does not. */
 const char *status_version(const char *version);
+/* One line for each node of which a member has seen a clone. */
+void status_print_clones(FILE *out, const struct member_status *statuses, size_t count);
+/* Asks the members. ERR_REFUSED if the node runs, and a move to `address` would give its place to a clone. */
+enum err status_check_move(const struct asker *asker, const char *name, const char *address, struct complaint *complaint);

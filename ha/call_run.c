@@ -119,6 +119,8 @@ static void end_connecting(struct run *run, struct attempt *attempt, Craton__Rep
 	struct member_change change = { .what = CHANGE_NONE };
 	int64_t now_ms = clock_ms();
 	pthread_mutex_lock(&group->lock);
+	if (cluster_choice_claim(group, welcome))
+		cluster_choice_make(group, run->call.deadline_ms);
 	enum err err = member_welcome(group, attempt->member, welcome, now_ms, &change);
 	bool is_wanted = err != ERR_OK || call_connected(&run->call, attempt, now_ms);
 	pthread_mutex_unlock(&group->lock);
@@ -236,6 +238,11 @@ static void wait_for_members(struct run *run, deadline_ms until)
 static void run_step(struct run *run, const struct call_step *step, int64_t now_us)
 {
 	struct group *group = run->group;
+	if (step->action == CALL_SEND && group->is_choice_due) {
+		cluster_choice_make(group, run->call.deadline_ms);
+		pthread_mutex_unlock(&group->lock);
+		return;
+	}
 	bool is_pause = step->action == CALL_WAIT && !run->call.count;
 	struct attempt *attempt = step->action == CALL_SEND ? call_take(&run->call, step, now_us) : NULL;
 	if (step->is_urgent)

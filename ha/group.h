@@ -27,6 +27,9 @@ struct group_settings group_settings_of(const struct client_config *config, bool
 /* Takes the members (1 to MEMBERS_MAX) over in any case. Starts no thread and opens no connection. NULL without memory. */
 struct group *group_create(const struct group_settings *settings, struct member *const *members, size_t count);
 
+/* The group follows the cluster that most members belong to, instead of that of the first member to reply. Before the first call. */
+void group_take_census(struct group *group);
+
 /* Members may come and go while calls run. One thread at a time adds and drops. */
 
 /* Takes the member over in any case. Others are asked first until it has answered a probe. ERR_BUSY: there are MEMBERS_MAX, counting those dropped that

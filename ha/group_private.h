@@ -39,7 +39,10 @@ struct group {
 	int64_t all_lost_at_ms;
 	uint64_t total_losses;   /* how often that came to be so */
 	uint64_t index_seen;
-	struct id cluster;       /* that the members belong to, as the first has told; zero: none has yet */
+	struct id cluster;       /* that the members belong to; zero: none has told yet. It is set once */
+	bool takes_census;       /* most members decide on it (ha/cluster_choice.c); else the first does */
+	bool is_choice_due;      /* before the next request is sent */
+	bool is_choosing;        /* a call takes the census */
 	uint64_t era;            /* the latest of it that a member has told: its nodes of earlier ones were left behind */
 	unsigned turn;           /* breaks ties between members */
 	unsigned hedge_credit;
@@ -90,6 +93,13 @@ void member_probe_again(struct group *group, struct member *member, int64_t now_
 void member_told(struct group *group, struct member *member, const Craton__Reply *reply, int64_t now_ms);
 /* The reply to Hello. ERR_REFUSED: it belongs to another cluster, or to an earlier era of this one, and *change says so if that is new. */
 enum err member_welcome(struct group *group, struct member *member, const Craton__Reply *reply, int64_t now_ms, struct member_change *change);
+
+/* ---- ha/cluster_choice.c */
+
+/* Takes the census if it is due, or waits for the call that does. Releases the lock during both. The caller holds the members. */
+void cluster_choice_make(struct group *group, deadline_ms deadline);
+/* True: this reply to Hello names a cluster while none is chosen. A census is due now, and member_welcome must not see the reply before it. */
+bool cluster_choice_claim(struct group *group, const Craton__Reply *welcome);
 
 /* ---- ha/membership.c */
 

@@ -230,6 +230,8 @@ struct group *group_create_configured(const struct client_config *config, struct
 	while (count < config->member_count && count--)
 		members[count]->ops->destroy(members[count]);
 	if (group)
+		group_take_census(group);
+	if (group)
 		group->settings_file = settings_file_create(config, &source);
 	if (group && client_config_has_remote(config) && config->learns_members)
 		group_follow_list(group, &source);

@@ -45,11 +45,13 @@ static void probe_end(struct group *group, const struct probe *probe, enum err e
 	pthread_mutex_unlock(&group->lock);
 }
 
-static enum err check_welcome(struct group *group, struct member *member, const Craton__Reply *reply)
+/* Before the cluster is chosen the member only counts as reachable, and its connection is not kept. */
+static enum err check_welcome(struct group *group, struct member *member, const Craton__Reply *reply, bool *is_kept)
 {
 	struct member_change change = { .what = CHANGE_NONE };
 	pthread_mutex_lock(&group->lock);
-	enum err err = member_welcome(group, member, reply, clock_ms(), &change);
+	*is_kept = !cluster_choice_claim(group, reply);
+	enum err err = *is_kept ? member_welcome(group, member, reply, clock_ms(), &change) : ERR_OK;
 	pthread_mutex_unlock(&group->lock);
 	member_change_report(&change);
 	return err;
@@ -59,14 +61,15 @@ static enum err check_welcome(struct group *group, struct member *member, const 
 static bool probe_continue(struct group *group, struct probe *probe)
 {
 	struct member *member = probe->member;
+	bool is_kept = true;
 	enum err err = member->ops->poll(member, &probe->connection, 0, &probe->poll);
 	if (err == ERR_OK && probe->poll.event == CONNECTION_SILENT)
 		return false;
 	if (err == ERR_OK && probe->poll.event != CONNECTION_REFUSED) /* which is a sign of life */
-		err = probe->poll.event == CONNECTION_WELCOME ? check_welcome(group, member, probe->poll.reply) : ERR_MALFORMED;
+		err = probe->poll.event == CONNECTION_WELCOME ? check_welcome(group, member, probe->poll.reply, &is_kept) : ERR_MALFORMED;
 	reply_free(probe->poll.reply);
 	if (probe->connection)
-		member->ops->release(member, probe->connection, err == ERR_OK ? RELEASE_FREE : RELEASE_BROKEN);
+		member->ops->release(member, probe->connection, err == ERR_OK && is_kept ? RELEASE_FREE : RELEASE_BROKEN);
 	probe_end(group, probe, err);
 	return true;
 }

@@ -35,7 +35,7 @@ struct last_run {
 	struct record record;
 	const char *wrong;       /* with the folder, as far as it can tell by itself; NULL: nothing */
 	bool is_known;           /* there was a file */
-	bool is_fresh, has_begun;
+	bool is_fresh, has_begun, is_copied;
 };
 
 /* ------------------------------------------------------------------ the file */
@@ -219,6 +219,7 @@ enum err last_run_begin(struct last_run *last_run, const struct run_count *count
 			         "once they have elected a leader\"", last_run->log_path, wrong);
 		if (count && id_equal(&count->folder, &record->folder) && count->runs > record->run)
 			record->run = count->runs;
+		last_run->is_copied = record->log.inode && !is_same(&log, &record->log);
 		record->run++;
 		record->log = log;
 		record->has_ended = false;
@@ -246,6 +247,14 @@ bool last_run_has_forgotten(struct last_run *last_run)
 	bool has_forgotten = !last_run->record.votes;
 	pthread_mutex_unlock(&last_run->lock);
 	return has_forgotten;
+}
+
+bool last_run_is_copied(struct last_run *last_run)
+{
+	pthread_mutex_lock(&last_run->lock);
+	bool is_copied = last_run->is_copied;
+	pthread_mutex_unlock(&last_run->lock);
+	return is_copied;
 }
 
 /* What can't be written is only believed less at the next start. */

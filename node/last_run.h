@@ -39,6 +39,8 @@ struct run_count last_run_count(struct last_run *last_run);
 void last_run_note_log(struct last_run *last_run);
 /* Of the folder, once the run has begun: it does not vote. */
 bool last_run_has_forgotten(struct last_run *last_run);
+/* Once the run has begun: the log is another file than in the last run. */
+bool last_run_is_copied(struct last_run *last_run);
 /* It votes again: what was forgotten does not matter any more. */
 void last_run_votes_again(struct last_run *last_run);
 /* Nothing is promised from this folder any more in this run, if it has begun: it may be moved. Accepts NULL. */

@@ -13,7 +13,7 @@ node_state_lib = static_library('node-state',
 node_state_dep = declare_dependency(link_with: node_state_lib, include_directories: top, dependencies: node_state_deps)
 # Opens the token, watches it, and starts it afresh.
 node_health_lib = static_library('node-health',
-  'health/cluster_domain.c', 'health/hardware.c', 'health/health.c', 'health/health_care.c', 'health/health_lend.c', 'health/health_probe.c',
+  'health/cluster_domain.c', 'health/hardware.c', 'health/health.c', 'health/health_care.c', 'health/health_lend.c', 'health/health_probe.c', 'health/health_record.c',
   'health/proof.c', 'health/proof_view.c',
   include_directories: top, dependencies: node_state_dep)
 node_health_dep = declare_dependency(link_with: node_health_lib, include_directories: top, dependencies: node_state_dep)
@@ -53,7 +53,7 @@ node_server_dep = declare_dependency(link_with: node_server_lib, include_directo
 node_lib = static_library('node',
   'daemon/arguments.c', 'daemon/backup_trial.c',
   'daemon/backup_check.c', 'daemon/config_addresses.c', 'daemon/config_files.c', 'daemon/config_module.c', 'daemon/daemon.c', 'daemon/domain_admit.c', 'daemon/domain_backup.c', 'daemon/domain_check.c', 'daemon/domain_command.c',
-  'daemon/domain_enroll.c', 'daemon/domain_note.c', 'daemon/domain_pair.c', 'daemon/front.c',
+  'daemon/domain_enroll.c', 'daemon/domain_note.c', 'daemon/domain_pair.c', 'daemon/found.c', 'daemon/front.c',
   'daemon/join.c', 'daemon/lifecycle.c', 'daemon/node_id.c', 'daemon/reception.c', 'daemon/recover.c', 'daemon/refound.c', 'daemon/restore.c', 'daemon/running_member.c',
   'daemon/command_audit.c', 'daemon/service_user.c', 'daemon/so_pin.c', 'daemon/takeover.c',
   include_directories: top, dependencies: [node_server_dep, node_monitor_dep], c_args: escaped_output)

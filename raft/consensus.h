@@ -35,6 +35,7 @@ struct consensus_config {
 	uint64_t trailing_entries;   /* kept in the log behind a snapshot */
 	/* The folder is not the one this node last ran with, or may not be: it does not vote before it is safe (driver/abstain.c). */
 	bool has_forgotten;
+	bool folder_is_copied;       /* since its last run: the node tells its peers no other address than the configured one */
 	/* On the raft thread, once: it votes again. Until then the next start has_forgotten, too. */
 	void (*votes_again)(void *context);
 	/* Has the cluster removed the node of this id for good, as far as is applied here? Then it is refused, once the configuration has it no
@@ -124,6 +125,8 @@ enum err consensus_remove(struct consensus *consensus, uint64_t id, deadline_ms 
  * once where that is its address already. */
 enum err consensus_move(struct consensus *consensus, uint64_t id, const struct address *address, deadline_ms deadline,
                         struct complaint *complaint);
+/* On any node, also without a majority: this process looks for that peer at `address`, too, until the peer's configured address changes. */
+void consensus_redirect(struct consensus *consensus, uint64_t id, const struct address *address);
 enum err consensus_transfer(struct consensus *consensus, uint64_t to, deadline_ms deadline,
                             struct complaint *complaint); /* to 0: whoever is there and furthest, and has
                                * not declined lately, and the next if that one goes; ERR_REFUSED at once if there is nobody, or the one

@@ -9,6 +9,8 @@ static void add_what_the_world_knows(struct consensus *c, struct consensus_statu
 {
 	for (size_t i = 0; i < status->peer_count; i++) {
 		struct peer_state state = peers_state(c->peers, status->peers[i].node.id);
+		status->peers[i].clone = state.clone;
+		status->peers[i].redirect = state.redirect;
 		status->peers[i].connected = state.connected;
 		status->peers[i].heard_ms_ago = state.heard_ms_ago;
 		status->peers[i].level = state.level;
@@ -63,6 +65,11 @@ void consensus_status(struct consensus *c, struct consensus_status *out)
 	if (is_open)
 		waiter_leave_locked(c);
 	pthread_mutex_unlock(&c->waiter_lock);
+}
+
+void consensus_redirect(struct consensus *c, uint64_t id, const struct address *address)
+{
+	peers_redirect(c->peers, id, address);
 }
 
 void consensus_publish_report(struct consensus *c, const struct peer_report *report)

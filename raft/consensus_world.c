@@ -290,6 +290,7 @@ struct peers_config consensus_peers_config(struct consensus *c)
 		.incarnation = c->config.folder->incarnation,
 		.level = c->config.level,
 		.listen = c->config.listen,
+		.folder_is_copied = c->config.folder_is_copied,
 		.tls = c->config.tls,
 		.secret = c->config.secret,
 		.message_age_ms_max = c->config.message_age_ms_max,

@@ -132,5 +132,6 @@ void debug_collect_cluster(struct debug_collection *collection, const char *conf
 	fprintf(collection->missing, "status and events of %s: set CRATON_ADMIN_CONF to a craton.conf with which `craton status` works\n",
 	        collection->local_count ? "nodes on other hosts" : "the nodes");
 	if (collection->local_count && !collection->archive.has_failed)
-		ask_nodes(collection, &(struct asker){ .config = { .members = collection->local, .member_count = collection->local_count } });
+		ask_nodes(collection, &(struct asker){ .config = { .members = collection->local, .member_count = collection->local_count },
+		                                       .cluster = &(struct asker_cluster){ .id = { { 0 } } } });
 }

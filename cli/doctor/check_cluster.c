@@ -43,7 +43,7 @@ static void check_member(struct doctor *doctor, const struct member_visit *visit
 	const char *name = visit->member.name, *address = visit->member.address_text, *file = doctor->config.file;
 	struct finding *finding = findings_add(&doctor->findings, "member", name);
 	if (visit->is_foreign) {
-		finding_set(finding, FINDING_ERROR, "the node at %s belongs to another cluster; an application uses whichever cluster answers first", address);
+		finding_set(finding, FINDING_ERROR, "the node at %s belongs to another cluster; an application that reaches no other member uses that cluster", address);
 		finding_advise(finding, "Correct or remove [member %s] in %s.", name, file);
 	} else if (visit->is_left_behind) {
 		finding_set(finding, FINDING_ERROR, "the node at %s is outdated: the cluster was restored or recovered without it", address);

@@ -1,6 +1,7 @@
 #include "cli/doctor/doctor_private.h"
 #include "base/id.h"
 #include "base/log.h"
+#include "wire/census.h"
 #include <pthread.h>
 #include <pwd.h>
 #include <stdlib.h>
@@ -46,21 +47,14 @@ static bool get_cluster(const struct member_visit *visit, struct id *id)
 	return cluster && id_from_bytes(id, cluster->data, cluster->len) && !id_is_zero(id);
 }
 
-/* That of most members in craton.conf; in a tie, the first. */
+/* As the library would, from the members in craton.conf. */
 static struct id elect_cluster(const struct doctor *doctor)
 {
-	struct id elected = { { 0 } }, id, other;
-	size_t most = 0;
-	for (size_t i = 0; i < doctor->config.member_count; i++) {
-		size_t votes = 0;
-		if (!get_cluster(&doctor->visits[i], &id))
-			continue;
-		for (size_t j = 0; j < doctor->config.member_count; j++)
-			votes += get_cluster(&doctor->visits[j], &other) && id_equal(&id, &other);
-		elected = votes > most ? id : elected;
-		most = votes > most ? votes : most;
-	}
-	return elected;
+	struct census_vote votes[MEMBERS_MAX] = { 0 };
+	for (size_t i = 0; i < doctor->config.member_count; i++)
+		if (doctor->visits[i].greeting)
+			votes[i] = census_read_vote(doctor->visits[i].greeting);
+	return census_find_winner(votes, doctor->config.member_count);
 }
 
 static void mark_outsiders(struct doctor *doctor)

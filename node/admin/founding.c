@@ -5,6 +5,7 @@
 #include "node/admin/gate.h"
 #include "node/admin/settings.h"
 #include "node/health/cluster_domain.h"
+#include "node/health/health.h"
 #include "node/node.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -81,6 +82,7 @@ static int64_t take_turn(void *context)
 	consensus_status(node->consensus, &status);
 	founders_compare(node->config, &status);
 	if (node_learn_domain(node) && founding_cluster_id(node, &cluster)) {
+		health_tell(node->health); /* its next check records the cluster in the token */
 		id_text(&cluster, text);
 		log_info("node", "cluster identified cluster=%s", text);
 	}

@@ -2,6 +2,7 @@
  * is done once, and a change that another one comes before is judged again. */
 #include "node/admin/gate.h"
 #include "node/admin/member.h"
+#include "node/admin/moves.h"
 #include "node/request/change.h"
 #include <inttypes.h>
 #include <poll.h>
@@ -309,9 +310,27 @@ CK_RV answer_member_promote(struct context *context)
 	return change(context, context->request->member_promote->name, judge_promote);
 }
 
+/* Without a majority the node soon gives up, so that the command tells the next node of the address, too. */
+static CK_RV prepare_move(struct context *context, const Craton__MemberMove *body)
+{
+	struct node *node = context->node;
+	struct complaint why = { "" };
+	struct address address;
+	uint64_t index;
+	if (address_parse(&address, body->address, &why) != ERR_OK || address.is_unix || !address.port)
+		return CKR_OK; /* judge_move refuses it */
+	moves_begin(node, body->name, &address);
+	deadline_ms until = deadline_in(ELECTIONS_AWAITED * node->config->election_ms);
+	if (consensus_has_majority(node->consensus) || consensus_barrier(node->consensus, until < context->deadline ? until : context->deadline, &index) == ERR_OK)
+		return CKR_OK;
+	return context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "no majority yet. The running nodes look for %.64s at the new address, and record the move "
+	                    "once they have a majority: start the missing nodes, and run `craton member move` for each other node that has moved", body->name);
+}
+
 CK_RV answer_member_move(struct context *context)
 {
-	return change(context, context->request->member_move->name, judge_move);
+	CK_RV rv = prepare_move(context, context->request->member_move);
+	return rv == CKR_OK ? change(context, context->request->member_move->name, judge_move) : rv;
 }
 
 CK_RV answer_member_remove(struct context *context)

@@ -3,6 +3,7 @@
 #include "base/reminder.h"
 #include "base/routine.h"
 #include "node/admin/member.h"
+#include "node/admin/moves.h"
 #include "node/node.h"
 #include <inttypes.h>
 #include <pthread.h>
@@ -228,6 +229,8 @@ static enum err announce(struct node *node, const struct members *records)
 	const Craton__MemberRecord *record = members_find_id(records, (uint64_t)node->config->id);
 	if (!record || member_is_removed(record->member) || strcmp(record->member->client_address, node->config->client_address) == 0)
 		return ERR_OK;
+	if (!consensus_has_majority(node->consensus)) /* a clone never has one, and must not lead applications to itself */
+		return ERR_TIMEOUT;
 	Craton__Member member = *record->member;
 	member.client_address = (char *)(uintptr_t)node->config->client_address;
 	return member_write(node, &member, record->version, deadline_in(STEP_MS));
@@ -259,6 +262,8 @@ static int64_t take_turn(void *context)
 	bool leads = state.status.role == ROLE_LEADER;
 	end_if_removed(membership, &state);
 	enum err err = announce(membership->node, &state.records);
+	if (err == ERR_OK)
+		err = moves_complete(membership->node, &state, deadline_in(STEP_MS));
 	membership_state_release(&state);
 	if (err != ERR_OK)
 		return LOOK_MS;

@@ -86,7 +86,11 @@ static bool add_peers(struct node *node, const struct consensus_status *consensu
 		program.greeted = from->level;
 		peer->version = strdup(gate_node_version(&program));
 		body->peers[body->n_peers++] = peer;
-		if (!peer->name || !peer->version)
+		char clone[ADDRESS_TEXT_SIZE] = "";
+		if (from->clone.seen_ms)
+			address_text(&from->clone.address, clone);
+		peer->clone = strdup(clone);
+		if (!peer->name || !peer->version || !peer->clone)
 			return false;
 	}
 	return body->peers;

@@ -13,6 +13,7 @@ static const struct command_row {
 	int operands_min, operands_max;
 } command_rows[] = {
 	{ "join", NULL, DO_JOIN, 0, 0 },
+	{ "found", NULL, DO_FOUND, 0, 0 },
 	{ "recover", NULL, DO_RECOVER, 0, 0 },
 	{ "restore", NULL, DO_RESTORE, 1, 1 },
 	{ "domain", "check", DO_DOMAIN_CHECK, 0, 0 },
@@ -51,9 +52,9 @@ static const struct option_row {
 	{ "accept-level", OPTION_TEXT, FIELD(domain.accept_level), DO_DOMAIN_ADMIT | DO_DOMAIN_ENROLL_FROM, 0, "domain admit and domain enroll --from" },
 	{ "wait", OPTION_FLAG, FIELD(domain.is_waiting), DO_DOMAIN_ENROLL, 0, "domain enroll" },
 	{ "json", OPTION_FLAG, FIELD(domain.is_json), DO_DOMAIN_CHECK, 0, "domain check" },
-	{ "yes", OPTION_FLAG, FIELD(restore.is_yes), DO_RECOVER | DO_RESTORE, 0, "recover and restore" },
-	{ "address", OPTION_TEXT, FIELD(restore.address), DO_RECOVER | DO_RESTORE, DO_RUN | DO_JOIN, "recover and restore" },
-	{ "copy", OPTION_FLAG, FIELD(restore.is_copy), DO_RESTORE, DO_RUN | DO_JOIN | DO_RECOVER, "restore" },
+	{ "yes", OPTION_FLAG, FIELD(restore.is_yes), DO_FOUND | DO_RECOVER | DO_RESTORE, 0, "found, recover and restore" },
+	{ "address", OPTION_TEXT, FIELD(restore.address), DO_RECOVER | DO_RESTORE, DO_RUN | DO_JOIN | DO_FOUND, "recover and restore" },
+	{ "copy", OPTION_FLAG, FIELD(restore.is_copy), DO_RESTORE, DO_RUN | DO_JOIN | DO_FOUND | DO_RECOVER, "restore" },
 	/* For processes that start this one: `domain enroll --from`, the node that admits a token, and join. */
 	{ "paired", OPTION_FLAG, FIELD(domain.is_paired), DO_DOMAIN_ENROLL, 0, "domain enroll" },
 	{ "so-pin-fd", OPTION_DESCRIPTOR, FIELD(so_pin.fd), WITH_SO_PIN & ~DO_DOMAIN_ENROLL_FROM, 0, "domain admit" },

@@ -11,6 +11,7 @@ enum daemon_command {
 	DO_JOIN = 1 << 2,
 	DO_RECOVER = 1 << 3,
 	DO_RESTORE = 1 << 4,
+	DO_FOUND = 1 << 5,
 	DO_DOMAIN_CHECK = 1 << 8,
 	DO_DOMAIN_CREATE = 1 << 9,
 	DO_DOMAIN_ADOPT = 1 << 10,
@@ -32,7 +33,7 @@ struct arguments {
 	const char *config_file;
 	struct so_pin_source so_pin;
 	struct domain_options domain;
-	struct restore_options restore; /* recover uses its address and is_yes */
+	struct restore_options restore; /* recover uses its address and is_yes, found is_yes */
 	bool is_check, is_background;
 	bool wants_version, wants_help; /* the rest of the line is not read then */
 	bool needs_usage;               /* the line is invalid, and the messages alone do not help */

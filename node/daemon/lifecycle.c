@@ -7,6 +7,7 @@
 #include "node/admin/founding.h"
 #include "node/admin/gate.h"
 #include "node/admin/membership.h"
+#include "node/admin/moves.h"
 #include "node/admin/settings.h"
 #include "node/crypt/multipart.h"
 #include "node/daemon/daemon.h"
@@ -270,6 +271,8 @@ static void catch_up(struct node *node)
 	if (err != ERR_OK && node_state(node) != NODE_STOPPING)
 		log_warn("node", "serving without majority err=%s applied=%llu", err_name(err),
 		         (unsigned long long)consensus_applied(node->consensus));
+	if (err != ERR_OK && node_state(node) != NODE_STOPPING)
+		moves_advise(node);
 }
 
 static void show_progress(struct node *node)
@@ -299,6 +302,24 @@ static void await_cluster(struct node *node)
 	}
 }
 
+/* One of several founders may find its cluster among the others. Until then it does not serve its empty directory. A leader without a cluster was elected by
+ * founders that have no state either. */
+static enum err await_recorded_cluster(struct node *node, struct complaint *complaint)
+{
+	struct id cluster;
+	uint64_t index;
+	if (node->config->has_joined || !health_has_recorded_cluster(node->health) || founding_cluster_id(node, &cluster))
+		return ERR_OK;
+	log_warn("node", "waiting for the token's cluster folder=%s do=\"start the other founders; if none has its state, see cratond restore and cratond found\"", node->config->state_folder);
+	while (consensus_barrier(node->consensus, deadline_in(JOINING_LOOK_MS), &index) != ERR_OK) {
+		if (signals_end_waits())
+			node_set_state(node, NODE_STOPPING);
+		if (node_state(node) == NODE_STOPPING)
+			return complain(complaint, ERR_CLOSED, "stopped by a signal before it was ready");
+	}
+	return founding_cluster_id(node, &cluster) ? ERR_OK : health_refuse_founding(node->health, complaint);
+}
+
 enum err node_start(struct node *node, struct complaint *complaint)
 {
 	const struct node_config *config = node->config;
@@ -321,6 +342,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.snapshot_entries = (uint64_t)config->snapshot_entries,
 		.trailing_entries = (uint64_t)config->trailing_entries,
 		.has_forgotten = last_run_has_forgotten(node->last_run),
+		.folder_is_copied = last_run_is_copied(node->last_run),
 		.votes_again = votes_again,
 		.is_removed = is_removed,
 		.expelled = expelled,
@@ -337,6 +359,8 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	if (err != ERR_OK)
 		return err;
 	last_run_note_log(node->last_run);
+	if ((err = await_recorded_cluster(node, complaint)) != ERR_OK)
+		return err;
 	if (!routine_start(node->housekeeping) || !routine_start(node->founding) || !routine_start(node->gate) || !membership_start(node->membership) ||
 	    !backups_start(node->backups) || !proofs_start(node->proofs))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");

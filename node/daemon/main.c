@@ -6,6 +6,7 @@
 #include "node/daemon/command_audit.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/domain_command.h"
+#include "node/daemon/found.h"
 #include "node/daemon/join.h"
 #include "node/daemon/node_id.h"
 #include "node/daemon/recover.h"
@@ -22,6 +23,7 @@ static const char usage[] =
 	"       cratond -c FILE --check              check the settings and exit\n"
 	"       cratond -c FILE join                 make this host a member of a running cluster (see craton member add)\n"
 	"                       [--level user]                            as for domain create\n"
+	"       cratond -c FILE found [--yes]        let [founder] found a new cluster, although the token has served in an earlier one\n"
 	"       cratond -c FILE recover              continue with this node alone, after the majority of the nodes is lost for good\n"
 	"                       [--address HOST:PORT] [--yes]\n"
 	"       cratond -c FILE restore BACKUP       rebuild a cluster from a backup, on this node alone, after all nodes are lost\n"
@@ -94,6 +96,8 @@ static int run(struct arguments *arguments, struct node_config *config)
 	switch (arguments->command) {
 	case DO_JOIN:
 		return join_run(config, &arguments->so_pin, arguments->domain.level);
+	case DO_FOUND:
+		return found_run(config, &arguments->so_pin, arguments->restore.is_yes);
 	case DO_RECOVER:
 		return recover_run(config, &arguments->so_pin, arguments->restore.address, arguments->restore.is_yes);
 	case DO_RESTORE:

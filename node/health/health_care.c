@@ -82,6 +82,8 @@ static enum err open_once(struct health *health, bool anew, struct complaint *wh
 		err = token_reopen(node->token, anew, why);
 	if (err == ERR_OK)
 		err = domain_find(node->domain, why);
+	if (err == ERR_OK && !health->is_tried)
+		err = health_read_record(health, why);
 	if (err == ERR_OK)
 		count_run(node);
 	return err == ERR_OK ? token_identify(node->token, health->identity, why) : err;
@@ -110,6 +112,7 @@ static enum err take_in(struct health *health, struct complaint *why)
 	err = health_probe(health, why);
 	if (err != ERR_OK)
 		return err;
+	health_write_record(health);
 	health_say(health, NODE_SERVING, "");
 	node_learn_domain(node); /* in case the cluster agreed on one right now */
 	return ERR_OK;
@@ -141,6 +144,8 @@ static void check(struct health *health)
 	char why[160];
 	struct node *node = health->node;
 	CK_RV rv = domain_probe(node->domain);
+	if (rv == CKR_OK)
+		health_write_record(health);
 	if (rv == CKR_OK || token_is_shut(node->token))
 		return;
 	snprintf(why, sizeof why, "%s", answer_describe(rv).text);

@@ -13,6 +13,8 @@ struct health {
 	uint8_t probed[SHA256_SIZE];    /* the identity of the token that can do that, */
 	uint8_t identity[SHA256_SIZE];  /* and of the one that was opened last; the care's own, both, */
 	deadline_ms next_probe_ms;      /* and this: when a token that can do nothing is tried again */
+	struct id recorded_cluster;     /* in the token at the start; constant after the first attempt */
+	uint64_t recorded_generation;   /* of the token, in which its record was brought up to date; the care's own */
 	pthread_mutex_t lock;           /* guards all below */
 	pthread_cond_t changed;
 	bool is_told, is_tried, may_go_on, is_stopping, has_ended;
@@ -28,6 +30,9 @@ bool health_rest(struct health *health, const bool *flag, int64_t ms);
 enum err health_open_token(struct health *health, struct complaint *why);
 /* health_probe.c: learns what the admitted token can do, once a process. ERR_CLOSED: the node stops. Else the token is not at work, or can do nothing, and `why` says so. */
 enum err health_probe(struct health *health, struct complaint *why);
+/* health_record.c, for the care. The first is for the first attempt; ERR_REFUSED: the node would found a second cluster. The other needs an admitted token. */
+enum err health_read_record(struct health *health, struct complaint *why);
+void health_write_record(struct health *health);
 /* health_lend.c, for the care: whether the token is asked for; and lends it until it is not. */
 bool health_is_asked_for(struct health *health);
 void health_lend_until_back(struct health *health);

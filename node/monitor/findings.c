@@ -211,12 +211,26 @@ static void judge_backup(const struct judging *judging)
 		add_finding(judging, SEVERITY_WARNING, "backup_old", remedy, "The last backup is %" PRId64 " days old", age_s / DAY_S);
 }
 
+static void judge_clones(const struct judging *judging)
+{
+	const struct consensus_status *consensus = &judging->overview->consensus;
+	char address[ADDRESS_TEXT_SIZE];
+	for (size_t i = 0; i < consensus->peer_count; i++) {
+		if (!consensus->peers[i].clone.seen_ms)
+			continue;
+		address_text(&consensus->peers[i].clone.address, address);
+		add_finding(judging, SEVERITY_WARNING, "member_cloned", "Stop the clone and empty its state folder. Its host can join under a name of its own.",
+		            "A clone of node %s, listening at %s, was refused in the last five minutes", consensus->peers[i].node.name, address);
+	}
+}
+
 void findings_visit(const struct overview *overview, finding_visitor *visit, void *context)
 {
 	struct judging judging = { overview, visit, context, overview->members[0].node.name };
 	judge_majority(&judging);
 	judge_service(&judging);
 	judge_tokens(&judging);
+	judge_clones(&judging);
 	judge_backup(&judging);
 	if (overview->level < VITALS_LEVEL)
 		add_finding(&judging, SEVERITY_NOTE, "upgrade_unfinished", "Upgrade all nodes, then run `craton cluster upgrade`. Until then use `craton status`.",

@@ -90,11 +90,18 @@ static void note_no_socket(struct peer *peer)
 	pthread_mutex_unlock(&peer->lock);
 }
 
+static struct address find_address_locked(const struct peer *peer)
+{
+	return peer->route == ROUTE_REDIRECT ? peer->redirect : peer->route == ROUTE_SAID ? peer->said : peer->address;
+}
+
 /* A node that was away does not know which others have moved. They connect to it, and say where they are. */
 static void try_other_address(struct peer *peer)
 {
 	pthread_mutex_lock(&peer->peers->lock);
-	peer->is_tried_as_said = !peer->is_tried_as_said && peer->said.port;
+	do
+		peer->route = (enum peer_route)((peer->route + 1) % ROUTE_COUNT);
+	while (peer->route != ROUTE_CONFIGURED && !find_address_locked(peer).port);
 	pthread_mutex_unlock(&peer->peers->lock);
 }
 
@@ -105,7 +112,7 @@ static enum err greet(struct peer *peer, struct greeted *with)
 	char name[IDENTITY_NAME_MAX + 1];
 	int fd, limit = UNACKNOWLEDGED_MS, unsent = UNSENT_MAX;
 	pthread_mutex_lock(&peers->lock);
-	address = peer->is_tried_as_said ? peer->said : peer->address;
+	address = find_address_locked(peer);
 	memcpy(name, peer->name, sizeof name);
 	pthread_mutex_unlock(&peers->lock);
 	enum err err = address_connect(&address, deadline_in(CONNECT_MS), &fd);
@@ -127,11 +134,15 @@ static enum err greet(struct peer *peer, struct greeted *with)
 		peers_left_behind(peers, peer->id, name, with->era);
 	else if (err == ERR_REFUSED && with->is_forgetful)
 		peers_forgotten(peers, peer->id, name);
+	else if (err == ERR_REFUSED && with->is_clone)
+		peers_end_as_clone(peers, peer->id, name);
 	else if (err == ERR_REFUSED && with->is_expelled)
 		peers_expelled(peers, peer->id, name);
 	else
 		peers_judge(peers, with->is_foreign ? "node of another cluster" : with->era_order == ERA_EARLIER ? "node of an earlier era" : "handshake failed",
 		            peer->id, name, err);
+	if (err == ERR_OK)
+		peer_note_reached(peer, with, &address);
 	if (err == ERR_OK)
 		note_socket(peer, held, true);
 	else
@@ -149,6 +160,7 @@ static void serve_connection(struct peer *peer, struct greeted *with)
 	log_info("raft", "peer connected id=%llu name=%s", (unsigned long long)peer->id, with->name);
 	peer->peers->config.connected(peer->peers->config.context, peer->id, true);
 	enum err err = peer_serve(peer, with, &out);
+	peer_note_reached(peer, NULL, NULL);
 	pthread_mutex_lock(&peer->lock);
 	int held = peer->fd;
 	pthread_mutex_unlock(&peer->lock);

@@ -7,7 +7,7 @@
 #define EARLY_FRAME_MAX (LINK_FRAME_OVERHEAD + LINK_PAYLOAD_EARLY_MAX)
 
 /* In a confirmation: do we know you as the one you are? The first release takes all but WELCOME for ANOTHER_INCARNATION. */
-enum { WELCOME = 1, ANOTHER_INCARNATION = 2, REMOVED = 3 };
+enum { WELCOME = 1, ANOTHER_INCARNATION = 2, REMOVED = 3, CLONE = 4 };
 
 struct confirmation {
 	uint8_t verdict;
@@ -16,7 +16,8 @@ struct confirmation {
 	uint32_t level;
 	uint64_t era;
 	struct snapshot_place received;
-	struct id copy;
+	struct id copy, instance;
+	struct address listen;
 };
 
 static void add_place(const struct snapshot_place *place, struct buf *out)
@@ -36,6 +37,25 @@ static struct snapshot_place read_place(struct cursor *cursor)
 	return place;
 }
 
+static void add_address(const struct address *address, struct buf *out)
+{
+	buf_add_u32(out, address->port);
+	buf_add_block(out, address->host, strlen(address->host));
+}
+
+/* `out` is zeroed. */
+static bool read_address(struct cursor *cursor, struct address *out)
+{
+	uint32_t port = cursor_u32(cursor);
+	size_t size;
+	const uint8_t *host = cursor_block(cursor, &size);
+	if (cursor->failed || port > UINT16_MAX || size >= sizeof out->host)
+		return false;
+	memcpy(out->host, host, size);
+	out->port = (uint16_t)port;
+	return true;
+}
+
 static struct id own_copy(const struct greeter *greeter)
 {
 	return greeter->copy ? greeter->copy(greeter->context) : (struct id){ { 0 } };
@@ -52,12 +72,13 @@ static enum err send_confirmation(const struct greeter *greeter, struct greeted 
 	buf_init(&frame, EARLY_FRAME_MAX);
 	buf_add_u8(&payload, verdict);
 	buf_add(&payload, greeter->incarnation.bytes, ID_SIZE);
-	buf_add_u32(&payload, address.port);
-	buf_add_block(&payload, address.host, strlen(address.host));
+	add_address(&address, &payload);
 	buf_add_u32(&payload, greeter->level);
 	buf_add_u64(&payload, greeter->era(greeter->context));
 	add_place(&received, &payload);
 	buf_add(&payload, copy.bytes, ID_SIZE);
+	buf_add(&payload, greeter->instance.bytes, ID_SIZE);
+	add_address(&greeter->listen, &payload);
 	struct bytes part = { payload.data, payload.size };
 	enum err err = payload.failed ? ERR_NO_MEMORY : ERR_OK;
 	if (err == ERR_OK)
@@ -75,21 +96,22 @@ static enum err parse_confirmation(const struct link_frame *frame, struct confir
 	struct cursor cursor = cursor_over(frame->payload, frame->size);
 	*out = (struct confirmation){ .verdict = cursor_u8(&cursor) };
 	const uint8_t *incarnation = cursor_bytes(&cursor, ID_SIZE);
-	uint32_t port = cursor_u32(&cursor);
-	size_t size;
-	const uint8_t *host = cursor_block(&cursor, &size);
+	bool is_valid = read_address(&cursor, &out->address);
 	out->level = cursor.size ? cursor_u32(&cursor) : 1; /* the first release ends here, and leaves alone what follows */
 	out->era = cursor.size ? cursor_u64(&cursor) : 0;
 	if (cursor.size)
 		out->received = read_place(&cursor);
 	const uint8_t *copy = cursor.size ? cursor_bytes(&cursor, ID_SIZE) : NULL;
-	if (frame->kind != LINK_CONFIRM || cursor.failed || port > UINT16_MAX || size >= sizeof out->address.host)
+	const uint8_t *instance = cursor.size ? cursor_bytes(&cursor, ID_SIZE) : NULL;
+	if (frame->kind != LINK_CONFIRM || cursor.failed || !is_valid || (instance && !read_address(&cursor, &out->listen)))
 		return ERR_MALFORMED;
 	memcpy(out->incarnation.bytes, incarnation, ID_SIZE);
 	if (copy)
 		memcpy(out->copy.bytes, copy, ID_SIZE);
-	memcpy(out->address.host, host, size);
-	out->address.port = (uint16_t)port;
+	if (instance)
+		memcpy(out->instance.bytes, instance, ID_SIZE);
+	else
+		out->listen = out->address;
 	return ERR_OK;
 }
 
@@ -116,6 +138,8 @@ static enum err receive_confirmation(struct greeted *with, deadline_ms deadline,
 		err = used ? parse_confirmation(&frame, out) : ERR_MALFORMED;
 	if (err == ERR_OK) {
 		with->address = out->address;
+		with->instance = out->instance;
+		with->listen = out->listen;
 		with->level = out->level;
 		with->era = out->era;
 		with->received = out->received;
@@ -204,7 +228,8 @@ static enum err judge_reply(const struct greeter *greeter, struct greeted *with,
 	if (with->is_foreign || with->era_order != ERA_SAME)
 		return ERR_REFUSED;
 	with->is_expelled = confirmation->verdict == REMOVED;
-	with->is_forgetful = confirmation->verdict != WELCOME && !with->is_expelled;
+	with->is_clone = confirmation->verdict == CLONE;
+	with->is_forgetful = confirmation->verdict != WELCOME && !with->is_expelled && !with->is_clone;
 	bool is_welcome = confirmation->verdict == WELCOME && greeter->is_remembered(greeter->context, with->id, &confirmation->incarnation);
 	return is_welcome ? ERR_OK : ERR_REFUSED;
 }
@@ -246,7 +271,13 @@ static enum err reply_to_caller(const struct greeter *greeter, struct greeted *w
 	if (with->is_foreign || with->era_order == ERA_LATER || (with->era_order == ERA_SAME && with->access == ACCESS_REFUSED))
 		return ERR_REFUSED;
 	uint8_t verdict = verdict_of(greeter, with, confirmation);
+	enum instance_verdict instance = verdict == WELCOME && greeter->judge_instance ? greeter->judge_instance(greeter->context, with) : INSTANCE_ADMITTED;
+	if (instance == INSTANCE_REFUSED)
+		return ERR_CLOSED; /* it tries again */
+	verdict = instance == INSTANCE_CLONE ? CLONE : verdict;
 	enum err err = send_confirmation(greeter, with, verdict, deadline);
+	if (verdict == CLONE)
+		return ERR_CLOSED;
 	return err == ERR_OK && verdict != WELCOME ? ERR_REFUSED : err;
 }
 

@@ -29,10 +29,16 @@ enum access access_decide(bool belongs, bool is_removed, bool is_in_contact);
 enum era_order { ERA_SAME, ERA_EARLIER, ERA_LATER };
 enum era_order era_compare(uint64_t ours, uint64_t theirs);
 
+/* Of the process at the other end (clones.c). A clone is told that it is one, and ends. */
+enum instance_verdict { INSTANCE_ADMITTED, INSTANCE_REFUSED, INSTANCE_CLONE };
+struct greeted;
+
 /* Who we are, and whom we let in. */
 struct greeter {
 	uint64_t self;
 	struct id incarnation;
+	struct id instance;      /* of this process */
+	struct address listen;
 	struct tls *tls;
 	const struct secret *secret;
 	int64_t age_ms_max;
@@ -48,6 +54,8 @@ struct greeter {
 	enum access (*access)(void *context, uint64_t id, const char *name);
 	/* Is this the incarnation we know of it (or the first we hear of)? */
 	bool (*is_remembered)(void *context, uint64_t id, const struct id *incarnation);
+	/* For a node that has connected, and is welcome otherwise. NULL: every instance is admitted. */
+	enum instance_verdict (*judge_instance)(void *context, const struct greeted *with);
 	void *context;
 };
 
@@ -58,6 +66,9 @@ struct greeted {
 	uint64_t id;
 	char name[IDENTITY_NAME_MAX + 1];
 	struct address address;  /* theirs, as they say; port 0: they don't */
+	struct id instance;      /* of their process; zero from 0.2.0 and before */
+	struct address listen;   /* their [raft] listen; `address` from those versions */
+	bool is_clone;           /* ERR_REFUSED because this process is a clone of the node that they know */
 	uint32_t level;          /* what their program knows; 1 where it says nothing */
 	uint64_t era;            /* of their state; 0 where their program says nothing */
 	enum era_order era_order; /* theirs; ERR_REFUSED unless it is the same */

@@ -258,13 +258,14 @@ static bool note_greeted(struct connection *connection)
 }
 
 /* From here on peers_review() ends the connection when the node is a member no more. It may be that already. */
-static bool note_peer(struct connection *connection, struct peer *peer, const char *name)
+static bool note_peer(struct connection *connection, struct peer *peer, const struct greeted *with)
 {
 	struct peers *peers = connection->peers;
 	pthread_mutex_lock(&peers->lock);
-	connection->peer = peer;
+	bool is_admitted = peer && peer_admits_locked(peer, with);
+	connection->peer = is_admitted ? peer : NULL;
 	pthread_mutex_unlock(&peers->lock);
-	return peer && peers_access(peers, peer->id, name) == ACCESS_GRANTED;
+	return is_admitted && peers_access(peers, peer->id, with->name) == ACCESS_GRANTED;
 }
 
 static void judge_refused(struct peers *peers, const struct greeted *with, enum err err)
@@ -288,7 +289,7 @@ static void *serve_accepted(void *context)
 	enum err err = fd < 0 ? ERR_IO : greeting_accept(&peers->greeter, fd, deadline_in(GREETING_MS), &with);
 	if (err == ERR_OK) {
 		struct peer *peer = note_greeted(connection) ? peers_guest(peers, &with) : NULL;
-		if (note_peer(connection, peer, with.name))
+		if (note_peer(connection, peer, &with))
 			receive_from(peers, peer, &with);
 		greeted_finish(&with);
 	} else if (fd >= 0)

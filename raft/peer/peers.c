@@ -82,7 +82,9 @@ static void configure_one(struct peers *peers, const struct consensus_node *node
 	if (!peer)
 		peer = add_locked(peers, node->id);
 	if (peer) {
-		peer->is_tried_as_said = false;
+		peer->route = ROUTE_CONFIGURED;
+		if (!peer_address_equal(&peer->address, &node->address))
+			peer->redirect.port = 0;
 		describe_locked(peer, node->name, &node->address);
 		peer->belongs = true;
 		peer->is_barred = false;
@@ -111,6 +113,18 @@ void peers_configure(struct peers *peers, const struct configuration *configurat
 	peers_review(peers);
 }
 
+void peers_redirect(struct peers *peers, uint64_t id, const struct address *address)
+{
+	struct peer *peer = peers_find(peers, id);
+	if (!peer)
+		return;
+	pthread_mutex_lock(&peers->lock);
+	peer->redirect = peer_address_equal(address, &peer->address) ? (struct address){ .port = 0 } : *address;
+	peer->route = peer->redirect.port ? ROUTE_REDIRECT : ROUTE_CONFIGURED;
+	pthread_mutex_unlock(&peers->lock);
+	peer_hurry(peer);
+}
+
 struct peer_state peers_state(struct peers *peers, uint64_t id)
 {
 	struct peer_state state = { .heard_ms_ago = -1 };
@@ -120,6 +134,11 @@ struct peer_state peers_state(struct peers *peers, uint64_t id)
 	pthread_mutex_lock(&peer->lock);
 	state.connected = peer->is_connected || peer->inbound > 0;
 	pthread_mutex_unlock(&peer->lock);
+	pthread_mutex_lock(&peers->lock);
+	state.redirect = peer->redirect;
+	if (peer->clone.seen_ms && clock_ms() - peer->clone.seen_ms < CLONE_SHOWN_MS)
+		state.clone = peer->clone;
+	pthread_mutex_unlock(&peers->lock);
 	state.level = peer->level;
 	int64_t heard_ms = peer->heard_ms;
 	if (heard_ms)
@@ -127,11 +146,12 @@ struct peer_state peers_state(struct peers *peers, uint64_t id)
 	return state;
 }
 
-/* Where it listens, if that says where it is: the configuration may not have followed yet, or be ahead of the node's next start. */
+/* Where it listens, if that says where it is: the configuration may not have followed yet, or be ahead of the node's next start. A node with a
+ * copied folder may be a clone: only an administrator makes the others look for it elsewhere. */
 static struct address own_address(void *context)
 {
 	struct peers *peers = context;
-	if (!address_is_wildcard(&peers->config.listen))
+	if (!address_is_wildcard(&peers->config.listen) && !peers->config.folder_is_copied)
 		return peers->config.listen;
 	pthread_mutex_lock(&peers->lock);
 	struct address address = peers->advertised;
@@ -227,6 +247,8 @@ static void fill_greeter(struct peers *peers)
 	peers->greeter = (struct greeter){
 		.self = peers->config.self,
 		.incarnation = peers->config.incarnation,
+		.instance = id_random(),
+		.listen = peers->config.listen,
 		.tls = peers->config.tls,
 		.secret = peers->config.secret,
 		.age_ms_max = peers->config.message_age_ms_max,
@@ -238,6 +260,7 @@ static void fill_greeter(struct peers *peers)
 		.received = peers_received,
 		.access = peers_access,
 		.is_remembered = peers_is_remembered,
+		.judge_instance = peers_judge_instance,
 		.context = peers,
 	};
 }

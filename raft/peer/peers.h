@@ -20,6 +20,7 @@ struct peers_config {
 	struct id incarnation;
 	struct address listen;
 	bool is_patient;             /* the address may be missing still: then it listens once it can */
+	bool folder_is_copied;       /* as in consensus_config */
 	struct tls *tls;
 	const struct secret *secret;
 	int64_t message_age_ms_max;
@@ -32,7 +33,7 @@ struct peers_config {
 	void (*snapshot_arrived)(void *context, struct arrival *install, char *path);
 	/* There is a new connection to that node, and what was sent before it may be lost; or the one there was has ended. */
 	void (*connected)(void *context, uint64_t id, bool is_connected);
-	/* The others know this node with another folder: it has lost its memory and must not go on. Once. */
+	/* The others know this node with another folder: it has lost its memory. Or it is a clone. It must not go on. Once. */
 	void (*forgotten)(void *context);
 	/* Another node says that this one was removed from the cluster. Once. */
 	void (*expelled)(void *context);
@@ -70,7 +71,12 @@ void peers_send_snapshot(struct peers *peers, uint64_t to, const struct message 
 /* Parts of snapshots that came from other nodes, up to that index, are of no use any more. */
 void peers_forget_received(struct peers *peers, uint64_t index);
 
+/* As consensus_redirect. */
+void peers_redirect(struct peers *peers, uint64_t id, const struct address *address);
+
 struct peer_state {
+	struct consensus_clone clone;
+	struct address redirect;
 	bool connected;          /* in either direction */
 	int64_t heard_ms_ago;    /* -1: never */
 	uint32_t level;          /* consensus_peer.level */

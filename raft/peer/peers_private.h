@@ -24,6 +24,16 @@ struct packet {
 	struct buf bytes;        /* an encoded message */
 };
 
+/* Where the next connection to a node goes. Those that fail take turns. */
+enum peer_route { ROUTE_CONFIGURED, ROUTE_REDIRECT, ROUTE_SAID, ROUTE_COUNT };
+
+/* An instance of a node that was refused because another one runs. */
+#define RIVALS_MAX 4
+struct peer_rival {
+	struct id instance;
+	int64_t since_ms;        /* 0: this place is free */
+};
+
 struct peer {
 	struct peers *peers;
 	uint64_t id;
@@ -39,7 +49,16 @@ struct peer {
 	char name[IDENTITY_NAME_MAX + 1];
 	struct address address;  /* as configured; a guest's, as it says */
 	struct address said;     /* as it said when it last connected; port 0: nothing */
-	bool is_tried_as_said;   /* the next connection goes there */
+	struct address redirect; /* as an administrator said; port 0: nothing */
+	enum peer_route route;
+	struct id instance;      /* of the process that is listened to (clones.c) */
+	struct address listen;   /* of that process */
+	bool is_reached;         /* our connection to that process is open */
+	struct address reached_at;
+	struct peer_rival rivals[RIVALS_MAX];
+	size_t rival_count;      /* so far */
+	struct consensus_clone clone;
+	int64_t clone_logged_ms;
 	bool belongs;            /* to the configuration */
 	uint64_t era;            /* a guest's, as it said when it last connected */
 
@@ -121,6 +140,16 @@ void peers_expelled(struct peers *peers, uint64_t id, const char *name);
 
 /* This node's state is of an earlier era than that node's. */
 void peers_left_behind(struct peers *peers, uint64_t id, const char *name, uint64_t era);
+
+/* clones.c */
+bool peer_address_equal(const struct address *a, const struct address *b);
+enum instance_verdict peers_judge_instance(void *context, const struct greeted *with); /* greeter.judge_instance */
+/* Whether an accepted connection is of the instance that is listened to. With peers->lock held. */
+bool peer_admits_locked(struct peer *peer, const struct greeted *with);
+/* Our connection to `address` is open, and connections of other instances end. `with` NULL: it has ended. */
+void peer_note_reached(struct peer *peer, const struct greeted *with, const struct address *address);
+/* That node says that this process is a clone. */
+void peers_end_as_clone(struct peers *peers, uint64_t id, const char *name);
 
 /* queue.c; _locked: with the peer's lock held */
 void packet_drop(struct packet *packet);

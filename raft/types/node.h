@@ -27,12 +27,21 @@ struct peer_report {
 	uint8_t data[PEER_REPORT_MAX];
 };
 
+/* A second process that has connected as a node while that node ran. */
+#define CLONE_SHOWN_MS 300000 /* for so long after its last attempt it is warned of */
+struct consensus_clone {
+	int64_t seen_ms;         /* clock_ms() of its last attempt; 0: there was none */
+	struct address address;  /* its [raft] listen */
+};
+
 enum consensus_role { ROLE_FOLLOWER, ROLE_CANDIDATE, ROLE_LEADER, ROLE_LEARNER };
 struct consensus_peer {
 	struct consensus_node node;
 	bool connected;          /* in either direction */
 	bool is_suspended;       /* it says that it cannot write to its disk */
 	uint64_t match_index;    /* known to the leader only */
+	struct consensus_clone clone; /* within CLONE_SHOWN_MS */
+	struct address redirect; /* consensus_redirect; port 0: none */
 	int64_t heard_ms_ago;    /* -1: never */
 	uint32_t level;          /* what its program knows, as of its last connection; 0: none since this process started */
 };

@@ -166,6 +166,7 @@ class Cluster:
         for name in self.names:
             shutil.rmtree("%s/%s/state" % (self.folder, name))
             os.mkdir("%s/%s/state" % (self.folder, name), 0o700)
+            run([self.build + "/cratond", "-c", "%s/%s/cratond.conf" % (self.folder, name), "found", "--yes"])
             write("%s/%s/admin.conf" % (self.folder, name), QUICK + self.members(name))
         self.write_members(self.names)
         if self.network:

@@ -69,6 +69,7 @@ system_tests = {
   'slots': { 'in': ['quick'] },
   'text': { 'in': ['quick'] },
 
+  'addresses': { 'waits': 20 },
   'application': { 'env': plain_env },
   'backup': {},
   'bench': {},
@@ -79,6 +80,7 @@ system_tests = {
   'duty': {},
   'fork-busy': { 'run': ['process', 'fork-busy'], 'env': plain_env },
   'full-disks': { 'env': plain_env },
+  'identity': {},
   'join': { 'waits': 25 },
   'kinds-differ': {},
   'levels': {},

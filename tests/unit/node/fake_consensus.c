@@ -440,6 +440,11 @@ enum err consensus_remove(struct consensus *consensus, uint64_t id, deadline_ms 
 	return peer ? ERR_OK : complain(complaint, ERR_NOT_FOUND, "it is no member");
 }
 
+void consensus_redirect(struct consensus *consensus, uint64_t id, const struct address *address)
+{
+	(void)consensus, (void)id, (void)address;
+}
+
 enum err consensus_move(struct consensus *consensus, uint64_t id, const struct address *address, deadline_ms deadline, struct complaint *complaint)
 {
 	(void)consensus, (void)deadline;

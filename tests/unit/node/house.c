@@ -2,6 +2,7 @@
 #include "backup/file.h"
 #include "backend/domain/domain.h"
 #include "backend/probe/probe_child.h"
+#include "backend/token/cluster_record.h"
 #include "base/file.h"
 #include "base/id.h"
 #include "base/log.h"
@@ -78,9 +79,26 @@ static int remove_one(const char *path, const struct stat *st, int type, struct 
 	return remove(path);
 }
 
-void house_forget(struct node_house *house)
+/* As `cratond found` does. Some tests have made the token unusable. */
+static void clear_cluster_record(const struct node_house *house)
+{
+	struct token_config config = softhsm_config(&house->softhsm, 0);
+	struct complaint ignored;
+	struct token *token = NULL;
+	if (token_open(&config, &token, &ignored) == ERR_OK)
+		cluster_record_write(token, &(struct id){ { 0 } }, &ignored);
+	token_close(token);
+}
+
+void house_lose_folder(struct node_house *house)
 {
 	nftw(house_file(house, "state"), remove_one, 16, FTW_DEPTH | FTW_PHYS);
+}
+
+void house_forget(struct node_house *house)
+{
+	house_lose_folder(house);
+	clear_cluster_record(house);
 }
 
 static int remove_unless_probe(const char *path, const struct stat *st, int type, struct FTW *ftw)
@@ -91,6 +109,7 @@ static int remove_unless_probe(const char *path, const struct stat *st, int type
 void house_forget_cluster(struct node_house *house)
 {
 	nftw(house_file(house, "state"), remove_unless_probe, 16, FTW_DEPTH | FTW_PHYS);
+	clear_cluster_record(house);
 }
 
 void house_write_backup(const struct node_house *house, const uint8_t domain[DOMAIN_ID_SIZE], bool is_sealed)

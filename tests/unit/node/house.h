@@ -30,6 +30,8 @@ void house_prepare(struct node_house *house);
 void house_mend(struct node_house *house);
 /* The node begins anew, as if it had never been a member. */
 void house_forget(struct node_house *house);
+/* Removes the state folder, but leaves the token its record of the cluster. */
+void house_lose_folder(struct node_house *house);
 /* The same, but it remembers what its token can do, which saves the probe. */
 void house_forget_cluster(struct node_house *house);
 /* Settings anew, with more lines at the end: "[limits]\nhello = 200ms\n". Also as the file cratond.conf. */

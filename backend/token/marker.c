@@ -1,0 +1,94 @@
+#include "backend/token/marker.h"
+#include "base/buf.h"
+#include <string.h>
+
+#define VALUE_SIZE (ID_SIZE + 8)
+#define FOUND_MAX 8
+
+static CK_OBJECT_CLASS class_data = CKO_DATA;
+static CK_BBOOL yes = CK_TRUE;
+static char application[] = "Craton HA";
+
+/* The first attributes of each template: what it is found by. */
+#define FIND_COUNT 2
+#define NAME(label)                      \
+	{ CKA_TOKEN, &yes, sizeof yes }, \
+	{ CKA_LABEL, (void *)(uintptr_t)(label), strlen(label) }
+
+static CK_RV find_objects(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *label, CK_OBJECT_HANDLE found[FOUND_MAX], CK_ULONG *count)
+{
+	CK_ATTRIBUTE name[FIND_COUNT] = { NAME(label) };
+	*count = 0;
+	CK_RV rv = p11->C_FindObjectsInit(session, name, FIND_COUNT);
+	if (rv != CKR_OK)
+		return rv;
+	rv = p11->C_FindObjects(session, found, FOUND_MAX, count);
+	CK_RV rv_final = p11->C_FindObjectsFinal(session);
+	return rv == CKR_OK ? rv_final : rv;
+}
+
+static bool read_value(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE wanted)
+{
+	return p11->C_GetAttributeValue(session, object, &wanted, 1) == CKR_OK && wanted.ulValueLen == VALUE_SIZE;
+}
+
+/* One that is not ours, or was left half-written, is as good as none. */
+static void read_one(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, struct marker *out)
+{
+	uint8_t value[VALUE_SIZE];
+	if (!read_value(p11, session, object, (CK_ATTRIBUTE){ CKA_ID, value, sizeof value }) &&
+	    !read_value(p11, session, object, (CK_ATTRIBUTE){ CKA_VALUE, value, sizeof value }))
+		return;
+	struct cursor cursor = cursor_over(value + ID_SIZE, sizeof value - ID_SIZE);
+	uint64_t number = cursor_u64(&cursor);
+	if (number < out->number)
+		return;
+	memcpy(out->id.bytes, value, ID_SIZE);
+	out->number = number;
+}
+
+CK_RV marker_read(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *label, struct marker *out)
+{
+	CK_OBJECT_HANDLE found[FOUND_MAX];
+	CK_ULONG count;
+	*out = (struct marker){ .number = 0 };
+	CK_RV rv = find_objects(p11, session, label, found, &count);
+	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++)
+		read_one(p11, session, found[i], out);
+	return rv;
+}
+
+/* A data object, or else a key that is used for nothing and has the value as its id: some tokens keep only keys. */
+static CK_RV make_object(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *label, uint8_t value[VALUE_SIZE])
+{
+	CK_OBJECT_HANDLE made;
+	CK_ULONG size = 32;
+	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
+	CK_ATTRIBUTE data[] = {
+		NAME(label), { CKA_CLASS, &class_data, sizeof class_data }, { CKA_APPLICATION, application, sizeof application - 1 },
+		{ CKA_PRIVATE, &yes, sizeof yes }, { CKA_VALUE, value, VALUE_SIZE },
+	};
+	CK_ATTRIBUTE key[] = {
+		NAME(label), { CKA_PRIVATE, &yes, sizeof yes }, { CKA_SENSITIVE, &yes, sizeof yes }, { CKA_VALUE_LEN, &size, sizeof size }, { CKA_ID, value, VALUE_SIZE },
+	};
+	if (p11->C_CreateObject(session, data, sizeof data / sizeof *data, &made) == CKR_OK)
+		return CKR_OK;
+	return p11->C_GenerateKey(session, &generation, key, sizeof key / sizeof *key, &made);
+}
+
+/* The new one first: a process that is killed in between leaves two, of which the higher counts. */
+CK_RV marker_write(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *label, const struct marker *marker)
+{
+	CK_OBJECT_HANDLE found[FOUND_MAX];
+	CK_ULONG count;
+	uint8_t value[VALUE_SIZE];
+	memcpy(value, marker->id.bytes, ID_SIZE);
+	for (unsigned i = 0; i < 8; i++)
+		value[ID_SIZE + i] = (uint8_t)(marker->number >> (56 - 8 * i));
+	CK_RV rv = find_objects(p11, session, label, found, &count);
+	if (rv == CKR_OK)
+		rv = make_object(p11, session, label, value);
+	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++)
+		rv = p11->C_DestroyObject(session, found[i]);
+	return rv;
+}

@@ -1,0 +1,107 @@
+#include "cli/cluster_choice.h"
+#include "wire/census.h"
+#include <poll.h>
+#include <stdio.h>
+
+struct census_connection {
+	struct channel *channel;
+	bool is_greeting; /* Hello is sent */
+	short events;
+};
+
+static enum err receive_welcome(struct census_connection *connection, Craton__Reply **reply)
+{
+	enum received received = RECEIVED_NOTHING;
+	enum err err = connection->is_greeting ? ERR_OK : channel_dial_on(connection->channel, &connection->events);
+	if (err == ERR_OK && !connection->is_greeting && !connection->events) {
+		connection->is_greeting = true;
+		err = call_send_hello(connection->channel, "craton", 0);
+	}
+	if (err == ERR_OK && connection->is_greeting)
+		err = call_receive_reply(connection->channel, FRAME_SIZE_MAX_EARLY, 0, &received, reply, &connection->events);
+	if (err != ERR_OK || received == RECEIVED_NOTHING)
+		return err;
+	return received == RECEIVED_REPLY ? call_judge_hello(*reply) : ERR_MALFORMED;
+}
+
+static void continue_connection(struct census *census, struct census_connection *connections, size_t i)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = connections[i].channel ? receive_welcome(&connections[i], &reply) : ERR_CLOSED;
+	if (err != ERR_OK || reply)
+		census_note_reply(census, i, err == ERR_OK ? reply : NULL, clock_ms());
+	reply_free(reply);
+}
+
+static void begin_connection(const struct asker *asker, struct census *census, struct census_connection *connections, size_t i)
+{
+	const struct client_member *member = &asker->config.members[i];
+	struct identity expected = { .kind = IDENTITY_NODE };
+	snprintf(expected.name, sizeof expected.name, "%s", member->name);
+	if (channel_dial(&member->address, NULL, asker->tls, &expected, &connections[i].channel) != ERR_OK)
+		connections[i].channel = NULL;
+	census_note_asked(census, i, clock_ms());
+	continue_connection(census, connections, i);
+}
+
+static void wait_for_connections(struct census *census, struct census_connection *connections, deadline_ms until)
+{
+	struct pollfd wanted[MEMBERS_MAX];
+	for (size_t i = 0; i < census->count; i++) {
+		const struct channel *channel = census->votes[i].state == CENSUS_PENDING ? connections[i].channel : NULL;
+		wanted[i] = (struct pollfd){ .fd = channel ? channel_fd(channel) : -1, .events = connections[i].events };
+		if (channel && channel_dial_until(channel) < until)
+			until = channel_dial_until(channel);
+	}
+	poll(wanted, census->count, deadline_left(until));
+	for (size_t i = 0; i < census->count; i++)
+		if (census->votes[i].state == CENSUS_PENDING)
+			continue_connection(census, connections, i);
+}
+
+static void run_census(const struct asker *asker, struct census *census)
+{
+	struct census_connection connections[MEMBERS_MAX] = { 0 };
+	struct census_step step;
+	while ((step = census_next(census, clock_ms())).action != CENSUS_END) {
+		if (step.action == CENSUS_ASK)
+			begin_connection(asker, census, connections, step.member);
+		else
+			wait_for_connections(census, connections, step.until);
+	}
+	for (size_t i = 0; i < census->count; i++)
+		channel_close(connections[i].channel);
+}
+
+static bool report_if_foreign(const struct asker *asker, size_t i, const struct id *cluster)
+{
+	struct asker_cluster *chosen = asker->cluster;
+	const char *name = asker->config.members[i].name;
+	if (id_is_zero(cluster) || id_is_zero(&chosen->id) || id_equal(cluster, &chosen->id))
+		return false;
+	if (!chosen->is_foreign[i])
+		fprintf(stderr, "craton: %s belongs to another cluster than the others, and is left out; stop its node, or correct [member %s] in %s\n", name, name,
+		        asker->config.file);
+	chosen->is_foreign[i] = true;
+	return true;
+}
+
+static void choose_cluster(const struct asker *asker)
+{
+	struct census census = { .count = asker->config.member_count, .asks_all = true, .begun_ms = clock_ms(), .deadline = deadline_in(asker->config.connect_ms) };
+	run_census(asker, &census);
+	asker->cluster->id = census_find_winner(census.votes, census.count);
+	for (size_t i = 0; i < census.count; i++)
+		report_if_foreign(asker, i, &census.votes[i].cluster);
+}
+
+bool cluster_choice_excludes(const struct asker *asker, const struct client_member *member, const struct id *cluster)
+{
+	if (id_is_zero(cluster) || asker->config.member_count < 2)
+		return false;
+	if (id_is_zero(&asker->cluster->id))
+		choose_cluster(asker);
+	if (id_is_zero(&asker->cluster->id))
+		asker->cluster->id = *cluster;
+	return report_if_foreign(asker, (size_t)(member - asker->config.members), cluster);
+}

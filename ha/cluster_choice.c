@@ -1,0 +1,152 @@
+/* The choice of the cluster, before a process sends its first request: a census of the members (wire/census.h). The choice lasts as long as the group.
+ *
+ * The connections are made in parallel and go into the pools, where the first calls find them. Those calls would have made them one after the other. */
+#include "ha/group_private.h"
+#include "wire/call.h"
+#include "wire/census.h"
+#include <poll.h>
+
+struct census_attempt {
+	struct member *member;
+	struct member_connection *connection;
+	struct connection_poll poll; /* its reply is kept until the cluster is chosen */
+	enum err err;
+	int64_t asked_ms;
+};
+
+struct cluster_choice {
+	struct group *group;
+	uint64_t losses; /* the group's, at the beginning */
+	struct census census;
+	struct census_attempt attempts[MEMBERS_MAX];
+};
+
+/* ---- without the lock */
+
+static void continue_attempt(struct cluster_choice *choice, size_t i)
+{
+	struct census_attempt *attempt = &choice->attempts[i];
+	if (attempt->err == ERR_OK)
+		attempt->err = attempt->member->ops->poll(attempt->member, &attempt->connection, 0, &attempt->poll);
+	if (attempt->err == ERR_OK && attempt->poll.event == CONNECTION_SILENT)
+		return;
+	bool is_welcome = attempt->err == ERR_OK && attempt->poll.event == CONNECTION_WELCOME;
+	census_note_reply(&choice->census, i, is_welcome ? attempt->poll.reply : NULL, clock_ms());
+}
+
+static void begin_attempt(struct cluster_choice *choice, size_t i)
+{
+	struct census_attempt *attempt = &choice->attempts[i];
+	enum connection_state state;
+	attempt->asked_ms = clock_ms();
+	census_note_asked(&choice->census, i, attempt->asked_ms);
+	attempt->err = attempt->member->ops->send(attempt->member, &attempt->connection, NULL, REUSE_NONE, &state);
+	continue_attempt(choice, i);
+}
+
+static void wait_for_attempts(struct cluster_choice *choice, deadline_ms until)
+{
+	const struct census *census = &choice->census;
+	struct pollfd wanted[MEMBERS_MAX];
+	for (size_t i = 0; i < census->count; i++) {
+		const struct connection_poll *last = &choice->attempts[i].poll;
+		bool is_pending = census->votes[i].state == CENSUS_PENDING;
+		wanted[i] = (struct pollfd){ .fd = is_pending ? last->fd : -1, .events = last->events };
+		until = is_pending && last->until < until ? last->until : until;
+	}
+	poll(wanted, census->count, deadline_left(until));
+	for (size_t i = 0; i < census->count; i++)
+		if (census->votes[i].state == CENSUS_PENDING)
+			continue_attempt(choice, i);
+}
+
+static void run_census(struct cluster_choice *choice)
+{
+	struct census_step step;
+	while ((step = census_next(&choice->census, clock_ms())).action != CENSUS_END) {
+		if (step.action == CENSUS_ASK)
+			begin_attempt(choice, step.member);
+		else
+			wait_for_attempts(choice, step.until);
+	}
+}
+
+/* ---- the result */
+
+/* As after a call's attempt. The lock is held. */
+static struct member_change judge_member(const struct cluster_choice *choice, const struct census_attempt *attempt, enum err err)
+{
+	struct group *group = choice->group;
+	struct member *member = attempt->member;
+	int64_t now_ms = clock_ms();
+	if (group->is_stopping)
+		return (struct member_change){ .what = CHANGE_NONE };
+	if (err != ERR_OK) {
+		member->loss = err;
+		return member->is_lost ? member_probe_failed(group, member, choice->losses, now_ms) : member_lose(group, member, err, now_ms);
+	}
+	if (attempt->poll.event != CONNECTION_SILENT)
+		return member_recover(group, member);
+	bool is_slow = now_ms - attempt->asked_ms >= group->settings.hedge_most_ms;
+	return is_slow ? member_suspect(group, member) : (struct member_change){ .what = CHANGE_NONE };
+}
+
+static void end_attempt(const struct cluster_choice *choice, const struct census_attempt *attempt)
+{
+	struct group *group = choice->group;
+	struct member_change greeted = { .what = CHANGE_NONE };
+	bool is_welcome = attempt->err == ERR_OK && attempt->poll.event == CONNECTION_WELCOME;
+	pthread_mutex_lock(&group->lock);
+	enum err err = is_welcome ? member_welcome(group, attempt->member, attempt->poll.reply, clock_ms(), &greeted) : attempt->err;
+	struct member_change change = judge_member(choice, attempt, err);
+	pthread_mutex_unlock(&group->lock);
+	reply_free(attempt->poll.reply);
+	if (attempt->connection)
+		attempt->member->ops->release(attempt->member, attempt->connection, is_welcome && err == ERR_OK ? RELEASE_FREE : RELEASE_BROKEN);
+	member_change_report(&greeted);
+	member_change_report(&change);
+}
+
+static void choose_cluster(struct group *group, deadline_ms deadline)
+{
+	struct cluster_choice choice = { .group = group, .losses = group->losses, .census = { .count = group->count, .begun_ms = clock_ms(), .deadline = deadline } };
+	for (size_t i = 0; i < group->count; i++)
+		choice.attempts[i].member = group->members[i];
+	pthread_mutex_unlock(&group->lock);
+	run_census(&choice);
+	pthread_mutex_lock(&group->lock);
+	if (id_is_zero(&group->cluster))
+		group->cluster = census_find_winner(choice.census.votes, choice.census.count);
+	pthread_mutex_unlock(&group->lock);
+	for (size_t i = 0; i < choice.census.count; i++)
+		if (choice.census.votes[i].state != CENSUS_UNASKED)
+			end_attempt(&choice, &choice.attempts[i]);
+	pthread_mutex_lock(&group->lock);
+}
+
+void cluster_choice_make(struct group *group, deadline_ms deadline)
+{
+	while (group->is_choosing && !group->is_stopping && !deadline_passed(deadline))
+		group_wait(group, deadline);
+	if (group->is_choosing || !group->is_choice_due)
+		return;
+	group->is_choosing = true;
+	if (id_is_zero(&group->cluster) && group->count > 1 && !group->is_stopping)
+		choose_cluster(group, deadline);
+	group->is_choosing = group->is_choice_due = false;
+	pthread_cond_broadcast(&group->changed);
+}
+
+bool cluster_choice_claim(struct group *group, const Craton__Reply *welcome)
+{
+	if (!group->takes_census || !id_is_zero(&group->cluster) || group->count == 1)
+		return false;
+	struct census_vote vote = census_read_vote(welcome);
+	group->is_choice_due |= !id_is_zero(&vote.cluster);
+	return !id_is_zero(&vote.cluster);
+}
+
+void group_take_census(struct group *group)
+{
+	group->takes_census = group->is_choice_due = true;
+}

@@ -1,0 +1,63 @@
+#include "node/admin/moves.h"
+#include "base/log.h"
+#include "node/admin/member.h"
+#include "node/node.h"
+#include "wire/socket.h"
+#include <string.h>
+#include <strings.h>
+
+static bool is_same_address(const struct address *a, const struct address *b)
+{
+	return a->port == b->port && strcasecmp(a->host, b->host) == 0;
+}
+
+void moves_advise(struct node *node)
+{
+	const struct node_config *config = node->config;
+	struct consensus_status status;
+	char known[ADDRESS_TEXT_SIZE];
+	consensus_status(node->consensus, &status);
+	if (!status.self.id || is_same_address(&status.self.address, &config->raft_listen))
+		return;
+	address_text(&status.self.address, known);
+	log_warn("node", "node may have moved address=%s do=\"if the others no longer reach it there, run: craton member move %s --address %s\"", known,
+	         config->name, address_is_wildcard(&config->raft_listen) ? "HOST:PORT" : config->raft_listen_text);
+}
+
+void moves_begin(struct node *node, const char *name, const struct address *address)
+{
+	struct consensus_status status;
+	consensus_status(node->consensus, &status);
+	for (size_t i = 0; i < status.peer_count; i++) {
+		const struct consensus_peer *peer = &status.peers[i];
+		if (strcmp(peer->node.name, name) == 0 && (!consensus_has_majority(node->consensus) || peer->redirect.port))
+			consensus_redirect(node->consensus, peer->node.id, address);
+	}
+}
+
+static bool is_address_taken(const struct members *records, const char *address)
+{
+	for (size_t i = 0; i < records->count; i++)
+		if (!member_is_removed(records->list[i]->member) && strcmp(records->list[i]->member->address, address) == 0)
+			return true;
+	return false;
+}
+
+enum err moves_complete(struct node *node, const struct membership_state *state, deadline_ms deadline)
+{
+	char configured[ADDRESS_TEXT_SIZE], wanted[ADDRESS_TEXT_SIZE];
+	for (size_t i = 0; i < state->status.peer_count; i++) {
+		const struct consensus_peer *peer = &state->status.peers[i];
+		const Craton__MemberRecord *record = members_find_id(&state->records, peer->node.id);
+		if (!peer->redirect.port || !record || member_is_removed(record->member))
+			continue;
+		address_text(&peer->node.address, configured);
+		address_text(&peer->redirect, wanted);
+		if (strcmp(record->member->address, configured) != 0 || is_address_taken(&state->records, wanted))
+			continue;
+		Craton__Member member = *record->member;
+		member.address = wanted;
+		return consensus_has_majority(node->consensus) ? member_write(node, &member, record->version, deadline) : ERR_TIMEOUT;
+	}
+	return ERR_OK;
+}

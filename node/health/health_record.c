@@ -1,0 +1,62 @@
+/* The token's record of its cluster (backend/token/cluster_record.h): read at the start, written once the node knows the cluster's id. */
+#include "backend/token/cluster_record.h"
+#include "base/advice.h"
+#include "base/log.h"
+#include "base/shell_word.h"
+#include "node/health/health_private.h"
+#include "store/refounding.h"
+
+static void warn_of_record(const struct complaint *why)
+{
+	log_warn("node", "cluster not recorded in token reason=\"%s\"", why->text);
+}
+
+enum err health_refuse_founding(const struct health *health, struct complaint *complaint)
+{
+	const struct node_config *config = health->node->config;
+	char cluster[ID_TEXT_SIZE];
+	cluster_record_text(&health->recorded_cluster, cluster);
+	return complain(complaint, ERR_REFUSED, "%s holds no cluster, but this node's token has served in one (id %s), so [founder] does not found another. "
+	                "If the folder is not mounted, mount it. If it is lost and other nodes run, " ADVICE_REPLACE_NODE ". If no majority is left, use "
+	                "`cratond recover` on a surviving node, or `cratond restore BACKUP`. For a new, empty cluster run: cratond -c %s found",
+	                config->state_folder, cluster, shell_word_quote(config->file).text);
+}
+
+/* A sole founder is refused before it writes to the folder or counts a run: the real folder may only be unmounted. */
+enum err health_read_record(struct health *health, struct complaint *why)
+{
+	struct node *node = health->node;
+	bool is_fresh = node->folder->step == STATE_FOLDER_EMPTY, founds_alone = !node->config->has_joined && node->config->founder_count == 1;
+	if (cluster_record_open(node->token, is_fresh, &health->recorded_cluster, why) != ERR_OK)
+		warn_of_record(why);
+	*why = (struct complaint){ "" };
+	return is_fresh && founds_alone && health_has_recorded_cluster(health) ? health_refuse_founding(health, why) : ERR_OK;
+}
+
+bool health_has_recorded_cluster(const struct health *health)
+{
+	return !id_is_zero(&health->recorded_cluster);
+}
+
+static bool read_cluster_id(struct node *node, struct id *out)
+{
+	struct buf value;
+	buf_init(&value, ID_SIZE);
+	bool is_known = directory_setting(node->directory, SETTING_CLUSTER, &value) == ERR_OK && id_from_bytes(out, value.data, value.size);
+	buf_finish(&value);
+	return is_known;
+}
+
+/* Once for each start of the token, which may be another token than before. */
+void health_write_record(struct health *health)
+{
+	struct node *node = health->node;
+	struct complaint why = { "" };
+	struct id cluster;
+	uint64_t generation = token_generation(node->token);
+	if (health->recorded_generation == generation || !read_cluster_id(node, &cluster))
+		return;
+	health->recorded_generation = generation;
+	if (cluster_record_write(node->token, &cluster, &why) != ERR_OK)
+		warn_of_record(&why);
+}
