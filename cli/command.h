@@ -17,9 +17,12 @@ struct options {
 	const char *folder;      /* --folder DIR */
 	const char *keep;        /* --keep N */
 	const char *label;       /* --label TEXT */
+	const char *max_bytes;   /* --max-bytes SIZE */
+	const char *max_objects; /* --max-objects N */
 	const char *module;      /* --module FILE */
 	const char *nodes;       /* --nodes N */
 	const char *pin_file;    /* --pin-file FILE */
+	const char *require_login; /* --require-login yes|no */
 	const char *serial;      /* --serial TEXT */
 	const char *so_pin_file; /* --so-pin-file FILE */
 	const char *through;     /* --through NODE */
@@ -84,6 +87,7 @@ int status_run(const struct options *options);
 int slot_create_run(const struct options *options);
 int slot_list_run(const struct options *options);
 int slot_access_run(const struct options *options);
+int slot_set_run(const struct options *options);
 int slot_remove_run(const struct options *options);
 int slot_unlock_run(const struct options *options);
 int slot_logout_run(const struct options *options);

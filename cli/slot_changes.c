@@ -1,6 +1,7 @@
-/* craton slot access | remove | unlock | logout. */
+/* craton slot access | set | remove | unlock | logout. */
 #include "base/prompt.h"
 #include "cli/print.h"
+#include "cli/slot_limits.h"
 #include "cli/slots.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -56,6 +57,23 @@ int slot_access_run(const struct options *options)
 		return command_failed(&complaint);
 	}
 	return with_slot(options, set_access);
+}
+
+static enum err set_limits(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+                           struct complaint *complaint)
+{
+	Craton__SlotSet body = CRATON__SLOT_SET__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	enum err err = slot_limits_parse(options, &body, complaint);
+	body.slot = slot->slot;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_SET;
+	request.slot_set = &body;
+	return err == ERR_OK ? ask_deed(asker, &request, complaint) : err;
+}
+
+int slot_set_run(const struct options *options)
+{
+	return with_slot(options, set_limits);
 }
 
 static enum err remove_slot(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,

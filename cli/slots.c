@@ -3,6 +3,7 @@
 #include "base/id.h"
 #include "base/prompt.h"
 #include "cli/print.h"
+#include "cli/slot_limits.h"
 #include "wire/cryptoki.h"
 #include <ctype.h>
 #include <inttypes.h>
@@ -149,7 +150,10 @@ void who_print(const Craton__SlotInfo *slot, char *text, size_t size)
 static void print_slots(FILE *out, const Craton__SlotListReply *list)
 {
 	static struct table table;
-	table_init(&table, "SLOT LABEL SERIAL MODEL PIN ACCESS");
+	bool has_limits = false;
+	for (size_t i = 0; i < list->n_list; i++)
+		has_limits |= list->list[i]->objects_max || list->list[i]->bytes_max || list->list[i]->requires_login;
+	table_init(&table, has_limits ? "SLOT LABEL SERIAL MODEL PIN ACCESS " SLOT_LIMITS_TITLES : "SLOT LABEL SERIAL MODEL PIN ACCESS");
 	for (size_t i = 0; i < list->n_list; i++) {
 		const Craton__SlotInfo *slot = list->list[i];
 		char who[TABLE_CELL_SIZE];
@@ -161,6 +165,8 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 		table_add(&table, "%s", slot->token_flags & CKF_USER_PIN_LOCKED ? "locked" :
 		          slot->token_flags & CKF_USER_PIN_INITIALIZED ? "set" : "not set");
 		table_add(&table, "%s", who);
+		if (has_limits)
+			slot_limits_add_cells(&table, slot);
 	}
 	table_print(&table, out);
 }
@@ -180,7 +186,9 @@ void slots_print_json(FILE *out, const Craton__SlotListReply *list)
 			fputs(j ? "," : "", out);
 			json_text(out, slot->allowed[j]);
 		}
-		fprintf(out, "]}");
+		fputc(']', out);
+		slot_limits_add_json(out, slot);
+		fputc('}', out);
 	}
 	fprintf(out, "]}\n");
 }

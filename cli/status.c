@@ -103,6 +103,8 @@ void status_print_warnings(FILE *out, const struct member_status *statuses, size
 	print_gate(out, statuses, count);
 	size_t informed = status_find_informed(statuses, count);
 	if (informed < count)
+		status_print_space(out, member_status(&statuses[informed]));
+	if (informed < count)
 		status_print_tokens(out, member_status(&statuses[informed]));
 }
 
@@ -186,6 +188,7 @@ void status_add_json(FILE *out, const struct member_status *status)
 		fprintf(out, ",\"certificate_seconds\":%" PRId64, body->certificate_seconds);
 	if (body->authority_seconds)
 		fprintf(out, ",\"authority_seconds\":%" PRId64, body->authority_seconds);
+	status_add_space(out, body);
 	add_digest(out, &body->digest);
 	add_peers(out, body);
 	add_trouble(out, status);

@@ -21,6 +21,10 @@ size_t status_find_unnamed(const struct member_status *statuses, size_t count, c
 void status_print_backup(FILE *out, const Craton__Status *body, int64_t now_ms);
 void status_add_backup(FILE *out, const Craton__Status *body, int64_t now_ms);
 
+/* The directory's size and limit, as a member knows them: a line if it is nearly full, and members of a JSON object after a comma. */
+void status_print_space(FILE *out, const Craton__Status *body);
+void status_add_space(FILE *out, const Craton__Status *body);
+
 /* The members' tokens, as one of them knows of all: the protection level, and the kinds of keys that a member does not make. Lines, and members of a JSON
  * object after a comma. */
 void status_print_tokens(FILE *out, const Craton__Status *body);

@@ -8,7 +8,7 @@
 node_state_deps = [raft_dep, store_dep, backend_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
   'config.c', 'config_check.c', 'config_place.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
-  'request_stats.c', 'restart.c', 'signals.c',
+  'request_stats.c', 'restart.c', 'signals.c', 'space.c',
   include_directories: top, dependencies: node_state_deps)
 node_state_dep = declare_dependency(link_with: node_state_lib, include_directories: top, dependencies: node_state_deps)
 # Opens the token, watches it, and starts it afresh.
@@ -30,11 +30,11 @@ node_request_lib = static_library('node-request',
 node_request_dep = declare_dependency(link_with: node_request_lib, include_directories: top, dependencies: [node_health_dep, rules_dep])
 # Handlers: objects; slots, PINs and logins; all that takes a mechanism; the cluster.
 node_object_lib = static_library('node-object',
-  'object/create_object.c', 'object/creation.c', 'object/given_curve.c', 'object/object.c', 'object/object_change.c', 'object/objects.c',
+  'object/create_object.c', 'object/creation.c', 'object/given_curve.c', 'object/growth.c', 'object/object.c', 'object/object_change.c', 'object/objects.c',
   include_directories: top, dependencies: node_request_dep)
 node_object_dep = declare_dependency(link_with: node_object_lib, include_directories: top, dependencies: node_request_dep)
 node_login_lib = static_library('node-login',
-  'login/attempts.c', 'login/guess.c', 'login/login.c', 'login/pin.c', 'login/pins.c', 'login/slot_changes.c', 'login/slots.c',
+  'login/attempts.c', 'login/guess.c', 'login/login.c', 'login/pin.c', 'login/pins.c', 'login/slot_changes.c', 'login/slot_limits.c', 'login/slots.c',
   include_directories: top, dependencies: node_request_dep)
 node_login_dep = declare_dependency(link_with: node_login_lib, include_directories: top, dependencies: node_request_dep)
 node_crypt_lib = static_library('node-crypt',

@@ -7,6 +7,7 @@
 #include "node/config.h"
 #include "node/counters.h"
 #include "node/request_stats.h"
+#include "node/space.h"
 #include "raft/consensus.h"
 #include "store/directory.h"
 
@@ -59,6 +60,7 @@ struct node {
 	struct counters counters;
 	struct request_stats stats;
 	struct settings settings;
+	struct space space;
 	int certificate, authority; /* each an enum certificate, as it was last said of ours and of its authority's; the main thread's */
 	_Atomic bool is_cut_off; /* contact was waited for in vain, and is not back; contact.c */
 	struct health *health;

@@ -94,6 +94,25 @@ CK_RV C_GetSlotInfo(CK_SLOT_ID slot, CK_SLOT_INFO_PTR info)
 	return slot_leave(CKR_OK);
 }
 
+/* A CK_ULONG may have 32 bits, and its highest value means CK_UNAVAILABLE_INFORMATION. */
+static CK_ULONG clamp_memory(uint64_t bytes)
+{
+	return bytes < CK_UNAVAILABLE_INFORMATION ? (CK_ULONG)bytes : CK_UNAVAILABLE_INFORMATION - 1;
+}
+
+/* Public and private objects share the quota. CK_TOKEN_INFO has no number of objects: a slot that takes no further one has no free memory. */
+static void fill_quota(const Craton__SlotInfo *slot, CK_TOKEN_INFO *info)
+{
+	if (slot->bytes_max) {
+		info->ulTotalPublicMemory = clamp_memory(slot->bytes_max);
+		info->ulFreePublicMemory = clamp_memory(slot->bytes < slot->bytes_max ? slot->bytes_max - slot->bytes : 0);
+	}
+	if (slot->objects_max && slot->objects >= slot->objects_max)
+		info->ulFreePublicMemory = 0;
+	info->ulTotalPrivateMemory = info->ulTotalPublicMemory;
+	info->ulFreePrivateMemory = info->ulFreePublicMemory;
+}
+
 static void fill_token_info(struct library *library, const Craton__SlotInfo *slot, CK_TOKEN_INFO *info)
 {
 	size_t count, read_only;
@@ -108,10 +127,9 @@ static void fill_token_info(struct library *library, const Craton__SlotInfo *slo
 		.ulMinPinLen = (CK_ULONG)slot->pin_size_min,
 		.ulTotalPublicMemory = CK_UNAVAILABLE_INFORMATION,
 		.ulFreePublicMemory = CK_UNAVAILABLE_INFORMATION,
-		.ulTotalPrivateMemory = CK_UNAVAILABLE_INFORMATION,
-		.ulFreePrivateMemory = CK_UNAVAILABLE_INFORMATION,
 		.firmwareVersion = { 0, 1 },
 	};
+	fill_quota(slot, info);
 	PAD(info->label, slot->label);
 	PAD(info->manufacturerID, *slot->manufacturer ? slot->manufacturer : "Craton");
 	PAD(info->model, *slot->model ? slot->model : "Craton HA");

@@ -73,6 +73,8 @@ static enum err apply_change(struct directory *directory, uint64_t index, const 
 		return apply_slot_unlocked(directory, index, event->slot_unlocked, record);
 	case CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT:
 		return apply_slot_logged_out(directory, index, event->slot_logged_out, record);
+	case CRATON__EVENT__CHANGE_SLOT_SET:
+		return apply_slot_set(directory, event->slot_set, record);
 	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
 		return apply_setting(directory, event->setting_changed, record);
 	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
@@ -195,6 +197,8 @@ enum err directory_flush(void *machine, uint64_t index)
 	enum err err = begin(directory);
 	if (err == ERR_OK)
 		err = table_state_write(directory);
+	if (err == ERR_OK)
+		err = size_measure(directory);
 	if (err == ERR_OK)
 		err = database_do(&directory->writer, COMMIT);
 	if (err != ERR_OK)

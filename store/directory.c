@@ -21,6 +21,8 @@ static int committed(void *context, sqlite3 *db, const char *name, int pages)
 	(void)db;
 	(void)name;
 	struct directory *directory = context;
+	if (size_is_wal_full(directory, pages))
+		return checkpoint_move_all(directory->checkpoint, &directory->writer) == ERR_OK ? SQLITE_OK : SQLITE_IOERR;
 	/* an error becomes the commit's, and suspends consensus */
 	return checkpoint_consider(directory->checkpoint, &directory->writer, pages) == ERR_OK ? SQLITE_OK : SQLITE_IOERR;
 }
@@ -60,6 +62,8 @@ static enum err open_file(struct directory *directory, bool fresh, struct compla
 		err = directory_take_members(directory);
 	if (err == ERR_OK)
 		err = directory_take_era(directory);
+	if (err == ERR_OK)
+		err = size_measure(directory);
 	directory->writer.is_trusted = err == ERR_OK;
 	return err;
 }
@@ -121,7 +125,12 @@ static uint64_t applied(void *machine)
 
 static uint64_t size(void *machine)
 {
-	return directory_size(machine);
+	return directory_used(machine);
+}
+
+static uint64_t get_log_size_max(void *machine)
+{
+	return directory_disk_unit(machine);
 }
 
 static uint64_t get_revoked(void *machine)
@@ -134,6 +143,7 @@ const struct machine_ops directory_machine = {
 	.apply = directory_apply,
 	.flush = directory_flush,
 	.size = size,
+	.log_size_max = get_log_size_max,
 	.snapshot = directory_snapshot,
 	.restore = directory_restore,
 	.suspend = directory_suspend,

@@ -13,6 +13,7 @@
 #include "store/events.pb-c.h"
 #include "store/guesses.h"
 #include "store/level.h"
+#include "store/quota.h"
 #include "wire/attributes.h"
 #include <stdbool.h>
 #include <stdint.h>
@@ -32,6 +33,7 @@ enum outcome {
 	OUTCOME_STALE,       /* about a slot's earlier life (C_InitToken came between), or a PIN since changed; or so late that nobody knows
 	                      * any more whether it was done already */
 	OUTCOME_MALFORMED,   /* the event makes no sense to this version; nothing was done */
+	OUTCOME_OVER_QUOTA,  /* the slot's quota has no room for it */
 };
 
 struct request_record {
@@ -62,6 +64,8 @@ struct slot_record {
 	uint64_t so_logins, user_logins; /* part of a ticket of that role; grows when all logins of the role are ended */
 	uint64_t life;           /* the index of its creation or last C_InitToken: ObjectCreated.life */
 	struct pin_record so, user;
+	struct slot_limits limits;
+	struct slot_usage usage; /* counted only while the slot has a quota */
 };
 /* Who may see a slot: "client:NAME", "user:NAME"; an empty list: every client of the cluster. Sorted, each once. */
 #define SLOT_ACCESS_MAX 64      /* names */

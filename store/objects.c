@@ -91,6 +91,8 @@ enum err apply_object_created(struct directory *directory, uint64_t index,
 		record->outcome = OUTCOME_MALFORMED;
 	else if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = check_slot(directory, event->objects[0]->slot, event->life, record);
+	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
+		err = quota_charge(directory, event->objects[0]->slot, NULL, quota_measure(event->objects, event->n_objects), record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE) {
 		record->object_count = event->n_objects;
 		if (event->carried)
@@ -116,7 +118,10 @@ enum err apply_object_updated(struct directory *directory, uint64_t index,
 	}
 	record->outcome = OUTCOME_DONE;
 	if (err == ERR_OK)
-		err = table_object_change(directory, event->object, index);
+		err = quota_charge(directory, event->object->slot, &id, quota_measure(&event->object, 1), record);
+	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
+		return err;
+	err = table_object_change(directory, event->object, index);
 	return err == ERR_OK ? news_gone(&directory->news, &id) : err;
 }
 
@@ -127,7 +132,9 @@ enum err apply_object_destroyed(struct directory *directory, uint64_t index,
 	struct id id;
 	if (!id_from_bytes(&id, event->id.data, event->id.len))
 		return ERR_OK;
-	enum err err = table_object_remove(directory, event->slot, &id);
+	enum err err = quota_charge(directory, event->slot, &id, (struct slot_usage){ 0, 0 }, record);
+	if (err == ERR_OK)
+		err = table_object_remove(directory, event->slot, &id);
 	record->outcome = err == ERR_NOT_FOUND ? OUTCOME_NOT_FOUND : OUTCOME_DONE;
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;

@@ -40,6 +40,8 @@ struct directory {
 	struct readers *readers;
 	struct checkpoint *checkpoint;
 	struct size_limits size_limits;
+	_Atomic uint64_t used, disk_unit; /* size.h; bytes, as of size_measure */
+	int64_t disk_look_ms;     /* when disk_unit is measured again */
 	bool defers_search;       /* between table_search_defer and table_search_load */
 };
 
@@ -134,6 +136,9 @@ enum err apply_slot_unlocked(struct directory *directory, uint64_t index,
                              const Craton__SlotUnlocked *event, struct request_record *record);
 enum err apply_slot_logged_out(struct directory *directory, uint64_t index,
                                const Craton__SlotLoggedOut *event, struct request_record *record);
+/* quota.c: counts `stored` against the slot's quota, in place of the object `replaced` (or NULL), before the rows are written. Sets the outcome if it does not fit. */
+enum err quota_charge(struct directory *directory, uint32_t slot_id, const struct id *replaced, struct slot_usage stored, struct request_record *record);
+enum err apply_slot_set(struct directory *directory, const Craton__SlotSet *event, struct request_record *record);
 /* level.c */
 enum err directory_take_level(struct directory *directory); /* from the file: at start, and after a snapshot */
 enum err apply_level(struct directory *directory, const struct bytes *text, struct request_record *record);

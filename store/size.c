@@ -1,8 +1,16 @@
 #include "store/size.h"
+#include "base/disk_budget.h"
 #include "base/log.h"
 #include "store/parts.h"
 #include <inttypes.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
+
+#define DISK_LOOK_MS 1000
+#define WAL_KEPT_MAX (UINT64_C(64) << 20)
 
 uint64_t directory_size(struct directory *directory)
 {
@@ -10,27 +18,90 @@ uint64_t directory_size(struct directory *directory)
 	return stat(directory->path, &about) == 0 ? (uint64_t)about.st_size : 0;
 }
 
-/* Bytes of the pages in use: those that destroyed objects have left behind are used again, and a copy is without them. */
-static enum err read_used(struct directory *directory, uint64_t *bytes)
+uint64_t directory_used(struct directory *directory)
 {
-	static const char sql[] = "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
-	struct database *reader;
-	sqlite3_stmt *statement = NULL;
-	enum err err = readers_borrow(directory->readers, &reader);
+	return atomic_load(&directory->used);
+}
+
+uint64_t directory_disk_unit(struct directory *directory)
+{
+	return atomic_load(&directory->disk_unit);
+}
+
+static enum err read_pages(struct database *writer, enum statement which, uint64_t *pages)
+{
+	sqlite3_stmt *statement = database_statement(writer, which);
+	enum err err = database_step(writer, statement);
+	*pages = err == ERR_OK ? column_u64(statement, 0) : 0;
+	sqlite3_reset(statement);
+	return err;
+}
+
+static uint64_t get_wal_size_max(struct directory *directory)
+{
+	return 2 * directory_disk_unit(directory);
+}
+
+/* SQLite cuts the write-ahead log back to journal_size_limit when it starts again. */
+static enum err measure_disk(struct directory *directory)
+{
+	char pragma[64], *copy = strdup(directory->path);
+	if (!copy)
+		return ERR_NO_MEMORY;
+	atomic_store(&directory->disk_unit, disk_budget_measure_unit(dirname(copy)));
+	free(copy);
+	directory->disk_look_ms = deadline_in(DISK_LOOK_MS);
+	uint64_t kept = get_wal_size_max(directory);
+	snprintf(pragma, sizeof pragma, "PRAGMA journal_size_limit = %" PRIu64, kept < WAL_KEPT_MAX ? kept : WAL_KEPT_MAX);
+	return sqlite3_exec(directory->writer.db, pragma, NULL, NULL, NULL) == SQLITE_OK ? ERR_OK : database_failure(&directory->writer, "size");
+}
+
+enum err size_measure(struct directory *directory)
+{
+	uint64_t all, unused;
+	enum err err = read_pages(&directory->writer, PAGES_ALL, &all);
+	if (err == ERR_OK)
+		err = read_pages(&directory->writer, PAGES_FREE, &unused);
 	if (err != ERR_OK)
 		return err;
-	bool is_read = sqlite3_prepare_v2(reader->db, sql, -1, &statement, NULL) == SQLITE_OK && sqlite3_step(statement) == SQLITE_ROW;
-	*bytes = is_read ? column_u64(statement, 0) : 0;
-	err = is_read ? ERR_OK : database_failure(reader, "size");
-	sqlite3_finalize(statement);
+	atomic_store(&directory->used, (all - unused) * DATABASE_PAGE_SIZE);
+	return deadline_passed(directory->disk_look_ms) ? measure_disk(directory) : ERR_OK;
+}
+
+bool size_is_wal_full(struct directory *directory, int pages)
+{
+	return (uint64_t)pages * DATABASE_PAGE_SIZE >= get_wal_size_max(directory);
+}
+
+/* The time of the first row of REQUEST_OLDEST or REQUEST_CARRYING; INT64_MAX without one. */
+static int64_t read_oldest_ms(struct database *reader, enum statement which)
+{
+	sqlite3_stmt *statement = database_statement(reader, which);
+	if (statement && which == REQUEST_CARRYING)
+		bind_u64(statement, 1, 0);
+	int64_t time_ms = database_step(reader, statement) == ERR_OK ? (int64_t)column_u64(statement, which == REQUEST_CARRYING ? 2 : 1) : INT64_MAX;
+	sqlite3_reset(statement);
+	return time_ms;
+}
+
+bool directory_has_expired_records(struct directory *directory, int64_t now_ms)
+{
+	struct database *reader;
+	struct state_row state;
+	struct hash seal;
+	if (readers_borrow(directory->readers, &reader) != ERR_OK)
+		return false;
+	bool has_many = state_read(reader, &state, &seal) == ERR_OK && state.requests > REQUESTS_MIN;
+	bool has_expired = (has_many && read_oldest_ms(reader, REQUEST_OLDEST) < now_ms - REQUEST_AGE_MS) ||
+	                   read_oldest_ms(reader, REQUEST_CARRYING) < now_ms - CARRIED_AGE_MS;
 	readers_return(directory->readers, reader);
-	return err;
+	return has_expired;
 }
 
 bool directory_is_full(struct directory *directory)
 {
-	uint64_t limit = directory->size_limits.now - directory->size_limits.now / 16, used = 0;
-	if (directory_size(directory) < limit || read_used(directory, &used) != ERR_OK || used < limit)
+	uint64_t limit = directory->size_limits.now - directory->size_limits.now / 16, used = directory_used(directory);
+	if (used < limit)
 		return false;
 	log_warn("store", "directory is full size_mib=%" PRIu64 " limit_mib=%" PRIu64, used >> 20, limit >> 20);
 	return true;
@@ -39,10 +110,9 @@ bool directory_is_full(struct directory *directory)
 enum err size_check_copy(struct directory *directory)
 {
 	bool is_first = directory_level(directory) == LEVEL_FIRST;
-	uint64_t limit = is_first ? directory->size_limits.first : directory->size_limits.now, used;
-	enum err err = read_used(directory, &used);
-	if (err != ERR_OK || used <= limit)
-		return err;
+	uint64_t limit = is_first ? directory->size_limits.first : directory->size_limits.now, used = directory_used(directory);
+	if (used <= limit)
+		return ERR_OK;
 	log_error("store", "directory too large for snapshot size_mib=%" PRIu64 " limit_mib=%" PRIu64 " do=\"%s\"", used >> 20, limit >> 20,
 	          is_first ? "upgrade all nodes, then run `craton cluster upgrade`" : "destroy objects that are not needed any more");
 	return ERR_TOO_BIG;

@@ -15,8 +15,19 @@ struct directory;
 
 /* Bytes of the file. Cheap: one system call. 0: not known. */
 uint64_t directory_size(struct directory *directory);
+/* Bytes of the pages in use. Those that destroyed objects have left behind are used again, and a copy is without them. Cheap: an atomic. */
+uint64_t directory_used(struct directory *directory);
+/* The disk's unit (base/disk_budget.h), at most a second older than the last commit. Cheap: an atomic. */
+uint64_t directory_disk_unit(struct directory *directory);
+/* Whether a log entry of this wall clock time would make room by pruning the record of a request. */
+bool directory_has_expired_records(struct directory *directory, int64_t now_ms);
 /* No object may be created any more. The last sixteenth is left to what is not refused: logins, changes, records of requests. */
 bool directory_is_full(struct directory *directory);
 
 /* ERR_TOO_BIG, logged with what to do: a copy would be larger than the cluster's nodes take. */
 enum err size_check_copy(struct directory *directory);
+
+/* On the writer's thread, whenever the contents have changed: updates the two cheap numbers. */
+enum err size_measure(struct directory *directory);
+/* Whether a write-ahead log of so many pages has used up its part of the disk. */
+bool size_is_wal_full(struct directory *directory, int pages);

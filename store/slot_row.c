@@ -41,6 +41,11 @@ enum err slot_pack(const struct slot_record *slot, const struct slot_access *acc
 	state.n_allowed = access->count;
 	state.so_logins = slot->so_logins != slot->generation ? slot->so_logins : 0;
 	state.user_logins = slot->user_logins != slot->generation ? slot->user_logins : 0;
+	state.objects_max = slot->limits.objects_max;
+	state.bytes_max = slot->limits.bytes_max;
+	state.requires_login = slot->limits.requires_login;
+	state.objects = slot->usage.objects;
+	state.bytes = slot->usage.bytes;
 	uint8_t *room = buf_extend(out, craton__slot_state__get_packed_size(&state));
 	if (!room)
 		return ERR_NO_MEMORY;
@@ -63,6 +68,8 @@ bool slot_unpack(const void *body, size_t size, struct slot_record *out, struct 
 		strcpy(out->serial, state->serial);
 		out->generation = state->generation;
 		out->life = state->life;
+		out->limits = (struct slot_limits){ state->objects_max, state->bytes_max, state->requires_login };
+		out->usage = (struct slot_usage){ state->objects, state->bytes };
 		out->so_logins = state->so_logins ? state->so_logins : state->generation;
 		out->user_logins = state->user_logins ? state->user_logins : state->generation;
 	}

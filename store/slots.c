@@ -179,6 +179,7 @@ enum err apply_token_initialised(struct directory *directory, uint64_t index,
 	slot_end_logins(&slot);
 	next_generation(directory, &slot);
 	slot.life = index;
+	slot.usage = (struct slot_usage){ 0, 0 };
 	err = table_objects_remove_all(directory, slot.slot);
 	if (err == ERR_OK)
 		err = table_carried_remove_all(directory, slot.slot);

@@ -1,6 +1,7 @@
 #include "node/admin/backup_write.h"
 #include "backend/token/answer.h"
 #include "backup/file.h"
+#include "base/disk_budget.h"
 #include "node/admin/member.h"
 #include "node/health/health.h"
 #include "node/node.h"
@@ -12,25 +13,32 @@
 
 #define LOOK_EVERY 4 /* records, of at most BACKUP_RECORD_MAX */
 
-static enum err check_room(int fd, struct complaint *complaint)
+/* On a small disk the logs grow less. */
+static uint64_t measure_room_left(const struct node *node)
+{
+	uint64_t bytes = 4 * disk_budget_measure_unit(node->config->state_folder);
+	return bytes < BACKUP_ROOM_LEFT ? bytes : BACKUP_ROOM_LEFT;
+}
+
+static enum err check_room(int fd, uint64_t needed, struct complaint *complaint)
 {
 	struct statvfs about;
 	if (fstatvfs(fd, &about) != 0)
 		return complain(complaint, ERR_IO, "the state folder's disk: %s", strerror(errno));
 	uint64_t room = (uint64_t)about.f_bavail * about.f_frsize;
-	if (room >= BACKUP_ROOM_LEFT)
+	if (room >= needed)
 		return ERR_OK;
 	return complain(complaint, ERR_BUSY, "its disk is nearly full: %llu MiB are free, and the node needs %llu MiB for itself",
-	                (unsigned long long)(room >> 20), BACKUP_ROOM_LEFT >> 20);
+	                (unsigned long long)(room >> 20), (unsigned long long)(needed >> 20));
 }
 
-static enum err add_records(struct directory_export *export, struct backup_writer *writer, int fd, backup_progress *progress, void *context,
-                            struct complaint *complaint)
+static enum err add_records(struct directory_export *export, struct backup_writer *writer, int fd, uint64_t room_left, backup_progress *progress,
+                            void *context, struct complaint *complaint)
 {
 	const Craton__BackupRecord *record;
 	uint64_t objects = directory_export_head(export)->objects, written = 0;
 	for (unsigned count = 0;; count++) {
-		enum err err = count % LOOK_EVERY ? ERR_OK : check_room(fd, complaint);
+		enum err err = count % LOOK_EVERY ? ERR_OK : check_room(fd, room_left, complaint);
 		if (err == ERR_OK && count % LOOK_EVERY == 0 && !progress(context, objects, written))
 			err = ERR_CLOSED;
 		if (err == ERR_OK)
@@ -90,7 +98,7 @@ static enum err write_records(struct node *node, int fd, uint32_t format_max, co
 	}
 	err = backup_writer_begin(fd, "the backup", &head, writer, complaint);
 	if (err == ERR_OK)
-		err = add_records(export, *writer, fd, progress, context, complaint);
+		err = add_records(export, *writer, fd, measure_room_left(node), progress, context, complaint);
 	directory_export_end(export);
 	return err;
 }

@@ -7,7 +7,7 @@
 
 struct node;
 
-/* The node's log grows while a backup is written, and a full disk stops the node: so much stays free. */
+/* The node's log grows while a backup is written, and a full disk stops the node: so much stays free, or an eighth of a small disk. */
 #define BACKUP_ROOM_LEFT (128ull << 20) /* bytes: more than DISK_SPACE_LOW (raft/log/disk_space.h) */
 
 /* The nodes of the cluster as consensus has them. ERR_NO_MEMORY, ERR_IO. Release it in any case. */

@@ -11,6 +11,7 @@
 #include "node/admin/tokens.h"
 #include "node/request/context.h"
 #include "store/refounding.h"
+#include "store/size.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -205,6 +206,15 @@ static bool add_digest(struct node *node, Craton__Status *body)
 	return true;
 }
 
+static bool add_space(struct node *node, Craton__Status *body)
+{
+	struct space_disk least = space_measure_least(node);
+	body->directory_bytes = directory_used(node->directory);
+	body->directory_bytes_max = least.directory_max;
+	body->least_space = strdup(least.name);
+	return body->least_space;
+}
+
 CK_RV answer_status(struct context *context)
 {
 	struct node *node = context->node;
@@ -223,6 +233,7 @@ CK_RV answer_status(struct context *context)
 		     spares_describe(node, body) == ERR_OK && tokens_describe(node, body) == ERR_OK;
 	}
 	free(consensus);
+	ok = ok && add_space(node, body);
 	if (ok && context->request->status->wants_events)
 		ok = diagnosis_add_events(body);
 	return ok ? CKR_OK : CKR_HOST_MEMORY;

@@ -72,6 +72,11 @@ static Craton__SlotInfo *slot_info(const struct slot_record *slot, CK_FLAGS flag
 	info->token_flags = flags;
 	info->pin_size_min = PIN_SIZE_MIN;
 	info->pin_size_max = PIN_SIZE_MAX;
+	info->objects_max = slot->limits.objects_max;
+	info->bytes_max = slot->limits.bytes_max;
+	info->requires_login = slot->limits.requires_login;
+	info->objects = slot->usage.objects;
+	info->bytes = slot->usage.bytes;
 	if (info->label && info->serial && info->manufacturer && info->model)
 		return info;
 	craton__slot_info__free_unpacked(info, NULL);

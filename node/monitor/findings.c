@@ -224,6 +224,16 @@ static void judge_clones(const struct judging *judging)
 	}
 }
 
+static void judge_space(const struct judging *judging)
+{
+	const struct space_disk *least = &judging->overview->least_space;
+	uint64_t used = judging->overview->directory_used;
+	if (*least->name && used >= least->directory_max - least->directory_max / 5)
+		add_finding(judging, SEVERITY_WARNING, "directory_nearly_full", "Destroy objects, or give that node more space. `craton slot set` limits a slot.",
+		            "The directory holds %" PRIu64 " KiB, and the disk of node %s allows %" PRIu64 " KiB: at that size new objects are refused", used >> 10,
+		            least->name, least->directory_max >> 10);
+}
+
 void findings_visit(const struct overview *overview, finding_visitor *visit, void *context)
 {
 	struct judging judging = { overview, visit, context, overview->members[0].node.name };
@@ -231,6 +241,7 @@ void findings_visit(const struct overview *overview, finding_visitor *visit, voi
 	judge_service(&judging);
 	judge_tokens(&judging);
 	judge_clones(&judging);
+	judge_space(&judging);
 	judge_backup(&judging);
 	if (overview->level < VITALS_LEVEL)
 		add_finding(&judging, SEVERITY_NOTE, "upgrade_unfinished", "Upgrade all nodes, then run `craton cluster upgrade`. Until then use `craton status`.",

@@ -1,6 +1,7 @@
 #include "node/monitor/monitor.h"
 #include "base/log.h"
 #include "node/monitor/monitor_private.h"
+#include "node/monitor/peer_disks.h"
 #include "wire/channel.h"
 #include <netdb.h>
 #include <poll.h>
@@ -9,6 +10,8 @@
 #include <unistd.h>
 
 #define PAUSE_MS 100 /* after accept() has failed */
+#define FIRST_REPORTS_MS (2 * OVERVIEW_SAMPLE_MS) /* after a start */
+#define FIRST_REPORTS_LOOK_MS 100
 
 struct monitor {
 	struct sampler sampler;
@@ -69,13 +72,29 @@ static bool serve_until(struct monitor *monitor, deadline_ms deadline)
 	return true;
 }
 
+/* A client can fill a small disk between two samples, so the first reports of the other nodes are taken up as they come. */
+static bool serve_until_sample(struct monitor *monitor, deadline_ms reports_due)
+{
+	struct node *node = monitor->sampler.node;
+	struct consensus_status consensus;
+	deadline_ms sample_due = deadline_in(OVERVIEW_SAMPLE_MS);
+	while (!deadline_passed(reports_due) && deadline_left(sample_due) > FIRST_REPORTS_LOOK_MS) {
+		if (!serve_until(monitor, deadline_in(FIRST_REPORTS_LOOK_MS)))
+			return false;
+		consensus_status(node->consensus, &consensus);
+		peer_disks_update(node, &consensus);
+	}
+	return serve_until(monitor, sample_due);
+}
+
 static void *run_monitor(void *context)
 {
 	struct monitor *monitor = context;
+	deadline_ms reports_due = deadline_in(FIRST_REPORTS_MS);
 	do {
 		try_listening(monitor);
 		sampler_sample(&monitor->sampler);
-	} while (serve_until(monitor, deadline_in(OVERVIEW_SAMPLE_MS)));
+	} while (serve_until_sample(monitor, reports_due));
 	return NULL;
 }
 

@@ -1,10 +1,12 @@
 #include "node/monitor/overview.h"
+#include "base/disk_budget.h"
 #include "node/admin/backup.h"
 #include "node/admin/certificate.h"
 #include "node/admin/duty.h"
 #include "node/admin/founding.h"
 #include "node/admin/gate.h"
 #include "node/admin/tokens.h"
+#include "node/monitor/peer_disks.h"
 #include "store/size.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,10 +32,12 @@ static void describe_token(struct node *node, struct vitals *out)
 static void measure_resources(struct node *node, int64_t numbers[VITAL_COUNT])
 {
 	struct statvfs disk;
+	struct disk_usage usage;
 	numbers[VITAL_CONNECTIONS] = (int64_t)counter_value(&node->counters, COUNTER_CONNECTIONS_OPEN);
 	numbers[VITAL_CONNECTIONS_MAX] = node->config->connections;
 	numbers[VITAL_CERTIFICATE_S] = certificate_seconds(node);
 	numbers[VITAL_AUTHORITY_S] = certificate_authority_seconds(node);
+	numbers[VITAL_DIRECTORY_MAX] = disk_usage_measure(node->config->state_folder, &usage) ? (int64_t)disk_budget_directory(&usage) : -1;
 	if (statvfs(node->config->state_folder, &disk) != 0)
 		return;
 	numbers[VITAL_DISK_FREE] = (int64_t)(disk.f_bavail * disk.f_frsize);
@@ -125,6 +129,8 @@ static bool read_directory(struct node *node, struct overview *overview)
 	overview->backup_ms = backup_last_ms(node);
 	overview->level = directory_level(node->directory);
 	overview->directory_size = directory_size(node->directory);
+	overview->directory_used = directory_used(node->directory);
+	overview->least_space = space_measure_least(node);
 	read_peer_records(node, overview);
 	if (!(overview->tokens = malloc(sizeof *overview->tokens)))
 		return false;
@@ -225,6 +231,7 @@ void sampler_sample(struct sampler *sampler)
 	struct overview *overview = view_members(sampler);
 	if (!overview)
 		return;
+	peer_disks_update(sampler->node, &overview->consensus);
 	if (!sampler->first_term && overview->consensus.leader) /* terms that passed while the node was away are not its elections */
 		sampler->first_term = overview->consensus.term;
 	if (directory_level(sampler->node->directory) >= VITALS_LEVEL && vitals_pack(&overview->members[0].vitals, &report))

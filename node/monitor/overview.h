@@ -26,6 +26,8 @@ struct overview {
 	char cluster[ID_TEXT_SIZE]; /* "": not founded yet */
 	int64_t wall_ms, backup_ms; /* backup_ms 0: none is known */
 	uint64_t objects, directory_size, elections;
+	uint64_t directory_used;
+	struct space_disk least_space; /* without a name: nothing limits the directory */
 	uint32_t level;
 	bool serves_minority;       /* existing keys are used without a majority, too */
 	struct complaint write_failure; /* why this node is suspended */

@@ -42,11 +42,12 @@ bool vitals_unpack(const struct peer_report *report, struct vitals *out)
 {
 	struct cursor in = cursor_over(report->data, report->size);
 	size_t count = cursor_u8(&in), size;
-	if (count < VITAL_COUNT)
+	if (count < VITAL_COUNT_MIN)
 		return false;
 	for (size_t i = 0; i < VITAL_COUNT; i++)
-		out->numbers[i] = clamp_number((int64_t)cursor_u64(&in));
-	cursor_bytes(&in, (count - VITAL_COUNT) * sizeof(uint64_t));
+		out->numbers[i] = i < count ? clamp_number((int64_t)cursor_u64(&in)) : -1;
+	if (count > VITAL_COUNT)
+		cursor_bytes(&in, (count - VITAL_COUNT) * sizeof(uint64_t));
 	if (cursor_u8(&in) < VITAL_TEXT_COUNT)
 		return false;
 	for (int i = 0; i < VITAL_TEXT_COUNT; i++) {

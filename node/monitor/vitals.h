@@ -1,5 +1,5 @@
 /* A node's vitals: its state, load and resources in a few numbers. Each node measures its own and reports them to the others, so that any node's status
- * page shows the whole cluster. Only monitoring and consensus_defers depend on them. */
+ * page shows the whole cluster. Only monitoring, consensus_defers and the directory's limit (peer_disks.h) depend on them. */
 #pragma once
 #include "raft/types/node.h"
 
@@ -23,8 +23,10 @@ enum vital {
 	VITAL_AUTHORITY_S,
 	VITAL_DISK_FREE,      /* bytes, of the state folder's file system */
 	VITAL_DISK_SIZE,      /* 0: neither is known */
+	VITAL_DIRECTORY_MAX,  /* bytes that its disk allows the directory (base/disk_budget.h); -1: not reported */
 	VITAL_COUNT
 };
+#define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX /* release 0.2.0 sends so many; those after them read as -1 */
 
 enum vital_text { VITAL_TOKEN_LABEL, VITAL_TOKEN_MODEL, VITAL_TOKEN_SERIAL, VITAL_TOKEN_TROUBLE, VITAL_TEXT_COUNT };
 #define VITAL_TEXT_SIZE 400

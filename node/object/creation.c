@@ -1,6 +1,6 @@
 #include "node/object/creation.h"
 #include "node/health/proof.h"
-#include "store/size.h"
+#include "node/object/growth.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -158,7 +158,7 @@ static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *cha
 	event.change_case = CRATON__EVENT__CHANGE_OBJECT_CREATED;
 	event.object_created = (Craton__ObjectCreated *)(uintptr_t)change;
 	context->deadline = deadline_in(context->patience_ms);
-	CK_RV rv = change_commit(context, &creation->key, &event, context->deadline, &record);
+	CK_RV rv = growth_commit(context, &creation->key, &event, quota_measure(change->objects, change->n_objects), &record);
 	return rv == CKR_OK ? reply_stored(context, created, &creation->key, &record) : rv;
 }
 
@@ -166,8 +166,6 @@ static CK_RV store(struct creation *creation, Craton__Created *created)
 {
 	Craton__Object *stored[CREATION_OBJECTS_MAX];
 	Craton__ObjectCreated change = CRATON__OBJECT_CREATED__INIT;
-	if (directory_is_full(creation->context->node->directory))
-		return CKR_DEVICE_MEMORY;
 	change.objects = stored;
 	change.life = creation->life;
 	for (size_t i = 0; i < creation->count; i++) {

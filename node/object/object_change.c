@@ -1,5 +1,6 @@
 /* C_SetAttributeValue: the whole object anew, in place of the version we read. */
 #include "node/object/creation.h"
+#include "node/object/growth.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -64,16 +65,16 @@ static CK_RV answer_brief(struct context *context, const Craton__Object *object)
 	return CKR_OK;
 }
 
-static CK_RV store_change(struct context *context, const struct id *key, Craton__Object *object, uint64_t version,
+static CK_RV store_change(struct context *context, const struct id *key, Craton__Object *object, const struct found_object *before,
                           struct request_record *record)
 {
 	Craton__ObjectUpdated change = CRATON__OBJECT_UPDATED__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
 	change.object = object;
-	change.version = version;
+	change.version = before->version;
 	event.change_case = CRATON__EVENT__CHANGE_OBJECT_UPDATED;
 	event.object_updated = &change;
-	return change_commit(context, key, &event, context->deadline, record);
+	return growth_commit(context, key, &event, quota_subtract(quota_measure(&object, 1), quota_measure(&before->object, 1)), record);
 }
 
 /* The new state is another object with another id: a node that has the old one loaded must not use it for this one. */
@@ -100,7 +101,7 @@ static CK_RV change_found(struct context *context, const struct attribute_list *
 	id_from_bytes(&id, found.object->id.data, found.object->id.len);
 	rv = changed_object(context, &found, &id, changes, &after);
 	if (rv == CKR_OK)
-		rv = store_change(context, key, after, found.version, record);
+		rv = store_change(context, key, after, &found, record);
 	object_destroy(found.object);
 	object_destroy(after);
 	return rv;

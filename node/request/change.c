@@ -75,6 +75,21 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 	return context_fail_err(context, err, "changing the directory");
 }
 
+bool change_is_permitted(struct context *context)
+{
+	struct slot_record slot;
+	if (!context_has_role(context, CRATON__ROLE__ROLE_NONE))
+		return true;
+	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
+	if (err == ERR_OK && !slot.limits.requires_login)
+		return true;
+	if (err == ERR_OK)
+		context->reply->rv = CKR_USER_NOT_LOGGED_IN;
+	else
+		context->reply->rv = err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID : context_fail_err(context, err, "reading the slot");
+	return false;
+}
+
 CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 {
 	switch (record->outcome) {
@@ -84,6 +99,8 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 		return not_found;
 	case OUTCOME_LOCKED:
 		return CKR_PIN_LOCKED;
+	case OUTCOME_OVER_QUOTA:
+		return CKR_DEVICE_MEMORY;
 	case OUTCOME_STALE:
 	case OUTCOME_CONFLICT:
 	case OUTCOME_MALFORMED:

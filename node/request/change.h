@@ -8,6 +8,9 @@ struct id change_key(uint32_t slot, const ProtobufCBinaryData *request_id, unsig
 /* The id of the object that request makes as its `ordinal`th, the same on whichever node it is tried. */
 struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id, uint8_t ordinal);
 
+/* Whether the client is logged in, or its slot lets it change objects without a login. If not, the reply says so. */
+bool change_is_permitted(struct context *context);
+
 /* Has this been done already? */
 bool change_is_known(struct context *context, const struct id *key, struct request_record *out);
 /* Proposes the event, as of when its answer began (Event.since), and reads what became of the request (ours, or the same one through another node, if that was

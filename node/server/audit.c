@@ -167,6 +167,21 @@ void audit_slot_access(struct audit *audit)
 	          format_access(allowed, body->allowed, body->n_allowed));
 }
 
+static const char *format_limit(char out[24], bool is_set, uint64_t limit)
+{
+	snprintf(out, 24, "%llu", (unsigned long long)limit);
+	return !is_set ? "-" : limit ? out : "none";
+}
+
+void audit_slot_set(struct audit *audit)
+{
+	const Craton__SlotSet *body = audit->request->slot_set;
+	char objects[24], bytes[24];
+	log_audit(audit, "change slot limits slot=%u label=\"%s\" max_objects=%s max_bytes=%s require_login=%s", audit->target->slot, audit->target->slot_label,
+	          format_limit(objects, body->sets_objects_max, body->objects_max), format_limit(bytes, body->sets_bytes_max, body->bytes_max),
+	          !body->sets_requires_login ? "-" : body->requires_login ? "yes" : "no");
+}
+
 void audit_slot_remove(struct audit *audit)
 {
 	log_audit(audit, "remove slot slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);

@@ -1,4 +1,5 @@
 #include "node/server/dispatch.h"
+#include "node/request/change.h"
 #include "node/request/contact.h"
 #include "node/request/credentials.h"
 #include "node/server/audit.h"
@@ -15,10 +16,11 @@ enum need {
 	TAKES_TICKET = 16,   /* a ticket, if there is one, must be good */
 	CATCHES_UP = 32,     /* answered from the directory: as new as index_min, and as the cluster's settings want it */
 	VOIDS_TICKET = 64,   /* when done, as long as the gate is closed (LOGINS_LEVEL): so its retry comes with the ticket it made void */
+	MAY_NEED_LOGIN = 128, /* in a slot that requires one for changes */
 };
 #define TOUCHES_SLOT (NEEDS_SLOT | CATCHES_UP)
 #define USES_OBJECTS (TOUCHES_SLOT | TAKES_TICKET | NEEDS_SERVING)
-#define CHANGES_OBJECTS (USES_OBJECTS | NEEDS_REQUEST)
+#define CHANGES_OBJECTS (USES_OBJECTS | NEEDS_REQUEST | MAY_NEED_LOGIN)
 #define CHANGES_SLOT (TOUCHES_SLOT | NEEDS_SERVING | NEEDS_REQUEST)
 #define CHANGES_SLOTS (NEEDS_ADMIN | NEEDS_SERVING | NEEDS_REQUEST)
 
@@ -58,6 +60,7 @@ static const struct kind kinds[] = {
 	KIND(SLOT_REMOVE, answer_slot_remove, CHANGES_SLOTS, audit_slot_remove),
 	KIND(SLOT_UNLOCK, answer_slot_unlock, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_unlock),
 	KIND(SLOT_LOGOUT, answer_slot_logout, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_logout),
+	KIND(SLOT_SET, answer_slot_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_set),
 	KIND(SLOT_LIST, answer_slot_list, CATCHES_UP, NOT_AUDITED),
 	KIND(SNAPSHOT, answer_snapshot, NEEDS_ADMIN, audit_snapshot),
 	KIND(TRANSFER, answer_transfer, NEEDS_ADMIN, audit_transfer),
@@ -137,7 +140,9 @@ static bool check_needs(struct context *context, unsigned needs)
 		return false;
 	if ((needs & NEEDS_SLOT) && !credentials_slot(context))
 		return false;
-	return !(needs & TAKES_TICKET) || credentials_ticket(context, needs & VOIDS_TICKET);
+	if ((needs & TAKES_TICKET) && !credentials_ticket(context, needs & VOIDS_TICKET))
+		return false;
+	return !(needs & MAY_NEED_LOGIN) || change_is_permitted(context);
 }
 
 static void answer_kind(struct context *context)

@@ -70,6 +70,13 @@ static bool may_take(const struct driver *d)
 	       d->applied > d->guard.snapshot_index;
 }
 
+/* A limit of the log in bytes, lowered to so many times what a small disk allows. */
+static uint64_t fit_to_disk(const struct driver *d, uint64_t bytes, unsigned times)
+{
+	uint64_t fitting = d->config.machine_ops->log_size_max ? times * d->config.machine_ops->log_size_max(d->config.machine) : bytes;
+	return fitting < bytes ? fitting : bytes;
+}
+
 static bool is_worth_a_copy(const struct driver *d)
 {
 	uint64_t size = d->config.machine_ops->size ? d->config.machine_ops->size(d->config.machine) : 0;
@@ -80,7 +87,7 @@ void driver_snapshot_if_due(struct driver *d)
 {
 	bool unasked = d->config.snapshot_entries && d->now.ms >= d->snapshot_again_ms;
 	bool many = d->applied >= d->guard.snapshot_index + d->config.snapshot_entries;
-	bool large = d->bytes_applied >= SNAPSHOT_BYTES;
+	bool large = d->bytes_applied >= fit_to_disk(d, SNAPSHOT_BYTES, 1);
 	if (d->dead != ERR_OK)
 		return;
 	if (d->snapshot_tickets && d->applied == d->guard.snapshot_index && !d->guard.installing && !d->taking)
@@ -141,11 +148,12 @@ static uint64_t first_needed(struct driver *d)
 static uint64_t trim_to(struct driver *d, uint64_t index)
 {
 	uint64_t to = index, needed = first_needed(d);
-	size_t bytes_max = d->config.trailing_bytes ? d->config.trailing_bytes : TRAILING_BYTES;
+	uint64_t bytes_max = fit_to_disk(d, d->config.trailing_bytes ? d->config.trailing_bytes : TRAILING_BYTES, 1);
+	uint64_t held_max = fit_to_disk(d, TRAILING_BYTES_HELD, 2);
 	const struct entry *entry;
 	for (size_t bytes = 0; (entry = memory_log_get(&d->log, to)); to--) {
 		bool is_trailing = index - to < d->config.trailing_entries && bytes < bytes_max;
-		bool is_held = to >= needed && bytes < TRAILING_BYTES_HELD;
+		bool is_held = to >= needed && bytes < held_max;
 		if (!is_trailing && !is_held)
 			break;
 		bytes += ENTRY_MEMORY(entry);

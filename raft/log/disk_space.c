@@ -1,23 +1,38 @@
 #include "raft/log/disk_space.h"
 #include "base/clock.h"
+#include "base/disk_budget.h"
 #include "base/log.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <sys/statvfs.h>
 
 #define LOOK_EVERY_MS 5000
+#define CHECKPOINT_BYTES_MAX (UINT64_C(16) << 20) /* proposals wait while a checkpoint runs, so they should be seldom */
+#define PAGE_BYTES 4096
 
 void disk_space_init(struct disk_space *space, const char *folder)
 {
 	*space = (struct disk_space){ .folder = folder };
 }
 
-void disk_space_watch(struct disk_space *space)
+/* If the pragma fails, the file keeps its size until the next look. */
+static void limit_wal(struct log_table *log, uint64_t unit)
+{
+	char pragma[64];
+	uint64_t bytes = unit / 2 < CHECKPOINT_BYTES_MAX ? unit / 2 : CHECKPOINT_BYTES_MAX;
+	log->checkpoint_pages = (int)(bytes / PAGE_BYTES);
+	snprintf(pragma, sizeof pragma, "PRAGMA journal_size_limit = %" PRIu64, 4 * bytes);
+	sqlite3_exec(log->db, pragma, NULL, NULL, NULL);
+}
+
+void disk_space_watch(struct disk_space *space, struct log_table *log)
 {
 	struct statvfs about;
 	int64_t now = clock_ms();
 	if (now < space->next_look_ms)
 		return;
 	space->next_look_ms = now + LOOK_EVERY_MS;
+	limit_wal(log, disk_budget_measure_unit(space->folder));
 	if (statvfs(space->folder, &about) != 0)
 		return;
 	uint64_t free_bytes = (uint64_t)about.f_bavail * about.f_frsize;

@@ -123,7 +123,7 @@ static void *write_forever(void *context)
 		}
 		if (jobs)
 			store->config.written(store->config.context, jobs);
-		disk_space_watch(&store->space);
+		disk_space_watch(&store->space, &store->table);
 	}
 	return NULL;
 }

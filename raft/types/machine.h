@@ -27,6 +27,8 @@ struct machine_ops {
 	enum err (*flush)(void *machine, uint64_t index);
 	/* Bytes that a copy of itself takes, about. Cheap, any thread. NULL: few. */
 	uint64_t (*size)(void *machine);
+	/* Bytes of entries that its disk has room for, after the last snapshot and again behind it. Cheap. NULL: any number. */
+	uint64_t (*log_size_max)(void *machine);
 	/* On the snapshot thread: a copy of itself as of one index, written to `path` (a new file). ERR_TOO_BIG: larger than the nodes take. */
 	enum err (*snapshot)(void *machine, const char *path, uint64_t *index);
 	/* Becomes what the file says, which is the state as of `index`. */

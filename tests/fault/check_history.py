@@ -134,7 +134,7 @@ FULL_DISK_KNOWN_US = 10_000_000  # nodes go by their peers' reports of free spac
 
 def mark_full_disks(calls, faults):
     """Calls during which a node may have known of a full disk."""
-    for fault in (fault for fault in faults if fault.kind.startswith("disk-full")):
+    for fault in (fault for fault in faults if fault.kind.startswith(("disk-full", "greedy-client"))):
         for call in calls:
             if fault.start <= call.ret and call.invoke <= fault.end + FULL_DISK_KNOWN_US:
                 call.detail["disk_full"] = "yes"

@@ -19,6 +19,9 @@ test('fault: disk', executable('test-fault-disk', 'disk_test.c', include_directo
 fault_client = executable('fault-client', 'client.c', 'client_board.c', 'client_loads.c', 'client_objects.c', 'client_parts.c',
   'client_reference.c', 'client_use.c', 'history.c', '../conformance/names.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, crypto, threads, cunit.partial_dependency(includes: true, compile_args: true), cc.find_library('dl')])
+# A client without a PIN that takes as much as it gets.
+fault_greedy = executable('fault-greedy', 'greedy.c', link_with: bench_module_lib, include_directories: top,
+  dependencies: [p11kit_header, crypto, threads, cc.find_library('dl')])
 test('fault: history', executable('test-fault-history', 'history_test.c', 'history.c', 'client_board.c', '../conformance/names.c',
   include_directories: top, dependencies: [p11kit_header, cunit]), suite: ['soak', 'fault'])
 # Real clusters under load, and what is done to them (run). They take long and wait mostly, at this pace: so they begin first, and the
@@ -29,7 +32,7 @@ fault_kinds = ['token-hang', 'token-stuck', 'token-error', 'token-removed', 'tok
   'disk-full', 'disk-full-all', 'partition-full', 'partition-minority', 'partition-leader', 'partition-kill', 'partition-bridge', 'partition-one-way',
   'partition-clients', 'loss', 'half-open', 'half-open-clients', 'reset', 'delay', 'stall', 'drip', 'cut', 'kill', 'kill-leader', 'kill-majority',
   'kill-all', 'kill-leaders', 'rolling-restart', 'stop', 'stop-leader', 'snapshot-restart', 'kill-client', 'clock', 'clock-stopped', 'certificate-expiry',
-  'member-added', 'member-removed', 'member-replaced', 'member-moved', 'power-one', 'power-all']
+  'member-added', 'member-removed', 'member-replaced', 'member-moved', 'power-one', 'power-all', 'greedy-client']
 fault_cutting = ['partition-full', 'partition-minority', 'partition-leader', 'partition-kill', 'partition-bridge', 'partition-one-way', 'stop',
   'stop-leader', 'clock-stopped', 'half-open', 'half-open-clients', 'loss', 'stall', 'cut', 'kill-leader', 'kill-majority', 'reset']
 # Name: suites, seconds, seed, kinds, further arguments. A run of 0 seconds injects each kind once; together those cover every family of faults.
@@ -39,6 +42,7 @@ fault_runs = {
   'network, disks, clocks and members': [[], 0, 20261222, ['partition-leader', 'half-open', 'fsync-error', 'disk-full', 'clock', 'member-replaced'], []],
   'all disks full': [[], 0, 20261226, ['disk-full-all'], []],
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
+  'greedy client': [[], 0, 20261227, ['greedy-client'], []],
   'mix': [['soak'], 300, 20261122, fault_kinds, []],
   'power mix': [['soak'], 90, 20261225, ['power-one', 'power-all', 'kill', 'kill-all'], []],
   'cut off, refuse and linearizable': [['soak'], 90, 20261123, fault_cutting, ['--minority', 'refuse', '--reads', 'linearizable']],
@@ -46,7 +50,7 @@ fault_runs = {
 foreach name, run : fault_runs
   test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800,
     args: ['--seconds', run[1].to_string(), '--seed', run[2].to_string(), '--only', ','.join(run[3]), '--each', '--complete', '--pace-us', '100000'] + run[4],
-    depends: [fault_relay, fault_client, fault_token, fault_disk, fault_power, craton, cratond, craton_pkcs11],
+    depends: [fault_relay, fault_client, fault_greedy, fault_token, fault_disk, fault_power, craton, cratond, craton_pkcs11],
     env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 # What judges the histories (check) and tells of them (report).

@@ -55,6 +55,7 @@ foreach file, link_args : {
   'credentials': [],
   'gate_members': [],
   'given_curve': [],
+  'growth': '-Wl,--wrap=consensus_get_report',
   'health': patches_token,
   'object_access': [],
   'object_end': [],

@@ -13,8 +13,9 @@ enum {
 	ID = 16,      /* needs a request id */
 	CURRENT = 32, /* answered only from state that is new enough */
 	AUDIT = 64,   /* the table names an auditor */
+	LOGIN = 128,  /* refused without a login where the slot requires one */
 	READS_OBJECTS = SLOT | TICKET | TOKEN | CURRENT,
-	WRITES_OBJECTS = READS_OBJECTS | ID,
+	WRITES_OBJECTS = READS_OBJECTS | ID | LOGIN,
 	ADMIN_MUTATION = ADMIN | ID | AUDIT,
 };
 
@@ -29,8 +30,8 @@ static const struct permission {
 	{ "random", SLOT | CURRENT | TOKEN },
 	{ "login", SLOT | CURRENT | TOKEN | ID },
 	{ "init_token", SLOT | CURRENT | TOKEN | ID | AUDIT },
-	{ "init_pin", WRITES_OBJECTS | AUDIT },
-	{ "set_pin", WRITES_OBJECTS | AUDIT },
+	{ "init_pin", READS_OBJECTS | ID | AUDIT },
+	{ "set_pin", READS_OBJECTS | ID | AUDIT },
 	{ "get_attributes", READS_OBJECTS },
 	{ "find", READS_OBJECTS },
 	{ "object_size", READS_OBJECTS },
@@ -55,6 +56,7 @@ static const struct permission {
 	{ "slot_remove", ADMIN_MUTATION | TOKEN },
 	{ "slot_unlock", ADMIN_MUTATION },
 	{ "slot_logout", ADMIN_MUTATION },
+	{ "slot_set", ADMIN_MUTATION },
 	{ "cluster_set", ADMIN_MUTATION },
 	{ "cluster_upgrade", ADMIN_MUTATION },
 	{ "member_set", ADMIN_MUTATION },
@@ -245,6 +247,19 @@ static void handlers_see_the_role_of_the_ticket_and_none_without_one(void)
 	check_roles(&caller, CRATON__ROLE__ROLE_NONE);
 }
 
+static void every_change_of_objects_needs_a_login_where_the_slot_requires_one(void)
+{
+	struct caller caller = privileged_caller();
+	Craton__SlotSet body = CRATON__SLOT_SET__INIT;
+	body.slot = talk.slot;
+	body.sets_requires_login = body.requires_login = true;
+	REQUEST(SLOT_SET, slot_set, body);
+	CU_ASSERT_EQUAL_FATAL(talk_rv(&talk, &request, NULL), CKR_OK);
+	check_roles(&caller, CRATON__ROLE__ROLE_USER);
+	caller.talk.ticket_size = 0;
+	check_refusals(&caller, LOGIN, CRATON__FAULT__FAULT_NONE, CKR_USER_NOT_LOGGED_IN);
+}
+
 static void every_request_that_needs_the_token_is_refused_while_it_is_out(void)
 {
 	struct caller caller = privileged_caller();
@@ -316,6 +331,7 @@ TESTS_WITH("node: permissions", start_node, stop_node,
 	SAY(every_request_for_a_slot_is_refused_to_a_client_that_is_not_on_its_list),
 	SAY(every_request_that_takes_a_ticket_refuses_an_altered_one),
 	SAY(handlers_see_the_role_of_the_ticket_and_none_without_one),
+	SAY(every_change_of_objects_needs_a_login_where_the_slot_requires_one),
 	SAY(every_request_that_needs_the_token_is_refused_while_it_is_out),
 	SAY(every_mutation_needs_a_whole_request_id),
 	SAY(no_read_is_answered_from_before_the_index_that_the_client_has_seen),

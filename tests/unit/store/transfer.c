@@ -222,5 +222,29 @@ static void directory_comes_back_whole_under_another_key(void)
 	world_end(&world);
 }
 
-TESTS("store: transfer", SAY(directory_comes_back_whole_under_another_key), SAY(changes_during_an_export_are_not_in_it),
+static void limits_of_a_slot_come_back_with_their_count(void)
+{
+	struct world world, other;
+	char path[128];
+	Craton__SlotSet change = CRATON__SLOT_SET__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	change.slot = 1;
+	change.objects_max = 1;
+	change.sets_objects_max = change.sets_requires_login = change.requires_login = true;
+	event.change_case = CRATON__EVENT__CHANGE_SLOT_SET;
+	event.slot_set = &change;
+	world_begin_with_slot(&world);
+	world_setting(&world, SETTING_LEVEL, "3");
+	world_do(&world, &event, NULL);
+	world_create(&world, object_make(1, 1, "first", CKO_DATA, false));
+	save(&world, world_path(&world, "backup", path));
+	begin_from(&other, path);
+	CU_ASSERT_TRUE(world_slot_record(&other, 1).limits.requires_login);
+	CU_ASSERT_EQUAL(world_create(&other, object_make(1, 2, "second", CKO_DATA, false)), OUTCOME_OVER_QUOTA);
+	world_end(&other);
+	world_end(&world);
+}
+
+TESTS("store: transfer", SAY(limits_of_a_slot_come_back_with_their_count),
+      SAY(directory_comes_back_whole_under_another_key), SAY(changes_during_an_export_are_not_in_it),
       SAY(searches_go_on_in_the_new_directory))

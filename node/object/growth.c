@@ -1,0 +1,83 @@
+#include "node/object/growth.h"
+#include "base/log.h"
+#include "node/request/seldom.h"
+#include "store/size.h"
+#include <inttypes.h>
+
+#define PRUNING_ENTRIES_MAX 64 /* for one request */
+#define ELECTIONS_AWAITED 2
+#define CLOCK_SKEW_MS 60000    /* records expire by the leader's clock */
+
+/* Only applying the event decides exactly. This check keeps an event that cannot fit out of the log. */
+static CK_RV check_quota(struct context *context, struct slot_usage added)
+{
+	struct slot_record slot;
+	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? CKR_OK : context_fail_err(context, err, "reading the slot");
+	return quota_admits(&slot, added) ? CKR_OK : CKR_DEVICE_MEMORY;
+}
+
+/* Records of requests expire only as entries are applied, and a full directory gets none. This entry destroys nothing, in every release. */
+static bool prune_records(struct context *context)
+{
+	struct id key = id_random();
+	struct request_record record;
+	Craton__ObjectDestroyed change = CRATON__OBJECT_DESTROYED__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	if (!directory_has_expired_records(context->node->directory, clock_wall_ms() - CLOCK_SKEW_MS))
+		return false;
+	change.id = (ProtobufCBinaryData){ ID_SIZE, key.bytes };
+	event.change_case = CRATON__EVENT__CHANGE_OBJECT_DESTROYED;
+	event.object_destroyed = &change;
+	return change_commit(context, &key, &event, context->deadline, &record) == CKR_OK;
+}
+
+static void log_refusal(const struct context *context)
+{
+	static struct seldom seldom;
+	unsigned untold;
+	if (!seldom_may_tell(&seldom, &untold))
+		return;
+	struct space_disk least = space_measure_least(context->node);
+	log_warn("node", "no disk space for object slot=%u client=%s member=%s size_kib=%" PRIu64 " limit_kib=%" PRIu64 " suppressed=%u", context->request->slot,
+	         context->client->name, least.name, directory_used(context->node->directory) >> 10, least.directory_max >> 10, untold);
+}
+
+static CK_RV reserve_space(struct context *context, uint64_t size, bool grows)
+{
+	enum err err;
+	unsigned pruned = 0;
+	if (grows && directory_is_full(context->node->directory))
+		return CKR_DEVICE_MEMORY;
+	do
+		err = space_reserve(context->node, size, grows, context->deadline);
+	while (err == ERR_TOO_BIG && pruned++ < PRUNING_ENTRIES_MAX && prune_records(context));
+	if (err == ERR_TOO_BIG)
+		log_refusal(context);
+	return context_fail_err(context, err, "waiting for other changes on a small disk");
+}
+
+/* A refusal tells the client that nothing was stored. An earlier attempt of its request may still be in a log, and only a majority decides about that. */
+static CK_RV confirm_refusal(struct context *context)
+{
+	uint64_t index;
+	deadline_ms until = deadline_in(ELECTIONS_AWAITED * context->node->config->election_ms);
+	enum err err = consensus_barrier(context->node->consensus, until < context->deadline ? until : context->deadline, &index);
+	return err == ERR_OK ? CKR_DEVICE_MEMORY : context_fail_err(context, err, "refusing an object");
+}
+
+CK_RV growth_commit(struct context *context, const struct id *key, const Craton__Event *event, struct slot_usage added, struct request_record *out)
+{
+	uint64_t size = craton__event__get_packed_size(event);
+	CK_RV rv = check_quota(context, added);
+	if (rv == CKR_OK)
+		rv = reserve_space(context, size, added.bytes > 0);
+	if (rv == CKR_DEVICE_MEMORY)
+		rv = confirm_refusal(context);
+	if (rv != CKR_OK)
+		return change_after_all(context, key, rv, out);
+	rv = change_commit(context, key, event, context->deadline, out);
+	space_release(context->node, size);
+	return rv;
+}

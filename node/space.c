@@ -1,0 +1,102 @@
+#include "node/space.h"
+#include "base/disk_budget.h"
+#include "base/wait.h"
+#include "node/node.h"
+#include "store/size.h"
+#include <stdio.h>
+
+#define FULL_BELOW (UINT64_C(1) << 20) /* bytes free */
+#define ENTRY_OVERHEAD 4096            /* bytes: search rows, the request's record, the unused rest of a page */
+#define WINDOW_PARTS 8                 /* entries of this part of the limit may be in flight: one commit writes them all to the logs */
+
+void space_init(struct space *space)
+{
+	*space = (struct space){ .reserved = 0 };
+	pthread_mutex_init(&space->lock, NULL);
+	pthread_cond_init(&space->released, NULL);
+}
+
+void space_finish(struct space *space)
+{
+	pthread_cond_destroy(&space->released);
+	pthread_mutex_destroy(&space->lock);
+}
+
+void space_set_view(struct space *space, const struct space_view *view)
+{
+	pthread_mutex_lock(&space->lock);
+	space->view = *view;
+	pthread_mutex_unlock(&space->lock);
+}
+
+/* ---- the limit */
+
+const struct space_disk *space_find_least(const struct space_view *view, const struct space_disk *own)
+{
+	const struct space_disk *least = NULL, *full = NULL;
+	size_t voter_count = view->peer_voter_count + !view->is_learner, full_count = 0;
+	for (size_t i = 0; i <= view->disk_count; i++) {
+		const struct space_disk *disk = i < view->disk_count ? &view->disks[i] : view->is_learner ? NULL : own;
+		if (!disk)
+			continue;
+		if (disk->free < FULL_BELOW) {
+			full = disk;
+			full_count++;
+		} else if (!least || disk->directory_max < least->directory_max) {
+			least = disk;
+		}
+	}
+	return full && 2 * full_count >= voter_count ? full : least;
+}
+
+struct space_disk space_measure_least(struct node *node)
+{
+	struct disk_usage usage;
+	bool is_known = disk_usage_measure(node->config->state_folder, &usage);
+	struct space_disk own = { .free = usage.free, .directory_max = disk_budget_directory(&usage) };
+	snprintf(own.name, sizeof own.name, "%s", node->config->name);
+	pthread_mutex_lock(&node->space.lock);
+	const struct space_disk *least = space_find_least(&node->space.view, is_known ? &own : NULL);
+	struct space_disk result = least ? *least : (struct space_disk){ .directory_max = UINT64_MAX };
+	pthread_mutex_unlock(&node->space.lock);
+	return result;
+}
+
+/* ---- reservations */
+
+/* Nodes do not know each other's reservations, so each takes only its share of the room that is left. A single node takes half, because a large entry
+ * is also in the logs. */
+static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t used, uint64_t limit)
+{
+	uint64_t shares = space->view.peer_count ? space->view.peer_count + 1 : 2;
+	uint64_t share = (limit > used ? limit - used : 0) / shares;
+	if (size > share)
+		return ERR_TOO_BIG;
+	if (space->reserved + size > share || space->reserved > limit / WINDOW_PARTS / shares)
+		return ERR_BUSY;
+	space->reserved += size;
+	return ERR_OK;
+}
+
+enum err space_reserve(struct node *node, uint64_t size, bool grows, deadline_ms deadline)
+{
+	struct space *space = &node->space;
+	uint64_t limit = space_measure_least(node).directory_max;
+	enum err err;
+	if (!grows && limit < UINT64_MAX / 2)
+		limit += limit / 8;
+	pthread_mutex_lock(&space->lock);
+	do
+		err = try_reserve_locked(space, size + ENTRY_OVERHEAD, directory_used(node->directory), limit);
+	while (err == ERR_BUSY && wait_until(&space->released, &space->lock, deadline));
+	pthread_mutex_unlock(&space->lock);
+	return err;
+}
+
+void space_release(struct node *node, uint64_t size)
+{
+	pthread_mutex_lock(&node->space.lock);
+	node->space.reserved -= size + ENTRY_OVERHEAD;
+	pthread_cond_broadcast(&node->space.released);
+	pthread_mutex_unlock(&node->space.lock);
+}

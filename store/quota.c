@@ -1,0 +1,93 @@
+/* A slot's limits, and the count of what it holds. */
+#include "store/parts.h"
+
+bool quota_is_set(const struct slot_limits *limits)
+{
+	return limits->objects_max || limits->bytes_max;
+}
+
+static bool fits_limit(uint64_t used, uint64_t added, uint64_t limit)
+{
+	return !limit || !added || (used <= limit && added <= limit - used);
+}
+
+bool quota_admits(const struct slot_record *slot, struct slot_usage added)
+{
+	return fits_limit(slot->usage.objects, added.objects, slot->limits.objects_max) && fits_limit(slot->usage.bytes, added.bytes, slot->limits.bytes_max);
+}
+
+struct slot_usage quota_measure(Craton__Object *const *objects, size_t count)
+{
+	struct slot_usage usage = { .objects = count };
+	for (size_t i = 0; i < count; i++)
+		usage.bytes += craton__object__get_packed_size(objects[i]);
+	return usage;
+}
+
+static uint64_t subtract_to_zero(uint64_t from, uint64_t number)
+{
+	return from > number ? from - number : 0;
+}
+
+struct slot_usage quota_subtract(struct slot_usage from, struct slot_usage usage)
+{
+	return (struct slot_usage){ subtract_to_zero(from.objects, usage.objects), subtract_to_zero(from.bytes, usage.bytes) };
+}
+
+/* Of one object, or with `id` NULL of the whole slot. */
+static enum err read_usage(struct directory *directory, uint32_t slot, const struct id *id, struct slot_usage *out)
+{
+	sqlite3_stmt *statement = database_statement(&directory->writer, id ? OBJECT_USAGE : OBJECTS_USAGE);
+	if (!statement)
+		return ERR_IO;
+	bind_u64(statement, 1, slot);
+	if (id)
+		bind_id(statement, 2, id);
+	enum err err = database_step(&directory->writer, statement);
+	if (err == ERR_OK)
+		*out = (struct slot_usage){ column_u64(statement, 0), column_u64(statement, 1) };
+	sqlite3_reset(statement);
+	return err;
+}
+
+enum err quota_charge(struct directory *directory, uint32_t slot_id, const struct id *replaced, struct slot_usage stored, struct request_record *record)
+{
+	struct slot_record slot;
+	struct slot_usage freed = { 0, 0 };
+	enum err err = table_slot_read(directory, slot_id, &slot);
+	if (err != ERR_OK || !quota_is_set(&slot.limits))
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	if (replaced && (err = read_usage(directory, slot_id, replaced, &freed)) != ERR_OK)
+		return err;
+	if (!quota_admits(&slot, quota_subtract(stored, freed))) {
+		record->outcome = OUTCOME_OVER_QUOTA;
+		return ERR_OK;
+	}
+	slot.usage = quota_subtract(slot.usage, freed);
+	slot.usage.objects += stored.objects;
+	slot.usage.bytes += stored.bytes;
+	return table_slot_change(directory, &slot, NULL);
+}
+
+enum err apply_slot_set(struct directory *directory, const Craton__SlotSet *event, struct request_record *record)
+{
+	struct slot_record slot;
+	bool found;
+	if (directory->level < QUOTA_LEVEL)
+		return ERR_OK;
+	enum err err = slot_find(directory, event->slot, 0, &slot, &found, record);
+	if (err != ERR_OK || !found)
+		return err;
+	bool was_counted = quota_is_set(&slot.limits);
+	if (event->sets_objects_max)
+		slot.limits.objects_max = event->objects_max;
+	if (event->sets_bytes_max)
+		slot.limits.bytes_max = event->bytes_max;
+	if (event->sets_requires_login)
+		slot.limits.requires_login = event->requires_login;
+	if (!quota_is_set(&slot.limits))
+		slot.usage = (struct slot_usage){ 0, 0 };
+	else if (!was_counted)
+		err = read_usage(directory, slot.slot, NULL, &slot.usage);
+	return err == ERR_OK ? slot_store(directory, &slot, record) : err;
+}

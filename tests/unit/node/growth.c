@@ -1,0 +1,256 @@
+/* Objects are stored only where the voters' disks and the slot's quota have room. */
+#include "node/monitor/peer_disks.h"
+#include "node/monitor/vitals.h"
+#include "store/size.h"
+#include "tests/support/stepped_clock.h"
+#include "tests/unit/node/key_asks.h"
+
+#define MIB (INT64_C(1) << 20)
+
+/* The one other voter's. */
+static struct peer_report report;
+
+bool __wrap_consensus_get_report(struct consensus *consensus, uint64_t id, struct peer_report *out);
+bool __wrap_consensus_get_report(struct consensus *consensus, uint64_t id, struct peer_report *out)
+{
+	(void)consensus;
+	(void)id;
+	*out = report;
+	return report.size;
+}
+
+static void see_peer(bool is_voter)
+{
+	static struct consensus_status status = { .self = { .id = 1, .voter = true }, .peer_count = 1, .peers[0].node = { .id = 2, .name = "b" } };
+	status.peers[0].node.voter = is_voter;
+	peer_disks_update(house.node, &status);
+}
+
+static void report_disk(int64_t free_bytes, int64_t directory_max)
+{
+	struct vitals vitals = { .numbers = { [VITAL_DISK_SIZE] = 256 * MIB, [VITAL_DISK_FREE] = free_bytes, [VITAL_DIRECTORY_MAX] = directory_max } };
+	CU_ASSERT_FATAL(vitals_pack(&vitals, &report));
+	report.received_ms = clock_ms();
+	see_peer(true);
+}
+
+static void leave_room(int64_t bytes)
+{
+	report_disk(100 * MIB, (int64_t)directory_used(house.node->directory) + bytes);
+}
+
+static void begin_alone(void)
+{
+	begin();
+	space_set_view(&house.node->space, &(struct space_view){ .peer_count = 0 });
+}
+
+static CK_RV store_data(size_t size, struct id *id)
+{
+	static const uint8_t value[200000];
+	struct template template_ = { .count = 0 };
+	Craton__Reply *reply;
+	template_number(&template_, CKA_CLASS, CKO_DATA);
+	template_bool(&template_, CKA_TOKEN, true);
+	template_bool(&template_, CKA_PRIVATE, false);
+	template_bytes(&template_, CKA_VALUE, value, size);
+	CK_RV rv = create(&template_, &reply);
+	if (rv == CKR_OK && id)
+		id_from_bytes(id, reply->created->list[0]->id.data, ID_SIZE);
+	reply_free(reply);
+	return rv;
+}
+
+static void set_objects_max(uint64_t objects_max)
+{
+	Craton__SlotSet body = CRATON__SLOT_SET__INIT;
+	body.slot = talk.slot;
+	body.sets_objects_max = true;
+	body.objects_max = objects_max;
+	REQUEST(SLOT_SET, slot_set, body);
+	CU_ASSERT_EQUAL_FATAL(talk_rv(&talk, &request, NULL), CKR_OK);
+}
+
+static void check_growth_is_refused(void (*fill)(void))
+{
+	struct template template_ = token_key("generated");
+	struct key wrapper = wrapping_key(), loose = loose_key(true);
+	Craton__Reply *wrapped = wrap(&wrapper.ref, &loose.ref);
+	fill();
+	unsigned proposals = fake_proposals();
+	CHECK_EQUAL(store_data(10, NULL), CKR_DEVICE_MEMORY);
+	CHECK_EQUAL(rv_of(generate(&template_)), CKR_DEVICE_MEMORY);
+	CHECK_EQUAL(rv_of(copy(&loose.ref, FLAGS({ CKA_TOKEN, true }))), CKR_DEVICE_MEMORY);
+	CHECK_EQUAL(rv_of(unwrap(&wrapper.ref, &wrapped->crypt->data, FLAGS({ CKA_TOKEN, true }))), CKR_DEVICE_MEMORY);
+	CHECK_EQUAL(fake_proposals(), proposals);
+	CHECK_EQUAL(rv_of(copy(&loose.ref, FLAGS({ CKA_TOKEN, false }))), CKR_OK);
+	reply_free(wrapped);
+	reply_free(loose.reply);
+	reply_free(wrapper.reply);
+}
+
+static void fill_disk(void)
+{
+	leave_room(0);
+}
+
+static void fill_quota(void)
+{
+	set_objects_max(1);
+}
+
+static void small_disk_of_another_voter_refuses_new_token_objects(void)
+{
+	begin_alone();
+	check_growth_is_refused(fill_disk);
+}
+
+static void full_quota_refuses_new_token_objects(void)
+{
+	begin_alone();
+	check_growth_is_refused(fill_quota);
+}
+
+static void full_directory_takes_logins_and_changes_that_do_not_grow(void)
+{
+	struct id id;
+	begin_alone();
+	store_data(200000, &id);
+	struct id key = generate_token_key("four");
+	leave_room(0);
+	CHECK_EQUAL(relabel(&key, "longer"), CKR_DEVICE_MEMORY);
+	CHECK_EQUAL(relabel(&key, "same"), CKR_OK);
+	CHECK_EQUAL(talk_login(&talk, CRATON__ROLE__ROLE_USER, USER_PIN), CKR_OK);
+	CHECK_EQUAL(destroy(&id, NULL), CKR_OK);
+	CHECK_EQUAL(relabel(&key, "longer"), CKR_OK);
+}
+
+static void learner_and_silent_voter_limit_nothing(void)
+{
+	begin_alone();
+	leave_room(0);
+	see_peer(false);
+	CHECK_EQUAL(store_data(10, NULL), CKR_OK);
+	report.received_ms -= 11000;
+	see_peer(true);
+	CHECK_EQUAL(store_data(10, NULL), CKR_OK);
+}
+
+static void voter_of_an_older_release_is_judged_by_its_free_bytes(void)
+{
+	const size_t known_end = 1 + VITAL_COUNT_MIN * sizeof(int64_t), later_size = (VITAL_COUNT - VITAL_COUNT_MIN) * sizeof(int64_t);
+	begin_alone();
+	report_disk(80 * MIB, 0);
+	report.size -= later_size;
+	memmove(report.data + known_end, report.data + known_end + later_size, report.size - known_end);
+	report.data[0] = VITAL_COUNT_MIN;
+	see_peer(true);
+	struct space_disk least = space_measure_least(house.node);
+	CU_ASSERT_STRING_EQUAL(least.name, "b");
+	CHECK_EQUAL(least.directory_max / MIB, 10);
+}
+
+static void full_voter_counts_only_where_the_others_are_no_majority(void)
+{
+	const struct space_disk roomy = { 100 * MIB, 12 * MIB, "roomy" }, tight = { 8 * MIB, MIB, "tight" }, full = { 0, 0, "full" };
+	struct space_view view = { .peer_count = 2, .peer_voter_count = 2, .disks = { tight, full }, .disk_count = 2 };
+	CU_ASSERT_STRING_EQUAL(space_find_least(&view, &roomy)->name, "tight");
+	CU_ASSERT_STRING_EQUAL(space_find_least(&view, &full)->name, "full");
+	view.is_learner = true;
+	view.disks[1] = roomy;
+	CU_ASSERT_STRING_EQUAL(space_find_least(&view, &full)->name, "tight");
+}
+
+static void reservations_of_one_node_stay_within_its_share(void)
+{
+	begin_alone();
+	leave_room(MIB);
+	CHECK_EQUAL(space_reserve(house.node, MIB / 2, true, deadline_in(0)), ERR_TOO_BIG);
+	CHECK_EQUAL(space_reserve(house.node, MIB / 3, true, deadline_in(0)), ERR_OK);
+	CHECK_EQUAL(space_reserve(house.node, MIB / 3, true, deadline_in(0)), ERR_BUSY);
+	space_release(house.node, MIB / 3);
+	CHECK_EQUAL(store_data(200000, NULL), CKR_OK);
+}
+
+static void store_through_another_node(void *unused)
+{
+	(void)unused;
+	CHECK_EQUAL(store_data(10, NULL), CKR_OK);
+}
+
+static void creation_that_loses_the_last_place_of_the_quota_is_refused(void)
+{
+	begin_alone();
+	set_objects_max(1);
+	fake_before_next(store_through_another_node, NULL);
+	CHECK_EQUAL(store_data(10, NULL), CKR_DEVICE_MEMORY);
+}
+
+static void retry_is_not_refused_while_its_first_attempt_may_be_committed(void)
+{
+	struct template template_ = token_key("retried");
+	begin_alone();
+	talk.request = id_random();
+	talk.keep_request = true;
+	fake_majority(false);
+	reply_free(generate(&template_));
+	leave_room(0);
+	Craton__Reply *reply = generate(&template_);
+	CHECK_EQUAL(reply->fault, CRATON__FAULT__FAULT_NO_MAJORITY);
+	reply_free(reply);
+	fake_majority(true);
+	CHECK_EQUAL(rv_of(generate(&template_)), CKR_OK);
+	CHECK_EQUAL(count_of("retried"), 1);
+}
+
+/* A pair whose large session half stays in the record of its request. */
+static void store_large_record(void)
+{
+	static uint8_t value[200000];
+	struct id stored_id = id_random(), request = id_random();
+	uint64_t index;
+	Craton__Attribute attribute = CRATON__ATTRIBUTE__INIT, *attributes = &attribute;
+	Craton__Object stored = CRATON__OBJECT__INIT, carried, *objects = &stored;
+	Craton__ObjectCreated change = CRATON__OBJECT_CREATED__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	stored.slot = talk.slot;
+	stored.id = (ProtobufCBinaryData){ ID_SIZE, stored_id.bytes };
+	attribute.value = (ProtobufCBinaryData){ sizeof value, value };
+	carried = stored;
+	carried.attributes = &attributes;
+	carried.n_attributes = 1;
+	change.objects = &objects;
+	change.n_objects = 1;
+	change.carried = &carried;
+	event.change_case = CRATON__EVENT__CHANGE_OBJECT_CREATED;
+	event.object_created = &change;
+	static uint8_t packed[sizeof value + 1024];
+	CHECK_EQUAL(consensus_propose(house.node->consensus, &request, packed, craton__event__pack(&event, packed), deadline_in(0), &index), ERR_OK);
+}
+
+static void expired_records_make_room_in_a_full_directory(void)
+{
+	begin_alone();
+	store_large_record();
+	leave_room(0);
+	CHECK_EQUAL(store_data(10, NULL), CKR_DEVICE_MEMORY);
+	stepped_clock_advance(2 * CARRIED_AGE_MS);
+	CHECK_EQUAL(store_data(10, NULL), CKR_OK);
+}
+
+static void stop_node(void)
+{
+	house_close(&house);
+}
+
+TESTS_WITH("node: growth", begin_alone, stop_node,
+	SAY(small_disk_of_another_voter_refuses_new_token_objects),
+	SAY(full_quota_refuses_new_token_objects),
+	SAY(full_directory_takes_logins_and_changes_that_do_not_grow),
+	SAY(learner_and_silent_voter_limit_nothing),
+	SAY(voter_of_an_older_release_is_judged_by_its_free_bytes),
+	SAY(full_voter_counts_only_where_the_others_are_no_majority),
+	SAY(reservations_of_one_node_stay_within_its_share),
+	SAY(creation_that_loses_the_last_place_of_the_quota_is_refused),
+	SAY(retry_is_not_refused_while_its_first_attempt_may_be_committed),
+	SAY(expired_records_make_room_in_a_full_directory))
