@@ -50,6 +50,18 @@ static bool is_own_group_volume(const struct stat *folder)
 	       (folder->st_gid == getegid() || group_member(folder->st_gid));
 }
 
+/* Another user's folder may be the service's, which a change of owner would lock out. */
+static enum err refuse_access(const char *path, uid_t owner, struct complaint *complaint)
+{
+	struct shell_word word = shell_word_quote(path);
+	if (owner == geteuid())
+		return complain(complaint, ERR_CONFIG, "%s: other users have access to the node's state; run: chmod 700 %s", path, word.text);
+	if (owner != 0)
+		return complain(complaint, ERR_CONFIG, "%s: belongs to user %u; run cratond as that user, or start its service", path, (unsigned)owner);
+	return complain(complaint, ERR_CONFIG, "%s: belongs to root; if the service runs as this user, run: chown -R %u %s && chmod 700 %s", path,
+	                (unsigned)geteuid(), word.text, word.text);
+}
+
 enum err state_access_check(const char *path, bool may_change, struct complaint *complaint)
 {
 	struct stat st;
@@ -67,7 +79,5 @@ enum err state_access_check(const char *path, bool may_change, struct complaint 
 		return ERR_OK;
 	if (st.st_uid == geteuid() && state_access_is_new_volume(path) && (!may_change || chmod(path, 0700) == 0))
 		return ERR_OK;
-	struct shell_word word = shell_word_quote(path);
-	return complain(complaint, ERR_CONFIG, "%s: other users have access to the node's state; run: chown %u %s && chmod 700 %s", path, (unsigned)geteuid(),
-	                word.text, word.text);
+	return refuse_access(path, st.st_uid, complaint);
 }
