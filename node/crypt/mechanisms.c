@@ -76,22 +76,20 @@ CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type, cons
 	return may_work ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-#define EXPONENT_SIZE_MAX 32 /* bytes; FIPS 186-4, B.3.1: e < 2^256 */
-
 /* No prime fits an even exponent, and a token may search for ever. */
-static bool is_usable_exponent(const ProtobufCBinaryData *exponent)
+static bool is_usable_exponent(const ProtobufCBinaryData *exponent, uint64_t modulus_bits)
 {
 	size_t zeros = 0;
 	while (zeros < exponent->len && !exponent->data[zeros])
 		zeros++;
-	return exponent->len - zeros <= EXPONENT_SIZE_MAX && (!exponent->len || (exponent->data[exponent->len - 1] & 1u));
+	return exponent->len - zeros <= (modulus_bits + 7) / 8 && (!exponent->len || (exponent->data[exponent->len - 1] & 1u));
 }
 
 CK_RV mechanism_check_pair(const struct attribute_list *public_wanted, const struct attribute_list *private_wanted)
 {
 	const Craton__Attribute *exponent = attribute_list_get(public_wanted, CKA_PUBLIC_EXPONENT);
 	const Craton__Attribute *prime = attribute_list_get(public_wanted, CKA_PRIME);
-	if (exponent && !is_usable_exponent(&exponent->value))
+	if (exponent && !is_usable_exponent(&exponent->value, attribute_list_ulong(public_wanted, CKA_MODULUS_BITS, 0)))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
 	return prime && attribute_list_ulong(private_wanted, CKA_VALUE_BITS, 0) > 8 * prime->value.len ? CKR_ATTRIBUTE_VALUE_INVALID : CKR_OK;
 }

@@ -1,5 +1,6 @@
 /* A client that takes all that it can get, and what is left for the others. */
 #include "backend/token/share.h"
+#include "node/crypt/crypt.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/doors.h"
 #include <stdatomic.h>
@@ -309,6 +310,26 @@ static void page_of_a_search_is_limited_in_bytes(void)
 	doors_close();
 }
 
+static CK_RV check_exponent(size_t size, uint8_t last)
+{
+	uint8_t exponent[257] = { 1 };
+	struct attribute_list wanted = { .count = 0 };
+	exponent[size - 1] = last;
+	CHECK_EQUAL(attribute_list_set_ulong(&wanted, CKA_MODULUS_BITS, 2048), ERR_OK);
+	CHECK_EQUAL(attribute_list_set(&wanted, CKA_PUBLIC_EXPONENT, exponent, size), ERR_OK);
+	CK_RV rv = mechanism_check_pair(&wanted, &(struct attribute_list){ .count = 0 });
+	attribute_list_finish(&wanted);
+	return rv;
+}
+
+static void exponent_that_fits_no_key_is_refused(void)
+{
+	CHECK_EQUAL(check_exponent(3, 1), CKR_OK);
+	CHECK_EQUAL(check_exponent(64, 1), CKR_OK);
+	CHECK_EQUAL(check_exponent(3, 0), CKR_ATTRIBUTE_VALUE_INVALID);
+	CHECK_EQUAL(check_exponent(257, 1), CKR_ATTRIBUTE_VALUE_INVALID);
+}
+
 static void tear_down(void)
 {
 	while (credential_count)
@@ -316,7 +337,7 @@ static void tear_down(void)
 	the_end();
 }
 
-TESTS_WITH("node greedy", NULL, tear_down, SAY(sizes_beyond_the_setting_are_refused_and_not_listed),
+TESTS_WITH("node greedy", NULL, tear_down, SAY(sizes_beyond_the_setting_are_refused_and_not_listed), SAY(exponent_that_fits_no_key_is_refused),
            SAY(overdue_generation_fails_for_good_and_token_stays_in_service), SAY(generations_of_one_client_get_half_of_the_sessions),
            SAY(free_session_goes_to_the_client_with_the_fewest), SAY(client_with_all_connections_gives_way_down_to_half),
            SAY(stalled_frames_delay_only_large_messages_of_their_client), SAY(page_of_a_search_is_limited_in_bytes))
