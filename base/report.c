@@ -65,7 +65,7 @@ static bool claim_minute(const char *cause)
 	}
 }
 
-/* No time in it: syslog puts its own, and localtime() takes a lock. */
+/* No time in it: syslog puts its own, and localtime() takes a lock. False: the line was dropped. A host without syslog drops none. */
 static bool send_line(enum log_level level, const char *text)
 {
 	static const int severities[] = { 3, 4, 6, 7 };
@@ -78,8 +78,9 @@ static bool send_line(enum log_level level, const char *text)
 	escape_controls(plain, sizeof plain, line);
 	snprintf(address.sun_path, sizeof address.sun_path, "%s", report_socket);
 	ssize_t sent = sendto(fd, plain, strlen(plain), MSG_DONTWAIT | MSG_NOSIGNAL, (const struct sockaddr *)&address, sizeof address);
+	bool is_dropped = sent < 0 && errno == EAGAIN;
 	close(fd);
-	return sent >= 0;
+	return !is_dropped;
 }
 
 static void send_or_count(enum log_level level, const char *text)

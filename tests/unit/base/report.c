@@ -83,7 +83,7 @@ static void a_syslog_that_takes_no_more_holds_nothing_up(void)
 	syslog_open();
 	report_line(LOG_ERROR_LINE, "ha", NULL, "after the gap");
 	CU_ASSERT_PTR_NOT_NULL(strstr(syslog_line(), "after the gap"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(syslog_line(), "log lines dropped count=2"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(syslog_line(), "log lines dropped count=1"));
 }
 
 static void causes_without_end_are_a_few_lines(void)
