@@ -8,9 +8,9 @@
 #define LOCK_S 1 /* the lock is held for microseconds, or for ever in a child that was forked at that moment */
 
 struct host {
-	struct address address;
 	struct resolved found;
 	pid_t process; /* that looked it up; 0: the entry is free */
+	struct address address;
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards what follows */
@@ -41,7 +41,7 @@ void names_keep_result(const struct address *address, const struct resolved *fou
 	struct host *host = find_host_locked(address);
 	if (!host)
 		host = &hosts[added_count++ % HOSTS_MAX];
-	*host = (struct host){ *address, *found, getpid() };
+	*host = (struct host){ *found, getpid(), *address };
 	pthread_mutex_unlock(&lock);
 }
 

@@ -82,6 +82,7 @@ system_tests = {
   'fork-busy': { 'run': ['process', 'fork-busy'], 'env': plain_env },
   'full-disks': { 'env': plain_env },
   'identity': {},
+  'group-secrets': {},
   'join': { 'waits': 25 },
   'kinds-differ': {},
   'levels': {},
