@@ -25,12 +25,13 @@ static bool is_key(const Craton__Object *object)
 
 static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
 {
-	if (!is_key(object)) {
+	CK_RV rv = is_key(object) ? context_claim_memory(context, craton__object__get_packed_size(object)) : CKR_KEY_HANDLE_INVALID;
+	if (rv != CKR_OK) {
 		object_destroy(object);
-		return CKR_KEY_HANDLE_INVALID;
+		return rv;
 	}
 	bool is_left_to_others = object->sealed || proofs_open_elsewhere(context->node, object);
-	CK_RV rv = key_cache_load(context->node->key_cache, epoch, object, out);
+	rv = key_cache_load(context->node->key_cache, epoch, object, out);
 	return is_left_to_others ? context_check_opened(context, rv) : context_check_rv(context, rv);
 }
 

@@ -196,6 +196,22 @@ static void no_more_are_open_than_may_be(void)
 	limits_end(before);
 }
 
+static void client_without_an_operation_gets_a_reserved_place(void)
+{
+	begin();
+	struct multiparts *before = limits(2, 3600000);
+	struct id id = generate_token_key("reserve");
+	struct talk a = another(), b = another(), other = another();
+	snprintf(other.client.name, sizeof other.client.name, "craton:client:other");
+	EXPECT_RV(&a, &id, FIRST, "data", CKR_OK);
+	EXPECT_RV(&b, &id, FIRST, "data", CKR_OK);
+	EXPECT_RV(&other, &id, FIRST, "data", CKR_OK);
+	end(&a);
+	end(&b);
+	end(&other);
+	limits_end(before);
+}
+
 static void the_one_silent_longest_makes_room(void)
 {
 	begin();
@@ -316,4 +332,4 @@ TESTS_WITH("node parts", NULL, tear_down, SAY(in_parts_is_the_same_as_whole), SA
 	SAY(who_is_logged_out_does_not_go_on), SAY(no_more_are_open_than_may_be), SAY(the_one_silent_longest_makes_room),
 	SAY(a_refusal_before_the_operation_is_looked_at_ends_it_too),
 	SAY(a_connection_serves_nothing_else_meanwhile_and_its_end_is_the_operations),
-	SAY(last_part_needs_the_login_and_the_key))
+	SAY(last_part_needs_the_login_and_the_key), SAY(client_without_an_operation_gets_a_reserved_place))
