@@ -17,6 +17,12 @@
 #define BACKUP_RECORD_MAX (17u << 20) /* bytes of one, packed: an object is at most a log entry (ENTRY_SIZE_MAX) */
 #define BACKUP_PURPOSE "backup"       /* of the MAC: domain_mac(domain, BACKUP_PURPOSE, the hash alone) */
 
+/* The time of the last change, but no later than the backup itself: the log's time may come from a clock that was ahead. */
+static inline int64_t backup_head_changed_ms(const Craton__BackupHead *head)
+{
+	return head->time_ms < head->taken_ms ? head->time_ms : head->taken_ms;
+}
+
 /* ---- writing */
 
 struct backup_writer;

@@ -190,10 +190,12 @@ void backup_contents_print(FILE *out, const char *name, const struct backup_cont
 	print_verdict(out, name, head);
 	fprintf(out, "cluster   %s", digits(&head->cluster, text));
 	if (head->era)
-		fprintf(out, ", restored or recovered %s", time_text((int64_t)(head->era / 1000), taken));
+		fprintf(out, ", restored or recovered");
+	if (head->era && (int64_t)(head->era / 1000) <= head->taken_ms) /* a later era is not the time at which it began */
+		fprintf(out, " %s", time_text((int64_t)(head->era / 1000), taken));
 	fprintf(out, "\n");
 	fprintf(out, "taken     %s from %s, cratond %s\n", time_text(head->taken_ms, taken), plain(head->node, text), plain(head->version, other));
-	fprintf(out, "up to     index %" PRIu64 ", %s\n", head->index, time_text(head->time_ms, changed));
+	fprintf(out, "up to     index %" PRIu64 ", %s\n", head->index, time_text(backup_head_changed_ms(head), changed));
 	fprintf(out, "domain    %s\n", digits(&head->domain, text));
 	fprintf(out, "holds     %s, %s\n", counts_text(contents, text), size_text(contents->size, size));
 	print_members(out, head);
@@ -210,7 +212,7 @@ void backup_contents_print_json(FILE *out, const char *name, const struct backup
 	json_member(out, ",", "cluster", digits(&head->cluster, text));
 	json_number(out, ",", "era", head->era);
 	json_number(out, ",", "index", head->index);
-	fprintf(out, ",\"changed_ms\":%" PRId64 ",\"taken_ms\":%" PRId64, head->time_ms, head->taken_ms);
+	fprintf(out, ",\"changed_ms\":%" PRId64 ",\"taken_ms\":%" PRId64, backup_head_changed_ms(head), head->taken_ms);
 	json_member(out, ",", "node", head->node);
 	json_member(out, ",", "version", head->version);
 	json_number(out, ",", "level", head->level);

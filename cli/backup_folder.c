@@ -1,5 +1,6 @@
 #include "cli/backup_folder.h"
 #include "backup/file.h"
+#include "base/clock.h"
 #include "cli/backup_file.h"
 #include <dirent.h>
 #include <errno.h>
@@ -69,18 +70,19 @@ static bool find_unfinished(const struct dirent *entry, const struct id *cluster
 
 enum err backup_folder_next(const char *folder, const struct id *cluster, int64_t time_ms, char path[PATH_MAX], struct complaint *complaint)
 {
-	char name[BACKUP_NAME_SIZE], recent[BACKUP_NAME_SIZE], old[BACKUP_NAME_SIZE], unfinished[BACKUP_NAME_SIZE];
+	char name[BACKUP_NAME_SIZE], recent[BACKUP_NAME_SIZE], soon[BACKUP_NAME_SIZE], old[BACKUP_NAME_SIZE], unfinished[BACKUP_NAME_SIZE];
 	DIR *list;
 	enum err err = open_folder(folder, &list, complaint);
 	if (err != ERR_OK)
 		return err;
 	backup_name(name, cluster, time_ms);
 	backup_name(recent, cluster, time_ms - RECENT_MS);
+	backup_name(soon, cluster, time_ms + RECENT_MS);
 	backup_name(old, cluster, time_ms - OLD_MS);
 	for (struct dirent *entry; (entry = readdir(list));) {
 		if (!find_unfinished(entry, cluster, unfinished))
 			continue;
-		if (strcmp(unfinished, recent) >= 0)
+		if (strcmp(unfinished, recent) >= 0 && strcmp(unfinished, soon) <= 0)
 			memcpy(name, unfinished, sizeof name);
 		else if (strcmp(unfinished, old) < 0)
 			unlinkat(dirfd(list), entry->d_name, 0);
@@ -130,14 +132,17 @@ static enum err gather(DIR *list, const char *folder, const struct id *cluster, 
 	return ERR_OK;
 }
 
-static int compare(const void *a, const void *b)
+/* Names after `soon` come from a clock that was ahead. They count as the oldest, or they would displace every later backup. */
+static int compare(const void *a, const void *b, void *soon)
 {
-	return strcmp(a, b); /* all begin alike, and the time follows */
+	int order = (strcmp(b, soon) > 0) - (strcmp(a, soon) > 0);
+	return order ? order : strcmp(a, b); /* all begin alike, and the time follows */
 }
 
 enum err backup_folder_rotate(const char *folder, const struct id *cluster, const char *saved, uint64_t keep, unsigned *removed, struct complaint *complaint)
 {
 	struct names names = { NULL, 0 };
+	char soon[BACKUP_NAME_SIZE];
 	DIR *list;
 	*removed = 0;
 	enum err err = open_folder(folder, &list, complaint);
@@ -145,8 +150,9 @@ enum err backup_folder_rotate(const char *folder, const struct id *cluster, cons
 		return err;
 	err = gather(list, folder, cluster, saved, &names, complaint);
 	closedir(list);
+	backup_name(soon, cluster, clock_wall_ms() + RECENT_MS);
 	if (names.count)
-		qsort(names.list, names.count, sizeof *names.list, compare);
+		qsort_r(names.list, names.count, sizeof *names.list, compare, soon);
 	for (size_t i = 0; err == ERR_OK && names.count - i + 1 > keep; i++, ++*removed) {
 		char path[PATH_MAX];
 		err = join(folder, names.list[i], path, complaint);

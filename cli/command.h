@@ -95,6 +95,7 @@ int snapshot_run(const struct options *options);
 int transfer_run(const struct options *options);
 int cluster_show_run(const struct options *options);
 int cluster_set_run(const struct options *options);
+int cluster_end_old_logins_run(const struct options *options);
 int cluster_upgrade_run(const struct options *options);
 int member_add_run(const struct options *options);
 int member_admit_run(const struct options *options);

@@ -69,6 +69,9 @@ const struct command commands[] = {
 	{ "cluster upgrade", NULL, "conf", "enable the new data formats after all nodes were upgraded",
 	  "Afterwards no node can be downgraded. Without this command the formats are enabled a day after the last\n"
 	  "node's upgrade. `craton status` shows each node's version.", false, cluster_upgrade_run },
+	{ "cluster end-old-logins", NULL, "conf", "refuse login tickets of release 0.1.0 from now on",
+	  "For a cluster that 0.1.0 founded: such tickets can be forged with the cluster secret. Applications that logged in\n"
+	  "before the upgrade from 0.1.0 was finished must log in again. This cannot be undone.", false, cluster_end_old_logins_run },
 	{ "member list", NULL, "conf json", "list the cluster's members, including removed ones", NULL, false, member_list_run },
 	{ "member add", "NAME", "accept-level address conf fingerprint json learner pin-file so-pin-file through", "add a node to the cluster",
 	  "Needs --address. Run `cratond -c FILE join` on the new host, and type here the fingerprint that it shows.\n"

@@ -4,7 +4,7 @@ cli_sources = files(
   'dev_domain.c', 'dev_layout.c', 'dev_plan.c', 'dev_run.c', 'dev_status.c', 'dev_tokens.c', 'leadership.c',
   'debug/archive.c', 'debug/cluster.c', 'debug/command.c', 'debug/host.c', 'debug/redact.c',
   'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/findings.c', 'doctor/reach.c', 'doctor/visit.c',
-  'member.c', 'member_admission.c', 'member_commands.c', 'member_removal.c',
+  'member.c', 'member_admission.c', 'member_commands.c', 'member_removal.c', 'old_logins.c',
   'print.c', 'slot_changes.c', 'slot_limits.c', 'slots.c', 'spare.c', 'spare_admission.c', 'spawn.c', 'status.c', 'status_backup.c', 'status_clones.c', 'status_command.c', 'status_space.c', 'status_tokens.c', 'status_trouble.c', 'supervisor.c')
 cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [backup_dep, wire_dep],
   c_args: escaped_output + [

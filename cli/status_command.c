@@ -1,5 +1,6 @@
 /* craton status. */
 #include "cli/member.h"
+#include "cli/old_logins.h"
 #include "cli/spare.h"
 #include "cli/status.h"
 
@@ -72,6 +73,7 @@ static void print_json(const struct cluster_view *view)
 	}
 	printf("]");
 	if (view->informed) {
+		old_logins_add_json(stdout, view->informed);
 		status_add_tokens(stdout, view->informed);
 		status_add_backup(stdout, view->informed, clock_wall_ms());
 	}
@@ -116,6 +118,8 @@ static void print_table(const struct cluster_view *view)
 	print_silent(view);
 	status_print_warnings(stdout, view->statuses, config->member_count);
 	print_unnamed(view);
+	if (view->informed)
+		old_logins_print_status(stdout, view->informed);
 	if (view->informed)
 		status_print_backup(stdout, view->informed, clock_wall_ms());
 	spares_print_status(stdout, view->statuses, config->member_count);

@@ -25,7 +25,7 @@ rules_dep = declare_dependency(link_with: rules_lib, include_directories: top, d
 # The context of a request, and what its handlers share.
 node_request_lib = static_library('node-request',
   'request/access.c', 'request/budget.c', 'request/change.c', 'request/contact.c', 'request/context.c', 'request/credentials.c', 'request/seldom.c',
-  'request/ticket.c',
+  'request/ticket.c', 'request/ticket_keys.c',
   include_directories: top, dependencies: [node_health_dep, rules_dep])
 node_request_dep = declare_dependency(link_with: node_request_lib, include_directories: top, dependencies: [node_health_dep, rules_dep])
 # Handlers: objects; slots, PINs and logins; all that takes a mechanism; the cluster.

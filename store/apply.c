@@ -174,7 +174,7 @@ enum err directory_apply(void *machine, const struct committed *entry)
 		return ERR_OK;
 	enum err err = begin(directory);
 	directory->now_ms = entry->time_ms;
-	if (entry->time_ms > directory->state.time_ms)
+	if (entry->time_ms > directory->state.time_ms || (directory->level >= TIME_LEVEL && entry->time_ms > 0))
 		directory->state.time_ms = entry->time_ms;
 	if (err == ERR_OK)
 		err = apply_once(directory, entry);

@@ -55,7 +55,7 @@ enum err table_carried_prune(struct directory *directory)
 	enum err err = ERR_OK;
 	for (int i = 0; err == ERR_OK && i < 2; i++) {
 		err = find_next(directory, 0, &row, &hash);
-		if (err == ERR_OK && directory->state.time_ms - row.time_ms <= CARRIED_AGE_MS)
+		if (err == ERR_OK && state_age_ms(&directory->state, row.time_ms) <= CARRIED_AGE_MS)
 			return ERR_OK;
 		if (err == ERR_OK)
 			err = blank(directory, &row, &hash);

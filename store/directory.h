@@ -56,6 +56,10 @@ struct pin_record {
 #define SLOT_LABEL_SIZE_MAX 32 /* bytes; CK_TOKEN_INFO's */
 /* Not too long, and without control characters: it is shown on administrators' terminals. */
 bool slot_label_ok(const char *label);
+/* As CK_TOKEN_INFO shows them: trailing blanks do not count. */
+bool slot_label_equal(const char *a, const char *b);
+/* From this level on TokenInitialised has OUTCOME_CONFLICT if it would give a slot the label of another. */
+#define LABELS_LEVEL 3
 struct slot_record {
 	uint32_t slot;
 	char label[SLOT_LABEL_SIZE_MAX + 1]; /* without padding */
@@ -128,6 +132,8 @@ void directory_find_release(Craton__FindReply *reply);
  * also of a private key, though it has no such attribute). NULL without memory. */
 void object_brief(const Craton__Object *object, Craton__ObjectBrief **out);
 enum err directory_slot(struct directory *directory, uint32_t slot, struct slot_record *out);
+/* Has a slot other than `except` an equal label? */
+enum err directory_find_label(struct directory *directory, uint32_t except, const char *label, bool *is_taken);
 /* ERR_NOT_FOUND. `out` is the caller's: slot_access_finish. */
 enum err directory_slot_access(struct directory *directory, uint32_t slot, struct slot_access *out);
 /* Wrong PINs, by client, since the gate is open. */

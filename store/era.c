@@ -36,3 +36,10 @@ uint64_t directory_era(struct directory *directory)
 {
 	return atomic_load(&directory->open_era);
 }
+
+/* A counter never exceeds the log index, and an era begins above every index before it. */
+uint64_t era_next_number(const struct directory *directory, uint64_t last)
+{
+	uint64_t era = directory->level >= NUMBERS_LEVEL ? atomic_load(&directory->open_era) : 0;
+	return (last > era ? last : era) + 1;
+}

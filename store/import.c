@@ -26,7 +26,8 @@ struct directory_import {
 	uint64_t index;            /* the backup's */
 	char last_setting[SETTING_NAME_MAX + 1];
 	uint64_t last_place;       /* of an object */
-	bool *slots;               /* is slot 1, 2, … there? Slots that were removed are not */
+	uint32_t last_slot;
+	uint32_t *slots;           /* ids in ascending order, without removed slots */
 	size_t slot_count, slot_capacity;
 };
 
@@ -111,50 +112,57 @@ static enum err add_setting(struct directory_import *import, const Craton__Backu
 
 /* ------------------------------------------------------------------ slots */
 
-static enum err note_slot(struct directory_import *import, bool is_there)
+static enum err note_slot(struct directory_import *import, uint32_t slot)
 {
 	if (import->slot_count == import->slot_capacity) {
 		size_t more = import->slot_capacity ? import->slot_capacity * 2 : 64;
-		bool *grown = reallocarray(import->slots, more, sizeof *grown);
+		uint32_t *grown = reallocarray(import->slots, more, sizeof *grown);
 		if (!grown)
 			return ERR_NO_MEMORY;
 		import->slots = grown;
 		import->slot_capacity = more;
 	}
-	import->slots[import->slot_count++] = is_there;
+	import->slots[import->slot_count++] = slot;
 	return ERR_OK;
 }
 
-/* Each count grows by one with an entry of the log, at most. */
+/* No count exceeds the log index. */
 static bool is_slot_well_formed(const struct directory_import *import, const struct slot_record *slot, uint32_t number)
 {
 	return slot->slot == number && !SLOT_IS_REMOVED(slot) && slot->so.is_set && slot->generation && slot->life <= import->index &&
 	       slot->generation <= import->index && slot->so_logins <= import->index && slot->user_logins <= import->index;
 }
 
-/* Numbers count up and none is left out: a slot that was removed keeps its row. */
+/* They come by id, each once. A slot that was removed keeps its row. */
 static enum err add_slot(struct directory_import *import, const Craton__BackupSlot *slot, struct complaint *complaint)
 {
 	struct slot_record record = { .slot = slot->slot };
 	struct slot_access access = { NULL, 0 };
 	bool is_there = slot->state.len > 0;
-	if (slot->slot != import->slot_count + 1)
-		return refuse(complaint, "slot %u in place of slot %zu", slot->slot, import->slot_count + 1);
+	if (slot->slot <= import->last_slot || slot->slot > INT32_MAX)
+		return refuse(complaint, "slot %u after slot %u", slot->slot, import->last_slot);
 	bool is_good = !is_there || (slot_unpack(slot->state.data, slot->state.len, &record, &access) && is_slot_well_formed(import, &record, slot->slot));
 	enum err err = is_good ? table_slot_add(&import->directory, &record, &access) : ERR_MALFORMED;
-	if (err == ERR_OK)
-		err = note_slot(import, is_there);
+	if (err == ERR_OK && is_there)
+		err = note_slot(import, slot->slot);
 	slot_access_finish(&access);
 	if (!is_good)
 		return refuse(complaint, "an invalid state of slot %u", slot->slot);
+	import->last_slot = slot->slot;
 	return err == ERR_OK ? err : complain_of_writing(import, err, complaint);
 }
 
 /* ------------------------------------------------------------------ objects */
 
+static int compare_ids(const void *a, const void *b)
+{
+	const uint32_t *first = a, *second = b;
+	return (*first > *second) - (*first < *second);
+}
+
 static bool is_slot_there(const struct directory_import *import, uint32_t slot)
 {
-	return slot >= 1 && slot <= import->slot_count && import->slots[slot - 1];
+	return import->slot_count && bsearch(&slot, import->slots, import->slot_count, sizeof slot, compare_ids);
 }
 
 /* New objects need places after it. */

@@ -22,6 +22,7 @@
  * blank, the node's wall clock in ms when it announced it. No such setting: a program of the first release. */
 #define SETTING_LEVEL "level"
 #define SETTING_PROGRAM "program.%" PRIu64
+#define SETTING_FOUNDED "founded" /* the level of the program that founded the cluster; not set: LEVEL_FIRST */
 
 struct directory;
 

@@ -159,6 +159,6 @@ enum err apply_slot_logged_out(struct directory *directory, uint64_t index,
 	enum err err = slot_find(directory, event->slot, 0, &slot, &found, record);
 	if (err != ERR_OK || !found)
 		return err;
-	slot_end_logins(&slot);
+	slot_end_logins(directory, &slot);
 	return slot_store(directory, &slot, record);
 }

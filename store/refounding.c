@@ -1,12 +1,14 @@
 #include "store/refounding.h"
 #include "base/log.h"
 #include "store/members.h"
+#include "store/old_tickets.h"
 #include "store/parts.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define ERA_TEXT_SIZE 21
+#define LOST_ENTRIES_MAX (UINT64_C(1) << 32) /* of a log after its last known entry */
 
 /* ------------------------------------------------------------------ the era */
 
@@ -15,14 +17,13 @@ static uint64_t later(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
+/* If the clock is not past the log, it does not bound the entries that were lost, so the era leaves room for them. The time in ms is added, so that
+ * a second restore of the same backup still begins above the log of the first. */
 void refounding_begin(struct refounding *out, const struct directory_place *last, int64_t now_us)
 {
-	uint64_t era = later(last->era, last->index) + 1;
-	if (last->time_ms > 0)
-		era = later(era, ((uint64_t)last->time_ms + 1) * 1000);
-	if (now_us > 0)
-		era = later(era, (uint64_t)now_us);
-	*out = (struct refounding){ .era = era };
+	uint64_t known = later(last->era, last->index), now = now_us > 0 ? (uint64_t)now_us : 0;
+	uint64_t era = now > known ? now : known + LOST_ENTRIES_MAX + now / 1000;
+	*out = (struct refounding){ .era = era, .now_ms = (int64_t)(now / 1000) };
 }
 
 struct directory_place directory_last_place(const struct directory *directory)
@@ -96,6 +97,28 @@ static enum err write_decimal(struct directory *directory, const char *name, uin
 	return write_setting(directory, name, text, (size_t)size);
 }
 
+/* Only this command writes the era itself into a counter of logins. */
+static enum err end_logins(struct directory *directory, uint64_t era)
+{
+	struct slot_record *slots = NULL;
+	size_t count = 0;
+	enum err err = directory_slots(directory, &slots, &count);
+	for (size_t i = 0; err == ERR_OK && i < count; i++) {
+		slots[i].so_logins = slots[i].user_logins = era;
+		err = table_slot_change(directory, &slots[i], NULL);
+	}
+	free(slots);
+	return err == ERR_OK ? write_setting(directory, SETTING_OLD_TICKETS, OLD_TICKETS_REFUSED, strlen(OLD_TICKETS_REFUSED)) : err;
+}
+
+static enum err write_times(struct directory *directory, const struct refounding *refounding)
+{
+	int64_t backup_ms = refounding->backup_ms < refounding->now_ms ? refounding->backup_ms : refounding->now_ms;
+	if (directory->state.time_ms > refounding->now_ms)
+		directory->state.time_ms = refounding->now_ms;
+	return backup_ms > 0 ? write_decimal(directory, SETTING_BACKUP, (uint64_t)backup_ms) : ERR_OK;
+}
+
 static enum err write_all(struct directory *directory, const struct members *members, const struct refounding *refounding, uint64_t *id)
 {
 	enum err err = database_do(&directory->writer, BEGIN_WRITE);
@@ -104,8 +127,10 @@ static enum err write_all(struct directory *directory, const struct members *mem
 		err = open_gate(directory);
 	if (err == ERR_OK)
 		err = write_decimal(directory, SETTING_ERA, refounding->era);
-	if (err == ERR_OK && refounding->backup_ms > 0)
-		err = write_decimal(directory, SETTING_BACKUP, (uint64_t)refounding->backup_ms);
+	if (err == ERR_OK)
+		err = write_times(directory, refounding);
+	if (err == ERR_OK && refounding->ends_logins)
+		err = end_logins(directory, refounding->era);
 	if (err == ERR_OK && refounding->cluster)
 		err = write_setting(directory, SETTING_CLUSTER, refounding->cluster->bytes, ID_SIZE);
 	if (err == ERR_OK && refounding->cluster)

@@ -2,7 +2,9 @@
  * which it began, and its log goes on at that index: above any index that was ever given out, also by nodes and in eras of which nothing is left, as long as
  * no cluster changes its state more than a million times a second on average. So an application that has seen more than what was restored is answered,
  * members of an older era are behind for every program, old ones included, and programs that know eras refuse them. Where a backup is restored on several
- * hosts at once, by mistake, applications use the latest of them alone. */
+ * hosts at once, by mistake, applications use the latest of them alone.
+ *
+ * Applications never go back to a lower era. So an era that a wrong clock has put into the future stays, and the next one begins above it. */
 #pragma once
 #include "store/directory.h"
 
@@ -19,13 +21,15 @@ struct directory_place {
 
 struct refounding {
 	uint64_t era;                /* and the index at which the log goes on */
+	int64_t now_ms;              /* wall clock; no time in the directory stays later than this */
+	bool ends_logins;            /* of all slots, and the tickets of release 0.1.0 (old_tickets.h) */
 	const struct id *cluster;    /* a new id for the cluster, which is to be a copy; NULL: it keeps its id */
 	int64_t backup_ms;           /* when the backup was taken that all this comes from; 0: it comes from none */
 	const Craton__Member *self;  /* the only member from now on: name, addresses, id (0: the next free one) */
 	Craton__Member *const *others; /* members, removed ones included, that the directory may have no records of; those it has are added */
 	size_t other_count;
 };
-/* The era that begins at `now_us`, a wall clock's time, after all that is known to have been. A clock that is behind that costs nothing. */
+/* The era that begins at `now_us`, a wall clock's time, or above the last era and index if the clock is not past them. Entries' times do not count. */
 void refounding_begin(struct refounding *out, const struct directory_place *last, int64_t now_us);
 /* Gives the directory that place, level and era, and one member: all others are removed for good. *id is that member's. One transaction; the directory is
  * no running node's, and of no use after an error. ERR_CONFIG, ERR_IO, ERR_NO_MEMORY, ERR_DAMAGED. */

@@ -53,7 +53,7 @@ static bool due(const struct state_row *state, int64_t time_ms)
 	if (state->requests > REQUESTS_MAX)
 		return true;
 	/* A leader whose clock leapt ahead cannot make us forget the requests of just now. */
-	return state->requests > REQUESTS_MIN && state->time_ms - time_ms > REQUEST_AGE_MS;
+	return state->requests > REQUESTS_MIN && state_age_ms(state, time_ms) > REQUEST_AGE_MS;
 }
 
 static enum err remove_oldest(struct directory *directory, bool *removed)

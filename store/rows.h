@@ -41,7 +41,7 @@ void request_row_hash(const struct row_key *key, const struct request_row *row, 
 /* The one row that says how far the directory is. Its seal is a keyed hash of the rest. */
 struct state_row {
 	uint64_t applied;
-	int64_t time_ms;       /* the leader's, as far as it has been seen; never goes back */
+	int64_t time_ms;       /* the leader's, of the last entry; below TIME_LEVEL it never goes back */
 	uint64_t objects, requests; /* how many */
 	struct hash digest;    /* the sum of all other rows' hashes */
 };

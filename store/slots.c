@@ -65,10 +65,10 @@ static void next_generation(const struct directory *directory, struct slot_recor
 		slot->so_logins = slot->user_logins = slot->generation;
 }
 
-void slot_end_logins(struct slot_record *slot)
+void slot_end_logins(const struct directory *directory, struct slot_record *slot)
 {
-	slot->so_logins++;
-	slot->user_logins++;
+	slot->so_logins = era_next_number(directory, slot->so_logins);
+	slot->user_logins = era_next_number(directory, slot->user_logins);
 }
 
 static enum err add_slot(struct directory *directory, const struct slot_record *slot, char *const *allowed, size_t count,
@@ -86,19 +86,18 @@ static enum err add_slot(struct directory *directory, const struct slot_record *
 	return err;
 }
 
-/* Ids count up and none is ever given twice: rows of slots are never deleted. */
+/* No id is ever given twice: rows of slots are never deleted. */
 enum err apply_slot_created(struct directory *directory, uint64_t index,
                             const Craton__SlotCreated *event, struct request_record *record)
 {
-	struct slot_record slot = { .generation = 1, .life = index, .so_logins = 1, .user_logins = 1 };
-	uint32_t last = 0;
+	uint64_t logins = era_next_number(directory, 0);
+	struct slot_record slot = { .generation = 1, .life = index, .so_logins = logins, .user_logins = logins };
 	if (strlen(event->label) > SLOT_LABEL_SIZE_MAX || strlen(event->serial) > SERIAL_SIZE_MAX
 	    || !pin_makes_sense(event->so_pin) || (event->user_pin && !pin_makes_sense(event->user_pin)))
 		return ERR_OK;
-	enum err err = table_slot_last(directory, &last);
-	if (err != ERR_OK || last == UINT32_MAX)
+	enum err err = table_slot_next(directory, &slot.slot);
+	if (err != ERR_OK || slot.slot == 0)
 		return err;
-	slot.slot = last + 1;
 	strcpy(slot.label, event->label);
 	strcpy(slot.serial, event->serial);
 	set_pin(&slot.so, event->so_pin);
@@ -117,7 +116,7 @@ static enum err end_logins_if_closed(struct directory *directory, struct slot_re
 	for (size_t i = 0; access->count && i < before.count; i++)
 		is_closed |= !slot_access_has(access, before.allowed[i]);
 	if (err == ERR_OK && is_closed)
-		slot_end_logins(slot);
+		slot_end_logins(directory, slot);
 	slot_access_finish(&before);
 	return err;
 }
@@ -163,20 +162,35 @@ enum err apply_slot_removed(struct directory *directory, uint64_t index,
 	return err == ERR_OK ? news_reset(&directory->news, slot.slot) : err;
 }
 
+/* A slot that shares its label already keeps it, byte for byte. *is_refused: the label is another slot's. */
+static enum err set_label(struct directory *directory, struct slot_record *slot, const char *label, bool *is_refused)
+{
+	bool is_taken = false;
+	enum err err = directory->level >= LABELS_LEVEL ? slot_label_find(&directory->writer, slot->slot, label, &is_taken) : ERR_OK;
+	*is_refused = is_taken && !slot_label_equal(slot->label, label);
+	if (!is_taken)
+		strcpy(slot->label, label);
+	return err;
+}
+
 enum err apply_token_initialised(struct directory *directory, uint64_t index,
                                  const Craton__TokenInitialised *event, struct request_record *record)
 {
 	struct slot_record slot;
-	bool found;
+	bool found, is_refused;
 	if (strlen(event->label) > SLOT_LABEL_SIZE_MAX || !pin_makes_sense(event->so_pin))
 		return ERR_OK;
 	enum err err = slot_find(directory, event->slot, event->generation, &slot, &found, record);
 	if (err != ERR_OK || !found)
 		return err;
-	strcpy(slot.label, event->label);
+	err = set_label(directory, &slot, event->label, &is_refused);
+	if (err != ERR_OK || is_refused) {
+		record->outcome = OUTCOME_CONFLICT;
+		return err;
+	}
 	set_pin(&slot.so, event->so_pin);
 	memset(&slot.user, 0, sizeof slot.user);
-	slot_end_logins(&slot);
+	slot_end_logins(directory, &slot);
 	next_generation(directory, &slot);
 	slot.life = index;
 	slot.usage = (struct slot_usage){ 0, 0 };
@@ -191,7 +205,7 @@ enum err apply_token_initialised(struct directory *directory, uint64_t index,
 /* C_InitPIN: no login and no lock outlives the old PIN. */
 static enum err replace_user(struct directory *directory, struct slot_record *slot)
 {
-	slot->user_logins++;
+	slot->user_logins = era_next_number(directory, slot->user_logins);
 	return table_guesses_unlock(directory, slot->slot, CRATON__ROLE__ROLE_USER);
 }
 

@@ -35,3 +35,8 @@ enum err table_state_write(struct directory *directory)
 	bind_bytes(statement, 6, seal.bytes, SHA256_SIZE);
 	return database_run(&directory->writer, statement);
 }
+
+int64_t state_age_ms(const struct state_row *state, int64_t time_ms)
+{
+	return state->time_ms > time_ms ? state->time_ms - time_ms : time_ms - state->time_ms;
+}

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define ELECTIONS_AWAITED 2
+#define CLOCKS_APART_MS (60 * 60 * 1000ll) /* of nodes, at most */
 
 static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, struct id *id)
 {
@@ -132,8 +133,10 @@ CK_RV answer_backup_end(struct context *context)
 	return note_time(context, request->taken_ms);
 }
 
+/* A time of the future, from a clock that was ahead, would silence the reminders until it has passed. */
 int64_t backup_last_ms(struct node *node)
 {
 	char text[SETTING_TEXT_SIZE];
-	return setting_text(node, SETTING_BACKUP, text) == ERR_OK ? strtoll(text, NULL, 10) : 0;
+	int64_t taken_ms = setting_text(node, SETTING_BACKUP, text) == ERR_OK ? strtoll(text, NULL, 10) : 0;
+	return taken_ms > clock_wall_ms() + CLOCKS_APART_MS ? 0 : taken_ms;
 }

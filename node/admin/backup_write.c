@@ -92,6 +92,7 @@ static enum err write_records(struct node *node, int fd, uint32_t format_max, co
 	head.version = (char *)(uintptr_t)CRATON_VERSION; /* protobuf-c's strings are not const; packing only reads them */
 	head.node = (char *)(uintptr_t)node->config->name;
 	head.taken_ms = taken_ms;
+	head.time_ms = backup_head_changed_ms(&head);
 	if (!head.n_members) {
 		head.members = nodes->members;
 		head.n_members = nodes->n_members;

@@ -13,6 +13,7 @@
 #define LOOK_MS 10000     /* between looks when nothing wakes the gate: who connects changes no setting */
 #define ANNOUNCEMENT_MS 5000 /* how long an administrator's request waits for one */
 #define POLL_MS 50
+#define CLOCK_AHEAD_MS_MAX 60000 /* a smaller correction of the clock causes no new announcement */
 #define TEXT_SIZE 64      /* of the settings that this file reads and writes */
 
 static bool read_text(struct node *node, const char *name, char text[TEXT_SIZE])
@@ -112,11 +113,17 @@ static enum err lead(struct node *node)
 	return next.step == GATE_OPENS ? open_gate(node) : ERR_OK;
 }
 
+/* An announcement by a clock that was ahead would keep the gate closed until a day after that time. */
+static bool is_postdated(struct node *node, const struct program *program)
+{
+	return directory_level(node->directory) < LEVEL_KNOWN && program->announced_ms > clock_wall_ms() + CLOCK_AHEAD_MS_MAX;
+}
+
 static bool is_announced(struct node *node)
 {
 	struct program ours;
 	program_of(node, (uint64_t)node->config->id, &ours);
-	return ours.level == LEVEL_KNOWN && strcmp(ours.version, CRATON_VERSION) == 0;
+	return ours.level == LEVEL_KNOWN && strcmp(ours.version, CRATON_VERSION) == 0 && !is_postdated(node, &ours);
 }
 
 /* After a barrier, for the announcement may be in the log and not be applied here yet. */

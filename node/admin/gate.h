@@ -15,7 +15,6 @@ struct node;
 struct context;
 
 #define GATE_WAIT_MS (24 * 60 * 60 * 1000ll)
-#define SETTING_FOUNDED "founded" /* the level of the program that founded the cluster; not set: LEVEL_FIRST */
 #define PROGRAM_VERSION_MAX 31
 #define PROGRAM_VERSION_FIRST "0.1.0" /* the release that does not announce itself */
 

@@ -1,7 +1,9 @@
 #include "node/admin/settings.h"
 #include "base/log.h"
 #include "node/admin/duty.h"
+#include "node/admin/gate.h"
 #include "node/request/change.h"
+#include "store/old_tickets.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -105,12 +107,24 @@ static CK_RV refuse_name(struct context *context, const char *name)
 	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "no setting is called \"%.40s\"; there are: %s", name, names);
 }
 
+/* `craton cluster end-old-logins`. It cannot be taken back, so it is not among the known settings. */
+static CK_RV end_old_tickets(struct context *context)
+{
+	struct setting_event event;
+	CK_RV rv = gate_require(context, OLD_TICKETS_LEVEL);
+	setting_event_init(&event, SETTING_OLD_TICKETS, OLD_TICKETS_REFUSED, strlen(OLD_TICKETS_REFUSED));
+	event.event.level = OLD_TICKETS_LEVEL;
+	return rv == CKR_OK ? change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL) : rv;
+}
+
 CK_RV answer_cluster_set(struct context *context)
 {
 	const Craton__ClusterSetting *body = context->request->cluster_set;
 	const struct setting *setting = NULL;
 	struct setting_event event;
 	int value;
+	if (strcmp(body->name, SETTING_OLD_TICKETS) == 0 && strcmp(body->value, OLD_TICKETS_REFUSED) == 0)
+		return end_old_tickets(context);
 	for (size_t i = 0; i < KNOWN_COUNT; i++)
 		if (strcmp(known[i].name, body->name) == 0)
 			setting = &known[i];

@@ -10,6 +10,7 @@
 #include "node/admin/spare.h"
 #include "node/admin/tokens.h"
 #include "node/request/context.h"
+#include "node/request/ticket_keys.h"
 #include "store/refounding.h"
 #include "store/size.h"
 #include <stdio.h>
@@ -163,6 +164,7 @@ static bool add_level(struct node *node, Craton__Status *body)
 	body->level = directory_level(node->directory);
 	body->level_known = LEVEL_KNOWN;
 	body->era = directory_era(node->directory);
+	body->accepts_old_tickets = directory_applied(node->directory) && ticket_keys_accept_old(node);
 	if (!body->version || gate_look(node, &view) != ERR_OK)
 		return false;
 	struct gate_next next = gate_next(&view);

@@ -54,6 +54,7 @@ static const struct option_row {
 	{ "json", OPTION_FLAG, FIELD(domain.is_json), DO_DOMAIN_CHECK, 0, "domain check" },
 	{ "yes", OPTION_FLAG, FIELD(restore.is_yes), DO_FOUND | DO_RECOVER | DO_RESTORE, 0, "found, recover and restore" },
 	{ "address", OPTION_TEXT, FIELD(restore.address), DO_RECOVER | DO_RESTORE, DO_RUN | DO_JOIN | DO_FOUND, "recover and restore" },
+	{ "end-logins", OPTION_FLAG, FIELD(restore.ends_logins), DO_RECOVER | DO_RESTORE, DO_ANY, "recover and restore" },
 	{ "copy", OPTION_FLAG, FIELD(restore.is_copy), DO_RESTORE, DO_RUN | DO_JOIN | DO_FOUND | DO_RECOVER, "restore" },
 	/* For processes that start this one: `domain enroll --from`, the node that admits a token, and join. */
 	{ "paired", OPTION_FLAG, FIELD(domain.is_paired), DO_DOMAIN_ENROLL, 0, "domain enroll" },

@@ -33,7 +33,7 @@ struct arguments {
 	const char *config_file;
 	struct so_pin_source so_pin;
 	struct domain_options domain;
-	struct restore_options restore; /* recover uses its address and is_yes, found is_yes */
+	struct restore_options restore; /* recover uses its address, ends_logins and is_yes, found is_yes */
 	bool is_check, is_background;
 	bool wants_version, wants_help; /* the rest of the line is not read then */
 	bool needs_usage;               /* the line is invalid, and the messages alone do not help */

@@ -25,9 +25,9 @@ static const char usage[] =
 	"                       [--level user]                            as for domain create\n"
 	"       cratond -c FILE found [--yes]        let [founder] found a new cluster, although the token has served in an earlier one\n"
 	"       cratond -c FILE recover              continue with this node alone, after the majority of the nodes is lost for good\n"
-	"                       [--address HOST:PORT] [--yes]\n"
+	"                       [--address HOST:PORT] [--end-logins] [--yes]\n"
 	"       cratond -c FILE restore BACKUP       rebuild a cluster from a backup, on this node alone, after all nodes are lost\n"
-	"                       [--address HOST:PORT] [--copy] [--yes]\n"
+	"                       [--address HOST:PORT] [--copy] [--end-logins] [--yes]\n"
 	"       cratond -c FILE domain check [--json]  test whether the token meets the requirements of a member\n"
 	"       cratond -c FILE domain create        make the domain's keys in this node's token (once, on the first)\n"
 	"                       [--level user]                            without the SO, so that holders of the user PIN can read keys\n"
@@ -99,7 +99,7 @@ static int run(struct arguments *arguments, struct node_config *config)
 	case DO_FOUND:
 		return found_run(config, &arguments->so_pin, arguments->restore.is_yes);
 	case DO_RECOVER:
-		return recover_run(config, &arguments->so_pin, arguments->restore.address, arguments->restore.is_yes);
+		return recover_run(config, &arguments->so_pin, &arguments->restore);
 	case DO_RESTORE:
 		arguments->restore.backup = arguments->operand;
 		return restore_run(config, &arguments->so_pin, &arguments->restore);

@@ -205,7 +205,7 @@ static enum err choose_address(struct recovery *recovery, const char *wish)
 	return ERR_OK;
 }
 
-static enum err go_on(struct recovery *recovery, bool is_yes)
+static enum err go_on(struct recovery *recovery, const struct restore_options *options)
 {
 	struct refound *refound = &recovery->refound;
 	Craton__Member self = *recovery->self;
@@ -213,6 +213,7 @@ static enum err go_on(struct recovery *recovery, bool is_yes)
 	struct refound_from from = {
 		.last = directory_last_place(refound->directory),
 		.term = recovery->past.term ? recovery->past.term : 1,
+		.ends_logins = options->ends_logins,
 		.self = &self,
 		.members = recovery->members,
 		.member_count = recovery->member_count,
@@ -223,11 +224,12 @@ static enum err go_on(struct recovery *recovery, bool is_yes)
 	if (err != ERR_OK)
 		return err;
 	show_cluster(recovery);
-	err = refound_confirm(refound, "\nGo on from this node alone? Type yes:", is_yes);
+	refound_show_revocations(options->ends_logins);
+	err = refound_confirm(refound, "\nGo on from this node alone? Type yes:", options->is_yes);
 	return err == ERR_OK ? refound_finish(refound, &from) : err;
 }
 
-int recover_run(struct node_config *config, struct so_pin_source *so_pin, const char *address, bool is_yes)
+int recover_run(struct node_config *config, struct so_pin_source *so_pin, const struct restore_options *options)
 {
 	struct recovery *recovery = calloc(1, sizeof *recovery);
 	if (!recovery)
@@ -236,9 +238,9 @@ int recover_run(struct node_config *config, struct so_pin_source *so_pin, const 
 	if (err == ERR_OK)
 		err = read_folder(recovery);
 	if (err == ERR_OK)
-		err = choose_address(recovery, address);
+		err = choose_address(recovery, options->address);
 	if (err == ERR_OK)
-		err = go_on(recovery, is_yes);
+		err = go_on(recovery, options);
 	int status = refound_end(&recovery->refound, err);
 	members_release(&recovery->records);
 	free(recovery->members);

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#define CLOCKS_APART_MS 60000 /* of two hosts, without a remark */
 #define LARGE_SIZE (64 << 20) /* bytes of a directory that are not handled within a second */
 
 enum err refound_begin(struct refound *refound, struct node_config *config, struct so_pin_source *so_pin)
@@ -65,7 +66,7 @@ void refound_show_time(const char *what, int64_t wall_ms)
 	time_t seconds = (time_t)(wall_ms / 1000);
 	if (gmtime_r(&seconds, &utc))
 		strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &utc);
-	refound_show(what, "%s", text);
+	refound_show(what, "%s%s", text, wall_ms > clock_wall_ms() + CLOCKS_APART_MS ? ", in the future: a clock was wrong then, or this host's is now" : "");
 }
 
 static bool is_left_behind(const Craton__Member *member, uint64_t self)
@@ -85,6 +86,15 @@ void refound_show_members(Craton__Member *const *members, size_t count, uint64_t
 	}
 	if (shown)
 		printf("\nA host of theirs that is to serve again joins as a new node: with an empty state folder, by `craton member add` and `cratond join`.\n");
+}
+
+void refound_show_revocations(bool ends_logins)
+{
+	printf("\nAccess lists and PINs return to their state at that entry: a client that lost its access since has it again. Repeat such changes.\n");
+	if (ends_logins)
+		printf("All logins are ended: every application must log in again.\n");
+	else
+		printf("Logins that were ended since are valid again. --end-logins ends all logins; later `craton slot logout` ends those of a slot.\n");
 }
 
 enum err refound_confirm(struct refound *refound, const char *question, bool is_yes)
@@ -135,6 +145,7 @@ enum err refound_finish(struct refound *refound, const struct refound_from *from
 	refounding_begin(&refounding, &from->last, clock_wall_us());
 	refounding.cluster = from->cluster;
 	refounding.backup_ms = from->backup_ms;
+	refounding.ends_logins = from->ends_logins;
 	refounding.self = from->self;
 	refounding.others = from->members;
 	refounding.other_count = from->member_count;

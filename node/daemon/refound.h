@@ -27,6 +27,8 @@ enum err refound_open(struct refound *refound);
 /* Prints name, id and address of each member that is not removed, and what that means for them; nothing where there is none. `self`: the id of the one that
  * goes on; 0: none of them does. */
 void refound_show_members(Craton__Member *const *members, size_t count, uint64_t self);
+/* Prints that revocations after the last known entry are lost, and what becomes of logins. */
+void refound_show_revocations(bool ends_logins);
 /* Prints "WHAT  TIME UTC" and the like: the same form for both commands. */
 void refound_show(const char *what, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void refound_show_time(const char *what, int64_t wall_ms);
@@ -37,8 +39,9 @@ enum err refound_confirm(struct refound *refound, const char *question, bool is_
 struct refound_from {
 	struct directory_place last; /* that is known */
 	uint64_t term;               /* at least that of the log before; 1 where there is none */
-	const struct id *cluster;    /* these two: as struct refounding */
+	const struct id *cluster;    /* these three: as struct refounding */
 	int64_t backup_ms;
+	bool ends_logins;
 	const Craton__Member *self;  /* id 0: the next free one */
 	Craton__Member *const *members;
 	size_t member_count;

@@ -1,5 +1,6 @@
 /* The backup is read twice: whole, with all that tells a genuine one from a forged one, before the operator is asked; then into the new directory. */
 #include "node/daemon/restore.h"
+#include "backend/token/era_record.h"
 #include "base/escape.h"
 #include "base/progress.h"
 #include "node/daemon/backup_check.h"
@@ -25,6 +26,7 @@ struct restoration {
 	struct backup_reader *reader;
 	uint64_t slots;              /* without removed ones */
 	uint8_t hash[SHA256_SIZE];   /* of the backup that was shown */
+	uint64_t token_era;          /* the highest in which the token has served */
 	struct secret *pin;
 	struct token *token;
 	struct domain *domain;
@@ -98,6 +100,14 @@ static enum err open_token(struct restoration *restoration)
 	return err == ERR_NOT_FOUND ? complain_of_token(restoration, "holds no domain's keys", "") : err;
 }
 
+/* A failure must not prevent the restore: the record matters only after a wrong clock. */
+static void read_token_era(struct restoration *restoration)
+{
+	struct complaint why = { "" };
+	if (era_record_read(restoration->token, &restoration->token_era, &why) != ERR_OK)
+		fprintf(stderr, "cratond: warning: %s; restart applications that refuse the restored cluster\n", why.text);
+}
+
 static void close_token(struct restoration *restoration)
 {
 	domain_close(restoration->domain);
@@ -127,6 +137,8 @@ static enum err check_backup(struct restoration *restoration)
 	if (err == ERR_OK)
 		err = backup_check(restoration->reader, restoration->domain, restoration->options->backup, restoration->hash, &restoration->slots,
 		                   &restoration->refound.complaint);
+	if (err == ERR_OK)
+		read_token_era(restoration);
 	close_token(restoration);
 	return err;
 }
@@ -207,7 +219,7 @@ static void show_source(struct restoration *restoration)
 	refound_show("saved by", "%s", text);
 	refound_show("cluster", "%s", id);
 	refound_show("entry", "%" PRIu64 ": what was changed after it is not in the backup", head->index);
-	refound_show_time("time", head->time_ms);
+	refound_show_time("time", backup_head_changed_ms(head));
 	refound_show("slots", "%" PRIu64, restoration->slots);
 	refound_show("objects", "%" PRIu64, head->objects);
 	refound_show("new node", "%s, %s", restoration->refound.config->name, restoration->address);
@@ -225,6 +237,7 @@ static void show_backup(struct restoration *restoration)
 		printf("\nThe real cluster may run at the same time. Its running applications refuse the copy: start others, with a craton.conf that names only nodes of the copy.\n");
 	else
 		refound_show_members(head->members, head->n_members, 0);
+	refound_show_revocations(restoration->options->ends_logins);
 	show_ignored(restoration->refound.config);
 }
 
@@ -241,10 +254,11 @@ static enum err found_cluster(struct restoration *restoration)
 	self.client_address = (char *)(uintptr_t)config->client_address; /* protobuf-c's strings are not const */
 	self.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	struct refound_from from = {
-		.last = { head->era, head->index, head->time_ms },
+		.last = { head->era > restoration->token_era ? head->era : restoration->token_era, head->index, head->time_ms },
 		.term = 1,
 		.cluster = restoration->options->is_copy ? &copy : NULL,
 		.backup_ms = head->taken_ms,
+		.ends_logins = restoration->options->ends_logins,
 		.self = &self,
 		.members = head->members,
 		.member_count = head->n_members,

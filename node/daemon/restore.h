@@ -8,6 +8,7 @@ struct restore_options {
 	const char *backup;      /* the file */
 	const char *address;     /* HOST:PORT where the other nodes will reach this one; NULL: as the settings have it */
 	bool is_copy;            /* for a rehearsal: the cluster gets an id of its own */
+	bool ends_logins;        /* every application must log in again */
 	bool is_yes;             /* it is not asked whether to go on */
 };
 /* The exit status. */

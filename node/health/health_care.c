@@ -1,5 +1,6 @@
 /* The thread that calls the token on the node's own behalf: opens it, asks how it is, starts it afresh. */
 #include "backend/token/answer.h"
+#include "backend/token/era_record.h"
 #include "backend/token/identity.h"
 #include "base/log.h"
 #include "node/health/cluster_domain.h"
@@ -7,6 +8,7 @@
 #include "node/last_run.h"
 #include "node/node_secrets.h"
 #include "node/restart.h"
+#include "store/refounding.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -101,6 +103,13 @@ enum err health_open_token(struct health *health, struct complaint *why)
 	return err;
 }
 
+static void record_era(struct node *node)
+{
+	struct complaint why = { "" };
+	if (era_record_raise(node->token, directory_era(node->directory), &why) != ERR_OK)
+		log_warn("node", "era not recorded in token reason=\"%s\"", why.text);
+}
+
 /* From an open token to one that serves. */
 static enum err take_in(struct health *health, struct complaint *why)
 {
@@ -109,6 +118,7 @@ static enum err take_in(struct health *health, struct complaint *why)
 	if (err != ERR_OK)
 		return err;
 	token_admit(node->token);
+	record_era(node);
 	err = health_probe(health, why);
 	if (err != ERR_OK)
 		return err;

@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "node/login/attempts.h"
 #include "node/login/guess.h"
+#include "node/request/ticket_keys.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -154,7 +155,9 @@ CK_RV login_check(struct context *context, const struct shown_pin *shown, struct
 CK_RV login_ticket(struct context *context, Craton__Role role, const struct slot_record *slot)
 {
 	struct ticket ticket = { .role = role, .slot = slot->slot, .logins = role == CRATON__ROLE__ROLE_SO ? slot->so_logins : slot->user_logins };
-	const struct secret *key = directory_level(context->node->directory) < TICKET_LEVEL ? NULL : domain_ticket_key(context->node->domain);
+	const struct secret *key = ticket_keys_choose(context->node);
+	if (!key)
+		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's token has not provided the key for login tickets yet");
 	Craton__LoginReply *body = malloc(sizeof *body);
 	uint8_t *bytes = malloc(TICKET_SIZE);
 	if (!body || !bytes) {
@@ -162,7 +165,7 @@ CK_RV login_ticket(struct context *context, Craton__Role role, const struct slot
 		free(bytes);
 		return CKR_HOST_MEMORY;
 	}
-	ticket_make(key ? key : context->node->ticket_key, &context->client->identity, &ticket, bytes);
+	ticket_make(key, &context->client->identity, &ticket, bytes);
 	craton__login_reply__init(body);
 	body->ticket = (ProtobufCBinaryData){ TICKET_SIZE, bytes };
 	context->reply->body_case = CRATON__REPLY__BODY_LOGIN;

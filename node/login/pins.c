@@ -2,6 +2,20 @@
 #include "node/login/login.h"
 #include <string.h>
 
+/* Until the gate is open only the handler can keep a slot from taking the label of another; then the directory does (store/slots.c). */
+static CK_RV check_label(struct context *context, const struct slot_record *slot, Craton__TokenInitialised *change)
+{
+	struct directory *directory = context->node->directory;
+	bool is_taken = false;
+	enum err err = directory_level(directory) < LABELS_LEVEL ? directory_find_label(directory, slot->slot, change->label, &is_taken) : ERR_OK;
+	if (err != ERR_OK || !is_taken)
+		return context_fail_err(context, err, "reading the slots");
+	if (!slot_label_equal(slot->label, change->label))
+		return CKR_ARGUMENTS_BAD;
+	change->label = (char *)(uintptr_t)slot->label; /* protobuf-c's strings are not const; packing only reads them */
+	return CKR_OK;
+}
+
 static CK_RV commit_token(struct context *context, const struct id *key, const struct slot_record *slot,
                           struct request_record *record)
 {
@@ -19,7 +33,9 @@ static CK_RV commit_token(struct context *context, const struct id *key, const s
 	change.generation = slot->generation;
 	event.change_case = CRATON__EVENT__CHANGE_TOKEN_INITIALISED;
 	event.token_initialised = &change;
-	rv = change_commit(context, key, &event, context->deadline, record);
+	rv = check_label(context, slot, &change);
+	if (rv == CKR_OK)
+		rv = change_commit(context, key, &event, context->deadline, record);
 	pin_verifier_finish(&pin);
 	return rv;
 }
@@ -61,6 +77,8 @@ CK_RV answer_init_token(struct context *context)
 	if (!slot_label_ok(context->request->init_token->label))
 		return CKR_ARGUMENTS_BAD;
 	CK_RV rv = init_token_as_it_is(context, &record);
+	if (rv == CKR_OK && record.outcome == OUTCOME_CONFLICT)
+		return CKR_ARGUMENTS_BAD; /* another slot has the label */
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_SLOT_ID_INVALID);
 	if (rv == CKR_OK)

@@ -243,6 +243,9 @@ void findings_visit(const struct overview *overview, finding_visitor *visit, voi
 	judge_clones(&judging);
 	judge_space(&judging);
 	judge_backup(&judging);
+	if (overview->accepts_old_tickets)
+		add_finding(&judging, SEVERITY_NOTE, "old_tickets", "After the upgrade, run `craton cluster end-old-logins`.",
+		            "The cluster accepts login tickets of release 0.1.0, which can be forged with the cluster secret");
 	if (overview->level < VITALS_LEVEL)
 		add_finding(&judging, SEVERITY_NOTE, "upgrade_unfinished", "Upgrade all nodes, then run `craton cluster upgrade`. Until then use `craton status`.",
 		            "The cluster still uses the formats of 0.1.0, in which nodes do not report their state to each other");

@@ -7,6 +7,7 @@
 #include "node/admin/gate.h"
 #include "node/admin/tokens.h"
 #include "node/monitor/peer_disks.h"
+#include "node/request/ticket_keys.h"
 #include "store/size.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -127,6 +128,7 @@ static bool read_directory(struct node *node, struct overview *overview)
 	if (founding_cluster_id(node, &cluster))
 		id_text(&cluster, overview->cluster);
 	overview->backup_ms = backup_last_ms(node);
+	overview->accepts_old_tickets = *overview->cluster && ticket_keys_accept_old(node);
 	overview->level = directory_level(node->directory);
 	overview->directory_size = directory_size(node->directory);
 	overview->directory_used = directory_used(node->directory);

@@ -29,6 +29,7 @@ struct overview {
 	uint64_t directory_used;
 	struct space_disk least_space; /* without a name: nothing limits the directory */
 	uint32_t level;
+	bool accepts_old_tickets;
 	bool serves_minority;       /* existing keys are used without a majority, too */
 	struct complaint write_failure; /* why this node is suspended */
 	Craton__Status *tokens;     /* only its tokens and protection_level are set */

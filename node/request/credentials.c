@@ -3,6 +3,7 @@
 #include "node/request/access.h"
 #include "node/request/change.h"
 #include "node/request/seldom.h"
+#include "node/request/ticket_keys.h"
 #include <string.h>
 
 void credentials_refused(struct context *context, const char *reason)
@@ -97,19 +98,11 @@ static void remember_ticket(struct client *client, const ProtobufCBinaryData *by
 	client->has_ticket = true;
 }
 
-static bool is_authentic(struct context *context, const ProtobufCBinaryData *bytes, struct ticket *ticket)
-{
-	const struct identity *client = &context->client->identity;
-	const struct secret *key = domain_ticket_key(context->node->domain);
-	return (key && ticket_check(key, client, bytes->data, bytes->len, ticket) == ERR_OK) ||
-	       ticket_check(context->node->ticket_key, client, bytes->data, bytes->len, ticket) == ERR_OK;
-}
-
 /* An old one is an honest client's everyday; one that is forged, or was given to somebody else or for another slot, is not. */
 static bool is_good(struct context *context, bool voids, struct ticket *ticket)
 {
 	const ProtobufCBinaryData *bytes = &context->request->ticket;
-	bool is_ours = is_authentic(context, bytes, ticket) && ticket->slot == context->request->slot;
+	bool is_ours = ticket_keys_verify(context->node, &context->client->identity, bytes, ticket) && ticket->slot == context->request->slot;
 	if (!is_ours)
 		credentials_refused(context, "the login ticket was not issued for this client and slot");
 	return is_ours && is_current(context, ticket, voids);

@@ -1,6 +1,6 @@
 /* A ticket is what a login gives: it says who logged in to which slot as what, and any node of
- * the cluster can check it: its HMAC key is the domain's, so it is good also after the cluster was restored with a new secret. Until the gate is open
- * (TICKET_LEVEL) nodes make tickets with a key that comes from the cluster's secret, and they take those to the end.
+ * the cluster can check it: its HMAC key is the domain's, so it is good also after the cluster was restored with a new secret. Release 0.1.0
+ * used a key that comes from the cluster's secret; ticket_keys.h says when that still counts.
  *
  *	u8 version, u8 role, u32 slot, u64 logins, u8 kind and 16 bytes of the client's identity,
  *	16 random bytes, then 32 bytes of HMAC-SHA256 over them. Integers big endian. */

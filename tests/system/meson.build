@@ -16,6 +16,7 @@ big_data_program = executable('big_data', 'big_data.c', link_with: bench_module_
   dependencies: [p11kit_header, crypto, cc.find_library('dl')])
 teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, cc.find_library('dl')])
+clock_ahead = shared_library('clock-ahead', 'clock_ahead.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 hold_backup = shared_library('hold-backup', 'hold_backup.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 own_malloc = shared_library('own-malloc', 'own_malloc.c', override_options: ['b_sanitize=none'], c_args: ['-fno-sanitize=all', '-fno-builtin'])
 
@@ -54,6 +55,7 @@ system_needs = {
   'rejoin': [keys_program, rejoin_program],
   'restore': teller_program,
   'restore-faults': [keys_program, kill_at_program, fault_disk],
+  'restore-twice': [application_program, clock_ahead],
   'slots': [keys_program, hostile_program],
   'unreachable': unreachable_program,
   'upgrade': [keys_program, application_program],
@@ -101,6 +103,7 @@ system_tests = {
   'rejoin': { 'in': ['asan'], 'waits': 20 },
   'restore': { 'waits': 25 },
   'restore-faults': {},
+  'restore-twice': {},
   'service': { 'env': plain_env },
   'spare-check': { 'waits': 10 },
   'state-volume': {},

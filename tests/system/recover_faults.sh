@@ -25,7 +25,7 @@ echo 2999999999000000 >"$state/later-era"
 refuses "a node that was left behind" "went on without this node"
 recover --yes || { cat "$dir/recover.out"; fail "a node that was left behind can't be recovered"; }
 refuses "its next recovery" "say --yes" >/dev/null
-[ "$(shown entry)" = 2999999999000001 ] && [ ! -e "$state/later-era" ] || fail "it goes on from $(shown entry)"
+[ "$(shown entry)" -gt $((2999999999000000 + 2 ** 32)) ] && [ ! -e "$state/later-era" ] || fail "it goes on from $(shown entry)"
 
 put_back
 mv "$cluster/a/cluster.secret" "$dir/secret"

@@ -423,6 +423,11 @@ static void a_new_backup_stays_after_the_clock_was_set_back(void)
 	CU_ASSERT_EQUAL(count(many, ".backup"), 2);
 	CU_ASSERT_NOT_EQUAL(access(path[0], F_OK), 0);
 	CU_ASSERT_EQUAL(access(path[1], F_OK), 0);
+	backup_name(name, &cluster, clock_wall_ms() - INT64_C(86400000)); /* yesterday's is newer than they are */
+	snprintf(path[0], sizeof path[0], "%s/%s", many, name);
+	CU_ASSERT_EQUAL(RUN("save", path[0]), COMMAND_OK);
+	CU_ASSERT_EQUAL(RUN("save", "--folder", many, "--keep", "2", "--force"), COMMAND_OK);
+	CU_ASSERT_NOT_EQUAL(access(path[1], F_OK), 0);
 	snprintf(said, sizeof said, "rm -r '%s'", many);
 	CU_ASSERT_EQUAL(system(said), 0);
 }

@@ -174,6 +174,15 @@ static void a_fetched_backup_is_forgotten_and_its_time_noted(void)
 	CU_ASSERT_EQUAL(last_ms(), 1766000001000);
 }
 
+static void backup_time_of_the_future_counts_as_none(void)
+{
+	struct id id = id_random();
+	Craton__Fault fault;
+	begin_without_backups();
+	CU_ASSERT_EQUAL(end(&id, clock_wall_ms() + 86400000, &fault), CKR_OK);
+	CU_ASSERT_EQUAL(last_ms(), 0);
+}
+
 static void too_many_backups_are_refused_until_one_has_gone(void)
 {
 	struct id ids[BACKUPS_MAX + 1];
@@ -298,6 +307,7 @@ static void tear_down(void)
 TESTS_WITH("node backup", NULL, tear_down,
       SAY(a_fetched_backup_is_forgotten_and_its_time_noted),
       SAY(a_backup_holds_the_keys_and_is_authenticated_by_the_token),
+      SAY(backup_time_of_the_future_counts_as_none),
       SAY(too_many_backups_are_refused_until_one_has_gone),
       SAY(a_backup_leaves_the_node_room_on_its_disk),
       SAY(a_node_without_its_token_takes_no_backup_but_gives_one),

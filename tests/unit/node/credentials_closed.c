@@ -46,15 +46,6 @@ static void retry_is_refused_after_a_later_change_of_pin(void)
 	CU_ASSERT_EQUAL(send_init_pin(&talk), CRATON__FAULT__FAULT_TICKET);
 }
 
-/* A node of the first release has no other key to check it with. */
-static void ticket_is_made_with_the_key_from_the_clusters_secret(void)
-{
-	struct ticket ticket;
-	begin();
-	CU_ASSERT_EQUAL_FATAL(talk_login(&talk, USER, USER_PIN), CKR_OK);
-	CU_ASSERT_EQUAL(ticket_check(house.node->ticket_key, &talk.client.identity, talk.ticket, TICKET_SIZE, &ticket), ERR_OK);
-}
-
 /* A node of the first release would stop at its event. */
 static void logout_of_all_clients_is_refused(void)
 {
@@ -85,5 +76,4 @@ TESTS_WITH("node: credentials_closed", start_node, stop_node,
 	SAY(retry_does_not_make_the_old_ticket_valid_for_other_requests),
 	SAY(old_ticket_is_refused_for_a_new_change_of_pin),
 	SAY(retry_is_refused_after_a_later_change_of_pin),
-	SAY(ticket_is_made_with_the_key_from_the_clusters_secret),
 	SAY(logout_of_all_clients_is_refused))

@@ -113,6 +113,20 @@ static struct gate_view look(void)
 	return view;
 }
 
+static void announcement_by_a_clock_that_was_ahead_is_repeated(void)
+{
+	char text[64];
+	struct program ours;
+	announce(1, "");
+	routines_run_turn(house.node->gate);
+	program_of(house.node, 1, &ours);
+	snprintf(text, sizeof text, "%u %s %lld", ours.level, ours.version, clock_wall_ms() + 5000 * HOUR_MS);
+	announce(1, text);
+	routines_run_turn(house.node->gate);
+	CU_ASSERT_EQUAL(look().nodes[0].program.announced_ms, clock_wall_ms());
+	announce_upgrade(1);
+}
+
 static void gate_sees_this_node_and_every_peer(void)
 {
 	struct gate_view view = look();
@@ -172,5 +186,6 @@ TESTS_WITH("node: gate_members", start_node, stop_node,
 	SAY(gate_waits_for_an_older_node_at_any_position),
 	SAY(gate_corrects_a_downgraded_node_at_any_position),
 	SAY(gate_waits_a_day_after_the_upgrade_of_a_node_at_any_position),
+	SAY(announcement_by_a_clock_that_was_ahead_is_repeated),
 	SAY(gate_sees_this_node_and_every_peer),
 	SAY(upgrade_is_refused_while_any_peer_is_older_or_has_announced_nothing))

@@ -35,6 +35,20 @@ static void a_label_is_printable_and_short(void)
 	CU_ASSERT_EQUAL(init_token(SO_PIN, "a label of thirty-two bytes, see"), CKR_OK);
 }
 
+static void label_of_another_slot_is_refused(void)
+{
+	begin();
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
+	begin();
+	CU_ASSERT_EQUAL(init_token("wrong", "payments"), CKR_PIN_INCORRECT); /* only the SO learns that the label is taken */
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_ARGUMENTS_BAD);
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments "), CKR_ARGUMENTS_BAD);
+	CU_ASSERT_TRUE(pin_flags() & CKF_USER_PIN_INITIALIZED);
+	talk_create_slot(&talk, "payments");
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
+}
+
 static void each_role_has_its_pin(void)
 {
 	begin();
@@ -342,7 +356,7 @@ static void initialising_the_token_needs_the_so_pin_and_forgets_the_user(void)
 	talk.ticket_size = 0;
 	CU_ASSERT_EQUAL(init_token("wrong so pin", "again"), CKR_PIN_INCORRECT);
 	CU_ASSERT_EQUAL(failures(SO), 1);
-	CU_ASSERT_EQUAL(init_token(SO_PIN, "again"), CKR_OK);
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "initialised"), CKR_OK);
 	CU_ASSERT_TRUE(pin_flags() & CKF_TOKEN_INITIALIZED);
 	CU_ASSERT_FALSE(pin_flags() & CKF_USER_PIN_INITIALIZED);
 	CU_ASSERT_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_USER_PIN_NOT_INITIALIZED);
@@ -370,8 +384,8 @@ static CK_RV init_token_while_a_pin_is_changed(struct pins *pins)
 	talk.request = id_random();
 	talk.keep_request = true;
 	fake_before_next(change_meanwhile, pins);
-	CK_RV rv = init_token(SO_PIN, "again");
-	CU_ASSERT_EQUAL(init_token(SO_PIN, "again"), rv); /* a retry of the same */
+	CK_RV rv = init_token(SO_PIN, "raced");
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "raced"), rv); /* a retry of the same */
 	talk.keep_request = false;
 	return rv;
 }
@@ -438,7 +452,7 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node login", NULL, tear_down, SAY(a_label_is_printable_and_short), SAY(each_role_has_its_pin), SAY(a_lock_expires),
+TESTS_WITH("node login", NULL, tear_down, SAY(a_label_is_printable_and_short), SAY(label_of_another_slot_is_refused), SAY(each_role_has_its_pin), SAY(a_lock_expires),
       SAY(a_client_locks_no_other_and_no_other_clears_its_count), SAY(guessing_under_many_names_stops_strangers_alone),
       SAY(whatever_shows_a_pin_counts), SAY(a_client_unlocks_nothing_itself), SAY(the_so_unlocks_by_setting_a_new_pin), SAY(without_a_majority_one_wrong_pin_passes),
       SAY(one_request_id_is_no_shelter_for_many_guesses), SAY(a_patient_guesser_holds_nobody_up), SAY(right_pin_clears_the_count_while_contact_lapses),

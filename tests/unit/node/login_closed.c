@@ -107,6 +107,20 @@ static void a_retried_change_of_pin_is_the_same_change(void)
 	CU_ASSERT_EQUAL(ticket_fault(), CRATON__FAULT__FAULT_TICKET); /* void for good: something else came between */
 }
 
+static void label_of_another_slot_is_refused(void)
+{
+	begin();
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
+	begin();
+	CU_ASSERT_EQUAL(init_token("wrong", "payments"), CKR_PIN_INCORRECT); /* only the SO learns that the label is taken */
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_ARGUMENTS_BAD);
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments "), CKR_ARGUMENTS_BAD);
+	CU_ASSERT_TRUE(pin_flags() & CKF_USER_PIN_INITIALIZED);
+	talk_create_slot(&talk, "payments");
+	CU_ASSERT_EQUAL(init_token(SO_PIN, "payments"), CKR_OK);
+}
+
 static void what_needs_the_gate_says_so(void)
 {
 	Craton__SlotUnlock body = CRATON__SLOT_UNLOCK__INIT;
@@ -129,4 +143,4 @@ static void tear_down(void)
 TESTS_WITH("node login, gate closed", keep_gate_closed, tear_down, SAY(the_gate_is_closed), SAY(a_wrong_pin_is_counted_and_a_right_one_clears_the_count),
       SAY(too_many_wrong_pins_lock_it), SAY(without_a_majority_guesses_are_counted_here), SAY(what_was_counted_late_is_counted_once),
       SAY(a_new_pin_makes_older_tickets_void_but_not_its_makers), SAY(a_retried_change_of_pin_is_the_same_change),
-      SAY(what_needs_the_gate_says_so))
+      SAY(label_of_another_slot_is_refused), SAY(what_needs_the_gate_says_so))

@@ -85,6 +85,8 @@ foreach file : ['credentials_closed', 'login', 'login_closed', 'pin']
   test('node: ' + file, executable('test-node-' + file, file + '.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep),
     suite: ['unit', 'node'], timeout: 300)
 endforeach
+test('node: old_tickets', executable('test-node-old_tickets', 'old_tickets.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+  link_args: '-Wl,--wrap=directory_setting,--wrap=consensus_status'), suite: ['unit', 'node'], timeout: 300)
 # With a token that is faulty on command.
 foreach file, house : {'start': node_house_stepped_dep, 'trial': node_house_fake_dep}
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: house), suite: ['unit', 'node'],

@@ -163,6 +163,13 @@ static void reports_and_backups_are_expected_only_once_the_gate_is_open(void)
 	CU_ASSERT_STRING_EQUAL(list_findings(overview), "upgrade_unfinished");
 }
 
+static void old_tickets_are_reported(void)
+{
+	struct overview *overview = make_healthy_cluster();
+	overview->accepts_old_tickets = true;
+	CU_ASSERT_STRING_EQUAL(list_findings(overview), "old_tickets");
+}
+
 static void names_of_other_sites_are_not_own_hosts(void)
 {
 	CU_ASSERT_TRUE(http_is_own_host("127.0.0.1:9740"));
@@ -181,4 +188,5 @@ TESTS("node monitor",
       SAY(failed_write_is_reported_in_place_of_isolation),
       SAY(last_failing_token_is_critical),
       SAY(reports_and_backups_are_expected_only_once_the_gate_is_open),
-      SAY(names_of_other_sites_are_not_own_hosts))
+      SAY(old_tickets_are_reported),
+	SAY(names_of_other_sites_are_not_own_hosts))

@@ -160,7 +160,7 @@ static void invalid_slots_are_refused(void)
 	char *names[] = { "nobody" };
 	begin(&import);
 	CU_ASSERT_EQUAL(add_slot(&import, 0), ERR_MALFORMED);
-	CU_ASSERT_EQUAL(add_slot(&import, 2), ERR_MALFORMED);
+	CU_ASSERT_EQUAL(add_slot(&import, UINT32_MAX), ERR_MALFORMED);
 	slot_sample_init(&sample, 2); /* says that it is another */
 	CU_ASSERT_EQUAL(add_slot_row(&import, 1, &sample.state), ERR_MALFORMED);
 	slot_sample_init(&sample, 1);

@@ -133,24 +133,6 @@ static void entries_go_on_after_the_new_place(void)
 	world_end(&world);
 }
 
-static void check_begin(uint64_t era, uint64_t index, int64_t time_ms, int64_t now_us, uint64_t expected)
-{
-	struct directory_place last = { era, index, time_ms };
-	struct refounding refounding;
-	refounding_begin(&refounding, &last, now_us);
-	CU_ASSERT_EQUAL(refounding.era, expected);
-	CU_ASSERT(refounding.era > index);
-}
-
-static void an_era_is_later_than_all_that_is_known_whatever_the_clock_says(void)
-{
-	check_begin(0, 500, 1000, NOW_US, NOW_US);
-	check_begin(0, 500, 5000, 0, 5001000);
-	check_begin(0, 500, 5000, -7, 5001000);
-	check_begin(9000000, 9000500, 5000, 8000000, 9000501); /* the clock was ahead */
-	check_begin(9000000, 9000500, 10000, 8000000, 10001000);
-}
-
 static void a_member_without_a_name_is_refused(void)
 {
 	struct world world;
@@ -189,6 +171,5 @@ TESTS("store: refounding",
 	SAY(a_new_member_gets_an_id_that_none_had_and_may_have_a_removed_ones_name),
 	SAY(a_copy_gets_an_id_of_its_own),
 	SAY(entries_go_on_after_the_new_place),
-	SAY(an_era_is_later_than_all_that_is_known_whatever_the_clock_says),
 	SAY(a_member_without_a_name_is_refused),
 	SAY(a_copy_of_the_directory_opens_and_has_the_same_rows))

@@ -207,6 +207,24 @@ static void make_for(struct world *world, unsigned number, uint32_t slot)
 	CU_ASSERT_EQUAL(create_in(world, &id, slot, number, object_make(slot, 1000 + number, "mine", CKO_PRIVATE_KEY, true)), OUTCOME_DONE);
 }
 
+static void carried_object_is_forgotten_after_a_clock_was_ahead(void)
+{
+	struct world world;
+	const int64_t ahead_ms = 200 * 86400000ll;
+	world_begin_with_slot(&world);
+	CU_ASSERT_EQUAL(world_setting(&world, SETTING_LEVEL, "3"), OUTCOME_DONE);
+	world.time_ms += ahead_ms;
+	make_for(&world, 1, 1);
+	world.time_ms -= ahead_ms;
+	make_for(&world, 2, 1);
+	CU_ASSERT_FALSE(keeps(&world, 1));
+	CU_ASSERT_TRUE(keeps(&world, 2));
+	world.time_ms += CARRIED_AGE_MS + 1;
+	fill(&world, 10, 11);
+	CU_ASSERT_FALSE(keeps(&world, 2));
+	world_end(&world);
+}
+
 /* The request itself stays known, and every row's hash and the digest are right: else the directory would not open again. */
 static void what_an_asker_keeps_is_forgotten_when_nobody_asks_again(void)
 {
@@ -306,6 +324,7 @@ TESTS("store: requests",
 	SAY(what_is_forgotten_is_the_same_on_every_node),
 	SAY(a_request_without_a_name_is_not_remembered),
 	SAY(what_an_asker_keeps_is_remembered_with_its_request_and_is_no_object),
+	SAY(carried_object_is_forgotten_after_a_clock_was_ahead),
 	SAY(what_an_asker_keeps_is_forgotten_when_nobody_asks_again),
 	SAY(what_an_asker_keeps_ends_with_its_slots_objects),
 	SAY(what_is_blanked_is_the_same_on_every_node),

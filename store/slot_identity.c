@@ -1,0 +1,98 @@
+/* The id and the label of a slot, by which applications find it. Neither may come to mean another slot. */
+#include "store/parts.h"
+#include "store/refounding.h"
+#include <string.h>
+
+/* The ids of later eras begin above those of era 0, and leave room below INT32_MAX, the highest that craton.conf and Java accept. */
+#define ERA_SLOT_FIRST 100000000u
+#define ERA_SLOT_SPAN 1999999973u /* a prime: round differences between eras give no equal ids */
+
+typedef void slot_visitor(void *context, const struct slot_record *slot);
+
+/* In the order of their ids, removed slots included. */
+static enum err visit_slots(struct database *database, slot_visitor *visit, void *context)
+{
+	struct slot_record slot;
+	sqlite3_stmt *statement = database_statement(database, SLOTS_ALL);
+	if (!statement)
+		return ERR_IO;
+	enum err err = database_step(database, statement);
+	while (err == ERR_OK && slot_unpack(sqlite3_column_blob(statement, 0), (size_t)sqlite3_column_bytes(statement, 0), &slot, NULL)) {
+		visit(context, &slot);
+		err = database_step(database, statement);
+	}
+	sqlite3_reset(statement);
+	if (err == ERR_OK)
+		return ERR_DAMAGED;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* ---- ids */
+
+static void skip_used_id(void *context, const struct slot_record *slot)
+{
+	uint32_t *id = context;
+	*id += slot->slot == *id;
+}
+
+/* A restore forgets the newest slots, but applications still hold their ids, in sessions and in sealed session objects. An id has too few bits to
+ * contain the era, so each era counts from a place of its own. Two eras with 10 new slots each overlap with a chance of 1 in 100 million. */
+enum err table_slot_next(struct directory *directory, uint32_t *id)
+{
+	uint64_t era = directory_era(directory);
+	if (era == 0 || directory->level < NUMBERS_LEVEL) {
+		enum err err = table_slot_last(directory, id);
+		++*id;
+		return err;
+	}
+	*id = ERA_SLOT_FIRST + (uint32_t)(era % ERA_SLOT_SPAN);
+	return visit_slots(&directory->writer, skip_used_id, id);
+}
+
+/* ---- labels */
+
+static size_t measure_label(const char *label)
+{
+	size_t size = strlen(label);
+	while (size && label[size - 1] == ' ')
+		size--;
+	return size;
+}
+
+bool slot_label_equal(const char *a, const char *b)
+{
+	size_t size = measure_label(a);
+	return size == measure_label(b) && memcmp(a, b, size) == 0;
+}
+
+struct label_search {
+	uint32_t except;
+	const char *label;
+	bool is_found;
+};
+
+static void match_label(void *context, const struct slot_record *slot)
+{
+	struct label_search *search = context;
+	if (slot->slot != search->except && slot_label_equal(slot->label, search->label))
+		search->is_found = true;
+}
+
+/* A blank label names no slot. Removed slots have one. */
+enum err slot_label_find(struct database *database, uint32_t except, const char *label, bool *is_taken)
+{
+	struct label_search search = { except, label, false };
+	enum err err = measure_label(label) ? visit_slots(database, match_label, &search) : ERR_OK;
+	*is_taken = search.is_found;
+	return err;
+}
+
+enum err directory_find_label(struct directory *directory, uint32_t except, const char *label, bool *is_taken)
+{
+	struct database *reader = NULL;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = slot_label_find(reader, except, label, is_taken);
+	readers_return(directory->readers, reader);
+	return err;
+}
