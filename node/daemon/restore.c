@@ -3,6 +3,7 @@
 #include "backend/token/era_record.h"
 #include "base/escape.h"
 #include "base/progress.h"
+#include "base/shell_word.h"
 #include "node/daemon/backup_check.h"
 #include "node/daemon/backup_trial.h"
 #include "node/daemon/config_private.h"
@@ -69,7 +70,7 @@ static enum err check_host(struct restoration *restoration)
 	if (state_folder_is_claimed(config->state_folder))
 		return complain(complaint, ERR_CONFIG, "%s holds a node's state. If an earlier run of this command made it, it is complete: start the node's service. If "
 		                "that node is the last one left of its cluster, run: cratond -c %s recover. Otherwise move the folder's contents away, or name another "
-		                "folder in [node] state", config->state_folder, config->file);
+		                "folder in [node] state", config->state_folder, shell_word_quote(config->file).text);
 	enum err err = check_empty(restoration);
 	if (err == ERR_OK)
 		err = node_config_try(config, complaint);
@@ -83,7 +84,7 @@ static enum err complain_of_token(struct restoration *restoration, const char *w
 {
 	return complain(&restoration->refound.complaint, ERR_CONFIG, "this node's token %s, so it can't open the keys in %s. Name a token in [token] uri that was in that cluster, "
 	                "or %shave such a token, for example a spare one, give this one the keys: cratond -c %s domain enroll --from FILE, with the settings of "
-	                "the other one", what, restoration->options->backup, before, restoration->refound.config->file);
+	                "the other one", what, restoration->options->backup, before, shell_word_quote(restoration->refound.config->file).text);
 }
 
 static enum err open_token(struct restoration *restoration)
