@@ -1,6 +1,7 @@
 #include "ha/renewal.h"
 #include "base/report.h"
 #include "ha/inheritance.h"
+#include "ha/stamps.h"
 #include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@ struct renewal {
 	struct tls *tls;
 	pthread_mutex_t lock; /* held while the files are read, so that no connection begins with the certificate that is being replaced */
 	char settings_file[PATH_MAX], authority_file[PATH_MAX], certificate_file[PATH_MAX], key_file[PATH_MAX];
+	struct stamps stamps;      /* of the files, before they were read last */
 	struct complaint reported; /* the last failure */
 };
 
@@ -51,13 +53,29 @@ static void reload_locked(struct renewal *renewal)
 	renewal->reported = why;
 }
 
+static struct stamps take_stamps_locked(struct renewal *renewal, bool with_settings)
+{
+	return stamps_take(&(struct client_config){
+		.file = with_settings ? renewal->settings_file : NULL,
+		.authority_file = renewal->authority_file, .certificate_file = renewal->certificate_file, .key_file = renewal->key_file,
+	});
+}
+
+/* Opening a file races with an application that closes all descriptors, so the files are read only after a change. An expired certificate is of no
+ * use, so then they are always read: an earlier attempt may have failed. */
 static void renew_certificates(void *context)
 {
 	struct renewal *renewal = context;
 	pthread_mutex_lock(&renewal->lock);
-	if (tls_seconds_left(renewal->tls) < LAST_DAY_S || tls_issuer_seconds_left(renewal->tls) < LAST_DAY_S)
-		read_file_names_locked(renewal);
-	reload_locked(renewal);
+	int64_t own_s = tls_seconds_left(renewal->tls), issuer_s = tls_issuer_seconds_left(renewal->tls);
+	int64_t left_s = own_s < issuer_s ? own_s : issuer_s;
+	struct stamps now = take_stamps_locked(renewal, left_s < LAST_DAY_S);
+	if (left_s <= 0 || stamps_differ(&renewal->stamps, &now)) {
+		renewal->stamps = now;
+		if (left_s < LAST_DAY_S)
+			read_file_names_locked(renewal);
+		reload_locked(renewal);
+	}
 	pthread_mutex_unlock(&renewal->lock);
 }
 
@@ -76,7 +94,8 @@ struct renewal *renewal_create(const struct client_config *config, struct tls *t
 	renewal->tls = tls;
 	pthread_mutex_init(&renewal->lock, NULL);
 	snprintf(renewal->settings_file, PATH_MAX, "%s", config->file);
-	renewal_set_files(renewal, config);
+	set_files_locked(renewal, config);
+	renewal->stamps = take_stamps_locked(renewal, false);
 	tls_set_connect_hook(tls, renew_certificates, renewal);
 	return renewal;
 }

@@ -1,4 +1,4 @@
-/* Renewed certificates. Before each new connection the library compares its TLS files with those in use, and loads them if they differ and pass the
+/* Renewed certificates. Before each new connection the library looks whether its TLS files have changed, and loads them if they pass the
  * checks of C_Initialize. Open connections go on. During the last day of the certificate in use, it also looks whether craton.conf names other files.
  *
  * Safe from many threads. */

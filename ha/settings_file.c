@@ -1,21 +1,9 @@
 #include "ha/settings_file.h"
 #include "ha/group_private.h"
 #include "ha/renewal.h"
+#include "ha/stamps.h"
 #include "base/report.h"
 #include <stdlib.h>
-#include <sys/stat.h>
-
-enum { FILES = 4 };
-
-/* Of a file; all zeros: there is none, or it can't be looked at. */
-struct stamp {
-	ino_t inode;
-	off_t size;
-	struct timespec changed;
-};
-struct stamps {
-	struct stamp of[FILES];
-};
 
 struct settings_file {
 	const struct client_config *config; /* as read last: the application's, or `own` */
@@ -25,33 +13,6 @@ struct settings_file {
 	struct renewal *renewal; /* NULL without [tls] */
 	struct stamps stamps;
 };
-
-/* ---- has it changed? */
-
-static struct stamp look_at(const char *path)
-{
-	struct stat found;
-	if (!path || stat(path, &found) != 0)
-		return (struct stamp){ .size = 0 };
-	return (struct stamp){ found.st_ino, found.st_size, found.st_mtim };
-}
-
-static struct stamps look_at_all(const struct client_config *config)
-{
-	return (struct stamps){ { look_at(config->file), look_at(config->authority_file), look_at(config->certificate_file), look_at(config->key_file) } };
-}
-
-/* An application that has given up its rights may not see them any more. */
-static bool has_changed(const struct stamps *before, const struct stamps *now)
-{
-	for (size_t i = 0; i < FILES; i++) {
-		const struct stamp *a = &before->of[i], *b = &now->of[i];
-		bool is_same = a->inode == b->inode && a->size == b->size && a->changed.tv_sec == b->changed.tv_sec && a->changed.tv_nsec == b->changed.tv_nsec;
-		if (b->inode && !is_same)
-			return true;
-	}
-	return false;
-}
 
 /* ---- what it says now */
 
@@ -93,15 +54,15 @@ bool settings_file_follow(struct settings_file *file, struct group *group)
 {
 	struct complaint why = { "" };
 	struct client_config config;
-	struct stamps now = look_at_all(file->config);
-	if (!has_changed(&file->stamps, &now))
+	struct stamps now = stamps_take(file->config);
+	if (!stamps_differ(&file->stamps, &now))
 		return false;
 	file->stamps = now;
 	if (client_config_load(file->config->file, &config, &why) != ERR_OK) {
 		report_line(LOG_WARN_LINE, "ha", NULL, "client settings not reloaded reason=\"%s\"", why.text);
 		return false;
 	}
-	struct stamps next = look_at_all(&config); /* it may name other files; each is looked at before it is read, so no later change is missed */
+	struct stamps next = stamps_take(&config); /* it may name other files; each is looked at before it is read, so no later change is missed */
 	next.of[0] = now.of[0];
 	report_line(LOG_INFO_LINE, "ha", NULL, "client settings reloaded file=%s", config.file);
 	follow_tls(file, &config);
@@ -122,7 +83,7 @@ struct settings_file *settings_file_create(const struct client_config *config, c
 		return NULL;
 	file->config = config;
 	file->source = *source;
-	file->stamps = look_at_all(config);
+	file->stamps = stamps_take(config);
 	if (source->tls)
 		file->renewal = renewal_create(config, source->tls);
 	return file;
