@@ -55,7 +55,7 @@ foreach file, link_args : {
   'credentials': [],
   'gate_members': [],
   'given_curve': [],
-  'growth': '-Wl,--wrap=consensus_get_report',
+  'growth': [],
   'health': patches_token,
   'object_access': [],
   'object_end': [],

@@ -21,7 +21,9 @@ static void initialise_token(void *unused)
 	struct talk officer;
 	Craton__InitToken body = CRATON__INIT_TOKEN__INIT;
 	body.so_pin = (ProtobufCBinaryData){ strlen(SO_PIN), (uint8_t *)SO_PIN };
-	body.label = "initialised";
+	char label[32];
+	snprintf(label, sizeof label, "initialised %u", talk.slot);
+	body.label = label;
 	REQUEST(INIT_TOKEN, init_token, body);
 	talk_begin(&officer, &house, talk.slot);
 	CU_ASSERT_EQUAL(talk_rv(&officer, &request, NULL), CKR_OK);
