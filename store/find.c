@@ -80,7 +80,7 @@ static enum err add(struct find *find, const Craton__Object *object)
 	Craton__FindReply *out = find->out;
 	if (out->n_list == find->capacity) {
 		size_t more = find->capacity ? find->capacity * 2 : 16;
-		Craton__ObjectBrief **grown = reallocarray(out->list, more, sizeof *grown);
+		Craton__ObjectBrief **grown = reallocarray(out->list, more, sizeof(Craton__ObjectBrief *));
 		if (!grown)
 			return ERR_NO_MEMORY;
 		out->list = grown;
