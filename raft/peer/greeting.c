@@ -1,4 +1,5 @@
 #include "raft/peer/greeting.h"
+#include "raft/peer/confirmation.h"
 #include "raft/peer/introduction.h"
 #include <stdio.h>
 #include <string.h>
@@ -9,53 +10,6 @@
 /* In a confirmation: do we know you as the one you are? The first release takes all but WELCOME for ANOTHER_INCARNATION. */
 enum { WELCOME = 1, ANOTHER_INCARNATION = 2, REMOVED = 3, CLONE = 4 };
 
-struct confirmation {
-	uint8_t verdict;
-	struct id incarnation;
-	struct address address;
-	uint32_t level;
-	uint64_t era;
-	struct snapshot_place received;
-	struct id copy, instance;
-	struct address listen;
-};
-
-static void add_place(const struct snapshot_place *place, struct buf *out)
-{
-	buf_add_u64(out, place->index);
-	buf_add_u64(out, place->term);
-	buf_add_u64(out, place->size);
-	buf_add_u64(out, place->offset);
-}
-
-static struct snapshot_place read_place(struct cursor *cursor)
-{
-	struct snapshot_place place = { .index = cursor_u64(cursor) };
-	place.term = cursor_u64(cursor);
-	place.size = cursor_u64(cursor);
-	place.offset = cursor_u64(cursor);
-	return place;
-}
-
-static void add_address(const struct address *address, struct buf *out)
-{
-	buf_add_u32(out, address->port);
-	buf_add_block(out, address->host, strlen(address->host));
-}
-
-/* `out` is zeroed. */
-static bool read_address(struct cursor *cursor, struct address *out)
-{
-	uint32_t port = cursor_u32(cursor);
-	size_t size;
-	const uint8_t *host = cursor_block(cursor, &size);
-	if (cursor->failed || port > UINT16_MAX || size >= sizeof out->host)
-		return false;
-	memcpy(out->host, host, size);
-	out->port = (uint16_t)port;
-	return true;
-}
-
 static struct id own_copy(const struct greeter *greeter)
 {
 	return greeter->copy ? greeter->copy(greeter->context) : (struct id){ { 0 } };
@@ -64,21 +18,21 @@ static struct id own_copy(const struct greeter *greeter)
 static enum err send_confirmation(const struct greeter *greeter, struct greeted *with, uint8_t verdict,
                                   deadline_ms deadline)
 {
-	struct address address = greeter->address(greeter->context);
-	struct snapshot_place received = greeter->received ? greeter->received(greeter->context, with->id) : (struct snapshot_place){ 0 };
-	struct id copy = own_copy(greeter);
+	const struct confirmation confirmation = {
+		.verdict = verdict,
+		.incarnation = greeter->incarnation,
+		.address = greeter->address(greeter->context),
+		.level = greeter->level,
+		.era = greeter->era(greeter->context),
+		.received = greeter->received ? greeter->received(greeter->context, with->id) : (struct snapshot_place){ 0 },
+		.copy = own_copy(greeter),
+		.instance = greeter->instance,
+		.listen = greeter->listen,
+	};
 	struct buf payload, frame;
 	buf_init(&payload, LINK_PAYLOAD_EARLY_MAX);
 	buf_init(&frame, EARLY_FRAME_MAX);
-	buf_add_u8(&payload, verdict);
-	buf_add(&payload, greeter->incarnation.bytes, ID_SIZE);
-	add_address(&address, &payload);
-	buf_add_u32(&payload, greeter->level);
-	buf_add_u64(&payload, greeter->era(greeter->context));
-	add_place(&received, &payload);
-	buf_add(&payload, copy.bytes, ID_SIZE);
-	buf_add(&payload, greeter->instance.bytes, ID_SIZE);
-	add_address(&greeter->listen, &payload);
+	confirmation_pack(&confirmation, &payload);
 	struct bytes part = { payload.data, payload.size };
 	enum err err = payload.failed ? ERR_NO_MEMORY : ERR_OK;
 	if (err == ERR_OK)
@@ -89,30 +43,6 @@ static enum err send_confirmation(const struct greeter *greeter, struct greeted 
 	buf_finish(&payload);
 	buf_finish(&frame);
 	return err;
-}
-
-static enum err parse_confirmation(const struct link_frame *frame, struct confirmation *out)
-{
-	struct cursor cursor = cursor_over(frame->payload, frame->size);
-	*out = (struct confirmation){ .verdict = cursor_u8(&cursor) };
-	const uint8_t *incarnation = cursor_bytes(&cursor, ID_SIZE);
-	bool is_valid = read_address(&cursor, &out->address);
-	out->level = cursor.size ? cursor_u32(&cursor) : 1; /* the first release ends here, and leaves alone what follows */
-	out->era = cursor.size ? cursor_u64(&cursor) : 0;
-	if (cursor.size)
-		out->received = read_place(&cursor);
-	const uint8_t *copy = cursor.size ? cursor_bytes(&cursor, ID_SIZE) : NULL;
-	const uint8_t *instance = cursor.size ? cursor_bytes(&cursor, ID_SIZE) : NULL;
-	if (frame->kind != LINK_CONFIRM || cursor.failed || !is_valid || (instance && !read_address(&cursor, &out->listen)))
-		return ERR_MALFORMED;
-	memcpy(out->incarnation.bytes, incarnation, ID_SIZE);
-	if (copy)
-		memcpy(out->copy.bytes, copy, ID_SIZE);
-	if (instance)
-		memcpy(out->instance.bytes, instance, ID_SIZE);
-	else
-		out->listen = out->address;
-	return ERR_OK;
 }
 
 /* Byte by byte is good enough for one small frame, and leaves what follows it unread. */
@@ -135,7 +65,7 @@ static enum err receive_confirmation(struct greeted *with, deadline_ms deadline,
 	if (with->is_introduction)
 		return ERR_BUSY;
 	if (err == ERR_OK)
-		err = used ? parse_confirmation(&frame, out) : ERR_MALFORMED;
+		err = used ? confirmation_parse(&frame, out) : ERR_MALFORMED;
 	if (err == ERR_OK) {
 		with->address = out->address;
 		with->instance = out->instance;
