@@ -1,29 +1,34 @@
-/* bench: how fast a PKCS#11 module is, through its public API, and how fast any could be on this machine. */
+/* bench: how fast a PKCS#11 module is, through its public API, and what a round trip and a sync cost on this machine. */
 #include "bench/floor.h"
 #include "bench/keys.h"
 #include "bench/samples.h"
 #include "bench/task.h"
 #include <getopt.h>
 #include <malloc.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #define THREADS_MAX 64
+#define STALLS_PAUSE_MS 2
 #define SIZE_MAX_BYTES (1L << 30)
 
 static const char help[] =
 	"usage: bench latency WHAT [SECONDS] | cpu WHAT THREADS SECONDS | floor [SECONDS [FOLDER]] | WHAT [THREADS [SECONDS [OBJECTS]]] | fill OBJECTS | list\n"
-	"       bench keys PAIRS | try-keys COUNT PAIRS\n"
+	"       bench keys PAIRS | try-keys COUNT PAIRS | stalls WHAT\n"
 	"  latency  one thread: p50_us, p99_us\n"
 	"  cpu      cpu_us: processor time of this process a call, in microseconds, without that of the daemons; system_us: the kernel's part of it\n"
 	"  floor    round trip of two processes over a Unix socket and over TCP, fdatasync in FOLDER, in microseconds\n"
 	"  fill     makes the data objects among which `find` looks\n"
 	"  keys     makes the RSA pairs of which craton-objects makes copies; try-keys signs and decrypts with COUNT of PAIRS of them\n"
 	"  list     one search that returns all data objects: microseconds and bytes of this process's memory for each\n"
+	"  stalls   repeats WHAT until its input ends; answers each line with longest_us, the longest call since the line before\n"
 	"WHAT: random (32 bytes), hmac (64 bytes), gcm (1 KiB), ecdsa (P-256), session-key (an AES key made, used once, destroyed),\n"
+	"      unwrapped-key (the same, but unwrapped), unused-key (an AES key made and destroyed),\n"
 	"      create (an EC pair), create-aes (an AES key), seal (an EC pair made, wrapped and\n"
 	"      authenticated), cbc, parts (HMAC in three parts), find (an object by its label)\n"
 	"options: --session: session keys instead of persistent ones; --size BYTES of data a call\n"
@@ -120,6 +125,45 @@ static int run_task(const char *name, struct task_options options, long threads,
 	return 0;
 }
 
+/* A line is answered after one more call, so that the answer covers all that happened before the line. */
+static void report_stalls(const struct task *task, struct task_context *context)
+{
+	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
+	char line[64];
+	for (double longest = 0;;) {
+		int is_asked = poll(&input, 1, STALLS_PAUSE_MS) > 0;
+		if (is_asked && read(STDIN_FILENO, line, sizeof line) <= 0)
+			return;
+		double start = time_now();
+		task->run(context);
+		double took = time_now() - start;
+		longest = took > longest ? took : longest;
+		if (is_asked) {
+			printf("longest_us=%.1f\n", longest * 1e6);
+			fflush(stdout);
+			longest = 0;
+		}
+	}
+}
+
+static int run_stalls(const char *name, struct task_options options)
+{
+	const struct task *task = task_find(name);
+	struct module module;
+	struct task_context context = { .module = &module, .options = &options };
+	if (!task) {
+		fputs(help, stderr);
+		return 2;
+	}
+	options.size = task->size;
+	module_open(&module);
+	task_prepare(task, &context);
+	report_stalls(task, &context);
+	task_release(&context);
+	module_close(&module);
+	return 0;
+}
+
 static int run_fill(long objects)
 {
 	struct module module;
@@ -183,6 +227,8 @@ static int run(char **words, int count, struct task_options options)
 		return run_keys((long)number(words, count, 1, 0), (long)number(words, count, 2, 1));
 	if (strcmp(command, "list") == 0)
 		return run_list();
+	if (strcmp(command, "stalls") == 0 && count == 2)
+		return run_stalls(words[1], options);
 	if (strcmp(command, "latency") == 0 && count > 1)
 		return run_task(words[1], options, 1, number(words, count, 2, 3));
 	if (strcmp(command, "cpu") == 0 && count > 1)

@@ -11,6 +11,7 @@ import time
 PIN, SO_PIN, LABEL = "12345678", "87654321", "bench"
 TICKS = os.sysconf("SC_CLK_TCK")
 PATIENCE_SECONDS = 60
+IN_PROCESS = ("softhsm", "memory", "bare-hsm")
 
 
 def find_module(*patterns):
@@ -36,8 +37,11 @@ def resident_bytes(pid):
 
 
 class Layers:
-    def __init__(self, build):
+    def __init__(self, build, product=None):
+        """The bench's own programs come from `build`, the product from there or from another build."""
+        self.product = product or build
         self.build, self.server, self.environments, self.clusters, self.filled = build, None, {}, [], set()
+        self.shim = build + "/tests/fault/fault-token.so"
         self.softhsm = find_module("/usr/lib/softhsm/libsofthsm2.so", "/usr/lib/*/softhsm/libsofthsm2.so")
 
     def __enter__(self):
@@ -64,7 +68,7 @@ class Layers:
         return os.path.join(self.folder, *names)
 
     def craton(self, *words, check=True):
-        done = subprocess.run([self.build + "/craton", *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        done = subprocess.run([self.product + "/craton", *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         if check and done.returncode:
             raise SystemExit(f"bench: craton {' '.join(words)}: {done.stdout}")
         return done.stdout
@@ -89,13 +93,17 @@ class Layers:
         """Of the processes that serve this layer."""
         if layer == "p11-kit":
             return [self.server.pid]
-        if layer in ("softhsm", "memory"):
+        if layer in IN_PROCESS:
             return []
-        return [node["pid"] for node in json.loads(self.craton("dev", "status", "--json", "--dir", self.path(layer)))["nodes"]]
+        return [node["pid"] for node in self.nodes(layer)]
+
+    def nodes(self, name):
+        return json.loads(self.craton("dev", "status", "--json", "--dir", self.path(name), check=False))["nodes"]
 
     def cluster_environment(self, name):
         if name not in self.clusters:
-            self.start(name, {"one": 1, "three": 3}[name], "--transport", "unix")
+            nodes, transport = {"one": (1, "unix"), "three": (3, "unix"), "three-tls": (3, "tls"), "hsm": (1, "unix")}[name]
+            self.start(name, nodes, "--transport", transport, *(["--module", self.shim] if name == "hsm" else []))
         lines = subprocess.run(["sh", "-c", '. "$0" && env -0', self.path(name, "env")], stdout=subprocess.PIPE, check=True, text=True).stdout
         return dict(line.split("=", 1) for line in lines.split("\0") if line.startswith("CRATON_"))
 
@@ -116,6 +124,19 @@ class Layers:
                        env=os.environ | {"SOFTHSM2_CONF": configuration}, stdout=subprocess.DEVNULL, check=True)
         return {"SOFTHSM2_CONF": configuration, "CRATON_MODULE": self.softhsm, "CRATON_PIN": PIN, "CRATON_SLOT_LABEL": LABEL}
 
+    # ---- a slow token: "hsm" is a node in front of it, "bare-hsm" the same token in the application's process
+
+    def make_bare_hsm(self):
+        os.mkdir(self.path("bare-hsm"))
+        return self.make_token(self.path("bare-hsm")) | {"CRATON_MODULE": self.shim}
+
+    def set_hsm(self, settings):
+        """Gives both tokens these settings of tests/fault/token/faults.h."""
+        for layer, folder in (("hsm", self.path("hsm", "a")), ("bare-hsm", self.path("bare-hsm"))):
+            self.environment(layer)
+            with open(os.path.join(folder, "shim.conf"), "w", encoding="utf-8") as file:
+                file.write(settings)
+
     def start_p11_kit(self):
         """p11-kit's server on the token of the layer "softhsm"."""
         client, socket = find_module("/usr/lib/*/pkcs11/p11-kit-client.so"), self.path("p11-kit.sock")
@@ -133,7 +154,7 @@ class Layers:
     def environment(self, layer):
         if layer not in self.environments:
             make = {"softhsm": lambda: self.make_token(self.folder), "memory": lambda: self.make_token(self.memory),
-                    "p11-kit": self.start_p11_kit, "one-tls": self.tls_environment}
+                    "bare-hsm": self.make_bare_hsm, "p11-kit": self.start_p11_kit, "one-tls": self.tls_environment}
             self.environments[layer] = make.get(layer, lambda: self.cluster_environment(layer))()
         return self.environments[layer]
 

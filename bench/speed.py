@@ -1,47 +1,43 @@
-"""The slot beside the least that a call to another process can take, and beside p11-kit's remoting."""
+"""The slot beside a bare round trip plus the token, and beside p11-kit's remoting."""
 import os
 
 import tables
 
 SECONDS = 0.3
 RATE_SECONDS = 0.7
-# what, title, and the floor of a call: how many round trips, what the token does in the caller's process, and how often the disk is waited for
+# what, title, and the baseline of a call: how many round trips, what the token does in the caller's process, and how often the disk is waited for
 LATENCY = [
     ("random", "32 random bytes", 1, "random", 0),
     ("hmac", "HMAC-SHA256, 64 bytes", 1, "hmac", 0),
     ("gcm", "AES-GCM, 1 KiB", 1, "gcm", 0),
     ("ecdsa", "ECDSA P-256", 1, "ecdsa", 0),
     ("session-key", "session AES key: created, used once, destroyed", 2, "session-key", 0),
+    ("unwrapped-key", "session AES key: unwrapped, used once, destroyed", 2, "unwrapped-key", 0),
+    ("unused-key", "session AES key: created and destroyed", 1, "unused-key", 0),
 ]
 CREATION = ("create", "persistent EC pair, three nodes", 1, "seal", 2)
-REMOTED = ("random", "hmac", "ecdsa", "create")   # p11-kit does not pass on the parameters of AES modes
-PROCESSOR = [
-    ("hmac", 16, "one", "HMAC-SHA256, 16 threads"),
-    ("ecdsa", 4, "one", "ECDSA P-256, 4 threads"),
-    ("create-aes", 8, "one", "persistent AES key, 8 threads, one node"),
-    ("create-aes", 8, "three", "persistent AES key, 8 threads, three nodes"),
-]
+REMOTED = ("random", "hmac", "ecdsa", "unused-key", "create")   # p11-kit does not pass on the parameters of AES modes
+PROCESSOR = [("hmac", 16, "HMAC-SHA256, 16 threads"), ("ecdsa", 4, "ECDSA P-256, 4 threads")]
 
 
-def floor_of(layers, trips, own, syncs):
-    least = layers.run(None, "floor", SECONDS, layers.folder)
+def measure_baseline(layers, trips, own, syncs):
+    bare = layers.run(None, "floor", SECONDS, layers.folder)
     token = layers.run("softhsm", "--session", own, 1, SECONDS)["p50_us"]
-    return trips * least["floor_us"] + token + syncs * least["fdatasync_us"]
+    return trips * bare["floor_us"] + token + syncs * bare["fdatasync_us"]
 
 
-def latency_round(layers, slot, with_tls, what, trips, own, syncs):
-    found = {"floor": floor_of(layers, trips, own, syncs), "slot": layers.run(slot, what, 1, SECONDS)["p50_us"]}
+def latency_round(layers, slot, what, trips, own, syncs):
+    words = ["--session", what] if what == "unused-key" else [what]
+    found = {"baseline": measure_baseline(layers, trips, own, syncs), "slot": layers.run(slot, *words, 1, SECONDS)["p50_us"]}
     if what in REMOTED:
-        found["p11-kit"] = layers.run("p11-kit", what, 1, SECONDS)["p50_us"]
-    if with_tls:
-        found["tls"] = layers.run("one-tls", what, 1, SECONDS)["p50_us"] - found["slot"]
-    return found | {"ratio": found["slot"] / found["floor"]}
+        found["p11-kit"] = layers.run("p11-kit", *words, 1, SECONDS)["p50_us"]
+    return found | {"ratio": found["slot"] / found["baseline"]}
 
 
-def latency_row(layers, rounds, slot, what, title, *least):
-    found = tables.medians([latency_round(layers, slot, slot == "one", what, *least) for _ in range(rounds)])
-    return [title, tables.duration(found["slot"]), tables.duration(found["floor"]), tables.ratio(found["ratio"]),
-            *(tables.duration(found[name]) if name in found else "–" for name in ("tls", "p11-kit"))]
+def latency_row(layers, rounds, slot, what, title, *baseline):
+    found = tables.medians([latency_round(layers, slot, what, *baseline) for _ in range(rounds)])
+    return [title, tables.duration(found["slot"]), tables.duration(found["baseline"]), tables.ratio(found["ratio"]),
+            tables.duration(found["p11-kit"]) if "p11-kit" in found else "–"]
 
 
 def latency(layers, rounds):
@@ -49,16 +45,29 @@ def latency(layers, rounds):
     layers.environment("three")
     os.sync()    # so that creations don't wait for what others have written
     rows.append(latency_row(layers, rounds, "three", *CREATION))   # last: SoftHSM slows down with the keys that p11-kit leaves in it
-    return tables.table(["one thread, one local member", "p50", "floor", "slot / floor", "added by TLS", "p11-kit's remoting"], rows)
+    return tables.table(["one thread, one local member", "p50", "baseline", "slot / baseline", "p11-kit's remoting"], rows)
 
 
-def processor_row(layers, rounds, what, threads, slot, title):
-    is_creation = what.startswith("create")
+def persistent_round(layers, slot):
+    found = {"sync": layers.run(None, "floor", SECONDS, layers.folder)["fdatasync_us"], "pair": layers.run(slot, "create", 1, RATE_SECONDS)["p50_us"]}
+    return found | {"ratio": found["pair"] / found["sync"]} | layers.run_cpu(slot, "cpu", "create-aes", 8, RATE_SECONDS)
+
+
+def persistent(layers, rounds):
+    def row(slot, title):
+        layers.environment(slot)
+        os.sync()
+        found = tables.medians([persistent_round(layers, slot) for _ in range(rounds)])
+        return [title, tables.duration(found["pair"]), tables.duration(found["sync"]), tables.ratio(found["ratio"]),
+                tables.rate(found["per_second"]), tables.duration(found["cpu_us"])]
+    return tables.table(["persistent keys", "EC pair, p50", "fdatasync", "pair / fdatasync", "AES keys, 8 threads", "processor time per AES key"],
+                        [row("one", "one node"), row("three", "three nodes")])
+
+
+def processor_row(layers, rounds, what, threads, title):
     words = ("cpu", what, threads, 3 * SECONDS)
-    found = tables.medians([{"slot": layers.run_cpu(slot, *words)["cpu_us"]} |
-                            ({} if is_creation else {"softhsm": layers.run("softhsm", *words)["cpu_us"],
-                                                     "p11-kit": layers.run_cpu("p11-kit", *words)["cpu_us"]}) for _ in range(rounds)])
-    return [title, tables.duration(found["slot"]), *(tables.duration(found[name]) if name in found else "–" for name in ("softhsm", "p11-kit"))]
+    found = tables.medians([{layer: layers.run_cpu(layer, *words)["cpu_us"] for layer in ("one", "softhsm", "p11-kit")} for _ in range(rounds)])
+    return [title, *map(tables.duration, found.values())]
 
 
 def processor(layers, rounds):
@@ -90,7 +99,7 @@ def compared(layers, rounds, title, ours, theirs, *words):
 
 def compared_row(title, pairs):
     found = tables.medians([{"ours": ours, "theirs": theirs, "ratio": ours / theirs} for ours, theirs in pairs])
-    return [title, tables.number(found["ours"]) + "/s", tables.number(found["theirs"]) + "/s", tables.number(found["ratio"])]
+    return [title, tables.rate(found["ours"]), tables.rate(found["theirs"]), tables.number(found["ratio"])]
 
 
 def members_conf(layers, count):
@@ -105,7 +114,7 @@ def members_conf(layers, count):
 
 def slow_tokens(layers, rounds):
     """Tokens that take 5 ms for an operation and do one at a time; eight calls at once for each."""
-    layers.start("slow", 8, "--transport", "unix", "--module", layers.build + "/tests/fault/fault-token.so")
+    layers.start("slow", 8, "--transport", "unix", "--module", layers.shim)
     for node in "abcdefgh":
         with open(layers.path("slow", node, "shim.conf"), "w", encoding="utf-8") as file:
             file.write("at_once = 1\nlatency_us = 5000\n")
@@ -118,10 +127,14 @@ def slow_tokens(layers, rounds):
     return rows
 
 
+def many_threads(layers, layer):
+    """The rate with 64 threads, and the better one of 2 and 4."""
+    rates = [layers.run(layer, "hmac", threads, RATE_SECONDS)["per_second"] for threads in (2, 64, 4)]
+    return rates[1], max(rates[0], rates[2])
+
+
 def compare(layers, rounds):
-    rows = [compared(layers, rounds, "ECDSA P-256, 1 thread: one local member / p11-kit's remoting", "one", "p11-kit", "sign", 1, RATE_SECONDS),
-            compared(layers, rounds, "HMAC-SHA256, 1 thread: one local member / p11-kit's remoting", "one", "p11-kit", "hmac", 1, RATE_SECONDS),
-            compared(layers, rounds, "ECDSA P-256, 1 thread: one local member / SoftHSM in process", "one", "softhsm", "sign", 1, RATE_SECONDS),
+    rows = [compared_row("HMAC-SHA256, one member: 64 threads / the better of 2 and 4", [many_threads(layers, "one") for _ in range(rounds)]),
             compared(layers, rounds, "ECDSA P-256, 4 threads: three members / one member", "three", "one", "sign", 4, RATE_SECONDS)]
     rows += slow_tokens(layers, rounds)
     layers.run("memory", "fill", 10000)

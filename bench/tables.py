@@ -25,6 +25,10 @@ def size(count):
         count /= 1024
 
 
+def rate(per_second):
+    return number(per_second) + "/s"
+
+
 def ratio(value):
     return f"{value:.2f} ×"
 

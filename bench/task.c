@@ -20,6 +20,11 @@ static CK_OBJECT_HANDLE make_secret(struct task_context *context, CK_MECHANISM_T
 	return key;
 }
 
+static void destroy_key(struct task_context *context)
+{
+	module_must(context->module->p11->C_DestroyObject(context->session, context->key), "C_DestroyObject");
+}
+
 static void find_persistent(struct task_context *context, CK_OBJECT_CLASS class, const char *label)
 {
 	context->key = context->options->persistent ? module_find(context->module, context->session, class, label) : CK_INVALID_HANDLE;
@@ -50,6 +55,27 @@ static void prepare_seal(struct task_context *context)
 {
 	context->wrapping_key = make_secret(context, CKM_AES_KEY_GEN, CKA_WRAP, CK_FALSE, "bench-wrap");
 	prepare_hmac(context);
+}
+
+/* A data key as an application stores it: wrapped under a master key. */
+static void prepare_unwrap(struct task_context *context)
+{
+	CK_FUNCTION_LIST *p11 = context->module->p11;
+	CK_MECHANISM generate = { CKM_AES_KEY_GEN, NULL, 0 }, wrap = { CKM_AES_KEY_WRAP, NULL, 0 };
+	CK_BBOOL yes = CK_TRUE, persistent = context->options->persistent;
+	CK_ULONG size = KEY_SIZE;
+	char label[] = "bench-master";
+	CK_ATTRIBUTE master[] = { { CKA_VALUE_LEN, &size, sizeof size }, { CKA_WRAP, &yes, 1 }, { CKA_UNWRAP, &yes, 1 }, { CKA_TOKEN, &persistent, 1 },
+		{ CKA_SENSITIVE, &yes, 1 }, { CKA_LABEL, label, strlen(label) } };
+	CK_ATTRIBUTE data_key[] = { { CKA_VALUE_LEN, &size, sizeof size }, { CKA_EXTRACTABLE, &yes, 1 } };
+	find_persistent(context, CKO_SECRET_KEY, label);
+	context->wrapping_key = context->key;
+	if (context->wrapping_key == CK_INVALID_HANDLE)
+		module_must(p11->C_GenerateKey(context->session, &generate, master, 6, &context->wrapping_key), "C_GenerateKey");
+	module_must(p11->C_GenerateKey(context->session, &generate, data_key, 2, &context->key), "C_GenerateKey");
+	context->wrapped_size = sizeof context->wrapped;
+	module_must(p11->C_WrapKey(context->session, &wrap, context->wrapping_key, context->key, context->wrapped, &context->wrapped_size), "C_WrapKey");
+	destroy_key(context);
 }
 
 static void prepare_nothing(struct task_context *context) { (void)context; }
@@ -112,7 +138,27 @@ static void run_session_key(struct task_context *context)
 {
 	context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT, CK_FALSE, "bench-session");
 	run_gcm(context);
-	module_must(context->module->p11->C_DestroyObject(context->session, context->key), "C_DestroyObject");
+	destroy_key(context);
+}
+
+static void run_unwrapped_key(struct task_context *context)
+{
+	CK_MECHANISM mechanism = { CKM_AES_KEY_WRAP, NULL, 0 };
+	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
+	CK_KEY_TYPE type = CKK_AES;
+	CK_BBOOL yes = CK_TRUE;
+	CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class }, { CKA_KEY_TYPE, &type, sizeof type }, { CKA_ENCRYPT, &yes, 1 },
+		{ CKA_SENSITIVE, &yes, 1 } };
+	module_must(context->module->p11->C_UnwrapKey(context->session, &mechanism, context->wrapping_key, context->wrapped, context->wrapped_size,
+	                                              template_, 4, &context->key), "C_UnwrapKey");
+	run_gcm(context);
+	destroy_key(context);
+}
+
+static void run_unused_key(struct task_context *context)
+{
+	context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT, context->options->persistent, "bench-unused");
+	destroy_key(context);
 }
 
 static void run_create(struct task_context *context)
@@ -155,6 +201,8 @@ static const struct task tasks[] = {
 	{ "gcm", 1024, prepare_aes, run_gcm },
 	{ "ecdsa", 32, prepare_ecdsa, run_ecdsa },
 	{ "session-key", 1024, prepare_nothing, run_session_key },
+	{ "unwrapped-key", 1024, prepare_unwrap, run_unwrapped_key },
+	{ "unused-key", 0, prepare_nothing, run_unused_key },
 	{ "create", 0, prepare_nothing, run_create },
 	{ "create-aes", 0, prepare_nothing, run_create_aes },
 	{ "seal", 64, prepare_seal, run_seal },

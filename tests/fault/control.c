@@ -40,6 +40,11 @@ static void read_text(const char *path, char text[CONTROL_TEXT_MAX])
 		close(fd);
 }
 
+bool control_is_current(const struct control *control, const struct stat *status)
+{
+	return control->is_settled && looks_same(status, &control->seen);
+}
+
 bool control_changed(struct control *control)
 {
 	char before[CONTROL_TEXT_MAX];

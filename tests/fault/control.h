@@ -18,6 +18,8 @@ struct control {
 
 /* Whether it is not what it was at the last call; true at the first. */
 bool control_changed(struct control *control);
+/* Whether the file with this status has been read already. The caller may take the status without its lock. */
+bool control_is_current(const struct control *control, const struct stat *status);
 /* What the file says now has struck; for tests that wait for that. */
 void control_met(struct control *control);
 /* Each line in turn. What `take` answers 0 to is not known: the process ends with a line that says so, since a test of

@@ -159,6 +159,10 @@ static void only_work_takes_time_or_what_is_named(void)
 	uint64_t begin = now_us();
 	CU_ASSERT(question() == CKR_OK);
 	CU_ASSERT(now_us() - begin >= 10000);
+	order("latency_us = 10000\nlatency_function = all\n");
+	begin = now_us();
+	CU_ASSERT(question() == CKR_OK && operation() == CKR_OK);
+	CU_ASSERT(now_us() - begin >= 2 * 10000);
 }
 
 static off_t times_met(void)

@@ -26,6 +26,12 @@ enum kind function_kind(enum function function)
 
 static void add_function(struct fault *fault, const char *name)
 {
+	if (strcmp(name, "all") == 0) {
+		for (int i = 0; i < FUNCTIONS; i++)
+			fault->functions[i] |= functions[i].kind != LIBRARY;
+		fault->is_narrowed = true;
+		return;
+	}
 	for (int i = 0; i < FUNCTIONS; i++)
 		if (strcmp(functions[i].name, name) == 0) {
 			fault->functions[i] = fault->is_narrowed = true;
@@ -113,8 +119,12 @@ void faults_init(const char *control_path)
 
 void faults_now(struct faults *out)
 {
+	struct stat status;
+	if (!control.path || stat(control.path, &status) != 0) /* outside the lock, which every call takes */
+		status = (struct stat){ 0 };
 	pthread_mutex_lock(&lock);
-	look_locked();
+	if (!control_is_current(&control, &status))
+		look_locked();
 	*out = current;
 	pthread_mutex_unlock(&lock);
 }

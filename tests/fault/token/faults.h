@@ -12,6 +12,7 @@
  * latency, hang, error and crash may be narrowed, each with:
  *
  *	…_function = C_Sign C_Decrypt   those only (hang_function alone hangs them, too)
+ *	…_function = all                every call that reaches the token, as with an HSM on the network
  *	…_when = after                  the token has done its work by then; preset: before
  *	error_count = N                 that many calls, then all is well
  *

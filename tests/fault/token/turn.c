@@ -1,13 +1,22 @@
 #include "tests/fault/token/turn.h"
 #include <pthread.h>
 #include <stdbool.h>
+#include <sys/queue.h>
 #include <time.h>
 
 #define PLACES 64
 
+/* A call that waits for its turn. Each has its own condition, so that the end of an operation wakes one thread. */
+struct waiter {
+	TAILQ_ENTRY(waiter) link;
+	pthread_cond_t admitted;
+	struct turn *turn;
+	uint64_t begin_us;
+	bool is_admitted;
+};
+
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t moved = PTHREAD_COND_INITIALIZER;
-static uint64_t tickets, next; /* given out; whose turn it is */
+static TAILQ_HEAD(, waiter) waiters = TAILQ_HEAD_INITIALIZER(waiters);
 static unsigned long limit, inside;
 static struct {
 	bool is_busy;
@@ -21,15 +30,6 @@ static uint64_t now_us(void)
 	return (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_nsec / 1000;
 }
 
-void turn_allow(unsigned long at_once)
-{
-	pthread_mutex_lock(&lock);
-	if (limit != at_once)
-		pthread_cond_broadcast(&moved);
-	limit = at_once;
-	pthread_mutex_unlock(&lock);
-}
-
 /* The one that has been free the longest. */
 static int place_locked(void)
 {
@@ -40,25 +40,42 @@ static int place_locked(void)
 	return best;
 }
 
+static void admit_locked(void)
+{
+	for (struct waiter *first; (first = TAILQ_FIRST(&waiters)) && (!limit || inside < limit);) {
+		int place = first->turn->place = place_locked();
+		TAILQ_REMOVE(&waiters, first, link);
+		inside++;
+		if (place >= 0) {
+			places[place].is_busy = true;
+			if (places[place].free_us > first->begin_us)
+				first->begin_us = places[place].free_us;
+		}
+		first->is_admitted = true;
+		pthread_cond_signal(&first->admitted);
+	}
+}
+
+void turn_allow(unsigned long at_once)
+{
+	pthread_mutex_lock(&lock);
+	limit = at_once;
+	admit_locked();
+	pthread_mutex_unlock(&lock);
+}
+
 void turn_take(struct turn *turn, unsigned long at_once, uint64_t latency_us)
 {
-	uint64_t begin = now_us();
-	turn_allow(at_once);
+	struct waiter waiter = { .admitted = PTHREAD_COND_INITIALIZER, .turn = turn, .begin_us = now_us() };
 	pthread_mutex_lock(&lock);
-	uint64_t ticket = tickets++;
-	while (ticket != next || (limit && inside >= limit))
-		pthread_cond_wait(&moved, &lock);
-	next++;
-	inside++;
-	turn->place = place_locked();
-	if (turn->place >= 0) {
-		places[turn->place].is_busy = true;
-		if (places[turn->place].free_us > begin)
-			begin = places[turn->place].free_us;
-	}
-	turn->end_us = begin + latency_us;
-	pthread_cond_broadcast(&moved);
+	limit = at_once;
+	TAILQ_INSERT_TAIL(&waiters, &waiter, link);
+	admit_locked();
+	while (!waiter.is_admitted)
+		pthread_cond_wait(&waiter.admitted, &lock);
 	pthread_mutex_unlock(&lock);
+	pthread_cond_destroy(&waiter.admitted);
+	turn->end_us = waiter.begin_us + latency_us;
 }
 
 void turn_end(struct turn *turn)
@@ -76,6 +93,6 @@ void turn_end(struct turn *turn)
 		places[turn->place].is_busy = false;
 		places[turn->place].free_us = turn->end_us;
 	}
-	pthread_cond_broadcast(&moved);
+	admit_locked();
 	pthread_mutex_unlock(&lock);
 }

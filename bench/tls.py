@@ -1,0 +1,54 @@
+"""The cost of TLS: for a call on an open connection, and for a new process."""
+import os
+import statistics
+import subprocess
+import time
+
+import tables
+from speed import LATENCY, SECONDS
+
+STARTS = 10
+
+
+def measure_call(layers, what):
+    bare = layers.run(None, "floor", 2 * SECONDS)
+    found = {layer: layers.run(layer, what, 1, SECONDS)["p50_us"] for layer in ("one", "one-tls")} | {"tcp": bare["tcp_us"] - bare["unix_us"]}
+    return found | {"tls": found["one-tls"] - found["one"] - found["tcp"]}
+
+
+def calls(layers, rounds):
+    rows = [[title, *map(tables.duration, tables.medians([measure_call(layers, what) for _ in range(rounds)]).values())] for what, title, *_ in LATENCY[:4]]
+    return tables.table(["one thread, p50", "Unix socket", "TLS", "added by bare TCP", "added by TLS itself"], rows)
+
+
+def run_tool(layers, layer, *words):
+    """Runs pkcs11-tool, logged in, and returns the microseconds that it took. The PIN is the bench's public one."""
+    environment = os.environ | layers.environment(layer)
+    command = ["pkcs11-tool", "--module", environment["CRATON_MODULE"], "--token-label", environment["CRATON_SLOT_LABEL"], "--login", "--pin", "env:CRATON_PIN", *words]
+    begin = time.perf_counter()
+    done = subprocess.run(command, env=environment, input=bytes(32), capture_output=True)
+    if done.returncode:
+        raise SystemExit(f"bench: pkcs11-tool {' '.join(words)}: {done.stderr.decode(errors='replace')}")
+    return (time.perf_counter() - begin) * 1e6
+
+
+def make_key(layers, layer):
+    run_tool(layers, layer, "--keypairgen", "--key-type", "EC:prime256v1", "--id", "01")
+
+
+def measure_start(layers, layer):
+    return statistics.median(run_tool(layers, layer, "--sign", "--mechanism", "ECDSA", "--id", "01") for _ in range(STARTS))
+
+
+def start(layers, rounds):
+    def measure_round(layer):
+        found = {"slot": measure_start(layers, layer), "softhsm": measure_start(layers, "softhsm")}
+        return found | {"ratio": found["slot"] / found["softhsm"]}
+
+    def measure_row(layer, title):
+        found = tables.medians([measure_round(layer) for _ in range(rounds)])
+        return [title, tables.duration(found["slot"]), tables.duration(found["softhsm"]), tables.ratio(found["ratio"])]
+    for layer in ("softhsm", "one", "three-tls"):
+        make_key(layers, layer)
+    return tables.table(["`pkcs11-tool --login --sign`, ECDSA P-256", "slot", "SoftHSM in process", "slot / SoftHSM"],
+                        [measure_row("one", "one member, Unix socket"), measure_row("one-tls", "one member, TLS"), measure_row("three-tls", "three members, TLS")])
