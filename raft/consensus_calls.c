@@ -150,7 +150,7 @@ static void run_ask(struct consensus *c, struct driver *driver, struct moment no
 	else if (ask->what == ASK_READ_SETTLED)
 		driver_read_settled(driver, now, ask->ticket, deadline);
 	else if (ask->what == ASK_SETTLE)
-		driver_settle_index(driver, now, ask->ticket, deadline, ask->id);
+		driver_apply_barrier(driver, now, ask->ticket, deadline, ask->id);
 	else if (ask->what == ASK_SPREAD)
 		driver_spread_index(driver, now, ask->ticket, deadline, ask->id);
 	else if (ask->what == ASK_ADD)

@@ -6,7 +6,7 @@
  * the same to itself. Whether a majority was in its term the leader learns from the same messages: a voter returns the
  * leader's clock from the last answer, so it was still in that term at that moment or later.
  *
- * Why an index is settled (settle.c) when each node says that it has applied it, or contact_ms and a margin
+ * Why an index is settled (apply_barrier.c) when each node says that it has applied it, or contact_ms and a margin
  * have passed since the last grant that did not know of it and since this leader began to lead:
  *
  * - Grants of this leader. Those made since the index was committed carry a commit index at or above it. Those

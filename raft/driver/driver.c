@@ -106,7 +106,7 @@ enum err driver_settle(struct driver *d, struct moment now)
 	driver_resend(d);
 	driver_submit(d);
 	driver_tell_commit(d);
-	driver_settle_ask(d);
+	driver_apply_barrier_ask(d);
 	if (driver_has_more_to_apply(d))
 		d->config.world_ops->send_now(d->config.world);
 	driver_apply(d);
@@ -145,7 +145,7 @@ int64_t driver_timeout(const struct driver *d)
 		sooner(&due, t->deadline);
 	sooner(&due, driver_contact_timeout(d));
 	sooner(&due, driver_abstain_timeout(d));
-	sooner(&due, d->settle_due_ms);
+	sooner(&due, d->barrier_due_ms);
 	return due;
 }
 

@@ -77,7 +77,7 @@ void driver_barrier(struct driver *driver, struct moment now, uint64_t ticket, i
 /* `index` such that all settled before the call is at or below it, applied here (consensus_read_settled). Any node. */
 void driver_read_settled(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline);
 /* Done when every node has applied `index` or can not be in contact any more without it (consensus_settle). Any node. */
-void driver_settle_index(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index);
+void driver_apply_barrier(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index);
 /* The same without nodes whose connection to the leader has ended (consensus_spread). */
 void driver_spread_index(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index);
 /* On the leader, one at a time; ERR_NOT_LEADER, ERR_BUSY, ERR_REFUSED with a sentence. Done when committed and applied here. */

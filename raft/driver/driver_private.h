@@ -162,10 +162,10 @@ struct lease {
 	int64_t asks_until_ms;   /* until then it is a learner without a lease, but with a leader that has a majority (learner.c) */
 	bool is_in;              /* as last logged */
 };
-/* Somebody who waits on the leader for an index to be settled. */
-struct settler {
-	struct settler *next;
-	uint64_t asker, number, index;
+/* An apply barrier on the leader, started by node `origin`. */
+struct barrier_wait {
+	struct barrier_wait *next;
+	uint64_t origin, number, index;
 	int64_t since_ms;        /* whatever is granted from then on knows of the index; -1: it is not committed yet */
 };
 
@@ -242,8 +242,8 @@ struct driver {
 	int64_t led_since_ms;
 	int64_t configured_ms;   /* when we learned of the newest configuration; NEVER_MS for the founders' */
 	int64_t removed_ms;      /* and of the last one that lacks a node of the one before */
-	struct settler *settlers;
-	int64_t settle_due_ms;   /* when the first of them is told even if nobody is heard of */
+	struct barrier_wait *barrier_waits;
+	int64_t barrier_due_ms;  /* when the first of them is complete even without further reports */
 };
 
 /* What a step is given besides the engine's event: our own idea of the bytes the engine only sees the terms of. */
@@ -335,17 +335,17 @@ void driver_timing_begin(struct driver *d, struct contact *contact, uint64_t ind
 void driver_timing_end(struct driver *d, struct contact *contact, uint64_t heard);
 void driver_learner_judge(struct driver *d, struct contact *contact); /* before driver_waits_for() */
 bool driver_waits_for(const struct driver *d, const struct contact *contact); /* so it may have a lease */
-/* settle.c */
+/* apply_barrier.c */
 /* In the number of a wish: nodes whose connection to the leader has ended are not waited for. A leader of the first release, to which a number means
  * nothing, waits for all. The upper half of a number is drawn at each start, also by the first release, and the lower half counts up from 0. */
-#define SETTLE_CONNECTED (1ull << 31)
+#define BARRIER_CONNECTED (1ull << 31)
 /* In the number of a read: what is settled will do, so a leader in contact answers at once. One of the first release asks its voters. */
 #define READ_SETTLED (1ull << 31)
-void driver_settle_wish(struct driver *d, uint64_t asker, uint64_t number, uint64_t index);
-void driver_settle_ask(struct driver *d); /* the other nodes, to say when they have applied all that is in the log */
-void driver_settle_chores(struct driver *d);
-void driver_settle_lost(struct driver *d);
-void driver_settled(struct driver *d, uint64_t number, uint64_t index); /* a wish of our own */
+void driver_apply_barrier_add(struct driver *d, uint64_t origin, uint64_t number, uint64_t index);
+void driver_apply_barrier_ask(struct driver *d); /* the other nodes, to say when they have applied all that is in the log */
+void driver_apply_barrier_chores(struct driver *d);
+void driver_apply_barrier_lost(struct driver *d);
+void driver_apply_barrier_done(struct driver *d, uint64_t number, uint64_t index); /* a wish of our own */
 
 void driver_finished(struct driver *d, uint64_t ticket, enum err err, uint64_t index, const char *format, ...)
 	__attribute__((format(printf, 5, 6)));

@@ -1,4 +1,4 @@
-/* Learners that are slow, or far away. A change is done when every node with a lease has applied it (settle.c), so one learner behind a long or thin
+/* Learners that are slow, or far away. A change is done when every node with a lease has applied it (apply_barrier.c), so one learner behind a long or thin
  * line would slow down every change. The leader therefore grants no lease to a learner that takes longer than the slowest voter, by
  * more than a bound, from when an entry is sent until the leader hears that it is applied. Such a learner is not waited for. It
  * is told that the leader has a majority, and asks the leader before it answers an application (consensus_read_settled).

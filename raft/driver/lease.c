@@ -149,7 +149,7 @@ void driver_contact_start(struct driver *d)
 {
 	d->configured_ms = d->removed_ms = d->led_since_ms = NEVER_MS;
 	d->lease.followed_ms = d->now.ms;
-	d->settle_due_ms = INT64_MAX;
+	d->barrier_due_ms = INT64_MAX;
 }
 
 void driver_contact_receive(struct driver *d, const struct message *m)

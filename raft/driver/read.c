@@ -24,7 +24,7 @@ static void barrier_answered(struct driver *d, uint64_t number, uint64_t index, 
 			b->index = index;
 }
 
-void driver_settled(struct driver *d, uint64_t number, uint64_t index)
+void driver_apply_barrier_done(struct driver *d, uint64_t number, uint64_t index)
 {
 	barrier_answered(d, number, index, true);
 }
@@ -125,7 +125,7 @@ void driver_read_receive(struct driver *d, const struct message *m)
 	else if (m->kind == MESSAGE_READ_RESULT)
 		barrier_answered(d, m->read.number, m->read.index, false);
 	else if (m->kind == MESSAGE_SETTLE_RESULT)
-		driver_settled(d, m->read.number, m->read.index);
+		driver_apply_barrier_done(d, m->read.number, m->read.index);
 	else if (m->kind == MESSAGE_ROUND)
 		round_reply(d, m);
 	else if (m->kind == MESSAGE_ROUND_RESULT)
@@ -149,7 +149,7 @@ static void barrier_ask(struct driver *d, struct barrier *b)
 	m.read.index = b->settles;
 	b->asked_ms = d->now.ms;
 	if (driver_leads(d) && b->settles)
-		driver_settle_wish(d, d->raft.id, b->number, b->settles);
+		driver_apply_barrier_add(d, d->raft.id, b->number, b->settles);
 	else if (driver_leads(d))
 		read_asked(d, d->raft.id, b->number);
 	else if (d->leader)
@@ -166,7 +166,7 @@ static void begin(struct driver *d, uint64_t ticket, int64_t deadline, uint64_t 
 		return;
 	}
 	*b = (struct barrier){ .next = d->barriers, .ticket = ticket, .deadline = deadline, .settles = settles,
-	                       .number = (++d->barrier_number & ~SETTLE_CONNECTED) | flags, .asked_ms = -1 };
+	                       .number = (++d->barrier_number & ~BARRIER_CONNECTED) | flags, .asked_ms = -1 };
 	d->barriers = b;
 }
 
@@ -190,7 +190,7 @@ static void begin_settle(struct driver *d, uint64_t ticket, int64_t deadline, ui
 		driver_finished(d, ticket, ERR_OK, 0, "%s", ""); /* before the first entry there is nothing */
 }
 
-void driver_settle_index(struct driver *d, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index)
+void driver_apply_barrier(struct driver *d, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index)
 {
 	d->now = now;
 	begin_settle(d, ticket, deadline, index, 0);
@@ -199,7 +199,7 @@ void driver_settle_index(struct driver *d, struct moment now, uint64_t ticket, i
 void driver_spread_index(struct driver *d, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index)
 {
 	d->now = now;
-	begin_settle(d, ticket, deadline, index, SETTLE_CONNECTED);
+	begin_settle(d, ticket, deadline, index, BARRIER_CONNECTED);
 }
 
 void driver_read_again(struct driver *d)
@@ -263,6 +263,6 @@ void driver_read_chores(struct driver *d)
 		return;
 	barriers_chores(d); /* asks */
 	round_chores(d);    /* may answer our own at once */
-	driver_settle_chores(d); /* so may this */
+	driver_apply_barrier_chores(d); /* so may this */
 	barriers_chores(d);
 }

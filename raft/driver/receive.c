@@ -235,7 +235,7 @@ void driver_step_message(struct driver *d, struct message *m)
 		break;
 	case MESSAGE_SETTLE:
 		if (driver_leads(d) && configuration_find(&d->configuration, m->from))
-			driver_settle_wish(d, m->from, m->read.number, m->read.index);
+			driver_apply_barrier_add(d, m->from, m->read.number, m->read.index);
 		break;
 	default:
 		driver_read_receive(d, m);

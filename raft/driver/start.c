@@ -292,7 +292,7 @@ static void release_lists(struct driver *d)
 		free(b);
 	}
 	driver_read_lost(d);
-	driver_settle_lost(d);
+	driver_apply_barrier_lost(d);
 	while (d->waiting.first)
 		driver_withdraw(d, &d->waiting.first->request);
 	while (d->sent.first)

@@ -188,7 +188,7 @@ static void note_leadership(struct driver *d)
 		d->leading_term = leading;
 		driver_accepted_forget(d);
 		driver_read_lost(d);
-		driver_settle_lost(d);
+		driver_apply_barrier_lost(d);
 		driver_contact_led(d);
 		driver_member_lost(d);
 		if (leading)

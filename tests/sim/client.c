@@ -164,7 +164,7 @@ static void begin_settle(void)
 		return;
 	*settle = (struct settle){ .ticket = ++tickets, .index = oracle_acked_index(), .begun_ms = sim.now, .node = node,
 	                            .life = node->life };
-	driver_settle_index(node->driver, node_moment(node), settle->ticket, node_moment(node).ms + 4000, settle->index);
+	driver_apply_barrier(node->driver, node_moment(node), settle->ticket, node_moment(node).ms + 4000, settle->index);
 	node_turn(node, ERR_OK);
 }
 

@@ -1,10 +1,10 @@
-/* What contact is for: that an index is settled. driver/settle.c. */
+/* What contact is for: that an index is settled. driver/apply_barrier.c. */
 #include "tests/check.h"
 #include "tests/unit/raft/fake_contact.h"
 
 static void settle(struct fake_world *world, uint64_t ticket, uint64_t index)
 {
-	driver_settle_index(world->driver, world->now, ticket, world->now.ms + 60000, index);
+	driver_apply_barrier(world->driver, world->now, ticket, world->now.ms + 60000, index);
 	fake_settle(world);
 }
 
@@ -313,7 +313,7 @@ static void a_sole_voter_is_in_contact_and_settles_by_itself(void)
 static void settling_ends_at_its_deadline(void)
 {
 	struct fake_world *world = contact_follower(2);
-	driver_settle_index(world->driver, world->now, 5, world->now.ms + 400, 1);
+	driver_apply_barrier(world->driver, world->now, 5, world->now.ms + 400, 1);
 	fake_settle(world);
 	fake_pass(world, 400);
 	CU_ASSERT_EQUAL(world->ticket, 5);
