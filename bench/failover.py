@@ -9,12 +9,11 @@ import tables
 from layers import PATIENCE_SECONDS
 
 CLUSTER = "three-tls"
-EVENTS_PER_ROUND = 10
 WATCH_SECONDS = 0.3     # after the first call that follows the event, for stalls that come later
 TASKS = {"sign": "signature", "create-aes": "creation", "unused-key": "creation and destruction"}
-# the command of `craton dev`, the role of its node, the title
-EVENTS = [("kill", "leader", "the leader is killed"), ("kill", "follower", "a follower is killed"),
-          ("stop", "leader", "the leader is stopped"), ("stop", "follower", "a follower is stopped")]
+# the command of `craton dev`, the role of its node, how often in a round, the title
+EVENTS = [("kill", "leader", 10, "the leader is killed"), ("kill", "follower", 2, "a follower is killed"),
+          ("stop", "leader", 2, "the leader is stopped"), ("stop", "follower", 2, "a follower is stopped")]
 
 
 def read_longest(clients):
@@ -51,13 +50,11 @@ def measure_event(layers, clients, command, role):
 
 
 def failover(layers, rounds):
-    count = rounds * EVENTS_PER_ROUND
-
-    def measure_row(command, role, title):
-        found = [measure_event(layers, clients, command, role) for _ in range(count)]
-        return [title, *(" / ".join(tables.duration(pick([each[what] for each in found])) for pick in (statistics.median, max)) for what in TASKS)]
+    def measure_row(command, role, times, title):
+        found = [measure_event(layers, clients, command, role) for _ in range(rounds * times)]
+        return [title, str(len(found)), *(" / ".join(tables.duration(pick([each[what] for each in found])) for pick in (statistics.median, max)) for what in TASKS)]
     environment = os.environ | layers.environment(CLUSTER)
     with contextlib.ExitStack() as stack:
         clients = {what: stack.enter_context(subprocess.Popen([layers.build + "/bench/bench", "stalls", what], env=environment, bufsize=0,
                                                               stdin=subprocess.PIPE, stdout=subprocess.PIPE)) for what in TASKS}
-        return tables.table([f"longest call, median / worst of {count} times", *TASKS.values()], [measure_row(*event) for event in EVENTS])
+        return tables.table(["longest call: median / worst", "times", *TASKS.values()], [measure_row(*event) for event in EVENTS])
