@@ -1,4 +1,5 @@
 #include "base/digest.h"
+#include "base/lean_provider.h"
 #include <assert.h>
 #include <openssl/core_names.h>
 #include <openssl/crypto.h>
@@ -16,9 +17,11 @@
 /* Everything fetched, once; the pointer is set when all of it is there. */
 struct library {
 	struct library *parents; /* kept, for a leak checker's sake */
-	OSSL_LIB_CTX *context;
-	OSSL_PROVIDER *provider; /* the default one; NULL with `host` */
+	OSSL_LIB_CTX *context;   /* for TLS, hashes and HMAC */
+	struct lean_provider lean; /* zeroed with `host` */
 	struct host_policy *host;
+	_Atomic(OSSL_LIB_CTX *) full_context; /* with the whole default provider; made on first use, and never with `host` */
+	OSSL_PROVIDER *full_provider;
 	EVP_MD *sha256;
 	EVP_MAC *hmac;
 	struct {
@@ -46,8 +49,10 @@ static void library_destroy(struct library *lib)
 		EVP_MD_free(lib->algorithms[i].md);
 	EVP_MAC_free(lib->hmac);
 	EVP_MD_free(lib->sha256);
-	if (lib->provider)
-		OSSL_PROVIDER_unload(lib->provider);
+	if (lib->full_provider)
+		OSSL_PROVIDER_unload(lib->full_provider);
+	OSSL_LIB_CTX_free(lib->full_context);
+	lean_provider_unload(&lib->lean);
 	host_policy_destroy(lib->host);
 	OSSL_LIB_CTX_free(lib->context);
 	free(lib);
@@ -68,7 +73,7 @@ static struct library *library_create(void)
 	struct library *made = calloc(1, sizeof *made);
 	must(made);
 	must((made->context = OSSL_LIB_CTX_new()) != NULL);
-	must((made->provider = OSSL_PROVIDER_load(made->context, "default")) != NULL);
+	must(lean_provider_load(made->context, &made->lean));
 	must(fetch_essentials(made));
 	return made;
 }
@@ -146,7 +151,30 @@ const struct host_policy *digest_host_policy(void)
 	return follows_host ? library_get()->host : NULL;
 }
 
+static void create_full_context_locked(struct library *lib)
+{
+	OSSL_LIB_CTX *context = OSSL_LIB_CTX_new();
+	must(context != NULL);
+	lib->full_provider = OSSL_PROVIDER_load(context, "default");
+	must(lib->full_provider != NULL);
+	lib->full_context = context;
+}
+
 OSSL_LIB_CTX *digest_context(void)
+{
+	struct library *lib = library_get();
+	if (lib->host)
+		return lib->context;
+	if (lib->full_context)
+		return lib->full_context;
+	pthread_mutex_lock(&lock);
+	if (!lib->full_context)
+		create_full_context_locked(lib);
+	pthread_mutex_unlock(&lock);
+	return lib->full_context;
+}
+
+OSSL_LIB_CTX *digest_tls_context(void)
 {
 	return library_get()->context;
 }

@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define FIRST_READ_SIZE 4000 /* bytes; most files fit into one page, and locking each further one takes time */
+
 /* What a secret's pages begin with. */
 struct room {
 	struct secret secret;
@@ -86,20 +88,41 @@ static enum err keep(const struct source *source, const char *text, size_t size,
 	return *out ? ERR_OK : complain(source->complaint, ERR_NO_MEMORY, "%s: no memory", source->what);
 }
 
+/* Until the end of the file or of `text`, which has *size bytes already. */
+static bool read_rest(int fd, struct secret *text, size_t *size)
+{
+	ssize_t got = 0;
+	while (*size < text->size && (got = read(fd, text->data + *size, text->size - *size)) != 0) {
+		if (got < 0 && errno != EINTR)
+			return false;
+		*size += got > 0 ? (size_t)got : 0;
+	}
+	return true;
+}
+
+/* Takes `text` over. NULL without memory. */
+static struct secret *enlarge_text(struct secret *text, size_t size)
+{
+	struct secret *larger = secret_create(NULL, size);
+	if (larger)
+		memcpy(larger->data, text->data, text->size);
+	secret_destroy(text);
+	return larger;
+}
+
 static enum err keep_file(const struct source *source, int fd, struct secret **out)
 {
-	struct secret *text = secret_create(NULL, source->size_max + 2); /* a newline, and one more to see it is too long */
+	size_t size = 0, limit = source->size_max + 2; /* a newline, and one more to see it is too long */
+	struct secret *text = secret_create(NULL, limit < FIRST_READ_SIZE ? limit : FIRST_READ_SIZE);
+	bool is_read = text && read_rest(fd, text, &size);
+	if (is_read && size == text->size && size < limit) {
+		text = enlarge_text(text, limit);
+		is_read = text && read_rest(fd, text, &size);
+	}
 	if (!text)
 		return complain(source->complaint, ERR_NO_MEMORY, "%s: no memory", source->what);
-	size_t size = 0;
-	ssize_t got = 0;
-	while (size < text->size && (got = read(fd, text->data + size, text->size - size)) != 0) {
-		if (got < 0 && errno != EINTR)
-			break;
-		size += got > 0 ? (size_t)got : 0;
-	}
-	enum err err = got < 0 ? complain(source->complaint, ERR_CONFIG, "%s: cannot be read: %s", source->what, strerror(errno))
-	                       : keep(source, (const char *)text->data, size, out);
+	enum err err = is_read ? keep(source, (const char *)text->data, size, out)
+	                       : complain(source->complaint, ERR_CONFIG, "%s: cannot be read: %s", source->what, strerror(errno));
 	secret_destroy(text);
 	return err;
 }

@@ -1,12 +1,12 @@
 #include "pkcs11/session/gate.h"
 #include "base/digest.h"
+#include "base/process_id.h"
 #include "base/report.h"
 #include "base/wait.h"
 #include "wire/transport/descriptors.h"
 #include <openssl/crypto.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 /* The application's mutex functions (PKCS#11 2.40, 5.4, C_Initialize). An application that supplies them and does not allow locks of the
  * operating system may have threads that only these functions know. Every call then holds one mutex made with them, so that the
@@ -92,7 +92,7 @@ static struct call_gate *gate_create(struct call_gate *before)
 	struct call_gate *gate = calloc(1, sizeof *gate);
 	if (!gate)
 		return NULL;
-	gate->process = getpid();
+	gate->process = process_id_get();
 	gate->before = before;
 	gate->calls = GATE_SHUT;
 	pthread_mutex_init(&gate->lock, NULL);
@@ -103,7 +103,7 @@ static struct call_gate *gate_create(struct call_gate *before)
 static struct call_gate *gate_get_current(void)
 {
 	struct call_gate *gate = atomic_load(&newest);
-	return gate && gate->process == getpid() ? gate : NULL;
+	return gate && gate->process == process_id_get() ? gate : NULL;
 }
 
 /* The gate of this process, created on first use. It is never freed: a process keeps the same gate until it ends. */
@@ -113,7 +113,7 @@ static struct call_gate *gate_get_or_create(void)
 	if (gate)
 		return gate;
 	struct call_gate *before = atomic_load(&newest);
-	if (before && before->process == getpid())
+	if (before && before->process == process_id_get())
 		return before;
 	gate = gate_create(before);
 	if (!gate || atomic_compare_exchange_strong(&newest, &before, gate))

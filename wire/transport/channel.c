@@ -30,10 +30,14 @@ int channel_fd(const struct channel *channel)
 
 /* Bytes */
 
-/* The socket's own limit is changed only where it is longer than that, or much shorter: each change is one more system call. */
+/* Each change of the socket's timeout is a system call, and requests of different kinds alternate. So a timeout that is too short stays until it has
+ * ended a wait: the caller then polls for the rest of the time. */
 static void set_wait(struct channel *channel, int64_t wait_ms)
 {
-	if (channel->wait_ms && channel->wait_ms <= wait_ms && channel->wait_ms >= wait_ms / 4)
+	bool may_grow = channel->has_timed_out || wait_ms == WAIT_FOREVER;
+	if (!channel->wait_ms)
+		socket_set_blocking(channel->fd);
+	else if (channel->wait_ms <= wait_ms && (!may_grow || channel->wait_ms >= wait_ms / 4))
 		return;
 	channel->wait_ms = wait_ms == WAIT_FOREVER ? wait_ms : wait_ms - wait_ms / 4;
 	socket_set_wait(channel->fd, wait_ms == WAIT_FOREVER ? 0 : channel->wait_ms);
@@ -42,6 +46,8 @@ static void set_wait(struct channel *channel, int64_t wait_ms)
 static enum err read_tls(struct channel *channel, void *data, size_t size, int64_t wait_ms, size_t *done, short *events)
 {
 	enum err err = wait_ms ? tls_await(channel->ssl, events) : ERR_OK;
+	if (wait_ms)
+		channel->has_timed_out = *events != 0;
 	if (err != ERR_OK || (wait_ms && *events))
 		return err;
 	pthread_mutex_lock(&channel->ssl_lock);

@@ -39,4 +39,5 @@ struct channel {
 	struct buf large;             /* a message that does not fit into the inbox */
 	bool has_waited;              /* in this call, so the socket must be checked before it is used again (channel_has_socket) */
 	int64_t wait_ms;              /* receive timeout set on the socket; 0: none set yet */
+	bool has_timed_out;           /* the last wait under that timeout ended without data */
 };

@@ -62,10 +62,14 @@ enum err socket_write(int fd, const void *data, size_t size, size_t *done, short
 	return sent >= 0 ? ERR_OK : socket_failure(POLLOUT, events);
 }
 
+void socket_set_blocking(int fd)
+{
+	fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) & ~O_NONBLOCK);
+}
+
 void socket_set_wait(int fd, int64_t wait_ms)
 {
 	struct timeval wait = { .tv_sec = wait_ms / 1000, .tv_usec = wait_ms % 1000 * 1000 };
-	fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) & ~O_NONBLOCK);
 	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof wait);
 }
 

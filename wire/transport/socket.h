@@ -18,6 +18,8 @@ enum err socket_write(int fd, const void *data, size_t size, size_t *done, short
 enum err socket_failure(short wanted, short *events);
 /* Non-blocking, close-on-exec, no delay, keep-alive: for one that was accepted. */
 void socket_tune(int fd);
+/* Lets socket_read wait. */
+void socket_set_blocking(int fd);
 /* 0: for ever. */
 void socket_set_wait(int fd, int64_t wait_ms);
 

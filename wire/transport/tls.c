@@ -6,6 +6,7 @@
 #include "wire/transport/tls_texts.h"
 #include <errno.h>
 #include <openssl/bio.h>
+#include <openssl/decoder.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -40,7 +41,7 @@ static BIO *file_open(const char *path, const struct buf *text)
 
 static X509 *next_certificate(BIO *file)
 {
-	X509 *certificate = X509_new_ex(digest_context(), NULL);
+	X509 *certificate = X509_new_ex(digest_tls_context(), NULL);
 	if (certificate && PEM_read_bio_X509(file, &certificate, NULL, NULL))
 		return certificate;
 	X509_free(certificate);
@@ -54,12 +55,16 @@ static enum err load_authority(struct loading *l)
 	if (!file)
 		return NOT_YET(l, "%s: the authority's certificate cannot be read: %s", l->authority_file, strerror(errno));
 	X509 *certificate;
-	size_t count = 0;
+	size_t count = 0, roots = 0;
 	for (; (certificate = next_certificate(file)); count++) {
+		roots += X509_self_signed(certificate, 0) == 1;
 		X509_STORE_add_cert(store, certificate);
 		X509_free(certificate);
 	}
 	BIO_free(file);
+	/* OpenSSL would verify our certificate in each handshake, only to send a root that the peer must have already, and would decode again. */
+	if (roots == count)
+		SSL_CTX_set_mode(l->tls->context, SSL_MODE_NO_AUTO_CHAIN);
 	return count ? ERR_OK : CONFIG_ERROR(l, "%s: holds no certificate in PEM form", l->authority_file);
 }
 
@@ -85,6 +90,29 @@ static int no_passphrase(char *buf, int size, int writing, void *user)
 	return -1;
 }
 
+/* The usual file: PKCS #8, with a key of the certificate's type. OpenSSL decodes it faster when it is told so. NULL for any other. */
+static EVP_PKEY *decode_usual_key(const struct secret *text, const X509 *certificate)
+{
+	const EVP_PKEY *public_key = X509_get0_pubkey(certificate);
+	const char *type = public_key ? EVP_PKEY_get0_type_name(public_key) : NULL;
+	const unsigned char *data = text->data;
+	size_t size = text->size;
+	EVP_PKEY *key = NULL;
+	OSSL_DECODER_CTX *decoder = OSSL_DECODER_CTX_new_for_pkey(&key, "PEM", "PrivateKeyInfo", type, EVP_PKEY_KEYPAIR, digest_tls_context(), NULL);
+	if (decoder)
+		OSSL_DECODER_from_data(decoder, &data, &size);
+	OSSL_DECODER_CTX_free(decoder);
+	return key;
+}
+
+static EVP_PKEY *decode_any_key(const struct secret *text)
+{
+	BIO *bio = BIO_new_mem_buf(text->data, (int)text->size);
+	EVP_PKEY *key = bio ? PEM_read_bio_PrivateKey_ex(bio, NULL, no_passphrase, NULL, digest_tls_context(), NULL) : NULL;
+	BIO_free(bio);
+	return key;
+}
+
 static enum err load_key(struct loading *l)
 {
 	struct secret *loaded = NULL;
@@ -92,9 +120,9 @@ static enum err load_key(struct loading *l)
 	if (err != ERR_OK)
 		return err == ERR_CONFIG && l->key_file && access(l->key_file, F_OK) != 0 ? ERR_NOT_YET : err;
 	const struct secret *text = l->texts.key ? l->texts.key : loaded;
-	BIO *bio = BIO_new_mem_buf(text->data, (int)text->size);
-	l->key = bio ? PEM_read_bio_PrivateKey_ex(bio, NULL, no_passphrase, NULL, digest_context(), NULL) : NULL;
-	BIO_free(bio);
+	l->key = decode_usual_key(text, l->certificate);
+	if (!l->key)
+		l->key = decode_any_key(text);
 	secret_destroy(loaded);
 	return l->key ? ERR_OK : CONFIG_ERROR(l, "%s: holds no private key in PEM form without a passphrase", l->key_file);
 }
@@ -164,7 +192,7 @@ static enum err explain(struct loading *l, const struct purpose *purpose, int er
 
 static enum err check_purpose(struct loading *l, const struct purpose *purpose)
 {
-	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
+	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_tls_context(), NULL);
 	bool good = check && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(l->tls->context), l->certificate, l->chain) &&
 	            X509_STORE_CTX_set_default(check, purpose->name) && X509_verify_cert(check) == 1;
 	enum err err = good ? ERR_OK : explain(l, purpose, check ? X509_STORE_CTX_get_error(check) : X509_V_ERR_OUT_OF_MEM,
@@ -197,9 +225,19 @@ static enum err check_key(struct loading *l)
 
 /* The context */
 
+OSSL_LIB_CTX *tls_enter_context(void)
+{
+	return OSSL_LIB_CTX_set0_default(digest_tls_context());
+}
+
+void tls_leave_context(OSSL_LIB_CTX *outer)
+{
+	OSSL_LIB_CTX_set0_default(outer);
+}
+
 static SSL_CTX *context_create(void)
 {
-	SSL_CTX *context = SSL_CTX_new_ex(digest_context(), NULL, TLS_method());
+	SSL_CTX *context = SSL_CTX_new_ex(digest_tls_context(), NULL, TLS_method());
 	if (!context)
 		return NULL;
 	SSL_CTX_clear_options(context, SSL_OP_ALLOW_CLIENT_RENEGOTIATION | SSL_OP_LEGACY_SERVER_CONNECT |
@@ -219,13 +257,8 @@ static SSL_CTX *context_create(void)
 	return NULL;
 }
 
-static enum err load_all(struct loading *l, const struct identity *expected)
+static enum err load_files(struct loading *l, const struct identity *expected)
 {
-	if (!l->tls || !(l->tls->context = context_create()) || !(l->tls->method = tls_bio_method()))
-		return complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
-	const char *refused = tls_set_algorithms(l->tls->context);
-	if (refused)
-		return CONFIG_ERROR(l, "TLS cannot be set up: OpenSSL's providers have none of the %s, or openssl.cnf names one that they lack", refused);
 	enum err err = load_authority(l);
 	if (err == ERR_OK)
 		err = load_certificate(l);
@@ -238,6 +271,19 @@ static enum err load_all(struct loading *l, const struct identity *expected)
 	if (err == ERR_OK)
 		err = check_issuer(l);
 	return err == ERR_OK ? check_key(l) : err;
+}
+
+static enum err load_all(struct loading *l, const struct identity *expected)
+{
+	if (!l->tls || !(l->tls->context = context_create()) || !(l->tls->method = tls_bio_method()))
+		return complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
+	const char *refused = tls_set_algorithms(l->tls->context);
+	if (refused)
+		return CONFIG_ERROR(l, "TLS cannot be set up: OpenSSL's providers have none of the %s, or openssl.cnf names one that they lack", refused);
+	OSSL_LIB_CTX *outer = tls_enter_context(); /* not sooner: the first SSL_CTX loads the process's openssl.cnf into the default context */
+	enum err err = load_files(l, expected);
+	tls_leave_context(outer);
+	return err;
 }
 
 static enum err create(struct loading *l, const struct identity *expected, struct tls **out)

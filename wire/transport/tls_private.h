@@ -16,6 +16,11 @@ struct tls {
 	void *hook_context;
 };
 
+/* Makes our library context the thread's default one, and returns the one before, for tls_leave_context. OpenSSL looks up a name in the default
+ * context for each certificate, and would first fill that context's table of names. */
+OSSL_LIB_CTX *tls_enter_context(void);
+void tls_leave_context(OSSL_LIB_CTX *outer);
+
 /* tls_refusal.c: logs why the peer is refused, or refuses us: `reason`, or what OpenSSL says (NULL), which is in the thread's error queue
  * still. Not more often than is useful. */
 void tls_log_refusal(SSL *ssl, const char *reason);

@@ -12,7 +12,7 @@
 
 /* The socket under the SSL */
 
-#define AHEAD_SIZE 4096 /* bytes: most requests and replies */
+#define AHEAD_SIZE (SSL3_RT_HEADER_LENGTH + SSL3_RT_MAX_TLS13_ENCRYPTED_LENGTH) /* bytes: the largest record */
 
 struct bio_socket {
 	int fd;
@@ -20,7 +20,7 @@ struct bio_socket {
 	bool is_made;              /* the handshake is done: the cookie is compared before reads only */
 	bool is_drained;           /* the SSL has read all that had come and needs more: what it still holds is part of a record */
 	size_t start, end;         /* what tls_await has received and the SSL has not yet read */
-	uint8_t ahead[AHEAD_SIZE];
+	uint8_t ahead[];           /* AHEAD_SIZE bytes */
 };
 
 static bool is_ours(const struct bio_socket *socket)
@@ -98,14 +98,13 @@ static SSL *stream_create(struct tls *tls, int fd, uint64_t cookie)
 	SSL *ssl = SSL_new(tls->context);
 	pthread_mutex_unlock(&tls->lock);
 	BIO *bio = ssl ? BIO_new(tls->method) : NULL;
-	struct bio_socket *socket = bio ? calloc(1, sizeof *socket) : NULL;
+	struct bio_socket *socket = bio ? malloc(sizeof *socket + AHEAD_SIZE) : NULL;
 	if (!socket) {
 		BIO_free(bio);
 		SSL_free(ssl);
 		return NULL;
 	}
-	socket->fd = fd;
-	socket->cookie = cookie;
+	*socket = (struct bio_socket){ .fd = fd, .cookie = cookie };
 	BIO_set_data(bio, socket);
 	BIO_set_init(bio, 1);
 	SSL_set_bio(ssl, bio, bio);
@@ -225,7 +224,9 @@ enum err tls_shake(SSL *ssl, const struct identity *expected, struct identity *p
 {
 	*events = 0;
 	ERR_set_mark();
+	OSSL_LIB_CTX *outer = tls_enter_context();
 	bool is_done = SSL_do_handshake(ssl) == 1;
+	tls_leave_context(outer);
 	enum err err = is_done ? judge(ssl, expected, peer) : what_now(ssl, events);
 	((struct bio_socket *)BIO_get_data(SSL_get_rbio(ssl)))->is_made = is_done;
 	if (!is_done && err != ERR_OK &&

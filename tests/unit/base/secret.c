@@ -90,6 +90,22 @@ static void a_length_out_of_bounds_is_refused(void)
 	CU_ASSERT_PTR_NULL(secret);
 }
 
+static void file_of_several_pages_is_read_whole(void)
+{
+	static const size_t sizes[] = { 3999, 4000, 4001, 9000 };
+	static char text[9002];
+	struct secret *secret = NULL;
+	for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+		for (size_t at = 0; at < sizes[i]; at++)
+			text[at] = (char)('a' + at % 23);
+		put("key", text, 0600);
+		CU_ASSERT_EQUAL(secret_load(in_folder("key"), NULL, NULL, 1, sizes[i] - 1, &secret, &complaint), ERR_CONFIG);
+		CU_ASSERT_EQUAL_FATAL(secret_load(in_folder("key"), NULL, NULL, 1, 9000, &secret, &complaint), ERR_OK);
+		CU_ASSERT(holds(secret, text));
+	}
+	unlink(in_folder("key"));
+}
+
 static void what_is_no_file_is_refused(void)
 {
 	struct secret *secret = NULL;
@@ -135,5 +151,5 @@ static void remove_folder(void)
 
 TESTS_WITH("base/secret", make_folder, remove_folder, SAY(a_secret_is_a_copy), SAY(equal_is_equal_in_size_and_bytes),
       SAY(a_file_of_ours_is_read_without_its_newline), SAY(a_file_that_others_may_read_is_refused),
-      SAY(a_length_out_of_bounds_is_refused), SAY(what_is_no_file_is_refused),
+      SAY(a_length_out_of_bounds_is_refused), SAY(file_of_several_pages_is_read_whole), SAY(what_is_no_file_is_refused),
       SAY(then_the_environment_then_the_credential))

@@ -3,9 +3,10 @@ wire_wraps = {
   'client_config': '-Wl,--wrap=secure_getenv,--wrap=getauxval,--wrap=geteuid',
   'dial': '-Wl,--wrap=getaddrinfo,--wrap=freeaddrinfo',
   'socket': '-Wl,--wrap=getaddrinfo',
+  'tls_calls': '-Wl,--wrap=send,--wrap=recv,--wrap=poll,--wrap=setsockopt,--wrap=getsockopt',
   'wiping': '-Wl,--wrap=free,--wrap=munmap,--wrap=mlock,--wrap=madvise',
 }
-foreach file : ['address', 'attribute_form', 'attributes', 'attributes_native', 'call', 'census', 'certificate_names', 'channel', 'client_config', 'descriptors', 'dial', 'identity', 'key_types', 'mechanism', 'mechanism_cipher', 'mechanism_derive', 'mechanism_table', 'result_size', 'socket', 'tls', 'tls_chain', 'tls_files', 'unpack', 'wiping']
+foreach file : ['address', 'attribute_form', 'attributes', 'attributes_native', 'call', 'census', 'certificate_names', 'channel', 'client_config', 'descriptors', 'dial', 'identity', 'key_types', 'mechanism', 'mechanism_cipher', 'mechanism_derive', 'mechanism_table', 'result_size', 'socket', 'tls', 'tls_calls', 'tls_chain', 'tls_files', 'unpack', 'wiping']
   exe = executable('test-wire-' + file, file + '.c', include_directories: top,
     link_args: wire_wraps.get(file, []),
     dependencies: [wire_dep, certificates_support_dep, cunit, threads])

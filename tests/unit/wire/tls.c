@@ -285,6 +285,7 @@ static void reader_waits_for_the_rest_of_a_record(void)
 	CU_ASSERT(tls_write(server.ssl, sent, sizeof sent, &done, &events) == ERR_OK && done == sizeof sent);
 	ssize_t size = recv(client.fd, record, sizeof record, 0);
 	CU_ASSERT_FATAL(size > (ssize_t)sizeof sent);
+	socket_set_blocking(client.fd);
 	socket_set_wait(client.fd, 10);
 	CU_ASSERT_EQUAL(send(server.fd, record, 500, 0), 500);
 	CU_ASSERT(tls_await(client.ssl, &events) == ERR_OK && events == 0);

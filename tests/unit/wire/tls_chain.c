@@ -1,7 +1,8 @@
-/* Certificates of an intermediate authority, between peers that know only the root. */
+/* Certificates as a company issues them: chains, kinds of keys, forms of key files. */
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <openssl/pem.h>
+#include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -28,7 +29,8 @@ static struct holder issue_certificate(EVP_PKEY *key, const char *name, const st
 	X509_set_pubkey(certificate, key);
 	X509_add_ext(certificate, added, -1);
 	X509_EXTENSION_free(added);
-	CU_ASSERT(X509_sign(certificate, issuer ? issuer->key : key, EVP_sha256()) > 0);
+	EVP_PKEY *signer = issuer ? issuer->key : key;
+	CU_ASSERT(X509_sign(certificate, signer, EVP_PKEY_is_a(signer, "ED448") ? NULL : EVP_sha256()) > 0);
 	return (struct holder){ key, certificate };
 }
 
@@ -42,8 +44,8 @@ static void write_file(const char *name, X509 *first, X509 *second, EVP_PKEY *ke
 	fclose(file);
 }
 
-/* Both sides show the same certificate. */
-static void check_handshake(struct tls *tls)
+/* Both sides show the same certificate, and send `between` others with it. */
+static void check_handshake(struct tls *tls, int between)
 {
 	int fds[2];
 	SSL *sides[2];
@@ -59,8 +61,17 @@ static void check_handshake(struct tls *tls)
 	CU_ASSERT_EQUAL(err, ERR_OK);
 	for (int side = 0; side < 2; side++) {
 		CU_ASSERT_EQUAL(events[side], 0);
+		CU_ASSERT_EQUAL(sk_X509_num(SSL_get_peer_cert_chain(sides[side])), between + !side); /* a server's list lacks the peer's own */
 		tls_close(sides[side]);
 		close(fds[side]);
+	}
+}
+
+static void free_holders(struct holder *holders, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		EVP_PKEY_free(holders[i].key);
+		X509_free(holders[i].certificate);
 	}
 }
 
@@ -76,12 +87,9 @@ static void check_chain_is_sent(EVP_PKEY *key)
 	write_file("a", holders[2].certificate, holders[1].certificate, key);
 	const char *own = test_authority_file(folder, "a", "pem");
 	CU_ASSERT_EQUAL_FATAL(tls_create(test_authority_file(folder, "root", "pem"), own, own, NULL, &tls, &complaint), ERR_OK);
-	check_handshake(tls);
+	check_handshake(tls, 1);
 	tls_destroy(tls);
-	for (size_t i = 0; i < 3; i++) {
-		EVP_PKEY_free(holders[i].key);
-		X509_free(holders[i].certificate);
-	}
+	free_holders(holders, 3);
 }
 
 static void client_and_server_send_the_intermediate_with_every_kind_of_key(void)
@@ -94,4 +102,110 @@ static void client_and_server_send_the_intermediate_with_every_kind_of_key(void)
 	test_authority_destroy(folder);
 }
 
-TESTS("wire: tls_chain", SAY(client_and_server_send_the_intermediate_with_every_kind_of_key))
+enum key_form { FORM_PKCS8, FORM_TRADITIONAL, FORM_AFTER_PARAMETERS, FORM_ENCRYPTED, FORM_PUBLIC };
+
+static int encode_key(BIO *file, EVP_PKEY *key, enum key_form form)
+{
+	if (form == FORM_PUBLIC)
+		return PEM_write_bio_PUBKEY(file, key);
+	if (form == FORM_PKCS8 || form == FORM_ENCRYPTED)
+		return PEM_write_bio_PKCS8PrivateKey(file, key, form == FORM_ENCRYPTED ? EVP_aes_256_cbc() : NULL, "secret", 6, NULL, NULL);
+	return PEM_write_bio_PrivateKey_traditional(file, key, NULL, NULL, 0, NULL, NULL);
+}
+
+static void write_key(EVP_PKEY *key, enum key_form form)
+{
+	const char *path = test_authority_file(folder, "a", "key");
+	BIO *file = BIO_new_file(path, "w");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	CU_ASSERT(form != FORM_AFTER_PARAMETERS || PEM_write_bio_Parameters(file, key));
+	CU_ASSERT(encode_key(file, key, form));
+	BIO_free(file);
+	CU_ASSERT_EQUAL(chmod(path, 0600), 0);
+}
+
+/* Loads the files root.pem, a.pem and a.key, and uses them in a handshake. */
+static enum err try_files(int between)
+{
+	struct complaint complaint;
+	struct tls *tls;
+	enum err err = tls_create(test_authority_file(folder, "root", "pem"), test_authority_file(folder, "a", "pem"), test_authority_file(folder, "a", "key"),
+	                          NULL, &tls, &complaint);
+	if (err != ERR_OK)
+		return err;
+	check_handshake(tls, between);
+	tls_destroy(tls);
+	return ERR_OK;
+}
+
+static enum err try_keys(EVP_PKEY *root_key, EVP_PKEY *key, enum key_form form)
+{
+	struct holder holders[2];
+	folder = test_authority_create();
+	holders[0] = issue_certificate(root_key, "root", NULL, NID_basic_constraints, "critical,CA:TRUE");
+	holders[1] = issue_certificate(key, "a", &holders[0], NID_subject_alt_name, "URI:craton:node:a");
+	write_file("root", holders[0].certificate, NULL, NULL);
+	write_file("a", holders[1].certificate, NULL, NULL);
+	write_key(key, form);
+	enum err err = try_files(0);
+	free_holders(holders, 2);
+	test_authority_destroy(folder);
+	return err;
+}
+
+static EVP_PKEY *generate_key(const char *type)
+{
+	EVP_PKEY *key = NULL;
+	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, type, NULL);
+	CU_ASSERT(EVP_PKEY_keygen_init(context) == 1 && EVP_PKEY_generate(context, &key) == 1);
+	EVP_PKEY_CTX_free(context);
+	return key;
+}
+
+static void root_of_any_kind_is_trusted_and_not_sent(void)
+{
+	CU_ASSERT_EQUAL(try_keys(EVP_RSA_gen(2048), EVP_EC_gen("P-521"), FORM_PKCS8), ERR_OK);
+	CU_ASSERT_EQUAL(try_keys(generate_key("RSA-PSS"), generate_key("ED448"), FORM_PKCS8), ERR_OK);
+	CU_ASSERT_EQUAL(try_keys(generate_key("ED448"), generate_key("ED25519"), FORM_PKCS8), ERR_OK);
+	CU_ASSERT_EQUAL(try_keys(EVP_EC_gen("brainpoolP384r1"), EVP_RSA_gen(2048), FORM_PKCS8), ERR_OK);
+}
+
+static void traditional_key_files_are_read(void)
+{
+	CU_ASSERT_EQUAL(try_keys(EVP_EC_gen("P-256"), EVP_RSA_gen(2048), FORM_TRADITIONAL), ERR_OK);
+	CU_ASSERT_EQUAL(try_keys(EVP_EC_gen("P-256"), EVP_EC_gen("P-256"), FORM_TRADITIONAL), ERR_OK);
+	CU_ASSERT_EQUAL(try_keys(EVP_EC_gen("P-256"), EVP_EC_gen("P-256"), FORM_AFTER_PARAMETERS), ERR_OK);
+}
+
+static void encrypted_or_public_key_file_is_refused(void)
+{
+	CU_ASSERT_EQUAL(try_keys(EVP_EC_gen("P-256"), EVP_EC_gen("P-256"), FORM_ENCRYPTED), ERR_CONFIG);
+	CU_ASSERT_EQUAL(try_keys(EVP_EC_gen("P-256"), EVP_EC_gen("P-256"), FORM_PUBLIC), ERR_CONFIG);
+}
+
+static void intermediate_in_the_authority_file_is_sent(void)
+{
+	struct holder holders[3];
+	folder = test_authority_create();
+	holders[0] = issue_certificate(EVP_EC_gen("P-256"), "root", NULL, NID_basic_constraints, "critical,CA:TRUE");
+	holders[1] = issue_certificate(EVP_EC_gen("P-256"), "intermediate", &holders[0], NID_basic_constraints, "critical,CA:TRUE");
+	holders[2] = issue_certificate(EVP_EC_gen("P-256"), "a", &holders[1], NID_subject_alt_name, "URI:craton:node:a");
+	write_file("root", holders[0].certificate, holders[1].certificate, NULL);
+	write_file("a", holders[2].certificate, NULL, NULL);
+	write_key(holders[2].key, FORM_PKCS8);
+	CU_ASSERT_EQUAL(try_files(2), ERR_OK);
+	free_holders(holders, 3);
+	test_authority_destroy(folder);
+}
+
+static void default_context_of_the_thread_is_restored(void)
+{
+	OSSL_LIB_CTX *own = OSSL_LIB_CTX_new(), *before = OSSL_LIB_CTX_set0_default(own);
+	CU_ASSERT_EQUAL(try_keys(EVP_EC_gen("P-256"), EVP_EC_gen("P-256"), FORM_PKCS8), ERR_OK);
+	CU_ASSERT_PTR_EQUAL(OSSL_LIB_CTX_set0_default(before), own);
+	OSSL_LIB_CTX_free(own);
+}
+
+TESTS("wire: tls_chain", SAY(client_and_server_send_the_intermediate_with_every_kind_of_key), SAY(root_of_any_kind_is_trusted_and_not_sent),
+      SAY(traditional_key_files_are_read), SAY(encrypted_or_public_key_file_is_refused), SAY(intermediate_in_the_authority_file_is_sent),
+      SAY(default_context_of_the_thread_is_restored))
