@@ -1,30 +1,45 @@
 #include "node/health/hardware.h"
 #include "node/health/proof_view.h"
 
-/* A member that has just joined does not count until it has a record. In a new cluster none has one yet, and the node's own token decides. */
-static bool are_all_hardware(struct node *node, const struct proof_view *view)
+/* node->hardware_verdict is one of these plus VERDICT_COUNT times the directory's index at which it was found. */
+enum hardware_verdict { VERDICT_UNKNOWN, VERDICT_NO_RECORD, VERDICT_HARDWARE, VERDICT_SOFTWARE, VERDICT_COUNT };
+
+/* A member that has just joined does not count until it has a record. */
+static enum hardware_verdict judge_records(const struct proof_view *view)
 {
-	bool has_record = false;
-	for (size_t i = 0; view && i < view->count; i++) {
-		const Craton__TokenRecord *record = view->members[i].record;
-		if (record && !record->is_hardware)
-			return false;
-		has_record = has_record || record;
-	}
-	return has_record || token_is_hardware(node->token);
+	enum hardware_verdict verdict = VERDICT_NO_RECORD;
+	for (size_t i = 0; view && i < view->count && verdict != VERDICT_SOFTWARE; i++)
+		if (view->members[i].record)
+			verdict = view->members[i].record->is_hardware ? VERDICT_HARDWARE : VERDICT_SOFTWARE;
+	return verdict;
 }
 
-enum err hardware_read_flags(struct node *node, CK_FLAGS *out)
+/* Nearly every new process asks, and the records are large. The index is read first, so a verdict is never older than its index. */
+static enum err read_verdict(struct node *node, enum hardware_verdict *out)
 {
 	struct proof_view *view;
-	*out = 0;
-	if (directory_level(node->directory) < HARDWARE_LEVEL)
+	uint64_t index = directory_applied(node->directory), kept = atomic_load(&node->hardware_verdict);
+	*out = (enum hardware_verdict)(kept % VERDICT_COUNT);
+	if (*out != VERDICT_UNKNOWN && kept / VERDICT_COUNT == index)
 		return ERR_OK;
 	enum err err = proof_view_read(node->directory, domain_id(node->domain), &view);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
-	if (are_all_hardware(node, view))
-		*out = CKF_HW_SLOT;
+	*out = judge_records(view);
 	proof_view_free(view);
+	atomic_store(&node->hardware_verdict, index * VERDICT_COUNT + *out);
 	return ERR_OK;
+}
+
+/* In a new cluster no member has a record yet, and the node's own token decides. */
+enum err hardware_read_flags(struct node *node, CK_FLAGS *out)
+{
+	enum hardware_verdict verdict;
+	*out = 0;
+	if (directory_level(node->directory) < HARDWARE_LEVEL)
+		return ERR_OK;
+	enum err err = read_verdict(node, &verdict);
+	if (err == ERR_OK && (verdict == VERDICT_HARDWARE || (verdict == VERDICT_NO_RECORD && token_is_hardware(node->token))))
+		*out = CKF_HW_SLOT;
+	return err;
 }

@@ -5,5 +5,5 @@
 
 #define HARDWARE_LEVEL 3 /* TokenRecord.is_hardware is written from this level on (store/level.h) */
 
-/* Reads all records, so it is not for frequent requests. ERR_NO_MEMORY, ERR_IO. */
+/* Reads all records, unless the directory is unchanged since the last call. ERR_NO_MEMORY, ERR_IO. */
 enum err hardware_read_flags(struct node *node, CK_FLAGS *out);
