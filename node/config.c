@@ -67,7 +67,7 @@ const struct config_key node_config_keys[] = {
 	  .hint = "what the module wants in C_Initialize, for example configdir='sql:/var/lib/craton/nss'" },
 	{ .section = "token", .key = "pin_file", .type = CONFIG_PATH, .offset = FIELD(pin_file),
 	  .hint = "a file of mode 0600 with the token's user PIN" },
-	{ .section = "token", .key = "sessions", .type = CONFIG_NUMBER, .offset = FIELD(sessions), .preset = "16",
+	{ .section = "token", .key = "sessions", .type = CONFIG_NUMBER, .offset = FIELD(sessions),
 	  .min = 1, .max = 4096, .hint = "how many calls the token is given at once, for example 16" },
 	{ .section = "token", .key = "keys", .type = CONFIG_NUMBER, .offset = FIELD(keys), .preset = "1024",
 	  .min = 1, .max = 1000000, .hint = "how many keys are kept loaded in the token, for example 1024" },
@@ -150,6 +150,9 @@ static void show(const struct config_warnings *warnings)
 
 static enum err judge(const char *path, struct node_config *config, struct complaint *complaint)
 {
+	config->may_grow_sessions = !config->sessions;
+	if (config->may_grow_sessions)
+		config->sessions = TOKEN_SESSIONS_DEFAULT;
 	config->file = strdup(path);
 	enum err err = config->file ? node_config_check(config, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err != ERR_OK) {
@@ -206,6 +209,7 @@ struct token_config node_config_token(const struct node_config *config, const st
 		.wrap_mechanism = config->wrap_mechanism,
 		.pin = pin,
 		.sessions_max = (size_t)config->sessions,
+		.may_grow = config->may_grow_sessions,
 	};
 }
 

@@ -59,6 +59,7 @@ struct node_config {
 	char *module, *entry_point, *uri, *init_arguments, *pin_file, *wrap_mechanism_text, *node_generated_text;
 	CK_MECHANISM_TYPE wrap_mechanism; /* 0: found by trying */
 	int64_t sessions, keys;
+	bool may_grow_sessions; /* the file does not set `sessions` */
 	int64_t rsa_bits, dsa_bits, dh_bits; /* the largest sizes that are generated */
 	int64_t answer_limit_ms, generate_limit_ms, restart_after_ms; /* of a call that stays in the token; 0: never */
 	/* [mechanism NUMBER]: a vendor's, and what its parameter is */

@@ -60,6 +60,8 @@ static struct census count_leases_locked(const struct token *token, uint64_t cli
 	}
 	if (!has_refused)
 		census.sessions = token->lease_count;
+	if (census.sessions > token->size.least) /* the pool grows for short calls only */
+		census.sessions = token->size.least;
 	return census;
 }
 
@@ -116,23 +118,28 @@ static struct waiter *find_next_locked(struct token *token, size_t *rank)
 			next = waiter;
 			*rank = standing.rank;
 		}
+		if (standing.turn != SHARE_FULL && !token->has_unlike_waiters)
+			break;
 	}
 	return next;
 }
 
-static bool has_free_locked(const struct token *token)
+size_t share_count_free_locked(const struct token *token)
 {
-	for (size_t i = 0; i < token->lease_count; i++)
-		if (!is_lent(&token->leases[i]) && token->leases[i].state != LEASE_ABSENT)
-			return true;
-	return false;
+	size_t lent = 0, places = 0;
+	for (size_t i = 0; i < token->lease_count; i++) {
+		lent += is_lent(&token->leases[i]);
+		places += token->leases[i].state != LEASE_ABSENT;
+	}
+	places = places < token->size.limit ? places : token->size.limit;
+	return places > lent ? places - lent : 0;
 }
 
 void share_wake_next_locked(struct token *token)
 {
 	size_t rank = 0;
 	struct waiter *next = find_next_locked(token, &rank);
-	if (next && has_free_locked(token))
+	if (next && share_count_free_locked(token))
 		pthread_cond_signal(&next->woken);
 }
 
@@ -161,19 +168,27 @@ enum share_turn share_judge_locked(struct token *token, const struct waiter *wai
 	return find_next_locked(token, &rank) && rank < standing.rank ? SHARE_YIELD : SHARE_TAKE;
 }
 
-static struct waiter **find_link_locked(struct token *token, const struct waiter *waiter)
+static void add_waiter_locked(struct token *token, struct waiter *waiter)
 {
-	struct waiter **link = &token->waiters;
-	while (*link != waiter)
-		link = &(*link)->next;
-	return link;
+	struct waiter *last = waiter->previous = token->last_waiter;
+	token->has_unlike_waiters = last && (token->has_unlike_waiters || !is_alike(waiter, last));
+	*(last ? &last->next : &token->waiters) = waiter;
+	token->last_waiter = waiter;
+	token->short_waiters += waiter->hold == TOKEN_HOLD_NONE;
+	waiter->is_listed = true;
+}
+
+static void remove_waiter_locked(struct token *token, const struct waiter *waiter)
+{
+	*(waiter->previous ? &waiter->previous->next : &token->waiters) = waiter->next;
+	*(waiter->next ? &waiter->next->previous : &token->last_waiter) = waiter->previous;
+	token->short_waiters -= waiter->hold == TOKEN_HOLD_NONE;
 }
 
 void share_wait_locked(struct token *token, struct waiter *waiter, enum share_turn turn)
 {
 	if (!waiter->is_listed)
-		*find_link_locked(token, NULL) = waiter;
-	waiter->is_listed = true;
+		add_waiter_locked(token, waiter);
 	if (current)
 		current->is_queued |= turn == SHARE_WAIT;
 	if (turn != SHARE_TAKE) /* it may have been woken for a session that it leaves to another */
@@ -184,7 +199,7 @@ void share_wait_locked(struct token *token, struct waiter *waiter, enum share_tu
 void share_leave_locked(struct token *token, struct waiter *waiter)
 {
 	if (waiter->is_listed) {
-		*find_link_locked(token, waiter) = waiter->next;
+		remove_waiter_locked(token, waiter);
 		pthread_cond_destroy(&waiter->woken);
 	}
 	if (current)

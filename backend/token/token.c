@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SESSIONS_DEFAULT 16
-
 CK_FUNCTION_LIST *token_functions(struct token *token)
 {
 	return token->module.p11;
@@ -68,8 +66,10 @@ static struct token *token_create(const struct token_config *config)
 	pthread_cond_init(&token->keeper_left, NULL);
 	pthread_cond_init(&token->left, NULL);
 	token->is_shut = true;
-	token->lease_count = token->lease_max = config->sessions_max ? config->sessions_max : SESSIONS_DEFAULT;
-	token->leases = calloc(token->lease_count, sizeof *token->leases);
+	token->sessions_max = config->sessions_max ? config->sessions_max : TOKEN_SESSIONS_DEFAULT;
+	token->lease_max = config->may_grow && token->sessions_max < TOKEN_SESSIONS_GROWN ? TOKEN_SESSIONS_GROWN : token->sessions_max;
+	token->leases = calloc(token->lease_max, sizeof *token->leases);
+	pool_reset_locked(token);
 	token->path = strdup(config->module ? config->module : "");
 	token->entry_point = strdup(config->entry_point ? config->entry_point : "");
 	token->uri = strdup(config->uri ? config->uri : "");
@@ -206,7 +206,7 @@ static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struc
 	token->module.traits = *traits;
 	token->keeper = (struct lease){ .state = LEASE_IDLE, .session = keeper };
 	token->is_single = !token->module.traits.shares_objects;
-	token->lease_count = token->is_single ? 1 : token->lease_max;
+	pool_reset_locked(token);
 	if (token->is_single)
 		token->leases[0] = token->keeper;
 	pthread_mutex_unlock(&token->lock);

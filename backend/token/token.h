@@ -11,6 +11,9 @@
 #include "wire/cryptoki.h"
 #include <pthread.h>
 
+#define TOKEN_SESSIONS_DEFAULT 16
+#define TOKEN_SESSIONS_GROWN 64
+
 struct token;
 
 struct token_config {
@@ -21,6 +24,7 @@ struct token_config {
 	CK_MECHANISM_TYPE wrap_mechanism; /* the token's number for AES key wrap with padding (RFC 5649); 0: found by trying */
 	const struct secret *pin; /* the user PIN */
 	size_t sessions_max;      /* of the pool; borrowers wait beyond it */
+	bool may_grow;            /* the pool grows up to TOKEN_SESSIONS_GROWN while that makes the token faster (pool_size.h) */
 	bool has_worked;          /* before, with these settings: what keeps its module from loading or starting may pass */
 };
 
@@ -77,6 +81,8 @@ CK_RV token_borrow(struct token *token, CK_SESSION_HANDLE *session); /* for shor
 void token_want_fresh_sessions(bool is_wanted);
 /* How many sessions of the pool are open. Opens more until there are `wanted`, if the token gives so many. */
 size_t token_sessions(struct token *token, size_t wanted);
+/* Shrinks a pool that has grown, unless its further sessions were needed since the last call. Closes those, for other users of the token. */
+void token_trim_pool(struct token *token);
 /* `rv` is how the last call on it ended: a session that may have an operation left over or is broken is
  * closed instead of reused. Session 0 is ignored. */
 void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv);

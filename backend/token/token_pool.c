@@ -28,9 +28,53 @@ static void announce_free_locked(struct token *token)
 		pthread_cond_signal(&token->returned);
 }
 
-static void count_stay_locked(struct token *token, const struct lease *lease)
+static int64_t count_stay_locked(struct token *token, const struct lease *lease)
 {
-	token->busy_us += (uint64_t)(clock_us() - lease->stay.since_us);
+	int64_t stay_us = clock_us() - lease->stay.since_us;
+	token->busy_us += (uint64_t)stay_us;
+	return stay_us;
+}
+
+/* ---- the size */
+
+/* Growth leaves a quarter of a token's sessions to its other users, such as an enrolment. */
+static void leave_sessions_locked(struct token *token, CK_ULONG available)
+{
+	if (available != CK_EFFECTIVELY_INFINITE && available != CK_UNAVAILABLE_INFORMATION)
+		pool_size_cap(&token->size, available - (available / 4));
+}
+
+void pool_reset_locked(struct token *token)
+{
+	token->size = token->is_single ? pool_size_make(1, 1) : pool_size_make(token->sessions_max, token->lease_max);
+	token->lease_count = token->size.least;
+	leave_sessions_locked(token, token->module.info.ulMaxSessionCount);
+	leave_sessions_locked(token, token->module.info.ulMaxRwSessionCount);
+}
+
+static bool is_further(const struct token *token, const struct lease *lease)
+{
+	return lease >= token->leases + token->size.least;
+}
+
+static void adapt_size_locked(struct token *token, const struct lease *lease, int64_t stay_us)
+{
+	if (lease->stay.work != TOKEN_WORK_SHORT || lease->hold != TOKEN_HOLD_NONE)
+		return;
+	if (stay_us > POOL_STALL_US)
+		pool_size_reset(&token->size);
+	else if (token->short_waiters)
+		pool_size_count(&token->size, stay_us);
+	if (token->lease_count < token->size.limit)
+		token->lease_count = token->size.limit;
+}
+
+static size_t count_open_locked(const struct token *token)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < token->lease_count; i++)
+		count += token->leases[i].state != LEASE_CLOSED && token->leases[i].state != LEASE_ABSENT;
+	return count;
 }
 
 /* ---- shut or open */
@@ -79,6 +123,8 @@ static CK_RV may_enter_locked(const struct token *token, uint64_t generation)
  * (once) whether the token gives a session that it refused before: other programs may have had it. */
 static struct lease *lease_choose_locked(struct token *token, bool is_fresh, bool tries_absent)
 {
+	if (token->lease_count > token->size.limit && !share_count_free_locked(token))
+		return NULL;
 	struct lease *lease = lease_find_locked(token, is_fresh ? LEASE_CLOSED : LEASE_IDLE);
 	if (!lease && is_fresh && tries_absent)
 		lease = lease_find_locked(token, LEASE_ABSENT);
@@ -97,7 +143,7 @@ static bool has_spare_locked(const struct token *token)
 			return false;
 		left += lease->state == LEASE_IDLE || lease->state == LEASE_CLOSED;
 	}
-	return left >= 2;
+	return left >= 2 && (token->lease_count == token->size.limit || share_count_free_locked(token) >= 2);
 }
 
 /* A lease that was taken, with the session behind it. */
@@ -136,6 +182,7 @@ static CK_RV lease_take_locked(struct token *token, const struct token_need *nee
 		lease->session = CK_INVALID_HANDLE; /* once it is closed the token may give its number to another */
 	lease_enter_locked(lease, need->work);
 	lease->hold = need->hold;
+	token->has_used_growth |= is_further(token, lease) && !need->is_fresh;
 	token->last_client = lease->stay.client;
 	return CKR_OK;
 }
@@ -162,8 +209,9 @@ static bool lease_lost(struct token *token, struct lease *lease, CK_RV rv)
 	lease->session = CK_INVALID_HANDLE;
 	lease->state = LEASE_CLOSED;
 	bool wait = false;
-	if (rv == CKR_SESSION_COUNT) {
+	if (rv == CKR_SESSION_COUNT || is_further(token, lease)) { /* no call fails because the pool has grown */
 		lease->state = LEASE_ABSENT;
+		leave_sessions_locked(token, count_open_locked(token));
 		wait = lease_find_locked(token, LEASE_OUT) || lease_find_locked(token, LEASE_IDLE) ||
 		       lease_find_locked(token, LEASE_ASIDE) || lease_find_locked(token, LEASE_READY);
 		if (!wait)
@@ -230,10 +278,8 @@ size_t token_sessions(struct token *token, size_t wanted)
 {
 	size_t count;
 	do {
-		count = 0;
 		pthread_mutex_lock(&token->lock);
-		for (size_t i = 0; i < token->lease_count; i++)
-			count += token->leases[i].state != LEASE_CLOSED && token->leases[i].state != LEASE_ABSENT;
+		count = count_open_locked(token);
 		pthread_mutex_unlock(&token->lock);
 	} while (count < wanted && open_further(token));
 	return count;
@@ -257,12 +303,13 @@ static struct lease *lease_out_locked(struct token *token, CK_SESSION_HANDLE ses
 	return NULL;
 }
 
-static void lease_leave_locked(struct token *token, struct lease *lease, enum lease_state state)
+/* Returns how long the thread was in the token. */
+static int64_t lease_leave_locked(struct token *token, struct lease *lease, enum lease_state state)
 {
-	count_stay_locked(token, lease);
 	lease->state = state;
 	if (token_is_shut(token))
 		pthread_cond_broadcast(&token->left);
+	return count_stay_locked(token, lease);
 }
 
 /* A suspended token is not called; its sessions are closed all at once before it serves again. Once a session is closed the token may give
@@ -295,8 +342,48 @@ void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv)
 	struct lease *lease = lease_out_locked(token, session);
 	assert(lease);
 	bool keep = leaves_session_clean(rv) && !token_is_shut(token);
-	lease_leave_locked(token, lease, keep ? LEASE_IDLE : give_back_locked(token, lease, rv));
+	int64_t stay_us = lease_leave_locked(token, lease, keep ? LEASE_IDLE : give_back_locked(token, lease, rv));
+	adapt_size_locked(token, lease, stay_us);
 	announce_free_locked(token);
+	pthread_mutex_unlock(&token->lock);
+}
+
+/* False if the last lease is in use. Releases the lock to close its session. */
+static bool drop_last_lease_locked(struct token *token)
+{
+	struct lease *lease = &token->leases[token->lease_count - 1];
+	if (lease->state == LEASE_OUT || lease->state == LEASE_ASIDE)
+		return false;
+	if (lease->state == LEASE_CLOSED || lease->state == LEASE_ABSENT) {
+		lease->state = LEASE_CLOSED;
+		token->lease_count--;
+		return true;
+	}
+	lease_enter_locked(lease, TOKEN_WORK_SHORT);
+	close_returned_locked(token, lease);
+	lease_leave_locked(token, lease, LEASE_CLOSED);
+	return true;
+}
+
+/* The token may have refused sessions only because the further ones were open. */
+static void shrink_pool_locked(struct token *token)
+{
+	pool_size_reset(&token->size);
+	while (token->lease_count > token->size.limit && !token_is_shut(token) && drop_last_lease_locked(token))
+		;
+	for (struct lease *lease; (lease = lease_find_locked(token, LEASE_ABSENT));)
+		lease->state = LEASE_CLOSED;
+	if (token->lease_count == token->size.least)
+		pool_reset_locked(token);
+	announce_free_locked(token);
+}
+
+void token_trim_pool(struct token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	if (token->lease_count > token->size.least && !token->has_used_growth)
+		shrink_pool_locked(token);
+	token->has_used_growth = false;
 	pthread_mutex_unlock(&token->lock);
 }
 

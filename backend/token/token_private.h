@@ -1,6 +1,7 @@
 /* What token.c (opening) and token_pool.c (sessions) share. Inside backend/ only. */
 #pragma once
 #include "backend/token/module.h"
+#include "backend/token/pool_size.h"
 #include "backend/token/share.h"
 #include <pthread.h>
 #include <stdatomic.h>
@@ -39,7 +40,7 @@ struct waiter {
 	enum token_hold hold;
 	pthread_cond_t woken;
 	bool is_listed;
-	struct waiter *next;
+	struct waiter *next, *previous;
 };
 
 struct token {
@@ -57,10 +58,16 @@ struct token {
 	struct lease service; /* whoever opens the token, or looks whether it is well; has no session of its own */
 	struct lease *leases;
 	size_t lease_count, lease_max; /* in use, and allocated */
+	size_t sessions_max;           /* as configured */
+	struct pool_size size;         /* its limit is at most lease_count */
+	bool has_used_growth;          /* since token_trim_pool */
 	/* The token has one session, or shows session objects only to the session that made them. So there is one lease, and its session is the
 	 * keeper's: it is never closed, and keeps the state LEASE_READY if the token does not end an operation on it, until the token is restarted. */
 	bool is_single;
 	struct waiter *waiters; /* the oldest first */
+	struct waiter *last_waiter;
+	size_t short_waiters;   /* with TOKEN_HOLD_NONE */
+	bool has_unlike_waiters; /* of different clients or holds, since the queue was last empty */
 	uint64_t last_client;   /* that got a session */
 	uint64_t last_ticket;
 	uint64_t busy_us;     /* of all stays that have ended */
@@ -69,6 +76,8 @@ struct token {
 
 /* Its thread is in the token from here on. */
 void lease_enter_locked(struct lease *lease, enum token_work work);
+/* The pool has its least size, and no lease beyond that is in use. */
+void pool_reset_locked(struct token *token);
 
 /* share.c. A borrower makes a waiter, judges and waits in turns, and leaves the queue in any case. */
 enum share_turn {
@@ -83,6 +92,7 @@ struct waiter share_make_waiter(enum token_hold hold);
 enum share_turn share_judge_locked(struct token *token, const struct waiter *waiter);
 void share_wait_locked(struct token *token, struct waiter *waiter, enum share_turn turn);
 void share_leave_locked(struct token *token, struct waiter *waiter);
+size_t share_count_free_locked(const struct token *token); /* how many more sessions may be lent now */
 void share_wake_next_locked(struct token *token); /* after a session has become free */
 void share_wake_all_locked(struct token *token);
 /* Whether this call may exceed its limit without the token counting as hanging. */

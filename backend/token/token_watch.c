@@ -75,6 +75,8 @@ struct token_usage token_get_usage(struct token *token)
 		usage.sessions_busy++;
 		usage.busy_us += (uint64_t)(now_us - lease->stay.since_us);
 	}
+	if (usage.sessions_max > token->size.limit)
+		usage.sessions_max = token->size.limit;
 	pthread_mutex_unlock(&token->lock);
 	return usage;
 }

@@ -154,8 +154,10 @@ static void check(struct health *health)
 	char why[160];
 	struct node *node = health->node;
 	CK_RV rv = domain_probe(node->domain);
-	if (rv == CKR_OK)
+	if (rv == CKR_OK) {
 		health_write_record(health);
+		token_trim_pool(node->token);
+	}
 	if (rv == CKR_OK || token_is_shut(node->token))
 		return;
 	snprintf(why, sizeof why, "%s", answer_describe(rv).text);

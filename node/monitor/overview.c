@@ -179,6 +179,8 @@ static void measure_load(struct sampler *sampler)
 		numbers[VITAL_REQUESTS_MILLI] = (int64_t)(requests * 1e9 / passed_us);
 		numbers[VITAL_LATENCY_US] = stats_percentile_us(&sampler->totals, &totals, 99);
 		numbers[VITAL_TOKEN_PERMILLE] = (int64_t)((double)(usage.busy_us - sampler->token_busy_us) * 1000 / passed_us / (double)usage.sessions_max);
+		if (numbers[VITAL_TOKEN_PERMILLE] > 1000) /* the pool has shrunk */
+			numbers[VITAL_TOKEN_PERMILLE] = 1000;
 	}
 	if (totals.results[STATS_FAILED] > sampler->totals.results[STATS_FAILED])
 		sampler->failed_ms = now_us / 1000;

@@ -4,9 +4,9 @@ wrapped = {
   'survey_cache': ['-Wl,--wrap=file_read', '-Wl,--wrap=p11_kit_module_load'],
   'survey_worker': '-Wl,--wrap=p11_kit_module_load',
 }
-stepped = ['preinit', 'survey_worker', 'sessions']
+stepped = ['pool_growth', 'preinit', 'survey_worker', 'sessions']
 backend_programs = {}
-foreach name : ['afresh', 'answer', 'preinit', 'attack', 'domain', 'import', 'key_cache', 'operate', 'pool', 'survey', 'survey_cache', 'survey_worker', 'seal', 'sessions', 'token', 'wrap', 'derive', 'reseal', 'rsa_signature', 'held', 'import_keys', 'run_count', 'domain_pair', 'sample', 'traits', 'plan']
+foreach name : ['afresh', 'answer', 'preinit', 'attack', 'domain', 'import', 'key_cache', 'operate', 'pool', 'pool_growth', 'survey', 'survey_cache', 'survey_worker', 'seal', 'sessions', 'token', 'wrap', 'derive', 'reseal', 'rsa_signature', 'held', 'import_keys', 'run_count', 'domain_pair', 'sample', 'traits', 'plan']
   exe = executable('test-backend-' + name, name + '.c', include_directories: top, link_with: backend_house,
     dependencies: [backend_dep, softhsm_support_dep, crypto, cunit] + (name in stepped ? [stepped_clock_dep] : []),
     link_args: wrapped.get(name, []))
@@ -61,7 +61,7 @@ foreach name, part : {
 endforeach
 test('backend: worker', executable('test-backend-worker', 'worker.c', dependencies: [backend_worker_dep, stepped_clock_dep, cunit]), suite: ['unit', 'backend'])
 # No token: what OpenSSL makes of a key's attributes.
-foreach name : ['learn', 'peer_value', 'plain_points', 'question', 'unwrap']
+foreach name : ['learn', 'peer_value', 'plain_points', 'pool_size', 'question', 'unwrap']
   test('backend: ' + name, executable('test-backend-' + name, name + '.c', include_directories: top,
     dependencies: [backend_dep, crypto, cunit]), suite: ['unit', 'backend'], timeout: 300)
 endforeach

@@ -195,6 +195,20 @@ static void settings_of_the_token_reach_the_backend(void)
 	CU_ASSERT_STRING_EQUAL(token.init_arguments, "configdir='sql:/keys' flags= #1");
 	CU_ASSERT_EQUAL(token.wrap_mechanism, 0x8000210b);
 	CU_ASSERT_EQUAL(token.sessions_max, 3);
+	CU_ASSERT_FALSE(token.may_grow);
+	node_config_release(&config);
+	free(text);
+}
+
+static void pool_may_grow_unless_sessions_is_set(void)
+{
+	struct node_config config;
+	struct complaint complaint;
+	char *text = with("[token]\n", "[token]\n");
+	CU_ASSERT_EQUAL_FATAL(parse(text, &config, &complaint), ERR_OK);
+	struct token_config token = node_config_token(&config, NULL);
+	CU_ASSERT_EQUAL(token.sessions_max, 16);
+	CU_ASSERT_TRUE(token.may_grow);
 	node_config_release(&config);
 	free(text);
 }
@@ -297,5 +311,5 @@ TESTS("node config", SAY(http_listens_on_loopback_unless_a_host_is_named),
       SAY(spare_token_needs_a_name_and_the_token_only), SAY(settings_of_a_node_stay_complete_for_its_token), SAY(a_good_file_is_taken_with_its_presets), SAY(users_and_groups_are_looked_up_when_they_are_needed),
       SAY(a_user_who_is_not_there_may_come_later), SAY(a_node_that_joins_later_names_no_founders), SAY(the_address_for_others_is_not_one_that_only_listens),
       SAY(each_mistake_says_what_to_write), SAY(a_time_without_a_unit_says_what_to_write),
-      SAY(what_is_declared_of_the_token_reaches_the_probe), SAY(settings_of_the_token_reach_the_backend),
+      SAY(what_is_declared_of_the_token_reaches_the_probe), SAY(settings_of_the_token_reach_the_backend), SAY(pool_may_grow_unless_sessions_is_set),
       SAY(advertised_address_is_that_of_tls_unless_a_wildcard), SAY(a_socket_path_that_the_kernel_would_cut_is_refused))
