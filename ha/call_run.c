@@ -155,7 +155,9 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 		ended.connection = NULL;
 	}
 	pthread_mutex_lock(&run->group->lock);
-	struct member_change change = call_replied(&run->call, attempt, reply, is_refused, clock_us());
+	int64_t now_us = clock_us();
+	window_note_reply(&ended.member->pace, reply, now_us);
+	struct member_change change = call_replied(&run->call, attempt, reply, is_refused, now_us);
 	pthread_mutex_unlock(&run->group->lock);
 	release_connection(ended.member, ended.connection, RELEASE_FREE);
 	member_change_report(&change);
@@ -353,6 +355,7 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 	fill_message(group, request);
 	int64_t now_us = clock_us();
 	pthread_mutex_lock(&group->lock);
+	struct window_seat seat = request->multipart ? (struct window_seat){ 0, 0 } : window_enter(group, &now_us);
 	run.phase = members_hold(group);
 	call_begin(&run.call, group, request, now_us / 1000);
 	request->message.index_min = run.call.index_min;
@@ -363,7 +366,10 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 		pthread_mutex_lock(&group->lock);
 		step = call_next(&run.call, now_us);
 	}
-	if (end_call(&run))
+	struct window_waiter *admitted = window_leave(group, seat, now_us);
+	bool has_update = end_call(&run);
+	window_wake(admitted);
+	if (has_update)
 		membership_update(group);
 	if (request->object)
 		request->object->carried = NULL;

@@ -46,6 +46,7 @@ struct group {
 	uint64_t era;            /* the latest of it that a member has told: its nodes of earlier ones were left behind */
 	unsigned turn;           /* breaks ties between members */
 	unsigned hedge_credit;
+	struct window window;
 	uint32_t chance;         /* state of the numbers that spread probes over time */
 
 	/* recovery */

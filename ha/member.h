@@ -3,6 +3,7 @@
 #pragma once
 #include "base/clock.h"
 #include "base/err.h"
+#include "ha/window.h"
 #include "wire/transport/address.h"
 #include "wire/craton.pb-c.h"
 #include <stdatomic.h>
@@ -88,6 +89,7 @@ struct member {
 	int64_t latency_us;           /* expected: peak EWMA */
 	int64_t usual_us;             /* EWMA, which one slow reply changes little */
 	int64_t latency_at_ms;        /* when it was last measured; 0: never */
+	struct member_pace pace;
 
 	/* whether it can serve */
 	bool is_lost;                 /* it can't be reached */

@@ -51,7 +51,7 @@ subdir('admin')
 subdir('monitor')
 # Connections, and the table of requests.
 node_server_lib = static_library('node-server',
-  'server/audit.c', 'server/audit_target.c', 'server/connection.c', 'server/dispatch.c', 'server/server.c', 'server/server_places.c',
+  'server/audit.c', 'server/audit_target.c', 'server/connection.c', 'server/dispatch.c', 'server/pace.c', 'server/server.c', 'server/server_places.c',
   include_directories: top, dependencies: [node_crypt_dep, node_admin_dep])
 node_server_dep = declare_dependency(link_with: node_server_lib, include_directories: top, dependencies: [node_crypt_dep, node_admin_dep])
 

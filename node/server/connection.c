@@ -189,7 +189,9 @@ static enum err send_reply(struct connection *connection, const Craton__Reply *r
  * connection for free then. */
 static Craton__Reply *answer(struct connection *connection, struct client *client, const Craton__Request *request)
 {
+	pace_begin(&connection->pace);
 	Craton__Reply *reply = dispatch_request(connection->node, client, request);
+	pace_end(&connection->pace, reply);
 	bool is_refused = reply && (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK);
 	if (client->multipart && is_refused)
 		crypt_give_up(connection->node, client);
@@ -402,6 +404,7 @@ static enum err serve(struct connection *connection, struct client *client)
 	connection->borrower.client = number_client(client);
 	connection->claim.client = connection->borrower.client;
 	client->claim = &connection->claim;
+	connection->pace = pace_make(!connection->tls);
 	token_set_borrower(&connection->borrower);
 	err = be_greeted(connection, client, deadline);
 	connection->idle_since_ms = clock_ms();

@@ -3,6 +3,7 @@
 #include "backend/token/share.h"
 #include "node/request/budget.h"
 #include "node/request/context.h"
+#include "node/server/pace.h"
 #include "wire/transport/channel.h"
 #include <pthread.h>
 
@@ -17,6 +18,7 @@ struct connection {
 	_Atomic int64_t idle_since_ms; /* it has been answered and asks nothing; 0: it is being greeted, at work, or in the middle of an operation */
 	struct token_borrower borrower; /* its `client` is set before the connection is known */
 	struct budget_claim claim;
+	struct pace pace;
 	/* under `lock` */
 	pthread_mutex_t lock;
 	struct channel *channel;  /* NULL while the handshake lasts */

@@ -1,0 +1,183 @@
+#include "ha/group_private.h"
+#include "base/wait.h"
+#include <semaphore.h>
+
+#define SCORE_MAX 16
+#define SCORE_OF_SLEEP 3 /* a quarter of the requests may sleep: threads of the node also wait for each other's locks */
+
+struct window_waiter {
+	sem_t posted;             /* once, when it is admitted or becomes the watcher. Unlike a condition, this wakes it without the lock */
+	pthread_cond_t signalled; /* when it is admitted as the watcher */
+	bool is_admitted;
+	struct window_seat seat;
+	struct window_waiter *next;
+};
+
+/* The calls that this thread has made without a pause. */
+static _Thread_local struct {
+	unsigned calls;   /* counted up to WINDOW_TURN_CALLS */
+	int64_t until_us; /* a later call follows a pause */
+} series;
+
+/* ---- the size */
+
+void window_note_reply(struct member_pace *pace, const Craton__Reply *reply, int64_t now_us)
+{
+	if (!reply->processors)
+		return;
+	unsigned score = now_us < pace->until_us ? pace->score : 0;
+	if (reply->has_slept)
+		score = score > SCORE_OF_SLEEP ? score - SCORE_OF_SLEEP : 0;
+	else if (score < SCORE_MAX)
+		score++;
+	*pace = (struct member_pace){ reply->processors, score, now_us + WINDOW_PACE_US };
+}
+
+/* 0: there is no limit. */
+static size_t count_seats(const struct group *group, int64_t now_us)
+{
+	size_t processors = 0;
+	for (size_t i = 0; i < group->count && !group->is_stopping; i++) {
+		const struct member *member = group->members[i];
+		const struct member_pace *pace = &member->pace;
+		if (member->is_lost)
+			continue;
+		if (pace->score < WINDOW_SCORE_MIN || now_us >= pace->until_us || pace->processors > WINDOW_SEATS_MAX / WINDOW_SEATS_EACH)
+			return 0;
+		processors = pace->processors > processors ? pace->processors : processors;
+	}
+	return processors * WINDOW_SEATS_EACH;
+}
+
+/* ---- seats */
+
+static size_t count_taken(const struct window *window, size_t seats, int64_t now_us)
+{
+	size_t taken = 0;
+	for (size_t i = 0; i < seats; i++)
+		taken += window->taken_until_us[i] > now_us;
+	return taken;
+}
+
+/* False if all are taken. */
+static bool take_seat(struct window *window, size_t seats, int64_t now_us, struct window_seat *out)
+{
+	for (size_t i = 0; i < seats; i++) {
+		if (window->taken_until_us[i] > now_us)
+			continue;
+		*out = (struct window_seat){ i, window->taken_until_us[i] = now_us + WINDOW_SEAT_US };
+		return true;
+	}
+	return !seats;
+}
+
+/* ---- the queue */
+
+void window_wake(struct window_waiter *waiter)
+{
+	if (waiter)
+		sem_post(&waiter->posted);
+}
+
+/* False if no thread waits, or no seat is free. *to_wake is for window_wake. */
+static bool admit_oldest(struct window *window, size_t seats, int64_t now_us, struct window_waiter **to_wake)
+{
+	struct window_waiter *waiter = window->oldest;
+	if (!waiter || !take_seat(window, seats, now_us, &waiter->seat))
+		return false;
+	window->oldest = waiter->next;
+	if (!window->oldest)
+		window->newest = NULL;
+	window->turn_calls = 0;
+	window->turn_until_us = now_us + WINDOW_TURN_US;
+	waiter->is_admitted = true;
+	*to_wake = waiter;
+	if (waiter == window->watcher) {
+		pthread_cond_signal(&waiter->signalled);
+		*to_wake = window->watcher = window->newest;
+	}
+	return true;
+}
+
+static void add_waiter(struct window *window, struct window_waiter *waiter)
+{
+	*(window->newest ? &window->newest->next : &window->oldest) = waiter;
+	window->newest = waiter;
+	if (!window->watcher)
+		window->watcher = waiter;
+}
+
+static void await_post(struct group *group, struct window_waiter *waiter)
+{
+	pthread_mutex_unlock(&group->lock);
+	while (sem_wait(&waiter->posted) != 0)
+		; /* a signal */
+	pthread_mutex_lock(&group->lock);
+}
+
+static void watch_seats(struct group *group, struct window_waiter *waiter)
+{
+	if (wait_until(&waiter->signalled, &group->lock, deadline_in(WINDOW_SEAT_US / 1000)))
+		return;
+	int64_t now_us = clock_us();
+	size_t seats = count_seats(group, now_us);
+	for (struct window_waiter *to_wake; admit_oldest(&group->window, seats, now_us, &to_wake);)
+		window_wake(to_wake);
+}
+
+/* A cancelled thread would leave its waiter in the queue. */
+static struct window_seat await_seat(struct group *group)
+{
+	struct window_waiter waiter = { .signalled = PTHREAD_COND_INITIALIZER };
+	int cancel_state;
+	pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+	sem_init(&waiter.posted, 0, 0);
+	add_waiter(&group->window, &waiter);
+	if (group->window.watcher != &waiter)
+		await_post(group, &waiter);
+	while (!waiter.is_admitted)
+		watch_seats(group, &waiter);
+	sem_destroy(&waiter.posted);
+	pthread_cond_destroy(&waiter.signalled);
+	pthread_setcancelstate(cancel_state, NULL);
+	return waiter.seat;
+}
+
+/* ---- calls */
+
+/* Handing over seats has a cost too, which only a crowd makes up for. */
+static bool is_crowded(const struct group *group, size_t seats)
+{
+	return group->window.oldest || group->running[0] + group->running[1] >= WINDOW_CROWD * seats;
+}
+
+struct window_seat window_enter(struct group *group, int64_t *now_us)
+{
+	struct window_seat seat = { 0, 0 };
+	size_t seats = count_seats(group, *now_us);
+	if (*now_us >= series.until_us)
+		series.calls = 0;
+	if (take_seat(&group->window, seats, *now_us, &seat) || series.calls < WINDOW_TURN_CALLS || !is_crowded(group, seats))
+		return seat;
+	seat = await_seat(group);
+	*now_us = clock_us();
+	return seat;
+}
+
+/* The seat usually stays free, because this thread is about to take it again. */
+struct window_waiter *window_leave(struct group *group, struct window_seat seat, int64_t now_us)
+{
+	struct window *window = &group->window;
+	struct window_waiter *to_wake = NULL;
+	series.calls += series.calls < WINDOW_TURN_CALLS;
+	series.until_us = now_us + WINDOW_PAUSE_US;
+	if (seat.until_us && window->taken_until_us[seat.index] == seat.until_us)
+		window->taken_until_us[seat.index] = 0;
+	if (!window->oldest)
+		return NULL;
+	size_t seats = count_seats(group, now_us);
+	bool is_turn_over = ++window->turn_calls >= WINDOW_TURN_CALLS || now_us >= window->turn_until_us;
+	if (is_turn_over || !seats || count_taken(window, seats, now_us) < seats / 2)
+		admit_oldest(window, seats, now_us, &to_wake);
+	return to_wake;
+}
