@@ -6,12 +6,12 @@
 # A vendor's module, one token of it, and sessions on that.
 backend_token_deps = [wire_dep, craton_pb_dep, p11kit, crypto, threads]
 backend_token_lib = static_library('backend-token',
-  'token/adapt.c', 'token/answer.c', 'token/cluster_record.c', 'token/era_record.c', 'token/identity.c', 'token/known_key.c', 'token/marker.c', 'token/module.c', 'token/new_keys.c', 'token/offered.c', 'token/pool_size.c', 'token/run_count.c', 'token/share.c', 'token/token.c', 'token/token_pool.c', 'token/token_watch.c', 'token/traits.c', 'token/unwrap.c',
+  'token/adapt.c', 'token/answer.c', 'token/background.c', 'token/cluster_record.c', 'token/era_record.c', 'token/identity.c', 'token/known_key.c', 'token/marker.c', 'token/module.c', 'token/new_keys.c', 'token/offered.c', 'token/pool_size.c', 'token/run_count.c', 'token/share.c', 'token/token.c', 'token/token_pool.c', 'token/token_watch.c', 'token/traits.c', 'token/unwrap.c',
   include_directories: top, dependencies: backend_token_deps)
 backend_token_dep = declare_dependency(link_with: backend_token_lib, include_directories: top, dependencies: backend_token_deps)
 # The keys that tokens share, and how a token gets them.
 backend_domain_lib = static_library('backend-domain',
-  'domain/adoption.c', 'domain/ceremony.c', 'domain/creation.c', 'domain/domain.c', 'domain/domain_check.c', 'domain/domain_keys.c', 'domain/domain_pair.c', 'domain/enrolment.c', 'domain/level.c', 'domain/storage_trial.c',
+  'domain/adoption.c', 'domain/ceremony.c', 'domain/creation.c', 'domain/domain.c', 'domain/domain_check.c', 'domain/domain_keys.c', 'domain/domain_pair.c', 'domain/enrolment.c', 'domain/level.c', 'domain/mac_sessions.c', 'domain/storage_trial.c',
   include_directories: top, dependencies: backend_token_dep)
 backend_domain_dep = declare_dependency(link_with: backend_domain_lib, include_directories: top, dependencies: backend_token_dep)
 # The applications' keys: made, sealed, loaded and used.
@@ -19,7 +19,7 @@ backend_key_lib = static_library('backend-key',
   'key/control.c', 'key/gcm_stream.c', 'key/rsa_signature.c', 'key/unpad.c', 'key/usable.c',
   'key/generate.c', 'key/held.c', 'key/import.c', 'key/key_cache.c', 'key/key_info.c', 'key/key_table.c', 'key/learn.c', 'key/operate.c', 'key/parts.c',
   'key/parity.c', 'key/peer_value.c', 'key/physical.c', 'key/plan.c', 'key/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/value.c', 'key/wrap.c',
-  'key/check_value.c', 'key/data.c', 'key/length.c', 'key/pkcs8.c', 'key/public_point.c', 'key/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
+  'key/check_value.c', 'key/data.c', 'key/length.c', 'key/made_key.c', 'key/pkcs8.c', 'key/public_point.c', 'key/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
   include_directories: top, dependencies: backend_domain_dep)
 backend_key_dep = declare_dependency(link_with: backend_key_lib, include_directories: top, dependencies: backend_domain_dep)
 # A child process that runs a vendor's module.

@@ -34,7 +34,7 @@ static int64_t max_of(int64_t a, int64_t b)
 /* The use of a key asks for no more than its creation. But once a member has told that the key is gone, one that is behind must not find it. */
 static uint64_t find_index_min(const struct group *group, const struct request *request)
 {
-	uint64_t gone = request->about ? atomic_load(&request->about->gone_by) : 0;
+	uint64_t gone = request->about && !request->about->carried ? atomic_load(&request->about->gone_by) : 0;
 	if (!request->index_min)
 		return group->index_seen;
 	return request->index_min > gone ? request->index_min : gone;
@@ -52,6 +52,7 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->bound = multipart ? multipart->member : NULL;
 	call->is_repeatable = multipart && multipart->is_repeatable;
 	call->index_min = find_index_min(group, request);
+	call->preferred = request->about ? object_take_preference(request->about) : 0;
 	call->next_at_ms = now_ms;
 	call->pause_ms = PAUSE_FIRST_MS;
 	call->end_ms = now_ms + (request->most_ms ? request->most_ms : command_ms * COMMANDS_MAX);
@@ -170,7 +171,7 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 {
 	const struct group *group = call->group;
 	bool is_hedge = alive->until_ms && !call->is_replacement;
-	struct picking picking = { call->index_min, call->tried | members_at_it(call), alive->rank_end, group->turn, now_us };
+	struct picking picking = { call->index_min, call->tried | members_at_it(call), alive->rank_end, group->turn, now_us, call->preferred };
 	if (call->bound)
 		return call->has_sent ? NULL : call->bound;
 	if (is_hedge && (!call->is_hedged || group->hedge_credit < HEDGE_PRICE))
@@ -185,7 +186,7 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 static uint32_t share_ms(const struct call *call, const struct member *member, int64_t now_us)
 {
 	const struct group *group = call->group;
-	struct picking others = { 0, call->tried | member->bit, RANK_ANY, 0, now_us };
+	struct picking others = { 0, call->tried | member->bit, RANK_ANY, 0, now_us, 0 };
 	int64_t all = group->settings.command_ms, left = call->deadline_ms - now_us / 1000;
 	int64_t share = max_of(all / max_of((int64_t)group->count, 4), min_of(all / 2, HEARTBEAT_MISSED_MS));
 	bool has_others = call->bound ? call->is_repeatable : members_pick(group->members, group->count, &others) != NULL;
@@ -403,7 +404,7 @@ bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 	const struct group *group = call->group;
 	struct member *member = attempt->member;
 	unsigned rank = member_rank(member, call->index_min, now_ms);
-	struct picking picking = { call->index_min, call->tried, rank / RANKS_PER_DUTY * RANKS_PER_DUTY, 0, now_ms * 1000 };
+	struct picking picking = { call->index_min, call->tried, rank / RANKS_PER_DUTY * RANKS_PER_DUTY, 0, now_ms * 1000, 0 };
 	bool is_as_known = member->duty <= attempt->duty;
 	bool is_wanted = is_as_known || member->is_lost || member->is_suspect || call->bound || !members_pick(group->members, group->count, &picking);
 	if (is_wanted)

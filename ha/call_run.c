@@ -150,6 +150,8 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 	if (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK)
 		snprintf(request->failed_at, sizeof request->failed_at, "%s", ended.member->name);
 	note_object(request, ended.member, reply);
+	if (reply->body_case == CRATON__REPLY__BODY_CREATED)
+		request->loaded_at = reply->created->is_loaded ? ended.member->bit : 0;
 	if (request->multipart && !is_refused && is_still_open(request, reply)) {
 		multipart_keep(request->multipart, &ended);
 		ended.connection = NULL;
@@ -322,6 +324,7 @@ static void fill_message(const struct group *group, struct request *request)
 		request->message.request_id = (ProtobufCBinaryData){ ID_SIZE, request->request_id.bytes };
 	request->message.slot = group->settings.slot;
 	request->message.knows_may_differ = true;
+	request->message.knows_deferred_check = is_mutation;
 }
 
 /* For the application the token has failed: the request may have been done, and must not be done twice. */

@@ -8,6 +8,7 @@
 #define HALF_LIFE_US 1000000
 #define SHIFT_MAX 30
 #define MEASURED_SHARE 8     /* a new measurement is an eighth of what is known */
+#define PREFERENCE 4         /* loading a key takes a member about as long as using it a few times */
 #define COST_FLOOR_US 100    /* so that outstanding requests count even before anything was measured */
 
 unsigned members_hold(struct group *group)
@@ -356,7 +357,7 @@ struct member *members_pick(struct member *const *members, size_t count, const s
 		if (member->is_lost || picking->tried & member->bit)
 			continue;
 		unsigned rank = member_rank(member, picking->index_min, picking->now_us / 1000);
-		int64_t cost = member_cost(member, floor_us, picking->now_us);
+		int64_t cost = member_cost(member, floor_us, picking->now_us) / (picking->preferred & member->bit ? PREFERENCE : 1);
 		if (rank > best_rank || rank >= picking->rank_end || (best && rank == best_rank && best_cost <= cost))
 			continue;
 		best = member;

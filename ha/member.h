@@ -140,6 +140,7 @@ struct picking {
 	unsigned rank_end;  /* only those of a lower rank */
 	unsigned turn;      /* breaks ties, so that idle members share the work */
 	int64_t now_us;
+	uint32_t preferred; /* members that win against others of their rank, unless they are much busier */
 };
 /* NULL if there is none. Lost members are never picked. */
 struct member *members_pick(struct member *const *members, size_t count, const struct picking *picking);

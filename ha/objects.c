@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define EARLY_USES 16
+
 struct objects {
 	pthread_mutex_t lock;
 	struct table by_handle; /* holds one reference each */
@@ -36,6 +38,21 @@ void object_release(struct object *object)
 bool object_is_private(const struct object *object)
 {
 	return attribute_list_bool(&object->attributes, CKA_PRIVATE, false);
+}
+
+void object_set_loaded(struct object *object, uint32_t members)
+{
+	atomic_fetch_or(&object->shown, members);
+	atomic_store(&object->early_uses, EARLY_USES);
+}
+
+uint32_t object_take_preference(struct object *object)
+{
+	unsigned left = object->carried ? atomic_load(&object->early_uses) : 0;
+	if (!left)
+		return 0;
+	atomic_compare_exchange_strong(&object->early_uses, &left, left - 1);
+	return atomic_load(&object->shown);
 }
 
 struct objects *objects_create(void)

@@ -27,7 +27,10 @@ struct object {
 	CK_OBJECT_HANDLE handle;
 	struct id id;
 	uint64_t index;                   /* of the log: a member that has applied less may not know this form */
-	atomic_uint_fast64_t gone_by;     /* log index by which a member reported it destroyed; 0: none has */
+	union {
+		atomic_uint_fast64_t gone_by; /* token object: log index by which a member reported it destroyed; 0: none has */
+		atomic_uint early_uses;       /* session object: requests that may still prefer the members in `shown` */
+	};
 	struct attribute_list attributes; /* the brief's: to be read only */
 	struct brief *brief;
 	CK_SESSION_HANDLE session;        /* it ends with this session; 0 for a token object */
@@ -36,6 +39,10 @@ struct object {
 void object_release(struct object *object); /* accepts NULL */
 struct object *object_hold(struct object *object);
 bool object_is_private(const struct object *object);
+/* A new session key is loaded on these members (a bit each), and would cost any other some token calls. */
+void object_set_loaded(struct object *object, uint32_t members);
+/* The members that the next request about the object should prefer; 0: none. Only a key's first requests do, so that one in heavy use is spread over all. */
+uint32_t object_take_preference(struct object *object);
 
 struct objects;
 struct objects *objects_create(void); /* NULL without memory */

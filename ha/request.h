@@ -32,8 +32,9 @@ struct request {
 	uint64_t index_min;          /* the member must have applied this log index; 0: the highest that any member has told */
 	int64_t most_ms;             /* that the call may take; 0: as long as the group's settings allow */
 	bool is_look;                /* it ends once no member is there, however long others wait for one to recover */
-	/* Set by group_call, for the log. */
+	/* Set by group_call. */
 	char failed_at[IDENTITY_NAME_MAX + 1]; /* the last member that replied with a fault or an error */
+	uint32_t loaded_at;          /* the bit of the member that has loaded the session key which it created; 0: none */
 	bool is_ambiguous;           /* REQUEST_ONCE may have been done, and its reply is lost */
 };
 #define REQUEST_INIT { .message = CRATON__REQUEST__INIT }

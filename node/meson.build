@@ -35,7 +35,7 @@ node_request_lib = static_library('node-request',
 node_request_dep = declare_dependency(link_with: node_request_lib, include_directories: top, dependencies: [node_health_dep, rules_dep])
 # Handlers: objects; slots, PINs and logins; all that takes a mechanism; the cluster.
 node_object_lib = static_library('node-object',
-  'object/create_object.c', 'object/creation.c', 'object/given_curve.c', 'object/growth.c', 'object/object.c', 'object/object_change.c', 'object/objects.c',
+  'object/create_object.c', 'object/creation.c', 'object/deferred_check.c', 'object/given_curve.c', 'object/growth.c', 'object/object.c', 'object/object_change.c', 'object/objects.c',
   include_directories: top, dependencies: node_request_dep)
 node_object_dep = declare_dependency(link_with: node_object_lib, include_directories: top, dependencies: node_request_dep)
 node_login_lib = static_library('node-login',

@@ -2,6 +2,7 @@
 #include "backend/domain/domain_private.h"
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain_check.h"
+#include "backend/domain/mac_sessions.h"
 #include "backend/token/token_private.h"
 #include "base/secret.h"
 #include <assert.h>
@@ -10,7 +11,9 @@
 
 struct domain {
 	struct token *token;
+	struct background *background;
 	struct new_keys *new_keys;
+	struct mac_sessions *mac_sessions;
 	pthread_mutex_t lock;
 	_Atomic enum domain_level level;
 	_Atomic bool is_trusted;
@@ -23,6 +26,7 @@ struct domain {
 	_Atomic bool is_known;
 	_Atomic unsigned held_allowed, held_made;
 	_Atomic uint32_t cluster_level;
+	_Atomic uint64_t observations[OBSERVATION_COUNT]; /* twice the token's generation, plus 1 for true */
 };
 
 struct token *domain_token(struct domain *domain)
@@ -43,6 +47,32 @@ bool domain_is_trusted(const struct domain *domain)
 struct new_keys *domain_new_keys(struct domain *domain)
 {
 	return domain->new_keys;
+}
+
+struct background *domain_background(struct domain *domain)
+{
+	return domain->background;
+}
+
+void domain_use_spare_sessions(struct domain *domain, size_t sessions_max)
+{
+	mac_sessions_set_limit(domain->mac_sessions, sessions_max / 4);
+	background_set_limit(domain->background, sessions_max / 2);
+}
+
+void domain_prepare_macs(struct domain *domain)
+{
+	mac_sessions_refill(domain->mac_sessions);
+}
+
+void domain_observe(struct domain *domain, enum observation what, bool is_true)
+{
+	domain->observations[what] = token_generation(domain->token) * 2 + is_true;
+}
+
+bool domain_has_observed(const struct domain *domain, enum observation what, bool is_true)
+{
+	return domain->observations[what] == token_generation(domain->token) * 2 + is_true;
 }
 
 void domain_set_held(struct domain *domain, unsigned allowed, unsigned made)
@@ -94,6 +124,7 @@ static void frame(const char *purpose, const struct bytes *parts, size_t count, 
 			sha256(&parts[i], 1, hash);
 }
 
+/* `key` 0: C_SignInit has been done on the session. */
 static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, const char *purpose,
                       const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE])
 {
@@ -102,7 +133,7 @@ static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJEC
 	struct buf framed;
 	buf_init(&framed, (count + 1) * SHA256_SIZE);
 	frame(purpose, parts, count, &framed);
-	CK_RV rv = framed.failed ? CKR_HOST_MEMORY : p11->C_SignInit(session, &mechanism, key);
+	CK_RV rv = framed.failed ? CKR_HOST_MEMORY : key ? p11->C_SignInit(session, &mechanism, key) : CKR_OK;
 	if (rv == CKR_OK)
 		rv = p11->C_Sign(session, framed.data, framed.size, out, &size);
 	if (rv == CKR_OK && size != SHA256_SIZE)
@@ -184,10 +215,23 @@ bool domain_seals_by_pair(const struct domain *domain)
 	return domain->has_pair && !domain->is_pair_refused;
 }
 
+/* False if no session was prepared, or it has failed: the token may have ended its operation. */
+static bool mac_on_prepared(struct domain *domain, const char *purpose, const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE])
+{
+	CK_SESSION_HANDLE session;
+	if (!mac_sessions_take(domain->mac_sessions, &session))
+		return false;
+	CK_RV rv = mac_with(token_functions(domain->token), session, 0, purpose, parts, count, out);
+	token_return(domain->token, session, rv);
+	return rv == CKR_OK;
+}
+
 CK_RV domain_mac_on(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,
                     const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE])
 {
 	CK_OBJECT_HANDLE key;
+	if (mac_on_prepared(domain, purpose, parts, count, out))
+		return CKR_OK;
 	CK_RV rv = domain_key_handle(domain, session, DOMAIN_MAC, &key);
 	return rv == CKR_OK ? mac_with(token_functions(domain->token), session, key, purpose, parts, count, out) : rv;
 }
@@ -240,8 +284,10 @@ struct domain *domain_new(struct token *token)
 	pthread_mutex_init(&domain->lock, NULL);
 	domain->token = token;
 	domain->level = DOMAIN_TRUSTED;
-	domain->new_keys = new_keys_create(token);
-	if (domain->new_keys)
+	domain->background = background_create(token);
+	domain->new_keys = new_keys_create(token, domain->background);
+	domain->mac_sessions = mac_sessions_create(domain);
+	if (domain->background && domain->new_keys && domain->mac_sessions)
 		return domain;
 	domain_close(domain);
 	return NULL;
@@ -405,6 +451,8 @@ void domain_close(struct domain *domain)
 {
 	if (!domain)
 		return;
+	background_destroy(domain->background);
+	mac_sessions_destroy(domain->mac_sessions);
 	new_keys_destroy(domain->new_keys);
 	secret_destroy(domain->ticket_key);
 	pthread_mutex_destroy(&domain->lock);

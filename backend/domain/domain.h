@@ -55,6 +55,9 @@ bool domain_is_known(const struct domain *domain); /* domain_find has found it o
 CK_RV domain_probe(struct domain *domain);
 void domain_close(struct domain *domain); /* accepts NULL */
 struct token *domain_token(struct domain *domain);
+/* Lets a part of the pool's sessions work beside requests (backend/token/background.h), and wait with an initialised MAC. 0, as at first: none; it waits for the
+ * work that is running. */
+void domain_use_spare_sessions(struct domain *domain, size_t sessions_max);
 /* Of its keys in this token. */
 enum domain_level domain_level(const struct domain *domain);
 /* The version gate's (store/level.h), for the backend writes sealed keys that other nodes read. 0 until it is told. */

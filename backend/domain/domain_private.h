@@ -1,5 +1,5 @@
 /* What the rest of backend/ needs of a domain: its keys, and MACs on a session that is already in hand (a thread never
- * borrows a second session while it holds one). */
+ * waits for a second session while it holds one). */
 #pragma once
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
@@ -7,6 +7,21 @@
 #include "backend/token/new_keys.h"
 
 struct new_keys *domain_new_keys(struct domain *domain);
+struct background *domain_background(struct domain *domain);
+/* Initialises the next MACs (mac_sessions.h). Call it after a reply has been sent. */
+void domain_prepare_macs(struct domain *domain);
+
+/* Behaviour of the token that shows while it makes applications' keys. An observation holds until the token is restarted. */
+enum observation {
+	OBSERVED_UNTOLD_LENGTH,  /* it does not tell CKA_VALUE_LEN of an unwrapped or derived secret, but the size of a readable one's CKA_VALUE */
+	OBSERVED_AES_CHECK,      /* it computes the check value of an unsealed AES key, */
+	OBSERVED_AES_CHECK_ONLY, /* of one that has CKA_ENCRYPT only for that purpose, */
+	OBSERVED_DIGEST_CHECK,   /* and of a generic secret */
+	OBSERVATION_COUNT,
+};
+void domain_observe(struct domain *domain, enum observation what, bool is_true);
+/* False for both values if nothing was observed yet. */
+bool domain_has_observed(const struct domain *domain, enum observation what, bool is_true);
 
 /* Closed keys get CKA_WRAP_WITH_TRUSTED: the closed domain key is trusted. Always so at level trusted, never at level user. */
 bool domain_is_trusted(const struct domain *domain);

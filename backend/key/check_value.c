@@ -6,8 +6,9 @@
 #include "wire/encoding/mechanism_table.h"
 #include <string.h>
 
-#define CHECK_SIZE 3
 #define RESULT_SIZE_MAX 20 /* a block, or a digest by SHA-1 */
+#define DEFERRED_LENGTH_MIN 16
+#define DEFERRED_LENGTH_MAX 64
 
 struct checked_key {
 	struct domain *domain;
@@ -52,18 +53,22 @@ static CK_RV compute_by_digest(const struct checked_key *checked, CK_BYTE out[RE
 	return rv == CKR_OK ? ended : rv;
 }
 
+static bool is_generic(const struct key_type *type)
+{
+	return type && type->layout == KEY_LAYOUT_SIZED_SECRET && !(type->uses & CKF_ENCRYPT);
+}
+
 static CK_RV compute_check(const struct checked_key *checked, CK_BYTE out[RESULT_SIZE_MAX])
 {
 	const struct key_type *type = key_type_find(object_key_type(checked->object));
 	if (type && type->check)
 		return compute_by_cipher(checked, type->check, out);
-	bool is_generic = type && type->layout == KEY_LAYOUT_SIZED_SECRET && !(type->uses & CKF_ENCRYPT);
-	return is_generic ? compute_by_digest(checked, out) : CKR_FUNCTION_NOT_SUPPORTED;
+	return is_generic(type) ? compute_by_digest(checked, out) : CKR_FUNCTION_NOT_SUPPORTED;
 }
 
 static bool is_told_by_token(const struct checked_key *checked, const Craton__Attribute *given)
 {
-	CK_BYTE told[CHECK_SIZE];
+	CK_BYTE told[CHECK_VALUE_SIZE];
 	CK_ATTRIBUTE attribute = { CKA_CHECK_VALUE, told, sizeof told };
 	CK_RV rv = checked->module->p11->C_GetAttributeValue(checked->session, checked->key, &attribute, 1);
 	return rv == CKR_OK && attribute.ulValueLen == sizeof told && secret_equal(told, sizeof told, given->value.data, given->value.len);
@@ -74,10 +79,18 @@ static CK_RV set_check(const struct checked_key *checked, const CK_BYTE *check, 
 	struct attribute_list list = object_list(object);
 	const Craton__Attribute *given = attribute_list_get(&list, CKA_CHECK_VALUE);
 	if (given)
-		return secret_equal(given->value.data, given->value.len, check, CHECK_SIZE) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
-	enum err err = attribute_list_set(&list, CKA_CHECK_VALUE, check, CHECK_SIZE);
+		return secret_equal(given->value.data, given->value.len, check, CHECK_VALUE_SIZE) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
+	enum err err = attribute_list_set(&list, CKA_CHECK_VALUE, check, CHECK_VALUE_SIZE);
 	object_take_list(object, &list);
-	return err == ERR_OK ? seal_set_mac(checked->domain, checked->session, object) : CKR_HOST_MEMORY;
+	if (err != ERR_OK)
+		return CKR_HOST_MEMORY;
+	return object->sealed ? seal_set_mac(checked->domain, checked->session, object) : CKR_OK;
+}
+
+bool check_value_needs_seal(const Craton__Object *object)
+{
+	const struct key_type *type = key_type_find(object_key_type(object));
+	return type && type->check && !object_flag(object, CKA_ENCRYPT, false);
 }
 
 CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
@@ -86,7 +99,8 @@ CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_
 	struct attribute_list list = object_list(object);
 	const Craton__Attribute *given = attribute_list_get(&list, CKA_CHECK_VALUE);
 	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
-	if (object_class(object) != CKO_SECRET_KEY || (given && (given->value.len == 0 || is_told_by_token(&checked, given))))
+	object->defers_check_value = check_value_is_deferred(object);
+	if (object_class(object) != CKO_SECRET_KEY || object->defers_check_value || (given && (given->value.len == 0 || is_told_by_token(&checked, given))))
 		return CKR_OK;
 	CK_RV rv = compute_check(&checked, result);
 	if (rv == CKR_OK)
@@ -95,4 +109,87 @@ CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_
 		rv = CKR_OK;
 	secret_wipe(result, sizeof result);
 	return rv;
+}
+
+/* ---- deferring */
+
+/* Every token gives back a secret of such a length as it was sealed. */
+static bool is_usual_length(uint64_t length)
+{
+	return length % 8 == 0 && length >= DEFERRED_LENGTH_MIN && length <= DEFERRED_LENGTH_MAX;
+}
+
+/* `unknown_length` stands in for a length that the object lacks. */
+static bool may_defer(const Craton__Object *object, uint64_t unknown_length)
+{
+	struct attribute_list list = object_list(object);
+	CK_KEY_TYPE type = object_key_type(object);
+	return object_class(object) == CKO_SECRET_KEY && (type == CKK_AES || is_generic(key_type_find(type))) &&
+	       is_usual_length(attribute_list_ulong(&list, CKA_VALUE_LEN, unknown_length));
+}
+
+static bool has_attribute(const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	return attribute_list_get(&list, CKA_CHECK_VALUE) != NULL;
+}
+
+bool check_value_is_deferred(const Craton__Object *object)
+{
+	return object->defers_check_value && !has_attribute(object) && may_defer(object, 0);
+}
+
+static enum observation choose_observation(const Craton__Object *object)
+{
+	if (object_key_type(object) != CKK_AES)
+		return OBSERVED_DIGEST_CHECK;
+	return check_value_needs_seal(object) ? OBSERVED_AES_CHECK_ONLY : OBSERVED_AES_CHECK;
+}
+
+/* A token may tell the check value of a new key, and yet refuse AES-ECB or SHA-1. */
+struct check_plan check_value_plan(struct domain *domain, Craton__Object *object)
+{
+	bool is_given = has_attribute(object), is_wanted = object->defers_check_value && !is_given && may_defer(object, DEFERRED_LENGTH_MIN);
+	object->defers_check_value = is_wanted && domain_has_observed(domain, choose_observation(object), true);
+	bool is_trial = is_wanted && !object->defers_check_value && !domain_has_observed(domain, choose_observation(object), false);
+	return (struct check_plan){ is_given, is_trial };
+}
+
+static CK_RV compute_from_seal(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE *key, uint8_t out[CHECK_VALUE_SIZE])
+{
+	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
+	CK_RV rv = check_value_needs_seal(object) ? CKR_OK : unseal_checked(domain, session, object, key);
+	if (rv == CKR_OK)
+		rv = compute_check(&(struct checked_key){ domain, token_module(domain_token(domain)), session, *key, object }, result);
+	memcpy(out, result, CHECK_VALUE_SIZE);
+	secret_wipe(result, sizeof result);
+	return rv;
+}
+
+CK_RV check_value_try(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	const Craton__Attribute *known = attribute_list_get(&list, CKA_CHECK_VALUE);
+	uint8_t computed[CHECK_VALUE_SIZE];
+	CK_OBJECT_HANDLE key = 0;
+	if (!may_defer(object, 0))
+		return CKR_OK;
+	CK_RV rv = compute_from_seal(domain, session, object, &key, computed);
+	bool is_same = rv == CKR_OK && known && secret_equal(computed, sizeof computed, known->value.data, known->value.len);
+	if (!answer_is_transient(rv))
+		domain_observe(domain, choose_observation(object), is_same);
+	CK_RV destroyed = key ? token_functions(domain_token(domain))->C_DestroyObject(session, key) : CKR_OK;
+	return rv == CKR_OK ? destroyed : rv;
+}
+
+CK_RV check_value_compute(struct domain *domain, const Craton__Object *object, uint8_t out[CHECK_VALUE_SIZE])
+{
+	CK_SESSION_HANDLE session;
+	CK_OBJECT_HANDLE key = 0;
+	CK_RV rv = token_borrow(domain_token(domain), &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = compute_from_seal(domain, session, object, &key, out);
+	seal_session_return(domain, session, rv, &key, 1);
+	return rv != CKR_OK && answer_classify(rv) == ANSWER_CALL ? CKR_FUNCTION_NOT_SUPPORTED : rv;
 }

@@ -2,6 +2,7 @@
 #include "backend/domain/domain_private.h"
 #include "backend/key/held.h"
 #include "backend/key/learn.h"
+#include "backend/key/made_key.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/wrap.h"
 #include "backend/token/adapt.h"
@@ -17,85 +18,85 @@ static void add_parts(struct physical *physical, const Craton__Object *object)
 	plan_public_exponent(physical, object);
 }
 
-/* An open key was made more open than it is used, so that its value could be sealed: it is unsealed for its first use. */
-static CK_RV seal_and_keep(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
+static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism, CK_SESSION_HANDLE session)
 {
-	CK_RV rv = seal_key(domain, session, key, object);
-	if (rv == CKR_OK && object->sealed->kind == SEAL_CLOSED)
-		new_keys_add_copy(domain_new_keys(domain), object, key);
-	return rv;
-}
-
-CK_RV seal_made(struct domain *domain, CK_SESSION_HANDLE session, CK_RV rv, CK_OBJECT_HANDLE key, Craton__Object *object)
-{
-	if (rv == CKR_OK)
-		rv = seal_and_keep(domain, session, key, object);
-	seal_session_return(domain, session, rv, &key, 1);
-	return rv;
-}
-
-/* On the keeper's session, which owns the key from its first moment, so that it can wait there for its first use. */
-static CK_RV make_secret(struct domain *domain, const CK_MECHANISM *mechanism, const Craton__Object *object, bool is_as_used,
-                         struct token_key *out)
-{
-	struct token *token = domain_token(domain);
-	struct plan_token plan = seal_token(domain);
+	struct plan_token plan = seal_token(key->domain);
 	CK_MECHANISM own = *mechanism;
 	struct physical physical = { .count = 0 };
-	CK_SESSION_HANDLE keeper;
-	if (is_as_used)
-		plan_kept_key(&physical, &plan, object);
+	CK_OBJECT_HANDLE handle;
+	if (key->keeping == KEEP_ITSELF)
+		plan_kept_key(&physical, &plan, key->object);
 	else
-		plan_new_key(&physical, &plan, object);
-	add_parts(&physical, object);
+		plan_new_key(&physical, &plan, key->object);
+	add_parts(&physical, key->object);
+	CK_RV rv = module_generate_key(token_module(domain_token(key->domain)), session, &own, physical.list, physical.count, &handle);
+	key->handle = rv == CKR_OK ? handle : 0;
+	return rv;
+}
+
+/* The keeper's session owns the key from its first moment, so that it can wait there for its first use. */
+static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
+{
+	struct token *token = domain_token(key->domain);
+	CK_SESSION_HANDLE keeper;
 	CK_RV rv = token_keeper_enter(token, &keeper);
 	if (rv != CKR_OK)
 		return rv;
-	out->generation = token_generation(token);
-	rv = module_generate_key(token_module(token), keeper, &own, physical.list, physical.count, &out->handle);
+	uint64_t generation = token_generation(token);
+	rv = make_secret(key, mechanism, keeper);
 	token_keeper_leave(token);
+	if (rv == CKR_OK)
+		rv = token_borrow_for(token, &(struct token_need){ .generation = generation }, &key->session);
+	if (rv == CKR_OK)
+		return made_key_end(key, made_key_learn(key));
+	token_key_destroy(token, &(struct token_key){ key->handle, generation });
 	return rv;
 }
 
-static CK_RV learn_and_seal(struct domain *domain, const struct token_key *key, Craton__Object *object)
+/* The key is made more open than it is used, so that it can be sealed. */
+static CK_RV generate_copied(struct made_key *key, const CK_MECHANISM *mechanism)
 {
-	struct token *token = domain_token(domain);
-	CK_SESSION_HANDLE session;
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation }, &session);
+	CK_RV rv = token_borrow(domain_token(key->domain), &key->session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = learn(token_functions(token), session, key->handle, object);
-	if (rv == CKR_OK)
-		rv = seal_key(domain, session, key->handle, object);
-	token_return(token, session, rv);
-	return rv;
+	rv = make_secret(key, mechanism, key->session);
+	return made_key_end(key, rv == CKR_OK ? made_key_learn(key) : rv);
 }
 
 CK_RV generate_key(struct domain *domain, const CK_MECHANISM *mechanism, Craton__Object *object)
 {
-	struct token *token = domain_token(domain);
-	struct token_key key = { .handle = 0 };
 	struct plan_token plan = seal_token(domain);
-	bool is_as_used = plan_is_sealed_as_used(&plan, object);
-	CK_RV rv = make_secret(domain, mechanism, object, is_as_used, &key);
-	if (rv != CKR_OK)
-		return rv;
-	rv = learn_and_seal(domain, &key, object);
-	if (rv == CKR_OK && is_as_used)
-		new_keys_add(domain_new_keys(domain), object, &key);
-	else
-		token_key_destroy(token, &key);
-	return rv;
+	struct made_key key;
+	made_key_begin(&key, domain, object, plan_is_sealed_as_used(&plan, object) ? KEEP_ITSELF : KEEP_COPY);
+	return key.keeping == KEEP_ITSELF ? generate_kept(&key, mechanism) : generate_copied(&key, mechanism);
+}
+
+struct made_pair {
+	struct made_key key;
+	Craton__Object *public_object;
+};
+
+/* The public half first: it usually tells all that the private half's object needs. */
+static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
+{
+	struct made_pair *pair = context;
+	CK_FUNCTION_LIST *p11 = token_functions(domain_token(pair->key.domain));
+	(void)temporary;
+	CK_RV rv = learn(p11, session, pair->key.public_handle, pair->public_object);
+	if (rv == CKR_OK)
+		rv = learn_parts_from_public(pair->public_object, pair->key.object);
+	if (rv == CKR_OK)
+		rv = learn(p11, session, pair->key.handle, pair->key.object);
+	return rv == CKR_OK ? learn_from_public(pair->public_object, pair->key.object) : rv;
 }
 
 CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
                         Craton__Object *public_object, Craton__Object *private_object)
 {
+	static struct job_timer timer;
 	struct token *token = domain_token(domain);
-	CK_FUNCTION_LIST *p11 = token_functions(token);
 	CK_MECHANISM own = *mechanism;
-	CK_SESSION_HANDLE session;
-	CK_OBJECT_HANDLE keys[2] = { 0 };
+	struct made_pair pair = { .public_object = public_object };
 	struct plan_token plan = seal_token(domain);
 	struct physical public_half = { .count = 0 }, private_half = { .count = 0 };
 	if (held_kind(public_object) & domain_held_made(domain))
@@ -107,21 +108,15 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	physical_from(&private_half, private_object, CKA_VALUE_BITS);
 	struct attribute_list wanted = object_list(public_object);
 	enum token_hold hold = attribute_list_get(&wanted, CKA_EC_PARAMS) ? TOKEN_HOLD_CURVE_PAIR : TOKEN_HOLD_GENERATION;
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG, .hold = hold }, &session);
+	made_key_begin(&pair.key, domain, private_object, KEEP_COPY);
+	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG, .hold = hold }, &pair.key.session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = module_generate_pair(token_module(token), session, &own, public_half.list, public_half.count,
-	                          private_half.list, private_half.count, &keys[0], &keys[1]);
+	rv = module_generate_pair(token_module(token), pair.key.session, &own, public_half.list, public_half.count,
+	                          private_half.list, private_half.count, &pair.key.public_handle, &pair.key.handle);
 	if (rv == CKR_OK)
-		rv = learn(p11, session, keys[0], public_object);
-	if (rv == CKR_OK)
-		rv = learn(p11, session, keys[1], private_object);
-	if (rv == CKR_OK)
-		rv = learn_from_public(public_object, private_object);
-	if (rv == CKR_OK)
-		rv = seal_and_keep(domain, session, keys[1], private_object);
-	seal_session_return(domain, session, rv, keys, 2);
-	return rv;
+		rv = made_key_wrap(&pair.key, &(struct overlap){ .run = learn_pair, .context = &pair, .timer = &timer });
+	return made_key_end(&pair.key, rv);
 }
 
 /* Of a number without leading zeros, as learn leaves it. */

@@ -3,6 +3,7 @@
 #include "backend/key/held.h"
 #include "backend/key/key_info.h"
 #include "backend/key/learn.h"
+#include "backend/key/made_key.h"
 #include "backend/key/rsa_parts.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
@@ -47,29 +48,26 @@ static CK_RV set_length(const struct attribute_list *secret, Craton__Object *obj
 
 #define SECRET_PARTS_MAX 10 /* of an RSA private key there are eight */
 
-static CK_RV import_key(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+static CK_RV import_key(struct domain *domain, const struct attribute_list *secret, enum key_keeping keeping, Craton__Object *object)
 {
 	struct token *token = domain_token(domain);
-	CK_FUNCTION_LIST *p11 = token_functions(token);
-	CK_SESSION_HANDLE session;
-	CK_OBJECT_HANDLE key = 0;
+	struct made_key key;
 	struct physical physical = { .count = 0 };
 	struct plan_token plan = seal_token(domain);
-	import_parts(&plan, &physical, secret, object);
-	CK_RV rv = token_borrow(token, &session);
+	CK_RV rv = set_length(secret, object);
 	if (rv != CKR_OK)
 		return rv;
-	rv = transfer_create_key(token_module(token), session, physical.list, physical.count, &key);
+	made_key_begin(&key, domain, object, keeping);
+	import_parts(&plan, &physical, secret, object);
+	rv = token_borrow(token, &key.session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = transfer_create_key(token_module(token), key.session, physical.list, physical.count, &key.handle);
 	if (rv == CKR_OK)
-		rv = learn(p11, session, key, object);
-	if (rv == CKR_OK)
-		rv = set_length(secret, object);
+		rv = made_key_learn(&key);
 	if (rv == CKR_OK)
 		rv = set_point(secret, object);
-	if (rv == CKR_OK)
-		rv = seal_key(domain, session, key, object);
-	seal_session_return(domain, session, rv, &key, 1);
-	return rv;
+	return made_key_end(&key, rv);
 }
 
 static CK_RV import_data(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
@@ -90,7 +88,7 @@ static CK_RV import_rsa(struct domain *domain, const struct attribute_list *secr
 	struct attribute_list all;
 	CK_RV rv = rsa_parts_complete(object, secret, &all);
 	if (rv == CKR_OK)
-		rv = import_key(domain, &all, object);
+		rv = import_key(domain, &all, KEEP_NOTHING, object);
 	attribute_list_finish(&all);
 	return rv;
 }
@@ -104,7 +102,14 @@ CK_RV seal_import(struct domain *domain, const struct attribute_list *secret, Cr
 	if (held_kind(object) & domain_held_made(domain))
 		return held_import(domain, secret, object);
 	bool is_rsa = object_class(object) == CKO_PRIVATE_KEY && object_key_type(object) == CKK_RSA;
-	return is_rsa ? import_rsa(domain, secret, object) : import_key(domain, secret, object);
+	return is_rsa ? import_rsa(domain, secret, object) : import_key(domain, secret, KEEP_NOTHING, object);
+}
+
+CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+{
+	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
+	bool is_kept = object_class(object) == CKO_SECRET_KEY && secret->count == 1 && value && value->value.len % 8 == 0;
+	return is_kept ? import_key(domain, secret, KEEP_COPY, object) : seal_import(domain, secret, object);
 }
 
 /* The bytes of a secret key as they were sealed; a token may have left zeros behind them. */

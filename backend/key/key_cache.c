@@ -130,6 +130,19 @@ void key_cache_clean(struct key_cache *cache)
 	}
 }
 
+static void run_cleaning(void *argument)
+{
+	key_cache_clean(*(struct key_cache **)argument);
+}
+
+void key_cache_tidy(struct key_cache *cache)
+{
+	static struct job_timer timer;
+	domain_prepare_macs(cache->domain);
+	if (!cache->is_clean || new_keys_have_removed(domain_new_keys(cache->domain)))
+		background_run(domain_background(cache->domain), &timer, run_cleaning, &cache, sizeof(struct key_cache *));
+}
+
 bool key_cache_make_room(struct key_cache *cache)
 {
 	new_keys_remove(domain_new_keys(cache->domain), NULL, NULL);
@@ -198,14 +211,14 @@ static bool is_sealed_class(CK_OBJECT_CLASS class)
 }
 
 /* The seal is checked on a session of the pool: the keeper's session stays open when an operation on it fails half way, so none is begun there. */
-static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *object, struct token_key *out, bool *is_padded)
+static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *object, bool is_checked, struct token_key *out, bool *is_padded)
 {
 	struct token *token = domain_token(cache->domain);
 	CK_OBJECT_CLASS class = object_class(object);
 	CK_SESSION_HANDLE keeper;
 	if (class != CKO_PUBLIC_KEY && !is_sealed_class(class))
 		return CKR_KEY_HANDLE_INVALID;
-	CK_RV rv = is_sealed_class(class) ? seal_check(cache->domain, object) : CKR_OK;
+	CK_RV rv = is_sealed_class(class) && !is_checked ? seal_check(cache->domain, object) : CKR_OK;
 	if (rv != CKR_OK || (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out)))
 		return rv;
 	if ((rv = token_keeper_enter(token, &keeper)) != CKR_OK)
@@ -218,12 +231,12 @@ static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *obje
 }
 
 /* The thread that made the entry loads the key. */
-static CK_RV load_entry(struct key_cache *cache, struct entry *entry)
+static CK_RV load_entry(struct key_cache *cache, struct entry *entry, bool is_checked)
 {
 	struct token_key key = { .handle = 0 };
-	CK_RV rv = load_into_token(cache, entry->key.object, &key, &entry->key.is_padded);
+	CK_RV rv = load_into_token(cache, entry->key.object, is_checked, &key, &entry->key.is_padded);
 	if (key_cache_make_room_after(cache, rv))
-		rv = load_into_token(cache, entry->key.object, &key, &entry->key.is_padded);
+		rv = load_into_token(cache, entry->key.object, is_checked, &key, &entry->key.is_padded);
 	pthread_mutex_lock(&cache->lock);
 	entry->key.handle = key.handle;
 	entry->key.generation = key.generation;
@@ -293,7 +306,7 @@ static struct entry *begin_loading_locked(struct key_cache *cache, uint64_t epoc
 	return entry;
 }
 
-static CK_RV load(struct key_cache *cache, uint64_t epoch, Craton__Object *object, const struct id *id, struct loaded_key **out)
+static CK_RV load(struct key_cache *cache, uint64_t epoch, Craton__Object *object, const struct id *id, bool is_checked, struct loaded_key **out)
 {
 	struct entry *begun = NULL;
 	CK_RV rv = CKR_OK;
@@ -305,7 +318,7 @@ static CK_RV load(struct key_cache *cache, uint64_t epoch, Craton__Object *objec
 		rv = CKR_HOST_MEMORY;
 	pthread_mutex_unlock(&cache->lock);
 	if (begun)
-		rv = load_entry(cache, begun);
+		rv = load_entry(cache, begun, is_checked);
 	else
 		craton__object__free_unpacked(object, NULL);
 	if (rv == CKR_OK)
@@ -313,14 +326,24 @@ static CK_RV load(struct key_cache *cache, uint64_t epoch, Craton__Object *objec
 	return rv;
 }
 
-CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
+static CK_RV load_object(struct key_cache *cache, uint64_t epoch, Craton__Object *object, bool is_checked, struct loaded_key **out)
 {
 	struct id id;
 	*out = NULL;
 	if (id_from_bytes(&id, object->id.data, object->id.len))
-		return load(cache, epoch, object, &id, out);
+		return load(cache, epoch, object, &id, is_checked, out);
 	craton__object__free_unpacked(object, NULL);
 	return CKR_ENCRYPTED_DATA_INVALID;
+}
+
+CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
+{
+	return load_object(cache, epoch, object, false, out);
+}
+
+CK_RV key_cache_load_checked(struct key_cache *cache, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
+{
+	return load_object(cache, epoch, object, true, out);
 }
 
 static struct entry *entry_of_new_key(const struct token_key *key, const Craton__Object *object, const struct id *id)
@@ -339,21 +362,22 @@ static struct entry *entry_of_new_key(const struct token_key *key, const Craton_
 	return entry;
 }
 
-void key_cache_add_new(struct key_cache *cache, const Craton__Object *object)
+bool key_cache_add_new(struct key_cache *cache, const Craton__Object *object)
 {
 	struct token_key key;
 	struct id id;
 	if (!id_from_bytes(&id, object->id.data, object->id.len) || !new_keys_take(domain_new_keys(cache->domain), object, &key))
-		return;
+		return false;
 	struct entry *entry = entry_of_new_key(&key, object, &id);
 	if (!entry) {
 		token_key_destroy(domain_token(cache->domain), &key);
-		return;
+		return false;
 	}
 	pthread_mutex_lock(&cache->lock);
 	entry->key.serial = ++cache->last_serial;
 	insert_locked(cache, entry);
 	pthread_mutex_unlock(&cache->lock);
+	return true;
 }
 
 /* ---- removing */
@@ -421,6 +445,11 @@ void key_cache_watch(struct key_cache *cache, void (*gone)(void *context, uint64
 struct token *key_cache_token(struct key_cache *cache)
 {
 	return domain_token(cache->domain);
+}
+
+struct background *key_cache_background(struct key_cache *cache)
+{
+	return domain_background(cache->domain);
 }
 
 struct key_cache_counts key_cache_counts(struct key_cache *cache)

@@ -108,13 +108,16 @@ static bool is_known(struct fact fact, CK_OBJECT_CLASS class, const struct attri
 	return fact.type != CKA_CHECK_VALUE || said->value.len == 0;
 }
 
-static size_t choose_facts(const struct attribute_list *list, CK_OBJECT_CLASS class, struct fact out[KEY_PARTS_MAX])
+static size_t choose_facts(const Craton__Object *object, struct fact out[KEY_PARTS_MAX])
 {
-	const struct key_part *parts = key_type_of(list)->parts;
+	struct attribute_list list = object_list(object);
+	CK_OBJECT_CLASS class = object_class(object);
+	const struct key_part *parts = key_type_of(&list)->parts;
 	size_t count = 0;
 	for (size_t i = 0; i < KEY_PARTS_MAX; i++) {
 		struct fact fact = { parts[i].type, key_part_need(&parts[i], class) };
-		if (fact.need != PART_ABSENT && !is_known(fact, class, list))
+		bool is_deferred = fact.type == CKA_CHECK_VALUE && object->defers_check_value;
+		if (fact.need != PART_ABSENT && !is_deferred && !is_known(fact, class, &list))
 			out[count++] = fact;
 	}
 	return count;
@@ -153,12 +156,18 @@ static CK_RV set_forms(struct attribute_list *list)
 	return rv == CKR_OK || rv == CKR_HOST_MEMORY ? rv : CKR_DEVICE_ERROR;
 }
 
+bool learn_calls_token(const Craton__Object *object)
+{
+	struct fact wanted[KEY_PARTS_MAX];
+	return choose_facts(object, wanted) > 0;
+}
+
 CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
 {
 	CK_OBJECT_CLASS class = object_class(object);
 	struct attribute_list list = object_list(object);
 	struct fact wanted[KEY_PARTS_MAX];
-	size_t count = choose_facts(&list, class, wanted);
+	size_t count = choose_facts(object, wanted);
 	CK_RV rv = learn_facts(&(struct learning){ p11, session, key }, wanted, count, &list);
 	if (rv == CKR_OK && count)
 		rv = set_forms(&list);
@@ -168,7 +177,7 @@ CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE k
 	return rv;
 }
 
-CK_RV learn_from_public(const Craton__Object *public_object, Craton__Object *private_object)
+static CK_RV copy_public_parts(const Craton__Object *public_object, Craton__Object *private_object, bool with_key_info)
 {
 	struct attribute_list from = object_list(public_object);
 	struct attribute_list to = object_list(private_object);
@@ -177,9 +186,19 @@ CK_RV learn_from_public(const Craton__Object *public_object, Craton__Object *pri
 	for (size_t i = 0; err == ERR_OK && i < from.count; i++) {
 		const Craton__Attribute *attribute = from.items[i];
 		CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)attribute->type;
-		if (type == CKA_PUBLIC_KEY_INFO ? !attribute_list_get(&to, type) : key_type_find_part(key_type, CKO_PRIVATE_KEY, type) != NULL)
+		if (type == CKA_PUBLIC_KEY_INFO ? with_key_info && !attribute_list_get(&to, type) : key_type_find_part(key_type, CKO_PRIVATE_KEY, type) != NULL)
 			err = attribute_list_set(&to, type, attribute->value.data, attribute->value.len);
 	}
 	object_take_list(private_object, &to);
 	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+CK_RV learn_parts_from_public(const Craton__Object *public_object, Craton__Object *private_object)
+{
+	return copy_public_parts(public_object, private_object, false);
+}
+
+CK_RV learn_from_public(const Craton__Object *public_object, Craton__Object *private_object)
+{
+	return copy_public_parts(public_object, private_object, true);
 }

@@ -92,13 +92,28 @@ static void guard_open(struct physical *template_, bool is_sensitive, bool is_ex
 }
 
 /* The value of an open secret may have to be read to be sealed. */
+bool plan_is_made_readable(const struct plan_token *token, const Craton__Object *object)
+{
+	return seal_kind_for(object) == SEAL_OPEN && (may_change_length(token, object) || !object_flag(object, CKA_SENSITIVE, true));
+}
+
 void plan_new_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
 {
 	plan_identity(template_, token, object);
 	if (seal_kind_for(object) == SEAL_CLOSED)
 		guard_closed(template_, token);
 	else
-		guard_open(template_, !may_change_length(token, object) && object_flag(object, CKA_SENSITIVE, true), true);
+		guard_open(template_, !plan_is_made_readable(token, object), true);
+}
+
+/* Some tokens refuse to set a flag to the value that it has. */
+void plan_kept_copy(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+{
+	physical_flag(template_, CKA_TOKEN, false);
+	if (plan_is_made_readable(token, object) && !token->traits.hides_secrets && object_flag(object, CKA_SENSITIVE, true))
+		physical_flag(template_, CKA_SENSITIVE, true);
+	if (seal_kind_for(object) == SEAL_OPEN && !object_flag(object, CKA_EXTRACTABLE, false))
+		physical_flag(template_, CKA_EXTRACTABLE, false);
 }
 
 static void plan_used_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object, bool is_closed)

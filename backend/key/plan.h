@@ -20,7 +20,11 @@ void plan_identity(struct physical *template_, const struct plan_token *token, c
 void plan_public_exponent(struct physical *template_, const Craton__Object *object);
 /* A private or secret key that is about to be sealed: it can leave under the domain key. */
 void plan_new_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object);
-/* The same where plan_is_sealed_as_used: as it will be used. */
+/* Whether that template asks for a key whose value can be read. */
+bool plan_is_made_readable(const struct plan_token *token, const Craton__Object *object);
+/* For C_CopyObject: makes of such a key one that is guarded as if it had been unsealed. */
+void plan_kept_copy(struct physical *template_, const struct plan_token *token, const Craton__Object *object);
+/* A new key where plan_is_sealed_as_used: as it will be used. */
 void plan_kept_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object);
 /* One that is opened to be used. CKR_TEMPLATE_INCOMPLETE: this token must be told something that the object lacks. */
 CK_RV plan_opened_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object);

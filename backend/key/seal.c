@@ -16,7 +16,6 @@
 
 /* A wrapped key is a few KiB at most; a private data object's value may be as long as any attribute. */
 #define WRAPPED_FIRST_TRY 4096
-#define ATTRIBUTES_SIZE_MAX (32u << 20)
 
 enum seal_kind seal_kind_for(const Craton__Object *object)
 {
@@ -65,7 +64,7 @@ static CK_RV seal_mac(struct domain *domain, CK_SESSION_HANDLE session, const Cr
 {
 	struct buf who, what;
 	buf_init(&who, 64);
-	buf_init(&what, ATTRIBUTES_SIZE_MAX);
+	buf_init(&what, SEALED_SIZE_MAX);
 	buf_add_u32(&who, object->sealed->kind);
 	buf_add_u32(&who, object->slot);
 	buf_add(&who, object->id.data, object->id.len);
@@ -233,13 +232,19 @@ static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struc
 	return rv == CKR_OK && out->failed ? CKR_HOST_MEMORY : rv;
 }
 
+CK_RV seal_wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, struct buf *out)
+{
+	CK_RV rv = add_wrapped(domain, session, way, key, out);
+	if (rv == CKR_OK && way.format == SEAL_KEY_WRAP_AND_OAEP)
+		rv = add_wrapped(domain, session, (struct seal_way){ way.kind, SEAL_OAEP }, key, out);
+	return rv;
+}
+
 CK_RV seal_as(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, Craton__Object *object)
 {
 	struct buf wrapped;
-	buf_init(&wrapped, ATTRIBUTES_SIZE_MAX);
-	CK_RV rv = add_wrapped(domain, session, way, key, &wrapped);
-	if (rv == CKR_OK && way.format == SEAL_KEY_WRAP_AND_OAEP)
-		rv = add_wrapped(domain, session, (struct seal_way){ way.kind, SEAL_OAEP }, key, &wrapped);
+	buf_init(&wrapped, SEALED_SIZE_MAX);
+	CK_RV rv = seal_wrap(domain, session, way, key, &wrapped);
 	if (rv == CKR_OK)
 		rv = seal_set_wrapped(domain, session, way, (struct bytes){ wrapped.data, wrapped.size }, object);
 	buf_finish(&wrapped);
@@ -259,7 +264,7 @@ static bool is_tried_curve(const Craton__Attribute *params)
 
 /* Some tokens make and wrap keys of a curve that they can't unwrap (SoftHSM: SM2). Such a key would work until it leaves the token's memory, and
  * then never again: so a key of a curve that was not tried is unsealed once before its creation is answered. */
-static CK_RV check_curve(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object)
+CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	const Craton__Attribute *params = attribute_list_get(&list, CKA_EC_PARAMS);
@@ -279,7 +284,7 @@ CK_RV seal_known_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT
 	CK_RV rv = plan_seal(&token, object, &way);
 	if (rv == CKR_OK)
 		rv = way.kind == SEAL_VALUE ? seal_value_of(domain, session, key, object) : seal_as(domain, session, way, key, object);
-	return rv == CKR_OK ? check_curve(domain, session, object) : rv;
+	return rv == CKR_OK ? seal_check_curve(domain, session, object) : rv;
 }
 
 CK_RV seal_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
@@ -416,16 +421,14 @@ CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session, co
 	struct physical physical = { .count = 0 };
 	CK_RV rv = plan_opened_key(&physical, &token, object);
 	physical_set_flag(&physical, CKA_ENCRYPT, true);
+	physical_set_flag(&physical, CKA_WRAP, false); /* strict tokens refuse keys that do both */
+	physical_set_flag(&physical, CKA_UNWRAP, false);
 	return rv == CKR_OK ? seal_open(domain, session, object, &physical, out) : rv;
 }
 
 void seal_session_return(struct domain *domain, CK_SESSION_HANDLE session, CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count)
 {
-	struct token *token = domain_token(domain);
-	for (size_t i = 0; i < count; i++)
-		if (made[i] && token_functions(token)->C_DestroyObject(session, made[i]) != CKR_OK)
-			rv = CKR_FUNCTION_FAILED;
-	token_return(token, session, rv);
+	background_return_session(domain_background(domain), session, rv, made, count);
 }
 
 CK_RV seal_open(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical,

@@ -55,6 +55,8 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
  * object's CKA_VALUE, which may be empty or missing). object->attributes are final but for what is learned, and hold none of it.
  * Sets object->sealed. */
 CK_RV seal_import(struct domain *domain, const struct attribute_list *secret, Craton__Object *object);
+/* The same for a key that is likely to be used soon: a secret key stays in the token for its first use. */
+CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *secret, Craton__Object *object);
 /* One sealed attribute that the virtual attributes allow to be read (a private data object's CKA_VALUE, or of a key that is extractable
  * and not sensitive; CKR_ATTRIBUTE_SENSITIVE otherwise), added to `out`, whose owner wipes it. */
 CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRIBUTE_TYPE type, struct buf *out);

@@ -4,6 +4,8 @@
 #include "backend/key/plan.h"
 #include "base/secret.h"
 
+#define SEALED_SIZE_MAX (32u << 20) /* bytes of a wrapped key, or of all attributes */
+
 struct plan_token seal_token(struct domain *domain);
 
 CK_RV seal_check_on(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object);
@@ -17,20 +19,21 @@ CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session, co
 CK_RV seal_known_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object);
 /* Wraps `key` as the kind asks and sets object->sealed. */
 CK_RV seal_as(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, Craton__Object *object);
+/* The first half of seal_as. */
+CK_RV seal_wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, struct buf *out);
 /* Sets object->sealed to a copy of these bytes. */
 CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, struct bytes wrapped, Craton__Object *object);
 CK_RV seal_set_mac(struct domain *domain, CK_SESSION_HANDLE session, Craton__Object *object);
+/* CKR_CURVE_NOT_SUPPORTED if the sealed key is on a curve of which the token cannot unseal keys. */
+CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object);
 /* What was sealed becomes a key of this template; the caller has checked it. */
 CK_RV seal_open(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical,
                 CK_OBJECT_HANDLE *out);
 /* The same for a value that was wrapped as a generic secret. */
 CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
                   struct physical *physical, CK_OBJECT_HANDLE *out);
-/* Returns a session on which keys were made: they are destroyed, or the session is closed, which destroys them. */
+/* Returns a session on which keys were made: they are destroyed, or the session is closed, which destroys them. A slow token does it in the background. */
 void seal_session_return(struct domain *domain, CK_SESSION_HANDLE session, CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count);
-/* What was made and learned on this session (unless `rv` says it failed) is sealed and, where that is worth it, kept for its first use;
- * then it is gone and the session returned. */
-CK_RV seal_made(struct domain *domain, CK_SESSION_HANDLE session, CK_RV rv, CK_OBJECT_HANDLE key, Craton__Object *object);
 
 /* value.c: what is sealed as a value by itself (SEAL_VALUE, and private data of format SEAL_KEY_WRAP). */
 CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kind kind, const struct bytes *value,

@@ -3,6 +3,7 @@
 #include "backend/key/key_info.h"
 #include "backend/key/learn.h"
 #include "backend/key/length.h"
+#include "backend/key/made_key.h"
 #include "backend/key/peer_value.h"
 #include "backend/key/public_point.h"
 #include "backend/key/rfc5649.h"
@@ -65,6 +66,8 @@ struct making {
 	struct bytes wrapped;
 	uint64_t length; /* CKA_VALUE_LEN as it was asked for; 0: not at all */
 	struct attribute_list public_key; /* of an unwrapped EC key */
+	struct made_key key;
+	bool is_readable; /* the new key, as it is made */
 };
 
 static CK_RV make_with_length(const struct making *making, const struct physical *physical, CK_ULONG length, CK_OBJECT_HANDLE *out)
@@ -140,19 +143,27 @@ static CK_ULONG measure_by_wrapping(struct domain *domain, const struct making *
 	return rv == CKR_OK && size > 8 && size <= sizeof wrapped ? size - 8 : 0;
 }
 
+/* Of a readable secret's value. 0: not known. */
+static CK_ULONG read_size(const struct making *making, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key)
+{
+	CK_ATTRIBUTE attribute = { CKA_VALUE, NULL, 0 };
+	return making->p11->C_GetAttributeValue(session, key, &attribute, 1) == CKR_OK && attribute.ulValueLen <= ATTRIBUTE_SIZE_MAX ? attribute.ulValueLen : 0;
+}
+
 /* 0: not known. The value stays in the token, unless that tells its length in no other way. */
 static CK_ULONG measure_twin(struct domain *domain, const struct making *making, CK_KEY_TYPE type, CK_OBJECT_HANDLE twin)
 {
 	const struct key_type *row = key_type_find(type);
-	CK_ATTRIBUTE attribute = { CKA_VALUE, NULL, 0 };
 	struct secret *value = NULL;
-	if (making->p11->C_GetAttributeValue(making->session, twin, &attribute, 1) == CKR_OK && attribute.ulValueLen <= ATTRIBUTE_SIZE_MAX)
-		return attribute.ulValueLen;
+	CK_ULONG size = read_size(making, making->session, twin);
+	domain_observe(domain, OBSERVED_UNTOLD_LENGTH, size != 0);
+	if (size)
+		return size;
 	if (row && row->sizes[0]) /* whole blocks */
 		return measure_by_wrapping(domain, making, twin);
 	if ((making->length && !making->by_unwrapping) || transfer_read_value(making->module, making->session, twin, CKA_VALUE, &value) != CKR_OK)
 		return 0;
-	CK_ULONG size = value->size;
+	size = value->size;
 	secret_destroy(value);
 	return size;
 }
@@ -166,6 +177,68 @@ static CK_RV ask_twin(struct domain *domain, const struct making *making, const 
 		return CKR_OK;
 	*size = measure_twin(domain, making, type, twin);
 	return making->p11->C_DestroyObject(making->session, twin);
+}
+
+/* ask_twin beside the making of the key, on a token that has needed it before. */
+struct early_twin {
+	struct making making; /* a copy, for the session */
+	CK_KEY_TYPE type;
+	struct overlap overlap;
+	bool is_begun, is_made;
+	CK_ULONG size;
+};
+
+static CK_RV measure_early_twin(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
+{
+	struct early_twin *twin = context;
+	CK_OBJECT_HANDLE handle;
+	twin->making.session = session;
+	CK_RV rv = make_twin(&twin->making, twin->type, &handle);
+	if (rv != CKR_OK)
+		return rv;
+	twin->is_made = true;
+	twin->size = read_size(&twin->making, session, *temporary = handle);
+	return CKR_OK;
+}
+
+/* RFC 3394 adds eight bytes, and no padding. 0: the mechanism does not show the length. */
+static CK_ULONG infer_length(const struct making *making)
+{
+	const struct traits *traits = &making->module->traits;
+	bool is_rfc3394 = making->by_unwrapping && making->mechanism->mechanism == CKM_AES_KEY_WRAP && traits->key_wrap != CKM_AES_KEY_WRAP;
+	if (!is_rfc3394 || traits->unwrap_needs_length || making->wrapped.size <= 8)
+		return 0;
+	return !making->length || making->length == making->wrapped.size - 8 ? making->wrapped.size - 8 : 0;
+}
+
+static bool has_length(const Craton__Object *object)
+{
+	return object_class(object) == CKO_SECRET_KEY && !has_fixed_length(object_key_type(object));
+}
+
+static void begin_twin(struct domain *domain, const struct making *making, const Craton__Object *object, struct early_twin *twin)
+{
+	static struct job_timer timer;
+	bool is_needed = has_length(object) && !making->is_readable && !may_be_padded(making) && !infer_length(making);
+	twin->is_begun = is_needed && domain_has_observed(domain, OBSERVED_UNTOLD_LENGTH, true);
+	if (!twin->is_begun)
+		return;
+	twin->making = *making;
+	twin->type = object_key_type(object);
+	twin->overlap = (struct overlap){ .run = measure_early_twin, .context = twin, .timer = &timer };
+	overlap_begin(domain_background(domain), &twin->overlap);
+}
+
+/* Of a secret whose length the token has not told. */
+static CK_RV measure_secret(struct domain *domain, const struct making *making, struct early_twin *twin, const Craton__Object *object, CK_ULONG *size)
+{
+	if (domain_has_observed(domain, OBSERVED_UNTOLD_LENGTH, true) && (*size = infer_length(making)))
+		return CKR_OK;
+	CK_RV rv = twin->is_begun ? overlap_end(&twin->overlap, making->session) : CKR_OK;
+	if (!twin->size)
+		return rv != CKR_OK && twin->is_made ? rv : ask_twin(domain, making, object, size);
+	*size = twin->size;
+	return rv;
 }
 
 /* The value passes through the node's locked memory. */
@@ -215,13 +288,15 @@ static CK_RV settle_length(const struct making *making, uint64_t found, struct a
 	return attribute_list_set_ulong(list, CKA_VALUE_LEN, asked) == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-static CK_RV learn_length(struct domain *domain, const struct making *making, Craton__Object *object)
+static CK_RV learn_length(struct domain *domain, const struct making *making, struct early_twin *twin, Craton__Object *object)
 {
-	if (object_class(object) != CKO_SECRET_KEY || has_fixed_length(object_key_type(object)))
+	if (!has_length(object))
 		return CKR_OK;
 	struct attribute_list list = object_list(object);
 	CK_ULONG size = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
-	CK_RV rv = size ? CKR_OK : ask_twin(domain, making, object, &size);
+	if (size && twin->is_begun)
+		domain_observe(domain, OBSERVED_UNTOLD_LENGTH, false);
+	CK_RV rv = size ? CKR_OK : measure_secret(domain, making, twin, object, &size);
 	if (rv == CKR_OK)
 		rv = settle_length(making, size, &list);
 	object_take_list(object, &list);
@@ -250,40 +325,58 @@ static void take_length(struct making *making, Craton__Object *object)
 }
 
 /* Of a derived secret, only the length: SoftHSM gives an AES key the check value of a generic secret. */
-static CK_RV learn_made(const struct making *making, CK_OBJECT_HANDLE key, Craton__Object *object)
+static CK_RV learn_made(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
 {
-	if (making->by_unwrapping || object_class(object) != CKO_SECRET_KEY)
-		return learn(making->p11, making->session, key, object);
+	const struct making *making = context;
+	Craton__Object *object = making->key.object;
 	struct attribute_list list = object_list(object);
-	CK_ULONG length = has_fixed_length(object_key_type(object)) ? 0 : length_read(making->module, making->session, key);
+	bool is_derived_secret = !making->by_unwrapping && object_class(object) == CKO_SECRET_KEY;
+	CK_ULONG length = making->is_readable && has_length(object) && !may_be_padded(making) ? read_size(making, session, making->key.handle) : 0;
+	(void)temporary;
+	if (!length && is_derived_secret && has_length(object))
+		length = length_read(making->module, session, making->key.handle);
 	enum err err = length ? attribute_list_set_ulong(&list, CKA_VALUE_LEN, length) : ERR_OK;
 	object_take_list(object, &list);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	if (err != ERR_OK)
+		return CKR_HOST_MEMORY;
+	return is_derived_secret ? CKR_OK : learn(making->p11, session, making->key.handle, object);
 }
 
+static CK_RV make_and_learn(struct domain *domain, struct making *making, struct early_twin *twin, Craton__Object *object)
+{
+	static struct job_timer timer;
+	CK_RV rv = make_guarded(domain, making, object, &making->key.handle);
+	if (rv == CKR_OK && object_class(object) == CKO_PRIVATE_KEY)
+		rv = usable_check_type(making->p11, making->session, object, making->key.handle);
+	if (rv == CKR_OK && may_be_padded(making))
+		rv = cut_padding(domain, making, object, &making->key.handle);
+	if (rv == CKR_OK)
+		rv = made_key_wrap(&making->key, &(struct overlap){ .run = learn_made, .context = making, .timer = &timer });
+	if (rv == CKR_OK)
+		rv = learn_length(domain, making, twin, object);
+	return rv == CKR_OK ? learn_key_info(making, object) : rv;
+}
+
+/* Not on the keeper's session: the input is the client's, and a call that fails half way may leave an operation behind. */
 static CK_RV make_sealed(struct domain *domain, struct making *making, Craton__Object *object)
 {
 	struct token *token = domain_token(domain);
-	CK_OBJECT_HANDLE key = 0;
+	struct plan_token plan = seal_token(domain);
+	struct early_twin twin = { .is_begun = false };
 	making->module = token_module(token);
 	making->p11 = token_functions(token);
 	take_length(making, object);
+	making->is_readable = plan_is_made_readable(&plan, object) && !plan.traits.hides_secrets;
+	made_key_begin(&making->key, domain, object, KEEP_COPY);
 	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = making->from->generation }, &making->session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = make_guarded(domain, making, object, &key);
-	if (rv == CKR_OK && object_class(object) == CKO_PRIVATE_KEY)
-		rv = usable_check_type(making->p11, making->session, object, key);
-	if (rv == CKR_OK && may_be_padded(making))
-		rv = cut_padding(domain, making, object, &key);
-	if (rv == CKR_OK)
-		rv = learn_made(making, key, object);
-	if (rv == CKR_OK)
-		rv = learn_length(domain, making, object);
-	if (rv == CKR_OK)
-		rv = learn_key_info(making, object);
+	making->key.session = making->session;
+	begin_twin(domain, making, object, &twin);
+	rv = make_and_learn(domain, making, &twin, object);
+	overlap_cancel(&twin.overlap);
 	attribute_list_finish(&making->public_key);
-	return seal_made(domain, making->session, rv, key, object);
+	return made_key_end(&making->key, rv);
 }
 
 CK_RV unwrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *unwrapping, const void *wrapped,

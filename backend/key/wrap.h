@@ -8,7 +8,7 @@
 CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *wrapping,
                const struct loaded_key *key, struct buf *out);
 /* C_UnwrapKey and C_DeriveKey straight into something sealed: `object` has id, slot and its final other attributes, and gets what only
- * the token knows (learn) and its seal. The physical key is gone afterwards. */
+ * the token knows (learn) and its seal. A copy may stay in the token for its first use. */
 CK_RV unwrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *unwrapping,
                  const void *wrapped, size_t size, Craton__Object *object);
 /* Other keys whose handles stand in the mechanism must be of the base key's generation. */

@@ -1,5 +1,5 @@
 #include "backend/token/new_keys.h"
-#include "backend/token/adapt.h"
+#include "backend/token/module.h"
 #include "base/digest.h"
 #include <pthread.h>
 #include <stdlib.h>
@@ -17,17 +17,34 @@ struct new_key {
 
 struct new_keys {
 	struct token *token;
+	struct background *background;
 	pthread_mutex_t lock;   /* guards all below */
 	struct new_key list[NEW_KEYS_MAX];
 	size_t next;            /* the oldest */
 	_Atomic bool has_removed;
 };
 
+/* The keeper's session stays free for the next request. False if there is no other session, or it has failed before the token looked at the key. */
+static bool destroy_on_spare_session(struct token *token, const struct token_key *key, CK_RV *out)
+{
+	CK_SESSION_HANDLE session;
+	if (token_borrow_for(token, &(struct token_need){ .generation = key->generation, .is_spare = true }, &session) != CKR_OK)
+		return false;
+	CK_RV rv = token_functions(token)->C_DestroyObject(session, key->handle);
+	token_return(token, session, rv);
+	if (rv == CKR_SESSION_HANDLE_INVALID || rv == CKR_SESSION_CLOSED)
+		return false;
+	*out = rv;
+	return true;
+}
+
 CK_RV token_key_destroy(struct token *token, const struct token_key *key)
 {
 	CK_SESSION_HANDLE keeper;
 	CK_RV rv = CKR_OK;
-	if (!key->handle || token_keeper_enter(token, &keeper) != CKR_OK)
+	if (!key->handle || (background_is_current() && destroy_on_spare_session(token, key, &rv)))
+		return rv;
+	if (token_keeper_enter(token, &keeper) != CKR_OK)
 		return CKR_OK;
 	if (key->generation == token_generation(token))
 		rv = token_functions(token)->C_DestroyObject(keeper, key->handle);
@@ -35,12 +52,13 @@ CK_RV token_key_destroy(struct token *token, const struct token_key *key)
 	return rv;
 }
 
-struct new_keys *new_keys_create(struct token *token)
+struct new_keys *new_keys_create(struct token *token, struct background *background)
 {
 	struct new_keys *keys = calloc(1, sizeof *keys);
 	if (!keys)
 		return NULL;
 	keys->token = token;
+	keys->background = background;
 	pthread_mutex_init(&keys->lock, NULL);
 	return keys;
 }
@@ -65,31 +83,28 @@ static struct token_key replace_oldest(struct new_keys *keys, const struct new_k
 	return oldest;
 }
 
-void new_keys_add(struct new_keys *keys, const Craton__Object *object, const struct token_key *key)
+struct superfluous_key {
+	struct token *token;
+	struct token_key key;
+};
+
+static void destroy_superfluous(void *argument)
 {
-	struct new_key added = { .key = *key, .slot = object->slot };
-	struct token_key superfluous = *key;
-	if (token_traits(keys->token).shares_objects && object->sealed->mac.len == sizeof added.mac && id_from_bytes(&added.id, object->id.data, object->id.len)) {
-		memcpy(added.mac, object->sealed->mac.data, sizeof added.mac);
-		superfluous = replace_oldest(keys, &added);
-	}
-	token_key_destroy(keys->token, &superfluous);
+	const struct superfluous_key *superfluous = argument;
+	token_key_destroy(superfluous->token, &superfluous->key);
 }
 
-void new_keys_add_copy(struct new_keys *keys, const Craton__Object *object, CK_OBJECT_HANDLE key)
+void new_keys_add(struct new_keys *keys, const Craton__Object *object, const struct token_key *key)
 {
-	CK_BBOOL no = CK_FALSE;
-	CK_ATTRIBUTE session_object = { CKA_TOKEN, &no, sizeof no };
-	struct token_key copy = { .handle = 0 };
-	CK_SESSION_HANDLE keeper;
-	struct traits traits = token_traits(keys->token);
-	if (!traits.copies || !traits.shares_objects || token_keeper_enter(keys->token, &keeper) != CKR_OK)
-		return;
-	copy.generation = token_generation(keys->token);
-	CK_RV rv = module_copy_object(token_module(keys->token), keeper, CKO_SECRET_KEY, key, &session_object, 1, &copy.handle);
-	token_keeper_leave(keys->token);
-	if (rv == CKR_OK)
-		new_keys_add(keys, object, &copy);
+	static struct job_timer timer;
+	struct new_key added = { .key = *key, .slot = object->slot };
+	struct superfluous_key superfluous = { keys->token, *key };
+	if (token_traits(keys->token).shares_objects && object->sealed->mac.len == sizeof added.mac && id_from_bytes(&added.id, object->id.data, object->id.len)) {
+		memcpy(added.mac, object->sealed->mac.data, sizeof added.mac);
+		superfluous.key = replace_oldest(keys, &added);
+	}
+	if (superfluous.key.handle)
+		background_run(keys->background, &timer, destroy_superfluous, &superfluous, sizeof superfluous);
 }
 
 static struct new_key *find_locked(struct new_keys *keys, const Craton__Object *object)
@@ -137,6 +152,11 @@ static size_t take_removed(struct new_keys *keys, struct token_key out[NEW_KEYS_
 	keys->has_removed = false;
 	pthread_mutex_unlock(&keys->lock);
 	return count;
+}
+
+bool new_keys_have_removed(const struct new_keys *keys)
+{
+	return keys->has_removed;
 }
 
 bool new_keys_clean(struct new_keys *keys)

@@ -26,7 +26,7 @@ static bool is_key(const Craton__Object *object)
 	}
 }
 
-static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
+static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *object, bool is_checked, struct loaded_key **out)
 {
 	CK_RV rv = is_key(object) ? context_claim_memory(context, craton__object__get_packed_size(object)) : CKR_KEY_HANDLE_INVALID;
 	if (rv != CKR_OK) {
@@ -34,7 +34,8 @@ static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *objec
 		return rv;
 	}
 	bool is_left_to_others = object->sealed || proofs_open_elsewhere(context->node, object);
-	rv = key_cache_load(context->node->key_cache, epoch, object, out);
+	struct key_cache *key_cache = context->node->key_cache;
+	rv = is_checked ? key_cache_load_checked(key_cache, epoch, object, out) : key_cache_load(key_cache, epoch, object, out);
 	return is_left_to_others ? context_check_opened(context, rv) : context_check_rv(context, rv);
 }
 
@@ -58,7 +59,7 @@ static CK_RV load_stored(struct context *context, const struct id *id, struct lo
 		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT, "this node does not know the object");
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading a key");
-	return load(context, epoch, object, out);
+	return load(context, epoch, object, false, out);
 }
 
 static CK_RV load_carried(struct context *context, const Craton__ObjectRef *ref, struct loaded_key **out)
@@ -72,7 +73,7 @@ static CK_RV load_carried(struct context *context, const Craton__ObjectRef *ref,
 		craton__sealed__free_unpacked(found.object->sealed, NULL);
 		found.object->sealed = NULL;
 	}
-	return load(context, epoch, found.object, out);
+	return load(context, epoch, found.object, true, out);
 }
 
 CK_RV key_borrow(struct context *context, const Craton__ObjectRef *ref, struct loaded_key **out)

@@ -6,6 +6,7 @@
 #include "node/crypt/routing.h"
 #include "node/health/proof.h"
 #include "node/object/creation.h"
+#include "node/object/deferred_check.h"
 #include <stdlib.h>
 
 #define WRAPPED_SIZE_MAX (1u << 20) /* bytes */
@@ -44,10 +45,15 @@ static bool has_no_common_format(const struct context *context, const Craton__Ob
 
 static CK_RV may_wrap(struct context *context, struct loaded_key *const keys[2])
 {
-	struct attribute_list wrapper = rules_view(keys[0]->object), target = rules_view(keys[1]->object);
+	struct attribute_list wrapper = rules_view(keys[0]->object);
+	Craton__Object *complete = NULL;
 	CK_RV rv = of_wrapping_key(rules_use(&context->asker, &wrapper, CKF_WRAP, context->mechanism));
 	if (rv == CKR_OK)
+		rv = deferred_check_prepare_wrap(context, keys[1]->object, &wrapper, &complete);
+	struct attribute_list target = rules_view(complete ? complete : keys[1]->object);
+	if (rv == CKR_OK)
 		rv = rules_wrap(&context->asker, &wrapper, &target);
+	object_destroy(complete);
 	return rv == CKR_OK && has_no_common_format(context, keys[1]->object) ? CKR_KEY_NOT_WRAPPABLE : rv;
 }
 

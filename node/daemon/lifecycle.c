@@ -85,6 +85,8 @@ static enum err load_token(struct node *node, bool is_fresh, struct complaint *c
 	enum err err = token_load(&config, &node->token, complaint);
 	if (err == ERR_OK && !(node->domain = domain_new(node->token)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK)
+		domain_use_spare_sessions(node->domain, (size_t)node->config->sessions);
 	if (err == ERR_OK && !(node->key_cache = key_cache_create(node->domain, (size_t)node->config->keys)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && !(node->housekeeping = routine_create(clean_key_cache, node->key_cache)))
@@ -416,6 +418,8 @@ static bool leave_token(struct node *node)
 
 static void close_token(struct node *node)
 {
+	if (node->domain)
+		domain_use_spare_sessions(node->domain, 0);
 	routine_stop(node->housekeeping);
 	routine_destroy(node->housekeeping);
 	preinit_destroy(node->preinit);

@@ -1,6 +1,7 @@
 /* Objects created from a template or from another object: C_CreateObject, C_CopyObject. */
 #include "backend/token/answer.h"
 #include "node/object/creation.h"
+#include "node/object/deferred_check.h"
 #include "node/rules/input.h"
 #include "wire/encoding/key_types.h"
 
@@ -25,7 +26,8 @@ static CK_RV seal_if_needed(struct context *context, const struct attribute_list
 	struct attribute_list view = rules_view(object);
 	if (!rules_is_sealed(&view))
 		return CKR_OK;
-	CK_RV rv = seal_import(context->node->domain, secret, object);
+	struct domain *domain = context->node->domain;
+	CK_RV rv = attribute_list_bool(&view, CKA_TOKEN, false) ? seal_import(domain, secret, object) : seal_import_for_use(domain, secret, object);
 	rv = context_check_sealed(context, input_fold_code(&(struct key_call){ .use = USE_IMPORT, .other = rules_view(object) }, rv));
 	bool has_no_reason = rv == CKR_DEVICE_ERROR || answer_classify(rv) == ANSWER_AMBIGUOUS;
 	return has_no_reason && is_type_unsupported(context, object) ? CKR_ATTRIBUTE_VALUE_INVALID : rv;
@@ -58,11 +60,11 @@ CK_RV answer_create_object(struct context *context)
 }
 
 /* Where the template does not say so, the copy is stored if the original is. */
-static CK_RV copy(struct creation *creation, const Craton__Object *original)
+static CK_RV copy(struct creation *creation, const Craton__Object *original, const Craton__Object *complete)
 {
 	struct context *context = creation->context;
 	const struct attribute_list *wanted = &creation->templates[0];
-	struct attribute_list view = rules_view(original), attributes = { NULL, 0 }, secret = { NULL, 0 };
+	struct attribute_list view = rules_view(complete), attributes = { NULL, 0 }, secret = { NULL, 0 };
 	Craton__Object *object;
 	creation->has_token_objects = attribute_list_bool(wanted, CKA_TOKEN, attribute_list_bool(&view, CKA_TOKEN, false));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
@@ -73,8 +75,10 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original)
 		rv = rules_take_secret(&attributes, &secret);
 	if (rv == CKR_OK)
 		rv = creation_add(creation, &id, &attributes, &object);
-	if (rv == CKR_OK)
+	if (rv == CKR_OK) {
+		object->defers_check_value = check_value_is_deferred(complete);
 		rv = object_seal_anew(context, original, &secret, object);
+	}
 	rules_wipe(&attributes);
 	rules_wipe(&secret);
 	return rv;
@@ -83,9 +87,13 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original)
 static CK_RV make_copy(struct creation *creation)
 {
 	struct found_object found;
+	Craton__Object *complete = NULL;
 	CK_RV rv = object_find(creation->context, creation->context->request->copy_object->object, &found);
 	if (rv == CKR_OK)
-		rv = copy(creation, found.object);
+		rv = deferred_check_prepare_change(creation->context, found.object, &creation->templates[0], &complete);
+	if (rv == CKR_OK)
+		rv = copy(creation, found.object, complete ? complete : found.object);
+	object_destroy(complete);
 	object_destroy(found.object);
 	return rv;
 }

@@ -2,6 +2,7 @@
 #include "backend/key/usable.h"
 #include "backend/token/answer.h"
 #include "node/health/proof.h"
+#include "node/object/deferred_check.h"
 #include "node/object/growth.h"
 #include <stdlib.h>
 #include <string.h>
@@ -124,6 +125,7 @@ CK_RV creation_add(struct creation *creation, const struct id *id, struct attrib
 	if (!*out)
 		return CKR_HOST_MEMORY;
 	creation->objects[creation->count++] = *out;
+	(*out)->defers_check_value = deferred_check_is_allowed(creation->context, *out);
 	return check_kind(creation->context, *out);
 }
 
@@ -211,7 +213,7 @@ static CK_RV hand_out(struct creation *creation, Craton__Created *created)
 	if (!created->carried)
 		return CKR_HOST_MEMORY;
 	for (size_t i = 0; i < creation->count; i++) {
-		key_cache_add_new(creation->context->node->key_cache, creation->objects[i]);
+		created->is_loaded |= key_cache_add_new(creation->context->node->key_cache, creation->objects[i]);
 		created->carried[created->n_carried++] = creation->objects[i];
 	}
 	creation->count = 0;

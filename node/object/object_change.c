@@ -1,5 +1,6 @@
 /* C_SetAttributeValue: the whole object anew, in place of the version we read. */
 #include "node/object/creation.h"
+#include "node/object/deferred_check.h"
 #include "node/object/growth.h"
 #include <stdlib.h>
 #include <string.h>
@@ -32,17 +33,24 @@ CK_RV object_check_key_info(const struct attribute_list *before, const struct at
 static CK_RV changed_object(struct context *context, const struct found_object *found, const struct id *id,
                             const struct attribute_list *changes, Craton__Object **out)
 {
-	struct attribute_list view = rules_view(found->object), attributes = { NULL, 0 }, secret = { NULL, 0 };
-	CK_RV rv = rules_change(&context->asker, &view, changes, &attributes);
+	Craton__Object *complete = NULL;
+	CK_RV rv = deferred_check_prepare_change(context, found->object, changes, &complete);
+	bool is_deferred = !complete && check_value_is_deferred(found->object);
+	struct attribute_list view = rules_view(complete ? complete : found->object), attributes = { NULL, 0 }, secret = { NULL, 0 };
+	if (rv == CKR_OK)
+		rv = rules_change(&context->asker, &view, changes, &attributes);
 	if (rv == CKR_OK)
 		rv = object_check_key_info(&view, changes, &attributes);
 	if (rv == CKR_OK)
 		rv = rules_take_secret(&attributes, &secret);
+	object_destroy(complete);
 	if (rv != CKR_OK) {
 		rules_wipe(&attributes);
 		return rv;
 	}
 	*out = object_create(context->request->slot, id, &attributes);
+	if (*out)
+		(*out)->defers_check_value = is_deferred;
 	rv = *out ? object_seal_anew(context, found->object, &secret, *out) : CKR_HOST_MEMORY;
 	rules_wipe(&secret);
 	return rv;

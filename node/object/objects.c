@@ -1,4 +1,5 @@
 /* Objects as such: destroyed, read, measured, found. */
+#include "node/object/deferred_check.h"
 #include "node/object/object.h"
 #include <stdlib.h>
 #include <string.h>
@@ -54,7 +55,9 @@ static CK_RV answer_value(struct context *context, const Craton__Object *object,
 	if (rv != CKR_OK)
 		return rv;
 	buf_init(&value, ATTRIBUTE_SIZE_MAX);
-	if (found)
+	if (type == CKA_CHECK_VALUE && check_value_is_deferred(object))
+		rv = deferred_check_read(context, object, &value);
+	else if (found)
 		buf_add(&value, found->value.data, found->value.len);
 	else
 		rv = unseal_value(context->node->domain, object, type, &value);

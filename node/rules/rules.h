@@ -45,6 +45,8 @@ CK_RV rules_unwrap(const struct asker *asker, const struct attribute_list *key,
                    struct attribute_list *out);
 /* Does this template of `key` (CKA_UNWRAP_TEMPLATE, CKA_DERIVE_TEMPLATE) say CKA_TOKEN true? */
 bool rules_template_stores(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type);
+/* Whether that template of the key names the attribute, or cannot be read. */
+bool rules_template_has(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, CK_ATTRIBUTE_TYPE attribute);
 /* `keys`: the base key first, then those which the mechanism's parameter names. CKA_DERIVE_TEMPLATE of each is obeyed, sensitivity
  * inherited (CKA_ALWAYS_SENSITIVE, CKA_NEVER_EXTRACTABLE; where the mechanism says so, CKA_SENSITIVE and CKA_EXTRACTABLE). */
 CK_RV rules_derive(const struct asker *asker, CK_MECHANISM_TYPE mechanism, const struct attribute_list *keys, size_t count,

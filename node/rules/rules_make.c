@@ -277,6 +277,17 @@ bool rules_template_stores(const struct attribute_list *key, CK_ATTRIBUTE_TYPE t
 	return stores;
 }
 
+bool rules_template_has(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, CK_ATTRIBUTE_TYPE attribute)
+{
+	Craton__Attributes *template_ = NULL;
+	bool has = rules_template(key, type, &template_) != CKR_OK;
+	for (size_t i = 0; template_ && i < template_->n_list; i++)
+		has |= template_->list[i]->type == attribute;
+	if (template_)
+		craton__attributes__free_unpacked(template_, NULL);
+	return has;
+}
+
 /* "C_UnwrapKey unwraps (i.e. decrypts) a wrapped key, creating a new private key or secret key object." */
 CK_RV rules_unwrap(const struct asker *asker, const struct attribute_list *key,
                    const struct attribute_list *wanted, const struct id *id, struct attribute_list *out)

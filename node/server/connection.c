@@ -272,7 +272,7 @@ static enum err serve_one(struct connection *connection, struct client *client)
 		return ERR_CLOSED;
 	if (err == ERR_OK)
 		preinit_next(node->preinit, &client->last_signature);
-	key_cache_clean(node->key_cache);
+	key_cache_tidy(node->key_cache);
 	return err;
 }
 

@@ -2,6 +2,7 @@
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/objects.h"
 #include "wire/encoding/attribute_form.h"
+#include "wire/encoding/attribute_match.h"
 #include "base/secret.h"
 #include <stdlib.h>
 #include <string.h>
@@ -87,14 +88,14 @@ static CK_RV request_first_page(struct session *session, struct search *search)
 	return request_page(session, search);
 }
 
+static CK_RV find_session_objects(struct session *session, struct search *search);
+
 /* Finds session objects in the library and token objects on a member. CKA_TOKEN in the template may exclude either. */
 static CK_RV start_search(struct session *session, struct search *search)
 {
-	bool is_user = login_role(&session->library->login) == CRATON__ROLE__ROLE_USER;
 	bool wants_token = attribute_list_bool(&search->wanted, CKA_TOKEN, true);
-	if (objects_find_carried(session->library->objects, &search->wanted, is_user, &search->handles, &search->count) != ERR_OK)
-		return CKR_HOST_MEMORY;
-	return wants_token ? request_first_page(session, search) : CKR_OK;
+	CK_RV rv = find_session_objects(session, search);
+	return rv == CKR_OK && wants_token ? request_first_page(session, search) : rv;
 }
 
 CK_RV search_begin(struct session *session, struct attribute_list *wanted, struct search **out)
@@ -211,6 +212,43 @@ static CK_RV compare_sealed(struct session *session, struct object *object, cons
 		*matches = reply->attributes->list[i]->type == types[i] && has_value(reply->attributes->list[i], sealed->items[i], is_number);
 	reply_free(reply);
 	return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
+}
+
+/* A member computes a deferred check value. */
+static CK_RV compare_check_value(struct session *session, CK_OBJECT_HANDLE handle, Craton__Attribute *check, bool *matches)
+{
+	struct object *object = session_object(session, handle);
+	bool is_deferred = object && object->carried->defers_check_value && check->value.len;
+	*matches = object && attribute_matches(&object->attributes, check);
+	CK_RV rv = is_deferred ? compare_sealed(session, object, &(struct attribute_list){ &check, 1 }, matches) : CKR_OK;
+	object_release(object);
+	return rv;
+}
+
+static CK_RV keep_by_check_value(struct session *session, struct search *search, Craton__Attribute *check)
+{
+	size_t count = search->count;
+	CK_RV rv = CKR_OK;
+	search->count = 0;
+	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
+		bool matches;
+		rv = compare_check_value(session, search->handles[i], check, &matches);
+		if (matches)
+			search->handles[search->count++] = search->handles[i];
+	}
+	return rv;
+}
+
+static CK_RV find_session_objects(struct session *session, struct search *search)
+{
+	Craton__Attribute *items[ATTRIBUTES_MAX], *check = NULL;
+	struct attribute_list others = { items, 0 }; /* these belong to search->wanted */
+	bool is_user = login_role(&session->library->login) == CRATON__ROLE__ROLE_USER;
+	for (size_t i = 0; i < search->wanted.count && i < ATTRIBUTES_MAX; i++)
+		*(search->wanted.items[i]->type == CKA_CHECK_VALUE ? &check : &items[others.count++]) = search->wanted.items[i];
+	if (objects_find_carried(session->library->objects, check ? &others : &search->wanted, is_user, &search->handles, &search->count) != ERR_OK)
+		return CKR_HOST_MEMORY;
+	return check ? keep_by_check_value(session, search, check) : CKR_OK;
 }
 
 static CK_RV add_matching(struct session *session, struct search *candidates, const struct attribute_list *sealed, struct search *search)

@@ -5,7 +5,9 @@
 CK_RV session_create_objects(struct session *session, struct request *request, Craton__Reply **reply)
 {
 	session->login_ends_before = login_ends(&session->library->login);
-	return request_send(session->library, request, CRATON__REPLY__BODY_CREATED, reply);
+	CK_RV rv = request_send(session->library, request, CRATON__REPLY__BODY_CREATED, reply);
+	session->loaded_at = request->loaded_at;
+	return rv;
 }
 
 static bool is_of_class(Craton__Attribute **items, size_t count, CK_OBJECT_CLASS class)
@@ -29,11 +31,21 @@ static void forget_if_ended(struct session *session, CK_OBJECT_HANDLE handle, bo
 		objects_forget(library->objects, handle);
 }
 
+static void note_loaded(struct session *session, CK_OBJECT_HANDLE handle)
+{
+	struct object *object = objects_look_up(session->library->objects, handle);
+	if (object && !is_of_class(object->attributes.items, object->attributes.count, CKO_PUBLIC_KEY))
+		object_set_loaded(object, session->loaded_at);
+	object_release(object);
+}
+
 static CK_OBJECT_HANDLE add_session_object(struct session *session, Craton__Object *carried, uint64_t index)
 {
 	bool ends_with_login = is_private(carried->attributes, carried->n_attributes);
 	session->has_objects = true;
 	CK_OBJECT_HANDLE handle = objects_carry(session->library->objects, session->handle, carried, index);
+	if (session->loaded_at)
+		note_loaded(session, handle);
 	forget_if_ended(session, handle, ends_with_login, true);
 	return handle;
 }

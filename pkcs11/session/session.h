@@ -24,6 +24,7 @@ struct session {
 	atomic_bool has_objects;        /* session objects were created in it */
 	atomic_bool has_stale_pins;     /* its operations may hold PINs of a login that has ended */
 	unsigned login_ends_before;     /* login_ends when the request for new objects was sent (objects.c) */
+	uint32_t loaded_at;             /* of that request (ha/request.h) */
 	pthread_mutex_t lock;           /* held during a call: concurrent calls in one session run one after the other */
 	struct kept_reply kept;
 	struct operations *operations;  /* in `memory` */

@@ -54,6 +54,60 @@ static CK_SESSION_HANDLE start_logged_in(void)
 	return session;
 }
 
+/* AES session keys that no member has used. */
+struct new_keys {
+	CK_OBJECT_HANDLE generated, unwrapped;
+	CK_BYTE block[16]; /* zeros, encrypted by the key that was wrapped */
+};
+
+static void encrypt_zeros(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_BYTE out[16])
+{
+	CK_BYTE zeros[16] = { 0 };
+	CK_ULONG size = sizeof zeros;
+	EXPECT(p11->C_EncryptInit(session, &(CK_MECHANISM){ CKM_AES_ECB, NULL, 0 }, key), CKR_OK);
+	EXPECT(p11->C_Encrypt(session, zeros, sizeof zeros, out, &size), CKR_OK);
+}
+
+/* Several times, because a member defers no check value of its first key. */
+static struct new_keys make_new_keys(CK_SESSION_HANDLE session)
+{
+	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 }, key_wrap = { CKM_AES_KEY_WRAP, NULL, 0 };
+	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
+	CK_KEY_TYPE type = CKK_AES;
+	CK_BBOOL yes = CK_TRUE;
+	CK_BYTE wrapped[40];
+	CK_ULONG length = 32, size = sizeof wrapped;
+	CK_ATTRIBUTE sized[] = { { CKA_VALUE_LEN, &length, sizeof length }, { CKA_EXTRACTABLE, &yes, 1 } };
+	CK_ATTRIBUTE typed[] = { { CKA_CLASS, &class, sizeof class }, { CKA_KEY_TYPE, &type, sizeof type } };
+	CK_OBJECT_HANDLE wrapping_key, original;
+	struct new_keys keys;
+	for (int i = 0; i < 6; i++)
+		EXPECT(p11->C_GenerateKey(session, &generation, sized, 1, &wrapping_key), CKR_OK);
+	EXPECT(p11->C_GenerateKey(session, &generation, sized, 2, &original), CKR_OK);
+	encrypt_zeros(session, original, keys.block);
+	EXPECT(p11->C_WrapKey(session, &key_wrap, wrapping_key, original, wrapped, &size), CKR_OK);
+	EXPECT(p11->C_GenerateKey(session, &generation, sized, 1, &keys.generated), CKR_OK);
+	EXPECT(p11->C_UnwrapKey(session, &key_wrap, wrapping_key, wrapped, size, typed, 2, &keys.unwrapped), CKR_OK);
+	return keys;
+}
+
+static void expect_check_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_BYTE block[16])
+{
+	CK_BYTE check[3];
+	CK_ATTRIBUTE attribute = { CKA_CHECK_VALUE, check, sizeof check };
+	encrypt_zeros(session, key, block);
+	EXPECT(p11->C_GetAttributeValue(session, key, &attribute, 1), CKR_OK);
+	EXPECT_TRUE(attribute.ulValueLen == sizeof check && memcmp(check, block, sizeof check) == 0);
+}
+
+static void expect_new_keys(CK_SESSION_HANDLE session, const struct new_keys *keys)
+{
+	CK_BYTE block[16];
+	expect_check_value(session, keys->generated, block);
+	expect_check_value(session, keys->unwrapped, block);
+	EXPECT_TRUE(memcmp(block, keys->block, sizeof block) == 0);
+}
+
 void run_enhanced(void)
 {
 	CK_SESSION_HANDLE session = start_logged_in(), other = open_session(RW);
@@ -69,6 +123,7 @@ void run_enhanced(void)
 	EXPECT(p11->C_FindObjects(other, &found[0], 1, &count), CKR_OK);
 	EXPECT_TRUE(count == 1);
 	expect_no_event();
+	struct new_keys keys = make_new_keys(session);
 	kill_all();
 	expect_event();
 	EXPECT(p11->C_GetTokenInfo(slot, &info), CKR_TOKEN_NOT_PRESENT);
@@ -81,6 +136,7 @@ void run_enhanced(void)
 	expect_no_event();
 	EXPECT(use_key(session, stored), CKR_OK);
 	EXPECT(use_key(session, fleeting), CKR_OK);
+	expect_new_keys(session, &keys);
 	EXPECT(p11->C_SignUpdate(other, TEXT("ta")), CKR_OK);
 	EXPECT(p11->C_SignFinal(other, mac, &size), CKR_OK);
 	EXPECT(p11->C_VerifyInit(other, &hmac, fleeting), CKR_OK);

@@ -173,6 +173,23 @@ static void session_key_is_sent_once_and_again_when_forgotten(void)
 	object_release(key);
 }
 
+static void new_session_key_is_used_where_it_is_loaded_and_later_on_all_members(void)
+{
+	struct object *key = carried_object();
+	start(SAYS(GOOD), SAYS(GOOD));
+	struct group *group = group_of_two(&patient);
+	object_set_loaded(key, b.member.bit);
+	for (int i = 0; i < 4; i++)
+		CU_ASSERT_EQUAL(ask_crypt(group, key), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_EQUAL(atomic_load(&b.calls), 4);
+	CU_ASSERT(!b.was_shown);
+	for (int i = 0; i < 40; i++)
+		CU_ASSERT_EQUAL(ask_crypt(group, key), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT(atomic_load(&a.calls) > 10);
+	group_destroy(group);
+	object_release(key);
+}
+
 static void unknown_token_object_is_the_reply(void)
 {
 	start(SAYS(FAULTY(UNKNOWN_OBJECT)), SAYS(FAULTY(UNKNOWN_OBJECT)));
@@ -280,5 +297,6 @@ TESTS_WITH("ha group", expire_waits, NULL, SAY(request_whose_reply_is_lost_is_se
 	SAY(lack_of_room_is_the_reply_when_the_time_is_up), SAY(fault_that_every_member_would_give_is_the_reply), SAY(request_that_is_too_big_loses_no_member),
 	SAY(request_names_the_highest_index_that_was_told),
 	SAY(key_found_destroyed_is_not_used_at_a_member_behind), SAY(session_key_is_sent_once_and_again_when_forgotten),
+	SAY(new_session_key_is_used_where_it_is_loaded_and_later_on_all_members),
 	SAY(unknown_token_object_is_the_reply), SAY(only_the_last_member_gets_all_the_time),
 	SAY(calls_cut_off_by_a_loss_do_not_count_as_probes), SAY(stop_ends_every_wait))

@@ -59,7 +59,7 @@ foreach file, link_args : {
   'given_curve': [],
   'growth': [],
   'health': patches_token,
-  'object_access': [],
+  'object_access': '-Wl,--wrap=directory_object',
   'object_end': [],
   'padded': [],
   'permissions': '-Wl,--wrap=audit_answer',
@@ -68,6 +68,17 @@ foreach file, link_args : {
 }
   test('node: ' + file, executable('test-node-' + file, file + '.c', 'asks.c', 'key_asks.c', include_directories: top, dependencies: node_house_stepped_dep,
     link_args: link_args), suite: ['unit', 'node'], timeout: 300)
+endforeach
+# With the real library in the same process.
+foreach file, link_args : {
+  'deferred_check': ['-Wl,--wrap=proofs_are_tokens_unlike,--wrap=domain_cluster_level'],
+  'slow_token': [],
+  'token_calls': ['-Wl,--wrap=overlap_end,--wrap=background_run,--wrap=background_return_session'],
+}
+  test('node: ' + file, executable('test-node-' + file, file + '.c', 'asks.c', 'through_library.c', include_directories: top,
+    dependencies: [node_house_stepped_dep, crypto, cc.find_library('dl')], link_args: [patches_token, '-Wl,--wrap=dispatch_request,--wrap=key_cache_tidy'] + link_args),
+    suite: ['unit', 'node'], timeout: 300, depends: craton_pkcs11,
+    env: ['CRATON_LIBRARY=' + craton_pkcs11.full_path(), 'PERFORMANCE_PAGE=' + meson.project_source_root() / 'docs/performance.md'])
 endforeach
 test('node: meanwhile', executable('test-node-meanwhile', 'meanwhile.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
   link_args: ['-Wl,--wrap=directory_object', '-Wl,--wrap=attempts_enter', '-Wl,--wrap=audit_target_read']), suite: ['unit', 'node'], timeout: 300)

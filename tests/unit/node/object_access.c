@@ -350,6 +350,32 @@ static void unwrapping_needs_its_own_attribute(void)
 	reply_free(key.reply);
 }
 
+static bool alters_objects;
+
+enum err __real_directory_object(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out, uint64_t *version);
+enum err __wrap_directory_object(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out, uint64_t *version);
+
+enum err __wrap_directory_object(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out, uint64_t *version)
+{
+	enum err err = __real_directory_object(directory, slot, id, out, version);
+	for (size_t i = 0; err == ERR_OK && alters_objects && i < (*out)->n_attributes; i++)
+		if ((*out)->attributes[i]->type == CKA_ENCRYPT)
+			(*out)->attributes[i]->value.data[0] = CK_TRUE;
+	return err;
+}
+
+static void stored_key_with_altered_attributes_is_not_loaded(void)
+{
+	begin();
+	struct key key = make_key(true, FLAGS({ CKA_ENCRYPT, false }));
+	alters_objects = true;
+	Craton__Reply *reply = encrypt_at(CRATON__CRYPT_STAGE__WHOLE, &key.ref);
+	alters_objects = false;
+	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_UNABLE);
+	reply_free(reply);
+	reply_free(key.reply);
+}
+
 static void start_node(void)
 {
 	begin();
@@ -370,4 +396,5 @@ TESTS_WITH("node: object_access", start_node, stop_node,
 	SAY(operation_in_parts_does_not_go_on_with_the_login_of_another_slot),
 	SAY(key_that_always_authenticates_needs_the_pin_to_sign_or_decrypt),
 	SAY(continued_search_finds_a_private_key_for_its_user_only),
+	SAY(stored_key_with_altered_attributes_is_not_loaded),
 	SAY(unwrapping_needs_its_own_attribute))

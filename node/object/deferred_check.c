@@ -1,0 +1,44 @@
+#include "node/object/deferred_check.h"
+#include "backend/key/physical.h"
+#include "node/health/proof.h"
+
+#define DEFERRED_CHECK_LEVEL 3 /* from this level on, every node computes a deferred check value */
+
+bool deferred_check_is_allowed(const struct context *context, const Craton__Object *object)
+{
+	return context->request->knows_deferred_check && object_class(object) == CKO_SECRET_KEY && !object_flag(object, CKA_TOKEN, true) &&
+	       domain_cluster_level(context->node->domain) >= DEFERRED_CHECK_LEVEL && !proofs_are_tokens_unlike(context->node);
+}
+
+CK_RV deferred_check_read(struct context *context, const Craton__Object *object, struct buf *out)
+{
+	uint8_t *value = buf_extend(out, CHECK_VALUE_SIZE);
+	return value ? check_value_compute(context->node->domain, object, value) : CKR_HOST_MEMORY;
+}
+
+static CK_RV copy_with_check_value(struct context *context, const Craton__Object *object, Craton__Object **out)
+{
+	uint8_t value[CHECK_VALUE_SIZE];
+	CK_RV rv = context_check_opened(context, check_value_compute(context->node->domain, object, value));
+	if (rv != CKR_OK)
+		return rv;
+	if (!(*out = object_copy(object)))
+		return CKR_HOST_MEMORY;
+	struct attribute_list list = object_list(*out);
+	enum err err = attribute_list_set(&list, CKA_CHECK_VALUE, value, sizeof value);
+	object_take_list(*out, &list);
+	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+/* The way of computing depends on CKA_ENCRYPT, and the token has been tried with the present one only. */
+CK_RV deferred_check_prepare_change(struct context *context, const Craton__Object *object, const struct attribute_list *changes, Craton__Object **out)
+{
+	bool is_needed = attribute_list_bool(changes, CKA_TOKEN, false) || attribute_list_get(changes, CKA_CHECK_VALUE) || attribute_list_get(changes, CKA_ENCRYPT);
+	return is_needed && check_value_is_deferred(object) ? copy_with_check_value(context, object, out) : CKR_OK;
+}
+
+CK_RV deferred_check_prepare_wrap(struct context *context, const Craton__Object *object, const struct attribute_list *wrapper, Craton__Object **out)
+{
+	bool is_needed = check_value_is_deferred(object) && rules_template_has(wrapper, CKA_WRAP_TEMPLATE, CKA_CHECK_VALUE);
+	return is_needed ? copy_with_check_value(context, object, out) : CKR_OK;
+}

@@ -1,0 +1,151 @@
+/* Token calls beside requests (backend/token/background.h). Each call steps the clock by a millisecond, so every job is slow. */
+#include "tests/unit/node/through_library.h"
+#include "tests/support/stepped_clock.h"
+
+#define ROUNDS 12
+#define THREAD_COUNT 6
+
+static atomic_bool holds_destructions, fails_in_background, ends_macs;
+static atomic_int held, background_calls;
+
+CK_RV intercept_token_call(const char *function)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	pthread_mutex_lock(&lock);
+	stepped_clock_advance(1);
+	pthread_mutex_unlock(&lock);
+	if (strcmp(function, "C_Sign") == 0 && atomic_exchange(&ends_macs, false))
+		return CKR_OPERATION_NOT_INITIALIZED;
+	if (!background_is_current() || strcmp(function, "C_OpenSession") == 0 || strcmp(function, "C_CloseSession") == 0)
+		return CKR_OK;
+	background_calls++;
+	if (strcmp(function, "C_DestroyObject") == 0 && holds_destructions) {
+		held++;
+		AWAIT("the test to let go", !holds_destructions);
+		held--;
+	}
+	return fails_in_background ? CKR_SESSION_HANDLE_INVALID : CKR_OK;
+}
+
+static CK_OBJECT_HANDLE master;
+static struct wrapped_key wrapped;
+static CK_BYTE wrapped_block[BLOCK_SIZE], derived_block[BLOCK_SIZE];
+
+static void expect_block(CK_SESSION_HANDLE own, CK_OBJECT_HANDLE key, const CK_BYTE *expected)
+{
+	CK_BYTE block[BLOCK_SIZE];
+	CK_ULONG length = 0;
+	encrypt_zeros(own, key, block);
+	MUST(p11->C_GetAttributeValue(own, key, &(CK_ATTRIBUTE){ CKA_VALUE_LEN, &length, sizeof length }, 1));
+	MUST(length == 32 && (!expected || memcmp(block, expected, sizeof block) == 0) ? CKR_OK : CKR_GENERAL_ERROR);
+	MUST(p11->C_DestroyObject(own, key));
+}
+
+static void *use_new_keys(void *unused)
+{
+	CK_SESSION_HANDLE own = library_open_session();
+	CK_OBJECT_HANDLE key;
+	for (int i = 0; i < ROUNDS; i++) {
+		expect_block(own, generate_secret(own, CKM_AES_KEY_GEN, NULL, 0), NULL);
+		MUST(unwrap_secret(own, &wrapped, CKK_AES, TEMPLATE({ CKA_EXTRACTABLE, i % 2 ? &yes : &no, 1 }), &key));
+		expect_block(own, key, wrapped_block);
+		expect_block(own, derive_secret(own, master, NULL, 0), derived_block);
+	}
+	MUST(p11->C_CloseSession(own));
+	return unused;
+}
+
+/* The session objects in the node's token. */
+static size_t count_objects(void)
+{
+	struct token *token = house.node->token;
+	CK_FUNCTION_LIST *module = token_functions(token);
+	CK_OBJECT_HANDLE found[1024];
+	CK_SESSION_HANDLE own;
+	CK_ULONG count;
+	MUST(token_borrow(token, &own));
+	MUST(module->C_FindObjectsInit(own, TEMPLATE(NO(CKA_TOKEN))));
+	MUST(module->C_FindObjects(own, found, sizeof found / sizeof *found, &count));
+	MUST(module->C_FindObjectsFinal(own));
+	token_return(token, own, CKR_OK);
+	return count;
+}
+
+static void expect_only_cached_keys(void)
+{
+	library_await_idle();
+	domain_use_spare_sessions(house.node->domain, 0);
+	CU_ASSERT_EQUAL(count_objects(), key_cache_counts(house.node->key_cache).loaded);
+	domain_use_spare_sessions(house.node->domain, (size_t)house.config.sessions);
+}
+
+static void start_node(void)
+{
+	library_open();
+	master = generate_secret(session, CKM_AES_KEY_GEN, TEMPLATE(YES(CKA_EXTRACTABLE), YES(CKA_DERIVE)));
+	wrapped = wrap_secret(CKM_AES_KEY_WRAP_PAD, master, master);
+	encrypt_zeros(session, master, wrapped_block);
+	encrypt_zeros(session, derive_secret(session, master, NULL, 0), derived_block);
+	use_new_keys(NULL);
+}
+
+static void many_threads_get_right_keys_and_leave_no_objects(void)
+{
+	pthread_t threads[THREAD_COUNT];
+	int before = background_calls;
+	for (size_t i = 0; i < THREAD_COUNT; i++)
+		CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, use_new_keys, NULL), 0);
+	for (size_t i = 0; i < THREAD_COUNT; i++)
+		AWAIT_THREAD(threads[i], NULL);
+	expect_only_cached_keys();
+	CU_ASSERT(background_calls > before);
+}
+
+static void requests_do_not_wait_for_destructions_which_take_half_the_sessions_at_most(void)
+{
+	holds_destructions = true;
+	use_new_keys(NULL);
+	CU_ASSERT(held > 0);
+	CU_ASSERT(held <= house.config.sessions / 2);
+	holds_destructions = false;
+	expect_only_cached_keys();
+}
+
+static void failures_of_spare_sessions_reach_no_request(void)
+{
+	fails_in_background = true;
+	use_new_keys(NULL);
+	fails_in_background = false;
+	restart_token(); /* the keeper's session has failed, too */
+}
+
+static void key_is_sealed_although_the_token_has_ended_the_prepared_mac(void)
+{
+	use_new_keys(NULL);
+	expect_only_cached_keys();
+	ends_macs = true;
+	CK_OBJECT_HANDLE key = generate_secret(session, CKM_AES_KEY_GEN, NULL, 0);
+	CU_ASSERT_FALSE(ends_macs);
+	restart_token();
+	expect_block(session, key, NULL);
+}
+
+static void new_keys_survive_a_restart_of_the_token_during_background_work(void)
+{
+	CK_OBJECT_HANDLE key;
+	for (int i = 0; i < 3; i++) {
+		use_new_keys(NULL);
+		MUST(unwrap_secret(session, &wrapped, CKK_AES, NULL, 0, &key));
+		restart_token();
+		expect_block(session, key, wrapped_block);
+	}
+	use_new_keys(NULL);
+	expect_only_cached_keys();
+}
+
+TESTS_WITH("slow token", start_node, library_close,
+           SAY(many_threads_get_right_keys_and_leave_no_objects),
+           SAY(requests_do_not_wait_for_destructions_which_take_half_the_sessions_at_most),
+           SAY(failures_of_spare_sessions_reach_no_request),
+           SAY(key_is_sealed_although_the_token_has_ended_the_prepared_mac),
+           SAY(new_keys_survive_a_restart_of_the_token_during_background_work))
