@@ -18,10 +18,10 @@
 struct library {
 	struct library *parents; /* kept, for a leak checker's sake */
 	OSSL_LIB_CTX *context;   /* for TLS, hashes and HMAC */
-	struct lean_provider lean; /* zeroed with `host` */
+	struct lean_provider lean; /* zeroed if `context` has all algorithms: with `host`, or the whole default provider */
 	struct host_policy *host;
-	_Atomic(OSSL_LIB_CTX *) full_context; /* with the whole default provider; made on first use, and never with `host` */
-	OSSL_PROVIDER *full_provider;
+	_Atomic(OSSL_LIB_CTX *) full_context; /* beside a lean one; made on first use */
+	OSSL_PROVIDER *full_provider;         /* the default one, of either context */
 	EVP_MD *sha256;
 	EVP_MAC *hmac;
 	struct {
@@ -67,22 +67,42 @@ static bool fetch_essentials(struct library *lib)
 	return lib->sha256 && lib->hmac;
 }
 
-/* A context that is not the process's default reads no configuration; its provider has to be named. */
-static struct library *library_create(void)
+static struct library *library_create_empty(void)
 {
 	struct library *made = calloc(1, sizeof *made);
 	must(made);
 	must((made->context = OSSL_LIB_CTX_new()) != NULL);
-	must(lean_provider_load(made->context, &made->lean));
-	must(fetch_essentials(made));
+	return made;
+}
+
+/* NULL if this OpenSSL does not work with the lean provider. */
+static struct library *library_create_lean(void)
+{
+	struct library *made = library_create_empty();
+	ERR_set_mark();
+	bool works = lean_provider_load(made->context, &made->lean) && fetch_essentials(made);
+	ERR_pop_to_mark();
+	if (works)
+		return made;
+	library_destroy(made);
+	return NULL;
+}
+
+/* A context that is not the process's default reads no configuration; its provider has to be named. */
+static struct library *library_create(void)
+{
+	struct library *made = library_create_lean();
+	if (made)
+		return made;
+	made = library_create_empty();
+	made->full_provider = OSSL_PROVIDER_load(made->context, "default");
+	must(made->full_provider && fetch_essentials(made));
 	return made;
 }
 
 static enum err library_create_for_host(struct library **out, struct complaint *complaint)
 {
-	struct library *made = calloc(1, sizeof *made);
-	must(made);
-	must((made->context = OSSL_LIB_CTX_new()) != NULL);
+	struct library *made = library_create_empty();
 	enum err err = host_policy_load(made->context, &made->host, complaint);
 	if (err == ERR_OK && !fetch_essentials(made))
 		err = complain(complaint, ERR_CONFIG, "%s: no provider that it activates has SHA-256 and HMAC with its default_properties", host_policy_file(made->host));
@@ -163,7 +183,7 @@ static void create_full_context_locked(struct library *lib)
 OSSL_LIB_CTX *digest_context(void)
 {
 	struct library *lib = library_get();
-	if (lib->host)
+	if (!lib->lean.provider)
 		return lib->context;
 	if (lib->full_context)
 		return lib->full_context;

@@ -11,7 +11,7 @@ struct lean_provider {
 	EVP_ASYM_CIPHER *anchor; /* a method of the default provider, which keeps that provider alive */
 };
 
-/* Makes it the only active provider of a new context. One thread at a time. False without memory; *lean must be unloaded in any case. */
+/* Makes it the only active provider of a new context. One thread at a time. False if OpenSSL refuses a step; *lean must be unloaded in any case. */
 bool lean_provider_load(OSSL_LIB_CTX *context, struct lean_provider *lean);
 /* Before the context is freed. Accepts a zeroed struct. */
 void lean_provider_unload(struct lean_provider *lean);

@@ -7,6 +7,18 @@
 #include <openssl/provider.h>
 #include <openssl/rand.h>
 
+static bool refuses_providers;
+
+__typeof__(OSSL_PROVIDER_add_builtin) __wrap_OSSL_PROVIDER_add_builtin, __real_OSSL_PROVIDER_add_builtin;
+
+int __wrap_OSSL_PROVIDER_add_builtin(OSSL_LIB_CTX *context, const char *name, OSSL_provider_init_fn *init)
+{
+	if (!refuses_providers)
+		return __real_OSSL_PROVIDER_add_builtin(context, name, init);
+	ERR_raise(ERR_LIB_CRYPTO, ERR_R_UNSUPPORTED);
+	return 0;
+}
+
 static void count_cipher(EVP_CIPHER *cipher, void *count)
 {
 	(void)cipher;
@@ -71,4 +83,17 @@ static void context_works_after_an_earlier_one_is_freed(void)
 	}
 }
 
-TESTS("base: lean_provider", SAY(tls_context_has_five_ciphers_fewer_decoders_and_all_digests), SAY(context_works_after_an_earlier_one_is_freed))
+static void default_provider_serves_if_the_lean_one_is_refused(void)
+{
+	digest_release();
+	refuses_providers = true;
+	CU_ASSERT_TRUE(OSSL_PROVIDER_available(digest_tls_context(), "default"));
+	CU_ASSERT_PTR_EQUAL(digest_tls_context(), digest_context());
+	CHECK_EQUAL(ERR_peek_error(), 0);
+	check_context_works(digest_tls_context());
+	refuses_providers = false;
+	digest_release();
+}
+
+TESTS("base: lean_provider", SAY(tls_context_has_five_ciphers_fewer_decoders_and_all_digests), SAY(context_works_after_an_earlier_one_is_freed),
+      SAY(default_provider_serves_if_the_lean_one_is_refused))
