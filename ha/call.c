@@ -178,7 +178,7 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 		return NULL;
 	struct member *member = call->count ? NULL : pick_probe(call, now_us / 1000);
 	if (!member)
-		member = members_pick(group->members, group->count, &picking);
+		member = cluster_choice_pick_member(group, &picking, call->kind);
 	return member || is_hedge ? member : pick_probe(call, now_us / 1000);
 }
 

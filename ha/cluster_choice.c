@@ -6,6 +6,9 @@
 #include "wire/transport/census.h"
 #include <poll.h>
 
+#define EARLY_REQUESTS 32 /* most programs that run for one operation send fewer */
+#define HANDSHAKE_US 5000 /* a member that takes longer for a reply is not worth sparing a handshake */
+
 struct census_attempt {
 	struct member *member;
 	struct member_connection *connection;
@@ -144,6 +147,23 @@ bool cluster_choice_claim(struct group *group, const Craton__Reply *welcome)
 	struct census_vote vote = census_read_vote(welcome);
 	group->is_choice_due |= !id_is_zero(&vote.cluster);
 	return !id_is_zero(&vote.cluster);
+}
+
+/* Keys are generated wherever the choice falls: many short processes together may keep all tokens busy with that. */
+struct member *cluster_choice_pick_member(const struct group *group, const struct picking *picking, enum request_kind kind)
+{
+	struct member *best = members_pick(group->members, group->count, picking);
+	if (!best || best->heard_at_ms || !group->takes_census || group->turn >= EARLY_REQUESTS || kind == REQUEST_LONG_MUTATION)
+		return best;
+	struct picking connected = *picking;
+	connected.rank_end = member_rank(best, picking->index_min, picking->now_us / 1000) + 1;
+	for (size_t i = 0; i < group->count; i++) {
+		const struct member *member = group->members[i];
+		if (!member->heard_at_ms || member->outstanding || member_expected(member, 0, picking->now_us) > HANDSHAKE_US)
+			connected.tried |= member->bit;
+	}
+	struct member *idle = members_pick(group->members, group->count, &connected);
+	return idle ? idle : best;
 }
 
 void group_take_census(struct group *group)

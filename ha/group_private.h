@@ -101,6 +101,8 @@ enum err member_welcome(struct group *group, struct member *member, const Craton
 void cluster_choice_make(struct group *group, deadline_ms deadline);
 /* True: this reply to Hello names a cluster while none is chosen. A census is due now, and member_welcome must not see the reply before it. */
 bool cluster_choice_claim(struct group *group, const Craton__Reply *welcome);
+/* As members_pick. But the first requests of a process go to an idle member that has replied before, if one is as fit, and spare the handshake with a further one. */
+struct member *cluster_choice_pick_member(const struct group *group, const struct picking *picking, enum request_kind kind);
 
 /* ---- ha/membership.c */
 
