@@ -3,7 +3,7 @@
 #include <semaphore.h>
 
 #define SCORE_MAX 16
-#define SCORE_OF_SLEEP 3 /* a quarter of the requests may sleep: threads of the node also wait for each other's locks */
+#define SCORE_OF_SLEEP 2 /* a third of the requests may sleep: threads of the node also wait for each other's locks */
 
 struct window_waiter {
 	sem_t posted;             /* once, when it is admitted or becomes the watcher. Unlike a condition, this wakes it without the lock */

@@ -23,6 +23,7 @@ struct preinit {
 	pthread_mutex_t lock;   /* guards all below; no token call is made under it */
 	struct ready ready[READY_MAX]; /* the oldest first */
 	size_t count;
+	size_t reserved;        /* places for sessions that are being prepared */
 };
 
 /* ---- the table */
@@ -47,27 +48,28 @@ static uint64_t take_ticket(struct preinit *preinit, uint64_t serial, CK_MECHANI
 	return ticket;
 }
 
-/* Is there a place for one more? A stale session makes one: *ended is its ticket then, else 0. */
-static bool make_place(struct preinit *preinit, int64_t now_ms, uint64_t *ended)
+/* A session that found no place afterwards would have to be closed: three wasted calls. A stale session gives up its place: *ended is its ticket then,
+ * else 0. */
+static bool reserve_place(struct preinit *preinit, int64_t now_ms, uint64_t *ended)
 {
 	*ended = 0;
 	pthread_mutex_lock(&preinit->lock);
-	if (preinit->count && preinit->count >= preinit->count_max && now_ms - preinit->ready[0].since_ms > STALE_MS)
+	if (preinit->count && preinit->count + preinit->reserved >= preinit->count_max && now_ms - preinit->ready[0].since_ms > STALE_MS)
 		*ended = remove_locked(preinit, 0);
-	bool is_free = preinit->count < preinit->count_max;
+	bool is_free = preinit->count + preinit->reserved < preinit->count_max;
+	preinit->reserved += is_free;
 	pthread_mutex_unlock(&preinit->lock);
 	return is_free;
 }
 
-/* False if other threads have taken the last place. */
-static bool add_ready(struct preinit *preinit, const struct ready *ready)
+/* Without a ticket, the place is free again. */
+static void fill_place(struct preinit *preinit, const struct ready *ready)
 {
 	pthread_mutex_lock(&preinit->lock);
-	bool is_free = preinit->count < preinit->count_max;
-	if (is_free)
+	preinit->reserved--;
+	if (ready->ticket)
 		preinit->ready[preinit->count++] = *ready;
 	pthread_mutex_unlock(&preinit->lock);
-	return is_free;
 }
 
 static void end_tickets(struct preinit *preinit, const uint64_t *tickets, size_t count)
@@ -167,15 +169,12 @@ void preinit_next(struct preinit *preinit, struct preinit_last *last)
 	if (!last->is_due)
 		return;
 	last->is_due = false;
-	if (!make_place(preinit, now_ms = clock_ms(), &ended))
+	if (!reserve_place(preinit, now_ms = clock_ms(), &ended))
 		return;
 	end_tickets(preinit, &ended, ended != 0);
 	struct loaded_key *key = key_cache_borrow(preinit->key_cache, &last->key);
-	if (key && key->serial == last->serial) {
-		struct ready ready = { key->serial, last->mechanism, prepare_signature(preinit, key, last->mechanism), now_ms };
-		if (ready.ticket && !add_ready(preinit, &ready))
-			token_give_up(preinit->token, ready.ticket);
-	}
+	uint64_t ticket = key && key->serial == last->serial ? prepare_signature(preinit, key, last->mechanism) : 0;
+	fill_place(preinit, &(struct ready){ last->serial, last->mechanism, ticket, now_ms });
 	key_cache_return(preinit->key_cache, key);
 }
 

@@ -203,10 +203,49 @@ static void connections_never_sign_with_each_others_keys(void)
 	signing_close(&signing);
 }
 
+static struct {
+	struct signing *signing;
+	CK_C_SignInit sign_init;
+	unsigned calls;
+} overlapping;
+
+static void prepare_for_another_connection(void)
+{
+	struct preinit_last last = overlapping.signing->last;
+	last.is_due = true;
+	preinit_next(overlapping.signing->preinit, &last);
+}
+
+static CK_RV sign_init_slowly(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+{
+	overlapping.calls++;
+	prepare_for_another_connection();
+	return overlapping.sign_init(session, mechanism, key);
+}
+
+static void overlapping_preparations_waste_no_calls(void)
+{
+	struct signing signing;
+	struct pair pair;
+	signing_open(&signing);
+	CK_FUNCTION_LIST *p11 = token_functions(signing.house.tokens[0]);
+	CU_ASSERT_EQUAL_FATAL(pair_ec(signing.house.domains[0], curve_p256, &pair), CKR_OK);
+	CU_ASSERT_EQUAL(hits_of(&signing, &pair, 1), 0);
+	overlapping.signing = &signing;
+	overlapping.sign_init = p11->C_SignInit;
+	p11->C_SignInit = sign_init_slowly;
+	prepare_for_another_connection();
+	p11->C_SignInit = overlapping.sign_init;
+	CU_ASSERT_EQUAL(overlapping.calls, SESSIONS / 4);
+	pair_free(&pair);
+	signing_close(&signing);
+}
+
 TESTS("backend: preinit",
 	SAY(third_signature_in_a_row_finds_a_prepared_session),
 	SAY(prepared_session_ends_with_its_key),
 	SAY(signature_succeeds_after_the_token_lost_its_prepared_session),
 	SAY(prepared_session_gives_way_when_the_pool_has_no_other),
+	SAY(overlapping_preparations_waste_no_calls),
 	SAY(mechanism_with_a_parameter_is_never_prepared),
 	SAY(connections_never_sign_with_each_others_keys))
