@@ -312,7 +312,7 @@ static void release(struct consensus *c)
 }
 
 /* Quietly where there is nothing to hand over, or nobody to take it. */
-static void hand_over(struct consensus *c, deadline_ms deadline)
+static enum err hand_over(struct consensus *c, deadline_ms deadline)
 {
 	struct complaint complaint;
 	enum err err = deadline_passed(deadline) ? ERR_NOT_LEADER : consensus_transfer(c, 0, deadline, &complaint);
@@ -320,6 +320,27 @@ static void hand_over(struct consensus *c, deadline_ms deadline)
 		log_info("raft", "leadership handed over node=%llu", (unsigned long long)c->config.self);
 	else if (err != ERR_NOT_LEADER && err != ERR_REFUSED)
 		log_warn("raft", "leadership not handed over err=%s reason=\"%s\"", err_name(err), complaint.text);
+	return err;
+}
+
+static enum err return_lease(struct consensus *c, deadline_ms deadline)
+{
+	struct complaint complaint;
+	enum err err = deadline_passed(deadline) ? ERR_REFUSED : consensus_return_lease(c, deadline, &complaint);
+	if (err == ERR_OK)
+		log_info("raft", "lease returned node=%llu", (unsigned long long)c->config.self);
+	else if (err != ERR_BUSY && err != ERR_REFUSED)
+		log_info("raft", "lease not returned err=%s reason=\"%s\"", err_name(err), complaint.text);
+	return err;
+}
+
+/* Leadership may be on its way to this node, or from it, in the same moment. If the node leads after all, it hands over once more. */
+static void leave_in_order(struct consensus *c, deadline_ms deadline)
+{
+	enum err err = hand_over(c, deadline);
+	bool has_failed = err == ERR_REFUSED || err == ERR_TIMEOUT;
+	if (return_lease(c, deadline) == ERR_BUSY && !has_failed && hand_over(c, deadline) == ERR_OK)
+		return_lease(c, deadline);
 }
 
 void consensus_stop(struct consensus *c, deadline_ms deadline)
@@ -328,6 +349,6 @@ void consensus_stop(struct consensus *c, deadline_ms deadline)
 		return;
 	consensus_decline(c, false); /* to one that would rather not is better than to nobody */
 	if (!c->has_failed && !c->is_suspended)
-		hand_over(c, deadline);
+		leave_in_order(c, deadline);
 	release(c);
 }

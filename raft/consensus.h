@@ -66,8 +66,8 @@ struct consensus;
  * that says what to do. */
 enum err consensus_start(const struct consensus_config *config, struct consensus **out,
                          struct complaint *complaint);
-/* Hands leadership over if it leads (until the deadline), ends all threads, closes the log. Calls that wait end with ERR_CLOSED;
- * none may begin any more. */
+/* Until the deadline, hands leadership over if it leads and returns its lease. So the node must have stopped serving. Then ends all threads, and closes the
+ * log. Calls that wait end with ERR_CLOSED; none may begin any more. */
 void consensus_stop(struct consensus *consensus, deadline_ms deadline);
 
 /* After a failed write consensus is *suspended*: the node neither votes nor applies entries, and holds no lease. Calls that wait for other nodes give

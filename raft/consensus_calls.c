@@ -119,7 +119,7 @@ uint64_t consensus_applied(struct consensus *c)
 
 /* ------------------------------------------------------------------ tickets */
 
-enum ask { ASK_BARRIER, ASK_READ_SETTLED, ASK_SETTLE, ASK_SPREAD, ASK_ADD, ASK_PROMOTE, ASK_REMOVE, ASK_MOVE, ASK_TRANSFER, ASK_SNAPSHOT };
+enum ask { ASK_BARRIER, ASK_READ_SETTLED, ASK_SETTLE, ASK_SPREAD, ASK_ADD, ASK_PROMOTE, ASK_REMOVE, ASK_MOVE, ASK_TRANSFER, ASK_RETURN_LEASE, ASK_SNAPSHOT };
 
 struct ask_event {
 	struct event event;
@@ -136,6 +136,13 @@ static int64_t by_drivers_clock(deadline_ms deadline)
 	if (deadline == DEADLINE_NEVER || (slept_ms > 0 && deadline > DEADLINE_NEVER - slept_ms))
 		return DEADLINE_NEVER;
 	return deadline + slept_ms;
+}
+
+/* Other threads find the lease over before the leader can hear of it. */
+static void return_lease(struct consensus *c, struct moment now, uint64_t ticket, int64_t deadline)
+{
+	c->contact_until = c->asks_until = 0;
+	driver_return_lease(c->driver, now, ticket, deadline);
 }
 
 static void run_ask(struct consensus *c, struct driver *driver, struct moment now, struct event *event)
@@ -163,6 +170,8 @@ static void run_ask(struct consensus *c, struct driver *driver, struct moment no
 		driver_move(driver, now, ask->ticket, deadline, ask->id, &ask->node.address);
 	else if (ask->what == ASK_TRANSFER)
 		driver_transfer(driver, now, ask->ticket, deadline, ask->id);
+	else if (ask->what == ASK_RETURN_LEASE)
+		return_lease(c, now, ask->ticket, deadline);
 	else
 		driver_snapshot(driver, now, ask->ticket, deadline);
 	free(ask);
@@ -256,6 +265,11 @@ enum err consensus_move(struct consensus *c, uint64_t id, const struct address *
 enum err consensus_transfer(struct consensus *c, uint64_t to, deadline_ms deadline, struct complaint *complaint)
 {
 	return ask(c, ASK_TRANSFER, to, NULL, deadline, NULL, complaint);
+}
+
+enum err consensus_return_lease(struct consensus *c, deadline_ms deadline, struct complaint *complaint)
+{
+	return ask(c, ASK_RETURN_LEASE, 0, NULL, deadline, NULL, complaint);
 }
 
 void consensus_decline(struct consensus *c, bool declines)

@@ -139,6 +139,9 @@ bool deferral_is_suspended(struct consensus *consensus, uint64_t id);
 void deferral_announce(struct consensus *consensus);
 void deferral_answer(struct consensus *consensus, uint64_t to);
 
+/* consensus_calls.c. As driver_return_lease; only consensus_stop calls it. */
+enum err consensus_return_lease(struct consensus *consensus, deadline_ms deadline, struct complaint *complaint);
+
 /* consensus_world.c */
 extern const struct world_ops consensus_world;
 struct peers_config consensus_peers_config(struct consensus *consensus);

@@ -213,7 +213,7 @@ static void on_snapshot_arrived(void *context, struct arrival *install, char *pa
 struct connected_event {
 	struct event event;
 	uint64_t id;
-	bool is_connected;
+	enum err (*tell)(struct driver *driver, struct moment now, uint64_t id);
 };
 
 static void run_connected(struct consensus *c, struct driver *driver, struct moment now, struct event *event)
@@ -221,20 +221,27 @@ static void run_connected(struct consensus *c, struct driver *driver, struct mom
 	struct connected_event connected = *(struct connected_event *)event;
 	free(event);
 	(void)c;
-	/* its error comes back from driver_settle */
-	if (driver && connected.is_connected)
-		driver_connected(driver, now, connected.id);
-	else if (driver)
-		driver_disconnected(driver, now, connected.id);
+	if (driver)
+		connected.tell(driver, now, connected.id); /* its error comes back from driver_settle */
 }
 
-static void on_connected(void *context, uint64_t id, bool is_connected)
+static void post_connected(struct consensus *c, uint64_t id, enum err (*tell)(struct driver *driver, struct moment now, uint64_t id))
 {
 	struct connected_event *event = malloc(sizeof *event);
 	if (!event)
 		return; /* what was lost is sent again all the same, and who is there says so: only later */
-	*event = (struct connected_event){ .event = { .run = run_connected }, .id = id, .is_connected = is_connected };
-	consensus_post(context, &event->event);
+	*event = (struct connected_event){ .event = { .run = run_connected }, .id = id, .tell = tell };
+	consensus_post(c, &event->event);
+}
+
+static void on_connected(void *context, uint64_t id, bool is_connected)
+{
+	post_connected(context, id, is_connected ? driver_connected : driver_disconnected);
+}
+
+static void on_lost(void *context, uint64_t id)
+{
+	post_connected(context, id, driver_lost);
 }
 
 static void on_forgotten(void *context)
@@ -299,6 +306,7 @@ struct peers_config consensus_peers_config(struct consensus *c)
 		.arrived = on_arrived,
 		.snapshot_arrived = on_snapshot_arrived,
 		.connected = on_connected,
+		.lost = on_lost,
 		.forgotten = on_forgotten,
 		.expelled = on_expelled,
 		.era = get_era,

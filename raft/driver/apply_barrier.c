@@ -31,7 +31,7 @@ static int64_t get_lease_end_ms(struct driver *d, const struct barrier_wait *wai
 	int64_t last = contact->granted_ms < wait->since_ms ? contact->granted_ms : wait->since_ms;
 	if (contact->applied >= wait->index || ((wait->number & BARRIER_CONNECTED) && driver_heard(d, id)->gone_ms))
 		return NEVER_MS;
-	if (last < earlier_ms)
+	if (last < earlier_ms && !contact->has_no_earlier_lease)
 		last = earlier_ms;
 	return last + driver_contact_over_ms(d);
 }

@@ -1,34 +1,33 @@
-/* Contact: a lease that says "nothing has been settled that I have not applied".
+/* Leases, as the leader grants them. A node with a lease is in contact: it has applied every index whose apply barrier is complete.
  *
- * Every heartbeat a node tells the leader that it is there, with its clock as a stamp; the leader answers with the
- * stamp, its commit index, and for how long it has known that a majority was in its term. The node is in contact
- * for contact_ms from its stamp on, less that age, as soon as it has applied that commit index. A leader grants
- * the same to itself. Whether a majority was in its term the leader learns from the same messages: a voter returns the
- * leader's clock from the last answer, so it was still in that term at that moment or later.
+ * Every heartbeat a node sends the leader its clock as a stamp. The leader replies with the stamp, its commit index, and the age of its knowledge that a
+ * majority was in its term. The lease lasts for contact_ms from the stamp on, less that age, and begins when the node has applied that commit index. A
+ * leader grants the same to itself. It learns of its majority from the same messages: a voter echoes the leader's clock from the last reply, so it was
+ * still in that term at that moment or later.
  *
- * Why an index is settled (apply_barrier.c) when each node says that it has applied it, or contact_ms and a margin
- * have passed since the last grant that did not know of it and since this leader began to lead:
+ * An apply barrier (apply_barrier.c) is complete when each node has reported the index as applied, or when contact_ms and a margin have passed since the last
+ * grant that did not include the index, and since this leader began to lead. That is enough:
  *
- * - Grants of this leader. Those made since the index was committed carry a commit index at or above it. Those
- *   made before end contact_ms after a stamp that was older than the grant.
- * - Grants of leaders of earlier terms. A grant ends contact_ms after a moment at which a majority was still in the granting
- *   leader's term. One of that majority voted for us later, since a vote moves to our term for good; and we led
- *   later still. Neither pre-vote nor a leader's stepping down in time is relied on, nor does a delayed message matter,
- *   nor need contact_ms be within the election timeout: whoever was left behind runs out by itself.
- *   That moment is usually an election before we led, and then need not be waited for again. Each node tells a new leader for how long
- *   it has heard no other; that it is in our term means that it won't again. When a majority has told it, one of them was of
- *   the other majority, too, so the latest of theirs is a bound. Where the two are of configurations further apart than one change, one
- *   between them was committed, in a later term than the other leader's, before ours was made: so when we learned of ours is one.
- * - Grants of leaders of later terms. They have the index in their logs and grant nothing before an entry of their own
- *   term, which is behind it, is committed.
- * - A node that said that it had applied the index and starts anew with less has no lease: stamps count within one life. It
- *   takes the word of leaders of its own term only, and that it remembers.
- * - Who is granted to is a member as of a committed configuration, so every later leader knows of it. A node that is to be
- *   a member no more gets no grants from the moment that is in the leader's log; every other leader learns of it later, so
- *   contact_ms and a margin after it has learned of a configuration without that node is late enough.
+ * - Grants of this leader. Those made since the index was committed carry a commit index at or above it. Those made before end contact_ms after a stamp
+ *   that was older than the grant.
+ * - Grants of leaders of earlier terms, also to themselves. A grant ends contact_ms after a moment at which a majority was still in the granting leader's
+ *   term. One voter of that majority voted for this leader later, since a vote moves it to this term for good; and this leadership began later still.
+ *   The argument relies neither on pre-vote nor on a leader that steps down in time, and not on when the election took place. An early election
+ *   (election.c) or a transfer only means that more of the wait is left. Delayed messages and closed connections play no part.
+ *   After an election timeout the wait is usually over already. Each node tells a new leader for how long it has had no reply from another one, and in this
+ *   term it will take none. Once a majority has told that, one of them was in the other majority too, so the latest of their times is a bound. If the two
+ *   majorities are of configurations more than one change apart, one in between was committed in a later term than the other leader's, before the present one
+ *   was made. So the time at which this node learned of the present one is a bound.
+ * - Grants of leaders of later terms. They have the index in their logs, and grant nothing before a later entry of their own term is committed.
+ * - A node that has reported the index and restarts with less has no lease: stamps count within one life. It takes grants only from the leader of its own
+ *   term, and the term is on its disk.
+ * - Only members of a committed configuration get grants, so every later leader knows of them. A node gets none once its removal is in the leader's log.
+ *   Every other leader learns of the removal later, so contact_ms and a margin after that is late enough.
  *
- * Clocks are only compared with themselves. The margin is for their pace: within 4 % of the true one (0.9 / 1.1 of each other)
- * a lease has ended everywhere before the leader thinks so. */
+ * A lease ends sooner only if its holder returns it (lease_return.c).
+ *
+ * A clock is only compared with itself. The margin is for the clocks' rates: if they are within 4 % of the true one (0.9 / 1.1 of each other), a lease has
+ * ended everywhere before the leader takes it for ended. */
 #include "raft/driver/driver_private.h"
 #include <stdlib.h>
 
@@ -53,7 +52,7 @@ struct contact *driver_contact_of(struct driver *d, uint64_t id)
 			free_one = contact;
 	}
 	/* there is one: who belongs is at most NODES_MAX, and we are only asked about those */
-	*free_one = (struct contact){ .id = id, .heard_ms = -1, .granted_ms = NEVER_MS, .parted_ms = INT64_MAX };
+	*free_one = (struct contact){ .id = id, .heard_ms = -1, .granted_ms = NEVER_MS, .others_granted_ms = NEVER_MS, .parted_ms = INT64_MAX };
 	return free_one;
 }
 
@@ -115,7 +114,7 @@ static int64_t majority_ms(struct driver *d)
 }
 
 /* As of the committed configuration: one that is not may be forgotten again, and the next leader never hear of the node. */
-static bool is_settled_member(const struct driver *d, uint64_t id)
+static bool is_committed_member(const struct driver *d, uint64_t id)
 {
 	const struct raft_configuration *committed =
 		d->raft.configuration_uncommitted_index ? &d->raft.configuration_committed : &d->raft.configuration;
@@ -129,10 +128,10 @@ static bool is_settled_member(const struct driver *d, uint64_t id)
 static bool may_grant(struct driver *d, uint64_t id, int64_t *from_ms)
 {
 	*from_ms = majority_ms(d);
-	return is_settled_member(d, id) && *from_ms >= 0 && driver_own_term_committed(d) && d->now.ms - *from_ms < driver_contact_ms(d);
+	return is_committed_member(d, id) && *from_ms >= 0 && driver_own_term_committed(d) && d->now.ms - *from_ms < driver_contact_ms(d);
 }
 
-static void answer(struct driver *d, struct contact *contact, uint64_t stamp)
+static void reply_to_contact(struct driver *d, struct contact *contact, uint64_t stamp)
 {
 	driver_learner_judge(d, contact);
 	struct message m = { .kind = MESSAGE_CONTACT_RESULT, .term = d->raft.current_term };
@@ -146,7 +145,8 @@ static void answer(struct driver *d, struct contact *contact, uint64_t stamp)
 		m.contact_result.age_ms = CONTACT_AGE_ASK;
 	} else if (m.contact_result.granted) {
 		m.contact_result.age_ms = (uint64_t)(d->now.ms - from_ms);
-		contact->granted_ms = d->lease.followed_ms = d->now.ms;
+		d->lease.followed_ms = d->now.ms;
+		driver_note_grant(d, contact, stamp);
 	}
 	driver_send(d, contact->id, &m);
 }
@@ -178,7 +178,7 @@ void driver_contact_asked(struct driver *d, const struct message *m)
 	peer->declines = m->contact.declines;
 	if (contact->heard_ms > peer->gone_ms) /* it has heard us since: so there is a connection, even if we were not told */
 		peer->gone_ms = 0;
-	answer(d, contact, m->contact.stamp);
+	reply_to_contact(d, contact, m->contact.stamp);
 	node_lives(d, m->from);
 }
 

@@ -102,6 +102,7 @@ enum err driver_settle(struct driver *d, struct moment now)
 	driver_abstain_chores(d);
 	if (!could_stand && driver_may_stand(d))
 		d->guard.timeout_fired_ms = now.ms; /* the election timer has run out meanwhile: the next turn looks at it */
+	driver_election_chores(d);
 	begin_term(d);
 	driver_resend(d);
 	driver_submit(d);
@@ -145,6 +146,7 @@ int64_t driver_timeout(const struct driver *d)
 		sooner(&due, t->deadline);
 	sooner(&due, driver_contact_timeout(d));
 	sooner(&due, driver_abstain_timeout(d));
+	sooner(&due, driver_election_timeout(d));
 	sooner(&due, d->barrier_due_ms);
 	return due;
 }

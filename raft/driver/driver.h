@@ -55,6 +55,9 @@ enum err driver_receive(struct driver *driver, struct moment now, struct message
 enum err driver_connected(struct driver *driver, struct moment now, uint64_t id);
 /* The connection to that node has ended: it may have, too. */
 enum err driver_disconnected(struct driver *driver, struct moment now, uint64_t id);
+/* That node's process has most likely ended: its connections have closed and a new one was refused, or another process has taken its place. If it was the
+ * leader, an election begins early (election.c). No lease ends. May be repeated. */
+enum err driver_lost(struct driver *driver, struct moment now, uint64_t id);
 enum err driver_written(struct driver *driver, struct moment now, struct log_job *job);
 /* The machine has been copied to `file`, which is its state as of `index`; or could not be (err, file NULL). */
 enum err driver_snapshot_taken(struct driver *driver, struct moment now, enum err err, uint64_t index, void *file);
@@ -87,6 +90,9 @@ void driver_remove(struct driver *driver, struct moment now, uint64_t ticket, in
 /* Ends at once with ERR_OK where that is its address already. */
 void driver_move(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t id, const struct address *address);
 void driver_transfer(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t to);
+/* This node stops: from this call on it is never in contact again. Done when the leader knows (lease_return.c). ERR_BUSY: this node leads. ERR_REFUSED: there
+ * can be no leader. ERR_TIMEOUT after three heartbeats at most. */
+void driver_return_lease(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline);
 /* This node would rather not lead, or would again. The leader is told: it hands leadership over to it if asked to by name; or
  * for want of another, but not that if it declines itself. It may be elected all the same. */
 void driver_decline(struct driver *driver, bool declines);

@@ -133,7 +133,10 @@ struct contact {
 	uint64_t applied;        /* as it said */
 	uint64_t wanted;         /* it was asked to say so when it has applied this */
 	int64_t heard_ms;        /* at this moment, or later, it was in our term; -1: not known to be */
-	int64_t granted_ms;      /* the last grant; -1: none */
+	int64_t granted_ms;      /* the last grant that was not returned; NEVER_MS: none */
+	uint32_t life;           /* of the node, that got the last grant (lease_return.c) */
+	int64_t others_granted_ms; /* the last grant to any other life */
+	bool has_no_earlier_lease; /* from a leader of an earlier term, now or later */
 	int64_t parted_ms;       /* at this moment, or before, it was last known to a leader of an earlier term; INT64_MAX: it has not said */
 	uint64_t timed;          /* learner.c: this entry was sent to it at timed_ms, and it has not said yet that it applied it; 0: none */
 	int64_t timed_ms;
@@ -161,6 +164,15 @@ struct lease {
 	uint64_t commit_heard;   /* the highest that any leader has named */
 	int64_t asks_until_ms;   /* until then it is a learner without a lease, but with a leader that has a majority (learner.c) */
 	bool is_in;              /* as last logged */
+	bool is_returned;        /* the node stops, and takes no more grants */
+	uint64_t return_ticket;  /* waits until the leader knows that; 0: none */
+	int64_t return_deadline;
+};
+/* The nodes that held no lease when this node's last leadership ended. */
+struct ended_leases {
+	uint64_t led_term;
+	uint64_t ids[NODES_MAX + 1]; /* also LEASE_OF_REMOVED */
+	size_t count;
 };
 /* An apply barrier on the leader, started by node `origin`. */
 struct barrier_wait {
@@ -176,6 +188,15 @@ struct abstention {
 	uint64_t term;           /* what it has forgotten was promised in this term or an earlier one; 0: not known yet */
 	int64_t forgotten_since_ms; /* it has looked as if a majority had forgotten */
 	int64_t next_ms;         /* when the others are told again */
+};
+
+/* This node has lost its leader, and stands without waiting for the election timeout: election.c. */
+struct early_election {
+	bool is_on;
+	uint64_t lost_term;
+	uint64_t refused_term;   /* the last in which a voter has refused its vote */
+	int64_t round_ms, next_ms; /* when the last round began (0: none has), and when the next is due */
+	int64_t until_ms;        /* the first round after this is the last */
 };
 
 struct driver {
@@ -236,8 +257,10 @@ struct driver {
 	size_t round_voter_count;
 
 	struct abstention abstention;
+	struct early_election election;
 
 	struct lease lease;
+	struct ended_leases ended_leases;
 	struct contact contacts[NODES_MAX]; /* on the leader */
 	int64_t led_since_ms;
 	int64_t configured_ms;   /* when we learned of the newest configuration; NEVER_MS for the founders' */
@@ -261,6 +284,7 @@ void driver_fail(struct driver *d, enum err err, const char *what);
 uint64_t driver_term_of(const struct driver *d, uint64_t index); /* 0: unknown */
 bool driver_own_term_committed(const struct driver *d); /* what a leader's own commit index is worth */
 bool driver_is_voter(const struct driver *d, uint64_t id);
+void driver_note_leader(struct driver *d); /* brings d->leader up to date */
 /* receive.c */
 void driver_step_message(struct driver *d, struct message *m);
 /* send.c */
@@ -323,6 +347,19 @@ void driver_contact_receive(struct driver *d, const struct message *message); /*
 void driver_contact_chores(struct driver *d);
 int64_t driver_contact_timeout(const struct driver *d);
 void driver_granted(struct driver *d, int64_t from_ms, uint64_t commit);
+/* lease_return.c */
+void driver_note_grant(struct driver *d, struct contact *contact, uint64_t stamp);
+void driver_send_lease_return(struct driver *d);
+void driver_list_ended_leases(struct driver *d, uint64_t led_term); /* when that leadership ends, before driver_contact_led */
+void driver_send_ended_leases(struct driver *d);
+void driver_lease_return_receive(struct driver *d, const struct message *message); /* any message: it takes its part */
+void driver_lease_return_chores(struct driver *d);
+/* election.c */
+void driver_election_end(struct driver *d); /* there is a leader */
+void driver_election_note_reply(struct driver *d, const struct raft_update *update); /* of this node, to a RequestVote */
+void driver_election_note_refusal(struct driver *d); /* of a vote for this node */
+void driver_election_chores(struct driver *d);
+int64_t driver_election_timeout(const struct driver *d);
 /* abstain.c */
 void driver_abstain_start(struct driver *d, bool has_forgotten);
 bool driver_may_stand(const struct driver *d); /* for election */

@@ -112,11 +112,14 @@ uint64_t guard_pending_change(const struct raft *raft, const struct message *m, 
 }
 
 /* The engine holds a leader it once heard of for alive until its own timer says otherwise, on a non-voter for ever. One
- * that has been silent for an election timeout protects nobody. */
+ * that has been silent for an election timeout protects nobody, nor does one that this node itself has lost (election.c). */
 void guard_vote_before(const struct guard *guard, const struct raft *raft, struct message *m, int64_t now_ms)
 {
-	if (m->kind == MESSAGE_VOTE && raft->state == RAFT_FOLLOWER &&
-	    now_ms - guard->leader_seen_ms >= (int64_t)raft->election_timeout)
+	bool has_leader = !guard->is_leader_lost && now_ms - guard->leader_seen_ms < (int64_t)raft->election_timeout;
+#ifdef PLANT_NO_LOYALTY /* a mistake for the simulator to find */
+	has_leader = false;
+#endif
+	if (m->kind == MESSAGE_VOTE && raft->state == RAFT_FOLLOWER && !has_leader)
 		m->vote.disrupt_leader = true;
 }
 
@@ -194,6 +197,18 @@ int64_t guard_timeout(const struct guard *guard, const struct raft *raft)
 	int64_t due = (int64_t)raft_timeout(raft);
 	int64_t rest = raft->state == RAFT_LEADER ? (int64_t)raft->heartbeat_timeout / 2 : 1;
 	return due < guard->timeout_fired_ms + rest ? guard->timeout_fired_ms + rest : due;
+}
+
+/* The engine draws a new timeout with each round. Left alone, a candidate that has once passed the pre-vote raises its term in every round. */
+void guard_expire_timer(struct raft *raft)
+{
+	if (raft->state == RAFT_FOLLOWER) {
+		raft->follower_state.randomized_election_timeout = 0;
+	} else if (raft->state == RAFT_CANDIDATE) {
+		raft->candidate_state.randomized_election_timeout = 0;
+		raft->candidate_state.in_pre_vote = true;
+		raft->candidate_state.disrupt_leader = false;
+	}
 }
 
 /* The engine waits an election timeout for whoever was told to take over, and takes nothing in meanwhile. A leader may resume at any

@@ -13,6 +13,8 @@ struct guard {
 	uint64_t snapshot_index; /* of the last durable snapshot, or the one being installed */
 	uint64_t snapshot_term;
 	int64_t leader_seen_ms;  /* when a leader of the current term was last heard from */
+	uint64_t leader_seen_term;
+	bool is_leader_lost;     /* driver_lost was told of it, and no leader has been heard from since */
 	int64_t timeout_fired_ms;
 	bool installing;         /* a LOG_INSTALL is not durable yet */
 };
@@ -44,6 +46,8 @@ void guard_send(const struct guard *guard, const struct raft *raft, const struct
                 struct message *message);
 /* When the next RAFT_TIMEOUT is due. */
 int64_t guard_timeout(const struct guard *guard, const struct raft *raft);
+/* The next RAFT_TIMEOUT of this follower or candidate begins a pre-vote. */
+void guard_expire_timer(struct raft *raft);
 /* The connection to that node has ended: if it was to lead next, the engine waits for it no longer. */
 void guard_transferee_gone(struct raft *raft, uint64_t id);
 /* A sole voter would lead again in the term it led in before. */

@@ -1,5 +1,4 @@
-/* This node's own contact, which is a lease: what keeps it, and what it tells the leader to have it kept. Why it may be relied on is
- * told in contact.c. */
+/* This node's own lease, and the messages to the leader that renew it. The proof is in contact.c. */
 #include "base/log.h"
 #include "raft/driver/driver_private.h"
 
@@ -31,6 +30,8 @@ void driver_granted(struct driver *d, int64_t from_ms, uint64_t commit)
 #ifdef PLANT_CONTACT_UNAPPLIED /* a mistake for the simulator to find */
 	commit = 0;
 #endif
+	if (d->lease.is_returned)
+		return;
 	if (commit <= driver_applied(d))
 		lease_extend(d, from_ms);
 	else if (d->lease.grant_count < GRANTS_MAX)
@@ -81,9 +82,14 @@ static void tell_leader(struct driver *d)
 	m.contact.declines = d->declines;
 	m.contact.heard = lease->leader_term == d->raft.current_term ? lease->leader_at : 0;
 	lease->next_ms = d->now.ms + d->config.heartbeat_ms;
-	if (!m.contact.heard)
+	if (!m.contact.heard) {
 		tell_parted(d);
-	driver_send(d, d->leader, &m);
+		driver_send_ended_leases(d);
+	}
+	if (lease->is_returned)
+		driver_send_lease_return(d);
+	else
+		driver_send(d, d->leader, &m);
 }
 
 /* Whoever led when he said it: what is committed stays so. */
@@ -119,7 +125,7 @@ static void receive_result(struct driver *d, const struct message *m)
 {
 	struct lease *lease = &d->lease;
 	int64_t stamp = (int64_t)(m->contact_result.stamp - lease->salt);
-	if (m->term != d->raft.current_term || driver_leads(d))
+	if (m->term != d->raft.current_term || driver_leads(d) || lease->is_returned)
 		return;
 	if (!m->contact_result.granted) /* whatever the distance: the answer to a barrier will say more */
 		lease->asks_until_ms = m->contact_result.age_ms == CONTACT_AGE_ASK ? d->now.ms + driver_contact_ms(d) : 0;
@@ -155,6 +161,7 @@ void driver_contact_start(struct driver *d)
 void driver_contact_receive(struct driver *d, const struct message *m)
 {
 	hear_commit(d, m);
+	driver_lease_return_receive(d, m);
 	if (m->kind == MESSAGE_CONTACT)
 		driver_contact_asked(d, m);
 	else if (m->kind == MESSAGE_CONTACT_RESULT)
@@ -178,10 +185,13 @@ void driver_contact_chores(struct driver *d)
 	}
 	grants_look(d);
 	log_change(d);
+	driver_lease_return_chores(d);
 }
 
 int64_t driver_contact_timeout(const struct driver *d)
 {
 	int64_t due = d->leader ? d->lease.next_ms : INT64_MAX;
+	if (d->lease.return_ticket && d->lease.return_deadline < due)
+		due = d->lease.return_deadline;
 	return d->lease.is_in && d->lease.until_ms < due ? d->lease.until_ms : due;
 }

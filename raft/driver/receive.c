@@ -21,8 +21,11 @@ static void step_message(struct driver *d, struct message *m, struct raft_messag
 
 static void note_leader_alive(struct driver *d, const struct message *m)
 {
-	if (m->term >= d->raft.current_term)
-		d->guard.leader_seen_ms = d->now.ms;
+	if (m->term < d->raft.current_term)
+		return;
+	d->guard.leader_seen_ms = d->now.ms;
+	d->guard.leader_seen_term = m->term;
+	driver_election_end(d);
 }
 
 static void answer(struct driver *d, const struct message *m, struct message *reply)
@@ -184,6 +187,8 @@ static void receive_vote_result(struct driver *d, struct message *m)
 	};
 	if (passes(d, m))
 		step_message(d, m, &to, &step);
+	if (!m->vote_result.granted && !m->vote_result.pre_vote)
+		driver_election_note_refusal(d);
 }
 
 static void receive_append_result(struct driver *d, struct message *m)
@@ -205,7 +210,8 @@ static void receive_timeout_now(struct driver *d, struct message *m)
 	to.timeout_now = (struct raft_timeout_now){
 		.term = m->term, .last_log_index = m->timeout_now.last_index, .last_log_term = m->timeout_now.last_term,
 	};
-	step_message(d, m, &to, &step);
+	if (!d->lease.is_returned) /* the leader asks another node when this one has stopped */
+		step_message(d, m, &to, &step);
 }
 
 void driver_step_message(struct driver *d, struct message *m)

@@ -158,14 +158,14 @@ static void note_configuration(struct driver *d)
 	d->config.world_ops->configuration(d->config.world, &d->configuration);
 }
 
-static void note_leader(struct driver *d)
+void driver_note_leader(struct driver *d)
 {
 	uint64_t leader = d->raft.id;
 	raft_id id = 0;
 	const char *address;
 	if (!driver_leads(d)) {
 		raft_leader(&d->raft, &id, &address);
-		leader = id;
+		leader = d->guard.is_leader_lost ? 0 : id;
 	}
 	uint64_t term = leader ? d->raft.current_term : 0;
 	if (leader == d->leader && term == d->leader_term)
@@ -185,7 +185,10 @@ static void note_leadership(struct driver *d)
 {
 	uint64_t leading = driver_leads(d) ? d->raft.current_term : 0;
 	if (leading != d->leading_term) {
+		if (d->leading_term)
+			driver_list_ended_leases(d, d->leading_term);
 		d->leading_term = leading;
+		driver_election_end(d);
 		driver_accepted_forget(d);
 		driver_read_lost(d);
 		driver_apply_barrier_lost(d);
@@ -194,7 +197,7 @@ static void note_leadership(struct driver *d)
 		if (leading)
 			log_info("raft", "became leader node=%llu term=%llu", d->raft.id, d->raft.current_term);
 	}
-	note_leader(d);
+	driver_note_leader(d);
 }
 
 static void confirm(struct driver *d, uint64_t index, const struct entry *entry)
@@ -253,8 +256,10 @@ void driver_step(struct driver *d, struct step *step)
 		driver_fail(d, rv == RAFT_NOMEM ? ERR_NO_MEMORY : ERR_DAMAGED, raft_strerror(rv));
 		return;
 	}
-	if (vote)
+	if (vote) {
 		guard_vote_after(&d->guard, &d->raft, vote, memory_log_last(&d->log),
 		                 driver_term_of(d, memory_log_last(&d->log)), &update);
+		driver_election_note_reply(d, &update);
+	}
 	carry_out(d, step, &update);
 }

@@ -2,6 +2,7 @@
 #include "raft/peer/peers_private.h"
 #include "base/log.h"
 #include "wire/transport/channel.h"
+#include "wire/transport/dial.h"
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -18,6 +19,12 @@
 #define UNACKNOWLEDGED_MS 3000
 /* Bytes that wait in the kernel. On a slow line heartbeats would wait behind megabytes of a snapshot, and frames would be too old when they come. */
 #define UNSENT_MAX (64 << 10)
+
+/* The connection that has just broken. The next attempt shows whether the process at its other end is still there. */
+struct broken_connection {
+	struct place place;      /* size 0: there is none */
+	struct id instance;
+};
 
 enum err peer_create(struct peers *peers, uint64_t id, struct peer **out)
 {
@@ -105,7 +112,20 @@ static void try_other_address(struct peer *peer)
 	pthread_mutex_unlock(&peer->peers->lock);
 }
 
-static enum err greet(struct peer *peer, struct greeted *with)
+/* Without the name server and the host's other addresses, which may be slow or silent. */
+static enum err connect_to_place(const struct place *place, deadline_ms deadline, int *fd)
+{
+	const struct resolved where = { .count = 1, .places = { *place } };
+	struct dial dial;
+	dial_init(&dial, &where);
+	enum err err = dial_wait(&dial, deadline);
+	if (err == ERR_OK)
+		*fd = dial_take(&dial).fd;
+	dial_finish(&dial);
+	return err;
+}
+
+static enum err greet(struct peer *peer, const struct broken_connection *broken, struct greeted *with)
 {
 	struct peers *peers = peer->peers;
 	struct address address;
@@ -114,8 +134,10 @@ static enum err greet(struct peer *peer, struct greeted *with)
 	pthread_mutex_lock(&peers->lock);
 	address = find_address_locked(peer);
 	memcpy(name, peer->name, sizeof name);
+	bool is_reconnect = broken->place.size && peer_address_equal(&address, &peer->reached_at);
 	pthread_mutex_unlock(&peers->lock);
-	enum err err = address_connect(&address, deadline_in(CONNECT_MS), &fd);
+	deadline_ms deadline = deadline_in(CONNECT_MS);
+	enum err err = is_reconnect ? connect_to_place(&broken->place, deadline, &fd) : address_connect(&address, deadline, &fd);
 	if (err != ERR_OK)
 		return err;
 	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit, sizeof limit);
@@ -152,7 +174,26 @@ static enum err greet(struct peer *peer, struct greeted *with)
 	return err;
 }
 
-static void serve_connection(struct peer *peer, struct greeted *with)
+/* The raft thread has all of the node's messages before it hears of the loss: they come on the inbound connections. */
+void peer_report_if_lost(struct peer *peer)
+{
+	if (peer->is_refusing && !peer->inbound && !peer->peers->is_stopping)
+		peer->peers->config.lost(peer->peers->config.context, peer->id);
+}
+
+/* A connection that is closed during the greeting counts as refused. A dying process may still accept it, and so does a proxy in front of a dead one. */
+static void note_attempt(struct peer *peer, const struct broken_connection *broken, enum err err, const struct greeted *with)
+{
+	const struct peers_config *config = &peer->peers->config;
+	peer->is_refusing = err == ERR_CLOSED;
+	if (peer->is_refusing && !peer->inbound && !peer->peers->is_stopping)
+		config->connected(config->context, peer->id, false); /* also if it has ended before this node's start */
+	peer_report_if_lost(peer);
+	if (err == ERR_OK && broken->place.size && !id_equal(&broken->instance, &with->instance))
+		config->lost(config->context, peer->id);
+}
+
+static void serve_connection(struct peer *peer, struct greeted *with, struct broken_connection *broken)
 {
 	struct buf out;
 	buf_init(&out, OUT_MAX);
@@ -160,6 +201,9 @@ static void serve_connection(struct peer *peer, struct greeted *with)
 	log_info("raft", "peer connected id=%llu name=%s", (unsigned long long)peer->id, with->name);
 	peer->peers->config.connected(peer->peers->config.context, peer->id, true);
 	enum err err = peer_serve(peer, with, &out);
+	broken->instance = with->instance;
+	if (err == ERR_OK || !peer_is_wanted(peer) || !socket_get_peer(with->stream.fd, &broken->place))
+		broken->place.size = 0;
 	peer_note_reached(peer, NULL, NULL);
 	pthread_mutex_lock(&peer->lock);
 	int held = peer->fd;
@@ -200,6 +244,7 @@ static void wait_until_wanted(struct peer *peer)
 static void *send_forever(void *context)
 {
 	struct peer *peer = context;
+	struct broken_connection broken = { .place.size = 0 };
 	int64_t backoff = BACKOFF_MIN_MS;
 	for (;;) {
 		wait_until_wanted(peer);
@@ -207,10 +252,16 @@ static void *send_forever(void *context)
 			return NULL;
 		peer_forget_broken(peer, false);
 		struct greeted with = { 0 }; /* greet() reads it also where the node stops before the greeting */
-		if (greet(peer, &with) == ERR_OK) {
+		enum err err = greet(peer, &broken, &with);
+		note_attempt(peer, &broken, err, &with);
+		if (err == ERR_OK) {
+			deadline_ms again = deadline_in(BACKOFF_MIN_MS);
 			backoff = BACKOFF_MIN_MS;
-			serve_connection(peer, &with);
+			serve_connection(peer, &with, &broken);
+			if (broken.place.size && deadline_passed(again))
+				continue; /* at once, unless connections end as fast as they are made */
 		} else {
+			broken.place.size = 0;
 			try_other_address(peer);
 			pthread_mutex_lock(&peer->lock);
 			peer->sleeps = false; /* only the end wakes us here, by peer_interrupt */

@@ -228,6 +228,14 @@ static enum err receive_forever(struct receiving *r)
 
 /* ------------------------------------------------------------------ connections */
 
+static bool is_replaced(struct peer *peer, const struct greeted *with)
+{
+	pthread_mutex_lock(&peer->peers->lock);
+	bool is_same = id_equal(&peer->instance, &with->instance);
+	pthread_mutex_unlock(&peer->peers->lock);
+	return !is_same;
+}
+
 static void receive_from(struct peers *peers, struct peer *peer, struct greeted *with)
 {
 	struct receiving r = { .peers = peers, .peer = peer, .with = with };
@@ -239,6 +247,9 @@ static void receive_from(struct peers *peers, struct peer *peer, struct greeted 
 	peer_hurry(peer);
 	enum err err = receive_forever(&r);
 	peer->inbound--;
+	peer_report_if_lost(peer);
+	if (is_replaced(peer, with)) /* again: the last messages of the old process may have come after the first report */
+		peers->config.lost(peers->config.context, peer->id);
 	peers_judge(peers, "invalid frame", with->id, with->name, err);
 	buf_finish(&r.parts);
 	free(r.inbox.data);

@@ -31,8 +31,11 @@ struct peers_config {
 	void (*arrived)(void *context, struct arrival *first);
 	/* A MESSAGE_INSTALL whose body is in the file at `path` (malloc), not yet checked; both are the callee's. */
 	void (*snapshot_arrived)(void *context, struct arrival *install, char *path);
-	/* There is a new connection to that node, and what was sent before it may be lost; or the one there was has ended. */
+	/* There is a new connection to that node, and what was sent before it may be lost; or the one there was has ended, or a new one was refused. */
 	void (*connected)(void *context, uint64_t id, bool is_connected);
+	/* That node's process has most likely ended: its connections in both directions have closed and a new one was refused, or the new one has reached another
+	 * process. Comes again with each refusal. */
+	void (*lost)(void *context, uint64_t id);
 	/* The others know this node with another folder: it has lost its memory. Or it is a clone. It must not go on. Once. */
 	void (*forgotten)(void *context);
 	/* Another node says that this one was removed from the cluster. Once. */

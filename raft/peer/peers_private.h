@@ -40,6 +40,7 @@ struct peer {
 	int wake;                /* an eventfd: there is something to do */
 	_Atomic int64_t heard_ms; /* 0: never */
 	atomic_int inbound;      /* accepted connections of it */
+	atomic_bool is_refusing; /* our last attempt to connect was refused */
 	_Atomic uint32_t level;  /* it named when it last connected, or was connected to; 0: not yet */
 	atomic_bool is_refused;  /* and that has been said */
 	atomic_bool is_barred;   /* its connections were ended: nothing is sent to it */
@@ -187,6 +188,7 @@ enum err peer_create(struct peers *peers, uint64_t id, struct peer **out);
 void peer_destroy(struct peer *peer);
 void peer_interrupt(struct peer *peer); /* look again: it may be time to stop */
 void peer_hurry(struct peer *peer);     /* it is there: don't wait any longer before trying */
+void peer_report_if_lost(struct peer *peer); /* after `inbound` or `is_refusing` has changed */
 void peer_want(struct peer *peer);      /* starts its thread if it has none */
 /* in.c */
 void *peers_accept_forever(void *peers);

@@ -93,6 +93,8 @@ static void put_in_locked(struct packet ***last, struct packet *packet)
 
 static bool knows_kind(const struct peer *peer, enum message_kind kind)
 {
+	if (kind >= MESSAGE_LEASE_RETURN)
+		return peer->level >= LEASE_RETURN_LEVEL;
 	return kind < MESSAGE_ABSTAINS || peer->level >= 2;
 }
 

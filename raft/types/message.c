@@ -92,6 +92,13 @@ static enum err put_body(const struct message *m, struct buf *out)
 		buf_add_u64(out, m->suspended.revoked);
 		buf_add_u8(out, m->suspended.is_in_contact);
 		return ERR_OK;
+	case MESSAGE_LEASE_RETURN:
+	case MESSAGE_LEASE_RETURN_RESULT:
+		buf_add_u64(out, m->lease_return.stamp);
+		return ERR_OK;
+	case MESSAGE_LEASE_ENDED:
+		buf_add_u64(out, m->lease_ended.id);
+		return ERR_OK;
 	}
 	return ERR_MALFORMED;
 }
@@ -280,6 +287,13 @@ static enum err get_body(struct cursor *in, struct message *m)
 	case MESSAGE_SUSPENDED_RESULT:
 		m->suspended.revoked = cursor_u64(in);
 		return get_flag(in, &m->suspended.is_in_contact) ? ERR_OK : ERR_MALFORMED;
+	case MESSAGE_LEASE_RETURN:
+	case MESSAGE_LEASE_RETURN_RESULT:
+		m->lease_return.stamp = cursor_u64(in);
+		return ERR_OK;
+	case MESSAGE_LEASE_ENDED:
+		m->lease_ended.id = cursor_u64(in);
+		return ERR_OK;
 	}
 	return ERR_MALFORMED;
 }
@@ -295,7 +309,7 @@ enum err message_decode(const void *data, size_t size, struct message *out)
 	out->term = cursor_u64(&in);
 	if (in.failed || version != MESSAGE_VERSION || kind < MESSAGE_VOTE)
 		return ERR_MALFORMED;
-	if (kind > MESSAGE_SUSPENDED_RESULT)
+	if (kind > MESSAGE_LEASE_ENDED)
 		return ERR_NOT_FOUND;
 	out->kind = (enum message_kind)kind;
 	enum err err = get_body(&in, out);

@@ -43,9 +43,15 @@ enum message_kind {
 	/* from here on for nodes that know SUSPENDED_LEVEL; not for their drivers (consensus_defer.c) */
 	MESSAGE_SUSPENDED,       /* "I cannot write to my disk", to all peers, every heartbeat */
 	MESSAGE_SUSPENDED_RESULT,
+	/* from here on for nodes that know LEASE_RETURN_LEVEL (driver/lease_return.c) */
+	MESSAGE_LEASE_RETURN,    /* a node that stops has given up its lease; to the leader */
+	MESSAGE_LEASE_RETURN_RESULT,
+	MESSAGE_LEASE_ENDED,     /* a node holds no lease of an earlier term; from the previous term's leader to this term's */
 };
 
 #define SUSPENDED_LEVEL 3
+#define LEASE_RETURN_LEVEL 3
+#define LEASE_OF_REMOVED 0 /* in place of an id: all nodes that were removed in earlier terms */
 
 struct message {
 	enum message_kind kind;
@@ -116,6 +122,12 @@ struct message {
 			uint64_t revoked;       /* the sender's machine_ops.revoked */
 			bool is_in_contact;
 		} suspended;                    /* SUSPENDED, SUSPENDED_RESULT */
+		struct {
+			uint64_t stamp;         /* as in CONTACT */
+		} lease_return;                 /* LEASE_RETURN, LEASE_RETURN_RESULT */
+		struct {
+			uint64_t id;
+		} lease_ended;
 	};
 };
 

@@ -11,7 +11,7 @@ PRESET_PACE_US = 10000    # of tests/fault/run
 LIMITS = (
     ("SIGKILL of a follower", ("kill",), "signing", 50),
     ("SIGKILL of the leader", ("kill-leader",), "signing", 50),
-    ("SIGKILL of the leader", ("kill-leader",), "creating", 2500),
+    ("SIGKILL of the leader", ("kill-leader",), "creating", 300),
     ("SIGSTOP of a member", ("stop", "stop-leader"), "signing", 250),
     ("nothing, for comparison", (QUIET,), "signing", None),
     ("nothing, for comparison", (QUIET,), "creating", None),

@@ -133,7 +133,7 @@ class Program(unittest.TestCase):
     def test_what_is_expected_stands_beside_what_was_seen(self):
         with tempfile.TemporaryDirectory() as of:
             self.folder(of, "CKR_OK")
-            self.assertIn("| SIGKILL of the leader | 1 | creating | 2500 | 0.0 | 0.0 | 0.0 | 1 of 1 |", self.run_program("report", "--markdown", of).stdout)
+            self.assertIn("| SIGKILL of the leader | 1 | creating | 300 | 0.0 | 0.0 | 0.0 | 1 of 1 |", self.run_program("report", "--markdown", of).stdout)
 
     def test_what_is_expected_is_expected_of_such_runs_only(self):
         with tempfile.TemporaryDirectory() as of:

@@ -4,6 +4,7 @@
 
 #define CALM_MS 5000         /* by then there is a leader, and leases of those before it have ended */
 #define NEAR_SETTLE_MS 120   /* on average; a far learner's word takes at least twice its distance, which is 200 */
+#define RESTART_BARRIER_MS 800 /* less than what is left of a lease that is renewed every heartbeat */
 
 struct client {
 	uint64_t request;        /* 0: rests until `at` */
@@ -27,6 +28,7 @@ static int64_t read_at;
 struct settle {
 	uint64_t ticket, index;
 	int64_t begun_ms;
+	bool is_creation;
 	struct sim_node *node;
 	unsigned life;
 };
@@ -127,10 +129,13 @@ static void read_finished(struct sim_node *node, uint64_t ticket, enum err err, 
 /* Of those that near nodes wait for, nothing else being wrong. */
 static void note_haste(const struct settle *settle)
 {
-	if (!sim.profile.calm || settle->begun_ms < CALM_MS || network_is_far(settle->node))
+	int64_t took_ms = sim.now - settle->begun_ms;
+	if (sim.scenario == SCENARIO_ROLLING_RESTART && settle->begun_ms >= CALM_MS && took_ms > RESTART_BARRIER_MS)
+		violation("WAITS FOR A LEASE: an apply barrier took %lld ms in a rolling restart", (long long)took_ms);
+	if (sim.scenario != SCENARIO_FAR_LEARNERS || settle->begun_ms < CALM_MS || network_is_far(settle->node))
 		return;
 	calm_settles++;
-	calm_settles_ms += sim.now - settle->begun_ms;
+	calm_settles_ms += took_ms;
 }
 
 /* Far learners cost the others nothing. */
@@ -146,10 +151,11 @@ void client_finished(struct sim_node *node, uint64_t ticket, enum err err, uint6
 		if (settles[i].ticket != ticket)
 			continue;
 		settles[i].ticket = 0;
-		if (err == ERR_OK) {
+		if (err == ERR_OK && settles[i].is_creation)
+			oracle_created(settles[i].index, settles[i].begun_ms);
+		else if (err == ERR_OK)
 			oracle_settled(settles[i].index);
-			note_haste(&settles[i]);
-		}
+		note_haste(&settles[i]);
 		return;
 	}
 	read_finished(node, ticket, err, index);
@@ -163,8 +169,11 @@ static void begin_settle(void)
 	if (!node || !oracle_acked_index() || (settle->ticket && settle->node->up && settle->node->life == settle->life))
 		return;
 	*settle = (struct settle){ .ticket = ++tickets, .index = oracle_acked_index(), .begun_ms = sim.now, .node = node,
-	                            .life = node->life };
-	driver_apply_barrier(node->driver, node_moment(node), settle->ticket, node_moment(node).ms + 4000, settle->index);
+	                            .life = node->life, .is_creation = chance(200) };
+	if (settle->is_creation)
+		driver_spread_index(node->driver, node_moment(node), settle->ticket, node_moment(node).ms + 4000, settle->index);
+	else
+		driver_apply_barrier(node->driver, node_moment(node), settle->ticket, node_moment(node).ms + 4000, settle->index);
 	node_turn(node, ERR_OK);
 }
 

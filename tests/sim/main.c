@@ -1,8 +1,12 @@
-/* sim [--nodes N] [--seed FIRST] [--seeds COUNT] [--jobs N] [--trace] [--expect-violation] [--leader-stops | --far-learners]
+/* sim [--nodes N] [--seed FIRST] [--seeds COUNT] [--jobs N] [--trace] [--expect-violation] [SCENARIO]
  *
  * Runs COUNT seeds from FIRST on, each in a process of its own. Ends 0 if none found a violation; with
- * --expect-violation (for a build with a planted mistake) if one did. --leader-stops: of all that may go wrong, only the leader is
- * stopped, at each step of a proposal. --far-learners: nothing goes wrong, and nothing is slower for learners that are far away. */
+ * --expect-violation (for a build with a planted mistake) if one did. Without a scenario all kinds of faults are mixed.
+ *
+ *	--leader-stops      only the leader is stopped, at each step of a proposal
+ *	--far-learners      nothing goes wrong, and nothing is slower for learners that are far away
+ *	--broken-link       one link to the leader at a time is closed and refused, and the leader stays
+ *	--rolling-restart   nodes stop in order while leadership moves, and no apply barrier waits for a lease */
 #include "base/digest.h"
 #include "tests/sim/sim.h"
 #include <getopt.h>
@@ -19,12 +23,15 @@ struct options {
 	const char *program;
 	uint64_t first, count;
 	unsigned nodes, jobs;
-	bool trace, expect_violation, leader_stops, far_learners;
+	bool trace, expect_violation;
+	enum sim_scenario scenario;
 };
+
+static const char *const scenario_options[SCENARIOS] = { "", " --leader-stops", " --far-learners", " --broken-link", " --rolling-restart" };
 
 static struct {
 	uint64_t done, failed, acked, packets, crashes, snapshots, installs, changes, transfers, reads, refusals, settles, pauses, breaks, declines, handovers, stops,
-		stop_ms, stop_ms_max, copies, moves, expelled, recoveries, left_behind;
+		stop_ms, stop_ms_max, copies, moves, expelled, recoveries, left_behind, losses, restarts, returns;
 } total;
 
 struct job {
@@ -39,7 +46,7 @@ static void report(const struct options *options, uint64_t seed, int status)
 	if (WIFSIGNALED(status))
 		printf("died of signal %d\n", WTERMSIG(status));
 	printf("seed %llu fails; to see it again: %s --nodes %u --seed %llu%s --trace\n", (unsigned long long)seed,
-	       options->program, options->nodes, (unsigned long long)seed, options->leader_stops ? " --leader-stops" : options->far_learners ? " --far-learners" : "");
+	       options->program, options->nodes, (unsigned long long)seed, scenario_options[options->scenario]);
 	fflush(stdout);
 }
 
@@ -47,7 +54,7 @@ static void child(const struct options *options, uint64_t seed, struct job *jobs
 {
 	free(jobs);
 	alarm(SEED_SECONDS_MAX);
-	sim_run(seed, options->nodes, options->trace, options->leader_stops, options->far_learners);
+	sim_run(seed, options->nodes, options->trace, options->scenario);
 	if (write(out, &sim.count, sizeof sim.count) != (ssize_t)sizeof sim.count)
 		_exit(4);
 	close(out);
@@ -100,6 +107,9 @@ static void add_up(int from)
 	total.expelled += count.expelled;
 	total.recoveries += count.recoveries;
 	total.left_behind += count.left_behind;
+	total.losses += count.losses;
+	total.restarts += count.restarts;
+	total.returns += count.returns;
 	total.stop_ms += count.stop_ms;
 	if (count.stop_ms_max > total.stop_ms_max)
 		total.stop_ms_max = count.stop_ms_max;
@@ -144,7 +154,8 @@ static void run_all(const struct options *options)
 
 static void usage(const char *program)
 {
-	fprintf(stderr, "usage: %s [--nodes 1..15] [--seed FIRST] [--seeds COUNT] [--jobs N] [--trace] [--expect-violation] [--leader-stops | --far-learners]\n", program);
+	fprintf(stderr, "usage: %s [--nodes 1..15] [--seed FIRST] [--seeds COUNT] [--jobs N] [--trace] [--expect-violation]\n"
+	                "       [--leader-stops | --far-learners | --broken-link | --rolling-restart]\n", program);
 	exit(2);
 }
 
@@ -154,7 +165,8 @@ static void parse(int argc, char **argv, struct options *options)
 		{ "nodes", required_argument, NULL, 'n' }, { "seed", required_argument, NULL, 's' },
 		{ "seeds", required_argument, NULL, 'c' }, { "jobs", required_argument, NULL, 'j' },
 		{ "trace", no_argument, NULL, 't' }, { "expect-violation", no_argument, NULL, 'x' },
-		{ "leader-stops", no_argument, NULL, 'l' }, { "far-learners", no_argument, NULL, 'f' }, { 0 },
+		{ "leader-stops", no_argument, NULL, 'l' }, { "far-learners", no_argument, NULL, 'f' },
+		{ "broken-link", no_argument, NULL, 'b' }, { "rolling-restart", no_argument, NULL, 'r' }, { 0 },
 	};
 	for (int option; (option = getopt_long(argc, argv, "", names, NULL)) != -1;) {
 		switch (option) {
@@ -163,8 +175,10 @@ static void parse(int argc, char **argv, struct options *options)
 		case 'c': options->count = strtoull(optarg, NULL, 10); break;
 		case 'j': options->jobs = (unsigned)strtoul(optarg, NULL, 10); break;
 		case 't': options->trace = true; break;
-		case 'l': options->leader_stops = true; break;
-		case 'f': options->far_learners = true; break;
+		case 'l': options->scenario = SCENARIO_LEADER_STOPS; break;
+		case 'f': options->scenario = SCENARIO_FAR_LEARNERS; break;
+		case 'b': options->scenario = SCENARIO_BROKEN_LINK; break;
+		case 'r': options->scenario = SCENARIO_ROLLING_RESTART; break;
 		case 'x': options->expect_violation = true; break;
 		default: usage(argv[0]);
 		}
@@ -196,6 +210,8 @@ int main(int argc, char **argv)
 	       (unsigned long long)total.snapshots, (unsigned long long)total.installs, (unsigned long long)total.changes,
 	       (unsigned long long)total.transfers, (unsigned long long)total.refusals, (unsigned long long)total.copies, (unsigned long long)total.moves,
 	       (unsigned long long)total.expelled, (unsigned long long)total.recoveries, (unsigned long long)total.left_behind);
+	printf("%llu leaders lost by a follower, %llu orderly stops, %llu leases returned\n", (unsigned long long)total.losses,
+	       (unsigned long long)total.restarts, (unsigned long long)total.returns);
 	if (total.stops)
 		printf("the leader was stopped %llu times; requests waited %llu ms on average, %llu ms at most\n",
 		       (unsigned long long)total.stops, (unsigned long long)(total.stop_ms / total.stops),

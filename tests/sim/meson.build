@@ -1,6 +1,6 @@
 # The cluster simulator: at least 2,000 seeds over 1 to 15 nodes, and one build for each mistake that it must find.
-sim_sources = files('access.c', 'client.c', 'connection.c', 'copies.c', 'disk.c', 'era.c', 'health.c', 'machine.c', 'main.c', 'nemesis.c', 'network.c', 'node.c', 'operator.c',
-  'oracle.c', 'oracle_configuration.c', 'random.c', 'run.c', 'stop.c')
+sim_sources = files('access.c', 'client.c', 'connection.c', 'copies.c', 'disk.c', 'era.c', 'health.c', 'link.c', 'machine.c', 'main.c', 'nemesis.c', 'network.c', 'node.c', 'operator.c',
+  'oracle.c', 'oracle_configuration.c', 'random.c', 'restart.c', 'run.c', 'stop.c')
 sim = executable('sim', sim_sources, dependencies: raft_dep)
 # what a sanitizer finds ends the seed
 sim_environment = ['UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1']
@@ -15,6 +15,10 @@ foreach plan : [
   ['3 nodes, the leader stopped at each step', ['--leader-stops', '--nodes', '3'], 20, 60],
   ['5 nodes, the leader stopped at each step', ['--leader-stops', '--nodes', '5'], 20, 60],
   ['far learners cost the others nothing', ['--far-learners', '--nodes', '15'], 10, 30],
+  ['3 nodes, one broken link deposes no leader', ['--broken-link', '--nodes', '3'], 20, 20],
+  ['5 nodes, one broken link deposes no leader', ['--broken-link', '--nodes', '5'], 10, 10],
+  ['3 nodes, a rolling restart delays no apply barrier', ['--rolling-restart', '--nodes', '3'], 20, 20],
+  ['5 nodes, a rolling restart delays no apply barrier', ['--rolling-restart', '--nodes', '5'], 10, 10],
 ]
   first_seeds = get_option('b_sanitize') == 'none' ? plan[2] : plan[2] / 10
   test('sim: ' + plan[0], sim, suite: ['sim', 'quick', 'asan'], timeout: 900, env: sim_environment, args: plan[1] + ['--seeds', first_seeds.to_string()])
@@ -28,10 +32,12 @@ foreach mistake, file : get_option('b_sanitize') == 'none' ? {
   'skip_chain_check': 'log/chain.c', 'contact_unapplied': 'driver/lease.c', 'contact_alone': 'driver/contact.c', 'parted_alone': 'driver/contact.c',
   'wait_for_gone': 'driver/guard.c', 'pass_round': 'driver/transfer.c', 'forget_and_vote': 'driver/abstain.c',
   'let_removed_in': 'peer/access.c', 'let_left_behind_in': 'peer/access.c', 'wait_for_far': 'driver/learner.c',
+  'no_loyalty': 'driver/guard.c', 'return_any_life': 'driver/lease_return.c',
 } : {}
   test('sim: finds ' + mistake.replace('_', ' '),
     executable('sim-' + mistake.replace('_', '-'), '../../raft' / file, objects: sim.extract_all_objects(recursive: false),
       dependencies: raft_dep, c_args: '-DPLANT_' + mistake.to_upper()),
     suite: ['sim', 'soak'], timeout: 900, env: sim_environment,
-    args: (mistake == 'wait_for_far' ? ['--far-learners', '--nodes', '15'] : ['--nodes', '3']) + ['--seeds', '1000', '--expect-violation'])
+    args: {'wait_for_far': ['--far-learners', '--nodes', '15'], 'no_loyalty': ['--broken-link']}.get(mistake, ['--nodes', '3']) +
+      ['--seeds', '1000', '--expect-violation'])
 endforeach

@@ -98,7 +98,13 @@ static void break_connection(void)
 	uint64_t to = 1 + roll((unsigned)sim.next_id - 1);
 	if (node->up && node->driver->transfer.ticket && chance(700))
 		to = node->driver->transfer.to;
-	connection_break(node->id, to, chance(700) ? 0 : roll(3000));
+	int64_t for_ms = chance(700) ? 0 : roll(3000);
+	if (chance(700)) {
+		connection_break(node->id, to, for_ms);
+	} else {
+		connection_refuse(node->id, to, for_ms + 10);
+		connection_refuse(to, node->id, for_ms + 10);
+	}
 }
 
 static void take_tokens_out(void)
@@ -117,7 +123,9 @@ static void strike_lightly(void)
 	if (next_small_ms > sim.now)
 		return;
 	next_small_ms = sim.now + (sim.profile.harsh ? 20 + roll(300) : 50 + roll(1000));
-	if (chance(850))
+	if (chance(100))
+		restart_begin(victim());
+	else if (chance(850))
 		break_connection();
 	else
 		take_tokens_out();

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define REPLAYS 30 /* of a returned lease, into the node's later lives */
+
 struct packet {
 	int64_t at;
 	uint64_t sequence;
@@ -110,6 +112,11 @@ void network_forget(void)
 		heap[i]->is_lost = true;
 }
 
+int64_t network_drained_ms(uint64_t from, uint64_t to)
+{
+	return link_last[from][to];
+}
+
 void network_heal(void)
 {
 	memset(cuts, 0, sizeof cuts);
@@ -166,11 +173,13 @@ static void post(uint64_t from, uint64_t to, const struct message *message, int6
 void network_send(struct sim_node *from, uint64_t to, const struct message *message)
 {
 	sim.count.packets++;
-	if (to > SIM_NODES_MAX || lost(from->id, to))
+	if (to > SIM_NODES_MAX || lost(from->id, to) || (sim.nodes[to].is_old && message->kind >= MESSAGE_LEASE_RETURN))
 		return;
 	post(from->id, to, message, 0, NULL);
 	if (sim.profile.reorder && !healed() && chance(60))
 		post(from->id, to, message, 0, NULL);
+	for (unsigned i = 0; sim.profile.reorder && !healed() && message->kind == MESSAGE_LEASE_RETURN && i < REPLAYS; i++)
+		post(from->id, to, message, roll(3000), NULL);
 }
 
 void network_send_snapshot(struct sim_node *from, uint64_t to, const struct message *install)
@@ -189,6 +198,8 @@ static void receive(struct sim_node *node, struct packet *packet)
 	struct message message;
 	if (message_decode(packet->bytes.data, packet->bytes.size, &message) != ERR_OK)
 		violation("a message that was encoded does not decode");
+	if (node->is_old && message.kind >= MESSAGE_LEASE_RETURN) /* it has been downgraded since, and ignores the kind */
+		return;
 	message.from = packet->from;
 	era_heard(node, &sim.nodes[packet->from]);
 	if (message.kind == MESSAGE_INSTALL)

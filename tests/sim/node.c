@@ -56,12 +56,15 @@ static enum err log_vote(void *world, uint64_t term, uint64_t vote)
 static void send(void *world, uint64_t to, const struct message *message)
 {
 	struct sim_node *node = world;
-	if (node_may_crash_now(node, 60))
+	if (node_may_crash_now(node, 60) || (node->is_old && message->kind >= MESSAGE_LEASE_RETURN))
 		return;
 	if (message->kind == MESSAGE_VOTE && !message->vote.pre_vote)
 		oracle_voted(node, message->term, node->id);
 	if (message->kind == MESSAGE_VOTE_RESULT && message->vote_result.granted && !message->vote_result.pre_vote)
 		oracle_voted(node, message->term, to);
+	if (message->kind == MESSAGE_VOTE_RESULT)
+		trace("node %llu %s node %llu its %s, term %llu", (unsigned long long)node->id, message->vote_result.granted ? "grants" : "refuses",
+		      (unsigned long long)to, message->vote_result.pre_vote ? "pre-vote" : "vote", (unsigned long long)message->term);
 	if (message->kind == MESSAGE_TIMEOUT_NOW)
 		health_told_to_lead(node, to);
 	network_send(node, to, message);
@@ -128,6 +131,8 @@ static void finished(void *world, uint64_t ticket, enum err err, uint64_t index,
 		return;
 	if (ticket & TICKET_OPERATOR)
 		operator_finished(ticket, err, complaint);
+	else if (ticket & TICKET_RESTART)
+		restart_finished(node, ticket, err);
 	else if (ticket & TICKET_HEALTH)
 		health_finished(err, complaint);
 	else
@@ -216,6 +221,8 @@ void node_boot(struct sim_node *node)
 		node->port = node->next_port;
 	node->up = true;
 	node->crash = false;
+	node->is_silent = false;
+	node->is_old = sim.profile.mixed && chance(500);
 	node->life++;
 	node->log_changes++;
 	node->copy_ms = 0;
@@ -232,9 +239,8 @@ void node_boot(struct sim_node *node)
 	node_turn(node, err);
 }
 
-void node_power_off(struct sim_node *node)
+static void go_down(struct sim_node *node, bool power)
 {
-	bool power = chance(600);
 	trace("node %llu crashes", (unsigned long long)node->id);
 	driver_destroy(node->driver);
 	node->driver = NULL;
@@ -243,13 +249,29 @@ void node_power_off(struct sim_node *node)
 	node->up = node->crash = false;
 	connection_crashed(node->id);
 	node->paused_until_ms = 0;
+	node->stopping = (struct sim_stopping){ .step = STOPPING_NOT };
+	node->down_ms = sim.now;
 	node->boot_ms = sim.now + (sim.profile.harsh ? 20 + roll(600) : 50 + roll(3000));
+	if (!node->is_silent && chance(150)) /* a supervisor starts it at once */
+		node->boot_ms = sim.now + 1 + roll(5);
 	sim.count.crashes++;
+}
+
+void node_end_process(struct sim_node *node)
+{
+	go_down(node, false);
+}
+
+void node_power_off(struct sim_node *node)
+{
+	bool power = chance(600);
+	node->is_silent = power && !sim.profile.leader_stops && chance(300);
+	go_down(node, power);
 }
 
 static enum err settle(struct sim_node *node)
 {
-	driver_decline(node->driver, health_declines(node));
+	driver_decline(node->driver, health_declines(node) && node->stopping.step == STOPPING_NOT);
 	return driver_settle(node->driver, node_moment(node));
 }
 
@@ -324,6 +346,17 @@ int64_t node_next(const struct sim_node *node)
 	sooner(&next, health_next(node));
 	sooner(&next, moment_of(node, driver_timeout(node->driver)));
 	return next;
+}
+
+bool node_all_follow(void)
+{
+	const struct sim_node *leader = node_leader();
+	for (size_t i = 0; leader && i < leader->driver->configuration.count; i++) {
+		const struct sim_node *node = &sim.nodes[leader->driver->configuration.nodes[i].id];
+		if (!node_awake(node) || node->driver->leader != leader->id || node->driver->applied < leader->driver->snapshot.index)
+			return false;
+	}
+	return leader && driver_own_term_committed(leader->driver);
 }
 
 struct sim_node *node_leader(void)

@@ -236,6 +236,16 @@ void oracle_settled(uint64_t index)
 	oracle_contact();
 }
 
+/* Only a node of which a connection has closed may be in contact without the new object. */
+void oracle_created(uint64_t index, int64_t begun_ms)
+{
+	for (uint64_t id = 1; id < sim.next_id; id++) {
+		const struct sim_node *node = &sim.nodes[id];
+		if (in_contact(node) && node->machine.flushed < index && connection_have_all_held(id, begun_ms))
+			violation("CONNECTED WITHOUT: node %llu has applied %llu, but %llu is created", u(id), u(node->machine.flushed), u(index));
+	}
+}
+
 /* Acknowledged requests that the survivor has not heard of are lost with the majority. */
 void oracle_begin_era(const struct sim_node *survivor)
 {

@@ -45,26 +45,28 @@ static void choose_profile(void)
 		.heal_ms = 12000 + roll(16000),
 	};
 	sim.profile.copies = !sim.profile.members && !sim.profile.damage && chance(600);
-	sim.profile.eras = sim.profile.members && sim.seed % 3 == 0 && !sim.leader_stops && !sim.far_learners;
-	if (sim.leader_stops) {
+	sim.profile.eras = sim.profile.members && sim.seed % 3 == 0 && sim.scenario == SCENARIO_FAULTS;
+	sim.profile.mixed = sim.scenario != SCENARIO_ROLLING_RESTART && chance(300);
+	if (sim.scenario == SCENARIO_LEADER_STOPS) {
 		sim.profile.copies = false;
 		sim.profile.reorder = sim.profile.damage = sim.profile.slow_disks = sim.profile.harsh = false;
 		sim.profile.leader_stops = true;
 		sim.profile.clients = 1 + roll(3);
 		sim.profile.heal_ms = 60000;
-	}
-	if (sim.far_learners) {
+	} else if (sim.scenario != SCENARIO_FAULTS) {
 		sim.profile.copies = sim.profile.reorder = sim.profile.members = sim.profile.damage = sim.profile.slow_disks = sim.profile.harsh = false;
 		sim.profile.calm = true;
 		sim.profile.inflight = 512;
 		sim.profile.clients = 2 + roll(6);
 	}
-	sim.profile.far_learners = sim.far_learners || chance(300);
+	sim.profile.far_learners = sim.scenario == SCENARIO_FAR_LEARNERS || (!sim.profile.calm && chance(300));
 	if (sim.profile.harsh) {
 		sim.profile.election_ms = 150 + roll(150);
 		sim.profile.heartbeat_ms = 20 + roll(20);
 	}
-	if (chance(500)) /* any length will do; 0 is the election timeout's */
+	if (sim.scenario == SCENARIO_ROLLING_RESTART)
+		sim.profile.snapshot_entries = 0; /* a snapshot may take as long as a lease */
+	else if (chance(500)) /* any length will do; 0 is the election timeout's */
 		sim.profile.contact_ms = 4 * sim.profile.heartbeat_ms + roll((unsigned)sim.profile.election_ms * 3);
 }
 
@@ -94,6 +96,8 @@ static int64_t next_moment(void)
 	sooner(&next, operator_next());
 	sooner(&next, nemesis_next());
 	sooner(&next, stop_next());
+	sooner(&next, link_next());
+	sooner(&next, restart_next());
 	sooner(&next, era_next());
 	for (uint64_t id = 1; id < sim.next_id; id++)
 		sooner(&next, node_next(&sim.nodes[id]));
@@ -110,6 +114,8 @@ static void happen(void)
 	operator_events();
 	nemesis_events();
 	stop_events();
+	link_events();
+	restart_events();
 	era_events();
 	oracle_contact();
 }
@@ -168,11 +174,10 @@ static void end(void)
 	secret_destroy(sim.secret);
 }
 
-void sim_run(uint64_t seed, unsigned nodes, bool trace_it, bool leader_stops, bool far_learners)
+void sim_run(uint64_t seed, unsigned nodes, bool trace_it, enum sim_scenario scenario)
 {
 	sim.trace = trace_it;
-	sim.leader_stops = leader_stops;
-	sim.far_learners = far_learners;
+	sim.scenario = scenario;
 	begin(seed, nodes);
 	while (!healed()) {
 		sim.now = next_moment();

@@ -8,6 +8,7 @@
  *	nemesis   what goes wrong                stop      the leader, at a chosen step
  *	connection  ends, and is made anew       health    tokens that are out, whose nodes decline to lead
  *	copies    older ones of a node's folder are put back
+ *	link      one link to a healthy leader breaks   restart   nodes stop in order, and return their leases
  *	access    addresses, and who is let in
  *	era       a cluster is recovered from one node, and the others return
  *	run       the clock */
@@ -37,6 +38,14 @@ struct sim_configuration {
 	unsigned snapshot_life;
 };
 
+/* How far an orderly stop has come. */
+struct sim_stopping {
+	enum { STOPPING_NOT, STOPPING_HAND_OVER, STOPPING_RETURN, STOPPING_END } step;
+	uint64_t ticket;         /* of that step; 0: it has not begun */
+	int64_t deadline;
+	bool has_returned, may_repeat;
+};
+
 struct sim_node {
 	uint64_t id;             /* 0: not used yet */
 	bool up;
@@ -47,7 +56,10 @@ struct sim_node {
 	int64_t distance_ms;     /* longer on the way to and from it, while it is a learner */
 	bool crash;              /* power is off from here on; the rest of the call changes nothing */
 	unsigned life;           /* counts starts */
-	int64_t boot_ms;
+	int64_t boot_ms, down_ms;
+	bool is_silent;          /* it went down with its host, which closes and refuses no connection */
+	bool is_old;             /* this life runs an earlier release: no early elections, no returned leases */
+	struct sim_stopping stopping;
 	bool founder;
 	struct driver *driver;
 	struct disk disk;
@@ -78,7 +90,8 @@ struct sim_profile {
 	bool eras;               /* all nodes but one are lost, and return later */
 	bool leader_stops;       /* and nothing else goes wrong (stop.c) */
 	bool far_learners;       /* some are far away */
-	bool calm;               /* nothing goes wrong; of far learners nothing must be noticed */
+	bool calm;               /* nothing goes wrong but what the scenario says */
+	bool mixed;              /* at each start a node may run an earlier release */
 	bool harsh;              /* one thing after another, and short timeouts */
 	int64_t election_ms, heartbeat_ms, contact_ms;
 	unsigned clients;
@@ -87,17 +100,27 @@ struct sim_profile {
 	int64_t heal_ms;         /* from here on nothing goes wrong any more */
 };
 
+enum sim_scenario {
+	SCENARIO_FAULTS,         /* all of them */
+	SCENARIO_LEADER_STOPS,   /* stop.c */
+	SCENARIO_FAR_LEARNERS,   /* nothing of them must be noticed */
+	SCENARIO_BROKEN_LINK,    /* link.c */
+	SCENARIO_ROLLING_RESTART, /* restart.c; no apply barrier waits for a lease */
+	SCENARIOS
+};
+
 struct sim {
 	uint64_t seed;
 	unsigned nodes_founding;
-	bool trace, leader_stops, far_learners;
+	bool trace;
+	enum sim_scenario scenario;
 	int64_t now;
 	struct sim_profile profile;
 	struct sim_node nodes[SIM_NODES_MAX + 1]; /* by id; [0] is not used */
 	uint64_t next_id;
 	unsigned damaged;        /* how often a disk was damaged so far */
 	struct secret *secret;
-	struct { uint64_t acked, packets, snapshots, installs, crashes, changes, transfers, reads, refusals, settles, pauses, breaks, declines, handovers, stops, stop_ms, stop_ms_max, copies, moves, expelled, recoveries, left_behind; } count;
+	struct { uint64_t acked, packets, snapshots, installs, crashes, changes, transfers, reads, refusals, settles, pauses, breaks, declines, handovers, stops, stop_ms, stop_ms_max, copies, moves, expelled, recoveries, left_behind, losses, restarts, returns; } count;
 };
 extern struct sim sim;
 
@@ -115,7 +138,9 @@ static inline void sooner(int64_t *next, int64_t other)
 struct sim_node *node_new(bool founder);
 struct consensus_node node_address(uint64_t id);
 void node_boot(struct sim_node *node);
-void node_power_off(struct sim_node *node);
+void node_end_process(struct sim_node *node);
+void node_power_off(struct sim_node *node); /* the process, and sometimes its host */
+bool node_all_follow(void); /* one leader, and none needs a snapshot before it can help to commit */
 struct moment node_moment(const struct sim_node *node);
 bool node_awake(const struct sim_node *node); /* up and not paused */
 /* After any call of the driver: ends the turn, lets the oracle look, and notices a crash. */
@@ -134,6 +159,7 @@ int64_t network_next(void);
 void network_cut(uint64_t from, uint64_t to, bool cut);
 bool network_is_cut(uint64_t from, uint64_t to);
 void network_lose(uint64_t from, uint64_t to); /* what is on its way, or the end of it */
+int64_t network_drained_ms(uint64_t from, uint64_t to); /* all that keeps its order has arrived by then */
 void network_heal(void);
 void network_forget(void); /* every process has ended: nothing is on its way any more */
 bool network_is_far(const struct sim_node *node);
@@ -148,6 +174,7 @@ bool oracle_converged(void);
 void oracle_final(void);
 uint64_t oracle_acked_index(void); /* the highest that a client was told of */
 void oracle_settled(uint64_t index);
+void oracle_created(uint64_t index, int64_t begun_ms); /* the apply barrier of a creation is complete */
 uint64_t oracle_settled_index(void);
 void oracle_contact(void);
 void oracle_begin_era(const struct sim_node *survivor);
@@ -187,6 +214,9 @@ bool connection_is_made(uint64_t from, uint64_t to);
 bool connection_is_dead(uint64_t from, uint64_t to); /* what is sent over it is lost */
 int64_t connection_tried_ms(uint64_t from, uint64_t to); /* for what waits: INT64_MAX if it is not */
 void connection_break(uint64_t from, uint64_t to, int64_t for_ms);
+void connection_refuse(uint64_t from, uint64_t to, int64_t for_ms); /* it breaks, and new ones are refused */
+bool connection_are_all_made(void);
+bool connection_have_all_held(uint64_t to, int64_t since_ms); /* of every node that has run since then */
 void connection_cut(uint64_t from, uint64_t to); /* nothing gets through; perhaps soon again */
 void connection_crashed(uint64_t id);
 void connection_booted(uint64_t id);
@@ -226,8 +256,19 @@ void stop_acked(uint64_t request);
 void stop_events(void);
 int64_t stop_next(void);
 
+/* link.c */
+void link_events(void);
+int64_t link_next(void);
+
+/* restart.c */
+void restart_begin(struct sim_node *node);
+void restart_finished(struct sim_node *node, uint64_t ticket, enum err err);
+void restart_events(void);
+int64_t restart_next(void);
+
+#define TICKET_RESTART (1ull << 60)
 #define TICKET_OPERATOR (1ull << 62)
 #define TICKET_HEALTH (1ull << 61)   /* others are a client's reads */
 
 /* run.c */
-void sim_run(uint64_t seed, unsigned nodes, bool trace_it, bool leader_stops, bool far_learners);
+void sim_run(uint64_t seed, unsigned nodes, bool trace_it, enum sim_scenario scenario);

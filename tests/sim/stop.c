@@ -4,6 +4,7 @@
 #include "tests/sim/sim.h"
 
 #define LATE_ELECTIONS 5 /* two elections that fail, and one that doesn't */
+#define EARLY_MS 850     /* less than any election timeout leaves; a client takes a third of one to ask another node */
 
 enum manner { KILLED, HUNG, CUT_OFF, MANNERS };
 static const char *const steps[] = { "received", "saving", "saved", "sent", "committed", "applied", "answered" };
@@ -15,19 +16,9 @@ static struct {
 	enum manner manner;
 	uint64_t request;        /* whose step it was; 0: nobody waits */
 	int64_t struck_ms, next_ms;
+	bool is_early;           /* the others have an early election */
+	uint64_t snapshots;      /* sent until then; one more may take longer than an election */
 } stop = { .next_ms = 3000 };
-
-/* All follow one leader, and none needs a snapshot before it can help to commit. */
-static bool is_calm(void)
-{
-	const struct sim_node *leader = node_leader();
-	for (size_t i = 0; leader && i < leader->driver->configuration.count; i++) {
-		const struct sim_node *node = &sim.nodes[leader->driver->configuration.nodes[i].id];
-		if (!node_awake(node) || node->driver->leader != leader->id || node->driver->applied < leader->driver->snapshot.index)
-			return false;
-	}
-	return leader && driver_own_term_committed(leader->driver);
-}
 
 static void cut_off(const struct sim_node *node)
 {
@@ -46,6 +37,8 @@ static void strike(struct sim_node *node, uint64_t request)
 	stop.struck_ms = sim.now;
 	stop.next_ms = sim.now + (4 + roll(4)) * sim.profile.election_ms;
 	sim.count.stops++;
+	stop.is_early = stop.manner == KILLED && !sim.profile.mixed && sim.nodes_founding >= 3 && connection_are_all_made();
+	stop.snapshots = sim.count.snapshots;
 	if (stop.manner == KILLED)
 		node->crash = true;
 	else if (stop.manner == HUNG)
@@ -88,7 +81,7 @@ void stop_acked(uint64_t request)
 	sim.count.stop_ms += (uint64_t)waited;
 	if ((uint64_t)waited > sim.count.stop_ms_max)
 		sim.count.stop_ms_max = (uint64_t)waited;
-	if (waited > LATE_ELECTIONS * sim.profile.election_ms)
+	if (waited > (stop.is_early && stop.snapshots == sim.count.snapshots ? EARLY_MS : LATE_ELECTIONS * sim.profile.election_ms))
 		violation("LATE: a request took %lld ms when the leader was %s (%s)", (long long)waited, manners[stop.manner],
 		          steps[stop.step]);
 }
@@ -102,7 +95,7 @@ void stop_events(void)
 	if (stop.request)
 		violation("NO ANSWER: request %llu, when the leader was %s (%s)", (unsigned long long)stop.request,
 		          manners[stop.manner], steps[stop.step]);
-	if (!is_calm())
+	if (!node_all_follow())
 		return;
 	stop.armed = true;
 	stop.step = (enum stop_step)roll(STOP_STEPS);

@@ -25,7 +25,7 @@ test('raft: peer_access', executable('test-raft-peer_access', 'peer_access.c', d
 # The driver, in a world where everything happens when the test says so; and each guard beside what the bare engine does.
 driver_support = static_library('raft_test_driver', 'bare.c', 'fake_contact.c', 'fake_world.c', dependencies: [raft_dep, cunit])
 foreach name : ['message_codec', 'driver_abstain', 'driver_start', 'driver_propose', 'driver_snapshot', 'driver_member', 'driver_transfer', 'driver_read',
-    'driver_quorum', 'driver_safety', 'contact', 'settle', 'guard_log', 'guard_member', 'guard_vote']
+    'driver_quorum', 'driver_safety', 'driver_election', 'contact', 'lease_return', 'settle', 'guard_log', 'guard_member', 'guard_vote']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', link_with: driver_support, dependencies: [raft_dep, cunit]),
     suite: ['unit', 'raft'], timeout: 300)
 endforeach
@@ -34,8 +34,9 @@ cluster_support = static_library('raft_test_cluster', 'cluster.c', 'cluster_mach
   dependencies: [raft_dep, certificates_support_dep, unoptimised])
 cluster_dep = declare_dependency(link_with: cluster_support, dependencies: [raft_dep, certificates_support_dep, cunit])
 foreach name : ['consensus', 'coming_and_going', 'snapshots', 'membership', 'strangers', 'introduction', 'hostile', 'era', 'killed', 'refounding', 'snapshot_killed',
-    'suspension']
+    'suspension', 'lost_peer']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [cluster_dep, stepped_clock_dep],
-    link_args: name == 'snapshots' ? '-Wl,--wrap=snapshot_source_next' : []), suite: ['unit', 'raft'], timeout: 300)
+    link_args: {'snapshots': '-Wl,--wrap=snapshot_source_next', 'lost_peer': '-Wl,--wrap=socket_get_peer,--wrap=address_connect'}.get(name, [])),
+    suite: ['unit', 'raft'], timeout: 300)
 endforeach
 executable('bench-raft', 'bench.c', dependencies: cluster_dep, build_by_default: false)

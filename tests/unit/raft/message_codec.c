@@ -37,7 +37,7 @@ static void a_kind_that_is_not_known_is_told_from_garbage(void)
 {
 	struct message m = { .kind = MESSAGE_CONTACT_WANTED, .term = 3 }, got;
 	struct buf bytes = encoded(&m);
-	bytes.data[1] = MESSAGE_SUSPENDED_RESULT + 1;
+	bytes.data[1] = MESSAGE_LEASE_ENDED + 1;
 	CU_ASSERT_EQUAL(message_decode(bytes.data, bytes.size, &got), ERR_NOT_FOUND);
 	bytes.data[1] = 0;
 	CU_ASSERT_EQUAL(message_decode(bytes.data, bytes.size, &got), ERR_MALFORMED);
@@ -148,6 +148,10 @@ static void words_of_contact_come_back(void)
 	m = (struct message){ .kind = MESSAGE_SUSPENDED_RESULT, .suspended = { .revoked = 9, .is_in_contact = true } };
 	CU_ASSERT_EQUAL(back(&m).suspended.revoked, 9);
 	CU_ASSERT_TRUE(back(&m).suspended.is_in_contact);
+	m = (struct message){ .kind = MESSAGE_LEASE_RETURN, .lease_return.stamp = 11 };
+	CU_ASSERT_EQUAL(back(&m).lease_return.stamp, 11);
+	m = (struct message){ .kind = MESSAGE_LEASE_ENDED, .lease_ended.id = 12 };
+	CU_ASSERT_EQUAL(back(&m).lease_ended.id, 12);
 }
 
 static void a_proposal_and_a_snapshots_announcement_come_back(void)

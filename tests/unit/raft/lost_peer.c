@@ -1,0 +1,98 @@
+/* How real nodes find that the leader's process has ended (raft/peer/connect.c), and to which leaders they return a lease. */
+#include "raft/consensus_private.h"
+#include "tests/check.h"
+#include "tests/unit/raft/cluster.h"
+#include "wire/transport/socket.h"
+
+#define BEFORE_TIMEOUT_MS 800 /* of the stepped clock */
+
+static struct cluster cluster;
+static pthread_mutex_t reconnect_lock = PTHREAD_MUTEX_INITIALIZER, resolve_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static void pass_lock(pthread_mutex_t *lock)
+{
+	pthread_mutex_lock(lock);
+	pthread_mutex_unlock(lock);
+}
+
+bool __real_socket_get_peer(int fd, struct place *out);
+bool __wrap_socket_get_peer(int fd, struct place *out);
+bool __wrap_socket_get_peer(int fd, struct place *out)
+{
+	pass_lock(&reconnect_lock);
+	return __real_socket_get_peer(fd, out);
+}
+
+enum err __real_address_connect(const struct address *address, deadline_ms deadline, int *fd);
+enum err __wrap_address_connect(const struct address *address, deadline_ms deadline, int *fd);
+enum err __wrap_address_connect(const struct address *address, deadline_ms deadline, int *fd)
+{
+	pass_lock(&resolve_lock);
+	return __real_address_connect(address, deadline, fd);
+}
+
+/* Returns the leader. Every node has applied an entry, and has reported that over its own connection. */
+static struct node *start_cluster(uint32_t level)
+{
+	cluster_init(&cluster, 3, 0);
+	cluster.level = level;
+	cluster_start(&cluster);
+	struct node *leader = cluster_leader(&cluster);
+	node_propose(leader, 1);
+	CHECK_EQUAL(consensus_settle(leader->consensus, consensus_applied(leader->consensus), deadline_in(PATIENCE_MS)), ERR_OK);
+	return leader;
+}
+
+/* Without a handover. */
+static void kill_node(struct node *node)
+{
+	consensus_stop(node->consensus, deadline_in(0));
+	node->consensus = NULL;
+	node_stop(node);
+}
+
+static void check_early_election(struct node *survivor, uint64_t term, int64_t killed_ms)
+{
+	AWAIT_EXPIRING("an election", node_status(survivor).term > term);
+	CU_ASSERT(clock_ms() - killed_ms < BEFORE_TIMEOUT_MS);
+}
+
+static void reconnect_waits_for_no_name_server_and_no_other_address(void)
+{
+	struct node *leader = start_cluster(LEASE_RETURN_LEVEL), *survivor = cluster_follower(&cluster);
+	uint64_t term = node_status(leader).term;
+	int64_t killed_ms = clock_ms();
+	pthread_mutex_lock(&resolve_lock);
+	kill_node(leader);
+	check_early_election(survivor, term, killed_ms);
+	pthread_mutex_unlock(&resolve_lock);
+	cluster_finish(&cluster);
+}
+
+static void leader_is_lost_when_a_new_process_accepts_the_reconnect(void)
+{
+	struct node *leader = start_cluster(LEASE_RETURN_LEVEL), *survivor = cluster_follower(&cluster);
+	uint64_t term = node_status(leader).term;
+	int64_t killed_ms = clock_ms();
+	pthread_mutex_lock(&reconnect_lock);
+	kill_node(leader);
+	node_must_start(leader);
+	pthread_mutex_unlock(&reconnect_lock);
+	check_early_election(survivor, term, killed_ms);
+	cluster_finish(&cluster);
+}
+
+static void lease_is_returned_only_to_a_leader_that_knows_the_message(void)
+{
+	for (uint32_t level = LEASE_RETURN_LEVEL - 1; level <= LEASE_RETURN_LEVEL; level++) {
+		struct complaint complaint;
+		start_cluster(level);
+		struct consensus *follower = cluster_follower(&cluster)->consensus;
+		CHECK_EQUAL(consensus_return_lease(follower, deadline_in(PATIENCE_MS), &complaint), level < LEASE_RETURN_LEVEL ? ERR_TIMEOUT : ERR_OK);
+		CU_ASSERT_FALSE(consensus_has_majority(follower));
+		cluster_finish(&cluster);
+	}
+}
+
+TESTS("lost peers", SAY(reconnect_waits_for_no_name_server_and_no_other_address), SAY(leader_is_lost_when_a_new_process_accepts_the_reconnect),
+      SAY(lease_is_returned_only_to_a_leader_that_knows_the_message))
