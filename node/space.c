@@ -8,6 +8,8 @@
 #define FULL_BELOW (UINT64_C(1) << 20) /* bytes free */
 #define ENTRY_OVERHEAD 4096            /* bytes: search rows, the request's record, the unused rest of a page */
 #define WINDOW_PARTS 8                 /* entries of this part of the limit may be in flight: one commit writes them all to the logs */
+#define AMPLE_MARGIN (UINT64_C(64) << 20)
+#define AMPLE_MS 100
 
 void space_init(struct space *space)
 {
@@ -26,6 +28,7 @@ void space_set_view(struct space *space, const struct space_view *view)
 {
 	pthread_mutex_lock(&space->lock);
 	space->view = *view;
+	space->ample = 0;
 	pthread_mutex_unlock(&space->lock);
 }
 
@@ -78,14 +81,29 @@ static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t 
 	return ERR_OK;
 }
 
+/* Measuring the disk takes a dozen system calls. Far below the limit a recent result is enough, and it can only admit: a refusal is always measured. */
+static bool try_reserve_ample(struct node *node, uint64_t size)
+{
+	struct space *space = &node->space;
+	pthread_mutex_lock(&space->lock);
+	bool is_reserved = !deadline_passed(space->ample_until_ms) &&
+	                   try_reserve_locked(space, size + ENTRY_OVERHEAD, directory_used(node->directory), space->ample) == ERR_OK;
+	pthread_mutex_unlock(&space->lock);
+	return is_reserved;
+}
+
 enum err space_reserve(struct node *node, uint64_t size, bool grows, deadline_ms deadline)
 {
 	struct space *space = &node->space;
-	uint64_t limit = space_measure_least(node).directory_max;
+	if (try_reserve_ample(node, size))
+		return ERR_OK;
+	uint64_t limit = space_measure_least(node).directory_max, ample = limit > AMPLE_MARGIN ? limit - AMPLE_MARGIN : 0;
 	enum err err;
 	if (!grows && limit < UINT64_MAX / 2)
 		limit += limit / 8;
 	pthread_mutex_lock(&space->lock);
+	space->ample = ample;
+	space->ample_until_ms = deadline_in(AMPLE_MS);
 	do
 		err = try_reserve_locked(space, size + ENTRY_OVERHEAD, directory_used(node->directory), limit);
 	while (err == ERR_BUSY && wait_until(&space->released, &space->lock, deadline));

@@ -27,6 +27,8 @@ struct space {
 	pthread_cond_t released;
 	struct space_view view;
 	uint64_t reserved; /* bytes */
+	uint64_t ample;    /* bytes: the limit as it was last measured, less a wide margin */
+	deadline_ms ample_until_ms;
 };
 
 void space_init(struct space *space);

@@ -15,8 +15,8 @@ raft_snapshot_dep = declare_dependency(link_with: raft_snapshot_lib, include_dir
 # The log on disk, with term and vote.
 raft_log_lib = static_library('raft-log',
   'log/chain.c', 'log/disk_space.c', 'log/job.c', 'log/load.c', 'log/store.c', 'log/table.c', 'log/watermark.c',
-  include_directories: top, dependencies: [raft_snapshot_dep, sqlite])
-raft_log_dep = declare_dependency(link_with: raft_log_lib, include_directories: top, dependencies: [raft_snapshot_dep, sqlite])
+  include_directories: top, dependencies: [raft_snapshot_dep, sqlite_wal_dep])
+raft_log_dep = declare_dependency(link_with: raft_log_lib, include_directories: top, dependencies: [raft_snapshot_dep, sqlite_wal_dep])
 # Connections between nodes.
 raft_peer_lib = static_library('raft-peer',
   'peer/access.c', 'peer/clones.c', 'peer/connect.c', 'peer/confirmation.c', 'peer/greeting.c', 'peer/in.c', 'peer/incarnations.c', 'peer/introduction.c', 'peer/link.c', 'peer/out.c',

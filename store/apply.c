@@ -4,6 +4,8 @@
  * the node. */
 #include "base/log.h"
 #include "store/parts.h"
+#include <stdalign.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -84,27 +86,31 @@ static enum err apply_change(struct directory *directory, uint64_t index, const 
 	}
 }
 
-static void *allocate(void *failed, size_t size)
+/* An event has two small blocks for each attribute. They come from the stack as long as it lasts. */
+struct event_memory {
+	size_t used;
+	bool has_failed;
+	alignas(max_align_t) uint8_t bytes[16 << 10];
+};
+
+static void *allocate(void *context, size_t size)
 {
-	void *memory = malloc(size);
-	if (!memory)
-		*(bool *)failed = true;
-	return memory;
+	struct event_memory *memory = context;
+	if (size < sizeof memory->bytes - memory->used) {
+		void *block = memory->bytes + memory->used;
+		memory->used += (size + alignof(max_align_t) - 1) / alignof(max_align_t) * alignof(max_align_t);
+		return block;
+	}
+	void *block = malloc(size);
+	memory->has_failed |= !block;
+	return block;
 }
 
-static void release(void *failed, void *memory)
+static void release(void *context, void *block)
 {
-	(void)failed;
-	free(memory);
-}
-
-/* NULL: it does not parse. That must be told from this node's want of memory, or it would do other than the others. */
-static enum err unpack_event(const struct committed *entry, Craton__Event **out)
-{
-	bool failed = false;
-	ProtobufCAllocator allocator = { allocate, release, &failed };
-	*out = craton__event__unpack(&allocator, entry->size, entry->data);
-	return failed ? ERR_NO_MEMORY : ERR_OK;
+	const struct event_memory *memory = context;
+	if ((uintptr_t)block - (uintptr_t)memory->bytes >= sizeof memory->bytes)
+		free(block);
 }
 
 static enum err refuse_to_guess(const struct committed *entry, const Craton__Event *event)
@@ -128,8 +134,13 @@ static enum err apply_in_time(struct directory *directory, const struct committe
 static enum err apply_event(struct directory *directory, const struct committed *entry,
                             struct request_record *record)
 {
-	Craton__Event *event;
-	enum err err = unpack_event(entry, &event);
+	struct event_memory memory;
+	memory.used = 0;
+	memory.has_failed = false;
+	ProtobufCAllocator allocator = { allocate, release, &memory };
+	Craton__Event *event = craton__event__unpack(&allocator, entry->size, entry->data);
+	/* An event that does not parse is ignored on all nodes. A lack of memory on this one must not look the same. */
+	enum err err = memory.has_failed ? ERR_NO_MEMORY : ERR_OK;
 	if (event && event->level > EVENT_LEVEL)
 		err = refuse_to_guess(entry, event);
 	else if (event)
@@ -138,7 +149,7 @@ static enum err apply_event(struct directory *directory, const struct committed 
 		log_warn("store", "invalid log entry ignored index=%llu kind=%d",
 		         (unsigned long long)entry->index, event ? (int)event->change_case : -1);
 	if (event)
-		craton__event__free_unpacked(event, NULL);
+		craton__event__free_unpacked(event, &allocator);
 	return err;
 }
 
@@ -198,12 +209,11 @@ enum err directory_flush(void *machine, uint64_t index)
 	if (err == ERR_OK)
 		err = table_state_write(directory);
 	if (err == ERR_OK)
-		err = size_measure(directory);
-	if (err == ERR_OK)
-		err = database_do(&directory->writer, COMMIT);
+		err = size_commit(directory);
 	if (err != ERR_OK)
 		return err;
 	directory->in_batch = false;
+	slot_cache_resume(&directory->slot_cache);
 	atomic_store(&directory->open_level, directory->level);
 	atomic_store(&directory->open_members, directory->members);
 	atomic_store(&directory->applied, directory->state.applied);

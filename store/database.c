@@ -1,5 +1,6 @@
 #include "store/database.h"
 #include "base/log.h"
+#include "base/sqlite_wal.h"
 #include "store/statements.h"
 #include <assert.h>
 #include <string.h>
@@ -66,7 +67,7 @@ enum err database_open(struct database *database, const char *path, enum databas
 		flags |= SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
 	else
 		flags |= mode == DATABASE_WRITE ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY;
-	if (sqlite3_open_v2(path, &database->db, flags, NULL) != SQLITE_OK || !configure(database, mode)) {
+	if (sqlite3_open_v2(path, &database->db, flags, sqlite_wal_get_vfs()) != SQLITE_OK || !configure(database, mode)) {
 		enum err err = database_failure(database, "open");
 		complain(complaint, err, "%s can't be opened: %s", path,
 		         database->db ? sqlite3_errmsg(database->db) : "out of memory");

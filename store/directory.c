@@ -76,6 +76,7 @@ enum err directory_open(const char *folder, const struct secret *key, bool fresh
 	if (!directory)
 		return ERR_NO_MEMORY;
 	row_key_derive(&directory->key, key);
+	slot_cache_init(&directory->slot_cache);
 	directory->size_limits = SIZE_LIMITS;
 	directory->path = file_path(folder, DIRECTORY_FILE);
 	if (directory->path) {
@@ -108,6 +109,7 @@ void directory_close(struct directory *directory)
 		database_do(&directory->writer, ROLLBACK);
 	database_close(&directory->writer);
 	news_finish(&directory->news);
+	slot_cache_finish(&directory->slot_cache);
 	row_key_finish(&directory->key);
 	free(directory->path);
 	free(directory);

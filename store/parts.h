@@ -7,6 +7,7 @@
 #include "store/readers.h"
 #include "store/rows.h"
 #include "store/size.h"
+#include "store/slot_cache.h"
 #include <stdatomic.h>
 
 #define DIRECTORY_FILE "directory.db"
@@ -38,6 +39,7 @@ struct directory {
 	_Atomic uint64_t applied; /* as of the last commit */
 	uint64_t revoked;         /* machine_ops.revoked */
 	struct readers *readers;
+	struct slot_cache slot_cache;
 	struct checkpoint *checkpoint;
 	struct size_limits size_limits;
 	_Atomic uint64_t used, disk_unit; /* size.h; bytes, as of size_measure */

@@ -50,7 +50,7 @@ static enum err slot_from(sqlite3_stmt *statement, struct slot_record *out, stru
 	return SLOT_IS_REMOVED(out) ? ERR_NOT_FOUND : ERR_OK;
 }
 
-static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out, struct slot_access *access)
+static enum err read_slot_row(struct directory *directory, uint32_t slot, struct slot_record *out, struct slot_access *access)
 {
 	struct database *reader = NULL;
 	sqlite3_stmt *statement;
@@ -62,6 +62,22 @@ static enum err read_slot(struct directory *directory, uint32_t slot, struct slo
 	if (err == ERR_OK)
 		err = slot_from(statement, out, access);
 	readers_return(directory->readers, reader);
+	return err;
+}
+
+static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out, struct slot_access *access)
+{
+	struct slot_access found = { NULL, 0 };
+	uint64_t generation;
+	if (slot_cache_get(&directory->slot_cache, slot, out, access, &generation))
+		return ERR_OK;
+	enum err err = read_slot_row(directory, slot, out, &found);
+	if (err == ERR_OK)
+		slot_cache_put(&directory->slot_cache, generation, out, &found);
+	if (access)
+		*access = found;
+	else
+		slot_access_finish(&found);
 	return err;
 }
 

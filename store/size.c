@@ -1,6 +1,7 @@
 #include "store/size.h"
 #include "base/disk_budget.h"
 #include "base/log.h"
+#include "base/sqlite_wal.h"
 #include "store/parts.h"
 #include <inttypes.h>
 #include <libgen.h>
@@ -66,6 +67,23 @@ enum err size_measure(struct directory *directory)
 		return err;
 	atomic_store(&directory->used, (all - unused) * DATABASE_PAGE_SIZE);
 	return deadline_passed(directory->disk_look_ms) ? measure_disk(directory) : ERR_OK;
+}
+
+enum err size_commit(struct directory *directory)
+{
+	uint64_t unused;
+	enum err err = read_pages(&directory->writer, PAGES_FREE, &unused);
+	if (err == ERR_OK && deadline_passed(directory->disk_look_ms))
+		err = measure_disk(directory);
+	if (err == ERR_OK)
+		err = database_do(&directory->writer, COMMIT);
+	if (err != ERR_OK)
+		return err;
+	uint64_t all = sqlite_wal_get_page_count(directory->writer.db);
+	if (all <= unused)
+		return size_measure(directory);
+	atomic_store(&directory->used, (all - unused) * DATABASE_PAGE_SIZE);
+	return ERR_OK;
 }
 
 bool size_is_wal_full(struct directory *directory, int pages)

@@ -29,5 +29,7 @@ enum err size_check_copy(struct directory *directory);
 
 /* On the writer's thread, whenever the contents have changed: updates the two cheap numbers. */
 enum err size_measure(struct directory *directory);
+/* The same for a batch, which it commits. Faster. */
+enum err size_commit(struct directory *directory);
 /* Whether a write-ahead log of so many pages has used up its part of the disk. */
 bool size_is_wal_full(struct directory *directory, int pages);

@@ -103,6 +103,7 @@ enum err directory_copy(const char *from, const char *to, struct complaint *comp
 /* As one transaction of the live file: readers see the old or the new whole, and so does the next start. */
 static enum err copy_in(struct directory *directory, struct database *from)
 {
+	slot_cache_suspend(&directory->slot_cache);
 	sqlite3_backup *backup = sqlite3_backup_init(directory->writer.db, "main", from->db, "main");
 	if (!backup)
 		return database_failure(&directory->writer, "restore");
@@ -142,6 +143,7 @@ enum err directory_restore(void *machine, const char *path, uint64_t index)
 
 enum err directory_take_state(struct directory *directory, const struct state_row *state)
 {
+	slot_cache_resume(&directory->slot_cache);
 	enum err err = directory_take_level(directory);
 	if (err == ERR_OK)
 		err = directory_take_members(directory);

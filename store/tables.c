@@ -222,9 +222,18 @@ static enum err read_slot(struct directory *directory, uint32_t slot, struct slo
 
 enum err table_slot_read(struct directory *directory, uint32_t slot, struct slot_record *out)
 {
+	struct slot_access access = { NULL, 0 };
 	struct hash hash;
-	enum err err = read_slot(directory, slot, out, NULL, &hash);
-	return err == ERR_OK && SLOT_IS_REMOVED(out) ? ERR_NOT_FOUND : err;
+	uint64_t generation;
+	if (slot_cache_get(&directory->slot_cache, slot, out, NULL, &generation))
+		return ERR_OK;
+	enum err err = read_slot(directory, slot, out, &access, &hash);
+	if (err == ERR_OK && SLOT_IS_REMOVED(out))
+		err = ERR_NOT_FOUND;
+	if (err == ERR_OK)
+		slot_cache_put(&directory->slot_cache, generation, out, &access);
+	slot_access_finish(&access);
+	return err;
 }
 
 enum err table_slot_access(struct directory *directory, uint32_t slot, struct slot_access *out)
@@ -241,6 +250,7 @@ static enum err write_slot(struct directory *directory, const struct slot_record
 {
 	struct hash hash;
 	struct buf body;
+	slot_cache_suspend(&directory->slot_cache);
 	buf_init(&body, SLOT_BODY_MAX);
 	enum err err = slot_pack(slot, access, &body);
 	sqlite3_stmt *statement = err == ERR_OK ? database_statement(&directory->writer, SLOT_WRITE) : NULL;

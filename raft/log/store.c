@@ -124,6 +124,7 @@ static void *write_forever(void *context)
 		if (jobs)
 			store->config.written(store->config.context, jobs);
 		disk_space_watch(&store->space, &store->table);
+		log_table_extend_wal(&store->table);
 	}
 	return NULL;
 }

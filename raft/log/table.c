@@ -1,6 +1,7 @@
 #include "raft/log/table.h"
 #include "base/buf.h"
 #include "base/sqlite_file.h"
+#include "base/sqlite_wal.h"
 #include "base/state_folder.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -10,6 +11,9 @@
 
 #define RECORD_SIZE_MAX (64u << 10)
 #define CHECKPOINT_PAGES 4096 /* 16 MiB: proposals wait while a checkpoint runs, so they should be seldom */
+#define WAL_FRAME_SIZE (INT64_C(24) + 4096)
+#define WAL_PIECE_SIZE (32 << 10)
+#define WAL_AHEAD_MAX (256 << 10)
 #define RECORD_NAME "log"
 #define SNAPSHOT_NAME "snapshot"
 
@@ -49,7 +53,8 @@ enum err log_table_complain(const struct log_table *table, int result, struct co
 /* SQLite's automatic checkpoint ignores errors, and tries again after the next commit. Here they become the commit's. */
 static int checkpoint_if_due(void *context, sqlite3 *db, const char *name, int pages)
 {
-	const struct log_table *table = context;
+	struct log_table *table = context;
+	table->wal_pages = pages;
 	return pages >= table->checkpoint_pages ? sqlite3_wal_checkpoint(db, name) : SQLITE_OK;
 }
 
@@ -82,7 +87,7 @@ static enum err open_file(const char *path, const struct chain *chain, bool make
 	if (!out->path)
 		return complain(complaint, ERR_NO_MEMORY, "no memory to open %s", path);
 	int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | (make ? SQLITE_OPEN_CREATE : 0);
-	int result = sqlite3_open_v2(path, &out->db, flags, NULL);
+	int result = sqlite3_open_v2(path, &out->db, flags, sqlite_wal_get_vfs());
 	if (result == SQLITE_OK)
 		result = sqlite3_extended_result_codes(out->db, 1);
 	if (result == SQLITE_OK)
@@ -171,6 +176,23 @@ int log_table_begin(struct log_table *table)
 int log_table_commit(struct log_table *table)
 {
 	return run(table->commit);
+}
+
+/* A sync of appended blocks also has to write the file's metadata; one of overwritten blocks does not. SQLite stops reading at the zeros. */
+void log_table_extend_wal(struct log_table *table)
+{
+	static const uint8_t zeros[WAL_PIECE_SIZE];
+	sqlite3_file *wal = NULL;
+	sqlite3_int64 size = 0, used = table->wal_pages * WAL_FRAME_SIZE, limit = table->checkpoint_pages * WAL_FRAME_SIZE;
+	if (used + WAL_PIECE_SIZE <= table->wal_size)
+		return;
+	if (sqlite3_file_control(table->db, "main", SQLITE_FCNTL_JOURNAL_POINTER, (void *)&wal) != SQLITE_OK || !wal || !wal->pMethods ||
+	    wal->pMethods->xFileSize(wal, &size) != SQLITE_OK)
+		return;
+	sqlite3_int64 wanted = used + (used / 2 < WAL_AHEAD_MAX ? used / 2 : WAL_AHEAD_MAX);
+	while (size + WAL_PIECE_SIZE <= wanted && size < limit && wal->pMethods->xWrite(wal, zeros, WAL_PIECE_SIZE, size) == SQLITE_OK)
+		size += WAL_PIECE_SIZE;
+	table->wal_size = size;
 }
 
 int log_table_insert(struct log_table *table, const struct log_row *row)

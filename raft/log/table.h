@@ -22,6 +22,8 @@ struct log_table {
 	const struct chain *chain;
 	sqlite3 *db;
 	int checkpoint_pages;              /* in the WAL; in place of PRAGMA wal_autocheckpoint, which would hide errors */
+	int wal_pages;                     /* as of the last commit */
+	sqlite3_int64 wal_size;            /* bytes, as of the last log_table_extend_wal that looked */
 	sqlite3_stmt *begin, *commit, *insert, *cut, *trim, *hash_at, *put, *get;
 };
 
@@ -35,6 +37,9 @@ void log_table_close(struct log_table *table);
 void log_table_abandon(struct log_table *table);
 /* ERR_DAMAGED, ERR_IO or ERR_NO_MEMORY for what SQLite said last, in its words. */
 enum err log_table_complain(const struct log_table *table, int result, struct complaint *complaint);
+
+/* Between transactions: writes zeros ahead of the end of the WAL, up to the size at which it starts again. A failure is left to the next commit. */
+void log_table_extend_wal(struct log_table *table);
 
 /* All of these return SQLite's result; SQLITE_OK is good. */
 int log_table_begin(struct log_table *table);

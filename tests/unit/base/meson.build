@@ -8,3 +8,5 @@ test('base: state_next', executable('test-base-state_next', 'state_next.c', incl
   link_args: '-Wl,--wrap=fsync'), suite: ['unit', 'base'], timeout: 300)
 test('base: crypto_policy', executable('test-base-crypto_policy', 'crypto_policy.c', include_directories: top, dependencies: [base_dep, cunit]),
   suite: ['unit', 'base'], timeout: 300, depends: approved_provider, env: ['APPROVED_PROVIDER=' + approved_provider.full_path()])
+test('base: sqlite_wal', executable('test-base-sqlite_wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite_wal_dep, base_dep, cunit]),
+  suite: ['unit', 'base'], timeout: 300)

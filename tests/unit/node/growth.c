@@ -1,4 +1,5 @@
 /* Objects are stored only where the voters' disks and the slot's quota have room. */
+#include "base/disk_budget.h"
 #include "node/monitor/peer_disks.h"
 #include "node/monitor/vitals.h"
 #include "store/size.h"
@@ -16,6 +17,21 @@ bool consensus_get_report(struct consensus *consensus, uint64_t id, struct peer_
 	(void)id;
 	*out = report;
 	return report.size;
+}
+
+static uint64_t own_free; /* bytes; 0: as it is */
+static unsigned measurements;
+
+bool __real_disk_usage_measure(const char *folder, struct disk_usage *out);
+bool __wrap_disk_usage_measure(const char *folder, struct disk_usage *out);
+
+bool __wrap_disk_usage_measure(const char *folder, struct disk_usage *out)
+{
+	if (!own_free)
+		return __real_disk_usage_measure(folder, out);
+	measurements++;
+	*out = (struct disk_usage){ .free = own_free };
+	return true;
 }
 
 static void see_peer(bool is_voter)
@@ -171,6 +187,34 @@ static void reservations_of_one_node_stay_within_its_share(void)
 	CHECK_EQUAL(store_data(200000, NULL), CKR_OK);
 }
 
+static enum err try_reserving(uint64_t size)
+{
+	enum err err = space_reserve(house.node, size, true, deadline_in(0));
+	if (err == ERR_OK)
+		space_release(house.node, size);
+	return err;
+}
+
+static void disk_is_measured_for_each_object_only_near_the_limit(void)
+{
+	begin_alone();
+	own_free = 10000 * MIB;
+	measurements = 0;
+	for (unsigned i = 0; i < 5; i++)
+		CHECK_EQUAL(try_reserving(MIB), ERR_OK);
+	CHECK_EQUAL(measurements, 1);
+	own_free = 100 * MIB;
+	stepped_clock_advance(1000);
+	CHECK_EQUAL(try_reserving(MIB), ERR_OK);
+	own_free = 2 * MIB;
+	CHECK_EQUAL(try_reserving(MIB), ERR_TOO_BIG);
+	own_free = 10000 * MIB;
+	CHECK_EQUAL(try_reserving(MIB), ERR_OK);
+	leave_room(MIB);
+	CHECK_EQUAL(try_reserving(MIB), ERR_TOO_BIG);
+	own_free = 0;
+}
+
 static void store_through_another_node(void *unused)
 {
 	(void)unused;
@@ -250,6 +294,7 @@ TESTS_WITH("node: growth", begin_alone, stop_node,
 	SAY(voter_of_an_older_release_is_judged_by_its_free_bytes),
 	SAY(full_voter_counts_only_where_the_others_are_no_majority),
 	SAY(reservations_of_one_node_stay_within_its_share),
+	SAY(disk_is_measured_for_each_object_only_near_the_limit),
 	SAY(creation_that_loses_the_last_place_of_the_quota_is_refused),
 	SAY(retry_is_not_refused_while_its_first_attempt_may_be_committed),
 	SAY(expired_records_make_room_in_a_full_directory))

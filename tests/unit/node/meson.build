@@ -57,7 +57,7 @@ foreach file, link_args : {
   'credentials': [],
   'gate_members': [],
   'given_curve': [],
-  'growth': [],
+  'growth': '-Wl,--wrap=disk_usage_measure',
   'health': patches_token,
   'object_access': '-Wl,--wrap=directory_object',
   'object_end': [],

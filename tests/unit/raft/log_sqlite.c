@@ -275,7 +275,31 @@ static void vote_fails_if_the_watermark_cannot_be_written(void)
 	CU_ASSERT_EQUAL(fatals, 1);
 }
 
-TESTS("log_sqlite", SAY(what_was_written_is_what_is_loaded),
+static void zeros_ahead_of_the_wal_lose_no_commit(void)
+{
+	char path[300];
+	begin();
+	for (size_t i = 1; i <= 60; i++) {
+		write_entries(i, 1, 1);
+		wait_written(i);
+	}
+	CHECK_EQUAL(log_store_vote(store, 1, 1), ERR_OK);
+	copy_log();
+	copy_file("watermark");
+	shut();
+	snprintf(path, sizeof path, "%s/log.db-wal", copy.path);
+	struct bytes_of wal = scratch_read(path);
+	size_t zero_count = 0;
+	while (zero_count < wal.size && !wal.data[wal.size - 1 - zero_count])
+		zero_count++;
+	free(wal.data);
+	CU_ASSERT(zero_count > 8192);
+	CU_ASSERT_EQUAL_FATAL(open_at(&copy), ERR_OK);
+	CU_ASSERT(loaded_is(1, 60, 1));
+	finish();
+}
+
+TESTS("log_sqlite", SAY(zeros_ahead_of_the_wal_lose_no_commit), SAY(what_was_written_is_what_is_loaded),
       SAY(a_vote_makes_durable_what_was_queued_before_it), SAY(jobs_that_wait_together_share_a_commit),
       SAY(newer_entries_replace_what_conflicts),
       SAY(a_truncation_is_no_damage_even_if_the_process_dies_within_it),
