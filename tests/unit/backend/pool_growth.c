@@ -172,10 +172,33 @@ static void long_work_gets_no_further_sessions(void)
 	close_token();
 }
 
+static void operation_on_a_further_session_survives_trimming(void)
+{
+	CK_SESSION_HANDLE sessions[TOKEN_SESSIONS_DEFAULT], further;
+	open_token(true);
+	begin_load();
+	end_load();
+	for (size_t i = 0; i < TOKEN_SESSIONS_DEFAULT; i++)
+		CU_ASSERT_EQUAL_FATAL(token_borrow(token, &sessions[i]), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(token_borrow_for(token, &(struct token_need){ .hold = TOKEN_HOLD_PARTS }, &further), CKR_OK);
+	uint64_t ticket = token_lay_aside(token, further);
+	for (size_t i = 0; i < TOKEN_SESSIONS_DEFAULT; i++)
+		token_return(token, sessions[i], CKR_OK);
+	token_trim_pool(token);
+	token_trim_pool(token);
+	CHECK_EQUAL(open_sessions, TOKEN_SESSIONS_DEFAULT + 1);
+	CU_ASSERT_EQUAL_FATAL(token_take_up(token, ticket, &further), CKR_OK);
+	token_return(token, further, CKR_OK);
+	token_trim_pool(token);
+	CHECK_EQUAL(open_sessions, TOKEN_SESSIONS_DEFAULT);
+	close_token();
+}
+
 TESTS("backend: pool growth",
       SAY(pool_grows_under_load_and_closes_its_further_sessions_afterwards),
       SAY(configured_size_is_never_exceeded),
       SAY(refusal_of_a_further_session_fails_no_call),
       SAY(growth_leaves_a_quarter_of_the_stated_sessions),
       SAY(stalled_call_ends_the_growth),
-      SAY(long_work_gets_no_further_sessions))
+      SAY(long_work_gets_no_further_sessions),
+      SAY(operation_on_a_further_session_survives_trimming))
