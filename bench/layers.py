@@ -1,5 +1,6 @@
 """What is measured beside each other: SoftHSM in the application's process, behind p11-kit's remoting, and behind the nodes of clusters. All of it
 is started when it is first asked for, and ended and removed at the end."""
+import contextlib
 import glob
 import json
 import os
@@ -34,6 +35,12 @@ def processor_us(pids):
 def resident_bytes(pid):
     with open(f"/proc/{pid}/statm", encoding="utf-8") as file:
         return int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+
+
+def pin_processes(pids, processors):
+    for thread in (int(name) for pid in pids for name in os.listdir(f"/proc/{pid}/task")):
+        with contextlib.suppress(ProcessLookupError):   # it has just ended
+            os.sched_setaffinity(thread, processors)
 
 
 class Layers:
@@ -157,6 +164,17 @@ class Layers:
                     "bare-hsm": self.make_bare_hsm, "p11-kit": self.start_p11_kit, "one-tls": self.tls_environment}
             self.environments[layer] = make.get(layer, lambda: self.cluster_environment(layer))()
         return self.environments[layer]
+
+    @contextlib.contextmanager
+    def one_processor(self, layer):
+        """Runs the layer's processes and all measurements on one processor. Waking an idle one takes a time that varies more than most costs."""
+        self.environment(layer)
+        pids, allowed = [os.getpid(), *self.pids(layer)], os.sched_getaffinity(0)
+        pin_processes(pids, {min(allowed)})
+        try:
+            yield
+        finally:
+            pin_processes(pids, allowed)
 
     def run(self, layer, *words, conf=None):
         """The numbers that `bench WORDS` prints, by name."""

@@ -5,62 +5,53 @@ import tables
 
 SECONDS = 0.3
 RATE_SECONDS = 0.7
-# what, title, and the baseline of a call: how many round trips, what the token does in the caller's process, and how often the disk is waited for
+# the task, the title, and the round trips of its baseline
 LATENCY = [
-    ("random", "32 random bytes", 1, "random", 0),
-    ("hmac", "HMAC-SHA256, 64 bytes", 1, "hmac", 0),
-    ("gcm", "AES-GCM, 1 KiB", 1, "gcm", 0),
-    ("ecdsa", "ECDSA P-256", 1, "ecdsa", 0),
-    ("session-key", "session AES key: created, used once, destroyed", 2, "session-key", 0),
-    ("unwrapped-key", "session AES key: unwrapped, used once, destroyed", 2, "unwrapped-key", 0),
-    ("unused-key", "session AES key: created and destroyed", 1, "unused-key", 0),
+    ("random", "32 random bytes", 1),
+    ("hmac", "HMAC-SHA256, 64 bytes", 1),
+    ("gcm", "AES-GCM, 1 KiB", 1),
+    ("ecdsa", "ECDSA P-256", 1),
+    ("session-key", "session AES key: created, used once, destroyed", 2),
+    ("unwrapped-key", "session AES key: unwrapped, used once, destroyed", 2),
+    ("unused-key", "session AES key: created and destroyed", 1),
 ]
-CREATION = ("create", "persistent EC pair, three nodes", 1, "seal", 2)
-REMOTED = ("random", "hmac", "ecdsa", "unused-key", "create")   # p11-kit does not pass on the parameters of AES modes
+REMOTED = ("random", "hmac", "ecdsa", "unused-key")   # p11-kit does not pass on the parameters of AES modes
 PROCESSOR = [("hmac", 16, "HMAC-SHA256, 16 threads"), ("ecdsa", 4, "ECDSA P-256, 4 threads")]
 
 
-def measure_baseline(layers, trips, own, syncs):
-    bare = layers.run(None, "floor", SECONDS, layers.folder)
-    token = layers.run("softhsm", "--session", own, 1, SECONDS)["p50_us"]
-    return trips * bare["floor_us"] + token + syncs * bare["fdatasync_us"]
+def latency_round(layers, what, trips):
+    words = [*(["--session"] if what == "unused-key" else []), what, 1, SECONDS]
+    found = {layer: layers.run(layer, *words)["p50_us"] for layer in ("one", "p11-kit") if layer == "one" or what in REMOTED}
+    with layers.one_processor("one"):
+        pinned = layers.run("one", *words)["p50_us"]
+        baseline = trips * layers.run(None, "floor", SECONDS)["floor_us"] + layers.run("softhsm", "--session", what, 1, SECONDS)["p50_us"]
+    return found | {"pinned": pinned, "baseline": baseline, "ratio": pinned / baseline}
 
 
-def latency_round(layers, slot, what, trips, own, syncs):
-    words = ["--session", what] if what == "unused-key" else [what]
-    found = {"baseline": measure_baseline(layers, trips, own, syncs), "slot": layers.run(slot, *words, 1, SECONDS)["p50_us"]}
-    if what in REMOTED:
-        found["p11-kit"] = layers.run("p11-kit", *words, 1, SECONDS)["p50_us"]
-    return found | {"ratio": found["slot"] / found["baseline"]}
-
-
-def latency_row(layers, rounds, slot, what, title, *baseline):
-    found = tables.medians([latency_round(layers, slot, what, *baseline) for _ in range(rounds)])
-    return [title, tables.duration(found["slot"]), tables.duration(found["baseline"]), tables.ratio(found["ratio"]),
-            tables.duration(found["p11-kit"]) if "p11-kit" in found else "–"]
+def latency_row(layers, rounds, what, title, trips):
+    found = tables.medians([latency_round(layers, what, trips) for _ in range(rounds)])
+    return [title, *(tables.duration(found[name]) if name in found else "–" for name in ("one", "p11-kit", "pinned", "baseline")), tables.ratio(found["ratio"])]
 
 
 def latency(layers, rounds):
-    rows = [latency_row(layers, rounds, "one", *row) for row in LATENCY]
-    layers.environment("three")
-    os.sync()    # so that creations don't wait for what others have written
-    rows.append(latency_row(layers, rounds, "three", *CREATION))   # last: SoftHSM slows down with the keys that p11-kit leaves in it
-    return tables.table(["one thread, one local member", "p50", "baseline", "slot / baseline", "p11-kit's remoting"], rows)
+    return tables.table(["p50 of one thread, one local member", "slot", "p11-kit's remoting", "slot, pinned", "baseline, pinned", "slot / baseline"],
+                        [latency_row(layers, rounds, *row) for row in LATENCY])
 
 
 def persistent_round(layers, slot):
-    found = {"sync": layers.run(None, "floor", SECONDS, layers.folder)["fdatasync_us"], "pair": layers.run(slot, "create", 1, RATE_SECONDS)["p50_us"]}
+    found = {"token": layers.run("softhsm", "--session", "seal", 1, SECONDS)["p50_us"], "sync": layers.run(None, "floor", SECONDS, layers.folder)["fdatasync_us"],
+             "pair": layers.run(slot, "create", 1, RATE_SECONDS)["p50_us"]}
     return found | {"ratio": found["pair"] / found["sync"]} | layers.run_cpu(slot, "cpu", "create-aes", 8, RATE_SECONDS)
 
 
 def persistent(layers, rounds):
     def row(slot, title):
         layers.environment(slot)
-        os.sync()
+        os.sync()    # so that creations don't wait for what others have written
         found = tables.medians([persistent_round(layers, slot) for _ in range(rounds)])
-        return [title, tables.duration(found["pair"]), tables.duration(found["sync"]), tables.ratio(found["ratio"]),
+        return [title, *(tables.duration(found[name]) for name in ("pair", "token", "sync")), tables.ratio(found["ratio"]),
                 tables.rate(found["per_second"]), tables.duration(found["cpu_us"])]
-    return tables.table(["persistent keys", "EC pair, p50", "fdatasync", "pair / fdatasync", "AES keys, 8 threads", "processor time per AES key"],
+    return tables.table(["persistent keys", "EC pair, p50", "token's work", "`fdatasync`", "pair / `fdatasync`", "AES keys, 8 threads", "processor per AES key"],
                         [row("one", "one node"), row("three", "three nodes")])
 
 

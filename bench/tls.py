@@ -11,14 +11,19 @@ STARTS = 10
 
 
 def measure_call(layers, what):
-    bare = layers.run(None, "floor", 2 * SECONDS)
-    found = {layer: layers.run(layer, what, 1, SECONDS)["p50_us"] for layer in ("one", "one-tls")} | {"tcp": bare["tcp_us"] - bare["unix_us"]}
-    return found | {"tls": found["one-tls"] - found["one"] - found["tcp"]}
+    def measure_both():
+        return [layers.run(layer, what, 1, SECONDS)["p50_us"] for layer in ("one", "one-tls")]
+    unpinned = measure_both()
+    with layers.one_processor("one"):
+        bare = layers.run(None, "floor", SECONDS)
+        unix, tls = measure_both()
+    tcp = bare["tcp_us"] - bare["unix_us"]
+    return {"unpinned": unpinned[1] - unpinned[0], "pinned": tls - unix, "tcp": tcp, "tls": tls - unix - tcp}
 
 
 def calls(layers, rounds):
-    rows = [[title, *map(tables.duration, tables.medians([measure_call(layers, what) for _ in range(rounds)]).values())] for what, title, *_ in LATENCY[:4]]
-    return tables.table(["one thread, p50", "Unix socket", "TLS", "added by bare TCP", "added by TLS itself"], rows)
+    rows = [[title, *map(tables.duration, tables.medians([measure_call(layers, what) for _ in range(rounds)]).values())] for what, title, _ in LATENCY[:4]]
+    return tables.table(["added to a call on a Unix socket", "by TLS", "by TLS, pinned", "of that, bare TCP", "TLS itself"], rows)
 
 
 def run_tool(layers, layer, *words):
