@@ -1,4 +1,5 @@
 #include "ha/call.h"
+#include "ha/leader_route.h"
 #include "wire/cryptoki.h"
 #include "wire/transport/call.h"
 #include <assert.h>
@@ -53,6 +54,7 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->is_repeatable = multipart && multipart->is_repeatable;
 	call->index_min = find_index_min(group, request);
 	call->preferred = request->about ? object_take_preference(request->about) : 0;
+	call->creation = leader_route_classify(&request->message);
 	call->next_at_ms = now_ms;
 	call->pause_ms = PAUSE_FIRST_MS;
 	call->end_ms = now_ms + (request->most_ms ? request->most_ms : command_ms * COMMANDS_MAX);
@@ -177,7 +179,9 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 	if (is_hedge && (!call->is_hedged || group->hedge_credit < HEDGE_PRICE))
 		return NULL;
 	struct member *member = call->count ? NULL : pick_probe(call, now_us / 1000);
-	if (!member)
+	if (!member && call->creation)
+		member = leader_route_pick(group->members, group->count, &picking, call->creation);
+	else if (!member)
 		member = cluster_choice_pick_member(group, &picking, call->kind);
 	return member || is_hedge ? member : pick_probe(call, now_us / 1000);
 }
@@ -435,6 +439,8 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 	int64_t rest_ms = fault_rule(reply->fault)->rest_ms;
 	if (!is_refused)
 		member_told(group, member, reply, now_us / 1000);
+	if (call->creation)
+		leader_route_learn(member, call->creation, reply, now_us / 1000);
 	if (rest_ms)
 		rest_member(group, member, reply->fault, rest_ms, now_us / 1000);
 	else if (reply->fault == CRATON__FAULT__FAULT_NONE)

@@ -45,6 +45,7 @@ struct call {
 	struct member *bound;    /* no other member can serve: it has the operation in parts */
 	bool is_repeatable;      /* but the caller can begin that again */
 	uint64_t index_min;      /* that a member must have applied */
+	uint64_t creation;       /* leader_route_classify */
 	uint32_t preferred;      /* members that have the request's new session key loaded */
 
 	int64_t next_at_ms;      /* the next attempt begins then */

@@ -91,6 +91,10 @@ struct member {
 	int64_t latency_at_ms;        /* when it was last measured; 0: never */
 	struct member_pace pace;
 
+	/* leader_route.h */
+	uint64_t quick_creation;      /* the kind of creation that it last made quickly, as the leader */
+	int64_t quick_until_ms;
+
 	/* whether it can serve */
 	bool is_lost;                 /* it can't be reached */
 	bool is_suspect;              /* it was silent while another replied: a probe will tell */

@@ -88,6 +88,7 @@ static enum err turn(struct consensus *c, struct event *events)
 	c->contact_until = driver_contact_until(c->driver);
 	c->asks_until = driver_asks_until(c->driver);
 	c->heard = driver_commit_heard(c->driver);
+	c->leads = driver_leads(c->driver);
 	if (c->may_defer && consensus_has_majority(c))
 		c->may_defer = false;
 	return err == ERR_IO || (err == ERR_OK && c->has_write_failed) ? suspension_begin(c) : err;

@@ -86,6 +86,7 @@ enum err consensus_propose(struct consensus *consensus, const struct id *request
 /* Waits until `index` is applied here. */
 enum err consensus_wait(struct consensus *consensus, uint64_t index, deadline_ms deadline);
 uint64_t consensus_applied(struct consensus *consensus); /* cheap: an atomic */
+bool consensus_leads(struct consensus *consensus);        /* cheap, too; it may be over at any moment */
 /* The highest index of which this node has heard that it is committed, applied here or not: of any leader, in the first word that it
  * hears of one. Never below consensus_applied, and equal to it while suspended. Cheap. */
 uint64_t consensus_heard(struct consensus *consensus);

@@ -112,6 +112,11 @@ uint64_t consensus_heard(struct consensus *c)
 	return heard > applied ? heard : applied;
 }
 
+bool consensus_leads(struct consensus *c)
+{
+	return c->leads && !c->is_suspended;
+}
+
 uint64_t consensus_applied(struct consensus *c)
 {
 	return c->applied;

@@ -74,7 +74,7 @@ struct consensus {
 	struct driver *driver;   /* the raft thread's; NULL while suspended, as is `log` */
 	atomic_uint_fast64_t applied, heard;
 	atomic_int_fast64_t contact_until, asks_until;
-	atomic_bool has_failed, declines;
+	atomic_bool has_failed, declines, leads;
 	bool abstains;           /* the raft thread's: votes_again is still to be called */
 
 	struct suspension suspension;

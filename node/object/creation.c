@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define QUICK_US 2000 /* for making and sealing, with the waits for the token: about what the agreement takes */
+
 /* ---- the reply */
 
 static Craton__Created *set_body(struct context *context)
@@ -184,6 +186,7 @@ static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *cha
 	struct request_record record;
 	event.change_case = CRATON__EVENT__CHANGE_OBJECT_CREATED;
 	event.object_created = (Craton__ObjectCreated *)(uintptr_t)change;
+	created->is_quick_leader = clock_us() - creation->begun_us < QUICK_US && consensus_leads(context->node->consensus);
 	context->deadline = deadline_in(context->patience_ms);
 	CK_RV rv = growth_commit(context, &creation->key, &event, quota_measure(change->objects, change->n_objects), &record);
 	return rv == CKR_OK ? reply_stored(context, created, &creation->key, &record) : rv;
@@ -303,7 +306,7 @@ static CK_RV run(struct creation *creation, const struct creation_kind *kind, si
 
 CK_RV creation_run(struct context *context, const struct creation_kind *kind, const struct creation_template *templates, size_t count)
 {
-	struct creation creation = { .context = context };
+	struct creation creation = { .context = context, .begun_us = clock_us() };
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; i < count && rv == CKR_OK; i++) {
 		rv = object_template(&creation.templates[i], templates[i].items, templates[i].count);

@@ -164,6 +164,13 @@ static void node_lives(struct driver *d, uint64_t id)
 	driver_step_message(d, &m);
 }
 
+/* A node reports each batch that it applies. Renewing its lease as often would cost a message each time, and gain nothing. */
+static bool was_just_granted(const struct driver *d, const struct contact *contact)
+{
+	int64_t spare_ms = driver_contact_ms(d) - 2 * d->config.heartbeat_ms;
+	return d->now.ms - contact->granted_ms < (spare_ms < d->config.heartbeat_ms ? spare_ms : d->config.heartbeat_ms) / 4;
+}
+
 void driver_contact_asked(struct driver *d, const struct message *m)
 {
 	if (!driver_leads(d) || m->term != d->raft.current_term || !configuration_find(&d->configuration, m->from))
@@ -171,14 +178,16 @@ void driver_contact_asked(struct driver *d, const struct message *m)
 	struct contact *contact = driver_contact_of(d, m->from);
 	if (m->contact.heard && m->contact.heard <= (uint64_t)d->now.ms && (int64_t)m->contact.heard > contact->heard_ms)
 		contact->heard_ms = (int64_t)m->contact.heard;
-	if (m->contact.applied > contact->applied)
+	bool is_report = m->contact.applied > contact->applied;
+	if (is_report)
 		contact->applied = m->contact.applied;
 	driver_timing_end(d, contact, m->contact.heard);
 	struct heard *peer = driver_heard(d, m->from);
 	peer->declines = m->contact.declines;
 	if (contact->heard_ms > peer->gone_ms) /* it has heard us since: so there is a connection, even if we were not told */
 		peer->gone_ms = 0;
-	reply_to_contact(d, contact, m->contact.stamp);
+	if (!is_report || !was_just_granted(d, contact))
+		reply_to_contact(d, contact, m->contact.stamp);
 	node_lives(d, m->from);
 }
 

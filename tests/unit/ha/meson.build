@@ -1,5 +1,5 @@
 fake_node_sources = files('../../support/fake_node.c')
-foreach file : ['brief', 'call', 'changing_group', 'cluster_choice', 'connection', 'endpoints', 'era', 'group', 'hedge', 'member', 'membership', 'multipart', 'mutations', 'recovery', 'request', 'storm', 'table', 'wake', 'window']
+foreach file : ['brief', 'call', 'changing_group', 'cluster_choice', 'connection', 'endpoints', 'era', 'group', 'hedge', 'leader_route', 'member', 'membership', 'multipart', 'mutations', 'recovery', 'request', 'storm', 'table', 'wake', 'window']
   test('ha: ' + file, executable('test-ha-' + file, [file + '.c', file in ['connection', 'era', 'storm'] ? fake_node_sources : []],
     include_directories: top, dependencies: [ha_dep, cunit, file == 'wake' ? threads : stepped_clock_dep]), suite: ['unit', 'ha'], timeout: 300)
 endforeach

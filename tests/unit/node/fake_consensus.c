@@ -285,6 +285,12 @@ enum err consensus_wait(struct consensus *consensus, uint64_t index, deadline_ms
 	return index <= atomic_load(&consensus->applied) ? ERR_OK : ERR_TIMEOUT;
 }
 
+bool consensus_leads(struct consensus *consensus)
+{
+	(void)consensus;
+	return true;
+}
+
 uint64_t consensus_applied(struct consensus *consensus)
 {
 	return atomic_load(&consensus->applied);

@@ -2,6 +2,7 @@
 #include "base/disk_budget.h"
 #include "node/monitor/peer_disks.h"
 #include "node/monitor/vitals.h"
+#include "node/object/creation.h"
 #include "store/size.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
@@ -32,6 +33,18 @@ bool __wrap_disk_usage_measure(const char *folder, struct disk_usage *out)
 	measurements++;
 	*out = (struct disk_usage){ .free = own_free };
 	return true;
+}
+
+static int64_t making_ms; /* that each creation takes before it is proposed */
+
+CK_RV __real_creation_keep_given_curve(struct creation *creation);
+CK_RV __wrap_creation_keep_given_curve(struct creation *creation);
+
+CK_RV __wrap_creation_keep_given_curve(struct creation *creation)
+{
+	if (making_ms)
+		stepped_clock_advance(making_ms);
+	return __real_creation_keep_given_curve(creation);
 }
 
 static void see_peer(bool is_voter)
@@ -215,6 +228,31 @@ static void disk_is_measured_for_each_object_only_near_the_limit(void)
 	own_free = 0;
 }
 
+static void take_long(void *unused)
+{
+	(void)unused;
+	stepped_clock_advance(50);
+}
+
+static bool is_quick_leader(void)
+{
+	struct template template_ = token_key("key");
+	Craton__Reply *reply = generate_ok(&template_);
+	bool is_quick = reply->created->is_quick_leader;
+	reply_free(reply);
+	return is_quick;
+}
+
+static void leader_is_quick_by_the_time_before_the_agreement(void)
+{
+	begin_alone();
+	fake_before_next(take_long, NULL);
+	CU_ASSERT_TRUE(is_quick_leader());
+	making_ms = 2;
+	CU_ASSERT_FALSE(is_quick_leader());
+	making_ms = 0;
+}
+
 static void store_through_another_node(void *unused)
 {
 	(void)unused;
@@ -295,6 +333,7 @@ TESTS_WITH("node: growth", begin_alone, stop_node,
 	SAY(full_voter_counts_only_where_the_others_are_no_majority),
 	SAY(reservations_of_one_node_stay_within_its_share),
 	SAY(disk_is_measured_for_each_object_only_near_the_limit),
+	SAY(leader_is_quick_by_the_time_before_the_agreement),
 	SAY(creation_that_loses_the_last_place_of_the_quota_is_refused),
 	SAY(retry_is_not_refused_while_its_first_attempt_may_be_committed),
 	SAY(expired_records_make_room_in_a_full_directory))

@@ -2,7 +2,7 @@
 foreach name, part : {
   'configuration': [raft_types_lib, [wire_dep, libraft]],
   'snapshot_file': [raft_snapshot_lib, [raft_types_dep, zstd]],
-  'watermark': [raft_log_lib, [raft_snapshot_dep, sqlite]],
+  'watermark': [raft_log_lib, [raft_snapshot_dep, sqlite_wal_dep]],
   'link': [raft_peer_lib, [raft_snapshot_dep, ssl]],
   'id_map': [raft_driver_lib, [raft_types_dep]],
 }
@@ -25,7 +25,7 @@ test('raft: peer_access', executable('test-raft-peer_access', 'peer_access.c', d
 # The driver, in a world where everything happens when the test says so; and each guard beside what the bare engine does.
 driver_support = static_library('raft_test_driver', 'bare.c', 'fake_contact.c', 'fake_world.c', dependencies: [raft_dep, cunit])
 foreach name : ['message_codec', 'driver_abstain', 'driver_start', 'driver_propose', 'driver_snapshot', 'driver_member', 'driver_transfer', 'driver_read',
-    'driver_quorum', 'driver_safety', 'driver_election', 'contact', 'lease_return', 'settle', 'guard_log', 'guard_member', 'guard_vote']
+    'driver_quorum', 'driver_reports', 'driver_safety', 'driver_election', 'contact', 'lease_return', 'settle', 'guard_log', 'guard_member', 'guard_vote']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', link_with: driver_support, dependencies: [raft_dep, cunit]),
     suite: ['unit', 'raft'], timeout: 300)
 endforeach
