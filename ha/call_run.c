@@ -12,6 +12,7 @@ struct run {
 	unsigned phase;          /* of the group, when the call began */
 	struct request *request;
 	struct call call;
+	struct id released[RELEASED_MAX];
 };
 
 /* ---- session objects, which only the library keeps: a member is shown them once */
@@ -104,6 +105,8 @@ static void send_request(struct run *run, struct attempt *attempt, enum connecti
 	attempt->events = 0; /* nothing has come of this reply */
 	attempt->is_whole = fill_object(request, attempt->member, attempt->is_whole);
 	request->message.timeout_ms = attempt->timeout_ms;
+	size_t released = request->objects ? objects_take_released(request->objects, attempt->member->bit, run->released) : 0;
+	request->message.released_keys = (ProtobufCBinaryData){ released * ID_SIZE, (uint8_t *)run->released };
 	attempt->poll_at = 0; /* what to poll for has changed */
 	enum err err = attempt->member->ops->send(attempt->member, &attempt->connection, &request->message, reuse, &state);
 	if (err == ERR_OK)
@@ -376,6 +379,7 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 		membership_update(group);
 	if (request->object)
 		request->object->carried = NULL;
+	request->message.released_keys = (ProtobufCBinaryData){ 0, NULL };
 	request->is_ambiguous = run.call.is_ambiguous;
 	return take_result(&run.call, reply);
 }

@@ -8,12 +8,21 @@
 
 #define EARLY_USES 16
 
+/* A session object that has ended. */
+struct released {
+	struct id id;
+	uint32_t members; /* that have seen it, and have not been told yet */
+};
+
 struct objects {
 	pthread_mutex_t lock;
 	struct table by_handle; /* holds one reference each */
 	struct table by_id;     /* token objects, which may be found again */
 	struct table carried;   /* session objects, by handle */
 	struct briefs briefs;   /* of token objects */
+	struct released released[RELEASED_MAX]; /* the oldest gives way */
+	size_t released_next;
+	atomic_uint released_members;           /* at least those in `released`; read without the lock */
 };
 
 /* Not reset by C_Finalize, so that no handle ever means two objects in one process. */
@@ -115,6 +124,31 @@ static struct table *other_table(struct objects *objects, const struct object *o
 	return object->carried ? &objects->carried : &objects->by_id;
 }
 
+static void note_released_locked(struct objects *objects, const struct object *object)
+{
+	uint32_t members = object && object->carried ? atomic_load(&object->shown) : 0;
+	if (!members)
+		return;
+	objects->released[objects->released_next++ % RELEASED_MAX] = (struct released){ object->id, members };
+	atomic_fetch_or(&objects->released_members, members);
+}
+
+size_t objects_take_released(struct objects *objects, uint32_t member, struct id out[RELEASED_MAX])
+{
+	size_t count = 0;
+	if (!(atomic_load(&objects->released_members) & member))
+		return 0;
+	pthread_mutex_lock(&objects->lock);
+	atomic_fetch_and(&objects->released_members, ~member);
+	for (struct released *released = objects->released; released < objects->released + RELEASED_MAX; released++) {
+		if (released->members & member)
+			out[count++] = released->id;
+		released->members &= ~member;
+	}
+	pthread_mutex_unlock(&objects->lock);
+	return count;
+}
+
 /* Its handle means another form of it from now on, or nothing. */
 static void drop_locked(struct object *object)
 {
@@ -135,6 +169,7 @@ static bool put_locked(struct objects *objects, struct object *object)
 		table_take(&objects->by_handle, object->handle);
 		return false;
 	}
+	note_released_locked(objects, before);
 	drop_locked(before);
 	return true;
 }
@@ -146,6 +181,7 @@ static void forget_locked(struct objects *objects, struct object *object)
 	table_take(&objects->by_handle, object->handle);
 	if (table_get(other, key) == object)
 		table_take(other, key);
+	note_released_locked(objects, object);
 	drop_locked(object);
 }
 

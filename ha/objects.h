@@ -60,6 +60,10 @@ struct object *objects_look_up(struct objects *objects, CK_OBJECT_HANDLE handle)
 /* The object was destroyed: the handle is invalid from now on. */
 void objects_forget(struct objects *objects, CK_OBJECT_HANDLE handle);
 
+/* The ids of the latest session objects that have ended after this member (a bit) saw them, each once. The member can unload their keys. */
+#define RELEASED_MAX 32
+size_t objects_take_released(struct objects *objects, uint32_t member, struct id out[RELEASED_MAX]);
+
 /* The end of a session; of a login (PKCS#11, C_Logout: private session objects are destroyed, handles of private token objects stay
  * invalid also after another login); of a token's life (everything). */
 void objects_forget_session(struct objects *objects, CK_SESSION_HANDLE session);

@@ -27,6 +27,7 @@ struct request {
 	Craton__Request message;
 	Craton__ObjectRef *object;   /* within the body, if the request is about an object */
 	struct object *about;        /* that object, held by the caller */
+	struct objects *objects;     /* the application's, whose released keys go along; may be NULL */
 	struct multipart *multipart; /* the operation in parts that the request begins or goes on with */
 	struct id request_id;        /* of a mutation: drawn when it is first sent, so that it is done once however often it is sent */
 	uint64_t index_min;          /* the member must have applied this log index; 0: the highest that any member has told */

@@ -421,13 +421,13 @@ static CK_RV probe_keys(struct domain *domain, CK_SESSION_HANDLE session)
 	return rv == CKR_OK && memcmp(id, domain->id, sizeof id) != 0 ? CKR_TOKEN_NOT_RECOGNIZED : rv;
 }
 
-static CK_RV probe_keeper(struct token *token)
+static CK_RV probe_keeper(struct token *token, size_t index)
 {
 	CK_SESSION_HANDLE keeper;
 	CK_SESSION_INFO info = { 0 };
-	CK_RV rv = token_keeper_enter(token, &keeper);
+	CK_RV rv = token_keeper_enter_at(token, index, &keeper);
 	if (rv != CKR_OK)
-		return rv;
+		return rv == CKR_SESSION_COUNT ? CKR_OK : rv;
 	rv = token_functions(token)->C_GetSessionInfo(keeper, &info);
 	token_keeper_leave(token);
 	return rv == CKR_OK && info.state != CKS_RW_USER_FUNCTIONS ? CKR_USER_NOT_LOGGED_IN : rv;
@@ -444,7 +444,9 @@ CK_RV domain_probe(struct domain *domain)
 	if (rv == CKR_OK)
 		rv = probe_keys(domain, session);
 	token_return(domain->token, session, rv);
-	return rv == CKR_OK ? probe_keeper(domain->token) : rv;
+	for (size_t i = 0; rv == CKR_OK && i < TOKEN_KEEPERS_MAX; i++)
+		rv = probe_keeper(domain->token, i);
+	return rv;
 }
 
 void domain_close(struct domain *domain)

@@ -17,6 +17,7 @@ enum observation {
 	OBSERVED_AES_CHECK,      /* it computes the check value of an unsealed AES key, */
 	OBSERVED_AES_CHECK_ONLY, /* of one that has CKA_ENCRYPT only for that purpose, */
 	OBSERVED_DIGEST_CHECK,   /* and of a generic secret */
+	OBSERVED_EMPTY_CHECK,    /* it generates a key whose template has an empty CKA_CHECK_VALUE */
 	OBSERVATION_COUNT,
 };
 void domain_observe(struct domain *domain, enum observation what, bool is_true);

@@ -6,6 +6,7 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/wrap.h"
 #include "backend/token/adapt.h"
+#include "backend/token/answer.h"
 
 /* What the token must be told to make a key of the kind: from the template, of which everything else is virtual. */
 static void add_parts(struct physical *physical, const Craton__Object *object)
@@ -16,6 +17,22 @@ static void add_parts(struct physical *physical, const Craton__Object *object)
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		physical_from(physical, object, parts[i]);
 	plan_public_exponent(physical, object);
+}
+
+/* An empty CKA_CHECK_VALUE saves the token from computing one (PKCS#11 3.1, 4.11). Not every token takes it. */
+static CK_RV call_generate(const struct made_key *key, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, struct physical *physical, CK_OBJECT_HANDLE *out)
+{
+	const struct module *module = token_module(domain_token(key->domain));
+	CK_ULONG count = physical->count;
+	if (key->object->defers_check_value && !domain_has_observed(key->domain, OBSERVED_EMPTY_CHECK, false))
+		physical_bytes(physical, CKA_CHECK_VALUE, "", 0);
+	CK_RV rv = module_generate_key(module, session, mechanism, physical->list, physical->count, out);
+	if (rv == CKR_OK || physical->count == count || answer_is_transient(rv))
+		return rv;
+	rv = module_generate_key(module, session, mechanism, physical->list, count, out);
+	if (rv == CKR_OK)
+		domain_observe(key->domain, OBSERVED_EMPTY_CHECK, false);
+	return rv;
 }
 
 static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism, CK_SESSION_HANDLE session)
@@ -29,7 +46,7 @@ static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism, CK
 	else
 		plan_new_key(&physical, &plan, key->object);
 	add_parts(&physical, key->object);
-	CK_RV rv = module_generate_key(token_module(domain_token(key->domain)), session, &own, physical.list, physical.count, &handle);
+	CK_RV rv = call_generate(key, session, &own, &physical, &handle);
 	key->handle = rv == CKR_OK ? handle : 0;
 	return rv;
 }
@@ -39,7 +56,7 @@ static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
 {
 	struct token *token = domain_token(key->domain);
 	CK_SESSION_HANDLE keeper;
-	CK_RV rv = token_keeper_enter(token, &keeper);
+	CK_RV rv = token_keeper_enter_any(token, &keeper);
 	if (rv != CKR_OK)
 		return rv;
 	uint64_t generation = token_generation(token);
@@ -81,13 +98,23 @@ static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 {
 	struct made_pair *pair = context;
 	CK_FUNCTION_LIST *p11 = token_functions(domain_token(pair->key.domain));
-	(void)temporary;
+	*temporary = 0;
 	CK_RV rv = learn(p11, session, pair->key.public_handle, pair->public_object);
 	if (rv == CKR_OK)
 		rv = learn_parts_from_public(pair->public_object, pair->key.object);
 	if (rv == CKR_OK)
 		rv = learn(p11, session, pair->key.handle, pair->key.object);
 	return rv == CKR_OK ? learn_from_public(pair->public_object, pair->key.object) : rv;
+}
+
+/* The token lends no spare session during long work. If it was suspended, the session is gone, and the keys with it. */
+static CK_RV end_long_work(struct made_key *key)
+{
+	struct token *token = domain_token(key->domain);
+	CK_RV rv = token_take_up(token, token_lay_aside(token, key->session), &key->session);
+	if (rv != CKR_OK)
+		key->session = key->handle = key->public_handle = 0;
+	return rv;
 }
 
 CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
@@ -114,6 +141,8 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 		return rv;
 	rv = module_generate_pair(token_module(token), pair.key.session, &own, public_half.list, public_half.count,
 	                          private_half.list, private_half.count, &pair.key.public_handle, &pair.key.handle);
+	if (rv == CKR_OK && hold == TOKEN_HOLD_CURVE_PAIR)
+		rv = end_long_work(&pair.key);
 	if (rv == CKR_OK)
 		rv = made_key_wrap(&pair.key, &(struct overlap){ .run = learn_pair, .context = &pair, .timer = &timer });
 	return made_key_end(&pair.key, rv);

@@ -11,6 +11,7 @@
 
 #define USUAL_KEY_SIZE (32u << 10) /* bytes, packed; RSA-16384 has less than half */
 #define EXCESS_MAX (32u << 20)     /* bytes by which all keys together may be larger */
+#define RELEASES_MAX 64            /* ids that one request can release */
 
 struct key_cache {
 	struct domain *domain;
@@ -221,7 +222,7 @@ static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *obje
 	CK_RV rv = is_sealed_class(class) && !is_checked ? seal_check(cache->domain, object) : CKR_OK;
 	if (rv != CKR_OK || (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out)))
 		return rv;
-	if ((rv = token_keeper_enter(token, &keeper)) != CKR_OK)
+	if ((rv = token_keeper_enter_any(token, &keeper)) != CKR_OK)
 		return rv;
 	out->generation = token_generation(token);
 	rv = class == CKO_PUBLIC_KEY ? load_public_key(token_module(token), keeper, object, &out->handle)
@@ -399,6 +400,20 @@ void key_cache_remove(struct key_cache *cache, const struct id *id)
 		remove_locked(cache, entry);
 	pthread_mutex_unlock(&cache->lock);
 	new_keys_remove(domain_new_keys(cache->domain), id, NULL);
+}
+
+/* The epoch stays: a key that is being loaded is not affected. */
+void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids)
+{
+	struct id id;
+	for (size_t i = 0; i < ids.size / ID_SIZE && i < RELEASES_MAX; i++) {
+		id_from_bytes(&id, (const uint8_t *)ids.data + (i * ID_SIZE), ID_SIZE);
+		pthread_mutex_lock(&cache->lock);
+		struct entry *entry = key_table_find(&cache->table, &id);
+		if (entry && entry->slot == slot && entry->borrowers == 0 && !object_flag(entry->key.object, CKA_TOKEN, true))
+			remove_locked(cache, entry);
+		pthread_mutex_unlock(&cache->lock);
+	}
 }
 
 /* `slot`: NULL for all. */

@@ -38,6 +38,8 @@ void key_cache_return(struct key_cache *cache, struct loaded_key *key); /* accep
 void key_cache_remove(struct key_cache *cache, const struct id *id);
 void key_cache_remove_slot(struct key_cache *cache, uint32_t slot);
 void key_cache_remove_all(struct key_cache *cache);
+/* Evicts the slot's session keys with these ids (ID_SIZE bytes each), unless they are borrowed. Their client has destroyed them. No token call. */
+void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids);
 /* Destroys evicted and removed keys in the token. Quick if there is nothing to do. */
 void key_cache_clean(struct key_cache *cache);
 /* For a thread that has just sent a reply: initialises the next MACs of seals, and cleans. On a slow token both run beside the thread's next request. */

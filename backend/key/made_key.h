@@ -1,6 +1,6 @@
 /* A private or secret key from its making in the token to its seal, with few token calls in turn:
  *
- *	make the key → wrap it, and read what only the token knows → MAC, and copy it for its first use → destroy the original
+ *	make the key → wrap it, read what only the token knows, copy it for its first use → MAC → destroy the original
  *
  * On a slow token the calls of one step overlap, and the last step is not waited for (backend/token/background.h). Inside backend/ only. */
 #pragma once
@@ -25,6 +25,7 @@ struct made_key {
 	/* the rest is private */
 	struct check_plan check;
 	struct physical copy_template;
+	struct overlap copying;
 	struct token_key kept;
 	bool is_wrapped;
 	struct seal_way way; /* of `wrapped` */

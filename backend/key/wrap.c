@@ -332,7 +332,7 @@ static CK_RV learn_made(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	struct attribute_list list = object_list(object);
 	bool is_derived_secret = !making->by_unwrapping && object_class(object) == CKO_SECRET_KEY;
 	CK_ULONG length = making->is_readable && has_length(object) && !may_be_padded(making) ? read_size(making, session, making->key.handle) : 0;
-	(void)temporary;
+	*temporary = 0;
 	if (!length && is_derived_secret && has_length(object))
 		length = length_read(making->module, session, making->key.handle);
 	enum err err = length ? attribute_list_set_ulong(&list, CKA_VALUE_LEN, length) : ERR_OK;

@@ -33,7 +33,7 @@ void background_return_session(struct background *background, CK_SESSION_HANDLE 
 
 /* Token calls that are independent of the caller's next ones, and whose result it needs. */
 struct overlap {
-	/* Sets *temporary to an object that is to be destroyed; the caller does not wait for that. */
+	/* Sets *temporary to an object that is to be destroyed, or 0; the caller does not wait for that. */
 	CK_RV (*run)(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary);
 	void *context;
 	struct job_timer *timer;

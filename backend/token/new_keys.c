@@ -44,7 +44,7 @@ CK_RV token_key_destroy(struct token *token, const struct token_key *key)
 	CK_RV rv = CKR_OK;
 	if (!key->handle || (background_is_current() && destroy_on_spare_session(token, key, &rv)))
 		return rv;
-	if (token_keeper_enter(token, &keeper) != CKR_OK)
+	if (token_keeper_enter_any(token, &keeper) != CKR_OK)
 		return CKR_OK;
 	if (key->generation == token_generation(token))
 		rv = token_functions(token)->C_DestroyObject(keeper, key->handle);

@@ -144,7 +144,8 @@ void token_close(struct token *token)
 		return;
 	for (size_t i = 0; token->leases && !token->is_single && i < token->lease_count; i++)
 		close_lease(token, &token->leases[i]);
-	close_lease(token, &token->keeper);
+	for (size_t i = TOKEN_KEEPERS_MAX; i-- > 0;)
+		close_lease(token, &token->keepers[i]);
 	module_close(&token->module);
 	pthread_cond_destroy(&token->returned);
 	pthread_cond_destroy(&token->keeper_left);
@@ -163,12 +164,14 @@ void token_close(struct token *token)
 
 CK_SESSION_HANDLE token_keeper(struct token *token)
 {
-	return token->keeper.session;
+	return token->keepers[0].session;
 }
 
 static bool is_left_locked(const struct token *token)
 {
-	bool is_left = token->keeper.state != LEASE_OUT;
+	bool is_left = true;
+	for (size_t i = 0; is_left && i < TOKEN_KEEPERS_MAX; i++)
+		is_left = token->keepers[i].state != LEASE_OUT;
 	for (size_t i = 0; is_left && i < token->lease_count; i++)
 		is_left = token->leases[i].state != LEASE_OUT;
 	return is_left;
@@ -193,7 +196,8 @@ static bool forget_sessions(struct token *token)
 		atomic_fetch_add(&token->generation, 1);
 		for (size_t i = 0; i < token->lease_count; i++)
 			token->leases[i] = (struct lease){ .state = LEASE_CLOSED };
-		token->keeper = (struct lease){ .state = LEASE_CLOSED };
+		for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++)
+			token->keepers[i] = (struct lease){ .state = LEASE_CLOSED };
 	}
 	pthread_mutex_unlock(&token->lock);
 	return is_left;
@@ -204,11 +208,11 @@ static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struc
 {
 	pthread_mutex_lock(&token->lock);
 	token->module.traits = *traits;
-	token->keeper = (struct lease){ .state = LEASE_IDLE, .session = keeper };
+	token->keepers[0] = (struct lease){ .state = LEASE_IDLE, .session = keeper };
 	token->is_single = !token->module.traits.shares_objects;
 	pool_reset_locked(token);
 	if (token->is_single)
-		token->leases[0] = token->keeper;
+		token->leases[0] = token->keepers[0];
 	pthread_mutex_unlock(&token->lock);
 	if (token->is_single)
 		log_info("backend", "using a single token session reason=\"the token allows only one, or its sessions do not share session objects\"");

@@ -13,6 +13,7 @@
 
 #define TOKEN_SESSIONS_DEFAULT 16
 #define TOKEN_SESSIONS_GROWN 64
+#define TOKEN_KEEPERS_MAX 8
 
 struct token;
 
@@ -99,6 +100,10 @@ void token_give_up(struct token *token, uint64_t ticket); /* ends the operation 
  * one session, or shows a session object only to the session that made it, lends this one to all borrowers, one after the other: a borrower may
  * enter the keeper, but a thread in the keeper may not borrow. */
 CK_RV token_keeper_enter(struct token *token, CK_SESSION_HANDLE *keeper);
+/* For a call that makes or destroys a loaded key. A pool that may grow opens further keepers while all are busy, unless the token has few sessions. */
+CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper);
+/* One of them, for the health check. CKR_SESSION_COUNT if there are fewer. */
+CK_RV token_keeper_enter_at(struct token *token, size_t index, CK_SESSION_HANDLE *keeper);
 void token_keeper_leave(struct token *token);
 
 /* A call that is in the token. */

@@ -97,7 +97,7 @@ void token_shut(struct token *token)
 void token_admit(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
-	assert(token->keeper.state != LEASE_CLOSED); /* it has been opened */
+	assert(token->keepers[0].state != LEASE_CLOSED); /* it has been opened */
 	atomic_store(&token->is_shut, false);
 	pthread_mutex_unlock(&token->lock);
 }
@@ -450,30 +450,34 @@ static bool is_nested_locked(const struct token *token)
 	return token->is_single && token->leases[0].state == LEASE_OUT && pthread_equal(token->leases[0].stay.thread, pthread_self());
 }
 
-static CK_RV keeper_take_locked(struct token *token, CK_SESSION_HANDLE *keeper)
+static CK_RV keeper_take_locked(struct token *token, size_t index, CK_SESSION_HANDLE *keeper)
 {
 	struct lease *lease;
 	CK_RV rv;
 	while ((rv = may_enter_locked(token, 0)) == CKR_OK) {
-		lease = token->is_single ? &token->leases[0] : &token->keeper;
+		lease = token->is_single && !index ? &token->leases[0] : &token->keepers[index];
 		if (lease->state != LEASE_OUT)
 			break;
+		token->keeper_waiters[index]++;
 		pthread_cond_wait(token->is_single ? &token->returned : &token->keeper_left, &token->lock);
+		token->keeper_waiters[index]--;
 	}
 	if (rv != CKR_OK)
 		return rv;
 	if (lease->state != LEASE_IDLE)
-		return CKR_OPERATION_ACTIVE;
+		return index ? CKR_SESSION_COUNT : CKR_OPERATION_ACTIVE;
 	lease_enter_locked(lease, TOKEN_WORK_SHORT);
 	*keeper = lease->session;
 	return CKR_OK;
 }
 
-CK_RV token_keeper_enter(struct token *token, CK_SESSION_HANDLE *keeper)
+CK_RV token_keeper_enter_at(struct token *token, size_t index, CK_SESSION_HANDLE *keeper)
 {
+	if (index >= TOKEN_KEEPERS_MAX)
+		return CKR_SESSION_COUNT;
 	pthread_mutex_lock(&token->lock);
-	bool is_nested = is_nested_locked(token);
-	CK_RV rv = is_nested ? may_enter_locked(token, 0) : keeper_take_locked(token, keeper);
+	bool is_nested = !index && is_nested_locked(token);
+	CK_RV rv = is_nested ? may_enter_locked(token, 0) : keeper_take_locked(token, index, keeper);
 	if (is_nested && rv == CKR_OK) {
 		token->leases[0].nested++;
 		*keeper = token->leases[0].session;
@@ -482,17 +486,93 @@ CK_RV token_keeper_enter(struct token *token, CK_SESSION_HANDLE *keeper)
 	return rv;
 }
 
+CK_RV token_keeper_enter(struct token *token, CK_SESSION_HANDLE *keeper)
+{
+	return token_keeper_enter_at(token, 0, keeper);
+}
+
+/* A keeper is never closed. So there are further ones only where the pool could grow in full, and the token has given it twice as many sessions. */
+static bool may_open_keeper_locked(const struct token *token, size_t index)
+{
+	bool is_ample = token->lease_max > token->sessions_max && token->size.most == token->lease_max;
+	return is_ample && token->keepers[index - 1].session && count_open_locked(token) >= 2 * index;
+}
+
+/* An idle keeper, or the place for a further one. NULL: wait. */
+static struct lease *choose_keeper_locked(struct token *token)
+{
+	for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++) {
+		struct lease *lease = &token->keepers[i];
+		if (lease->state == LEASE_IDLE && !token->keeper_waiters[i])
+			return lease;
+		if (lease->state == LEASE_CLOSED)
+			return i && may_open_keeper_locked(token, i) ? lease : NULL;
+	}
+	return NULL;
+}
+
+static void leave_keeper_locked(struct token *token, struct lease *lease, enum lease_state state)
+{
+	unsigned waiters = 0;
+	lease_leave_locked(token, lease, state);
+	for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++)
+		waiters += token->keeper_waiters[i];
+	if (waiters)
+		pthread_cond_broadcast(&token->keeper_left);
+	else
+		pthread_cond_signal(&token->keeper_left);
+}
+
+/* Releases the lock to open the session of a further keeper. False if the token gives none: it is not asked again before its restart. */
+static bool enter_keeper_locked(struct token *token, struct lease *lease)
+{
+	CK_SESSION_HANDLE session;
+	bool is_open = lease->state == LEASE_IDLE;
+	lease_enter_locked(lease, TOKEN_WORK_SHORT);
+	if (is_open)
+		return true;
+	pthread_mutex_unlock(&token->lock);
+	is_open = open_session(token, lease, &session) == CKR_OK;
+	pthread_mutex_lock(&token->lock);
+	if (!is_open)
+		leave_keeper_locked(token, lease, LEASE_ABSENT);
+	return is_open;
+}
+
+CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper)
+{
+	CK_RV rv;
+	bool is_entered = false;
+	pthread_mutex_lock(&token->lock);
+	while (!is_entered && (rv = may_enter_locked(token, 0)) == CKR_OK && !token->is_single) {
+		struct lease *lease = choose_keeper_locked(token);
+		if (!lease)
+			pthread_cond_wait(&token->keeper_left, &token->lock);
+		else if ((is_entered = enter_keeper_locked(token, lease)))
+			*keeper = lease->session;
+	}
+	pthread_mutex_unlock(&token->lock);
+	return is_entered || rv != CKR_OK ? rv : token_keeper_enter(token, keeper);
+}
+
+static struct lease *find_own_keeper_locked(struct token *token)
+{
+	for (size_t i = 1; i < TOKEN_KEEPERS_MAX; i++)
+		if (token->keepers[i].state == LEASE_OUT && pthread_equal(token->keepers[i].stay.thread, pthread_self()))
+			return &token->keepers[i];
+	return &token->keepers[0];
+}
+
 void token_keeper_leave(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
 	if (is_nested_locked(token) && token->leases[0].nested) {
 		token->leases[0].nested--;
+	} else if (token->is_single) {
+		lease_leave_locked(token, &token->leases[0], LEASE_IDLE);
+		announce_free_locked(token);
 	} else {
-		lease_leave_locked(token, token->is_single ? &token->leases[0] : &token->keeper, LEASE_IDLE);
-		if (token->is_single)
-			announce_free_locked(token);
-		else
-			pthread_cond_signal(&token->keeper_left);
+		leave_keeper_locked(token, find_own_keeper_locked(token), LEASE_IDLE);
 	}
 	pthread_mutex_unlock(&token->lock);
 }

@@ -54,7 +54,8 @@ struct token {
 	pthread_cond_t returned;    /* a single token's session, for the keeper */
 	pthread_cond_t keeper_left;
 	pthread_cond_t left;        /* by one of those who were at work in it when it was shut */
-	struct lease keeper;  /* holds the login (a token forgets it with its last session) and owns the loaded keys */
+	struct lease keepers[TOKEN_KEEPERS_MAX]; /* own the loaded keys; the first holds the login (a token forgets it with its last session) */
+	unsigned keeper_waiters[TOKEN_KEEPERS_MAX]; /* threads that wait for just that one */
 	struct lease service; /* whoever opens the token, or looks whether it is well; has no session of its own */
 	struct lease *leases;
 	size_t lease_count, lease_max; /* in use, and allocated */

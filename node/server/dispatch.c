@@ -156,6 +156,9 @@ static void answer_kind(struct context *context)
 		audit_refusal(context, kind->log_request);
 		return;
 	}
+	const ProtobufCBinaryData *released = &context->request->released_keys;
+	if (kind->needs & NEEDS_SLOT)
+		key_cache_release(context->node->key_cache, context->request->slot, (struct bytes){ released->data, released->len });
 	if (kind->needs & NEEDS_REQUEST)
 		domain_set_cluster_level(context->node->domain, directory_level(context->node->directory));
 	context->since = consensus_applied(context->node->consensus);

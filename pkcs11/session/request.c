@@ -165,6 +165,7 @@ CK_RV request_send(struct library *library, struct request *request, Craton__Rep
 	*reply = NULL;
 	if (rv != CKR_OK)
 		return rv;
+	request->objects = library->objects;
 	do {
 		reply_free(*reply);
 		*reply = NULL;

@@ -194,7 +194,39 @@ static void operation_on_a_further_session_survives_trimming(void)
 	close_token();
 }
 
+static void *enter_any_keeper(void *argument)
+{
+	if (token_keeper_enter_any(token, argument) == CKR_OK)
+		token_keeper_leave(token);
+	return NULL;
+}
+
+static void expect_single_keeper(void)
+{
+	CK_SESSION_HANDLE first, second = 0;
+	pthread_t thread;
+	CU_ASSERT_EQUAL_FATAL(token_keeper_enter(token, &first), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, enter_any_keeper, &second), 0);
+	stepped_clock_settle();
+	token_keeper_leave(token);
+	AWAIT_THREAD(thread, NULL);
+	CU_ASSERT_EQUAL(second, first);
+	close_token();
+}
+
+static void configured_or_refusing_token_keeps_one_keeper(void)
+{
+	open_token(false);
+	token_sessions(token, 8);
+	expect_single_keeper();
+	open_token(true);
+	open_max = 8;
+	token_sessions(token, 8);
+	expect_single_keeper();
+}
+
 TESTS("backend: pool growth",
+      SAY(configured_or_refusing_token_keeps_one_keeper),
       SAY(pool_grows_under_load_and_closes_its_further_sessions_afterwards),
       SAY(configured_size_is_never_exceeded),
       SAY(refusal_of_a_further_session_fails_no_call),

@@ -5,8 +5,17 @@
 #define ROUNDS 12
 #define THREAD_COUNT 6
 
-static atomic_bool holds_destructions, fails_in_background, ends_macs;
-static atomic_int held, background_calls;
+static atomic_bool holds_destructions, holds_generations, refuses_generation, fails_in_background, ends_macs;
+static atomic_int held, background_calls, background_reads;
+
+static void hold_call(const atomic_bool *holds)
+{
+	if (!*holds)
+		return;
+	held++;
+	AWAIT("the test to let go", !*holds);
+	held--;
+}
 
 CK_RV intercept_token_call(const char *function)
 {
@@ -16,14 +25,16 @@ CK_RV intercept_token_call(const char *function)
 	pthread_mutex_unlock(&lock);
 	if (strcmp(function, "C_Sign") == 0 && atomic_exchange(&ends_macs, false))
 		return CKR_OPERATION_NOT_INITIALIZED;
+	if (strcmp(function, "C_GenerateKey") == 0) {
+		hold_call(&holds_generations);
+		return atomic_exchange(&refuses_generation, false) ? CKR_ATTRIBUTE_READ_ONLY : CKR_OK;
+	}
 	if (!background_is_current() || strcmp(function, "C_OpenSession") == 0 || strcmp(function, "C_CloseSession") == 0)
 		return CKR_OK;
 	background_calls++;
-	if (strcmp(function, "C_DestroyObject") == 0 && holds_destructions) {
-		held++;
-		AWAIT("the test to let go", !holds_destructions);
-		held--;
-	}
+	background_reads += strcmp(function, "C_GetAttributeValue") == 0;
+	if (strcmp(function, "C_DestroyObject") == 0)
+		hold_call(&holds_destructions);
 	return fails_in_background ? CKR_SESSION_HANDLE_INVALID : CKR_OK;
 }
 
@@ -71,11 +82,14 @@ static size_t count_objects(void)
 	return count;
 }
 
+/* Empties the key cache. */
 static void expect_only_cached_keys(void)
 {
 	library_await_idle();
 	domain_use_spare_sessions(house.node->domain, 0);
-	CU_ASSERT_EQUAL(count_objects(), key_cache_counts(house.node->key_cache).loaded);
+	key_cache_remove_all(house.node->key_cache);
+	key_cache_clean(house.node->key_cache);
+	CU_ASSERT_EQUAL(count_objects(), 0);
 	domain_use_spare_sessions(house.node->domain, (size_t)house.config.sessions);
 }
 
@@ -143,9 +157,104 @@ static void new_keys_survive_a_restart_of_the_token_during_background_work(void)
 	expect_only_cached_keys();
 }
 
+static void ended_session_keys_leave_the_token_with_the_next_request(void)
+{
+	CK_BYTE block[BLOCK_SIZE];
+	CK_SESSION_HANDLE own = library_open_session();
+	library_await_idle();
+	key_cache_remove_all(house.node->key_cache);
+	CK_OBJECT_HANDLE destroyed = generate_secret(session, CKM_AES_KEY_GEN, NULL, 0), kept = generate_secret(session, CKM_AES_KEY_GEN, NULL, 0);
+	generate_secret(own, CKM_AES_KEY_GEN, NULL, 0);
+	MUST(p11->C_DestroyObject(session, destroyed));
+	MUST(p11->C_CloseSession(own));
+	encrypt_zeros(session, kept, block);
+	CU_ASSERT_EQUAL(key_cache_counts(house.node->key_cache).loaded, 1);
+	expect_only_cached_keys();
+}
+
+static void release_evicts_only_idle_session_keys_of_its_slot(void)
+{
+	struct key_cache *cache = house.node->key_cache;
+	Craton__Fault fault;
+	Craton__Reply *reply;
+	struct id ids[2] = { generate_token_key("stored") };
+	Craton__Object *carried = session_key(&reply);
+	CU_ASSERT_TRUE(id_from_bytes(&ids[1], carried->id.data, carried->id.len));
+	CU_ASSERT_EQUAL(mac_rv(&ids[0], NULL, &fault), CKR_OK);
+	uint64_t loaded = key_cache_counts(cache).loaded;
+	key_cache_release(cache, talk.slot + 1, (struct bytes){ ids, sizeof ids });
+	key_cache_release(cache, talk.slot, (struct bytes){ ids, sizeof ids - 1 });
+	struct loaded_key *key = key_cache_borrow(cache, &ids[1]);
+	key_cache_release(cache, talk.slot, (struct bytes){ ids, sizeof ids });
+	key_cache_return(cache, key);
+	CU_ASSERT_EQUAL(key_cache_counts(cache).loaded, loaded);
+	key_cache_release(cache, talk.slot, (struct bytes){ ids, sizeof ids });
+	CU_ASSERT_EQUAL(key_cache_counts(cache).loaded, loaded - 1);
+	key_cache_clean(cache);
+	reply_free(reply);
+}
+
+static void calls_for_a_key_pair_overlap(void)
+{
+	static CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
+	CK_OBJECT_HANDLE public_key, private_key;
+	int before = background_reads;
+	for (int i = 0; i < ROUNDS; i++)
+		MUST(p11->C_GenerateKeyPair(session, &(CK_MECHANISM){ CKM_EC_KEY_PAIR_GEN, NULL, 0 }, TEMPLATE({ CKA_EC_PARAMS, p256, sizeof p256 }), NULL, 0,
+		                            &public_key, &private_key));
+	CU_ASSERT(background_reads > before);
+	expect_only_cached_keys();
+}
+
+/* ---- keepers */
+
+static void *generate_one(void *unused)
+{
+	CK_SESSION_HANDLE own = library_open_session();
+	expect_block(own, generate_secret(own, CKM_AES_KEY_GEN, NULL, 0), NULL);
+	MUST(p11->C_CloseSession(own));
+	return unused;
+}
+
+static void keys_are_generated_in_parallel_and_the_loss_of_any_keeper_is_noticed(void)
+{
+	struct token *token = house.node->token;
+	pthread_t threads[3];
+	CK_SESSION_HANDLE keeper;
+	expect_only_cached_keys();
+	token_sessions(token, 8);
+	holds_generations = true;
+	for (size_t i = 0; i < 3; i++)
+		CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, generate_one, NULL), 0);
+	AWAIT("three generations to be in the token", held == 3);
+	holds_generations = false;
+	for (size_t i = 0; i < 3; i++)
+		AWAIT_THREAD(threads[i], NULL);
+	expect_only_cached_keys();
+	CU_ASSERT_EQUAL(domain_probe(house.node->domain), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(token_keeper_enter_at(token, 2, &keeper), CKR_OK);
+	MUST(token_functions(token)->C_CloseSession(keeper));
+	token_keeper_leave(token);
+	CU_ASSERT_EQUAL(domain_probe(house.node->domain), CKR_SESSION_HANDLE_INVALID);
+	restart_token();
+}
+
+static void key_is_generated_on_a_token_that_refuses_an_empty_check_value(void)
+{
+	use_new_keys(NULL);
+	refuses_generation = true;
+	generate_one(NULL);
+	CU_ASSERT_FALSE(refuses_generation);
+}
+
 TESTS_WITH("slow token", start_node, library_close,
            SAY(many_threads_get_right_keys_and_leave_no_objects),
            SAY(requests_do_not_wait_for_destructions_which_take_half_the_sessions_at_most),
            SAY(failures_of_spare_sessions_reach_no_request),
            SAY(key_is_sealed_although_the_token_has_ended_the_prepared_mac),
-           SAY(new_keys_survive_a_restart_of_the_token_during_background_work))
+           SAY(new_keys_survive_a_restart_of_the_token_during_background_work),
+           SAY(ended_session_keys_leave_the_token_with_the_next_request),
+           SAY(release_evicts_only_idle_session_keys_of_its_slot),
+           SAY(calls_for_a_key_pair_overlap),
+           SAY(keys_are_generated_in_parallel_and_the_loss_of_any_keeper_is_noticed),
+           SAY(key_is_generated_on_a_token_that_refuses_an_empty_check_value))
