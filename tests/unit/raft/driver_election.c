@@ -256,7 +256,7 @@ static void pass_with_node_3(struct fake_world *world, int64_t ms)
 static void early_leader_creates_at_once_but_waits_for_the_old_leaders_lease(void)
 {
 	struct fake_world *world = contact_follower(1);
-	struct message parted = { .kind = MESSAGE_PARTED, .term = 2, .parted.since_ms = SOON_MS };
+	struct message parted = { .kind = MESSAGE_PARTED, .term = 2, .parted.since_ms = CONTACT_MS };
 	world->now.ms += CONTACT_MS / 2;
 	contact_answer(world, 1, 0, 1, true);
 	int64_t over_ms = world->now.ms + CONTACT_MS + MARGIN_MS;
