@@ -83,7 +83,7 @@ static enum err load_certificate(struct loading *l)
 	return l->certificate ? ERR_OK : CONFIG_ERROR(l, "%s: holds no certificate in PEM form", l->certificate_file);
 }
 
-/* Nobody is there to type a passphrase. */
+/* No passphrase can be typed here. NOLINTNEXTLINE(readability-non-const-parameter): the type is pem_password_cb */
 static int no_passphrase(char *buf, int size, int writing, void *user)
 {
 	(void)buf, (void)size, (void)writing, (void)user;
@@ -145,7 +145,7 @@ static enum err check_identity(struct loading *l, const struct identity *expecte
 	if (!identity_of_certificate(self, l->certificate))
 		return CONFIG_ERROR(l, "%s: the certificate must have exactly one subjectAltName of the form URI:craton:node:NAME, "
 		                    "URI:craton:client:NAME or URI:craton:admin:NAME", l->certificate_file);
-	if (identity_is(self, expected))
+	if (!expected || identity_is(self, expected))
 		return ERR_OK;
 	identity_text(self, is);
 	identity_text(expected, should);
@@ -275,7 +275,7 @@ static enum err load_files(struct loading *l, const struct identity *expected)
 
 static enum err load_all(struct loading *l, const struct identity *expected)
 {
-	if (!l->tls || !(l->tls->context = context_create()) || !(l->tls->method = tls_bio_method()))
+	if (!(l->tls->context = context_create()) || !(l->tls->method = tls_bio_method()))
 		return complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
 	const char *refused = tls_set_algorithms(l->tls->context);
 	if (refused)
@@ -288,10 +288,13 @@ static enum err load_all(struct loading *l, const struct identity *expected)
 
 static enum err create(struct loading *l, const struct identity *expected, struct tls **out)
 {
-	ERR_set_mark();
 	l->tls = calloc(1, sizeof *l->tls);
-	if (l->tls)
-		pthread_mutex_init(&l->tls->lock, NULL);
+	if (!l->tls) {
+		complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
+		return ERR_NO_MEMORY;
+	}
+	pthread_mutex_init(&l->tls->lock, NULL);
+	ERR_set_mark();
 	enum err err = load_all(l, expected);
 	X509_free(l->certificate);
 	sk_X509_pop_free(l->chain, X509_free);
