@@ -32,12 +32,13 @@ static int64_t max_of(int64_t a, int64_t b)
 	return a > b ? a : b;
 }
 
-/* The use of a key asks for no more than its creation. But once a member has told that the key is gone, one that is behind must not find it. */
+/* The use of a key asks for no more than its creation. But once a member has told that the key is gone, one that is behind must not find it.
+ * While this process destroys the key, a search may already have missed it, so a use asks for all that the process has seen. */
 static uint64_t find_index_min(const struct group *group, const struct request *request)
 {
 	uint64_t gone = request->about && !request->about->carried ? atomic_load(&request->about->gone_by) : 0;
-	if (!request->index_min)
-		return group->index_seen;
+	if (!request->index_min || (request->about && !request->about->carried && atomic_load(&request->about->mutations)))
+		return group->index_seen > request->index_min ? group->index_seen : request->index_min;
 	return request->index_min > gone ? request->index_min : gone;
 }
 

@@ -359,6 +359,9 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 	run.group = group;
 	run.request = request;
 	fill_message(group, request);
+	struct object *mutated = request_is_mutation(request_kind(&request->message)) ? request->about : NULL;
+	if (mutated)
+		atomic_fetch_add(&mutated->mutations, 1);
 	int64_t now_us = clock_us();
 	pthread_mutex_lock(&group->lock);
 	struct window_seat seat = request->multipart ? (struct window_seat){ 0, 0 } : window_enter(group, &now_us);
@@ -377,6 +380,8 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 	window_wake(admitted);
 	if (has_update)
 		membership_update(group);
+	if (mutated)
+		atomic_fetch_sub(&mutated->mutations, 1);
 	if (request->object)
 		request->object->carried = NULL;
 	request->message.released_keys = (ProtobufCBinaryData){ 0, NULL };

@@ -31,6 +31,7 @@ struct object {
 		atomic_uint_fast64_t gone_by; /* token object: log index by which a member reported it destroyed; 0: none has */
 		atomic_uint early_uses;       /* session object: requests that may still prefer the members in `shown` */
 	};
+	atomic_uint mutations;            /* calls of this process that are changing or destroying it */
 	struct attribute_list attributes; /* the brief's: to be read only */
 	struct brief *brief;
 	CK_SESSION_HANDLE session;        /* it ends with this session; 0 for a token object */

@@ -135,6 +135,39 @@ static void key_found_destroyed_is_not_used_at_a_member_behind(void)
 	group_destroy(group);
 }
 
+struct destruction {
+	struct group *group;
+	struct object *key;
+};
+
+static void *destroy_in_thread(void *argument)
+{
+	const struct destruction *destruction = argument;
+	struct request request = a_short_mutation();
+	request.about = destruction->key;
+	return (void *)(uintptr_t)ask_once(destruction->group, request);
+}
+
+static void key_that_is_being_destroyed_is_not_used_at_a_member_behind(void)
+{
+	fake_init(&a, "a", SAYS(LATE, AT_INDEX(9), AT_INDEX(9), AT_INDEX(9), AT_INDEX(9)));
+	struct object key = { .handle = 1 }, other = { .handle = 2 };
+	struct destruction destruction = { group_of_one(&patient), &key };
+	pthread_t thread;
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, destroy_in_thread, &destruction), 0);
+	AWAIT("the destruction to be sent", atomic_load(&a.calls) == 1);
+	CHECK_EQUAL(read_once(destruction.group), ERR_OK);
+	ask_crypt(destruction.group, &key);
+	CHECK_EQUAL(a.index_min, 9);
+	ask_crypt(destruction.group, &other);
+	CHECK_EQUAL(a.index_min, 1);
+	fake_speak(&a);
+	AWAIT_THREAD(thread, NULL);
+	ask_crypt(destruction.group, &key); /* as after a refused destruction */
+	CHECK_EQUAL(a.index_min, 1);
+	group_destroy(destruction.group);
+}
+
 static struct object *carried_object(void)
 {
 	struct object *object = calloc(1, sizeof *object);
@@ -296,7 +329,8 @@ TESTS_WITH("ha group", expire_waits, NULL, SAY(request_whose_reply_is_lost_is_se
 	SAY(member_without_room_for_a_connection_is_asked_again),
 	SAY(lack_of_room_is_the_reply_when_the_time_is_up), SAY(fault_that_every_member_would_give_is_the_reply), SAY(request_that_is_too_big_loses_no_member),
 	SAY(request_names_the_highest_index_that_was_told),
-	SAY(key_found_destroyed_is_not_used_at_a_member_behind), SAY(session_key_is_sent_once_and_again_when_forgotten),
+	SAY(key_found_destroyed_is_not_used_at_a_member_behind),
+      SAY(key_that_is_being_destroyed_is_not_used_at_a_member_behind), SAY(session_key_is_sent_once_and_again_when_forgotten),
 	SAY(new_session_key_is_used_where_it_is_loaded_and_later_on_all_members),
 	SAY(unknown_token_object_is_the_reply), SAY(only_the_last_member_gets_all_the_time),
 	SAY(calls_cut_off_by_a_loss_do_not_count_as_probes), SAY(stop_ends_every_wait))
