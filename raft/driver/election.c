@@ -66,6 +66,12 @@ static bool is_past_pre_vote(const struct driver *d)
 	return d->raft.state == RAFT_CANDIDATE && !d->raft.candidate_state.in_pre_vote;
 }
 
+void driver_election_note_transfer(struct driver *d)
+{
+	if (is_past_pre_vote(d) && !d->election.is_on)
+		d->election = (struct early_election){ .is_on = true, .round_ms = d->now.ms, .until_ms = d->now.ms + d->config.election_ms };
+}
+
 static void postpone_round(struct driver *d, int64_t ms)
 {
 	if (d->election.next_ms < d->now.ms + ms)

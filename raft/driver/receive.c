@@ -212,6 +212,7 @@ static void receive_timeout_now(struct driver *d, struct message *m)
 	};
 	if (!d->lease.is_returned) /* the leader asks another node when this one has stopped */
 		step_message(d, m, &to, &step);
+	driver_election_note_transfer(d);
 }
 
 void driver_step_message(struct driver *d, struct message *m)

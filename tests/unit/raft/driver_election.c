@@ -138,6 +138,20 @@ static void split_vote_is_repeated_from_the_pre_vote(void)
 	fake_destroy(world);
 }
 
+static void refused_vote_of_a_transfer_is_repeated_from_the_pre_vote(void)
+{
+	struct fake_world *world = fake_following(1);
+	struct message m = { .kind = MESSAGE_TIMEOUT_NOW, .term = 1, .timeout_now = { .last_index = 1, .last_term = 1 } };
+	fake_receive(world, 2, &m);
+	CHECK_EQUAL(count_rounds(world), 1);
+	reply(world, 3, false);
+	run_for(world, ROUND_MS);
+	CHECK_EQUAL(count_rounds(world), 2);
+	CU_ASSERT_TRUE(fake_last(world, MESSAGE_VOTE, 3)->vote.pre_vote);
+	CU_ASSERT_FALSE(fake_last(world, MESSAGE_VOTE, 3)->vote.disrupt_leader);
+	fake_destroy(world);
+}
+
 static void slow_vote_is_not_interrupted(void)
 {
 	struct fake_world *world = make_candidate();
@@ -283,6 +297,7 @@ static void early_leader_creates_at_once_but_waits_for_the_old_leaders_lease(voi
 TESTS("early elections", SAY(lost_leader_starts_a_pre_vote), SAY(closed_connection_or_lost_follower_starts_no_election),
       SAY(voter_is_loyal_unless_it_has_lost_the_leader_itself), SAY(restarted_leader_stays_lost), SAY(voter_that_declines_stands_after_the_others),
       SAY(refused_pre_vote_is_repeated_for_one_election_timeout), SAY(split_vote_is_repeated_from_the_pre_vote), SAY(slow_vote_is_not_interrupted),
+      SAY(refused_vote_of_a_transfer_is_repeated_from_the_pre_vote),
       SAY(election_begins_when_the_write_ends), SAY(voter_waits_for_its_candidate_until_that_is_lost_too), SAY(abstaining_node_does_not_stand_early),
       SAY(voter_with_a_longer_log_lets_a_running_vote_end), SAY(learner_does_not_stand),
       SAY(forwarded_proposal_goes_to_the_new_leader_at_once), SAY(lost_leader_does_not_end_the_followers_lease),
