@@ -3,6 +3,7 @@
 A command that is ended in the middle is repeated, and has to succeed."""
 import os
 import re
+import select
 import shutil
 import subprocess
 
@@ -18,8 +19,13 @@ class Command:
         self.cluster, self.words, self.log, self.process = cluster, words, log, None
 
     def start(self):
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(self.words, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        read_end, write_end = os.pipe()     # every process of the command inherits the write end
+        self.lifeline = open(read_end, "rb")
+        with open(self.log, "wb") as log, open(write_end, "wb"):
+            self.process = subprocess.Popen(self.words, stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[write_end])
+
+    def have_all_ended(self):
+        return bool(select.select([self.lifeline], [], [], 0)[0])
 
     def has_ended(self):
         return self.process.poll() is not None
@@ -79,8 +85,8 @@ class Joining:
         self.start()
 
     def is_free_or_done(self):
-        free = subprocess.run(["flock", "-n", self.node.path("state/node.lock"), "true"])
-        return free.returncode == 0 or os.path.exists(self.node.path("state/background"))
+        """The state folder's lock would not tell: the command releases it for a moment before it starts the node."""
+        return self.join.have_all_ended() or os.path.exists(self.node.path("state/background"))
 
     def must_succeed(self):
         self.add.must_succeed()

@@ -276,6 +276,8 @@ bool oracle_converged(void)
 		if (is_member(&leader->driver->configuration, node) &&
 		    (!node->up || node->driver->applied != leader->driver->applied))
 			return false;
+		if (is_member(&leader->driver->configuration, node) && node != leader && !connection_is_made(id, leader->id))
+			return false; /* a connection that died before the healing is noticed seconds later */
 	}
 	return client_idle() && operator_idle();
 }
