@@ -92,6 +92,8 @@ void stop_events(void)
 		return;
 	network_heal();
 	stop.next_ms = sim.now + 100;
+	if (stop.request && sim.now - stop.struck_ms <= LATE_ELECTIONS * sim.profile.election_ms)
+		return;
 	if (stop.request)
 		violation("NO ANSWER: request %llu, when the leader was %s (%s)", (unsigned long long)stop.request,
 		          manners[stop.manner], steps[stop.step]);
