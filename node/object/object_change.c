@@ -64,7 +64,7 @@ static CK_RV answer_brief(struct context *context, const Craton__Object *object)
 	craton__created__init(body);
 	context->reply->body_case = CRATON__REPLY__BODY_CREATED;
 	context->reply->created = body;
-	body->list = calloc(1, sizeof *body->list);
+	body->list = calloc(1, sizeof(Craton__ObjectBrief *));
 	if (body->list)
 		object_brief(object, &body->list[0]);
 	if (!body->list || !body->list[0])
