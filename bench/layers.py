@@ -32,6 +32,13 @@ def processor_us(pids):
     return total * 1e6 / TICKS, system * 1e6 / TICKS
 
 
+def read_stolen_ticks():
+    """The ticks of all processors that a virtual machine's host has given to others, and all ticks."""
+    with open("/proc/stat", encoding="utf-8") as file:
+        ticks = [int(word) for word in file.readline().split()[1:9]]
+    return ticks[7], sum(ticks)
+
+
 def resident_bytes(pid):
     with open(f"/proc/{pid}/statm", encoding="utf-8") as file:
         return int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")

@@ -48,4 +48,4 @@ def monitoring(layers, rounds):
     address = start_watched(layers)
     rows = [compared_row(title, [measure_pair(layers, address, what, threads, SECONDS) for _ in range(rounds)])
             for what, threads, title in (("sign", 1, "ECDSA P-256, 1 thread"), ("sign", 4, "ECDSA P-256, 4 threads"), ("hmac", 1, "HMAC-SHA256, 1 thread"))]
-    return tables.table(["one local member", f"scraped {SCRAPES_PER_SECOND} times a second", "not scraped", "ratio"], rows)
+    return tables.table(["one local member", f"rate when scraped {SCRAPES_PER_SECOND} times a second / not scraped"], [[row[0], row[-1]] for row in rows])
