@@ -13,10 +13,10 @@
 struct wal_file {
 	sqlite3_file base;
 	uint8_t *buffer;      /* NULL until the first frame */
-	sqlite3_int64 offset; /* of the buffer in the file */
+	sqlite3_int64 offset; /* the buffer's position in the file */
 	int size;
 	bool has_open_frame;  /* the last write was the header of a frame that does not commit */
-	uint32_t page_count;  /* of the database, from the last commit header */
+	uint32_t page_count;  /* the database's size, from the last commit header */
 	sqlite3_file real[];  /* the default VFS's */
 };
 

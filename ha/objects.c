@@ -11,7 +11,7 @@
 /* A session object that has ended. */
 struct released {
 	struct id id;
-	uint32_t members; /* that have seen it, and have not been told yet */
+	uint32_t members; /* a bit for each member that has seen it and has not been told yet */
 };
 
 struct objects {

@@ -20,7 +20,7 @@
 #define WINDOW_PAUSE_US 1000   /* between two calls of a thread */
 #define WINDOW_TURN_CALLS 16   /* a seat goes to the oldest waiting thread after so many calls, */
 #define WINDOW_TURN_US 500     /* or after so long */
-#define WINDOW_SCORE_MIN 4     /* of a member that only computes */
+#define WINDOW_SCORE_MIN 4     /* from this score on, a member counts as one that only computes */
 #define WINDOW_PACE_US 1000000 /* a member's reports are forgotten after so long without another */
 
 struct group;

@@ -14,9 +14,9 @@ void domain_prepare_macs(struct domain *domain);
 /* Behaviour of the token that shows while it makes applications' keys. An observation holds until the token is restarted. */
 enum observation {
 	OBSERVED_UNTOLD_LENGTH,  /* it does not tell CKA_VALUE_LEN of an unwrapped or derived secret, but the size of a readable one's CKA_VALUE */
-	OBSERVED_AES_CHECK,      /* it computes the check value of an unsealed AES key, */
-	OBSERVED_AES_CHECK_ONLY, /* of one that has CKA_ENCRYPT only for that purpose, */
-	OBSERVED_DIGEST_CHECK,   /* and of a generic secret */
+	OBSERVED_AES_CHECK,      /* it computes the check value of an unsealed AES key */
+	OBSERVED_AES_CHECK_ONLY, /* it does so for an AES key that has CKA_ENCRYPT only for that purpose */
+	OBSERVED_DIGEST_CHECK,   /* it computes the check value of a generic secret */
 	OBSERVED_EMPTY_CHECK,    /* it generates a key whose template has an empty CKA_CHECK_VALUE */
 	OBSERVATION_COUNT,
 };

@@ -28,7 +28,7 @@ struct made_key {
 	struct overlap copying;
 	struct token_key kept;
 	bool is_wrapped;
-	struct seal_way way; /* of `wrapped` */
+	struct seal_way way; /* the way in which `wrapped` was made */
 	CK_RV wrap_rv;
 	struct buf wrapped;
 };

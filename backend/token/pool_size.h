@@ -16,7 +16,7 @@
 struct pool_size {
 	size_t least, most, limit;
 	int64_t least_us;       /* the mean time of a call at the least size */
-	int64_t sum_us;         /* of the calls in the current measurement */
+	int64_t sum_us;         /* the total time of the calls in the current measurement */
 	size_t calls;
 	unsigned age;           /* measurements since the pool left or reached its least size */
 	unsigned misses;        /* measurements in a row that showed no gain */

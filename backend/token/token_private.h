@@ -68,7 +68,7 @@ struct token {
 	struct waiter *waiters; /* the oldest first */
 	struct waiter *last_waiter;
 	size_t short_waiters;   /* with TOKEN_HOLD_NONE */
-	bool has_unlike_waiters; /* of different clients or holds, since the queue was last empty */
+	bool has_unlike_waiters; /* waiters have differed in client or hold since the queue was last empty */
 	uint64_t last_client;   /* that got a session */
 	uint64_t last_ticket;
 	uint64_t busy_us;     /* of all stays that have ended */

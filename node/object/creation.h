@@ -14,7 +14,7 @@ struct creation {
 	bool has_token_objects;  /* else nothing is stored */
 	struct id key;           /* of the request, in the directory */
 	uint64_t life;           /* of the slot, when the request began */
-	int64_t begun_us;        /* of clock_us */
+	int64_t begun_us;        /* the request's start, by clock_us */
 	Craton__Object *objects[CREATION_OBJECTS_MAX]; /* made so far, owned */
 	size_t count;
 };

@@ -112,7 +112,7 @@ uint64_t guard_pending_change(const struct raft *raft, const struct message *m, 
 }
 
 /* The engine holds a leader it once heard of for alive until its own timer says otherwise, on a non-voter for ever. One
- * that has been silent for an election timeout protects nobody, nor does one that this node itself has lost (election.c). */
+ * that has been silent for an election timeout blocks no vote, nor does one that this node itself has lost (election.c). */
 void guard_vote_before(const struct guard *guard, const struct raft *raft, struct message *m, int64_t now_ms)
 {
 	bool has_leader = !guard->is_leader_lost && now_ms - guard->leader_seen_ms < (int64_t)raft->election_timeout;

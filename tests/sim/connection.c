@@ -1,5 +1,5 @@
 /* Connections, one for each direction between two nodes: they end, and are made anew when both are there; each driver hears of
- * its own. What is sent meanwhile waits for the next one, or is lost. A driver also hears that a node is lost, by the rule of raft/peer/connect.c. */
+ * its own. A message sent in between waits for the next one, or is lost. A driver also hears that a node is lost, by the rule of raft/peer/connect.c. */
 #include "tests/sim/sim.h"
 #include <string.h>
 
