@@ -1,5 +1,9 @@
 base_lib = static_library('base',
-  'accept_level.c', 'armour.c', 'buf.c', 'clock.c', 'config.c', 'config_line.c', 'config_section.c', 'config_trim.c', 'config_value.c', 'crypto_policy.c', 'digest.c', 'disk_budget.c', 'err.c', 'escape.c', 'file.c', 'fingerprint.c', 'id.c', 'json.c', 'lean_provider.c', 'log.c', 'log_history.c', 'log_text.c', 'log_write.c', 'output.c', 'process_id.c', 'progress.c', 'prompt.c', 'reminder.c', 'report.c', 'routine.c', 'secret.c', 'shell_word.c', 'state_access.c', 'state_folder.c', 'state_next.c', 'state_record.c', 'wait.c',
+  'accept_level.c', 'armour.c', 'buf.c', 'clock.c', 'crypto_policy.c', 'digest.c', 'err.c', 'escape.c', 'file.c', 'fingerprint.c', 'id.c', 'json.c',
+  'lean_provider.c', 'output.c', 'process_id.c', 'progress.c', 'prompt.c', 'routine.c', 'secret.c', 'shell_word.c', 'wait.c',
+  'config/config.c', 'config/config_line.c', 'config/config_section.c', 'config/config_trim.c', 'config/config_value.c',
+  'log/log.c', 'log/log_history.c', 'log/log_text.c', 'log/log_write.c', 'log/reminder.c', 'log/report.c',
+  'state/disk_budget.c', 'state/state_access.c', 'state/state_folder.c', 'state/state_next.c', 'state/state_record.c',
   include_directories: top, dependencies: [crypto, threads], pic: true)
 base_dep = declare_dependency(link_with: base_lib, include_directories: top, dependencies: [crypto, threads])
 # For the sources that print to a terminal.

@@ -1,5 +1,5 @@
 #include "base/secret.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/shell_word.h"
 #include <errno.h>
 #include <fcntl.h>

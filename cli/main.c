@@ -1,4 +1,4 @@
-#include "base/log.h"
+#include "base/log/log.h"
 #include "cli/command.h"
 
 int main(int argc, char **argv)

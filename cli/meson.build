@@ -1,11 +1,16 @@
 cli_sources = files(
-  'ask.c', 'backup_commands.c', 'backup_contents.c', 'backup_fetch.c', 'backup_file.c', 'backup_folder.c',
-  'certificates.c', 'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'completion.c', 'control.c', 'dev.c', 'dev_add.c', 'dev_configuration.c',
-  'dev_domain.c', 'dev_layout.c', 'dev_nss.c', 'dev_plan.c', 'dev_run.c', 'dev_status.c', 'dev_tokens.c', 'leadership.c',
+  'ask.c', 'certificates.c', 'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'completion.c', 'old_logins.c', 'print.c',
+  'status.c', 'status_backup.c', 'status_calls.c', 'status_clones.c', 'status_command.c', 'status_space.c', 'status_tokens.c', 'status_trouble.c',
+  'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
   'debug/archive.c', 'debug/cluster.c', 'debug/command.c', 'debug/host.c', 'debug/redact.c',
-  'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/findings.c', 'doctor/reach.c', 'doctor/visit.c',
-  'member.c', 'member_admission.c', 'member_commands.c', 'member_removal.c', 'old_logins.c',
-  'print.c', 'slot_changes.c', 'slot_limits.c', 'slots.c', 'spare.c', 'spare_admission.c', 'spawn.c', 'status.c', 'status_backup.c', 'status_calls.c', 'status_clones.c', 'status_command.c', 'status_space.c', 'status_tokens.c', 'status_trouble.c', 'supervisor.c')
+  'dev/control.c', 'dev/dev.c', 'dev/dev_add.c', 'dev/dev_configuration.c', 'dev/dev_domain.c', 'dev/dev_layout.c', 'dev/dev_nss.c', 'dev/dev_plan.c', 'dev/dev_run.c',
+  'dev/dev_status.c', 'dev/dev_tokens.c', 'dev/spawn.c', 'dev/supervisor.c',
+  'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/findings.c',
+  'doctor/reach.c', 'doctor/visit.c',
+  'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_commands.c', 'member/member_removal.c', 'member/spare.c',
+  'member/spare_admission.c',
+  'slot/slot_changes.c', 'slot/slot_limits.c', 'slot/slots.c',
+)
 cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [backup_dep, wire_dep, cc.find_library('dl')],
   c_args: escaped_output + [
     '-DCRATON_VERSION="@0@"'.format(meson.project_version()),

@@ -1,7 +1,7 @@
 /* craton status. */
-#include "cli/member.h"
+#include "cli/member/member.h"
 #include "cli/old_logins.h"
-#include "cli/spare.h"
+#include "cli/member/spare.h"
 #include "cli/status.h"
 
 #define LIST_PATIENCE_MS 3000

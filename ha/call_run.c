@@ -1,6 +1,6 @@
 /* One call as it runs: sends, waits and receives as call_next decides. */
 #include "ha/call.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "wire/transport/call.h"
 #include "wire/cryptoki.h"
 #include <poll.h>

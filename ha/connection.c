@@ -1,5 +1,5 @@
 #include "ha/connection_private.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>

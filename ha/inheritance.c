@@ -1,5 +1,5 @@
 #include "ha/inheritance.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include "wire/client_config_search.h"
 #include "wire/transport/tls_texts.h"
 #include <stdatomic.h>

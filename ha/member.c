@@ -1,5 +1,5 @@
 #include "ha/group_private.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 #include "ha/renewal.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include "ha/inheritance.h"
 #include "ha/stamps.h"
 #include <limits.h>

@@ -2,7 +2,7 @@
 #include "ha/group_private.h"
 #include "ha/renewal.h"
 #include "ha/stamps.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include <stdlib.h>
 
 struct settings_file {

@@ -1,7 +1,7 @@
 #include "node/last_run.h"
 #include "base/digest.h"
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 #include "node/left_behind.h"
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "store/refounding.h"
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,13 +1,14 @@
 # Parts, each a library that names the parts it may call; tests/unit/node links each whole with those alone, so another call does not link.
 #
-#	daemon → server → crypt → object, login → request → health → agreement → state
-#	                → admin                           → rules
-#	       → monitor → admin
+#	commands → daemon → server → crypt → object, login → request → health → agreement → state
+#	                           → admin                           → rules
+#	                  → monitor → admin
+#	                  → config → state
 
 # What all parts know: the node and its state, the settings of cratond.conf and the secrets they name, and the process.
 node_state_deps = [raft_dep, store_dep, backend_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
-  'config.c', 'config_check.c', 'config_place.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
+  'config/config.c', 'config/config_check.c', 'config/config_place.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
   'request_stats.c', 'restart.c', 'signals.c', 'space.c',
   include_directories: top, dependencies: node_state_deps)
 node_state_dep = declare_dependency(link_with: node_state_lib, include_directories: top, dependencies: node_state_deps)
@@ -55,14 +56,25 @@ node_server_lib = static_library('node-server',
   include_directories: top, dependencies: [node_crypt_dep, node_admin_dep])
 node_server_dep = declare_dependency(link_with: node_server_lib, include_directories: top, dependencies: [node_crypt_dep, node_admin_dep])
 
+# Checks of all that the settings name, and the user that the node's files belong to.
+node_config_lib = static_library('node-config',
+  'config/config_addresses.c', 'config/config_files.c', 'config/config_module.c', 'config/service_user.c', 'config/so_pin.c',
+  include_directories: top, dependencies: node_state_dep, c_args: escaped_output)
+node_config_dep = declare_dependency(link_with: node_config_lib, include_directories: top, dependencies: node_state_dep)
+# Start and stop.
+node_daemon_deps = [node_server_dep, node_monitor_dep, node_config_dep]
+node_daemon_lib = static_library('node-daemon',
+  'daemon/daemon.c', 'daemon/lifecycle.c', 'daemon/node_id.c', 'daemon/takeover.c',
+  include_directories: top, dependencies: node_daemon_deps, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
+node_daemon_dep = declare_dependency(link_with: node_daemon_lib, include_directories: top, dependencies: node_daemon_deps)
+# The commands of cratond.
 node_lib = static_library('node',
-  'daemon/arguments.c', 'daemon/backup_trial.c',
-  'daemon/backup_check.c', 'daemon/config_addresses.c', 'daemon/config_files.c', 'daemon/config_module.c', 'daemon/daemon.c', 'daemon/domain_admit.c', 'daemon/domain_backup.c', 'daemon/domain_calls.c', 'daemon/domain_check.c', 'daemon/domain_command.c', 'daemon/domain_report.c',
-  'daemon/domain_enroll.c', 'daemon/domain_note.c', 'daemon/domain_pair.c', 'daemon/found.c', 'daemon/front.c',
-  'daemon/join.c', 'daemon/lifecycle.c', 'daemon/node_id.c', 'daemon/reception.c', 'daemon/recover.c', 'daemon/refound.c', 'daemon/restore.c', 'daemon/running_member.c',
-  'daemon/command_audit.c', 'daemon/service_user.c', 'daemon/so_pin.c', 'daemon/takeover.c',
-  include_directories: top, dependencies: [node_server_dep, node_monitor_dep], c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
-node_dep = declare_dependency(link_with: node_lib, include_directories: top, dependencies: [node_server_dep, node_monitor_dep])
+  'commands/arguments.c', 'commands/backup_check.c', 'commands/backup_trial.c', 'commands/command_audit.c', 'commands/domain_admit.c',
+  'commands/domain_backup.c', 'commands/domain_calls.c', 'commands/domain_check.c', 'commands/domain_command.c', 'commands/domain_enroll.c',
+  'commands/domain_note.c', 'commands/domain_pair.c', 'commands/domain_report.c', 'commands/found.c', 'commands/front.c', 'commands/join.c',
+  'commands/reception.c', 'commands/recover.c', 'commands/refound.c', 'commands/restore.c', 'commands/running_member.c',
+  include_directories: top, dependencies: node_daemon_dep, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
+node_dep = declare_dependency(link_with: node_lib, include_directories: top, dependencies: node_daemon_dep)
 
 # The program itself is declared at the top, so that it lands at the top of the build folder.
-cratond_main = files('daemon/main.c')
+cratond_main = files('commands/main.c')

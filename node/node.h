@@ -2,9 +2,9 @@
 #pragma once
 #include "backend/key/preinit.h"
 #include "backend/survey/cache.h"
-#include "base/reminder.h"
-#include "base/state_folder.h"
-#include "node/config.h"
+#include "base/log/reminder.h"
+#include "base/state/state_folder.h"
+#include "node/config/config.h"
 #include "node/counters.h"
 #include "node/request_stats.h"
 #include "node/space.h"

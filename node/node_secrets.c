@@ -1,6 +1,6 @@
 /* What an operator keeps for a node: the cluster's secret, the token's PIN, the certificate. */
 #include "node/node_secrets.h"
-#include "base/state_folder.h"
+#include "base/state/state_folder.h"
 #include <ctype.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 /* A node's secrets, from the files that its settings name. */
 #pragma once
-#include "node/config.h"
+#include "node/config/config.h"
 #include "wire/transport/tls.h"
 
 /* For the daemon and for the domain commands. ERR_CONFIG; ERR_NOT_YET where it may come right by itself: a file

@@ -1,5 +1,5 @@
 #include "node/space.h"
-#include "base/disk_budget.h"
+#include "base/state/disk_budget.h"
 #include "base/wait.h"
 #include "node/node.h"
 #include "store/size.h"

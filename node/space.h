@@ -1,4 +1,4 @@
-/* The limit of the directory's size: the lowest of the voters' disk budgets (base/disk_budget.h). Every change that stores an object reserves its bytes
+/* The limit of the directory's size: the lowest of the voters' disk budgets (base/state/disk_budget.h). Every change that stores an object reserves its bytes
  * here before it is proposed. All functions are for any thread. */
 #pragma once
 #include "base/clock.h"

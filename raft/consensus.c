@@ -1,6 +1,6 @@
 #include "raft/consensus_private.h"
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/wait.h"
 #include <errno.h>
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/secret.h"
-#include "base/state_folder.h"
+#include "base/state/state_folder.h"
 #include "raft/types/machine.h"
 #include "raft/types/node.h"
 #include "wire/transport/tls.h"

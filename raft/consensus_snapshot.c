@@ -1,6 +1,6 @@
 /* The snapshot thread: whatever takes long and reads or writes a whole copy of the state machine. */
 #include "raft/consensus_private.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
  * suspension is a crash and a restart. All of this runs on the raft thread, except where noted. */
 #include "raft/consensus_private.h"
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>

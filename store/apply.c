@@ -2,7 +2,7 @@
  * clock, no randomness, no token; what an entry asks is done whole or not at all, and an entry that makes no
  * sense is recorded as such and changes nothing. An error here is the disk's or memory's, or says that this software is too old, and stops
  * the node. */
-#include "base/log.h"
+#include "base/log/log.h"
 #include "store/parts.h"
 #include <stdalign.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 #include "store/check.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "store/fingerprint.h"
 #include "store/parts.h"
 #include "store/schema.h"

@@ -1,5 +1,5 @@
 #include "store/checkpoint.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/sqlite_file.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 #include "store/database.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/sqlite_wal.h"
 #include "store/statements.h"
 #include <assert.h>

@@ -1,5 +1,5 @@
 #include "store/level.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "store/parts.h"
 #include "store/schema.h"
 #include <stdio.h>

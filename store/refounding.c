@@ -1,5 +1,5 @@
 #include "store/refounding.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "store/members.h"
 #include "store/old_tickets.h"
 #include "store/parts.h"

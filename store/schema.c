@@ -1,6 +1,6 @@
 #include "store/schema.h"
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "store/check.h"
 #include "store/level.h"
 #include <errno.h>

@@ -1,6 +1,6 @@
 #include "store/size.h"
-#include "base/disk_budget.h"
-#include "base/log.h"
+#include "base/state/disk_budget.h"
+#include "base/log/log.h"
 #include "base/sqlite_wal.h"
 #include "store/parts.h"
 #include <inttypes.h>

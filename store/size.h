@@ -17,7 +17,7 @@ struct directory;
 uint64_t directory_size(struct directory *directory);
 /* Bytes of the pages in use. Those that destroyed objects have left behind are used again, and a copy is without them. Cheap: an atomic. */
 uint64_t directory_used(struct directory *directory);
-/* The disk's unit (base/disk_budget.h), at most a second older than the last commit. Cheap: an atomic. */
+/* The disk's unit (base/state/disk_budget.h), at most a second older than the last commit. Cheap: an atomic. */
 uint64_t directory_disk_unit(struct directory *directory);
 /* Whether a log entry of this wall clock time would make room by pruning the record of a request. */
 bool directory_has_expired_records(struct directory *directory, int64_t now_ms);

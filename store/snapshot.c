@@ -1,6 +1,6 @@
 /* The directory as a file of its own, and back. */
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "store/parts.h"
 #include "store/refounding.h"
 #include "store/schema.h"

@@ -1,6 +1,6 @@
 #include "wire/client_config.h"
 #include "base/digest.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include "wire/client_config_search.h"
 #include <stdio.h>
 #include <stdlib.h>

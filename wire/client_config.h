@@ -1,6 +1,6 @@
 /* craton.conf: how a library or the command line reaches the nodes. */
 #pragma once
-#include "base/config.h"
+#include "base/config/config.h"
 #include "wire/transport/address.h"
 #include "wire/craton.pb-c.h"
 #include "wire/transport/tls.h"

@@ -15,7 +15,7 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/secret.h"
 #include <openssl/evp.h>
 #include <openssl/param_build.h>

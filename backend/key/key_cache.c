@@ -4,7 +4,7 @@
 #include "backend/key/public_key.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>

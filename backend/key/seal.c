@@ -8,7 +8,7 @@
 #include "backend/key/trial.h"
 #include "backend/token/unwrap.h"
 #include "base/id.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "backend/token/module.h"
 #include "backend/worker/worker.h"
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "backend/survey/survey_private.h"
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <stdlib.h>
 
 /* The token's flags that also hold for the slot. */

@@ -3,7 +3,7 @@
 #include "backend/survey/survey_private.h"
 #include "backend/worker/worker.h"
 #include "base/digest.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>

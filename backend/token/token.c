@@ -1,5 +1,5 @@
 #include "backend/token/token_private.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/wait.h"
 #include <assert.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* The part of `craton debug` that asks the nodes, as an administrator. */
 #include "cli/debug/debug_private.h"
-#include "cli/member.h"
-#include "cli/slots.h"
-#include "cli/spare.h"
+#include "cli/member/member.h"
+#include "cli/slot/slots.h"
+#include "cli/member/spare.h"
 #include "cli/status.h"
 #include <string.h>
 #include <time.h>

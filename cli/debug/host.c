@@ -1,7 +1,7 @@
 /* The part of `craton debug` that needs no running node. */
 #include "base/file.h"
 #include "cli/debug/debug_private.h"
-#include "cli/spawn.h"
+#include "cli/dev/spawn.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 #include "cli/debug/redact.h"
-#include "base/config_inside.h"
+#include "base/config/config_inside.h"
 #include "base/escape.h"
 #include "base/file.h"
 #include "base/secret.h"

@@ -1,6 +1,6 @@
 #include "cli/doctor/doctor_private.h"
 #include "base/id.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "wire/transport/census.h"
 #include <pthread.h>
 #include <pwd.h>

@@ -1,7 +1,7 @@
 #include "node/admin/backup_write.h"
 #include "backend/token/answer.h"
 #include "backup/file.h"
-#include "base/disk_budget.h"
+#include "base/state/disk_budget.h"
 #include "node/admin/member.h"
 #include "node/health/health.h"
 #include "node/node.h"

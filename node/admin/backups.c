@@ -1,5 +1,5 @@
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/routine.h"
 #include "node/admin/backup.h"
 #include "node/admin/backup_write.h"

@@ -1,5 +1,5 @@
 #include "node/admin/certificate.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/node.h"
 
 #define DAY_S (24 * 3600)

@@ -1,5 +1,5 @@
 #include "node/admin/diagnosis.h"
-#include "base/log_history.h"
+#include "base/log/log_history.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #include "backend/domain/level.h"
 #include "base/buf.h"
 #include "base/digest.h"
-#include "node/config.h"
+#include "node/config/config.h"
 
 #define ENROLMENT_TEXT_MAX (64u << 10) /* bytes of one message's text */
 

@@ -1,5 +1,5 @@
 #include "node/admin/founders.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <string.h>
 #include <strings.h>
 

@@ -1,6 +1,6 @@
 /* [founder NAME] of a running cluster: the nodes know one another by the cluster's configuration, and the settings are only compared with it. */
 #pragma once
-#include "node/config.h"
+#include "node/config/config.h"
 #include "raft/consensus.h"
 
 /* [founder NAME] as consensus takes them: config->founder_count. */

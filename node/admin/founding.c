@@ -1,6 +1,6 @@
 #include "node/admin/founding.h"
 #include "base/digest.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/admin/founders.h"
 #include "node/admin/gate.h"
 #include "node/admin/settings.h"

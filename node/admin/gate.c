@@ -1,5 +1,5 @@
 #include "node/admin/gate.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/admin/members.h"
 #include "node/admin/settings.h"
 #include "node/request/change.h"

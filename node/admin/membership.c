@@ -1,6 +1,6 @@
 #include "node/admin/membership.h"
-#include "base/log.h"
-#include "base/reminder.h"
+#include "base/log/log.h"
+#include "base/log/reminder.h"
 #include "base/routine.h"
 #include "node/admin/member.h"
 #include "node/admin/moves.h"

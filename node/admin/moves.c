@@ -1,5 +1,5 @@
 #include "node/admin/moves.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/admin/member.h"
 #include "node/node.h"
 #include "wire/transport/socket.h"

@@ -1,5 +1,5 @@
 #include "node/admin/settings.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/admin/choice.h"
 #include "node/admin/duty.h"
 #include "node/admin/gate.h"

@@ -1,6 +1,6 @@
 /* What an operator wants to know of a node, and the few things an operator may tell it. */
 #include "node/admin/backup.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/admin/certificate.h"
 #include "node/admin/diagnosis.h"
 #include "node/admin/duty.h"

@@ -1,5 +1,5 @@
 /* The thread that publishes this node's answers and records the meanings that are due. Every node runs it. */
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/agreement/agreement_private.h"
 #include "node/agreement/meanings.h"
 #include "store/members.h"

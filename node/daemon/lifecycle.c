@@ -1,7 +1,7 @@
 #include "node/daemon/lifecycle.h"
 #include "base/advice.h"
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/admin/backup.h"
 #include "node/admin/founders.h"
 #include "node/admin/founding.h"

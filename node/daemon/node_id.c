@@ -1,7 +1,7 @@
 #include "node/daemon/node_id.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/shell_word.h"
-#include "base/state_folder.h"
+#include "base/state/state_folder.h"
 #include <string.h>
 
 static int64_t founder_id(const struct node_config *config)

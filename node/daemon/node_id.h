@@ -1,7 +1,7 @@
 /* The id of this node. A founder has it from its settings. A node that joins gets it from the cluster, and keeps it in the file `member` of its state
  * folder; [node] id and [founder] play no part then. */
 #pragma once
-#include "node/config.h"
+#include "node/config/config.h"
 
 /* Sets config->id, and config->has_joined if the cluster gave it; 0: this node has none yet. ERR_IO, ERR_NO_MEMORY. */
 enum err node_id_find(struct node_config *config, struct complaint *complaint);

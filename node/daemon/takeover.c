@@ -1,7 +1,7 @@
 #include "node/daemon/takeover.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>

@@ -1,7 +1,7 @@
 /* `cratond join` leaves its node running in the background. An ordinary start of the same node, by hand or by its service, takes the state folder over
  * from that process: it ends it and waits until it is gone. */
 #pragma once
-#include "node/config.h"
+#include "node/config/config.h"
 #include <sys/types.h>
 
 /* This process may be ended by a later start. It holds a lock by which that one finds it. */

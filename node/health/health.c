@@ -1,6 +1,6 @@
 #include "node/agreement/agreement.h"
 #include "node/health/health_private.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/wait.h"
 #include "node/health/proof.h"
 #include "node/restart.h"

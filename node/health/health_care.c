@@ -2,7 +2,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/era_record.h"
 #include "backend/token/identity.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/health/cluster_domain.h"
 #include "node/health/health_private.h"
 #include "node/last_run.h"

@@ -1,7 +1,7 @@
 /* The token's record of its cluster (backend/token/cluster_record.h): read at the start, written once the node knows the cluster's id. */
 #include "backend/token/cluster_record.h"
 #include "base/advice.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/shell_word.h"
 #include "node/health/health_private.h"
 #include "store/refounding.h"

@@ -1,5 +1,5 @@
 #include "backend/token/answer.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/routine.h"
 #include "node/health/health.h"
 #include "node/health/proof_private.h"

@@ -1,7 +1,7 @@
 /* The other members' samples. They are opened in the node's own process, like any key: some tokens admit one process at a time, and others
  * share sessions and logins between processes, so a worker could interrupt the service. */
 #include "backend/key/physical.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/health/proof_private.h"
 #include <string.h>
 

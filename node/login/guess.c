@@ -1,6 +1,6 @@
 #include "node/login/guess.h"
 #include "base/digest.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/login/attempts.h"
 #include "node/request/contact.h"
 #include <string.h>

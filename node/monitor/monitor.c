@@ -1,5 +1,5 @@
 #include "node/monitor/monitor.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/monitor/monitor_private.h"
 #include "node/monitor/peer_disks.h"
 #include "wire/transport/channel.h"

@@ -1,5 +1,5 @@
 #include "node/monitor/overview.h"
-#include "base/disk_budget.h"
+#include "base/state/disk_budget.h"
 #include "node/admin/backup.h"
 #include "node/admin/certificate.h"
 #include "node/admin/duty.h"

@@ -1,7 +1,7 @@
 /* /status.json: all that the status page shows. It is served without a login, so it leaves out what a login or a slot's access list protects. */
 #include "base/escape.h"
 #include "base/json.h"
-#include "base/log_history.h"
+#include "base/log/log_history.h"
 #include "node/monitor/findings.h"
 #include "node/monitor/monitor_private.h"
 #include "wire/duty.h"

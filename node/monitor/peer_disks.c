@@ -1,5 +1,5 @@
 #include "node/monitor/peer_disks.h"
-#include "base/disk_budget.h"
+#include "base/state/disk_budget.h"
 #include "node/monitor/vitals.h"
 #include "store/size.h"
 #include <stdio.h>

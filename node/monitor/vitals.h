@@ -23,7 +23,7 @@ enum vital {
 	VITAL_AUTHORITY_S,
 	VITAL_DISK_FREE,      /* bytes, of the state folder's file system */
 	VITAL_DISK_SIZE,      /* 0: neither is known */
-	VITAL_DIRECTORY_MAX,  /* bytes that its disk allows the directory (base/disk_budget.h); -1: not reported */
+	VITAL_DIRECTORY_MAX,  /* bytes that its disk allows the directory (base/state/disk_budget.h); -1: not reported */
 	VITAL_COUNT
 };
 #define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX /* release 0.2.0 sends so many; those after them read as -1 */

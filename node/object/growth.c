@@ -1,5 +1,5 @@
 #include "node/object/growth.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/request/seldom.h"
 #include "store/size.h"
 #include <inttypes.h>

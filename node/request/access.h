@@ -1,6 +1,6 @@
 /* Who may come to a node, and who may administer it. */
 #pragma once
-#include "node/config.h"
+#include "node/config/config.h"
 #include "store/directory.h"
 #include "wire/transport/channel.h"
 

@@ -1,5 +1,5 @@
 #include "node/request/credentials.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/request/access.h"
 #include "node/request/change.h"
 #include "node/request/seldom.h"

@@ -1,8 +1,8 @@
 #include "node/server/audit.h"
 #include "backend/token/answer.h"
 #include "base/digest.h"
-#include "base/log.h"
-#include "base/log_text.h"
+#include "base/log/log.h"
+#include "base/log/log_text.h"
 #include "node/server/audit_target.h"
 #include "wire/duty.h"
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "node/server/connection.h"
 #include "base/digest.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/admin/diagnosis.h"
 #include "node/admin/founding.h"
 #include "node/crypt/crypt.h"

@@ -1,5 +1,5 @@
 #include "node/server/server.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/wait.h"
 #include "node/request/seldom.h"
 #include "node/server/connection.h"

@@ -1,5 +1,5 @@
 /* Places for clients, places for unauthenticated connections, and which connection gives way when they are taken. */
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/wait.h"
 #include "node/request/seldom.h"
 #include "node/server/connection.h"

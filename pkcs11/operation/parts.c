@@ -1,6 +1,6 @@
 #include "pkcs11/operation/operation.h"
 #include "pkcs11/session/failure.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include "pkcs11/session/request.h"
 #include <string.h>
 

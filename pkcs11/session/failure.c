@@ -1,5 +1,5 @@
 #include "pkcs11/session/failure.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include <stdio.h>
 
 #define RV_TEXT_SIZE 32

@@ -1,7 +1,7 @@
 #include "pkcs11/session/gate.h"
 #include "base/digest.h"
 #include "base/process_id.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include "base/wait.h"
 #include "wire/transport/descriptors.h"
 #include <openssl/crypto.h>

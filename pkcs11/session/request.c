@@ -3,7 +3,7 @@
 #include "pkcs11/session/library.h"
 #include "base/secret.h"
 #include "wire/transport/call.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include <string.h>
 
 #define SIZE_ABSURD (SIZE_MAX / 2) /* no buffer is this long: the length was negative */

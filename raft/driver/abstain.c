@@ -27,7 +27,7 @@
  * waiting brings nothing more once all voters are there: what none of them has is lost. Those that abstain tell each other how far their logs go
  * (MESSAGE_ABSTAINS; older nodes get none), those that remember say so when they stand for election. Then they vote, but only for a log
  * that goes as far as any voter's: so whatever is left of what was acknowledged last is kept. */
-#include "base/log.h"
+#include "base/log/log.h"
 #include "raft/driver/driver_private.h"
 
 #define STANDING_ELECTIONS 4 /* in so many election timeouts a node without a leader stands at least once */

@@ -1,7 +1,7 @@
 #include "raft/log/disk_space.h"
 #include "base/clock.h"
-#include "base/disk_budget.h"
-#include "base/log.h"
+#include "base/state/disk_budget.h"
+#include "base/log/log.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/statvfs.h>

@@ -14,5 +14,5 @@ struct disk_space {
 
 void disk_space_init(struct disk_space *space, const char *folder); /* folder stays the caller's */
 /* Looks every few seconds at most; logs one line when space becomes low and one when it no longer is. Fits the write-ahead log of `log` to
- * the disk (base/disk_budget.h). */
+ * the disk (base/state/disk_budget.h). */
 void disk_space_watch(struct disk_space *space, struct log_table *log);

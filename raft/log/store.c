@@ -1,8 +1,8 @@
 #include "raft/log/log_private.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/log.h"
-#include "base/state_folder.h"
+#include "base/log/log.h"
+#include "base/state/state_folder.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

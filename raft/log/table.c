@@ -2,7 +2,7 @@
 #include "base/buf.h"
 #include "base/sqlite_file.h"
 #include "base/sqlite_wal.h"
-#include "base/state_folder.h"
+#include "base/state/state_folder.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* One thread for each node we have something to say to: makes the connection, again and again. */
 #include "raft/peer/peers_private.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "wire/transport/channel.h"
 #include "wire/transport/dial.h"
 #include <netinet/in.h>

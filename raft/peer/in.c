@@ -1,6 +1,6 @@
 /* Receiving: one thread for each connection that was accepted. */
 #include "raft/peer/peers_private.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "wire/transport/channel.h"
 #include "wire/transport/socket.h"
 #include <errno.h>

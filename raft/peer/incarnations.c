@@ -2,8 +2,8 @@
 #include "base/buf.h"
 #include "base/digest.h"
 #include "base/file.h"
-#include "base/log.h"
-#include "base/state_folder.h"
+#include "base/log/log.h"
+#include "base/state/state_folder.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>

@@ -1,6 +1,6 @@
 #include "raft/peer/peers_private.h"
 #include "base/advice.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "wire/transport/channel.h"
 #include "wire/transport/socket.h"
 #include <inttypes.h>

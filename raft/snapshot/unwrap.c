@@ -1,6 +1,6 @@
 #include "raft/snapshot/io.h"
 #include "base/buf.h"
-#include "base/state_folder.h"
+#include "base/state/state_folder.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/evp.h>

@@ -2,7 +2,7 @@
  * whose rows, search rows and digest belong together. Each input is some entries: a byte of flags, the length as two
  * bytes, the event. It all happens in one transaction that is rolled back. */
 #include "base/buf.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "store/check.h"
 #include "store/parts.h"
 #include "tests/fuzz/fuzz.h"

@@ -1,5 +1,5 @@
 /* A node's settings. */
-#include "node/config.h"
+#include "node/config/config.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,8 +1,8 @@
 /* Small files, folders, the adoption of a new state folder and backup files across a power failure. */
 #include "backup/file.h"
 #include "base/file.h"
-#include "base/state_next.h"
-#include "cli/backup_file.h"
+#include "base/state/state_next.h"
+#include "cli/backup/backup_file.h"
 #include "tests/check.h"
 #include "tests/power/scenario.h"
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* Listening where it is not possible yet: after a power cut a node may be there before its network. */
-#include "base/log.h"
-#include "base/reminder.h"
+#include "base/log/log.h"
+#include "base/log/reminder.h"
 #include "wire/transport/channel.h"
 #include <poll.h>
 

@@ -1,6 +1,6 @@
 /* Why a handshake was refused, by us or by the peer, for the operator of either side. */
 #include "base/clock.h"
-#include "base/report.h"
+#include "base/log/report.h"
 #include "wire/transport/socket.h"
 #include "wire/transport/tls_private.h"
 #include <netdb.h>

@@ -1,4 +1,4 @@
-#include "base/config.h"
+#include "base/config/config.h"
 #include "base/file.h"
 #include "tests/check.h"
 #include <stdlib.h>
@@ -357,7 +357,7 @@ static void a_file_is_found_or_told_why_not(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "cannot be read: No such file"));
 }
 
-TESTS("base/config", SAY(presets_hold_where_the_file_is_silent), SAY(what_is_written_counts),
+TESTS("base/config/config", SAY(presets_hold_where_the_file_is_silent), SAY(what_is_written_counts),
       SAY(sections_may_come_in_any_number_and_order), SAY(indented_lines_are_ordinary_lines), SAY(times_have_units),
       SAY(a_wrong_value_is_told_with_its_place_and_its_remedy), SAY(an_unknown_name_is_told_with_its_neighbour),
       SAY(what_stands_twice_is_a_mistake), SAY(what_is_required_is_missed), SAY(a_group_has_its_limits),

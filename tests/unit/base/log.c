@@ -1,4 +1,4 @@
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/buf.h"
 #include "base/file.h"
 #include "tests/check.h"
@@ -137,7 +137,7 @@ static void a_line_stays_one_line_whatever_is_in_it(void)
 	CU_ASSERT(strlen(caught) < 1500);
 }
 
-TESTS("base/log", SAY(a_library_says_nothing_unless_asked), SAY(a_library_writes_to_the_file_it_is_told),
+TESTS("base/log/log", SAY(a_library_says_nothing_unless_asked), SAY(a_library_writes_to_the_file_it_is_told),
       SAY(a_file_of_the_application_under_the_same_number_is_left_alone),
       SAY(lines_below_the_level_are_not_written), SAY(under_systemd_a_line_carries_its_priority),
       SAY(a_line_stays_one_line_whatever_is_in_it))

@@ -1,4 +1,4 @@
-#include "base/log_text.h"
+#include "base/log/log_text.h"
 #include "base/escape.h"
 #include "tests/check.h"
 
@@ -41,4 +41,4 @@ static void long_value_is_shortened_and_later_facts_stay(void)
 	}
 }
 
-TESTS("base/log_text", SAY(values_are_quoted_where_needed), SAY(value_cannot_forge_a_fact_or_a_line), SAY(long_value_is_shortened_and_later_facts_stay))
+TESTS("base/log/log_text", SAY(values_are_quoted_where_needed), SAY(value_cannot_forge_a_fact_or_a_line), SAY(long_value_is_shortened_and_later_facts_stay))

@@ -1,5 +1,5 @@
 /* A log that is not read. Each case would hang if a line were waited for. */
-#include "base/log.h"
+#include "base/log/log.h"
 #include "tests/check.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -94,5 +94,5 @@ static void stuck_journal_drops_and_counts_lines(void)
 	check_stream(ends[0], ends[1]);
 }
 
-TESTS("base/log_write", SAY(full_pipe_drops_and_counts_lines), SAY(full_pipe_of_another_user_drops_and_counts_lines),
+TESTS("base/log/log_write", SAY(full_pipe_drops_and_counts_lines), SAY(full_pipe_of_another_user_drops_and_counts_lines),
       SAY(stuck_journal_drops_and_counts_lines))

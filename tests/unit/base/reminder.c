@@ -1,4 +1,4 @@
-#include "base/reminder.h"
+#include "base/log/reminder.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"
 
@@ -23,4 +23,4 @@ static void a_condition_that_lasts_is_logged_again(void)
 	CU_ASSERT_TRUE(reminder_is_due(&reminder, "no name"));
 }
 
-TESTS("base/reminder", SAY(a_condition_is_logged_when_it_begins_and_not_at_every_look), SAY(a_condition_that_lasts_is_logged_again))
+TESTS("base/log/reminder", SAY(a_condition_is_logged_when_it_begins_and_not_at_every_look), SAY(a_condition_that_lasts_is_logged_again))

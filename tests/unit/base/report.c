@@ -97,6 +97,6 @@ static void causes_without_end_are_a_few_lines(void)
 	CU_ASSERT_EQUAL(count, 16);
 }
 
-TESTS_WITH("base/report", set_up, syslog_close, SAY(nothing_reaches_syslog_unless_it_was_asked_for), SAY(a_line_names_its_program), SAY(each_cause_is_told_once_a_minute),
+TESTS_WITH("base/log/report", set_up, syslog_close, SAY(nothing_reaches_syslog_unless_it_was_asked_for), SAY(a_line_names_its_program), SAY(each_cause_is_told_once_a_minute),
       SAY(no_descriptor_is_kept_and_the_applications_log_is_left_alone), SAY(a_syslog_that_takes_no_more_holds_nothing_up),
       SAY(causes_without_end_are_a_few_lines))

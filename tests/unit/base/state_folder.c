@@ -1,4 +1,4 @@
-#include "base/state_folder.h"
+#include "base/state/state_folder.h"
 #include "base/file.h"
 #include "tests/check.h"
 #include "tests/unit/raft/scratch.h"

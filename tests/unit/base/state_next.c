@@ -1,6 +1,6 @@
-#include "base/state_next.h"
+#include "base/state/state_next.h"
 #include "base/file.h"
-#include "base/state_folder.h"
+#include "base/state/state_folder.h"
 #include "tests/check.h"
 #include "tests/support/kill_at.h"
 #include "tests/unit/base/failing_sync.h"

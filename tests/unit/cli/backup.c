@@ -1,6 +1,6 @@
 /* `craton backup` against a cluster of two nodes, each of which writes backups of its own. */
 #include "backup/file.h"
-#include "cli/backup_folder.h"
+#include "cli/backup/backup_folder.h"
 #include "cli/command.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"

@@ -1,5 +1,5 @@
 /* `craton member` against a cluster of two nodes that share a record of one member, d. */
-#include "cli/member.h"
+#include "cli/member/member.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"

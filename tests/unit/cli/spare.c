@@ -1,5 +1,5 @@
 /* What `craton status` says of spare tokens. */
-#include "cli/spare.h"
+#include "cli/member/spare.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

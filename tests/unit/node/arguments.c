@@ -1,4 +1,4 @@
-#include "node/daemon/arguments.h"
+#include "node/commands/arguments.h"
 #include "tests/check.h"
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* Results in the log that tests/log/audit can't bring about with the programs. A real token, consensus of one. */
-#include "base/log_history.h"
+#include "base/log/log_history.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
 #include <string.h>

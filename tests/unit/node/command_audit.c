@@ -1,4 +1,4 @@
-#include "node/daemon/command_audit.h"
+#include "node/commands/command_audit.h"
 #include "tests/check.h"
 #include "tests/support/syslog.h"
 

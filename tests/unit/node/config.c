@@ -1,5 +1,5 @@
 /* Each mistake in a node's settings is one line that says where, what and what instead. */
-#include "node/daemon/config_private.h"
+#include "node/config/config_private.h"
 #include "node/request/access.h"
 #include "backend/key/held.h"
 #include "tests/check.h"

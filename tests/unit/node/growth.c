@@ -1,5 +1,5 @@
 /* Objects are stored only where the voters' disks and the slot's quota have room. */
-#include "base/disk_budget.h"
+#include "base/state/disk_budget.h"
 #include "node/monitor/peer_disks.h"
 #include "node/monitor/vitals.h"
 #include "node/object/creation.h"

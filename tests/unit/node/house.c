@@ -5,7 +5,7 @@
 #include "backend/token/cluster_record.h"
 #include "base/file.h"
 #include "base/id.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "node/admin/founding.h"
 #include "node/daemon/lifecycle.h"
 #include "node/health/health.h"

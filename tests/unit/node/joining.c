@@ -1,6 +1,6 @@
 /* What `cratond join` is made of, without a cluster: the id that a node gets, the process that waits in front, and the one that a later start ends. */
-#include "base/state_folder.h"
-#include "node/daemon/front.h"
+#include "base/state/state_folder.h"
+#include "node/commands/front.h"
 #include "node/daemon/node_id.h"
 #include "node/daemon/takeover.h"
 #include "tests/check.h"

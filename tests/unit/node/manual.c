@@ -1,5 +1,5 @@
 /* The node's settings, as their manual has them. argv: the top of the source tree. */
-#include "node/config.h"
+#include "node/config/config.h"
 #include "tests/check.h"
 #include "tests/support/manual.h"
 #include <stdlib.h>

@@ -10,6 +10,8 @@ foreach name, part : {
   'admin': [node_admin_lib, node_request_dep],
   'monitor': [node_monitor_lib, node_monitor_deps],
   'server': [node_server_lib, [node_crypt_dep, node_admin_dep]],
+  'config': [node_config_lib, node_state_dep],
+  'daemon': [node_daemon_lib, node_daemon_deps],
 }
   executable('node-part-' + name, 'part.c', include_directories: top, link_whole: part[0], dependencies: part[1])
 endforeach

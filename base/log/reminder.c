@@ -1,0 +1,29 @@
+#include "base/log/reminder.h"
+#include "base/clock.h"
+
+#define SAME_MS 600000
+#define CHANGED_MS 10000
+
+/* FNV-1a */
+static uint64_t hash_text(const char *text)
+{
+	uint64_t hash = 0xcbf29ce484222325;
+	for (; *text; text++)
+		hash = (hash ^ (unsigned char)*text) * 0x100000001b3;
+	return hash;
+}
+
+bool reminder_is_due(struct reminder *reminder, const char *reason)
+{
+	uint64_t hash = hash_text(reason);
+	int64_t now_ms = clock_ms(), pause_ms = hash == reminder->reason ? SAME_MS : CHANGED_MS;
+	if (reminder->logged_ms && now_ms - reminder->logged_ms < pause_ms)
+		return false;
+	*reminder = (struct reminder){ hash, now_ms };
+	return true;
+}
+
+void reminder_reset(struct reminder *reminder)
+{
+	*reminder = (struct reminder){ 0 };
+}

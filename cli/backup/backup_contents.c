@@ -1,0 +1,232 @@
+#include "cli/backup/backup_contents.h"
+#include "base/escape.h"
+#include "cli/member/member.h"
+#include "cli/print.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define TEXT_SIZE 160
+#define TIME_SIZE 32
+
+/* ------------------------------------------------------------------ reading */
+
+static int compare(const void *a, const void *b)
+{
+	const struct backup_slot *first = a, *second = b;
+	return (first->slot > second->slot) - (first->slot < second->slot);
+}
+
+static enum err add_slot(struct backup_contents *contents, const Craton__BackupSlot *from, struct complaint *complaint)
+{
+	if (!from->state.len) /* removed */
+		return ERR_OK;
+	struct backup_slot *more = reallocarray(contents->slots, contents->slot_count + 1, sizeof *more);
+	char *label = strdup(from->label);
+	if (more)
+		contents->slots = more;
+	if (!more || !label) {
+		free(label);
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	}
+	more[contents->slot_count++] = (struct backup_slot){ .slot = from->slot, .label = label };
+	if (contents->slot_count > 1 && compare(&more[contents->slot_count - 2], &more[contents->slot_count - 1]) > 0)
+		qsort(more, contents->slot_count, sizeof *more, compare);
+	return ERR_OK;
+}
+
+static enum err add_object(struct backup_contents *contents, const Craton__BackupObject *object, struct complaint *complaint)
+{
+	struct backup_slot wanted = { .slot = object->slot };
+	struct backup_slot *slot = contents->slot_count ? bsearch(&wanted, contents->slots, contents->slot_count, sizeof wanted, compare) : NULL;
+	if (!slot)
+		return complain(complaint, ERR_DAMAGED, "the backup has an object of slot %" PRIu32 ", but not the slot itself; use another backup", wanted.slot);
+	slot->objects++;
+	contents->objects++;
+	return ERR_OK;
+}
+
+static enum err take(struct backup_contents *contents, const Craton__BackupRecord *record, struct complaint *complaint)
+{
+	if (record->content_case == CRATON__BACKUP_RECORD__CONTENT_SLOT)
+		return add_slot(contents, record->slot, complaint);
+	if (record->content_case == CRATON__BACKUP_RECORD__CONTENT_OBJECT)
+		return add_object(contents, record->object, complaint);
+	return ERR_OK;
+}
+
+enum err backup_contents_read(const char *path, struct progress *progress, struct backup_contents *out, struct complaint *complaint)
+{
+	const Craton__BackupRecord *record = NULL;
+	*out = (struct backup_contents){ .reader = NULL };
+	enum err err = backup_reader_open(path, &out->reader, complaint);
+	if (err != ERR_OK)
+		return err;
+	out->head = backup_reader_head(out->reader);
+	while ((err = backup_reader_next(out->reader, &record, complaint)) == ERR_OK && record && (err = take(out, record, complaint)) == ERR_OK) {
+		uint64_t place = backup_reader_place(out->reader, &out->size);
+		progress_show(progress, "checked %" PRIu64 " of %" PRIu64 " MiB", place >> 20, out->size >> 20);
+	}
+	backup_reader_place(out->reader, &out->size);
+	return err;
+}
+
+void backup_contents_release(struct backup_contents *contents)
+{
+	for (size_t i = 0; i < contents->slot_count; i++)
+		free(contents->slots[i].label);
+	free(contents->slots);
+	backup_reader_close(contents->reader);
+	*contents = (struct backup_contents){ .reader = NULL };
+}
+
+/* ------------------------------------------------------------------ showing */
+
+/* The file may come from anywhere: nothing in it drives the terminal. */
+static const char *plain(const char *text, char out[TEXT_SIZE])
+{
+	escape_controls(out, TEXT_SIZE, text);
+	return out;
+}
+
+static const char *digits(const ProtobufCBinaryData *bytes, char out[TEXT_SIZE])
+{
+	*out = '\0';
+	for (size_t i = 0; i < bytes->len && 2 * i + 3 <= TEXT_SIZE; i++)
+		snprintf(out + 2 * i, 3, "%02x", bytes->data[i]);
+	return out;
+}
+
+static const char *time_text(int64_t time_ms, char out[TIME_SIZE])
+{
+	time_t seconds = (time_t)(time_ms / 1000);
+	struct tm parts;
+	if (!gmtime_r(&seconds, &parts) || !strftime(out, TIME_SIZE, "%Y-%m-%d %H:%M:%S UTC", &parts))
+		snprintf(out, TIME_SIZE, "%" PRId64 " s", time_ms / 1000);
+	return out;
+}
+
+static const char *size_text(uint64_t size, char out[TIME_SIZE])
+{
+	if (size < 1024 * 1024)
+		snprintf(out, TIME_SIZE, "%.1f KiB", (double)size / 1024);
+	else
+		snprintf(out, TIME_SIZE, "%.1f MiB", (double)size / (1024 * 1024));
+	return out;
+}
+
+static const char *counts_text(const struct backup_contents *contents, char out[TEXT_SIZE])
+{
+	snprintf(out, TEXT_SIZE, "%" PRIu64 " object%s in %zu slot%s", contents->objects, contents->objects == 1 ? "" : "s", contents->slot_count,
+	         contents->slot_count == 1 ? "" : "s");
+	return out;
+}
+
+void backup_contents_print_line(FILE *out, const char *name, const struct backup_contents *contents)
+{
+	char counts[TEXT_SIZE], size[TIME_SIZE], taken[TIME_SIZE], node[TEXT_SIZE];
+	fprintf(out, "%s: %s, %s, taken %s from %s\n", name, counts_text(contents, counts), size_text(contents->size, size),
+	        time_text(contents->head->taken_ms, taken), plain(contents->head->node, node));
+}
+
+/* As the cluster wants it. */
+static const char *role_of(const Craton__Member *member)
+{
+	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+		return member->learner ? "learner" : "voter";
+	return member_role(member);
+}
+
+static void print_members(FILE *out, const Craton__BackupHead *head)
+{
+	const char *title = "members";
+	for (size_t i = 0; i < head->n_members; i++) {
+		const Craton__Member *member = head->members[i];
+		char name[TEXT_SIZE], address[TEXT_SIZE];
+		if (member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED)
+			continue;
+		fprintf(out, "%-8s  %s, %s, %s\n", title, plain(member->name, name), plain(member->address, address), role_of(member));
+		title = "";
+	}
+}
+
+static void print_json_members(FILE *out, const Craton__BackupHead *head)
+{
+	fprintf(out, ",\"members\":[");
+	for (size_t i = 0; i < head->n_members; i++) {
+		const Craton__Member *member = head->members[i];
+		json_number(out, i ? ",{" : "{", "id", member->id);
+		json_member(out, ",", "name", member->name);
+		json_member(out, ",", "address", member->address);
+		json_member(out, ",", "client_address", member->client_address);
+		json_member(out, ",", "role", role_of(member));
+		fputc('}', out);
+	}
+	fputc(']', out);
+}
+
+static void print_slots(FILE *out, const struct backup_contents *contents)
+{
+	char label[TEXT_SIZE];
+	fprintf(out, "\nSLOT   OBJECTS    LABEL\n");
+	for (size_t i = 0; i < contents->slot_count; i++)
+		fprintf(out, "%-5" PRIu32 "  %-9" PRIu64 "  %s\n", contents->slots[i].slot, contents->slots[i].objects,
+		        plain(contents->slots[i].label, label));
+}
+
+static void print_verdict(FILE *out, const char *name, const Craton__BackupHead *head)
+{
+	if (head->format > BACKUP_FORMAT_FIRST)
+		fprintf(out, "%s: complete and undamaged\n\n", name);
+	else
+		fprintf(out, "%s: complete, but its last %d bytes were not checked\nIn format 1 that needs a token: cratond -c FILE domain show BACKUP\n\n", name, SHA256_SIZE);
+}
+
+void backup_contents_print(FILE *out, const char *name, const struct backup_contents *contents)
+{
+	const Craton__BackupHead *head = contents->head;
+	char text[TEXT_SIZE], other[TEXT_SIZE], taken[TIME_SIZE], changed[TIME_SIZE], size[TIME_SIZE];
+	print_verdict(out, name, head);
+	fprintf(out, "cluster   %s", digits(&head->cluster, text));
+	if (head->era)
+		fprintf(out, ", restored or recovered");
+	if (head->era && (int64_t)(head->era / 1000) <= head->taken_ms) /* a later era is not the time at which it began */
+		fprintf(out, " %s", time_text((int64_t)(head->era / 1000), taken));
+	fprintf(out, "\n");
+	fprintf(out, "taken     %s from %s, cratond %s\n", time_text(head->taken_ms, taken), plain(head->node, text), plain(head->version, other));
+	fprintf(out, "up to     index %" PRIu64 ", %s\n", head->index, time_text(backup_head_changed_ms(head), changed));
+	fprintf(out, "domain    %s\n", digits(&head->domain, text));
+	fprintf(out, "holds     %s, %s\n", counts_text(contents, text), size_text(contents->size, size));
+	print_members(out, head);
+	print_slots(out, contents);
+}
+
+void backup_contents_print_json(FILE *out, const char *name, const struct backup_contents *contents)
+{
+	const Craton__BackupHead *head = contents->head;
+	char text[TEXT_SIZE];
+	json_member(out, "{", "file", name);
+	json_number(out, ",", "size", contents->size);
+	json_number(out, ",", "format", head->format);
+	json_member(out, ",", "cluster", digits(&head->cluster, text));
+	json_number(out, ",", "era", head->era);
+	json_number(out, ",", "index", head->index);
+	fprintf(out, ",\"changed_ms\":%" PRId64 ",\"taken_ms\":%" PRId64, backup_head_changed_ms(head), head->taken_ms);
+	json_member(out, ",", "node", head->node);
+	json_member(out, ",", "version", head->version);
+	json_number(out, ",", "level", head->level);
+	json_member(out, ",", "domain", digits(&head->domain, text));
+	json_number(out, ",", "objects", contents->objects);
+	fprintf(out, ",\"slots\":[");
+	for (size_t i = 0; i < contents->slot_count; i++) {
+		json_number(out, i ? ",{" : "{", "slot", contents->slots[i].slot);
+		json_member(out, ",", "label", contents->slots[i].label);
+		json_number(out, ",", "objects", contents->slots[i].objects);
+		fputc('}', out);
+	}
+	fputc(']', out);
+	print_json_members(out, head);
+	json_number(out, ",", "unchecked_bytes", head->format > BACKUP_FORMAT_FIRST ? 0 : SHA256_SIZE);
+	fprintf(out, "}\n");
+}

@@ -1,0 +1,238 @@
+#include "cli/backup/backup_fetch.h"
+#include "backup/file.h"
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PIECE_SIZE (1u << 20)
+#define RETRY_EVERY_MS 200
+#define LOOK_FIRST_MS 10 /* a small backup is written in no time */
+#define LOOK_LAST_MS 500
+
+/* ------------------------------------------------------------------ which members */
+
+static unsigned rank(const struct member_status *status)
+{
+	const Craton__Status *body = member_status(status);
+	if (!body)
+		return 4; /* it may be back by then */
+	if (!member_is_serving(status))
+		return 3;
+	return strcmp(body->role, "leader") == 0 ? 2 : 1;
+}
+
+static void order(const struct asker *asker, const struct member_status *statuses, struct backup_members *out)
+{
+	for (unsigned wanted = 1; wanted <= 4; wanted++)
+		for (size_t i = 0; i < asker->config.member_count; i++)
+			if (!statuses[i].is_strange && rank(&statuses[i]) == wanted)
+				out->list[out->count++] = &asker->config.members[i];
+}
+
+enum err backup_members_find(const struct asker *asker, struct backup_members *out, struct complaint *complaint)
+{
+	struct member_status statuses[MEMBERS_MAX] = { 0 };
+	size_t count = asker->config.member_count;
+	*out = (struct backup_members){ .is_cut_off = true };
+	if (!count)
+		return complain(complaint, ERR_CONFIG, "%s has no [member NAME] section; add one for each node", asker->config.file);
+	ask_status(asker, statuses);
+	for (size_t i = 0; i < count; i++) {
+		if (!statuses[i].is_strange && !id_is_zero(&statuses[i].cluster))
+			out->cluster = statuses[i].cluster;
+		if (member_is_serving(&statuses[i]))
+			out->is_cut_off = false;
+	}
+	order(asker, statuses, out);
+	if (id_is_zero(&out->cluster))
+		complain(complaint, ERR_CLOSED, "no member answers; first error: %s", statuses[0].complaint.text);
+	member_status_release(statuses, count);
+	return id_is_zero(&out->cluster) ? ERR_CLOSED : ERR_OK;
+}
+
+/* ------------------------------------------------------------------ requests */
+
+static ProtobufCBinaryData id_data(struct backup_fetch *fetch)
+{
+	return (ProtobufCBinaryData){ ID_SIZE, fetch->id.bytes };
+}
+
+static enum err ask(struct backup_fetch *fetch, Craton__Request *request, Craton__Reply__BodyCase expected, Craton__Reply **out, struct complaint *complaint)
+{
+	int64_t patience_ms = fetch->asker->config.command_ms;
+	request->timeout_ms = (uint32_t)patience_ms;
+	enum err err = ask_through(&fetch->connection, request, patience_ms, out, complaint);
+	return err == ERR_OK ? reply_check(out, expected, complaint) : err;
+}
+
+static enum err ask_state(struct backup_fetch *fetch, uint64_t *objects, uint64_t *written, struct complaint *complaint)
+{
+	Craton__BackupBegin body = CRATON__BACKUP_BEGIN__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	body.id = id_data(fetch);
+	body.format_max = BACKUP_FORMAT;
+	request.body_case = CRATON__REQUEST__BODY_BACKUP_BEGIN;
+	request.backup_begin = &body;
+	enum err err = ask(fetch, &request, CRATON__REPLY__BODY_BACKUP_STATE, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	fetch->size = reply->backup_state->size;
+	*objects = reply->backup_state->objects;
+	*written = reply->backup_state->objects_written;
+	craton__reply__free_unpacked(reply, NULL);
+	return ERR_OK;
+}
+
+/* The reply is the caller's. */
+static enum err ask_piece(struct backup_fetch *fetch, uint32_t size, Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__BackupRead body = CRATON__BACKUP_READ__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	body.id = id_data(fetch);
+	body.offset = fetch->file->size;
+	body.size = size;
+	request.body_case = CRATON__REQUEST__BODY_BACKUP_READ;
+	request.backup_read = &body;
+	return ask(fetch, &request, CRATON__REPLY__BODY_BACKUP_PIECE, out, complaint);
+}
+
+/* ------------------------------------------------------------------ the member that has it */
+
+typedef enum err request_of_member(struct backup_fetch *fetch, struct complaint *complaint);
+
+/* Does it have the backup, from an earlier connection? */
+static enum err try_to_continue(struct backup_fetch *fetch, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	fetch->id = fetch->file->id;
+	enum err err = ask_piece(fetch, 0, &reply, complaint);
+	if (reply)
+		craton__reply__free_unpacked(reply, NULL);
+	return err;
+}
+
+/* Each attempt has an id of its own: a member that seemed silent may have begun, too, and the two would differ. */
+static enum err try_to_begin(struct backup_fetch *fetch, struct complaint *complaint)
+{
+	uint64_t objects, written;
+	fetch->id = id_random();
+	enum err err = ask_state(fetch, &objects, &written, complaint);
+	return err == ERR_OK ? backup_file_restart(fetch->file, &fetch->id, complaint) : err;
+}
+
+/* Each member in turn until one does it; the connection to that one stays. Otherwise the error of a member that gave a reason. */
+static enum err connect_one(struct backup_fetch *fetch, request_of_member *request, struct complaint *complaint)
+{
+	enum err err = ERR_CLOSED;
+	for (size_t i = 0; i < fetch->members->count; i++) {
+		struct complaint why = { "" };
+		size_t at = (fetch->first + i) % fetch->members->count;
+		enum err next = ask_connect(fetch->asker, fetch->members->list[at], &fetch->connection, &why);
+		if (next == ERR_OK)
+			next = request(fetch, &why);
+		if (next == ERR_OK) {
+			fetch->first = at;
+			return ERR_OK;
+		}
+		ask_disconnect(&fetch->connection);
+		if (i == 0 || next == ERR_BUSY || next == ERR_REFUSED) {
+			err = next;
+			*complaint = why;
+		}
+	}
+	return err;
+}
+
+static enum err find_member(struct backup_fetch *fetch, struct complaint *complaint)
+{
+	struct complaint unheeded;
+	if (fetch->file->is_begun && connect_one(fetch, try_to_continue, &unheeded) == ERR_OK)
+		return ERR_OK;
+	enum err err = connect_one(fetch, try_to_begin, complaint);
+	fetch->file->is_begun = err == ERR_OK;
+	return err;
+}
+
+/* ------------------------------------------------------------------ fetching */
+
+static enum err await_written(struct backup_fetch *fetch, struct complaint *complaint)
+{
+	uint64_t objects = 0, written = 0;
+	for (int pause_ms = LOOK_FIRST_MS;; pause_ms = pause_ms * 2 < LOOK_LAST_MS ? pause_ms * 2 : LOOK_LAST_MS) {
+		enum err err = ask_state(fetch, &objects, &written, complaint);
+		if (err != ERR_OK || fetch->size)
+			return err;
+		progress_show(fetch->progress, "%s writes the backup: %" PRIu64 " of %" PRIu64 " objects", fetch->connection.member->name, written, objects);
+		poll(NULL, 0, pause_ms);
+	}
+}
+
+static enum err fetch_piece(struct backup_fetch *fetch, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = ask_piece(fetch, PIECE_SIZE, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	const ProtobufCBinaryData *data = &reply->backup_piece->data;
+	if (data->len)
+		err = backup_file_add(fetch->file, data->data, data->len, complaint);
+	else
+		err = complain(complaint, ERR_MALFORMED, "%s: the node sent less of the backup than it announced; repeat the command", fetch->connection.member->name);
+	craton__reply__free_unpacked(reply, NULL);
+	return err;
+}
+
+static enum err fetch_pieces(struct backup_fetch *fetch, struct complaint *complaint)
+{
+	enum err err = await_written(fetch, complaint);
+	if (err == ERR_OK)
+		err = backup_file_reserve(fetch->file, fetch->size, complaint);
+	while (err == ERR_OK && fetch->file->size < fetch->size) {
+		err = fetch_piece(fetch, complaint);
+		progress_show(fetch->progress, "fetched %" PRIu64 " of %" PRIu64 " MiB from %s", fetch->file->size >> 20, fetch->size >> 20,
+		              fetch->connection.member->name);
+	}
+	return err;
+}
+
+enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complaint)
+{
+	int64_t patience_ms = fetch->asker->config.command_ms;
+	deadline_ms deadline = deadline_in(patience_ms);
+	uint64_t most = fetch->file->size;
+	for (;; fetch->first++) { /* a backup that has to begin again does so at another member */
+		enum err err = find_member(fetch, complaint);
+		if (err == ERR_OK) {
+			err = fetch_pieces(fetch, complaint);
+			ask_disconnect(&fetch->connection);
+		}
+		if (fetch->file->size > most) {
+			most = fetch->file->size;
+			deadline = deadline_in(patience_ms);
+		}
+		bool is_forgotten = err == ERR_NOT_FOUND; /* the node has removed it */
+		if ((!ask_may_repeat(err) && !is_forgotten) || deadline_passed(deadline))
+			return err;
+		poll(NULL, 0, RETRY_EVERY_MS);
+	}
+}
+
+/* The member that had it is asked first, so that it forgets it. */
+enum err backup_fetch_end(struct backup_fetch *fetch, int64_t taken_ms, struct complaint *complaint)
+{
+	struct ask_cursor cursor = { .asker = fetch->asker, .first = (size_t)(fetch->connection.member - fetch->asker->config.members) };
+	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	body.id = id_data(fetch);
+	body.is_complete = taken_ms != 0;
+	body.taken_ms = taken_ms;
+	request.body_case = CRATON__REQUEST__BODY_BACKUP_END;
+	request.backup_end = &body;
+	enum err err = ask_until_answered(&cursor, &request, &reply, complaint);
+	if (reply)
+		craton__reply__free_unpacked(reply, NULL);
+	return err;
+}

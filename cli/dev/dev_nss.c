@@ -1,0 +1,69 @@
+/* NSS's softokn as the token of a dev cluster's node, in normal or in FIPS mode. */
+#include "cli/dev/dev.h"
+#include "cli/dev/spawn.h"
+#include <dlfcn.h>
+#include <link.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define MODULE_NAME "libsoftokn3.so"
+#define INSTALL_ADVICE "install libnss3-tools (Debian) or nss-tools (Fedora)"
+
+/* The dynamic linker knows where the distribution keeps it. NULL if it is missing. */
+static char *find_module(void)
+{
+	struct link_map *map = NULL;
+	void *module = dlopen(MODULE_NAME, RTLD_LAZY | RTLD_LOCAL);
+	if (!module)
+		return NULL;
+	char *path = dlinfo(module, RTLD_DI_LINKMAP, (void *)&map) == 0 ? realpath(map->l_name, NULL) : NULL;
+	dlclose(module);
+	return path;
+}
+
+static bool is_in_path(const char *program)
+{
+	const char *folder = getenv("PATH");
+	for (folder = folder ? folder : "/bin:/usr/bin"; *folder; folder += *folder == ':') {
+		char path[DEV_PATH_MAX];
+		size_t size = strcspn(folder, ":");
+		if (snprintf(path, sizeof path, "%.*s/%s", (int)size, folder, program) < (int)sizeof path && access(path, X_OK) == 0)
+			return true;
+		folder += size;
+	}
+	return false;
+}
+
+enum err dev_plan_nss(struct dev *dev, struct complaint *complaint)
+{
+	if (strpbrk(dev->dir, "'\\"))
+		return complain(complaint, ERR_CONFIG, "%s has a quote or a backslash, which NSS's settings cannot hold; choose another --dir", dev->dir);
+	if (!dev->nss_module)
+		dev->nss_module = find_module();
+	if (!dev->nss_module)
+		return complain(complaint, ERR_CONFIG, "NSS is not installed (no " MODULE_NAME "); " INSTALL_ADVICE);
+	if (!is_in_path("certutil"))
+		return complain(complaint, ERR_CONFIG, "NSS's certutil is not installed; " INSTALL_ADVICE);
+	return ERR_OK;
+}
+
+enum err dev_make_nss_token(const struct dev *dev, const struct dev_node *node, struct complaint *complaint)
+{
+	char database[DEV_PATH_MAX + 128], what[64];
+	snprintf(database, sizeof database, "sql:%s", dev_path(dev, node, "tokens"));
+	snprintf(what, sizeof what, "the token of node %s", node->name);
+	const char *argv[] = { "certutil", "-N", "-d", database, "-f", dev_path(dev, node, "token.pin"), NULL };
+	const char *environment[] = { DEV_NSS_ENVIRONMENT, NULL };
+	struct spawn spawn = { .argv = argv, .environment = environment, .in = -1, .out = -1, .log = dev_path(dev, node, "token.log") };
+	return spawn_run(&spawn, what, complaint);
+}
+
+void dev_print_nss_settings(FILE *file, const struct dev *dev, const struct dev_node *node)
+{
+	bool is_fips = node->token == DEV_NSS_FIPS;
+	fprintf(file, "init_arguments = configdir='sql:%s' certPrefix='' keyPrefix='' secmod='' flags= %s='craton-%s'\n", dev_path(dev, node, "tokens"),
+	        is_fips ? "FIPSTokenDescription" : "dbTokenDescription", node->name);
+	if (is_fips)
+		fprintf(file, "entry_point = FC_GetFunctionList\n");
+}

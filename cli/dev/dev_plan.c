@@ -1,0 +1,261 @@
+/* What a new dev cluster will be: how many nodes, which ports, which module. */
+#include "base/id.h"
+#include "cli/dev/dev.h"
+#include <arpa/inet.h>
+#include <errno.h>
+#include <limits.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define NODES_PRESET 3
+#define PORT_FIRST 10240
+
+#ifndef CRATON_SBINDIR
+#define CRATON_SBINDIR "/usr/local/sbin"
+#endif
+#ifndef CRATON_LIBDIR
+#define CRATON_LIBDIR "/usr/local/lib"
+#endif
+#ifndef CRATON_SOFTHSM
+#define CRATON_SOFTHSM "libsofthsm2.so"
+#endif
+
+/* Beside us as after a build, otherwise in the folder it was installed to. */
+static bool find_beside(const char *folder, const char *installed, const char *name, char path[DEV_PATH_MAX])
+{
+	if (snprintf(path, DEV_PATH_MAX, "%s/%s", folder, name) < DEV_PATH_MAX && access(path, R_OK) == 0)
+		return true;
+	return snprintf(path, DEV_PATH_MAX, "%s/%s", installed, name) < DEV_PATH_MAX && access(path, R_OK) == 0;
+}
+
+enum err dev_find_programs(struct dev_programs *programs, struct complaint *complaint)
+{
+	char folder[DEV_PATH_MAX];
+	ssize_t size = readlink("/proc/self/exe", folder, sizeof folder - 1);
+	if (size < 0)
+		return complain(complaint, ERR_IO, "/proc/self/exe: %s", strerror(errno));
+	folder[size] = '\0';
+	strcpy(programs->craton, folder);
+	*strrchr(folder, '/') = '\0';
+	if (!find_beside(folder, CRATON_SBINDIR, "cratond", programs->cratond))
+		return complain(complaint, ERR_CONFIG, "cratond is neither in %s nor in %s", folder, CRATON_SBINDIR);
+	if (!find_beside(folder, CRATON_LIBDIR, "libcraton-pkcs11.so", programs->module))
+		return complain(complaint, ERR_CONFIG, "libcraton-pkcs11.so is neither in %s nor in %s", folder, CRATON_LIBDIR);
+	return ERR_OK;
+}
+
+/* Below the ports that the kernel gives to outgoing connections: one of those could take a
+ * node's port while the node is down, or even connect to itself. */
+static uint32_t port_end(void)
+{
+	unsigned first = 0;
+	FILE *file = fopen("/proc/sys/net/ipv4/ip_local_port_range", "re");
+	if (file && fscanf(file, "%u", &first) != 1)
+		first = 0;
+	if (file)
+		fclose(file);
+	return first > PORT_FIRST + 1000 && first <= 65536 ? first : 32768;
+}
+
+/* Binds a socket that never listens and stays open until the process ends. A node can still listen on the port, because both set SO_REUSEADDR.
+ * The search for a free port binds without that option, and fails. */
+static bool reserve_port(uint16_t port, bool must_be_free)
+{
+	struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons(port) };
+	int yes = 1, reuse = !must_be_free, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+	if (fd < 0)
+		return false;
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof reuse);
+	if (bind(fd, (struct sockaddr *)&address, sizeof address) != 0) {
+		close(fd);
+		return false;
+	}
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+	return true;
+}
+
+void dev_reserve_ports(const struct dev_node *node)
+{
+	reserve_port((uint16_t)node->peer_port, false); /* the node reports a port that is taken */
+	reserve_port((uint16_t)node->client_port, false);
+}
+
+/* `count` different ports on 127.0.0.1 that nobody listens on. */
+static bool find_ports(uint16_t *ports, size_t count)
+{
+	uint32_t end = port_end();
+	for (size_t found = 0, tries = 0; found < count; tries++) {
+		uint32_t number;
+		random_bytes(&number, sizeof number);
+		uint16_t port = (uint16_t)(PORT_FIRST + number % (end - PORT_FIRST));
+		if (reserve_port(port, true))
+			ports[found++] = port;
+		if (tries > 10000)
+			return false;
+	}
+	return true;
+}
+
+/* By a node of this cluster that is stopped. */
+static bool is_taken(const struct dev *dev, uint16_t port)
+{
+	for (size_t i = 0; i < dev->node_count; i++)
+		if (dev->nodes[i].peer_port == port || dev->nodes[i].client_port == port)
+			return true;
+	return false;
+}
+
+static enum err plan_module(const char *text, struct dev *dev, struct complaint *complaint)
+{
+	const char *module = text ? text : CRATON_SOFTHSM;
+	dev->module = realpath(module, NULL);
+	if (!dev->module)
+		return complain(complaint, ERR_CONFIG, "%s: %s; %s", module, strerror(errno),
+		                text ? "--module needs the path of a PKCS#11 module" : "install softhsm2, or use --module FILE");
+	return ERR_OK;
+}
+
+/* Finds the module of the node's token, unless an earlier node has. */
+static enum err plan_token(struct dev *dev, int token, struct complaint *complaint)
+{
+	if (token != DEV_SOFTHSM)
+		return dev_plan_nss(dev, complaint);
+	return dev->module ? ERR_OK : plan_module(NULL, dev, complaint);
+}
+
+static int find_token(const char *name, size_t size)
+{
+	for (int token = 0; dev_token_names[token]; token++)
+		if (strlen(dev_token_names[token]) == size && strncmp(dev_token_names[token], name, size) == 0)
+			return token;
+	return -1;
+}
+
+/* The value of --token: at most `count_max` names with commas between them. */
+static enum err parse_tokens(const char *text, int *tokens, size_t count_max, size_t *count, struct complaint *complaint)
+{
+	*count = 0;
+	for (const char *name = text; name; name = strchr(name, ',') ? strchr(name, ',') + 1 : NULL) {
+		int token = find_token(name, strcspn(name, ","));
+		if (token < 0)
+			return complain(complaint, ERR_CONFIG, "--token %s: a token must be softhsm, nss or nss-fips", text);
+		if (*count == count_max)
+			return complain(complaint, ERR_CONFIG, "--token %s: too many tokens; name at most %zu", text, count_max);
+		tokens[(*count)++] = token;
+	}
+	return ERR_OK;
+}
+
+/* One name stands for all nodes. A list has one for each node, and gives their number. */
+static enum err plan_token_list(const struct options *options, int tokens[DEV_NODES_MAX], size_t *node_count, struct complaint *complaint)
+{
+	size_t count = 0;
+	if (options->token && options->module)
+		return complain(complaint, ERR_CONFIG, "--token and --module both choose the nodes' tokens; leave out one");
+	enum err err = parse_tokens(options->token ? options->token : dev_token_names[DEV_SOFTHSM], tokens, DEV_NODES_MAX, &count, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (count > 1 && options->nodes && count != *node_count)
+		return complain(complaint, ERR_CONFIG, "--token names %zu tokens for %zu nodes; name one for all, or one for each", count, *node_count);
+	if (count > 1)
+		*node_count = count;
+	for (size_t i = count; i < *node_count; i++)
+		tokens[i] = tokens[0];
+	return ERR_OK;
+}
+
+static enum err plan_nodes(struct dev *dev, const int *tokens, size_t count, struct complaint *complaint)
+{
+	uint16_t ports[2 * DEV_NODES_MAX];
+	dev->nodes = calloc(count, sizeof *dev->nodes);
+	if (!dev->nodes)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (!find_ports(ports, 2 * count))
+		return complain(complaint, ERR_BUSY, "no free ports on 127.0.0.1");
+	dev->node_count = count;
+	for (size_t i = 0; i < count; i++) {
+		char name[2] = { (char)('a' + i), '\0' };
+		dev->nodes[i] = (struct dev_node){ strdup(name), ports[2 * i], ports[2 * i + 1], DEV_FOUNDER, tokens[i] };
+		if (!dev->nodes[i].name)
+			return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	}
+	if (strlen(dev_path(dev, &dev->nodes[0], "socket")) >= sizeof ((struct sockaddr_un *)0)->sun_path)
+		return complain(complaint, ERR_CONFIG, "%s is too long a path for Unix sockets; choose a shorter --dir", dev->dir);
+	return ERR_OK;
+}
+
+static bool find_new_ports(const struct dev *dev, uint16_t ports[2])
+{
+	do
+		if (!find_ports(ports, 2))
+			return false;
+	while (is_taken(dev, ports[0]) || is_taken(dev, ports[1]));
+	return true;
+}
+
+enum err dev_plan_node(struct dev *dev, const char *token_name, struct complaint *complaint)
+{
+	uint16_t ports[2];
+	size_t count;
+	int token = dev->nodes[dev->node_count - 1].token;
+	if (dev->node_count == DEV_NODES_MAX)
+		return complain(complaint, ERR_TOO_BIG, "%s has %d nodes already; it can't have more", dev->dir, DEV_NODES_MAX);
+	enum err err = token_name ? parse_tokens(token_name, &token, 1, &count, complaint) : ERR_OK;
+	if (err == ERR_OK)
+		err = plan_token(dev, token, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (!find_new_ports(dev, ports))
+		return complain(complaint, ERR_BUSY, "no free ports on 127.0.0.1");
+	struct dev_node *nodes = realloc(dev->nodes, (dev->node_count + 1) * sizeof *nodes);
+	char *name = strdup((char[]){ (char)('a' + dev->node_count), '\0' });
+	dev->nodes = nodes ? nodes : dev->nodes;
+	if (nodes && name) {
+		nodes[dev->node_count++] = (struct dev_node){ name, ports[0], ports[1], DEV_JOINING, token };
+		return ERR_OK;
+	}
+	free(name);
+	return complain(complaint, ERR_NO_MEMORY, "out of memory");
+}
+
+static enum err plan_count(const char *text, size_t *count, struct complaint *complaint)
+{
+	*count = text ? (size_t)(text[0] - '0') : NODES_PRESET;
+	if (text && (text[0] < '1' || text[0] > '0' + DEV_NODES_MAX || text[1]))
+		return complain(complaint, ERR_CONFIG, "--nodes %s: must be 1 to %d", text, DEV_NODES_MAX);
+	return ERR_OK;
+}
+
+static enum err plan_transport(const char *text, int *transport, struct complaint *complaint)
+{
+	*transport = text && strcmp(text, "tls") == 0 ? DEV_TLS : DEV_UNIX;
+	if (text && strcmp(text, "tls") != 0 && strcmp(text, "unix") != 0)
+		return complain(complaint, ERR_CONFIG, "--transport %s: must be unix or tls", text);
+	return ERR_OK;
+}
+
+enum err dev_plan(const struct options *options, const char *dir, struct dev *dev, struct complaint *complaint)
+{
+	size_t count = 0;
+	int tokens[DEV_NODES_MAX] = { 0 };
+	*dev = (struct dev){ .dir = strdup(dir), .is_softhsm = !options->module };
+	enum err err = dev->dir ? plan_count(options->nodes, &count, complaint) : ERR_NO_MEMORY;
+	if (err == ERR_OK)
+		err = plan_transport(options->transport, &dev->transport, complaint);
+	if (err == ERR_OK)
+		err = plan_token_list(options, tokens, &count, complaint);
+	if (err == ERR_OK && options->module)
+		err = plan_module(options->module, dev, complaint);
+	for (size_t i = 0; err == ERR_OK && i < count; i++)
+		err = plan_token(dev, tokens[i], complaint);
+	if (err == ERR_OK)
+		err = plan_nodes(dev, tokens, count, complaint);
+	if (err != ERR_OK)
+		dev_release(dev);
+	return err;
+}

@@ -1,0 +1,140 @@
+#include "cli/member/member.h"
+#include "base/clock.h"
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+
+#define LOOK_EVERY_MS 200
+#define SHOW_AFTER_MS 1000
+#define ASK_ANOTHER_EVERY 25 /* replies without news; a member that is cut off has none */
+
+enum member_progress member_progress(enum member_wish wish, const Craton__Member *member)
+{
+	bool is_removed = !member || member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED;
+	bool is_settled = member && !member->waits_for[0];
+	if (wish == MEMBER_LEAVES)
+		return is_removed && !(member && member->is_configured) ? MEMBER_IS_READY : MEMBER_IS_CHANGING;
+	if (is_removed)
+		return MEMBER_IS_GONE;
+	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
+		return wish == MEMBER_MOVES ? MEMBER_IS_READY : MEMBER_NEEDS_KEYS;
+	return is_settled && member->is_configured ? MEMBER_IS_READY : MEMBER_IS_CHANGING;
+}
+
+enum err member_task_begin(struct member_task *task, const struct options *options, struct complaint *complaint)
+{
+	*task = (struct member_task){ .options = options, .show_after = deadline_in(SHOW_AFTER_MS) };
+	enum err err = asker_open(options->conf, &task->asker, complaint);
+	task->cursor.asker = &task->asker;
+	return err;
+}
+
+void member_task_end(struct member_task *task)
+{
+	asker_close(&task->asker);
+}
+
+void member_task_show(struct member_task *task, const char *name, const char *text)
+{
+	if (!deadline_passed(task->show_after) || strcmp(task->shown, text) == 0)
+		return;
+	snprintf(task->shown, sizeof task->shown, "%s", text);
+	fprintf(stderr, "%s: %s\n", name, text);
+}
+
+enum err member_list_ask(struct member_task *task, Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = CRATON__REQUEST__BODY_MEMBER_LIST;
+	request.member_list = &body;
+	enum err err = ask_until_answered(&task->cursor, &request, out, complaint);
+	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_MEMBER_LIST, complaint) : err;
+}
+
+const Craton__Member *member_find(const Craton__MemberListReply *list, const char *name)
+{
+	const Craton__Member *found = NULL;
+	for (size_t i = 0; i < list->n_members; i++) {
+		const Craton__Member *member = list->members[i];
+		if (strcmp(member->name, name) != 0)
+			continue;
+		if (member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED)
+			return member;
+		if (!found || member->id > found->id)
+			found = member;
+	}
+	return found;
+}
+
+static const Craton__Member *find_id(const Craton__MemberListReply *list, uint64_t id)
+{
+	for (size_t i = 0; i < list->n_members; i++)
+		if (list->members[i]->id == id)
+			return list->members[i];
+	return NULL;
+}
+
+static enum err look(struct member_task *task, enum member_wish wish, const char *name, uint64_t id, enum member_progress *progress,
+                     struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = member_list_ask(task, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	const Craton__Member *member = find_id(reply->member_list, id);
+	*progress = member_progress(wish, member);
+	if (*progress == MEMBER_IS_CHANGING && member && member->waits_for[0])
+		member_task_show(task, name, member->waits_for);
+	craton__reply__free_unpacked(reply, NULL);
+	return ERR_OK;
+}
+
+/* A reply that was lost leaves a member that is admitted, and refuses to be so once more. */
+static enum err admit(struct member_task *task, const char *name, uint64_t id, struct complaint *complaint)
+{
+	enum member_progress progress = MEMBER_NEEDS_KEYS;
+	struct complaint ignored;
+	bool was_enrolled;
+	enum err err = member_admit(task, name, &was_enrolled, complaint);
+	if (err != ERR_REFUSED || look(task, MEMBER_JOINS, name, id, &progress, &ignored) != ERR_OK)
+		return err;
+	return progress == MEMBER_IS_READY || progress == MEMBER_IS_CHANGING ? ERR_OK : err;
+}
+
+enum err member_await(struct member_task *task, enum member_wish wish, const char *name, uint64_t id, struct complaint *complaint)
+{
+	enum member_progress progress;
+	for (unsigned looks = 1;; looks++) {
+		enum err err = look(task, wish, name, id, &progress, complaint);
+		if (err == ERR_OK && progress == MEMBER_NEEDS_KEYS)
+			err = admit(task, name, id, complaint);
+		if (err == ERR_OK && progress == MEMBER_IS_GONE)
+			err = complain(complaint, ERR_REFUSED, "%s was removed from the cluster during this command; `craton member add` gives it a new id", name);
+		if (err != ERR_OK || progress == MEMBER_IS_READY)
+			return err;
+		poll(NULL, 0, LOOK_EVERY_MS);
+		task->cursor.first += looks % ASK_ANOTHER_EVERY == 0;
+	}
+}
+
+const char *member_role(const Craton__Member *member)
+{
+	static const char *const stages[] = { [CRATON__MEMBER_STAGE__MEMBER_INVITED] = "invited", [CRATON__MEMBER_STAGE__MEMBER_REMOVED] = "removed" };
+	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+		return member->stage <= CRATON__MEMBER_STAGE__MEMBER_REMOVED ? stages[member->stage] : "unknown";
+	return member->is_voter ? "voter" : "learner";
+}
+
+void member_print_json(FILE *out, const char *separator, const Craton__Member *member)
+{
+	fprintf(out, "%s{", separator);
+	json_number(out, "", "id", member->id);
+	json_member(out, ",", "name", member->name);
+	json_member(out, ",", "address", member->address);
+	json_member(out, ",", "client_address", member->client_address);
+	json_member(out, ",", "role", member_role(member));
+	fprintf(out, ",\"stays_learner\":%s,\"configured\":%s", member->learner ? "true" : "false", member->is_configured ? "true" : "false");
+	json_member(out, ",", "waits_for", member->waits_for);
+	fputc('}', out);
+}

@@ -1,0 +1,268 @@
+/* craton member add | admit | promote | move | remove | list. Each change is a record that the cluster keeps and then follows by itself, so a
+ * command that was ended may be repeated. */
+#include "base/fingerprint.h"
+#include "base/prompt.h"
+#include "cli/member/member.h"
+#include "cli/member/member_removal.h"
+#include "cli/status.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* What is checked before any node is asked. */
+static enum err check_options(const struct options *options, struct complaint *complaint)
+{
+	struct fingerprint fingerprint;
+	struct address address;
+	enum err err = options->address ? address_parse(&address, options->address, complaint) : ERR_OK;
+	if (err == ERR_OK && options->address && address.is_unix)
+		err = complain(complaint, ERR_CONFIG, "--address %s: the other nodes need HOST:PORT, as in the node's [raft] listen", options->address);
+	if (err == ERR_OK && options->fingerprint)
+		err = fingerprint_parse(options->fingerprint, &fingerprint, complaint);
+	return err;
+}
+
+/* One task after another, in a cluster that may lose members at any time. */
+typedef enum err member_work(struct member_task *task, struct complaint *complaint);
+
+static int run(const struct options *options, member_work *work)
+{
+	struct complaint complaint = { "" };
+	struct member_task task;
+	enum err err = check_options(options, &complaint);
+	if (err == ERR_OK)
+		err = member_task_begin(&task, options, &complaint);
+	if (err == ERR_OK) {
+		err = work(&task, &complaint);
+		member_task_end(&task);
+	}
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
+
+/* Changes a record; the id of the member it is about. */
+static enum err change(struct member_task *task, Craton__Request *request, uint64_t *id, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = ask_until_answered(&task->cursor, request, &reply, complaint);
+	if (err == ERR_OK)
+		err = reply_check(&reply, CRATON__REPLY__BODY_MEMBER, complaint);
+	if (err != ERR_OK)
+		return err;
+	*id = reply->member->member ? reply->member->member->id : 0;
+	craton__reply__free_unpacked(reply, NULL);
+	return ERR_OK;
+}
+
+static void print_member(const struct options *options, const Craton__Member *member)
+{
+	if (options->json) {
+		member_print_json(stdout, "", member);
+		putchar('\n');
+	} else {
+		printf("%s: id %" PRIu64 ", %s, %s\n", member->name, member->id, member->address, member_role(member));
+	}
+}
+
+/* The member as it is now. */
+static enum err show(struct member_task *task, uint64_t id, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = member_list_ask(task, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	for (size_t i = 0; i < reply->member_list->n_members; i++)
+		if (reply->member_list->members[i]->id == id)
+			print_member(task->options, reply->member_list->members[i]);
+	craton__reply__free_unpacked(reply, NULL);
+	return ERR_OK;
+}
+
+static enum err await_and_show(struct member_task *task, enum member_wish wish, uint64_t id, struct complaint *complaint)
+{
+	enum err err = member_await(task, wish, task->options->operand, id, complaint);
+	return err == ERR_OK ? show(task, id, complaint) : err;
+}
+
+static enum err add(struct member_task *task, struct complaint *complaint)
+{
+	const struct options *options = task->options;
+	Craton__MemberAdd body = CRATON__MEMBER_ADD__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	uint64_t id = 0;
+	body.name = (char *)(uintptr_t)options->operand; /* protobuf-c's strings are not const; packing only reads them */
+	body.address = (char *)(uintptr_t)options->address;
+	body.learner = options->learner;
+	request.body_case = CRATON__REQUEST__BODY_MEMBER_ADD;
+	request.member_add = &body;
+	enum err err = change(task, &request, &id, complaint);
+	if (err != ERR_OK)
+		return err;
+	fprintf(options->json ? stderr : stdout, "%s has id %" PRIu64 ". On its host run: cratond -c FILE join\n", options->operand, id);
+	fflush(stdout);
+	return await_and_show(task, MEMBER_JOINS, id, complaint);
+}
+
+int member_add_run(const struct options *options)
+{
+	struct complaint complaint;
+	if (options->address)
+		return run(options, add);
+	complain(&complaint, ERR_CONFIG, "member add: --address HOST:PORT is missing; give the [raft] listen address of %s", options->operand);
+	return command_failed(&complaint);
+}
+
+/* Of a member that was invited, or has a new token. */
+static enum err admit(struct member_task *task, struct complaint *complaint)
+{
+	const char *name = task->options->operand;
+	Craton__Reply *reply = NULL;
+	bool was_enrolled = false;
+	enum err err = member_list_ask(task, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	const Craton__Member *member = member_find(reply->member_list, name);
+	uint64_t id = member ? member->id : 0;
+	bool is_new = member && member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	if (!member || member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED)
+		err = complain(complaint, ERR_NOT_FOUND, "%s is not a member of the cluster; add it with `craton member add %s --address HOST:PORT`", name, name);
+	craton__reply__free_unpacked(reply, NULL);
+	if (err == ERR_OK)
+		err = member_admit(task, name, &was_enrolled, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (is_new)
+		return await_and_show(task, MEMBER_JOINS, id, complaint);
+	if (!task->options->json)
+		printf("%s: its token %s the domain's keys; start its cratond\n", name, was_enrolled ? "had" : "has");
+	return task->options->json ? show(task, id, complaint) : ERR_OK;
+}
+
+int member_admit_run(const struct options *options)
+{
+	return run(options, admit);
+}
+
+static enum err promote(struct member_task *task, struct complaint *complaint)
+{
+	Craton__MemberPromote body = CRATON__MEMBER_PROMOTE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	uint64_t id = 0;
+	body.name = (char *)(uintptr_t)task->options->operand;
+	request.body_case = CRATON__REQUEST__BODY_MEMBER_PROMOTE;
+	request.member_promote = &body;
+	enum err err = change(task, &request, &id, complaint);
+	return err == ERR_OK ? await_and_show(task, MEMBER_JOINS, id, complaint) : err;
+}
+
+int member_promote_run(const struct options *options)
+{
+	return run(options, promote);
+}
+
+static enum err move(struct member_task *task, struct complaint *complaint)
+{
+	Craton__MemberMove body = CRATON__MEMBER_MOVE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	uint64_t id = 0;
+	body.name = (char *)(uintptr_t)task->options->operand;
+	body.address = (char *)(uintptr_t)task->options->address;
+	request.body_case = CRATON__REQUEST__BODY_MEMBER_MOVE;
+	request.member_move = &body;
+	enum err err = status_check_move(&task->asker, task->options->operand, task->options->address, complaint);
+	if (err == ERR_OK)
+		err = change(task, &request, &id, complaint);
+	return err == ERR_OK ? await_and_show(task, MEMBER_MOVES, id, complaint) : err;
+}
+
+int member_move_run(const struct options *options)
+{
+	struct complaint complaint;
+	if (options->address)
+		return run(options, move);
+	complain(&complaint, ERR_CONFIG, "member move: --address HOST:PORT is missing; give the new [raft] listen address of %s", options->operand);
+	return command_failed(&complaint);
+}
+
+static enum err confirm_removal(const Craton__Member *member, struct complaint *complaint)
+{
+	char question[512];
+	snprintf(question, sizeof question, "Node %.64s (id %" PRIu64 ", %.256s) leaves the cluster for good. Remove it? (yes/no)", member->name, member->id,
+	         member->address);
+	return prompt_yes(question, complaint);
+}
+
+/* Of a member that was removed already only the rest is awaited. */
+static enum err remove_member(struct member_task *task, struct complaint *complaint)
+{
+	const char *name = task->options->operand;
+	Craton__MemberRemove body = CRATON__MEMBER_REMOVE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	enum err err = member_list_ask(task, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	const Craton__Member *member = member_find(reply->member_list, name);
+	uint64_t id = member ? member->id : 0;
+	bool is_present = member && member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED;
+	if (is_present)
+		member_removal_check(task, name);
+	if (!member)
+		err = complain(complaint, ERR_NOT_FOUND, "the cluster has no member %s; `craton member list` shows all", name);
+	else if (is_present && !task->options->yes)
+		err = confirm_removal(member, complaint);
+	craton__reply__free_unpacked(reply, NULL);
+	body.name = (char *)(uintptr_t)name;
+	request.body_case = CRATON__REQUEST__BODY_MEMBER_REMOVE;
+	request.member_remove = &body;
+	if (err == ERR_OK && is_present)
+		err = change(task, &request, &id, complaint);
+	if (err == ERR_OK)
+		member_removal_advise(name);
+	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;
+}
+
+int member_remove_run(const struct options *options)
+{
+	return run(options, remove_member);
+}
+
+static void print_list(const Craton__MemberListReply *list)
+{
+	static struct table table;
+	table_init(&table, "MEMBER ID ROLE ADDRESS CLIENTS");
+	for (size_t i = 0; i < list->n_members; i++) {
+		const Craton__Member *member = list->members[i];
+		table_add(&table, "%s", member->name);
+		table_add(&table, "%" PRIu64, member->id);
+		table_add(&table, "%s", member_role(member));
+		table_add(&table, "%s", member->address);
+		table_add(&table, "%s", member->client_address[0] ? member->client_address : "-");
+	}
+	table_print(&table, stdout);
+	for (size_t i = 0; i < list->n_members; i++)
+		if (list->members[i]->waits_for[0])
+			printf("%s: %s\n", list->members[i]->name, list->members[i]->waits_for);
+}
+
+static enum err list(struct member_task *task, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = member_list_ask(task, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (task->options->json) {
+		printf("{\"members\":[");
+		for (size_t i = 0; i < reply->member_list->n_members; i++)
+			member_print_json(stdout, i ? "," : "", reply->member_list->members[i]);
+		printf("]}\n");
+	} else {
+		print_list(reply->member_list);
+	}
+	craton__reply__free_unpacked(reply, NULL);
+	return ERR_OK;
+}
+
+int member_list_run(const struct options *options)
+{
+	return run(options, list);
+}

@@ -1,0 +1,141 @@
+/* craton slot access | set | remove | unlock | logout. */
+#include "base/prompt.h"
+#include "cli/print.h"
+#include "cli/slot/slot_limits.h"
+#include "cli/slot/slots.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* What is done with the slot that the operand names. */
+typedef enum err deed(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+                      struct complaint *complaint);
+
+static int with_slot(const struct options *options, deed *act)
+{
+	struct complaint complaint = { "" };
+	const Craton__SlotInfo *slot = NULL;
+	Craton__Reply *list = NULL;
+	struct asker asker;
+	enum err err = asker_open(options->conf, &asker, &complaint);
+	if (err != ERR_OK)
+		return command_failed(&complaint);
+	err = slots_ask(&asker, &list, &complaint);
+	if (err == ERR_OK)
+		slot = slot_named(list->slot_list, options->operand, &complaint);
+	if (slot)
+		err = act(&asker, options, slot, &complaint);
+	if (list)
+		craton__reply__free_unpacked(list, NULL);
+	asker_close(&asker);
+	return slot && err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
+
+static enum err set_access(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+                           struct complaint *complaint)
+{
+	Craton__SlotAccess body = CRATON__SLOT_ACCESS__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	struct who who;
+	enum err err = who_parse(options->allow, &who, complaint);
+	body.slot = slot->slot;
+	body.allowed = who.names;
+	body.n_allowed = who.count;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_ACCESS;
+	request.slot_access = &body;
+	if (err == ERR_OK)
+		err = ask_deed(asker, &request, complaint);
+	free(who.copy);
+	return err;
+}
+
+int slot_access_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	if (!options->allow) {
+		complain(&complaint, ERR_CONFIG, "slot access: --allow is missing; use --allow client:NAME,user:NAME or --allow everyone");
+		return command_failed(&complaint);
+	}
+	return with_slot(options, set_access);
+}
+
+static enum err set_limits(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+                           struct complaint *complaint)
+{
+	Craton__SlotSet body = CRATON__SLOT_SET__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	enum err err = slot_limits_parse(options, &body, complaint);
+	body.slot = slot->slot;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_SET;
+	request.slot_set = &body;
+	return err == ERR_OK ? ask_deed(asker, &request, complaint) : err;
+}
+
+int slot_set_run(const struct options *options)
+{
+	return with_slot(options, set_limits);
+}
+
+static enum err remove_slot(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+                            struct complaint *complaint)
+{
+	Craton__SlotRemove body = CRATON__SLOT_REMOVE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	char question[128];
+	snprintf(question, sizeof question, "Slot %" PRIu32 " \"%s\" and all keys in it will be destroyed permanently. Remove it? (yes/no)",
+	         slot->slot, slot->label);
+	enum err err = options->yes ? ERR_OK : prompt_yes(question, complaint);
+	body.slot = slot->slot;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_REMOVE;
+	request.slot_remove = &body;
+	return err == ERR_OK ? ask_deed(asker, &request, complaint) : err;
+}
+
+int slot_remove_run(const struct options *options)
+{
+	return with_slot(options, remove_slot);
+}
+
+static enum err change_logins(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+                              Craton__Request *request, struct complaint *complaint)
+{
+	enum err err = ask_deed(asker, request, complaint);
+	if (err != ERR_OK || !options->json)
+		return err;
+	json_number(stdout, "{", "slot", slot->slot);
+	json_member(stdout, ",", "label", slot->label);
+	printf("}\n");
+	return ERR_OK;
+}
+
+static enum err unlock(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+                       struct complaint *complaint)
+{
+	Craton__SlotUnlock body = CRATON__SLOT_UNLOCK__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	body.slot = slot->slot;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_UNLOCK;
+	request.slot_unlock = &body;
+	return change_logins(asker, options, slot, &request, complaint);
+}
+
+int slot_unlock_run(const struct options *options)
+{
+	return with_slot(options, unlock);
+}
+
+static enum err end_logins(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+                           struct complaint *complaint)
+{
+	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	body.slot = slot->slot;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_LOGOUT;
+	request.slot_logout = &body;
+	return change_logins(asker, options, slot, &request, complaint);
+}
+
+int slot_logout_run(const struct options *options)
+{
+	return with_slot(options, end_logins);
+}

@@ -1,0 +1,22 @@
+/* cratond domain check | create | adopt | enroll | admit | show: what is done once to a token, a node's or a spare one. admit also works beside the running daemon. */
+#pragma once
+#include "backend/domain/level.h"
+#include "node/config/so_pin.h"
+
+struct domain_options {
+	struct so_pin_source *so_pin;
+	const char *from;             /* enroll: the settings of a token that this host reaches, too, and that gives the keys; NULL: a message brings them */
+	const char *from_so_pin_file; /* with its SO PIN; NULL: asked for on the terminal */
+	const char *fingerprint;      /* admit: of the new token's transport key; NULL: asked for on the terminal where it is needed */
+	int pin_fd;                   /* admit: the user PIN is read there, for a node that starts the command; -1: it is that of the settings */
+	enum domain_level level;      /* create, enroll: at which the token is to hold the keys; trusted or user */
+	const char *accept_level;     /* admit: of a token that protects the keys less; NULL: asked for on the terminal where it is needed */
+	const char *backup;           /* show: a file that the token should open; NULL: none */
+	const char *report;           /* check: the file for the token's answers; NULL: none */
+	bool is_json;                 /* check: for programs */
+	bool is_waiting;              /* enroll: waits for the cluster without a limit, also if stdin is /dev/null */
+	bool is_paired;               /* enroll: started by domain_pair_run, which stands for the answer */
+};
+
+/* `verb` as on the command line; `config` was read by node_config_load_token. Talks on stdin, stdout and stderr; returns the exit status. */
+int domain_command(struct node_config *config, const char *verb, const struct domain_options *options);

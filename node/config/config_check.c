@@ -1,0 +1,280 @@
+/* What no single key can know: whether the settings agree with one another and with this machine. */
+#include "node/config/config.h"
+#include "backend/key/held.h"
+#include "wire/transport/socket.h"
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct judge {
+	struct node_config *config;
+	struct complaint *complaint;
+};
+
+#define WRONG(judge, ...) complain((judge)->complaint, ERR_CONFIG, __VA_ARGS__)
+
+static bool is_name(const char *name)
+{
+	size_t size = strlen(name);
+	if (size == 0 || size > IDENTITY_NAME_MAX)
+		return false;
+	for (size_t i = 0; i < size; i++)
+		if (!isalnum((unsigned char)name[i]) && !strchr("-_.", name[i]))
+			return false;
+	return true;
+}
+
+static enum err check_name(struct judge *judge, const char *what, const char *name)
+{
+	if (is_name(name))
+		return ERR_OK;
+	return WRONG(judge, "%s: %s: \"%s\" is not a valid name; use 1 to %d letters, digits, '-', '_' or '.'",
+	             judge->config->file, what, name, IDENTITY_NAME_MAX);
+}
+
+static enum err parse_host_port(struct judge *judge, const char *what, const char *text, struct address *out)
+{
+	struct complaint why = { "" };
+	if (address_parse(out, text, &why) != ERR_OK)
+		return WRONG(judge, "%s: %s: %s", judge->config->file, what, why.text);
+	if (out->is_unix)
+		return WRONG(judge, "%s: %s: \"%s\" is a Unix socket; write host:port", judge->config->file, what, text);
+	return ERR_OK;
+}
+
+static enum err check_founder(struct judge *judge, size_t i)
+{
+	struct node_config *config = judge->config;
+	struct node_founder *founder = &config->founders[i];
+	char what[IDENTITY_NAME_MAX + 32];
+	enum err err = check_name(judge, "[founder]", founder->name);
+	if (err != ERR_OK)
+		return err;
+	snprintf(what, sizeof what, "[founder %s] address", founder->name);
+	if ((err = parse_host_port(judge, what, founder->address_text, &founder->address)) != ERR_OK)
+		return err;
+	for (size_t j = 0; j < i; j++)
+		if (config->founders[j].id == founder->id)
+			return WRONG(judge, "%s: [founder %s] and [founder %s] have the same id; give each node its own",
+			             judge->config->file, config->founders[j].name, founder->name);
+	if (config->id && (founder->id == config->id) != (strcmp(founder->name, config->name) == 0))
+		return WRONG(judge, "%s: [founder %s] id=%lld does not agree with [node] id=%lld name=%s; make both say the same",
+		             judge->config->file, founder->name, (long long)founder->id, (long long)config->id, config->name);
+	return ERR_OK;
+}
+
+/* A founder starts the cluster, so it must be among those it names. */
+static enum err check_founders(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	bool found = config->founder_count == 0;
+	for (size_t i = 0; i < config->founder_count; i++) {
+		enum err err = check_founder(judge, i);
+		if (err != ERR_OK)
+			return err;
+		found = found || strcmp(config->founders[i].name, config->name) == 0;
+	}
+	if (!found)
+		return WRONG(judge, "%s: no [founder %s] section; add it, or remove all founders on a node that joins later",
+		             judge->config->file, config->name);
+	return ERR_OK;
+}
+
+static enum err check_raft(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	enum err err = parse_host_port(judge, "[raft] listen", config->raft_listen_text, &config->raft_listen);
+	if (err != ERR_OK)
+		return err;
+	if (config->heartbeat_ms * 2 > config->election_ms)
+		return WRONG(judge, "%s: [raft] heartbeat=%lldms is too long for election=%lldms; make it half or less",
+		             judge->config->file, (long long)config->heartbeat_ms, (long long)config->election_ms);
+	if (!config->contact_ms)
+		config->contact_ms = config->election_ms;
+	if (config->contact_ms < config->heartbeat_ms * 2 || config->contact_ms > config->election_ms)
+		return WRONG(judge, "%s: [raft] contact=%lldms is not between twice the heartbeat and election=%lldms; leave it out, or choose one that is",
+		             judge->config->file, (long long)config->contact_ms, (long long)config->election_ms);
+	return check_founders(judge);
+}
+
+static enum err check_mode(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	char *end;
+	unsigned long mode = strtoul(config->unix_mode_text, &end, 8);
+	if (*end || end == config->unix_mode_text || mode > 0777)
+		return WRONG(judge, "%s: [listen] unix_mode: \"%s\" is not a file mode; write it in octal, for example 0660",
+		             judge->config->file, config->unix_mode_text);
+	config->unix_mode = (unsigned)mode;
+	return ERR_OK;
+}
+
+static enum err check_users(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	if (!config->users_text)
+		return ERR_OK;
+	char *rest = config->visitor_names = strdup(config->users_text);
+	config->visitors = calloc(LISTEN_USERS_MAX, sizeof *config->visitors);
+	if (!rest || !config->visitors)
+		return complain(judge->complaint, ERR_NO_MEMORY, "out of memory");
+	for (char *word; (word = strsep(&rest, ", \t"));) {
+		if (!*word)
+			continue;
+		if (config->visitor_count == LISTEN_USERS_MAX)
+			return WRONG(judge, "%s: [listen] users: more than %d names; make a group of them and write @GROUP", config->file,
+			             LISTEN_USERS_MAX);
+		struct node_visitor *visitor = &config->visitors[config->visitor_count++];
+		visitor->is_group = *word == '@';
+		visitor->name = word + visitor->is_group;
+		visitor->id = -1;
+	}
+	return ERR_OK;
+}
+
+static enum err check_unix(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	size_t size = strlen(config->unix_path);
+	if (size > 107) /* sun_path, less its NUL */
+		return WRONG(judge, "%s: [listen] unix: the path is longer than 107 bytes; choose a shorter one", judge->config->file);
+	config->listens_unix = true;
+	config->unix_listen.is_unix = true;
+	memcpy(config->unix_listen.host, config->unix_path, size + 1);
+	enum err err = check_mode(judge);
+	return err == ERR_OK ? check_users(judge) : err;
+}
+
+static enum err check_advertised(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	struct address advertised = config->tls_listen;
+	enum err err = ERR_OK;
+	if (config->advertise_text && !config->listens_tls)
+		return WRONG(judge, "%s: [listen] advertise: has no effect without [listen] tls; set that too, or remove this line", config->file);
+	if (config->advertise_text)
+		err = parse_host_port(judge, "[listen] advertise", config->advertise_text, &advertised);
+	if (err != ERR_OK)
+		return err;
+	bool is_reachable = advertised.port && !address_is_wildcard(&advertised);
+	if (config->advertise_text && !is_reachable)
+		return WRONG(judge, "%s: [listen] advertise: \"%s\" is not an address that applications can connect to; write the host's name or address, and a port",
+		             config->file, config->advertise_text);
+	if (config->listens_tls && is_reachable)
+		address_text(&advertised, config->client_address);
+	return ERR_OK;
+}
+
+static enum err check_listen(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	enum err err = ERR_OK;
+	if (!config->unix_path && !config->tls_listen_text)
+		return WRONG(judge, "%s: [listen] has neither unix nor tls, so no application could connect; set one of them",
+		             judge->config->file);
+	if (config->unix_path)
+		err = check_unix(judge);
+	if (err == ERR_OK && config->tls_listen_text) {
+		config->listens_tls = true;
+		err = parse_host_port(judge, "[listen] tls", config->tls_listen_text, &config->tls_listen);
+	}
+	return err == ERR_OK ? check_advertised(judge) : err;
+}
+
+/* A port without a host is on loopback. */
+static enum err check_http(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	const char *text = config->http_listen_text ? config->http_listen_text : HTTP_LISTEN_PRESET, *port = text + (*text == ':');
+	char on_loopback[32];
+	config->listens_http = strcasecmp(text, "off") != 0 && strcasecmp(text, "no") != 0;
+	if (!config->listens_http)
+		return ERR_OK;
+	snprintf(on_loopback, sizeof on_loopback, "127.0.0.1:%.16s", port);
+	if (address_parse(&config->http_listen, port[strspn(port, "0123456789")] ? text : on_loopback, NULL) == ERR_OK && !config->http_listen.is_unix)
+		return ERR_OK;
+	return WRONG(judge, "%s: [http] listen: \"%.100s\" is not an address; write host:port like " HTTP_LISTEN_PRESET ", a port alone, or off", config->file, text);
+}
+
+/* A mechanism's number; 0 if `text` is none. */
+static CK_MECHANISM_TYPE parse_mechanism(const char *text)
+{
+	char *end;
+	errno = 0;
+	unsigned long type = strtoul(text, &end, 0);
+	return !isdigit((unsigned char)*text) || *end || errno || type > UINT32_MAX ? 0 : type;
+}
+
+/* The standard's mechanisms have parameters of their own. */
+static enum err check_mechanism(struct judge *judge, const char *name)
+{
+	struct survey_settings *wishes = &judge->config->wishes;
+	CK_MECHANISM_TYPE type = parse_mechanism(name);
+	if (type < CKM_VENDOR_DEFINED)
+		return WRONG(judge, "%s: [mechanism %s]: is not a vendor-defined mechanism; write its number, from 0x80000000, for example 0x80000001",
+		             judge->config->file, name);
+	wishes->bytes[wishes->bytes_count++] = type;
+	return ERR_OK;
+}
+
+static enum err check_wrap_mechanism(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	config->wrap_mechanism = parse_mechanism(config->wrap_mechanism_text);
+	if (config->wrap_mechanism)
+		return ERR_OK;
+	return WRONG(judge, "%s: [token] wrap_mechanism: \"%s\" is not a mechanism number; write for example 0x80000001", config->file,
+	             config->wrap_mechanism_text);
+}
+
+static enum err check_node_generated(struct judge *judge)
+{
+	char *copy = strdup(judge->config->node_generated_text), *rest = copy;
+	enum err err = copy ? ERR_OK : ERR_NO_MEMORY;
+	for (char *word; err == ERR_OK && (word = strsep(&rest, ", \t"));) {
+		unsigned kind = held_named(word);
+		if (*word && !kind)
+			err = WRONG(judge, "%s: [token] node_generated: \"%s\" is not a supported key type; write some of ed25519, ed448, x25519, x448",
+			            judge->config->file, word);
+		judge->config->wishes.node_generated |= kind;
+	}
+	free(copy);
+	return err;
+}
+
+static enum err check_token(struct judge *judge)
+{
+	struct node_config *config = judge->config;
+	enum err err = config->node_generated_text ? check_node_generated(judge) : ERR_OK;
+	if (err == ERR_OK && config->wrap_mechanism_text)
+		err = check_wrap_mechanism(judge);
+	for (size_t i = 0; err == ERR_OK && i < config->mechanism_count; i++)
+		err = check_mechanism(judge, config->mechanisms[i].name);
+	return err;
+}
+
+static enum err check_spare(struct judge *judge)
+{
+	const struct node_config *config = judge->config;
+	int files = (config->authority_file != NULL) + (config->certificate_file != NULL) + (config->key_file != NULL);
+	if (files % 3)
+		return WRONG(judge, "%s: [tls] has only some of authority, certificate and key; write all of them, or leave [tls] out", config->file);
+	return check_token(judge);
+}
+
+enum err node_config_check(struct node_config *config, struct complaint *complaint)
+{
+	struct judge judge = { config, complaint };
+	enum err err = check_name(&judge, "[node] name", config->name);
+	if (err == ERR_OK && config->is_spare)
+		return check_spare(&judge);
+	if (err == ERR_OK)
+		err = check_raft(&judge);
+	if (err == ERR_OK)
+		err = check_token(&judge);
+	if (err == ERR_OK)
+		err = check_http(&judge);
+	return err == ERR_OK ? check_listen(&judge) : err;
+}

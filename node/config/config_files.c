@@ -1,0 +1,338 @@
+/* Opens what the settings name, so that a mistake in them is found before a start, and told with its line. */
+#include "backend/token/token.h"
+#include "base/state/state_access.h"
+#include "node/config/config_private.h"
+#include "node/config/service_user.h"
+#include "node/node.h"
+#include "node/node_secrets.h"
+#include "node/request/access.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <grp.h>
+#include <libgen.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum err config_warn(const struct node_config *config, struct complaint *complaint)
+{
+	node_config_add_line(config->file, complaint);
+	fprintf(stderr, "cratond: warning: %s\n", complaint->text);
+	*complaint->text = '\0';
+	return ERR_OK;
+}
+
+/* ---- files */
+
+/* What the setting is for, of the table that the reader goes by. */
+static const char *find_hint(const char *setting)
+{
+	char text[96];
+	for (const struct config_key *key = node_config_keys; key->section; key++) {
+		snprintf(text, sizeof text, "[%s] %s", key->section, key->key);
+		if (strcmp(text, setting) == 0)
+			return key->hint;
+	}
+	return "a path";
+}
+
+static enum err wrong_path(const struct node_config *config, const char *setting, const char *path, const char *why, struct complaint *complaint)
+{
+	return complain(complaint, ERR_CONFIG, "%s: %s: %s: %s; write %s", config->file, setting, path, why, find_hint(setting));
+}
+
+static enum err try_file(const struct node_config *config, const char *setting, const char *path, struct complaint *complaint)
+{
+	struct stat st;
+	if (!path)
+		return ERR_OK;
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+	if (fd < 0)
+		return wrong_path(config, setting, path, strerror(errno), complaint);
+	bool is_file = fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
+	close(fd);
+	return is_file ? ERR_OK : wrong_path(config, setting, path, "not a regular file", complaint);
+}
+
+static enum err try_files(const struct node_config *config, struct complaint *complaint)
+{
+	const struct { const char *setting, *path; } files[] = {
+		{ "[raft] secret_file", config->secret_file }, { "[tls] authority", config->authority_file },
+		{ "[tls] certificate", config->certificate_file }, { "[tls] key", config->key_file },
+		{ "[token] module", strchr(config->module, '/') ? config->module : NULL }, { "[token] pin_file", config->pin_file },
+	};
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < sizeof files / sizeof *files; i++)
+		err = try_file(config, files[i].setting, files[i].path, complaint);
+	return err;
+}
+
+/* ---- secrets and certificate */
+
+static enum err say_where(const struct node_config *config, const char *setting, enum err err, const struct complaint *why, struct complaint *complaint)
+{
+	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: %s: %s", config->file, setting, *why->text ? why->text : err_name(err));
+}
+
+bool config_find_credential(const struct node_config *config, const char *name, char path[PATH_MAX])
+{
+	char file[PATH_MAX];
+	if (!realpath(config->file, file) || fnmatch("/etc/craton/*/cratond.conf", file, FNM_PATHNAME) != 0)
+		return false;
+	return snprintf(path, PATH_MAX, "%s/%s", dirname(file), name) < PATH_MAX && access(path, F_OK) == 0;
+}
+
+typedef enum err load_secret(const struct node_config *config, struct secret **out, struct complaint *complaint);
+
+static enum err try_secret(const struct node_config *config, load_secret *load, const char *setting, struct complaint *complaint)
+{
+	struct complaint why = { "" };
+	struct secret *secret = NULL;
+	enum err err = load(config, &secret, &why);
+	const char *rest = strstr(why.text, "): "); /* after the names of all that might hold it */
+	uint8_t last = err == ERR_OK ? secret->data[secret->size - 1] : 0;
+	bool has_line_end = load == node_load_token_pin && (last == '\r' || last == '\n'); /* the cluster secret is decoded: any byte may be its last */
+	secret_destroy(secret);
+	if (has_line_end)
+		return complain(complaint, ERR_CONFIG, "%s: %s: ends with more than one line end, which would be part of it; write it with printf %%s",
+		                config->file, setting);
+	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: %s: %s", config->file, setting, rest ? rest + 3 : why.text);
+}
+
+static enum err try_named_secrets(const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = config->secret_file ? try_secret(config, node_load_cluster_secret, "[raft] secret_file", complaint) : ERR_OK;
+	return err == ERR_OK && config->pin_file ? try_secret(config, node_load_token_pin, "[token] pin_file", complaint) : err;
+}
+
+/* A secret that the settings leave to the environment may be set only in the service's. The packaged unit takes it from `file`. */
+static bool may_come_from_service(const struct node_config *config, const char *variable, const char *file)
+{
+	char path[PATH_MAX];
+	if (getenv(variable) || getenv("CREDENTIALS_DIRECTORY") || config_find_credential(config, file, path))
+		return false;
+	return !config_find_credential(config, ".", path) || state_folder_is_claimed(config->state_folder);
+}
+
+static enum err try_cluster_credential(const struct node_config *config, struct complaint *complaint)
+{
+	struct node_config with = *config;
+	char path[PATH_MAX];
+	enum err err = config->secret_file ? ERR_OK : try_secret(config, node_load_cluster_secret, "[raft] secret_file", complaint);
+	if (err == ERR_OK || !config_find_credential(config, "cluster.secret", path))
+		return err;
+	with.secret_file = path;
+	return try_secret(&with, node_load_cluster_secret, "[raft] secret_file", complaint);
+}
+
+static enum err try_pin_credential(const struct node_config *config, struct complaint *complaint)
+{
+	struct node_config with = *config;
+	char path[PATH_MAX];
+	enum err err = config->pin_file ? ERR_OK : try_secret(config, node_load_token_pin, "[token] pin_file", complaint);
+	if (err == ERR_OK || !config_find_credential(config, "token.pin", path))
+		return err;
+	with.pin_file = path;
+	return try_secret(&with, node_load_token_pin, "[token] pin_file", complaint);
+}
+
+static enum err try_credentials(const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = try_cluster_credential(config, complaint);
+	return err == ERR_OK ? try_pin_credential(config, complaint) : err;
+}
+
+static enum err review_credentials(const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = try_cluster_credential(config, complaint);
+	if (err != ERR_OK && !may_come_from_service(config, "CRATON_CLUSTER_SECRET", "cluster.secret"))
+		return err;
+	if (err != ERR_OK)
+		config_warn(config, complaint);
+	err = try_pin_credential(config, complaint);
+	return err != ERR_OK && may_come_from_service(config, "CRATON_TOKEN_PIN", "token.pin") ? config_warn(config, complaint) : err;
+}
+
+/* The complaint begins with the file it is about. */
+static const char *setting_of(const struct node_config *config, const char *why)
+{
+	const char *file = strncmp(why, "file ", 5) == 0 ? why + 5 : why;
+	if (strncmp(file, config->key_file, strlen(config->key_file)) == 0)
+		return "[tls] key";
+	return strncmp(file, config->authority_file, strlen(config->authority_file)) == 0 ? "[tls] authority" : "[tls] certificate";
+}
+
+static enum err try_tls(const struct node_config *config, struct complaint *complaint)
+{
+	struct tls *tls = NULL;
+	struct complaint why = { "" };
+	enum err err = node_load_tls(config, &tls, &why);
+	tls_destroy(tls);
+	return say_where(config, setting_of(config, why.text), err, &why, complaint);
+}
+
+/* ---- the token's module */
+
+static enum err try_token(const struct node_config *config, struct complaint *complaint)
+{
+	struct complaint why = { "" };
+	enum err err = token_check_uri(config->uri, &why);
+	if (err != ERR_OK)
+		return say_where(config, "[token] uri", err, &why, complaint);
+	err = config_try_module(config->module, &why);
+	return say_where(config, "[token] module", err, &why, complaint);
+}
+
+static bool names_settings(const char *variable)
+{
+	return strcasestr(variable, "conf") || strcasestr(variable, "cfg");
+}
+
+/* Modules find their own settings by these, and say little if they don't. */
+static enum err review_variables(const struct node_config *config, struct complaint *complaint)
+{
+	for (size_t i = 0; i < config->variable_count; i++) {
+		const struct node_variable *variable = &config->variables[i];
+		bool is_path = strchr(variable->value, '/') && !strchr(variable->value, ':');
+		if (!is_path || !names_settings(variable->name) || access(variable->value, F_OK) == 0)
+			continue;
+		complain(complaint, ERR_CONFIG, "%s: [environment %s] value: %s: %s; write the path of a file that is there", config->file, variable->name,
+		         variable->value, strerror(errno));
+		if (strcmp(variable->name, "SOFTHSM2_CONF") == 0) /* of other variables it is only a guess that the file must exist */
+			return ERR_CONFIG;
+		config_warn(config, complaint);
+	}
+	return ERR_OK;
+}
+
+/* ---- folders */
+
+/* The nearest one above `path` that is there. */
+static void find_folder(const char *path, char folder[PATH_MAX])
+{
+	struct stat st;
+	snprintf(folder, PATH_MAX, "%s", path);
+	do {
+		char *slash = strrchr(folder, '/');
+		if (!slash || slash == folder)
+			snprintf(folder, PATH_MAX, "%s", slash ? "/" : ".");
+		else
+			*slash = '\0';
+	} while (strlen(folder) > 1 && stat(folder, &st) != 0);
+}
+
+static enum err try_state_folder(const struct node_config *config, struct complaint *complaint)
+{
+	static const char setting[] = "[node] state";
+	struct complaint why = { "" };
+	char folder[PATH_MAX];
+	enum err err = state_folder_check(config->state_folder, (uint64_t)config->id, config->name, &why);
+	if (err != ERR_NOT_FOUND)
+		return say_where(config, setting, err, &why, complaint);
+	find_folder(config->state_folder, folder);
+	if (access(folder, W_OK | X_OK) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_IO, "%s: %s: %s can't be made in %s: %s", config->file, setting, config->state_folder, folder,
+	                strerror(errno));
+}
+
+static enum err try_socket_folder(const struct node_config *config, struct complaint *complaint)
+{
+	char copy[PATH_MAX];
+	struct stat st;
+	if (!config->unix_path)
+		return ERR_OK;
+	snprintf(copy, sizeof copy, "%s", config->unix_path);
+	const char *folder = dirname(copy);
+	if (lstat(config->unix_path, &st) == 0 && !S_ISSOCK(st.st_mode))
+		return wrong_path(config, "[listen] unix", config->unix_path, "a file that is not a socket is in the way", complaint);
+	if (access(folder, W_OK | X_OK) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG, "%s: [listen] unix: no socket can be made in %s: %s", config->file, folder, strerror(errno));
+}
+
+bool config_is_made_later(const char *path, const char *above)
+{
+	return path && strncmp(path, above, strlen(above)) == 0 && access(path, F_OK) != 0;
+}
+
+static enum err review_folders(const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = config_is_made_later(config->state_folder, "/var/lib/craton/") ? ERR_OK : try_state_folder(config, complaint);
+	if (err != ERR_OK || config_is_made_later(config->unix_path, "/run/craton/"))
+		return err;
+	char socket[PATH_MAX];
+	snprintf(socket, sizeof socket, "%s", config->unix_path ? config->unix_path : "");
+	const char *folder = dirname(socket);
+	bool is_runtime = config_is_made_later(folder, "/run/") || config_is_made_later(folder, "/var/run/"); /* another unit may make it */
+	err = try_socket_folder(config, complaint);
+	return err != ERR_OK && is_runtime ? config_warn(config, complaint) : err;
+}
+
+/* Only a first start needs all of them. */
+static enum err review_users(const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = access_find_users(config, complaint);
+	return err != ERR_OK && state_folder_is_claimed(config->state_folder) ? config_warn(config, complaint) : err;
+}
+
+/* ---- all of it */
+
+typedef enum err step(const struct node_config *config, struct complaint *complaint);
+
+static enum err take_steps(step *const *steps, const struct node_config *config, struct complaint *complaint)
+{
+	enum err err = ERR_OK;
+	for (; err == ERR_OK && *steps; steps++)
+		err = (*steps)(config, complaint);
+	node_config_add_line(config->file, complaint);
+	return err;
+}
+
+enum err node_config_try(const struct node_config *config, struct complaint *complaint)
+{
+	static step *const steps[] = {
+		try_credentials, try_files, try_named_secrets, try_tls, config_try_addresses, try_token, try_state_folder, try_socket_folder,
+		access_find_users, NULL,
+	};
+	return take_steps(steps, config, complaint);
+}
+
+bool config_stat_state_owner(const struct node_config *config, struct stat *out)
+{
+	char lock[PATH_MAX];
+	struct stat file;
+	if (stat(config->state_folder, out) != 0)
+		return false;
+	snprintf(lock, sizeof lock, "%s/node.lock", config->state_folder);
+	if (out->st_uid == 0 && state_access_is_group_volume(out) && (lstat(lock, &file) == 0 || stat(config->key_file, &file) == 0))
+		out->st_uid = file.st_uid;
+	return true;
+}
+
+enum err config_become_owner(const struct node_config *config, struct complaint *complaint)
+{
+	struct stat st;
+	if (geteuid() != 0 || (!config_stat_state_owner(config, &st) && !service_user_find(config, &st)) || st.st_uid == 0)
+		return ERR_OK;
+	struct passwd *user = getpwuid(st.st_uid);
+	bool is_done = user ? initgroups(user->pw_name, user->pw_gid) == 0 : setgroups(0, NULL) == 0;
+	bool is_by_group = !user || (S_ISDIR(st.st_mode) && state_access_is_group_volume(&st));
+	if (is_done && setgid(is_by_group ? st.st_gid : user->pw_gid) == 0 && setuid(st.st_uid) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_IO, "cannot switch to user %u, who owns the node's files: %s", (unsigned)st.st_uid, strerror(errno));
+}
+
+enum err node_config_review(const struct node_config *config, struct complaint *complaint)
+{
+	static step *const steps[] = {
+		review_credentials, config_become_owner, try_files, try_named_secrets, try_tls, config_try_addresses, config_review_addresses, try_token,
+		review_variables, review_folders, review_users, NULL,
+	};
+	return take_steps(steps, config, complaint);
+}

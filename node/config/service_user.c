@@ -1,0 +1,126 @@
+#include "node/config/service_user.h"
+#include "base/file.h"
+#include "base/state/state_access.h"
+#include "node/config/config_private.h"
+#include "node/node_secrets.h"
+#include <errno.h>
+#include <grp.h>
+#include <libgen.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define STATE_MODE 0700
+#define SOCKET_MODE 0755
+
+/* From where the settings say, else from where the unit takes them. An error is told when the secret is needed. */
+static void hold_secrets(struct node_config *config)
+{
+	struct complaint unasked;
+	char path[PATH_MAX];
+	struct node_config with = *config;
+	struct secret *cluster_secret = NULL, *token_pin = NULL;
+	if (node_load_cluster_secret(config, &cluster_secret, &unasked) != ERR_OK && !config->secret_file &&
+	    config_find_credential(config, "cluster.secret", path)) {
+		with.secret_file = path;
+		node_load_cluster_secret(&with, &cluster_secret, &unasked);
+	}
+	if (node_load_token_pin(config, &token_pin, &unasked) != ERR_OK && !config->pin_file && config_find_credential(config, "token.pin", path)) {
+		with.pin_file = path;
+		node_load_token_pin(&with, &token_pin, &unasked);
+	}
+	config->cluster_secret = cluster_secret;
+	config->token_pin = token_pin;
+}
+
+static enum err make_folder(const char *path, mode_t mode, const struct stat *owner, struct complaint *complaint)
+{
+	char above[PATH_MAX];
+	snprintf(above, sizeof above, "%s", path);
+	if (file_make_folder(dirname(above), 0755) == ERR_OK && mkdir(path, mode) == 0 && chown(path, owner->st_uid, owner->st_gid) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_IO, "%s: cannot be made: %s", path, strerror(errno));
+}
+
+/* A new volume is root's, unless it was given to a group. */
+static enum err take_volume(const char *path, const struct stat *owner, struct complaint *complaint)
+{
+	struct stat st;
+	if (owner->st_uid == 0 || stat(path, &st) != 0 || st.st_uid != 0 || state_access_is_group_volume(&st) || !state_access_is_new_volume(path) ||
+	    chown(path, owner->st_uid, owner->st_gid) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_IO, "%s: cannot be given to the node's user: %s", path, strerror(errno));
+}
+
+static enum err make_folders(const struct node_config *config, const struct stat *owner, struct complaint *complaint)
+{
+	char socket[PATH_MAX];
+	enum err err = ERR_OK;
+	if (access(config->state_folder, F_OK) != 0)
+		err = make_folder(config->state_folder, STATE_MODE, owner, complaint);
+	else
+		err = take_volume(config->state_folder, owner, complaint);
+	snprintf(socket, sizeof socket, "%s", config->unix_path ? config->unix_path : "");
+	const char *folder = dirname(socket);
+	return err == ERR_OK && config_is_made_later(folder, "/run/craton/") ? make_folder(folder, SOCKET_MODE, owner, complaint) : err;
+}
+
+static bool has_variable(const struct node_config *config, const char *name)
+{
+	for (size_t i = 0; i < config->variable_count; i++)
+		if (strcmp(config->variables[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+/* A token's module may look for its settings in the home folder. It must find the same ones as in the service. */
+static enum err set_user_variables(const struct node_config *config)
+{
+	const struct passwd *user = getpwuid(geteuid());
+	if (!user)
+		return ERR_OK;
+	const char *variables[][2] = { { "HOME", user->pw_dir }, { "USER", user->pw_name }, { "LOGNAME", user->pw_name } };
+	for (size_t i = 0; i < sizeof variables / sizeof *variables; i++)
+		if (!has_variable(config, variables[i][0]) && setenv(variables[i][0], variables[i][1], 1) != 0)
+			return ERR_NO_MEMORY;
+	return ERR_OK;
+}
+
+bool service_user_find(const struct node_config *config, struct stat *owner)
+{
+	struct stat state;
+	if (stat(config->key_file, owner) != 0)
+		return false;
+	if (owner->st_uid != 0 || !(owner->st_mode & S_IRGRP))
+		return true;
+	if (config_stat_state_owner(config, &state) && (state.st_uid != 0 || !state_access_is_new_volume(config->state_folder))) {
+		*owner = state;
+		return true;
+	}
+	const struct group *group = getgrgid(owner->st_gid);
+	const struct passwd *user = group ? getpwnam(group->gr_name) : NULL;
+	if (user && user->pw_gid == owner->st_gid)
+		owner->st_uid = user->pw_uid;
+	return true;
+}
+
+enum err service_user_become(struct node_config *config, struct so_pin_source *so_pin, struct complaint *complaint)
+{
+	struct stat owner;
+	if (geteuid() != 0)
+		return ERR_OK;
+	hold_secrets(config);
+	if (!service_user_find(config, &owner))
+		return ERR_OK;
+	mode_t mask = umask(0022); /* with a stricter one the service's user could not pass the parent folders */
+	enum err err = make_folders(config, &owner, complaint);
+	umask(mask);
+	if (err != ERR_OK || owner.st_uid == 0)
+		return err;
+	so_pin_hold(so_pin);
+	err = config_become_owner(config, complaint);
+	return err == ERR_OK ? set_user_variables(config) : err;
+}
