@@ -1,6 +1,8 @@
 #include "base/prompt.h"
 #include "base/escape.h"
+#include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <string.h>
 #include <stdio.h>
 #include <termios.h>
@@ -29,20 +31,65 @@ static void write_question(int fd, const char *question, const char *end)
 	dprintf(fd, "%s%s%s", has_gap ? "\n" : "", escaped, end);
 }
 
-/* The question comes once nothing typed is shown or lost any more. */
-static size_t read_unseen(int fd, const char *question, char *line, size_t size_max)
+static const int stop_signals[] = { SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP };
+#define STOP_SIGNAL_COUNT (sizeof stop_signals / sizeof *stop_signals)
+
+/* The terminal whose echo is off, and the state to restore. */
+static struct {
+	int fd;
+	struct termios modes;
+	struct sigaction actions[STOP_SIGNAL_COUNT];
+	volatile sig_atomic_t caught;
+} hidden;
+
+static void restore_echo(void)
 {
-	struct termios before, unseen;
-	if (tcgetattr(fd, &before) != 0)
-		return 0;
-	unseen = before;
+	tcsetattr(hidden.fd, TCSAFLUSH, &hidden.modes);
+	for (size_t i = 0; i < STOP_SIGNAL_COUNT; i++)
+		sigaction(stop_signals[i], &hidden.actions[i], NULL);
+}
+
+/* The signal takes its former effect when this handler returns. */
+static void forward_signal(int number)
+{
+	int saved_errno = errno;
+	hidden.caught = number;
+	restore_echo();
+	raise(number);
+	errno = saved_errno;
+}
+
+static bool hide_echo(int fd)
+{
+	struct sigaction action = { .sa_handler = forward_signal };
+	hidden.fd = fd;
+	hidden.caught = 0;
+	if (tcgetattr(fd, &hidden.modes) != 0)
+		return false;
+	for (size_t i = 0; i < STOP_SIGNAL_COUNT; i++)
+		sigaction(stop_signals[i], NULL, &hidden.actions[i]);
+	for (size_t i = 0; i < STOP_SIGNAL_COUNT; i++)
+		if (hidden.actions[i].sa_handler != SIG_IGN)
+			sigaction(stop_signals[i], &action, NULL);
+	struct termios unseen = hidden.modes;
 	unseen.c_lflag &= ~(tcflag_t)ECHO;
 	tcsetattr(fd, TCSAFLUSH, &unseen);
-	write_question(fd, question, ": ");
-	size_t size = read_line(fd, line, size_max);
-	tcsetattr(fd, TCSAFLUSH, &before);
-	dprintf(fd, "\n");
-	return size;
+	return true;
+}
+
+/* The question comes once nothing typed is shown or lost any more. It is repeated after ^Z. */
+static size_t read_unseen(int fd, const char *question, char *line, size_t size_max)
+{
+	size_t size = 0;
+	do {
+		if (!hide_echo(fd))
+			return 0;
+		write_question(fd, question, ": ");
+		size = read_line(fd, line, size_max);
+		restore_echo();
+		dprintf(fd, "\n");
+	} while (hidden.caught == SIGTSTP);
+	return hidden.caught ? 0 : size;
 }
 
 enum err prompt_secret(const char *question, size_t size_min, size_t size_max, struct secret **out,
@@ -61,6 +108,26 @@ enum err prompt_secret(const char *question, size_t size_min, size_t size_max, s
 	*out = secret_create(line, size);
 	secret_wipe(line, sizeof line);
 	return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+}
+
+enum err prompt_new_secret(const char *question, size_t size_min, size_t size_max, struct secret **out,
+                           struct complaint *complaint)
+{
+	char again[QUESTION_SIZE_MAX];
+	struct secret *first = NULL, *second = NULL;
+	enum err err = prompt_secret(question, size_min, size_max, &first, complaint);
+	if (err != ERR_OK)
+		return err;
+	snprintf(again, sizeof again, "%s (again)", question);
+	err = prompt_secret(again, 0, LINE_SIZE_MAX, &second, complaint);
+	if (err == ERR_OK && !secret_equal(first->data, first->size, second->data, second->size))
+		err = complain(complaint, ERR_REFUSED, "%s: the two entries differ; run the command again", question);
+	secret_destroy(second);
+	if (err == ERR_OK)
+		*out = first;
+	else
+		secret_destroy(first);
+	return err;
 }
 
 enum err prompt_yes(const char *question, struct complaint *complaint)

@@ -2,9 +2,13 @@
 #pragma once
 #include "base/secret.h"
 
-/* A secret, typed unseen. ERR_CONFIG if there is no terminal, or for a length outside [size_min, size_max] bytes. */
+/* A secret, typed unseen. ERR_CONFIG if there is no terminal, or for a length outside [size_min, size_max] bytes.
+ * A signal that ends or stops the process turns the echo on again. One thread at a time. */
 enum err prompt_secret(const char *question, size_t size_min, size_t size_max, struct secret **out,
                        struct complaint *complaint);
+/* A secret that is being chosen: as prompt_secret, but typed twice. ERR_REFUSED if the entries differ. */
+enum err prompt_new_secret(const char *question, size_t size_min, size_t size_max, struct secret **out,
+                           struct complaint *complaint);
 /* ERR_OK if the answer is "yes". ERR_CONFIG if there is no terminal, ERR_REFUSED for any other answer. */
 enum err prompt_yes(const char *question, struct complaint *complaint);
 /* A line as it was typed, without its end. ERR_CONFIG if there is no terminal; a longer line is cut. */

@@ -97,7 +97,7 @@ static enum err pin_find(const char *file, const char *variable, const char *que
 {
 	if (file || getenv(variable))
 		return secret_load(file, variable, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
-	return prompt_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
+	return prompt_new_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
 }
 
 static enum err create(const struct options *options, struct new_slot *slot, Craton__Reply **reply, struct complaint *complaint)
