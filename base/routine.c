@@ -1,8 +1,10 @@
 #include "base/routine.h"
+#include "base/thread_name.h"
 #include "base/wait.h"
 #include <stdlib.h>
 
 struct routine {
+	const char *name;
 	routine_work *work;
 	void *context;
 	pthread_t thread;
@@ -12,11 +14,12 @@ struct routine {
 	bool is_stopping, is_awake; /* under the lock */
 };
 
-struct routine *routine_create(routine_work *work, void *context)
+struct routine *routine_create(const char *name, routine_work *work, void *context)
 {
 	struct routine *routine = calloc(1, sizeof *routine);
 	if (!routine)
 		return NULL;
+	routine->name = name;
 	routine->work = work;
 	routine->context = context;
 	pthread_mutex_init(&routine->lock, NULL);
@@ -27,6 +30,7 @@ struct routine *routine_create(routine_work *work, void *context)
 static void *run(void *context)
 {
 	struct routine *routine = context;
+	thread_set_name(routine->name);
 	pthread_mutex_lock(&routine->lock);
 	while (!routine->is_stopping) {
 		routine->is_awake = false;

@@ -8,7 +8,8 @@ struct routine;
 /* One turn, on the routine's thread. It may wait, but routine_stop waits for it. Returns the ms until the next turn. */
 typedef int64_t routine_work(void *context);
 
-struct routine *routine_create(routine_work *work, void *context); /* NULL without memory */
+/* `name` is a literal, for the thread (base/thread_name.h). NULL without memory. */
+struct routine *routine_create(const char *name, routine_work *work, void *context);
 bool routine_start(struct routine *routine);   /* false: there is no thread */
 void routine_wake(struct routine *routine);    /* from any thread, also before it has started: a turn that runs is followed by another */
 void routine_stop(struct routine *routine);    /* accepts NULL, and one that was not started */

@@ -1,4 +1,5 @@
 #include "ha/membership.h"
+#include "base/thread_name.h"
 #include "ha/connection.h"
 #include "ha/group_private.h"
 #include "ha/quiet_thread.h"
@@ -132,6 +133,7 @@ static bool wait_until_due(struct group *group)
 
 static void *run_update(void *argument)
 {
+	thread_set_name("craton-members");
 	struct group *group = argument;
 	struct membership *membership = &group->membership;
 	if (wait_until_due(group))

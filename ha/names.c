@@ -1,4 +1,5 @@
 #include "ha/names.h"
+#include "base/thread_name.h"
 #include "ha/names_inherited.h"
 #include "ha/quiet_thread.h"
 #include "ha/wake.h"
@@ -83,6 +84,7 @@ static void look_up(struct names *names)
 
 static void *look_up_in_thread(void *argument)
 {
+	thread_set_name("craton-lookup");
 	struct names *names = argument;
 	look_up(names);
 	release_locked(names);

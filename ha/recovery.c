@@ -1,4 +1,5 @@
 /* Probes of lost and suspect members, all that are due side by side: one that swallows what is sent to it delays no other. */
+#include "base/thread_name.h"
 #include "ha/group_private.h"
 #include "ha/quiet_thread.h"
 #include "wire/transport/call.h"
@@ -180,6 +181,7 @@ static bool sleep_until_due(struct group *group, struct probes *probes)
 
 static void *recovery_run(void *argument)
 {
+	thread_set_name("craton-recovery");
 	struct group *group = argument;
 	struct probes probes = { .group = group };
 	while (sleep_until_due(group, &probes)) {

@@ -2,14 +2,14 @@
 #
 #	commands → daemon → server → crypt → object, login → request → health → agreement → state
 #	                           → admin                           → rules
-#	                  → monitor → admin
+#	                  → monitor → admin → backup → reconcile → health
 #	                  → config → state
 
 # What all parts know: the node and its state, the settings of cratond.conf and the secrets they name, and the process.
 node_state_deps = [raft_dep, store_dep, backend_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
   'config/config.c', 'config/config_check.c', 'config/config_place.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
-  'request_stats.c', 'restart.c', 'signals.c', 'space.c',
+  'propose.c', 'request_stats.c', 'restart.c', 'signals.c', 'space.c',
   include_directories: top, dependencies: node_state_deps)
 node_state_dep = declare_dependency(link_with: node_state_lib, include_directories: top, dependencies: node_state_deps)
 # Which member serves a call when tokens differ.
@@ -23,6 +23,16 @@ node_health_lib = static_library('node-health',
   'health/proof.c', 'health/proof_record.c', 'health/proof_samples.c', 'health/proof_view.c',
   include_directories: top, dependencies: node_agreement_dep)
 node_health_dep = declare_dependency(link_with: node_health_lib, include_directories: top, dependencies: node_agreement_dep)
+# Founding, the version gate and the members: one thread.
+node_reconcile_lib = static_library('node-reconcile',
+  'reconcile/founders.c', 'reconcile/founding.c', 'reconcile/gate.c', 'reconcile/gate_next.c', 'reconcile/member.c', 'reconcile/membership.c',
+  'reconcile/membership_next.c', 'reconcile/moves.c', 'reconcile/reconciler.c',
+  include_directories: top, dependencies: node_health_dep, c_args: '-DCRATON_VERSION="@0@"'.format(meson.project_version()))
+node_reconcile_dep = declare_dependency(link_with: node_reconcile_lib, include_directories: top, dependencies: node_health_dep)
+# The thread that writes backups.
+node_backup_lib = static_library('node-backup', 'backup/backup_write.c', 'backup/backups.c',
+  include_directories: top, dependencies: node_reconcile_dep, c_args: '-DCRATON_VERSION="@0@"'.format(meson.project_version()))
+node_backup_dep = declare_dependency(link_with: node_backup_lib, include_directories: top, dependencies: node_reconcile_dep)
 # The rules of attributes: pure, and tested by themselves.
 rules_lib = static_library('node-rules',
   'rules/input.c', 'rules/rules.c', 'rules/rules_change.c', 'rules/rules_make.c', 'rules/rules_tables.c', 'rules/rules_whole.c',

@@ -34,6 +34,7 @@ struct last_run;
 struct membership;
 struct multiparts;
 struct proofs;
+struct reconciler;
 struct routine;
 
 /* What a call may touch. All of it outlives every connection. */
@@ -54,12 +55,11 @@ struct node {
 	struct directory *directory;
 	struct consensus *consensus;
 	struct attempts *attempts;
-	struct routine *founding; /* node/admin/founding.h */
-	struct routine *gate;    /* node/admin/gate.h */
+	struct reconciler *reconciler; /* node/reconcile/reconciler.h */
 	struct membership *membership;
 	struct proofs *proofs;   /* node/health/proof.h */
 	struct agreement *agreement; /* node/agreement/agreement.h */
-	struct backups *backups; /* node/admin/backup.h */
+	struct backups *backups; /* node/backup/backups.h */
 	struct counters counters;
 	struct request_stats stats;
 	struct settings settings;

@@ -1,3 +1,4 @@
+#include "base/thread_name.h"
 #include "raft/consensus_private.h"
 #include "base/file.h"
 #include "base/log/log.h"
@@ -103,6 +104,7 @@ static enum err turn_suspended(struct consensus *c, struct event *events)
 
 static void *raft_forever(void *context)
 {
+	thread_set_name("raft");
 	struct consensus *c = context;
 	struct event *events;
 	while (take_events(c, c->driver ? driver_timeout(c->driver) : suspension_timeout(c), &events)) {

@@ -1,4 +1,5 @@
 /* The snapshot thread: whatever takes long and reads or writes a whole copy of the state machine. */
+#include "base/thread_name.h"
 #include "raft/consensus_private.h"
 #include "base/log/log.h"
 #include <errno.h>
@@ -164,6 +165,7 @@ static struct task *next_task(struct consensus *c)
 
 void *consensus_snapshot_forever(void *context)
 {
+	thread_set_name("snapshot");
 	struct consensus *c = context;
 	for (struct task *task; (task = next_task(c)); free(task))
 		run_task(c, task);

@@ -1,5 +1,6 @@
 #include "store/check.h"
 #include "base/log/log.h"
+#include "base/thread_name.h"
 #include "store/fingerprint.h"
 #include "store/parts.h"
 #include "store/schema.h"
@@ -199,6 +200,7 @@ static bool check_state(struct check *objects, struct check *rest, const struct 
 
 static void *run_rest(void *argument)
 {
+	thread_set_name("directory-check");
 	struct check *rest = argument;
 	rest->good = check_rest(rest);
 	return NULL;

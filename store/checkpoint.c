@@ -1,6 +1,7 @@
 #include "store/checkpoint.h"
 #include "base/log/log.h"
 #include "base/sqlite_file.h"
+#include "base/thread_name.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -48,6 +49,7 @@ struct checkpoint *checkpoint_create(const char *path)
 
 static void *force_forever(void *argument)
 {
+	thread_set_name("checkpoint");
 	struct checkpoint *checkpoint = argument;
 	pthread_mutex_lock(&checkpoint->lock);
 	for (;;) {

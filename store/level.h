@@ -3,7 +3,7 @@
  * open after a node went back to it.
  *
  * The cluster works at the level that all its nodes know. A program that knows a higher one writes at the cluster's level until
- * the gate opens: by `craton cluster upgrade`, or by itself a day after the last node's upgrade (node/admin/gate.h). It never
+ * the gate opens: by `craton cluster upgrade`, or by itself a day after the last node's upgrade (node/reconcile/gate.h). It never
  * closes again.
  *
  * How to change what nodes write for each other:

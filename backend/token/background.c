@@ -1,5 +1,6 @@
 #include "backend/token/background.h"
 #include "backend/token/module.h"
+#include "base/thread_name.h"
 #include <assert.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -60,6 +61,7 @@ static void run_job(struct job *job)
 
 static void *run_thread(void *context)
 {
+	thread_set_name("background");
 	struct job_thread *thread = current = context;
 	struct background *background = thread->background;
 	pthread_mutex_lock(&background->lock);

@@ -1,5 +1,5 @@
 /* What administrators ask about backups. */
-#include "node/admin/backup.h"
+#include "node/backup/backups.h"
 #include "node/admin/settings.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"

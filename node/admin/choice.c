@@ -1,5 +1,5 @@
 #include "node/admin/choice.h"
-#include "node/admin/gate.h"
+#include "node/admin/upgrade.h"
 #include "node/admin/members.h"
 #include "node/agreement/agreement.h"
 #include "node/agreement/meanings.h"

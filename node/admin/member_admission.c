@@ -3,7 +3,7 @@
 #include "base/digest.h"
 #include "node/admin/admission.h"
 #include "node/admin/enrolment_call.h"
-#include "node/admin/member.h"
+#include "node/reconcile/member.h"
 #include "node/request/context.h"
 #include <stdlib.h>
 #include <string.h>

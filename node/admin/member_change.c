@@ -1,8 +1,8 @@
 /* craton member add | promote | move | remove: each changes a record, and the leader makes the configuration follow (membership.h). What is asked twice
  * is done once, and a change that another one comes before is judged again. */
-#include "node/admin/gate.h"
-#include "node/admin/member.h"
-#include "node/admin/moves.h"
+#include "node/admin/upgrade.h"
+#include "node/reconcile/member.h"
+#include "node/reconcile/moves.h"
 #include "node/request/change.h"
 #include <inttypes.h>
 #include <poll.h>

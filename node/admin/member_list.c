@@ -1,5 +1,5 @@
 /* craton member list, and what applications learn of the members. */
-#include "node/admin/member.h"
+#include "node/reconcile/member.h"
 #include "node/request/contact.h"
 #include <stdlib.h>
 

@@ -4,10 +4,11 @@ enrolment_pb = custom_target('enrolment.pb-c',
 enrolment_pb_lib = static_library('enrolment-pb', enrolment_pb, include_directories: top,
   c_args: ['-w'], dependencies: protobuf_c)
 
+node_admin_deps = [node_request_dep, node_backup_dep]
 node_admin_lib = static_library('node-admin',
-  'admission.c', 'backup.c', 'backup_write.c', 'backups.c', 'certificate.c', 'choice.c', 'diagnosis.c', 'duty.c', 'enrolment.c', 'enrolment_call.c', 'founders.c', 'founding.c', 'gate.c',
-  'gate_next.c', 'member.c', 'member_admission.c', 'member_change.c', 'member_list.c', 'members.c', 'membership.c', 'membership_next.c', 'moves.c', 'settings.c', 'spare.c', 'spare_admission.c', 'status.c', 'tokens.c', 'voucher.c',
+  'admission.c', 'backup.c', 'certificate.c', 'choice.c', 'diagnosis.c', 'duty.c', 'enrolment.c', 'enrolment_call.c',
+  'member_admission.c', 'member_change.c', 'member_list.c', 'members.c', 'settings.c', 'spare.c', 'spare_admission.c', 'status.c', 'tokens.c', 'upgrade.c', 'voucher.c',
   enrolment_pb[1],
   link_with: enrolment_pb_lib, include_directories: top, c_args: '-DCRATON_VERSION="@0@"'.format(meson.project_version()),
-  dependencies: node_request_dep)
-node_admin_dep = declare_dependency(link_with: node_admin_lib, include_directories: top, dependencies: node_request_dep)
+  dependencies: node_admin_deps)
+node_admin_dep = declare_dependency(link_with: node_admin_lib, include_directories: top, dependencies: node_admin_deps)

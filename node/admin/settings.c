@@ -2,7 +2,7 @@
 #include "base/log/log.h"
 #include "node/admin/choice.h"
 #include "node/admin/duty.h"
-#include "node/admin/gate.h"
+#include "node/admin/upgrade.h"
 #include "node/request/change.h"
 #include "store/old_tickets.h"
 #include <stdio.h>
@@ -80,16 +80,6 @@ const char *settings_name(size_t i)
 const char *settings_value(const struct settings *settings, size_t i)
 {
 	return known[i].values[atomic_load(place_of(settings, &known[i]))];
-}
-
-void setting_event_init(struct setting_event *out, const char *name, const void *value, size_t size)
-{
-	craton__setting_changed__init(&out->change);
-	craton__event__init(&out->event);
-	out->change.name = (char *)(uintptr_t)name; /* protobuf-c's strings are not const; packing only reads them */
-	out->change.value = (ProtobufCBinaryData){ size, (uint8_t *)(uintptr_t)value };
-	out->event.change_case = CRATON__EVENT__CHANGE_SETTING_CHANGED;
-	out->event.setting_changed = &out->change;
 }
 
 /* ---- what an administrator sets */

@@ -1,8 +1,7 @@
 /* The settings of the cluster: agreed on through the log, kept in the directory, and what every call must know of them kept in
  * struct settings, so that no call asks the directory for it. */
 #pragma once
-#include "node/node.h"
-#include "store/events.pb-c.h"
+#include "node/propose.h"
 
 /* Reads them anew. A name or value that this version does not know is as if it had never been set. Any thread. */
 void settings_learn(struct node *node);
@@ -14,10 +13,3 @@ enum err setting_text(struct node *node, const char *name, char text[SETTING_TEX
 /* The settings that a ClusterSetting may name. NULL: there are no more. */
 const char *settings_name(size_t i);
 const char *settings_value(const struct settings *settings, size_t i); /* what holds */
-
-/* The event that sets it; valid as long as `name` and `value` are. */
-struct setting_event {
-	Craton__SettingChanged change;
-	Craton__Event event;
-};
-void setting_event_init(struct setting_event *out, const char *name, const void *value, size_t size);

@@ -1,5 +1,5 @@
 #include "node/admin/spare.h"
-#include "node/admin/gate.h"
+#include "node/admin/upgrade.h"
 #include "node/admin/settings.h"
 #include "node/request/change.h"
 #include <ctype.h>

@@ -1,10 +1,10 @@
 /* What an operator wants to know of a node, and the few things an operator may tell it. */
-#include "node/admin/backup.h"
+#include "node/backup/backups.h"
 #include "base/log/log.h"
 #include "node/admin/certificate.h"
 #include "node/admin/diagnosis.h"
 #include "node/admin/duty.h"
-#include "node/admin/gate.h"
+#include "node/reconcile/gate.h"
 #include "node/admin/members.h"
 #include "node/admin/settings.h"
 #include "node/admin/spare.h"

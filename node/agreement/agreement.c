@@ -216,7 +216,7 @@ struct agreement *agreement_create(struct node *node)
 		return NULL;
 	agreement->node = node;
 	pthread_mutex_init(&agreement->lock, NULL);
-	agreement->routine = routine_create(agreement_take_turn, agreement);
+	agreement->routine = routine_create("agreement", agreement_take_turn, agreement);
 	if (agreement->routine)
 		return agreement;
 	agreement_destroy(agreement);

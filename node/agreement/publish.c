@@ -2,6 +2,7 @@
 #include "base/log/log.h"
 #include "node/agreement/agreement_private.h"
 #include "node/agreement/meanings.h"
+#include "node/propose.h"
 #include "store/members.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,23 +19,11 @@
 /* A cluster that never ran an older release writes these settings from its first day, also while a missing founder keeps the gate closed. */
 static enum err write_setting(struct node *node, const char *name, const struct buf *value, const struct id *request, uint64_t since, deadline_ms deadline)
 {
-	Craton__SettingChanged change = CRATON__SETTING_CHANGED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
-	uint64_t index;
-	change.name = (char *)(uintptr_t)name; /* packing only reads it */
-	change.value = (ProtobufCBinaryData){ value->size, value->data };
-	event.change_case = CRATON__EVENT__CHANGE_SETTING_CHANGED;
-	event.setting_changed = &change;
-	event.level = directory_level(node->directory) >= AGREEMENT_LEVEL ? AGREEMENT_LEVEL : 0;
-	event.since = since;
-	size_t size = craton__event__get_packed_size(&event);
-	uint8_t *packed = malloc(size);
-	if (!packed)
-		return ERR_NO_MEMORY;
-	craton__event__pack(&event, packed);
-	enum err err = consensus_propose(node->consensus, request, packed, size, deadline, &index);
-	free(packed);
-	return err;
+	struct setting_event setting;
+	setting_event_init(&setting, name, value->data, value->size);
+	setting.event.level = directory_level(node->directory) >= AGREEMENT_LEVEL ? AGREEMENT_LEVEL : 0;
+	setting.event.since = since;
+	return node_propose(node, request, &setting.event, deadline);
 }
 
 /* The request id follows from the version, so of all proposals that are based on one record only the first takes effect. */

@@ -2,12 +2,13 @@
 #include "base/advice.h"
 #include "base/file.h"
 #include "base/log/log.h"
-#include "node/admin/backup.h"
-#include "node/admin/founders.h"
-#include "node/admin/founding.h"
-#include "node/admin/gate.h"
-#include "node/admin/membership.h"
-#include "node/admin/moves.h"
+#include "base/routine.h"
+#include "node/backup/backups.h"
+#include "node/reconcile/founders.h"
+#include "node/reconcile/founding.h"
+#include "node/reconcile/reconciler.h"
+#include "node/reconcile/membership.h"
+#include "node/reconcile/moves.h"
 #include "node/admin/settings.h"
 #include "node/agreement/agreement.h"
 #include "node/crypt/multipart.h"
@@ -22,6 +23,7 @@
 #include "node/node_secrets.h"
 #include "node/request/ticket.h"
 #include "node/signals.h"
+#include "store/level.h"
 #include "store/refounding.h"
 #include <stdatomic.h>
 #include <stdio.h>
@@ -51,8 +53,7 @@ static void setting_changed(void *context)
 {
 	struct node *node = context;
 	settings_learn(node);
-	routine_wake(node->gate);
-	membership_wake(node->membership);
+	reconciler_wake(node->reconciler);
 	proofs_wake(node->proofs);
 	agreement_wake(node->agreement);
 }
@@ -64,8 +65,7 @@ static void everything(void *context)
 	routine_wake(node->housekeeping);
 	settings_learn(node);
 	node_learn_domain(node);
-	routine_wake(node->gate);
-	membership_wake(node->membership);
+	reconciler_wake(node->reconciler);
 	proofs_wake(node->proofs);
 	agreement_wake(node->agreement);
 }
@@ -89,7 +89,7 @@ static enum err load_token(struct node *node, bool is_fresh, struct complaint *c
 		domain_use_spare_sessions(node->domain, (size_t)node->config->sessions);
 	if (err == ERR_OK && !(node->key_cache = key_cache_create(node->domain, (size_t)node->config->keys)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && !(node->housekeeping = routine_create(clean_key_cache, node->key_cache)))
+	if (err == ERR_OK && !(node->housekeeping = routine_create("housekeeping", clean_key_cache, node->key_cache)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && !(node->preinit = preinit_create(node->key_cache, (size_t)node->config->sessions)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -158,7 +158,7 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 		return err;
 	node_learn_domain(node);
 	settings_learn(node);
-	if (!(node->founding = founding_create(node)) || !(node->gate = gate_create(node)) || !(node->membership = membership_create(node)) ||
+	if (!(node->membership = membership_create(node)) || !(node->reconciler = reconciler_create(node)) ||
 	    !(node->backups = backups_create(node)) || !(node->proofs = proofs_create(node)) || !(node->agreement = agreement_create(node)))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	directory_set_watch(node->directory, &watch);
@@ -367,7 +367,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	last_run_note_log(node->last_run);
 	if ((err = await_recorded_cluster(node, complaint)) != ERR_OK)
 		return err;
-	if (!routine_start(node->housekeeping) || !routine_start(node->founding) || !routine_start(node->gate) || !membership_start(node->membership) ||
+	if (!routine_start(node->housekeeping) || !reconciler_start(node->reconciler) ||
 	    !backups_start(node->backups) || !proofs_start(node->proofs) || !agreement_start(node->agreement))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (config->has_joined)
@@ -386,10 +386,8 @@ void node_stop(struct node *node, deadline_ms deadline)
 {
 	node_set_state(node, NODE_STOPPING);
 	health_stop(node->health, deadline_in(0)); /* the watch, which uses consensus; whoever is in the token keeps nobody from leading in our place */
-	routine_stop(node->founding);
 	backups_stop(node->backups);
-	routine_stop(node->gate);
-	membership_stop(node->membership);
+	reconciler_stop(node->reconciler);
 	proofs_stop(node->proofs);
 	agreement_stop(node->agreement);
 	if (node->consensus)
@@ -447,8 +445,7 @@ bool node_close(struct node *node)
 	proofs_destroy(node->proofs);   /* the same */
 	if (node->directory)
 		directory_close(node->directory);
-	routine_destroy(node->founding);
-	routine_destroy(node->gate);
+	reconciler_destroy(node->reconciler);
 	membership_destroy(node->membership);
 	agreement_destroy(node->agreement);
 	close_token(node);

@@ -1,3 +1,4 @@
+#include "base/thread_name.h"
 #include "node/agreement/agreement.h"
 #include "node/health/health_private.h"
 #include "base/log/log.h"
@@ -154,6 +155,7 @@ static int64_t time_between_looks(const struct node_config *config)
 
 static void *watch(void *context)
 {
+	thread_set_name("health-watch");
 	struct health *health = context;
 	int64_t between_ms = time_between_looks(health->node->config);
 	while (health_rest(health, NULL, between_ms))

@@ -3,6 +3,7 @@
 #include "backend/token/era_record.h"
 #include "backend/token/identity.h"
 #include "base/log/log.h"
+#include "base/thread_name.h"
 #include "node/health/cluster_domain.h"
 #include "node/health/health_private.h"
 #include "node/last_run.h"
@@ -228,6 +229,7 @@ static void take_in_first(struct health *health)
 
 void *health_care(void *context)
 {
+	thread_set_name("health-care");
 	struct health *health = context;
 	if (try_first(health)) {
 		if (health->first == ERR_OK)

@@ -234,7 +234,7 @@ struct proofs *proofs_create(struct node *node)
 	proofs->node = node;
 	pthread_mutex_init(&proofs->lock, NULL);
 	pthread_cond_init(&proofs->changed, NULL);
-	proofs->routine = routine_create(take_turn, proofs);
+	proofs->routine = routine_create("proofs", take_turn, proofs);
 	if (proofs->routine)
 		return proofs;
 	proofs_destroy(proofs);

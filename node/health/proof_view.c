@@ -1,5 +1,6 @@
 #include "node/health/proof_view.h"
 #include "node/node.h"
+#include "node/propose.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -121,25 +122,11 @@ enum err proof_records_digest(struct directory *directory, uint8_t out[SHA256_SI
 static enum err write_record(struct node *node, uint64_t id, const struct buf *packed)
 {
 	char name[sizeof SETTING_TOKEN_PREFIX + 20];
-	Craton__SettingChanged change = CRATON__SETTING_CHANGED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
-	struct id request = id_random();
-	uint64_t index;
+	struct setting_event setting;
 	snprintf(name, sizeof name, SETTING_TOKEN_PREFIX "%" PRIu64, id);
-	change.name = name;
-	if (packed)
-		change.value = (ProtobufCBinaryData){ packed->size, packed->data };
-	event.change_case = CRATON__EVENT__CHANGE_SETTING_CHANGED;
-	event.setting_changed = &change;
-	event.level = PROOF_LEVEL;
-	size_t size = craton__event__get_packed_size(&event);
-	uint8_t *bytes = malloc(size);
-	if (!bytes)
-		return ERR_NO_MEMORY;
-	craton__event__pack(&event, bytes);
-	enum err err = consensus_propose(node->consensus, &request, bytes, size, deadline_in(PROPOSAL_MS), &index);
-	free(bytes);
-	return err;
+	setting_event_init(&setting, name, packed ? packed->data : NULL, packed ? packed->size : 0);
+	setting.event.level = PROOF_LEVEL;
+	return node_propose(node, NULL, &setting.event, deadline_in(PROPOSAL_MS));
 }
 
 static bool is_written(struct node *node, const struct buf *packed)

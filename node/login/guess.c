@@ -2,6 +2,7 @@
 #include "base/digest.h"
 #include "base/log/log.h"
 #include "node/login/attempts.h"
+#include "node/propose.h"
 #include "node/request/contact.h"
 #include <string.h>
 
@@ -35,14 +36,8 @@ enum err guess_state(struct node *node, const struct identity *client, uint32_t 
 static enum err propose(const struct guess *guess, const struct id *request, const Craton__Event *event)
 {
 	const struct context *context = guess->context;
-	uint8_t packed[128];
-	uint64_t index;
-	deadline_ms until = deadline_in(MAJORITY_MS), deadline = until < context->deadline ? until : context->deadline;
-	size_t size = craton__event__get_packed_size(event);
-	if (size > sizeof packed)
-		return ERR_TOO_BIG;
-	craton__event__pack(event, packed);
-	return consensus_propose(context->node->consensus, request, packed, size, deadline, &index);
+	deadline_ms until = deadline_in(MAJORITY_MS);
+	return node_propose(context->node, request, event, until < context->deadline ? until : context->deadline);
 }
 
 static enum err count(const struct guess *guess, const struct pending_guess *pending)

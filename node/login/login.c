@@ -2,6 +2,7 @@
 #include "base/log/log.h"
 #include "node/login/attempts.h"
 #include "node/login/guess.h"
+#include "node/propose.h"
 #include "node/request/ticket_keys.h"
 #include <stdlib.h>
 #include <string.h>
@@ -34,14 +35,8 @@ CK_RV login_guess_key(struct context *context, const struct shown_pin *shown, co
 
 static enum err propose(struct context *context, const struct id *key, const Craton__Event *event, int64_t wait_ms)
 {
-	uint8_t packed[128];
-	uint64_t index;
-	deadline_ms until = deadline_in(wait_ms), deadline = until < context->deadline ? until : context->deadline;
-	size_t size = craton__event__get_packed_size(event);
-	if (size > sizeof packed)
-		return ERR_TOO_BIG;
-	craton__event__pack(event, packed);
-	return consensus_propose(context->node->consensus, key, packed, size, deadline, &index);
+	deadline_ms until = deadline_in(wait_ms);
+	return node_propose(context->node, key, event, until < context->deadline ? until : context->deadline);
 }
 
 /* ---- as long as the gate is closed: one count for all clients, which locks for good (guess.h has what comes after) */

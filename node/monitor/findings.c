@@ -1,5 +1,5 @@
 #include "node/monitor/findings.h"
-#include "node/admin/backup.h"
+#include "node/backup/backups.h"
 #include "node/admin/certificate.h"
 #include "wire/call_note.h"
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* /metrics. docs/monitoring.md lists them; tests/monitoring compares that list, the rules and the dashboard with what is written here. */
 #include "base/escape.h"
-#include "node/admin/backup.h"
+#include "node/backup/backups.h"
 #include "base/log/log.h"
 #include "node/monitor/findings.h"
 #include "node/monitor/monitor_private.h"

@@ -1,5 +1,6 @@
 #include "node/monitor/monitor.h"
 #include "base/log/log.h"
+#include "base/thread_name.h"
 #include "node/monitor/monitor_private.h"
 #include "node/monitor/peer_disks.h"
 #include "wire/transport/channel.h"
@@ -89,6 +90,7 @@ static bool serve_until_sample(struct monitor *monitor, deadline_ms reports_due)
 
 static void *run_monitor(void *context)
 {
+	thread_set_name("monitor");
 	struct monitor *monitor = context;
 	deadline_ms reports_due = deadline_in(FIRST_REPORTS_MS);
 	do {

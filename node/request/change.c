@@ -1,5 +1,6 @@
 #include "node/request/change.h"
 #include "base/digest.h"
+#include "node/propose.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,14 +45,13 @@ CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv, 
 #define ELECTIONS_AWAITED 2
 
 /* A node that is cut off gives the request back before its asker's time is up: under the same id another may have it done. */
-static enum err propose(struct context *context, const struct id *key, const void *packed, size_t size, deadline_ms deadline,
-                        uint64_t *index)
+static enum err propose(struct context *context, const struct id *key, const Craton__Event *event, deadline_ms deadline)
 {
 	struct node *node = context->node;
 	enum err err;
 	do {
 		deadline_ms until = deadline_in(ELECTIONS_AWAITED * node->config->election_ms);
-		err = consensus_propose(node->consensus, key, packed, size, until < deadline ? until : deadline, index);
+		err = node_propose(node, key, event, until < deadline ? until : deadline);
 	} while (err == ERR_TIMEOUT && !deadline_passed(deadline) && consensus_has_majority(node->consensus));
 	return err;
 }
@@ -61,15 +61,10 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 {
 	struct node *node = context->node;
 	Craton__Event dated = *event;
-	uint64_t index;
 	dated.since = context->since;
-	size_t size = craton__event__get_packed_size(&dated);
-	uint8_t *packed = size <= ENTRY_SIZE_MAX ? malloc(size) : NULL;
-	if (!packed)
-		return size > ENTRY_SIZE_MAX ? CKR_DEVICE_MEMORY : CKR_HOST_MEMORY;
-	craton__event__pack(&dated, packed);
-	enum err err = propose(context, key, packed, size, deadline, &index);
-	free(packed);
+	enum err err = propose(context, key, &dated, deadline);
+	if (err == ERR_TOO_BIG || err == ERR_NO_MEMORY)
+		return err == ERR_TOO_BIG ? CKR_DEVICE_MEMORY : CKR_HOST_MEMORY;
 	if (err == ERR_OK)
 		err = directory_request(node->directory, key, out);
 	return context_fail_err(context, err, "changing the directory");

@@ -2,7 +2,7 @@
 #include "base/digest.h"
 #include "base/log/log.h"
 #include "node/admin/diagnosis.h"
-#include "node/admin/founding.h"
+#include "node/reconcile/founding.h"
 #include "node/crypt/crypt.h"
 #include "node/left_behind.h"
 #include "node/request/access.h"

@@ -1,5 +1,6 @@
 #include "node/server/server.h"
 #include "base/log/log.h"
+#include "base/thread_name.h"
 #include "base/wait.h"
 #include "node/request/seldom.h"
 #include "node/server/connection.h"
@@ -92,6 +93,7 @@ static void list_remove_locked(struct server *server, struct connection *connect
 /* Off the list is the thread's last deed; the server may be gone right after. */
 static void *serve_connection(void *context)
 {
+	thread_set_name("client");
 	struct connection *connection = context;
 	struct server *server = connection->server;
 	connection_run(connection);
@@ -178,6 +180,7 @@ static bool await_address(struct listener *listener)
 
 static void *run_listener(void *context)
 {
+	thread_set_name("listener");
 	struct listener *listener = context;
 	if (!await_address(listener))
 		return NULL;
@@ -241,6 +244,7 @@ static bool has_ended_locked(const struct server *server)
 
 static void *run_watchdog(void *context)
 {
+	thread_set_name("watchdog");
 	struct server *server = context;
 	pthread_mutex_lock(&server->lock);
 	while (!has_ended_locked(server)) {

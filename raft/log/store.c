@@ -1,3 +1,4 @@
+#include "base/thread_name.h"
 #include "raft/log/log_private.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -109,6 +110,7 @@ static void report_failure(struct log_store *store, enum err err)
 
 static void *write_forever(void *context)
 {
+	thread_set_name("log-writer");
 	struct log_store *store = context;
 	struct log_job *jobs;
 	struct vote vote;

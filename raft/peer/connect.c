@@ -1,4 +1,5 @@
 /* One thread for each node we have something to say to: makes the connection, again and again. */
+#include "base/thread_name.h"
 #include "raft/peer/peers_private.h"
 #include "base/log/log.h"
 #include "wire/transport/channel.h"
@@ -243,6 +244,7 @@ static void wait_until_wanted(struct peer *peer)
 
 static void *send_forever(void *context)
 {
+	thread_set_name("peer-send");
 	struct peer *peer = context;
 	struct broken_connection broken = { .place.size = 0 };
 	int64_t backoff = BACKOFF_MIN_MS;

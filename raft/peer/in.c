@@ -1,4 +1,5 @@
 /* Receiving: one thread for each connection that was accepted. */
+#include "base/thread_name.h"
 #include "raft/peer/peers_private.h"
 #include "base/log/log.h"
 #include "wire/transport/channel.h"
@@ -293,6 +294,7 @@ static void judge_refused(struct peers *peers, const struct greeted *with, enum 
 
 static void *serve_accepted(void *context)
 {
+	thread_set_name("peer-receive");
 	struct connection *connection = context;
 	struct peers *peers = connection->peers;
 	struct greeted with;
@@ -388,6 +390,7 @@ static void take_connection(struct peers *peers, int fd)
 
 void *peers_accept_forever(void *context)
 {
+	thread_set_name("peer-accept");
 	struct peers *peers = context;
 	if (peers->listening < 0 && address_await(&peers->config.listen, 0600, "raft", "[raft] listen", peers->stop, &peers->listening) != ERR_OK)
 		return NULL;

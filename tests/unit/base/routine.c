@@ -22,7 +22,7 @@ static int64_t take_turn(void *context)
 static void routine_takes_a_turn_when_woken(void)
 {
 	struct work work = { .wait_ms = NEVER_MS };
-	struct routine *routine = routine_create(take_turn, &work);
+	struct routine *routine = routine_create("test", take_turn, &work);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(routine);
 	CU_ASSERT_TRUE(routine_start(routine));
 	AWAIT("the first turn", work.turns >= 1);
@@ -38,7 +38,7 @@ static void routine_takes_a_turn_when_woken(void)
 static void routine_takes_a_turn_when_its_time_has_come(void)
 {
 	struct work work = { .wait_ms = 1 };
-	struct routine *routine = routine_create(take_turn, &work);
+	struct routine *routine = routine_create("test", take_turn, &work);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(routine);
 	CU_ASSERT_TRUE(routine_start(routine));
 	int64_t start_ms = clock_ms();
@@ -51,7 +51,7 @@ static void routine_takes_a_turn_when_its_time_has_come(void)
 static void routine_that_never_started_is_stopped_and_destroyed(void)
 {
 	struct work work = { .wait_ms = 1 };
-	struct routine *routine = routine_create(take_turn, &work);
+	struct routine *routine = routine_create("test", take_turn, &work);
 	routine_wake(routine);
 	routine_stop(routine);
 	routine_destroy(routine);

@@ -1,7 +1,7 @@
 /* Backups as an administrator asks for them. A real token, consensus of one. */
-#include "node/admin/backup.h"
+#include "node/backup/backups.h"
 #include "backup/file.h"
-#include "node/admin/backup_write.h"
+#include "node/backup/backup_write.h"
 #include "node/request/ticket.h"
 #include "tests/unit/node/asks.h"
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* When the version gate opens. */
-#include "node/admin/gate.h"
+#include "node/reconcile/gate.h"
 #include "tests/check.h"
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* The version gate counts every node of the configuration: at each position, voter or learner, connected or not. */
-#include "node/admin/gate.h"
+#include "node/reconcile/gate.h"
 #include "node/admin/settings.h"
 #include "tests/unit/node/asks.h"
 #include <inttypes.h>
@@ -118,11 +118,11 @@ static void announcement_by_a_clock_that_was_ahead_is_repeated(void)
 	char text[64];
 	struct program ours;
 	announce(1, "");
-	routines_run_turn(house.node->gate);
+	gate_take_turn(house.node);
 	program_of(house.node, 1, &ours);
 	snprintf(text, sizeof text, "%u %s %lld", ours.level, ours.version, clock_wall_ms() + 5000 * HOUR_MS);
 	announce(1, text);
-	routines_run_turn(house.node->gate);
+	gate_take_turn(house.node);
 	CU_ASSERT_EQUAL(look().nodes[0].program.announced_ms, clock_wall_ms());
 	announce_upgrade(1);
 }

@@ -6,7 +6,7 @@
 #include "base/file.h"
 #include "base/id.h"
 #include "base/log/log.h"
-#include "node/admin/founding.h"
+#include "node/reconcile/founding.h"
 #include "node/daemon/lifecycle.h"
 #include "node/health/health.h"
 #include "node/server/dispatch.h"
@@ -166,9 +166,7 @@ void house_keep_gate_closed(void)
 static bool found_cluster(struct node *node)
 {
 	struct id cluster;
-	routines_run_turn(node->founding);
-	routines_run_turn(node->gate);
-	bool is_settled = routines_run_turn(node->membership) > 0;
+	bool is_settled = routines_run_turn(node->reconciler) > 0;
 	for (int i = 0; i < 3; i++) /* the answers, the members of an earlier release, the meanings */
 		routines_run_turn(node->agreement);
 	return is_settled && founding_cluster_id(node, &cluster) && (gate_stays_closed || directory_members_version(node->directory));

@@ -1,5 +1,5 @@
 /* Requests of administrators that change the cluster's members, and the configuration that follows. A real node; consensus in memory. */
-#include "node/admin/member.h"
+#include "node/reconcile/member.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
 #include <string.h>
@@ -75,7 +75,7 @@ static const char *look(uint64_t id)
 /* Lets the configuration follow the records. */
 static void check_settled(uint64_t id, const char *text)
 {
-	AWAIT("the last change of the configuration", routines_run_turn(house.node->membership) > 0);
+	AWAIT("the last change of the configuration", routines_run_turn(house.node->reconciler) > 0);
 	CU_ASSERT_STRING_EQUAL(look(id), text);
 }
 

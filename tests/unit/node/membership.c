@@ -1,5 +1,5 @@
 /* What the leader does next to make the configuration follow the members' records. */
-#include "node/admin/membership.h"
+#include "node/reconcile/membership.h"
 #include "tests/check.h"
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* membership_simulation [SEEDS [FIRST]]: commands, ends of nodes and changes of leaders in any order. Once all nodes are back, the configuration is as the
  * records say. Records are those of a real directory, the next step is the leader's own decision; the configuration has the rules of raft/driver/member.c. */
-#include "node/admin/membership.h"
+#include "node/reconcile/membership.h"
 #include "tests/unit/store/world.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,7 +7,9 @@ foreach name, part : {
   'object': [node_object_lib, node_request_dep],
   'login': [node_login_lib, node_request_dep],
   'crypt': [node_crypt_lib, [node_object_dep, node_login_dep]],
-  'admin': [node_admin_lib, node_request_dep],
+  'reconcile': [node_reconcile_lib, node_health_dep],
+  'backup': [node_backup_lib, node_reconcile_dep],
+  'admin': [node_admin_lib, node_admin_deps],
   'monitor': [node_monitor_lib, node_monitor_deps],
   'server': [node_server_lib, [node_crypt_dep, node_admin_dep]],
   'config': [node_config_lib, node_state_dep],
@@ -15,7 +17,7 @@ foreach name, part : {
 }
   executable('node-part-' + name, 'part.c', include_directories: top, link_whole: part[0], dependencies: part[1])
 endforeach
-foreach file : ['access', 'arguments', 'command_audit', 'config', 'founders', 'joining', 'gate', 'membership', 'last_run', 'meanings', 'monitor', 'proof', 'signals', 'ticket']
+foreach file : ['access', 'arguments', 'command_audit', 'config', 'founders', 'founding', 'joining', 'gate', 'membership', 'last_run', 'meanings', 'monitor', 'proof', 'signals', 'ticket']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_dep, cunit]),
     suite: ['unit', 'node'], timeout: 300)
 endforeach

@@ -1,5 +1,5 @@
 /* A node makes only keys that another member can open, too. A real node; the other member is a record in the directory. */
-#include "node/admin/member.h"
+#include "node/reconcile/member.h"
 #include "node/admin/settings.h"
 #include "node/health/hardware.h"
 #include "node/health/proof.h"

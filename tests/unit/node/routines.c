@@ -5,10 +5,10 @@
 
 #define ROUTINES_MAX 32
 
-struct routine *__real_routine_create(routine_work *work, void *context);
+struct routine *__real_routine_create(const char *name, routine_work *work, void *context);
 bool __real_routine_start(struct routine *routine);
 void __real_routine_destroy(struct routine *routine);
-struct routine *__wrap_routine_create(routine_work *work, void *context);
+struct routine *__wrap_routine_create(const char *name, routine_work *work, void *context);
 bool __wrap_routine_start(struct routine *routine);
 void __wrap_routine_destroy(struct routine *routine);
 
@@ -27,9 +27,9 @@ static struct known_routine *find_routine(const void *part)
 	abort();
 }
 
-struct routine *__wrap_routine_create(routine_work *work, void *context)
+struct routine *__wrap_routine_create(const char *name, routine_work *work, void *context)
 {
-	struct routine *routine = __real_routine_create(work, context);
+	struct routine *routine = __real_routine_create(name, work, context);
 	if (routine)
 		*find_routine(NULL) = (struct known_routine){ routine, work, context };
 	return routine;

@@ -1,6 +1,6 @@
 /* One node as it really runs, consensus and all, in one process: found, stopped, started again, with what it had. */
 #include "base/file.h"
-#include "node/admin/founding.h"
+#include "node/reconcile/founding.h"
 #include "node/daemon/lifecycle.h"
 #include "node/login/guess.h"
 #include "tests/unit/node/house.h"

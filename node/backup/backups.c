@@ -1,8 +1,8 @@
 #include "base/file.h"
 #include "base/log/log.h"
 #include "base/routine.h"
-#include "node/admin/backup.h"
-#include "node/admin/backup_write.h"
+#include "node/backup/backups.h"
+#include "node/backup/backup_write.h"
 #include "node/node.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -256,7 +256,7 @@ struct backups *backups_create(struct node *node)
 	if (!backups)
 		return NULL;
 	backups->node = node;
-	backups->routine = routine_create(take_turn, backups);
+	backups->routine = routine_create("backups", take_turn, backups);
 	pthread_mutex_init(&backups->lock, NULL);
 	if (backups->routine)
 		return backups;

@@ -5,14 +5,11 @@
  *   - the last announcement is a day old: until then a node can go back to its older program, or
  *   - the cluster was founded at that level: it has never run anything older. */
 #pragma once
-#include "base/routine.h"
 #include "raft/consensus.h"
 #include "store/level.h"
-#include "wire/cryptoki.h"
 #include <stdbool.h>
 
 struct node;
-struct context;
 
 #define GATE_WAIT_MS (24 * 60 * 60 * 1000ll)
 #define PROGRAM_VERSION_MAX 31
@@ -59,10 +56,7 @@ bool program_parse(const char *text, struct program *program);
 /* The program of a node as the directory has it: the first release's where it has not announced any. */
 void program_of(struct node *node, uint64_t id, struct program *program);
 
-/* The thread that announces and opens: runs from when consensus has started until before it stops; a setting that changed wakes it. NULL without
- * memory. */
-struct routine *gate_create(struct node *node);
+/* The reconciler's part: announces, and on the leader opens. Returns the ms until its next turn. */
+int64_t gate_take_turn(struct node *node);
 /* The view as of now; ERR_NO_MEMORY. */
 enum err gate_look(struct node *node, struct gate_view *view);
-/* A fault that says what to do, unless the cluster works at this level. */
-CK_RV gate_require(struct context *context, uint32_t level);

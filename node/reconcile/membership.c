@@ -1,9 +1,8 @@
-#include "node/admin/membership.h"
+#include "node/reconcile/membership.h"
 #include "base/log/log.h"
 #include "base/log/reminder.h"
-#include "base/routine.h"
-#include "node/admin/member.h"
-#include "node/admin/moves.h"
+#include "node/reconcile/member.h"
+#include "node/reconcile/moves.h"
 #include "node/node.h"
 #include <inttypes.h>
 #include <pthread.h>
@@ -11,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STEP_MS 2000         /* how long one step may hold up membership_stop */
+#define STEP_MS 2000         /* how long one step may hold up the reconciler */
 #define RETRY_MS 2000        /* after a step that failed */
 #define ELECTIONS_AWAITED 10
 #define LOOK_MS 500          /* between looks while something is to be done: the leader may change */
@@ -25,10 +24,8 @@ struct refusal {
 
 struct membership {
 	struct node *node;
-	struct routine *routine;
 	struct reminder failure;   /* the thread's */
 	int64_t alone_since_ms;    /* the thread's: since when a removed node is out of contact; 0: it is not */
-	_Atomic uint64_t version;  /* of the records that the thread was last woken for */
 	pthread_mutex_t lock;
 	struct refusal refusals[MEMBERSHIP_NODES_MAX]; /* under the lock; since the last step that was taken */
 	size_t refusal_count;
@@ -250,9 +247,8 @@ static void end_if_removed(struct membership *membership, const struct membershi
 		node_expel(node);
 }
 
-static int64_t take_turn(void *context)
+int64_t membership_take_turn(struct membership *membership)
 {
-	struct membership *membership = context;
 	struct membership_state state;
 	struct membership_next next;
 	if (directory_level(membership->node->directory) < MEMBERS_LEVEL)
@@ -281,39 +277,13 @@ struct membership *membership_create(struct node *node)
 		return NULL;
 	membership->node = node;
 	pthread_mutex_init(&membership->lock, NULL);
-	membership->routine = routine_create(take_turn, membership);
-	if (membership->routine)
-		return membership;
-	membership_destroy(membership);
-	return NULL;
+	return membership;
 }
 
 void membership_destroy(struct membership *membership)
 {
 	if (!membership)
 		return;
-	routine_destroy(membership->routine);
 	pthread_mutex_destroy(&membership->lock);
 	free(membership);
-}
-
-bool membership_start(struct membership *membership)
-{
-	return routine_start(membership->routine);
-}
-
-void membership_stop(struct membership *membership)
-{
-	if (membership)
-		routine_stop(membership->routine);
-}
-
-/* Other settings change often. */
-void membership_wake(struct membership *membership)
-{
-	struct node *node = membership->node;
-	uint64_t version = directory_members_version(node->directory);
-	bool waits_for_records = !version && directory_level(node->directory) >= MEMBERS_LEVEL;
-	if (atomic_exchange(&membership->version, version) != version || waits_for_records)
-		routine_wake(membership->routine);
 }

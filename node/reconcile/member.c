@@ -1,5 +1,5 @@
-#include "node/admin/member.h"
-#include "node/node.h"
+#include "node/reconcile/member.h"
+#include "node/propose.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,15 +21,8 @@ enum err member_write(struct node *node, const Craton__Member *member, uint64_t 
 {
 	struct member_event event;
 	struct id request = id_random();
-	uint64_t index;
 	member_event_init(&event, member, version, 0);
-	size_t size = craton__event__get_packed_size(&event.event);
-	uint8_t *packed = malloc(size);
-	if (!packed)
-		return ERR_NO_MEMORY;
-	craton__event__pack(&event.event, packed);
-	enum err err = consensus_propose(node->consensus, &request, packed, size, deadline, &index);
-	free(packed);
+	enum err err = node_propose(node, &request, &event.event, deadline);
 	return err == ERR_OK ? outcome_err(node, &request) : err;
 }
 

@@ -62,9 +62,7 @@ void membership_state_release(struct membership_state *state);
 
 struct membership *membership_create(struct node *node); /* NULL without memory */
 void membership_destroy(struct membership *membership);  /* accepts NULL */
-/* Its thread: from when consensus has started until before it stops. */
-bool membership_start(struct membership *membership);
-void membership_stop(struct membership *membership);     /* accepts NULL, and one that was not started */
-void membership_wake(struct membership *membership);     /* settings changed: records may have */
+/* The reconciler's part: at most one step. Returns the ms until its next turn; 0 after a step that was taken. */
+int64_t membership_take_turn(struct membership *membership);
 /* Why the last step for this node failed: known where it was taken, which is on the leader. "": none failed. */
 void membership_refusal(struct membership *membership, uint64_t id, struct complaint *why);

@@ -1,5 +1,5 @@
 /* What the membership needs next, from records and configuration. */
-#include "node/admin/membership.h"
+#include "node/reconcile/membership.h"
 #include <string.h>
 
 #define ENTRIES_CLOSE 1000 /* that a learner may lack when it is to vote: it gets them within moments, and other changes have to wait for it */

@@ -1,7 +1,7 @@
 /* Addresses that change while the cluster has no majority, as when all nodes move at once. `craton member move` then makes the node that it reaches look for
  * the member at its new address (consensus_redirect). That brings the majority back, and the move is recorded as usual. */
 #pragma once
-#include "node/admin/membership.h"
+#include "node/reconcile/membership.h"
 
 /* Logs the command if this node, which has found no majority, does not listen at its configured address. */
 void moves_advise(struct node *node);

@@ -1,6 +1,6 @@
-#include "node/admin/moves.h"
+#include "node/reconcile/moves.h"
 #include "base/log/log.h"
-#include "node/admin/member.h"
+#include "node/reconcile/member.h"
 #include "node/node.h"
 #include "wire/transport/socket.h"
 #include <string.h>

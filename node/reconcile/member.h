@@ -1,7 +1,7 @@
 /* Members' records as administrators and nodes change them, and as they are shown. */
 #pragma once
 #include "base/clock.h"
-#include "node/admin/membership.h"
+#include "node/reconcile/membership.h"
 
 /* Commits a record that no request asks for. `version`: of the record it is based on, 0 for a new one. ERR_BUSY: another change of the record came first, or
  * another member has the name or address; ERR_TIMEOUT (it may yet be committed). */

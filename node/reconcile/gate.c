@@ -1,18 +1,13 @@
-#include "node/admin/gate.h"
+#include "node/reconcile/gate.h"
 #include "base/log/log.h"
-#include "node/admin/members.h"
-#include "node/admin/settings.h"
-#include "node/request/change.h"
-#include <poll.h>
+#include "node/propose.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PROPOSAL_MS 1000  /* how long one proposal may hold up the end of the routine */
+#define PROPOSAL_MS 1000  /* how long one proposal may hold up the reconciler */
 #define RETRY_MS 1000     /* after a proposal that failed */
 #define LOOK_MS 10000     /* between looks when nothing wakes the gate: who connects changes no setting */
-#define ANNOUNCEMENT_MS 5000 /* how long an administrator's request waits for one */
-#define POLL_MS 50
 #define CLOCK_AHEAD_MS_MAX 60000 /* a smaller correction of the clock causes no new announcement */
 #define TEXT_SIZE 64      /* of the settings that this file reads and writes */
 
@@ -32,16 +27,9 @@ static bool read_text(struct node *node, const char *name, char text[TEXT_SIZE])
 static enum err write_text(struct node *node, const char *name, const char *text, uint32_t level)
 {
 	struct setting_event setting;
-	struct id request = id_random();
-	uint8_t packed[256];
-	uint64_t index;
 	setting_event_init(&setting, name, text, strlen(text));
 	setting.event.level = level;
-	size_t size = craton__event__get_packed_size(&setting.event);
-	if (size > sizeof packed)
-		return ERR_TOO_BIG;
-	craton__event__pack(&setting.event, packed);
-	return consensus_propose(node->consensus, &request, packed, size, deadline_in(PROPOSAL_MS), &index);
+	return node_propose(node, NULL, &setting.event, deadline_in(PROPOSAL_MS));
 }
 
 static void name_program(uint64_t id, char name[TEXT_SIZE])
@@ -136,7 +124,7 @@ static enum err announce_ourselves(struct node *node)
 	return announce(node, (uint64_t)node->config->id, LEVEL_KNOWN, CRATON_VERSION);
 }
 
-static enum err take_turn(struct node *node)
+static enum err take_steps(struct node *node)
 {
 	enum err err = is_announced(node) ? ERR_OK : announce_ourselves(node);
 	if (err != ERR_OK || directory_level(node->directory) >= LEVEL_KNOWN || !node_leads(node))
@@ -144,82 +132,7 @@ static enum err take_turn(struct node *node)
 	return lead(node);
 }
 
-static int64_t turn(void *node)
+int64_t gate_take_turn(struct node *node)
 {
-	return take_turn(node) == ERR_OK ? LOOK_MS : RETRY_MS;
-}
-
-struct routine *gate_create(struct node *node)
-{
-	return routine_create(turn, node);
-}
-
-/* ------------------------------------------------------------------ craton cluster upgrade */
-
-static CK_RV refuse(struct context *context, const struct gate_node *older)
-{
-	struct consensus_status *status = malloc(sizeof *status);
-	if (!status)
-		return CKR_HOST_MEMORY;
-	consensus_status(context->node->consensus, status);
-	context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "node %s runs cratond %s: install %s there and start it first",
-	             members_name(context->node, status, older->id), gate_node_version(older), CRATON_VERSION);
-	free(status);
-	return CKR_FUNCTION_FAILED;
-}
-
-/* What an administrator's request meets. A node that was upgraded just now has connected with its new level, and announces it within moments. */
-static CK_RV decide(struct context *context, struct gate_view *view, struct gate_next *next)
-{
-	deadline_ms until = deadline_in(ANNOUNCEMENT_MS);
-	for (;;) {
-		enum err err = gate_look(context->node, view);
-		if (err != ERR_OK)
-			return context_fail_err(context, err, "reading the nodes' versions");
-		view->is_asked = true;
-		*next = gate_next(view);
-		bool is_announcing = next->step == GATE_WAITS_FOR_NODE && next->node->greeted >= LEVEL_KNOWN;
-		if (!is_announcing || deadline_passed(until) || deadline_passed(context->deadline))
-			return CKR_OK;
-		poll(NULL, 0, POLL_MS);
-	}
-}
-
-CK_RV gate_require(struct context *context, uint32_t level)
-{
-	struct gate_view view;
-	struct gate_next next = { .node = NULL };
-	if (directory_level(context->node->directory) >= level)
-		return CKR_OK;
-	CK_RV rv = decide(context, &view, &next);
-	if (rv != CKR_OK)
-		return rv;
-	if (next.step == GATE_WAITS_FOR_NODE || next.step == GATE_CORRECT)
-		return refuse(context, next.node);
-	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this needs a cluster upgrade that is not finished: upgrade every node, then run "
-	                    "`craton cluster upgrade`");
-}
-
-CK_RV answer_cluster_upgrade(struct context *context)
-{
-	struct node *node = context->node;
-	struct gate_view view;
-	struct gate_next next = { .node = NULL };
-	struct request_record record;
-	struct setting_event event;
-	uint64_t index;
-	char text[TEXT_SIZE];
-	CK_RV rv = context_fail_err(context, consensus_barrier(node->consensus, context->deadline, &index), "reading the nodes' versions");
-	if (rv == CKR_OK)
-		rv = decide(context, &view, &next);
-	if (rv != CKR_OK)
-		return rv;
-	if (next.step == GATE_IS_OPEN)
-		return context_set_done(context);
-	if (next.step != GATE_OPENS)
-		return refuse(context, next.node);
-	snprintf(text, sizeof text, "%u", LEVEL_KNOWN);
-	setting_event_init(&event, SETTING_LEVEL, text, strlen(text));
-	event.event.level = LEVEL_KNOWN;
-	return change_once(context, &event.event, CKR_FUNCTION_FAILED, &record);
+	return take_steps(node) == ERR_OK ? LOOK_MS : RETRY_MS;
 }

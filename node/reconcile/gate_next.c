@@ -1,5 +1,5 @@
 /* What the version gate does next, from what the cluster's nodes run. */
-#include "node/admin/gate.h"
+#include "node/reconcile/gate.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,0 +1,79 @@
+#include "node/admin/upgrade.h"
+#include "node/admin/members.h"
+#include "node/propose.h"
+#include "node/request/change.h"
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ANNOUNCEMENT_MS 5000 /* how long a request waits for a node to announce its version */
+#define POLL_MS 50
+
+static CK_RV refuse(struct context *context, const struct gate_node *older)
+{
+	struct consensus_status *status = malloc(sizeof *status);
+	if (!status)
+		return CKR_HOST_MEMORY;
+	consensus_status(context->node->consensus, status);
+	context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "node %s runs cratond %s: install %s there and start it first",
+	             members_name(context->node, status, older->id), gate_node_version(older), CRATON_VERSION);
+	free(status);
+	return CKR_FUNCTION_FAILED;
+}
+
+/* What an administrator's request meets. A node that was upgraded just now has connected with its new level, and announces it within moments. */
+static CK_RV decide(struct context *context, struct gate_view *view, struct gate_next *next)
+{
+	deadline_ms until = deadline_in(ANNOUNCEMENT_MS);
+	for (;;) {
+		enum err err = gate_look(context->node, view);
+		if (err != ERR_OK)
+			return context_fail_err(context, err, "reading the nodes' versions");
+		view->is_asked = true;
+		*next = gate_next(view);
+		bool is_announcing = next->step == GATE_WAITS_FOR_NODE && next->node->greeted >= LEVEL_KNOWN;
+		if (!is_announcing || deadline_passed(until) || deadline_passed(context->deadline))
+			return CKR_OK;
+		poll(NULL, 0, POLL_MS);
+	}
+}
+
+CK_RV gate_require(struct context *context, uint32_t level)
+{
+	struct gate_view view;
+	struct gate_next next = { .node = NULL };
+	if (directory_level(context->node->directory) >= level)
+		return CKR_OK;
+	CK_RV rv = decide(context, &view, &next);
+	if (rv != CKR_OK)
+		return rv;
+	if (next.step == GATE_WAITS_FOR_NODE || next.step == GATE_CORRECT)
+		return refuse(context, next.node);
+	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this needs a cluster upgrade that is not finished: upgrade every node, then run "
+	                    "`craton cluster upgrade`");
+}
+
+CK_RV answer_cluster_upgrade(struct context *context)
+{
+	struct node *node = context->node;
+	struct gate_view view;
+	struct gate_next next = { .node = NULL };
+	struct request_record record;
+	struct setting_event event;
+	uint64_t index;
+	char text[16];
+	CK_RV rv = context_fail_err(context, consensus_barrier(node->consensus, context->deadline, &index), "reading the nodes' versions");
+	if (rv == CKR_OK)
+		rv = decide(context, &view, &next);
+	if (rv != CKR_OK)
+		return rv;
+	if (next.step == GATE_IS_OPEN)
+		return context_set_done(context);
+	if (next.step != GATE_OPENS)
+		return refuse(context, next.node);
+	snprintf(text, sizeof text, "%u", LEVEL_KNOWN);
+	setting_event_init(&event, SETTING_LEVEL, text, strlen(text));
+	event.event.level = LEVEL_KNOWN;
+	return change_once(context, &event.event, CKR_FUNCTION_FAILED, &record);
+}

@@ -1,0 +1,15 @@
+/* The one way from an event to the Raft log. */
+#pragma once
+#include "node/node.h"
+#include "store/events.pb-c.h"
+
+/* Returns when the event is committed and applied on this node; directory_request has its outcome. Of several events with the same `request`, only the first
+ * takes effect. NULL: a new request id. ERR_TIMEOUT (it may yet be applied), ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CLOSED while the node stops. */
+enum err node_propose(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline);
+
+/* The event that changes a setting of the directory. Valid as long as `name` and `value` are. */
+struct setting_event {
+	Craton__SettingChanged change;
+	Craton__Event event;
+};
+void setting_event_init(struct setting_event *out, const char *name, const void *value, size_t size);

@@ -1,0 +1,112 @@
+#include "node/reconcile/founding.h"
+#include "base/digest.h"
+#include "base/log/log.h"
+#include "node/health/cluster_domain.h"
+#include "node/health/health.h"
+#include "node/propose.h"
+#include "node/reconcile/founders.h"
+#include "store/level.h"
+#include <stdio.h>
+#include <string.h>
+
+#define PROPOSAL_MS 1000 /* how long one request to the cluster may hold up the reconciler */
+
+static bool is_agreed(struct node *node, const char *name)
+{
+	struct buf value;
+	buf_init(&value, 1024);
+	enum err err = directory_setting(node->directory, name, &value);
+	buf_finish(&value);
+	return err == ERR_OK;
+}
+
+/* The same on every node, so that of several proposals the first counts and the others come to nothing. */
+static struct id founding_request(const char *name)
+{
+	uint8_t digest[SHA256_SIZE];
+	struct id id;
+	sha256((struct bytes[]){ { "founding", 8 }, { name, strlen(name) } }, 2, digest);
+	memcpy(id.bytes, digest, ID_SIZE);
+	return id;
+}
+
+static enum err propose_setting(struct node *node, const char *name, const void *value, size_t size)
+{
+	struct setting_event setting;
+	struct id request = founding_request(name);
+	setting_event_init(&setting, name, value, size);
+	return node_propose(node, &request, &setting.event, deadline_in(PROPOSAL_MS));
+}
+
+/* The level comes before the id: a cluster that has an id and no level was founded by release 0.1.0. */
+enum founding_step founding_next(const struct founding_view *view)
+{
+	if (!view->has_cluster)
+		return view->has_level ? FOUNDING_PROPOSES_CLUSTER : FOUNDING_PROPOSES_LEVEL;
+	if (!view->has_domain)
+		return view->knows_domain ? FOUNDING_PROPOSES_DOMAIN : FOUNDING_WAITS_FOR_TOKEN;
+	return FOUNDING_IS_DONE;
+}
+
+static enum founding_step find_step(struct node *node)
+{
+	struct founding_view view = {
+		.has_level = is_agreed(node, SETTING_FOUNDED),
+		.has_cluster = is_agreed(node, SETTING_CLUSTER),
+		.has_domain = is_agreed(node, SETTING_DOMAIN),
+		.knows_domain = domain_is_known(node->domain),
+	};
+	return founding_next(&view);
+}
+
+static enum err take_step(struct node *node, enum founding_step step)
+{
+	struct id cluster = id_random();
+	char level[16];
+	snprintf(level, sizeof level, "%u", LEVEL_KNOWN);
+	if (step == FOUNDING_PROPOSES_LEVEL)
+		return propose_setting(node, SETTING_FOUNDED, level, strlen(level));
+	if (step == FOUNDING_PROPOSES_CLUSTER)
+		return propose_setting(node, SETTING_CLUSTER, cluster.bytes, sizeof cluster.bytes);
+	return propose_setting(node, SETTING_DOMAIN, domain_id(node->domain), DOMAIN_ID_SIZE);
+}
+
+/* A barrier comes first, so that a node that is behind sees what was agreed long ago. Each step is tried at most once. */
+static bool reach_agreement(struct node *node)
+{
+	uint64_t index;
+	if (find_step(node) == FOUNDING_IS_DONE)
+		return true;
+	enum err err = consensus_barrier(node->consensus, deadline_in(PROPOSAL_MS), &index);
+	for (enum founding_step step = FOUNDING_PROPOSES_LEVEL; err == ERR_OK && step <= FOUNDING_PROPOSES_DOMAIN; step++)
+		if (find_step(node) == step)
+			err = take_step(node, step);
+	return find_step(node) == FOUNDING_IS_DONE;
+}
+
+bool founding_take_turn(struct node *node)
+{
+	struct consensus_status status;
+	struct id cluster;
+	char text[ID_TEXT_SIZE];
+	if (!reach_agreement(node))
+		return false;
+	consensus_status(node->consensus, &status);
+	founders_compare(node->config, &status);
+	if (node_learn_domain(node) && founding_cluster_id(node, &cluster)) {
+		health_tell(node->health); /* its next check records the cluster in the token */
+		id_text(&cluster, text);
+		log_info("node", "cluster identified cluster=%s", text);
+	}
+	return true;
+}
+
+bool founding_cluster_id(struct node *node, struct id *out)
+{
+	struct buf value;
+	buf_init(&value, 1024);
+	bool known = directory_setting(node->directory, SETTING_CLUSTER, &value) == ERR_OK &&
+	             id_from_bytes(out, value.data, value.size);
+	buf_finish(&value);
+	return known;
+}

@@ -1,0 +1,26 @@
+/* A cluster's first agreement: its id, and the domain of its keys. Every node proposes both, under the same request ids, so that exactly one proposal counts. */
+#pragma once
+#include "base/id.h"
+#include "store/refounding.h"
+#include <stdbool.h>
+
+struct node;
+
+struct founding_view {
+	bool has_level, has_cluster, has_domain; /* the directory has SETTING_FOUNDED, SETTING_CLUSTER, SETTING_DOMAIN */
+	bool knows_domain;                       /* this node's token has been opened */
+};
+enum founding_step {
+	FOUNDING_PROPOSES_LEVEL,
+	FOUNDING_PROPOSES_CLUSTER,
+	FOUNDING_PROPOSES_DOMAIN,
+	FOUNDING_WAITS_FOR_TOKEN,
+	FOUNDING_IS_DONE,
+};
+/* Pure. */
+enum founding_step founding_next(const struct founding_view *view);
+
+/* The reconciler's part. True once the cluster has agreed and the token was compared with its domain; no further turn is needed then. */
+bool founding_take_turn(struct node *node);
+/* False while the cluster has not agreed yet. */
+bool founding_cluster_id(struct node *node, struct id *out);
