@@ -11,3 +11,6 @@ escaped_output = ['-include', 'base/output_stdio.h']
 # For the modules that keep their data in SQLite.
 sqlite_wal_lib = static_library('sqlite-wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite, threads])
 sqlite_wal_dep = declare_dependency(link_with: sqlite_wal_lib, include_directories: top, dependencies: [sqlite, threads])
+# For the programs that write JSON.
+json_output_lib = static_library('json-output', 'json_output.c', include_directories: top, dependencies: [base_dep, jansson])
+json_output_dep = declare_dependency(link_with: json_output_lib, include_directories: top, dependencies: [base_dep, jansson])

@@ -17,26 +17,23 @@ static const Craton__Status *first_status(const struct asker *asker, const struc
 	return found;
 }
 
-static void print_settings(const Craton__Status *status, bool as_json)
+static void print_settings(const Craton__Status *status)
 {
 	static struct table table;
-	if (as_json)
-		printf("{");
-	else
-		table_init(&table, "NAME VALUE");
+	table_init(&table, "NAME VALUE");
 	for (size_t i = 0; i < status->n_settings; i++) {
-		const Craton__ClusterSetting *setting = status->settings[i];
-		if (as_json) {
-			json_member(stdout, i ? "," : "", setting->name, setting->value);
-			continue;
-		}
-		table_add(&table, "%s", setting->name);
-		table_add(&table, "%s", setting->value);
+		table_add(&table, "%s", status->settings[i]->name);
+		table_add(&table, "%s", status->settings[i]->value);
 	}
-	if (as_json)
-		printf("}\n");
-	else
-		table_print(&table, stdout);
+	table_print(&table, stdout);
+}
+
+static void print_settings_json(const Craton__Status *status)
+{
+	json_t *document = json_object();
+	for (size_t i = 0; i < status->n_settings; i++)
+		json_put_text(document, status->settings[i]->name, status->settings[i]->value);
+	json_print(document);
 }
 
 int cluster_show_run(const struct options *options)
@@ -49,7 +46,7 @@ int cluster_show_run(const struct options *options)
 	ask_status(&asker, statuses);
 	const Craton__Status *status = first_status(&asker, statuses);
 	if (status)
-		print_settings(status, options->json);
+		(options->json ? print_settings_json : print_settings)(status);
 	else
 		complain(&complaint, ERR_CLOSED, "no member answers; first error: %s",
 		         asker.config.member_count ? statuses[0].complaint.text : "craton.conf lists no member");

@@ -11,11 +11,11 @@ cli_sources = files(
   'member/spare_admission.c',
   'slot/slot_changes.c', 'slot/slot_limits.c', 'slot/slots.c',
 )
-cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [backup_dep, wire_dep, cc.find_library('dl')],
+cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [backup_dep, json_output_dep, wire_dep, cc.find_library('dl')],
   c_args: escaped_output + [
     '-DCRATON_VERSION="@0@"'.format(meson.project_version()),
     '-DCRATON_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
     '-DCRATON_LIBDIR="@0@"'.format(get_option('prefix') / get_option('libdir') / 'pkcs11'),
     '-DCRATON_SOFTHSM="@0@"'.format(softhsm),
   ])
-cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [backup_dep, wire_dep])
+cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [backup_dep, json_output_dep, wire_dep])

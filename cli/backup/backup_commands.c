@@ -94,7 +94,10 @@ static void give_up(struct save *save, struct backup_fetch *fetch, enum err err)
 
 static void show(const struct save *save, const struct backup_contents *contents)
 {
-	(save->options->json ? backup_contents_print_json : backup_contents_print_line)(stdout, save->file.path, contents);
+	if (save->options->json)
+		json_print(backup_contents_to_json(save->file.path, contents));
+	else
+		backup_contents_print_line(stdout, save->file.path, contents);
 }
 
 static enum err rotate(struct save *save, struct complaint *complaint)
@@ -158,8 +161,10 @@ int backup_verify_run(const struct options *options)
 	progress_begin(&progress);
 	enum err err = backup_contents_read(options->operand, &progress, &contents, &complaint);
 	progress_end(&progress);
-	if (err == ERR_OK)
-		(options->json ? backup_contents_print_json : backup_contents_print)(stdout, options->operand, &contents);
+	if (err == ERR_OK && options->json)
+		json_print(backup_contents_to_json(options->operand, &contents));
+	else if (err == ERR_OK)
+		backup_contents_print(stdout, options->operand, &contents);
 	backup_contents_release(&contents);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

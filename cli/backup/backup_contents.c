@@ -151,19 +151,27 @@ static void print_members(FILE *out, const Craton__BackupHead *head)
 	}
 }
 
-static void print_json_members(FILE *out, const Craton__BackupHead *head)
+static void add_json_members(json_t *members, const Craton__BackupHead *head)
 {
-	fprintf(out, ",\"members\":[");
 	for (size_t i = 0; i < head->n_members; i++) {
 		const Craton__Member *member = head->members[i];
-		json_number(out, i ? ",{" : "{", "id", member->id);
-		json_member(out, ",", "name", member->name);
-		json_member(out, ",", "address", member->address);
-		json_member(out, ",", "client_address", member->client_address);
-		json_member(out, ",", "role", role_of(member));
-		fputc('}', out);
+		json_t *object = json_append(members, json_object());
+		json_put_unsigned(object, "id", member->id);
+		json_put_text(object, "name", member->name);
+		json_put_text(object, "address", member->address);
+		json_put_text(object, "client_address", member->client_address);
+		json_put_text(object, "role", role_of(member));
 	}
-	fputc(']', out);
+}
+
+static void add_json_slots(json_t *slots, const struct backup_contents *contents)
+{
+	for (size_t i = 0; i < contents->slot_count; i++) {
+		json_t *object = json_append(slots, json_object());
+		json_put_unsigned(object, "slot", contents->slots[i].slot);
+		json_put_text(object, "label", contents->slots[i].label);
+		json_put_unsigned(object, "objects", contents->slots[i].objects);
+	}
 }
 
 static void print_slots(FILE *out, const struct backup_contents *contents)
@@ -202,31 +210,26 @@ void backup_contents_print(FILE *out, const char *name, const struct backup_cont
 	print_slots(out, contents);
 }
 
-void backup_contents_print_json(FILE *out, const char *name, const struct backup_contents *contents)
+json_t *backup_contents_to_json(const char *name, const struct backup_contents *contents)
 {
 	const Craton__BackupHead *head = contents->head;
 	char text[TEXT_SIZE];
-	json_member(out, "{", "file", name);
-	json_number(out, ",", "size", contents->size);
-	json_number(out, ",", "format", head->format);
-	json_member(out, ",", "cluster", digits(&head->cluster, text));
-	json_number(out, ",", "era", head->era);
-	json_number(out, ",", "index", head->index);
-	fprintf(out, ",\"changed_ms\":%" PRId64 ",\"taken_ms\":%" PRId64, backup_head_changed_ms(head), head->taken_ms);
-	json_member(out, ",", "node", head->node);
-	json_member(out, ",", "version", head->version);
-	json_number(out, ",", "level", head->level);
-	json_member(out, ",", "domain", digits(&head->domain, text));
-	json_number(out, ",", "objects", contents->objects);
-	fprintf(out, ",\"slots\":[");
-	for (size_t i = 0; i < contents->slot_count; i++) {
-		json_number(out, i ? ",{" : "{", "slot", contents->slots[i].slot);
-		json_member(out, ",", "label", contents->slots[i].label);
-		json_number(out, ",", "objects", contents->slots[i].objects);
-		fputc('}', out);
-	}
-	fputc(']', out);
-	print_json_members(out, head);
-	json_number(out, ",", "unchecked_bytes", head->format > BACKUP_FORMAT_FIRST ? 0 : SHA256_SIZE);
-	fprintf(out, "}\n");
+	json_t *document = json_object();
+	json_put_text(document, "file", name);
+	json_put_unsigned(document, "size", contents->size);
+	json_put_unsigned(document, "format", head->format);
+	json_put_text(document, "cluster", digits(&head->cluster, text));
+	json_put_unsigned(document, "era", head->era);
+	json_put_unsigned(document, "index", head->index);
+	json_put_signed(document, "changed_ms", backup_head_changed_ms(head));
+	json_put_signed(document, "taken_ms", head->taken_ms);
+	json_put_text(document, "node", head->node);
+	json_put_text(document, "version", head->version);
+	json_put_unsigned(document, "level", head->level);
+	json_put_text(document, "domain", digits(&head->domain, text));
+	json_put_unsigned(document, "objects", contents->objects);
+	add_json_slots(json_put(document, "slots", json_array()), contents);
+	add_json_members(json_put(document, "members", json_array()), head);
+	json_put_unsigned(document, "unchecked_bytes", head->format > BACKUP_FORMAT_FIRST ? 0 : SHA256_SIZE);
+	return document;
 }

@@ -1,6 +1,7 @@
 /* What a backup's file holds. Reading it needs no node, no secret and no token. */
 #pragma once
 #include "backup/file.h"
+#include "base/json_output.h"
 #include "base/progress.h"
 #include <stdio.h>
 
@@ -24,4 +25,4 @@ void backup_contents_release(struct backup_contents *contents);
 /* `name`: what the file is called. */
 void backup_contents_print(FILE *out, const char *name, const struct backup_contents *contents);
 void backup_contents_print_line(FILE *out, const char *name, const struct backup_contents *contents); /* the same in short */
-void backup_contents_print_json(FILE *out, const char *name, const struct backup_contents *contents);
+json_t *backup_contents_to_json(const char *name, const struct backup_contents *contents);

@@ -59,13 +59,9 @@ static void add_status(struct debug_archive *archive, const struct member_status
 static void print_list(FILE *out, const Craton__Reply *reply)
 {
 	if (reply->body_case == CRATON__REPLY__BODY_SLOT_LIST)
-		slots_print_json(out, reply->slot_list);
-	if (reply->body_case != CRATON__REPLY__BODY_MEMBER_LIST)
-		return;
-	fprintf(out, "{\"members\":[");
-	for (size_t i = 0; i < reply->member_list->n_members; i++)
-		member_print_json(out, i ? ",\n" : "\n", reply->member_list->members[i]);
-	fprintf(out, "\n]}\n");
+		json_write(out, slots_to_json(reply->slot_list), 0);
+	if (reply->body_case == CRATON__REPLY__BODY_MEMBER_LIST)
+		json_write(out, member_list_to_json(reply->member_list), 0);
 }
 
 static void add_list(struct debug_collection *collection, const struct asker *asker, size_t member, const Craton__Request *request, const char *name)

@@ -126,15 +126,24 @@ const char *member_role(const Craton__Member *member)
 	return member->is_voter ? "voter" : "learner";
 }
 
-void member_print_json(FILE *out, const char *separator, const Craton__Member *member)
+json_t *member_to_json(const Craton__Member *member)
 {
-	fprintf(out, "%s{", separator);
-	json_number(out, "", "id", member->id);
-	json_member(out, ",", "name", member->name);
-	json_member(out, ",", "address", member->address);
-	json_member(out, ",", "client_address", member->client_address);
-	json_member(out, ",", "role", member_role(member));
-	fprintf(out, ",\"stays_learner\":%s,\"configured\":%s", member->learner ? "true" : "false", member->is_configured ? "true" : "false");
-	json_member(out, ",", "waits_for", member->waits_for);
-	fputc('}', out);
+	json_t *object = json_object();
+	json_put_unsigned(object, "id", member->id);
+	json_put_text(object, "name", member->name);
+	json_put_text(object, "address", member->address);
+	json_put_text(object, "client_address", member->client_address);
+	json_put_text(object, "role", member_role(member));
+	json_put_bool(object, "stays_learner", member->learner);
+	json_put_bool(object, "configured", member->is_configured);
+	json_put_text(object, "waits_for", member->waits_for);
+	return object;
+}
+
+json_t *member_list_to_json(const Craton__MemberListReply *list)
+{
+	json_t *document = json_object(), *members = json_put(document, "members", json_array());
+	for (size_t i = 0; i < list->n_members; i++)
+		json_append(members, member_to_json(list->members[i]));
+	return document;
 }

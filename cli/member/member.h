@@ -55,4 +55,5 @@ struct giving_token {
 enum err giving_token_prepare(const struct options *options, const struct giving_token *token, struct secret **pin, struct complaint *complaint);
 /* "voter", "learner", "invited", "removed", or what it is about to be. */
 const char *member_role(const Craton__Member *member);
-void member_print_json(FILE *out, const char *separator, const Craton__Member *member);
+json_t *member_to_json(const Craton__Member *member);
+json_t *member_list_to_json(const Craton__MemberListReply *list);

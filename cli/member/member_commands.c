@@ -55,12 +55,10 @@ static enum err change(struct member_task *task, Craton__Request *request, uint6
 
 static void print_member(const struct options *options, const Craton__Member *member)
 {
-	if (options->json) {
-		member_print_json(stdout, "", member);
-		putchar('\n');
-	} else {
+	if (options->json)
+		json_print(member_to_json(member));
+	else
 		printf("%s: id %" PRIu64 ", %s, %s\n", member->name, member->id, member->address, member_role(member));
-	}
 }
 
 /* The member as it is now. */
@@ -250,14 +248,10 @@ static enum err list(struct member_task *task, struct complaint *complaint)
 	enum err err = member_list_ask(task, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
-	if (task->options->json) {
-		printf("{\"members\":[");
-		for (size_t i = 0; i < reply->member_list->n_members; i++)
-			member_print_json(stdout, i ? "," : "", reply->member_list->members[i]);
-		printf("]}\n");
-	} else {
+	if (task->options->json)
+		json_print(member_list_to_json(reply->member_list));
+	else
 		print_list(reply->member_list);
-	}
 	craton__reply__free_unpacked(reply, NULL);
 	return ERR_OK;
 }

@@ -102,9 +102,10 @@ static enum err change_logins(const struct asker *asker, const struct options *o
 	enum err err = ask_deed(asker, request, complaint);
 	if (err != ERR_OK || !options->json)
 		return err;
-	json_number(stdout, "{", "slot", slot->slot);
-	json_member(stdout, ",", "label", slot->label);
-	printf("}\n");
+	json_t *document = json_object();
+	json_put_unsigned(document, "slot", slot->slot);
+	json_put_text(document, "label", slot->label);
+	json_print(document);
 	return ERR_OK;
 }
 

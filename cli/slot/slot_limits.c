@@ -58,16 +58,16 @@ void slot_limits_add_cells(struct table *table, const Craton__SlotInfo *slot)
 	table_add(table, "%s", slot->requires_login ? "required" : "-");
 }
 
-void slot_limits_add_json(FILE *out, const Craton__SlotInfo *slot)
+void slot_limits_add_json(json_t *object, const Craton__SlotInfo *slot)
 {
 	if (slot->objects_max || slot->bytes_max) {
-		json_number(out, ",", "objects", slot->objects);
-		json_number(out, ",", "bytes", slot->bytes);
+		json_put_unsigned(object, "objects", slot->objects);
+		json_put_unsigned(object, "bytes", slot->bytes);
 	}
 	if (slot->objects_max)
-		json_number(out, ",", "max_objects", slot->objects_max);
+		json_put_unsigned(object, "max_objects", slot->objects_max);
 	if (slot->bytes_max)
-		json_number(out, ",", "max_bytes", slot->bytes_max);
+		json_put_unsigned(object, "max_bytes", slot->bytes_max);
 	if (slot->requires_login)
-		fputs(",\"require_login\":true", out);
+		json_put_bool(object, "require_login", true);
 }

@@ -9,5 +9,4 @@ enum err slot_limits_parse(const struct options *options, Craton__SlotSet *out, 
 
 #define SLOT_LIMITS_TITLES "OBJECTS BYTES LOGIN"
 void slot_limits_add_cells(struct table *table, const Craton__SlotInfo *slot);
-/* Members of a JSON object, after a comma. */
-void slot_limits_add_json(FILE *out, const Craton__SlotInfo *slot);
+void slot_limits_add_json(json_t *object, const Craton__SlotInfo *slot);

@@ -171,26 +171,21 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 	table_print(&table, out);
 }
 
-void slots_print_json(FILE *out, const Craton__SlotListReply *list)
+json_t *slots_to_json(const Craton__SlotListReply *list)
 {
-	fprintf(out, "{\"slots\":[");
+	json_t *document = json_object(), *slots = json_put(document, "slots", json_array());
 	for (size_t i = 0; i < list->n_list; i++) {
 		const Craton__SlotInfo *slot = list->list[i];
-		json_number(out, i ? ",{" : "{", "slot", slot->slot);
-		json_member(out, ",", "label", slot->label);
-		json_member(out, ",", "serial", slot->serial);
-		json_member(out, ",", "model", slot->model);
-		json_number(out, ",", "flags", slot->token_flags);
-		fprintf(out, ",\"allowed\":[");
-		for (size_t j = 0; j < slot->n_allowed; j++) {
-			fputs(j ? "," : "", out);
-			json_text(out, slot->allowed[j]);
-		}
-		fputc(']', out);
-		slot_limits_add_json(out, slot);
-		fputc('}', out);
+		json_t *object = json_append(slots, json_object());
+		json_put_unsigned(object, "slot", slot->slot);
+		json_put_text(object, "label", slot->label);
+		json_put_text(object, "serial", slot->serial);
+		json_put_text(object, "model", slot->model);
+		json_put_unsigned(object, "flags", slot->token_flags);
+		json_put(object, "allowed", json_from_texts(slot->allowed, slot->n_allowed));
+		slot_limits_add_json(object, slot);
 	}
-	fprintf(out, "]}\n");
+	return document;
 }
 
 int slot_list_run(const struct options *options)
@@ -202,8 +197,10 @@ int slot_list_run(const struct options *options)
 	if (err != ERR_OK)
 		return command_failed(&complaint);
 	err = slots_ask(&asker, &reply, &complaint);
-	if (err == ERR_OK)
-		(options->json ? slots_print_json : print_slots)(stdout, reply->slot_list);
+	if (err == ERR_OK && options->json)
+		json_print(slots_to_json(reply->slot_list));
+	else if (err == ERR_OK)
+		print_slots(stdout, reply->slot_list);
 	if (reply)
 		craton__reply__free_unpacked(reply, NULL);
 	asker_close(&asker);

@@ -1,5 +1,6 @@
 /* Virtual slots, for `craton slot` and `craton dev start`. */
 #pragma once
+#include "base/json_output.h"
 #include "cli/ask.h"
 #include <stdio.h>
 
@@ -28,6 +29,6 @@ enum err slot_create(const struct asker *asker, const struct new_slot *slot, Cra
 
 /* All slots, the caller's. */
 enum err slots_ask(const struct asker *asker, Craton__Reply **out, struct complaint *complaint);
-void slots_print_json(FILE *out, const Craton__SlotListReply *list);
+json_t *slots_to_json(const Craton__SlotListReply *list);
 /* The one with this id (all digits) or label. ERR_NOT_FOUND with a line, also where several have the label. */
 const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name, struct complaint *complaint);

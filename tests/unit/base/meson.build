@@ -10,3 +10,5 @@ test('base: crypto_policy', executable('test-base-crypto_policy', 'crypto_policy
   suite: ['unit', 'base'], timeout: 300, depends: approved_provider, env: ['APPROVED_PROVIDER=' + approved_provider.full_path()])
 test('base: sqlite_wal', executable('test-base-sqlite_wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite_wal_dep, base_dep, cunit]),
   suite: ['unit', 'base'], timeout: 300)
+test('base: json_output', executable('test-base-json_output', 'json_output.c', include_directories: top, dependencies: [json_output_dep, cunit]),
+  suite: ['unit', 'base'], timeout: 300)
