@@ -3,8 +3,8 @@
 #include "base/id.h"
 #include "base/secret.h"
 #include "base/shell_word.h"
-#include "cli/certificates.h"
 #include "cli/dev/dev.h"
+#include "pki/authority.h"
 #include "wire/transport/tls.h"
 #include <stdlib.h>
 #include <string.h>
@@ -48,13 +48,38 @@ enum err dev_make_folders(const struct dev *dev, struct complaint *complaint)
 	return err;
 }
 
+static struct authority_files locate_authority(const struct dev *dev)
+{
+	struct authority_files files;
+	snprintf(files.folder, sizeof files.folder, "%s", dev_path(dev, NULL, "authority"));
+	snprintf(files.certificates, sizeof files.certificates, "%s", dev_path(dev, NULL, "authority/certificate.pem"));
+	snprintf(files.key, sizeof files.key, "%s", dev_path(dev, NULL, "authority/key.pem"));
+	return files;
+}
+
+static enum err open_authority(const struct dev *dev, struct authority *authority, struct complaint *complaint)
+{
+	struct authority_files files = locate_authority(dev);
+	return authority_open(&files, NULL, authority, complaint);
+}
+
+/* Always with a new key: an earlier one of that name may have been revoked. */
+static enum err issue_files(const struct authority *authority, const char *uri, const char *certificate_file, const char *key_file,
+                            struct complaint *complaint)
+{
+	struct identity identity;
+	if (!identity_parse(&identity, uri, strlen(uri)))
+		return complain(complaint, ERR_CONFIG, "%s is not an identity", uri);
+	remove(key_file);
+	return authority_issue_files(authority, &identity, AUTHORITY_DAYS, certificate_file, key_file, complaint);
+}
+
 static enum err issue_node(const struct dev *dev, const struct authority *authority, const struct dev_node *node,
                            struct complaint *complaint)
 {
 	char uri[64];
 	snprintf(uri, sizeof uri, "craton:node:%s", node->name);
-	return authority_issue(authority, uri, dev_path(dev, node, "certificate.pem"), dev_path(dev, node, "key.pem"),
-	                       complaint);
+	return issue_files(authority, uri, dev_path(dev, node, "certificate.pem"), dev_path(dev, node, "key.pem"), complaint);
 }
 
 /* FILE.pem and FILE.key below the cluster's folder. */
@@ -64,14 +89,14 @@ static enum err issue(const struct dev *dev, const struct authority *authority, 
 	char certificate[256], key[256];
 	snprintf(certificate, sizeof certificate, "%s.pem", file);
 	snprintf(key, sizeof key, "%s.key", file);
-	return authority_issue(authority, uri, dev_path(dev, NULL, certificate), dev_path(dev, NULL, key), complaint);
+	return issue_files(authority, uri, dev_path(dev, NULL, certificate), dev_path(dev, NULL, key), complaint);
 }
 
 enum err dev_make_certificates(const struct dev *dev, struct complaint *complaint)
 {
 	struct authority authority;
-	enum err err = authority_create("Craton dev authority", dev_path(dev, NULL, "authority/certificate.pem"),
-	                                dev_path(dev, NULL, "authority/key.pem"), &authority, complaint);
+	struct authority_files files = locate_authority(dev);
+	enum err err = authority_create(&files, NULL, &authority, complaint);
 	if (err != ERR_OK)
 		return err;
 	for (size_t i = 0; err == ERR_OK && i < dev->node_count; i++)
@@ -80,7 +105,7 @@ enum err dev_make_certificates(const struct dev *dev, struct complaint *complain
 		err = issue(dev, &authority, "craton:client:app", "certificates/client", complaint);
 	if (err == ERR_OK)
 		err = issue(dev, &authority, "craton:admin:dev", "certificates/admin", complaint);
-	authority_finish(&authority);
+	authority_close(&authority);
 	return err;
 }
 
@@ -259,14 +284,13 @@ enum err dev_make_client(const struct dev *dev, const char *client, struct compl
 	if (size >= (int)sizeof uri || !identity_parse(&identity, uri, (size_t)size))
 		return complain(complaint, ERR_CONFIG, "%s: a name has at most %d letters, digits, dots, dashes and underscores",
 		                client, IDENTITY_NAME_MAX);
-	enum err err = authority_load(dev_path(dev, NULL, "authority/certificate.pem"), dev_path(dev, NULL, "authority/key.pem"),
-	                              &authority, complaint);
+	enum err err = open_authority(dev, &authority, complaint);
 	if (err != ERR_OK)
 		return err;
 	snprintf(name, sizeof name, "client-%s", client);
 	snprintf(conf, sizeof conf, "certificates/%s", name);
 	err = issue(dev, &authority, uri, conf, complaint);
-	authority_finish(&authority);
+	authority_close(&authority);
 	strcat(conf, ".conf");
 	return err == ERR_OK ? write_client(dev, conf, name, DEV_TLS, complaint) : err;
 }
@@ -293,11 +317,11 @@ enum err dev_make_node(const struct dev *dev, const struct dev_node *node, struc
 	struct authority authority;
 	enum err err = make_node_folders(dev, node, complaint);
 	if (err == ERR_OK)
-		err = authority_load(dev_path(dev, NULL, "authority/certificate.pem"), dev_path(dev, NULL, "authority/key.pem"), &authority, complaint);
+		err = open_authority(dev, &authority, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = issue_node(dev, &authority, node, complaint);
-	authority_finish(&authority);
+	authority_close(&authority);
 	if (err == ERR_OK)
 		err = copy_cluster_secret(dev, node, complaint);
 	if (err == ERR_OK)

@@ -17,6 +17,7 @@ fuzzers = {
   'parameter': wire_dep,
   'question_answers': backend_dep,
   'pkcs8': backend_key_dep,
+  'pki': pki_dep,
   'raft_confirmation': raft_dep,
   'raft_link': raft_dep,
   'raft_message': raft_dep,

@@ -1,0 +1,211 @@
+#include "pki/authority.h"
+#include "base/file.h"
+#include "base/id.h"
+#include "pki/pki_private.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <openssl/err.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define BACKDATED_S 3600 /* for clocks that differ */
+#define DAYS_MAX 36500
+
+/* Certificates */
+
+static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *value)
+{
+	X509V3_CTX context;
+	X509V3_set_ctx_nodb(&context);
+	X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
+	X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, &context, nid, value);
+	bool is_added = extension && X509_add_ext(certificate, extension, -1);
+	X509_EXTENSION_free(extension);
+	return is_added;
+}
+
+static bool set_serial(X509 *certificate)
+{
+	uint8_t bytes[16];
+	random_bytes(bytes, sizeof bytes);
+	bytes[0] = (bytes[0] & 0x3f) | 0x40; /* positive, and always of the same length */
+	BIGNUM *number = BN_bin2bn(bytes, sizeof bytes, NULL);
+	bool is_set = number && BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate));
+	BN_free(number);
+	return is_set;
+}
+
+/* A list of one unsigned certificate with version, serial, dates and public key, or NULL. */
+static pki_certificates *begin_chain(EVP_PKEY *key, unsigned days)
+{
+	pki_certificates *chain = sk_X509_new_null();
+	X509 *certificate = X509_new_ex(digest_context(), NULL);
+	if (chain && certificate && X509_set_version(certificate, X509_VERSION_3) && set_serial(certificate) &&
+	    X509_gmtime_adj(X509_getm_notBefore(certificate), -BACKDATED_S) &&
+	    X509_time_adj_ex(X509_getm_notAfter(certificate), (int)(days < DAYS_MAX ? days : DAYS_MAX), 0, NULL) && X509_set_pubkey(certificate, key) &&
+	    add_extension(certificate, certificate, NID_subject_key_identifier, "hash") && sk_X509_push(chain, certificate))
+		return chain;
+	X509_free(certificate);
+	sk_X509_free(chain);
+	return NULL;
+}
+
+/* The name is unique, so that an old and a new authority can be told apart in one file. */
+static bool sign_root(X509 *certificate, EVP_PKEY *key)
+{
+	char name[64];
+	uint32_t suffix;
+	random_bytes(&suffix, sizeof suffix);
+	snprintf(name, sizeof name, "Craton cluster authority %08x", suffix);
+	return pki_add_common_name(X509_get_subject_name(certificate), name) && X509_set_issuer_name(certificate, X509_get_subject_name(certificate)) &&
+	       add_extension(certificate, certificate, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
+	       add_extension(certificate, certificate, NID_key_usage, "critical,keyCertSign,cRLSign") &&
+	       X509_sign(certificate, key, pki_choose_digest(key)) > 0;
+}
+
+static bool add_identity(X509 *certificate, const struct identity *identity)
+{
+	X509_EXTENSIONS *extensions = pki_extensions_create(identity);
+	bool is_added = extensions && pki_set_subject(X509_get_subject_name(certificate), identity);
+	for (int i = 0; is_added && i < sk_X509_EXTENSION_num(extensions); i++)
+		is_added = X509_add_ext(certificate, sk_X509_EXTENSION_value(extensions, i), -1);
+	pki_extensions_free(extensions);
+	return is_added;
+}
+
+static bool limit_expiry(X509 *certificate, const struct authority *authority)
+{
+	int error = 0;
+	pki_certificates *path = pki_build_path(authority->issuer, NULL, authority->trusted, NULL, &error);
+	bool is_limited = path != NULL;
+	for (int i = 0; is_limited && i < sk_X509_num(path); i++) {
+		const ASN1_TIME *end = X509_get0_notAfter(sk_X509_value(path, i));
+		if (ASN1_TIME_compare(end, X509_get0_notAfter(certificate)) < 0)
+			is_limited = X509_set1_notAfter(certificate, end);
+	}
+	pki_certificates_free(path);
+	return is_limited;
+}
+
+static bool sign_leaf(X509 *certificate, const struct authority *authority, const struct identity *identity)
+{
+	X509 *issuer = authority->issuer;
+	return add_identity(certificate, identity) && limit_expiry(certificate, authority) &&
+	       X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
+	       (!X509_get0_subject_key_id(issuer) || add_extension(certificate, issuer, NID_authority_key_identifier, "keyid")) &&
+	       X509_sign(certificate, authority->key, pki_choose_digest(authority->key)) > 0;
+}
+
+enum err authority_issue(const struct authority *authority, const struct identity *identity, EVP_PKEY *public_key, unsigned days,
+                         pki_certificates **chain, struct complaint *complaint)
+{
+	char text[IDENTITY_TEXT_SIZE];
+	identity_text(identity, text);
+	*chain = begin_chain(public_key, days ? days : AUTHORITY_ISSUE_DAYS);
+	/* The verification adds the intermediates, and finds an authority whose constraints forbid this certificate. */
+	enum err err = *chain && sign_leaf(sk_X509_value(*chain, 0), authority, identity)
+	                       ? pki_chain_verify(*chain, authority->trusted, identity, text, complaint)
+	                       : pki_report_openssl(complaint, "issuing a certificate");
+	if (err != ERR_OK) {
+		pki_certificates_free(*chain);
+		*chain = NULL;
+	}
+	return err;
+}
+
+enum err authority_issue_files(const struct authority *authority, const struct identity *identity, unsigned days, const char *certificate_file,
+                               const char *key_file, struct complaint *complaint)
+{
+	EVP_PKEY *key = NULL;
+	pki_certificates *chain = NULL;
+	enum err err = pki_key_load_or_create(key_file, &key, complaint);
+	if (err == ERR_OK)
+		err = authority_issue(authority, identity, key, days, &chain, complaint);
+	if (err == ERR_OK)
+		err = pki_certificates_save(chain, certificate_file, complaint);
+	pki_certificates_free(chain);
+	EVP_PKEY_free(key);
+	return err;
+}
+
+/* Opening */
+
+static int verify_issuer(X509 *candidate, const pki_certificates *trusted)
+{
+	int error = X509_V_ERR_INVALID_CA;
+	pki_certificates *path = X509_check_ca(candidate) ? pki_build_path(candidate, NULL, trusted, NULL, &error) : NULL;
+	if (path)
+		error = X509_V_OK;
+	pki_certificates_free(path);
+	return error;
+}
+
+/* A renewed authority has several certificates for its key. The valid one that ends last issues. */
+static enum err choose_issuer(struct authority *authority, const struct authority_files *files, struct complaint *complaint)
+{
+	int error = X509_V_OK;
+	for (int i = 0; i < sk_X509_num(authority->trusted); i++) {
+		X509 *candidate = sk_X509_value(authority->trusted, i);
+		if (!X509_check_private_key(candidate, authority->key) || (error = verify_issuer(candidate, authority->trusted)) != X509_V_OK)
+			continue;
+		if (!authority->issuer || ASN1_TIME_compare(X509_get0_notAfter(candidate), X509_get0_notAfter(authority->issuer)) > 0)
+			authority->issuer = candidate;
+	}
+	ERR_clear_error();
+	if (authority->issuer)
+		return ERR_OK;
+	if (error == X509_V_OK)
+		return complain(complaint, ERR_CONFIG, "%s: the key belongs to no certificate in %s", files->key, files->certificates);
+	return complain(complaint, ERR_CONFIG, "%s: the authority cannot issue (%s); the file needs a valid authority for %s, and all above it up to the root",
+	                files->certificates, X509_verify_cert_error_string(error), files->key);
+}
+
+enum err authority_open(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint)
+{
+	*out = (struct authority){ .key = NULL };
+	enum err err = pki_certificates_read(files->certificates, &out->trusted, complaint);
+	if (err == ERR_OK)
+		err = pki_key_load(files->key, passphrase_file, &out->key, complaint);
+	if (err == ERR_OK)
+		err = choose_issuer(out, files, complaint);
+	if (err != ERR_OK)
+		authority_close(out);
+	return err;
+}
+
+void authority_close(struct authority *authority)
+{
+	pki_certificates_free(authority->trusted);
+	EVP_PKEY_free(authority->key);
+	*authority = (struct authority){ .key = NULL };
+}
+
+/* Creation */
+
+/* The certificate is written last: a key without one is left from an interrupted run, and has issued nothing. */
+static enum err create_root(const struct authority_files *files, struct complaint *complaint)
+{
+	EVP_PKEY *key = NULL;
+	enum err err = pki_key_load_or_create(files->key, &key, complaint);
+	if (err != ERR_OK)
+		return err;
+	pki_certificates *root = begin_chain(key, AUTHORITY_DAYS);
+	err = root && sign_root(sk_X509_value(root, 0), key) ? pki_certificates_save(root, files->certificates, complaint)
+	                                                     : pki_report_openssl(complaint, "making the authority");
+	pki_certificates_free(root);
+	EVP_PKEY_free(key);
+	return err;
+}
+
+enum err authority_create(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint)
+{
+	*out = (struct authority){ .key = NULL };
+	int folder = file_make_folder(files->folder, 0700) == ERR_OK ? open(files->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	if (folder < 0)
+		return complain(complaint, ERR_IO, "%s: the authority's folder cannot be made: %s", files->folder, strerror(errno));
+	flock(folder, LOCK_EX); /* two commands at once must not mix their keys; NFS refuses this lock, and goes without */
+	enum err err = access(files->certificates, F_OK) != 0 && errno == ENOENT ? create_root(files, complaint) : ERR_OK;
+	close(folder);
+	return err == ERR_OK ? authority_open(files, passphrase_file, out, complaint) : err;
+}

@@ -1,0 +1,44 @@
+/* The certificate authority: a folder of the administrator with authority.pem and authority.key. authority.pem lists all trusted
+ * authorities, and the key belongs to one of them, a root or an intermediate. Without the key, certificates come from a company's PKI. */
+#pragma once
+#include "pki/certificate.h"
+#include <limits.h>
+
+#define AUTHORITY_DAYS 3650
+#define AUTHORITY_ISSUE_DAYS 825 /* the default life of an issued certificate */
+
+/* The files of an authority, which need not exist. */
+struct authority_files {
+	char folder[PATH_MAX], certificates[PATH_MAX], key[PATH_MAX];
+};
+
+/* ~/craton-authority. ERR_CONFIG if the user has no home folder. */
+enum err authority_default_folder(char folder[PATH_MAX], struct complaint *complaint);
+/* The files in `folder`: authority.pem and authority.key, or in a dev cluster authority/certificate.pem and authority/key.pem. */
+enum err authority_locate(const char *folder, struct authority_files *out, struct complaint *complaint);
+/* The first of: the folder `given` (--authority), $CRATON_AUTHORITY, the folder of `settings_file` if it has an authority's key,
+ * ~/craton-authority. Both arguments may be NULL. ERR_CONFIG if a folder that was named has no authority.pem; ERR_NOT_FOUND if none was
+ * named and none is found. */
+enum err authority_find(const char *given, const char *settings_file, struct authority_files *out, struct complaint *complaint);
+
+struct authority {
+	pki_certificates *trusted; /* all of authority.pem */
+	X509 *issuer;              /* the one of them that the key belongs to */
+	EVP_PKEY *key;
+};
+
+/* Opens it for issuing; pki_key_load explains `passphrase_file`. ERR_NOT_FOUND if a file is missing. ERR_CONFIG if the key belongs to no
+ * valid authority in the file, or if the file lacks that authority's root. */
+enum err authority_open(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint);
+/* The same, but first creates the folder (mode 0700), the key and the certificate, unless authority.pem exists. It can be repeated after a kill. */
+enum err authority_create(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint);
+/* Accepts one that is zeroed or has failed to open. */
+void authority_close(struct authority *authority);
+
+/* A verified chain for `identity` and `public_key`. It is valid from an hour ago for `days` (0: AUTHORITY_ISSUE_DAYS), but never beyond
+ * the end of an authority above it. */
+enum err authority_issue(const struct authority *authority, const struct identity *identity, EVP_PKEY *public_key, unsigned days,
+                         pki_certificates **chain, struct complaint *complaint);
+/* The same into `certificate_file`, for the key in `key_file`, which is created if it does not exist. */
+enum err authority_issue_files(const struct authority *authority, const struct identity *identity, unsigned days, const char *certificate_file,
+                               const char *key_file, struct complaint *complaint);

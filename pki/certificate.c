@@ -1,0 +1,259 @@
+#include "pki/certificate.h"
+#include "pki/pki_private.h"
+#include "wire/transport/identity.h"
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <string.h>
+#include <time.h>
+
+#define SECURITY_LEVEL 2 /* as in wire/transport/tls.c: 112 bits */
+
+/* Files */
+
+static bool push_der(pki_certificates *certificates, const unsigned char *data, long size)
+{
+	X509 *certificate = X509_new_ex(digest_context(), NULL);
+	if (certificate && d2i_X509(&certificate, &data, size) && sk_X509_push(certificates, certificate))
+		return true;
+	X509_free(certificate);
+	return false;
+}
+
+/* False at a damaged certificate. Other blocks, such as a key, are skipped. */
+static bool push_pem(pki_certificates *certificates, const void *data, size_t size)
+{
+	BIO *bio = BIO_new_mem_buf(data, (int)size);
+	unsigned char *der = NULL;
+	long der_size = 0;
+	bool is_whole = bio != NULL;
+	while (is_whole && PEM_bytes_read_bio_secmem(&der, &der_size, NULL, PEM_STRING_X509, bio, pki_give_passphrase, NULL)) {
+		is_whole = push_der(certificates, der, der_size);
+		OPENSSL_secure_free(der);
+	}
+	BIO_free(bio);
+	return is_whole && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+}
+
+static enum err push_all(pki_certificates *certificates, const void *data, size_t size, const char *source, struct complaint *complaint)
+{
+	bool is_in_range = size && size <= PKI_CERTIFICATES_SIZE_MAX;
+	if (is_in_range && push_der(certificates, data, (long)size))
+		return ERR_OK;
+	if (is_in_range && !push_pem(certificates, data, size))
+		return complain(complaint, ERR_CONFIG, "%s: certificate number %d is damaged; copy the file again", source, sk_X509_num(certificates) + 1);
+	return sk_X509_num(certificates) ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: holds no certificate in PEM or DER form", source);
+}
+
+enum err pki_certificates_parse(const void *data, size_t size, const char *source, pki_certificates **out, struct complaint *complaint)
+{
+	*out = sk_X509_new_null();
+	enum err err = *out ? push_all(*out, data, size, source, complaint) : pki_report_openssl(complaint, "reading certificates");
+	ERR_clear_error();
+	if (err != ERR_OK) {
+		pki_certificates_free(*out);
+		*out = NULL;
+	}
+	return err;
+}
+
+enum err pki_certificates_read(const char *path, pki_certificates **out, struct complaint *complaint)
+{
+	struct buf text;
+	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
+	*out = NULL;
+	enum err err = pki_read_file(path, &text, complaint);
+	if (err == ERR_OK)
+		err = pki_certificates_parse(text.data, text.size, path, out, complaint);
+	buf_finish(&text);
+	return err;
+}
+
+enum err pki_certificates_encode(const pki_certificates *certificates, struct buf *out, struct complaint *complaint)
+{
+	BIO *bio = BIO_new(BIO_s_mem());
+	bool is_written = bio != NULL;
+	for (int i = 0; is_written && i < sk_X509_num(certificates); i++)
+		is_written = PEM_write_bio_X509(bio, sk_X509_value(certificates, i));
+	is_written = is_written && pki_append_bio(out, bio);
+	BIO_free(bio);
+	return is_written ? ERR_OK : pki_report_openssl(complaint, "encoding certificates");
+}
+
+enum err pki_certificates_save(const pki_certificates *certificates, const char *path, struct complaint *complaint)
+{
+	struct buf text;
+	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
+	enum err err = pki_certificates_encode(certificates, &text, complaint);
+	if (err == ERR_OK)
+		err = pki_write_file(path, text.data, text.size, 0644, complaint);
+	buf_finish(&text);
+	return err;
+}
+
+void pki_certificates_free(pki_certificates *certificates)
+{
+	sk_X509_pop_free(certificates, X509_free);
+}
+
+/* Description */
+
+static bool convert_time(const ASN1_TIME *time, int64_t *out_s)
+{
+	struct tm parts;
+	if (!ASN1_TIME_to_tm(time, &parts))
+		return false;
+	*out_s = timegm(&parts);
+	return true;
+}
+
+static bool format_serial(const X509 *certificate, char out[PKI_SERIAL_TEXT_SIZE])
+{
+	BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(certificate), NULL);
+	char *text = number ? BN_bn2hex(number) : NULL;
+	bool fits = text && snprintf(out, PKI_SERIAL_TEXT_SIZE, "%s", text) < PKI_SERIAL_TEXT_SIZE;
+	OPENSSL_free(text);
+	BN_free(number);
+	return fits;
+}
+
+static bool format_issuer(const X509 *certificate, char out[PKI_ISSUER_TEXT_SIZE])
+{
+	BIO *bio = BIO_new(BIO_s_mem());
+	bool is_printed = bio && X509_NAME_print_ex(bio, X509_get_issuer_name(certificate), 0, XN_FLAG_RFC2253) >= 0;
+	int size = is_printed ? BIO_read(bio, out, PKI_ISSUER_TEXT_SIZE - 1) : 0;
+	out[size > 0 ? size : 0] = '\0';
+	BIO_free(bio);
+	return is_printed;
+}
+
+static enum err read_identity(const X509 *certificate, const struct identity *expected, const char *source, struct identity *out,
+                              struct complaint *complaint)
+{
+	char found[IDENTITY_TEXT_SIZE], wanted[IDENTITY_TEXT_SIZE] = "craton:KIND:NAME";
+	if (expected)
+		identity_text(expected, wanted);
+	const char *placeholder = expected && !expected->name[0] ? "NAME" : "";
+	if (!identity_of_certificate(out, certificate))
+		return complain(complaint, ERR_CONFIG, "%s: the first certificate must have exactly one Craton identity; issue it with subjectAltName = URI:%s%s",
+		                source, wanted, placeholder);
+	if (identity_is(out, expected))
+		return ERR_OK;
+	identity_text(out, found);
+	return complain(complaint, ERR_CONFIG, "%s: the certificate is for %s, not for %s%s", source, found, wanted, placeholder);
+}
+
+enum err pki_chain_describe(const pki_certificates *chain, const char *source, struct pki_description *out, struct complaint *complaint)
+{
+	const X509 *certificate = sk_X509_value(chain, 0);
+	*out = (struct pki_description){ .not_after_s = 0 };
+	enum err err = read_identity(certificate, NULL, source, &out->identity, complaint);
+	if (err != ERR_OK)
+		return err;
+	const EVP_PKEY *key = X509_get0_pubkey(certificate);
+	if (key && pki_key_hash(key, out->key_hash) && format_serial(certificate, out->serial) && format_issuer(certificate, out->issuer) &&
+	    convert_time(X509_get0_notBefore(certificate), &out->not_before_s) && convert_time(X509_get0_notAfter(certificate), &out->not_after_s))
+		return ERR_OK;
+	ERR_clear_error();
+	return complain(complaint, ERR_CONFIG, "%s: the certificate's key, serial number or dates cannot be read", source);
+}
+
+bool pki_chain_has_key(const pki_certificates *chain, const EVP_PKEY *key)
+{
+	const EVP_PKEY *public_key = X509_get0_pubkey(sk_X509_value(chain, 0));
+	bool is_same = public_key && EVP_PKEY_eq(public_key, key) == 1;
+	ERR_clear_error();
+	return is_same;
+}
+
+/* Verification */
+
+static X509_STORE *create_store(const pki_certificates *authorities)
+{
+	X509_STORE *store = X509_STORE_new();
+	for (int i = 0; store && i < sk_X509_num(authorities); i++) {
+		if (!X509_STORE_add_cert(store, sk_X509_value(authorities, i))) {
+			X509_STORE_free(store);
+			return NULL;
+		}
+	}
+	return store;
+}
+
+pki_certificates *pki_build_path(X509 *certificate, pki_certificates *between, const pki_certificates *authorities, const char *purpose, int *error)
+{
+	OSSL_LIB_CTX *outer = OSSL_LIB_CTX_set0_default(digest_context()); /* parts of the verification know only the default context */
+	X509_STORE *store = create_store(authorities);
+	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
+	pki_certificates *path = NULL;
+	*error = X509_V_ERR_OUT_OF_MEM;
+	if (store && check && X509_STORE_CTX_init(check, store, certificate, between) && (!purpose || X509_STORE_CTX_set_default(check, purpose))) {
+		X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check), SECURITY_LEVEL);
+		if (X509_verify_cert(check) == 1)
+			path = X509_STORE_CTX_get1_chain(check);
+		else
+			*error = X509_STORE_CTX_get_error(check);
+	}
+	X509_STORE_CTX_free(check);
+	X509_STORE_free(store);
+	OSSL_LIB_CTX_set0_default(outer);
+	ERR_clear_error();
+	return path;
+}
+
+static const char *choose_remedy(int error, bool is_node)
+{
+	switch (error) {
+	case X509_V_ERR_INVALID_PURPOSE:
+		return is_node ? "it and its authorities need extendedKeyUsage = serverAuth, clientAuth" : "it and its authorities need extendedKeyUsage = clientAuth";
+	case X509_V_ERR_CERT_HAS_EXPIRED:
+	case X509_V_ERR_CERT_NOT_YET_VALID:
+		return "check its dates, those of its authorities, and this machine's clock";
+	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+	case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+		return "it must come from one of the cluster's authorities, with any intermediate certificates after it";
+	default:
+		return "ask its issuer for a new one";
+	}
+}
+
+/* Replaces the chain's certificates by those of `path`, but for the root. */
+static bool adopt_path(pki_certificates *chain, const pki_certificates *path)
+{
+	while (sk_X509_num(chain) > 1)
+		X509_free(sk_X509_pop(chain));
+	for (int i = 1; i < sk_X509_num(path) - 1; i++)
+		if (!X509_add_cert(chain, sk_X509_value(path, i), X509_ADD_FLAG_UP_REF))
+			return false;
+	return true;
+}
+
+static enum err verify_purpose(pki_certificates *chain, const pki_certificates *authorities, const char *purpose, bool is_node, const char *source,
+                               struct complaint *complaint)
+{
+	int error = 0;
+	pki_certificates *path = pki_build_path(sk_X509_value(chain, 0), chain, authorities, purpose, &error);
+	if (!path)
+		return complain(complaint, ERR_CONFIG, "%s: the certificate would be refused (%s); %s", source, X509_verify_cert_error_string(error),
+		                choose_remedy(error, is_node));
+	bool is_adopted = adopt_path(chain, path);
+	pki_certificates_free(path);
+	return is_adopted ? ERR_OK : pki_report_openssl(complaint, "completing a chain");
+}
+
+enum err pki_chain_verify(pki_certificates *chain, const pki_certificates *authorities, const struct identity *expected, const char *source,
+                          struct complaint *complaint)
+{
+	const X509 *certificate = sk_X509_value(chain, 0);
+	struct identity identity;
+	enum err err = read_identity(certificate, expected, source, &identity, complaint);
+	if (err != ERR_OK)
+		return err;
+	bool is_node = identity.kind == IDENTITY_NODE;
+	err = verify_purpose(chain, authorities, "ssl_client", is_node, source, complaint);
+	if (err == ERR_OK && is_node)
+		err = verify_purpose(chain, authorities, "ssl_server", is_node, source, complaint);
+	return err == ERR_OK ? pki_key_check(X509_get0_pubkey(certificate), source, complaint) : err;
+}

@@ -1,0 +1,41 @@
+/* Lists of X.509 certificates. A chain begins with the certificate of an identity, followed by the intermediate authorities that lead to
+ * the root. The list of an authority's file has any number of roots and intermediates, in any order. */
+#pragma once
+#include "base/buf.h"
+#include "pki/key.h"
+#include "wire/transport/tls.h"
+#include <openssl/x509.h>
+
+#define PKI_CERTIFICATES_SIZE_MAX (1 << 20) /* bytes of a file */
+#define PKI_SERIAL_TEXT_SIZE 66
+#define PKI_ISSUER_TEXT_SIZE 256
+
+typedef STACK_OF(X509) pki_certificates;
+
+/* All certificates of a PEM text, or one in DER form; never an empty list. ERR_CONFIG if there is none, or if one is damaged. */
+enum err pki_certificates_parse(const void *data, size_t size, const char *source, pki_certificates **out, struct complaint *complaint);
+/* The same from a file; ERR_NOT_FOUND if it does not exist. */
+enum err pki_certificates_read(const char *path, pki_certificates **out, struct complaint *complaint);
+/* Appends them to `out` in PEM form. */
+enum err pki_certificates_encode(const pki_certificates *certificates, struct buf *out, struct complaint *complaint);
+/* The same as a file with mode 0644, which is replaced atomically. */
+enum err pki_certificates_save(const pki_certificates *certificates, const char *path, struct complaint *complaint);
+void pki_certificates_free(pki_certificates *certificates); /* accepts NULL */
+
+struct pki_description {
+	struct identity identity;
+	uint8_t key_hash[SHA256_SIZE];     /* as pki_key_hash gives it */
+	char serial[PKI_SERIAL_TEXT_SIZE]; /* upper-case hex, as `openssl x509 -serial` prints it */
+	int64_t not_before_s, not_after_s; /* Unix time */
+	char issuer[PKI_ISSUER_TEXT_SIZE]; /* RFC 2253, in printable ASCII; a longer name is cut */
+};
+
+/* Describes the first certificate of a chain. ERR_CONFIG if it has no Craton identity, or several. */
+enum err pki_chain_describe(const pki_certificates *chain, const char *source, struct pki_description *out, struct complaint *complaint);
+/* Whether `key`, private or public, is that of the chain's first certificate. */
+bool pki_chain_has_key(const pki_certificates *chain, const EVP_PKEY *key);
+/* Checks a chain as a TLS peer will: it leads to a root among `authorities`, is valid now, has strong keys, names `expected`
+ * (identity_is), and is for a TLS client, a node's also for a server. ERR_CONFIG otherwise.
+ * The chain is then completed from `authorities` and put in order, without the root, so that a peer needs the root alone. */
+enum err pki_chain_verify(pki_certificates *chain, const pki_certificates *authorities, const struct identity *expected, const char *source,
+                          struct complaint *complaint);

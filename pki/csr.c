@@ -1,0 +1,72 @@
+#include "pki/csr.h"
+#include "pki/pki_private.h"
+#include <openssl/err.h>
+#include <openssl/pem.h>
+
+enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct buf *out, struct complaint *complaint)
+{
+	X509_REQ *request = X509_REQ_new_ex(digest_context(), NULL);
+	X509_EXTENSIONS *extensions = pki_extensions_create(identity);
+	BIO *bio = BIO_new(BIO_s_mem());
+	bool is_made = request && extensions && bio && pki_set_subject(X509_REQ_get_subject_name(request), identity) &&
+	               X509_REQ_set_pubkey(request, key) && X509_REQ_add_extensions(request, extensions) &&
+	               X509_REQ_sign(request, key, pki_choose_digest(key)) > 0 && PEM_write_bio_X509_REQ(bio, request) && pki_append_bio(out, bio);
+	BIO_free(bio);
+	pki_extensions_free(extensions);
+	X509_REQ_free(request);
+	return is_made ? ERR_OK : pki_report_openssl(complaint, "making a certificate request");
+}
+
+static X509_REQ *decode_der(const unsigned char *data, long size)
+{
+	X509_REQ *request = X509_REQ_new_ex(digest_context(), NULL);
+	if (request && d2i_X509_REQ(&request, &data, size))
+		return request;
+	X509_REQ_free(request);
+	return NULL;
+}
+
+static X509_REQ *decode_request(const void *data, size_t size)
+{
+	BIO *bio = BIO_new_mem_buf(data, (int)size);
+	unsigned char *der = NULL;
+	long der_size = 0;
+	bool is_pem = bio && PEM_bytes_read_bio(&der, &der_size, NULL, PEM_STRING_X509_REQ, bio, pki_give_passphrase, NULL);
+	X509_REQ *request = is_pem ? decode_der(der, der_size) : decode_der(data, (long)size);
+	OPENSSL_free(der);
+	BIO_free(bio);
+	return request;
+}
+
+static enum err check_request(X509_REQ *request, const char *source, struct complaint *complaint)
+{
+	EVP_PKEY *key = request ? X509_REQ_get0_pubkey(request) : NULL;
+	if (!key)
+		return complain(complaint, ERR_CONFIG, "%s: holds no certificate request in PEM or DER form; `openssl req -new` makes one", source);
+	enum err err = pki_key_check(key, source, complaint);
+	if (err == ERR_OK && X509_REQ_verify_ex(request, key, digest_context(), NULL) != 1)
+		return complain(complaint, ERR_CONFIG, "%s: the signature of the certificate request is wrong; make the request again", source);
+	return err;
+}
+
+enum err pki_csr_parse(const void *data, size_t size, const char *source, EVP_PKEY **public_key, struct complaint *complaint)
+{
+	X509_REQ *request = size && size <= PKI_CSR_SIZE_MAX ? decode_request(data, size) : NULL;
+	enum err err = check_request(request, source, complaint);
+	*public_key = err == ERR_OK ? X509_REQ_get_pubkey(request) : NULL;
+	X509_REQ_free(request);
+	ERR_clear_error();
+	return err;
+}
+
+enum err pki_csr_read(const char *path, EVP_PKEY **public_key, struct complaint *complaint)
+{
+	struct buf text;
+	buf_init(&text, PKI_CSR_SIZE_MAX);
+	*public_key = NULL;
+	enum err err = pki_read_file(path, &text, complaint);
+	if (err == ERR_OK)
+		err = pki_csr_parse(text.data, text.size, path, public_key, complaint);
+	buf_finish(&text);
+	return err;
+}

@@ -1,0 +1,144 @@
+#include "pki/key.h"
+#include "base/prompt.h"
+#include "pki/pki_private.h"
+#include "wire/transport/tls_texts.h"
+#include <errno.h>
+#include <limits.h>
+#include <openssl/core_names.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <string.h>
+#include <unistd.h>
+
+#define PASSPHRASE_SIZE_MAX 1023 /* bytes; the limit of the openssl command */
+#define RSA_BITS_MIN 2048
+#define RSA_BITS_MAX 16384
+
+enum err pki_key_create(EVP_PKEY **out, struct complaint *complaint)
+{
+	*out = EVP_PKEY_Q_keygen(digest_context(), NULL, "EC", "P-256");
+	return *out ? ERR_OK : pki_report_openssl(complaint, "generating a key");
+}
+
+enum err pki_key_encode(const EVP_PKEY *key, struct secret **out, struct complaint *complaint)
+{
+	BIO *bio = BIO_new(BIO_s_secmem()); /* wiped when it grows or is freed */
+	char *data = NULL;
+	bool is_written = bio && PEM_write_bio_PrivateKey_ex(bio, key, NULL, NULL, 0, NULL, NULL, digest_context(), NULL);
+	long size = is_written ? BIO_get_mem_data(bio, &data) : 0;
+	*out = size > 0 ? secret_create(data, (size_t)size) : NULL;
+	BIO_free(bio);
+	return *out ? ERR_OK : pki_report_openssl(complaint, "encoding a key");
+}
+
+enum err pki_key_save(const EVP_PKEY *key, const char *path, struct complaint *complaint)
+{
+	struct secret *text = NULL;
+	enum err err = pki_key_encode(key, &text, complaint);
+	if (text)
+		err = pki_write_file(path, text->data, text->size, 0600, complaint);
+	secret_destroy(text);
+	return err;
+}
+
+static EVP_PKEY *decode_key(const struct secret *text, struct secret *passphrase)
+{
+	BIO *bio = BIO_new_mem_buf(text->data, (int)text->size);
+	EVP_PKEY *key = bio ? PEM_read_bio_PrivateKey_ex(bio, NULL, pki_give_passphrase, passphrase, digest_context(), NULL) : NULL;
+	BIO_free(bio);
+	ERR_clear_error();
+	return key;
+}
+
+static bool has_text(const struct secret *text, const char *wanted)
+{
+	return memmem(text->data, text->size, wanted, strlen(wanted)) != NULL;
+}
+
+static enum err obtain_passphrase(const char *path, const char *passphrase_file, struct secret **out, struct complaint *complaint)
+{
+	if (passphrase_file)
+		return secret_load(passphrase_file, NULL, NULL, 1, PASSPHRASE_SIZE_MAX, out, complaint);
+	char question[PATH_MAX + 32];
+	struct complaint cause;
+	snprintf(question, sizeof question, "Passphrase of %s", path);
+	if (prompt_secret(question, 1, PASSPHRASE_SIZE_MAX, out, &cause) == ERR_OK)
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG, "%s: the key is encrypted; type its passphrase on a terminal, or give --passphrase-file FILE", path);
+}
+
+static enum err decrypt_key(const struct secret *text, const char *path, const char *passphrase_file, EVP_PKEY **out, struct complaint *complaint)
+{
+	struct secret *passphrase = NULL;
+	enum err err = obtain_passphrase(path, passphrase_file, &passphrase, complaint);
+	if (err != ERR_OK)
+		return err;
+	*out = decode_key(text, passphrase);
+	secret_destroy(passphrase);
+	return *out ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: the passphrase is wrong", path);
+}
+
+enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **out, struct complaint *complaint)
+{
+	*out = NULL;
+	if (access(path, F_OK) != 0 && errno == ENOENT)
+		return complain(complaint, ERR_NOT_FOUND, "%s: the key does not exist", path);
+	struct secret *text = NULL;
+	enum err err = secret_load(path, NULL, NULL, 1, TLS_KEY_SIZE_MAX, &text, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (has_text(text, "BEGIN ENCRYPTED PRIVATE KEY") || has_text(text, "Proc-Type: 4,ENCRYPTED"))
+		err = decrypt_key(text, path, passphrase_file, out, complaint);
+	else if (!(*out = decode_key(text, NULL)))
+		err = complain(complaint, ERR_CONFIG, "%s: holds no private key in PEM form", path);
+	secret_destroy(text);
+	return err;
+}
+
+enum err pki_key_load_or_create(const char *path, EVP_PKEY **out, struct complaint *complaint)
+{
+	enum err err = pki_key_load(path, NULL, out, complaint);
+	if (err != ERR_NOT_FOUND)
+		return err;
+	err = pki_key_create(out, complaint);
+	if (err == ERR_OK)
+		err = pki_key_save(*out, path, complaint);
+	if (err != ERR_OK) {
+		EVP_PKEY_free(*out);
+		*out = NULL;
+	}
+	return err;
+}
+
+/* TLS 1.3 signs on these curves, and needs them by name (RFC 8446, 4.2.3). */
+static bool is_on_tls_curve(const EVP_PKEY *key)
+{
+	char curve[32], encoding[32];
+	if (!EVP_PKEY_get_group_name(key, curve, sizeof curve, NULL) ||
+	    !EVP_PKEY_get_utf8_string_param(key, OSSL_PKEY_PARAM_EC_ENCODING, encoding, sizeof encoding, NULL))
+		return false;
+	return strcmp(encoding, OSSL_PKEY_EC_ENCODING_GROUP) == 0 &&
+	       (strcmp(curve, SN_X9_62_prime256v1) == 0 || strcmp(curve, SN_secp384r1) == 0 || strcmp(curve, SN_secp521r1) == 0);
+}
+
+enum err pki_key_check(const EVP_PKEY *key, const char *source, struct complaint *complaint)
+{
+	int bits = EVP_PKEY_get_bits(key);
+	bool is_rsa = EVP_PKEY_is_a(key, "RSA") || EVP_PKEY_is_a(key, "RSA-PSS");
+	if ((is_rsa && bits >= RSA_BITS_MIN && bits <= RSA_BITS_MAX) || (EVP_PKEY_is_a(key, "EC") && is_on_tls_curve(key)) ||
+	    EVP_PKEY_is_a(key, "ED25519") || EVP_PKEY_is_a(key, "ED448"))
+		return ERR_OK;
+	const char *type = EVP_PKEY_get0_type_name(key);
+	return complain(complaint, ERR_CONFIG, "%s: the key (%s, %d bits) is too weak or not for TLS 1.3; use P-256, P-384, Ed25519, or RSA of %d to %d bits",
+	                source, type ? type : "unknown", bits, RSA_BITS_MIN, RSA_BITS_MAX);
+}
+
+bool pki_key_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE])
+{
+	unsigned char *der = NULL;
+	int size = i2d_PUBKEY(key, &der);
+	if (size > 0)
+		sha256(&(struct bytes){ der, (size_t)size }, 1, out);
+	OPENSSL_free(der);
+	return size > 0;
+}

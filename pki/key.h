@@ -1,0 +1,24 @@
+/* The keys of TLS identities and of the authority. They belong to digest_context(), and the caller frees them with EVP_PKEY_free.
+ * In all of pki/, a failure writes a complaint, and `source` names the input in it. */
+#pragma once
+#include "base/digest.h"
+#include "base/err.h"
+#include "base/secret.h"
+#include <openssl/evp.h>
+
+/* A new EC P-256 key. */
+enum err pki_key_create(EVP_PKEY **out, struct complaint *complaint);
+/* PKCS #8 in PEM form, without a passphrase. */
+enum err pki_key_encode(const EVP_PKEY *key, struct secret **out, struct complaint *complaint);
+/* The same as a file with mode 0600, which is replaced atomically. */
+enum err pki_key_save(const EVP_PKEY *key, const char *path, struct complaint *complaint);
+/* A PEM key from a private file (secret_load). The passphrase of an encrypted key comes from `passphrase_file`, or if that is NULL from the
+ * terminal. ERR_NOT_FOUND if the file does not exist, else ERR_CONFIG. */
+enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **out, struct complaint *complaint);
+/* The key at `path`, which is created if it does not exist: a repeated command keeps its key. */
+enum err pki_key_load_or_create(const char *path, EVP_PKEY **out, struct complaint *complaint);
+
+/* ERR_CONFIG unless the key is on P-256, P-384 or P-521, is Ed25519 or Ed448, or is RSA of 2048 to 16384 bits. */
+enum err pki_key_check(const EVP_PKEY *key, const char *source, struct complaint *complaint);
+/* SHA-256 of the SubjectPublicKeyInfo in DER (RFC 5280, 4.1.2.7). False without memory. */
+bool pki_key_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE]);

@@ -1,0 +1,26 @@
+/* Helpers that the files of pki/ share. */
+#pragma once
+#include "pki/certificate.h"
+#include <openssl/x509v3.h>
+
+/* Complains of `action` with OpenSSL's reason, and clears its error queue. Returns ERR_IO. */
+enum err pki_report_openssl(struct complaint *complaint, const char *action);
+/* file_read and file_write with complaints. */
+enum err pki_read_file(const char *path, struct buf *out, struct complaint *complaint);
+enum err pki_write_file(const char *path, const void *data, size_t size, unsigned mode, struct complaint *complaint);
+/* Appends the contents of a memory BIO. */
+bool pki_append_bio(struct buf *out, BIO *bio);
+/* A pem_password_cb that gives the struct secret in `passphrase`, or fails if that is NULL. OpenSSL's default would read the terminal. */
+int pki_give_passphrase(char *out, int size, int is_writing, void *passphrase);
+
+/* The hash that `key` signs with; NULL for EdDSA, which has its own. */
+const EVP_MD *pki_choose_digest(const EVP_PKEY *key);
+bool pki_add_common_name(X509_NAME *subject, const char *text);
+bool pki_set_subject(X509_NAME *subject, const struct identity *identity);
+/* The extensions that every certificate of `identity` has, or NULL. Freed with pki_extensions_free. */
+X509_EXTENSIONS *pki_extensions_create(const struct identity *identity);
+void pki_extensions_free(X509_EXTENSIONS *extensions);
+
+/* The path from `certificate` to a root among `authorities`, both included. `between` and `purpose` (X509_VERIFY_PARAM_lookup) may be NULL.
+ * On failure it returns NULL and sets *error to an X509_V_ERR code. */
+pki_certificates *pki_build_path(X509 *certificate, pki_certificates *between, const pki_certificates *authorities, const char *purpose, int *error);

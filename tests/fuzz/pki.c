@@ -1,0 +1,29 @@
+/* The bytes of a certificate request, or of a file of certificates. */
+#include "pki/certificate.h"
+#include "pki/csr.h"
+#include "tests/fuzz/fuzz.h"
+#include <assert.h>
+
+static void check_certificates(pki_certificates *chain, const pki_certificates *authorities)
+{
+	struct pki_description description;
+	if (pki_chain_describe(chain, "input", &description, NULL) == ERR_OK)
+		for (const char *at = description.issuer; *at; at++)
+			assert(*at >= ' ' && *at <= '~');
+	pki_chain_verify(chain, authorities, NULL, "input", NULL);
+	assert(sk_X509_num(chain) > 0);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	EVP_PKEY *key = NULL;
+	pki_certificates *chain = NULL, *authorities = NULL;
+	if (pki_csr_parse(data, size, "input", &key, NULL) == ERR_OK)
+		assert(pki_key_check(key, "input", NULL) == ERR_OK);
+	if (pki_certificates_parse(data, size, "input", &chain, NULL) == ERR_OK && pki_certificates_parse(data, size, "input", &authorities, NULL) == ERR_OK)
+		check_certificates(chain, authorities);
+	pki_certificates_free(chain);
+	pki_certificates_free(authorities);
+	EVP_PKEY_free(key);
+	return 0;
+}
