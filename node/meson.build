@@ -9,7 +9,7 @@
 node_state_deps = [raft_dep, store_dep, backend_dep, pki_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
   'config/config.c', 'config/config_check.c', 'config/config_place.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
-  'propose.c', 'request_stats.c', 'restart.c', 'signals.c', 'space.c',
+  'propose.c', 'request_stats.c', 'restart.c', 'signals.c', 'space.c', 'tls_files.c',
   include_directories: top, dependencies: node_state_deps)
 node_state_dep = declare_dependency(link_with: node_state_lib, include_directories: top, dependencies: node_state_deps)
 # Which member serves a call when tokens differ.

@@ -1,9 +1,7 @@
-/* What an operator keeps for a node: the cluster's secret, the token's PIN, the certificate. */
+/* What an operator keeps for a node: the cluster's secret and the token's PIN. */
 #include "node/node_secrets.h"
-#include "base/state/state_folder.h"
 #include <ctype.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define SECRET_SIZE 32
@@ -78,17 +76,4 @@ enum err node_load_token_pin(const struct node_config *config, struct secret **o
 	return complain(complaint, judge_file(ERR_CONFIG, config->pin_file),
 	                "the token's PIN ([token] pin_file, CRATON_TOKEN_PIN or the credential token-pin): %s",
 	                *why.text ? why.text : err_name(err));
-}
-
-enum err node_load_tls(const struct node_config *config, struct tls **out, struct complaint *complaint)
-{
-	struct identity expected = { .kind = IDENTITY_NODE };
-	struct stat key;
-	/* The service could not use the files that root would make. */
-	if (geteuid() == 0 && stat(config->key_file, &key) == 0 && key.st_uid != 0)
-		return complain(complaint, ERR_CONFIG, "file %s: belongs to user %u; run the node as that user, not as root", config->key_file, key.st_uid);
-	memcpy(expected.name, config->name, strlen(config->name) + 1); /* judged by config_check.c */
-	/* A cluster of one that runs with a certificate for servers only may go on with it. */
-	bool is_alone = config->founder_count == 1 && !config->has_joined && state_folder_is_claimed(config->state_folder);
-	return (is_alone ? tls_create_alone : tls_create)(config->authority_file, config->certificate_file, config->key_file, &expected, out, complaint);
 }

@@ -39,7 +39,7 @@ struct restoration {
 /* What commands that made no node's state leave, and what a file system has on a disk of its own. */
 static bool is_harmless(const char *name)
 {
-	static const char *const names[] = { ".", "..", "node.lock", "next", "cratond.log", "background", "lost+found" };
+	static const char *const names[] = { ".", "..", "node.lock", "next", "cratond.log", "background", "lost+found", TLS_FILES_FOLDER };
 	size_t i = 0;
 	while (i < sizeof names / sizeof *names && strcmp(name, names[i]) != 0)
 		i++;

@@ -53,10 +53,13 @@ int exit_status(enum err err)
 static void reload(struct node *node, const struct node_config *config)
 {
 	struct complaint why = { "" };
-	if (tls_reload(node->tls, config->authority_file, config->certificate_file, config->key_file, &why) == ERR_OK)
-		log_info("node", "certificates reloaded");
-	else
+	struct tls *fresh;
+	if (node_load_tls(config, &fresh, &why) != ERR_OK) {
 		log_error("node", "certificates not reloaded reason=\"%s\"", why.text);
+		return;
+	}
+	tls_replace(node->tls, fresh);
+	log_info("node", "certificates reloaded");
 }
 
 /* The user database may begin to answer after us. */

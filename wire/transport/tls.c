@@ -1,15 +1,16 @@
 #include "wire/transport/tls.h"
 #include "base/digest.h"
+#include "base/file.h"
 #include "base/secret.h"
 #include "wire/transport/identity.h"
+#include "wire/transport/pem.h"
 #include "wire/transport/tls_private.h"
 #include "wire/transport/tls_texts.h"
+#include "wire/transport/tls_trust.h"
 #include <errno.h>
-#include <openssl/bio.h>
-#include <openssl/decoder.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -32,85 +33,36 @@ struct loading {
 
 /* Files */
 
-static BIO *file_open(const char *path, const struct buf *text)
+static enum err read_certificates(struct loading *l, const char *path, const struct buf *given, const char *what, STACK_OF(X509) **out)
 {
-	if (text->size)
-		return BIO_new_mem_buf(text->data, (int)text->size);
-	return path ? BIO_new_file(path, "r") : NULL;
-}
-
-static X509 *next_certificate(BIO *file)
-{
-	X509 *certificate = X509_new_ex(digest_tls_context(), NULL);
-	if (certificate && PEM_read_bio_X509(file, &certificate, NULL, NULL))
-		return certificate;
-	X509_free(certificate);
-	return NULL;
+	struct buf read;
+	buf_init(&read, TLS_PEM_SIZE_MAX);
+	enum err err = given->size ? ERR_OK : file_read(path ? path : "", &read);
+	const struct buf *text = given->size ? given : &read;
+	if (err == ERR_TOO_BIG)
+		err = CONFIG_ERROR(l, "%s: larger than %u MiB, which no file of certificates is", path, TLS_PEM_SIZE_MAX >> 20);
+	else if (err != ERR_OK)
+		err = NOT_YET(l, "%s: %s cannot be read: %s", path, what, strerror(errno));
+	else
+		err = pem_read_certificates((struct bytes){ text->data, text->size }, path, digest_tls_context(), out, l->complaint);
+	buf_finish(&read);
+	return err;
 }
 
 static enum err load_authority(struct loading *l)
 {
-	X509_STORE *store = SSL_CTX_get_cert_store(l->tls->context);
-	BIO *file = file_open(l->authority_file, &l->texts.authority);
-	if (!file)
-		return NOT_YET(l, "%s: the authority's certificate cannot be read: %s", l->authority_file, strerror(errno));
-	X509 *certificate;
-	size_t count = 0, roots = 0;
-	for (; (certificate = next_certificate(file)); count++) {
-		roots += X509_self_signed(certificate, 0) == 1;
-		X509_STORE_add_cert(store, certificate);
-		X509_free(certificate);
-	}
-	BIO_free(file);
+	enum err err = read_certificates(l, l->authority_file, &l->texts.authority, "the authority's certificate", &l->tls->authorities);
+	if (err != ERR_OK)
+		return err;
+	bool has_only_roots = true;
+	for (int i = 0; i < sk_X509_num(l->tls->authorities); i++)
+		has_only_roots &= X509_self_signed(sk_X509_value(l->tls->authorities, i), 0) == 1;
 	/* OpenSSL would verify our certificate in each handshake, only to send a root that the peer must have already, and would decode again. */
-	if (roots == count)
+	if (has_only_roots)
 		SSL_CTX_set_mode(l->tls->context, SSL_MODE_NO_AUTO_CHAIN);
-	return count ? ERR_OK : CONFIG_ERROR(l, "%s: holds no certificate in PEM form", l->authority_file);
-}
-
-/* Ours first, then whatever leads from it to the authority. */
-static enum err load_certificate(struct loading *l)
-{
-	BIO *file = file_open(l->certificate_file, &l->texts.certificate);
-	if (!file)
-		return NOT_YET(l, "%s: the certificate cannot be read: %s", l->certificate_file, strerror(errno));
-	l->certificate = next_certificate(file);
-	X509 *between;
-	while (l->certificate && (between = next_certificate(file)))
-		if ((!l->chain && !(l->chain = sk_X509_new_null())) || !sk_X509_push(l->chain, between))
-			X509_free(between);
-	BIO_free(file);
-	return l->certificate ? ERR_OK : CONFIG_ERROR(l, "%s: holds no certificate in PEM form", l->certificate_file);
-}
-
-/* No passphrase can be typed here. NOLINTNEXTLINE(readability-non-const-parameter): the type is pem_password_cb */
-static int no_passphrase(char *buf, int size, int writing, void *user)
-{
-	(void)buf, (void)size, (void)writing, (void)user;
-	return -1;
-}
-
-/* The usual file: PKCS #8, with a key of the certificate's type. OpenSSL decodes it faster when it is told so. NULL for any other. */
-static EVP_PKEY *decode_usual_key(const struct secret *text, const X509 *certificate)
-{
-	const EVP_PKEY *public_key = X509_get0_pubkey(certificate);
-	const char *type = public_key ? EVP_PKEY_get0_type_name(public_key) : NULL;
-	const unsigned char *data = text->data;
-	size_t size = text->size;
-	EVP_PKEY *key = NULL;
-	OSSL_DECODER_CTX *decoder = OSSL_DECODER_CTX_new_for_pkey(&key, "PEM", "PrivateKeyInfo", type, EVP_PKEY_KEYPAIR, digest_tls_context(), NULL);
-	if (decoder)
-		OSSL_DECODER_from_data(decoder, &data, &size);
-	OSSL_DECODER_CTX_free(decoder);
-	return key;
-}
-
-static EVP_PKEY *decode_any_key(const struct secret *text)
-{
-	BIO *bio = BIO_new_mem_buf(text->data, (int)text->size);
-	EVP_PKEY *key = bio ? PEM_read_bio_PrivateKey_ex(bio, NULL, no_passphrase, NULL, digest_tls_context(), NULL) : NULL;
-	BIO_free(bio);
-	return key;
+	if (!tls_trust_add(SSL_CTX_get_cert_store(l->tls->context), l->tls->authorities))
+		return complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
+	return ERR_OK;
 }
 
 static enum err load_key(struct loading *l)
@@ -120,11 +72,36 @@ static enum err load_key(struct loading *l)
 	if (err != ERR_OK)
 		return err == ERR_CONFIG && l->key_file && access(l->key_file, F_OK) != 0 ? ERR_NOT_YET : err;
 	const struct secret *text = l->texts.key ? l->texts.key : loaded;
-	l->key = decode_usual_key(text, l->certificate);
-	if (!l->key)
-		l->key = decode_any_key(text);
+	const EVP_PKEY *public_key = X509_get0_pubkey(sk_X509_value(l->chain, 0));
+	const char *type = public_key ? EVP_PKEY_get0_type_name(public_key) : NULL;
+	err = pem_read_key((struct bytes){ text->data, text->size }, l->key_file, type, digest_tls_context(), &l->key, l->complaint);
 	secret_destroy(loaded);
-	return l->key ? ERR_OK : CONFIG_ERROR(l, "%s: holds no private key in PEM form without a passphrase", l->key_file);
+	return err;
+}
+
+/* The first certificate of the key. Without one, the likeliest, so that the complaint is about the right certificate. */
+static int find_own_certificate(const struct loading *l)
+{
+	for (int i = 0; i < sk_X509_num(l->chain); i++)
+		if (X509_check_private_key(sk_X509_value(l->chain, i), l->key))
+			return i;
+	for (int i = 0; i < sk_X509_num(l->chain); i++)
+		if (!X509_check_ca(sk_X509_value(l->chain, i)))
+			return i;
+	return 0;
+}
+
+/* The file may have any order. It may also hold the certificate of another key, while both files are being replaced. */
+static void separate_own_certificate(struct loading *l)
+{
+	l->certificate = sk_X509_delete(l->chain, find_own_certificate(l));
+	for (int i = sk_X509_num(l->chain); i-- > 0;)
+		if (!X509_check_ca(sk_X509_value(l->chain, i)))
+			X509_free(sk_X509_delete(l->chain, i));
+	if (sk_X509_num(l->chain) == 0) {
+		sk_X509_free(l->chain);
+		l->chain = NULL;
+	}
 }
 
 /* Checks, in the order in which an operator would want to hear of them */
@@ -197,8 +174,10 @@ static enum err check_purpose(struct loading *l, const struct purpose *purpose)
 	            X509_STORE_CTX_set_default(check, purpose->name) && X509_verify_cert(check) == 1;
 	enum err err = good ? ERR_OK : explain(l, purpose, check ? X509_STORE_CTX_get_error(check) : X509_V_ERR_OUT_OF_MEM,
 	                                       check ? X509_STORE_CTX_get_error_depth(check) : 0);
-	if (good && !l->tls->issuer)
+	if (good && !l->tls->issuer) {
 		keep_first_to_end(l->tls, X509_STORE_CTX_get0_chain(check));
+		l->tls->chain = X509_STORE_CTX_get1_chain(check);
+	}
 	if (good && l->chain)
 		complete_chain(l->chain, X509_STORE_CTX_get0_chain(check));
 	X509_STORE_CTX_free(check);
@@ -261,11 +240,13 @@ static enum err load_files(struct loading *l, const struct identity *expected)
 {
 	enum err err = load_authority(l);
 	if (err == ERR_OK)
-		err = load_certificate(l);
+		err = read_certificates(l, l->certificate_file, &l->texts.certificate, "the certificate", &l->chain);
 	if (err == ERR_OK)
 		err = load_key(l);
-	if (err == ERR_OK)
-		err = check_dates(l);
+	if (err != ERR_OK)
+		return err;
+	separate_own_certificate(l);
+	err = check_dates(l);
 	if (err == ERR_OK)
 		err = check_identity(l, expected);
 	if (err == ERR_OK)
@@ -304,7 +285,6 @@ static enum err create(struct loading *l, const struct identity *expected, struc
 		tls_destroy(l->tls);
 		return err;
 	}
-	l->tls->is_alone = l->is_alone;
 	*out = l->tls;
 	return ERR_OK;
 }
@@ -316,10 +296,11 @@ enum err tls_create(const char *authority_file, const char *certificate_file, co
 	return create(&loading, expected, out);
 }
 
-enum err tls_create_alone(const char *authority_file, const char *certificate_file, const char *key_file,
-                          const struct identity *expected, struct tls **out, struct complaint *complaint)
+enum err tls_create_from(const struct tls_source *source, const struct identity *expected, struct tls **out, struct complaint *complaint)
 {
-	struct loading loading = { authority_file, certificate_file, key_file, .complaint = complaint, .is_alone = true };
+	struct loading loading = { source->authority_file, source->certificate_file, source->key_file, .complaint = complaint, .is_alone = source->is_alone };
+	if (source->texts)
+		loading.texts = *source->texts;
 	return create(&loading, expected, out);
 }
 
@@ -328,6 +309,25 @@ enum err tls_create_from_texts(const char *authority_file, const char *certifica
 {
 	struct loading loading = { authority_file, certificate_file, key_file, *texts, .complaint = complaint };
 	return create(&loading, NULL, out);
+}
+
+void tls_replace(struct tls *tls, struct tls *fresh)
+{
+	pthread_mutex_lock(&tls->lock);
+	SSL_CTX *context = tls->context;
+	X509 *issuer = tls->issuer;
+	STACK_OF(X509) *chain = tls->chain, *authorities = tls->authorities;
+	tls->context = fresh->context;
+	tls->issuer = fresh->issuer;
+	tls->chain = fresh->chain;
+	tls->authorities = fresh->authorities;
+	tls->generation++;
+	pthread_mutex_unlock(&tls->lock);
+	fresh->context = context;
+	fresh->issuer = issuer;
+	fresh->chain = chain;
+	fresh->authorities = authorities;
+	tls_destroy(fresh);
 }
 
 enum err tls_reload(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file,
@@ -340,20 +340,33 @@ enum err tls_reload_from_texts(struct tls *tls, const char *authority_file, cons
                                const struct tls_texts *texts, struct complaint *complaint)
 {
 	struct tls *fresh;
-	struct loading loading = { authority_file, certificate_file, key_file, *texts, .complaint = complaint, .is_alone = tls->is_alone };
+	struct loading loading = { authority_file, certificate_file, key_file, *texts, .complaint = complaint };
 	enum err err = create(&loading, &tls->self, &fresh);
-	if (err != ERR_OK)
-		return err;
+	if (err == ERR_OK)
+		tls_replace(tls, fresh);
+	return err;
+}
+
+uint64_t tls_generation(const struct tls *tls)
+{
+	return tls->generation;
+}
+
+bool tls_get_credentials(struct tls *tls, struct tls_credentials *out)
+{
 	pthread_mutex_lock(&tls->lock);
-	SSL_CTX *context = tls->context;
-	X509 *issuer = tls->issuer;
-	tls->context = fresh->context;
-	tls->issuer = fresh->issuer;
+	EVP_PKEY *key = SSL_CTX_get0_privatekey(tls->context);
+	*out = (struct tls_credentials){ X509_chain_up_ref(tls->chain), X509_chain_up_ref(tls->authorities), EVP_PKEY_up_ref(key) ? key : NULL };
 	pthread_mutex_unlock(&tls->lock);
-	fresh->context = context;
-	fresh->issuer = issuer;
-	tls_destroy(fresh);
-	return ERR_OK;
+	return out->chain && out->authorities && out->key;
+}
+
+void tls_release_credentials(struct tls_credentials *credentials)
+{
+	pem_free_certificates(credentials->chain);
+	pem_free_certificates(credentials->authorities);
+	EVP_PKEY_free(credentials->key);
+	*credentials = (struct tls_credentials){ .key = NULL };
 }
 
 void tls_set_connect_hook(struct tls *tls, void (*hook)(void *context), void *context)
@@ -368,6 +381,8 @@ void tls_destroy(struct tls *tls)
 		return;
 	SSL_CTX_free(tls->context);
 	X509_free(tls->issuer);
+	pem_free_certificates(tls->chain);
+	pem_free_certificates(tls->authorities);
 	BIO_meth_free(tls->method);
 	pthread_mutex_destroy(&tls->lock);
 	free(tls);

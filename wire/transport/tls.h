@@ -4,7 +4,7 @@
 #pragma once
 #include "base/clock.h"
 #include "base/err.h"
-#include <openssl/types.h>
+#include <openssl/x509.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -30,25 +30,43 @@ struct tls;
  * ERR_CONFIG, or ERR_NOT_YET: a file is missing or a certificate out of its dates, which a mount or the clock may put right. */
 enum err tls_create(const char *authority_file, const char *certificate_file, const char *key_file,
                     const struct identity *expected, struct tls **out, struct complaint *complaint);
-/* The same for a node that has no others to connect to: its certificate may be for servers only. */
-enum err tls_create_alone(const char *authority_file, const char *certificate_file, const char *key_file,
-                          const struct identity *expected, struct tls **out, struct complaint *complaint);
+struct tls_texts;
+struct tls_source {
+	const char *authority_file, *certificate_file, *key_file;
+	const struct tls_texts *texts; /* may be NULL; a file whose text is here is not opened */
+	bool is_alone;                 /* a node that has no others to connect to: its certificate may be for servers only */
+};
+/* The same as tls_create. */
+enum err tls_create_from(const struct tls_source *source, const struct identity *expected, struct tls **out, struct complaint *complaint);
+/* New connections of `tls` use the certificates and key of `fresh`, which has the same identity and is destroyed. From any thread. */
+void tls_replace(struct tls *tls, struct tls *fresh);
 /* The same files, or others, read anew, for the same identity: connections made from now on show and check what they say; those that
  * are there go on. On an error all stays as it was. From any thread. */
 enum err tls_reload(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file,
                     struct complaint *complaint);
 /* As tls_create for any identity, and tls_reload. A file whose text is in `texts` is not opened. */
-struct tls_texts;
 enum err tls_create_from_texts(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *texts,
                                struct tls **out, struct complaint *complaint);
 enum err tls_reload_from_texts(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file,
                                const struct tls_texts *texts, struct complaint *complaint);
+/* The number of reloads and replacements so far. */
+uint64_t tls_generation(const struct tls *tls);
 /* `hook` runs before each outgoing handshake, in its thread, and may reload `tls`. NULL: none. Set it while no handshake begins. */
 void tls_set_connect_hook(struct tls *tls, void (*hook)(void *context), void *context);
 /* Once every SSL and channel made with it is gone; accepts NULL. */
 void tls_destroy(struct tls *tls);
 /* Who our own certificate says we are. */
 const struct identity *tls_identity(const struct tls *tls);
+
+/* The certificates and the key in use. */
+struct tls_credentials {
+	STACK_OF(X509) *chain;       /* our certificate, its issuer, and so on up to the trusted authority */
+	STACK_OF(X509) *authorities; /* all certificates of the authority file */
+	EVP_PKEY *key;
+};
+/* False without memory. Release *out in any case. */
+bool tls_get_credentials(struct tls *tls, struct tls_credentials *out);
+void tls_release_credentials(struct tls_credentials *credentials);
 
 /* How long our own certificate is good; 0 or less: it has expired. */
 int64_t tls_seconds_left(struct tls *tls);

@@ -9,9 +9,10 @@ struct tls {
 	pthread_mutex_t lock;  /* guards */
 	SSL_CTX *context;
 	X509 *issuer;          /* of those that vouch for our certificate, the one that ends first */
+	STACK_OF(X509) *chain, *authorities; /* as in struct tls_credentials */
+	_Atomic uint64_t generation;
 	BIO_METHOD *method;
 	struct identity self;
-	bool is_alone;         /* tls_create_alone */
 	void (*connect_hook)(void *context);
 	void *hook_context;
 };

@@ -2,15 +2,13 @@
 #include "base/file.h"
 #include <stdlib.h>
 
-#define PEM_SIZE_MAX (16u << 20)
-
 static bool read_certificates(const char *path, const struct buf *earlier, struct buf *out)
 {
-	buf_init(out, PEM_SIZE_MAX);
+	buf_init(out, TLS_PEM_SIZE_MAX);
 	if (path && file_read(path, out) == ERR_OK && out->size)
 		return true;
 	buf_finish(out);
-	buf_init(out, PEM_SIZE_MAX);
+	buf_init(out, TLS_PEM_SIZE_MAX);
 	if (earlier->size)
 		buf_add(out, earlier->data, earlier->size);
 	return !out->failed;

@@ -4,6 +4,7 @@
 #include "base/secret.h"
 
 #define TLS_KEY_SIZE_MAX (64u << 10)
+#define TLS_PEM_SIZE_MAX (16u << 20)
 
 struct tls_texts {
 	struct buf authority, certificate; /* empty: not read */

@@ -117,8 +117,9 @@ static void a_certificate_must_be_good_for_what_its_owner_does(void)
 	CU_ASSERT_EQUAL(load_with_usage("craton:node:a", "serverAuth"), ERR_CONFIG);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "extendedKeyUsage = serverAuth, clientAuth"));
 	struct tls *alone = NULL;
-	CU_ASSERT_EQUAL(tls_create_alone(test_authority_file(authority, "authority", "crt"), test_authority_file(authority, "use", "crt"),
-	                                 test_authority_file(authority, "use", "key"), &node_a, &alone, &complaint), ERR_OK);
+	struct tls_source source = { test_authority_file(authority, "authority", "crt"), test_authority_file(authority, "use", "crt"),
+		                     test_authority_file(authority, "use", "key"), .is_alone = true };
+	CU_ASSERT_EQUAL(tls_create_from(&source, &node_a, &alone, &complaint), ERR_OK);
 	tls_destroy(alone);
 	CU_ASSERT_EQUAL(load_with_usage("craton:node:a", "clientAuth"), ERR_CONFIG);
 	CU_ASSERT_EQUAL(load_with_usage("craton:node:a", "serverAuth,clientAuth,emailProtection"), ERR_OK);

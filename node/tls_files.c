@@ -1,0 +1,250 @@
+#include "node/tls_files.h"
+#include "base/file.h"
+#include "base/state/state_folder.h"
+#include "wire/transport/pem.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define HEAD_START "replaces "
+#define HEAD_SIZE (sizeof HEAD_START - 1 + 2 * (size_t)SHA256_SIZE + 1) /* bytes, with the line end */
+#define STORED_SIZE_MAX (1u << 20)
+
+void tls_files_locate(const struct node_config *config, enum tls_file file, char path[PATH_MAX])
+{
+	static const char *const names[] = { [TLS_FILE_CERTIFICATE] = "node.pem", [TLS_FILE_AUTHORITY] = "authority.pem", [TLS_FILE_NEXT_KEY] = "next.key" };
+	snprintf(path, PATH_MAX, "%s/" TLS_FILES_FOLDER "/%s", config->state_folder, names[file]);
+}
+
+static const char *get_configured(const struct node_config *config, enum tls_file file)
+{
+	return file == TLS_FILE_AUTHORITY ? config->authority_file : config->certificate_file;
+}
+
+/* ---- reading */
+
+/* The first line of a stored file. It has the hash of the certificates alone, so that saving the configured file in another way changes nothing. */
+static enum err make_head(const struct node_config *config, enum tls_file file, char head[HEAD_SIZE + 1], struct complaint *complaint)
+{
+	const char *path = get_configured(config, file);
+	STACK_OF(X509) *certificates = NULL;
+	uint8_t hash[SHA256_SIZE];
+	struct buf text;
+	buf_init(&text, TLS_PEM_SIZE_MAX);
+	enum err err = file_read(path, &text);
+	if (err == ERR_OK)
+		err = pem_read_certificates((struct bytes){ text.data, text.size }, path, digest_tls_context(), &certificates, complaint);
+	else
+		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
+	buf_reset(&text);
+	pem_write_certificates(&text, certificates);
+	if (text.failed)
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+	sha256(&(struct bytes){ text.data, text.size }, 1, hash);
+	char *end = stpcpy(head, HEAD_START);
+	for (size_t i = 0; i < sizeof hash; i++)
+		end += snprintf(end, 3, "%02x", hash[i]);
+	stpcpy(end, "\n");
+	pem_free_certificates(certificates);
+	buf_finish(&text);
+	return err;
+}
+
+static struct secret *read_descriptor(int fd)
+{
+	struct stat found;
+	if (fstat(fd, &found) != 0)
+		return NULL;
+	errno = found.st_size > STORED_SIZE_MAX ? EFBIG : EIO;
+	struct secret *text = found.st_size > STORED_SIZE_MAX ? NULL : secret_create(NULL, (size_t)found.st_size);
+	if (text && read(fd, text->data, text->size) == found.st_size)
+		return text;
+	secret_destroy(text);
+	return NULL;
+}
+
+/* The state folder guards these files, so their mode is not judged: Kubernetes gives a volume's files to its group. */
+static enum err read_stored(const struct node_config *config, enum tls_file file, struct secret **out, struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	struct stat found;
+	*out = NULL;
+	if (!config->state_folder)
+		return ERR_NOT_FOUND;
+	tls_files_locate(config, file, path);
+	if (stat(path, &found) != 0 && errno != EIO)
+		return ERR_NOT_FOUND;
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+	*out = fd >= 0 ? read_descriptor(fd) : NULL;
+	enum err err = *out ? ERR_OK : complain(complaint, ERR_IO, "%s: cannot be read: %s", path, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	return err;
+}
+
+/* ERR_NOT_FOUND: the configured file is in force. That is also so if it is unusable, which loading it reports. */
+static enum err read_in_force(const struct node_config *config, enum tls_file file, struct secret **out, struct complaint *complaint)
+{
+	char head[HEAD_SIZE + 1];
+	enum err err = read_stored(config, file, out, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = make_head(config, file, head, complaint);
+	if (err == ERR_OK && (*out)->size > HEAD_SIZE && memcmp((*out)->data, head, HEAD_SIZE) == 0)
+		return ERR_OK;
+	secret_destroy(*out);
+	*out = NULL;
+	return err == ERR_NO_MEMORY ? err : ERR_NOT_FOUND;
+}
+
+void tls_files_find_current(const struct node_config *config, enum tls_file file, char path[PATH_MAX])
+{
+	struct secret *text;
+	if (read_in_force(config, file, &text, NULL) == ERR_NOT_FOUND)
+		snprintf(path, PATH_MAX, "%s", get_configured(config, file));
+	else
+		tls_files_locate(config, file, path);
+	secret_destroy(text);
+}
+
+enum err tls_files_read_next_key(const struct node_config *config, struct secret **out, struct complaint *complaint)
+{
+	return read_stored(config, TLS_FILE_NEXT_KEY, out, complaint);
+}
+
+/* ---- loading */
+
+/* The files in force, while they are loaded. */
+struct choice {
+	struct tls_source source;
+	struct tls_texts texts;                 /* borrowed from the two below, or from the caller */
+	struct secret *authority, *certificate; /* the stored files; NULL: not in force */
+	char authority_file[PATH_MAX], certificate_file[PATH_MAX];
+};
+
+static enum err choose_authority(const struct node_config *config, struct choice *choice, struct complaint *complaint)
+{
+	enum err err = read_in_force(config, TLS_FILE_AUTHORITY, &choice->authority, complaint);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	tls_files_locate(config, TLS_FILE_AUTHORITY, choice->authority_file);
+	choice->source.authority_file = choice->authority_file;
+	choice->texts.authority = (struct buf){ .data = choice->authority->data, .size = choice->authority->size };
+	return ERR_OK;
+}
+
+static enum err choose_certificate(const struct node_config *config, struct choice *choice, struct complaint *complaint)
+{
+	enum err err = read_in_force(config, TLS_FILE_CERTIFICATE, &choice->certificate, complaint);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	tls_files_locate(config, TLS_FILE_CERTIFICATE, choice->certificate_file);
+	choice->source.certificate_file = choice->source.key_file = choice->certificate_file;
+	choice->texts.certificate = (struct buf){ .data = choice->certificate->data, .size = choice->certificate->size };
+	choice->texts.key = choice->certificate;
+	return ERR_OK;
+}
+
+static enum err choose_files(const struct node_config *config, const char *name, struct choice *choice, struct complaint *complaint)
+{
+	enum err err = ERR_OK;
+	if (choice->texts.authority.size)
+		choice->source.authority_file = name;
+	else
+		err = choose_authority(config, choice, complaint);
+	if (choice->texts.certificate.size)
+		choice->source.certificate_file = choice->source.key_file = name;
+	else if (err == ERR_OK)
+		err = choose_certificate(config, choice, complaint);
+	return err;
+}
+
+enum err tls_files_try(const struct node_config *config, const struct tls_texts *proposed, const char *name, struct tls **out, struct complaint *complaint)
+{
+	struct identity expected = { .kind = IDENTITY_NODE };
+	struct choice choice = { .source = { config->authority_file, config->certificate_file, config->key_file, &choice.texts }, .texts = *proposed };
+	snprintf(expected.name, sizeof expected.name, "%s", config->name);
+	/* A cluster of one that runs with a certificate for servers only may go on with it. */
+	choice.source.is_alone = config->founder_count == 1 && !config->has_joined && state_folder_is_claimed(config->state_folder);
+	enum err err = choose_files(config, name, &choice, complaint);
+	if (err == ERR_OK)
+		err = tls_create_from(&choice.source, &expected, out, complaint);
+	secret_destroy(choice.authority);
+	secret_destroy(choice.certificate);
+	return err;
+}
+
+enum err node_load_tls(const struct node_config *config, struct tls **out, struct complaint *complaint)
+{
+	struct stat key;
+	/* The service could not use the files that root would make. */
+	if (geteuid() == 0 && stat(config->key_file, &key) == 0 && key.st_uid != 0)
+		return complain(complaint, ERR_CONFIG, "file %s: belongs to user %u; run the node as that user, not as root", config->key_file, key.st_uid);
+	return tls_files_try(config, &(struct tls_texts){ .key = NULL }, NULL, out, complaint);
+}
+
+/* ---- writing */
+
+static enum err write_stored(const struct node_config *config, enum tls_file file, const struct secret *text, struct complaint *complaint)
+{
+	char folder[PATH_MAX], path[PATH_MAX];
+	snprintf(folder, sizeof folder, "%s/" TLS_FILES_FOLDER, config->state_folder);
+	tls_files_locate(config, file, path);
+	file_sweep(path);
+	if (file_make_folder(folder, S_IRWXU) == ERR_OK && file_write(path, text->data, text->size, S_IRUSR | S_IWUSR) == ERR_OK)
+		return ERR_OK;
+	return complain(complaint, ERR_IO, "%s: cannot be written: %s", path, strerror(errno));
+}
+
+enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, struct complaint *complaint)
+{
+	char head[HEAD_SIZE + 1];
+	const struct buf *certificates = file == TLS_FILE_AUTHORITY ? &texts->authority : &texts->certificate;
+	size_t key_size = file == TLS_FILE_AUTHORITY ? 0 : texts->key->size, size = HEAD_SIZE + certificates->size + key_size;
+	if (size > STORED_SIZE_MAX)
+		return complain(complaint, ERR_CONFIG, "the certificates take more than %u MiB", STORED_SIZE_MAX >> 20);
+	enum err err = make_head(config, file, head, complaint);
+	if (err != ERR_OK)
+		return err;
+	struct secret *text = secret_create(NULL, size);
+	if (!text)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	uint8_t *end = mempcpy(mempcpy(text->data, head, HEAD_SIZE), certificates->data, certificates->size);
+	if (key_size)
+		memcpy(end, texts->key->data, key_size);
+	err = write_stored(config, file, text, complaint);
+	secret_destroy(text);
+	return err;
+}
+
+enum err tls_files_save_next_key(const struct node_config *config, const struct secret *key, struct complaint *complaint)
+{
+	return write_stored(config, TLS_FILE_NEXT_KEY, key, complaint);
+}
+
+void tls_files_remove(const struct node_config *config, enum tls_file file)
+{
+	char path[PATH_MAX];
+	tls_files_locate(config, file, path);
+	unlink(path);
+}
+
+/* A configured file that cannot be read at the moment supersedes nothing. */
+static void remove_if_superseded(const struct node_config *config, enum tls_file file)
+{
+	char head[HEAD_SIZE + 1];
+	struct secret *text;
+	if (read_stored(config, file, &text, NULL) == ERR_OK && make_head(config, file, head, NULL) == ERR_OK && text->size > HEAD_SIZE &&
+	    memcmp(text->data, head, HEAD_SIZE) != 0)
+		tls_files_remove(config, file);
+	secret_destroy(text);
+}
+
+void tls_files_remove_superseded(const struct node_config *config)
+{
+	remove_if_superseded(config, TLS_FILE_CERTIFICATE);
+	remove_if_superseded(config, TLS_FILE_AUTHORITY);
+}
