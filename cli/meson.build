@@ -2,6 +2,7 @@ cli_sources = files(
   'ask.c', 'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'completion.c', 'old_logins.c', 'print.c',
   'status.c', 'status_backup.c', 'status_calls.c', 'status_clones.c', 'status_command.c', 'status_space.c', 'status_tokens.c', 'status_trouble.c',
   'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
+  'certificate/records.c',
   'debug/archive.c', 'debug/cluster.c', 'debug/command.c', 'debug/host.c', 'debug/redact.c',
   'dev/control.c', 'dev/dev.c', 'dev/dev_add.c', 'dev/dev_configuration.c', 'dev/dev_domain.c', 'dev/dev_layout.c', 'dev/dev_nss.c', 'dev/dev_plan.c', 'dev/dev_run.c',
   'dev/dev_status.c', 'dev/dev_tokens.c', 'dev/spawn.c', 'dev/supervisor.c',
@@ -11,11 +12,11 @@ cli_sources = files(
   'member/spare_admission.c',
   'slot/slot_changes.c', 'slot/slot_limits.c', 'slot/slots.c',
 )
-cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [backup_dep, json_output_dep, wire_dep, cc.find_library('dl')],
+cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [backup_dep, json_output_dep, pki_dep, wire_dep, cc.find_library('dl')],
   c_args: escaped_output + [
     '-DCRATON_VERSION="@0@"'.format(meson.project_version()),
     '-DCRATON_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
     '-DCRATON_LIBDIR="@0@"'.format(get_option('prefix') / get_option('libdir') / 'pkcs11'),
     '-DCRATON_SOFTHSM="@0@"'.format(softhsm),
   ])
-cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [backup_dep, json_output_dep, wire_dep])
+cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [backup_dep, json_output_dep, pki_dep, wire_dep])

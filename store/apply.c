@@ -81,6 +81,10 @@ static enum err apply_change(struct directory *directory, uint64_t index, const 
 		return apply_setting(directory, event->setting_changed, record);
 	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
 		return apply_member_changed(directory, index, event->member_changed, record);
+	case CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED:
+		return apply_certificate_recorded(directory, event->certificate_recorded, record);
+	case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED:
+		return apply_certificates_revoked(directory, event->certificates_revoked, record);
 	default: /* nothing at all, or nothing that matters (EVENT_LEVEL) */
 		return ERR_OK;
 	}
@@ -126,6 +130,8 @@ static enum err apply_in_time(struct directory *directory, const struct committe
 {
 	bool is_too_late = false;
 	enum err err = event->since ? table_request_forgotten(directory, event->since, &is_too_late) : ERR_OK;
+	if (err == ERR_OK && !is_too_late) /* a node that was behind may have accepted a revoked certificate */
+		err = certificates_judge_actor(directory, event->actor, &is_too_late);
 	if (is_too_late)
 		record->outcome = OUTCOME_STALE;
 	return err == ERR_OK && !is_too_late ? apply_change(directory, entry->index, event, record) : err;
@@ -216,6 +222,7 @@ enum err directory_flush(void *machine, uint64_t index)
 	slot_cache_resume(&directory->slot_cache);
 	atomic_store(&directory->open_level, directory->level);
 	atomic_store(&directory->open_members, directory->members);
+	atomic_store(&directory->open_revocations, directory->revocations);
 	atomic_store(&directory->applied, directory->state.applied);
 	news_tell(&directory->news, &directory->watch);
 	return ERR_OK;

@@ -63,6 +63,8 @@ static enum err open_file(struct directory *directory, bool fresh, struct compla
 	if (err == ERR_OK)
 		err = directory_take_era(directory);
 	if (err == ERR_OK)
+		err = directory_take_certificates(directory);
+	if (err == ERR_OK)
 		err = size_measure(directory);
 	directory->writer.is_trusted = err == ERR_OK;
 	return err;

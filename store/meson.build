@@ -7,7 +7,7 @@ events_pb_dep = declare_dependency(link_with: events_pb_lib, sources: events_pb[
   include_directories: top, dependencies: craton_pb_dep)
 
 store_lib = static_library('store',
-  'apply.c', 'brief.c', 'carried.c', 'check.c', 'checkpoint.c', 'database.c', 'directory.c', 'era.c', 'export.c', 'find.c', 'find_keys.c', 'fingerprint.c', 'guesses.c', 'import.c', 'level.c', 'logins.c', 'members.c', 'news.c',
+  'apply.c', 'brief.c', 'carried.c', 'certificates.c', 'check.c', 'checkpoint.c', 'database.c', 'directory.c', 'era.c', 'export.c', 'find.c', 'find_keys.c', 'fingerprint.c', 'guesses.c', 'import.c', 'level.c', 'logins.c', 'members.c', 'news.c',
   'objects.c', 'old_tickets.c', 'quota.c', 'read.c', 'readers.c', 'refounding.c', 'requests.c', 'rows.c', 'schema.c', 'search.c', 'search_load.c', 'size.c', 'slot_access.c', 'slot_cache.c', 'slot_identity.c', 'slot_row.c', 'slots.c', 'snapshot.c', 'state.c', 'suspend.c', 'tables.c',
   include_directories: top, dependencies: [backup_dep, wire_dep, events_pb_dep, sqlite_wal_dep, threads])
 store_dep = declare_dependency(link_with: store_lib, include_directories: top,

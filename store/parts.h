@@ -31,6 +31,8 @@ struct directory {
 	_Atomic uint32_t open_level; /* the same as of the last commit */
 	uint64_t members;         /* index of the last change of a member's record */
 	_Atomic uint64_t open_members; /* the same as of the last commit */
+	uint64_t certificates, revocations; /* entries and revocations so far (certificates.h) */
+	_Atomic uint64_t open_revocations; /* as of the last commit */
 	_Atomic uint64_t open_era; /* the cluster's (refounding.h) */
 	int64_t now_ms;           /* when the entry being applied was proposed, by its leader's clock */
 	struct news news;
@@ -78,6 +80,7 @@ enum err table_slot_change(struct directory *directory, const struct slot_record
 enum err table_slot_remove(struct directory *directory, uint32_t slot);
 enum err table_slot_last(struct directory *directory, uint32_t *slot); /* 0: none yet */
 enum err table_setting_write(struct directory *directory, const char *name, const struct bytes *value);
+enum err table_setting_remove(struct directory *directory, const char *name);
 enum err table_setting_read(struct directory *directory, const char *name, struct buf *out); /* ERR_NOT_FOUND */
 enum err table_setting_is(struct directory *directory, const char *name, const struct bytes *value, bool *is);
 enum err table_request_known(struct directory *directory, const struct id *id); /* ERR_NOT_FOUND */
@@ -164,6 +167,12 @@ struct members;
 enum err members_load(struct database *database, struct members *out); /* members_release after ERR_OK */
 bool era_parse(const struct bytes *text, uint64_t *era);
 enum err apply_member_changed(struct directory *directory, uint64_t index, const Craton__MemberChanged *event, struct request_record *record);
+
+/* certificates.c. Recording has OUTCOME_CONFLICT for a revoked key, revoking for a condition that fails. Both have OUTCOME_OVER_QUOTA. */
+enum err directory_take_certificates(struct directory *directory); /* from the file, as directory_take_level */
+enum err apply_certificate_recorded(struct directory *directory, const Craton__CertificateInfo *entry, struct request_record *record);
+enum err apply_certificates_revoked(struct directory *directory, const Craton__CertificatesRevoked *event, struct request_record *record);
+enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor, bool *is_revoked); /* accepts NULL */
 
 /* apply.c: directory_machine's */
 enum err directory_apply(void *machine, const struct committed *entry);

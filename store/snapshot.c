@@ -150,6 +150,8 @@ enum err directory_take_state(struct directory *directory, const struct state_ro
 	if (err == ERR_OK)
 		err = directory_take_era(directory);
 	if (err == ERR_OK)
+		err = directory_take_certificates(directory);
+	if (err == ERR_OK)
 		err = size_measure(directory);
 	if (err == ERR_OK)
 		directory->state = *state;

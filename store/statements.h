@@ -50,6 +50,7 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 	[SLOTS_COUNT] = "SELECT count(*) FROM slots",
 	[SETTING_READ] = "SELECT value, hash FROM settings WHERE name = ?1",
 	[SETTING_WRITE] = "INSERT OR REPLACE INTO settings(name, value, hash) VALUES (?1, ?2, ?3)",
+	[SETTING_REMOVE] = "DELETE FROM settings WHERE name = ?1",
 	[SETTINGS_ALL] = "SELECT name, value FROM settings ORDER BY name",
 	[SETTINGS_COUNT] = "SELECT count(*) FROM settings",
 	[MEMBERS_ALL] = "SELECT value FROM settings WHERE name >= 'member.' AND name < 'member/' ORDER BY length(name), name", /* by id */

@@ -303,7 +303,8 @@ enum err table_slot_last(struct directory *directory, uint32_t *slot)
 	return err;
 }
 
-enum err table_setting_write(struct directory *directory, const char *name, const struct bytes *value)
+/* Takes the setting's row out of the digest. ERR_NOT_FOUND. */
+static enum err subtract_setting(struct directory *directory, const char *name)
 {
 	struct hash hash;
 	sqlite3_stmt *statement = database_statement(&directory->writer, SETTING_READ);
@@ -318,7 +319,26 @@ enum err table_setting_write(struct directory *directory, const char *name, cons
 			hash_subtract(&directory->state.digest, &hash);
 	}
 	sqlite3_reset(statement);
-	statement = err == ERR_OK || err == ERR_NOT_FOUND ? database_statement(&directory->writer, SETTING_WRITE) : NULL;
+	return err;
+}
+
+enum err table_setting_remove(struct directory *directory, const char *name)
+{
+	enum err err = subtract_setting(directory, name);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	sqlite3_stmt *statement = database_statement(&directory->writer, SETTING_REMOVE);
+	if (!statement)
+		return ERR_IO;
+	sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
+	return database_run(&directory->writer, statement);
+}
+
+enum err table_setting_write(struct directory *directory, const char *name, const struct bytes *value)
+{
+	struct hash hash;
+	enum err err = subtract_setting(directory, name);
+	sqlite3_stmt *statement = err == ERR_OK || err == ERR_NOT_FOUND ? database_statement(&directory->writer, SETTING_WRITE) : NULL;
 	if (!statement)
 		return err == ERR_OK || err == ERR_NOT_FOUND ? ERR_IO : err;
 	setting_row_hash(&directory->key, name, value, &hash);

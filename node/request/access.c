@@ -113,6 +113,7 @@ bool access_allowed(const struct node_config *config, const struct identity *ide
 	switch (identity->kind) {
 	case IDENTITY_CLIENT:
 	case IDENTITY_ADMIN:
+	case IDENTITY_BACKUP:
 		return true;
 	case IDENTITY_LOCAL_USER:
 		return uid_of(identity, &uid) && (is_own(uid) || is_listed(config, uid));

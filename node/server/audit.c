@@ -5,6 +5,7 @@
 #include "base/log/log_text.h"
 #include "node/server/audit_target.h"
 #include "wire/duty.h"
+#include "wire/transport/peer_certificate.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -283,6 +284,34 @@ void audit_spare_set(struct audit *audit)
 		log_audit(audit, "record spare token check name=%s serial=%s", token->name, token->serial);
 	else
 		log_audit(audit, "add spare token name=%s serial=%s", token ? token->name : "", token ? token->serial : "");
+}
+
+/* ---- certificates */
+
+struct certificate_facts {
+	char key[2 * SHA256_SIZE + 1], serial[2 * CERTIFICATE_SERIAL_MAX + 1];
+};
+
+static struct certificate_facts format_certificate(const Craton__CertificateInfo *certificate)
+{
+	struct certificate_facts facts;
+	audit_format_hex(facts.key, sizeof facts.key, &certificate->key);
+	audit_format_hex(facts.serial, sizeof facts.serial, &certificate->serial);
+	return facts;
+}
+
+void audit_certificate_record(struct audit *audit)
+{
+	const Craton__CertificateInfo *body = audit->request->certificate_record;
+	struct certificate_facts facts = format_certificate(body);
+	log_audit(audit, "record certificate identity=%s serial=%s key_hash=%s", body->identity, facts.serial, facts.key);
+}
+
+void audit_certificate_revoke(struct audit *audit)
+{
+	const Craton__CertificateInfo *body = audit->request->certificate_revoke;
+	struct certificate_facts facts = format_certificate(body);
+	log_audit(audit, "revoke certificate identity=%s serial=%s key_hash=%s", body->identity, facts.serial, body->key.len ? facts.key : "all");
 }
 
 /* ---- backups */

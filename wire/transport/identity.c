@@ -4,7 +4,7 @@
 #include <string.h>
 
 #define SCHEME "craton:"
-static const char *const kinds[] = { [IDENTITY_NODE] = "node", [IDENTITY_CLIENT] = "client", [IDENTITY_ADMIN] = "admin" };
+static const char *const kinds[] = { [IDENTITY_NODE] = "node", [IDENTITY_CLIENT] = "client", [IDENTITY_ADMIN] = "admin", [IDENTITY_BACKUP] = "backup" };
 #define KINDS (sizeof kinds / sizeof *kinds)
 
 void identity_text(const struct identity *identity, char text[IDENTITY_TEXT_SIZE])
@@ -32,6 +32,8 @@ bool identity_parse(struct identity *identity, const char *text, size_t size)
 {
 	char start[sizeof SCHEME + 8];
 	for (size_t kind = 0; kind < KINDS; kind++) {
+		if (!kinds[kind])
+			continue;
 		size_t start_size = (size_t)snprintf(start, sizeof start, SCHEME "%s:", kinds[kind]);
 		if (size <= start_size || memcmp(text, start, start_size) != 0)
 			continue;
@@ -39,6 +41,18 @@ bool identity_parse(struct identity *identity, const char *text, size_t size)
 		return name_parse(identity, text + start_size, size - start_size);
 	}
 	return false;
+}
+
+void identity_format_short(const struct identity *identity, char text[IDENTITY_TEXT_SIZE])
+{
+	snprintf(text, IDENTITY_TEXT_SIZE, "%s:%s", kinds[identity->kind], identity->name);
+}
+
+bool identity_parse_short(struct identity *identity, const char *text)
+{
+	char uri[IDENTITY_TEXT_SIZE];
+	size_t size = (size_t)snprintf(uri, sizeof uri, SCHEME "%s", text);
+	return size < sizeof uri && identity_parse(identity, uri, size);
 }
 
 bool identity_is(const struct identity *identity, const struct identity *expected)

@@ -67,6 +67,9 @@ static const struct permission {
 	{ "member_meet", ADMIN | AUDIT | TOKEN },
 	{ "member_admit", ADMIN_MUTATION | TOKEN },
 	{ "spare_admit", ADMIN | AUDIT | TOKEN },
+	{ "certificate_record", ADMIN_MUTATION | CURRENT },
+	{ "certificate_list", ADMIN | CURRENT },
+	{ "certificate_revoke", ADMIN_MUTATION | CURRENT },
 	{ "spare_set", ADMIN_MUTATION | CURRENT },
 };
 #define PERMISSION_COUNT (sizeof permissions / sizeof *permissions)

@@ -1,0 +1,320 @@
+#include "store/certificates.h"
+#include "store/parts.h"
+#include "wire/transport/identity.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* An entry's setting is named by the beginnings of its key and of its identity's hash, in hex: "certificate.KEY.IDENTITY". Without a key: "certificate..IDENTITY". */
+#define SETTING_ENTRY "certificate."
+#define SETTING_TOTALS "certificates"
+#define NAME_PART_SIZE 12  /* bytes of each hash */
+#define ENTRY_PACKED_MAX 256
+
+struct entry_name {
+	char text[SETTING_NAME_MAX + 1];
+};
+
+/* ---- entries */
+
+static void append_hash(struct entry_name *name, const uint8_t *hash)
+{
+	for (size_t i = 0, used = strlen(name->text); i < NAME_PART_SIZE; i++, used += 2)
+		snprintf(name->text + used, sizeof name->text - used, "%02x", hash[i]);
+}
+
+/* `key` may be NULL. With `identity` NULL it gives the prefix of all entries of that key. */
+static struct entry_name name_entry(const uint8_t *key, const char *identity)
+{
+	struct entry_name name = { SETTING_ENTRY };
+	uint8_t hash[SHA256_SIZE];
+	if (key)
+		append_hash(&name, key);
+	name.text[strlen(name.text)] = '.';
+	if (identity) {
+		sha256(&(struct bytes){ identity, strlen(identity) }, 1, hash);
+		append_hash(&name, hash);
+	}
+	return name;
+}
+
+static const uint8_t *get_key(const Craton__CertificateInfo *entry)
+{
+	return entry->key.len ? entry->key.data : NULL;
+}
+
+bool certificate_entry_is_well_formed(const Craton__CertificateInfo *entry)
+{
+	struct identity identity;
+	return entry && identity_parse_short(&identity, entry->identity) && (entry->key.len == 0 || entry->key.len == SHA256_SIZE) &&
+	       entry->serial.len <= CERTIFICATE_SERIAL_MAX;
+}
+
+Craton__CertificateInfo *certificates_unpack_setting(const char *name, const struct bytes *value)
+{
+	if (strncmp(name, SETTING_ENTRY, strlen(SETTING_ENTRY)) != 0)
+		return NULL;
+	Craton__CertificateInfo *entry = craton__certificate_info__unpack(NULL, value->size, value->data);
+	if (!entry || certificate_entry_is_well_formed(entry))
+		return entry;
+	craton__certificate_info__free_unpacked(entry, NULL);
+	return NULL;
+}
+
+/* ---- reading */
+
+static void release_entries(Craton__CertificateListReply *list)
+{
+	for (size_t i = 0; i < list->n_entries; i++)
+		craton__certificate_info__free_unpacked(list->entries[i], NULL);
+	free(list->entries);
+	list->entries = NULL;
+	list->n_entries = 0;
+}
+
+/* Entries are checked before they are stored, so a failure to unpack one means no memory. */
+static enum err add_row(sqlite3_stmt *statement, Craton__CertificateListReply *list)
+{
+	struct bytes value = { .data = sqlite3_column_blob(statement, 1) };
+	value.size = (size_t)sqlite3_column_bytes(statement, 1);
+	Craton__CertificateInfo **grown = reallocarray(list->entries, list->n_entries + 1, sizeof(Craton__CertificateInfo *));
+	if (!grown)
+		return ERR_NO_MEMORY;
+	list->entries = grown;
+	grown[list->n_entries] = certificates_unpack_setting((const char *)sqlite3_column_text(statement, 0), &value);
+	if (!grown[list->n_entries])
+		return ERR_NO_MEMORY;
+	list->n_entries++;
+	return ERR_OK;
+}
+
+/* Appends the entries whose names begin with `prefix`. */
+static enum err load_entries(struct database *database, const char *prefix, Craton__CertificateListReply *list)
+{
+	sqlite3_stmt *statement = database_statement(database, SETTINGS_FROM);
+	enum err err;
+	if (!statement)
+		return ERR_IO;
+	sqlite3_bind_text(statement, 1, prefix, -1, SQLITE_TRANSIENT);
+	while ((err = database_step(database, statement)) == ERR_OK && (err = add_row(statement, list)) == ERR_OK)
+		;
+	sqlite3_reset(statement);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err find_entry(struct database *database, const uint8_t *key, const char *identity, bool *is_there)
+{
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	struct entry_name name = name_entry(key, identity);
+	enum err err = load_entries(database, name.text, &list);
+	*is_there = list.n_entries > 0;
+	release_entries(&list);
+	return err;
+}
+
+/* The identity is read first: a revocation that commits between the two reads is then seen by its keys. */
+static enum err judge_key(struct database *database, const char *identity, const uint8_t *key, Craton__Revocation *out)
+{
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	struct entry_name of_identity = name_entry(NULL, identity), of_key = name_entry(key, NULL);
+	enum err err = load_entries(database, of_identity.text, &list);
+	if (err == ERR_OK)
+		err = load_entries(database, of_key.text, &list);
+	*out = certificate_find_revocation(list.entries, list.n_entries, identity, key);
+	release_entries(&list);
+	return err;
+}
+
+uint64_t directory_revocations(struct directory *directory)
+{
+	return atomic_load(&directory->open_revocations);
+}
+
+enum err certificates_judge(struct directory *directory, const char *identity, const uint8_t key[SHA256_SIZE], Craton__Revocation *out)
+{
+	struct database *reader = NULL;
+	*out = CRATON__REVOCATION__NOT_REVOKED;
+	if (!directory_revocations(directory))
+		return ERR_OK;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = judge_key(reader, identity, key, out);
+	readers_return(directory->readers, reader);
+	return err;
+}
+
+enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out)
+{
+	struct database *reader = NULL;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = load_entries(reader, SETTING_ENTRY, out);
+	readers_return(directory->readers, reader);
+	return err;
+}
+
+/* ---- the totals: u64 entries, u64 revocations */
+
+enum err directory_take_certificates(struct directory *directory)
+{
+	struct buf value;
+	buf_init(&value, SETTING_SIZE_MAX);
+	enum err err = table_setting_read(directory, SETTING_TOTALS, &value);
+	struct cursor cursor = cursor_over(value.data, value.size);
+	directory->certificates = err == ERR_OK ? cursor_u64(&cursor) : 0;
+	directory->revocations = err == ERR_OK ? cursor_u64(&cursor) : 0;
+	buf_finish(&value);
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		return err;
+	atomic_store(&directory->open_revocations, directory->revocations);
+	return ERR_OK;
+}
+
+static enum err write_totals(struct directory *directory)
+{
+	struct buf value;
+	buf_init(&value, SETTING_SIZE_MAX);
+	buf_add_u64(&value, directory->certificates);
+	buf_add_u64(&value, directory->revocations);
+	enum err err = value.failed ? ERR_NO_MEMORY : table_setting_write(directory, SETTING_TOTALS, &(struct bytes){ value.data, value.size });
+	buf_finish(&value);
+	directory->news.has_setting = true;
+	return err;
+}
+
+/* ---- applying */
+
+/* Only the fields that this level knows are stored. */
+static enum err write_entry(struct directory *directory, const Craton__CertificateInfo *from, int64_t recorded_ms, int64_t revoked_ms)
+{
+	Craton__CertificateInfo entry = CRATON__CERTIFICATE_INFO__INIT;
+	struct entry_name name = name_entry(get_key(from), from->identity);
+	uint8_t packed[ENTRY_PACKED_MAX];
+	entry.identity = from->identity;
+	entry.key = from->key;
+	entry.serial = from->serial;
+	entry.expires_ms = from->expires_ms;
+	entry.recorded_ms = recorded_ms;
+	entry.revoked_ms = revoked_ms;
+	return table_setting_write(directory, name.text, &(struct bytes){ packed, craton__certificate_info__pack(&entry, packed) });
+}
+
+/* Never 0, which stands for "not". */
+static int64_t get_entry_time_ms(const struct directory *directory)
+{
+	return directory->now_ms > 0 ? directory->now_ms : 1;
+}
+
+/* The record of a key under a revoked identity stays: it also admits later certificates of that key. */
+static enum err drop_if_expired(struct directory *directory, const Craton__CertificateInfo *entry)
+{
+	bool is_needed;
+	if (entry->revoked_ms || entry->expires_ms >= directory->now_ms)
+		return ERR_OK;
+	enum err err = find_entry(&directory->writer, NULL, entry->identity, &is_needed);
+	if (err != ERR_OK || is_needed)
+		return err;
+	struct entry_name name = name_entry(get_key(entry), entry->identity);
+	directory->certificates--;
+	return table_setting_remove(directory, name.text);
+}
+
+static enum err drop_expired(struct directory *directory)
+{
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	enum err err = load_entries(&directory->writer, SETTING_ENTRY, &list);
+	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++)
+		err = drop_if_expired(directory, list.entries[i]);
+	release_entries(&list);
+	return err == ERR_OK ? write_totals(directory) : err;
+}
+
+enum err apply_certificate_recorded(struct directory *directory, const Craton__CertificateInfo *entry, struct request_record *record)
+{
+	Craton__Revocation revocation;
+	bool is_there = false;
+	if (directory->level < CERTIFICATES_LEVEL || !certificate_entry_is_well_formed(entry) || !get_key(entry))
+		return ERR_OK;
+	enum err err = judge_key(&directory->writer, entry->identity, get_key(entry), &revocation);
+	record->outcome = OUTCOME_CONFLICT;
+	if (err != ERR_OK || revocation == CRATON__REVOCATION__REVOKED_KEY)
+		return err;
+	err = find_entry(&directory->writer, get_key(entry), entry->identity, &is_there);
+	if (err == ERR_OK && !is_there && directory->certificates >= CERTIFICATES_RECORDED_MAX)
+		err = drop_expired(directory);
+	record->outcome = is_there || directory->certificates < CERTIFICATES_RECORDED_MAX ? OUTCOME_DONE : OUTCOME_OVER_QUOTA;
+	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
+		return err;
+	directory->certificates += !is_there;
+	err = write_entry(directory, entry, get_entry_time_ms(directory), 0);
+	return err == ERR_OK ? write_totals(directory) : err;
+}
+
+/* Revokes the entries of the target's key, or without one those of its identity. Adds the target if it has no entry. */
+static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target)
+{
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	struct entry_name prefix = name_entry(get_key(target), NULL);
+	bool is_there = false;
+	enum err err = load_entries(&directory->writer, get_key(target) ? prefix.text : SETTING_ENTRY, &list);
+	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
+		const Craton__CertificateInfo *entry = list.entries[i];
+		bool is_of_identity = strcmp(entry->identity, target->identity) == 0;
+		is_there |= is_of_identity && entry->key.len == target->key.len;
+		if (!entry->revoked_ms && (get_key(target) || is_of_identity))
+			err = write_entry(directory, entry, entry->recorded_ms, get_entry_time_ms(directory));
+	}
+	release_entries(&list);
+	if (err != ERR_OK || is_there)
+		return err;
+	directory->certificates++;
+	return write_entry(directory, target, 0, get_entry_time_ms(directory));
+}
+
+static enum err count_new_entries(struct directory *directory, const Craton__CertificatesRevoked *event, uint64_t *count)
+{
+	enum err err = ERR_OK;
+	*count = 0;
+	for (size_t i = 0; err == ERR_OK && i < event->n_targets; i++) {
+		bool is_there;
+		err = find_entry(&directory->writer, get_key(event->targets[i]), event->targets[i]->identity, &is_there);
+		*count += !is_there;
+	}
+	return err;
+}
+
+static bool is_applicable(const struct directory *directory, const Craton__CertificatesRevoked *event)
+{
+	for (size_t i = 0; i < event->n_targets; i++)
+		if (!certificate_entry_is_well_formed(event->targets[i]))
+			return false;
+	return directory->level >= CERTIFICATES_LEVEL && event->n_targets > 0 && event->n_targets <= NODES_MAX;
+}
+
+enum err apply_certificates_revoked(struct directory *directory, const Craton__CertificatesRevoked *event, struct request_record *record)
+{
+	uint64_t added;
+	if (!is_applicable(directory, event))
+		return ERR_OK;
+	record->outcome = OUTCOME_CONFLICT;
+	if (event->is_conditional && event->revocations != directory->revocations)
+		return ERR_OK;
+	enum err err = count_new_entries(directory, event, &added);
+	record->outcome = added && directory->certificates + added > CERTIFICATES_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
+	if (record->outcome != OUTCOME_DONE)
+		return err;
+	for (size_t i = 0; err == ERR_OK && i < event->n_targets; i++)
+		err = revoke_target(directory, event->targets[i]);
+	directory->revocations++;
+	return err == ERR_OK ? write_totals(directory) : err;
+}
+
+enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor, bool *is_revoked)
+{
+	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
+	enum err err = ERR_OK;
+	if (directory->revocations && actor && actor->key.len == SHA256_SIZE)
+		err = judge_key(&directory->writer, actor->identity, actor->key.data, &revocation);
+	*is_revoked = revocation != CRATON__REVOCATION__NOT_REVOKED;
+	return err;
+}

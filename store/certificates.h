@@ -1,0 +1,27 @@
+/* The certificates that administrators have recorded, and those they have revoked. An entry is a CertificateInfo, and a setting of its own:
+ *
+ *   - with a key: the certificate recorded last for that key and identity. A revoked key is refused under every identity.
+ *   - without a key: the identity was revoked. Under it only keys are accepted that have an entry which is not revoked, so one recorded later.
+ *
+ * No verdict depends on a clock, and no revocation is ever removed. */
+#pragma once
+#include "store/directory.h"
+#include "wire/transport/peer_certificate.h"
+
+#define CERTIFICATES_LEVEL 3
+#define CERTIFICATES_RECORDED_MAX 10000 /* entries beyond which none is recorded; expired records are dropped first */
+#define CERTIFICATES_MAX 12000          /* entries beyond which only recorded certificates can be revoked */
+
+/* The number of revocations applied so far. While it stays the same, an accepted certificate stays accepted. Cheap: an atomic. */
+uint64_t directory_revocations(struct directory *directory);
+
+/* `identity` as in "client:web". ERR_NO_MEMORY, ERR_IO. */
+enum err certificates_judge(struct directory *directory, const char *identity, const uint8_t key[SHA256_SIZE], Craton__Revocation *out);
+
+/* Appends all entries to out->entries, which the caller frees also after an error. ERR_NO_MEMORY, ERR_IO. */
+enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out);
+/* The entry in a setting of that name, which the caller frees. NULL: the setting is not an entry, or no memory. */
+Craton__CertificateInfo *certificates_unpack_setting(const char *name, const struct bytes *value);
+
+/* Accepts NULL. An entry without a key is well-formed. */
+bool certificate_entry_is_well_formed(const Craton__CertificateInfo *entry);

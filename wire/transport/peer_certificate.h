@@ -1,0 +1,44 @@
+/* The certificate at the other end of a TLS connection. It is kept so that the connection can be judged again while it is open: after a revocation,
+ * after the authority's file has changed, and when it expires. */
+#pragma once
+#include "base/digest.h"
+#include "wire/craton.pb-c.h"
+#include "wire/transport/tls.h"
+#include <openssl/x509.h>
+
+#define CERTIFICATE_SERIAL_MAX 32 /* bytes; RFC 5280 4.1.2.2 allows 20 */
+
+struct certificate_summary {
+	char identity[IDENTITY_TEXT_SIZE]; /* "client:web"; empty: the certificate has none */
+	uint8_t key[SHA256_SIZE];          /* SHA-256 of the SubjectPublicKeyInfo */
+	uint8_t serial[CERTIFICATE_SERIAL_MAX];
+	size_t serial_size;
+	int64_t expires_ms; /* wall clock */
+};
+
+/* False without memory. */
+bool certificate_summarise(const X509 *certificate, struct certificate_summary *out);
+/* The message points into `summary`. */
+Craton__CertificateInfo certificate_summary_message(const struct certificate_summary *summary);
+/* The verdict of a list of entries (store/certificates.h) on a certificate. */
+Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries, size_t count, const char *identity, const uint8_t key[SHA256_SIZE]);
+
+struct peer_certificate {
+	struct certificate_summary summary;
+	X509 *certificate;     /* NULL: there is none, as on a Unix socket */
+	STACK_OF(X509) * sent; /* the certificates that came with it */
+	bool is_of_server;
+	int64_t chain_expires_ms; /* the earliest expiry between it and the authority, both included */
+};
+
+/* After the handshake. `out` has references of its own, and is to be finished in any case. ERR_NO_MEMORY. */
+enum err peer_certificate_take(const SSL *ssl, struct peer_certificate *out);
+/* The same for a connected channel. Over a Unix socket `out` has no certificate. */
+struct channel;
+enum err peer_certificate_take_of_channel(const struct channel *channel, struct peer_certificate *out);
+void peer_certificate_finish(struct peer_certificate *peer);
+
+#define PEER_ANY_TIME 0
+/* Verifies it as a handshake at the wall clock time `now_ms` would, under the authority that `tls` has now. PEER_ANY_TIME ignores all dates. Updates
+ * chain_expires_ms. Returns X509_V_OK or an X509_V_ERR_ code. */
+int peer_certificate_verify(struct peer_certificate *peer, struct tls *tls, int64_t now_ms);
