@@ -11,10 +11,13 @@
 struct asker_cluster {
 	struct id id;                 /* zero: not chosen yet */
 	bool is_foreign[MEMBERS_MAX]; /* the member was found to be of another one, and reported */
+	struct id saved_id;           /* of the saved list of members (cli/learned_members.h); zero: there is none */
+	uint64_t saved_version;
 };
 
 struct asker {
-	struct client_config config;
+	struct client_config config; /* its members are those of the file, then the learned ones */
+	size_t learned_count;
 	struct tls *tls;         /* NULL if every member is on a Unix socket */
 	struct asker_cluster *cluster;
 	bool wants_events;       /* ask_status also fetches each node's latest log lines */
@@ -25,6 +28,18 @@ enum err asker_open(const char *conf, struct asker *asker, struct complaint *com
 void asker_close(struct asker *asker);
 /* NULL with a complaint that lists the names there are. */
 const struct client_member *asker_member(const struct asker *asker, const char *name, struct complaint *complaint);
+/* Whether the member, one of asker->config, is not in the file. */
+bool asker_is_learned(const struct asker *asker, const struct client_member *member);
+/* Fetches the cluster's list of members, and adds to asker->config those that the file does not name and that have an address for clients. Call it before
+ * anything keeps a member or their count. `out` (may be NULL) gets the reply with the list. After an error the members saved by earlier commands stay. */
+enum err asker_learn_members(struct asker *asker, Craton__Reply **out, struct complaint *complaint);
+
+/* The codes of a reply, for a caller that has to tell refusals apart. */
+struct ask_codes {
+	Craton__Fault fault;
+	uint64_t rv;
+	bool is_unknown_request; /* the node is of an earlier release */
+};
 
 /* A connection to one member, for several requests. */
 struct ask_connection {
@@ -32,28 +47,31 @@ struct ask_connection {
 	const struct client_member *member;
 	struct channel *channel; /* NULL: there is none */
 	struct id cluster;       /* that the member says it belongs to; zero: to none yet */
+	struct ask_codes codes;  /* of the last reply */
 };
 /* After an error there is nothing to disconnect. A member of another cluster than most counts as unreachable: ERR_CLOSED. */
 enum err ask_connect(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint);
+/* The same, whichever cluster the member belongs to. Safe from several threads. */
+enum err ask_connect_unchecked(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint);
 void ask_disconnect(struct ask_connection *connection);
 /* As ask_member. After ERR_CLOSED, ERR_TIMEOUT or ERR_MALFORMED only ask_disconnect is left. ERR_NOT_FOUND: the member does not know the object. */
 enum err ask_through(struct ask_connection *connection, const Craton__Request *request, int64_t patience_ms, Craton__Reply **out,
                      struct complaint *complaint);
 
-/* One question to one member. ERR_OK means an answer without fault and with CKR_OK; a fault or
+/* One request to one member. ERR_OK means a reply without fault and with CKR_OK; a fault or
  * return value becomes an error and a line. The reply is the caller's
  * (craton__reply__free_unpacked), and NULL on error. */
 enum err ask_member(const struct asker *asker, const struct client_member *member, const Craton__Request *request,
                     int64_t patience_ms, Craton__Reply **out, struct complaint *complaint);
-/* The same of each member in turn until one answers. A fault that asking elsewhere would not
- * mend ends it. The request id stays the same, so the deed is done once. */
+/* One round of the retry loop (cli/retry.h): each member in turn, until one replies or refuses for good. All attempts have the same request id. A request
+ * without a timeout gets [timeouts] command. */
 enum err ask_any(const struct asker *asker, const Craton__Request *request, Craton__Reply **out,
                  struct complaint *complaint);
 
 /* ERR_MALFORMED if the reply is to another kind of request: then it is freed and NULL. */
 enum err reply_check(Craton__Reply **reply, Craton__Reply__BodyCase expected, struct complaint *complaint);
 
-/* The same for what is answered by having been done: gives the request its id, and the answer back. */
+/* ask_any for a mutation whose reply has no content. Gives the request an id, so that it is applied once. */
 enum err ask_deed(const struct asker *asker, Craton__Request *request, struct complaint *complaint);
 
 /* For commands that go on while members fail. */
@@ -62,8 +80,9 @@ struct ask_cursor {
 	const struct client_member *only; /* NULL: every member is asked */
 	size_t first;      /* the member that is asked first: the one that answered last */
 	uint64_t index;    /* highest log index seen; a reply must not be older */
+	struct ask_codes codes; /* of the last reply, after ERR_OK or ERR_REFUSED */
 };
-/* Each member once, until one replies. Sets the request's index_min and timeout. */
+/* As ask_any, but from the cursor's member and index on. */
 enum err ask_next(struct ask_cursor *cursor, Craton__Request *request, Craton__Reply **out, struct complaint *complaint);
 /* Whether the same request may succeed after this error, here or at another member. */
 bool ask_may_repeat(enum err err);
@@ -73,6 +92,7 @@ enum err ask_until_answered(struct ask_cursor *cursor, Craton__Request *request,
 /* Every member's status, asked all at once. */
 struct member_status {
 	const char *name;
+	bool is_learned;            /* the file does not list it */
 	struct id cluster;          /* what it said it belongs to; zero: not said (yet) */
 	bool is_strange;            /* of another cluster than the others, or of an earlier era: nothing that it says is of the cluster */
 	bool is_left_behind;        /* the second of these: the cluster was restored or recovered without it */

@@ -79,16 +79,21 @@ static bool report_if_foreign(const struct asker *asker, size_t i, const struct 
 	const char *name = asker->config.members[i].name;
 	if (id_is_zero(cluster) || id_is_zero(&chosen->id) || id_equal(cluster, &chosen->id))
 		return false;
-	if (!chosen->is_foreign[i])
+	if (!chosen->is_foreign[i] && !asker_is_learned(asker, &asker->config.members[i]))
 		fprintf(stderr, "craton: %s belongs to another cluster than the others, and is left out; stop its node, or correct [member %s] in %s\n", name, name,
 		        asker->config.file);
 	chosen->is_foreign[i] = true;
 	return true;
 }
 
+static size_t count_listed(const struct asker *asker)
+{
+	return asker->config.member_count - asker->learned_count;
+}
+
 static void choose_cluster(const struct asker *asker)
 {
-	struct census census = { .count = asker->config.member_count, .asks_all = true, .begun_ms = clock_ms(), .deadline = deadline_in(asker->config.connect_ms) };
+	struct census census = { .count = count_listed(asker), .asks_all = true, .begun_ms = clock_ms(), .deadline = deadline_in(asker->config.connect_ms) };
 	run_census(asker, &census);
 	asker->cluster->id = census_find_winner(census.votes, census.count);
 	for (size_t i = 0; i < census.count; i++)
@@ -97,10 +102,17 @@ static void choose_cluster(const struct asker *asker)
 
 bool cluster_choice_excludes(const struct asker *asker, const struct client_member *member, const struct id *cluster)
 {
-	if (id_is_zero(cluster) || asker->config.member_count < 2)
+	bool is_learned = asker_is_learned(asker, member);
+	if (id_is_zero(cluster))
 		return false;
+	if (count_listed(asker) < 2 && !is_learned) {
+		asker->cluster->id = *cluster;
+		return false;
+	}
 	if (id_is_zero(&asker->cluster->id))
 		choose_cluster(asker);
+	if (id_is_zero(&asker->cluster->id) && is_learned)
+		asker->cluster->id = asker->cluster->saved_id;
 	if (id_is_zero(&asker->cluster->id))
 		asker->cluster->id = *cluster;
 	return report_if_foreign(asker, (size_t)(member - asker->config.members), cluster);

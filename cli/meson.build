@@ -1,5 +1,6 @@
 cli_sources = files(
-  'ask.c', 'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'completion.c', 'old_logins.c', 'print.c',
+  'ask.c', 'ask_status.c', 'learned_members.c', 'retry.c',
+  'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'completion.c', 'old_logins.c', 'print.c',
   'status.c', 'status_backup.c', 'status_calls.c', 'status_clones.c', 'status_command.c', 'status_space.c', 'status_tokens.c', 'status_trouble.c',
   'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
   'certificate/records.c',

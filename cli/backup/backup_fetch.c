@@ -1,12 +1,12 @@
 #include "cli/backup/backup_fetch.h"
 #include "backup/file.h"
+#include "cli/retry.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define PIECE_SIZE (1u << 20)
-#define RETRY_EVERY_MS 200
 #define LOOK_FIRST_MS 10 /* a small backup is written in no time */
 #define LOOK_LAST_MS 500
 
@@ -122,27 +122,31 @@ static enum err try_to_begin(struct backup_fetch *fetch, struct complaint *compl
 	return err == ERR_OK ? backup_file_restart(fetch->file, &fetch->id, complaint) : err;
 }
 
+struct member_search {
+	struct backup_fetch *fetch;
+	request_of_member *request;
+};
+
+/* No refusal is final: another member may have the backup, or the space for one. */
+static struct retry_result attempt_member(void *data, size_t index, struct complaint *complaint)
+{
+	const struct member_search *search = data;
+	struct backup_fetch *fetch = search->fetch;
+	enum err err = ask_connect(fetch->asker, fetch->members->list[index], &fetch->connection, complaint);
+	if (err == ERR_OK)
+		err = search->request(fetch, complaint);
+	if (err == ERR_OK)
+		fetch->first = index;
+	else
+		ask_disconnect(&fetch->connection);
+	return (struct retry_result){ .err = err };
+}
+
 /* Each member in turn until one does it; the connection to that one stays. Otherwise the error of a member that gave a reason. */
 static enum err connect_one(struct backup_fetch *fetch, request_of_member *request, struct complaint *complaint)
 {
-	enum err err = ERR_CLOSED;
-	for (size_t i = 0; i < fetch->members->count; i++) {
-		struct complaint why = { "" };
-		size_t at = (fetch->first + i) % fetch->members->count;
-		enum err next = ask_connect(fetch->asker, fetch->members->list[at], &fetch->connection, &why);
-		if (next == ERR_OK)
-			next = request(fetch, &why);
-		if (next == ERR_OK) {
-			fetch->first = at;
-			return ERR_OK;
-		}
-		ask_disconnect(&fetch->connection);
-		if (i == 0 || next == ERR_BUSY || next == ERR_REFUSED) {
-			err = next;
-			*complaint = why;
-		}
-	}
-	return err;
+	struct retry retry = { .count = fetch->members->count, .first = fetch->first };
+	return retry_run(&retry, attempt_member, &(struct member_search){ fetch, request }, complaint);
 }
 
 static enum err find_member(struct backup_fetch *fetch, struct complaint *complaint)
@@ -215,7 +219,7 @@ enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complain
 		bool is_forgotten = err == ERR_NOT_FOUND; /* the node has removed it */
 		if ((!ask_may_repeat(err) && !is_forgotten) || deadline_passed(deadline))
 			return err;
-		poll(NULL, 0, RETRY_EVERY_MS);
+		poll(NULL, 0, RETRY_PAUSE_MS);
 	}
 }
 

@@ -153,6 +153,7 @@ static void answer_kind(struct context *context)
 	const struct kind *kind = find_kind(context->request);
 	if (!kind) {
 		context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this node does not know the request; upgrade it if the client is newer");
+		context->reply->is_unknown_request = true;
 		return;
 	}
 	if (!check_needs(context, kind->needs)) {

@@ -1,0 +1,170 @@
+/* FILE.members: the SHA-256 of the file's own members, the cluster's id, and a packed MemberListReply. */
+#include "cli/learned_members.h"
+#include "base/digest.h"
+#include "base/file.h"
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define SAVED_SIZE_MAX (1 << 20)
+
+static size_t count_listed(const struct asker *asker)
+{
+	return asker->config.member_count - asker->learned_count;
+}
+
+static bool find_path(const struct asker *asker, char path[PATH_MAX])
+{
+	return snprintf(path, PATH_MAX, "%s.members", asker->config.file) < PATH_MAX;
+}
+
+static void hash_listed(const struct asker *asker, uint8_t out[SHA256_SIZE])
+{
+	struct bytes parts[2 * MEMBERS_MAX];
+	size_t count = 0;
+	for (size_t i = 0; i < count_listed(asker); i++) {
+		const struct client_member *member = &asker->config.members[i];
+		parts[count++] = (struct bytes){ member->name, strlen(member->name) + 1 };
+		parts[count++] = (struct bytes){ member->address_text, strlen(member->address_text) + 1 };
+	}
+	sha256(parts, count, out);
+}
+
+bool learned_members_are_wanted(const struct asker *asker)
+{
+	return asker->tls && asker->config.learns_members;
+}
+
+static bool has_member(const struct client_config *config, const char *name)
+{
+	for (size_t i = 0; i < config->member_count; i++)
+		if (strcmp(config->members[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+static void free_member(struct client_member *member)
+{
+	free(member->name);
+	free(member->address_text);
+}
+
+/* The configuration owns the copy. */
+static void append_member(struct asker *asker, const struct client_member *member)
+{
+	struct client_config *config = &asker->config;
+	struct client_member copy = { strdup(member->name), strdup(member->address_text), member->address };
+	struct client_member *members = reallocarray(config->members, config->member_count + 1, sizeof *members);
+	if (members)
+		config->members = members;
+	if (!members || !copy.name || !copy.address_text) {
+		free_member(&copy);
+		return;
+	}
+	asker->cluster->is_foreign[config->member_count] = false;
+	members[config->member_count++] = copy;
+	asker->learned_count++;
+}
+
+void learned_members_replace(struct asker *asker, const Craton__MemberListReply *list)
+{
+	struct client_config *config = &asker->config;
+	for (; asker->learned_count; asker->learned_count--)
+		free_member(&config->members[--config->member_count]);
+	for (size_t i = 0; i < list->n_members && config->member_count < MEMBERS_MAX; i++) {
+		struct client_member member;
+		if (client_member_from_list(list->members[i], &member) && !has_member(config, member.name))
+			append_member(asker, &member);
+	}
+}
+
+/* In a shared folder such as /tmp another user could have made the file. */
+static bool has_trusted_owner(const struct asker *asker, const char *path)
+{
+	struct stat saved, settings;
+	return lstat(path, &saved) == 0 && stat(asker->config.file, &settings) == 0 && S_ISREG(saved.st_mode) &&
+	       (saved.st_uid == 0 || saved.st_uid == geteuid() || saved.st_uid == settings.st_uid);
+}
+
+static void unpack_saved(struct asker *asker, const struct buf *saved)
+{
+	uint8_t expected[SHA256_SIZE];
+	struct cursor cursor = cursor_over(saved->data, saved->size);
+	const uint8_t *hash = cursor_bytes(&cursor, SHA256_SIZE), *cluster = cursor_bytes(&cursor, ID_SIZE);
+	hash_listed(asker, expected);
+	if (cursor.failed || memcmp(hash, expected, SHA256_SIZE) != 0)
+		return;
+	Craton__MemberListReply *list = craton__member_list_reply__unpack(NULL, cursor.size, cursor.data);
+	if (!list)
+		return;
+	id_from_bytes(&asker->cluster->saved_id, cluster, ID_SIZE);
+	asker->cluster->saved_version = list->version;
+	learned_members_replace(asker, list);
+	craton__member_list_reply__free_unpacked(list, NULL);
+}
+
+void learned_members_load(struct asker *asker)
+{
+	char path[PATH_MAX];
+	struct buf saved;
+	if (!learned_members_are_wanted(asker) || !find_path(asker, path) || !has_trusted_owner(asker, path))
+		return;
+	buf_init(&saved, SAVED_SIZE_MAX);
+	if (file_read(path, &saved) == ERR_OK)
+		unpack_saved(asker, &saved);
+	buf_finish(&saved);
+}
+
+bool learned_members_are_stale(const struct asker *asker, const struct id *cluster, uint64_t version)
+{
+	char path[PATH_MAX];
+	if (!learned_members_are_wanted(asker) || !version || id_is_zero(cluster))
+		return false;
+	if (id_equal(cluster, &asker->cluster->saved_id) && version == asker->cluster->saved_version)
+		return false;
+	return find_path(asker, path) && access(dirname(path), W_OK) == 0;
+}
+
+static bool has_unlisted(const struct asker *asker, const Craton__MemberListReply *list)
+{
+	const struct client_config listed = { .members = asker->config.members, .member_count = count_listed(asker) };
+	struct client_member member;
+	for (size_t i = 0; i < list->n_members; i++)
+		if (client_member_from_list(list->members[i], &member) && !has_member(&listed, member.name))
+			return true;
+	return false;
+}
+
+static void write_saved(const struct asker *asker, const char *path, const Craton__MemberListReply *list)
+{
+	uint8_t hash[SHA256_SIZE];
+	struct buf saved;
+	hash_listed(asker, hash);
+	buf_init(&saved, SAVED_SIZE_MAX);
+	buf_add(&saved, hash, sizeof hash);
+	buf_add(&saved, asker->cluster->saved_id.bytes, ID_SIZE);
+	uint8_t *packed = buf_extend(&saved, craton__member_list_reply__get_packed_size(list));
+	if (packed) {
+		craton__member_list_reply__pack(list, packed);
+		file_write(path, saved.data, saved.size, 0644);
+	}
+	buf_finish(&saved);
+}
+
+/* A craton.conf that lists every member gets no file beside it. */
+void learned_members_save(const struct asker *asker, const struct id *cluster, const Craton__MemberListReply *list)
+{
+	char path[PATH_MAX];
+	if (!find_path(asker, path))
+		return;
+	asker->cluster->saved_id = *cluster;
+	asker->cluster->saved_version = list->version;
+	if (has_unlisted(asker, list))
+		write_saved(asker, path, list);
+	else
+		unlink(path);
+}
