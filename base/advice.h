@@ -3,7 +3,13 @@
 
 /* For a node whose state folder is lost, or can't be used. */
 #define ADVICE_REPLACE_NODE \
-	"replace the node: `craton member remove NAME`, then `craton member add NAME` and `cratond -c FILE join` with an empty folder"
+	"replace the node: `craton member remove NAME`, then `craton member add NAME` and `cratond join --name NAME` (with hand-written settings: " \
+	"`cratond -c FILE join`) with an empty folder"
+
+/* For a node that is no member any more. A format for its name, its state folder, and its name. */
+#define ADVICE_JOIN_AGAIN \
+	"To bring this host back as a new node, run `cratond join --name %s` here (with hand-written settings: empty %s, and run `cratond -c FILE join`), " \
+	"and then `craton member add %s --address HOST`"
 
 /* For a second process that runs as a node, beside the original. */
 #define ADVICE_STOP_CLONE "stop the clone and empty its state folder; to use its host, add it under a name of its own with `craton member add`"

@@ -8,6 +8,10 @@ base_lib = static_library('base',
 base_dep = declare_dependency(link_with: base_lib, include_directories: top, dependencies: [crypto, threads])
 # For the sources that print to a terminal.
 escaped_output = ['-include', 'base/output_stdio.h']
+# The command lines of both programs.
+command_lib = static_library('command', 'command/completion.c', 'command/help.c', 'command/parse.c', include_directories: top, dependencies: base_dep,
+  c_args: escaped_output)
+command_dep = declare_dependency(link_with: command_lib, include_directories: top, dependencies: base_dep)
 # For the modules that keep their data in SQLite.
 sqlite_wal_lib = static_library('sqlite-wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite, threads])
 sqlite_wal_dep = declare_dependency(link_with: sqlite_wal_lib, include_directories: top, dependencies: [sqlite, threads])

@@ -1,4 +1,5 @@
 #include "cli/ask.h"
+#include "cli/admin_conf.h"
 #include "cli/cluster_choice.h"
 #include "cli/learned_members.h"
 #include "cli/retry.h"
@@ -13,8 +14,8 @@
 
 enum err asker_open(const char *conf, struct asker *asker, struct complaint *complaint)
 {
-	const char *variable = getenv("CRATON_ADMIN_CONF");
-	const char *named = conf ? conf : variable && *variable ? variable : NULL;
+	char path[PATH_MAX];
+	const char *named = admin_conf_find(conf, path);
 	*asker = (struct asker){ 0 };
 	enum err err = client_config_load(named, &asker->config, complaint);
 	if (err == ERR_OK && !(asker->cluster = calloc(1, sizeof *asker->cluster)))

@@ -1,9 +1,7 @@
-/* The commands of `craton` and their options, as tables: the help text, the parser, shell completion and a
- * check of the man page share them. */
+/* The commands of `craton` and their options (base/command/command.h). */
 #pragma once
+#include "base/command/command.h"
 #include "base/err.h"
-#include <stdbool.h>
-#include <stddef.h>
 
 /* What a command line may say; each command takes only those it lists. */
 struct options {
@@ -38,43 +36,14 @@ struct options {
 	const char *value;       /* the second operand: VALUE or DUTY */
 };
 
-struct option {
-	const char *name;        /* without the dashes */
-	const char *value;       /* how help calls its value; NULL: a flag */
-	size_t offset;           /* in struct options, of a const char * or bool */
-	const char *summary;
-};
-extern const struct option command_options[]; /* ends with a NULL name */
+extern const struct option command_options[];
+extern const struct command commands[];
+extern const struct command_group command_groups[];
+extern const struct command_choice command_choices[];
 
 enum { COMMAND_OK = 0, COMMAND_FAILED = 1, COMMAND_USAGE = 2 }; /* exit statuses */
 
-struct command {
-	const char *name;        /* one or two words: "status", "slot create" */
-	const char *operand;     /* "NODE", "[NODE]", "SLOT", "NAME VALUE" … or NULL */
-	const char *takes;       /* names of its options with a blank between, besides help */
-	const char *summary;     /* one line */
-	const char *help;        /* what else --help says */
-	bool hidden;             /* not for people */
-	int (*run)(const struct options *options);
-};
-extern const struct command commands[]; /* ends with a NULL name */
-
-/* The first word of commands that have two. */
-struct command_group {
-	const char *name;
-	const char *summary;
-};
-extern const struct command_group command_groups[]; /* ends with a NULL name */
-
-/* Values for completion that the placeholder in the help text does not show. */
-struct command_choice {
-	const char *after;       /* an option, or the words so far; * is any one word */
-	const char *values;      /* "one|two", or a placeholder */
-};
-extern const struct command_choice command_choices[]; /* ends with a NULL `after` */
-
 int command_main(int argc, char **argv);
-bool command_takes(const struct command *command, const char *option);
 
 /* For a command that has failed: one line on stderr; COMMAND_FAILED. */
 int command_failed(const struct complaint *complaint);

@@ -1,13 +1,13 @@
 /* What `craton` can do. Completion shows a summary up to its first semicolon. */
 #include "cli/command.h"
 
-#define ROW(field, name, value, summary) { name, value, offsetof(struct options, field), summary }
+#define ROW(field, name, value, summary) { name, value, offsetof(struct options, field), summary, false }
 
 const struct option command_options[] = {
 	ROW(accept_level, "accept-level", "NAME", "admit a token with this lower protection level; user or adopted"),
 	ROW(address, "address", "HOST:PORT", "the address at which the other nodes reach the member; usually its [raft] listen"),
 	ROW(allow, "allow", "WHO[,WHO...]", "the clients that may use the slot; client:NAME (a certificate), user:NAME (a local user) or everyone"),
-	ROW(conf, "conf", "FILE", "the craton.conf to use; also -c FILE; default: $CRATON_ADMIN_CONF (not for doctor), then the file that the library uses"),
+	ROW(conf, "conf", "FILE", "the craton.conf to use; also -c FILE; default: $CRATON_ADMIN_CONF (not for doctor), $CRATON_CONF, admin.conf in the authority's folder, then the file that the library uses"),
 	ROW(date, "date", "YYYY-MM-DD", "the day of the check; default: today"),
 	ROW(dir, "dir", "DIR", "the folder of the cluster; default: $XDG_DATA_HOME/craton-dev or ~/.local/share/craton-dev"),
 	ROW(fingerprint, "fingerprint", "TEXT", "the fingerprint shown on the new token's host; at least 16 digits (spare: 32); default: ask"),
@@ -31,7 +31,7 @@ const struct option command_options[] = {
 	ROW(token, "token", "NAME[,NAME...]", "the nodes' token, or one for each node; softhsm (default), nss or nss-fips"),
 	ROW(transport, "transport", "unix|tls", "how applications reach the nodes; default: unix"),
 	ROW(yes, "yes", NULL, "do not ask for confirmation"),
-	{ NULL, NULL, 0, NULL },
+	{ NULL, NULL, 0, NULL, false },
 };
 
 #define TOKEN_PINS \

@@ -1,6 +1,6 @@
 cli_sources = files(
-  'ask.c', 'ask_status.c', 'learned_members.c', 'retry.c',
-  'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'completion.c', 'old_logins.c', 'print.c',
+  'admin_conf.c', 'ask.c', 'ask_status.c', 'learned_members.c', 'retry.c',
+  'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'old_logins.c', 'print.c',
   'status.c', 'status_backup.c', 'status_calls.c', 'status_clones.c', 'status_command.c', 'status_space.c', 'status_tokens.c', 'status_trouble.c',
   'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
   'certificate/records.c',
@@ -13,11 +13,11 @@ cli_sources = files(
   'member/spare_admission.c',
   'slot/slot_changes.c', 'slot/slot_limits.c', 'slot/slots.c',
 )
-cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [backup_dep, json_output_dep, pki_dep, wire_dep, cc.find_library('dl')],
+cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [command_dep, backup_dep, json_output_dep, pki_dep, wire_dep, cc.find_library('dl')],
   c_args: escaped_output + [
     '-DCRATON_VERSION="@0@"'.format(meson.project_version()),
     '-DCRATON_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
     '-DCRATON_LIBDIR="@0@"'.format(get_option('prefix') / get_option('libdir') / 'pkcs11'),
     '-DCRATON_SOFTHSM="@0@"'.format(softhsm),
   ])
-cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [backup_dep, json_output_dep, pki_dep, wire_dep])
+cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [command_dep, backup_dep, json_output_dep, pki_dep, wire_dep])

@@ -1,4 +1,5 @@
 #include "node/left_behind.h"
+#include "base/advice.h"
 #include "base/file.h"
 #include "base/log/log.h"
 #include "store/refounding.h"
@@ -57,9 +58,8 @@ enum err left_behind_check(struct node *node, struct complaint *complaint)
 	if (atomic_load(&node->later_era) <= directory_era(node->directory))
 		return ERR_OK;
 	return complain(complaint, ERR_REFUSED, "node %s (id %lld) was left behind when the cluster was restored or recovered: the cluster goes on "
-	                "without it, and the state in %s is outdated. To bring this host back as a new node, empty that folder, run `craton member add "
-	                "%s --address HOST:PORT`, and here: cratond -c FILE join",
-	                config->name, (long long)config->id, config->state_folder, config->name);
+	                "without it, and the state in %s is outdated. " ADVICE_JOIN_AGAIN,
+	                config->name, (long long)config->id, config->state_folder, config->name, config->state_folder, config->name);
 }
 
 bool left_behind_is_known_to(struct node *node, uint64_t era)

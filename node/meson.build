@@ -77,14 +77,15 @@ node_daemon_lib = static_library('node-daemon',
   'daemon/daemon.c', 'daemon/lifecycle.c', 'daemon/node_id.c', 'daemon/takeover.c',
   include_directories: top, dependencies: node_daemon_deps, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
 node_daemon_dep = declare_dependency(link_with: node_daemon_lib, include_directories: top, dependencies: node_daemon_deps)
+subdir('setup')
 # The commands of cratond.
 node_lib = static_library('node',
-  'commands/arguments.c', 'commands/backup_check.c', 'commands/backup_trial.c', 'commands/command_audit.c', 'commands/domain_admit.c',
+  'commands/arguments.c', 'commands/backup_check.c', 'commands/backup_trial.c', 'commands/command_audit.c', 'commands/commands.c', 'commands/domain_admit.c',
   'commands/domain_backup.c', 'commands/domain_calls.c', 'commands/domain_check.c', 'commands/domain_command.c', 'commands/domain_enroll.c',
   'commands/domain_note.c', 'commands/domain_pair.c', 'commands/domain_report.c', 'commands/found.c', 'commands/front.c', 'commands/join.c',
   'commands/reception.c', 'commands/recover.c', 'commands/refound.c', 'commands/restore.c', 'commands/running_member.c',
-  include_directories: top, dependencies: node_daemon_dep, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
-node_dep = declare_dependency(link_with: node_lib, include_directories: top, dependencies: node_daemon_dep)
+  include_directories: top, dependencies: node_setup_dep, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
+node_dep = declare_dependency(link_with: node_lib, include_directories: top, dependencies: node_setup_dep)
 
 # The program itself is declared at the top, so that it lands at the top of the build folder.
 cratond_main = files('commands/main.c')

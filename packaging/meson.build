@@ -49,7 +49,7 @@ foreach shell, file : {
 }
   meson.add_install_script('install-completion', craton.full_path(), shell, get_option('prefix') / get_option('datadir') / file)
 endforeach
-install_data('cratond.bash', rename: 'cratond', install_dir: get_option('datadir') / 'bash-completion/completions')
+meson.add_install_script('install-completion', cratond.full_path(), 'bash', get_option('prefix') / get_option('datadir') / 'bash-completion/completions/cratond')
 
 has_portable = host_machine.cpu_family() in ['x86_64', 'aarch64'] and get_option('b_sanitize') == 'none'
 if has_portable

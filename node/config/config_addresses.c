@@ -115,6 +115,8 @@ enum err config_find_address(const struct node_config *config, const char *wish,
 		return err;
 	if (found)
 		own = *found;
+	else if (!wish && reach_of(&own) == REACH_ANY && config->advertise_text && address_parse(&own, config->advertise_text, NULL) == ERR_OK)
+		own.port = config->raft_listen.port;
 	address_text(&own, text);
 	if (!own.is_unix && own.port && reach_of(&own) != REACH_ANY)
 		return ERR_OK;

@@ -12,7 +12,8 @@ enum err config_try_module(const char *module, struct complaint *complaint);
 enum err config_try_addresses(const struct node_config *config, struct complaint *complaint);
 /* Whether others would find this node, and the founders one another. */
 enum err config_review_addresses(const struct node_config *config, struct complaint *complaint);
-/* Where the others will reach this node: `wish` if there is one, its [founder] address if that goes with [raft] listen, or that itself. ERR_CONFIG. */
+/* Where the others will reach this node: `wish` if there is one, its [founder] address if that goes with [raft] listen, or that itself,
+ * with the host of [listen] advertise in place of a wildcard. ERR_CONFIG. */
 enum err config_find_address(const struct node_config *config, const char *wish, char text[ADDRESS_TEXT_SIZE], struct complaint *complaint);
 
 /* What the systemd unit hands over as a credential, out of the folder with the settings. False: there is none, or the settings are elsewhere. */

@@ -13,6 +13,7 @@
 #include "node/agreement/agreement.h"
 #include "node/crypt/multipart.h"
 #include "node/daemon/daemon.h"
+#include "node/daemon/node_id.h"
 #include "node/health/cluster_domain.h"
 #include "node/health/health.h"
 #include "node/health/proof.h"
@@ -117,16 +118,23 @@ static enum err open_token(struct node *node, bool is_fresh, struct complaint *c
 	return ERR_OK;
 }
 
-enum err node_check_removed(struct node *node, struct complaint *complaint)
+static enum err judge_membership(struct node *node, struct complaint *complaint)
 {
 	const struct node_config *config = node->config;
 	if (node->directory && left_behind_check(node, complaint) != ERR_OK)
 		return ERR_REFUSED;
 	if (!atomic_load(&node->is_expelled) && !(node->directory && directory_has_removed(node->directory, (uint64_t)config->id)))
 		return ERR_OK;
-	return complain(complaint, ERR_REFUSED, "node %s (id %lld) " NODE_WAS_REMOVED ". To bring this host back as a new node, empty %s, "
-	                "run `craton member add %s --address HOST:PORT`, and here: cratond -c FILE join",
-	                config->name, (long long)config->id, config->state_folder, config->name);
+	return complain(complaint, ERR_REFUSED, "node %s (id %lld) " NODE_WAS_REMOVED ". " ADVICE_JOIN_AGAIN,
+	                config->name, (long long)config->id, config->name, config->state_folder, config->name);
+}
+
+enum err node_check_removed(struct node *node, struct complaint *complaint)
+{
+	enum err err = judge_membership(node, complaint);
+	if (node->directory)
+		node_id_note_removed(node->config, err != ERR_OK);
+	return err;
 }
 
 /* Every row is checked at start. A service gets the time for it: ten times what a slow machine needs. */

@@ -1,8 +1,13 @@
 #include "node/daemon/node_id.h"
+#include "base/file.h"
 #include "base/log/log.h"
 #include "base/shell_word.h"
 #include "base/state/state_folder.h"
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#define REMOVED_FILE "removed"
 
 static int64_t founder_id(const struct node_config *config)
 {
@@ -46,10 +51,29 @@ enum err node_id_keep(struct node_config *config, uint64_t id, struct complaint 
 	return ERR_OK;
 }
 
+/* Without the file, `cratond join` only needs --again, so a failure is not reported. */
+void node_id_note_removed(const struct node_config *config, bool is_removed)
+{
+	char *path = file_path(config->state_folder, REMOVED_FILE);
+	if (path && is_removed)
+		file_write(path, "", 0, 0600);
+	else if (path)
+		unlink(path);
+	free(path);
+}
+
+bool node_id_is_removed(const struct node_config *config)
+{
+	char *path = file_path(config->state_folder, REMOVED_FILE);
+	bool is_removed = path && access(path, F_OK) == 0;
+	free(path);
+	return is_removed;
+}
+
 enum err node_id_require(const struct node_config *config, struct complaint *complaint)
 {
 	if (config->id)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "%s: this node belongs to no cluster yet. To join one: cratond -c %s join. To found one, write a "
-	                "[founder NAME] section for each node", config->file, shell_word_quote(config->file).text);
+	                "[founder NAME] section for each node. If `cratond init` or `cratond join` was interrupted, run it again", config->file, shell_word_quote(config->file).text);
 }

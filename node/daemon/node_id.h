@@ -7,5 +7,8 @@
 enum err node_id_find(struct node_config *config, struct complaint *complaint);
 /* The cluster has given this node its id. The state folder is there. ERR_IO, ERR_NO_MEMORY. */
 enum err node_id_keep(struct node_config *config, uint64_t id, struct complaint *complaint);
+/* Records in the state folder whether the cluster has removed this node, or has gone on without it. `cratond join` then sets the folder aside. */
+void node_id_note_removed(const struct node_config *config, bool is_removed);
+bool node_id_is_removed(const struct node_config *config);
 /* Why a node without an id can't start. ERR_CONFIG. */
 enum err node_id_require(const struct node_config *config, struct complaint *complaint);

@@ -2,17 +2,17 @@
 #include "tests/check.h"
 #include <string.h>
 
-static struct arguments arguments;
-static char messages[1024];
+static struct options arguments;
+static char messages[8192];
 
-/* "LINE: accepted", "LINE: warned" or "LINE: refused", for `cratond -c FILE LINE`. */
-static const char *parse_line(const char *line)
+/* "LINE: accepted", "LINE: warned" or "LINE: refused", for `cratond PREFIX LINE`. */
+static const char *parse_line(const char *prefix, const char *line)
 {
 	static char words[256], verdict[300];
 	static char *argv[24];
 	char *rest = NULL;
 	int argc = 0;
-	snprintf(words, sizeof words, "cratond -c FILE %s", line);
+	snprintf(words, sizeof words, "cratond %s %s", prefix, line);
 	for (char *word = strtok_r(words, " ", &rest); word; word = strtok_r(NULL, " ", &rest))
 		argv[argc++] = word;
 	argv[argc] = NULL;
@@ -24,7 +24,8 @@ static const char *parse_line(const char *line)
 	return verdict;
 }
 
-#define CHECK_LINE(line, verdict) CU_ASSERT_STRING_EQUAL(parse_line(line), line ": " verdict)
+#define CHECK_LINE(line, verdict) CU_ASSERT_STRING_EQUAL(parse_line("-c FILE", line), line ": " verdict)
+#define CHECK_WHOLE_LINE(line, verdict) CU_ASSERT_STRING_EQUAL(parse_line("", line), line ": " verdict)
 
 static void option_that_would_change_the_meaning_is_refused(void)
 {
@@ -66,8 +67,8 @@ static void each_command_takes_its_own_options(void)
 	CHECK_LINE("domain admit --so-pin-fd 3 --pin-fd 4 --fingerprint 00 --accept-level user", "accepted");
 	CHECK_LINE("--background", "accepted");
 	CHECK_LINE("--copy restore --address host:1 backup --yes", "accepted");
-	CHECK_EQUAL(arguments.command, DO_RESTORE);
-	CU_ASSERT_STRING_EQUAL(arguments.operand, "backup");
+	CU_ASSERT_STRING_EQUAL(arguments.line.command->name, "restore");
+	CU_ASSERT_STRING_EQUAL(arguments.restore.backup, "backup");
 	CU_ASSERT_STRING_EQUAL(arguments.restore.address, "host:1");
 	CU_ASSERT_TRUE(arguments.restore.is_copy && arguments.restore.is_yes);
 }
@@ -81,5 +82,60 @@ static void wrong_words_are_refused(void)
 	CHECK_LINE("domain melt", "refused");
 }
 
+static void released_forms_of_getopt_keep_their_meaning(void)
+{
+	CHECK_WHOLE_LINE("restore --con=FILE --ad host:1 --cop --y -- --backup", "accepted");
+	CU_ASSERT_STRING_EQUAL(arguments.config_file, "FILE");
+	CU_ASSERT_STRING_EQUAL(arguments.restore.address, "host:1");
+	CU_ASSERT_STRING_EQUAL(arguments.restore.backup, "--backup");
+	CU_ASSERT_TRUE(arguments.restore.is_copy && arguments.restore.is_yes);
+	CHECK_WHOLE_LINE("domain -cFILE create --so so --l user", "accepted");
+	CU_ASSERT_STRING_EQUAL(arguments.config_file, "FILE");
+	CU_ASSERT_STRING_EQUAL(arguments.so_pin_file, "so");
+	CHECK_EQUAL(arguments.domain.level, DOMAIN_USER);
+	CHECK_LINE("domain admit --pin 4", "accepted");
+	CHECK_EQUAL(arguments.domain.pin_fd, 4);
+	CHECK_WHOLE_LINE("melt --he --melt", "accepted");
+	CU_ASSERT_TRUE(arguments.line.wants_help);
+	CHECK_WHOLE_LINE("restore --v", "accepted");
+	CU_ASSERT_TRUE(arguments.line.wants_version);
+	CHECK_LINE("--c", "refused");
+	CHECK_LINE("--melt --help", "refused");
+	CHECK_LINE("restore -x", "refused");
+	CHECK_WHOLE_LINE("init --softh", "refused");
+}
+
+static void only_init_and_join_run_without_settings(void)
+{
+	CHECK_WHOLE_LINE("init --name a --address hsm-a --environment A=1 --environment=B=2", "accepted");
+	CU_ASSERT_STRING_EQUAL(arguments.setup.address, "hsm-a");
+	CHECK_EQUAL(arguments.setup.environment.count, 2);
+	CU_ASSERT_STRING_EQUAL(arguments.setup.environment.values[1], "B=2");
+	CHECK_WHOLE_LINE("join --name b --softhsm --again", "accepted");
+	CHECK_WHOLE_LINE("join --authority folder", "refused");
+	CHECK_WHOLE_LINE("recover", "refused");
+	CHECK_WHOLE_LINE("--check", "refused");
+	CHECK_LINE("init", "refused");
+	CHECK_LINE("join --name b", "refused");
+	CU_ASSERT_STRING_EQUAL(messages, "cratond: --name is an option of init and join without -c, not of this command; nothing was done\n");
+}
+
+static void tables_of_commands_and_options_agree(void)
+{
+	size_t rows = 0;
+	while (cratond_program.options[rows].name)
+		rows++;
+	CU_ASSERT_TRUE(rows <= COMMAND_OPTIONS_MAX);
+	for (const struct command *command = cratond_program.commands; command->name; command++) {
+		size_t taken = 0, words = 0;
+		for (size_t i = 0; i < rows; i++)
+			taken += command_lists(command->takes, cratond_program.options[i].name);
+		for (const char *at = command->takes; at; at = strchr(at + 1, ' '))
+			words++;
+		CHECK_EQUAL(taken, words);
+	}
+}
+
 TESTS("node/arguments", SAY(option_that_would_change_the_meaning_is_refused), SAY(harmless_option_of_another_command_causes_a_warning),
-      SAY(each_command_takes_its_own_options), SAY(wrong_words_are_refused))
+      SAY(each_command_takes_its_own_options), SAY(wrong_words_are_refused), SAY(released_forms_of_getopt_keep_their_meaning),
+      SAY(only_init_and_join_run_without_settings), SAY(tables_of_commands_and_options_agree))

@@ -1,6 +1,6 @@
-/* craton completion: a script for bash, zsh or fish, made from the tables of cli/commands.c.
+/* A completion script for bash, zsh or fish, made from a program's tables. PROGRAM in the fixed texts stands for its name.
  *
- * Each script has a generated function, _craton_offers, that prints the candidates for a context, and a fixed part that finds the context
+ * Each script has a generated function, _PROGRAM_offers, that prints the candidates for a context, and a fixed part that finds the context
  * in the command line. The contexts are:
  *
  *     "2:cluster set "   the word after these two, not counting options
@@ -8,7 +8,7 @@
  *     "--transport"      the value of this option
  *
  * A candidate is a line with a word, a tab and a description. The words <file>, <folder> and <text> stand for any such value. */
-#include "cli/command.h"
+#include "base/command/command.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -24,7 +24,7 @@ struct shell {
 
 static const char bash_tail[] =
 	"\tesac\n}\n\n"
-	"_craton() {\n"
+	"_PROGRAM() {\n"
 	"\tlocal words=() typed= count=0 context= word current i IFS=$' \\t\\n'\n"
 	"\t# bash splits words at = and :\n"
 	"\tfor ((i = 1; i <= COMP_CWORD; i++)); do\n"
@@ -39,7 +39,7 @@ static const char bash_tail[] =
 	"\tfor word in \"${words[@]:0:${#words[@]} - 1}\"; do\n"
 	"\t\tif [[ $context ]]; then context=\n"
 	"\t\telif [[ $word != -* ]]; then typed+=\"$word \" count=$((count + 1))\n"
-	"\t\telif [[ $(_craton_offers \"$word\") ]]; then context=$word\n"
+	"\t\telif [[ $(_PROGRAM_offers \"$word\") ]]; then context=$word\n"
 	"\t\tfi\n"
 	"\tdone\n"
 	"\t[[ $context ]] || case $current in\n"
@@ -47,7 +47,7 @@ static const char bash_tail[] =
 	"\t-*) context=-:$typed ;;\n"
 	"\t*) context=$count:$typed ;;\n"
 	"\tesac\n"
-	"\t[[ $context == -* || $(_craton_offers \"$context\") ]] || context=-:$typed\n"
+	"\t[[ $context == -* || $(_PROGRAM_offers \"$context\") ]] || context=-:$typed\n"
 	"\tCOMPREPLY=()\n"
 	"\twhile read -r word _; do\n"
 	"\t\tcase $word in\n"
@@ -56,19 +56,19 @@ static const char bash_tail[] =
 	"\t\t'<text>' | '') ;;\n"
 	"\t\t\"$current\"*) COMPREPLY+=(\"$word\") ;;\n"
 	"\t\tesac\n"
-	"\tdone <<<\"$(_craton_offers \"$context\")\"\n"
+	"\tdone <<<\"$(_PROGRAM_offers \"$context\")\"\n"
 	"}\n\n"
-	"complete -F _craton craton\n";
+	"complete -F _PROGRAM PROGRAM\n";
 
 static const char zsh_tail[] =
 	"\tesac\n}\n\n"
-	"_craton() {\n"
+	"_PROGRAM() {\n"
 	"\tlocal typed= count=0 context= word\n"
 	"\tlocal -a offers\n"
 	"\tfor word in \"${(@Q)words[2,CURRENT-1]}\"; do\n"
 	"\t\tif [[ -n $context ]]; then context=\n"
 	"\t\telif [[ $word != -* ]]; then typed+=\"$word \" count=$((count + 1))\n"
-	"\t\telif [[ -n $(_craton_offers \"$word\") ]]; then context=$word\n"
+	"\t\telif [[ -n $(_PROGRAM_offers \"$word\") ]]; then context=$word\n"
 	"\t\tfi\n"
 	"\tdone\n"
 	"\t[[ -n $context ]] || case $PREFIX in\n"
@@ -76,21 +76,21 @@ static const char zsh_tail[] =
 	"\t-*) context=-:$typed ;;\n"
 	"\t*) context=${count}:$typed ;;\n"
 	"\tesac\n"
-	"\t[[ $context == -* || -n $(_craton_offers \"$context\") ]] || context=-:$typed\n"
-	"\toffers=(${(f)\"$(_craton_offers \"$context\")\"})\n"
+	"\t[[ $context == -* || -n $(_PROGRAM_offers \"$context\") ]] || context=-:$typed\n"
+	"\toffers=(${(f)\"$(_PROGRAM_offers \"$context\")\"})\n"
 	"\toffers=(${${offers/$'\\t'/:}%:})\n"
 	"\tcase $offers[1] in\n"
 	"\t'<file>') _files ;;\n"
 	"\t'<folder>') _files -/ ;;\n"
 	"\t'<text>') return 1 ;;\n"
-	"\t*) _describe craton offers ;;\n"
+	"\t*) _describe PROGRAM offers ;;\n"
 	"\tesac\n"
 	"}\n\n"
-	"if [[ $zsh_eval_context[-1] == loadautofunc ]]; then _craton \"$@\"; else compdef _craton craton; fi\n";
+	"if [[ $zsh_eval_context[-1] == loadautofunc ]]; then _PROGRAM \"$@\"; else compdef _PROGRAM PROGRAM; fi\n";
 
 static const char fish_tail[] =
 	"\tend\nend\n\n"
-	"function _craton\n"
+	"function _PROGRAM\n"
 	"\tset -l typed\n"
 	"\tset -l context\n"
 	"\tset -l prefix ''\n"
@@ -100,7 +100,7 @@ static const char fish_tail[] =
 	"\t\t\tset context\n"
 	"\t\telse if not string match -q -- '-*' $word\n"
 	"\t\t\tset -a typed $word\n"
-	"\t\telse if _craton_offers $word | string length -q\n"
+	"\t\telse if _PROGRAM_offers $word | string length -q\n"
 	"\t\t\tset context $word\n"
 	"\t\tend\n"
 	"\tend\n"
@@ -115,9 +115,9 @@ static const char fish_tail[] =
 	"\t\tset context \"-:$words\"\n"
 	"\tcase '*'\n"
 	"\t\tset context (count $typed)\":$words\"\n"
-	"\t\t_craton_offers $context | string length -q; or set context \"-:$words\"\n"
+	"\t\t_PROGRAM_offers $context | string length -q; or set context \"-:$words\"\n"
 	"\tend\n"
-	"\tset -l offers (_craton_offers $context)\n"
+	"\tset -l offers (_PROGRAM_offers $context)\n"
 	"\tswitch \"$offers[1]\"\n"
 	"\tcase '<file>*'\n"
 	"\t\tset offers (complete -C \"'' $current\")\n"
@@ -128,15 +128,15 @@ static const char fish_tail[] =
 	"\tend\n"
 	"\tstring join \\n -- $prefix$offers\n"
 	"end\n\n"
-	"complete -c craton -f -a '(_craton)'\n";
+	"complete -c PROGRAM -f -a '(_PROGRAM)'\n";
 
-#define ORIGIN "# Completion for craton(1), written by `craton completion`.\n\n"
-#define SH_HEAD ORIGIN "_craton_offers() {\n\tcase $1 in\n"
+#define ORIGIN "# Completion for PROGRAM, written by `PROGRAM completion`.\n\n"
+#define SH_HEAD ORIGIN "_PROGRAM_offers() {\n\tcase $1 in\n"
 
 static const struct shell shells[] = {
 	{ "bash", SH_HEAD, "\t", ")", " ;;\n", "'*'", bash_tail },
-	{ "zsh", "#compdef craton\n" SH_HEAD, "\t", ")", " ;;\n", "'*'", zsh_tail },
-	{ "fish", ORIGIN "function _craton_offers\n\tswitch \"$argv[1]\"\n", "\tcase ", ";", "\n", "*", fish_tail },
+	{ "zsh", "#compdef PROGRAM\n" SH_HEAD, "\t", ")", " ;;\n", "'*'", zsh_tail },
+	{ "fish", ORIGIN "function _PROGRAM_offers\n\tswitch \"$argv[1]\"\n", "\tcase ", ";", "\n", "*", fish_tail },
 };
 
 static void print_quoted(const char *text, size_t size, const char *asterisk)
@@ -190,93 +190,111 @@ static void print_values(const struct shell *shell, const char *placeholder)
 	fputs(shell->case_end, stdout);
 }
 
-static void print_first_words(const struct shell *shell)
+static void print_options(const struct program *program, const struct command *command)
+{
+	for (const struct option *option = program->options; option->name; option++)
+		if (option->summary && command_takes(command, option->name))
+			print_candidate("--", option->name, option->summary);
+}
+
+static void print_first_words(const struct program *program, const struct shell *shell)
 {
 	begin_case(shell, "0:");
-	for (const struct command_group *group = command_groups; group->name; group++)
+	for (const struct command_group *group = program->groups; group->name; group++)
 		print_candidate("", group->name, group->summary);
-	for (const struct command *command = commands; command->name; command++)
-		if (!command->hidden && !strchr(command->name, ' '))
+	for (const struct command *command = program->commands; command->name; command++)
+		if (!command->hidden && *command->name && !strchr(command->name, ' '))
 			print_candidate("", command->name, command->summary);
 	fputs(shell->case_end, stdout);
 	begin_case(shell, "-:");
-	print_candidate("--", "help", "list the commands");
+	if (*program->commands->name)
+		print_candidate("--", "help", "list the commands");
+	else
+		print_options(program, program->commands);
 	print_candidate("--", "version", "show the version");
 	fputs(shell->case_end, stdout);
 }
 
-static void print_second_words(const struct shell *shell, const char *first)
+static void print_second_words(const struct program *program, const struct shell *shell, const char *first)
 {
 	size_t size = strlen(first);
 	begin_case_after(shell, first);
-	for (const struct command *command = commands; command->name; command++)
+	for (const struct command *command = program->commands; command->name; command++)
 		if (!command->hidden && strncmp(command->name, first, size) == 0 && command->name[size] == ' ')
 			print_candidate("", command->name + size + 1, command->summary);
 	fputs(shell->case_end, stdout);
 }
 
-static const char *find_choices(const char *after)
+static const char *find_choices(const struct program *program, const char *after)
 {
-	for (const struct command_choice *choice = command_choices; choice->after; choice++)
+	for (const struct command_choice *choice = program->choices; choice->after; choice++)
 		if (strcmp(choice->after, after) == 0)
 			return choice->values;
 	return NULL;
 }
 
-static void print_command(const struct shell *shell, const struct command *command)
+static void print_command(const struct program *program, const struct shell *shell, const struct command *command)
 {
 	char pattern[PATTERN_SIZE];
 	snprintf(pattern, sizeof pattern, "-:%s *", command->name);
 	begin_case(shell, pattern);
-	for (const struct option *option = command_options; option->name; option++)
-		if (command_takes(command, option->name))
-			print_candidate("--", option->name, option->summary);
+	print_options(program, command);
 	fputs(shell->case_end, stdout);
-	if (!command->operand || find_choices(command->name))
+	if (!command->operand || find_choices(program, command->name))
 		return;
 	begin_case_after(shell, command->name);
 	print_values(shell, command->operand);
 }
 
-static void print_option_values(const struct shell *shell)
+static void print_option_values(const struct program *program, const struct shell *shell)
 {
-	for (const struct option *option = command_options; option->name; option++) {
+	for (const struct option *option = program->options; option->name; option++) {
 		char pattern[PATTERN_SIZE];
 		snprintf(pattern, sizeof pattern, "--%s", option->name);
-		if (!option->value || find_choices(pattern))
+		if (!option->value || find_choices(program, pattern))
 			continue;
 		begin_case(shell, pattern);
 		print_values(shell, option->value);
 	}
 }
 
-static void print_script(const struct shell *shell)
+static void print_fixed(const struct program *program, const char *text)
 {
-	fputs(shell->head, stdout);
-	print_first_words(shell);
-	for (const struct command_group *group = command_groups; group->name; group++)
-		print_second_words(shell, group->name);
-	for (const struct command *command = commands; command->name; command++)
-		if (!command->hidden)
-			print_command(shell, command);
-	for (const struct command_choice *choice = command_choices; choice->after; choice++) {
+	for (const char *name; (name = strstr(text, "PROGRAM")); text = name + strlen("PROGRAM")) {
+		fwrite(text, 1, (size_t)(name - text), stdout);
+		fputs(program->name, stdout);
+	}
+	fputs(text, stdout);
+}
+
+static void print_script(const struct program *program, const struct shell *shell)
+{
+	print_fixed(program, shell->head);
+	print_first_words(program, shell);
+	for (const struct command_group *group = program->groups; group->name; group++)
+		print_second_words(program, shell, group->name);
+	for (const struct command *command = program->commands; command->name; command++)
+		if (!command->hidden && *command->name)
+			print_command(program, shell, command);
+	for (const struct command_choice *choice = program->choices; choice->after; choice++) {
 		(choice->after[0] == '-' ? begin_case : begin_case_after)(shell, choice->after);
 		print_values(shell, choice->values);
 	}
-	print_option_values(shell);
-	fputs(shell->tail, stdout);
+	print_option_values(program, shell);
+	print_fixed(program, shell->tail);
 }
 
-int completion_run(const struct options *options)
+enum completion_result command_print_completion(const struct program *program, const char *shell)
 {
 	for (size_t i = 0; i < sizeof shells / sizeof *shells; i++) {
-		if (strcmp(shells[i].name, options->operand) != 0)
+		if (strcmp(shells[i].name, shell) != 0)
 			continue;
-		print_script(&shells[i]);
-		if (fflush(stdout) != 0 || ferror(stdout))
-			return command_failed(&(struct complaint){ "completion: the script could not be written to stdout" });
-		return COMMAND_OK;
+		print_script(program, &shells[i]);
+		if (fflush(stdout) == 0 && !ferror(stdout))
+			return COMPLETION_PRINTED;
+		fprintf(stderr, "%s: completion: the script could not be written to stdout\n", program->name);
+		return COMPLETION_NOT_WRITTEN;
 	}
-	fprintf(stderr, "craton: completion: unknown shell %s; use bash, zsh or fish\n", options->operand);
-	return COMMAND_USAGE;
+	fprintf(stderr, "%s: completion: unknown shell %s; use bash, zsh or fish\n", program->name, shell);
+	return COMPLETION_UNKNOWN_SHELL;
 }

@@ -1,0 +1,89 @@
+/* A program's commands and options as tables. The parser, the help text, shell completion and the checks of the man pages share them.
+ *
+ * Options may stand anywhere among the words, as --name VALUE or --name=VALUE; `--` ends them. -c and -h are the only short ones. */
+#pragma once
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdio.h>
+
+#define COMMAND_OPTIONS_MAX 128 /* rows */
+#define COMMAND_WORDS_MAX 4     /* two of the name, and two operands */
+#define OPTION_LIST_MAX 64
+
+/* The values of a command line. Each program defines its own. */
+struct options;
+
+struct option_list {
+	const char *values[OPTION_LIST_MAX];
+	size_t count;
+};
+
+struct option {
+	const char *name;    /* without the dashes */
+	const char *value;   /* the placeholder of its value; NULL: a flag */
+	size_t offset;       /* in struct options, of a bool, a const char * or a struct option_list */
+	const char *summary; /* NULL: only for other processes; completion shows it up to the first semicolon */
+	bool is_list;        /* it may be repeated */
+};
+
+struct command {
+	const char *name;    /* one or two words: "status", "slot create"; "" for a line without words, in the first row */
+	const char *operand; /* "NODE", "[NODE]", "NAME VALUE", or NULL */
+	const char *takes;   /* the names of its options besides help, separated by blanks */
+	const char *summary; /* one line */
+	const char *help;    /* further text for --help, or NULL */
+	bool hidden;         /* only for other processes */
+	int (*run)(const struct options *options);
+};
+
+/* The first word of commands that have two. */
+struct command_group {
+	const char *name;
+	const char *summary;
+};
+
+/* Values for completion that the placeholder in the help text does not show. */
+struct command_choice {
+	const char *after;  /* an option, or the words so far; * is any one word */
+	const char *values; /* "one|two", or a placeholder */
+};
+
+/* Each table ends with a row whose first field is NULL. */
+struct program {
+	const char *name, *version;
+	const char *synopsis;        /* the arguments in the first line of the overview */
+	const char *settings_option; /* the long name of -c */
+	const struct command *commands;
+	const struct option *options;
+	const struct command_group *groups;
+	const struct command_choice *choices;
+	/* For a program whose releases used getopt_long: the options of each such release, oldest first, as in `takes`, and then NULL. These may be
+	 * abbreviated, short options may be joined, and --help or --version ends the line. The program itself judges options of other commands. */
+	const char *const *getopt_releases;
+};
+
+/* The texts point into argv. */
+struct command_line {
+	const struct command *command;          /* NULL only with wants_help or wants_version */
+	char *words[COMMAND_WORDS_MAX + 1];     /* the command's name and operands */
+	int word_count;
+	const char *operands[2];                /* NULL: absent */
+	const char *given[COMMAND_OPTIONS_MAX]; /* for each row of the options its last value, "" for a flag, or NULL */
+	bool wants_help, wants_version;
+};
+
+/* Stores the options in `options`, which the caller has zeroed. False if the line is invalid; the reason then goes to `messages`. */
+bool command_parse(const struct program *program, int argc, char **argv, FILE *messages, struct options *options, struct command_line *line);
+bool command_takes(const struct command *command, const char *option);
+/* Whether `name` is one of the words in `list`, which may be NULL. */
+bool command_lists(const char *list, const char *name);
+
+/* Prints the help or the version to stdout, if the line asks for one. */
+bool command_answer(const struct program *program, const struct command_line *line);
+/* Lists the commands, or those of `group` if there is one of that name. */
+void command_print_overview(const struct program *program, const char *group, FILE *out);
+bool command_is_group(const struct program *program, const char *word);
+
+enum completion_result { COMPLETION_PRINTED, COMPLETION_UNKNOWN_SHELL, COMPLETION_NOT_WRITTEN };
+/* Prints the script for bash, zsh or fish to stdout, or the reason for a failure to stderr. */
+enum completion_result command_print_completion(const struct program *program, const char *shell);

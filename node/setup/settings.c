@@ -1,0 +1,265 @@
+/* The node's cratond.conf. Once it exists it decides, so that an operator may edit it between two runs. */
+#include "base/file.h"
+#include "node/daemon/node_id.h"
+#include "node/setup/setup_private.h"
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FIRST_LINE "# Written by cratond init or join. You may edit it; see cratond.conf(5).\n"
+#define SETTINGS_SIZE_MAX (1 << 20)
+
+/* ---- variables */
+
+enum err setup_add_variable(struct setup *setup, const char *name, size_t name_size, const char *value)
+{
+	if (setup->variable_count == VARIABLES_MAX)
+		return complain(&setup->complaint, ERR_CONFIG, "a module gets at most %d variables; leave some out", VARIABLES_MAX);
+	struct node_variable *variable = &setup->variables[setup->variable_count++];
+	variable->name = strndup(name, name_size);
+	variable->value = strdup(value);
+	return variable->name && variable->value ? ERR_OK : complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
+}
+
+const char *setup_find_variable(const struct setup *setup, const char *name)
+{
+	for (size_t i = 0; i < setup->variable_count; i++)
+		if (strcmp(setup->variables[i].name, name) == 0)
+			return setup->variables[i].value;
+	return NULL;
+}
+
+void setup_clear_variables(struct setup *setup)
+{
+	for (size_t i = 0; i < setup->variable_count; i++) {
+		free(setup->variables[i].name);
+		free(setup->variables[i].value);
+	}
+	setup->variable_count = 0;
+}
+
+/* ---- writing */
+
+static void print_address(FILE *out, const char *key, struct address address, uint16_t port)
+{
+	char text[ADDRESS_TEXT_SIZE];
+	address.port = port;
+	address_text(&address, text);
+	fprintf(out, "%s = %s\n", key, text);
+}
+
+static void print_quoted(FILE *out, const char *key, const char *value)
+{
+	const char *quote = !strpbrk(value, " \t#;") ? "" : !strchr(value, '"') ? "\"" : !strchr(value, '\'') ? "'" : "";
+	fprintf(out, "%s = %s%s%s\n", key, quote, value, quote);
+}
+
+static void print_listeners(FILE *out, const struct setup *setup)
+{
+	fprintf(out, "\n[listen]\nunix = %s\n", setup->is_system ? setup->socket.text : "socket");
+	print_address(out, "tls", setup->tls_listen, setup->tls_listen.port);
+	if (*setup->address.host)
+		print_address(out, "advertise", setup->address, setup->tls_listen.port);
+	if (setup->options->http_port)
+		fprintf(out, "\n[http]\nlisten = %s\n", setup->options->http_port);
+}
+
+static void print_token(FILE *out, const struct setup *setup)
+{
+	fprintf(out, "\n[token]\n");
+	print_quoted(out, "module", setup->module.text);
+	print_quoted(out, "uri", setup->uri);
+	if (setup->init_arguments)
+		fprintf(out, "init_arguments = %s\n", setup->init_arguments);
+	if (!setup->has_systemd)
+		fprintf(out, "pin_file = token.pin\n");
+	for (size_t i = 0; i < setup->variable_count; i++)
+		fprintf(out, "\n[environment %s]\nvalue = %s\n", setup->variables[i].name, setup->variables[i].value);
+}
+
+/* Under systemd the secrets are root's, and the unit hands them over as credentials. */
+static void print_settings(FILE *out, const struct setup *setup)
+{
+	const char *name = setup->name;
+	fprintf(out, FIRST_LINE "[node]\nname = %s\nstate = %s\n\n[raft]\n", name, setup->is_system ? setup->state.text : "state");
+	print_address(out, "listen", setup->raft_listen, setup->raft_listen.port);
+	if (!setup->has_systemd)
+		fprintf(out, "secret_file = cluster.secret\n");
+	print_listeners(out, setup);
+	fprintf(out, "\n[tls]\nauthority = authority.pem\ncertificate = node-%s.pem\nkey = node-%s.key\n", name, name);
+	print_token(out, setup);
+	if (!setup->is_init || setup->options->is_settings_only)
+		return;
+	fprintf(out, "\n[founder %s]\nid = 1\n", name);
+	print_address(out, "address", setup->address, setup->address.port);
+}
+
+static enum err format_settings(struct setup *setup, char **text, size_t *size)
+{
+	FILE *out = open_memstream(text, size);
+	if (out)
+		print_settings(out, setup);
+	return out && fclose(out) == 0 ? ERR_OK : complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
+}
+
+static bool is_same_text(const char *a, const char *b)
+{
+	return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+/* The first value that `parsed` does not have as it was meant, or NULL. Without `parsed`, the first that is not one line. */
+static const char *find_changed_value(const struct setup *setup, const struct node_config *parsed)
+{
+	const char *meant[3 + VARIABLES_MAX] = { setup->module.text, setup->uri, setup->init_arguments };
+	const char *read[3 + VARIABLES_MAX] = { parsed ? parsed->module : NULL, parsed ? parsed->uri : NULL, parsed ? parsed->init_arguments : NULL };
+	for (size_t i = 0; i < setup->variable_count; i++) {
+		meant[3 + i] = setup->variables[i].value;
+		read[3 + i] = parsed && i < parsed->variable_count ? parsed->variables[i].value : NULL;
+	}
+	for (size_t i = 0; i < 3 + setup->variable_count; i++)
+		if (meant[i] && (parsed ? !is_same_text(meant[i], read[i]) : !*meant[i] || strpbrk(meant[i], "\r\n")))
+			return meant[i];
+	return NULL;
+}
+
+enum err setup_check_settings(struct setup *setup)
+{
+	struct node_config parsed;
+	char *text = NULL;
+	size_t size = 0;
+	const char *changed = find_changed_value(setup, NULL);
+	enum err err = changed ? ERR_OK : format_settings(setup, &text, &size);
+	if (err == ERR_OK && !changed && (err = node_config_parse(setup->file.text, text, size, &parsed, &setup->complaint)) == ERR_OK) {
+		changed = find_changed_value(setup, &parsed);
+		node_config_release(&parsed);
+	}
+	free(text);
+	if (!changed)
+		return err;
+	return complain(&setup->complaint, ERR_CONFIG, "\"%.300s\" cannot be written into cratond.conf; a value must be one line that is not empty, without "
+	                "blanks at its ends or before a semicolon", changed);
+}
+
+enum err setup_write_settings(struct setup *setup)
+{
+	char *text = NULL;
+	size_t size = 0;
+	enum err err = format_settings(setup, &text, &size);
+	if (err == ERR_OK)
+		err = setup_rename(setup, setup->file, setup_file(setup, "cratond.conf.old"));
+	if (err == ERR_OK)
+		err = setup_write(setup, setup->file, text, size, 0644, false);
+	free(text);
+	if (err == ERR_OK)
+		err = setup_read_settings(setup);
+	return err == ERR_OK ? setup_adopt_settings(setup) : err;
+}
+
+/* ---- reading */
+
+enum err setup_read_settings(struct setup *setup)
+{
+	struct node_config config;
+	enum err err = node_config_load(setup->file.text, &config, &setup->complaint);
+	if (err != ERR_OK)
+		return err;
+	setup->init_arguments = setup->entry_point = NULL;
+	if (setup->config.file)
+		node_config_release(&setup->config);
+	setup->config = config;
+	if (strcmp(config.name, setup->name) == 0)
+		return node_id_find(&setup->config, &setup->complaint);
+	return complain(&setup->complaint, ERR_CONFIG, "%s belongs to the node %s; nothing was changed. Choose another --name", setup->file.text, config.name);
+}
+
+static bool has_own_softhsm(const struct setup *setup)
+{
+	const struct node_config *config = &setup->config;
+	for (size_t i = 0; i < config->variable_count; i++)
+		if (strcmp(config->variables[i].value, setup_file(setup, "softhsm2.conf").text) == 0)
+			return true;
+	return false;
+}
+
+enum err setup_adopt_settings(struct setup *setup)
+{
+	const struct node_config *config = &setup->config;
+	enum err err = ERR_OK;
+	setup->module = path_format("%s", config->module);
+	snprintf(setup->uri, sizeof setup->uri, "%s", config->uri);
+	setup->init_arguments = config->init_arguments;
+	setup->entry_point = config->entry_point;
+	setup->wrap_mechanism = config->wrap_mechanism;
+	setup->is_softhsm = has_own_softhsm(setup);
+	setup_clear_variables(setup);
+	for (size_t i = 0; err == ERR_OK && i < config->variable_count; i++)
+		err = setup_add_variable(setup, config->variables[i].name, strlen(config->variables[i].name), config->variables[i].value);
+	return err;
+}
+
+static bool has_variable(const struct node_config *config, const char *pair)
+{
+	for (size_t i = 0; i < config->variable_count; i++)
+		if (strcmp(path_format("%s=%s", config->variables[i].name, config->variables[i].value).text, pair) == 0)
+			return true;
+	return false;
+}
+
+/* A token that was chosen from the list may have its serial number behind the label. */
+static bool has_token(const struct node_config *config, const char *token)
+{
+	char uri[SETUP_URI_SIZE];
+	return setup_format_uri(token, uri) && strncmp(config->uri, uri, strlen(uri)) == 0 && strchr(";", config->uri[strlen(uri)]);
+}
+
+const char *setup_compare_settings(const struct setup *setup)
+{
+	const struct setup_options *options = setup->options;
+	const struct node_config *config = &setup->config;
+	if (options->is_softhsm && !has_own_softhsm(setup))
+		return "--softhsm";
+	if (options->module && strcmp(module_list_resolve(options->module).text, config->module) != 0)
+		return "--module";
+	if (options->token && !has_token(config, options->token))
+		return "--token";
+	if (options->init_arguments && !is_same_text(options->init_arguments, config->init_arguments))
+		return "--init-arguments";
+	for (size_t i = 0; i < options->environment.count; i++)
+		if (!has_variable(config, options->environment.values[i]))
+			return "--environment";
+	if (options->is_settings_only && config->founder_count)
+		return "--settings-only";
+	return setup_compare_addresses(setup);
+}
+
+/* The text ends with a NUL. */
+static bool read_text(const struct setup *setup, struct buf *text)
+{
+	buf_init(text, SETTINGS_SIZE_MAX);
+	enum err err = file_read(setup->file.text, text);
+	buf_add_u8(text, 0);
+	return err == ERR_OK && !text->failed;
+}
+
+bool setup_owns_settings(const struct setup *setup)
+{
+	struct buf text;
+	bool is_owned = read_text(setup, &text) && memmem(text.data, text.size, FIRST_LINE, strlen(FIRST_LINE) - 1);
+	buf_finish(&text);
+	return is_owned;
+}
+
+enum err setup_remove_founder(struct setup *setup)
+{
+	struct buf text;
+	enum err err = read_text(setup, &text) ? ERR_OK : complain(&setup->complaint, ERR_IO, "%s: cannot be read: %s", setup->file.text, strerror(errno));
+	char *section = err == ERR_OK ? strstr((char *)text.data, "\n[founder ") : NULL;
+	if (section) {
+		const char *next = strstr(section + 1, "\n[");
+		memmove(section, next ? next : "\n", strlen(next ? next : "\n") + 1);
+		err = setup_write(setup, setup->file, text.data, strlen((char *)text.data), 0644, false);
+	}
+	buf_finish(&text);
+	return err;
+}

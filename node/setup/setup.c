@@ -1,0 +1,278 @@
+/* The order of the steps. A marker in the node's folder tells an unfinished set-up, which is continued, from a finished one, which is left alone. */
+#include "base/state/state_folder.h"
+#include "node/daemon/daemon.h"
+#include "node/daemon/node_id.h"
+#include "node/daemon/takeover.h"
+#include "node/setup/setup_private.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sysexits.h>
+#include <time.h>
+#include <unistd.h>
+
+typedef enum err setup_step(struct setup *setup);
+
+static enum err run_steps(struct setup *setup, setup_step *const *steps)
+{
+	enum err err = ERR_OK;
+	for (; err == ERR_OK && *steps; steps++)
+		err = (*steps)(setup);
+	return err;
+}
+
+static bool is_member(const struct setup *setup)
+{
+	return setup->config.file && (setup->config.has_joined || state_folder_is_claimed(setup->config.state_folder));
+}
+
+/* ---- a host that was a member before */
+
+static enum err set_state_aside(struct setup *setup)
+{
+	struct path state = path_absolute(setup->config.state_folder), aside = path_format("%s.old-%lld", state.text, (long long)time(NULL));
+	if (!is_member(setup))
+		return ERR_OK;
+	if (setup_rename(setup, state, aside) != ERR_OK)
+		return complain(&setup->complaint, ERR_IO, "%s cannot be renamed; empty it, and run this command again", state.text);
+	fprintf(stderr, "Moved the state of the former node to %s. It holds encrypted keys; delete it when you no longer need it.\n", aside.text);
+	return ERR_OK;
+}
+
+/* The cluster may have revoked the old key, or have another secret after a restore. The state goes last: until then a repeated command comes here again. */
+static enum err retire_node(struct setup *setup)
+{
+	const struct path files[] = {
+		setup_file(setup, "cluster.secret"), setup_file(setup, "authority.pem"), setup_node_file(setup, "pem"), setup_node_file(setup, "key"),
+	};
+	static setup_step *const steps[] = { setup_remove_founder, set_state_aside, setup_begin, setup_read_settings, NULL };
+	enum err err = ERR_OK;
+	setup_stop_node(setup);
+	for (size_t i = 0; err == ERR_OK && i < sizeof files / sizeof *files; i++)
+		err = setup_rename(setup, files[i], path_format("%s.old", files[i].text));
+	return err == ERR_OK ? run_steps(setup, steps) : err;
+}
+
+/* ---- what this host has already */
+
+static enum err check_new_node(struct setup *setup)
+{
+	struct state_ids ids = { 0 };
+	state_folder_ids(setup->state.text, setup->name, &ids, &(struct complaint){ "" });
+	if (!ids.given && !state_folder_is_claimed(setup->state.text))
+		return ERR_OK;
+	return complain(&setup->complaint, ERR_CONFIG, "%s holds the state of a node, but %s is missing; nothing was changed. Put that file back, move the "
+	                "folder away, or choose another --name", setup->state.text, setup->file.text);
+}
+
+static enum err refuse_settings(struct setup *setup)
+{
+	if (!setup_owns_settings(setup))
+		return complain(&setup->complaint, ERR_CONFIG, "%s was written by hand, and was not changed. Go on with `cratond -c %s %s`, or choose another --name",
+		                setup->file.text, shell_word_quote(setup->file.text).text, setup->is_init ? "domain create" : "join");
+	return complain(&setup->complaint, ERR_CONFIG, "%s is set up in %s, but is no member of a cluster; nothing was changed. To add it to a running cluster, "
+	                "use `cratond join`; to continue a lost one, `cratond restore`; for a new one, another --name", setup->name, setup->folder.text);
+}
+
+static enum err report_finished(struct setup *setup)
+{
+	const char *option = setup_compare_settings(setup);
+	if (option)
+		return complain(&setup->complaint, ERR_CONFIG, "%s is set up already, with another %s; nothing was changed. Edit %s, or choose another --name",
+		                setup->name, option, setup->file.text);
+	printf("%s is set up already, in %s; nothing was changed.\n", setup->name, setup->folder.text);
+	if (!is_member(setup) || setup_is_running(setup))
+		return ERR_OK;
+	printf("It does not run. Start it with: %s\n", setup_format_start(setup).text);
+	if (!setup->is_init)
+		printf("If the cluster has removed it since it stopped, repeat this command with --again.\n");
+	return ERR_OK;
+}
+
+/* Sets *is_finished if nothing is left to do. */
+static enum err examine_node(struct setup *setup, bool *is_finished)
+{
+	bool is_again = setup->options->is_again;
+	if (is_again && setup_is_running(setup) && is_member(setup) && !setup->is_resumed)
+		return complain(&setup->complaint, ERR_CONFIG, "%s runs; nothing was changed. Run `craton member remove %s` first, or stop it", setup->name, setup->name);
+	bool is_former = is_member(setup) ? node_id_is_removed(&setup->config) || (is_again && !setup->is_resumed) : !setup->is_resumed;
+	if (is_former && !setup->is_init && setup_owns_settings(setup))
+		return retire_node(setup);
+	if (setup->is_resumed)
+		return ERR_OK;
+	if (is_former && (is_member(setup) || !setup->options->is_settings_only))
+		return refuse_settings(setup);
+	*is_finished = true;
+	return report_finished(setup);
+}
+
+static enum err examine_host(struct setup *setup, bool *is_finished)
+{
+	const char *other = setup->is_init ? "join" : "init";
+	setup->is_resumed = path_exists(setup_marker(setup, setup->command));
+	if (path_exists(setup_marker(setup, other)))
+		return complain(&setup->complaint, ERR_CONFIG, "`cratond %s` has begun to set up %s; run that again, or remove that folder", other, setup->folder.text);
+	enum err err = setup->is_resumed ? setup_begin(setup) : ERR_OK;
+	if (err != ERR_OK || !path_exists(setup->file))
+		return err == ERR_OK ? check_new_node(setup) : err;
+	err = setup_read_settings(setup);
+	return err == ERR_OK ? examine_node(setup, is_finished) : err;
+}
+
+/* ---- the node's files */
+
+static enum err create_softhsm(struct setup *setup)
+{
+	if (!setup->is_softhsm)
+		return ERR_OK;
+	enum err err = setup_begin(setup);
+	return err == ERR_OK ? setup_create_softhsm(setup) : err;
+}
+
+static enum err create_domain(struct setup *setup)
+{
+	if (!setup->is_init || setup->options->is_settings_only)
+		return ERR_OK;
+	fprintf(stderr, setup->has_domain ? "The token holds domain keys already; the cluster will use them.\n" : "Creating the domain keys in the token.\n");
+	return setup_create_domain(setup);
+}
+
+/* Until the node is a member, other options replace the settings of an unfinished run. */
+static enum err prepare_node(struct setup *setup)
+{
+	static setup_step *const choose[] = {
+		setup_choose_addresses, setup_choose_token, setup_check_settings, create_softhsm, setup_check_token, setup_begin, setup_write_settings, NULL,
+	};
+	static setup_step *const resume[] = { setup_adopt_settings, create_softhsm, setup_check_token, NULL };
+	static setup_step *const write[] = { setup_write_pin, setup_open_sandbox, setup_write_certificates, create_domain, NULL };
+	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings, setup_open_sandbox, NULL };
+	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
+	if (is_member(setup) && option)
+		return complain(&setup->complaint, ERR_CONFIG, "%s is a member already, with another %s; leave it out, or edit %s", setup->name, option, setup->file.text);
+	if (is_member(setup))
+		return run_steps(setup, resume_member);
+	enum err err = setup_check_certificates(setup);
+	if (err == ERR_OK)
+		err = run_steps(setup, setup->config.file && !option ? resume : choose);
+	return err == ERR_OK ? run_steps(setup, write) : err;
+}
+
+/* A node that an interrupted run has started may still hold the token, or claim its state folder. */
+static enum err stop_starting_node(struct setup *setup)
+{
+	if (!setup->config.file || is_member(setup))
+		return ERR_OK;
+	setup_stop_node(setup);
+	return setup_read_settings(setup);
+}
+
+/* ---- joining */
+
+/* Returns the exit status. */
+static int enrol_node(struct setup *setup, setup_enrol *enrol)
+{
+	for (size_t i = 0; i < setup->variable_count; i++)
+		if (setenv(setup->variables[i].name, setup->variables[i].value, 1) != 0)
+			return EX_OSERR;
+	return enrol(&setup->config, setup->so_pin, setup->level == DOMAIN_ADOPTED ? DOMAIN_USER : setup->level);
+}
+
+/* ---- the end */
+
+/* `craton` must run as the user who has the authority's folder. */
+static struct path format_craton(const struct setup *setup)
+{
+	const char *command = getenv("SUDO_COMMAND");
+	char usual[PATH_MAX] = "";
+	authority_default_folder(usual, &(struct complaint){ "" });
+	const char *folder = setup->authority_files.folder, *sudo = command && strstr(command, "cratond") ? "sudo " : "";
+	if (strcmp(folder, usual) == 0)
+		return path_format("%scraton", sudo);
+	return path_format("%sCRATON_AUTHORITY=%s craton", sudo, shell_word_quote(folder).text);
+}
+
+static void print_next_steps(const struct setup *setup)
+{
+	struct path craton = format_craton(setup);
+	printf("\nTo add a node, run `cratond join` on its host, and then:\n    %s member add NAME --address HOST\n", craton.text);
+	printf("To create a slot, and the files for an application's host:\n    %s slot create --label LABEL\n", craton.text);
+	printf("    %s client add NAME --slot LABEL --output NAME.tar\n", craton.text);
+	if (!setup->company)
+		printf("\n%s can issue certificates for nodes and administrators. Move it off this host, to the machine where you run craton.\n",
+		       setup->authority_files.folder);
+	else if (!setup->given_admin.chain)
+		printf("\n%s/admin.conf may use the node's socket. For another machine it needs [tls] with an administrator's certificate.\n",
+		       setup->authority_files.folder);
+}
+
+static void print_result(const struct setup *setup)
+{
+	if (setup->options->is_settings_only) {
+		printf("The files of %s are in %s. The node is no member yet, and was not started.\n", setup->name, setup->folder.text);
+		return;
+	}
+	if (setup->has_systemd)
+		printf("%s serves, as cratond@%s.service. Its settings are in %s.\n", setup->name, setup->name, setup->file.text);
+	else
+		printf("%s serves, as process %ld in the background, and logs to %s/cratond.log.\nTo run it in the foreground or from a service manager: %s\n",
+		       setup->name, (long)takeover_find(&setup->config), setup->config.state_folder, setup_format_start(setup).text);
+	if (setup->is_init)
+		print_next_steps(setup);
+}
+
+static int report_error(const struct setup *setup, enum err err)
+{
+	if (err != ERR_OK)
+		fprintf(stderr, "cratond: %s\n", *setup->complaint.text ? setup->complaint.text : err_name(err));
+	return exit_status(err);
+}
+
+static int set_up_node(struct setup *setup, setup_enrol *enrol)
+{
+	static setup_step *const prepare[] = { stop_starting_node, prepare_node, NULL };
+	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_record_certificates, setup_finish, NULL };
+	bool is_finished = false;
+	enum err err = setup_find_host(setup);
+	if (err == ERR_OK)
+		err = examine_host(setup, &is_finished);
+	if (err == ERR_OK && !is_finished)
+		err = run_steps(setup, prepare);
+	if (err != ERR_OK || is_finished)
+		return report_error(setup, err);
+	int status = enrol && !is_member(setup) ? enrol_node(setup, enrol) : EX_OK;
+	if (status != EX_OK)
+		return status;
+	err = setup->options->is_settings_only ? setup_finish(setup) : run_steps(setup, start);
+	if (err == ERR_OK)
+		print_result(setup);
+	return report_error(setup, err);
+}
+
+static void release_setup(struct setup *setup)
+{
+	if (setup->config.file)
+		node_config_release(&setup->config);
+	if (setup->lock >= 0)
+		close(setup->lock);
+	setup_clear_variables(setup);
+	secret_destroy(setup->pin);
+	authority_close(&setup->authority);
+	pki_certificates_free(setup->company);
+	pki_certificates_free(setup->given_node.chain);
+	pki_certificates_free(setup->given_admin.chain);
+	EVP_PKEY_free(setup->given_node.key);
+	EVP_PKEY_free(setup->given_admin.key);
+}
+
+int setup_run(const struct setup_options *options, struct so_pin_source *so_pin, enum domain_level level, setup_enrol *enrol, char **settings_file)
+{
+	struct setup setup = { .options = options, .so_pin = so_pin, .level = level, .is_init = !enrol, .command = enrol ? "join" : "init", .lock = -1 };
+	mode_t mask = umask(0022); /* the node's user must pass the folders; each file has its own mode */
+	int status = set_up_node(&setup, enrol);
+	umask(mask);
+	if (setup.config.file)
+		*settings_file = strdup(setup.config.file);
+	release_setup(&setup);
+	return status;
+}

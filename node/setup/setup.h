@@ -1,0 +1,26 @@
+/* cratond init, and cratond join without -c: from an initialised token to a node that serves (docs/cratond.8).
+ *
+ * Both check all that they can before they write. They never replace the files of another node or cluster, and can be repeated after a kill
+ * at any step. */
+#pragma once
+#include "backend/domain/level.h"
+#include "base/command/command.h"
+#include "node/config/so_pin.h"
+
+/* As on the command line; NULL: not given. */
+struct setup_options {
+	const char *name, *address, *dir;
+	const char *listen, *port, *client_port, *http_port;
+	const char *module, *token, *init_arguments, *pin_file;
+	struct option_list environment, allow;
+	const char *authority, *passphrase_file, *admin;
+	const char *authority_file, *certificate, *key, *admin_certificate, *admin_key;
+	bool is_softhsm, is_again, is_settings_only;
+};
+
+/* The part of `cratond join` that talks to the cluster. It returns an exit status, and on success leaves the node running in the background. */
+typedef int setup_enrol(struct node_config *config, struct so_pin_source *so_pin, enum domain_level level);
+
+/* Sets up a node that joins a cluster by `enrol`, or if that is NULL the first node of a new one. Returns the exit status. `settings_file` gets the
+ * path of the node's settings, or stays as it is. Before there are threads. */
+int setup_run(const struct setup_options *options, struct so_pin_source *so_pin, enum domain_level level, setup_enrol *enrol, char **settings_file);

@@ -1,0 +1,203 @@
+/* The state and the steps of one set-up. A step that fails writes setup->complaint. */
+#pragma once
+#include "base/shell_word.h"
+#include "node/setup/setup.h"
+#include "pki/authority.h"
+
+#define SETUP_URI_SIZE 1024
+#define SETUP_PIN_SIZE_MAX 256
+#define SETUP_TRIES 3 /* for one question */
+#define SETUP_MODULES_MAX 32
+#define SETUP_TOKENS_MAX 256
+#define SETUP_DEVICES_MAX 8
+
+struct path {
+	char text[PATH_MAX];
+};
+
+/* A certificate of a company's PKI and its key; NULL: not given. */
+struct given_certificate {
+	pki_certificates *chain;
+	EVP_PKEY *key;
+};
+
+struct setup {
+	const struct setup_options *options;
+	struct so_pin_source *so_pin;
+	enum domain_level level;
+	bool is_init;
+	const char *command; /* "init" or "join" */
+	char name[IDENTITY_NAME_MAX + 1];
+
+	bool is_system;   /* no --dir: the node has the system's folders and the user craton */
+	bool has_systemd; /* is_system, and systemd runs */
+	uid_t uid;        /* of the node */
+	gid_t gid;
+	struct path folder, file, state, socket, softhsm_tokens;
+	int lock;         /* the file that marks the set-up as unfinished, or -1 */
+	bool is_resumed;  /* an earlier run has left that file */
+
+	/* The settings: from the options and answers, or from cratond.conf. */
+	struct address address; /* for other nodes; an empty host: not known */
+	struct address raft_listen, tls_listen;
+	bool is_softhsm;
+	struct path module;
+	char uri[SETUP_URI_SIZE];
+	const char *init_arguments, *entry_point;
+	CK_MECHANISM_TYPE wrap_mechanism;
+	struct node_variable variables[VARIABLES_MAX]; /* allocated */
+	size_t variable_count;
+	struct node_config config; /* config.file is NULL until cratond.conf has been read */
+
+	struct secret *pin;
+	bool has_domain;
+	char devices[SETUP_DEVICES_MAX][128]; /* that the module opens; unused ones are empty */
+
+	struct authority_files authority_files; /* init only */
+	struct authority authority;
+	pki_certificates *company; /* the authorities of a company's PKI; NULL: the cluster has its own */
+	struct given_certificate given_node, given_admin;
+	char admin[IDENTITY_NAME_MAX + 1];
+
+	struct complaint complaint;
+};
+
+/* ---- host.c: the node's name, user and folders */
+
+struct path path_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
+struct path path_absolute(const char *path);
+bool path_exists(struct path path);
+struct path setup_file(const struct setup *setup, const char *name);
+/* node-NAME.EXTENSION in the node's folder. */
+struct path setup_node_file(const struct setup *setup, const char *extension);
+/* Writes the file atomically. It belongs to the node's user if `is_nodes`, else to the caller. */
+enum err setup_write(struct setup *setup, struct path path, const void *data, size_t size, unsigned mode, bool is_nodes);
+/* Renames it if it exists. */
+enum err setup_rename(struct setup *setup, struct path from, struct path to);
+bool setup_has_terminal(void);
+/* Sets `answer` to the typed line, or to `preset` if that is empty or there is no terminal. */
+void setup_ask(const char *question, const char *preset, char *answer, size_t size);
+bool setup_is_name(const char *name);
+enum err setup_find_host(struct setup *setup);
+/* Creates the node's folder, marks the set-up as unfinished, and excludes other runs. Does nothing the second time. */
+enum err setup_begin(struct setup *setup);
+enum err setup_finish(struct setup *setup);
+struct path setup_marker(const struct setup *setup, const char *command);
+
+/* ---- addresses.c */
+
+/* Chooses the addresses, and checks that the ports are free. */
+enum err setup_choose_addresses(struct setup *setup);
+/* The first option that contradicts the addresses in setup->config, or NULL. */
+const char *setup_compare_addresses(const struct setup *setup);
+
+/* ---- settings.c: cratond.conf */
+
+enum err setup_add_variable(struct setup *setup, const char *name, size_t name_size, const char *value);
+const char *setup_find_variable(const struct setup *setup, const char *name);
+void setup_clear_variables(struct setup *setup);
+/* Checks that the chosen settings can be written, and read back unchanged. */
+enum err setup_check_settings(struct setup *setup);
+/* Writes and reads them. An earlier file is kept as cratond.conf.old. */
+enum err setup_write_settings(struct setup *setup);
+enum err setup_read_settings(struct setup *setup);
+/* Takes the token and the addresses from setup->config. */
+enum err setup_adopt_settings(struct setup *setup);
+/* The first option that contradicts setup->config, or NULL. */
+const char *setup_compare_settings(const struct setup *setup);
+/* Whether init or join has written the file. */
+bool setup_owns_settings(const struct setup *setup);
+enum err setup_remove_founder(struct setup *setup);
+
+/* ---- modules.c: the PKCS#11 modules of this host. None is loaded. */
+
+struct module_list {
+	struct path paths[SETUP_MODULES_MAX];
+	size_t count;
+};
+/* Adds those that the p11-kit configuration in `folder` names. */
+void module_list_add_configured(struct module_list *list, const char *folder);
+/* From p11-kit's configuration and the makers' usual paths. NULL without memory; free(). */
+struct module_list *module_list_find(void);
+/* The absolute path for --module, which may be the bare file name of a module in the list. */
+struct path module_list_resolve(const char *name);
+
+/* ---- token_jobs.c: all calls of the vendor's module, each in a worker that runs as the node's user */
+
+struct token_entry {
+	char label[33], serial[17], model[17];
+	bool has_pin;
+};
+struct token_list {
+	struct token_entry entries[SETUP_TOKENS_MAX];
+	size_t count;
+};
+/* The initialised tokens. */
+enum err setup_list_tokens(struct setup *setup, struct token_list *out);
+/* One login. *is_wrong: it failed, and another PIN may be tried. */
+enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin, bool *is_wrong);
+/* Sets has_domain and devices. `is_founder`: ERR_REFUSED if the token has served in a cluster. */
+enum err setup_inspect_token(struct setup *setup, bool is_founder, enum domain_level *level);
+/* Completes the domain keys. */
+enum err setup_create_domain(struct setup *setup);
+/* Initialises SoftHSM's free token, or the one with this label that has no user PIN yet. */
+enum err setup_create_token(struct setup *setup, const char *label, const struct secret *so_pin);
+enum err setup_make_token_folder(struct setup *setup);
+
+/* ---- token_choice.c */
+
+/* The URI for --token. False if it is too long. */
+bool setup_format_uri(const char *token, char uri[SETUP_URI_SIZE]);
+/* Chooses the module, its variables and the token. */
+enum err setup_choose_token(struct setup *setup);
+/* Gets the PINs that are needed, and checks them and the token. */
+enum err setup_check_token(struct setup *setup);
+/* Stores the user PIN for the node. */
+enum err setup_write_pin(struct setup *setup);
+
+/* ---- softhsm.c */
+
+/* For --softhsm: chooses module and token, without creating anything. */
+enum err setup_choose_softhsm(struct setup *setup);
+/* Creates that token, unless it exists. */
+enum err setup_create_softhsm(struct setup *setup);
+bool setup_uses_softhsm(const struct setup *setup);
+/* The token folder in the softhsm2.conf that the node reads; empty if it is not known. */
+struct path setup_find_softhsm_tokens(const struct setup *setup);
+/* Prints the commands that give the node's user a token that another user has made. False if no such token is in the way. */
+bool setup_advise_softhsm(const struct setup *setup, const char *label);
+
+/* ---- certificates.c */
+
+/* Sets authority_files for init. */
+enum err setup_locate_authority(struct setup *setup);
+/* Reads what the options name, and refuses the authority of another cluster. Writes nothing. */
+enum err setup_check_certificates(struct setup *setup);
+/* Writes the node's key, and what else is known by now. ERR_BUSY: a signing request has been written, and its certificate is needed. */
+enum err setup_write_certificates(struct setup *setup);
+
+/* ---- sandbox.c: what the systemd unit lets the module reach */
+
+/* Refuses a module, its settings or an --allow path that the unit cannot show to the node. */
+enum err setup_check_sandbox(struct setup *setup);
+/* Adds the module's devices and folders to a drop-in of the unit. */
+enum err setup_open_sandbox(struct setup *setup);
+/* Adds the lines for one path to the text of a drop-in, unless it has them. */
+void sandbox_add_path(struct buf *text, const char *path, bool is_device);
+
+/* ---- requests.c: to the node, over its socket */
+
+enum node_progress { NODE_IS_SILENT, NODE_IS_STARTING, NODE_IS_SERVING };
+/* `reason`: why it does not serve. */
+enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason);
+/* Tells the new cluster of the node's and the administrator's certificate, for `craton certificate list`. */
+enum err setup_record_certificates(struct setup *setup);
+
+/* ---- service.c: the running node */
+
+bool setup_is_running(const struct setup *setup);
+void setup_stop_node(struct setup *setup);
+/* Starts the node, or restarts its service, and returns when it serves. */
+enum err setup_start_node(struct setup *setup);
+/* The command that starts the node. */
+struct path setup_format_start(const struct setup *setup);

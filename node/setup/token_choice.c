@@ -1,0 +1,261 @@
+/* Which module and token the node gets, and the token's PINs. */
+#include "base/prompt.h"
+#include "node/setup/setup_private.h"
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LABEL_SIZE_MAX 32
+#define VARIABLE_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+
+/* ---- URIs (RFC 7512) */
+
+static void append_attribute(char uri[SETUP_URI_SIZE], const char *name, const char *value)
+{
+	char *end = stpcpy(uri + strlen(uri), name);
+	for (const unsigned char *at = (const unsigned char *)value; *at; at++)
+		end += isalnum(*at) || strchr("-._~", *at) ? sprintf(end, "%c", *at) : sprintf(end, "%%%02X", *at);
+}
+
+static bool is_uri(const char *token)
+{
+	return strncmp(token, "pkcs11:", 7) == 0;
+}
+
+bool setup_format_uri(const char *token, char uri[SETUP_URI_SIZE])
+{
+	*uri = '\0';
+	if (is_uri(token))
+		return snprintf(uri, SETUP_URI_SIZE, "%s", token) < SETUP_URI_SIZE;
+	if (strlen(token) > LABEL_SIZE_MAX)
+		return false;
+	append_attribute(uri, "pkcs11:token=", token);
+	return true;
+}
+
+/* ---- the module */
+
+static enum err add_variables(struct setup *setup)
+{
+	const struct option_list *pairs = &setup->options->environment;
+	enum err err = ERR_OK;
+	setup_clear_variables(setup);
+	for (size_t i = 0; err == ERR_OK && i < pairs->count; i++) {
+		const char *pair = pairs->values[i];
+		size_t size = strspn(pair, VARIABLE_CHARACTERS);
+		if (!size || pair[size] != '=' || setup_find_variable(setup, path_format("%.*s", (int)size, pair).text))
+			return complain(&setup->complaint, ERR_CONFIG, "--environment %.*s: write NAME=VALUE, once for each NAME", (int)strcspn(pair, "="), pair);
+		err = setup_add_variable(setup, pair, size, pair + size + 1);
+	}
+	return err;
+}
+
+/* The index for an answer from 1 to `count`; `count` for any other. */
+static size_t parse_choice(const char *answer, size_t count)
+{
+	char *end;
+	unsigned long number = strtoul(answer, &end, 10);
+	return !*end && number >= 1 && number <= count ? number - 1 : count;
+}
+
+static enum err ask_module(struct setup *setup)
+{
+	struct module_list *list = module_list_find();
+	struct path answer = { "" };
+	if (!list)
+		return complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
+	fprintf(stderr, list->count ? "PKCS#11 modules on this host:\n" : "No PKCS#11 module was found on this host.\n");
+	for (size_t i = 0; i < list->count; i++)
+		fprintf(stderr, "  %zu  %s\n", i + 1, list->paths[i].text);
+	*setup->module.text = '\0';
+	for (int try = 0; try < SETUP_TRIES && !*setup->module.text && setup_has_terminal(); try++) {
+		setup_ask("Module", list->count ? "1" : "", answer.text, sizeof answer.text);
+		size_t index = parse_choice(answer.text, list->count);
+		if (index < list->count)
+			setup->module = list->paths[index];
+		else if (*answer.text && path_exists(module_list_resolve(answer.text)))
+			setup->module = module_list_resolve(answer.text);
+		else
+			fprintf(stderr, "Type a number of the list, or the path of a module.\n");
+	}
+	free(list);
+	return *setup->module.text ? ERR_OK : complain(&setup->complaint, ERR_CONFIG, "no module is chosen; give --module FILE --token LABEL, or --softhsm");
+}
+
+/* The service does not get the variables of this shell. */
+static enum err choose_module(struct setup *setup)
+{
+	const char *softhsm_conf = getenv("SOFTHSM2_CONF");
+	char real[PATH_MAX];
+	enum err err = ERR_OK;
+	if (setup->options->module)
+		setup->module = module_list_resolve(setup->options->module);
+	else if ((err = ask_module(setup)) != ERR_OK)
+		return err;
+	if (!realpath(setup->module.text, real))
+		return complain(&setup->complaint, ERR_CONFIG, "%s: there is no such module; leave out --module for a list", setup->module.text);
+	if (strstr(real, "/libcraton-pkcs11.so"))
+		return complain(&setup->complaint, ERR_CONFIG, "%s is the module for applications; name the module of this host's token", setup->module.text);
+	if (softhsm_conf && *softhsm_conf && setup_uses_softhsm(setup) && !setup_find_variable(setup, "SOFTHSM2_CONF"))
+		err = setup_add_variable(setup, "SOFTHSM2_CONF", strlen("SOFTHSM2_CONF"), path_absolute(softhsm_conf).text);
+	return err;
+}
+
+/* ---- the token */
+
+static size_t count_label(const struct token_list *list, const char *label)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < list->count; i++)
+		count += strcmp(list->entries[i].label, label) == 0;
+	return count;
+}
+
+static enum err ask_token(struct setup *setup, const struct token_list *list)
+{
+	char answer[64];
+	fprintf(stderr, "Tokens of %s:\n", setup->module.text);
+	for (size_t i = 0; i < list->count; i++)
+		fprintf(stderr, "  %zu  %s  (%s, serial %s)\n", i + 1, list->entries[i].label, list->entries[i].model, list->entries[i].serial);
+	for (int try = 0; try < SETUP_TRIES && setup_has_terminal(); try++) {
+		setup_ask("Token", list->count == 1 ? "1" : "", answer, sizeof answer);
+		size_t index = parse_choice(answer, list->count);
+		if (index == list->count) {
+			fprintf(stderr, "Type a number of the list.\n");
+			continue;
+		}
+		setup_format_uri(list->entries[index].label, setup->uri);
+		if (count_label(list, list->entries[index].label) > 1)
+			append_attribute(setup->uri, ";serial=", list->entries[index].serial);
+		return ERR_OK;
+	}
+	return complain(&setup->complaint, ERR_CONFIG, "no token is chosen; give --token LABEL, or --token 'pkcs11:serial=NUMBER'");
+}
+
+/* The usual cause of a token that root sees and the node does not. */
+static enum err advise_access(struct setup *setup, enum err err, const char *label)
+{
+	if (!setup->is_system)
+		return err;
+	fprintf(stderr, "cratond: %s\n", setup->complaint.text);
+	if (setup_uses_softhsm(setup) && setup_advise_softhsm(setup, label))
+		return complain(&setup->complaint, ERR_CONFIG, "run these commands, and then this one again");
+	return complain(&setup->complaint, err, "the module ran as the service does: as the user craton, without this shell's variables. If it needs a "
+	                "group, run `usermod -aG GROUP craton`; if it needs a variable, add --environment NAME=VALUE");
+}
+
+static enum err complain_of_label(struct setup *setup, const struct token_list *list, const char *label)
+{
+	struct path labels = { "" };
+	for (size_t i = 0; i < list->count; i++)
+		labels = path_format("%s%s\"%s\"", labels.text, i ? ", " : "", list->entries[i].label);
+	if (!list->count)
+		return complain(&setup->complaint, ERR_CONFIG, "%s shows no initialised token; initialise one with its maker's tool", setup->module.text);
+	return complain(&setup->complaint, ERR_CONFIG, "%s has no token \"%s\"; it has %s", setup->module.text, label, labels.text);
+}
+
+static enum err choose_from_list(struct setup *setup, const char *label)
+{
+	struct token_list list;
+	enum err err = setup_list_tokens(setup, &list);
+	if (err == ERR_OK && (!list.count || (label && !count_label(&list, label))))
+		err = complain_of_label(setup, &list, label);
+	if (err != ERR_OK)
+		return advise_access(setup, err, label);
+	return label && count_label(&list, label) == 1 ? ERR_OK : ask_token(setup, &list);
+}
+
+enum err setup_choose_token(struct setup *setup)
+{
+	const char *token = setup->options->token;
+	setup->init_arguments = setup->options->init_arguments;
+	setup->is_softhsm = setup->options->is_softhsm;
+	if (token && (!*token || !setup_format_uri(token, setup->uri)))
+		return complain(&setup->complaint, ERR_CONFIG, "--token takes a label of 1 to %d bytes, or a pkcs11: URI", LABEL_SIZE_MAX);
+	enum err err = add_variables(setup);
+	if (err == ERR_OK && setup->is_softhsm)
+		return setup_choose_softhsm(setup);
+	if (err == ERR_OK)
+		err = choose_module(setup);
+	if (err == ERR_OK)
+		err = setup_check_sandbox(setup);
+	if (err != ERR_OK)
+		return err;
+	return token && is_uri(token) ? token_check_uri(token, &setup->complaint) : choose_from_list(setup, token);
+}
+
+/* ---- PINs */
+
+struct pin_source {
+	CK_USER_TYPE user;
+	const char *title, *option;
+	const char *file, *variable, *credential;
+	struct path stored;
+};
+
+/* ERR_NOT_FOUND: it has to be asked for. */
+static enum err load_pin(struct setup *setup, const struct pin_source *source, struct secret **out)
+{
+	const char *file = source->file || !path_exists(source->stored) ? source->file : source->stored.text;
+	return secret_load(file, source->variable, source->credential, 1, SETUP_PIN_SIZE_MAX, out, &setup->complaint);
+}
+
+/* The label in a URI that was made from one, else the URI. */
+static struct path describe_token(const struct setup *setup)
+{
+	const char *token = setup->options->token;
+	bool is_plain = strncmp(setup->uri, "pkcs11:token=", 13) == 0 && !strpbrk(setup->uri, "%;");
+	return path_format("%s", is_plain ? setup->uri + 13 : token ? token : setup->uri);
+}
+
+/* No PIN is tried twice: a token locks after a few wrong ones. */
+static enum err verify_pin(struct setup *setup, const struct pin_source *source, struct secret **pin)
+{
+	struct path token = describe_token(setup);
+	enum err err = *pin ? ERR_OK : load_pin(setup, source, pin);
+	bool is_typed = err == ERR_NOT_FOUND, is_wrong = false;
+	if (is_typed && !setup_has_terminal())
+		return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is needed; give %s FILE or $%s", source->title, token.text, source->option,
+		                source->variable);
+	for (int try = 1; is_typed || err == ERR_OK; try++) {
+		if (is_typed)
+			err = prompt_secret(path_format("%s of token %s", source->user == CKU_SO ? "SO PIN" : "User PIN", token.text).text, 1, SETUP_PIN_SIZE_MAX,
+			                    pin, &setup->complaint);
+		if (err != ERR_OK || (err = setup_try_pin(setup, source->user, *pin, &is_wrong)) == ERR_OK || !is_wrong)
+			return err;
+		secret_destroy(*pin);
+		*pin = NULL;
+		if (!is_typed || try == SETUP_TRIES)
+			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong, and was not stored; run the command again with the right one%s%s",
+			                source->title, token.text, is_typed ? "" : " in ", is_typed ? "" : source->option);
+		fprintf(stderr, "That %s is wrong. A token locks after a few wrong ones.\n", source->title);
+	}
+	return err;
+}
+
+/* A founder whose token has the domain keys may still have to add the domain's RSA pair. */
+enum err setup_check_token(struct setup *setup)
+{
+	const struct pin_source user = {
+		CKU_USER, "user PIN", "--pin-file", setup->options->pin_file, "CRATON_TOKEN_PIN", "token-pin", setup_file(setup, "token.pin"),
+	};
+	const struct pin_source so = { CKU_SO, "SO PIN", "--so-pin-file", setup->so_pin->file, SO_PIN_VARIABLE, "so-pin", setup_file(setup, "token.so-pin") };
+	bool is_founder = setup->is_init && !setup->options->is_settings_only;
+	enum domain_level level;
+	enum err err = verify_pin(setup, &user, &setup->pin);
+	if (err == ERR_OK)
+		err = setup_inspect_token(setup, is_founder, &level);
+	if (err == ERR_OK && setup->has_domain)
+		setup->level = level;
+	if (err != ERR_OK || setup->level != DOMAIN_TRUSTED || setup->options->is_settings_only || (setup->has_domain && !is_founder))
+		return err;
+	if (!path_exists(so.stored))
+		so_pin_hold(setup->so_pin);
+	return verify_pin(setup, &so, &setup->so_pin->held);
+}
+
+enum err setup_write_pin(struct setup *setup)
+{
+	return setup_write(setup, setup_file(setup, "token.pin"), setup->pin->data, setup->pin->size, 0600, !setup->has_systemd);
+}

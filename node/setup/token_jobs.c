@@ -1,0 +1,325 @@
+/* The set-up's calls of the vendor's module. Each runs in a worker, with the user and the environment that the node will have. */
+#include "backend/domain/domain.h"
+#include "backend/token/cluster_record.h"
+#include "backend/token/module.h"
+#include "backend/worker/worker.h"
+#include "base/file.h"
+#include "node/setup/setup_private.h"
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CALLS_MS 60000
+#define GENERATION_MS 600000 /* the domain has an RSA pair */
+
+/* The worker sends it as it is: both sides are the same program. */
+struct job_result {
+	enum err err;
+	struct complaint complaint;
+	bool is_pin_wrong, has_domain;
+	enum domain_level level;
+	char devices[SETUP_DEVICES_MAX][128];
+	struct token_list tokens;
+};
+
+struct job {
+	const struct setup *setup;
+	enum err (*run)(struct job *job);
+	struct token_config token;
+	CK_USER_TYPE user;
+	const struct secret *pin; /* of `user` */
+	const char *label;
+	bool is_founder, has_result;
+	struct job_result result;
+};
+
+/* ---- the worker */
+
+static bool become_node_user(const struct setup *setup)
+{
+	const struct passwd *user = getpwuid(setup->uid);
+	return user && initgroups(user->pw_name, user->pw_gid) == 0 && setgid(setup->gid) == 0 && setuid(setup->uid) == 0 && chdir("/") == 0 &&
+	       clearenv() == 0 && setenv("HOME", user->pw_dir, 1) == 0 && setenv("USER", user->pw_name, 1) == 0 &&
+	       setenv("LOGNAME", user->pw_name, 1) == 0 && setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", 1) == 0;
+}
+
+/* The worker of a command that was killed finishes its step, and holds the marker's second byte until then. */
+static bool prepare_worker(const struct setup *setup)
+{
+	struct flock second_byte = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = 1, .l_len = 1 };
+	bool is_ready = (setup->lock < 0 || fcntl(setup->lock, F_SETLKW, &second_byte) == 0) && (!setup->is_system || become_node_user(setup));
+	umask(0077);
+	for (size_t i = 0; is_ready && i < setup->variable_count; i++)
+		is_ready = setenv(setup->variables[i].name, setup->variables[i].value, 1) == 0;
+	return is_ready;
+}
+
+static void work_on_job(void *context)
+{
+	struct job *job = context;
+	struct job_result *result = &job->result;
+	if (prepare_worker(job->setup))
+		result->err = job->run(job);
+	else
+		result->err = complain(&result->complaint, ERR_IO, "cannot act as the node's user: %s", strerror(errno));
+	worker_send(TOKEN_WORK_SHORT, result, sizeof *result);
+}
+
+/* The backend announces its own steps with shorter messages. */
+static void receive_result(void *context, struct cursor message)
+{
+	struct job *job = context;
+	if (message.size != sizeof job->result)
+		return;
+	memcpy(&job->result, message.data, message.size);
+	job->has_result = true;
+}
+
+static enum err run_job(struct setup *setup, struct job *job, int64_t limit_ms)
+{
+	const struct worker_job worker = { .run = work_on_job, .limits_ms = { limit_ms, limit_ms }, .receive = receive_result, .context = job };
+	struct worker_end end;
+	job->setup = setup;
+	job->token = (struct token_config){
+		.module = setup->module.text, .entry_point = setup->entry_point, .uri = setup->uri, .init_arguments = setup->init_arguments,
+		.wrap_mechanism = setup->wrap_mechanism, .pin = setup->pin, .sessions_max = 1,
+	};
+	enum err err = worker_run(&worker, &end, &setup->complaint);
+	if (err != ERR_OK)
+		return err;
+	if (job->has_result)
+		return job->result.err == ERR_OK ? ERR_OK : complain(&setup->complaint, job->result.err, "%s", job->result.complaint.text);
+	if (end.outcome == WORKER_HUNG)
+		return complain(&setup->complaint, ERR_TOKEN, "%s did not answer within %lld s; check the token with its maker's tool", setup->module.text,
+		                (long long)limit_ms / 1000);
+	return complain(&setup->complaint, ERR_TOKEN, "%s crashed or exited (%s); check the token with its maker's tool", setup->module.text, end.text);
+}
+
+/* ---- listing */
+
+static void copy_field(char *out, const CK_UTF8CHAR *field, size_t size)
+{
+	snprintf(out, size + 1, "%.*s", (int)token_text_size(field, size), (const char *)field);
+}
+
+/* Starts the module without choosing a token. */
+static enum err list_slots(struct job *job, struct module *module, CK_SLOT_ID slots[SETUP_TOKENS_MAX], CK_ULONG *count)
+{
+	struct complaint *complaint = &job->result.complaint;
+	enum err err = module_load(&job->token, module, complaint);
+	if (err == ERR_OK)
+		err = module_restart(module, complaint);
+	if (err != ERR_OK)
+		return err;
+	CK_RV rv = module->p11->C_GetSlotList(CK_TRUE, NULL, count);
+	if (rv == CKR_OK && *count > SETUP_TOKENS_MAX)
+		return complain(complaint, ERR_CONFIG, "%s has more than %d tokens; name one with --token pkcs11:token=LABEL", module->path, SETUP_TOKENS_MAX);
+	if (rv == CKR_OK)
+		rv = module->p11->C_GetSlotList(CK_TRUE, slots, count);
+	return rv == CKR_OK ? ERR_OK : module_complain(module, complaint, "its slots cannot be listed", rv);
+}
+
+static enum err list_tokens(struct job *job)
+{
+	struct module module;
+	struct token_list *list = &job->result.tokens;
+	CK_SLOT_ID slots[SETUP_TOKENS_MAX] = { 0 };
+	CK_ULONG count = 0;
+	enum err err = list_slots(job, &module, slots, &count);
+	for (CK_ULONG i = 0; err == ERR_OK && i < count; i++) {
+		CK_TOKEN_INFO info;
+		if (module.p11->C_GetTokenInfo(slots[i], &info) != CKR_OK || !(info.flags & CKF_TOKEN_INITIALIZED))
+			continue;
+		struct token_entry *entry = &list->entries[list->count++];
+		copy_field(entry->label, info.label, sizeof info.label);
+		copy_field(entry->serial, info.serialNumber, sizeof info.serialNumber);
+		copy_field(entry->model, info.model, sizeof info.model);
+		entry->has_pin = info.flags & CKF_USER_PIN_INITIALIZED;
+	}
+	module_close(&module);
+	return err;
+}
+
+enum err setup_list_tokens(struct setup *setup, struct token_list *out)
+{
+	struct job job = { .run = list_tokens };
+	enum err err = run_job(setup, &job, CALLS_MS);
+	*out = job.result.tokens;
+	return err;
+}
+
+/* ---- PINs */
+
+static enum err try_login(struct job *job)
+{
+	const CK_FLAGS hopeless = job->user == CKU_SO ? CKF_SO_PIN_LOCKED | CKF_SO_PIN_FINAL_TRY | CKF_SO_PIN_TO_BE_CHANGED
+	                                              : CKF_USER_PIN_LOCKED | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_TO_BE_CHANGED;
+	struct complaint *complaint = &job->result.complaint;
+	struct module module;
+	CK_SESSION_HANDLE session;
+	enum err err = module_open(&job->token, &module, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = module_session(&module, &session, complaint);
+	if (err == ERR_OK)
+		err = module_login(&module, session, job->user, job->pin, complaint);
+	job->result.is_pin_wrong = err == ERR_CONFIG && !(module.info.flags & hopeless);
+	module_close(&module);
+	return err;
+}
+
+enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin, bool *is_wrong)
+{
+	struct job job = { .run = try_login, .user = user, .pin = pin };
+	enum err err = run_job(setup, &job, CALLS_MS);
+	*is_wrong = job.result.is_pin_wrong;
+	return err;
+}
+
+/* ---- what the token holds */
+
+/* systemd's private /dev has these. */
+static bool is_common_device(const char *path)
+{
+	static const char *const common[] = { "/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty", "/dev/pts/", "/dev/console" };
+	for (size_t i = 0; i < sizeof common / sizeof *common; i++)
+		if (strcmp(path, common[i]) == 0 || (common[i][strlen(common[i]) - 1] == '/' && strncmp(path, common[i], strlen(common[i])) == 0))
+			return true;
+	return false;
+}
+
+static void note_devices(struct job_result *result)
+{
+	size_t count = 0;
+	DIR *descriptors = opendir("/proc/self/fd");
+	for (const struct dirent *entry; descriptors && count < SETUP_DEVICES_MAX && (entry = readdir(descriptors));) {
+		char path[sizeof *result->devices] = "";
+		struct stat file;
+		long fd = strtol(entry->d_name, NULL, 10);
+		if (fd > STDERR_FILENO && fstat((int)fd, &file) == 0 && (S_ISCHR(file.st_mode) || S_ISBLK(file.st_mode)) &&
+		    readlinkat(dirfd(descriptors), entry->d_name, path, sizeof path - 1) > 0 && !is_common_device(path))
+			memcpy(result->devices[count++], path, sizeof path);
+	}
+	if (descriptors)
+		closedir(descriptors);
+}
+
+static enum err read_cluster_record(struct job *job, struct id *cluster)
+{
+	struct token *token = NULL;
+	enum err err = token_load(&job->token, &token, &job->result.complaint);
+	if (err == ERR_OK)
+		err = token_reopen(token, true, &job->result.complaint);
+	if (err == ERR_OK && job->is_founder && job->result.has_domain)
+		cluster_record_open(token, true, cluster, &(struct complaint){ "" }); /* as at a start, a token that keeps no record may found */
+	if (err == ERR_OK)
+		note_devices(&job->result);
+	token_close(token);
+	return err;
+}
+
+static enum err inspect_token(struct job *job)
+{
+	struct job_result *result = &job->result;
+	struct id cluster = { { 0 } };
+	char text[ID_TEXT_SIZE];
+	enum err err = domain_look(&job->token, &result->level, &result->complaint);
+	result->has_domain = err == ERR_OK;
+	if (err == ERR_OK || err == ERR_NOT_FOUND)
+		err = read_cluster_record(job, &cluster);
+	if (err != ERR_OK || id_is_zero(&cluster))
+		return err;
+	cluster_record_text(&cluster, text);
+	return complain(&result->complaint, ERR_REFUSED, "the token %s has served in a cluster (id %s), and founds no second one. If that cluster runs, "
+	                "use `cratond join`. To restore it from a backup, add --settings-only and then run `cratond restore`. For a new cluster, take "
+	                "another token", job->token.uri, text);
+}
+
+enum err setup_inspect_token(struct setup *setup, bool is_founder, enum domain_level *level)
+{
+	struct job job = { .run = inspect_token, .is_founder = is_founder };
+	enum err err = run_job(setup, &job, CALLS_MS);
+	setup->has_domain = job.result.has_domain;
+	*level = job.result.level;
+	memcpy(setup->devices, job.result.devices, sizeof setup->devices);
+	return err;
+}
+
+/* ---- changes */
+
+static enum err create_domain(struct job *job)
+{
+	struct complaint why = { "" };
+	enum err err = job->setup->has_domain ? ERR_OK : domain_create(&job->token, job->pin, &job->result.complaint);
+	if (err == ERR_OK && domain_add_pair(&job->token, job->pin, &why) != ERR_OK)
+		fprintf(stderr, "cratond: unextractable secret keys of more than 64 bytes whose length is no multiple of eight may be refused: %s\n", why.text);
+	return err;
+}
+
+enum err setup_create_domain(struct setup *setup)
+{
+	struct job job = { .run = create_domain, .pin = setup->level == DOMAIN_TRUSTED ? setup->so_pin->held : NULL };
+	return setup->level == DOMAIN_ADOPTED ? ERR_OK : run_job(setup, &job, GENERATION_MS);
+}
+
+static CK_RV initialise_token(const struct job *job, const struct module *module, CK_SLOT_ID slot, CK_UTF8CHAR *label)
+{
+	CK_SESSION_HANDLE session = 0;
+	CK_RV rv = module->p11->C_InitToken(slot, job->pin->data, job->pin->size, label);
+	if (rv == CKR_OK)
+		rv = module->p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session);
+	if (rv == CKR_OK)
+		rv = module->p11->C_Login(session, CKU_SO, job->pin->data, job->pin->size);
+	return rv == CKR_OK ? module->p11->C_InitPIN(session, job->token.pin->data, job->token.pin->size) : rv;
+}
+
+/* SoftHSM lists its free slot last. */
+static enum err create_token(struct job *job)
+{
+	struct module module;
+	CK_SLOT_ID slots[SETUP_TOKENS_MAX] = { 0 };
+	CK_ULONG count = 0;
+	CK_TOKEN_INFO *info = &module.info;
+	CK_UTF8CHAR label[sizeof info->label];
+	CK_RV rv = CKR_TOKEN_NOT_PRESENT;
+	memset(label, ' ', sizeof label);
+	memcpy(label, job->label, strnlen(job->label, sizeof label));
+	enum err err = list_slots(job, &module, slots, &count);
+	for (CK_ULONG i = 0; err == ERR_OK && rv == CKR_TOKEN_NOT_PRESENT && i < count; i++)
+		if (module.p11->C_GetTokenInfo(slots[i], info) == CKR_OK &&
+		    (!(info->flags & CKF_TOKEN_INITIALIZED) || (!(info->flags & CKF_USER_PIN_INITIALIZED) && memcmp(info->label, label, sizeof label) == 0)))
+			rv = initialise_token(job, &module, slots[i], label);
+	memcpy(info->label, label, sizeof label);
+	if (err == ERR_OK && rv != CKR_OK)
+		err = module_complain(&module, &job->result.complaint, "it cannot be initialised", rv);
+	module_close(&module);
+	return err;
+}
+
+enum err setup_create_token(struct setup *setup, const char *label, const struct secret *so_pin)
+{
+	struct job job = { .run = create_token, .label = label, .pin = so_pin };
+	return run_job(setup, &job, CALLS_MS);
+}
+
+/* Root does not write into a folder that the node's user controls. */
+static enum err make_token_folder(struct job *job)
+{
+	const char *folder = job->setup->softhsm_tokens.text;
+	if (file_make_folder(folder, 0700) == ERR_OK)
+		return ERR_OK;
+	return complain(&job->result.complaint, ERR_IO, "%s: cannot be created by the node's user: %s", folder, strerror(errno));
+}
+
+enum err setup_make_token_folder(struct setup *setup)
+{
+	struct job job = { .run = make_token_folder };
+	return run_job(setup, &job, CALLS_MS);
+}
