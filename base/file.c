@@ -97,6 +97,11 @@ enum err file_write(const char *path, const void *data, size_t size, unsigned mo
 	return written ? ERR_OK : ERR_IO;
 }
 
+enum err file_rename(const char *from, const char *to)
+{
+	return rename(from, to) == 0 && sync_folder_of(to) ? ERR_OK : ERR_IO;
+}
+
 /* `name`.XXXXXX, as mkostemp fills it in */
 static bool is_beside(const char *entry, const char *name)
 {

@@ -7,6 +7,8 @@
 enum err file_read(const char *path, struct buf *out);
 /* Written beside, fsynced, renamed over: a reader sees the old or the new whole. */
 enum err file_write(const char *path, const void *data, size_t size, unsigned mode);
+/* Renames within one folder, durably. ERR_IO. */
+enum err file_rename(const char *from, const char *to);
 /* Removes what a file_write of this path left beside it when its process was killed; nobody writes it at the moment. */
 void file_sweep(const char *path);
 /* mkdir -p with `mode` for what is made. The folder survives a power failure. */

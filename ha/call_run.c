@@ -1,6 +1,7 @@
 /* One call as it runs: sends, waits and receives as call_next decides. */
 #include "ha/call.h"
 #include "base/log/log.h"
+#include "ha/settings_file.h"
 #include "wire/transport/call.h"
 #include "wire/cryptoki.h"
 #include <poll.h>
@@ -363,6 +364,7 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 	if (mutated)
 		atomic_fetch_add(&mutated->mutations, 1);
 	int64_t now_us = clock_us();
+	settings_file_renew(group->settings_file, group, now_us / 1000);
 	pthread_mutex_lock(&group->lock);
 	struct window_seat seat = request->multipart ? (struct window_seat){ 0, 0 } : window_enter(group, &now_us);
 	run.phase = members_hold(group);

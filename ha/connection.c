@@ -284,6 +284,7 @@ static enum err begin_connection(struct node_member *node, struct member_connect
 		return ERR_NO_MEMORY;
 	struct endpoint *endpoint = connection->endpoint = endpoints_choose(&node->endpoints);
 	connection->deadline = deadline_in(node->connect_ms);
+	connection->tls_generation = node->tls ? tls_generation(node->tls) : 0;
 	enum err err = pool_add(&node->pool, connection);
 	if (err == ERR_OK && endpoint->names)
 		err = names_resolve(endpoint->names, &where);
@@ -447,7 +448,9 @@ static enum err node_poll(struct member *member, struct member_connection **at, 
 static void node_release(struct member *member, struct member_connection *connection, enum connection_release how)
 {
 	bool is_outstanding = connection->stage == STAGE_SENT && !channel_is_sending(connection->channel);
-	pool_return(&node_of_member(member)->pool, connection, how == RELEASE_OWING && !is_outstanding ? RELEASE_BROKEN : how);
+	struct node_member *node = node_of_member(member);
+	bool has_old_certificate = node->tls && connection->tls_generation != tls_generation(node->tls);
+	pool_return(&node->pool, connection, has_old_certificate || (how == RELEASE_OWING && !is_outstanding) ? RELEASE_BROKEN : how);
 }
 
 /* ---- the member */

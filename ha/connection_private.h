@@ -18,6 +18,7 @@ struct member_connection {
 	bool is_just_sent;         /* the socket was compared then, and nothing has waited for it since */
 	bool was_free;             /* it comes from the pool, and nothing has come on it since */
 	uint64_t era;              /* of the node's state, once it has greeted */
+	uint64_t tls_generation;   /* when it was begun */
 	int64_t heard_ms;          /* when something came last */
 	int64_t sent_ms;           /* when the last request went out */
 	deadline_ms deadline;      /* until it must be ready */

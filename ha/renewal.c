@@ -4,6 +4,7 @@
 #include "ha/stamps.h"
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,9 @@ struct renewal {
 	char settings_file[PATH_MAX], authority_file[PATH_MAX], certificate_file[PATH_MAX], key_file[PATH_MAX];
 	struct stamps stamps;      /* of the files, before they were read last */
 	struct complaint reported; /* the last failure */
+	bool is_early;             /* that failure may pass with time: a certificate is not valid yet */
+	_Atomic int64_t poll_at_ms;
+	_Atomic uint64_t polled_generation;
 };
 
 static void set_files_locked(struct renewal *renewal, const struct client_config *config)
@@ -51,6 +55,7 @@ static void reload_locked(struct renewal *renewal)
 		report_line(LOG_WARN_LINE, "ha", NULL, "client certificates not reloaded reason=\"%s%s\"", why.text,
 		            access(files.key_file, R_OK) == 0 ? "" : "; this process cannot read the key file");
 	renewal->reported = why;
+	renewal->is_early = err == ERR_NOT_YET;
 }
 
 static struct stamps take_stamps_locked(struct renewal *renewal, bool with_settings)
@@ -70,13 +75,23 @@ static void renew_certificates(void *context)
 	int64_t own_s = tls_seconds_left(renewal->tls), issuer_s = tls_issuer_seconds_left(renewal->tls);
 	int64_t left_s = own_s < issuer_s ? own_s : issuer_s;
 	struct stamps now = take_stamps_locked(renewal, left_s < LAST_DAY_S);
-	if (left_s <= 0 || stamps_differ(&renewal->stamps, &now)) {
+	if (left_s <= 0 || renewal->is_early || stamps_differ(&renewal->stamps, &now)) {
 		renewal->stamps = now;
 		if (left_s < LAST_DAY_S)
 			read_file_names_locked(renewal);
 		reload_locked(renewal);
 	}
 	pthread_mutex_unlock(&renewal->lock);
+}
+
+bool renewal_poll(struct renewal *renewal, int64_t now_ms)
+{
+	int64_t due_ms = atomic_load_explicit(&renewal->poll_at_ms, memory_order_relaxed);
+	if (now_ms < due_ms || !atomic_compare_exchange_strong(&renewal->poll_at_ms, &due_ms, now_ms + RENEWAL_POLL_MS))
+		return false;
+	renew_certificates(renewal);
+	uint64_t generation = tls_generation(renewal->tls);
+	return atomic_exchange(&renewal->polled_generation, generation) != generation;
 }
 
 void renewal_set_files(struct renewal *renewal, const struct client_config *config)
@@ -92,6 +107,8 @@ struct renewal *renewal_create(const struct client_config *config, struct tls *t
 	if (!renewal)
 		return NULL;
 	renewal->tls = tls;
+	renewal->poll_at_ms = deadline_in(RENEWAL_POLL_MS);
+	renewal->polled_generation = tls_generation(tls);
 	pthread_mutex_init(&renewal->lock, NULL);
 	snprintf(renewal->settings_file, PATH_MAX, "%s", config->file);
 	set_files_locked(renewal, config);

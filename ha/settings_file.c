@@ -10,7 +10,7 @@ struct settings_file {
 	struct client_config own;
 	struct member_source source;
 	struct tls *tls;         /* if only a later version of the file has a [tls] */
-	struct renewal *renewal; /* NULL without [tls] */
+	_Atomic(struct renewal *) renewal; /* NULL without [tls] */
 	struct stamps stamps;
 };
 
@@ -72,6 +72,25 @@ bool settings_file_follow(struct settings_file *file, struct group *group)
 	file->config = &file->own;
 	file->stamps = next;
 	return true;
+}
+
+void settings_file_renew(struct settings_file *file, struct group *group, int64_t now_ms)
+{
+	struct renewal *renewal = file ? file->renewal : NULL;
+	struct member *members[MEMBERS_MAX];
+	if (!renewal || !renewal_poll(renewal, now_ms))
+		return;
+	pthread_mutex_lock(&group->lock);
+	unsigned phase = members_hold(group);
+	size_t count = group->count;
+	for (size_t i = 0; i < count; i++)
+		members[i] = group->members[i];
+	pthread_mutex_unlock(&group->lock);
+	for (size_t i = 0; i < count; i++)
+		members[i]->ops->close_free(members[i], INT64_MAX);
+	pthread_mutex_lock(&group->lock);
+	members_release(group, phase);
+	pthread_mutex_unlock(&group->lock);
 }
 
 /* ---- its life */

@@ -11,3 +11,5 @@ struct settings_file *settings_file_create(const struct client_config *config, c
 void settings_file_destroy(struct settings_file *file); /* accepts NULL */
 /* Every member is lost. With the group's lock free, by the one thread that may change its members. False: no file has changed. */
 bool settings_file_follow(struct settings_file *file, struct group *group);
+/* For each call, with the group's lock free. Closes the free connections after the certificates were renewed. `file` may be NULL. */
+void settings_file_renew(struct settings_file *file, struct group *group, int64_t now_ms);

@@ -1,19 +1,12 @@
 /* Whether craton.conf or a file of its [tls] has changed. No descriptor is opened, so the application may close all of them at any time. */
 #pragma once
+#include "base/file_stamp.h"
 #include "wire/client_config.h"
-#include <sys/types.h>
-#include <time.h>
 
 #define STAMPED_FILES 4
 
-/* Of a file; all zeros: there is none, or it can't be looked at. */
-struct stamp {
-	ino_t inode;
-	off_t size;
-	struct timespec changed; /* its contents, owner or mode */
-};
 struct stamps {
-	struct stamp of[STAMPED_FILES];
+	struct file_stamp of[STAMPED_FILES];
 };
 
 /* Paths of `config` may be NULL. */

@@ -9,7 +9,8 @@
 node_state_deps = [raft_dep, store_dep, backend_dep, pki_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
   'config/config.c', 'config/config_check.c', 'config/config_place.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
-  'propose.c', 'request_stats.c', 'restart.c', 'signals.c', 'space.c', 'tls_files.c',
+  'propose.c', 'request_stats.c', 'restart.c', 'signals.c', 'space.c',
+  'tls/client_chains.c', 'tls/tls_files.c', 'tls/tls_renewal.c', 'tls/tls_watch.c',
   include_directories: top, dependencies: node_state_deps)
 node_state_dep = declare_dependency(link_with: node_state_lib, include_directories: top, dependencies: node_state_deps)
 # Which member serves a call when tokens differ.
@@ -74,7 +75,7 @@ node_config_dep = declare_dependency(link_with: node_config_lib, include_directo
 # Start and stop.
 node_daemon_deps = [node_server_dep, node_monitor_dep, node_config_dep]
 node_daemon_lib = static_library('node-daemon',
-  'daemon/daemon.c', 'daemon/lifecycle.c', 'daemon/node_id.c', 'daemon/takeover.c',
+  'daemon/daemon.c', 'daemon/lifecycle.c', 'daemon/node_id.c', 'daemon/reload.c', 'daemon/takeover.c',
   include_directories: top, dependencies: node_daemon_deps, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
 node_daemon_dep = declare_dependency(link_with: node_daemon_lib, include_directories: top, dependencies: node_daemon_deps)
 subdir('setup')

@@ -28,6 +28,7 @@ enum node_state { NODE_STARTING, NODE_SERVING, NODE_STOPPING, NODE_TOKEN_OUT, NO
 struct agreement;
 struct attempts;
 struct backups;
+struct client_chains;
 struct daemon_events;
 struct health;
 struct last_run;
@@ -36,6 +37,7 @@ struct multiparts;
 struct proofs;
 struct reconciler;
 struct routine;
+struct tls_watch;
 
 /* What a call may touch. All of it outlives every connection. */
 struct node {
@@ -44,6 +46,8 @@ struct node {
 	struct last_run *last_run;
 	struct secret *cluster_secret, *token_pin, *ticket_key;
 	struct tls *tls;
+	struct tls_watch *tls_watch;
+	struct client_chains *client_chains;
 	struct token *token;
 	struct domain *domain;
 	struct key_cache *key_cache;

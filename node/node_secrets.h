@@ -1,7 +1,7 @@
 /* A node's secrets, from the files that its settings name. */
 #pragma once
 #include "node/config/config.h"
-#include "node/tls_files.h"
+#include "node/tls/tls_files.h"
 
 /* For the daemon and for the domain commands. ERR_CONFIG; ERR_NOT_YET where it may come right by itself: a file
  * that is not there may be on a mount. */

@@ -23,17 +23,26 @@ bool signals_hold(void)
 }
 
 /* poll() only looks: the signal stays the kernel's until it is read. */
-int signals_take(int64_t patience_ms)
+int signals_take_from(int64_t patience_ms, struct signal_sender *sender)
 {
 	struct pollfd wait = { .fd = fd, .events = POLLIN };
 	struct signalfd_siginfo info;
+	*sender = (struct signal_sender){ 0, 0 };
 	if (poll(&wait, 1, (int)patience_ms) <= 0)
 		return 0;
 	pthread_mutex_lock(&taking);
 	int which = read(fd, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
 	is_ending |= which && which != SIGHUP;
 	pthread_mutex_unlock(&taking);
+	if (which && info.ssi_code == SI_QUEUE)
+		*sender = (struct signal_sender){ (pid_t)info.ssi_pid, info.ssi_int };
 	return which;
+}
+
+int signals_take(int64_t patience_ms)
+{
+	struct signal_sender sender;
+	return signals_take_from(patience_ms, &sender);
 }
 
 bool signals_end_waits(void)

@@ -59,6 +59,29 @@ enum err pki_csr_parse(const void *data, size_t size, const char *source, EVP_PK
 	return err;
 }
 
+static bool has_extension(const X509_EXTENSIONS *extensions, X509_EXTENSION *wanted)
+{
+	int at = X509v3_get_ext_by_OBJ(extensions, X509_EXTENSION_get_object(wanted), -1);
+	return at >= 0 && ASN1_OCTET_STRING_cmp(X509_EXTENSION_get_data(X509v3_get_ext(extensions, at)), X509_EXTENSION_get_data(wanted)) == 0;
+}
+
+bool pki_csr_is_for(const void *data, size_t size, const struct identity *identity)
+{
+	X509_REQ *request = size && size <= PKI_CSR_SIZE_MAX ? decode_request(data, size) : NULL;
+	X509_EXTENSIONS *asked = request ? X509_REQ_get_extensions(request) : NULL, *allowed = pki_extensions_create(identity);
+	X509_NAME *subject = X509_NAME_new();
+	bool is_for = asked && allowed && subject && X509_REQ_get_attr_count(request) == 1 && pki_set_subject(subject, identity) &&
+	              X509_NAME_cmp(subject, X509_REQ_get_subject_name(request)) == 0;
+	for (int i = 0; is_for && i < sk_X509_EXTENSION_num(asked); i++)
+		is_for = has_extension(allowed, sk_X509_EXTENSION_value(asked, i));
+	X509_NAME_free(subject);
+	pki_extensions_free(allowed);
+	pki_extensions_free(asked);
+	X509_REQ_free(request);
+	ERR_clear_error();
+	return is_for;
+}
+
 enum err pki_csr_read(const char *path, EVP_PKEY **public_key, struct complaint *complaint)
 {
 	struct buf text;

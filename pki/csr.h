@@ -11,5 +11,7 @@ enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct b
 /* The public key of a request in PEM or DER form. Its names and extensions are ignored.
  * ERR_CONFIG if it does not parse, if its signature is wrong, or if the key fails pki_key_check. */
 enum err pki_csr_parse(const void *data, size_t size, const char *source, EVP_PKEY **public_key, struct complaint *complaint);
-/* The same from a file; ERR_NOT_FOUND if it does not exist. */
+/* Whether a request asks for no other subject and no other extensions than pki_csr_create would. */
+bool pki_csr_is_for(const void *data, size_t size, const struct identity *identity);
+/* pki_csr_parse from a file; ERR_NOT_FOUND if it does not exist. */
 enum err pki_csr_read(const char *path, EVP_PKEY **public_key, struct complaint *complaint);

@@ -7,6 +7,7 @@
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/rsa.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -17,6 +18,19 @@
 enum err pki_key_create(EVP_PKEY **out, struct complaint *complaint)
 {
 	*out = EVP_PKEY_Q_keygen(digest_context(), NULL, "EC", "P-256");
+	return *out ? ERR_OK : pki_report_openssl(complaint, "generating a key");
+}
+
+enum err pki_key_create_like(EVP_PKEY *model, EVP_PKEY **out, struct complaint *complaint)
+{
+	if (pki_key_check(model, "", NULL) != ERR_OK)
+		return pki_key_create(out, complaint);
+	EVP_PKEY_CTX *generator = EVP_PKEY_CTX_new_from_pkey(digest_context(), model, NULL);
+	bool is_rsa = EVP_PKEY_is_a(model, "RSA") || EVP_PKEY_is_a(model, "RSA-PSS");
+	*out = NULL;
+	if (generator && EVP_PKEY_keygen_init(generator) == 1 && (!is_rsa || EVP_PKEY_CTX_set_rsa_keygen_bits(generator, EVP_PKEY_get_bits(model)) == 1))
+		EVP_PKEY_generate(generator, out);
+	EVP_PKEY_CTX_free(generator);
 	return *out ? ERR_OK : pki_report_openssl(complaint, "generating a key");
 }
 

@@ -8,6 +8,8 @@
 
 /* A new EC P-256 key. */
 enum err pki_key_create(EVP_PKEY **out, struct complaint *complaint);
+/* A new key of the same type and size as `model`, since a company's PKI may accept only that kind. */
+enum err pki_key_create_like(EVP_PKEY *model, EVP_PKEY **out, struct complaint *complaint);
 /* PKCS #8 in PEM form, without a passphrase. */
 enum err pki_key_encode(const EVP_PKEY *key, struct secret **out, struct complaint *complaint);
 /* The same as a file with mode 0600, which is replaced atomically. */

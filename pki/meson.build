@@ -1,3 +1,3 @@
-pki_lib = static_library('pki', 'authority.c', 'authority_folder.c', 'certificate.c', 'csr.c', 'key.c', 'pki_private.c',
+pki_lib = static_library('pki', 'authority.c', 'authority_change.c', 'authority_folder.c', 'certificate.c', 'csr.c', 'key.c', 'pki_private.c',
   include_directories: top, dependencies: [wire_dep, base_dep, crypto])
 pki_dep = declare_dependency(link_with: pki_lib, include_directories: top, dependencies: [wire_dep, base_dep, crypto])

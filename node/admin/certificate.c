@@ -1,6 +1,7 @@
 #include "node/admin/certificate.h"
 #include "base/log/log.h"
 #include "node/node.h"
+#include "node/tls/tls_files.h"
 
 #define DAY_S (24 * 3600)
 
@@ -26,37 +27,31 @@ static enum certificate judge(int64_t left_s)
 	return left_s < CERTIFICATE_SOON_S ? CERTIFICATE_ENDS_SOON : CERTIFICATE_GOOD;
 }
 
-/* What an operator is told of one of the two. */
-struct words {
-	const char *whose, *file, *todo;
-};
-
-static void say(const struct words *words, enum certificate now, int64_t left_s)
+static void log_change(const struct node *node, enum tls_file file, enum certificate now, int64_t left_s)
 {
+	const char *whose = file == TLS_FILE_AUTHORITY ? "authority" : "node";
+	const char *remedy = file == TLS_FILE_AUTHORITY ? "run craton authority add" : "run craton certificate renew";
+	char path[PATH_MAX];
+	tls_files_find_current(node->config, file, path);
 	if (now == CERTIFICATE_HAS_ENDED)
-		log_error("node", "certificate has expired of=%s file=%s do=\"%s\"", words->whose,
-		          words->file, words->todo);
+		log_error("node", "certificate has expired of=%s file=%s do=\"%s\"", whose, path, "see CERTIFICATES in cratond(8)");
 	else if (now == CERTIFICATE_ENDS_SOON)
-		log_warn("node", "certificate expires soon of=%s days=%lld file=%s do=\"%s\"", words->whose, (long long)left_s / DAY_S, words->file,
-		         words->todo);
+		log_warn("node", "certificate expires soon of=%s days=%lld file=%s do=\"%s\"", whose, (long long)left_s / DAY_S, path, remedy);
 	else
-		log_info("node", "certificate renewed of=%s days=%lld", words->whose, (long long)left_s / DAY_S);
+		log_info("node", "certificate renewed of=%s days=%lld", whose, (long long)left_s / DAY_S);
 }
 
-static void look_at(int *last, int64_t left_s, const struct words *words)
+static void look_at(const struct node *node, enum tls_file file, int *last, int64_t left_s)
 {
 	enum certificate now = judge(left_s);
 	if (now == (enum certificate)*last)
 		return;
 	*last = (int)now;
-	say(words, now, left_s);
+	log_change(node, file, now, left_s);
 }
 
 void certificate_look(struct node *node)
 {
-	struct words ours = { "node", node->config->certificate_file, "replace the file with a new certificate, then send SIGHUP" };
-	struct words authoritys = { "authority", node->config->authority_file,
-	                            "add the new authority's certificate to the file on every host and send SIGHUP, then renew the certificates" };
-	look_at(&node->certificate, certificate_seconds(node), &ours);
-	look_at(&node->authority, certificate_authority_seconds(node), &authoritys);
+	look_at(node, TLS_FILE_CERTIFICATE, &node->certificate, certificate_seconds(node));
+	look_at(node, TLS_FILE_AUTHORITY, &node->authority, certificate_authority_seconds(node));
 }

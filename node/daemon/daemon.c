@@ -4,12 +4,14 @@
 #include "base/log/reminder.h"
 #include "node/admin/certificate.h"
 #include "node/daemon/lifecycle.h"
+#include "node/daemon/reload.h"
 #include "node/monitor/monitor.h"
 #include "node/node.h"
 #include "node/node_secrets.h"
 #include "node/request/access.h"
 #include "node/server/server.h"
 #include "node/signals.h"
+#include "node/tls/tls_watch.h"
 #include <errno.h>
 #include <malloc.h>
 #include <signal.h>
@@ -20,7 +22,7 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-#define BETWEEN_LOOKS_MS 60000 /* at how long our certificate is good, and for users that were not found */
+#define BETWEEN_LOOKS_MS 60000 /* for users that were not found */
 #define PAUSE_FIRST_MS 200     /* between attempts to start */
 #define PAUSE_LAST_MS 5000
 #define LOOK_MS 250            /* for signals, while the token is tried */
@@ -49,19 +51,6 @@ int exit_status(enum err err)
 	}
 }
 
-/* New certificates, before the old ones end. What is wrong with them is said, and those at hand serve on. */
-static void reload(struct node *node, const struct node_config *config)
-{
-	struct complaint why = { "" };
-	struct tls *fresh;
-	if (node_load_tls(config, &fresh, &why) != ERR_OK) {
-		log_error("node", "certificates not reloaded reason=\"%s\"", why.text);
-		return;
-	}
-	tls_replace(node->tls, fresh);
-	log_info("node", "certificates reloaded");
-}
-
 /* The user database may begin to answer after us. */
 static void look_for_users(const struct node_config *config)
 {
@@ -74,13 +63,21 @@ static void look_for_users(const struct node_config *config)
 /* Which signal ends us. */
 static int serve(struct node *node, const struct node_config *config)
 {
+	struct signal_sender sender;
+	deadline_ms users_due = 0;
 	int which;
 	do {
+		tls_watch_look(node->tls_watch, clock_ms());
 		certificate_look(node);
-		look_for_users(config);
-		which = signals_take(BETWEEN_LOOKS_MS);
-		if (which == SIGHUP)
-			reload(node, config);
+		if (deadline_passed(users_due)) {
+			look_for_users(config);
+			users_due = deadline_in(BETWEEN_LOOKS_MS);
+		}
+		which = signals_take_from(TLS_WATCH_LOOK_MS, &sender);
+		if (which == SIGHUP) {
+			reload_reply(&sender, tls_watch_reload(node->tls_watch));
+			users_due = 0;
+		}
 	} while (!which || which == SIGHUP);
 	return which;
 }
@@ -109,6 +106,7 @@ static bool await_token(struct node *node, const struct daemon_events *events)
 	while (!node_await_token(node, deadline_in(LOOK_MS))) {
 		if (signals_end_waits())
 			return false;
+		tls_watch_look(node->tls_watch, clock_ms());
 		node_token_why(node, &why);
 		snprintf(text, sizeof text, "waiting for the token%s%s", *why.text ? ": " : "", why.text);
 		sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%d\nSTATUS=%s", EXTENSION_US, text);

@@ -23,6 +23,8 @@
 #include "node/monitor/vitals.h"
 #include "node/node_secrets.h"
 #include "node/request/ticket.h"
+#include "node/tls/client_chains.h"
+#include "node/tls/tls_watch.h"
 #include "node/signals.h"
 #include "store/level.h"
 #include "store/refounding.h"
@@ -178,14 +180,15 @@ static enum err open_parts(struct node *node, struct complaint *complaint)
 	const struct node_config *config = node->config;
 	enum err err = node_load_cluster_secret(config, &node->cluster_secret, complaint);
 	if (err == ERR_OK)
-		err = node_load_tls(config, &node->tls, complaint);
+		err = tls_watch_open(config, &node->tls_watch, &node->tls, complaint);
 	if (err == ERR_OK)
 		err = state_folder_lock(config->state_folder, &node->folder, complaint);
 	if (err != ERR_OK)
 		return err;
 	node->ticket_key = ticket_key(node->cluster_secret);
 	node->attempts = attempts_create();
-	if (!node->ticket_key || !node->attempts)
+	node->client_chains = client_chains_create();
+	if (!node->ticket_key || !node->attempts || !node->client_chains)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	struct state_owner owner = { (uint64_t)config->id, config->name, node->cluster_secret };
 	err = state_folder_identify(node->folder, &owner, complaint);
@@ -460,6 +463,8 @@ bool node_close(struct node *node)
 	last_run_close(node->last_run);
 	attempts_destroy(node->attempts);
 	state_folder_unlock(node->folder);
+	client_chains_destroy(node->client_chains);
+	tls_watch_destroy(node->tls_watch);
 	if (node->tls)
 		tls_destroy(node->tls);
 	secret_destroy(node->ticket_key);

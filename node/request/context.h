@@ -81,6 +81,7 @@ request_handler answer_cluster_set, answer_cluster_upgrade, answer_member_set;
 request_handler answer_member_list, answer_member_add, answer_member_promote, answer_member_move, answer_member_remove;
 request_handler answer_member_meet, answer_member_admit, answer_spare_set, answer_spare_admit;
 request_handler answer_slot_set;
+request_handler answer_tls_show, answer_tls_request, answer_tls_install, answer_tls_trust;
 request_handler answer_certificate_record, answer_certificate_list, answer_certificate_revoke;
 request_handler answer_backup_begin, answer_backup_read, answer_backup_end;
 request_handler answer_status, answer_slot_create, answer_slot_access, answer_slot_remove, answer_slot_unlock, answer_slot_logout, answer_slot_list, answer_snapshot, answer_transfer;

@@ -314,6 +314,21 @@ void audit_certificate_revoke(struct audit *audit)
 	log_audit(audit, "revoke certificate identity=%s serial=%s key_hash=%s", body->identity, facts.serial, body->key.len ? facts.key : "all");
 }
 
+void audit_tls_request(struct audit *audit)
+{
+	log_audit(audit, "request node certificate");
+}
+
+void audit_tls_install(struct audit *audit)
+{
+	log_audit(audit, "install node certificate");
+}
+
+void audit_tls_trust(struct audit *audit)
+{
+	log_audit(audit, "change authorities action=%s", *audit->request->tls_trust->added ? "add" : "remove");
+}
+
 /* ---- backups */
 
 /* A backup is polled, and read in pieces. Of the successful requests only the first on a connection is logged; `last` remembers it. */

@@ -8,6 +8,7 @@
 #include "node/request/access.h"
 #include "node/request/seldom.h"
 #include "node/server/dispatch.h"
+#include "node/tls/client_chains.h"
 #include "node/server/server.h"
 #include "store/members.h"
 #include "store/refounding.h"
@@ -408,8 +409,10 @@ static enum err serve(struct connection *connection, struct client *client)
 	token_set_borrower(&connection->borrower);
 	err = be_greeted(connection, client, deadline);
 	connection->idle_since_ms = clock_ms();
+	struct client_chain *chain = err == ERR_OK ? client_chains_open(connection->node->client_chains, connection->channel) : NULL;
 	while (err == ERR_OK)
 		err = serve_one(connection, client);
+	client_chains_close(chain);
 	return err;
 }
 

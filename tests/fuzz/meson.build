@@ -16,6 +16,7 @@ fuzzers = {
   'node_config': node_dep,
   'parameter': wire_dep,
   'question_answers': backend_dep,
+  'pem': wire_dep,
   'pkcs8': backend_key_dep,
   'pki': pki_dep,
   'raft_confirmation': raft_dep,

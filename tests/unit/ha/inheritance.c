@@ -140,6 +140,20 @@ static void next_connection_uses_renewed_certificate_once_it_is_complete(void)
 	check_child_loads(7, true);
 }
 
+static void calls_on_open_connections_notice_a_renewed_certificate_once(void)
+{
+	load_as_parent();
+	int64_t begun_ms = clock_ms();
+	struct renewal *renewal = renewal_create(&config, tls);
+	int64_t due_ms = deadline_in(RENEWAL_POLL_MS);
+	issue_certificate("app", YEAR_S);
+	CU_ASSERT_FALSE(renewal_poll(renewal, begun_ms));
+	CU_ASSERT(renewal_poll(renewal, due_ms));
+	CU_ASSERT(tls_seconds_left(tls) > HOUR_S);
+	CU_ASSERT_FALSE(renewal_poll(renewal, due_ms + RENEWAL_POLL_MS));
+	renewal_destroy(renewal);
+}
+
 static void other_file_names_are_followed_on_the_last_day(void)
 {
 	load_as_parent();
@@ -154,4 +168,5 @@ static void other_file_names_are_followed_on_the_last_day(void)
 
 TESTS_WITH("ha: inheritance", create_authority, remove_all, SAY(child_goes_on_without_any_file), SAY(child_without_environment_ignores_the_systems_file),
 	SAY(child_that_names_another_file_uses_it), SAY(child_uses_renewed_certificate_only_with_its_key),
-	SAY(next_connection_uses_renewed_certificate_once_it_is_complete), SAY(other_file_names_are_followed_on_the_last_day))
+	SAY(next_connection_uses_renewed_certificate_once_it_is_complete), SAY(calls_on_open_connections_notice_a_renewed_certificate_once),
+	SAY(other_file_names_are_followed_on_the_last_day))

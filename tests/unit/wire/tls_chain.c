@@ -1,7 +1,9 @@
 /* Certificates as a company issues them: chains, kinds of keys, forms of key files. */
 #include "tests/check.h"
 #include "tests/support/certificates.h"
+#include "wire/transport/pem.h"
 #include <openssl/pem.h>
+#include <openssl/pkcs12.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <sys/socket.h>
@@ -166,6 +168,7 @@ static void root_of_any_kind_is_trusted_and_not_sent(void)
 {
 	CU_ASSERT_EQUAL(try_keys(EVP_RSA_gen(2048), EVP_EC_gen("P-521"), FORM_PKCS8), ERR_OK);
 	CU_ASSERT_EQUAL(try_keys(generate_key("RSA-PSS"), generate_key("ED448"), FORM_PKCS8), ERR_OK);
+	CU_ASSERT_EQUAL(try_keys(EVP_EC_gen("P-521"), generate_key("RSA-PSS"), FORM_PKCS8), ERR_OK);
 	CU_ASSERT_EQUAL(try_keys(generate_key("ED448"), generate_key("ED25519"), FORM_PKCS8), ERR_OK);
 	CU_ASSERT_EQUAL(try_keys(EVP_EC_gen("brainpoolP384r1"), EVP_RSA_gen(2048), FORM_PKCS8), ERR_OK);
 }
@@ -198,6 +201,88 @@ static void intermediate_in_the_authority_file_is_sent(void)
 	test_authority_destroy(folder);
 }
 
+static void write_text(const char *name, const char *before, X509 *const *certificates, size_t count, const char *line_end)
+{
+	FILE *file = fopen(test_authority_file(folder, name, "pem"), "w");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	for (size_t i = 0; i < count; i++) {
+		BIO *text = BIO_new(BIO_s_mem());
+		char line[128];
+		PEM_write_bio_X509(text, certificates[i]);
+		for (const char *start = before; BIO_gets(text, line, sizeof line) > 0; start = line_end)
+			fprintf(file, "%s%.*s", start, (int)strcspn(line, "\n"), line);
+		BIO_free(text);
+	}
+	fclose(file);
+}
+
+static void create_chain(struct holder holders[4])
+{
+	folder = test_authority_create();
+	holders[0] = issue_certificate(EVP_EC_gen("P-256"), "root", NULL, NID_basic_constraints, "critical,CA:TRUE");
+	holders[1] = issue_certificate(EVP_EC_gen("P-384"), "intermediate", &holders[0], NID_basic_constraints, "critical,CA:TRUE");
+	holders[2] = issue_certificate(EVP_EC_gen("P-256"), "a", &holders[1], NID_subject_alt_name, "DNS:a.example,URI:spiffe://a,URI:craton:node:a");
+	holders[3] = issue_certificate(EVP_EC_gen("P-256"), "other", NULL, NID_basic_constraints, "critical,CA:TRUE");
+	write_key(holders[2].key, FORM_PKCS8);
+}
+
+static void files_are_read_in_any_order_and_as_other_tools_save_them(void)
+{
+	static const char *const separators[] = { "", "\xef\xbb\xbf", "\r\nsubject=CN = a\r\n\r\n" };
+	struct holder holders[4];
+	create_chain(holders);
+	for (size_t i = 0; i < sizeof separators / sizeof *separators; i++) {
+		write_text("root", separators[i], (X509 *[]){ holders[3].certificate, holders[0].certificate }, 2, "\r\n");
+		write_text("a", separators[i], (X509 *[]){ holders[1].certificate, holders[2].certificate }, 2, "\r\n");
+		CU_ASSERT_EQUAL(try_files(1), ERR_OK);
+	}
+	write_text("root", "\n#", &holders[0].certificate, 1, "\n");
+	CU_ASSERT_EQUAL(try_files(1), ERR_CONFIG); /* commented out */
+	free_holders(holders, 4);
+	test_authority_destroy(folder);
+}
+
+static void intermediate_alone_is_trusted_but_not_its_root(void)
+{
+	struct holder holders[5];
+	create_chain(holders);
+	write_file("root", holders[1].certificate, NULL, NULL);
+	write_file("a", holders[2].certificate, NULL, NULL);
+	CU_ASSERT_EQUAL(try_files(1), ERR_OK);
+	holders[4] = issue_certificate(EVP_PKEY_dup(holders[2].key), "a", &holders[0], NID_subject_alt_name, "URI:craton:node:a");
+	write_file("a", holders[4].certificate, holders[0].certificate, NULL);
+	CU_ASSERT_EQUAL(try_files(1), ERR_CONFIG);
+	free_holders(holders, 5);
+	test_authority_destroy(folder);
+}
+
+static void check_key_remedy(BIO *text, const char *remedy)
+{
+	struct complaint complaint;
+	char *data = NULL;
+	EVP_PKEY *key;
+	size_t size = (size_t)BIO_get_mem_data(text, &data);
+	CU_ASSERT_EQUAL(pem_read_key((struct bytes){ data, size }, "a b", NULL, digest_tls_context(), &key, &complaint), ERR_CONFIG);
+	CU_ASSERT_STRING_EQUAL(strstr(complaint.text, "openssl"), remedy);
+	BIO_reset(text);
+}
+
+static void key_in_another_format_gets_the_command_that_converts_it(void)
+{
+	EVP_PKEY *key = EVP_EC_gen("P-256");
+	PKCS12 *archive = PKCS12_create("secret", NULL, key, NULL, NULL, 0, 0, 0, 0, 0);
+	BIO *text = BIO_new(BIO_s_mem());
+	CU_ASSERT(i2d_PKCS8PrivateKeyInfo_bio(text, key));
+	check_key_remedy(text, "openssl pkey -inform der -in a\\ b -out FILE");
+	CU_ASSERT(i2d_PKCS12_bio(text, archive));
+	check_key_remedy(text, "openssl pkcs12 -nocerts -noenc -in a\\ b -out FILE");
+	CU_ASSERT(encode_key(text, key, FORM_ENCRYPTED));
+	check_key_remedy(text, "openssl pkey -in a\\ b -out FILE");
+	BIO_free(text);
+	PKCS12_free(archive);
+	EVP_PKEY_free(key);
+}
+
 static void default_context_of_the_thread_is_restored(void)
 {
 	OSSL_LIB_CTX *own = OSSL_LIB_CTX_new(), *before = OSSL_LIB_CTX_set0_default(own);
@@ -208,4 +293,6 @@ static void default_context_of_the_thread_is_restored(void)
 
 TESTS("wire: tls_chain", SAY(client_and_server_send_the_intermediate_with_every_kind_of_key), SAY(root_of_any_kind_is_trusted_and_not_sent),
       SAY(traditional_key_files_are_read), SAY(encrypted_or_public_key_file_is_refused), SAY(intermediate_in_the_authority_file_is_sent),
+      SAY(files_are_read_in_any_order_and_as_other_tools_save_them), SAY(intermediate_alone_is_trusted_but_not_its_root),
+      SAY(key_in_another_format_gets_the_command_that_converts_it),
       SAY(default_context_of_the_thread_is_restored))

@@ -30,9 +30,11 @@ enum err tls_files_try(const struct node_config *config, const struct tls_texts 
 
 /* Puts the certificate and key of `texts`, or its authorities, in force, atomically and durably. ERR_IO, ERR_CONFIG, ERR_NO_MEMORY. */
 enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, struct complaint *complaint);
-/* Removes the files that the operator's have superseded. Call it once these have loaded. */
+/* Removes the stored files that the configured ones have superseded. Call it once these have loaded. */
 void tls_files_remove_superseded(const struct node_config *config);
 
+/* The text of a file with the key that is in force. ERR_CONFIG, ERR_IO. */
+enum err tls_files_read_key(const struct node_config *config, struct secret **out, struct complaint *complaint);
 /* ERR_NOT_FOUND: there is none; ERR_IO. */
 enum err tls_files_read_next_key(const struct node_config *config, struct secret **out, struct complaint *complaint);
 enum err tls_files_save_next_key(const struct node_config *config, const struct secret *key, struct complaint *complaint);

@@ -1,4 +1,4 @@
-#include "node/tls_files.h"
+#include "node/tls/tls_files.h"
 #include "base/file.h"
 #include "base/state/state_folder.h"
 #include "wire/transport/pem.h"
@@ -108,6 +108,12 @@ void tls_files_find_current(const struct node_config *config, enum tls_file file
 	else
 		tls_files_locate(config, file, path);
 	secret_destroy(text);
+}
+
+enum err tls_files_read_key(const struct node_config *config, struct secret **out, struct complaint *complaint)
+{
+	enum err err = read_in_force(config, TLS_FILE_CERTIFICATE, out, complaint);
+	return err == ERR_NOT_FOUND ? secret_load(config->key_file, NULL, NULL, 1, TLS_KEY_SIZE_MAX, out, complaint) : err;
 }
 
 enum err tls_files_read_next_key(const struct node_config *config, struct secret **out, struct complaint *complaint)
@@ -233,18 +239,20 @@ void tls_files_remove(const struct node_config *config, enum tls_file file)
 }
 
 /* A configured file that cannot be read at the moment supersedes nothing. */
-static void remove_if_superseded(const struct node_config *config, enum tls_file file)
+static bool is_superseded(const struct node_config *config, enum tls_file file)
 {
 	char head[HEAD_SIZE + 1];
 	struct secret *text;
-	if (read_stored(config, file, &text, NULL) == ERR_OK && make_head(config, file, head, NULL) == ERR_OK && text->size > HEAD_SIZE &&
-	    memcmp(text->data, head, HEAD_SIZE) != 0)
-		tls_files_remove(config, file);
+	bool has_other_head = read_stored(config, file, &text, NULL) == ERR_OK && make_head(config, file, head, NULL) == ERR_OK && text->size > HEAD_SIZE &&
+	                      memcmp(text->data, head, HEAD_SIZE) != 0;
 	secret_destroy(text);
+	return has_other_head;
 }
 
 void tls_files_remove_superseded(const struct node_config *config)
 {
-	remove_if_superseded(config, TLS_FILE_CERTIFICATE);
-	remove_if_superseded(config, TLS_FILE_AUTHORITY);
+	if (is_superseded(config, TLS_FILE_CERTIFICATE))
+		tls_files_remove(config, TLS_FILE_CERTIFICATE);
+	if (is_superseded(config, TLS_FILE_AUTHORITY))
+		tls_files_remove(config, TLS_FILE_AUTHORITY);
 }

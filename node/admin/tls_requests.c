@@ -1,0 +1,94 @@
+/* Handlers for this node's own certificate and authorities: `craton certificate renew` and `craton authority`. They need no majority and no token. */
+#include "node/request/context.h"
+#include "node/tls/client_chains.h"
+#include "node/tls/tls_watch.h"
+#include "wire/transport/pem.h"
+#include <stdlib.h>
+#include <string.h>
+
+static struct bytes view_text(const char *text)
+{
+	return (struct bytes){ text, strlen(text) };
+}
+
+static CK_RV refuse_unless_ok(struct context *context, enum err err, const struct complaint *complaint)
+{
+	return err == ERR_OK ? CKR_OK : context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", complaint->text);
+}
+
+/* Finishes `text`. NULL without memory. */
+static char *take_text(struct buf *text)
+{
+	char *copy = text->size && !text->failed ? strndup((const char *)text->data, text->size) : NULL;
+	buf_finish(text);
+	return copy;
+}
+
+static char *encode_certificates(const pki_certificates *certificates)
+{
+	struct buf text;
+	buf_init(&text, TLS_PEM_SIZE_MAX);
+	pem_write_certificates(&text, certificates);
+	return take_text(&text);
+}
+
+static bool add_credentials(struct node *node, Craton__TlsState *state)
+{
+	struct tls_credentials credentials;
+	struct id challenge = tls_watch_get_challenge(node->tls_watch);
+	bool is_added = tls_get_credentials(node->tls, &credentials) && (state->chain = encode_certificates(credentials.chain)) &&
+	                (state->authorities = encode_certificates(credentials.authorities)) && (state->challenge.data = malloc(ID_SIZE));
+	tls_release_credentials(&credentials);
+	if (!is_added)
+		return false;
+	state->challenge.len = ID_SIZE;
+	memcpy(state->challenge.data, challenge.bytes, ID_SIZE);
+	return true;
+}
+
+static Craton__TlsState *begin_state(struct context *context)
+{
+	Craton__TlsState *state = malloc(sizeof *state);
+	if (!state)
+		return NULL;
+	craton__tls_state__init(state);
+	context->reply->body_case = CRATON__REPLY__BODY_TLS_STATE;
+	context->reply->tls_state = state;
+	return state;
+}
+
+CK_RV answer_tls_show(struct context *context)
+{
+	struct node *node = context->node;
+	Craton__TlsState *state = begin_state(context);
+	return state && add_credentials(node, state) && client_chains_report(node->client_chains, state) ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+CK_RV answer_tls_request(struct context *context)
+{
+	struct complaint complaint = { "" };
+	struct buf request;
+	buf_init(&request, TLS_PEM_SIZE_MAX);
+	enum err err = tls_watch_make_request(context->node->tls_watch, &request, &complaint);
+	Craton__TlsState *state = err == ERR_OK ? begin_state(context) : NULL;
+	if (state)
+		return (state->signing_request = take_text(&request)) ? CKR_OK : CKR_HOST_MEMORY;
+	buf_finish(&request);
+	return err == ERR_OK ? CKR_HOST_MEMORY : refuse_unless_ok(context, err, &complaint);
+}
+
+CK_RV answer_tls_install(struct context *context)
+{
+	struct complaint complaint = { "" };
+	enum err err = tls_watch_install(context->node->tls_watch, view_text(context->request->tls_install->chain), &complaint);
+	return err == ERR_OK ? context_set_done(context) : refuse_unless_ok(context, err, &complaint);
+}
+
+CK_RV answer_tls_trust(struct context *context)
+{
+	const Craton__TlsTrust *body = context->request->tls_trust;
+	struct complaint complaint = { "" };
+	enum err err = tls_watch_change_authorities(context->node->tls_watch, view_text(body->added), view_text(body->removed),
+	                                            (struct bytes){ body->signature.data, body->signature.len }, &complaint);
+	return err == ERR_OK ? context_set_done(context) : refuse_unless_ok(context, err, &complaint);
+}

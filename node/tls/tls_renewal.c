@@ -1,0 +1,177 @@
+#include "node/tls/tls_renewal.h"
+#include "node/tls/tls_files.h"
+#include "pki/csr.h"
+#include "wire/transport/pem.h"
+#include <openssl/err.h>
+#include <stdio.h>
+
+/* ---- keys */
+
+static enum err decode_key(struct secret *text, const char *path, EVP_PKEY **out, struct complaint *complaint)
+{
+	enum err err = pem_read_key((struct bytes){ text->data, text->size }, path, NULL, digest_context(), out, complaint);
+	secret_destroy(text);
+	return err;
+}
+
+static enum err load_present_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
+{
+	struct secret *text = NULL;
+	enum err err = tls_files_read_key(config, &text, complaint);
+	return err == ERR_OK ? decode_key(text, "the node's key", out, complaint) : err;
+}
+
+/* ERR_NOT_FOUND: there is none, or it is damaged. */
+static enum err load_next_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
+{
+	struct secret *text = NULL;
+	enum err err = tls_files_read_next_key(config, &text, complaint);
+	if (err != ERR_OK)
+		return err;
+	return decode_key(text, "", out, NULL) == ERR_OK ? ERR_OK : ERR_NOT_FOUND;
+}
+
+static enum err create_next_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
+{
+	EVP_PKEY *present = NULL;
+	struct secret *text = NULL;
+	enum err err = load_present_key(config, &present, NULL) == ERR_OK ? pki_key_create_like(present, out, complaint) : pki_key_create(out, complaint);
+	if (err == ERR_OK)
+		err = pki_key_encode(*out, &text, complaint);
+	if (err == ERR_OK)
+		err = tls_files_save_next_key(config, text, complaint);
+	secret_destroy(text);
+	EVP_PKEY_free(present);
+	return err;
+}
+
+/* A node that was killed during an installation has left the key that it now uses. */
+static bool is_present_key(const struct node_config *config, const EVP_PKEY *key)
+{
+	EVP_PKEY *present = NULL;
+	bool is_same = load_present_key(config, &present, NULL) == ERR_OK && EVP_PKEY_eq(present, key) == 1;
+	EVP_PKEY_free(present);
+	ERR_clear_error();
+	return is_same;
+}
+
+enum err tls_renewal_make_request(const struct node_config *config, struct buf *out, struct complaint *complaint)
+{
+	struct identity identity = { .kind = IDENTITY_NODE };
+	EVP_PKEY *key = NULL;
+	snprintf(identity.name, sizeof identity.name, "%s", config->name);
+	enum err err = load_next_key(config, &key, complaint);
+	if (err == ERR_NOT_FOUND || (err == ERR_OK && is_present_key(config, key))) {
+		EVP_PKEY_free(key);
+		key = NULL;
+		err = create_next_key(config, &key, complaint);
+	}
+	if (err == ERR_OK)
+		err = pki_csr_create(key, &identity, out, complaint);
+	EVP_PKEY_free(key);
+	return err;
+}
+
+/* ---- certificates */
+
+static enum err check_and_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, const char *name,
+                               struct complaint *complaint)
+{
+	struct tls *trial = NULL;
+	enum err err = tls_files_try(config, texts, name, &trial, complaint);
+	tls_destroy(trial);
+	return err == ERR_OK ? tls_files_save(config, file, texts, complaint) : err;
+}
+
+static enum err save_chain(const struct node_config *config, const pki_certificates *chain, const EVP_PKEY *key, const char *name, struct complaint *complaint)
+{
+	struct tls_texts texts = { .key = NULL };
+	buf_init(&texts.certificate, PKI_CERTIFICATES_SIZE_MAX);
+	enum err err = pki_certificates_encode(chain, &texts.certificate, complaint);
+	if (err == ERR_OK)
+		err = pki_key_encode(key, &texts.key, complaint);
+	if (err == ERR_OK)
+		err = check_and_save(config, TLS_FILE_CERTIFICATE, &texts, name, complaint);
+	secret_destroy(texts.key);
+	buf_finish(&texts.certificate);
+	return err;
+}
+
+static enum err save_for_present_key(const struct node_config *config, const pki_certificates *chain, const char *name, struct complaint *complaint)
+{
+	EVP_PKEY *key = NULL;
+	enum err err = load_present_key(config, &key, complaint);
+	if (err == ERR_OK && !pki_certificates_have_key(chain, key))
+		err = complain(complaint, ERR_CONFIG, "%s: not for the key of node %s or of its signing request; have a new request signed", name, config->name);
+	if (err == ERR_OK)
+		err = save_chain(config, chain, key, name, complaint);
+	EVP_PKEY_free(key);
+	return err;
+}
+
+enum err tls_renewal_install(const struct node_config *config, struct bytes chain, const char *name, struct complaint *complaint)
+{
+	pki_certificates *certificates = NULL;
+	EVP_PKEY *next = NULL;
+	enum err err = pki_certificates_parse(chain.data, chain.size, name, &certificates, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = load_next_key(config, &next, complaint);
+	bool is_for_next = pki_certificates_have_key(certificates, next);
+	if (err != ERR_IO)
+		err = is_for_next ? save_chain(config, certificates, next, name, complaint) : save_for_present_key(config, certificates, name, complaint);
+	if (err == ERR_OK && is_for_next)
+		tls_files_remove(config, TLS_FILE_NEXT_KEY);
+	EVP_PKEY_free(next);
+	pki_certificates_free(certificates);
+	return err;
+}
+
+/* ---- authorities */
+
+static enum err parse_optional(struct bytes text, pki_certificates **out, struct complaint *complaint)
+{
+	return text.size ? pki_certificates_parse(text.data, text.size, "the change of authorities", out, complaint) : ERR_OK;
+}
+
+static enum err encode_changed_list(const pki_certificates *present, const struct authority_change *change, struct buf *out, struct complaint *complaint)
+{
+	pki_certificates *added = NULL, *removed = NULL, *list = NULL;
+	enum err err = parse_optional(change->added, &added, complaint);
+	if (err == ERR_OK)
+		err = parse_optional(change->removed, &removed, complaint);
+	if (err == ERR_OK && !(list = authority_list_combine(present, added, removed)))
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK && sk_X509_num(list) == 0)
+		err = complain(complaint, ERR_CONFIG, "the node would trust no authority; add the new one first");
+	if (err == ERR_OK)
+		err = pki_certificates_encode(list, out, complaint);
+	pki_certificates_free(list);
+	pki_certificates_free(removed);
+	pki_certificates_free(added);
+	return err;
+}
+
+/* The authorities come from the files, not from the running node: the operator's last change must not be overwritten. */
+enum err tls_renewal_change_authorities(const struct node_config *config, const struct authority_change *change, struct bytes signature,
+                                        struct complaint *complaint)
+{
+	struct tls *tls = NULL;
+	struct tls_credentials present = { .key = NULL };
+	struct tls_texts texts = { .key = NULL };
+	buf_init(&texts.authority, PKI_CERTIFICATES_SIZE_MAX);
+	enum err err = node_load_tls(config, &tls, complaint);
+	if (err == ERR_OK && !tls_get_credentials(tls, &present))
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK && !authority_change_is_signed(change, signature, present.authorities))
+		err = complain(complaint, ERR_REFUSED, "the change is not signed with the key of an authority that this node trusts; make it in %s on its host",
+		               config->authority_file);
+	if (err == ERR_OK)
+		err = encode_changed_list(present.authorities, change, &texts.authority, complaint);
+	if (err == ERR_OK)
+		err = check_and_save(config, TLS_FILE_AUTHORITY, &texts, "the changed list of authorities", complaint);
+	buf_finish(&texts.authority);
+	tls_release_credentials(&present);
+	tls_destroy(tls);
+	return err;
+}

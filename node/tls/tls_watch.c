@@ -1,0 +1,179 @@
+#include "node/tls/tls_watch.h"
+#include "base/file_stamp.h"
+#include "base/log/log.h"
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WATCHED_FILES 5
+
+struct tls_watch {
+	const struct node_config *config;
+	struct tls *tls;
+	pthread_mutex_t files_lock;              /* held while the files are read or written; guards the next four */
+	struct file_stamp stamps[WATCHED_FILES]; /* taken before the files were read */
+	deadline_ms load_at;
+	bool has_failed; /* with the files as they are now */
+	struct id challenge;
+	pthread_mutex_t failure_lock; /* a lock of its own, so that a status never waits for a disk */
+	struct tls_failure failure;
+};
+
+static bool update_stamps_locked(struct tls_watch *watch)
+{
+	const struct node_config *config = watch->config;
+	char certificate[PATH_MAX], authority[PATH_MAX];
+	tls_files_locate(config, TLS_FILE_CERTIFICATE, certificate);
+	tls_files_locate(config, TLS_FILE_AUTHORITY, authority);
+	const char *const paths[WATCHED_FILES] = { config->authority_file, config->certificate_file, config->key_file, certificate, authority };
+	bool has_changed = false;
+	for (size_t i = 0; i < WATCHED_FILES; i++) {
+		struct file_stamp stamp = file_stamp_take(paths[i]);
+		has_changed |= !file_stamp_equal(&stamp, &watch->stamps[i]);
+		watch->stamps[i] = stamp;
+	}
+	return has_changed;
+}
+
+/* True if the reason is another than before. */
+static bool set_failure(struct tls_watch *watch, const struct complaint *reason)
+{
+	pthread_mutex_lock(&watch->failure_lock);
+	bool is_new = strcmp(reason->text, watch->failure.reason.text) != 0;
+	if (!*watch->failure.reason.text || !*reason->text)
+		watch->failure.since_ms = *reason->text ? clock_wall_ms() : 0;
+	watch->failure.reason = *reason;
+	pthread_mutex_unlock(&watch->failure_lock);
+	return is_new;
+}
+
+static void log_failure(const struct complaint *reason)
+{
+	log_error("node", "certificates not reloaded reason=\"%s\"", reason->text);
+}
+
+static enum err load_locked(struct tls_watch *watch, int64_t now_ms, struct complaint *complaint)
+{
+	struct tls *fresh;
+	update_stamps_locked(watch);
+	enum err err = node_load_tls(watch->config, &fresh, complaint);
+	watch->has_failed = err != ERR_OK;
+	watch->load_at = err == ERR_OK ? DEADLINE_NEVER : now_ms + TLS_WATCH_RETRY_MS;
+	if (err != ERR_OK)
+		return err;
+	tls_replace(watch->tls, fresh);
+	tls_files_remove_superseded(watch->config);
+	set_failure(watch, &(struct complaint){ "" });
+	log_info("node", "certificates reloaded");
+	return ERR_OK;
+}
+
+void tls_watch_look(struct tls_watch *watch, int64_t now_ms)
+{
+	struct complaint reason = { "" };
+	pthread_mutex_lock(&watch->files_lock);
+	if (update_stamps_locked(watch)) {
+		watch->load_at = now_ms + TLS_WATCH_LOOK_MS;
+		watch->has_failed = false;
+	}
+	bool is_retry = watch->has_failed;
+	if (now_ms >= watch->load_at && load_locked(watch, now_ms, &reason) != ERR_OK && is_retry && set_failure(watch, &reason))
+		log_failure(&reason);
+	pthread_mutex_unlock(&watch->files_lock);
+}
+
+bool tls_watch_reload(struct tls_watch *watch)
+{
+	struct complaint reason = { "" };
+	pthread_mutex_lock(&watch->files_lock);
+	bool is_loaded = load_locked(watch, clock_ms(), &reason) == ERR_OK;
+	if (!is_loaded) {
+		set_failure(watch, &reason);
+		log_failure(&reason);
+	}
+	pthread_mutex_unlock(&watch->files_lock);
+	return is_loaded;
+}
+
+struct tls_failure tls_watch_get_failure(struct tls_watch *watch)
+{
+	if (!watch)
+		return (struct tls_failure){ .since_ms = 0 };
+	pthread_mutex_lock(&watch->failure_lock);
+	struct tls_failure failure = watch->failure;
+	pthread_mutex_unlock(&watch->failure_lock);
+	return failure;
+}
+
+/* ---- changes by an administrator */
+
+enum err tls_watch_make_request(struct tls_watch *watch, struct buf *out, struct complaint *complaint)
+{
+	pthread_mutex_lock(&watch->files_lock);
+	enum err err = tls_renewal_make_request(watch->config, out, complaint);
+	pthread_mutex_unlock(&watch->files_lock);
+	return err;
+}
+
+enum err tls_watch_install(struct tls_watch *watch, struct bytes chain, struct complaint *complaint)
+{
+	pthread_mutex_lock(&watch->files_lock);
+	enum err err = tls_renewal_install(watch->config, chain, "the new certificate", complaint);
+	if (err == ERR_OK)
+		err = load_locked(watch, clock_ms(), complaint);
+	pthread_mutex_unlock(&watch->files_lock);
+	return err;
+}
+
+enum err tls_watch_change_authorities(struct tls_watch *watch, struct bytes added, struct bytes removed, struct bytes signature, struct complaint *complaint)
+{
+	pthread_mutex_lock(&watch->files_lock);
+	struct id challenge = watch->challenge;
+	struct authority_change change = { watch->config->name, { challenge.bytes, sizeof challenge.bytes }, added, removed };
+	enum err err = tls_renewal_change_authorities(watch->config, &change, signature, complaint);
+	if (err == ERR_OK) {
+		watch->challenge = id_random();
+		err = load_locked(watch, clock_ms(), complaint);
+	}
+	pthread_mutex_unlock(&watch->files_lock);
+	return err;
+}
+
+struct id tls_watch_get_challenge(struct tls_watch *watch)
+{
+	pthread_mutex_lock(&watch->files_lock);
+	struct id challenge = watch->challenge;
+	pthread_mutex_unlock(&watch->files_lock);
+	return challenge;
+}
+
+/* ---- its life */
+
+enum err tls_watch_open(const struct node_config *config, struct tls_watch **out, struct tls **tls, struct complaint *complaint)
+{
+	struct tls_watch *watch = malloc(sizeof *watch);
+	if (!watch)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	*watch = (struct tls_watch){ .config = config, .load_at = DEADLINE_NEVER, .challenge = id_random() };
+	pthread_mutex_init(&watch->files_lock, NULL);
+	pthread_mutex_init(&watch->failure_lock, NULL);
+	update_stamps_locked(watch);
+	enum err err = node_load_tls(config, &watch->tls, complaint);
+	if (err != ERR_OK) {
+		tls_watch_destroy(watch);
+		return err;
+	}
+	tls_files_remove_superseded(config);
+	*tls = watch->tls;
+	*out = watch;
+	return ERR_OK;
+}
+
+void tls_watch_destroy(struct tls_watch *watch)
+{
+	if (!watch)
+		return;
+	pthread_mutex_destroy(&watch->files_lock);
+	pthread_mutex_destroy(&watch->failure_lock);
+	free(watch);
+}

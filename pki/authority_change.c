@@ -1,0 +1,124 @@
+#include "pki/authority_change.h"
+#include "pki/pki_private.h"
+#include <openssl/err.h>
+#include <string.h>
+
+/* No certificate or revocation list begins like this, so the signature means nothing elsewhere. */
+#define CONTEXT "craton authority change 1"
+#define MESSAGE_SIZE_MAX ((size_t)3 * PKI_CERTIFICATES_SIZE_MAX)
+
+static void encode_change(const struct authority_change *change, struct buf *out)
+{
+	buf_init(out, MESSAGE_SIZE_MAX);
+	buf_add(out, CONTEXT, sizeof CONTEXT);
+	buf_add_block(out, change->node, strlen(change->node));
+	buf_add_block(out, change->challenge.data, change->challenge.size);
+	buf_add_block(out, change->added.data, change->added.size);
+	buf_add_block(out, change->removed.data, change->removed.size);
+}
+
+static const char *name_digest(const EVP_PKEY *key)
+{
+	const EVP_MD *digest = pki_choose_digest(key);
+	return digest ? EVP_MD_get0_name(digest) : NULL;
+}
+
+enum err authority_change_sign(const struct authority_change *change, EVP_PKEY *key, struct buf *out, struct complaint *complaint)
+{
+	struct buf message;
+	encode_change(change, &message);
+	size_t size = (size_t)EVP_PKEY_get_size(key);
+	uint8_t *signature = OPENSSL_malloc(size);
+	EVP_MD_CTX *signer = EVP_MD_CTX_new();
+	bool is_signed = signature && signer && !message.failed &&
+	                 EVP_DigestSignInit_ex(signer, NULL, name_digest(key), digest_context(), NULL, key, NULL) == 1 &&
+	                 EVP_DigestSign(signer, signature, &size, message.data, message.size) == 1;
+	if (is_signed)
+		buf_add(out, signature, size);
+	EVP_MD_CTX_free(signer);
+	OPENSSL_free(signature);
+	buf_finish(&message);
+	return is_signed && !out->failed ? ERR_OK : pki_report_openssl(complaint, "signing the change of authorities");
+}
+
+static bool may_issue(X509 *authority)
+{
+	return X509_check_ca(authority) && X509_cmp_current_time(X509_get0_notAfter(authority)) > 0;
+}
+
+static bool verify_signature(const struct buf *message, struct bytes signature, EVP_PKEY *key)
+{
+	EVP_MD_CTX *verifier = EVP_MD_CTX_new();
+	bool is_right = key && verifier && EVP_DigestVerifyInit_ex(verifier, NULL, name_digest(key), digest_context(), NULL, key, NULL) == 1 &&
+	                EVP_DigestVerify(verifier, signature.data, signature.size, message->data, message->size) == 1;
+	EVP_MD_CTX_free(verifier);
+	return is_right;
+}
+
+bool authority_change_is_signed(const struct authority_change *change, struct bytes signature, const pki_certificates *authorities)
+{
+	struct buf message;
+	bool is_signed = false;
+	encode_change(change, &message);
+	for (int i = 0; signature.size && !message.failed && !is_signed && i < sk_X509_num(authorities); i++) {
+		X509 *authority = sk_X509_value(authorities, i);
+		is_signed = may_issue(authority) && verify_signature(&message, signature, X509_get0_pubkey(authority));
+	}
+	ERR_clear_error();
+	buf_finish(&message);
+	return is_signed;
+}
+
+/* Lists */
+
+static bool has_certificate(const pki_certificates *list, const X509 *certificate)
+{
+	for (int i = 0; i < sk_X509_num(list); i++)
+		if (X509_cmp(sk_X509_value(list, i), certificate) == 0)
+			return true;
+	return false;
+}
+
+static bool add_others(pki_certificates *list, const pki_certificates *added, const pki_certificates *except)
+{
+	for (int i = 0; i < sk_X509_num(added); i++) {
+		X509 *certificate = sk_X509_value(added, i);
+		if (!has_certificate(except, certificate) && !X509_add_cert(list, certificate, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP))
+			return false;
+	}
+	return true;
+}
+
+pki_certificates *authority_list_combine(const pki_certificates *present, const pki_certificates *added, const pki_certificates *removed)
+{
+	pki_certificates *list = sk_X509_new_null();
+	if (list && add_others(list, present, removed) && add_others(list, added, removed))
+		return list;
+	pki_certificates_free(list);
+	return NULL;
+}
+
+bool authority_list_has_any(const pki_certificates *list, const pki_certificates *wanted)
+{
+	for (int i = 0; i < sk_X509_num(wanted); i++)
+		if (has_certificate(list, sk_X509_value(wanted, i)))
+			return true;
+	return false;
+}
+
+bool authority_list_has_all(const pki_certificates *list, const pki_certificates *wanted)
+{
+	for (int i = 0; i < sk_X509_num(wanted); i++)
+		if (!has_certificate(list, sk_X509_value(wanted, i)))
+			return false;
+	return true;
+}
+
+bool pki_certificates_have_key(const pki_certificates *certificates, const EVP_PKEY *key)
+{
+	bool is_found = false;
+	for (int i = 0; key && !is_found && i < sk_X509_num(certificates); i++)
+		is_found = X509_check_private_key(sk_X509_value(certificates, i), key);
+	ERR_clear_error();
+	return is_found;
+}
