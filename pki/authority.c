@@ -157,7 +157,7 @@ static enum err choose_issuer(struct authority *authority, const struct authorit
 		return ERR_OK;
 	if (error == X509_V_OK)
 		return complain(complaint, ERR_CONFIG, "%s: the key belongs to no certificate in %s", files->key, files->certificates);
-	return complain(complaint, ERR_CONFIG, "%s: the authority cannot issue (%s); the file needs a valid authority for %s, and all above it up to the root",
+	return complain(complaint, ERR_CONFIG, "%s: the authority cannot issue (%s); it needs a valid authority's certificate for %s",
 	                files->certificates, X509_verify_cert_error_string(error), files->key);
 }
 

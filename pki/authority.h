@@ -28,7 +28,7 @@ struct authority {
 };
 
 /* Opens it for issuing; pki_key_load explains `passphrase_file`. ERR_NOT_FOUND if a file is missing. ERR_CONFIG if the key belongs to no
- * valid authority in the file, or if the file lacks that authority's root. */
+ * valid authority in the file. */
 enum err authority_open(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint);
 /* The same, but first creates the folder (mode 0700), the key and the certificate, unless authority.pem exists. It can be repeated after a kill. */
 enum err authority_create(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint);

@@ -5,6 +5,7 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static bool join_path(char out[PATH_MAX], const char *folder, const char *name)
@@ -20,7 +21,8 @@ static bool is_present(const char *path)
 enum err authority_default_folder(char folder[PATH_MAX], struct complaint *complaint)
 {
 	const char *home = secure_getenv("HOME");
-	if (!home || !*home) {
+	struct stat status;
+	if (!home || !*home || (stat(home, &status) == 0 && status.st_uid != geteuid())) { /* `sudo -E` keeps the caller's HOME */
 		const struct passwd *user = getpwuid(geteuid());
 		home = user ? user->pw_dir : "";
 	}

@@ -1,8 +1,9 @@
 #include "pki/certificate.h"
 #include "pki/pki_private.h"
 #include "wire/transport/identity.h"
+#include "wire/transport/pem.h"
+#include "wire/transport/tls_trust.h"
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <string.h>
 #include <time.h>
 
@@ -10,49 +11,41 @@
 
 /* Files */
 
-static bool push_der(pki_certificates *certificates, const unsigned char *data, long size)
+static pki_certificates *decode_der(const unsigned char *data, long size)
 {
+	pki_certificates *certificates = sk_X509_new_null();
 	X509 *certificate = X509_new_ex(digest_context(), NULL);
-	if (certificate && d2i_X509(&certificate, &data, size) && sk_X509_push(certificates, certificate))
-		return true;
+	if (certificates && certificate && d2i_X509(&certificate, &data, size) && sk_X509_push(certificates, certificate))
+		return certificates;
 	X509_free(certificate);
-	return false;
+	sk_X509_free(certificates);
+	return NULL;
 }
 
-/* False at a damaged certificate. Other blocks, such as a key, are skipped. */
-static bool push_pem(pki_certificates *certificates, const void *data, size_t size)
+/* Some authorities deliver a chain with the root first. */
+static void move_leaf_first(pki_certificates *certificates)
 {
-	BIO *bio = BIO_new_mem_buf(data, (int)size);
-	unsigned char *der = NULL;
-	long der_size = 0;
-	bool is_whole = bio != NULL;
-	while (is_whole && PEM_bytes_read_bio_secmem(&der, &der_size, NULL, PEM_STRING_X509, bio, pki_give_passphrase, NULL)) {
-		is_whole = push_der(certificates, der, der_size);
-		OPENSSL_secure_free(der);
+	struct identity identity;
+	for (int i = 0; i < sk_X509_num(certificates); i++) {
+		X509 *certificate = sk_X509_value(certificates, i);
+		if (!identity_of_certificate(&identity, certificate))
+			continue;
+		sk_X509_set(certificates, i, sk_X509_value(certificates, 0));
+		sk_X509_set(certificates, 0, certificate);
+		return;
 	}
-	BIO_free(bio);
-	return is_whole && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-}
-
-static enum err push_all(pki_certificates *certificates, const void *data, size_t size, const char *source, struct complaint *complaint)
-{
-	bool is_in_range = size && size <= PKI_CERTIFICATES_SIZE_MAX;
-	if (is_in_range && push_der(certificates, data, (long)size))
-		return ERR_OK;
-	if (is_in_range && !push_pem(certificates, data, size))
-		return complain(complaint, ERR_CONFIG, "%s: certificate number %d is damaged; copy the file again", source, sk_X509_num(certificates) + 1);
-	return sk_X509_num(certificates) ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: holds no certificate in PEM or DER form", source);
 }
 
 enum err pki_certificates_parse(const void *data, size_t size, const char *source, pki_certificates **out, struct complaint *complaint)
 {
-	*out = sk_X509_new_null();
-	enum err err = *out ? push_all(*out, data, size, source, complaint) : pki_report_openssl(complaint, "reading certificates");
+	*out = NULL;
+	if (!size || size > PKI_CERTIFICATES_SIZE_MAX)
+		return complain(complaint, ERR_CONFIG, "%s: is empty, or larger than %d bytes", source, PKI_CERTIFICATES_SIZE_MAX);
+	*out = decode_der(data, (long)size);
 	ERR_clear_error();
-	if (err != ERR_OK) {
-		pki_certificates_free(*out);
-		*out = NULL;
-	}
+	enum err err = *out ? ERR_OK : pem_read_certificates((struct bytes){ data, size }, source, digest_context(), out, complaint);
+	if (err == ERR_OK)
+		move_leaf_first(*out);
 	return err;
 }
 
@@ -70,13 +63,8 @@ enum err pki_certificates_read(const char *path, pki_certificates **out, struct 
 
 enum err pki_certificates_encode(const pki_certificates *certificates, struct buf *out, struct complaint *complaint)
 {
-	BIO *bio = BIO_new(BIO_s_mem());
-	bool is_written = bio != NULL;
-	for (int i = 0; is_written && i < sk_X509_num(certificates); i++)
-		is_written = PEM_write_bio_X509(bio, sk_X509_value(certificates, i));
-	is_written = is_written && pki_append_bio(out, bio);
-	BIO_free(bio);
-	return is_written ? ERR_OK : pki_report_openssl(complaint, "encoding certificates");
+	pem_write_certificates(out, certificates);
+	return out->failed ? pki_report_openssl(complaint, "encoding certificates") : ERR_OK;
 }
 
 enum err pki_certificates_save(const pki_certificates *certificates, const char *path, struct complaint *complaint)
@@ -92,7 +80,7 @@ enum err pki_certificates_save(const pki_certificates *certificates, const char 
 
 void pki_certificates_free(pki_certificates *certificates)
 {
-	sk_X509_pop_free(certificates, X509_free);
+	pem_free_certificates(certificates);
 }
 
 /* Description */
@@ -167,26 +155,15 @@ bool pki_chain_has_key(const pki_certificates *chain, const EVP_PKEY *key)
 
 /* Verification */
 
-static X509_STORE *create_store(const pki_certificates *authorities)
-{
-	X509_STORE *store = X509_STORE_new();
-	for (int i = 0; store && i < sk_X509_num(authorities); i++) {
-		if (!X509_STORE_add_cert(store, sk_X509_value(authorities, i))) {
-			X509_STORE_free(store);
-			return NULL;
-		}
-	}
-	return store;
-}
-
 pki_certificates *pki_build_path(X509 *certificate, pki_certificates *between, const pki_certificates *authorities, const char *purpose, int *error)
 {
 	OSSL_LIB_CTX *outer = OSSL_LIB_CTX_set0_default(digest_context()); /* parts of the verification know only the default context */
-	X509_STORE *store = create_store(authorities);
+	X509_STORE *store = X509_STORE_new();
 	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
 	pki_certificates *path = NULL;
 	*error = X509_V_ERR_OUT_OF_MEM;
-	if (store && check && X509_STORE_CTX_init(check, store, certificate, between) && (!purpose || X509_STORE_CTX_set_default(check, purpose))) {
+	if (store && check && tls_trust_add(store, authorities) && X509_STORE_CTX_init(check, store, certificate, between) &&
+	    (!purpose || X509_STORE_CTX_set_default(check, purpose))) {
 		X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check), SECURITY_LEVEL);
 		if (X509_verify_cert(check) == 1)
 			path = X509_STORE_CTX_get1_chain(check);
@@ -224,8 +201,8 @@ static bool adopt_path(pki_certificates *chain, const pki_certificates *path)
 {
 	while (sk_X509_num(chain) > 1)
 		X509_free(sk_X509_pop(chain));
-	for (int i = 1; i < sk_X509_num(path) - 1; i++)
-		if (!X509_add_cert(chain, sk_X509_value(path, i), X509_ADD_FLAG_UP_REF))
+	for (int i = 1; i < sk_X509_num(path); i++)
+		if (!X509_add_cert(chain, sk_X509_value(path, i), X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_SS))
 			return false;
 	return true;
 }

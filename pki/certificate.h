@@ -12,7 +12,8 @@
 
 typedef STACK_OF(X509) pki_certificates;
 
-/* All certificates of a PEM text, or one in DER form; never an empty list. ERR_CONFIG if there is none, or if one is damaged. */
+/* All certificates of a PEM text (pem_read_certificates), or one in DER form; never an empty list. The first with a Craton identity
+ * comes first. ERR_CONFIG if there is none. */
 enum err pki_certificates_parse(const void *data, size_t size, const char *source, pki_certificates **out, struct complaint *complaint);
 /* The same from a file; ERR_NOT_FOUND if it does not exist. */
 enum err pki_certificates_read(const char *path, pki_certificates **out, struct complaint *complaint);
@@ -34,7 +35,7 @@ struct pki_description {
 enum err pki_chain_describe(const pki_certificates *chain, const char *source, struct pki_description *out, struct complaint *complaint);
 /* Whether `key`, private or public, is that of the chain's first certificate. */
 bool pki_chain_has_key(const pki_certificates *chain, const EVP_PKEY *key);
-/* Checks a chain as a TLS peer will: it leads to a root among `authorities`, is valid now, has strong keys, names `expected`
+/* Checks a chain as a TLS peer will: `authorities` accept it (tls_trust.h), it is valid now, has strong keys, names `expected`
  * (identity_is), and is for a TLS client, a node's also for a server. ERR_CONFIG otherwise.
  * The chain is then completed from `authorities` and put in order, without the root, so that a peer needs the root alone. */
 enum err pki_chain_verify(pki_certificates *chain, const pki_certificates *authorities, const struct identity *expected, const char *source,

@@ -21,6 +21,6 @@ bool pki_set_subject(X509_NAME *subject, const struct identity *identity);
 X509_EXTENSIONS *pki_extensions_create(const struct identity *identity);
 void pki_extensions_free(X509_EXTENSIONS *extensions);
 
-/* The path from `certificate` to a root among `authorities`, both included. `between` and `purpose` (X509_VERIFY_PARAM_lookup) may be NULL.
+/* The path from `certificate` to the last of its `authorities`, both included. `between` and `purpose` (X509_VERIFY_PARAM_lookup) may be NULL.
  * On failure it returns NULL and sets *error to an X509_V_ERR code. */
 pki_certificates *pki_build_path(X509 *certificate, pki_certificates *between, const pki_certificates *authorities, const char *purpose, int *error);

@@ -143,12 +143,22 @@ static void unusable_authority_is_refused_with_its_cause(void)
 	struct authority_files files = enter_new_folder();
 	struct authority authority;
 	make_company(P256);
-	run_shell("cp issuing.pem ca/authority.pem");
-	check_complaint(authority_open(&files, NULL, &authority, &complaint), "up to the root");
 	run_shell("cp root.pem ca/authority.pem");
 	check_complaint(authority_open(&files, NULL, &authority, &complaint), "belongs to no certificate");
-	run_shell("sed 3d issuing.pem >>ca/authority.pem");
-	check_complaint(authority_open(&files, NULL, &authority, &complaint), "number 2 is damaged");
+	run_shell("openssl req -x509 -key ca/authority.key -subj /CN=leaf -addext basicConstraints=CA:FALSE -config /dev/null >>ca/authority.pem");
+	check_complaint(authority_open(&files, NULL, &authority, &complaint), "cannot issue");
+}
+
+static void intermediate_without_its_root_issues_for_peers_that_know_either(void)
+{
+	struct authority_files files = enter_new_folder();
+	struct authority authority;
+	make_company(P256);
+	run_shell("cp issuing.pem ca/authority.pem");
+	CU_ASSERT_EQUAL_FATAL(authority_open(&files, NULL, &authority, &complaint), ERR_OK);
+	issue_and_load(&authority, &node_a, "issuing.pem");
+	issue_and_load(&authority, &node_a, "root.pem");
+	authority_close(&authority);
 }
 
 static void encrypted_key_opens_with_its_passphrase_only(void)
@@ -180,7 +190,7 @@ static void chain_is_verified_for_authority_identity_and_purpose(void)
 	run_shell("exec 2>log && for usage in serverAuth,clientAuth clientAuth; do openssl req -x509 " P256 " -noenc -subj /CN=a -CA issuing.pem "
 	          "-CAkey ca/authority.key -addext subjectAltName=URI:craton:node:a -addext extendedKeyUsage=$usage -keyout a.key -out $usage.pem; done &&"
 	          "mv serverAuth,clientAuth.pem a.pem && openssl x509 -in a.pem -outform der -out a.der &&"
-	          "(printf '\\357\\273\\277'; cat a.pem a.key issuing.pem | sed 's/$/\\r/') >windows.pem");
+	          "(printf '\\357\\273\\277'; cat issuing.pem a.pem a.key | sed 's/$/\\r/') >windows.pem");
 	CHECK_EQUAL(verify_file("a.der", "ca/authority.pem", &node_a), ERR_OK);
 	CHECK_EQUAL(verify_file("windows.pem", "root.pem", &node_a), ERR_OK);
 	check_complaint(verify_file("a.pem", "root.pem", &node_a), "intermediate");
@@ -240,6 +250,7 @@ TESTS_WITH("pki authority", make_top, remove_top,
            SAY(repeated_creation_keeps_key_and_certificate),
            SAY(intermediate_of_any_key_type_issues_chain_that_ends_with_its_root),
            SAY(unusable_authority_is_refused_with_its_cause),
+           SAY(intermediate_without_its_root_issues_for_peers_that_know_either),
            SAY(encrypted_key_opens_with_its_passphrase_only),
            SAY(chain_is_verified_for_authority_identity_and_purpose),
            SAY(request_gives_its_key_unless_weak_or_altered),
