@@ -1,5 +1,6 @@
 /* From a command line to a command. */
 #include "cli/command.h"
+#include "cli/admin_conf.h"
 #include <signal.h>
 
 static const struct program program = {
@@ -36,5 +37,6 @@ int command_main(int argc, char **argv)
 		return COMMAND_OK;
 	options.operand = line.operands[0];
 	options.value = line.operands[1];
+	admin_conf_set_authority(options.authority);
 	return line.command->run(&options);
 }

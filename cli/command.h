@@ -8,24 +8,33 @@ struct options {
 	const char *accept_level; /* --accept-level NAME */
 	const char *address;     /* --address HOST:PORT */
 	const char *allow;       /* --allow WHO[,WHO...] */
+	const char *authority;   /* --authority DIR */
+	const char *certificate; /* --certificate FILE */
 	const char *conf;        /* --conf FILE, -c FILE */
+	const char *csr;         /* --csr FILE */
 	const char *date;        /* --date YYYY-MM-DD */
+	const char *days;        /* --days N */
 	const char *dir;         /* --dir DIR */
 	const char *fingerprint; /* --fingerprint TEXT */
 	const char *folder;      /* --folder DIR */
 	const char *keep;        /* --keep N */
+	const char *key;         /* --key FILE */
 	const char *label;       /* --label TEXT */
 	const char *max_bytes;   /* --max-bytes SIZE */
 	const char *max_objects; /* --max-objects N */
 	const char *module;      /* --module FILE */
 	const char *nodes;       /* --nodes N */
+	const char *output;      /* --output FILE */
+	const char *passphrase_file; /* --passphrase-file FILE */
 	const char *pin_file;    /* --pin-file FILE */
 	const char *require_login; /* --require-login yes|no */
 	const char *serial;      /* --serial TEXT */
+	const char *slot;        /* --slot SLOT[,SLOT...] */
 	const char *so_pin_file; /* --so-pin-file FILE */
 	const char *through;     /* --through NODE */
 	const char *token;       /* --token NAME[,NAME...] */
 	const char *transport;   /* --transport unix|tls */
+	const char *user;        /* --user USER */
 	bool force;              /* --force */
 	bool json;               /* --json */
 	bool learner;            /* --learner */
@@ -50,6 +59,10 @@ int command_failed(const struct complaint *complaint);
 
 int backup_save_run(const struct options *options);
 int backup_verify_run(const struct options *options);
+int certificate_issue_run(const struct options *options);
+int client_add_run(const struct options *options);
+int client_list_run(const struct options *options);
+int client_remove_run(const struct options *options);
 int completion_run(const struct options *options);
 int debug_run(const struct options *options);
 int doctor_run(const struct options *options);

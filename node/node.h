@@ -29,6 +29,7 @@ struct agreement;
 struct attempts;
 struct backups;
 struct client_chains;
+struct client_table;
 struct daemon_events;
 struct health;
 struct last_run;
@@ -64,6 +65,7 @@ struct node {
 	struct proofs *proofs;   /* node/health/proof.h */
 	struct agreement *agreement; /* node/agreement/agreement.h */
 	struct backups *backups; /* node/backup/backups.h */
+	struct client_table *clients; /* node/client_table.h */
 	struct counters counters;
 	struct request_stats stats;
 	struct settings settings;

@@ -61,6 +61,8 @@ static enum err apply_change(struct directory *directory, uint64_t index, const 
 		return apply_slot_created(directory, index, event->slot_created, record);
 	case CRATON__EVENT__CHANGE_SLOT_ACCESS_SET:
 		return apply_slot_access_set(directory, index, event->slot_access_set, record);
+	case CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED:
+		return apply_slot_access_edited(directory, event->slot_access_edited, record);
 	case CRATON__EVENT__CHANGE_SLOT_REMOVED:
 		return apply_slot_removed(directory, index, event->slot_removed, record);
 	case CRATON__EVENT__CHANGE_TOKEN_INITIALISED:

@@ -74,6 +74,7 @@ struct slot_record {
 /* Who may see a slot: "client:NAME", "user:NAME"; an empty list: every client of the cluster. Sorted, each once. */
 #define SLOT_ACCESS_MAX 64      /* names */
 #define SLOT_ACCESS_NAME_MAX 64 /* bytes of NAME */
+#define ACCESS_EDIT_LEVEL 3     /* from this level on, single names can be added and removed */
 struct slot_access {
 	char **allowed;
 	size_t count;

@@ -134,6 +134,7 @@ enum err apply_object_destroyed(struct directory *directory, uint64_t index,
                                 const Craton__ObjectDestroyed *event, struct request_record *record);
 enum err apply_slot_created(struct directory *directory, uint64_t index,
                             const Craton__SlotCreated *event, struct request_record *record);
+enum err apply_slot_access_edited(struct directory *directory, const Craton__SlotAccessEdit *event, struct request_record *record);
 enum err apply_slot_access_set(struct directory *directory, uint64_t index,
                                const Craton__SlotAccessSet *event, struct request_record *record);
 enum err apply_slot_removed(struct directory *directory, uint64_t index,

@@ -1,5 +1,6 @@
 /* Slots and their PINs. */
 #include "store/parts.h"
+#include "wire/access_list.h"
 #include <string.h>
 
 /* ISO 6429's: below a space, DEL, and the second row, which UTF-8 writes 0xc2 0x80 to 0xc2 0x9f. */
@@ -140,6 +141,48 @@ enum err apply_slot_access_set(struct directory *directory, uint64_t index,
 	}
 	slot_access_finish(&access);
 	return err;
+}
+
+/* Returns the number of names in `out`, which borrows them. */
+static size_t edit_names(const struct slot_access *before, const Craton__SlotAccessEdit *event, char *out[SLOT_ACCESS_MAX + 1])
+{
+	static char none[] = ACCESS_LIST_NONE;
+	size_t count = 0;
+	if (!before->count)
+		return 0;
+	for (size_t i = 0; i < before->count; i++)
+		if (strcmp(before->allowed[i], event->name) != 0 && strcmp(before->allowed[i], none) != 0)
+			out[count++] = before->allowed[i];
+	if (!event->is_removed)
+		out[count++] = event->name;
+	if (!count)
+		out[count++] = none;
+	return count;
+}
+
+static enum err edit_access(struct directory *directory, const struct slot_record *slot, const Craton__SlotAccessEdit *event, struct request_record *record)
+{
+	struct slot_access before, after = { NULL, 0 };
+	char *names[SLOT_ACCESS_MAX + 1];
+	enum err err = table_slot_access(directory, slot->slot, &before);
+	size_t count = err == ERR_OK ? edit_names(&before, event, names) : 0;
+	record->outcome = count > SLOT_ACCESS_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
+	if (err == ERR_OK && record->outcome == OUTCOME_DONE && (err = slot_access_copy(&after, names, count)) == ERR_OK)
+		err = table_slot_change(directory, slot, &after);
+	slot_access_finish(&before);
+	slot_access_finish(&after);
+	return err;
+}
+
+/* No login ends: a name is removed together with its certificates, and a ticket is worth nothing without one. */
+enum err apply_slot_access_edited(struct directory *directory, const Craton__SlotAccessEdit *event, struct request_record *record)
+{
+	struct slot_record slot;
+	bool found = false;
+	if (directory->level < ACCESS_EDIT_LEVEL || !slot_access_name_ok(event->name))
+		return ERR_OK;
+	enum err err = slot_find(directory, event->slot, 0, &slot, &found, record);
+	return err == ERR_OK && found ? edit_access(directory, &slot, event, record) : err;
 }
 
 enum err apply_slot_removed(struct directory *directory, uint64_t index,

@@ -3,12 +3,16 @@
 #include "cli/backup/backup_fetch.h"
 #include "cli/backup/backup_folder.h"
 #include "cli/command.h"
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define KEEP_MAX 100000
+#define NIGHTLY_USER "craton"
+#define NIGHTLY_SETTINGS "/etc/craton/backup.conf" /* from `craton certificate issue backup:NAME` */
 
 struct save {
 	const struct options *options;
@@ -134,6 +138,16 @@ static enum err save_backup(struct save *save, struct complaint *complaint)
 	return err;
 }
 
+/* NULL: the settings are found as for any command. */
+static const char *choose_settings(const struct options *options)
+{
+	const char *admin = getenv("CRATON_ADMIN_CONF"), *plain = getenv("CRATON_CONF");
+	if (options->conf || (admin && *admin) || (plain && *plain) || access(NIGHTLY_SETTINGS, F_OK) != 0)
+		return options->conf;
+	const struct passwd *user = getpwuid(geteuid());
+	return user && strcmp(user->pw_name, NIGHTLY_USER) == 0 ? NIGHTLY_SETTINGS : NULL;
+}
+
 int backup_save_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
@@ -143,7 +157,7 @@ int backup_save_run(const struct options *options)
 		command_failed(&complaint);
 		return COMMAND_USAGE;
 	}
-	enum err err = asker_open(options->conf, &save.asker, &complaint);
+	enum err err = asker_open(choose_settings(options), &save.asker, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
 	err = backup_members_find(&save.asker, &save.members, &complaint);

@@ -2,22 +2,11 @@
 #include "base/escape.h"
 #include "base/file.h"
 #include "base/secret.h"
+#include "cli/tar.h"
 #include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-
-#define BLOCK_SIZE 512
-
-/* pax(1), "ustar Interchange Format". Numbers are octal. */
-struct tar_header {
-	char name[100], mode[8], uid[8], gid[8], size[12], time[12], checksum[8], type, link[100], magic[6], version[2];
-	char user[32], group[32], device[16], prefix[155], padding[12];
-};
-_Static_assert(sizeof(struct tar_header) == BLOCK_SIZE, "a header is one block");
-
-static const char zeros[2 * BLOCK_SIZE];
 
 FILE *archive_add(struct debug_archive *archive, const char *format, ...)
 {
@@ -33,23 +22,6 @@ FILE *archive_add(struct debug_archive *archive, const char *format, ...)
 	vsnprintf(file->name, sizeof file->name, format, args);
 	va_end(args);
 	return out;
-}
-
-static void write_header(FILE *tar, const struct archive_file *file, size_t size)
-{
-	struct tar_header header = { .mode = "0000600", .uid = "0000000", .gid = "0000000", .type = '0', .magic = "ustar", .version = { '0', '0' },
-	                             .prefix = "craton-debug" };
-	uint8_t bytes[sizeof header];
-	unsigned sum = 0;
-	escape_controls(header.name, sizeof header.name, file->name);
-	snprintf(header.size, sizeof header.size, "%011o", (unsigned)size);
-	snprintf(header.time, sizeof header.time, "%011o", (unsigned)time(NULL));
-	memset(header.checksum, ' ', sizeof header.checksum);
-	memcpy(bytes, &header, sizeof bytes);
-	for (size_t i = 0; i < sizeof bytes; i++)
-		sum += bytes[i];
-	snprintf(header.checksum, sizeof header.checksum, "%06o", sum & 0777777);
-	fwrite(&header, sizeof header, 1, tar);
 }
 
 static bool close_stream(FILE *stream)
@@ -74,7 +46,7 @@ static bool write_text(FILE *out, const struct redactor *redactor, const struct 
 	return ok;
 }
 
-static bool write_file(FILE *tar, const struct redactor *redactor, const struct archive_file *file)
+static bool write_file(struct buf *tar, const struct redactor *redactor, const struct archive_file *file)
 {
 	char *text = NULL;
 	size_t size = 0;
@@ -83,39 +55,33 @@ static bool write_file(FILE *tar, const struct redactor *redactor, const struct 
 		return false;
 	bool ok = write_text(out, redactor, file);
 	ok = close_stream(out) && ok;
-	if (ok) {
-		write_header(tar, file, size);
-		fwrite(text, 1, size, tar);
-		fwrite(zeros, 1, (BLOCK_SIZE - size % BLOCK_SIZE) % BLOCK_SIZE, tar);
-	}
+	if (ok)
+		tar_add_file(tar, &(struct tar_file){ .folder = "craton-debug", .name = file->name, .mode = 0600, .content = { text, size } });
 	free(text);
 	return ok;
 }
 
-static bool pack_files(const struct debug_archive *archive, char **data, size_t *size)
+static bool pack_files(const struct debug_archive *archive, struct buf *tar)
 {
-	FILE *tar = open_memstream(data, size);
 	bool ok = true;
-	if (!tar)
-		return false;
 	for (size_t i = 0; ok && i < archive->count; i++)
 		ok = write_file(tar, archive->redactor, &archive->files[i]);
-	fwrite(zeros, sizeof zeros, 1, tar);
-	return close_stream(tar) && ok;
+	tar_add_end(tar);
+	return ok && !tar->failed;
 }
 
 enum err archive_write(const struct debug_archive *archive, const char *path, struct complaint *complaint)
 {
-	char *data = NULL;
-	size_t size = 0;
+	struct buf tar;
+	buf_init(&tar, SIZE_MAX);
 	enum err err = ERR_OK;
 	if (redactor_has_failed(archive->redactor))
 		err = complain(complaint, ERR_TOO_BIG, "%s: not written: the settings have too many values that may be secret; correct them first", path);
-	else if (archive->has_failed || !pack_files(archive, &data, &size))
+	else if (archive->has_failed || !pack_files(archive, &tar))
 		err = complain(complaint, ERR_NO_MEMORY, "%s: not written: out of memory", path);
-	else if (file_write(path, data, size, 0600) != ERR_OK)
+	else if (file_write(path, tar.data, tar.size, 0600) != ERR_OK)
 		err = complain(complaint, ERR_IO, "%s: cannot be written: %s", path, strerror(errno));
-	free(data);
+	buf_finish(&tar);
 	return err;
 }
 

@@ -4,6 +4,7 @@
 #include "base/prompt.h"
 #include "cli/print.h"
 #include "cli/slot/slot_limits.h"
+#include "wire/access_list.h"
 #include "wire/cryptoki.h"
 #include <ctype.h>
 #include <inttypes.h>
@@ -19,7 +20,7 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 	*who = (struct who){ .count = 0 };
 	if (!text || strcmp(text, "everyone") == 0)
 		return ERR_OK;
-	char *rest = who->copy = strdup(text);
+	char *rest = who->copy = strdup(strcmp(text, "none") == 0 ? ACCESS_LIST_NONE : text);
 	if (!rest)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	for (char *name; (name = strsep(&rest, ","));) {
@@ -140,7 +141,8 @@ int slot_create_run(const struct options *options)
 
 void who_print(const Craton__SlotInfo *slot, char *text, size_t size)
 {
-	size_t used = (size_t)snprintf(text, size, "%s", slot->n_allowed ? slot->allowed[0] : "everyone");
+	bool is_closed = slot->n_allowed == 1 && strcmp(slot->allowed[0], ACCESS_LIST_NONE) == 0;
+	size_t used = (size_t)snprintf(text, size, "%s", is_closed ? "none" : slot->n_allowed ? slot->allowed[0] : "everyone");
 	for (size_t i = 1; i < slot->n_allowed && used < size; i++)
 		used += (size_t)snprintf(text + used, size - used, ",%s", slot->allowed[i]);
 	if (used >= size)

@@ -1,4 +1,5 @@
 /* craton member list, and what applications learn of the members. */
+#include "node/client_table.h"
 #include "node/reconcile/member.h"
 #include "node/request/contact.h"
 #include <stdlib.h>
@@ -73,6 +74,7 @@ static CK_RV fill(struct context *context, Craton__MemberListReply *body)
 /* Answered also without a majority: then it is most needed. */
 CK_RV answer_member_list(struct context *context)
 {
+	client_table_note_member_list(context->node->clients, context->client->entry);
 	if (!contact_reach(context, context->request->index_min))
 		return CKR_FUNCTION_FAILED;
 	Craton__MemberListReply *body = malloc(sizeof *body);

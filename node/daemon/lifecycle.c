@@ -11,6 +11,7 @@
 #include "node/reconcile/moves.h"
 #include "node/admin/settings.h"
 #include "node/agreement/agreement.h"
+#include "node/client_table.h"
 #include "node/crypt/multipart.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
@@ -187,8 +188,9 @@ static enum err open_parts(struct node *node, struct complaint *complaint)
 		return err;
 	node->ticket_key = ticket_key(node->cluster_secret);
 	node->attempts = attempts_create();
+	node->clients = client_table_create(config->state_folder);
 	node->client_chains = client_chains_create();
-	if (!node->ticket_key || !node->attempts || !node->client_chains)
+	if (!node->ticket_key || !node->attempts || !node->client_chains || !node->clients)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	struct state_owner owner = { (uint64_t)config->id, config->name, node->cluster_secret };
 	err = state_folder_identify(node->folder, &owner, complaint);
@@ -378,7 +380,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	last_run_note_log(node->last_run);
 	if ((err = await_recorded_cluster(node, complaint)) != ERR_OK)
 		return err;
-	if (!routine_start(node->housekeeping) || !reconciler_start(node->reconciler) ||
+	if (!routine_start(node->housekeeping) || !client_table_start(node->clients) || !reconciler_start(node->reconciler) ||
 	    !backups_start(node->backups) || !proofs_start(node->proofs) || !agreement_start(node->agreement))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (config->has_joined)
@@ -462,6 +464,7 @@ bool node_close(struct node *node)
 	close_token(node);
 	last_run_close(node->last_run);
 	attempts_destroy(node->attempts);
+	client_table_destroy(node->clients);
 	state_folder_unlock(node->folder);
 	client_chains_destroy(node->client_chains);
 	tls_watch_destroy(node->tls_watch);

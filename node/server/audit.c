@@ -168,6 +168,13 @@ void audit_slot_access(struct audit *audit)
 	          format_access(allowed, body->allowed, body->n_allowed));
 }
 
+void audit_slot_access_edit(struct audit *audit)
+{
+	const Craton__SlotAccessEdit *body = audit->request->slot_access_edit;
+	log_audit(audit, "edit slot access slot=%u label=\"%s\" name=%s allowed=%s", audit->target->slot, audit->target->slot_label, body->name,
+	          body->is_removed ? "no" : "yes");
+}
+
 static const char *format_limit(char out[24], bool is_set, uint64_t limit)
 {
 	snprintf(out, 24, "%llu", (unsigned long long)limit);

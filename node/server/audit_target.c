@@ -60,6 +60,8 @@ static uint32_t find_slot(const Craton__Request *request)
 	switch (request->body_case) {
 	case CRATON__REQUEST__BODY_SLOT_ACCESS:
 		return request->slot_access->slot;
+	case CRATON__REQUEST__BODY_SLOT_ACCESS_EDIT:
+		return request->slot_access_edit->slot;
 	case CRATON__REQUEST__BODY_SLOT_SET:
 		return request->slot_set->slot;
 	case CRATON__REQUEST__BODY_SLOT_REMOVE:

@@ -3,6 +3,7 @@
 #include "base/log/log.h"
 #include "node/admin/diagnosis.h"
 #include "node/reconcile/founding.h"
+#include "node/client_table.h"
 #include "node/crypt/crypt.h"
 #include "node/left_behind.h"
 #include "node/request/access.h"
@@ -345,6 +346,10 @@ static enum err be_greeted(struct connection *connection, struct client *client,
 	if (err == ERR_OK) {
 		snprintf(client->program, sizeof client->program, "%s", request->hello->program);
 		log_debug("node", "client connected client=%s origin=%s program=\"%s\"", client->name, client->origin, client->program);
+		struct peer_certificate peer;
+		if (peer_certificate_take_of_channel(connection->channel, &peer) == ERR_OK && peer.certificate)
+			client->entry = client_table_connect(connection->node->clients, &peer.summary, request->hello, client->origin);
+		peer_certificate_finish(&peer);
 	}
 	request_free(request);
 	return err;
@@ -439,6 +444,7 @@ void connection_run(struct connection *connection)
 {
 	struct client client = { .may_administer = false };
 	enum err err = serve(connection, &client);
+	client_table_disconnect(connection->node->clients, client.entry);
 	crypt_give_up(connection->node, &client);
 	release_memory(connection);
 	token_set_borrower(NULL);

@@ -57,6 +57,8 @@ static const struct kind kinds[] = {
 	KIND(STATUS, answer_status, NEEDS_ADMIN, NOT_AUDITED),
 	KIND(SLOT_CREATE, answer_slot_create, CHANGES_SLOTS, audit_slot_create),
 	KIND(SLOT_ACCESS, answer_slot_access, CHANGES_SLOTS, audit_slot_access),
+	KIND(SLOT_ACCESS_EDIT, answer_slot_access_edit, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_slot_access_edit),
+	KIND(CLIENT_LIST, answer_client_list, NEEDS_ADMIN, NOT_AUDITED),
 	KIND(SLOT_REMOVE, answer_slot_remove, CHANGES_SLOTS, audit_slot_remove),
 	KIND(SLOT_UNLOCK, answer_slot_unlock, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_unlock),
 	KIND(SLOT_LOGOUT, answer_slot_logout, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_logout),

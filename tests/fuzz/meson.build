@@ -4,6 +4,7 @@ fuzzers = {
   'attribute_form': wire_dep,
   'attributes': wire_dep,
   'backup': backup_forge_dep,
+  'client_table': node_state_dep,
   'config': base_dep,
   'directory_apply': [store_dep, wire_dep, base_dep],
   'directory_import': [store_dep, backup_dep],

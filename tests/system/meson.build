@@ -35,6 +35,8 @@ system_needs = {
   'balance': [bench, beside_program, fault_token],
   'bench': bench,
   'big-data': [bench, big_data_program],
+  'clients': application_program,
+  'clients-issue': [application_program, kill_at_program],
   'damage': keys_program,
   'domain-check': standin_token,
   'duty': [bench, craton_load, fault_token],
@@ -84,6 +86,7 @@ system_tests = {
   'backup': {},
   'bench': {},
   'big-data': { 'run': ['big-data', '1'] },
+  'clients': {},
   'damage': { 'waits': 30 },
   'dev': { 'waits': 25 },
   'domain-check': {},
@@ -122,6 +125,8 @@ system_tests = {
   'spare-check': { 'waits': 10 },
   'state-volume': {},
   'unreachable': { 'in': ['asan'], 'env': plain_env },
+
+  'clients-issue': { 'in': ['integration'] },
 
   # The manual's own commands, on hosts that are network namespaces.
   'membership': { 'in': ['integration', 'manual'], 'waits': 60 },

@@ -200,6 +200,7 @@ static void greeting_init(struct greeting *greeting, const char *program, uint64
 	greeting->request = (Craton__Request)CRATON__REQUEST__INIT;
 	greeting->hello.protocol = PROTOCOL;
 	greeting->hello.program = (char *)(uintptr_t)program;
+	greeting->hello.version = (char *)(uintptr_t)CRATON_VERSION;
 	greeting->hello.era = era;
 	greeting->request.body_case = CRATON__REQUEST__BODY_HELLO;
 	greeting->request.hello = &greeting->hello;

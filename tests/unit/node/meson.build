@@ -17,7 +17,7 @@ foreach name, part : {
 }
   executable('node-part-' + name, 'part.c', include_directories: top, link_whole: part[0], dependencies: part[1])
 endforeach
-foreach file : ['access', 'arguments', 'command_audit', 'config', 'founders', 'founding', 'joining', 'gate', 'membership', 'last_run', 'meanings', 'monitor', 'proof', 'signals', 'ticket']
+foreach file : ['access', 'arguments', 'client_table', 'command_audit', 'config', 'founders', 'founding', 'joining', 'gate', 'membership', 'last_run', 'meanings', 'monitor', 'proof', 'signals', 'ticket']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_dep, cunit]),
     suite: ['unit', 'node'], timeout: 300)
 endforeach

@@ -61,6 +61,8 @@ static const struct permission {
 	{ "slot_unlock", ADMIN_MUTATION },
 	{ "slot_logout", ADMIN_MUTATION },
 	{ "slot_set", ADMIN_MUTATION },
+	{ "slot_access_edit", ADMIN_MUTATION | CURRENT },
+	{ "client_list", ADMIN },
 	{ "cluster_set", ADMIN_MUTATION },
 	{ "cluster_upgrade", ADMIN_MUTATION },
 	{ "member_set", ADMIN_MUTATION },

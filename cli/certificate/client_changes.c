@@ -1,0 +1,250 @@
+/* craton client add | remove. */
+#include "base/prompt.h"
+#include "base/shell_word.h"
+#include "cli/certificate/client.h"
+#include "cli/certificate/issue.h"
+#include "cli/certificate/records.h"
+#include "cli/slot/slots.h"
+#include "wire/transport/identity.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define GRANTS_MAX 64
+#define SLOTS_TEXT_SIZE 4096
+
+/* The slots of a client that is being added. Its pointers are into the cluster's list. */
+struct slot_choice {
+	const Craton__SlotInfo *granted[GRANTS_MAX];
+	size_t count;
+	const Craton__SlotInfo *configured; /* the one that craton.conf names; NULL: the cluster has none */
+};
+
+/* `name` may have CLIENT_PREFIX. `text` gets "client:NAME". */
+static enum err parse_client(const char *name, struct identity *identity, char text[IDENTITY_TEXT_SIZE], struct complaint *complaint)
+{
+	bool has_prefix = strncmp(name, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) == 0;
+	if (snprintf(text, IDENTITY_TEXT_SIZE, "%s%s", has_prefix ? "" : CLIENT_PREFIX, name) < IDENTITY_TEXT_SIZE && identity_parse_short(identity, text))
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG, "\"%s\" is no client's name; give 1 to %d letters, digits, dots, dashes and underscores", name, IDENTITY_NAME_MAX);
+}
+
+static enum err edit_access(const struct asker *asker, const Craton__SlotInfo *slot, const char *identity, bool is_removed, struct complaint *complaint)
+{
+	Craton__SlotAccessEdit body = CRATON__SLOT_ACCESS_EDIT__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	struct complaint cause;
+	body.slot = slot->slot;
+	body.name = (char *)(uintptr_t)identity; /* packing only reads it */
+	body.is_removed = is_removed;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_ACCESS_EDIT;
+	request.slot_access_edit = &body;
+	enum err err = ask_until_answered(&(struct ask_cursor){ .asker = asker }, &request, &reply, &cause);
+	reply_free(reply);
+	return err == ERR_OK ? ERR_OK : complain(complaint, err, "the access list of slot %s was not changed: %s", slot->label, cause.text);
+}
+
+/* The slot as an operand: its label if that names it, else its id. */
+static struct shell_word quote_slot(const Craton__SlotListReply *slots, const Craton__SlotInfo *slot)
+{
+	char id[16];
+	snprintf(id, sizeof id, "%" PRIu32, slot->slot);
+	return shell_word_quote(*slot->label != '-' && slot_named(slots, slot->label, NULL) == slot ? slot->label : id);
+}
+
+/* ---- add */
+
+/* A label may have a comma, so the whole text is tried first. */
+static enum err parse_slots(const char *text, const Craton__SlotListReply *slots, struct slot_choice *choice, struct complaint *complaint)
+{
+	char copy[SLOTS_TEXT_SIZE];
+	char *rest = copy;
+	const char *separator = slot_named(slots, text, NULL) ? "" : ",";
+	if (snprintf(copy, sizeof copy, "%s", text) >= (int)sizeof copy)
+		return complain(complaint, ERR_CONFIG, "--slot: the list is too long");
+	for (const char *name; (name = strsep(&rest, separator));) {
+		if (choice->count == GRANTS_MAX)
+			return complain(complaint, ERR_CONFIG, "--slot: more than %d slots", GRANTS_MAX);
+		if (!(choice->granted[choice->count++] = slot_named(slots, name, complaint)))
+			return ERR_NOT_FOUND;
+	}
+	choice->configured = choice->granted[0];
+	return ERR_OK;
+}
+
+/* The slot of a client that is renewed: that of its present settings, or the first that lists it. */
+static const Craton__SlotInfo *find_own_slot(const struct client_config *previous, const Craton__SlotListReply *slots, const char *identity)
+{
+	for (size_t i = 0; previous->file && i < slots->n_list; i++)
+		if (previous->slot_label ? strcmp(previous->slot_label, slots->list[i]->label) == 0 : previous->slot == slots->list[i]->slot)
+			return slots->list[i];
+	for (size_t i = 0; i < slots->n_list; i++)
+		if (client_is_listed(slots->list[i], identity))
+			return slots->list[i];
+	return NULL;
+}
+
+static const Craton__SlotInfo *find_default_slot(const Craton__SlotListReply *slots)
+{
+	for (size_t i = 0; i < slots->n_list; i++)
+		if (!slots->list[i]->n_allowed)
+			return slots->list[i];
+	return slots->list[0];
+}
+
+static bool ask_for_slots(const Craton__SlotListReply *slots, const Craton__SlotInfo *preset, char answer[SLOTS_TEXT_SIZE])
+{
+	char id[16];
+	if (!isatty(STDIN_FILENO) || (slots->n_list == 1 && !preset->n_allowed))
+		return false;
+	for (size_t i = 0; i < slots->n_list; i++)
+		fprintf(stderr, "  %" PRIu32 "  %s\n", slots->list[i]->slot, slots->list[i]->label);
+	snprintf(id, sizeof id, "%" PRIu32, preset->slot);
+	return issue_ask("Slot", id, answer, SLOTS_TEXT_SIZE);
+}
+
+/* Only a slot that the administrator has named is granted. */
+static enum err choose_slots(const struct issuance *issuance, const Craton__SlotListReply *slots, const char *identity, struct slot_choice *choice,
+                             struct complaint *complaint)
+{
+	char answer[SLOTS_TEXT_SIZE];
+	if (issuance->options->slot)
+		return parse_slots(issuance->options->slot, slots, choice, complaint);
+	choice->configured = find_own_slot(&issuance->previous, slots, identity);
+	if (choice->configured || !slots->n_list)
+		return ERR_OK;
+	choice->configured = find_default_slot(slots);
+	return ask_for_slots(slots, choice->configured, answer) ? parse_slots(answer, slots, choice, complaint) : ERR_OK;
+}
+
+static void print_slots(const struct slot_choice *choice, const Craton__SlotListReply *slots, const char *identity)
+{
+	const Craton__SlotInfo *configured = choice->configured;
+	if (!configured) {
+		printf("\nThe cluster has no slot yet. craton.conf will use the first one that `craton slot create` makes.\n");
+		return;
+	}
+	printf("\ncraton.conf names slot %" PRIu32 ", %s.\n", configured->slot, configured->label);
+	if (!choice->count && configured->n_allowed && !client_is_listed(configured, identity))
+		printf("%s may not use it. To allow that, repeat the command with --force --slot %s\n", identity, quote_slot(slots, configured).text);
+	for (size_t i = 0; i < choice->count; i++) {
+		const Craton__SlotInfo *slot = choice->granted[i];
+		if (slot != configured)
+			printf("For slot %s, give the application a copy of craton.conf with id = %" PRIu32 " under [slot].\n", slot->label, slot->slot);
+		if (!slot->n_allowed)
+			printf("Slot %s is open to every client, and stays so. This command shuts out all others, and ends the slot's logins:\n"
+			       "    craton slot access %s --allow %s\n", slot->label, quote_slot(slots, slot).text, identity);
+	}
+}
+
+static enum err add_client(struct issuance *issuance, const Craton__SlotListReply *slots, const char *identity, struct complaint *complaint)
+{
+	struct slot_choice choice = { .count = 0 };
+	enum err err = choose_slots(issuance, slots, identity, &choice, complaint);
+	if (err == ERR_OK)
+		err = issue_obtain_certificate(issuance, complaint);
+	if (err == ERR_OK)
+		err = issue_record(issuance, choice.configured, complaint);
+	for (size_t i = 0; err == ERR_OK && i < choice.count; i++)
+		if (choice.granted[i]->n_allowed && !client_is_listed(choice.granted[i], identity))
+			err = edit_access(&issuance->asker, choice.granted[i], identity, false, complaint);
+	if (err == ERR_OK)
+		err = output_write(&issuance->output, complaint);
+	if (err != ERR_OK)
+		return err;
+	issue_print_advice(issuance);
+	if (issuance->output.form != OUTPUT_CERTIFICATE)
+		print_slots(&choice, slots, identity);
+	return ERR_OK;
+}
+
+int client_add_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct identity identity;
+	struct issuance issuance;
+	Craton__Reply *slots = NULL;
+	char answer[2 * IDENTITY_TEXT_SIZE] = "", text[IDENTITY_TEXT_SIZE];
+	if (!options->operand && !issue_ask("Name of the client", "", answer, sizeof answer)) {
+		fprintf(stderr, "craton: client add: NAME is missing\n");
+		return COMMAND_USAGE;
+	}
+	if (parse_client(options->operand ? options->operand : answer, &identity, text, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	enum err err = issue_begin(&issuance, options, &identity, &complaint);
+	if (err == ERR_OK)
+		err = issue_connect(&issuance, &complaint);
+	if (err == ERR_OK)
+		err = slots_ask(&issuance.asker, &slots, &complaint);
+	if (err == ERR_OK)
+		err = add_client(&issuance, slots->slot_list, text, &complaint);
+	reply_free(slots);
+	issue_finish(&issuance);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
+
+/* ---- remove */
+
+/* A mistyped name must not look like a client that was shut out. */
+static enum err check_known(const struct client_facts *facts, const char *name, struct complaint *complaint)
+{
+	struct client_row *rows = NULL;
+	size_t count = 0;
+	bool is_merged = client_rows_merge(facts, &rows, &count), is_known = false;
+	for (size_t i = 0; i < count; i++)
+		is_known |= strcmp(rows[i].name, name) == 0;
+	free(rows);
+	if (is_known)
+		return ERR_OK;
+	if (!is_merged)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	return complain(complaint, ERR_NOT_FOUND, "no client %s is known; `craton client list` shows all, and --force revokes the name in any case", name);
+}
+
+static enum err confirm_removal(const struct options *options, const char *name, struct complaint *complaint)
+{
+	char question[192];
+	snprintf(question, sizeof question, "All certificates of client %s will be revoked, and its connections closed. Remove it? (yes/no)", name);
+	return options->yes || !isatty(STDIN_FILENO) ? ERR_OK : prompt_yes(question, complaint);
+}
+
+/* The lists are read after the revocation, since another administrator may have changed them during the question. */
+static enum err remove_from_slots(const struct asker *asker, const char *identity, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = slots_ask(asker, &reply, complaint);
+	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++) {
+		const Craton__SlotInfo *slot = reply->slot_list->list[i];
+		if (client_is_listed(slot, identity) && (err = edit_access(asker, slot, identity, true, complaint)) == ERR_OK)
+			printf("Slot %s no longer lists it%s.\n", slot->label, slot->n_allowed == 1 ? ", and admits no client now" : "");
+	}
+	reply_free(reply);
+	return err;
+}
+
+int client_remove_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct client_facts facts;
+	struct identity identity;
+	struct asker asker;
+	char text[IDENTITY_TEXT_SIZE];
+	if (parse_client(options->operand, &identity, text, &complaint) != ERR_OK || asker_open(options->conf, &asker, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	enum err err = client_facts_fetch(&asker, &facts, &complaint);
+	if (err == ERR_OK && !options->force)
+		err = check_known(&facts, identity.name, &complaint);
+	if (err == ERR_OK)
+		err = confirm_removal(options, identity.name, &complaint);
+	if (err == ERR_OK)
+		err = records_revoke_identity(&asker, text, &complaint);
+	if (err == ERR_OK) {
+		printf("The certificates of %s are revoked.\n", text);
+		err = remove_from_slots(&asker, text, &complaint);
+	}
+	client_facts_release(&facts);
+	asker_close(&asker);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}

@@ -1,0 +1,190 @@
+/* Clients as the slots' access lists, the certificate records and the members' tables know them. */
+#include "cli/certificate/client.h"
+#include "cli/certificate/records.h"
+#include "cli/slot/slots.h"
+#include "wire/access_list.h"
+#include <stdlib.h>
+#include <string.h>
+
+bool client_is_listed(const Craton__SlotInfo *slot, const char *identity)
+{
+	for (size_t i = 0; i < slot->n_allowed; i++)
+		if (strcmp(slot->allowed[i], identity) == 0)
+			return true;
+	return false;
+}
+
+/* Fetching */
+
+static Craton__Reply *fetch_table(const struct asker *asker, const struct client_member *member)
+{
+	Craton__ClientListRequest body = CRATON__CLIENT_LIST_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	struct complaint cause;
+	request.body_case = CRATON__REQUEST__BODY_CLIENT_LIST;
+	request.client_list = &body;
+	if (ask_member(asker, member, &request, asker->config.connect_ms, &reply, &cause) != ERR_OK ||
+	    reply_check(&reply, CRATON__REPLY__BODY_CLIENT_LIST, &cause) != ERR_OK)
+		fprintf(stderr, "craton: the connections to one member are missing: %s\n", cause.text);
+	return reply;
+}
+
+enum err client_facts_fetch(struct asker *asker, struct client_facts *facts, struct complaint *complaint)
+{
+	Craton__Reply *members = NULL;
+	*facts = (struct client_facts){ .table_count = 0 };
+	enum err err = asker_learn_members(asker, &members, complaint);
+	if (err == ERR_OK)
+		err = slots_ask(asker, &facts->slots, complaint);
+	if (err == ERR_OK)
+		err = records_fetch(asker, &facts->records, complaint);
+	for (size_t i = 0; err == ERR_OK && i < asker->config.member_count; i++) {
+		const struct client_member *member = &asker->config.members[i];
+		facts->table_count++;
+		if (client_member_is_removed(members->member_list, member->name))
+			continue;
+		facts->tables[i] = fetch_table(asker, member);
+		facts->is_missing[i] = !facts->tables[i];
+	}
+	reply_free(members);
+	return err;
+}
+
+void client_facts_release(struct client_facts *facts)
+{
+	reply_free(facts->slots);
+	reply_free(facts->records);
+	for (size_t i = 0; i < facts->table_count; i++)
+		reply_free(facts->tables[i]);
+}
+
+/* Merging */
+
+struct rows {
+	struct client_row *list; /* sorted by name */
+	size_t count, capacity;
+	bool has_failed;
+};
+
+/* NULL without memory. */
+static struct client_row *claim_row(struct rows *rows, const char *name)
+{
+	size_t low = 0, high = rows->count;
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+		int order = strcmp(rows->list[middle].name, name);
+		if (order == 0)
+			return &rows->list[middle];
+		if (order < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	if (rows->count == rows->capacity) {
+		struct client_row *larger = reallocarray(rows->list, 2 * rows->capacity + 16, sizeof *larger);
+		rows->has_failed |= !larger;
+		if (!larger)
+			return NULL;
+		rows->list = larger;
+		rows->capacity = 2 * rows->capacity + 16;
+	}
+	memmove(&rows->list[low + 1], &rows->list[low], (rows->count++ - low) * sizeof *rows->list);
+	rows->list[low] = (struct client_row){ .name = name };
+	return &rows->list[low];
+}
+
+/* NULL for an identity that is no client's. */
+static struct client_row *claim_identity(struct rows *rows, const char *identity)
+{
+	bool is_client = strncmp(identity, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) == 0 && strcmp(identity, ACCESS_LIST_NONE) != 0;
+	return is_client ? claim_row(rows, identity + strlen(CLIENT_PREFIX)) : NULL;
+}
+
+static void merge_slot(struct rows *rows, const Craton__SlotInfo *slot)
+{
+	for (size_t i = 0; i < slot->n_allowed; i++) {
+		struct client_row *row = claim_identity(rows, slot->allowed[i]);
+		if (row)
+			row->is_listed = true;
+	}
+}
+
+static void merge_record(struct rows *rows, const Craton__CertificateInfo *record)
+{
+	struct client_row *row = claim_identity(rows, record->identity);
+	if (!row)
+		return;
+	if (!record->key.len) {
+		row->is_identity_revoked = true;
+	} else if (record->revoked_ms) {
+		row->has_revoked_key = true;
+	} else if (record->recorded_ms >= row->recorded_ms) {
+		row->recorded_ms = record->recorded_ms;
+		row->expires_ms = record->expires_ms;
+	}
+}
+
+/* Only the member that a library asks for the list of members can tell 0.2.0 from 0.1.0. */
+static bool is_better_library(const Craton__ClientInfo *info, const Craton__ClientInfo *known)
+{
+	if (info->library == CRATON__LIBRARY__LIBRARY_NONE || !known)
+		return info->library != CRATON__LIBRARY__LIBRARY_NONE;
+	if (info->library != known->library && info->library != CRATON__LIBRARY__LIBRARY_VERSIONED && known->library != CRATON__LIBRARY__LIBRARY_VERSIONED)
+		return info->library == CRATON__LIBRARY__LIBRARY_0_2_0;
+	return info->last_ms > known->last_ms;
+}
+
+static void merge_connection(struct rows *rows, const Craton__ClientInfo *info, size_t table)
+{
+	struct client_row *row = claim_row(rows, info->name);
+	if (!row)
+		return;
+	row->connections += info->connections;
+	if (is_better_library(info, row->library))
+		row->library = info;
+	if (!row->last || info->last_ms > row->last->last_ms) {
+		row->last = info;
+		row->last_table = table;
+	}
+}
+
+static bool is_recorded(const Craton__CertificateListReply *records, const ProtobufCBinaryData *key)
+{
+	for (size_t i = 0; i < records->n_entries; i++)
+		if (records->entries[i]->key.len == key->len && memcmp(records->entries[i]->key.data, key->data, key->len) == 0)
+			return true;
+	return false;
+}
+
+/* A certificate that was never recorded is known from its connections. */
+static void judge_last_certificate(struct client_row *row, const Craton__CertificateListReply *records)
+{
+	char identity[IDENTITY_TEXT_SIZE];
+	if (!row->last || row->last->key.len != SHA256_SIZE)
+		return;
+	snprintf(identity, sizeof identity, CLIENT_PREFIX "%s", row->name);
+	row->is_last_revoked = certificate_find_revocation(records->entries, records->n_entries, identity, row->last->key.data) != CRATON__REVOCATION__NOT_REVOKED;
+	row->has_revoked_key |= row->is_last_revoked;
+	if (!row->is_last_revoked && row->last->expires_ms > row->expires_ms && !is_recorded(records, &row->last->key))
+		row->expires_ms = row->last->expires_ms;
+}
+
+bool client_rows_merge(const struct client_facts *facts, struct client_row **out, size_t *count)
+{
+	const Craton__SlotListReply *slots = facts->slots->slot_list;
+	const Craton__CertificateListReply *records = facts->records->certificate_list;
+	struct rows rows = { .list = NULL };
+	for (size_t i = 0; i < slots->n_list; i++)
+		merge_slot(&rows, slots->list[i]);
+	for (size_t i = 0; i < records->n_entries; i++)
+		merge_record(&rows, records->entries[i]);
+	for (size_t table = 0; table < facts->table_count; table++)
+		for (size_t i = 0; facts->tables[table] && i < facts->tables[table]->client_list->n_clients; i++)
+			merge_connection(&rows, facts->tables[table]->client_list->clients[i], table);
+	for (size_t i = 0; i < rows.count; i++)
+		judge_last_certificate(&rows.list[i], records);
+	*out = rows.list;
+	*count = rows.count;
+	return !rows.has_failed;
+}

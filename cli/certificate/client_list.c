@@ -1,0 +1,177 @@
+/* craton client list. */
+#include "cli/certificate/client.h"
+#include "cli/certificate/issue.h"
+#include "cli/print.h"
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define TIME_TEXT_SIZE 32
+
+static bool is_removed(const struct client_row *row)
+{
+	return row->is_identity_revoked && !row->expires_ms && !row->is_listed;
+}
+
+static const char *name_state(const struct client_row *row)
+{
+	if (row->expires_ms)
+		return row->expires_ms > clock_wall_ms() ? "valid" : "expired";
+	return row->is_identity_revoked || row->has_revoked_key ? "revoked" : "unknown";
+}
+
+/* NULL if no library has connected. */
+static const char *name_library(const struct client_row *row)
+{
+	if (!row->library)
+		return NULL;
+	if (row->library->library == CRATON__LIBRARY__LIBRARY_UNVERSIONED)
+		return "0.2.0 or older";
+	return row->library->library == CRATON__LIBRARY__LIBRARY_0_2_0 ? "0.2.0" : row->library->version;
+}
+
+static bool may_use(const struct client_row *row, const Craton__SlotInfo *slot)
+{
+	char identity[IDENTITY_TEXT_SIZE];
+	snprintf(identity, sizeof identity, CLIENT_PREFIX "%s", row->name);
+	return !slot->n_allowed || client_is_listed(slot, identity);
+}
+
+static const char *format_time(int64_t wall_ms, const char *suffix, char text[TIME_TEXT_SIZE])
+{
+	time_t seconds = (time_t)(wall_ms / 1000);
+	struct tm parts = { .tm_year = 0 };
+	gmtime_r(&seconds, &parts);
+	size_t size = strftime(text, TIME_TEXT_SIZE, "%Y-%m-%d %H:%M", &parts);
+	snprintf(text + size, TIME_TEXT_SIZE - size, "%s", suffix);
+	return text;
+}
+
+/* Text */
+
+static void format_slots(const struct client_row *row, const Craton__SlotListReply *slots, char text[TABLE_CELL_SIZE])
+{
+	size_t used = 0;
+	snprintf(text, TABLE_CELL_SIZE, "-");
+	for (size_t i = 0; i < slots->n_list && used < TABLE_CELL_SIZE; i++)
+		if (may_use(row, slots->list[i]))
+			used += (size_t)snprintf(text + used, TABLE_CELL_SIZE - used, "%s%s", used ? "," : "", slots->list[i]->label);
+	if (used >= TABLE_CELL_SIZE)
+		memcpy(text + TABLE_CELL_SIZE - sizeof "...", "...", sizeof "...");
+}
+
+static void add_table_row(struct table *table, const struct client_row *row, const Craton__SlotListReply *slots)
+{
+	char cell[TABLE_CELL_SIZE], date[DATE_TEXT_SIZE], time[TIME_TEXT_SIZE];
+	const char *library = name_library(row);
+	table_add(table, "%s", row->name);
+	format_slots(row, slots, cell);
+	table_add(table, "%s", cell);
+	if (row->expires_ms)
+		table_add(table, "%s%s", issue_format_date(row->expires_ms, date), row->expires_ms > clock_wall_ms() ? "" : " (expired)");
+	else
+		table_add(table, "%s", name_state(row));
+	table_add(table, "%s", library ? library : "-");
+	table_add(table, "%s", row->connections ? "now" : row->last ? format_time(row->last->last_ms, " UTC", time) : "never");
+	table_add(table, "%s", row->last ? row->last->origin : "-");
+}
+
+static void print_renewal_note(const struct client_row *row)
+{
+	char date[DATE_TEXT_SIZE];
+	if (!row->last || !row->expires_ms || row->last->expires_ms >= row->expires_ms || row->is_last_revoked)
+		return;
+	printf("%s last connected with an earlier certificate, valid until %s; install the new one on its host.\n", row->name,
+	       issue_format_date(row->last->expires_ms, date));
+}
+
+static void print_text(const struct client_row *rows, size_t count, const Craton__SlotListReply *slots)
+{
+	static struct table table;
+	table_init(&table, "CLIENT SLOTS EXPIRES LIBRARY CONNECTED FROM");
+	for (size_t i = 0; i < count; i++)
+		add_table_row(&table, &rows[i], slots);
+	table_print(&table, stdout);
+	for (size_t i = 0; i < count; i++)
+		print_renewal_note(&rows[i]);
+}
+
+/* JSON */
+
+static void put_slots(json_t *client, const struct client_row *row, const Craton__SlotListReply *slots)
+{
+	json_t *list = json_put(client, "slots", json_array());
+	for (size_t i = 0; i < slots->n_list; i++) {
+		if (!may_use(row, slots->list[i]))
+			continue;
+		json_t *slot = json_append(list, json_object());
+		json_put_unsigned(slot, "slot", slots->list[i]->slot);
+		json_put_text(slot, "label", slots->list[i]->label);
+		json_put_bool(slot, "open", !slots->list[i]->n_allowed);
+	}
+}
+
+static json_t *describe_connection(const struct client_row *row, const struct asker *asker)
+{
+	if (!row->last)
+		return json_null();
+	json_t *connection = json_object();
+	json_put_signed(connection, "time_ms", row->last->last_ms);
+	json_put_text(connection, "member", asker->config.members[row->last_table].name);
+	json_put_text(connection, "origin", row->last->origin);
+	json_put_signed(connection, "certificate_expires_ms", row->last->expires_ms);
+	return connection;
+}
+
+static void print_json(const struct client_row *rows, size_t count, const struct client_facts *facts, const struct asker *asker)
+{
+	json_t *document = json_object();
+	json_t *clients = json_put(document, "clients", json_array()), *missing = json_put(document, "members_missing", json_array());
+	for (size_t i = 0; i < count; i++) {
+		const struct client_row *row = &rows[i];
+		json_t *client = json_append(clients, json_object());
+		json_put_text(client, "name", row->name);
+		put_slots(client, row, facts->slots->slot_list);
+		json_put_text(client, "certificate", name_state(row));
+		json_put(client, "expires_ms", row->expires_ms ? json_integer(row->expires_ms) : json_null());
+		json_put(client, "library", row->library ? json_from_text(name_library(row)) : json_null());
+		json_put(client, "program", row->library ? json_from_text(row->library->program) : json_null());
+		json_put_unsigned(client, "connections", row->connections);
+		json_put(client, "last_connection", describe_connection(row, asker));
+	}
+	for (size_t i = 0; i < facts->table_count; i++)
+		if (facts->is_missing[i])
+			json_append(missing, json_from_text(asker->config.members[i].name));
+	json_print(document);
+}
+
+static enum err print_clients(const struct client_facts *facts, const struct asker *asker, bool is_json, struct complaint *complaint)
+{
+	struct client_row *rows = NULL;
+	size_t count = 0, kept = 0;
+	bool is_merged = client_rows_merge(facts, &rows, &count);
+	for (size_t i = 0; i < count; i++)
+		if (!is_removed(&rows[i]))
+			rows[kept++] = rows[i];
+	if (is_merged && is_json)
+		print_json(rows, kept, facts, asker);
+	else if (is_merged)
+		print_text(rows, kept, facts->slots->slot_list);
+	free(rows);
+	return is_merged ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+}
+
+int client_list_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct client_facts facts;
+	struct asker asker;
+	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	enum err err = client_facts_fetch(&asker, &facts, &complaint);
+	if (err == ERR_OK)
+		err = print_clients(&facts, &asker, options->json, &complaint);
+	client_facts_release(&facts);
+	asker_close(&asker);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}

@@ -1,0 +1,295 @@
+#include "cli/certificate/issue.h"
+#include "base/file.h"
+#include "base/prompt.h"
+#include "cli/admin_conf.h"
+#include "cli/certificate/records.h"
+#include "pki/csr.h"
+#include "wire/transport/identity.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define DAYS_MAX 36500
+#define SETTINGS_SIZE_MAX (1 << 20)
+
+/* Options */
+
+bool issue_ask(const char *question, const char *preset, char *answer, size_t size)
+{
+	char line[256];
+	snprintf(line, sizeof line, *preset ? "%s [%s]:" : "%s%s:", question, preset);
+	if (!isatty(STDIN_FILENO) || prompt_line(line, answer, size, NULL) != ERR_OK)
+		return false;
+	if (!*answer)
+		snprintf(answer, size, "%s", preset);
+	return true;
+}
+
+static enum err parse_days(const struct options *options, unsigned *days, struct complaint *complaint)
+{
+	if (!options->days)
+		return ERR_OK;
+	if (options->certificate)
+		return complain(complaint, ERR_CONFIG, "--days does not go with --certificate, which has its own dates");
+	unsigned long number = strtoul(options->days, NULL, 10);
+	if (strspn(options->days, "0123456789") != strlen(options->days) || number < 1 || number > DAYS_MAX)
+		return complain(complaint, ERR_CONFIG, "--days \"%s\": give a number from 1 to %d", options->days, DAYS_MAX);
+	*days = (unsigned)number;
+	return ERR_OK;
+}
+
+static enum err choose_output(struct issuance *issuance, struct complaint *complaint)
+{
+	const struct options *options = issuance->options;
+	char preset[OUTPUT_NAME_SIZE], answer[PATH_MAX];
+	snprintf(preset, sizeof preset, "%s.tar", issuance->identity.name);
+	if (!options->output && !issue_ask("Archive or folder to write", preset, answer, sizeof answer))
+		return complain(complaint, ERR_CONFIG, "--output is missing; give an archive such as %s, or a folder", preset);
+	enum err err = output_init(&issuance->output, options->output ? options->output : answer, &issuance->identity, options->user, options->force, complaint);
+	if (err == ERR_OK && issuance->output.form == OUTPUT_CERTIFICATE && !options->csr && !options->key && !options->certificate)
+		return complain(complaint, ERR_CONFIG, "--output %s has no place for a new key; add --csr FILE, or give FILE.tar or a folder", issuance->output.path);
+	return err == ERR_OK ? output_check(&issuance->output, complaint) : err;
+}
+
+enum err issue_begin(struct issuance *issuance, const struct options *options, const struct identity *identity, struct complaint *complaint)
+{
+	*issuance = (struct issuance){ .options = options, .identity = *identity };
+	buf_init(&issuance->trusted_text, PKI_CERTIFICATES_SIZE_MAX);
+	buf_init(&issuance->chain_text, PKI_CERTIFICATES_SIZE_MAX);
+	buf_init(&issuance->settings_text, SETTINGS_SIZE_MAX);
+	buf_init(&issuance->previous_text, SETTINGS_SIZE_MAX);
+	if (options->csr && options->key)
+		return complain(complaint, ERR_CONFIG, "--csr does not go with --key: with a request, the key stays on its host");
+	enum err err = parse_days(options, &issuance->days, complaint);
+	if (err == ERR_OK)
+		err = choose_output(issuance, complaint);
+	if (err == ERR_OK)
+		issue_read_previous(issuance);
+	return err;
+}
+
+enum err issue_connect(struct issuance *issuance, struct complaint *complaint)
+{
+	enum err err = asker_open(issuance->options->conf, &issuance->asker, complaint);
+	issuance->is_open = err == ERR_OK;
+	if (issuance->is_open)
+		return asker_learn_members(&issuance->asker, &issuance->members, complaint);
+	char path[PATH_MAX];
+	struct complaint cause;
+	if (client_config_load(admin_conf_find(issuance->options->conf, path), &issuance->settings, &cause) != ERR_OK)
+		issuance->settings = (struct client_config){ .file = NULL };
+	return err;
+}
+
+/* The certificate */
+
+static const struct client_config *get_settings(const struct issuance *issuance)
+{
+	return issuance->is_open ? &issuance->asker.config : &issuance->settings;
+}
+
+/* The file with which the administrator has reached the nodes is known to be the cluster's. A folder may be another cluster's. */
+static enum err read_trusted(struct issuance *issuance, const struct authority_files *files, struct complaint *complaint)
+{
+	const char *path = get_settings(issuance)->authority_file;
+	if (files && (!path || !issuance->members))
+		path = files->certificates;
+	return path ? pki_certificates_read(path, &issuance->trusted, complaint) : ERR_NOT_FOUND;
+}
+
+/* The key of a request that an earlier run has handed out. */
+static void adopt_pending_key(struct issuance *issuance)
+{
+	char path[PATH_MAX];
+	output_locate(&issuance->output, issuance->output.stem, ".key", path);
+	if (pki_key_load(path, issuance->options->passphrase_file, &issuance->key, NULL) != ERR_OK || pki_chain_has_key(issuance->chain, issuance->key))
+		return;
+	EVP_PKEY_free(issuance->key);
+	issuance->key = NULL;
+}
+
+static enum err take_certificate(struct issuance *issuance, const EVP_PKEY *public_key, struct complaint *complaint)
+{
+	const struct options *options = issuance->options;
+	enum err err = pki_certificates_read(options->certificate, &issuance->chain, complaint);
+	if (err == ERR_OK)
+		err = pki_chain_verify(issuance->chain, issuance->trusted, &issuance->identity, options->certificate, complaint);
+	if (err == ERR_OK && public_key && !pki_chain_has_key(issuance->chain, public_key))
+		return complain(complaint, ERR_CONFIG, "%s: the certificate is not for the key in %s", options->certificate, options->key ? options->key : options->csr);
+	if (err == ERR_OK && !public_key)
+		adopt_pending_key(issuance);
+	return err;
+}
+
+static enum err write_request(struct issuance *issuance, const char *key_path, const char *request_path, struct complaint *complaint)
+{
+	struct buf request;
+	buf_init(&request, PKI_CSR_SIZE_MAX);
+	enum err err = output_make_folder(&issuance->output, complaint);
+	if (err == ERR_OK && !issuance->key)
+		err = pki_key_load_or_create(key_path, &issuance->key, complaint);
+	if (err == ERR_OK)
+		err = pki_csr_create(issuance->key, &issuance->identity, &request, complaint);
+	if (err == ERR_OK && (err = file_write(request_path, request.data, request.size, 0644)) != ERR_OK)
+		complain(complaint, err, "%s: cannot be written: %s", request_path, strerror(errno));
+	buf_finish(&request);
+	return err;
+}
+
+static enum err hand_out_request(struct issuance *issuance, struct complaint *complaint)
+{
+	char key_path[PATH_MAX], request_path[PATH_MAX], identity[IDENTITY_TEXT_SIZE];
+	output_locate(&issuance->output, issuance->output.stem, ".key", key_path);
+	output_locate(&issuance->output, issuance->output.stem, ".csr", request_path);
+	identity_text(&issuance->identity, identity);
+	const char *given = issuance->options->csr;
+	enum err err = given ? ERR_OK : write_request(issuance, key_path, request_path, complaint);
+	if (err != ERR_OK)
+		return err;
+	return complain(complaint, ERR_NOT_YET, "no authority's key was found; name its folder with --authority DIR. With a company's PKI, have %s signed with "
+	                "subjectAltName = URI:%s and extendedKeyUsage = %s, and repeat this command with --certificate FILE", given ? given : request_path,
+	                identity, issuance->identity.kind == IDENTITY_NODE ? "serverAuth, clientAuth" : "clientAuth");
+}
+
+static enum err sign_certificate(struct issuance *issuance, const struct authority_files *files, EVP_PKEY *public_key, struct complaint *complaint)
+{
+	struct authority authority;
+	struct complaint cause;
+	enum err err = authority_open(files, issuance->options->passphrase_file, &authority, complaint);
+	if (err == ERR_OK && !public_key)
+		err = pki_key_create(&issuance->key, complaint);
+	if (err == ERR_OK)
+		err = authority_issue(&authority, &issuance->identity, public_key ? public_key : issuance->key, issuance->days, &issuance->chain, complaint);
+	authority_close(&authority);
+	if (err == ERR_OK && pki_chain_verify(issuance->chain, issuance->trusted, &issuance->identity, "", &cause) != ERR_OK)
+		return complain(complaint, ERR_CONFIG, "the authority in %s is not among those of this cluster in %s; name the right folder with --authority DIR",
+		                files->folder, get_settings(issuance)->authority_file);
+	return err;
+}
+
+/* `public_key` is NULL if neither --csr nor --key was given. */
+static enum err obtain_for_key(struct issuance *issuance, EVP_PKEY *public_key, struct complaint *complaint)
+{
+	const struct options *options = issuance->options;
+	struct authority_files files;
+	enum err err = authority_find(options->authority, get_settings(issuance)->file, &files, complaint);
+	bool has_folder = err == ERR_OK;
+	if (!has_folder && err != ERR_NOT_FOUND)
+		return err;
+	if (!options->certificate && (!has_folder || (access(files.key, F_OK) != 0 && errno == ENOENT)))
+		return hand_out_request(issuance, complaint);
+	err = read_trusted(issuance, has_folder ? &files : NULL, complaint);
+	if (err != ERR_OK)
+		return err;
+	return options->certificate ? take_certificate(issuance, public_key, complaint) : sign_certificate(issuance, &files, public_key, complaint);
+}
+
+enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *complaint)
+{
+	const struct options *options = issuance->options;
+	EVP_PKEY *requested = NULL;
+	enum err err = options->csr ? pki_csr_read(options->csr, &requested, complaint) : ERR_OK;
+	if (options->key && (err = pki_key_load(options->key, options->passphrase_file, &issuance->key, complaint)) == ERR_OK)
+		err = pki_key_check(issuance->key, options->key, complaint);
+	if (err == ERR_OK)
+		err = obtain_for_key(issuance, requested ? requested : issuance->key, complaint);
+	EVP_PKEY_free(requested);
+	return err == ERR_OK ? pki_chain_describe(issuance->chain, issuance->output.stem, &issuance->description, complaint) : err;
+}
+
+/* The files */
+
+static struct bytes view_text(const struct buf *text)
+{
+	return (struct bytes){ text->data, text->size };
+}
+
+/* The settings come last: once they exist, so does everything that they name. */
+static enum err compose_files(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	struct issue_output *output = &issuance->output;
+	enum err err = pki_certificates_encode(issuance->chain, &issuance->chain_text, complaint);
+	output_add(output, output->stem, ".pem", OUTPUT_ROLE_CERTIFICATE, view_text(&issuance->chain_text));
+	if (err != ERR_OK || output->form == OUTPUT_CERTIFICATE)
+		return err;
+	if (issuance->key && (err = pki_key_encode(issuance->key, &issuance->key_text, complaint)) == ERR_OK)
+		output_add(output, output->stem, ".key", OUTPUT_ROLE_KEY, (struct bytes){ issuance->key_text->data, issuance->key_text->size });
+	if (err == ERR_OK)
+		err = pki_certificates_encode(issuance->trusted, &issuance->trusted_text, complaint);
+	output_add(output, "authority", ".pem", OUTPUT_ROLE_OTHER, view_text(&issuance->trusted_text));
+	return err == ERR_OK ? issue_add_settings(issuance, slot, complaint) : err;
+}
+
+enum err issue_record(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	enum err err = compose_files(issuance, slot, complaint);
+	if (err == ERR_OK)
+		err = output_check(&issuance->output, complaint);
+	return err == ERR_OK && issuance->members ? records_add(&issuance->asker, sk_X509_value(issuance->chain, 0), complaint) : err;
+}
+
+void issue_finish(struct issuance *issuance)
+{
+	reply_free(issuance->members);
+	if (issuance->is_open)
+		asker_close(&issuance->asker);
+	client_config_release(&issuance->settings);
+	client_config_release(&issuance->previous);
+	pki_certificates_free(issuance->trusted);
+	pki_certificates_free(issuance->chain);
+	EVP_PKEY_free(issuance->key);
+	secret_destroy(issuance->key_text);
+	buf_finish(&issuance->trusted_text);
+	buf_finish(&issuance->chain_text);
+	buf_finish(&issuance->settings_text);
+	buf_finish(&issuance->previous_text);
+}
+
+/* craton certificate issue */
+
+static enum err parse_identity(const char *operand, struct identity *identity, struct complaint *complaint)
+{
+	char answer[2 * IDENTITY_TEXT_SIZE] = "";
+	if (!operand)
+		issue_ask("Identity (node:NAME, client:NAME, admin:NAME or backup:NAME)", "", answer, sizeof answer);
+	const char *text = operand ? operand : answer;
+	if (identity_parse_short(identity, text) || identity_parse(identity, text, strlen(text)))
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG, "\"%s\" is no identity; write node:NAME, client:NAME, admin:NAME or backup:NAME, where NAME has at most %d letters, "
+	                "digits, dots, dashes and underscores", text, IDENTITY_NAME_MAX);
+}
+
+/* Expired certificates lock the administrator out, so this command must not depend on the cluster. */
+static enum err issue_with_or_without_cluster(struct issuance *issuance, struct complaint *complaint)
+{
+	struct complaint cause = { "" };
+	enum err err = issue_connect(issuance, &cause);
+	if (err != ERR_OK && issuance->options->conf && !get_settings(issuance)->file)
+		return complain(complaint, err, "%s", cause.text);
+	err = issue_obtain_certificate(issuance, complaint);
+	if (err == ERR_OK)
+		err = issue_record(issuance, NULL, complaint);
+	if (err == ERR_OK)
+		err = output_write(&issuance->output, complaint);
+	if (err == ERR_OK && !issuance->members)
+		fprintf(stderr, "craton: the certificate is not recorded in the cluster: %s\n"
+		        "craton: when a node answers, run `craton certificate record FILE`. Under a name that was revoked, it is refused until then.\n", cause.text);
+	return err;
+}
+
+int certificate_issue_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct identity identity;
+	struct issuance issuance;
+	if (parse_identity(options->operand, &identity, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	enum err err = issue_begin(&issuance, options, &identity, &complaint);
+	if (err == ERR_OK)
+		err = issue_with_or_without_cluster(&issuance, &complaint);
+	if (err == ERR_OK)
+		issue_print_advice(&issuance);
+	issue_finish(&issuance);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}

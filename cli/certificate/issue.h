@@ -1,0 +1,58 @@
+/* The steps that `craton client add` and `craton certificate issue` share, in their order. The cluster is changed before the files are written,
+ * so a command that was interrupted can be repeated as it is. */
+#pragma once
+#include "cli/ask.h"
+#include "cli/certificate/issue_output.h"
+#include "pki/authority.h"
+
+struct issuance {
+	const struct options *options;
+	struct identity identity;
+	unsigned days;
+	struct issue_output output;
+
+	struct asker asker;
+	bool is_open;                     /* the asker is */
+	Craton__Reply *members;           /* the cluster's list; NULL: no node answers */
+	struct client_config settings;    /* the administrator's, if the asker is not open; its file is NULL if there are none */
+
+	pki_certificates *trusted, *chain;
+	struct pki_description description;
+	EVP_PKEY *key;                    /* NULL: it stays with the holder */
+
+	struct client_config previous;    /* the settings in the output folder, if they use this identity's certificate; else its file is NULL */
+	bool keeps_previous;              /* they are still right, and stay */
+	struct buf trusted_text, chain_text, settings_text, previous_text;
+	struct secret *key_text;
+};
+
+/* Checks the options, and asks for a missing --output. issue_finish follows in any case. */
+enum err issue_begin(struct issuance *issuance, const struct options *options, const struct identity *identity, struct complaint *complaint);
+/* Opens the asker, and fetches the list of members. The later steps also work after a failure, without the cluster. */
+enum err issue_connect(struct issuance *issuance, struct complaint *complaint);
+/* Issues the certificate, or checks the given one. Without either, it writes a key and a request, and fails with the next step. */
+enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *complaint);
+/* Composes the files, checks that they can be written, and records the certificate in the cluster. `slot` is for a client's settings, or NULL.
+ * output_write is left to the caller. */
+enum err issue_record(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint);
+void issue_finish(struct issuance *issuance);
+
+/* issue_settings.c */
+
+/* "craton.conf", "admin.conf" or "backup.conf"; NULL for a node. */
+const char *issue_name_settings(enum identity_kind kind);
+/* Sets `previous`. */
+void issue_read_previous(struct issuance *issuance);
+/* Adds the settings file to the output, unless the identity has none or `previous` is still right. */
+enum err issue_add_settings(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint);
+
+/* issue_advice.c */
+
+/* Prints what was written, and what to do with it. */
+void issue_print_advice(const struct issuance *issuance);
+
+#define DATE_TEXT_SIZE 24
+/* YYYY-MM-DD in UTC. Returns `text`. */
+const char *issue_format_date(int64_t wall_ms, char text[DATE_TEXT_SIZE]);
+/* Asks on the terminal; an empty answer gives `preset`. False if standard input is no terminal. */
+bool issue_ask(const char *question, const char *preset, char *answer, size_t size);

@@ -1,0 +1,283 @@
+#include "node/client_table.h"
+#include "base/file.h"
+#include "base/log/log.h"
+#include "base/log/reminder.h"
+#include "base/routine.h"
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FILE_NAME "clients"
+#define FILE_SIZE_MAX (CLIENT_TABLE_MAX * 512)
+#define SAVE_PAUSE_MS 2000      /* the least time between two writes */
+#define SAVE_INTERVAL_MS 60000  /* for changed times */
+#define SAVE_OPEN_MS 3600000    /* for connections that merely stay open */
+#define CLIENT_PREFIX "client:" /* of a certificate_summary's identity */
+#define LIBRARY_PROGRAM "libcraton-pkcs11"
+
+struct client_entry {
+	char name[IDENTITY_NAME_MAX + 1], origin[64];
+	Craton__Library library;
+	char version[32], program[65]; /* of the last connection of a library */
+	uint8_t key[SHA256_SIZE];
+	int64_t expires_ms, last_ms; /* wall clock */
+	uint32_t connections;
+};
+
+struct client_table {
+	char *path;
+	struct routine *routine;
+	/* the thread's */
+	deadline_ms pause_end, open_due;
+	struct reminder failure;
+	/* under `lock` */
+	pthread_mutex_t lock;
+	bool is_changed;
+	size_t connections, count;
+	struct client_entry entries[CLIENT_TABLE_MAX];
+};
+
+/* Entries */
+
+/* The entry of that name, an unused one, or the one to replace. */
+static struct client_entry *claim_entry_locked(struct client_table *table, const char *name)
+{
+	struct client_entry *oldest = NULL;
+	for (size_t i = 0; i < table->count; i++) {
+		struct client_entry *entry = &table->entries[i];
+		if (strcmp(entry->name, name) == 0)
+			return entry;
+		if (!entry->connections && (!oldest || entry->last_ms < oldest->last_ms))
+			oldest = entry;
+	}
+	struct client_entry *entry = table->count < CLIENT_TABLE_MAX ? &table->entries[table->count++] : oldest;
+	if (entry) {
+		*entry = (struct client_entry){ .connections = 0 };
+		snprintf(entry->name, sizeof entry->name, "%s", name);
+	}
+	return entry;
+}
+
+/* Libraries up to 0.2.0 tell no version. Only 0.2.0 knows eras, and an earlier connection may have shown which of the two it is. */
+static Craton__Library classify_library(const Craton__Hello *hello, Craton__Library before)
+{
+	if (*hello->version)
+		return CRATON__LIBRARY__LIBRARY_VERSIONED;
+	return hello->era || before == CRATON__LIBRARY__LIBRARY_0_2_0 ? CRATON__LIBRARY__LIBRARY_0_2_0 : CRATON__LIBRARY__LIBRARY_UNVERSIONED;
+}
+
+/* Returns whether the library has changed. `craton doctor` uses a client's certificate too, and is no library. */
+static bool note_library(struct client_entry *entry, const Craton__Hello *hello)
+{
+	if (strncmp(hello->program, LIBRARY_PROGRAM, strlen(LIBRARY_PROGRAM)) != 0)
+		return false;
+	Craton__Library library = classify_library(hello, entry->library);
+	bool is_changed = library != entry->library || strncmp(entry->version, hello->version, sizeof entry->version - 1) != 0;
+	entry->library = library;
+	snprintf(entry->version, sizeof entry->version, "%s", hello->version);
+	snprintf(entry->program, sizeof entry->program, "%s", hello->program);
+	return is_changed;
+}
+
+struct client_entry *client_table_connect(struct client_table *table, const struct certificate_summary *certificate, const Craton__Hello *hello,
+                                          const char *origin)
+{
+	if (!table || strncmp(certificate->identity, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) != 0)
+		return NULL;
+	bool is_urgent = false;
+	pthread_mutex_lock(&table->lock);
+	struct client_entry *entry = claim_entry_locked(table, certificate->identity + strlen(CLIENT_PREFIX));
+	if (entry) {
+		is_urgent = note_library(entry, hello) || entry->expires_ms != certificate->expires_ms;
+		snprintf(entry->origin, sizeof entry->origin, "%s", origin);
+		memcpy(entry->key, certificate->key, sizeof entry->key);
+		entry->expires_ms = certificate->expires_ms;
+		entry->last_ms = clock_wall_ms();
+		entry->connections++;
+		table->connections++;
+		table->is_changed = true;
+	}
+	pthread_mutex_unlock(&table->lock);
+	if (is_urgent)
+		routine_wake(table->routine);
+	return entry;
+}
+
+void client_table_note_member_list(struct client_table *table, struct client_entry *entry)
+{
+	if (!entry)
+		return;
+	pthread_mutex_lock(&table->lock);
+	if (entry->library == CRATON__LIBRARY__LIBRARY_UNVERSIONED) {
+		entry->library = CRATON__LIBRARY__LIBRARY_0_2_0;
+		table->is_changed = true;
+	}
+	pthread_mutex_unlock(&table->lock);
+}
+
+void client_table_disconnect(struct client_table *table, struct client_entry *entry)
+{
+	if (!entry)
+		return;
+	pthread_mutex_lock(&table->lock);
+	entry->last_ms = clock_wall_ms();
+	entry->connections--;
+	table->connections--;
+	table->is_changed = true;
+	pthread_mutex_unlock(&table->lock);
+}
+
+/* Messages */
+
+static bool append_entry(Craton__ClientListReply *list, const struct client_entry *entry, int64_t now_ms)
+{
+	Craton__ClientInfo *info = malloc(sizeof *info);
+	if (!info)
+		return false;
+	craton__client_info__init(info);
+	list->clients[list->n_clients++] = info;
+	info->name = strdup(entry->name);
+	info->origin = strdup(entry->origin);
+	info->library = entry->library;
+	info->version = strdup(entry->version);
+	info->program = strdup(entry->program);
+	info->key = (ProtobufCBinaryData){ sizeof entry->key, malloc(sizeof entry->key) };
+	if (info->key.data)
+		memcpy(info->key.data, entry->key, sizeof entry->key);
+	info->expires_ms = entry->expires_ms;
+	info->last_ms = entry->connections ? now_ms : entry->last_ms;
+	info->connections = entry->connections;
+	return info->name && info->origin && info->version && info->program && info->key.data;
+}
+
+bool client_table_list(struct client_table *table, Craton__ClientListReply *out)
+{
+	if (!table)
+		return true;
+	int64_t now_ms = clock_wall_ms();
+	pthread_mutex_lock(&table->lock);
+	out->clients = calloc(table->count + 1, sizeof(Craton__ClientInfo *));
+	bool has_memory = out->clients != NULL;
+	for (size_t i = 0; has_memory && i < table->count; i++)
+		has_memory = append_entry(out, &table->entries[i], now_ms);
+	pthread_mutex_unlock(&table->lock);
+	return has_memory;
+}
+
+static void restore_entry_locked(struct client_table *table, const Craton__ClientInfo *info)
+{
+	bool is_valid = *info->name && strlen(info->name) <= IDENTITY_NAME_MAX && info->key.len == SHA256_SIZE;
+	struct client_entry *entry = is_valid ? claim_entry_locked(table, info->name) : NULL;
+	if (!entry)
+		return;
+	snprintf(entry->origin, sizeof entry->origin, "%s", info->origin);
+	entry->library = info->library;
+	snprintf(entry->version, sizeof entry->version, "%s", info->version);
+	snprintf(entry->program, sizeof entry->program, "%s", info->program);
+	memcpy(entry->key, info->key.data, sizeof entry->key);
+	entry->expires_ms = info->expires_ms;
+	entry->last_ms = info->last_ms;
+}
+
+bool client_table_parse(struct client_table *table, struct bytes file)
+{
+	Craton__ClientListReply *list = table ? craton__client_list_reply__unpack(NULL, file.size, file.data) : NULL;
+	if (!list)
+		return false;
+	pthread_mutex_lock(&table->lock);
+	for (size_t i = 0; i < list->n_clients && i < CLIENT_TABLE_MAX; i++)
+		restore_entry_locked(table, list->clients[i]);
+	pthread_mutex_unlock(&table->lock);
+	craton__client_list_reply__free_unpacked(list, NULL);
+	return true;
+}
+
+/* The file */
+
+static void read_file(struct client_table *table)
+{
+	struct buf file;
+	buf_init(&file, FILE_SIZE_MAX);
+	file_sweep(table->path);
+	enum err err = file_read(table->path, &file);
+	if (err == ERR_OK && !client_table_parse(table, (struct bytes){ file.data, file.size }))
+		err = ERR_DAMAGED;
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		log_warn("node", "client history not read file=\"%s\" err=%s", table->path, err_name(err));
+	buf_finish(&file);
+}
+
+static enum err write_file(struct client_table *table)
+{
+	Craton__ClientListReply *list = malloc(sizeof *list);
+	if (!list)
+		return ERR_NO_MEMORY;
+	craton__client_list_reply__init(list);
+	uint8_t *data = client_table_list(table, list) ? malloc(craton__client_list_reply__get_packed_size(list) + 1) : NULL;
+	enum err err = data ? file_write(table->path, data, craton__client_list_reply__pack(list, data), 0600) : ERR_NO_MEMORY;
+	if (err != ERR_OK && reminder_is_due(&table->failure, err_name(err)))
+		log_warn("node", "client history not saved file=\"%s\" reason=\"%s\"", table->path, strerror(errno));
+	free(data);
+	craton__client_list_reply__free_unpacked(list, NULL);
+	return err;
+}
+
+static void save_changes(struct client_table *table)
+{
+	pthread_mutex_lock(&table->lock);
+	bool is_due = table->is_changed || (table->connections && deadline_passed(table->open_due));
+	table->is_changed = false;
+	pthread_mutex_unlock(&table->lock);
+	if (!is_due)
+		return;
+	bool has_failed = write_file(table) != ERR_OK;
+	table->pause_end = deadline_in(SAVE_PAUSE_MS);
+	table->open_due = deadline_in(SAVE_OPEN_MS);
+	pthread_mutex_lock(&table->lock);
+	table->is_changed |= has_failed;
+	pthread_mutex_unlock(&table->lock);
+}
+
+static int64_t run_turn(void *context)
+{
+	struct client_table *table = context;
+	if (!deadline_passed(table->pause_end))
+		return deadline_left(table->pause_end);
+	save_changes(table);
+	return SAVE_INTERVAL_MS;
+}
+
+struct client_table *client_table_create(const char *state_folder)
+{
+	struct client_table *table = calloc(1, sizeof *table);
+	if (!table)
+		return NULL;
+	pthread_mutex_init(&table->lock, NULL);
+	table->path = file_path(state_folder, FILE_NAME);
+	table->routine = routine_create("clients", run_turn, table);
+	if (table->path && table->routine)
+		return table;
+	client_table_destroy(table);
+	return NULL;
+}
+
+bool client_table_start(struct client_table *table)
+{
+	if (!table)
+		return false;
+	read_file(table);
+	return routine_start(table->routine);
+}
+
+void client_table_destroy(struct client_table *table)
+{
+	if (!table)
+		return;
+	routine_stop(table->routine);
+	routine_destroy(table->routine);
+	save_changes(table);
+	pthread_mutex_destroy(&table->lock);
+	free(table->path);
+	free(table);
+}
