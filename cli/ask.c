@@ -3,6 +3,7 @@
 #include "cli/cluster_choice.h"
 #include "cli/learned_members.h"
 #include "cli/retry.h"
+#include "wire/transport/revoked_keys.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,7 +13,7 @@
 
 #define LIST_PATIENCE_MS 3000
 
-enum err asker_open(const char *conf, struct asker *asker, struct complaint *complaint)
+static enum err open_asker(const char *conf, bool takes_backup_role, struct asker *asker, struct complaint *complaint)
 {
 	char path[PATH_MAX];
 	const char *named = admin_conf_find(conf, path);
@@ -24,6 +25,9 @@ enum err asker_open(const char *conf, struct asker *asker, struct complaint *com
 		struct identity admin = { .kind = IDENTITY_ADMIN };
 		err = tls_create(asker->config.authority_file, asker->config.certificate_file, asker->config.key_file,
 		                 &admin, &asker->tls, complaint);
+		if (err != ERR_OK && takes_backup_role)
+			err = tls_create(asker->config.authority_file, asker->config.certificate_file, asker->config.key_file,
+			                 &(struct identity){ .kind = IDENTITY_BACKUP }, &asker->tls, complaint);
 		if (err != ERR_OK)
 			complain(complaint, err, "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an administrator's file)", complaint->text, asker->config.file);
 	}
@@ -32,6 +36,16 @@ enum err asker_open(const char *conf, struct asker *asker, struct complaint *com
 	else
 		asker_close(asker);
 	return err;
+}
+
+enum err asker_open(const char *conf, struct asker *asker, struct complaint *complaint)
+{
+	return open_asker(conf, false, asker, complaint);
+}
+
+enum err asker_open_for_backup(const char *conf, struct asker *asker, struct complaint *complaint)
+{
+	return open_asker(conf, true, asker, complaint);
 }
 
 void asker_close(struct asker *asker)
@@ -107,18 +121,6 @@ static enum err check_codes(const char *name, const struct ask_codes *codes, con
 	return ERR_OK;
 }
 
-static enum err send_hello(struct ask_connection *connection)
-{
-	Craton__HelloReply *hello = NULL;
-	enum err err = call_hello(connection->channel, "craton", deadline_in(connection->asker->config.connect_ms), &hello);
-	if (err != ERR_OK)
-		return err;
-	if (!id_from_bytes(&connection->cluster, hello->cluster.data, hello->cluster.len))
-		connection->cluster = (struct id){ { 0 } };
-	craton__hello_reply__free_unpacked(hello, NULL);
-	return ERR_OK;
-}
-
 /* A refused connection becomes ERR_CLOSED: other members may accept it. */
 static enum err complain_of_silence(const struct client_member *member, enum err err, struct complaint *complaint)
 {
@@ -133,27 +135,46 @@ static enum err complain_of_silence(const struct client_member *member, enum err
 	                err_name(err), hint);
 }
 
+/* ERR_REFUSED only for a revoked certificate, which no member accepts. */
+static enum err send_hello(struct ask_connection *connection, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = call_hello_for_reply(connection->channel, "craton", deadline_in(connection->asker->config.connect_ms), &reply);
+	bool is_revoked = err == ERR_OK && reply->revocation != CRATON__REVOCATION__NOT_REVOKED;
+	if (err == ERR_OK)
+		err = call_judge_hello(reply);
+	if (err == ERR_OK && !id_from_bytes(&connection->cluster, reply->hello->cluster.data, reply->hello->cluster.len))
+		connection->cluster = (struct id){ { 0 } };
+	if (err == ERR_REFUSED && is_revoked)
+		complain(complaint, err, "%s: %s. Root on a node's Unix socket needs no certificate", connection->member->name, reply->complaint);
+	else if (err != ERR_OK)
+		err = complain_of_silence(connection->member, err, complaint);
+	reply_free(reply);
+	return err;
+}
+
 enum err ask_connect_unchecked(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
 	*out = (struct ask_connection){ .asker = asker, .member = member };
 	snprintf(expected.name, sizeof expected.name, "%s", member->name);
 	enum err err = channel_connect(&member->address, asker->tls, &expected, deadline_in(asker->config.connect_ms), &out->channel);
-	if (err == ERR_OK)
-		err = send_hello(out);
-	if (err == ERR_OK)
-		return ERR_OK;
-	ask_disconnect(out);
-	return complain_of_silence(member, err, complaint);
+	err = err == ERR_OK ? send_hello(out, complaint) : complain_of_silence(member, err, complaint);
+	if (err != ERR_OK)
+		ask_disconnect(out);
+	return err;
 }
 
 enum err ask_connect(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
 {
 	enum err err = ask_connect_unchecked(asker, member, out, complaint);
-	if (err != ERR_OK || !cluster_choice_excludes(asker, member, &out->cluster))
+	if (err != ERR_OK)
 		return err;
+	bool is_foreign = cluster_choice_excludes(asker, member, &out->cluster); /* the other members tell of revoked nodes, too */
+	if (!is_foreign && !revoked_keys_check_peer(out->channel))
+		return ERR_OK;
 	ask_disconnect(out);
-	return complain(complaint, ERR_CLOSED, "%s: belongs to another cluster than the others", member->name);
+	return complain(complaint, ERR_CLOSED, "%s: %s", member->name, is_foreign ? "belongs to another cluster than the others" : "its certificate is revoked");
 }
 
 void ask_disconnect(struct ask_connection *connection)

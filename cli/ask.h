@@ -25,6 +25,8 @@ struct asker {
 
 /* `conf` NULL: $CRATON_ADMIN_CONF, else as the module finds its own. */
 enum err asker_open(const char *conf, struct asker *asker, struct complaint *complaint);
+/* The same, but the certificate may also be of the role `backup`. */
+enum err asker_open_for_backup(const char *conf, struct asker *asker, struct complaint *complaint);
 void asker_close(struct asker *asker);
 /* NULL with a complaint that lists the names there are. */
 const struct client_member *asker_member(const struct asker *asker, const char *name, struct complaint *complaint);

@@ -111,6 +111,13 @@ const struct command commands[] = {
 	  "active      serves\n"
 	  "standby     serves when no active member is left\n"
 	  "draining    finishes its current operations and gets no new ones", false, member_set_run },
+	{ "certificate list", NULL, "conf json", "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL, false, certificate_list_run },
+	{ "certificate revoke", "WHAT", "conf yes", "revoke an identity or one key on all members, open connections included",
+	  "client:NAME, admin:NAME, backup:NAME, node:NAME    every certificate of that identity, recorded or not\n"
+	  "a certificate's file, a serial or a key hash       every certificate for that key\n"
+	  "This cannot be undone. Asks for confirmation for a member, your own certificate and the last administrator's.", false, certificate_revoke_run },
+	{ "certificate record", "FILE", "conf yes", "add a certificate that was issued elsewhere to the cluster's list",
+	  "Under an identity that was revoked, only certificates with a new key that are recorded afterwards are accepted.", false, certificate_record_run },
 	{ "backup save", "[FILE]", "conf folder force json keep", "back up all keys and settings while the cluster serves",
 	  "FILE appears when the backup is complete and verified. If the command is interrupted, run it again to continue.\n"
 	  "The keys in it are encrypted: `cratond -c FILE restore` needs the backup and a token of the cluster's domain.", false, backup_save_run },

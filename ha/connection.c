@@ -1,5 +1,6 @@
 #include "ha/connection_private.h"
 #include "base/log/report.h"
+#include "wire/transport/revoked_keys.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -106,9 +107,15 @@ static bool is_left_behind(const struct node_member *node, const struct member_c
 	return connection->era < atomic_load_explicit(&node->member.era, memory_order_relaxed);
 }
 
+/* No request goes to such a node, and no reply of it counts. */
+static bool check_exclusion(const struct node_member *node, struct member_connection *connection)
+{
+	return is_left_behind(node, connection) || revoked_keys_check_peer(connection->channel);
+}
+
 static bool is_usable(const struct node_member *node, struct member_connection *connection, enum connection_reuse reuse)
 {
-	return channel_has_socket(connection->channel) && !is_left_behind(node, connection) && (reuse == REUSE_ANY || channel_is_idle(connection->channel));
+	return channel_has_socket(connection->channel) && !check_exclusion(node, connection) && (reuse == REUSE_ANY || channel_is_idle(connection->channel));
 }
 
 static struct member_connection *take_free(struct node_member *node, enum connection_reuse reuse, int64_t now_ms)
@@ -151,7 +158,7 @@ static struct member_connection *take_owing(struct node_member *node)
 	struct member_connection *connection;
 	for (size_t left = owing_count(pool); left && (connection = take_first(pool, &pool->owing, &pool->owing_count, INT64_MIN)); left--) {
 		enum received received;
-		enum err err = is_left_behind(node, connection) ? ERR_REFUSED : collect_reply(connection, &received);
+		enum err err = check_exclusion(node, connection) ? ERR_REFUSED : collect_reply(connection, &received);
 		if (err == ERR_OK && received == RECEIVED_REPLY) {
 			connection->stage = STAGE_READY;
 			return connection;
@@ -342,7 +349,10 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 	connection->stage = STAGE_READY;
 	connection->heard_ms = clock_ms();
 	err = received == RECEIVED_REPLY ? call_judge_hello(out->reply) : ERR_MALFORMED;
-	if (err == ERR_OK) {
+	if (revoked_keys_check_peer(connection->channel)) {
+		report_obstacle(node, &connection->endpoint->address, "its certificate is revoked");
+		err = ERR_REFUSED;
+	} else if (err == ERR_OK) {
 		atomic_store(&node->has_obstacle, false);
 		err = check_name(node, out->reply->hello);
 	} else if (err != ERR_BUSY && received == RECEIVED_REPLY && out->reply->complaint[0]) {
@@ -382,7 +392,7 @@ static enum err node_send(struct member *member, struct member_connection **at, 
 	struct pool *pool = &node->pool;
 	struct member_connection *connection = *at;
 	int64_t now_ms = clock_ms();
-	if (connection && (!channel_has_socket(connection->channel) || is_left_behind(node, connection)))
+	if (connection && (!channel_has_socket(connection->channel) || check_exclusion(node, connection)))
 		return ERR_CLOSED;
 	while (request && (connection || (connection = pool_take(node, reuse, now_ms)))) {
 		enum err err = call_send_request(connection->channel, request);
@@ -414,7 +424,7 @@ static enum err poll_ready(const struct node_member *node, struct member_connect
 	enum err err = call_receive_reply(connection->channel, FRAME_SIZE_MAX, wait_ms, &received, &out->reply, &out->events);
 	if (err != ERR_OK || received == RECEIVED_NOTHING)
 		return err;
-	if (is_left_behind(node, connection))
+	if (check_exclusion(node, connection))
 		return ERR_REFUSED;
 	connection->heard_ms = clock_ms();
 	connection->was_free = false;

@@ -9,7 +9,7 @@
 node_state_deps = [raft_dep, store_dep, backend_dep, pki_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
   'config/config.c', 'config/config_check.c', 'config/config_place.c', 'client_table.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
-  'propose.c', 'request_stats.c', 'restart.c', 'signals.c', 'space.c',
+  'propose.c', 'request_stats.c', 'restart.c', 'signals.c', 'space.c', 'trust.c',
   'tls/client_chains.c', 'tls/tls_files.c', 'tls/tls_renewal.c', 'tls/tls_watch.c',
   include_directories: top, dependencies: node_state_deps)
 node_state_dep = declare_dependency(link_with: node_state_lib, include_directories: top, dependencies: node_state_deps)
@@ -84,7 +84,7 @@ node_lib = static_library('node',
   'commands/arguments.c', 'commands/backup_check.c', 'commands/backup_trial.c', 'commands/command_audit.c', 'commands/commands.c', 'commands/domain_admit.c',
   'commands/domain_backup.c', 'commands/domain_calls.c', 'commands/domain_check.c', 'commands/domain_command.c', 'commands/domain_enroll.c',
   'commands/domain_note.c', 'commands/domain_pair.c', 'commands/domain_report.c', 'commands/found.c', 'commands/front.c', 'commands/join.c',
-  'commands/reception.c', 'commands/recover.c', 'commands/refound.c', 'commands/restore.c', 'commands/running_member.c',
+  'commands/reception.c', 'commands/lost_revocations.c', 'commands/recover.c', 'commands/refound.c', 'commands/restore.c', 'commands/running_member.c',
   include_directories: top, dependencies: node_setup_dep, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
 node_dep = declare_dependency(link_with: node_lib, include_directories: top, dependencies: node_setup_dep)
 

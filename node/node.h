@@ -81,6 +81,7 @@ struct node {
 	struct complaint token_why; /* why it is in that state, empty if it is well; under state_lock */
 	int64_t started_ms;
 	_Atomic bool is_expelled; /* another node said that the cluster has removed this one, or left it behind */
+	_Atomic bool is_revoked; /* it is expelled because its certificate is */
 	_Atomic uint64_t later_era; /* that another node is in, 0: none was heard of; node/left_behind.h */
 	struct reminder left_behind; /* when it was logged that applications know a later era; under state_lock */
 	const struct daemon_events *events; /* of the command that waits until it serves; NULL: none does */

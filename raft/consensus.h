@@ -43,6 +43,12 @@ struct consensus_config {
 	bool (*is_removed)(void *context, uint64_t id);
 	/* Once, from any thread: another node says that this one was removed. It is refused everywhere, and should end. NULL: fatal. */
 	void (*expelled)(void *context);
+	/* Judges the certificate of the node with this id, when it connects and whenever `revocations`, which is cheap, has changed. From any thread. NULL: all
+	 * are accepted. */
+	enum peer_standing (*judge_certificate)(void *context, uint64_t id, const struct certificate_summary *certificate, bool is_in_contact);
+	uint64_t (*revocations)(void *context);
+	/* From any thread: another node says that this one's certificate is revoked. It should end. NULL: fatal. */
+	void (*revoked)(void *context);
 	/* The era of the state that is applied here (store/refounding.h), ERA_UNKNOWN while there is none. From any thread. NULL: 0. */
 	uint64_t (*era)(void *context);
 	/* The id of the copy of a cluster (cratond restore --copy) that this state is of; zero: it is of none. From any thread. NULL: zero. */

@@ -14,6 +14,7 @@ static void add_what_the_world_knows(struct consensus *c, struct consensus_statu
 		status->peers[i].connected = state.connected;
 		status->peers[i].heard_ms_ago = state.heard_ms_ago;
 		status->peers[i].level = state.level;
+		status->peers[i].certificate = state.certificate;
 		status->peers[i].is_suspended = deferral_is_suspended(c, status->peers[i].node.id);
 	}
 	status->frames_refused = peers_refused(c->peers);

@@ -290,6 +290,27 @@ static bool is_in_contact(void *context)
 	return consensus_in_contact(context);
 }
 
+static enum peer_standing judge_certificate(void *context, uint64_t id, const struct certificate_summary *certificate)
+{
+	struct consensus *c = context;
+	return c->config.judge_certificate ? c->config.judge_certificate(c->config.context, id, certificate, consensus_in_contact(c)) : PEER_ACCEPTED;
+}
+
+static uint64_t count_revocations(void *context)
+{
+	struct consensus *c = context;
+	return c->config.revocations ? c->config.revocations(c->config.context) : 0;
+}
+
+static void on_revoked(void *context)
+{
+	struct consensus *c = context;
+	if (c->config.revoked)
+		c->config.revoked(c->config.context);
+	else
+		consensus_fail(c);
+}
+
 struct peers_config consensus_peers_config(struct consensus *c)
 {
 	return (struct peers_config){
@@ -312,6 +333,9 @@ struct peers_config consensus_peers_config(struct consensus *c)
 		.era = get_era,
 		.copy = get_copy,
 		.left_behind = on_left_behind,
+		.judge_certificate = judge_certificate,
+		.revocations = count_revocations,
+		.revoked = on_revoked,
 		.is_removed = is_removed,
 		.is_in_contact = is_in_contact,
 		.context = c,

@@ -84,9 +84,9 @@ static enum err apply_change(struct directory *directory, uint64_t index, const 
 	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
 		return apply_member_changed(directory, index, event->member_changed, record);
 	case CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED:
-		return apply_certificate_recorded(directory, event->certificate_recorded, record);
+		return apply_certificate_recorded(directory, index, event->certificate_recorded, record);
 	case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED:
-		return apply_certificates_revoked(directory, event->certificates_revoked, record);
+		return apply_certificates_revoked(directory, index, event->certificates_revoked, record);
 	default: /* nothing at all, or nothing that matters (EVENT_LEVEL) */
 		return ERR_OK;
 	}

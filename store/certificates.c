@@ -1,6 +1,9 @@
 #include "store/certificates.h"
+#include "base/file.h"
 #include "store/parts.h"
+#include "store/refounding.h"
 #include "wire/transport/identity.h"
+#include "wire/transport/revoked_keys.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,29 +66,36 @@ Craton__CertificateInfo *certificates_unpack_setting(const char *name, const str
 
 /* ---- reading */
 
-static void release_entries(Craton__CertificateListReply *list)
+void certificates_release(Craton__CertificateListReply *list)
 {
 	for (size_t i = 0; i < list->n_entries; i++)
-		craton__certificate_info__free_unpacked(list->entries[i], NULL);
+		if (list->entries[i])
+			craton__certificate_info__free_unpacked(list->entries[i], NULL);
 	free(list->entries);
 	list->entries = NULL;
 	list->n_entries = 0;
 }
 
+enum err certificates_append(Craton__CertificateListReply *list, Craton__CertificateInfo *entry)
+{
+	Craton__CertificateInfo **grown = reallocarray(list->entries, list->n_entries + 1, sizeof(Craton__CertificateInfo *));
+	if (!grown) {
+		craton__certificate_info__free_unpacked(entry, NULL);
+		return ERR_NO_MEMORY;
+	}
+	list->entries = grown;
+	grown[list->n_entries++] = entry;
+	return ERR_OK;
+}
+
 /* Entries are checked before they are stored, so a failure to unpack one means no memory. */
 static enum err add_row(sqlite3_stmt *statement, Craton__CertificateListReply *list)
 {
+	const char *name = (const char *)sqlite3_column_text(statement, 0);
 	struct bytes value = { .data = sqlite3_column_blob(statement, 1) };
 	value.size = (size_t)sqlite3_column_bytes(statement, 1);
-	Craton__CertificateInfo **grown = reallocarray(list->entries, list->n_entries + 1, sizeof(Craton__CertificateInfo *));
-	if (!grown)
-		return ERR_NO_MEMORY;
-	list->entries = grown;
-	grown[list->n_entries] = certificates_unpack_setting((const char *)sqlite3_column_text(statement, 0), &value);
-	if (!grown[list->n_entries])
-		return ERR_NO_MEMORY;
-	list->n_entries++;
-	return ERR_OK;
+	Craton__CertificateInfo *entry = name ? certificates_unpack_setting(name, &value) : NULL;
+	return entry ? certificates_append(list, entry) : ERR_NO_MEMORY;
 }
 
 /* Appends the entries whose names begin with `prefix`. */
@@ -108,7 +118,7 @@ static enum err find_entry(struct database *database, const uint8_t *key, const 
 	struct entry_name name = name_entry(key, identity);
 	enum err err = load_entries(database, name.text, &list);
 	*is_there = list.n_entries > 0;
-	release_entries(&list);
+	certificates_release(&list);
 	return err;
 }
 
@@ -121,7 +131,7 @@ static enum err judge_key(struct database *database, const char *identity, const
 	if (err == ERR_OK)
 		err = load_entries(database, of_key.text, &list);
 	*out = certificate_find_revocation(list.entries, list.n_entries, identity, key);
-	release_entries(&list);
+	certificates_release(&list);
 	return err;
 }
 
@@ -151,6 +161,42 @@ enum err certificates_read(struct directory *directory, Craton__CertificateListR
 		err = load_entries(reader, SETTING_ENTRY, out);
 	readers_return(directory->readers, reader);
 	return err;
+}
+
+static bool is_of_cluster(struct database *database, const struct bytes *cluster)
+{
+	struct id id;
+	sqlite3_stmt *statement = database_statement(database, SETTING_READ);
+	if (!statement)
+		return false;
+	sqlite3_bind_text(statement, 1, SETTING_CLUSTER, -1, SQLITE_STATIC);
+	bool is_same = database_step(database, statement) == ERR_OK && column_id(statement, 0, &id) && cluster->size == ID_SIZE &&
+	               memcmp(id.bytes, cluster->data, ID_SIZE) == 0;
+	sqlite3_reset(statement);
+	return is_same;
+}
+
+void certificates_read_folder(const char *folder, const struct bytes *cluster, Craton__CertificateListReply *out)
+{
+	struct database database = { .db = NULL };
+	struct complaint ignored;
+	char *path = file_path(folder, DIRECTORY_FILE);
+	if (path && database_open(&database, path, DATABASE_READ, &ignored) == ERR_OK && is_of_cluster(&database, cluster))
+		load_entries(&database, SETTING_ENTRY, out);
+	database_close(&database);
+	free(path);
+}
+
+bool certificates_setting_is_well_formed(const char *name, const struct bytes *value)
+{
+	if (strcmp(name, SETTING_REVOKED_NODE_KEYS) == 0)
+		return value->size <= (size_t)REVOKED_KEYS_MAX * SHA256_SIZE;
+	if (strncmp(name, SETTING_ENTRY, strlen(SETTING_ENTRY)) != 0)
+		return true;
+	Craton__CertificateInfo *entry = certificates_unpack_setting(name, value);
+	if (entry)
+		craton__certificate_info__free_unpacked(entry, NULL);
+	return entry != NULL;
 }
 
 /* ---- the totals: u64 entries, u64 revocations */
@@ -184,6 +230,27 @@ static enum err write_totals(struct directory *directory)
 
 /* ---- applying */
 
+/* NULL unless the entry is of a node. */
+static const char *get_node_name(const Craton__CertificateInfo *entry)
+{
+	static const char kind[] = "node:";
+	return strncmp(entry->identity, kind, sizeof kind - 1) == 0 ? entry->identity + sizeof kind - 1 : NULL;
+}
+
+static enum err add_revoked_node_key(struct directory *directory, const uint8_t *key)
+{
+	struct buf keys;
+	buf_init(&keys, SETTING_SIZE_MAX);
+	enum err err = table_setting_read(directory, SETTING_REVOKED_NODE_KEYS, &keys);
+	if (keys.size >= (size_t)REVOKED_KEYS_MAX * SHA256_SIZE)
+		buf_consume(&keys, SHA256_SIZE);
+	buf_add(&keys, key, SHA256_SIZE);
+	if (err == ERR_OK || err == ERR_NOT_FOUND)
+		err = keys.failed ? ERR_NO_MEMORY : table_setting_write(directory, SETTING_REVOKED_NODE_KEYS, &(struct bytes){ keys.data, keys.size });
+	buf_finish(&keys);
+	return err;
+}
+
 /* Only the fields that this level knows are stored. */
 static enum err write_entry(struct directory *directory, const Craton__CertificateInfo *from, int64_t recorded_ms, int64_t revoked_ms)
 {
@@ -196,7 +263,8 @@ static enum err write_entry(struct directory *directory, const Craton__Certifica
 	entry.expires_ms = from->expires_ms;
 	entry.recorded_ms = recorded_ms;
 	entry.revoked_ms = revoked_ms;
-	return table_setting_write(directory, name.text, &(struct bytes){ packed, craton__certificate_info__pack(&entry, packed) });
+	enum err err = table_setting_write(directory, name.text, &(struct bytes){ packed, craton__certificate_info__pack(&entry, packed) });
+	return err == ERR_OK && revoked_ms && get_key(from) && get_node_name(from) ? add_revoked_node_key(directory, get_key(from)) : err;
 }
 
 /* Never 0, which stands for "not". */
@@ -225,11 +293,11 @@ static enum err drop_expired(struct directory *directory)
 	enum err err = load_entries(&directory->writer, SETTING_ENTRY, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++)
 		err = drop_if_expired(directory, list.entries[i]);
-	release_entries(&list);
+	certificates_release(&list);
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
-enum err apply_certificate_recorded(struct directory *directory, const Craton__CertificateInfo *entry, struct request_record *record)
+enum err apply_certificate_recorded(struct directory *directory, uint64_t index, const Craton__CertificateInfo *entry, struct request_record *record)
 {
 	Craton__Revocation revocation;
 	bool is_there = false;
@@ -247,6 +315,8 @@ enum err apply_certificate_recorded(struct directory *directory, const Craton__C
 		return err;
 	directory->certificates += !is_there;
 	err = write_entry(directory, entry, get_entry_time_ms(directory), 0);
+	if (err == ERR_OK && get_node_name(entry))
+		err = table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED, index);
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
@@ -264,7 +334,7 @@ static enum err revoke_target(struct directory *directory, const Craton__Certifi
 		if (!entry->revoked_ms && (get_key(target) || is_of_identity))
 			err = write_entry(directory, entry, entry->recorded_ms, get_entry_time_ms(directory));
 	}
-	release_entries(&list);
+	certificates_release(&list);
 	if (err != ERR_OK || is_there)
 		return err;
 	directory->certificates++;
@@ -288,10 +358,10 @@ static bool is_applicable(const struct directory *directory, const Craton__Certi
 	for (size_t i = 0; i < event->n_targets; i++)
 		if (!certificate_entry_is_well_formed(event->targets[i]))
 			return false;
-	return directory->level >= CERTIFICATES_LEVEL && event->n_targets > 0 && event->n_targets <= NODES_MAX;
+	return directory->level >= CERTIFICATES_LEVEL && event->n_targets > 0 && event->n_targets <= REVOCATION_TARGETS_MAX;
 }
 
-enum err apply_certificates_revoked(struct directory *directory, const Craton__CertificatesRevoked *event, struct request_record *record)
+enum err apply_certificates_revoked(struct directory *directory, uint64_t index, const Craton__CertificatesRevoked *event, struct request_record *record)
 {
 	uint64_t added;
 	if (!is_applicable(directory, event))
@@ -303,8 +373,12 @@ enum err apply_certificates_revoked(struct directory *directory, const Craton__C
 	record->outcome = added && directory->certificates + added > CERTIFICATES_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
 	if (record->outcome != OUTCOME_DONE)
 		return err;
-	for (size_t i = 0; err == ERR_OK && i < event->n_targets; i++)
-		err = revoke_target(directory, event->targets[i]);
+	for (size_t i = 0; err == ERR_OK && i < event->n_targets; i++) {
+		const Craton__CertificateInfo *target = event->targets[i];
+		err = revoke_target(directory, target);
+		if (err == ERR_OK && get_node_name(target))
+			err = table_member_mark(directory, get_node_name(target), get_key(target) ? MEMBER_MARK_KEY_REVOKED : MEMBER_MARK_REVOKED, index);
+	}
 	directory->revocations++;
 	return err == ERR_OK ? write_totals(directory) : err;
 }

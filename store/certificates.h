@@ -11,6 +11,10 @@
 #define CERTIFICATES_LEVEL 3
 #define CERTIFICATES_RECORDED_MAX 10000 /* entries beyond which none is recorded; expired records are dropped first */
 #define CERTIFICATES_MAX 12000          /* entries beyond which only recorded certificates can be revoked */
+#define REVOCATION_TARGETS_MAX 32       /* in one event */
+
+/* The keys of the node certificates that were revoked last, as Reply.revoked_keys has them. */
+#define SETTING_REVOKED_NODE_KEYS "revoked-node-keys"
 
 /* The number of revocations applied so far. While it stays the same, an accepted certificate stays accepted. Cheap: an atomic. */
 uint64_t directory_revocations(struct directory *directory);
@@ -20,6 +24,12 @@ enum err certificates_judge(struct directory *directory, const char *identity, c
 
 /* Appends all entries to out->entries, which the caller frees also after an error. ERR_NO_MEMORY, ERR_IO. */
 enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out);
+/* The same for the directory in a state folder that no node uses, if it is of this cluster. Nothing is verified, and an error only ends the list. */
+void certificates_read_folder(const char *folder, const struct bytes *cluster, Craton__CertificateListReply *out);
+/* Takes `entry`, also after ERR_NO_MEMORY. */
+enum err certificates_append(Craton__CertificateListReply *list, Craton__CertificateInfo *entry);
+/* Frees list->entries, of which some may be NULL. */
+void certificates_release(Craton__CertificateListReply *list);
 /* The entry in a setting of that name, which the caller frees. NULL: the setting is not an entry, or no memory. */
 Craton__CertificateInfo *certificates_unpack_setting(const char *name, const struct bytes *value);
 

@@ -78,7 +78,7 @@ static bool is_setting_well_formed(const struct directory_import *import, const 
 	uint32_t level;
 	struct guesses guesses;
 	size_t size = strlen(name);
-	if (size == 0 || size > SETTING_NAME_MAX || value->size > SETTING_SIZE_MAX)
+	if (size == 0 || size > SETTING_NAME_MAX || value->size > SETTING_SIZE_MAX || !certificates_setting_is_well_formed(name, value))
 		return false;
 	if (strcmp(name, SETTING_LEVEL) == 0)
 		return level_parse(value, &level) && level <= LEVEL_KNOWN;

@@ -122,6 +122,7 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	kept.client_address = member->client_address;
 	kept.stage = member->stage;
 	kept.learner = member->learner;
+	kept.is_revoked = member->is_revoked;
 	record.member = &kept;
 	record.version = index;
 	size_t size = craton__member_record__get_packed_size(&record);
@@ -134,6 +135,22 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	free(packed);
 	directory->members = index;
 	directory->news.has_setting = true;
+	return err;
+}
+
+enum err table_member_mark(struct directory *directory, const char *name, enum member_mark mark, uint64_t index)
+{
+	struct members members;
+	enum err err = members_load(&directory->writer, &members);
+	if (err != ERR_OK)
+		return err;
+	const Craton__MemberRecord *record = members_find_name(&members, name);
+	if (record && (mark != MEMBER_MARK_RECORDED || record->member->is_revoked)) {
+		if (mark != MEMBER_MARK_KEY_REVOKED)
+			record->member->is_revoked = mark == MEMBER_MARK_REVOKED;
+		err = table_member_write(directory, record->member, index);
+	}
+	members_release(&members);
 	return err;
 }
 
@@ -188,6 +205,7 @@ static enum err add_member(struct directory *directory, uint64_t index, const Cr
 	bool is_invited = is_same && present->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
 	if (event->above >= INT64_MAX || member.stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
 		return ERR_OK;
+	member.is_revoked = is_same && present->member->is_revoked;
 	member.id = is_same ? present->member->id : next_id(members, event->above);
 	record->outcome = is_taken(members, &member) ? OUTCOME_CONFLICT : OUTCOME_DONE;
 	if (record->outcome == OUTCOME_CONFLICT || (is_same && !(is_invited && present->member->learner != member.learner)))
@@ -206,7 +224,9 @@ static enum err change_member(struct directory *directory, uint64_t index, const
 	bool is_conflict = !is_current || (!member_is_removed(member) && is_taken(members, member)) ||
 	                   (present && costs_too_many_voters(members, present->member, member));
 	record->outcome = is_conflict ? OUTCOME_CONFLICT : OUTCOME_DONE;
-	return is_conflict ? ERR_OK : table_member_write(directory, member, index);
+	Craton__Member changed = *member;
+	changed.is_revoked = present && present->member->is_revoked;
+	return is_conflict ? ERR_OK : table_member_write(directory, &changed, index);
 }
 
 enum err apply_member_changed(struct directory *directory, uint64_t index, const Craton__MemberChanged *event, struct request_record *record)

@@ -163,6 +163,9 @@ enum err apply_level(struct directory *directory, const struct bytes *text, stru
 enum err directory_take_members(struct directory *directory); /* from the file, as directory_take_level */
 enum err directory_take_era(struct directory *directory);     /* and this */
 enum err table_member_write(struct directory *directory, const Craton__Member *member, uint64_t index);
+/* Notes in the record of the present member of that name, if there is one, what became of its certificates. Clients fetch the list when a record changes. */
+enum member_mark { MEMBER_MARK_RECORDED, MEMBER_MARK_KEY_REVOKED, MEMBER_MARK_REVOKED };
+enum err table_member_mark(struct directory *directory, const char *name, enum member_mark mark, uint64_t index);
 bool member_is_well_formed(const Craton__Member *member);
 struct members;
 enum err members_load(struct database *database, struct members *out); /* members_release after ERR_OK */
@@ -171,8 +174,9 @@ enum err apply_member_changed(struct directory *directory, uint64_t index, const
 
 /* certificates.c. Recording has OUTCOME_CONFLICT for a revoked key, revoking for a condition that fails. Both have OUTCOME_OVER_QUOTA. */
 enum err directory_take_certificates(struct directory *directory); /* from the file, as directory_take_level */
-enum err apply_certificate_recorded(struct directory *directory, const Craton__CertificateInfo *entry, struct request_record *record);
-enum err apply_certificates_revoked(struct directory *directory, const Craton__CertificatesRevoked *event, struct request_record *record);
+enum err apply_certificate_recorded(struct directory *directory, uint64_t index, const Craton__CertificateInfo *entry, struct request_record *record);
+enum err apply_certificates_revoked(struct directory *directory, uint64_t index, const Craton__CertificatesRevoked *event, struct request_record *record);
+bool certificates_setting_is_well_formed(const char *name, const struct bytes *value); /* true for any other setting */
 enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor, bool *is_revoked); /* accepts NULL */
 
 /* apply.c: directory_machine's */

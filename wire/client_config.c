@@ -268,7 +268,7 @@ bool client_member_from_list(const Craton__Member *member, struct client_member 
 	struct complaint why;
 	snprintf(uri, sizeof uri, "craton:node:%s", member->name);
 	*out = (struct client_member){ .name = member->name, .address_text = member->client_address };
-	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED || !*member->client_address)
+	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED || member->is_revoked || !*member->client_address)
 		return false;
 	bool is_good = identity_parse(&identity, uri, strlen(uri)) && address_parse(&out->address, member->client_address, &why) == ERR_OK;
 	return is_good && !out->address.is_unix;

@@ -157,7 +157,7 @@ int backup_save_run(const struct options *options)
 		command_failed(&complaint);
 		return COMMAND_USAGE;
 	}
-	enum err err = asker_open(choose_settings(options), &save.asker, &complaint);
+	enum err err = asker_open_for_backup(choose_settings(options), &save.asker, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
 	err = backup_members_find(&save.asker, &save.members, &complaint);

@@ -1,24 +1,6 @@
 #include "cli/certificate/records.h"
 #include <stdlib.h>
 
-#define RECORDS_LEVEL 3 /* CERTIFICATES_LEVEL of store/certificates.h */
-
-/* Points the cursor at a member that answers, and tells whether its program knows these requests. */
-static enum err find_member(struct ask_cursor *cursor, bool *knows_requests, struct complaint *complaint)
-{
-	Craton__StatusRequest body = CRATON__STATUS_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	Craton__Reply *reply = NULL;
-	request.body_case = CRATON__REQUEST__BODY_STATUS;
-	request.status = &body;
-	enum err err = ask_until_answered(cursor, &request, &reply, complaint);
-	if (err == ERR_OK)
-		err = reply_check(&reply, CRATON__REPLY__BODY_STATUS, complaint);
-	*knows_requests = err == ERR_OK && reply->status->level_known >= RECORDS_LEVEL;
-	reply_free(reply);
-	return err;
-}
-
 static enum err send_mutation(struct ask_cursor *cursor, Craton__Request *request, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
@@ -32,14 +14,13 @@ enum err records_add(const struct asker *asker, const X509 *certificate, struct 
 	struct ask_cursor cursor = { .asker = asker };
 	struct certificate_summary summary;
 	Craton__Request request = CRATON__REQUEST__INIT;
-	bool knows_requests;
 	if (!certificate_summarise(certificate, &summary))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	Craton__CertificateInfo entry = certificate_summary_message(&summary);
 	request.body_case = CRATON__REQUEST__BODY_CERTIFICATE_RECORD;
 	request.certificate_record = &entry;
-	enum err err = find_member(&cursor, &knows_requests, complaint);
-	return err == ERR_OK && knows_requests ? send_mutation(&cursor, &request, complaint) : err;
+	enum err err = send_mutation(&cursor, &request, complaint);
+	return cursor.codes.is_unknown_request ? ERR_OK : err;
 }
 
 static enum err make_empty_list(Craton__Reply **out, struct complaint *complaint)
@@ -59,36 +40,38 @@ static enum err make_empty_list(Craton__Reply **out, struct complaint *complaint
 	return ERR_OK;
 }
 
+Craton__Request records_make_list_request(Craton__CertificateListRequest *body)
+{
+	Craton__Request request = CRATON__REQUEST__INIT;
+	craton__certificate_list_request__init(body);
+	request.body_case = CRATON__REQUEST__BODY_CERTIFICATE_LIST;
+	request.certificate_list = body;
+	return request;
+}
+
 enum err records_fetch(const struct asker *asker, Craton__Reply **out, struct complaint *complaint)
 {
 	struct ask_cursor cursor = { .asker = asker };
-	Craton__CertificateListRequest body = CRATON__CERTIFICATE_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	bool knows_requests;
-	request.body_case = CRATON__REQUEST__BODY_CERTIFICATE_LIST;
-	request.certificate_list = &body;
-	*out = NULL;
-	enum err err = find_member(&cursor, &knows_requests, complaint);
-	if (err != ERR_OK)
-		return err;
-	if (!knows_requests)
+	Craton__CertificateListRequest body;
+	Craton__Request request = records_make_list_request(&body);
+	enum err err = ask_until_answered(&cursor, &request, out, complaint);
+	if (cursor.codes.is_unknown_request)
 		return make_empty_list(out, complaint);
-	err = ask_until_answered(&cursor, &request, out, complaint);
 	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_CERTIFICATE_LIST, complaint) : err;
 }
 
-enum err records_revoke(const struct asker *asker, const Craton__CertificateInfo *target, struct complaint *complaint)
+enum err records_revoke(struct ask_cursor *cursor, const Craton__CertificateInfo *target, struct complaint *complaint)
 {
 	Craton__CertificateInfo body = *target;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	request.body_case = CRATON__REQUEST__BODY_CERTIFICATE_REVOKE;
 	request.certificate_revoke = &body;
-	return send_mutation(&(struct ask_cursor){ .asker = asker }, &request, complaint);
+	return send_mutation(cursor, &request, complaint);
 }
 
 enum err records_revoke_identity(const struct asker *asker, const char *identity, struct complaint *complaint)
 {
 	Craton__CertificateInfo target = CRATON__CERTIFICATE_INFO__INIT;
 	target.identity = (char *)(uintptr_t)identity; /* packing only reads it */
-	return records_revoke(asker, &target, complaint);
+	return records_revoke(&(struct ask_cursor){ .asker = asker }, &target, complaint);
 }

@@ -10,9 +10,11 @@ enum err records_add(const struct asker *asker, const X509 *certificate, struct 
 /* The reply (certificate_list) is the caller's: craton__reply__free_unpacked. It has no entries until the cluster's upgrade is finished, and is
  * empty altogether if the member runs 0.2.0 or earlier. */
 enum err records_fetch(const struct asker *asker, Craton__Reply **out, struct complaint *complaint);
+/* The request for it, which points to `body`. */
+Craton__Request records_make_list_request(Craton__CertificateListRequest *body);
 
 /* Revokes every certificate of an identity such as "client:web", recorded or not. When it returns, no member in contact accepts one. ERR_REFUSED:
  * the cluster's upgrade is not finished, the list is full, or the cluster would lose its majority. */
 enum err records_revoke_identity(const struct asker *asker, const char *identity, struct complaint *complaint);
 /* The same for the key of `target`, or without a key for its identity. */
-enum err records_revoke(const struct asker *asker, const Craton__CertificateInfo *target, struct complaint *complaint);
+enum err records_revoke(struct ask_cursor *cursor, const Craton__CertificateInfo *target, struct complaint *complaint);

@@ -35,6 +35,8 @@ static bool check_greeting(struct member_visit *visit, const Craton__Reply *repl
 	finding_set(problem, FINDING_ERROR, "the node at %s refuses this client: %s", visit->member.address_text, reply->complaint);
 	if (err == ERR_BUSY)
 		finding_advise(problem, "Raise [limits] connections in its cratond.conf, then run `systemctl restart cratond@%s`.", name);
+	else if (reply->revocation != CRATON__REVOCATION__NOT_REVOKED)
+		finding_advise(problem, "Install a certificate with a new key, which an administrator makes with `craton client add NAME`.");
 	else if (err == ERR_REFUSED && visit->member.address.is_unix)
 		finding_advise(problem, "Add this user to [listen] users in its cratond.conf, then run `systemctl restart cratond@%s`.", name);
 	else

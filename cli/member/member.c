@@ -136,6 +136,7 @@ json_t *member_to_json(const Craton__Member *member)
 	json_put_text(object, "role", member_role(member));
 	json_put_bool(object, "stays_learner", member->learner);
 	json_put_bool(object, "configured", member->is_configured);
+	json_put_bool(object, "revoked", member->is_revoked);
 	json_put_text(object, "waits_for", member->waits_for);
 	return object;
 }

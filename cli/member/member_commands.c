@@ -202,6 +202,7 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	const Craton__Member *member = member_find(reply->member_list, name);
 	uint64_t id = member ? member->id : 0;
 	bool is_present = member && member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED;
+	bool is_revoked = member && member->is_revoked;
 	if (is_present)
 		member_removal_check(task, name);
 	if (!member)
@@ -215,7 +216,7 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	if (err == ERR_OK && is_present)
 		err = change(task, &request, &id, complaint);
 	if (err == ERR_OK)
-		member_removal_advise(name);
+		member_removal_advise(name, is_revoked);
 	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;
 }
 

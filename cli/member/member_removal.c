@@ -30,7 +30,9 @@ void member_removal_check(struct member_task *task, const char *name)
 	craton__reply__free_unpacked(reply, NULL);
 }
 
-void member_removal_advise(const char *name)
+void member_removal_advise(const char *name, bool is_revoked)
 {
 	fprintf(stderr, "craton: the token of %s keeps the domain keys, and with its PIN opens every backup: erase it, unless it joins again or becomes a spare\n", name);
+	if (!is_revoked)
+		fprintf(stderr, "craton: the certificate of %s stays valid; if its host was lost or captured, run `craton certificate revoke node:%s`\n", name, name);
 }

@@ -7,4 +7,4 @@ void member_removal_warn(FILE *out, const Craton__Status *status, const char *na
 /* Fetches a status and warns on stderr. */
 void member_removal_check(struct member_task *task, const char *name);
 /* Says on stderr that the removed member's token still holds the domain keys. */
-void member_removal_advise(const char *name);
+void member_removal_advise(const char *name, bool is_revoked);

@@ -28,7 +28,7 @@ static bool add_all(struct node *node, const struct membership_state *state, Cra
 /* Of removed members, too: an application's craton.conf may name them. */
 static bool concerns_clients(const Craton__Member *member)
 {
-	return member_is_removed(member) || (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && member->client_address[0]);
+	return member_is_removed(member) || member->is_revoked || (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && member->client_address[0]);
 }
 
 static void clear_text(char **text)
@@ -37,9 +37,11 @@ static void clear_text(char **text)
 	*text = (char *)(uintptr_t)protobuf_c_empty_string;
 }
 
-/* What only administrators need to know. */
+/* What only administrators need to know. Libraries of every release drop a member that is listed as removed. */
 static void hide_details(Craton__Member *member)
 {
+	if (member->is_revoked)
+		member->stage = CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 	clear_text(&member->address);
 	clear_text(&member->waits_for);
 }
@@ -68,7 +70,7 @@ static CK_RV fill(struct context *context, Craton__MemberListReply *body)
 	body->members = calloc(state.records.count + state.view.count + 1, sizeof(Craton__Member *));
 	bool ok = body->members && (context->client->may_administer ? add_all : add_for_clients)(node, &state, body);
 	membership_state_release(&state);
-	return ok ? CKR_OK : CKR_HOST_MEMORY;
+	return ok && reply_add_revoked_keys(node, context->reply) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 /* Answered also without a majority: then it is most needed. */

@@ -6,7 +6,7 @@ enrolment_pb_lib = static_library('enrolment-pb', enrolment_pb, include_director
 
 node_admin_deps = [node_request_dep, node_backup_dep]
 node_admin_lib = static_library('node-admin',
-  'admission.c', 'backup.c', 'certificate.c', 'certificate_records.c', 'certificate_revocation.c', 'choice.c', 'clients.c', 'diagnosis.c', 'duty.c', 'enrolment.c', 'enrolment_call.c',
+  'admission.c', 'backup.c', 'backup_status.c', 'certificate.c', 'certificate_records.c', 'certificate_revocation.c', 'choice.c', 'clients.c', 'diagnosis.c', 'duty.c', 'enrolment.c', 'enrolment_call.c',
   'member_admission.c', 'member_change.c', 'member_list.c', 'members.c', 'settings.c', 'spare.c', 'spare_admission.c', 'status.c', 'tls_requests.c', 'tokens.c', 'upgrade.c', 'voucher.c',
   enrolment_pb[1],
   link_with: enrolment_pb_lib, include_directories: top, c_args: '-DCRATON_VERSION="@0@"'.format(meson.project_version()),

@@ -4,6 +4,7 @@
 #include "base/state/state_next.h"
 #include "node/reconcile/founders.h"
 #include "node/config/config_private.h"
+#include "node/commands/lost_revocations.h"
 #include "node/commands/refound.h"
 #include "node/commands/running_member.h"
 #include "node/left_behind.h"
@@ -225,6 +226,7 @@ static enum err go_on(struct recovery *recovery, const struct restore_options *o
 		return err;
 	show_cluster(recovery);
 	refound_show_revocations(options->ends_logins);
+	lost_revocations_show_for_directory(refound->directory);
 	err = refound_confirm(refound, "\nGo on from this node alone? Type yes:", options->is_yes);
 	return err == ERR_OK ? refound_finish(refound, &from) : err;
 }

@@ -7,6 +7,7 @@
 #include "node/commands/backup_check.h"
 #include "node/commands/backup_trial.h"
 #include "node/config/config_private.h"
+#include "node/commands/lost_revocations.h"
 #include "node/commands/refound.h"
 #include "node/commands/running_member.h"
 #include "node/node_secrets.h"
@@ -239,6 +240,7 @@ static void show_backup(struct restoration *restoration)
 	else
 		refound_show_members(head->members, head->n_members, 0);
 	refound_show_revocations(restoration->options->ends_logins);
+	lost_revocations_show_for_backup(restoration->fd, restoration->options->backup, restoration->refound.config->state_folder);
 	show_ignored(restoration->refound.config);
 }
 

@@ -28,6 +28,8 @@
 #include "node/tls/tls_watch.h"
 #include "node/signals.h"
 #include "store/level.h"
+#include "node/trust.h"
+#include "store/certificates.h"
 #include "store/refounding.h"
 #include <stdatomic.h>
 #include <stdio.h>
@@ -37,6 +39,13 @@
 #include <sysexits.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
+
+static void end_as_revoked(void *context)
+{
+	struct node *node = context;
+	atomic_store(&node->is_revoked, true);
+	node_expel(node);
+}
 
 /* What the directory tells us, on the raft thread. */
 static void object_gone(void *context, const struct id *id)
@@ -56,6 +65,8 @@ static void slot_reset(void *context, uint32_t slot)
 static void setting_changed(void *context)
 {
 	struct node *node = context;
+	if (trust_is_own_key_revoked(node))
+		end_as_revoked(node);
 	settings_learn(node);
 	reconciler_wake(node->reconciler);
 	proofs_wake(node->proofs);
@@ -65,6 +76,8 @@ static void setting_changed(void *context)
 static void everything(void *context)
 {
 	struct node *node = context;
+	if (trust_is_own_key_revoked(node))
+		end_as_revoked(node);
 	key_cache_remove_all(node->key_cache);
 	routine_wake(node->housekeeping);
 	settings_learn(node);
@@ -126,6 +139,10 @@ static enum err judge_membership(struct node *node, struct complaint *complaint)
 	const struct node_config *config = node->config;
 	if (node->directory && left_behind_check(node, complaint) != ERR_OK)
 		return ERR_REFUSED;
+	if (atomic_load(&node->is_revoked) || (node->directory && trust_is_own_key_revoked(node)))
+		return complain(complaint, ERR_REFUSED, "the certificate of node %s is revoked, or is not recorded under a name that was. Run `craton member remove %s`, and "
+		                "let the host join again with a new key. If the host is trusted, give it a certificate with a new key instead, and run `craton certificate "
+		                "record FILE`", config->name, config->name);
 	if (!atomic_load(&node->is_expelled) && !(node->directory && directory_has_removed(node->directory, (uint64_t)config->id)))
 		return ERR_OK;
 	return complain(complaint, ERR_REFUSED, "node %s (id %lld) " NODE_WAS_REMOVED ". " ADVICE_JOIN_AGAIN,
@@ -264,6 +281,17 @@ static bool is_removed(void *context, uint64_t id)
 	return directory_has_removed(node->directory, id);
 }
 
+static enum peer_standing judge_peer(void *node, uint64_t id, const struct certificate_summary *certificate, bool is_in_contact)
+{
+	return trust_judge_peer(node, id, certificate, is_in_contact);
+}
+
+static uint64_t count_revocations(void *context)
+{
+	struct node *node = context;
+	return directory_revocations(node->directory);
+}
+
 /* Consensus has said why. What others may count on is on disk; anything more would be guessing. */
 static void consensus_failed(void *context)
 {
@@ -365,6 +393,9 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.votes_again = votes_again,
 		.is_removed = is_removed,
 		.expelled = expelled,
+		.judge_certificate = judge_peer,
+		.revocations = count_revocations,
+		.revoked = end_as_revoked,
 		.era = get_era,
 		.copy = get_copy,
 		.left_behind = left_behind,

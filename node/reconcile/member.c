@@ -94,7 +94,9 @@ static void explain(struct node *node, const struct membership_view *view, const
 	struct complaint why;
 	const char *reason = reason_of(view, at);
 	membership_refusal(node->membership, at->id, &why);
-	if (*reason && !view->leader)
+	if (at->member && at->member->is_revoked && !member_is_removed(at->member))
+		snprintf(text, WAITS_SIZE, "its certificates are revoked: craton member remove %s", at->member->name);
+	else if (*reason && !view->leader)
 		snprintf(text, WAITS_SIZE, "%s; no node leads now: a majority has to answer", reason);
 	else if (*reason && *why.text)
 		snprintf(text, WAITS_SIZE, "%s; last try: %s", reason, why.text);
@@ -133,6 +135,7 @@ Craton__Member *member_describe(struct node *node, const struct membership_state
 	member->id = id;
 	member->stage = record ? record->member->stage : CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	member->learner = record && record->member->learner;
+	member->is_revoked = record && record->member->is_revoked;
 	member->is_voter = configured && configured->voter;
 	member->is_configured = configured != NULL;
 	if (at)

@@ -1,6 +1,7 @@
 #include "node/request/change.h"
 #include "base/digest.h"
 #include "node/propose.h"
+#include "store/certificates.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -61,7 +62,15 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 {
 	struct node *node = context->node;
 	Craton__Event dated = *event;
+	Craton__CertificateInfo actor;
 	dated.since = context->since;
+	if (context->client->certificate && directory_level(node->directory) >= CERTIFICATES_LEVEL) {
+		actor = certificate_summary_message(&context->client->certificate->summary);
+		actor.serial.len = 0;
+		actor.expires_ms = 0;
+		dated.actor = &actor;
+		dated.level = dated.level > CERTIFICATES_LEVEL ? dated.level : CERTIFICATES_LEVEL;
+	}
 	enum err err = propose(context, key, &dated, deadline);
 	if (err == ERR_TOO_BIG || err == ERR_NO_MEMORY)
 		return err == ERR_TOO_BIG ? CKR_DEVICE_MEMORY : CKR_HOST_MEMORY;

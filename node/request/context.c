@@ -1,6 +1,9 @@
 #include "node/request/context.h"
 #include "backend/token/answer.h"
 #include "node/request/budget.h"
+#include "store/certificates.h"
+#include "wire/encoding/bytes.h"
+#include "wire/transport/revoked_keys.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -104,4 +107,16 @@ CK_RV context_set_done(struct context *context)
 	context->reply->body_case = CRATON__REPLY__BODY_DONE;
 	context->reply->done = done;
 	return CKR_OK;
+}
+
+bool reply_add_revoked_keys(struct node *node, Craton__Reply *reply)
+{
+	struct buf keys;
+	if (!directory_revocations(node->directory))
+		return true;
+	buf_init(&keys, (size_t)REVOKED_KEYS_MAX * SHA256_SIZE);
+	enum err err = directory_setting(node->directory, SETTING_REVOKED_NODE_KEYS, &keys);
+	bool is_done = err == ERR_NOT_FOUND || (err == ERR_OK && wire_set_bytes(&reply->revoked_keys, keys.data, keys.size));
+	buf_finish(&keys);
+	return is_done;
 }

@@ -5,11 +5,14 @@
 #include "node/request/ticket.h"
 #include "node/request/token_failure.h"
 #include "node/rules/rules.h"
+#include "node/trust.h"
 #include "wire/transport/call.h"
 
 /* The client at the other end of one connection. */
 struct client {
 	struct identity identity;
+	const struct peer_certificate *certificate; /* NULL on the Unix socket */
+	struct trust_stamp trust;
 	/* for the log */
 	char name[IDENTITY_TEXT_SIZE]; /* identity_text(); "" before the handshake */
 	char origin[80];         /* "HOST:PORT", or "pid:N" on the Unix socket */
@@ -83,9 +86,12 @@ request_handler answer_member_list, answer_member_add, answer_member_promote, an
 request_handler answer_member_meet, answer_member_admit, answer_spare_set, answer_spare_admit;
 request_handler answer_slot_set, answer_slot_access_edit, answer_client_list;
 request_handler answer_tls_show, answer_tls_request, answer_tls_install, answer_tls_trust;
-request_handler answer_certificate_record, answer_certificate_list, answer_certificate_revoke;
+request_handler answer_certificate_record, answer_certificate_list, answer_certificate_revoke, answer_status_by_role;
 request_handler answer_backup_begin, answer_backup_read, answer_backup_end;
 request_handler answer_status, answer_slot_create, answer_slot_access, answer_slot_remove, answer_slot_unlock, answer_slot_logout, answer_slot_list, answer_snapshot, answer_transfer;
+
+/* Sets Reply.revoked_keys. False without memory, or if the directory cannot be read. */
+bool reply_add_revoked_keys(struct node *node, Craton__Reply *reply);
 
 /* Gives the reply an empty body. */
 CK_RV context_set_done(struct context *context);

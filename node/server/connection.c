@@ -40,6 +40,7 @@ struct connection *connection_create(struct server *server, struct node *node, s
 void connection_destroy(struct connection *connection)
 {
 	channel_close(connection->channel);
+	peer_certificate_finish(&connection->certificate);
 	if (connection->handshake_fd >= 0)
 		close(connection->handshake_fd);
 	if (connection->fd >= 0)
@@ -65,6 +66,21 @@ void connection_end(struct connection *connection, bool now)
 	else if (connection->channel && (now || !connection->is_busy))
 		interrupt_locked(connection);
 	pthread_mutex_unlock(&connection->lock);
+}
+
+/* The connection just closes: a library whose files were renewed connects again and goes on, and any other learns the reason when it tries. */
+static bool heed_verdict(struct connection *connection, struct trust_verdict verdict)
+{
+	if (verdict.rejection)
+		connection->rejection = verdict.rejection;
+	return !verdict.rejection;
+}
+
+void connection_review(struct connection *connection)
+{
+	if (connection->is_watched && !connection->is_closing &&
+	    !heed_verdict(connection, trust_check_client(connection->node, &connection->certificate, &connection->watched)))
+		connection_end(connection, false);
 }
 
 /* In the token for no longer than its kind may be; or elsewhere (it waits for a session, or for the other nodes) for no longer than it
@@ -245,6 +261,13 @@ static void release_memory(struct connection *connection)
 	budget_release(&connection->claim);
 }
 
+/* The result of a request that was under way when its certificate was revoked is withheld. An administrator's revocation of their own gets its reply. */
+static bool may_reply(struct connection *connection, struct client *client, const Craton__Request *request)
+{
+	return request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_REVOKE ||
+	       heed_verdict(connection, trust_check_revocations(connection->node, client->certificate, &client->trust));
+}
+
 /* One request, one reply. Work that the client need not wait for follows it: the next signature is prepared, and evicted keys leave the token. */
 static enum err serve_one(struct connection *connection, struct client *client)
 {
@@ -254,18 +277,20 @@ static enum err serve_one(struct connection *connection, struct client *client)
 	if (err != ERR_OK)
 		return err;
 	bool is_out_of_place = client->multipart && !crypt_is_part(request);
-	if (is_out_of_place || !call_begin(connection, dispatch_patience_ms(node, request))) {
+	bool is_trusted = heed_verdict(connection, trust_check_client(node, client->certificate, &client->trust));
+	if (is_out_of_place || !is_trusted || !call_begin(connection, dispatch_patience_ms(node, request))) {
 		request_free(request);
 		return is_out_of_place ? ERR_MALFORMED : ERR_CLOSED;
 	}
 	Craton__Reply *reply = answer(connection, client, request);
+	bool is_withheld = !may_reply(connection, client, request);
 	claim_reply(connection, request, &reply);
 	if (connection->claim.size) { /* before the reply is packed, which takes as much again */
 		request_free(request);
 		request = NULL;
 	}
 	connection->idle_since_ms = client->multipart ? 0 : clock_ms(); /* for whoever makes room: the reply goes out first */
-	err = reply ? send_reply(connection, reply) : ERR_NO_MEMORY;
+	err = is_withheld ? ERR_CLOSED : reply ? send_reply(connection, reply) : ERR_NO_MEMORY;
 	bool go_on = call_end(connection);
 	request_free(request);
 	reply_free(reply);
@@ -294,7 +319,7 @@ static bool hello_body(struct node *node, Craton__Reply *reply)
 		memcpy(body->cluster.data, cluster.bytes, ID_SIZE);
 		body->cluster.len = ID_SIZE;
 	}
-	return body->node;
+	return body->node && reply_add_revoked_keys(node, reply);
 }
 
 static void set_fault(Craton__Reply *reply, Craton__Fault fault, const char *complaint)
@@ -305,8 +330,24 @@ static void set_fault(Craton__Reply *reply, Craton__Fault fault, const char *com
 		reply->complaint = copy;
 }
 
+/* The code says that other members refuse it, too. A node that is out of contact may lack the record of a new key. */
+static void refuse_certificate(struct node *node, const struct client *client, struct trust_verdict verdict, Craton__Reply *reply)
+{
+	char text[IDENTITY_TEXT_SIZE + 256];
+	if (verdict.revocation == CRATON__REVOCATION__REVOKED_KEY)
+		snprintf(text, sizeof text, "the certificate of %s is revoked; get one with a new key from an administrator", client->name);
+	else if (verdict.revocation == CRATON__REVOCATION__REVOKED_IDENTITY)
+		snprintf(text, sizeof text, "%s is revoked; get a certificate with a new key from an administrator (one issued elsewhere needs `craton certificate record`)",
+		         client->name);
+	else
+		snprintf(text, sizeof text, "the certificate of %s is not accepted: %s", client->name, verdict.rejection);
+	set_fault(reply, CRATON__FAULT__FAULT_REFUSED, text);
+	if (verdict.revocation == CRATON__REVOCATION__REVOKED_KEY || consensus_in_contact(node->consensus))
+		reply->revocation = verdict.revocation;
+}
+
 /* Who may come, before they may ask. ERR_OK: welcome, and told so. */
-static enum err greet(struct connection *connection, const struct client *client, const Craton__Request *request)
+static enum err greet(struct connection *connection, struct client *client, const Craton__Request *request)
 {
 	struct node *node = connection->node;
 	Craton__Reply *reply = malloc(sizeof *reply);
@@ -316,8 +357,11 @@ static enum err greet(struct connection *connection, const struct client *client
 	reply->index = consensus_applied(node->consensus);
 	reply->duty = (Craton__Duty)atomic_load(&node->settings.duty);
 	enum err err = ERR_REFUSED;
+	struct trust_verdict verdict = trust_check_client(node, client->certificate, &client->trust);
 	if (request->hello->protocol != PROTOCOL)
 		set_fault(reply, CRATON__FAULT__FAULT_MALFORMED, "unsupported protocol version: this node speaks protocol 1");
+	else if (!heed_verdict(connection, verdict))
+		refuse_certificate(node, client, verdict, reply);
 	else if (!access_allowed(node->config, &client->identity))
 		set_fault(reply, CRATON__FAULT__FAULT_REFUSED, "this client may not connect: use a client certificate, or add the local user to "
 		          "[listen] users in cratond.conf");
@@ -346,10 +390,8 @@ static enum err be_greeted(struct connection *connection, struct client *client,
 	if (err == ERR_OK) {
 		snprintf(client->program, sizeof client->program, "%s", request->hello->program);
 		log_debug("node", "client connected client=%s origin=%s program=\"%s\"", client->name, client->origin, client->program);
-		struct peer_certificate peer;
-		if (peer_certificate_take_of_channel(connection->channel, &peer) == ERR_OK && peer.certificate)
-			client->entry = client_table_connect(connection->node->clients, &peer.summary, request->hello, client->origin);
-		peer_certificate_finish(&peer);
+		if (client->certificate)
+			client->entry = client_table_connect(connection->node->clients, &client->certificate->summary, request->hello, client->origin);
 	}
 	request_free(request);
 	return err;
@@ -396,11 +438,29 @@ static uint64_t number_client(const struct client *client)
 	return number | 1u;
 }
 
+static enum err take_certificate(struct connection *connection, struct client *client)
+{
+	struct peer_certificate *certificate = &connection->certificate;
+	enum err err = peer_certificate_take_of_channel(connection->channel, certificate);
+	client->certificate = certificate->certificate ? certificate : NULL;
+	client->trust.expires_ms = certificate->chain_expires_ms;
+	return err;
+}
+
+static void watch_certificate(struct connection *connection, const struct client *client)
+{
+	connection->watched = client->trust;
+	connection->is_watched = true;
+}
+
 static enum err serve(struct connection *connection, struct client *client)
 {
 	deadline_ms deadline = deadline_in(connection->node->config->hello_ms);
 	read_origin(connection->fd, client);
+	client->trust.tls_generation = connection->tls ? tls_generation(connection->tls) : 0; /* a reload may come during the handshake */
 	enum err err = shake_hands(connection, deadline);
+	if (err == ERR_OK)
+		err = take_certificate(connection, client);
 	if (err != ERR_OK)
 		return err;
 	client->identity = *channel_peer(connection->channel);
@@ -413,6 +473,8 @@ static enum err serve(struct connection *connection, struct client *client)
 	connection->pace = pace_make(!connection->tls);
 	token_set_borrower(&connection->borrower);
 	err = be_greeted(connection, client, deadline);
+	if (err == ERR_OK && client->certificate)
+		watch_certificate(connection, client);
 	connection->idle_since_ms = clock_ms();
 	struct client_chain *chain = err == ERR_OK ? client_chains_open(connection->node->client_chains, connection->channel) : NULL;
 	while (err == ERR_OK)
@@ -440,6 +502,15 @@ static void note_end(struct connection *connection, const struct client *client,
 		         connection->is_busy_here ? "busy" : err_name(err), untold);
 }
 
+static void note_rejection(struct connection *connection, const struct client *client)
+{
+	static struct seldom seldom;
+	unsigned untold;
+	count_one(&connection->node->counters, COUNTER_CONNECTIONS_REFUSED);
+	if (seldom_may_tell(&seldom, &untold))
+		log_warn("node", "client certificate rejected client=%s origin=%s reason=\"%s\" suppressed=%u", client->name, client->origin, connection->rejection, untold);
+}
+
 void connection_run(struct connection *connection)
 {
 	struct client client = { .may_administer = false };
@@ -448,6 +519,9 @@ void connection_run(struct connection *connection)
 	crypt_give_up(connection->node, &client);
 	release_memory(connection);
 	token_set_borrower(NULL);
-	note_end(connection, &client, err);
+	if (connection->rejection)
+		note_rejection(connection, &client);
+	else
+		note_end(connection, &client, err);
 	secret_wipe(&client, sizeof client);
 }

@@ -19,6 +19,10 @@ struct connection {
 	struct token_borrower borrower; /* its `client` is set before the connection is known */
 	struct budget_claim claim;
 	struct pace pace;
+	struct peer_certificate certificate; /* over TLS; constant once `is_watched` */
+	struct trust_stamp watched; /* the watchdog's */
+	_Atomic bool is_watched;  /* the client was admitted with a certificate */
+	const char *_Atomic rejection; /* why its certificate is no longer accepted, for the log; NULL: it is */
 	/* under `lock` */
 	pthread_mutex_t lock;
 	struct channel *channel;  /* NULL while the handshake lasts */
@@ -44,6 +48,8 @@ void connection_destroy(struct connection *connection);
 /* From other threads, while the connection is on the list. */
 /* No further call: at once if idle or `now`, else after the call in progress. */
 void connection_end(struct connection *connection, bool now);
+/* Ends the connection if its certificate is no longer accepted (node/trust.h). From the watchdog; each request is checked by the connection's own thread. */
+void connection_review(struct connection *connection);
 /* Tells a client whose call takes long that it is being worked on: soon, that the node lives, then now and then, while the token
  * is believed to be at work. Returns when the next is due; INT64_MAX where none is. A generation that exceeds [token] generate_limit
  * gets its reply here, and its connection ends. */

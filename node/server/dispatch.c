@@ -17,6 +17,7 @@ enum need {
 	CATCHES_UP = 32,     /* answered from the directory: as new as index_min, and as the cluster's settings want it */
 	VOIDS_TICKET = 64,   /* when done, as long as the gate is closed (LOGINS_LEVEL): so its retry comes with the ticket it made void */
 	MAY_NEED_LOGIN = 128, /* in a slot that requires one for changes */
+	SERVES_BACKUP = 256, /* the role `backup` may send it, and no other request */
 };
 #define TOUCHES_SLOT (NEEDS_SLOT | CATCHES_UP)
 #define USES_OBJECTS (TOUCHES_SLOT | TAKES_TICKET | NEEDS_SERVING)
@@ -54,7 +55,7 @@ static const struct kind kinds[] = {
 	KIND(OBJECT_SIZE, answer_object_size, USES_OBJECTS, NOT_AUDITED),
 	KIND(CRYPT, answer_crypt, USES_OBJECTS, NOT_AUDITED),
 	KIND(RANDOM, answer_random, TOUCHES_SLOT | NEEDS_SERVING, NOT_AUDITED),
-	KIND(STATUS, answer_status, NEEDS_ADMIN, NOT_AUDITED),
+	KIND(STATUS, answer_status_by_role, NEEDS_ADMIN | SERVES_BACKUP, NOT_AUDITED),
 	KIND(SLOT_CREATE, answer_slot_create, CHANGES_SLOTS, audit_slot_create),
 	KIND(SLOT_ACCESS, answer_slot_access, CHANGES_SLOTS, audit_slot_access),
 	KIND(SLOT_ACCESS_EDIT, answer_slot_access_edit, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_slot_access_edit),
@@ -69,7 +70,7 @@ static const struct kind kinds[] = {
 	KIND(CLUSTER_SET, answer_cluster_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_cluster_set),
 	KIND(CLUSTER_UPGRADE, answer_cluster_upgrade, NEEDS_ADMIN | NEEDS_REQUEST, audit_cluster_upgrade),
 	KIND(MEMBER_SET, answer_member_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_set),
-	KIND(MEMBER_LIST, answer_member_list, 0, NOT_AUDITED),
+	KIND(MEMBER_LIST, answer_member_list, SERVES_BACKUP, NOT_AUDITED),
 	KIND(MEMBER_ADD, answer_member_add, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_add),
 	KIND(MEMBER_PROMOTE, answer_member_promote, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_promote),
 	KIND(MEMBER_MOVE, answer_member_move, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_move),
@@ -85,9 +86,9 @@ static const struct kind kinds[] = {
 	KIND(TLS_REQUEST, answer_tls_request, NEEDS_ADMIN, audit_tls_request),
 	KIND(TLS_INSTALL, answer_tls_install, NEEDS_ADMIN, audit_tls_install),
 	KIND(TLS_TRUST, answer_tls_trust, NEEDS_ADMIN, audit_tls_trust),
-	KIND(BACKUP_BEGIN, answer_backup_begin, NEEDS_ADMIN, audit_backup_begin),
-	KIND(BACKUP_READ, answer_backup_read, NEEDS_ADMIN, audit_backup_read),
-	KIND(BACKUP_END, answer_backup_end, NEEDS_ADMIN | NEEDS_REQUEST, audit_backup_end),
+	KIND(BACKUP_BEGIN, answer_backup_begin, NEEDS_ADMIN | SERVES_BACKUP, audit_backup_begin),
+	KIND(BACKUP_READ, answer_backup_read, NEEDS_ADMIN | SERVES_BACKUP, audit_backup_read),
+	KIND(BACKUP_END, answer_backup_end, NEEDS_ADMIN | NEEDS_REQUEST | SERVES_BACKUP, audit_backup_end),
 };
 
 static const struct kind *find_kind(const Craton__Request *request)
@@ -124,7 +125,13 @@ static bool may_ask(struct context *context, unsigned needs)
 {
 	struct node *node = context->node;
 	enum node_state state = node_state(node);
-	if ((needs & NEEDS_ADMIN) && !context->client->may_administer) {
+	bool is_backup = context->client->identity.kind == IDENTITY_BACKUP;
+	if (is_backup && !(needs & SERVES_BACKUP)) {
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "backup:%s may only run `craton backup save`", context->client->identity.name);
+		credentials_refused(context, "may only take backups");
+		return false;
+	}
+	if (!is_backup && (needs & NEEDS_ADMIN) && !context->client->may_administer) {
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s may not administer: use an admin certificate, or root on the node's Unix socket",
 		             context->client->identity.name);
 		credentials_refused(context, "may not administer");
@@ -141,11 +148,23 @@ static bool may_ask(struct context *context, unsigned needs)
 	return true;
 }
 
+/* After the node has caught up: it may just have learned of a revocation. */
+static bool check_certificate(struct context *context)
+{
+	struct client *client = context->client;
+	const char *rejection = trust_check_revocations(context->node, client->certificate, &client->trust).rejection;
+	if (rejection)
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", rejection);
+	return !rejection;
+}
+
 static bool check_needs(struct context *context, unsigned needs)
 {
 	if (!may_ask(context, needs))
 		return false;
 	if ((needs & CATCHES_UP) && !(contact_may_answer(context) && catch_up(context)))
+		return false;
+	if (!check_certificate(context))
 		return false;
 	if ((needs & NEEDS_SLOT) && !credentials_slot(context))
 		return false;

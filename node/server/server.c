@@ -219,6 +219,7 @@ static int64_t beat_one(struct server *server, struct connection *connection, in
 {
 	connection->pins++;
 	pthread_mutex_unlock(&server->lock);
+	connection_review(connection);
 	int64_t due = connection_heartbeat(connection, now_ms);
 	pthread_mutex_lock(&server->lock);
 	connection->pins--;

@@ -161,6 +161,10 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 		peers_end_as_clone(peers, peer->id, name);
 	else if (err == ERR_REFUSED && with->is_expelled)
 		peers_expelled(peers, peer->id, name);
+	else if (err == ERR_REFUSED && with->is_revoked)
+		peers_revoked(peers, peer->id, name);
+	else if (err == ERR_REFUSED && !standing_is_good(with->standing))
+		peers_judge(peers, STANDING_REVOKED_TEXT, peer->id, name, err);
 	else
 		peers_judge(peers, with->is_foreign ? "node of another cluster" : with->era_order == ERA_EARLIER ? "node of an earlier era" : "handshake failed",
 		            peer->id, name, err);
@@ -199,6 +203,7 @@ static void serve_connection(struct peer *peer, struct greeted *with, struct bro
 	struct buf out;
 	buf_init(&out, OUT_MAX);
 	peer->level = with->level;
+	peer_note_certificate(peer, with);
 	log_info("raft", "peer connected id=%llu name=%s", (unsigned long long)peer->id, with->name);
 	peer->peers->config.connected(peer->peers->config.context, peer->id, true);
 	enum err err = peer_serve(peer, with, &out);

@@ -8,7 +8,7 @@
 #define EARLY_FRAME_MAX (LINK_FRAME_OVERHEAD + LINK_PAYLOAD_EARLY_MAX)
 
 /* In a confirmation: do we know you as the one you are? The first release takes all but WELCOME for ANOTHER_INCARNATION. */
-enum { WELCOME = 1, ANOTHER_INCARNATION = 2, REMOVED = 3, CLONE = 4 };
+enum { WELCOME = 1, ANOTHER_INCARNATION = 2, REMOVED = 3, CLONE = 4, REVOKED = 5 };
 
 static struct id own_copy(const struct greeter *greeter)
 {
@@ -107,6 +107,9 @@ static enum err receive_hello(struct greeted *with, const struct greeter *greete
 		return err;
 	with->access = hello->to == greeter->self ? greeter->access(greeter->context, hello->from, with->name) : ACCESS_REFUSED;
 	with->id = hello->from;
+	standing_judge(greeter, with);
+	if (with->access == ACCESS_GRANTED && !standing_is_good(with->standing))
+		with->access = with->standing == PEER_REVOKED ? ACCESS_REVOKED : ACCESS_REFUSED;
 	return ERR_OK;
 }
 
@@ -125,12 +128,12 @@ static enum err begin_tls(const struct greeter *greeter, bool is_server, int fd,
                           deadline_ms deadline, struct greeted *out)
 {
 	struct identity expected = { .kind = IDENTITY_NODE }, peer;
-	*out = (struct greeted){ .stream = { NULL, fd } };
+	*out = (struct greeted){ .stream = { NULL, fd }, .tls_generation = tls_generation(greeter->tls) };
 	snprintf(expected.name, sizeof expected.name, "%s", name);
 	enum err err = tls_handshake(greeter->tls, is_server, fd, &expected, deadline, &out->stream.ssl, &peer);
 	if (err == ERR_OK)
 		snprintf(out->name, sizeof out->name, "%s", peer.name);
-	return err;
+	return err == ERR_OK ? peer_certificate_take(out->stream.ssl, &out->certificate) : err;
 }
 
 static enum err end(struct greeted *with, const struct greeter *greeter, enum err err)
@@ -149,6 +152,8 @@ static void compare_states(const struct greeter *greeter, struct greeted *with, 
 	uint64_t era = greeter->era(greeter->context);
 	with->is_foreign = era != ERA_UNKNOWN && with->era != ERA_UNKNOWN && !id_equal(&ours, &confirmation->copy);
 	with->era_order = with->is_foreign ? ERA_SAME : era_compare(era, with->era);
+	if (with->era_order == ERA_LATER && !standing_is_good(with->standing)) /* a revoked certificate must not make this node end */
+		with->era_order = ERA_SAME;
 }
 
 /* What a node of an earlier era says of this one does not count: it knows neither what the cluster has become nor whom that has removed. */
@@ -159,7 +164,8 @@ static enum err judge_reply(const struct greeter *greeter, struct greeted *with,
 		return ERR_REFUSED;
 	with->is_expelled = confirmation->verdict == REMOVED;
 	with->is_clone = confirmation->verdict == CLONE;
-	with->is_forgetful = confirmation->verdict != WELCOME && !with->is_expelled && !with->is_clone;
+	with->is_revoked = confirmation->verdict == REVOKED;
+	with->is_forgetful = confirmation->verdict != WELCOME && !with->is_expelled && !with->is_clone && !with->is_revoked;
 	bool is_welcome = confirmation->verdict == WELCOME && greeter->is_remembered(greeter->context, with->id, &confirmation->incarnation);
 	return is_welcome ? ERR_OK : ERR_REFUSED;
 }
@@ -191,6 +197,8 @@ static uint8_t verdict_of(const struct greeter *greeter, const struct greeted *w
 {
 	if (with->access == ACCESS_REMOVED || with->era_order == ERA_EARLIER)
 		return REMOVED;
+	if (with->access == ACCESS_REVOKED)
+		return REVOKED;
 	return greeter->is_remembered(greeter->context, with->id, &confirmation->incarnation) ? WELCOME : ANOTHER_INCARNATION;
 }
 
@@ -237,5 +245,6 @@ void greeted_finish(struct greeted *greeted)
 {
 	link_finish(&greeted->in);
 	link_finish(&greeted->out);
+	peer_certificate_finish(&greeted->certificate);
 	stream_close(&greeted->stream);
 }

@@ -12,6 +12,7 @@
 #include "raft/peer/link.h"
 #include "raft/peer/stream.h"
 #include "raft/snapshot/chunk.h"
+#include "raft/types/node.h"
 #include "wire/transport/address.h"
 #include "wire/transport/tls.h"
 
@@ -20,6 +21,7 @@ enum access {
 	ACCESS_REFUSED,
 	ACCESS_GRANTED,
 	ACCESS_REMOVED,          /* refused; once it has shown that it holds the cluster's secret it is told why */
+	ACCESS_REVOKED,          /* the same, for its certificate */
 };
 
 /* The rule (access.c): is the other in this node's configuration, did the cluster remove it, and is this node in contact? */
@@ -52,6 +54,9 @@ struct greeter {
 	struct snapshot_place (*received)(void *context, uint64_t id);
 	/* `name` is its certificate's. */
 	enum access (*access)(void *context, uint64_t id, const char *name);
+	/* As in consensus_config. NULL: no certificate is revoked. */
+	enum peer_standing (*judge_certificate)(void *context, uint64_t id, const struct certificate_summary *certificate);
+	uint64_t (*revocations)(void *context);
 	/* Is this the incarnation we know of it (or the first we hear of)? */
 	bool (*is_remembered)(void *context, uint64_t id, const struct id *incarnation);
 	/* For a node that has connected, and is welcome otherwise. NULL: every instance is admitted. */
@@ -76,7 +81,11 @@ struct greeted {
 	bool has_other_secret;   /* ERR_REFUSED because of that: one of the two has a wrong setting */
 	bool is_forgetful;       /* ERR_REFUSED because they don't know our incarnation: our memory is lost */
 	bool is_expelled;        /* ERR_REFUSED because this node was removed from the cluster */
+	bool is_revoked;         /* ERR_REFUSED because this node's certificate is revoked */
 	enum access access;      /* theirs here */
+	struct peer_certificate certificate;
+	enum peer_standing standing; /* of that certificate */
+	uint64_t tls_generation, revocations; /* when it was last judged */
 	bool is_introduction;    /* ERR_BUSY: it was a call to a host that waits to join, and was told that a node runs here */
 };
 
@@ -86,3 +95,10 @@ enum err greeting_open(const struct greeter *greeter, int fd, uint64_t to, const
                        deadline_ms deadline, struct greeted *out);
 enum err greeting_accept(const struct greeter *greeter, int fd, deadline_ms deadline, struct greeted *out);
 void greeted_finish(struct greeted *greeted);
+
+/* standing.c */
+#define STANDING_REVOKED_TEXT "its certificate is revoked, or is not recorded under a name that was; see craton certificate list"
+void standing_judge(const struct greeter *greeter, struct greeted *with);
+bool standing_is_good(enum peer_standing standing);
+/* Judges it again after a revocation or a reload of the TLS files. NULL if the connection may stay, else a constant text for the log. */
+const char *standing_review(const struct greeter *greeter, struct greeted *with);

@@ -219,6 +219,8 @@ static enum err receive_forever(struct receiving *r)
 	enum err err = ERR_OK;
 	while (err == ERR_OK && !r->peers->is_stopping) {
 		err = read_more(r);
+		if (err == ERR_OK)
+			err = peers_review_certificate(r->peers, r->with);
 		if (err == ERR_OK) {
 			err = take_frames(r);
 			hand_over(r);
@@ -244,6 +246,7 @@ static void receive_from(struct peers *peers, struct peer *peer, struct greeted 
 	buf_init(&r.parts, MESSAGE_SIZE_MAX);
 	peer->inbound++;
 	peer->level = with->level;
+	peer_note_certificate(peer, with);
 	peer->heard_ms = clock_ms();
 	peer_hurry(peer);
 	enum err err = receive_forever(&r);
@@ -285,7 +288,8 @@ static void judge_refused(struct peers *peers, const struct greeted *with, enum 
 	const char *what = with->has_other_secret ? "other cluster secret than this node's: compare [raft] secret_file on both hosts" :
 	                   with->is_foreign ? "node of another cluster" :
 	                   with->era_order == ERA_EARLIER ? "node of an earlier era" :
-	                   with->access == ACCESS_REMOVED ? "removed node" : "handshake failed";
+	                   with->access == ACCESS_REMOVED ? "removed node" :
+	                   !standing_is_good(with->standing) ? STANDING_REVOKED_TEXT : "handshake failed";
 	if (with->era_order == ERA_LATER)
 		peers_left_behind(peers, with->id, with->name, with->era);
 	else

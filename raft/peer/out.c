@@ -203,7 +203,7 @@ enum err peer_serve(struct peer *peer, struct greeted *with, struct buf *out)
 	uint64_t report_sent = 0;
 	while (err == ERR_OK && !peer->peers->is_stopping) {
 		struct work work;
-		if ((err = send_new_report(peer, with, &report_sent, out)) != ERR_OK)
+		if ((err = peers_review_certificate(peer->peers, with)) != ERR_OK || (err = send_new_report(peer, with, &report_sent, out)) != ERR_OK)
 			break;
 		if (take_work(peer, &work)) {
 			err = send_packets(peer, with, work.packets, out);

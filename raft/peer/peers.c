@@ -136,6 +136,7 @@ struct peer_state peers_state(struct peers *peers, uint64_t id)
 	pthread_mutex_unlock(&peer->lock);
 	pthread_mutex_lock(&peers->lock);
 	state.redirect = peer->redirect;
+	state.certificate = peer->certificate;
 	if (peer->clone.seen_ms && clock_ms() - peer->clone.seen_ms < CLONE_SHOWN_MS)
 		state.clone = peer->clone;
 	pthread_mutex_unlock(&peers->lock);
@@ -213,6 +214,29 @@ void peers_expelled(struct peers *peers, uint64_t id, const char *name)
 	peers->config.expelled(peers->config.context);
 }
 
+void peers_revoked(struct peers *peers, uint64_t id, const char *name)
+{
+	if (atomic_exchange(&peers->was_revoked, true))
+		return;
+	log_error("raft", "own certificate is revoked told_by=%" PRIu64 " name=%s", id, name);
+	peers->config.revoked(peers->config.context);
+}
+
+void peer_note_certificate(struct peer *peer, const struct greeted *with)
+{
+	pthread_mutex_lock(&peer->peers->lock);
+	peer->certificate = with->certificate.summary;
+	pthread_mutex_unlock(&peer->peers->lock);
+}
+
+enum err peers_review_certificate(struct peers *peers, struct greeted *with)
+{
+	const char *rejection = standing_review(&peers->greeter, with);
+	if (rejection)
+		peers_judge(peers, rejection, with->id, with->name, ERR_REFUSED);
+	return rejection ? ERR_CLOSED : ERR_OK;
+}
+
 void peers_left_behind(struct peers *peers, uint64_t id, const char *name, uint64_t era)
 {
 	if (atomic_exchange(&peers->was_left_behind, true))
@@ -242,6 +266,18 @@ static struct id own_copy(void *context)
 	return config->copy(config->context);
 }
 
+static enum peer_standing judge_certificate(void *context, uint64_t id, const struct certificate_summary *certificate)
+{
+	const struct peers_config *config = &((struct peers *)context)->config;
+	return config->judge_certificate(config->context, id, certificate);
+}
+
+static uint64_t count_revocations(void *context)
+{
+	const struct peers_config *config = &((struct peers *)context)->config;
+	return config->revocations(config->context);
+}
+
 static void fill_greeter(struct peers *peers)
 {
 	peers->greeter = (struct greeter){
@@ -259,6 +295,8 @@ static void fill_greeter(struct peers *peers)
 		.address = own_address,
 		.received = peers_received,
 		.access = peers_access,
+		.judge_certificate = judge_certificate,
+		.revocations = count_revocations,
 		.is_remembered = peers_is_remembered,
 		.judge_instance = peers_judge_instance,
 		.context = peers,

@@ -44,6 +44,10 @@ struct peers_config {
 	void (*left_behind)(void *context, uint64_t era);
 	uint64_t (*era)(void *context); /* consensus_config.era, from any thread */
 	struct id (*copy)(void *context); /* and copy */
+	/* As in consensus_config; `revoked` comes once. */
+	enum peer_standing (*judge_certificate)(void *context, uint64_t id, const struct certificate_summary *certificate);
+	uint64_t (*revocations)(void *context);
+	void (*revoked)(void *context);
 	/* consensus_config.is_removed, consensus_in_contact: from any thread, also peers_configure's. */
 	bool (*is_removed)(void *context, uint64_t id);
 	bool (*is_in_contact)(void *context);
@@ -83,6 +87,7 @@ struct peer_state {
 	bool connected;          /* in either direction */
 	int64_t heard_ms_ago;    /* -1: never */
 	uint32_t level;          /* consensus_peer.level */
+	struct certificate_summary certificate;
 };
 struct peer_state peers_state(struct peers *peers, uint64_t id);
 /* As consensus_publish_report and consensus_get_report. */

@@ -60,6 +60,7 @@ struct peer {
 	size_t rival_count;      /* so far */
 	struct consensus_clone clone;
 	int64_t clone_logged_ms;
+	struct certificate_summary certificate; /* of its latest connection */
 	bool belongs;            /* to the configuration */
 	uint64_t era;            /* a guest's, as it said when it last connected */
 
@@ -101,7 +102,7 @@ struct peers {
 	struct peers_config config;
 	struct greeter greeter;
 	atomic_bool is_stopping;
-	atomic_bool was_forgotten, was_expelled, was_left_behind;
+	atomic_bool was_forgotten, was_expelled, was_revoked, was_left_behind;
 	atomic_bool has_guests;  /* connections of nodes that are not in the configuration */
 	atomic_uint_fast64_t refused;
 	_Atomic int64_t complained_ms;
@@ -138,6 +139,13 @@ void peers_forgotten(struct peers *peers, uint64_t id, const char *name);
 
 /* This node was removed from the cluster, they say. */
 void peers_expelled(struct peers *peers, uint64_t id, const char *name);
+
+/* This node's certificate is revoked, they say. */
+void peers_revoked(struct peers *peers, uint64_t id, const char *name);
+/* Remembers the certificate of a connection that was accepted or made. */
+void peer_note_certificate(struct peer *peer, const struct greeted *with);
+/* ERR_CLOSED, with a line in the log, once the certificate of an open connection is no longer accepted. */
+enum err peers_review_certificate(struct peers *peers, struct greeted *with);
 
 /* This node's state is of an earlier era than that node's. */
 void peers_left_behind(struct peers *peers, uint64_t id, const char *name, uint64_t era);

@@ -1,6 +1,7 @@
 /* A node of the cluster, and what is known of all of them. */
 #pragma once
 #include "wire/transport/address.h"
+#include "wire/transport/peer_certificate.h"
 #include "wire/transport/tls.h"
 #include <stdbool.h>
 #include <stddef.h>
@@ -34,6 +35,14 @@ struct consensus_clone {
 	struct address address;  /* its [raft] listen */
 };
 
+/* The verdict of the cluster's revocations on another node's certificate. */
+enum peer_standing {
+	PEER_ACCEPTED,
+	PEER_PROVISIONAL,        /* accepted until this node knows more */
+	PEER_REFUSED,
+	PEER_REVOKED,            /* refused for certain: the other node is told, and ends */
+};
+
 enum consensus_role { ROLE_FOLLOWER, ROLE_CANDIDATE, ROLE_LEADER, ROLE_LEARNER };
 struct consensus_peer {
 	struct consensus_node node;
@@ -44,6 +53,7 @@ struct consensus_peer {
 	struct address redirect; /* consensus_redirect; port 0: none */
 	int64_t heard_ms_ago;    /* -1: never */
 	uint32_t level;          /* what its program knows, as of its last connection; 0: none since this process started */
+	struct certificate_summary certificate; /* that it showed then; without an identity if there was no connection */
 };
 struct consensus_status {
 	enum consensus_role role;

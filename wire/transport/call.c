@@ -1,5 +1,6 @@
 #include "wire/transport/call.h"
 #include "base/secret.h"
+#include "wire/transport/revoked_keys.h"
 #include <malloc.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -101,6 +102,8 @@ static enum err take_reply(struct channel *channel, const struct frame *frame, e
 	if (frame->kind == FRAME_REPLY)
 		is_good = (*reply = reply_unpack(frame->data, frame->size));
 	channel_release_frame(channel);
+	if (is_good && *received == RECEIVED_REPLY)
+		revoked_keys_learn(channel, &(*reply)->revoked_keys);
 	return is_good ? ERR_OK : ERR_MALFORMED;
 }
 
@@ -221,18 +224,22 @@ enum err call_hello_for_health(struct channel *channel, const char *program, dea
 	return exchange(channel, &greeting.request, FRAME_SIZE_MAX_EARLY, INT32_MAX, deadline, out);
 }
 
+enum err call_hello_for_reply(struct channel *channel, const char *program, deadline_ms deadline, Craton__Reply **out)
+{
+	struct greeting greeting;
+	int64_t patience_ms = deadline == DEADLINE_NEVER ? INT32_MAX : deadline_left(deadline);
+	greeting_init(&greeting, program, 0);
+	enum err err = exchange(channel, &greeting.request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline, out);
+	return err == ERR_TOO_BIG ? ERR_MALFORMED : err;
+}
+
 enum err call_hello(struct channel *channel, const char *program, deadline_ms deadline,
                     Craton__HelloReply **out)
 {
-	struct greeting greeting;
 	Craton__Reply *reply = NULL;
-	int64_t patience_ms = deadline == DEADLINE_NEVER ? INT32_MAX : deadline_left(deadline);
-	greeting_init(&greeting, program, 0);
-	enum err err = exchange(channel, &greeting.request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline, &reply);
+	enum err err = call_hello_for_reply(channel, program, deadline, &reply);
 	if (err == ERR_OK)
 		err = take_hello(reply, out);
-	else if (err == ERR_TOO_BIG)
-		err = ERR_MALFORMED;
 	reply_free(reply);
 	return err;
 }

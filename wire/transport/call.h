@@ -7,7 +7,9 @@
  * *out is the caller's: craton__hello_reply__free_unpacked(reply, NULL). */
 enum err call_hello(struct channel *channel, const char *program, deadline_ms deadline,
                     Craton__HelloReply **out);
-/* Sends a Hello that asks for the node's health. The reply, which may be a refusal (call_judge_hello), is the caller's: reply_free. */
+/* Sends Hello. The reply, which may be a refusal (call_judge_hello), is the caller's: reply_free. */
+enum err call_hello_for_reply(struct channel *channel, const char *program, deadline_ms deadline, Craton__Reply **out);
+/* The same, and asks for the node's health. */
 enum err call_hello_for_health(struct channel *channel, const char *program, deadline_ms deadline, Craton__Reply **out);
 /* Sends a request and waits for its reply: for up to `patience_ms`, which starts again with each heartbeat received,
  * but never beyond `last`. The reply is the caller's: reply_free (or

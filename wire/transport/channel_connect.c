@@ -152,7 +152,7 @@ enum err channel_dial(const struct address *address, const struct resolved *wher
 	struct channel *channel = channel_create(-1);
 	if (!channel)
 		return ERR_NO_MEMORY;
-	channel->tls = address->is_unix ? NULL : tls;
+	channel->tls = channel->dialled_with = address->is_unix ? NULL : tls;
 	channel->expects_anybody = !expected;
 	if (expected)
 		channel->expected = *expected;

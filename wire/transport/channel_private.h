@@ -16,6 +16,10 @@ struct channel {
 	SSL *ssl;                     /* NULL over a Unix socket */
 	struct identity peer;
 	pthread_mutex_t ssl_lock;     /* guards the SSL's state, never a wait */
+	/* revoked_keys.c */
+	struct tls *dialled_with;     /* NULL: accepted, or over a Unix socket */
+	size_t revoked_count;         /* of its keys, when the peer was last compared with them */
+	bool is_peer_revoked;
 	/* Used while connecting. */
 	struct dial dial;
 	bool is_dialing;              /* `dial` owns the sockets, and `fd` is the one to poll */

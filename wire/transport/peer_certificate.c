@@ -101,7 +101,7 @@ static SSL_CTX *hold_context(struct tls *tls)
 	return context;
 }
 
-static int verify_chain(X509_STORE_CTX *check, SSL_CTX *context, struct peer_certificate *peer, int64_t now_ms)
+static int verify_chain(X509_STORE_CTX *check, SSL_CTX *context, const struct peer_certificate *peer, int64_t now_ms, int64_t *chain_expires_ms)
 {
 	if (!X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context), peer->certificate, peer->sent) ||
 	    !X509_STORE_CTX_set_default(check, peer->is_of_server ? "ssl_server" : "ssl_client"))
@@ -113,17 +113,17 @@ static int verify_chain(X509_STORE_CTX *check, SSL_CTX *context, struct peer_cer
 		X509_STORE_CTX_set_time(check, 0, (time_t)(now_ms / 1000));
 	if (X509_verify_cert(check) != 1)
 		return X509_STORE_CTX_get_error(check) == X509_V_OK ? X509_V_ERR_UNSPECIFIED : X509_STORE_CTX_get_error(check);
-	peer->chain_expires_ms = find_first_expiry_ms(X509_STORE_CTX_get0_chain(check));
+	*chain_expires_ms = find_first_expiry_ms(X509_STORE_CTX_get0_chain(check));
 	return X509_V_OK;
 }
 
-int peer_certificate_verify(struct peer_certificate *peer, struct tls *tls, int64_t now_ms)
+int peer_certificate_verify(const struct peer_certificate *peer, struct tls *tls, int64_t now_ms, int64_t *chain_expires_ms)
 {
 	SSL_CTX *context = hold_context(tls);
 	ERR_set_mark();
 	OSSL_LIB_CTX *outer = tls_enter_context();
 	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_tls_context(), NULL);
-	int result = check ? verify_chain(check, context, peer, now_ms) : X509_V_ERR_OUT_OF_MEM;
+	int result = check ? verify_chain(check, context, peer, now_ms, chain_expires_ms) : X509_V_ERR_OUT_OF_MEM;
 	X509_STORE_CTX_free(check);
 	tls_leave_context(outer);
 	ERR_pop_to_mark();

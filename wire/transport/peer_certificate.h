@@ -28,7 +28,7 @@ struct peer_certificate {
 	X509 *certificate;     /* NULL: there is none, as on a Unix socket */
 	STACK_OF(X509) * sent; /* the certificates that came with it */
 	bool is_of_server;
-	int64_t chain_expires_ms; /* the earliest expiry between it and the authority, both included */
+	int64_t chain_expires_ms; /* the earliest expiry between it and the authority, both included, as of the handshake */
 };
 
 /* After the handshake. `out` has references of its own, and is to be finished in any case. ERR_NO_MEMORY. */
@@ -39,6 +39,6 @@ enum err peer_certificate_take_of_channel(const struct channel *channel, struct 
 void peer_certificate_finish(struct peer_certificate *peer);
 
 #define PEER_ANY_TIME 0
-/* Verifies it as a handshake at the wall clock time `now_ms` would, under the authority that `tls` has now. PEER_ANY_TIME ignores all dates. Updates
- * chain_expires_ms. Returns X509_V_OK or an X509_V_ERR_ code. */
-int peer_certificate_verify(struct peer_certificate *peer, struct tls *tls, int64_t now_ms);
+/* Verifies it as a handshake at the wall clock time `now_ms` would, under the authority that `tls` has now. PEER_ANY_TIME ignores all dates. Returns an
+ * X509_V_ERR_ code, or X509_V_OK with the earliest expiry of the new chain. From any thread. */
+int peer_certificate_verify(const struct peer_certificate *peer, struct tls *tls, int64_t now_ms, int64_t *chain_expires_ms);

@@ -1,9 +1,12 @@
 /* What tls.c (files and checks) and tls_stream.c (bytes) share. */
 #pragma once
+#include "base/digest.h"
 #include "wire/transport/tls.h"
 #include <openssl/bio.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
+
+#define TLS_REVOKED_KEYS_MAX 512
 
 struct tls {
 	pthread_mutex_t lock;  /* guards */
@@ -15,6 +18,8 @@ struct tls {
 	struct identity self;
 	void (*connect_hook)(void *context);
 	void *hook_context;
+	_Atomic size_t revoked_count; /* revoked_keys.c */
+	uint8_t revoked_keys[TLS_REVOKED_KEYS_MAX][SHA256_SIZE];
 };
 
 /* Makes our library context the thread's default one, and returns the one before, for tls_leave_context. OpenSSL looks up a name in the default

@@ -96,7 +96,7 @@ test('node: backup', executable('test-node-backup', 'backup.c', 'asks.c', includ
   link_args: '-Wl,--wrap=fstatvfs64'), suite: ['unit', 'node'], timeout: 300)
 test('node: certificate', executable('test-node-certificate', 'certificate.c', include_directories: top, dependencies: [node_house_dep, crypto],
   link_args: '-Wl,--wrap=ASN1_TIME_diff'), suite: ['unit', 'node'], timeout: 300)
-foreach file : ['calls', 'pace', 'server']
+foreach file : ['calls', 'pace', 'revocation', 'server']
   test('node: ' + file, executable('test-node-' + file, file + '.c', 'doors.c', include_directories: top, dependencies: node_house_stepped_dep,
     link_args: file == 'server' ? '-Wl,--wrap=pthread_mutex_timedlock' : []), suite: ['unit', 'node'], timeout: 300)
 endforeach

@@ -14,6 +14,7 @@ enum {
 	CURRENT = 32, /* answered only from state that is new enough */
 	AUDIT = 64,   /* the table names an auditor */
 	LOGIN = 128,  /* refused without a login where the slot requires one */
+	BACKUP = 256, /* not refused to the role `backup` */
 	READS_OBJECTS = SLOT | TICKET | TOKEN | CURRENT,
 	WRITES_OBJECTS = READS_OBJECTS | ID | LOGIN,
 	ADMIN_MUTATION = ADMIN | ID | AUDIT,
@@ -23,7 +24,7 @@ static const struct permission {
 	const char *request;
 	unsigned needs;
 } permissions[] = {
-	{ "member_list", 0 },
+	{ "member_list", BACKUP },
 	{ "slot_list", CURRENT },
 	{ "slot_info", SLOT | CURRENT },
 	{ "mechanism_list", SLOT | CURRENT | TOKEN },
@@ -45,16 +46,16 @@ static const struct permission {
 	{ "derive_key", WRITES_OBJECTS },
 	{ "destroy_object", WRITES_OBJECTS | AUDIT },
 	{ "set_attributes", WRITES_OBJECTS | AUDIT },
-	{ "status", ADMIN },
+	{ "status", ADMIN | BACKUP },
 	{ "snapshot", ADMIN | AUDIT },
 	{ "tls_show", ADMIN },
 	{ "tls_request", ADMIN | AUDIT },
 	{ "tls_install", ADMIN | AUDIT },
 	{ "tls_trust", ADMIN | AUDIT },
 	{ "transfer", ADMIN | AUDIT },
-	{ "backup_begin", ADMIN | AUDIT },
-	{ "backup_read", ADMIN | AUDIT },
-	{ "backup_end", ADMIN_MUTATION },
+	{ "backup_begin", ADMIN | AUDIT | BACKUP },
+	{ "backup_read", ADMIN | AUDIT | BACKUP },
+	{ "backup_end", ADMIN_MUTATION | BACKUP },
 	{ "slot_create", ADMIN_MUTATION | TOKEN },
 	{ "slot_access", ADMIN_MUTATION | TOKEN },
 	{ "slot_remove", ADMIN_MUTATION | TOKEN },
@@ -209,6 +210,18 @@ static void every_administrators_request_is_refused_to_another_local_user(void)
 	check_refusals(&caller, ADMIN, CRATON__FAULT__FAULT_REFUSED, CKR_OK);
 }
 
+static void backup_role_may_only_send_the_requests_of_a_backup(void)
+{
+	struct caller caller = privileged_caller();
+	become(&caller, (struct identity){ IDENTITY_BACKUP, "nightly" });
+	for (size_t i = 0; i < PERMISSION_COUNT; i++) {
+		struct result result = send_empty(&caller, permissions[i].request);
+		bool is_allowed = permissions[i].needs & BACKUP;
+		check_request(permissions[i].request, is_allowed ? "reaches its handler" : "refused",
+		              is_allowed ? result.reached_handler : !result.reached_handler && result.fault == CRATON__FAULT__FAULT_REFUSED);
+	}
+}
+
 static void every_request_for_a_slot_is_refused_to_an_admin_certificate(void)
 {
 	struct caller caller = privileged_caller();
@@ -336,6 +349,7 @@ TESTS_WITH("node: permissions", start_node, stop_node,
 	SAY(hello_is_not_dispatched),
 	SAY(every_administrators_request_is_refused_to_a_client),
 	SAY(every_administrators_request_is_refused_to_another_local_user),
+	SAY(backup_role_may_only_send_the_requests_of_a_backup),
 	SAY(every_request_for_a_slot_is_refused_to_an_admin_certificate),
 	SAY(every_request_for_a_slot_is_refused_to_a_client_that_is_not_on_its_list),
 	SAY(every_request_that_takes_a_ticket_refuses_an_altered_one),

@@ -70,6 +70,8 @@ struct side {
 	uint64_t era;
 	struct id copy;
 	enum access access; /* of the other side */
+	enum peer_standing standing; /* of its certificate */
+	uint64_t revocations;
 	bool remembers;     /* the other side's incarnation */
 	int fd;
 	enum err err;
@@ -106,12 +108,24 @@ static bool is_remembered(void *side, uint64_t id, const struct id *incarnation)
 	return ((struct side *)side)->remembers;
 }
 
+static enum peer_standing get_standing(void *side, uint64_t id, const struct certificate_summary *certificate)
+{
+	(void)id, (void)certificate;
+	return ((struct side *)side)->standing;
+}
+
+static uint64_t get_revocations(void *side)
+{
+	return ((struct side *)side)->revocations;
+}
+
 static void reset_side(struct side *side, uint64_t id, struct tls *tls)
 {
 	*side = (struct side){ .era = 1, .access = ACCESS_GRANTED, .remembers = true };
 	side->greeter = (struct greeter){
 		.self = id, .incarnation = id_random(), .tls = tls, .secret = secret, .age_ms_max = PATIENCE_MS, .payload_max = 4096, .level = 1,
 		.era = get_era, .copy = get_copy, .address = get_address, .access = get_access, .is_remembered = is_remembered, .context = side,
+		.judge_certificate = get_standing, .revocations = get_revocations,
 	};
 }
 
@@ -127,7 +141,7 @@ static void *accept_greeting(void *unused)
 	return unused;
 }
 
-static void greet(const char *expected_name)
+static void open_connection(const char *expected_name)
 {
 	int fds[2];
 	pthread_t thread;
@@ -136,10 +150,20 @@ static void greet(const char *expected_name)
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, accept_greeting, NULL), 0);
 	caller.err = greeting_open(&caller.greeter, fds[0], 2, expected_name, deadline_in(PATIENCE_MS), &caller.greeted);
 	pthread_join(thread, NULL);
+}
+
+static void close_connection(void)
+{
 	if (caller.err == ERR_OK)
 		greeted_finish(&caller.greeted);
 	if (callee.err == ERR_OK)
 		greeted_finish(&callee.greeted);
+}
+
+static void greet(const char *expected_name)
+{
+	open_connection(expected_name);
+	close_connection();
 }
 
 /* Resets both sides afterwards. */
@@ -196,6 +220,77 @@ static void node_without_access_is_refused_on_both_ends(void)
 		caller.access = denials[i];
 		check_is_refused_by(&caller);
 	}
+}
+
+static void revoked_node_is_refused_on_both_ends_and_told_if_that_is_certain(void)
+{
+	for (enum peer_standing standing = PEER_REFUSED; standing <= PEER_REVOKED; standing++) {
+		reset_sides();
+		callee.standing = standing;
+		greet("b");
+		CU_ASSERT_EQUAL(callee.err, ERR_REFUSED);
+		CU_ASSERT_EQUAL(caller.greeted.is_revoked, standing == PEER_REVOKED);
+		CU_ASSERT_FALSE(caller.greeted.is_forgetful);
+		reset_sides();
+		caller.standing = standing;
+		check_is_refused_by(&caller);
+	}
+}
+
+static void later_era_of_a_revoked_node_is_not_believed(void)
+{
+	reset_sides();
+	caller.era = 2;
+	callee.standing = PEER_REVOKED;
+	greet("b");
+	CU_ASSERT_EQUAL(callee.err, ERR_REFUSED);
+	CU_ASSERT_EQUAL(callee.greeted.era_order, ERA_SAME);
+}
+
+static void open_connection_is_judged_again_after_a_revocation_or_while_provisional(void)
+{
+	reset_sides();
+	caller.standing = PEER_PROVISIONAL;
+	open_connection("b");
+	CU_ASSERT_PTR_NULL(standing_review(&caller.greeter, &caller.greeted));
+	caller.standing = callee.standing = PEER_REVOKED;
+	CU_ASSERT_PTR_NOT_NULL(standing_review(&caller.greeter, &caller.greeted));
+	CU_ASSERT_PTR_NULL(standing_review(&callee.greeter, &callee.greeted));
+	callee.revocations++;
+	CU_ASSERT_PTR_NOT_NULL(standing_review(&callee.greeter, &callee.greeted));
+	close_connection();
+}
+
+static void reload_tls(struct tls *tls, struct test_authority *issuer)
+{
+	tls_replace(tls, test_authority_tls(issuer, IDENTITY_NODE, "b"));
+}
+
+static void open_connection_ends_with_its_authority(void)
+{
+	struct test_authority *other = test_authority_create();
+	reset_sides();
+	struct tls *tls = callee.greeter.tls = test_authority_tls(authority, IDENTITY_NODE, "b");
+	open_connection("b");
+	reload_tls(tls, authority);
+	CU_ASSERT_PTR_NULL(standing_review(&callee.greeter, &callee.greeted));
+	reload_tls(tls, other);
+	CU_ASSERT_PTR_NOT_NULL(standing_review(&callee.greeter, &callee.greeted));
+	close_connection();
+	tls_destroy(tls);
+	test_authority_destroy(other);
+}
+
+static void open_connection_outlasts_its_certificate(void)
+{
+	reset_sides();
+	struct tls *tls = callee.greeter.tls = test_authority_tls(authority, IDENTITY_NODE, "b");
+	open_connection("b");
+	X509_gmtime_adj(X509_getm_notAfter(callee.greeted.certificate.certificate), -1); /* the signature is checked over the bytes as they came */
+	reload_tls(tls, authority);
+	CU_ASSERT_PTR_NULL(standing_review(&callee.greeter, &callee.greeted));
+	close_connection();
+	tls_destroy(tls);
 }
 
 static void node_with_another_state_folder_is_refused_on_both_ends(void)
@@ -258,6 +353,11 @@ TESTS_WITH("raft: peer_access", create_credentials, destroy_credentials,
 	SAY(node_other_than_the_one_that_was_called_is_refused),
 	SAY(node_with_another_secret_is_refused),
 	SAY(node_without_access_is_refused_on_both_ends),
+	SAY(revoked_node_is_refused_on_both_ends_and_told_if_that_is_certain),
+	SAY(later_era_of_a_revoked_node_is_not_believed),
+	SAY(open_connection_is_judged_again_after_a_revocation_or_while_provisional),
+	SAY(open_connection_ends_with_its_authority),
+	SAY(open_connection_outlasts_its_certificate),
 	SAY(node_with_another_state_folder_is_refused_on_both_ends),
 	SAY(node_of_another_era_or_of_a_copy_is_refused),
 	SAY(each_hello_has_a_new_nonce))

@@ -1,0 +1,116 @@
+/* craton certificate list */
+#include "cli/certificate/inventory.h"
+#include "cli/print.h"
+#include <string.h>
+#include <time.h>
+
+struct date_text {
+	char text[32];
+};
+
+static struct date_text format_day(int64_t wall_ms)
+{
+	struct date_text date = { "-" };
+	struct tm utc;
+	time_t seconds = (time_t)(wall_ms / 1000);
+	if (wall_ms && gmtime_r(&seconds, &utc) && !strftime(date.text, sizeof date.text, "%Y-%m-%d", &utc))
+		date = (struct date_text){ "-" };
+	return date;
+}
+
+static const char *name_state(const struct inventory_row *row)
+{
+	if (row->revoked_ms)
+		return "revoked";
+	return row->certificate->expires_ms <= clock_wall_ms() ? "expired" : "valid";
+}
+
+/* ---- text */
+
+static void add_cells(struct table *table, const char *identity, const struct inventory_row *row, const char *note)
+{
+	const Craton__CertificateInfo *certificate = row->certificate;
+	struct hex_text serial = inventory_format_serial(certificate), key = inventory_format_key(certificate);
+	table_add(table, "%s", identity);
+	table_add(table, "%s", *serial.text ? serial.text : "-");
+	table_add(table, "%.*s", INVENTORY_KEY_DIGITS, *key.text ? key.text : "-");
+	table_add(table, "%s", format_day(certificate->expires_ms).text);
+	table_add(table, "%s%s%s%s%s", name_state(row), row->revoked_ms ? " " : "", row->revoked_ms ? format_day(row->revoked_ms).text : "", *note ? ", " : "", note);
+}
+
+static void print_table(const struct inventory *inventory)
+{
+	static struct table table;
+	table_init(&table, "IDENTITY SERIAL KEY EXPIRES STATE");
+	for (size_t i = 0; i < inventory->list->n_authorities; i++) {
+		const Craton__AuthorityInfo *authority = inventory->list->authorities[i];
+		if (authority->certificate)
+			add_cells(&table, "authority", &(struct inventory_row){ .certificate = authority->certificate }, authority->subject);
+	}
+	for (size_t i = 0; i < inventory->count; i++) {
+		const struct inventory_row *row = &inventory->rows[i];
+		const char *note = row->is_shown && !row->revoked_ms ? "in use" : "";
+		add_cells(&table, row->certificate->identity, row, row->certificate->key.len ? note : "all keys that were not recorded later");
+	}
+	table_print(&table, stdout);
+	if (!inventory->list->keeps_entries)
+		printf("Certificates are recorded and can be revoked once every node is upgraded and `craton cluster upgrade` has run.\n");
+}
+
+/* ---- JSON */
+
+static void put_certificate(json_t *object, const struct inventory_row *row)
+{
+	json_put_text(object, "serial", inventory_format_serial(row->certificate).text);
+	json_put_text(object, "key_hash", inventory_format_key(row->certificate).text);
+	json_put_signed(object, "expires_ms", row->certificate->expires_ms);
+	json_put_text(object, "state", name_state(row));
+}
+
+static void add_row(json_t *certificates, json_t *identities, const struct inventory_row *row)
+{
+	json_t *object = json_append(row->certificate->key.len ? certificates : identities, json_object());
+	json_put_text(object, "identity", row->certificate->identity);
+	if (row->certificate->key.len) {
+		put_certificate(object, row);
+		json_put_bool(object, "in_use", row->is_shown && !row->revoked_ms);
+		json_put_signed(object, "recorded_ms", row->recorded_ms);
+	}
+	json_put_signed(object, "revoked_ms", row->revoked_ms);
+}
+
+static void print_json(const struct inventory *inventory)
+{
+	json_t *document = json_object(), *authorities = json_put(document, "authorities", json_array());
+	json_t *certificates = json_put(document, "certificates", json_array()), *identities = json_put(document, "revoked_identities", json_array());
+	for (size_t i = 0; i < inventory->list->n_authorities; i++) {
+		const Craton__AuthorityInfo *authority = inventory->list->authorities[i];
+		if (!authority->certificate)
+			continue;
+		json_t *object = json_append(authorities, json_object());
+		json_put_text(object, "subject", authority->subject);
+		put_certificate(object, &(struct inventory_row){ .certificate = authority->certificate });
+	}
+	for (size_t i = 0; i < inventory->count; i++)
+		add_row(certificates, identities, &inventory->rows[i]);
+	json_put_bool(document, "can_revoke", inventory->list->keeps_entries);
+	json_print(document);
+}
+
+int certificate_list_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct inventory inventory;
+	struct asker asker;
+	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	asker_learn_members(&asker, NULL, NULL); /* without the list, the members of the file have to do */
+	enum err err = inventory_fetch(&asker, &inventory, &complaint);
+	if (err == ERR_OK && options->json)
+		print_json(&inventory);
+	else if (err == ERR_OK)
+		print_table(&inventory);
+	inventory_release(&inventory);
+	asker_close(&asker);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}

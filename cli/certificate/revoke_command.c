@@ -1,0 +1,187 @@
+/* craton certificate revoke, and craton certificate record, which admits a new key under a name that was revoked. */
+#include "base/prompt.h"
+#include "cli/certificate/revocation.h"
+#include "pki/certificate.h"
+#include "wire/transport/identity.h"
+#include <stdio.h>
+#include <string.h>
+
+#define QUESTION_SIZE 512
+#define WAY_BACK "Root on a node's Unix socket can still administer the cluster."
+
+struct certificate_task {
+	const struct options *options;
+	struct asker asker;
+	Craton__Reply *members; /* MemberListReply */
+	struct inventory inventory;
+};
+
+static int run_task(const struct options *options, enum err (*work)(struct certificate_task *task, struct complaint *complaint))
+{
+	struct complaint complaint = { "" };
+	struct certificate_task task = { .options = options };
+	if (asker_open(options->conf, &task.asker, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	enum err err = asker_learn_members(&task.asker, &task.members, &complaint);
+	if (err == ERR_OK)
+		err = inventory_fetch(&task.asker, &task.inventory, &complaint);
+	if (err == ERR_OK && !task.inventory.list->keeps_entries)
+		err = complain(&complaint, ERR_REFUSED, "the cluster keeps no list of certificates yet: upgrade every node, then run `craton cluster upgrade`");
+	if (err == ERR_OK)
+		err = work(&task, &complaint);
+	inventory_release(&task.inventory);
+	reply_free(task.members);
+	asker_close(&task.asker);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
+
+/* ---- revoke */
+
+static bool has_member(const struct certificate_task *task, const struct identity *identity)
+{
+	const Craton__MemberListReply *list = task->members->member_list;
+	for (size_t i = 0; identity->kind == IDENTITY_NODE && i < list->n_members; i++)
+		if (list->members[i]->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED && strcmp(list->members[i]->name, identity->name) == 0)
+			return true;
+	return false;
+}
+
+static bool summarise_own(const struct asker *asker, struct certificate_summary *out)
+{
+	struct tls_credentials credentials;
+	if (!asker->tls)
+		return false;
+	bool is_known = tls_get_credentials(asker->tls, &credentials) && certificate_summarise(sk_X509_value(credentials.chain, 0), out);
+	tls_release_credentials(&credentials);
+	return is_known;
+}
+
+static enum err confirm_risk(enum revocation_risk risk, const char *identity, struct complaint *complaint)
+{
+	static const char *const warnings[] = {
+		[REVOCATION_OF_SELF] = "This command uses that certificate, and will be refused with it from now on. " WAY_BACK,
+		[REVOCATION_OF_LAST_ADMIN] = "The cluster knows no other valid certificate of an administrator. " WAY_BACK,
+		[REVOCATION_OF_MEMBER] = "This member stops, and all its certificates are refused. It counts as failed until it is removed.",
+	};
+	char question[QUESTION_SIZE];
+	fprintf(stderr, "%s\n", warnings[risk]);
+	snprintf(question, sizeof question, "Revoke %s? (yes/no)", identity);
+	return prompt_yes(question, complaint);
+}
+
+/* Only a node itself is certain that a key under its name is not the one it uses. */
+static size_t choose_first_member(const struct asker *asker, const struct identity *identity, bool has_key)
+{
+	for (size_t i = 0; identity->kind == IDENTITY_NODE && i < asker->config.member_count; i++)
+		if ((strcmp(asker->config.members[i].name, identity->name) == 0) == has_key)
+			return i;
+	return 0;
+}
+
+static bool has_key_entry(const Craton__CertificateListReply *list, const char *identity)
+{
+	for (size_t i = 0; i < list->n_entries; i++)
+		if (list->entries[i]->key.len && strcmp(list->entries[i]->identity, identity) == 0)
+			return true;
+	return false;
+}
+
+/* Any name can be revoked, so a misspelt one would pass unnoticed. */
+static void warn_if_unknown(const struct certificate_task *task, const char *identity)
+{
+	Craton__Reply *reply = NULL;
+	if (!has_key_entry(task->inventory.list, identity) && records_fetch(&task->asker, &reply, NULL) == ERR_OK && !has_key_entry(reply->certificate_list, identity))
+		fprintf(stderr, "craton: no certificate of %s was recorded; check the spelling\n", identity);
+	reply_free(reply);
+}
+
+static void print_result(const Craton__CertificateInfo *target, const struct identity *identity, enum revocation_risk risk)
+{
+	if (target->key.len)
+		printf("Revoked the key %.*s of %s. No member in contact accepts a certificate for it.\n", INVENTORY_KEY_DIGITS, inventory_format_key(target).text,
+		       target->identity);
+	else
+		printf("Revoked %s. No member in contact accepts its certificates; the name works again with a new key that is recorded from now on.\n", target->identity);
+	if (risk == REVOCATION_OF_MEMBER)
+		printf("Now run: craton member remove %s\nIts host still has the cluster secret, a copy of the directory, and a token with the domain keys.\n", identity->name);
+	else if (identity->kind == IDENTITY_CLIENT)
+		printf("If its host was captured, also change the PINs that it knew: craton slot pin SLOT\n");
+}
+
+static enum err revoke_certificate(struct certificate_task *task, struct complaint *complaint)
+{
+	struct revocation_target target;
+	struct certificate_summary own;
+	struct identity identity;
+	enum err err = revocation_find_target(&task->inventory, task->options->operand, &target, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (!identity_parse_short(&identity, target.certificate.identity))
+		return complain(complaint, ERR_MALFORMED, "the cluster lists this certificate without an identity; compare the versions of craton and cratond");
+	enum revocation_risk risk =
+		revocation_assess(&task->inventory, &target, summarise_own(&task->asker, &own) ? &own : NULL, has_member(task, &identity), clock_wall_ms());
+	if (risk != REVOCATION_ROUTINE && !task->options->yes && (err = confirm_risk(risk, target.certificate.identity, complaint)) != ERR_OK)
+		return err;
+	Craton__CertificateInfo message = certificate_summary_message(&target.certificate), whole = CRATON__CERTIFICATE_INFO__INIT;
+	whole.identity = message.identity;
+	const Craton__CertificateInfo *sent = target.has_key && risk != REVOCATION_OF_MEMBER ? &message : &whole;
+	struct ask_cursor cursor = { .asker = &task->asker, .first = choose_first_member(&task->asker, &identity, sent == &message) };
+	err = records_revoke(&cursor, sent, complaint);
+	if (err == ERR_OK && target.has_key && sent == &whole) /* the cluster may not have known this key */
+		err = records_revoke(&cursor, &message, complaint);
+	if (err != ERR_OK)
+		return err;
+	print_result(sent, &identity, risk);
+	if (!target.has_key && risk != REVOCATION_OF_MEMBER)
+		warn_if_unknown(task, whole.identity);
+	return ERR_OK;
+}
+
+int certificate_revoke_run(const struct options *options)
+{
+	return run_task(options, revoke_certificate);
+}
+
+/* ---- record */
+
+/* The cluster refuses only the revoked keys that it knew. */
+static enum err confirm_if_earlier(const struct certificate_task *task, const struct pki_description *description, const char *identity, struct complaint *complaint)
+{
+	const Craton__CertificateListReply *list = task->inventory.list;
+	if (task->options->yes || certificate_find_revocation(list->entries, list->n_entries, identity, description->key_hash) != CRATON__REVOCATION__REVOKED_IDENTITY)
+		return ERR_OK;
+	for (size_t i = 0; i < list->n_entries; i++) {
+		const Craton__CertificateInfo *entry = list->entries[i];
+		if (entry->key.len || strcmp(entry->identity, identity) != 0 || entry->revoked_ms / 1000 <= description->not_before_s)
+			continue;
+		fprintf(stderr, "%s is dated before %s was revoked, so it may be one of the revoked certificates.\n", task->options->operand, identity);
+		return prompt_yes("Is its key a new one? (yes/no)", complaint);
+	}
+	return ERR_OK;
+}
+
+static enum err record_certificate(struct certificate_task *task, struct complaint *complaint)
+{
+	const char *path = task->options->operand;
+	pki_certificates *chain = NULL;
+	struct pki_description description;
+	char identity[IDENTITY_TEXT_SIZE];
+	enum err err = pki_certificates_read(path, &chain, complaint);
+	if (err == ERR_OK)
+		err = pki_chain_describe(chain, path, &description, complaint);
+	if (err == ERR_OK) {
+		identity_format_short(&description.identity, identity);
+		err = confirm_if_earlier(task, &description, identity, complaint);
+	}
+	if (err == ERR_OK)
+		err = records_add(&task->asker, sk_X509_value(chain, 0), complaint);
+	if (err == ERR_OK)
+		printf("Recorded the certificate of %s with serial %s.\n", identity, description.serial);
+	pki_certificates_free(chain);
+	return err;
+}
+
+int certificate_record_run(const struct options *options)
+{
+	return run_task(options, record_certificate);
+}

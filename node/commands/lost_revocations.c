@@ -1,0 +1,169 @@
+#include "node/commands/lost_revocations.h"
+#include "backup/file.h"
+#include "base/file.h"
+#include "store/certificates.h"
+#include <dirent.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+struct revocation_search {
+	const Craton__BackupHead *head;     /* of the backup that is restored */
+	Craton__CertificateListReply known; /* its entries, and those that were printed */
+	char latest_path[PATH_MAX];         /* of the latest other backup; empty: there is none */
+	uint64_t latest_index;
+	const char *state_name;
+};
+
+/* ---- comparing */
+
+static bool has_revocation(const Craton__CertificateListReply *list, const char *identity, const ProtobufCBinaryData *key)
+{
+	for (size_t i = 0; i < list->n_entries; i++) {
+		const Craton__CertificateInfo *entry = list->entries[i];
+		if (entry->revoked_ms && entry->key.len == key->len && (key->len ? memcmp(entry->key.data, key->data, key->len) : strcmp(entry->identity, identity)) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void print_command(const Craton__CertificateInfo *entry)
+{
+	printf("    craton certificate revoke %s%s", entry->identity, entry->key.len ? "/" : "");
+	for (size_t i = 0; i < entry->key.len; i++)
+		printf("%02x", entry->key.data[i]);
+	printf("\n");
+}
+
+/* Takes the entries of `later`. */
+static void show_lost(struct revocation_search *search, Craton__CertificateListReply *later, const char *source)
+{
+	size_t shown = 0;
+	for (size_t i = 0; i < later->n_entries; i++) {
+		Craton__CertificateInfo *entry = later->entries[i];
+		if (!entry->revoked_ms || has_revocation(&search->known, entry->identity, &entry->key))
+			continue;
+		if (!shown++)
+			printf("\nThese revocations, found in %s, are undone. Repeat them as soon as the node runs:\n\n", source);
+		print_command(entry);
+		later->entries[i] = NULL;
+		certificates_append(&search->known, entry);
+	}
+	certificates_release(later);
+}
+
+/* ---- later states */
+
+/* A backup begins with its settings. */
+static void read_backup_entries(struct backup_reader *reader, Craton__CertificateListReply *out)
+{
+	const Craton__BackupRecord *record;
+	struct complaint ignored;
+	while (backup_reader_next(reader, &record, &ignored) == ERR_OK && record && record->content_case == CRATON__BACKUP_RECORD__CONTENT_SETTING) {
+		const struct bytes value = { record->setting->value.data, record->setting->value.len };
+		Craton__CertificateInfo *entry = certificates_unpack_setting(record->setting->name, &value);
+		if (entry)
+			certificates_append(out, entry);
+	}
+}
+
+static void note_backup(struct revocation_search *search, const char *path, const char *name)
+{
+	const ProtobufCBinaryData *cluster = &search->head->cluster;
+	struct backup_reader *reader = NULL;
+	struct complaint ignored;
+	struct stat about;
+	(void)name;
+	if (stat(path, &about) != 0 || !S_ISREG(about.st_mode) || backup_reader_open(path, &reader, &ignored) != ERR_OK)
+		return;
+	const Craton__BackupHead *head = backup_reader_head(reader);
+	if (head->cluster.len == cluster->len && memcmp(head->cluster.data, cluster->data, cluster->len) == 0 && head->index > search->latest_index) {
+		search->latest_index = head->index;
+		snprintf(search->latest_path, sizeof search->latest_path, "%s", path);
+	}
+	backup_reader_close(reader);
+}
+
+static void show_latest_backup(struct revocation_search *search)
+{
+	Craton__CertificateListReply later = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	struct backup_reader *reader = NULL;
+	struct complaint ignored;
+	if (*search->latest_path && backup_reader_open(search->latest_path, &reader, &ignored) == ERR_OK)
+		read_backup_entries(reader, &later);
+	backup_reader_close(reader);
+	show_lost(search, &later, search->latest_path);
+}
+
+static void show_state_folder(struct revocation_search *search, const char *path, const char *name)
+{
+	Craton__CertificateListReply later = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	if (strncmp(name, search->state_name, strlen(search->state_name)) == 0)
+		certificates_read_folder(path, &(struct bytes){ search->head->cluster.data, search->head->cluster.len }, &later);
+	show_lost(search, &later, path);
+}
+
+static void visit_siblings(struct revocation_search *search, const char *of, void (*visit)(struct revocation_search *search, const char *path, const char *name))
+{
+	char copy[PATH_MAX];
+	snprintf(copy, sizeof copy, "%s", of);
+	const char *parent = dirname(copy);
+	DIR *folder = opendir(parent);
+	for (const struct dirent *entry; folder && (entry = readdir(folder));) {
+		char *path = file_path(parent, entry->d_name);
+		if (path)
+			visit(search, path, entry->d_name);
+		free(path);
+	}
+	if (folder)
+		closedir(folder);
+}
+
+/* ---- the commands */
+
+static size_t count_revoked(const Craton__CertificateListReply *list)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < list->n_entries; i++)
+		count += list->entries[i]->revoked_ms != 0;
+	return count;
+}
+
+static void show_unknown(size_t kept)
+{
+	printf("\nEvery certificate that was revoked after that entry is accepted again, and later records are lost. Repeat each `craton certificate revoke`\n"
+	       "and `craton client remove` since then: the lost nodes logged them as \"revoke certificate\". Revoked keys and identities that stay revoked: %zu.\n",
+	       kept);
+}
+
+void lost_revocations_show_for_backup(int fd, const char *path, const char *state_folder)
+{
+	struct backup_reader *reader = NULL;
+	struct complaint ignored;
+	char copy[PATH_MAX];
+	if (backup_reader_begin(fd, path, &reader, &ignored) != ERR_OK)
+		return; /* the restore reads it next, and fails */
+	snprintf(copy, sizeof copy, "%s", state_folder);
+	const Craton__BackupHead *head = backup_reader_head(reader);
+	struct revocation_search search = { .head = head, .known = CRATON__CERTIFICATE_LIST_REPLY__INIT, .latest_index = head->index, .state_name = basename(copy) };
+	read_backup_entries(reader, &search.known);
+	show_unknown(count_revoked(&search.known));
+	if (head->cluster.len) {
+		visit_siblings(&search, state_folder, show_state_folder);
+		visit_siblings(&search, path, note_backup);
+		show_latest_backup(&search);
+	}
+	certificates_release(&search.known);
+	backup_reader_close(reader);
+}
+
+void lost_revocations_show_for_directory(struct directory *directory)
+{
+	Craton__CertificateListReply known = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	certificates_read(directory, &known);
+	show_unknown(count_revoked(&known));
+	certificates_release(&known);
+}

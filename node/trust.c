@@ -1,0 +1,79 @@
+#include "node/trust.h"
+#include "store/certificates.h"
+#include "store/members.h"
+
+/* ---- clients */
+
+struct trust_verdict trust_check_revocations(struct node *node, const struct peer_certificate *certificate, struct trust_stamp *stamp)
+{
+	struct trust_verdict verdict = { .rejection = NULL };
+	uint64_t revocations = directory_revocations(node->directory); /* before the entries are read */
+	if (!certificate || revocations == stamp->revocations)
+		return verdict;
+	if (certificates_judge(node->directory, certificate->summary.identity, certificate->summary.key, &verdict.revocation) != ERR_OK)
+		return (struct trust_verdict){ .rejection = "the revocations cannot be read" };
+	if (verdict.revocation == CRATON__REVOCATION__NOT_REVOKED)
+		stamp->revocations = revocations;
+	else
+		verdict.rejection = "certificate revoked";
+	return verdict;
+}
+
+struct trust_verdict trust_check_client(struct node *node, const struct peer_certificate *certificate, struct trust_stamp *stamp)
+{
+	if (!certificate)
+		return (struct trust_verdict){ .rejection = NULL };
+	uint64_t generation = tls_generation(node->tls);
+	int64_t now_ms = clock_wall_ms();
+	if (generation != stamp->tls_generation || now_ms >= stamp->expires_ms) {
+		int result = peer_certificate_verify(certificate, node->tls, now_ms, &stamp->expires_ms);
+		if (result != X509_V_OK)
+			return (struct trust_verdict){ .rejection = X509_verify_cert_error_string(result) };
+		stamp->tls_generation = generation;
+	}
+	return trust_check_revocations(node, certificate, stamp);
+}
+
+/* ---- nodes */
+
+static bool may_be_successor(struct node *node, uint64_t id)
+{
+	struct members members;
+	if (members_read(node->directory, &members) != ERR_OK)
+		return false;
+	const Craton__MemberRecord *record = members_find_id(&members, id);
+	bool may = !record || !(record->member->is_revoked || member_is_removed(record->member));
+	members_release(&members);
+	return may;
+}
+
+/* A node that is behind may know that a name was revoked, but not that a new node has joined under it. If that one leads, only it can tell. */
+enum peer_standing trust_judge_peer(struct node *node, uint64_t id, const struct certificate_summary *certificate, bool is_in_contact)
+{
+	Craton__Revocation revocation;
+	if (certificates_judge(node->directory, certificate->identity, certificate->key, &revocation) != ERR_OK)
+		return PEER_REFUSED;
+	if (revocation == CRATON__REVOCATION__NOT_REVOKED)
+		return PEER_ACCEPTED;
+	if (revocation == CRATON__REVOCATION__REVOKED_KEY || is_in_contact)
+		return PEER_REVOKED;
+	return may_be_successor(node, id) ? PEER_PROVISIONAL : PEER_REFUSED;
+}
+
+bool trust_summarise_own(struct node *node, struct certificate_summary *out)
+{
+	struct tls_credentials credentials;
+	if (!node->tls)
+		return false;
+	bool is_known = tls_get_credentials(node->tls, &credentials) && certificate_summarise(sk_X509_value(credentials.chain, 0), out);
+	tls_release_credentials(&credentials);
+	return is_known;
+}
+
+bool trust_is_own_key_revoked(struct node *node)
+{
+	struct certificate_summary own;
+	Craton__Revocation revocation;
+	return directory_revocations(node->directory) && trust_summarise_own(node, &own) &&
+	       certificates_judge(node->directory, own.identity, own.key, &revocation) == ERR_OK && revocation == CRATON__REVOCATION__REVOKED_KEY;
+}
