@@ -3,30 +3,40 @@
 #include <assert.h>
 #include <locale.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 #include <wchar.h>
+
+/* The room doubles whenever the number of rows is a power of two. */
+static void add_row(struct table *table)
+{
+	if ((table->rows & (table->rows - 1)) == 0) {
+		void *cells = reallocarray(table->cells, table->rows ? 2 * table->rows : 1, sizeof *table->cells);
+		if (!cells)
+			abort();
+		table->cells = cells;
+	}
+	memset(table->cells[table->rows++], 0, sizeof *table->cells);
+	table->filled = 0;
+}
 
 void table_init(struct table *table, const char *titles)
 {
 	*table = (struct table){ 0 };
+	add_row(table);
 	for (const char *at = titles; at; at = strchr(at, ' ')) {
 		at += *at == ' ';
 		assert(table->columns < TABLE_COLUMNS_MAX);
 		snprintf(table->cells[0][table->columns++], TABLE_CELL_SIZE, "%.*s", (int)strcspn(at, " "), at);
 	}
-	table->rows = 1;
 	table->filled = table->columns;
 }
 
 void table_add(struct table *table, const char *format, ...)
 {
 	va_list arguments;
-	if (table->filled == table->columns) {
-		if (table->rows == TABLE_ROWS_MAX)
-			return;
-		table->rows++;
-		table->filled = 0;
-	}
+	if (table->filled == table->columns)
+		add_row(table);
 	va_start(arguments, format);
 	vsnprintf(table->cells[table->rows - 1][table->filled++], TABLE_CELL_SIZE, format, arguments);
 	va_end(arguments);
@@ -54,22 +64,27 @@ static int column_width(const struct table *table, size_t column)
 	return width;
 }
 
-static void print_row(const struct table *table, size_t row, FILE *out)
+static void print_row(const struct table *table, size_t row, const int *widths, FILE *out)
 {
 	for (size_t column = 0; column < table->columns; column++) {
 		const char *cell = table->cells[row][column];
 		escape_write(out, cell, strlen(cell), "");
 		if (column + 1 < table->columns)
-			fprintf(out, "%*s  ", column_width(table, column) - measure_width(cell), "");
+			fprintf(out, "%*s  ", widths[column] - measure_width(cell), "");
 	}
 	fputc('\n', out);
 }
 
-void table_print(const struct table *table, FILE *out)
+void table_print(struct table *table, FILE *out)
 {
 	locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0), before = uselocale(utf8);
+	int widths[TABLE_COLUMNS_MAX] = { 0 };
+	for (size_t column = 0; column < table->columns; column++)
+		widths[column] = column_width(table, column);
 	for (size_t row = 0; row < table->rows; row++)
-		print_row(table, row, out);
+		print_row(table, row, widths, out);
+	free(table->cells);
+	*table = (struct table){ 0 };
 	uselocale(before);
 	if (utf8)
 		freelocale(utf8);

@@ -8,16 +8,16 @@
 #include <stdio.h>
 
 #define TABLE_COLUMNS_MAX 16
-#define TABLE_ROWS_MAX 64
 #define TABLE_CELL_SIZE 80
 
 /* Cells are gathered, then printed in columns as wide as they need. */
 struct table {
 	size_t columns, rows, filled;
-	char cells[TABLE_ROWS_MAX][TABLE_COLUMNS_MAX][TABLE_CELL_SIZE];
+	char (*cells)[TABLE_COLUMNS_MAX][TABLE_CELL_SIZE];
 };
 /* The column titles, separated by blanks. */
 void table_init(struct table *table, const char *titles);
-/* The next cell, from left to right, then the next row. What does not fit is cut. */
+/* The next cell, from left to right, then the next row. A longer text is cut. Aborts without memory. */
 void table_add(struct table *table, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void table_print(const struct table *table, FILE *out);
+/* Frees the cells. */
+void table_print(struct table *table, FILE *out);

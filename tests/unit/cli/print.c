@@ -65,17 +65,17 @@ static void columns_are_as_wide_as_their_widest_cell(void)
 	free(text);
 }
 
-static void what_does_not_fit_is_cut(void)
+static void long_cell_is_cut_but_no_row_is_left_out(void)
 {
 	static struct table table;
 	char cell[2 * TABLE_CELL_SIZE];
 	memset(cell, 'x', sizeof cell - 1);
 	cell[sizeof cell - 1] = '\0';
 	table_init(&table, "A");
-	for (int i = 0; i < 2 * TABLE_ROWS_MAX; i++)
+	for (int i = 0; i < 1000; i++)
 		table_add(&table, "%s", cell);
-	CU_ASSERT_EQUAL(table.rows, TABLE_ROWS_MAX);
-	CU_ASSERT_EQUAL(strlen(table.cells[1][0]), TABLE_CELL_SIZE - 1);
+	CU_ASSERT_EQUAL(table.rows, 1001);
+	CU_ASSERT_EQUAL(strlen(table.cells[1000][0]), TABLE_CELL_SIZE - 1);
 }
 
 TESTS("cli print",
@@ -84,4 +84,4 @@ TESTS("cli print",
       SAY(columns_are_measured_as_they_are_shown),
       SAY(members_are_separated_as_asked),
       SAY(columns_are_as_wide_as_their_widest_cell),
-      SAY(what_does_not_fit_is_cut))
+      SAY(long_cell_is_cut_but_no_row_is_left_out))
