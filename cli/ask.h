@@ -21,6 +21,7 @@ struct asker {
 	struct tls *tls;         /* NULL if every member is on a Unix socket */
 	struct asker_cluster *cluster;
 	bool wants_events;       /* ask_status also fetches each node's latest log lines */
+	bool checks_pin;         /* ask_status has each node check its token's PIN; not for commands that poll */
 };
 
 /* `conf` NULL: $CRATON_ADMIN_CONF, else as the module finds its own. */

@@ -24,6 +24,7 @@ static void *run_status_job(void *data)
 	request.body_case = CRATON__REQUEST__BODY_STATUS;
 	request.status = &body;
 	body.wants_events = job->asker->wants_events;
+	body.checks_pin = job->asker->checks_pin;
 	request.timeout_ms = STATUS_PATIENCE_MS;
 	struct ask_connection connection;
 	if (ask_connect_unchecked(job->asker, job->member, &connection, &job->status->complaint) == ERR_OK)

@@ -23,6 +23,7 @@ struct options {
 	const char *max_bytes;   /* --max-bytes SIZE */
 	const char *max_objects; /* --max-objects N */
 	const char *module;      /* --module FILE */
+	const char *new_pin_file; /* --new-pin-file FILE */
 	const char *nodes;       /* --nodes N */
 	const char *output;      /* --output FILE */
 	const char *passphrase_file; /* --passphrase-file FILE */
@@ -39,6 +40,8 @@ struct options {
 	bool json;               /* --json */
 	bool learner;            /* --learner */
 	bool login;              /* --login */
+	bool reset;              /* --reset */
+	bool so;                 /* --so */
 	bool yes;                /* --yes */
 	bool help;               /* --help */
 	const char *operand;     /* NODE, SLOT or NAME; NULL if there was none */
@@ -72,6 +75,7 @@ int doctor_run(const struct options *options);
 int status_run(const struct options *options);
 int slot_create_run(const struct options *options);
 int slot_list_run(const struct options *options);
+int slot_pin_run(const struct options *options);
 int slot_access_run(const struct options *options);
 int slot_set_run(const struct options *options);
 int slot_remove_run(const struct options *options);

@@ -27,13 +27,16 @@ const struct option command_options[] = {
 	ROW(max_bytes, "max-bytes", "SIZE", "the most bytes that the slot's objects may take; such as 50000, 64KiB, 10MiB, or none"),
 	ROW(max_objects, "max-objects", "N", "the most objects that the slot may hold; a number or none"),
 	ROW(module, "module", "FILE", "the PKCS#11 module for the nodes' tokens; default: SoftHSM"),
+	ROW(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600"),
 	ROW(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3"),
 	ROW(output, "output", "FILE", "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone"),
 	ROW(passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key from this file; mode 0600, default: ask"),
 	ROW(pin_file, "pin-file", "FILE", "read the user PIN from this file; mode 0600"),
 	ROW(require_login, "require-login", "yes|no", "whether creating, generating, changing and destroying any object needs a login"),
+	ROW(reset, "reset", NULL, "set a new user PIN with the security officer's PIN"),
 	ROW(serial, "serial", "TEXT", "the serial number of the spare token"),
 	ROW(slot, "slot", "SLOT[,SLOT...]", "the slots that the client may use, by id or label; its craton.conf names the first"),
+	ROW(so, "so", NULL, "change the security officer's PIN"),
 	ROW(so_pin_file, "so-pin-file", "FILE", "read the security officer's PIN from this file; mode 0600"),
 	ROW(through, "through", "NODE", "the node whose token hands over the domain keys; default: the first that answers"),
 	ROW(token, "token", "NAME[,NAME...]", "the nodes' token, or one for each node; softhsm (default), nss or nss-fips"),
@@ -57,13 +60,17 @@ const struct command commands[] = {
 	  "Works also when nodes are down. Run it as the application's user, and as root on each node's host.\n"
 	  "The nodes' status and latest events need an administrator's rights. It lists what it could not include.", false, debug_run },
 	{ "slot create", NULL, "allow conf label pin-file so-pin-file", "create a virtual slot",
-	  "Needs --label. Prints the slot's id and serial number. Without --allow every client of the cluster may use the slot.\n"
-	  "The PINs come from the files, from $CRATON_PIN and $CRATON_SO_PIN, or from the terminal.", false, slot_create_run },
+	  "Prints the slot's id and serial number. Without --allow every client of the cluster may use the slot.\n"
+	  "The PINs come from the files, from $CRATON_PIN and $CRATON_SO_PIN, or from the terminal, as does a missing label.\n"
+	  "If the command is interrupted, run it again: it makes no second slot.", false, slot_create_run },
 	{ "slot list", NULL, "conf json", "list the virtual slots and the clients that may use them", NULL, false, slot_list_run },
 	{ "slot access", "SLOT", "allow conf", "replace the list of clients that may use SLOT (an id or a label)",
 	  "Clients that --allow does not name lose access. If any client loses access, all logins of the slot end.", false, slot_access_run },
 	{ "slot set", "SLOT", "conf max-bytes max-objects require-login", "set the quota of SLOT (an id or a label), or require a login for changes",
 	  "Limits that are not named stay as they are. Beyond the quota applications get CKR_DEVICE_MEMORY; no object is removed.", false, slot_set_run },
+	{ "slot pin", "SLOT", "conf json new-pin-file pin-file reset so so-pin-file", "change the user PIN of SLOT (an id or a label), or the security officer's",
+	  "Needs the current PIN: from its file, from $CRATON_PIN or $CRATON_SO_PIN, or from the terminal. The new one comes from\n"
+	  "--new-pin-file, $CRATON_NEW_PIN or the terminal. Applications stay logged in, except after --reset.", false, slot_pin_run },
 	{ "slot unlock", "SLOT", "conf json", "unlock the PINs of SLOT (an id or a label) for all clients",
 	  "After 10 wrong PINs a client is locked out for 10 seconds to an hour. This command ends the wait.", false, slot_unlock_run },
 	{ "slot logout", "SLOT", "conf json", "end all logins of SLOT (an id or a label)",

@@ -135,6 +135,7 @@ int status_run(const struct options *options)
 		return command_failed(&complaint);
 	size_t count = asker.config.member_count;
 	int exit_status = COMMAND_OK;
+	asker.checks_pin = true;
 	ask_status(&asker, statuses);
 	for (size_t i = 0; i < count; i++)
 		if (!member_is_serving(&statuses[i]))

@@ -4,6 +4,7 @@
 #	                           → admin                           → rules
 #	                  → monitor → admin → backup → reconcile → health
 #	                  → config → state
+#	health → pin → state
 
 # What all parts know: the node and its state, the settings of cratond.conf and the secrets they name, and the process.
 node_state_deps = [raft_dep, store_dep, backend_dep, pki_dep, wire_dep, base_dep, systemd, threads]
@@ -18,12 +19,16 @@ node_agreement_lib = static_library('node-agreement',
   'agreement/agreement.c', 'agreement/judge.c', 'agreement/meanings.c', 'agreement/publish.c', 'agreement/report.c', 'agreement/view.c', 'agreement/ways.c',
   include_directories: top, dependencies: node_state_dep)
 node_agreement_dep = declare_dependency(link_with: node_agreement_lib, include_directories: top, dependencies: node_state_dep)
+# Whether the token's PIN still fits.
+node_pin_lib = static_library('node-pin', 'pin/pin_check.c', 'pin/pin_file.c', 'pin/pin_history.c', 'pin/pin_watch.c',
+  include_directories: top, dependencies: node_state_dep)
+node_pin_dep = declare_dependency(link_with: node_pin_lib, include_directories: top, dependencies: node_state_dep)
 # Opens the token, watches it, and starts it afresh.
 node_health_lib = static_library('node-health',
   'health/cluster_domain.c', 'health/hardware.c', 'health/health.c', 'health/health_care.c', 'health/health_lend.c', 'health/health_probe.c', 'health/health_record.c',
   'health/proof.c', 'health/proof_record.c', 'health/proof_samples.c', 'health/proof_view.c',
-  include_directories: top, dependencies: node_agreement_dep)
-node_health_dep = declare_dependency(link_with: node_health_lib, include_directories: top, dependencies: node_agreement_dep)
+  include_directories: top, dependencies: [node_agreement_dep, node_pin_dep])
+node_health_dep = declare_dependency(link_with: node_health_lib, include_directories: top, dependencies: [node_agreement_dep, node_pin_dep])
 # Founding, the version gate and the members: one thread.
 node_reconcile_lib = static_library('node-reconcile',
   'reconcile/founders.c', 'reconcile/founding.c', 'reconcile/gate.c', 'reconcile/gate_next.c', 'reconcile/member.c', 'reconcile/membership.c',
@@ -85,6 +90,7 @@ node_lib = static_library('node',
   'commands/domain_backup.c', 'commands/domain_calls.c', 'commands/domain_check.c', 'commands/domain_command.c', 'commands/domain_enroll.c',
   'commands/domain_note.c', 'commands/domain_pair.c', 'commands/domain_report.c', 'commands/found.c', 'commands/front.c', 'commands/join.c',
   'commands/reception.c', 'commands/lost_revocations.c', 'commands/recover.c', 'commands/refound.c', 'commands/restore.c', 'commands/running_member.c',
+  'commands/token_pin.c',
   include_directories: top, dependencies: node_setup_dep, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
 node_dep = declare_dependency(link_with: node_lib, include_directories: top, dependencies: node_setup_dep)
 

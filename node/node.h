@@ -32,6 +32,7 @@ struct client_chains;
 struct client_table;
 struct daemon_events;
 struct health;
+struct pin_watch;
 struct last_run;
 struct membership;
 struct multiparts;
@@ -74,6 +75,7 @@ struct node {
 	_Atomic bool is_cut_off; /* contact was waited for in vain, and is not back; contact.c */
 	_Atomic uint64_t hardware_verdict; /* node/health/hardware.c */
 	struct health *health;
+	struct pin_watch *pin_watch; /* node/pin/pin_watch.h */
 	pthread_mutex_t state_lock;
 	_Atomic int life;        /* an enum node_state: starting, serving, stopping */
 	_Atomic int token_state; /* another: starting (not tried yet), serving (well), or what is wrong, */

@@ -27,48 +27,6 @@ static bool read_struct(struct cursor *cursor, void *out, size_t size)
 	return data;
 }
 
-/* ---- the request */
-
-static void write_text(const char *text, struct buf *out)
-{
-	buf_add_block(out, text ? text : "", text ? strlen(text) + 1 : 0);
-}
-
-static const char *read_text(struct cursor *cursor)
-{
-	size_t size;
-	const uint8_t *text = cursor_block(cursor, &size);
-	return size ? (const char *)text : NULL;
-}
-
-static void write_token(const struct token_config *token, struct buf *out)
-{
-	buf_add_u64(out, token->wrap_mechanism);
-	buf_add_u64(out, token->sessions_max);
-	write_text(token->module, out);
-	write_text(token->entry_point, out);
-	write_text(token->uri, out);
-	write_text(token->init_arguments, out);
-	buf_add_block(out, token->pin ? token->pin->data : NULL, token->pin ? token->pin->size : 0);
-}
-
-/* The texts are views into the request. Returns out->pin, which the caller destroys. */
-static struct secret *read_token(struct cursor *cursor, struct token_config *out)
-{
-	size_t size;
-	*out = (struct token_config){ .wrap_mechanism = cursor_u64(cursor), .has_worked = true };
-	out->sessions_max = cursor_u64(cursor);
-	out->module = read_text(cursor);
-	out->entry_point = read_text(cursor);
-	out->uri = read_text(cursor);
-	out->init_arguments = read_text(cursor);
-	const uint8_t *data = cursor_block(cursor, &size);
-	struct secret *pin = size ? secret_create(data, size) : NULL;
-	cursor->failed = cursor->failed || (size && !pin);
-	out->pin = pin;
-	return pin;
-}
-
 /* ---- in the worker */
 
 static void send_struct(enum token_work work, enum message_kind kind, const void *data, size_t size)
@@ -121,7 +79,7 @@ static enum err serve_request(struct cursor request, struct complaint *why)
 	enum err err = cursor_u8(&request) == CRYPTO_POLICY_HOST ? digest_follow_host(why) : ERR_OK;
 	if (err != ERR_OK)
 		return err;
-	struct secret *pin = read_token(&request, &token);
+	struct secret *pin = worker_read_token(&request, &token);
 	read_struct(&request, &settings, sizeof settings);
 	err = capabilities_read(&request, &found);
 	if (err == ERR_OK)
@@ -202,7 +160,7 @@ static void write_request(void *context, struct buf *out)
 	const struct survey_supervisor *supervisor = context;
 	buf_add_u8(out, (uint8_t)log_level());
 	buf_add_u8(out, digest_host_policy() ? CRYPTO_POLICY_HOST : CRYPTO_POLICY_OWN);
-	write_token(supervisor->job->token, out);
+	worker_write_token(supervisor->job->token, out);
 	buf_add(out, supervisor->job->settings, sizeof *supervisor->job->settings);
 	capabilities_write(&supervisor->progress.found, out);
 }

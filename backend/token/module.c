@@ -2,6 +2,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/identity.h"
 #include "base/id.h"
+#include "base/secret_text.h"
 #include <assert.h>
 #include <dlfcn.h>
 #include <p11-kit/p11-kit.h>
@@ -344,6 +345,19 @@ static const char *hopeless(const CK_TOKEN_INFO *info, CK_USER_TYPE user)
 	return NULL;
 }
 
+static bool is_wrong_pin(CK_RV rv)
+{
+	return rv == CKR_PIN_INCORRECT || rv == CKR_PIN_INVALID || rv == CKR_PIN_LEN_RANGE;
+}
+
+/* The PIN is tried as it was given: a token's PIN may really have such bytes. */
+static enum err complain_of_addition(const struct module *module, CK_USER_TYPE user, CK_RV rv, const char *addition, struct complaint *complaint)
+{
+	return complain(complaint, ERR_CONFIG, "token \"%.*s\": the %s PIN is wrong (%s): it has %s, which counted as part of it; save the PIN alone, as one "
+	                "line of UTF-8. It was tried once", width(module->info.label, sizeof module->info.label), (const char *)module->info.label,
+	                user == CKU_SO ? "SO" : "user", answer_name(rv).text, addition);
+}
+
 static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_RV rv, struct complaint *complaint)
 {
 	int label_width = width(module->info.label, sizeof module->info.label);
@@ -374,24 +388,56 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 	}
 }
 
-enum err module_login(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user,
-                      const struct secret *pin, struct complaint *complaint)
+/* *answer is that of C_Login; CKR_PIN_LOCKED if the token's flags forbid the call. */
+static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user, const struct secret *pin, CK_RV *answer,
+                       struct complaint *complaint)
 {
 	CK_TOKEN_INFO info;
-	CK_RV rv = module->p11->C_GetTokenInfo(module->slot, &info);
+	CK_RV rv = *answer = module->p11->C_GetTokenInfo(module->slot, &info);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "it does not answer", rv);
 	const char *why = hopeless(&info, user);
+	*answer = why ? CKR_PIN_LOCKED : CKR_ARGUMENTS_BAD;
 	bool is_blank = user == CKU_USER && !(info.flags & CKF_USER_PIN_INITIALIZED);
 	if (!why && !pin && !(info.flags & CKF_PROTECTED_AUTHENTICATION_PATH))
 		why = user == CKU_SO ? "its SO PIN is needed" : "no PIN was given: set pin_file in [token]";
 	if (why)
 		return complain(complaint, is_blank ? ERR_NOT_FOUND : ERR_CONFIG, "token \"%.*s\": %s", width(info.label, sizeof info.label),
 		                (const char *)info.label, why);
-	rv = module->p11->C_Login(session, user, pin ? pin->data : NULL, pin ? pin->size : 0);
+	rv = *answer = module->p11->C_Login(session, user, pin ? pin->data : NULL, pin ? pin->size : 0);
 	if (rv == CKR_OK || (rv == CKR_USER_ALREADY_LOGGED_IN && user == CKU_USER))
 		return ERR_OK;
+	const char *addition = pin && is_wrong_pin(rv) ? secret_text_find_addition(pin) : NULL;
+	if (addition)
+		return complain_of_addition(module, user, rv, addition, complaint);
 	return rv == CKR_USER_ALREADY_LOGGED_IN
 	       ? login_failed(module, user, CKR_USER_ANOTHER_ALREADY_LOGGED_IN, complaint)
 	       : login_failed(module, user, rv, complaint);
+}
+
+enum err module_login(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user,
+                      const struct secret *pin, struct complaint *complaint)
+{
+	CK_RV answer;
+	return log_in(module, session, user, pin, &answer, complaint);
+}
+
+/* A token may refuse a PIN with a code of its own, and count it. */
+static bool has_counted_wrong_pin(const struct module *module)
+{
+	CK_TOKEN_INFO now;
+	return module_recognize(module, &now) == CKR_OK && (now.flags & ~module->info.flags & (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY));
+}
+
+enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session, const struct secret *pin, struct complaint *complaint)
+{
+	CK_RV rv;
+	log_in(module, session, CKU_USER, pin, &rv, complaint);
+	if (rv == CKR_OK)
+		return PIN_ACCEPTED;
+	if (rv == CKR_PIN_LOCKED || rv == CKR_PIN_EXPIRED)
+		return PIN_BLOCKED;
+	if (rv == CKR_USER_ALREADY_LOGGED_IN)
+		module_complain(module, complaint, "it shares the login of another process; stop the node first", rv);
+	return is_wrong_pin(rv) || has_counted_wrong_pin(module) ? PIN_REFUSED : PIN_UNCHECKED;
 }

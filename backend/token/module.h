@@ -42,6 +42,15 @@ enum err module_choose(struct module *module, struct complaint *complaint);
  * has set a PIN yet, ERR_BUSY if this process is logged in otherwise, ERR_REFUSED where the token has no such user. A PIN of NULL is asked for by the token's own keypad. */
 enum err module_login(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user,
                       const struct secret *pin, struct complaint *complaint);
+/* The values are stored (node/pin/pin_history.h). */
+enum pin_verdict {
+	PIN_UNCHECKED, /* the token fails, or is logged in already */
+	PIN_ACCEPTED,
+	PIN_REFUSED,
+	PIN_BLOCKED,   /* locked, expired, or at its final try */
+};
+/* module_login as the user, to learn whether the PIN is right. Every verdict but PIN_ACCEPTED has a complaint. */
+enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session, const struct secret *pin, struct complaint *complaint);
 /* A read/write session; ERR_TOKEN with a line. */
 enum err module_session(const struct module *module, CK_SESSION_HANDLE *out, struct complaint *complaint);
 

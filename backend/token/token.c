@@ -125,9 +125,19 @@ enum err token_open(const struct token_config *config, struct token **out, struc
 
 enum err token_set_pin(struct token *token, const struct secret *pin)
 {
-	assert(token_is_shut(token) && !token->pin);
-	token->pin = secret_create(pin->data, pin->size);
-	return token->pin ? ERR_OK : ERR_NO_MEMORY;
+	assert(token_is_shut(token));
+	struct secret *copy = secret_create(pin->data, pin->size);
+	if (!copy)
+		return ERR_NO_MEMORY;
+	secret_destroy(token->pin);
+	token->pin = copy;
+	token->is_pin_refused = false;
+	return ERR_OK;
+}
+
+bool token_has_refused_pin(const struct token *token)
+{
+	return token->is_pin_refused;
 }
 
 static void close_lease(struct token *token, struct lease *lease)

@@ -39,8 +39,10 @@ enum err token_load(const struct token_config *config, struct token **out, struc
 /* The same judged by themselves, calling neither token nor module (but that a module may do as it likes when it is loaded). ERR_CONFIG. */
 enum err token_check_uri(const char *uri, struct complaint *complaint);
 enum err token_check_module(const char *module, struct complaint *complaint);
-/* The user PIN, where it was not known when the module was loaded. The token is shut, and was never open. ERR_NO_MEMORY. */
+/* The user PIN, where it was not known when the module was loaded, or has changed. The token is shut. ERR_NO_MEMORY. */
 enum err token_set_pin(struct token *token, const struct secret *pin);
+/* Whether token_reopen has stopped trying the PIN. For the thread that reopens. */
+bool token_has_refused_pin(const struct token *token);
 void token_close(struct token *token); /* accepts NULL; nobody is at work in it */
 CK_FUNCTION_LIST *token_functions(struct token *token);
 /* A copy of what it said of itself when it was last opened; all zeros before. */

@@ -29,6 +29,47 @@ static enum err receive_packet(int fd, struct buf *out)
 	return data && recv(fd, data, (size_t)size, 0) == size ? ERR_OK : ERR_IO;
 }
 
+/* ---- the request */
+
+void worker_write_text(const char *text, struct buf *out)
+{
+	buf_add_block(out, text ? text : "", text ? strlen(text) + 1 : 0);
+}
+
+const char *worker_read_text(struct cursor *cursor)
+{
+	size_t size;
+	const uint8_t *text = cursor_block(cursor, &size);
+	return size ? (const char *)text : NULL;
+}
+
+void worker_write_token(const struct token_config *token, struct buf *out)
+{
+	buf_add_u64(out, token->wrap_mechanism);
+	buf_add_u64(out, token->sessions_max);
+	worker_write_text(token->module, out);
+	worker_write_text(token->entry_point, out);
+	worker_write_text(token->uri, out);
+	worker_write_text(token->init_arguments, out);
+	buf_add_block(out, token->pin ? token->pin->data : NULL, token->pin ? token->pin->size : 0);
+}
+
+struct secret *worker_read_token(struct cursor *cursor, struct token_config *out)
+{
+	size_t size;
+	*out = (struct token_config){ .wrap_mechanism = cursor_u64(cursor), .has_worked = true };
+	out->sessions_max = cursor_u64(cursor);
+	out->module = worker_read_text(cursor);
+	out->entry_point = worker_read_text(cursor);
+	out->uri = worker_read_text(cursor);
+	out->init_arguments = worker_read_text(cursor);
+	const uint8_t *data = cursor_block(cursor, &size);
+	struct secret *pin = size ? secret_create(data, size) : NULL;
+	cursor->failed = cursor->failed || (size && !pin);
+	out->pin = pin;
+	return pin;
+}
+
 /* ---- in the worker */
 
 static int supervisor_fd = -1;

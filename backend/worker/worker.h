@@ -47,3 +47,10 @@ enum err worker_attach(struct buf *request);
 /* In a worker: begins a step, with a message for `receive` that may be empty. Ends the process if the supervisor no longer listens. Does nothing in any
  * other process. */
 void worker_send(enum token_work work, const void *message, size_t size);
+
+/* Parts of a request. A text may be NULL; when it is read, it is a view into the request. */
+void worker_write_text(const char *text, struct buf *out);
+const char *worker_read_text(struct cursor *cursor);
+void worker_write_token(const struct token_config *token, struct buf *out);
+/* Returns out->pin, which the caller destroys. */
+struct secret *worker_read_token(struct cursor *cursor, struct token_config *out);

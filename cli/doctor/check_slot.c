@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define UNLOCK "Correct the PIN in the application. Then wait (10 s to 1 h), or have an administrator run `craton slot unlock %" PRIu32 "`."
-#define SET_PIN "The security officer sets a new one: `pkcs11-tool --module MODULE --login --login-type so --init-pin`."
+#define SET_PIN "An administrator sets a new one with the SO PIN: `craton slot pin SLOT --reset`."
 
 /* 0: it has told nothing about slots. */
 static int rank_visit(const struct member_visit *visit)

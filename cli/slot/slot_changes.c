@@ -7,11 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* What is done with the slot that the operand names. */
-typedef enum err deed(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
-                      struct complaint *complaint);
-
-static int with_slot(const struct options *options, deed *act)
+int slot_run_action(const struct options *options, slot_action *act)
 {
 	struct complaint complaint = { "" };
 	const Craton__SlotInfo *slot = NULL;
@@ -56,7 +52,7 @@ int slot_access_run(const struct options *options)
 		complain(&complaint, ERR_CONFIG, "slot access: --allow is missing; use --allow client:NAME,user:NAME or --allow everyone");
 		return command_failed(&complaint);
 	}
-	return with_slot(options, set_access);
+	return slot_run_action(options, set_access);
 }
 
 static enum err set_limits(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
@@ -73,7 +69,7 @@ static enum err set_limits(const struct asker *asker, const struct options *opti
 
 int slot_set_run(const struct options *options)
 {
-	return with_slot(options, set_limits);
+	return slot_run_action(options, set_limits);
 }
 
 static enum err remove_slot(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
@@ -93,7 +89,7 @@ static enum err remove_slot(const struct asker *asker, const struct options *opt
 
 int slot_remove_run(const struct options *options)
 {
-	return with_slot(options, remove_slot);
+	return slot_run_action(options, remove_slot);
 }
 
 static enum err change_logins(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
@@ -122,7 +118,7 @@ static enum err unlock(const struct asker *asker, const struct options *options,
 
 int slot_unlock_run(const struct options *options)
 {
-	return with_slot(options, unlock);
+	return slot_run_action(options, unlock);
 }
 
 static enum err end_logins(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
@@ -138,5 +134,5 @@ static enum err end_logins(const struct asker *asker, const struct options *opti
 
 int slot_logout_run(const struct options *options)
 {
-	return with_slot(options, end_logins);
+	return slot_run_action(options, end_logins);
 }

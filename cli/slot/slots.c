@@ -1,19 +1,12 @@
-/* craton slot create | list. */
+/* craton slot list, and finding a slot by its name. */
 #include "cli/slot/slots.h"
-#include "base/id.h"
-#include "base/prompt.h"
 #include "cli/print.h"
 #include "cli/slot/slot_limits.h"
 #include "wire/access_list.h"
 #include "wire/cryptoki.h"
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define PIN_SIZE_MIN 4
-#define PIN_SIZE_MAX 255
-#define LABEL_SIZE_MAX 32 /* CK_TOKEN_INFO's label */
 
 enum err who_parse(const char *text, struct who *who, struct complaint *complaint)
 {
@@ -29,32 +22,6 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 		who->names[who->count++] = name;
 	}
 	return ERR_OK;
-}
-
-enum err slot_create(const struct asker *asker, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint)
-{
-	struct id request_id = id_random();
-	char label[LABEL_SIZE_MAX + 1];
-	Craton__SlotCreate body = CRATON__SLOT_CREATE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	if (strlen(slot->label) > LABEL_SIZE_MAX)
-		return complain(complaint, ERR_CONFIG, "the label is longer than %d bytes: %s", LABEL_SIZE_MAX, slot->label);
-	for (const char *at = slot->label; *at; at++)
-		if (iscntrl((unsigned char)*at))
-			return complain(complaint, ERR_CONFIG, "the label has a control character in it");
-	strcpy(label, slot->label);
-	body.label = label;
-	body.so_pin = (ProtobufCBinaryData){ slot->so_pin->size, slot->so_pin->data };
-	if (slot->pin)
-		body.user_pin = (ProtobufCBinaryData){ slot->pin->size, slot->pin->data };
-	body.allowed = (char **)(uintptr_t)slot->who.names;
-	body.n_allowed = slot->who.count;
-	request.request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
-	request.timeout_ms = (uint32_t)asker->config.command_ms;
-	request.body_case = CRATON__REQUEST__BODY_SLOT_CREATE;
-	request.slot_create = &body;
-	enum err err = ask_any(asker, &request, out, complaint);
-	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_CREATE, complaint) : err;
 }
 
 enum err slots_ask(const struct asker *asker, Craton__Reply **out, struct complaint *complaint)
@@ -90,53 +57,6 @@ const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char
 	if (!found)
 		complain(complaint, ERR_NOT_FOUND, "there is no slot %s; `craton slot list` shows all", name);
 	return found;
-}
-
-/* From the file, the environment or the terminal, in this order. */
-static enum err pin_find(const char *file, const char *variable, const char *question, struct secret **out,
-                         struct complaint *complaint)
-{
-	if (file || getenv(variable))
-		return secret_load(file, variable, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
-	return prompt_new_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
-}
-
-static enum err create(const struct options *options, struct new_slot *slot, Craton__Reply **reply, struct complaint *complaint)
-{
-	struct asker asker;
-	enum err err = asker_open(options->conf, &asker, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = slot_create(&asker, slot, reply, complaint);
-	asker_close(&asker);
-	return err;
-}
-
-int slot_create_run(const struct options *options)
-{
-	struct complaint complaint = { "" };
-	struct secret *so_pin = NULL, *pin = NULL;
-	struct new_slot slot = { .label = options->label };
-	Craton__Reply *reply = NULL;
-	enum err err = who_parse(options->allow, &slot.who, &complaint);
-	if (err == ERR_OK && !options->label)
-		err = complain(&complaint, ERR_CONFIG, "slot create: --label TEXT is missing; give the token label that applications will see");
-	if (err == ERR_OK)
-		err = pin_find(options->so_pin_file, "CRATON_SO_PIN", "PIN of the security officer", &so_pin, &complaint);
-	if (err == ERR_OK)
-		err = pin_find(options->pin_file, "CRATON_PIN", "PIN of the user", &pin, &complaint);
-	slot.so_pin = so_pin;
-	slot.pin = pin;
-	if (err == ERR_OK)
-		err = create(options, &slot, &reply, &complaint);
-	if (err == ERR_OK)
-		printf("slot %" PRIu32 " serial %s\n", reply->slot_create->slot, reply->slot_create->serial);
-	if (reply)
-		craton__reply__free_unpacked(reply, NULL);
-	free(slot.who.copy);
-	secret_destroy(pin);
-	secret_destroy(so_pin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
 void who_print(const Craton__SlotInfo *slot, char *text, size_t size)

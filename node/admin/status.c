@@ -9,6 +9,7 @@
 #include "node/admin/settings.h"
 #include "node/admin/spare.h"
 #include "node/admin/tokens.h"
+#include "node/pin/pin_watch.h"
 #include "node/request/context.h"
 #include "node/request/ticket_keys.h"
 #include "store/refounding.h"
@@ -236,6 +237,10 @@ CK_RV answer_status(struct context *context)
 	}
 	free(consensus);
 	ok = ok && add_space(node, body);
+	if (context->request->status->checks_pin)
+		pin_watch_refresh(node->pin_watch, deadline_in(context->patience_ms / 2));
+	if (ok)
+		body->pin_state = pin_watch_get_state(node->pin_watch);
 	if (ok && context->request->status->wants_events)
 		ok = diagnosis_add_events(body);
 	return ok ? CKR_OK : CKR_HOST_MEMORY;

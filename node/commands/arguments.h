@@ -9,7 +9,7 @@
 struct options {
 	struct command_line line;
 	const char *config_file;
-	const char *so_pin_file, *so_pin_fd, *pin_fd, *level;
+	const char *so_pin_file, *so_pin_fd, *pin_fd, *new_pin_file, *level;
 	struct domain_options domain;   /* its level is also that of init and join */
 	struct restore_options restore; /* recover uses its address, ends_logins and is_yes, found is_yes */
 	struct setup_options setup;

@@ -5,6 +5,7 @@
 #include "node/commands/found.h"
 #include "node/commands/join.h"
 #include "node/commands/recover.h"
+#include "node/commands/token_pin.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
 #include "node/daemon/takeover.h"
@@ -15,7 +16,7 @@
 static int run_check(const struct node_config *config)
 {
 	struct complaint complaint = { "" };
-	enum err err = node_config_review(config, &complaint);
+	enum err err = token_pin_review(config, &complaint);
 	if (err == ERR_OK)
 		printf("%s: settings are in order\n", config->file);
 	else
@@ -68,6 +69,11 @@ static int run_join(const struct options *options)
 		fprintf(stderr, "%s serves, as process %ld in the background, which logs to %s/cratond.log. Start its service now: it takes over from that "
 		        "process.\n", config->name, (long)takeover_find(config), config->state_folder);
 	return status;
+}
+
+static int run_pin(const struct options *options)
+{
+	return token_pin_run(options->config, options->new_pin_file);
 }
 
 static int run_found(const struct options *options)
@@ -141,6 +147,7 @@ static const struct option option_rows[] = {
 	ROW(restore.ends_logins, "end-logins", NULL, "end the logins of all applications"),
 	ROW(restore.is_yes, "yes", NULL, "do not ask for confirmation"),
 	ROW(line.wants_help, "help", NULL, "show the help for this command"),
+	ROW(new_pin_file, "new-pin-file", "FILE", "read the token's new user PIN from this file; mode 0600; default: ask twice"),
 	/* For processes that start this one: `domain enroll --from`, the node that admits a token, init and join. */
 	ROW(domain.is_paired, "paired", NULL, NULL),
 	ROW(so_pin_fd, "so-pin-fd", "N", NULL),
@@ -162,6 +169,8 @@ static const struct command command_rows[] = {
 	  "Writes /etc/craton/NAME, shows a code for `craton member add`, and starts the service when the node is a member.\n" REPEATABLE "\n"
 	  "With -c FILE it uses those settings, starts no service, and takes only --so-pin-file and --level.", false, run_join },
 	{ "found", NULL, "config yes", "let [founder] found a new cluster, although the token has served in an earlier one", NULL, false, run_found },
+	{ "pin", NULL, "config new-pin-file", "change the token's user PIN, in the token and in its file",
+	  "If the token has the new PIN already, only the file changes.", false, run_pin },
 	{ "recover", NULL, "config address end-logins yes", "continue with this node alone, after the majority of the nodes is lost for good", NULL, false,
 	  run_recover },
 	{ "restore", "BACKUP", "config address copy end-logins yes", "rebuild a cluster from a backup, on this node alone, after all nodes are lost", NULL, false,

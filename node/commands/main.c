@@ -6,6 +6,7 @@
 #include "node/commands/command_audit.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
+#include "node/pin/pin_check.h"
 #include "node/restart.h"
 #include <stdlib.h>
 #include <string.h>
@@ -63,6 +64,8 @@ int main(int argc, char **argv)
 	struct options options;
 	if (survey_is_worker(argc, argv))
 		return survey_worker_main();
+	if (pin_check_is_worker(argc, argv))
+		return pin_check_serve();
 	restart_prepare(argv);
 	if (!arguments_parse(argc, argv, stderr, &options))
 		return EX_USAGE;

@@ -8,7 +8,6 @@
 #include "node/request/access.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <grp.h>
 #include <libgen.h>
 #include <limits.h>
@@ -79,35 +78,33 @@ static enum err say_where(const struct node_config *config, const char *setting,
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: %s: %s", config->file, setting, *why->text ? why->text : err_name(err));
 }
 
-bool config_find_credential(const struct node_config *config, const char *name, char path[PATH_MAX])
-{
-	char file[PATH_MAX];
-	if (!realpath(config->file, file) || fnmatch("/etc/craton/*/cratond.conf", file, FNM_PATHNAME) != 0)
-		return false;
-	return snprintf(path, PATH_MAX, "%s/%s", dirname(file), name) < PATH_MAX && access(path, F_OK) == 0;
-}
-
-typedef enum err load_secret(const struct node_config *config, struct secret **out, struct complaint *complaint);
-
-static enum err try_secret(const struct node_config *config, load_secret *load, const char *setting, struct complaint *complaint)
+/* `file` NULL: the variable or the credential. A secret that the command holds was read before. */
+static enum err try_cluster_secret(const struct node_config *config, const char *file, struct complaint *complaint)
 {
 	struct complaint why = { "" };
 	struct secret *secret = NULL;
-	enum err err = load(config, &secret, &why);
-	const char *rest = strstr(why.text, "): "); /* after the names of all that might hold it */
-	uint8_t last = err == ERR_OK ? secret->data[secret->size - 1] : 0;
-	bool has_line_end = load == node_load_token_pin && (last == '\r' || last == '\n'); /* the cluster secret is decoded: any byte may be its last */
+	enum err err = config->cluster_secret ? ERR_OK : node_read_cluster_secret(file, &secret, &why);
 	secret_destroy(secret);
-	if (has_line_end)
-		return complain(complaint, ERR_CONFIG, "%s: %s: ends with more than one line end, which would be part of it; write it with printf %%s",
-		                config->file, setting);
-	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: %s: %s", config->file, setting, rest ? rest + 3 : why.text);
+	return say_where(config, "[raft] secret_file", err, &why, complaint);
+}
+
+static enum err try_token_pin(const struct node_config *config, const char *file, struct complaint *complaint)
+{
+	struct complaint why = { "" };
+	struct secret *read = NULL;
+	enum err err = config->token_pin ? ERR_OK : node_read_token_pin(file, &read, &why);
+	const struct secret *pin = read ? read : config->token_pin;
+	if (err == ERR_OK && (pin->data[pin->size - 1] == '\r' || pin->data[pin->size - 1] == '\n'))
+		err = complain(&why, ERR_CONFIG, "ends with %s, which would be part of the PIN; write it with printf %%s",
+		               memchr(pin->data, '\r', pin->size) ? "a carriage return (CRLF line end)" : "a blank line (more than one line end)");
+	secret_destroy(read);
+	return say_where(config, "[token] pin_file", err, &why, complaint);
 }
 
 static enum err try_named_secrets(const struct node_config *config, struct complaint *complaint)
 {
-	enum err err = config->secret_file ? try_secret(config, node_load_cluster_secret, "[raft] secret_file", complaint) : ERR_OK;
-	return err == ERR_OK && config->pin_file ? try_secret(config, node_load_token_pin, "[token] pin_file", complaint) : err;
+	enum err err = config->secret_file ? try_cluster_secret(config, config->secret_file, complaint) : ERR_OK;
+	return err == ERR_OK && config->pin_file ? try_token_pin(config, config->pin_file, complaint) : err;
 }
 
 /* A secret that the settings leave to the environment may be set only in the service's. The packaged unit takes it from `file`. */
@@ -121,24 +118,16 @@ static bool may_come_from_service(const struct node_config *config, const char *
 
 static enum err try_cluster_credential(const struct node_config *config, struct complaint *complaint)
 {
-	struct node_config with = *config;
 	char path[PATH_MAX];
-	enum err err = config->secret_file ? ERR_OK : try_secret(config, node_load_cluster_secret, "[raft] secret_file", complaint);
-	if (err == ERR_OK || !config_find_credential(config, "cluster.secret", path))
-		return err;
-	with.secret_file = path;
-	return try_secret(&with, node_load_cluster_secret, "[raft] secret_file", complaint);
+	enum err err = config->secret_file ? ERR_OK : try_cluster_secret(config, NULL, complaint);
+	return err != ERR_OK && config_find_credential(config, "cluster.secret", path) ? try_cluster_secret(config, path, complaint) : err;
 }
 
 static enum err try_pin_credential(const struct node_config *config, struct complaint *complaint)
 {
-	struct node_config with = *config;
 	char path[PATH_MAX];
-	enum err err = config->pin_file ? ERR_OK : try_secret(config, node_load_token_pin, "[token] pin_file", complaint);
-	if (err == ERR_OK || !config_find_credential(config, "token.pin", path))
-		return err;
-	with.pin_file = path;
-	return try_secret(&with, node_load_token_pin, "[token] pin_file", complaint);
+	enum err err = config->pin_file ? ERR_OK : try_token_pin(config, NULL, complaint);
+	return err != ERR_OK && config_find_credential(config, "token.pin", path) ? try_token_pin(config, path, complaint) : err;
 }
 
 static enum err try_credentials(const struct node_config *config, struct complaint *complaint)

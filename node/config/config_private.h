@@ -16,8 +16,6 @@ enum err config_review_addresses(const struct node_config *config, struct compla
  * with the host of [listen] advertise in place of a wildcard. ERR_CONFIG. */
 enum err config_find_address(const struct node_config *config, const char *wish, char text[ADDRESS_TEXT_SIZE], struct complaint *complaint);
 
-/* What the systemd unit hands over as a credential, out of the folder with the settings. False: there is none, or the settings are elsewhere. */
-bool config_find_credential(const struct node_config *config, const char *name, char path[PATH_MAX]);
 /* Whether the service's manager makes this folder when it starts the node: StateDirectory= and RuntimeDirectory= in the unit. */
 bool config_is_made_later(const char *path, const char *above);
 /* Root may read anything, and would be told that files of the node's own user are not its own. So a process of root goes on as that user, who owns the

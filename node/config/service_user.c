@@ -16,8 +16,7 @@
 #define STATE_MODE 0700
 #define SOCKET_MODE 0755
 
-/* From where the settings say, else from where the unit takes them. An error is told when the secret is needed. */
-static void hold_secrets(struct node_config *config)
+void service_user_hold_secrets(struct node_config *config)
 {
 	struct complaint unasked;
 	char path[PATH_MAX];
@@ -112,7 +111,7 @@ enum err service_user_become(struct node_config *config, struct so_pin_source *s
 	struct stat owner;
 	if (geteuid() != 0)
 		return ERR_OK;
-	hold_secrets(config);
+	service_user_hold_secrets(config);
 	if (!service_user_find(config, &owner))
 		return ERR_OK;
 	mode_t mask = umask(0022); /* with a stricter one the service's user could not pass the parent folders */
@@ -123,4 +122,10 @@ enum err service_user_become(struct node_config *config, struct so_pin_source *s
 	so_pin_hold(so_pin);
 	err = config_become_owner(config, complaint);
 	return err == ERR_OK ? set_user_variables(config) : err;
+}
+
+enum err service_user_assume(const struct node_config *config, uid_t caller, struct complaint *complaint)
+{
+	enum err err = config_become_owner(config, complaint);
+	return err == ERR_OK && geteuid() != caller ? set_user_variables(config) : err;
 }

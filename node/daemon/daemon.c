@@ -8,6 +8,7 @@
 #include "node/monitor/monitor.h"
 #include "node/node.h"
 #include "node/node_secrets.h"
+#include "node/pin/pin_watch.h"
 #include "node/request/access.h"
 #include "node/server/server.h"
 #include "node/signals.h"
@@ -245,6 +246,7 @@ int daemon_run(const struct node_config *config, const struct daemon_events *eve
 	enum err err = start(&beginning);
 	struct node *node = beginning.node;
 	if (err == ERR_OK) {
+		pin_watch_start(node->pin_watch);
 		announce(node, config, events);
 		log_info("node", "stopping signal=%d", serve(node, config));
 	}

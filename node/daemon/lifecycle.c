@@ -23,6 +23,7 @@
 #include "node/login/attempts.h"
 #include "node/monitor/vitals.h"
 #include "node/node_secrets.h"
+#include "node/pin/pin_watch.h"
 #include "node/request/ticket.h"
 #include "node/tls/client_chains.h"
 #include "node/tls/tls_watch.h"
@@ -111,6 +112,8 @@ static enum err load_token(struct node *node, bool is_fresh, struct complaint *c
 	if (err == ERR_OK && !(node->preinit = preinit_create(node->key_cache, (size_t)node->config->sessions)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && !(node->multiparts = multiparts_create(node->key_cache, (size_t)node->config->sessions / 2, MULTIPART_SILENCE_MS)))
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK && !(node->pin_watch = pin_watch_create(node)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && !(node->health = health_start(node)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -438,6 +441,7 @@ void node_stop(struct node *node, deadline_ms deadline)
 		consensus_stop(node->consensus, deadline);
 	node->consensus = NULL;
 	last_run_end(node->last_run);
+	pin_watch_stop(node->pin_watch);
 }
 
 void node_hand_over(struct node *node, deadline_ms deadline)
@@ -493,6 +497,7 @@ bool node_close(struct node *node)
 	membership_destroy(node->membership);
 	agreement_destroy(node->agreement);
 	close_token(node);
+	pin_watch_destroy(node->pin_watch);
 	last_run_close(node->last_run);
 	attempts_destroy(node->attempts);
 	client_table_destroy(node->clients);

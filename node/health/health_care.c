@@ -8,6 +8,7 @@
 #include "node/health/health_private.h"
 #include "node/last_run.h"
 #include "node/node_secrets.h"
+#include "node/pin/pin_watch.h"
 #include "node/restart.h"
 #include "store/refounding.h"
 #include <stdio.h>
@@ -46,11 +47,25 @@ static void greet_stranger(struct health *health)
 	restart_process();
 }
 
+/* The token's PIN may have been changed since the last login. */
+static enum err take_new_pin(struct node *node)
+{
+	struct secret *pin = pin_watch_copy_new_pin(node->pin_watch, node->token_pin);
+	enum err err = pin ? token_set_pin(node->token, pin) : ERR_OK;
+	if (pin && err == ERR_OK) {
+		secret_destroy(node->token_pin);
+		node->token_pin = pin;
+	} else {
+		secret_destroy(pin);
+	}
+	return err;
+}
+
 /* Where it could not be read at the start. What is wrong with it can be mended while the node runs. */
 static enum err find_pin(struct node *node, struct complaint *why)
 {
 	if (node->token_pin)
-		return ERR_OK;
+		return take_new_pin(node);
 	if (node_load_token_pin(node->config, &node->token_pin, why) != ERR_OK)
 		return ERR_IO;
 	enum err err = token_set_pin(node->token, node->token_pin);
@@ -83,6 +98,8 @@ static enum err open_once(struct health *health, bool anew, struct complaint *wh
 	enum err err = find_pin(node, why);
 	if (err == ERR_OK)
 		err = token_reopen(node->token, anew, why);
+	if (err == ERR_OK || token_has_refused_pin(node->token))
+		pin_watch_note_login(node->pin_watch, node->token_pin, err == ERR_OK);
 	if (err == ERR_OK)
 		err = domain_find(node->domain, why);
 	if (err == ERR_OK && !health->is_tried)

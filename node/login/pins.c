@@ -1,5 +1,6 @@
-/* C_InitToken, C_InitPIN, C_SetPIN of a virtual slot. */
+/* C_InitToken, C_InitPIN, C_SetPIN of a virtual slot, and `craton slot pin`. */
 #include "node/login/login.h"
+#include <stdlib.h>
 #include <string.h>
 
 /* Until the gate is open only the handler can keep a slot from taking the label of another; then the directory does (store/slots.c). */
@@ -171,4 +172,55 @@ CK_RV answer_set_pin(struct context *context)
 			rv = set_pin(context, &slot, body->role, &body->new_pin, false, &record);
 	}
 	return rv == CKR_OK ? answer_pin(context, &record) : rv;
+}
+
+/* ---- for an administrator, who needs no access to the slot and gets no ticket */
+
+static CK_RV reply_slot_pin(struct context *context, bool has_ended_logins)
+{
+	Craton__SlotPinReply *body = malloc(sizeof *body);
+	if (!body)
+		return CKR_HOST_MEMORY;
+	craton__slot_pin_reply__init(body);
+	body->has_ended_logins = has_ended_logins;
+	context->reply->body_case = CRATON__REPLY__BODY_SLOT_PIN;
+	context->reply->slot_pin = body;
+	return CKR_OK;
+}
+
+static CK_RV verify_slot_pin(struct context *context, const Craton__SlotPin *body)
+{
+	struct slot_record slot;
+	CK_RV rv = login_check(context, &(struct shown_pin){ .role = body->shown_role, .pin = &body->pin }, &slot);
+	return rv == CKR_OK ? reply_slot_pin(context, false) : rv;
+}
+
+static CK_RV change_slot_pin(struct context *context, const Craton__SlotPin *body, bool by_so)
+{
+	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
+	struct shown_pin proof = { .role = body->shown_role, .pin = &body->pin, .change = &key };
+	struct request_record record;
+	struct slot_record slot;
+	CK_RV rv = CKR_OK;
+	if (!change_is_known(context, &key, &record)) {
+		rv = login_check(context, &proof, &slot);
+		if (rv == CKR_OK)
+			rv = set_pin(context, &slot, body->role, &body->new_pin, by_so, &record);
+	}
+	if (rv == CKR_OK)
+		rv = change_rv(&record, CKR_SLOT_ID_INVALID);
+	if (rv == CKR_OK)
+		rv = change_settle(context, &record);
+	return rv == CKR_OK ? reply_slot_pin(context, by_so || directory_level(context->node->directory) < LOGINS_LEVEL) : rv;
+}
+
+CK_RV answer_slot_pin(struct context *context)
+{
+	const Craton__SlotPin *body = context->request->slot_pin;
+	bool by_so = body->role == CRATON__ROLE__ROLE_USER && body->shown_role == CRATON__ROLE__ROLE_SO;
+	if (body->role != body->shown_role && !by_so)
+		return CKR_USER_TYPE_INVALID;
+	if (!body->new_pin.len)
+		return verify_slot_pin(context, body);
+	return pin_size_ok(body->new_pin.len) ? change_slot_pin(context, body, by_so) : CKR_PIN_LEN_RANGE;
 }

@@ -80,7 +80,7 @@ request_handler answer_crypt, answer_random, answer_mechanism_list;
 request_handler answer_generate_key, answer_generate_key_pair;
 request_handler answer_wrap_key, answer_unwrap_key, answer_derive_key, answer_copy_object, answer_object_size;
 request_handler answer_create_object, answer_destroy_object, answer_set_attributes, answer_get_attributes, answer_find;
-request_handler answer_login, answer_init_token, answer_init_pin, answer_set_pin, answer_slot_info;
+request_handler answer_login, answer_init_token, answer_init_pin, answer_set_pin, answer_slot_pin, answer_slot_info;
 request_handler answer_cluster_set, answer_cluster_upgrade, answer_member_set;
 request_handler answer_member_list, answer_member_add, answer_member_promote, answer_member_move, answer_member_remove;
 request_handler answer_member_meet, answer_member_admit, answer_spare_set, answer_spare_admit;

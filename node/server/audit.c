@@ -142,6 +142,19 @@ void audit_set_pin(struct audit *audit)
 	          audit->request->set_pin->role == CRATON__ROLE__ROLE_SO ? "so" : "user");
 }
 
+void audit_slot_pin(struct audit *audit)
+{
+	const Craton__SlotPin *body = audit->request->slot_pin;
+	const struct audit_target *target = audit->target;
+	const char *role = body->shown_role == CRATON__ROLE__ROLE_SO ? "so" : "user";
+	if (!body->new_pin.len)
+		log_audit(audit, "verify PIN slot=%u label=\"%s\" role=%s", target->slot, target->slot_label, role);
+	else if (body->role != body->shown_role)
+		audit_init_pin(audit);
+	else
+		log_audit(audit, "change PIN slot=%u label=\"%s\" role=%s", target->slot, target->slot_label, role);
+}
+
 /* ---- slots */
 
 static const char *format_access(char text[LOG_TEXT_SIZE], char *const *names, size_t count)

@@ -1,4 +1,5 @@
 /* SoftHSM: the token that --softhsm creates, and tokens that an operator has made with softhsm2-util. */
+#include "base/secret_text.h"
 #include "base/file.h"
 #include "base/id.h"
 #include "node/setup/setup_private.h"
@@ -44,7 +45,7 @@ enum err setup_choose_softhsm(struct setup *setup)
 static enum err choose_pin(struct setup *setup, const char *file, const char *variable, struct path stored, struct secret **out, bool *is_given)
 {
 	char text[ID_TEXT_SIZE];
-	enum err err = secret_load(file, variable, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, out, &setup->complaint);
+	enum err err = secret_text_load(file, variable, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, out, &setup->complaint);
 	if (is_given)
 		*is_given = err == ERR_OK;
 	if (err != ERR_NOT_FOUND)

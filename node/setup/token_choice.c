@@ -1,5 +1,6 @@
 /* Which module and token the node gets, and the token's PINs. */
 #include "base/prompt.h"
+#include "base/secret_text.h"
 #include "node/setup/setup_private.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -224,8 +225,12 @@ static enum err verify_pin(struct setup *setup, const struct pin_source *source,
 			                    pin, &setup->complaint);
 		if (err != ERR_OK || (err = setup_try_pin(setup, source->user, *pin, &is_wrong)) == ERR_OK || !is_wrong)
 			return err;
+		const char *addition = secret_text_find_addition(*pin);
 		secret_destroy(*pin);
 		*pin = NULL;
+		if (addition)
+			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong: it has %s, which counted as part of it; give %s a file with the PIN "
+			                "alone, as one line of UTF-8", source->title, token.text, addition, source->option);
 		if (!is_typed || try == SETUP_TRIES)
 			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong, and was not stored; run the command again with the right one%s%s",
 			                source->title, token.text, is_typed ? "" : " in ", is_typed ? "" : source->option);

@@ -25,6 +25,7 @@ fuzzers = {
   'raft_message': raft_dep,
   'redact': cli_dep,
   'request': node_house_fake_dep,
+  'secret_text': base_dep,
   'state_record': base_dep,
   'template': wire_dep,
 }

@@ -2,6 +2,8 @@ foreach name : ['clients', 'command', 'print', 'retry', 'revocation', 'dev', 'sl
   test('cli: ' + name, executable('test-cli-' + name, name + '.c', include_directories: top, dependencies: [cli_dep, cunit]),
     suite: ['unit', 'cli'], timeout: 300)
 endforeach
+test('cli: ask', executable('test-cli-ask', 'ask.c', '../../support/fake_node.c', include_directories: top, dependencies: [cli_dep, cunit]),
+  suite: ['unit', 'cli'], timeout: 300)
 test('cli: member', executable('test-cli-member', 'member.c', '../../support/fake_node.c', include_directories: top, dependencies: [cli_dep, stepped_clock_dep, cunit]),
   suite: ['unit', 'cli'], timeout: 300)
 test('cli: backup', executable('test-cli-backup', 'backup.c', '../../support/fake_node.c', include_directories: top, dependencies: [cli_dep, stepped_clock_dep, cunit]),

@@ -1,7 +1,8 @@
 foreach name, part : {
   'state': [node_state_lib, node_state_deps],
   'agreement': [node_agreement_lib, node_state_dep],
-  'health': [node_health_lib, node_agreement_dep],
+  'pin': [node_pin_lib, node_state_dep],
+  'health': [node_health_lib, [node_agreement_dep, node_pin_dep]],
   'rules': [rules_lib, [wire_dep, base_dep]],
   'request': [node_request_lib, [node_health_dep, rules_dep]],
   'object': [node_object_lib, node_request_dep],
@@ -102,10 +103,12 @@ foreach file : ['calls', 'pace', 'revocation', 'server']
 endforeach
 test('node: greedy', executable('test-node-greedy', 'greedy.c', 'doors.c', include_directories: top, dependencies: node_house_stepped_dep,
   link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
-foreach file : ['credentials_closed', 'login', 'login_closed', 'pin']
+foreach file : ['credentials_closed', 'login', 'login_closed', 'pin', 'slot_pin']
   test('node: ' + file, executable('test-node-' + file, file + '.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep),
     suite: ['unit', 'node'], timeout: 300)
 endforeach
+test('node: pin_check', executable('test-node-pin_check', 'pin_check.c', include_directories: top, dependencies: [node_pin_dep, softhsm_support_dep, cunit],
+  link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
 test('node: old_tickets', executable('test-node-old_tickets', 'old_tickets.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep,
   link_args: '-Wl,--wrap=directory_setting,--wrap=consensus_status'), suite: ['unit', 'node'], timeout: 300)
 # With a token that is faulty on command.

@@ -59,6 +59,7 @@ static const struct permission {
 	{ "slot_create", ADMIN_MUTATION | TOKEN },
 	{ "slot_access", ADMIN_MUTATION | TOKEN },
 	{ "slot_remove", ADMIN_MUTATION | TOKEN },
+	{ "slot_pin", ADMIN_MUTATION | TOKEN | CURRENT },
 	{ "slot_unlock", ADMIN_MUTATION },
 	{ "slot_logout", ADMIN_MUTATION },
 	{ "slot_set", ADMIN_MUTATION },

@@ -1,0 +1,243 @@
+/* craton slot create. A command that is repeated finds its slot again. Labels need not be unique, so a script that runs it twice to its end gets two. */
+#include "base/digest.h"
+#include "base/prompt.h"
+#include "cli/slot/slot_pin.h"
+#include "cli/slot/slots.h"
+#include "wire/cryptoki.h"
+#include <ctype.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define LABEL_SIZE_MAX 32 /* CK_TOKEN_INFO's label */
+
+static enum err check_label(const char *label, struct complaint *complaint)
+{
+	if (strlen(label) > LABEL_SIZE_MAX)
+		return complain(complaint, ERR_CONFIG, "the label is longer than %d bytes: %s", LABEL_SIZE_MAX, label);
+	for (const char *at = label; *at; at++)
+		if (iscntrl((unsigned char)*at))
+			return complain(complaint, ERR_CONFIG, "the label has a control character in it");
+	return ERR_OK;
+}
+
+static enum err send_creation(struct ask_cursor *cursor, const struct new_slot *slot, struct id request_id, Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__SlotCreate body = CRATON__SLOT_CREATE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	body.label = (char *)(uintptr_t)slot->label;
+	body.so_pin = (ProtobufCBinaryData){ slot->so_pin->size, slot->so_pin->data };
+	if (slot->pin)
+		body.user_pin = (ProtobufCBinaryData){ slot->pin->size, slot->pin->data };
+	body.allowed = (char **)(uintptr_t)slot->who.names;
+	body.n_allowed = slot->who.count;
+	request.request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
+	request.body_case = CRATON__REQUEST__BODY_SLOT_CREATE;
+	request.slot_create = &body;
+	enum err err = ask_next(cursor, &request, out, complaint);
+	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_CREATE, complaint) : err;
+}
+
+enum err slot_create(const struct asker *asker, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint)
+{
+	enum err err = check_label(slot->label, complaint);
+	return err == ERR_OK ? send_creation(&(struct ask_cursor){ .asker = asker }, slot, id_random(), out, complaint) : err;
+}
+
+/* ---- the request id, which lies beside craton.conf until the command has shown the result */
+
+struct pending_creation {
+	char path[PATH_MAX];
+	int fd; /* -1: the folder is read-only, or another command with this label is running */
+	struct id request_id;
+	bool is_resumed; /* an earlier command has left the id */
+};
+
+static void open_pending(const char *conf, const char *label, struct pending_creation *out)
+{
+	uint8_t hash[SHA256_SIZE];
+	char name[ID_TEXT_SIZE];
+	struct id id;
+	sha256(&(struct bytes){ label, strlen(label) }, 1, hash);
+	id_from_bytes(&id, hash, ID_SIZE);
+	id_text(&id, name);
+	*out = (struct pending_creation){ .fd = -1, .request_id = id_random() };
+	if (snprintf(out->path, sizeof out->path, "%s.slot-%.16s", conf, name) < PATH_MAX)
+		out->fd = open(out->path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
+	if (out->fd < 0)
+		return;
+	if (flock(out->fd, LOCK_EX | LOCK_NB) != 0) {
+		close(out->fd);
+		out->fd = -1;
+		return;
+	}
+	out->is_resumed = pread(out->fd, id.bytes, ID_SIZE, 0) == ID_SIZE;
+	if (out->is_resumed)
+		out->request_id = id;
+	else if (pwrite(out->fd, out->request_id.bytes, ID_SIZE, 0) != ID_SIZE)
+		unlink(out->path);
+}
+
+static void close_pending(struct pending_creation *pending, bool is_decided)
+{
+	if (pending->fd < 0)
+		return;
+	if (is_decided)
+		unlink(pending->path);
+	close(pending->fd);
+}
+
+/* ---- a slot that exists */
+
+static const Craton__SlotInfo *find_newest(const Craton__SlotListReply *list, const char *label)
+{
+	const Craton__SlotInfo *found = NULL;
+	for (size_t i = 0; i < list->n_list; i++)
+		if (strcmp(list->list[i]->label, label) == 0 && (!found || list->list[i]->slot > found->slot))
+			found = list->list[i];
+	return found;
+}
+
+static bool has_name(char *const *names, size_t count, const char *name)
+{
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(names[i], name) == 0)
+			return true;
+	return false;
+}
+
+/* `craton client add` may have added clients since. */
+static bool admits_all(const Craton__SlotInfo *slot, const struct who *who)
+{
+	for (size_t i = 0; i < who->count; i++)
+		if (!has_name(slot->allowed, slot->n_allowed, who->names[i]))
+			return false;
+	return true;
+}
+
+static void print_slot(uint32_t slot, const char *serial)
+{
+	printf("slot %" PRIu32 " serial %s\n", slot, serial);
+	fflush(stdout);
+}
+
+static enum err confirm_existing(const struct asker *asker, const Craton__SlotInfo *existing, const struct new_slot *slot, struct complaint *complaint)
+{
+	struct complaint why = { "its access list is different" };
+	enum err err = admits_all(existing, &slot->who) ? slot_pin_verify(asker, existing, CRATON__ROLE__ROLE_USER, slot->pin, &why) : ERR_REFUSED;
+	if (err == ERR_OK)
+		err = slot_pin_verify(asker, existing, CRATON__ROLE__ROLE_SO, slot->so_pin, &why);
+	if (err != ERR_OK)
+		return complain(complaint, err, "slot %" PRIu32 " has the label %s already, and was left as it is (%s). Choose another label, or change that "
+		                "slot with `craton slot pin` or `craton slot access`", existing->slot, slot->label, why.text);
+	print_slot(existing->slot, existing->serial);
+	return ERR_OK;
+}
+
+/* ERR_NOT_FOUND: no slot has the label. */
+static enum err find_existing(const struct asker *asker, const struct new_slot *slot, struct complaint *complaint)
+{
+	Craton__Reply *list = NULL;
+	enum err err = slots_ask(asker, &list, complaint);
+	if (err != ERR_OK)
+		return err;
+	const Craton__SlotInfo *existing = find_newest(list->slot_list, slot->label);
+	err = existing ? confirm_existing(asker, existing, slot, complaint)
+	               : complain(complaint, ERR_NOT_FOUND, "the slot %s was removed or renamed during this command; run it again", slot->label);
+	reply_free(list);
+	return err;
+}
+
+/* ---- the command */
+
+static void warn_of_twin(const struct asker *asker, const char *label)
+{
+	Craton__Reply *list = NULL;
+	const Craton__SlotInfo *twin = slots_ask(asker, &list, NULL) == ERR_OK ? find_newest(list->slot_list, label) : NULL;
+	if (twin)
+		fprintf(stderr, "craton: warning: slot %" PRIu32 " has the label %s too; an application that sees both must name its slot by id\n", twin->slot, label);
+	reply_free(list);
+}
+
+/* A resumed request may have been applied with the earlier command's PINs, and its slot may have been removed since. */
+static enum err create_once(const struct asker *asker, const struct new_slot *slot, const struct pending_creation *pending, struct complaint *complaint)
+{
+	struct ask_cursor cursor = { .asker = asker };
+	Craton__Reply *reply = NULL;
+	enum err err = send_creation(&cursor, slot, pending->request_id, &reply, complaint);
+	if (pending->is_resumed && cursor.codes.rv == CKR_SLOT_ID_INVALID)
+		err = send_creation(&cursor, slot, id_random(), &reply, complaint);
+	if (err == ERR_OK && pending->is_resumed)
+		err = find_existing(asker, slot, complaint);
+	else if (err == ERR_OK)
+		print_slot(reply->slot_create->slot, reply->slot_create->serial);
+	reply_free(reply);
+	return err;
+}
+
+static enum err create_or_find(const struct asker *asker, const struct new_slot *slot, bool is_interactive, struct complaint *complaint)
+{
+	struct pending_creation pending;
+	enum err err = ERR_NOT_FOUND;
+	open_pending(asker->config.file, slot->label, &pending);
+	if (is_interactive || pending.is_resumed)
+		err = find_existing(asker, slot, complaint);
+	else
+		warn_of_twin(asker, slot->label);
+	if (err == ERR_OK)
+		fprintf(stderr, "craton: this slot existed already, with these PINs\n");
+	bool is_sent = pending.is_resumed || err == ERR_NOT_FOUND;
+	if (err == ERR_NOT_FOUND)
+		err = create_once(asker, slot, &pending, complaint);
+	close_pending(&pending, !is_sent || (!ask_may_repeat(err) && !ferror(stdout)));
+	return err;
+}
+
+static enum err read_pins_and_create(const struct asker *asker, const struct options *options, struct new_slot *slot, struct complaint *complaint)
+{
+	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN", "PIN of the security officer" };
+	const struct pin_origin user = { options->pin_file, "CRATON_PIN", "PIN of the user" };
+	struct secret *so_pin = NULL, *pin = NULL;
+	enum err err = slot_pin_read_new(&so, &so_pin, complaint);
+	if (err == ERR_OK)
+		err = slot_pin_read_new(&user, &pin, complaint);
+	slot->so_pin = so_pin;
+	slot->pin = pin;
+	if (err == ERR_OK)
+		err = create_or_find(asker, slot, slot_pin_is_typed(&so) || slot_pin_is_typed(&user) || isatty(STDOUT_FILENO), complaint);
+	secret_destroy(pin);
+	secret_destroy(so_pin);
+	return err;
+}
+
+static enum err prompt_label(char *label, size_t size, struct complaint *complaint)
+{
+	if (isatty(STDIN_FILENO) && prompt_line("Label of the slot:", label, size, NULL) == ERR_OK && *label)
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG, "slot create: --label TEXT is missing; give the token label that applications will see");
+}
+
+int slot_create_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	char typed[4 * LABEL_SIZE_MAX] = "";
+	struct new_slot slot = { .label = options->label ? options->label : typed };
+	struct asker asker;
+	enum err err = who_parse(options->allow, &slot.who, &complaint);
+	if (err == ERR_OK && !options->label)
+		err = prompt_label(typed, sizeof typed, &complaint);
+	if (err == ERR_OK)
+		err = check_label(slot.label, &complaint);
+	if (err == ERR_OK)
+		err = asker_open(options->conf, &asker, &complaint);
+	if (err == ERR_OK) {
+		err = read_pins_and_create(&asker, options, &slot, &complaint);
+		asker_close(&asker);
+	}
+	free(slot.who.copy);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}

@@ -1,0 +1,26 @@
+/* Checking and changing the user PIN of the node's token. A process that is logged in cannot verify a PIN, so a worker does it (backend/worker/worker.h).
+ *
+ * A check cannot lock the token. It tries no PIN that the token has refused (node/pin/pin_history.h), none if it could not record a refusal, and none while
+ * the token announces its final try. A refused PIN is tried again only if the token shows that another program has logged in since. */
+#pragma once
+#include "node/config/config.h"
+#include "node/pin/pin_history.h"
+
+struct pin_check {
+	const struct node_config *config;
+	const struct secret *cluster_secret;
+	const struct secret *pin;     /* NULL only with new_pin: it is not known */
+	bool has_logged_in;           /* with this PIN; a refusal then means that the token has a new one, which may be among those refused earlier */
+	struct id file_stamp;         /* of the file with the PIN, to record the verdict for it; zero: none */
+	const struct secret *new_pin; /* pin_check_run only: the token gets this PIN, unless it has it already. The verdict and the file are this PIN's */
+	enum err (*switch_user)(const struct node_config *config, struct complaint *complaint); /* pin_check_run only: the worker's first step; may be NULL */
+};
+
+/* For a process without threads. Every verdict but PIN_ACCEPTED has a complaint. */
+enum pin_verdict pin_check_run(const struct pin_check *check, struct complaint *complaint);
+/* For a running node. The worker is cancelled when `is_wanted` returns false. */
+enum pin_verdict pin_check_run_in_node(const struct pin_check *check, bool (*is_wanted)(void *context), void *context, struct complaint *complaint);
+
+/* For main(): the worker of pin_check_run_in_node. Returns the exit status. */
+bool pin_check_is_worker(int argc, char *const argv[]);
+int pin_check_serve(void);

@@ -1,0 +1,87 @@
+/* Requests to nodes of other releases. */
+#include "cli/ask.h"
+#include "tests/check.h"
+#include "tests/support/fake_node.h"
+#include <unistd.h>
+
+struct refusal {
+	const char *text; /* NULL: the node accepts the request */
+	bool sends_code;
+};
+
+static char folder[] = "/tmp/craton-test-XXXXXX", conf[64], sockets[2][64];
+static struct refusal refusals[2];
+static struct fake_node *nodes[2];
+static struct asker asker;
+static struct complaint complaint;
+
+static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+{
+	const struct refusal *refusal = context;
+	(void)request;
+	if (!refusal->text)
+		return;
+	reply->fault = CRATON__FAULT__FAULT_MALFORMED;
+	reply->complaint = (char *)fake_bytes(call, refusal->text, strlen(refusal->text) + 1).data;
+	reply->is_unknown_request = refusal->sends_code;
+}
+
+static void set_up(void)
+{
+	static const char *const names[] = { "a", "b" };
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	snprintf(conf, sizeof conf, "%s/craton.conf", folder);
+	FILE *file = fopen(conf, "we");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	for (size_t i = 0; i < 2; i++) {
+		snprintf(sockets[i], sizeof sockets[i], "%s/%s", folder, names[i]);
+		fprintf(file, "[member %s]\naddress = unix:%s\n", names[i], sockets[i]);
+		nodes[i] = fake_node_start(names[i], sockets[i], answer_request, &refusals[i]);
+	}
+	fclose(file);
+	CU_ASSERT_EQUAL_FATAL(asker_open(conf, &asker, &complaint), ERR_OK);
+}
+
+static void tear_down(void)
+{
+	asker_close(&asker);
+	for (size_t i = 0; i < 2; i++) {
+		fake_node_stop(nodes[i]);
+		unlink(sockets[i]);
+	}
+	unlink(conf);
+	rmdir(folder);
+}
+
+static enum err send_unlock(struct refusal first, struct refusal second)
+{
+	Craton__SlotUnlock body = CRATON__SLOT_UNLOCK__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_UNLOCK;
+	request.slot_unlock = &body;
+	refusals[0] = first;
+	refusals[1] = second;
+	return ask_deed(&asker, &request, &complaint);
+}
+
+static void unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade(void)
+{
+	static const struct refusal releases[] = {
+		{ "no such request is known to this node", false },
+		{ "this node does not know the request; upgrade it if the client is newer", false },
+		{ "any text", true },
+	};
+	for (size_t i = 0; i < sizeof releases / sizeof *releases; i++) {
+		CHECK_EQUAL(send_unlock(releases[i], (struct refusal){ .text = NULL }), ERR_OK);
+		CHECK_EQUAL(send_unlock(releases[i], releases[i]), ERR_REFUSED);
+		CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "too old for this command"));
+	}
+}
+
+static void other_refusal_is_final(void)
+{
+	CHECK_EQUAL(send_unlock((struct refusal){ .text = "no such setting" }, (struct refusal){ .text = NULL }), ERR_REFUSED);
+	CU_ASSERT_STRING_EQUAL(complaint.text, "a: no such setting");
+}
+
+TESTS_WITH("cli ask", set_up, tear_down, SAY(unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade), SAY(other_refusal_is_final))
