@@ -76,11 +76,17 @@ static bool sync_folder_of(const char *path)
 
 enum err file_write(const char *path, const void *data, size_t size, unsigned mode)
 {
+	return file_write_owned(path, data, size, mode, (uid_t)-1, (gid_t)-1);
+}
+
+enum err file_write_owned(const char *path, const void *data, size_t size, unsigned mode, uid_t user, gid_t group)
+{
+	bool keeps_owner = user == (uid_t)-1 && group == (gid_t)-1;
 	char *beside = NULL;
 	if (asprintf(&beside, "%s." BESIDE, path) < 0)
 		return ERR_NO_MEMORY;
 	int fd = mkostemp(beside, O_CLOEXEC);
-	bool written = fd >= 0 && fchmod(fd, (mode_t)mode) == 0 && write_all(fd, data, size) && fsync(fd) == 0;
+	bool written = fd >= 0 && (keeps_owner || fchown(fd, user, group) == 0) && fchmod(fd, (mode_t)mode) == 0 && write_all(fd, data, size) && fsync(fd) == 0;
 	int saved = errno;
 	if (fd >= 0 && close(fd) < 0 && written) {
 		written = false;

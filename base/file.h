@@ -2,11 +2,14 @@
 #pragma once
 #include "base/buf.h"
 #include "base/err.h"
+#include <sys/types.h>
 
 /* ERR_NOT_FOUND, ERR_TOO_BIG (beyond buf->size_max), ERR_IO. */
 enum err file_read(const char *path, struct buf *out);
 /* Written beside, fsynced, renamed over: a reader sees the old or the new whole. */
 enum err file_write(const char *path, const void *data, size_t size, unsigned mode);
+/* The same for a file of this user and group; -1 leaves either to this process, as in chown(2). */
+enum err file_write_owned(const char *path, const void *data, size_t size, unsigned mode, uid_t user, gid_t group);
 /* Renames within one folder, durably. ERR_IO. */
 enum err file_rename(const char *from, const char *to);
 /* Removes what a file_write of this path left beside it when its process was killed; nobody writes it at the moment. */

@@ -10,6 +10,7 @@ struct options {
 	const char *allow;       /* --allow WHO[,WHO...] */
 	const char *authority;   /* --authority DIR */
 	const char *certificate; /* --certificate FILE */
+	const char *code_file;   /* --code-file FILE */
 	const char *conf;        /* --conf FILE, -c FILE */
 	const char *csr;         /* --csr FILE */
 	const char *date;        /* --date YYYY-MM-DD */

@@ -5,10 +5,11 @@
 
 const struct option command_options[] = {
 	ROW(accept_level, "accept-level", "NAME", "admit a token with this lower protection level; user or adopted"),
-	ROW(address, "address", "HOST:PORT", "the address at which the other nodes reach the member; usually its [raft] listen"),
+	ROW(address, "address", "HOST[:PORT]", "the address at which the other nodes reach the member; default port: 7410"),
 	ROW(allow, "allow", "WHO[,WHO...]", "the clients that may use the slot; client:NAME (a certificate), user:NAME (a local user), everyone or none"),
 	ROW(authority, "authority", "DIR", "the folder of the certificate authority; default: $CRATON_AUTHORITY, that of the settings, or ~/craton-authority"),
 	ROW(certificate, "certificate", "FILE", "use this certificate from a company's PKI; with any intermediate certificates"),
+	ROW(code_file, "code-file", "FILE", "read the code that `cratond join` shows from this file; - is stdin"),
 	ROW(conf, "conf", "FILE", "the craton.conf to use; also -c FILE; default: $CRATON_ADMIN_CONF (not for doctor), $CRATON_CONF, admin.conf in the authority's folder, then the file that the library uses"),
 	ROW(csr, "csr", "FILE", "issue for the key of this certificate request; the key stays on its host"),
 	ROW(date, "date", "YYYY-MM-DD", "the day of the check; default: today"),
@@ -104,8 +105,10 @@ const struct command commands[] = {
 	  "For the calls that `craton status` lists as having two results, or as refused because no member gives the recorded one.\n"
 	  "With --force also for calls that have one result. Applications may then get other keys or ciphertexts than before.", false, cluster_choose_run },
 	{ "member list", NULL, "conf json", "list the cluster's members, including removed ones", NULL, false, member_list_run },
-	{ "member add", "NAME", "accept-level address conf fingerprint json learner pin-file so-pin-file through", "add a node to the cluster",
-	  "Needs --address. Run `cratond -c FILE join` on the new host, and type here the fingerprint that it shows.\n"
+	{ "member add", "NAME", "accept-level address authority certificate code-file conf fingerprint json learner passphrase-file pin-file so-pin-file through",
+	  "add a node to the cluster",
+	  "Needs --address. Run `cratond join` on the new host, and paste here the code that it shows. A host without a certificate\n"
+	  "gets one from the authority. A host that has its certificate and the cluster secret shows a fingerprint instead.\n"
 	  "Returns when the node is a member. If the command is interrupted, run it again to continue." TOKEN_PINS, false, member_add_run },
 	{ "member admit", "NAME", "accept-level conf fingerprint json pin-file so-pin-file through", "give the domain keys to a member's new token",
 	  "Run `cratond -c FILE domain enroll` on its host, and type here the fingerprint that it shows." TOKEN_PINS, false, member_admit_run },

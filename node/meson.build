@@ -3,6 +3,7 @@
 #	commands → daemon → server → crypt → object, login → request → health → agreement → state
 #	                           → admin                           → rules
 #	                  → monitor → admin → backup → reconcile → health
+#	                              admin → enrol → health, config
 #	                  → config → state
 #	health → pin → state
 
@@ -63,6 +64,13 @@ node_crypt_lib = static_library('node-crypt',
   'crypt/create_key.c', 'crypt/crypt.c', 'crypt/key_call.c', 'crypt/key_use.c', 'crypt/mechanisms.c', 'crypt/multipart.c', 'crypt/routing.c', 'crypt/wrapping.c',
   include_directories: top, dependencies: [node_object_dep, node_login_dep])
 node_crypt_dep = declare_dependency(link_with: node_crypt_lib, include_directories: top, dependencies: [node_object_dep, node_login_dep])
+# Checks of all that the settings name, and the user that the node's files belong to.
+node_config_lib = static_library('node-config',
+  'config/config_addresses.c', 'config/config_files.c', 'config/config_module.c', 'config/service_user.c', 'config/so_pin.c',
+  include_directories: top, dependencies: node_state_dep, c_args: escaped_output)
+node_config_dep = declare_dependency(link_with: node_config_lib, include_directories: top, dependencies: node_state_dep)
+# The domain keys for a further token, and joining by a code.
+subdir('enrol')
 subdir('admin')
 # Metrics, health checks and the status page.
 subdir('monitor')
@@ -72,11 +80,6 @@ node_server_lib = static_library('node-server',
   include_directories: top, dependencies: [node_crypt_dep, node_admin_dep])
 node_server_dep = declare_dependency(link_with: node_server_lib, include_directories: top, dependencies: [node_crypt_dep, node_admin_dep])
 
-# Checks of all that the settings name, and the user that the node's files belong to.
-node_config_lib = static_library('node-config',
-  'config/config_addresses.c', 'config/config_files.c', 'config/config_module.c', 'config/service_user.c', 'config/so_pin.c',
-  include_directories: top, dependencies: node_state_dep, c_args: escaped_output)
-node_config_dep = declare_dependency(link_with: node_config_lib, include_directories: top, dependencies: node_state_dep)
 # Start and stop.
 node_daemon_deps = [node_server_dep, node_monitor_dep, node_config_dep]
 node_daemon_lib = static_library('node-daemon',
@@ -86,11 +89,10 @@ node_daemon_dep = declare_dependency(link_with: node_daemon_lib, include_directo
 subdir('setup')
 # The commands of cratond.
 node_lib = static_library('node',
-  'commands/arguments.c', 'commands/backup_check.c', 'commands/backup_trial.c', 'commands/command_audit.c', 'commands/commands.c', 'commands/domain_admit.c',
-  'commands/domain_backup.c', 'commands/domain_calls.c', 'commands/domain_check.c', 'commands/domain_command.c', 'commands/domain_enroll.c',
-  'commands/domain_note.c', 'commands/domain_pair.c', 'commands/domain_report.c', 'commands/found.c', 'commands/front.c', 'commands/join.c',
-  'commands/reception.c', 'commands/lost_revocations.c', 'commands/recover.c', 'commands/refound.c', 'commands/restore.c', 'commands/running_member.c',
-  'commands/token_pin.c',
+  'commands/arguments.c', 'commands/backup_check.c', 'commands/backup_trial.c', 'commands/command_audit.c', 'commands/commands.c', 'commands/detach.c',
+  'commands/domain_backup.c', 'commands/domain_calls.c', 'commands/domain_check.c', 'commands/domain_command.c', 'commands/domain_enrolment.c',
+  'commands/domain_pair.c', 'commands/domain_report.c', 'commands/found.c', 'commands/join.c', 'commands/lost_revocations.c',
+  'commands/recover.c', 'commands/refound.c', 'commands/restore.c', 'commands/running_member.c', 'commands/token_pin.c',
   include_directories: top, dependencies: node_setup_dep, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
 node_dep = declare_dependency(link_with: node_lib, include_directories: top, dependencies: node_setup_dep)
 

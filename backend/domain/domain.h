@@ -32,6 +32,8 @@ enum err domain_admit(const struct token_config *config, const struct secret *so
                       struct complaint *complaint);    /* `takes_pair`: the other side knows domain_add_pair; on a token of the domain; its SO is needed at level trusted only */
 /* Whether this process can use the token while another one does; tries no PIN. */
 enum err domain_try_token(const struct token_config *config, struct complaint *complaint);
+/* Logs in as the user, and as the SO unless `so_pin` is NULL. ERR_CONFIG for a wrong PIN, which is tried once. */
+enum err domain_verify_pins(const struct token_config *config, const struct secret *so_pin, struct complaint *complaint);
 /* The level of the keys that the token holds. ERR_NOT_FOUND: it holds none. */
 enum err domain_look(const struct token_config *config, enum domain_level *out, struct complaint *complaint);
 enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size_t size,

@@ -291,6 +291,19 @@ enum err domain_try_token(const struct token_config *config, struct complaint *c
 	return err;
 }
 
+enum err domain_verify_pins(const struct token_config *config, const struct secret *so_pin, struct complaint *complaint)
+{
+	struct ceremony ceremony;
+	enum err err = ceremony_begin(config, so_pin, &ceremony, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = ceremony_be_user(&ceremony, complaint);
+	if (err == ERR_OK && so_pin)
+		err = ceremony_be_so(&ceremony, complaint);
+	ceremony_end(&ceremony);
+	return err;
+}
+
 enum err domain_look(const struct token_config *config, enum domain_level *out, struct complaint *complaint)
 {
 	struct ceremony ceremony;

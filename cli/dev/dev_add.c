@@ -1,12 +1,12 @@
 /* craton dev add: one more node, by the same commands as on hosts of their own: `cratond join` and `craton member add`. */
 #include "base/clock.h"
-#include "base/fingerprint.h"
 #include "base/shell_word.h"
 #include "cli/ask.h"
 #include "cli/dev/control.h"
 #include "cli/dev/dev_run.h"
 #include "cli/dev/spawn.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #define LOOK_EVERY_MS 50
-#define LINE_SIZE 512
 
 /* A `dev add` that was ended is gone on with. */
 static enum err prepare(struct dev *dev, const char *token, struct complaint *complaint)
@@ -55,34 +54,22 @@ static enum err find_running(const struct dev *dev, const struct dev_node **out,
 	return ERR_BUSY;
 }
 
-/* From what the new node shows on its terminal, here its log. `line` is empty if its token needs no keys. False: not yet. */
-static bool read_fingerprint(const char *log, char line[LINE_SIZE])
-{
-	struct fingerprint fingerprint;
-	struct complaint unheeded;
-	bool is_ready = false;
-	FILE *file = fopen(log, "re");
-	while (file && !is_ready && fgets(line, LINE_SIZE, file) && strchr(line, '\n')) {
-		bool is_waiting = strstr(line, "waiting for a call");
-		is_ready = is_waiting || (fingerprint_parse(line, &fingerprint, &unheeded) == ERR_OK && fingerprint.count == FINGERPRINT_DIGITS_MAX);
-		line[is_waiting ? 0 : strcspn(line, "\n")] = '\0';
-	}
-	if (file)
-		fclose(file);
-	return is_ready;
-}
-
-static bool has_ended(pid_t pid)
+/* Leaves it to be waited for. */
+static bool has_ended(pid_t pid, bool *has_failed)
 {
 	siginfo_t ended = { 0 };
-	return waitid(P_PID, (id_t)pid, &ended, WEXITED | WNOHANG | WNOWAIT) != 0 || ended.si_pid == pid;
+	bool is_over = waitid(P_PID, (id_t)pid, &ended, WEXITED | WNOHANG | WNOWAIT) != 0 || ended.si_pid == pid;
+	*has_failed = is_over && (ended.si_code != CLD_EXITED || ended.si_status != 0);
+	return is_over;
 }
 
-static enum err add_member(const struct dev *dev, const struct dev_programs *programs, const struct dev_node *node, const char *fingerprint,
+/* Runs `craton member add` with the code from `code_fd`. It would wait for ever for a `cratond join` that has failed, so it is ended then. */
+static enum err add_member(const struct dev *dev, const struct dev_programs *programs, const struct dev_node *node, int code_fd, pid_t joiner,
                            struct complaint *complaint)
 {
 	char address[32], conf[DEV_PATH_MAX + 64], pin[DEV_PATH_MAX + 64], so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64];
 	const struct dev_node *running;
+	bool has_failed = false;
 	enum err err = find_running(dev, &running, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -92,29 +79,39 @@ static enum err add_member(const struct dev *dev, const struct dev_programs *pro
 	snprintf(so_pin, sizeof so_pin, "%s", dev_path(dev, running, "token.so-pin"));
 	snprintf(log, sizeof log, "%s", dev_path(dev, node, "add.log"));
 	const char *argv[] = { programs->craton, "-c", conf, "member", "add", node->name, "--address", address, "--pin-file", pin, "--so-pin-file", so_pin,
-	                       "--through", running->name, "--accept-level", "user", *fingerprint ? "--fingerprint" : NULL, fingerprint, NULL };
-	struct spawn spawn = { .argv = argv, .in = -1, .out = -1, .log = log, .dies_with_us = true };
-	return spawn_run(&spawn, "adding the node to the cluster", complaint);
+	                       "--through", running->name, "--accept-level", "user", "--code-file", "-", NULL };
+	struct spawn spawn = { .argv = argv, .in = code_fd, .out = -1, .log = log, .dies_with_us = true };
+	pid_t pid = spawn_start(&spawn);
+	if (pid < 0)
+		return complain(complaint, ERR_IO, "node %s: %s", node->name, strerror(errno));
+	while (!has_ended(pid, &has_failed) && !(has_ended(joiner, &has_failed) && has_failed))
+		poll(NULL, 0, LOOK_EVERY_MS);
+	kill(pid, SIGTERM);
+	return spawn_wait(&spawn, pid, "adding the node to the cluster", complaint);
 }
 
 static enum err join(const struct dev *dev, const struct dev_programs *programs, const struct dev_node *node, struct complaint *complaint)
 {
-	char conf[DEV_PATH_MAX + 64], so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64], fingerprint[LINE_SIZE] = "";
+	char conf[DEV_PATH_MAX + 64], so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64];
+	int code[2];
+	bool has_failed = false;
 	snprintf(conf, sizeof conf, "%s", dev_path(dev, node, "cratond.conf"));
 	snprintf(so_pin, sizeof so_pin, "%s", dev_path(dev, node, "token.so-pin"));
 	snprintf(log, sizeof log, "%s", dev_path(dev, node, "join.log"));
+	if (pipe2(code, O_CLOEXEC) != 0)
+		return complain(complaint, ERR_IO, "node %s: %s", node->name, strerror(errno));
 	const char *argv[] = { programs->cratond, "-c", conf, "join", "--so-pin-file", so_pin, dev_has_nss(node) ? "--level" : NULL, "user", NULL };
-	struct spawn spawn = { .argv = argv, .in = -1, .out = -1, .log = log };
+	struct spawn spawn = { .argv = argv, .in = -1, .out = code[1], .log = log, .dies_with_us = true };
 	unlink(log);
 	pid_t pid = spawn_start(&spawn);
+	enum err err = pid < 0 ? complain(complaint, ERR_IO, "node %s: %s", node->name, strerror(errno)) : add_member(dev, programs, node, code[0], pid, complaint);
+	close(code[0]);
+	close(code[1]);
 	if (pid < 0)
-		return complain(complaint, ERR_IO, "node %s: %s", node->name, strerror(errno));
-	while (!read_fingerprint(log, fingerprint) && !has_ended(pid))
-		poll(NULL, 0, LOOK_EVERY_MS);
-	enum err err = has_ended(pid) ? ERR_OK : add_member(dev, programs, node, fingerprint, complaint);
-	if (err != ERR_OK)
+		return err;
+	if (!has_ended(pid, &has_failed) && err != ERR_OK)
 		kill(pid, SIGTERM);
-	enum err joined = spawn_wait(&spawn, pid, "joining the cluster", err == ERR_OK ? complaint : NULL);
+	enum err joined = spawn_wait(&spawn, pid, "joining the cluster", err == ERR_OK || has_failed ? complaint : NULL);
 	return err == ERR_OK ? joined : err;
 }
 

@@ -301,17 +301,6 @@ enum err dev_write_clients(const struct dev *dev, struct complaint *complaint)
 	return err == ERR_OK ? write_client(dev, "admin.conf", "admin", dev->transport, complaint) : err;
 }
 
-/* The cluster secret as the first node has it. */
-static enum err copy_cluster_secret(const struct dev *dev, const struct dev_node *node, struct complaint *complaint)
-{
-	struct secret *secret = NULL;
-	enum err err = secret_load(dev_path(dev, &dev->nodes[0], "cluster.secret"), NULL, NULL, 1, 2 * SECRET_SIZE, &secret, complaint);
-	if (err == ERR_OK)
-		err = write_secret(dev_path(dev, node, "cluster.secret"), (const char *)secret->data, secret->size, complaint);
-	secret_destroy(secret);
-	return err;
-}
-
 enum err dev_make_node(const struct dev *dev, const struct dev_node *node, struct complaint *complaint)
 {
 	struct authority authority;
@@ -322,8 +311,6 @@ enum err dev_make_node(const struct dev *dev, const struct dev_node *node, struc
 		return err;
 	err = issue_node(dev, &authority, node, complaint);
 	authority_close(&authority);
-	if (err == ERR_OK)
-		err = copy_cluster_secret(dev, node, complaint);
 	if (err == ERR_OK)
 		err = make_token_pins(dev, node, complaint);
 	if (err == ERR_OK)

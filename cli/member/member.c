@@ -31,6 +31,8 @@ enum err member_task_begin(struct member_task *task, const struct options *optio
 
 void member_task_end(struct member_task *task)
 {
+	secret_destroy(task->code);
+	pki_certificates_free(task->chain);
 	asker_close(&task->asker);
 }
 

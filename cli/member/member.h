@@ -2,6 +2,7 @@
 #pragma once
 #include "cli/ask.h"
 #include "cli/print.h"
+#include "pki/certificate.h"
 
 /* What a command wants of a member. */
 enum member_wish {
@@ -27,6 +28,8 @@ struct member_task {
 	char shown[768];              /* the last line of progress */
 	bool has_confirmed;           /* the operator, this transport key (SHA-256) */
 	uint8_t confirmed[32];
+	struct secret *code;          /* the join code, once it has been read */
+	pki_certificates *chain;      /* the certificate for the joining host, once it is issued or read */
 };
 enum err member_task_begin(struct member_task *task, const struct options *options, struct complaint *complaint);
 void member_task_end(struct member_task *task);
@@ -41,18 +44,45 @@ const Craton__Member *member_find(const Craton__MemberListReply *list, const cha
 /* Waits until the member with this id is as wanted. A member that needs keys is given them (member_admit). */
 enum err member_await(struct member_task *task, enum member_wish wish, const char *name, uint64_t id, struct complaint *complaint);
 
-/* Waits until the node can be reached where it waits for the cluster, has the operator confirm the fingerprint of its token's transport key, and
- * has the domain's keys brought into the token. ERR_OK if it holds them already, which *was_enrolled tells. */
+/* ---- member_admission.c */
+
+/* One round of asking the members whether the member's host waits with a join code. ERR_REFUSED with cursor.codes.is_unknown_request
+ * from a node of release 0.2.0. */
+enum err member_probe(struct member_task *task, const char *name, bool *needs_code, struct complaint *complaint);
+/* Waits until the member's host answers, has the operator give its code or confirm its fingerprint, and has a node sponsor it.
+ * *was_enrolled: its token held the domain keys before. */
 enum err member_admit(struct member_task *task, const char *name, bool *was_enrolled, struct complaint *complaint);
 
-/* What the token that gives the keys needs: the operator's word if the other one protects them less (`lower_level`, else empty), and its PIN. */
-struct giving_token {
-	const char *node, *label, *level; /* level empty: trusted */
-	const char *asker, *lower_level;
+/* The token that gives the domain keys. */
+struct sponsor_token {
+	const char *node, *label;
+	const char *level;       /* empty: trusted */
+	const char *applicant;
+	const char *lower_level; /* the applicant's, if it protects the keys less; else empty */
 };
-/* Asks for both. The PIN is the SO's, or the user's where the token's level is not trusted. It may also come from a file or CRATON_TOKEN_SO_PIN. It is that of one
- * token, so the question names it. */
-enum err giving_token_prepare(const struct options *options, const struct giving_token *token, struct secret **pin, struct complaint *complaint);
+/* Gets the operator's consent to a lower level, and the token's PIN: the SO's, or the user's if its level is not trusted. The PIN comes
+ * from an option's file, CRATON_TOKEN_SO_PIN, token-NODE.so-pin beside the settings, or the terminal. */
+enum err sponsor_token_prepare(const struct asker *asker, const struct options *options, const struct sponsor_token *token, struct secret **pin,
+                               struct complaint *complaint);
+
+/* ---- member_code.c */
+
+/* Reads --code-file now if that cannot block, so that a typing error is reported before the cluster is changed. */
+enum err member_code_read_early(struct member_task *task, struct complaint *complaint);
+/* Sets task->code from --code-file or the terminal, unless it is set. */
+enum err member_code_read(struct member_task *task, const char *name, struct complaint *complaint);
+/* Checks the node's description of the host against the code, without trusting the node. Then records the host's certificate: that of
+ * --certificate, the host's own, or a new one from the authority. Appends it to `out` in PEM form, unless it is the host's own. */
+enum err member_code_certify(struct member_task *task, const char *name, const Craton__MemberMeetReply *met, struct buf *out, struct complaint *complaint);
+
+/* ---- member_settings.c: the members in the authority folder's admin.conf follow the cluster's, if the command uses that file. A
+ * failure is only a warning. */
+
+void member_settings_add(struct member_task *task, const char *name);
+/* `peer_address` is the new one for other nodes. The file takes its host, unless the member answers at the address that the file has. */
+void member_settings_move(struct member_task *task, const char *name, const char *peer_address);
+void member_settings_remove(struct member_task *task, const char *name);
+
 /* "voter", "learner", "invited", "removed", or what it is about to be. */
 const char *member_role(const Craton__Member *member);
 json_t *member_to_json(const Craton__Member *member);

@@ -1,51 +1,142 @@
-/* Bringing the domain's keys into the token of a further node. The fingerprint of the token's transport key is typed or given by the operator, who
- * has it from the node's own host; it is not shown before. */
+/* Brings the domain keys into the token of a further node. The operator authenticates its host by the join code, or by the fingerprint of
+ * the transport key. Both come from the host's own screen, and neither is shown here. */
 #include "base/accept_level.h"
-#include "base/clock.h"
 #include "base/fingerprint.h"
 #include "base/prompt.h"
 #include "cli/member/member.h"
-#include <poll.h>
+#include "cli/retry.h"
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#define MEET_EVERY_MS 500
 #define SO_PIN_VARIABLE "CRATON_TOKEN_SO_PIN" /* CRATON_SO_PIN is a virtual slot's, and a token may lock itself for good after a few wrong ones */
 #define PIN_SIZE_MIN 1
 #define PIN_SIZE_MAX 255
 
-/* ERR_OK with the reply; ERR_REFUSED if waiting is no use. */
-static enum err meet(struct member_task *task, const char *name, Craton__Reply **out, struct complaint *complaint)
+/* ---- the sponsor's PIN */
+
+/* `cratond init --softhsm` leaves it there. Only the folder of the settings in use counts: any other may be another cluster's. */
+static bool find_stored_pin(const struct asker *asker, const char *node, char path[PATH_MAX])
 {
+	char settings[PATH_MAX];
+	snprintf(settings, sizeof settings, "%s", asker->config.file);
+	return snprintf(path, PATH_MAX, "%s/token-%s.so-pin", dirname(settings), node) < PATH_MAX && access(path, F_OK) == 0;
+}
+
+enum err sponsor_token_prepare(const struct asker *asker, const struct options *options, const struct sponsor_token *token, struct secret **pin,
+                               struct complaint *complaint)
+{
+	const struct lower_level lower = { token->applicant, token->lower_level, token->level };
+	bool is_of_so = !*token->level || strcmp(token->level, "trusted") == 0;
+	const char *file = !is_of_so && options->pin_file ? options->pin_file : options->so_pin_file;
+	char question[160], stored[PATH_MAX];
+	enum err err = *token->lower_level ? accept_level_confirm(options->accept_level, &lower, complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return err;
+	if (!file && !getenv(SO_PIN_VARIABLE) && is_of_so && find_stored_pin(asker, token->node, stored))
+		file = stored;
+	if (file || getenv(SO_PIN_VARIABLE))
+		return secret_load(file, SO_PIN_VARIABLE, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
+	snprintf(question, sizeof question, "%s PIN of token %.32s (node %.64s)", is_of_so ? "SO" : "User", token->label, token->node);
+	return prompt_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
+}
+
+/* ---- one attempt */
+
+struct admission {
+	struct member_task *task;
+	const char *name;
+	const struct client_member *through; /* --through; NULL: any member */
+	size_t preferred;                    /* the member that is asked first */
+	bool needs_code;
+	bool is_sponsor_old;                 /* it knows no codes */
+	bool was_enrolled;
+};
+
+static char *make_text_field(const char *text)
+{
+	return (char *)(uintptr_t)text; /* the strings of protobuf-c are not const, but packing only reads them */
+}
+
+static ProtobufCBinaryData make_code_field(const struct admission *admission)
+{
+	const struct secret *code = admission->task->code;
+	return admission->needs_code ? (ProtobufCBinaryData){ code->size, code->data } : (ProtobufCBinaryData){ 0, NULL };
+}
+
+enum err member_probe(struct member_task *task, const char *name, bool *needs_code, struct complaint *complaint)
+{
+	Craton__MemberProbe body = CRATON__MEMBER_PROBE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	body.name = make_text_field(name);
+	request.body_case = CRATON__REQUEST__BODY_MEMBER_PROBE;
+	request.member_probe = &body;
+	enum err err = ask_next(&task->cursor, &request, &reply, complaint);
+	if (err == ERR_OK)
+		err = reply_check(&reply, CRATON__REPLY__BODY_MEMBER_PROBE, complaint);
+	*needs_code = err == ERR_OK && reply->member_probe->needs_code;
+	reply_free(reply);
+	return err;
+}
+
+/* A code goes only to the member that has seen the host wait for one. */
+static enum err choose_authentication(struct admission *admission, struct complaint *complaint)
+{
+	struct member_task *task = admission->task;
+	enum err err = task->options->fingerprint ? ERR_OK : member_probe(task, admission->name, &admission->needs_code, complaint);
+	admission->is_sponsor_old = err == ERR_REFUSED && task->cursor.codes.is_unknown_request;
+	if (admission->is_sponsor_old && !task->options->code_file)
+		return ERR_OK;
+	if (err != ERR_OK || !admission->needs_code)
+		return err;
+	task->cursor.only = &task->asker.config.members[task->cursor.first];
+	return member_code_read(task, admission->name, complaint);
+}
+
+static enum err meet_once(struct admission *admission, Craton__Reply **out, struct complaint *complaint)
+{
+	struct member_task *task = admission->task;
 	Craton__MemberMeet body = CRATON__MEMBER_MEET__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
-	body.name = (char *)(uintptr_t)name; /* protobuf-c's strings are not const; packing only reads them */
+	task->cursor.first = admission->preferred;
+	task->cursor.only = admission->through;
+	enum err err = choose_authentication(admission, complaint);
+	if (err != ERR_OK)
+		return err;
+	body.name = make_text_field(admission->name);
+	body.code = make_code_field(admission);
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_MEET;
 	request.member_meet = &body;
-	enum err err = ask_next(&task->cursor, &request, out, complaint);
+	err = ask_next(&task->cursor, &request, out, complaint);
+	if (err == ERR_REFUSED && admission->is_sponsor_old) {
+		const struct complaint why = *complaint;
+		return complain(complaint, err, "%s. If the host shows a code: this node is too old for that; upgrade it, or name another with --through", why.text);
+	}
 	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_MEMBER_MEET, complaint) : err;
 }
 
-/* Through the first member of the administrator's file that reaches the host, so that the same token's SO PIN is needed each time. */
-static enum err meet_patiently(struct member_task *task, const char *name, Craton__Reply **out, struct complaint *complaint)
+/* The host may have begun to answer just after the preferred member called it. That member gets another turn, because the operator has
+ * its token's PIN in mind. */
+static enum err meet_host(struct admission *admission, Craton__Reply **out, struct complaint *complaint)
 {
-	enum err err;
-	task->cursor.first = 0;
-	while (ask_may_repeat(err = meet(task, name, out, complaint))) {
-		member_task_show(task, name, complaint->text);
-		poll(NULL, 0, MEET_EVERY_MS);
-	}
-	if (err != ERR_OK || task->cursor.first == 0 || task->cursor.only)
+	enum err err = meet_once(admission, out, complaint);
+	if (err != ERR_OK || admission->through || admission->task->cursor.first == admission->preferred)
 		return err;
-	craton__reply__free_unpacked(*out, NULL); /* the host may have begun to answer after the first one had called */
-	task->cursor.first = 0;
-	return meet(task, name, out, complaint);
+	reply_free(*out);
+	*out = NULL;
+	return meet_once(admission, out, complaint);
 }
 
 /* Once for each key: a command that goes on through another member does not ask again. */
-static enum err confirm(struct member_task *task, const char *name, const ProtobufCBinaryData *key, struct complaint *complaint)
+static enum err confirm_fingerprint(struct member_task *task, const char *name, const ProtobufCBinaryData *key, struct complaint *complaint)
 {
+	if (task->options->code_file)
+		return complain(complaint, ERR_REFUSED, "the host at the address of %s does not wait with a code; nothing was given to it. Check the address. If that host "
+		                "shows a fingerprint, give it with --fingerprint in place of --code-file", name);
 	if (task->has_confirmed && secret_equal(task->confirmed, sizeof task->confirmed, key->data, key->len))
 		return ERR_OK;
 	enum err err = fingerprint_confirm(task->options->fingerprint, FINGERPRINT_DIGITS_MIN, name, key->data, key->len, complaint);
@@ -56,76 +147,86 @@ static enum err confirm(struct member_task *task, const char *name, const Protob
 	return ERR_OK;
 }
 
-enum err giving_token_prepare(const struct options *options, const struct giving_token *token, struct secret **pin, struct complaint *complaint)
+/* Sent once, and only to the member that met the host: a wrong PIN counts against its token. */
+static enum err request_admission(struct admission *admission, const Craton__MemberMeetReply *met, const struct buf *certificate, struct complaint *complaint)
 {
-	const struct lower_level lower = { token->asker, token->lower_level, token->level };
-	bool is_of_so = !*token->level || strcmp(token->level, "trusted") == 0;
-	const char *file = !is_of_so && options->pin_file ? options->pin_file : options->so_pin_file;
-	char question[160];
-	enum err err = *token->lower_level ? accept_level_confirm(options->accept_level, &lower, complaint) : ERR_OK;
-	if (err != ERR_OK)
-		return err;
-	if (file || getenv(SO_PIN_VARIABLE))
-		return secret_load(file, SO_PIN_VARIABLE, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
-	snprintf(question, sizeof question, "%s PIN of token %.32s (node %.64s)", is_of_so ? "SO" : "User", token->label, token->node);
-	return prompt_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
-}
-
-/* Asked of the member that was met through, and once: a wrong PIN counts against its token. */
-static enum err give_keys(struct member_task *task, const struct client_member *through, const char *name, const Craton__MemberMeetReply *met,
-                          struct complaint *complaint)
-{
+	struct member_task *task = admission->task;
+	const struct client_member *sponsor = &task->asker.config.members[task->cursor.first];
+	const struct sponsor_token token = { sponsor->name, met->token_label, met->token_level, admission->name, met->lower_level };
 	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
 	struct id request_id = id_random();
 	struct secret *pin = NULL;
-	Craton__Reply *reply = NULL;
-	const struct giving_token token = { through->name, met->token_label, met->token_level, name, met->lower_level };
-	enum err err = giving_token_prepare(task->options, &token, &pin, complaint);
+	enum err err = sponsor_token_prepare(&task->asker, task->options, &token, &pin, complaint);
 	if (err != ERR_OK)
 		return err;
-	body.name = (char *)(uintptr_t)name;
+	body.name = make_text_field(admission->name);
 	body.transport_key = met->transport_key;
 	body.so_pin = (ProtobufCBinaryData){ pin->size, pin->data };
 	body.accept_level = met->lower_level;
+	body.code = make_code_field(admission);
+	body.certificate = (ProtobufCBinaryData){ certificate->size, certificate->data };
 	request.request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
 	request.timeout_ms = (uint32_t)task->asker.config.command_ms;
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_ADMIT;
 	request.member_admit = &body;
-	err = ask_member(&task->asker, through, &request, task->asker.config.command_ms, &reply, complaint);
-	if (reply)
-		craton__reply__free_unpacked(reply, NULL);
+	err = ask_member(&task->asker, sponsor, &request, task->asker.config.command_ms, &reply, complaint);
+	reply_free(reply);
 	secret_destroy(pin);
 	return err;
 }
 
-static enum err admit_through(struct member_task *task, const char *name, bool *was_enrolled, struct complaint *complaint)
+static enum err admit_host(struct admission *admission, const Craton__MemberMeetReply *met, struct complaint *complaint)
 {
-	Craton__Reply *reply = NULL;
-	enum err err = meet_patiently(task, name, &reply, complaint);
-	if (err != ERR_OK)
-		return err;
-	const Craton__MemberMeetReply *met = reply->member_meet;
-	*was_enrolled = met->is_enrolled;
-	if (!met->is_enrolled)
-		err = confirm(task, name, &met->transport_key, complaint);
-	if (err == ERR_OK && !met->is_enrolled)
-		err = give_keys(task, &task->asker.config.members[task->cursor.first], name, met, complaint);
-	craton__reply__free_unpacked(reply, NULL);
+	struct buf certificate;
+	admission->was_enrolled = met->is_enrolled;
+	if (met->is_enrolled && !admission->needs_code)
+		return ERR_OK;
+	buf_init(&certificate, PKI_CERTIFICATES_SIZE_MAX);
+	enum err err = admission->needs_code ? member_code_certify(admission->task, admission->name, met, &certificate, complaint)
+	                                     : confirm_fingerprint(admission->task, admission->name, &met->transport_key, complaint);
+	if (err == ERR_OK)
+		err = request_admission(admission, met, &certificate, complaint);
+	buf_finish(&certificate);
 	return err;
+}
+
+static struct retry_result attempt_admission(void *data, size_t unused, struct complaint *complaint)
+{
+	struct admission *admission = data;
+	Craton__Reply *reply = NULL;
+	(void)unused;
+	enum err err = meet_host(admission, &reply, complaint);
+	if (err == ERR_OK)
+		err = admit_host(admission, reply->member_meet, complaint);
+	reply_free(reply);
+	if (retry_is_transient(err))
+		member_task_show(admission->task, admission->name, complaint->text);
+	return (struct retry_result){ err, !retry_is_transient(err) };
+}
+
+/* The first member of the settings; if no PIN was given, the first one whose PIN is stored. */
+static size_t choose_sponsor(const struct member_task *task)
+{
+	const struct client_config *config = &task->asker.config;
+	char path[PATH_MAX];
+	if (task->options->so_pin_file || task->options->pin_file || getenv(SO_PIN_VARIABLE))
+		return 0;
+	for (size_t i = 0; i < config->member_count; i++)
+		if (find_stored_pin(&task->asker, config->members[i].name, path))
+			return i;
+	return 0;
 }
 
 enum err member_admit(struct member_task *task, const char *name, bool *was_enrolled, struct complaint *complaint)
 {
 	const char *through = task->options->through;
-	enum err err;
-	task->cursor.only = through ? asker_member(&task->asker, through, complaint) : NULL;
-	if (through && !task->cursor.only)
+	struct admission admission = { .task = task, .name = name, .preferred = choose_sponsor(task) };
+	if (through && !(admission.through = asker_member(&task->asker, through, complaint)))
 		return ERR_NOT_FOUND;
-	while (ask_may_repeat(err = admit_through(task, name, was_enrolled, complaint))) {
-		member_task_show(task, name, complaint->text);
-		poll(NULL, 0, MEET_EVERY_MS);
-	}
+	enum err err = retry_run(&(struct retry){ .count = 1, .deadline = DEADLINE_NEVER }, attempt_admission, &admission, complaint);
 	task->cursor.only = NULL;
+	*was_enrolled = admission.was_enrolled;
 	return err;
 }

@@ -5,9 +5,23 @@
 #include "cli/member/member.h"
 #include "cli/member/member_removal.h"
 #include "cli/status.h"
+#include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+
+#define PEER_PORT 7410
+
+/* --address with its port, which is PEER_PORT if the option has none. */
+static const char *complete_address(const char *given, char text[ADDRESS_TEXT_SIZE])
+{
+	struct address address;
+	if (!given || address_parse(&address, given, NULL) == ERR_OK)
+		return given;
+	struct in6_addr number;
+	int size = snprintf(text, ADDRESS_TEXT_SIZE, inet_pton(AF_INET6, given, &number) == 1 ? "[%s]:%d" : "%s:%d", given, PEER_PORT);
+	return size < ADDRESS_TEXT_SIZE && address_parse(&address, text, NULL) == ERR_OK ? text : given;
+}
 
 /* What is checked before any node is asked. */
 static enum err check_options(const struct options *options, struct complaint *complaint)
@@ -17,6 +31,8 @@ static enum err check_options(const struct options *options, struct complaint *c
 	enum err err = options->address ? address_parse(&address, options->address, complaint) : ERR_OK;
 	if (err == ERR_OK && options->address && address.is_unix)
 		err = complain(complaint, ERR_CONFIG, "--address %s: the other nodes need HOST:PORT, as in the node's [raft] listen", options->address);
+	if (err == ERR_OK && options->fingerprint && options->code_file)
+		err = complain(complaint, ERR_CONFIG, "--fingerprint and --code-file exclude each other; give the one that `cratond join` shows");
 	if (err == ERR_OK && options->fingerprint)
 		err = fingerprint_parse(options->fingerprint, &fingerprint, complaint);
 	return err;
@@ -25,13 +41,16 @@ static enum err check_options(const struct options *options, struct complaint *c
 /* One task after another, in a cluster that may lose members at any time. */
 typedef enum err member_work(struct member_task *task, struct complaint *complaint);
 
-static int run(const struct options *options, member_work *work)
+static int run(const struct options *given, member_work *work)
 {
 	struct complaint complaint = { "" };
 	struct member_task task;
-	enum err err = check_options(options, &complaint);
+	struct options options = *given;
+	char address[ADDRESS_TEXT_SIZE];
+	options.address = complete_address(given->address, address);
+	enum err err = check_options(&options, &complaint);
 	if (err == ERR_OK)
-		err = member_task_begin(&task, options, &complaint);
+		err = member_task_begin(&task, &options, &complaint);
 	if (err == ERR_OK) {
 		err = work(&task, &complaint);
 		member_task_end(&task);
@@ -81,6 +100,38 @@ static enum err await_and_show(struct member_task *task, enum member_wish wish, 
 	return err == ERR_OK ? show(task, id, complaint) : err;
 }
 
+static enum err fetch_is_admitted(struct member_task *task, bool *out, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = member_list_ask(task, &reply, complaint);
+	const Craton__Member *member = err == ERR_OK ? member_find(reply->member_list, task->options->operand) : NULL;
+	*out = member && member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+	reply_free(reply);
+	return err;
+}
+
+/* A member that has joined needs no code. If its host shows one, it has lost its files and its votes. */
+static enum err announce_id(struct member_task *task, uint64_t id, struct complaint *complaint)
+{
+	const struct options *options = task->options;
+	const char *name = options->operand;
+	struct complaint ignored;
+	bool is_admitted, needs_code = false;
+	enum err err = fetch_is_admitted(task, &is_admitted, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (!options->fingerprint)
+		member_probe(task, name, &needs_code, &ignored);
+	if (is_admitted && needs_code)
+		return complain(complaint, ERR_REFUSED, "%s is a member already, but its host waits to join as a new one. If it has lost its state, run "
+		                "`craton member remove %s`, and then this command again", name, name);
+	if (is_admitted && options->code_file)
+		fprintf(stderr, "%s is a member already; the code is not used.\n", name);
+	fprintf(options->json ? stderr : stdout, "%s has id %" PRIu64 ".%s\n", name, id, needs_code || options->code_file ? "" : " On its host run: cratond -c FILE join");
+	fflush(stdout);
+	return ERR_OK;
+}
+
 static enum err add(struct member_task *task, struct complaint *complaint)
 {
 	const struct options *options = task->options;
@@ -92,12 +143,17 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 	body.learner = options->learner;
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_ADD;
 	request.member_add = &body;
-	enum err err = change(task, &request, &id, complaint);
+	enum err err = member_code_read_early(task, complaint);
+	if (err == ERR_OK)
+		err = change(task, &request, &id, complaint);
+	if (err == ERR_OK)
+		err = announce_id(task, id, complaint);
+	if (err == ERR_OK)
+		err = member_await(task, MEMBER_JOINS, options->operand, id, complaint);
 	if (err != ERR_OK)
 		return err;
-	fprintf(options->json ? stderr : stdout, "%s has id %" PRIu64 ". On its host run: cratond -c FILE join\n", options->operand, id);
-	fflush(stdout);
-	return await_and_show(task, MEMBER_JOINS, id, complaint);
+	member_settings_add(task, options->operand);
+	return show(task, id, complaint);
 }
 
 int member_add_run(const struct options *options)
@@ -105,7 +161,7 @@ int member_add_run(const struct options *options)
 	struct complaint complaint;
 	if (options->address)
 		return run(options, add);
-	complain(&complaint, ERR_CONFIG, "member add: --address HOST:PORT is missing; give the [raft] listen address of %s", options->operand);
+	complain(&complaint, ERR_CONFIG, "member add: --address HOST[:PORT] is missing; give the address at which the other nodes reach %s", options->operand);
 	return command_failed(&complaint);
 }
 
@@ -169,6 +225,8 @@ static enum err move(struct member_task *task, struct complaint *complaint)
 	enum err err = status_check_move(&task->asker, task->options->operand, task->options->address, complaint);
 	if (err == ERR_OK)
 		err = change(task, &request, &id, complaint);
+	if (err == ERR_OK)
+		member_settings_move(task, task->options->operand, task->options->address);
 	return err == ERR_OK ? await_and_show(task, MEMBER_MOVES, id, complaint) : err;
 }
 
@@ -215,8 +273,10 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	request.member_remove = &body;
 	if (err == ERR_OK && is_present)
 		err = change(task, &request, &id, complaint);
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
 		member_removal_advise(name, is_revoked);
+		member_settings_remove(task, name);
+	}
 	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;
 }
 

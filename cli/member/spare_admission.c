@@ -32,8 +32,8 @@ static enum err take_keys(struct ask_cursor *cursor, const struct options *optio
 	Craton__Reply *reply = NULL;
 	struct secret *pin = NULL;
 	cursor->only = &cursor->asker->config.members[cursor->first];
-	const struct giving_token token = { cursor->only->name, met->token_label, met->token_level, met->token->name, met->lower_level };
-	enum err err = giving_token_prepare(options, &token, &pin, complaint);
+	const struct sponsor_token token = { cursor->only->name, met->token_label, met->token_level, met->token->name, met->lower_level };
+	enum err err = sponsor_token_prepare(cursor->asker, options, &token, &pin, complaint);
 	if (err == ERR_OK)
 		err = ask(cursor, text, pin, met->lower_level, &reply, complaint);
 	if (err == ERR_OK && (fwrite(reply->spare_admit->answer.data, 1, reply->spare_admit->answer.len, stdout) != reply->spare_admit->answer.len || fflush(stdout) != 0))

@@ -1,119 +1,275 @@
-#include "node/admin/admission.h"
-#include "backend/worker/worker.h"
-#include "node/admin/enrolment.h"
-#include "node/health/health.h"
-#include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
+/* Handlers for craton member add | admit and craton spare admit. The node that gets the request is the sponsor (node/enrol/sponsor.h). */
+#include "base/join_code.h"
+#include "node/enrol/sponsor.h"
+#include "node/reconcile/member.h"
+#include "node/request/context.h"
+#include <stdlib.h>
 #include <string.h>
-#include <sysexits.h>
-#include <unistd.h>
 
-#define TOLD_MAX (128u << 10) /* more than a pipe holds */
-
-/* The worker's descriptors. Each is a pipe that never blocks: inputs are written before it starts, and outputs are read after its end. */
-enum { REQUEST, ANSWER, TOLD, PIN };
-
-/* Returns the end to read from, or -1. */
-static int open_input(const void *data, size_t size)
+/* craton repeats a request after FAULT_NOT_SERVING. */
+static CK_RV fail_request(struct context *context, enum err err, const struct complaint *why)
 {
-	int ends[2];
-	if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
-		return -1;
-	bool is_written = write(ends[1], data, size) == (ssize_t)size;
-	close(ends[1]);
-	if (!is_written)
-		close(ends[0]);
-	return is_written ? ends[0] : -1;
+	bool may_pass = err == ERR_CLOSED || err == ERR_TIMEOUT || err == ERR_BUSY;
+	return context_fail(context, may_pass ? CRATON__FAULT__FAULT_NOT_SERVING : CRATON__FAULT__FAULT_REFUSED, "%s", *why->text ? why->text : err_name(err));
 }
 
-static void read_output(int fd, struct buf *out)
+static bool copy_bytes(const void *data, size_t size, ProtobufCBinaryData *out)
 {
-	char data[4096];
-	ssize_t size;
-	while (!out->failed && (size = read(fd, data, sizeof data)) > 0)
-		buf_add(out, data, (size_t)size);
-	secret_wipe(data, sizeof data);
+	out->data = size ? malloc(size) : NULL;
+	out->len = out->data ? size : 0;
+	if (out->data)
+		memcpy(out->data, data, size);
+	return out->len == size;
 }
 
-/* The last line of ours; the token's module may have written others. */
-static void find_complaint(int fd, struct complaint *out)
-{
-	static const char mark[] = "cratond: ";
-	const char *last = NULL;
-	struct buf told;
-	buf_init(&told, TOLD_MAX);
-	read_output(fd, &told);
-	buf_add_u8(&told, 0);
-	const char *at = told.failed ? NULL : (const char *)told.data;
-	while (at && (at = strstr(at, mark)))
-		last = at += sizeof mark - 1;
-	snprintf(out->text, sizeof out->text, "%.*s", last ? (int)strcspn(last, "\n") : 0, last ? last : "");
-	buf_finish(&told);
-}
-
-static enum err judge_end(const struct worker_end *end, int told, struct complaint *complaint)
-{
-	struct complaint why;
-	if (end->outcome == WORKER_DONE)
-		return ERR_OK;
-	if (end->outcome == WORKER_HUNG)
-		return complain(complaint, ERR_TIMEOUT, "the token did not wrap the keys in time");
-	find_complaint(told, &why);
-	if (!*why.text)
-		return complain(complaint, ERR_IO, "the process that wraps the keys ended with %s", end->text);
-	return complain(complaint, end->status == EX_CONFIG ? ERR_CONFIG : ERR_BUSY, "%s", why.text);
-}
-
-static enum err run_worker(char *const arguments[], const struct bytes *pin, const struct buf *request, deadline_ms deadline, struct buf *answer,
-                           struct complaint *complaint)
-{
-	int answers[2] = { -1, -1 }, told[2] = { -1, -1 };
-	bool has_outputs = pipe2(answers, O_CLOEXEC | O_NONBLOCK) == 0 && pipe2(told, O_CLOEXEC | O_NONBLOCK) == 0;
-	const int fds[] = {
-		[REQUEST] = open_input(request->data, request->size), [ANSWER] = answers[1], [TOLD] = told[1], [PIN] = open_input(pin->data, pin->size), answers[0], told[0],
-	};
-	const struct worker_job job = { .arguments = arguments, .fds = fds, .limits_ms[TOKEN_WORK_LONG] = (int64_t)deadline_left(deadline) + 1 };
-	struct worker_end end = { .outcome = WORKER_FAILED };
-	enum err err = has_outputs && fds[REQUEST] >= 0 && fds[PIN] >= 0
-	                       ? worker_run(&job, &end, complaint)
-	                       : complain(complaint, ERR_IO, "the process that wraps the keys can't be started: %s", strerror(errno));
-	if (err == ERR_OK)
-		err = judge_end(&end, told[0], complaint);
-	if (err == ERR_OK)
-		read_output(answers[0], answer);
-	for (size_t i = 0; i < sizeof fds / sizeof *fds; i++)
-		if (fds[i] >= 0)
-			close(fds[i]);
-	return err;
-}
-
-char *admission_token_label(struct node *node)
+static char *copy_token_label(struct node *node)
 {
 	CK_TOKEN_INFO info = token_info(node->token);
 	return strndup((const char *)info.label, token_text_size(info.label, sizeof info.label));
 }
 
-static enum err run_command(const struct node *node, const struct admission_terms *terms, const struct buf *request, deadline_ms deadline,
-                            struct buf *answer, struct complaint *complaint)
+static char *copy_lower_level(const struct node *node, const struct enrol_request *request)
 {
-	char *pin_option = domain_level(node->domain) == DOMAIN_TRUSTED ? "--so-pin-fd" : "--pin-fd";
-	char *accept_level = (char *)(uintptr_t)terms->accept_level, *fingerprint = (char *)(uintptr_t)terms->fingerprint;
-	char *arguments[] = { "cratond", "-c", node->config->file, "domain", "admit", pin_option, "3", "--accept-level", accept_level, fingerprint ? "--fingerprint" : NULL,
-		              fingerprint, NULL };
-	if (request->size > ENROLMENT_TEXT_MAX)
-		return complain(complaint, ERR_TOO_BIG, "the request is too long");
-	return run_worker(arguments, &terms->pin, request, deadline, answer, complaint);
+	return strdup(request->level < domain_level(node->domain) ? domain_level_name(request->level) : "");
 }
 
-enum err admission_run(struct node *node, const struct admission_terms *terms, const struct buf *request, deadline_ms deadline, struct buf *answer,
-                       struct complaint *complaint)
+/* ---- members */
+
+/* NULL with a fault. */
+static Craton__Member *find_member(struct context *context, const char *name)
 {
-	enum err err = run_command(node, terms, request, deadline, answer, complaint);
-	if (err != ERR_BUSY || health_lend(node->health, deadline) != ERR_OK)
-		return err;
-	buf_reset(answer);
-	err = run_command(node, terms, request, deadline, answer, complaint);
-	health_take_back(node->health);
+	struct membership_state state;
+	enum err err = membership_look(context->node, &state);
+	if (err != ERR_OK) {
+		context_fail_err(context, err, "reading the members' records");
+		return NULL;
+	}
+	const Craton__MemberRecord *record = members_find_name(&state.records, name);
+	Craton__Member *member = record ? member_describe(context->node, &state, record->member->id) : NULL;
+	membership_state_release(&state);
+	if (!record)
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the cluster has no member %.64s: craton member add %.64s --address HOST:PORT", name, name);
+	else if (!member)
+		context_fail_err(context, ERR_NO_MEMORY, "reading the members' records");
+	return member;
+}
+
+CK_RV answer_member_probe(struct context *context)
+{
+	struct complaint why = { "" };
+	bool needs_code = false;
+	Craton__Member *member = find_member(context, context->request->member_probe->name);
+	if (!member)
+		return CKR_FUNCTION_FAILED;
+	enum err err = sponsor_probe_host(context->node, member, &needs_code, &why);
+	craton__member__free_unpacked(member, NULL);
+	if (err != ERR_OK)
+		return fail_request(context, err, &why);
+	Craton__MemberProbeReply *reply = malloc(sizeof *reply);
+	if (!reply)
+		return CKR_HOST_MEMORY;
+	craton__member_probe_reply__init(reply);
+	reply->needs_code = needs_code;
+	context->reply->body_case = CRATON__REPLY__BODY_MEMBER_PROBE;
+	context->reply->member_probe = reply;
+	return CKR_OK;
+}
+
+/* One request's call, with the memory that the call borrows. */
+struct admission {
+	struct context *context;
+	Craton__Member *member;
+	struct secret *code;
+	struct sponsor_call call;
+};
+
+static CK_RV begin_admission(struct admission *admission, struct context *context, const char *name, const ProtobufCBinaryData *code)
+{
+	struct complaint why = { "" };
+	*admission = (struct admission){ .context = context, .member = find_member(context, name) };
+	if (!admission->member)
+		return CKR_FUNCTION_FAILED;
+	if (code->len && code->len != JOIN_CODE_SIZE)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the code has an unknown form: upgrade this node");
+	if (code->len && !(admission->code = secret_create(code->data, code->len)))
+		return CKR_HOST_MEMORY;
+	admission->call = (struct sponsor_call){ .node = context->node, .member = admission->member, .code = admission->code };
+	enum err err = sponsor_call_open(&admission->call, &why);
+	if (err != ERR_OK)
+		return fail_request(context, err, &why);
+	if (admission->call.is_running && admission->member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s runs, and a running node takes no keys. If its token was replaced: "
+		                    "stop it, initialise the token, and run there: cratond -c FILE domain enroll", admission->member->name);
+	return CKR_OK;
+}
+
+static void end_admission(struct admission *admission)
+{
+	sponsor_call_close(&admission->call);
+	secret_destroy(admission->code);
+	if (admission->member)
+		craton__member__free_unpacked(admission->member, NULL);
+}
+
+/* A host with a join code always lacks some of its files. */
+static bool needs_nothing(const struct sponsor_call *call)
+{
+	return !call->code && (call->is_running || call->reply.is_enrolled);
+}
+
+/* The host has the keys and has stored its id, so the leader may add it. */
+static CK_RV record_admission(struct admission *admission)
+{
+	struct context *context = admission->context;
+	bool is_invited = admission->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	enum err err = is_invited ? member_admitted(context->node, admission->member->id, context->deadline) : ERR_OK;
+	if (err == ERR_OK)
+		admission->member->stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+	return context_fail_err(context, err, "recording that the member holds the domain's keys");
+}
+
+static bool describe_request(const struct sponsor_call *call, Craton__MemberMeetReply *reply)
+{
+	reply->level = strdup(domain_level_name(call->request.level));
+	reply->lower_level = copy_lower_level(call->node, &call->request);
+	return reply->level && reply->lower_level && copy_bytes(call->request.fingerprint, SHA256_SIZE, &reply->transport_key);
+}
+
+static bool describe_credentials(const struct sponsor_call *call, Craton__MemberMeetReply *reply)
+{
+	struct complaint why = { "" };
+	struct buf chain;
+	buf_init(&chain, ENROL_TEXT_SIZE_MAX);
+	bool is_refused = call->reply.certificate.size && sponsor_call_check_certificate(call, &call->reply.certificate, &chain, &why) != ERR_OK;
+	reply->certificate_refusal = strdup(is_refused ? why.text : "");
+	bool is_copied = reply->certificate_refusal && copy_bytes(chain.data, is_refused ? 0 : chain.size, &reply->certificate) &&
+	                 copy_bytes(call->reply.csr.data, call->reply.csr.size, &reply->csr);
+	buf_finish(&chain);
+	return is_copied;
+}
+
+static CK_RV set_meet_reply(struct admission *admission)
+{
+	struct context *context = admission->context;
+	const struct sponsor_call *call = &admission->call;
+	Craton__MemberMeetReply *reply = malloc(sizeof *reply);
+	if (!reply)
+		return CKR_HOST_MEMORY;
+	craton__member_meet_reply__init(reply);
+	context->reply->body_case = CRATON__REPLY__BODY_MEMBER_MEET;
+	context->reply->member_meet = reply;
+	reply->member = admission->member;
+	admission->member = NULL;
+	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
+	reply->token_label = copy_token_label(context->node);
+	reply->token_level = strdup(domain_level_name(domain_level(context->node->domain)));
+	bool is_complete = reply->token_label && reply->token_level && (reply->is_enrolled || describe_request(call, reply)) &&
+	                   (!call->code || describe_credentials(call, reply));
+	return is_complete ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+CK_RV answer_member_meet(struct context *context)
+{
+	const Craton__MemberMeet *body = context->request->member_meet;
+	struct admission admission;
+	CK_RV rv = begin_admission(&admission, context, body->name, &body->code);
+	if (rv == CKR_OK && needs_nothing(&admission.call))
+		rv = record_admission(&admission);
+	if (rv == CKR_OK)
+		rv = set_meet_reply(&admission);
+	end_admission(&admission);
+	return rv;
+}
+
+/* With a code, sponsor_call_open has compared the transport key. */
+static CK_RV admit_host(struct context *context, struct sponsor_call *call)
+{
+	const Craton__MemberAdmit *body = context->request->member_admit;
+	const struct sponsor_terms terms = { { body->so_pin.data, body->so_pin.len }, body->accept_level, context->deadline };
+	struct complaint why = { "" };
+	if (!call->code && !secret_equal(body->transport_key.data, body->transport_key.len, call->request.fingerprint, SHA256_SIZE))
+		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s has another transport key than before: its command was repeated. "
+		                    "Compare the fingerprint again", call->member->name);
+	enum err err = sponsor_call_admit(call, &terms, &(struct bytes){ body->certificate.data, body->certificate.len }, &why);
+	return err == ERR_OK ? CKR_OK : fail_request(context, err, &why);
+}
+
+static CK_RV set_member_reply(struct admission *admission)
+{
+	Craton__MemberReply *reply = malloc(sizeof *reply);
+	if (!reply)
+		return CKR_HOST_MEMORY;
+	craton__member_reply__init(reply);
+	reply->member = admission->member;
+	admission->member = NULL;
+	admission->context->reply->body_case = CRATON__REPLY__BODY_MEMBER;
+	admission->context->reply->member = reply;
+	return CKR_OK;
+}
+
+CK_RV answer_member_admit(struct context *context)
+{
+	const Craton__MemberAdmit *body = context->request->member_admit;
+	struct admission admission;
+	CK_RV rv = begin_admission(&admission, context, body->name, &body->code);
+	if (rv == CKR_OK && !needs_nothing(&admission.call))
+		rv = admit_host(context, &admission.call);
+	if (rv == CKR_OK)
+		rv = record_admission(&admission);
+	if (rv == CKR_OK)
+		rv = set_member_reply(&admission);
+	end_admission(&admission);
+	return rv;
+}
+
+/* ---- spare tokens */
+
+static bool describe_spare(struct node *node, const struct enrol_request *request, Craton__SpareAdmitReply *reply)
+{
+	Craton__SpareToken *token = reply->token = malloc(sizeof *token);
+	if (!token)
+		return false;
+	craton__spare_token__init(token);
+	token->name = strdup(request->name);
+	token->label = strdup(request->label);
+	token->serial = strdup(request->serial);
+	reply->token_label = copy_token_label(node);
+	reply->token_level = strdup(domain_level_name(domain_level(node->domain)));
+	reply->lower_level = copy_lower_level(node, request);
+	return token->name && token->label && token->serial && reply->token_label && reply->token_level && reply->lower_level &&
+	       copy_bytes(request->fingerprint, SHA256_SIZE, &reply->transport_key);
+}
+
+static enum err answer_spare(struct context *context, const struct enrol_request *request, Craton__SpareAdmitReply *reply, struct complaint *why)
+{
+	const Craton__SpareAdmit *body = context->request->spare_admit;
+	const struct sponsor_terms terms = { { body->so_pin.data, body->so_pin.len }, body->accept_level, context->deadline };
+	struct buf answer;
+	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
+	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, why);
+	if (err == ERR_OK && !copy_bytes(answer.data, answer.size, &reply->answer))
+		err = ERR_NO_MEMORY;
+	buf_finish(&answer);
 	return err;
+}
+
+CK_RV answer_spare_admit(struct context *context)
+{
+	const Craton__SpareAdmit *body = context->request->spare_admit;
+	struct complaint why = { "" };
+	struct enrol_request request;
+	Craton__SpareAdmitReply *reply = malloc(sizeof *reply);
+	if (!reply)
+		return CKR_HOST_MEMORY;
+	craton__spare_admit_reply__init(reply);
+	context->reply->body_case = CRATON__REPLY__BODY_SPARE_ADMIT;
+	context->reply->spare_admit = reply;
+	enum err err = enrol_request_read(context->node->tls, &(struct bytes){ body->request.data, body->request.len }, &request, &why);
+	if (err == ERR_OK && (request.is_signed || !request.is_spare))
+		err = complain(&why, ERR_REFUSED, "this request is a node's, not a spare token's: use craton member admit");
+	if (err == ERR_OK && !describe_spare(context->node, &request, reply))
+		err = ERR_NO_MEMORY;
+	if (err == ERR_OK && body->so_pin.len)
+		err = answer_spare(context, &request, reply, &why);
+	return err == ERR_OK ? CKR_OK : fail_request(context, err, &why);
 }

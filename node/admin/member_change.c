@@ -73,6 +73,9 @@ static CK_RV check_free(struct context *context, const struct membership_view *v
 		if (member_is_removed(other))
 			return context_fail(context, CRATON__FAULT__FAULT_BUSY, "%s (id %" PRIu64 ") is still leaving the cluster; try again in a moment",
 			                    other->name, other->id);
+		if (other->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
+			return REFUSE(context, "%s is the address of member %s, which is only invited; if that was a mistake, run: craton member remove %s",
+			              other->address, other->name, other->name);
 		return REFUSE(context, "%s is the address of member %s", other->address, other->name);
 	}
 	return CKR_OK;
@@ -106,6 +109,17 @@ static size_t count_present(const struct members *records)
 	return count;
 }
 
+/* Its host has not answered yet, perhaps because the address was mistyped. */
+static CK_RV correct_invitation(struct context *context, const struct membership_state *state, const Craton__MemberRecord *present, struct wish *wish)
+{
+	wish->member = *present->member;
+	wish->member.address = wish->address;
+	wish->version = present->version;
+	wish->above = 0;
+	wish->is_fulfilled = strcmp(present->member->address, wish->address) == 0;
+	return check_free(context, &state->view, wish);
+}
+
 static CK_RV judge_add(struct context *context, const struct membership_state *state, struct wish *wish)
 {
 	const Craton__MemberAdd *body = context->request->member_add;
@@ -118,6 +132,8 @@ static CK_RV judge_add(struct context *context, const struct membership_state *s
 		rv = check_address(context, body->address, wish);
 	if (rv != CKR_OK)
 		return rv;
+	if (present && present->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
+		return correct_invitation(context, state, present, wish);
 	if (present && strcmp(present->member->address, wish->address) != 0)
 		return REFUSE(context, "%s is a member already, at %s: `craton member move %s --address %s` changes its address", body->name,
 		              present->member->address, body->name, wish->address);

@@ -45,18 +45,8 @@ enum err domain_take_so_pin(struct domain_task *task)
 	return task->level == DOMAIN_TRUSTED ? so_pin_load(task->config, task->options->so_pin, &task->so_pin, &task->complaint) : ERR_OK;
 }
 
-enum err domain_take_voucher(struct domain_task *task)
-{
-	struct node_config config = *task->config;
-	if (config.is_spare)
-		config.name = (char[]){ "" }; /* it speaks by any node's certificate */
-	enum err err = node_load_tls(&config, &task->tls, &task->complaint);
-	return err == ERR_OK ? voucher_open(task->config, &task->voucher, &task->complaint) : err;
-}
-
 static void finish(struct domain_task *task)
 {
-	voucher_close(task->voucher);
 	tls_destroy(task->tls);
 	secret_destroy(task->so_pin);
 	secret_destroy(task->cluster_secret);
@@ -66,13 +56,6 @@ static void finish(struct domain_task *task)
 		close(task->backup);
 	if (task->report)
 		fclose(task->report);
-}
-
-enum err domain_write_message(const struct buf *text, struct complaint *complaint)
-{
-	if (fwrite(text->data, 1, text->size, stdout) != text->size || fflush(stdout) != 0)
-		return complain(complaint, ERR_IO, "stdout can't be written");
-	return ERR_OK;
 }
 
 static void show_id(FILE *out, const char *what, const uint8_t *id, size_t size)
@@ -144,13 +127,6 @@ static enum err adopt(struct domain_task *task)
 	else
 		printf("safety: as level trusted\n");
 	return ERR_OK;
-}
-
-void domain_show_fingerprint(const char *what, const struct buf *transport_key)
-{
-	char text[FINGERPRINT_SIZE];
-	fingerprint(transport_key->data, transport_key->size, text);
-	fprintf(stderr, "cratond: %s\ncratond: transport key SHA-256 %s\n", what, text);
 }
 
 static const struct {

@@ -2,6 +2,7 @@
  * a process: `domain enroll` on FILE and, with a socket in between, `domain admit` on OTHER, or `craton spare admit` if OTHER names the nodes of a cluster. */
 #include "base/digest.h"
 #include "node/commands/domain_private.h"
+#include "node/enrol/message.h"
 #include <errno.h>
 #include <libgen.h>
 #include <limits.h>
@@ -65,27 +66,21 @@ static int await_end(pid_t pid)
 
 /* The fingerprint of the transport key in the request, which stays in the socket for the other side. It was written at once, and is shorter than what a
  * socket takes at once. False: the first side has ended without one, and has said why. */
-static bool peek_fingerprint(int socket, char text[FINGERPRINT_SIZE])
+static bool peek_fingerprint(int socket, char text[ENROL_FINGERPRINT_TEXT_SIZE])
 {
-	char request[4096];
-	struct enrolment_asker asker;
-	struct complaint unheeded;
-	struct buf key;
-	ssize_t size;
-	while ((size = recv(socket, request, sizeof request, MSG_PEEK)) < 0 && errno == EINTR)
-		;
-	buf_init(&key, ENROLMENT_TEXT_MAX);
-	bool is_there = size > 0 && enrolment_unsigned_read(request, (size_t)size, &asker, &key, &unheeded) == ERR_OK;
+	char peeked[4096];
+	struct enrol_request request;
+	ssize_t size = TEMP_FAILURE_RETRY(recv(socket, peeked, sizeof peeked, MSG_PEEK));
+	bool is_there = size > 0 && enrol_request_read(NULL, &(struct bytes){ peeked, (size_t)size }, &request, NULL) == ERR_OK;
 	if (is_there)
-		fingerprint(key.data, key.size, text);
-	buf_finish(&key);
+		enrol_format_fingerprint(&request, text);
 	return is_there;
 }
 
 /* The keys are given to that transport key only. */
 static int run_other(const struct domain_options *options, int socket)
 {
-	char text[FINGERPRINT_SIZE];
+	char text[ENROL_FINGERPRINT_TEXT_SIZE];
 	if (!peek_fingerprint(socket, text))
 		return EX_OK;
 	bool is_token = config_find(options->from, "token", "module", NULL, 0);

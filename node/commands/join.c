@@ -1,243 +1,227 @@
-/* Two processes. The one that the operator started shows what the other is waiting for, and ends when that one serves. The other takes the domain's keys
- * into the token, then is the node. */
+/* Two processes (detach.h). The child runs as the service's user: it enrols the token, and then is the node. The parent stores the
+ * files that the host gets for a join code, because their folder may be root's. */
 #include "node/commands/join.h"
+#include "base/join_code.h"
 #include "base/log/log.h"
-#include "node/daemon/daemon.h"
-#include "node/commands/front.h"
-#include "node/daemon/node_id.h"
-#include "node/commands/reception.h"
+#include "node/commands/detach.h"
 #include "node/config/service_user.h"
-#include "node/config/so_pin.h"
+#include "node/daemon/daemon.h"
+#include "node/daemon/node_id.h"
 #include "node/daemon/takeover.h"
+#include "node/enrol/applicant.h"
 #include "node/node.h"
 #include "node/node_secrets.h"
 #include "node/restart.h"
+#include "wire/transport/socket.h"
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 struct join {
 	struct node_config *config;
-	const struct so_pin_source *so_pin_source;
+	struct so_pin_source *so_pin_source;
 	enum domain_level level;
-	struct front_end *front;
-	struct state_folder *folder;
+	bool uses_code;
+	struct detach_link *link;
 	struct secret *cluster_secret, *pin, *so_pin;
 	struct tls *tls;
-	struct voucher *voucher;
-	struct enrolment *enrolment;
-	struct buf transport_key;
-	struct reception reception;
-	struct reception_guest guest;
+	struct applicant applicant;
 	struct complaint complaint;
 };
 
-/* ---- what the host has */
+/* ---- the parent */
 
-static enum err load_secrets(struct join *join)
+static enum err store_grant(void *context, const struct bytes *message, struct complaint *complaint)
 {
+	const struct join *join = context;
+	struct enrol_grant grant;
+	if (!join->uses_code || enrol_grant_parse(message, &grant) != ERR_OK)
+		return ERR_MALFORMED;
+	return host_files_store(join->config, &grant, complaint);
+}
+
+/* ---- the enrolment */
+
+/* The id comes first: a host that has all its files is not given a code again, and needs the id to start. */
+static enum err keep_membership(void *context, uint64_t id, const struct bytes *message, struct complaint *complaint)
+{
+	struct join *join = context;
+	struct enrol_grant grant;
+	enum err err = node_id_keep(join->config, id, complaint);
+	if (err != ERR_OK || !message)
+		return err;
+	err = detach_call(join->link, message, complaint);
+	if (err == ERR_OK)
+		err = enrol_grant_parse(message, &grant);
+	return err == ERR_OK ? host_files_update_config(join->config, &grant, complaint) : err;
+}
+
+static enum err start_listening(struct join *join)
+{
+	if (join->uses_code)
+		return applicant_listen_with_code(&join->applicant, &join->complaint);
 	enum err err = node_load_cluster_secret(join->config, &join->cluster_secret, &join->complaint);
 	if (err == ERR_OK)
-		err = node_load_token_pin(join->config, &join->pin, &join->complaint);
-	if (err == ERR_OK)
 		err = node_load_tls(join->config, &join->tls, &join->complaint);
-	return err == ERR_OK ? voucher_open(join->config, &join->voucher, &join->complaint) : err;
-}
-
-/* Whether the token holds a domain's keys, and which domain's. */
-static enum err look_at_token(struct join *join, const struct token_config *config)
-{
-	struct token *token = NULL;
-	struct domain *domain = NULL;
-	struct complaint why = { "" };
-	enum err err = token_open(config, &token, &join->complaint);
-	if (err != ERR_OK)
-		return err;
-	err = domain_open(token, &domain, &why);
-	if (err == ERR_OK) {
-		join->guest.is_enrolled = true;
-		memcpy(join->guest.domain, domain_id(domain), DOMAIN_ID_SIZE);
-		domain_close(domain);
-	}
-	token_close(token);
-	return err == ERR_OK || err == ERR_NOT_FOUND ? ERR_OK : complain(&join->complaint, err, "%s", why.text);
-}
-
-static enum err make_transport_key(struct join *join, const struct token_config *config)
-{
-	char text[FINGERPRINT_SIZE];
-	enum err err = join->level == DOMAIN_TRUSTED ? so_pin_load(join->config, join->so_pin_source, &join->so_pin, &join->complaint) : ERR_OK;
-	if (err != ERR_OK)
-		return err;
-	front_show(join->front, "making a transport key in the token");
-	err = enrolment_begin(config, join->so_pin, &join->enrolment, &join->transport_key, &join->complaint);
-	if (err != ERR_OK)
-		return err;
-	fingerprint(join->transport_key.data, join->transport_key.size, text);
-	fprintf(stderr, "Fingerprint of the transport key of this node's token, which the administrator is asked for:\n\n    %s\n\n", text);
-	return ERR_OK;
+	join->applicant.tls = join->tls;
+	return err == ERR_OK ? applicant_listen(&join->applicant, join->cluster_secret, &join->complaint) : err;
 }
 
 static enum err prepare_token(struct join *join)
 {
-	struct token_config token = node_config_token(join->config, join->pin);
-	front_show(join->front, "opening the token");
-	enum err err = look_at_token(join, &token);
-	return err == ERR_OK && !join->guest.is_enrolled ? make_transport_key(join, &token) : err;
+	enum err err = node_load_token_pin(join->config, &join->pin, &join->complaint);
+	if (err != ERR_OK)
+		return err;
+	const struct token_config token = node_config_token(join->config, join->pin);
+	detach_show_wait(join->link, "opening the token");
+	err = applicant_inspect_token(&join->applicant, &token, &join->complaint);
+	detach_show_wait(join->link, "");
+	if (err != ERR_OK || join->applicant.is_enrolled)
+		return err;
+	err = join->level == DOMAIN_TRUSTED ? so_pin_load(join->config, join->so_pin_source, &join->so_pin, &join->complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return err;
+	detach_show_wait(join->link, "making a transport key in the token");
+	return applicant_begin(&join->applicant, &token, join->so_pin, join->level, &join->complaint);
 }
 
-/* ---- the call */
-
-static enum err keep_id(void *context, uint64_t id, struct complaint *complaint)
+/* The address for `craton member add`, as far as this host knows it. */
+static void guess_address(const struct node_config *config, char text[ADDRESS_TEXT_SIZE])
 {
-	struct join *join = context;
-	return node_id_keep(join->config, id, complaint);
+	struct address address = config->raft_listen, advertised;
+	if (address_is_wildcard(&address) && address_parse(&advertised, config->client_address, NULL) == ERR_OK)
+		memcpy(address.host, advertised.host, sizeof address.host);
+	else if (address_is_wildcard(&address) && gethostname(address.host, sizeof address.host - 1) != 0)
+		snprintf(address.host, sizeof address.host, "HOST");
+	address_text(&address, text);
 }
 
-/* Calls that end without a complaint are in order: the administrator looks at the fingerprint and calls again. */
-static enum err await_call(struct join *join)
+static enum err show_code(struct join *join)
 {
-	struct pollfd call = { .fd = join->reception.listening, .events = POLLIN };
-	struct complaint why, shown = { "" };
+	char code[JOIN_CODE_TEXT_SIZE], address[ADDRESS_TEXT_SIZE];
+	enum err err = applicant_create_code(&join->applicant, &join->complaint);
+	if (err != ERR_OK)
+		return err;
+	guess_address(join->config, address);
+	fprintf(stderr, "On the administrator's machine, run this with the address at which the other nodes reach this host:\n\n"
+	        "    craton member add %s --address %s\n\nIt asks for this code, which is secret and valid while this command waits:\n\n", join->config->name, address);
+	join_code_format(join->applicant.code, code);
+	code[sizeof code - 1] = '\n';
+	bool is_shown = TEMP_FAILURE_RETRY(write(STDOUT_FILENO, code, sizeof code)) == (ssize_t)sizeof code; /* stdio would keep a copy */
+	secret_wipe(code, sizeof code);
+	fprintf(stderr, "\n");
+	detach_show_wait(join->link, "waiting for a call of the cluster");
+	return is_shown ? ERR_OK : complain(&join->complaint, ERR_IO, "the code cannot be written to stdout");
+}
+
+static void show_fingerprint(struct join *join)
+{
 	char text[512];
-	enum err err = ERR_TIMEOUT;
+	enrol_format_fingerprint(&join->applicant.request, text);
+	if (!join->applicant.is_enrolled)
+		fprintf(stderr, "Fingerprint of the transport key of this node's token, which the administrator is asked for:\n\n    %s\n\n", text);
 	snprintf(text, sizeof text, "waiting for a call of the cluster. On the administrator's machine: craton member add %s --address "
 	         "HOST:PORT, where HOST:PORT is where the other nodes reach [raft] listen = %s", join->config->name, join->config->raft_listen_text);
-	while (err != ERR_OK) {
-		front_show(join->front, text);
-		if (poll(&call, 1, -1) < 0 && errno != EINTR)
-			return complain(&join->complaint, ERR_IO, "poll: %s", strerror(errno));
-		err = reception_answer(&join->reception, &join->guest, &why);
-		bool is_for_operator = err == ERR_REFUSED || err == ERR_CONFIG || err == ERR_BUSY || err == ERR_IO || err == ERR_TOKEN;
-		if (is_for_operator && *why.text && strcmp(why.text, shown.text) != 0)
-			fprintf(stderr, "cratond: %s\n", why.text);
-		if (is_for_operator)
-			shown = why;
-	}
-	return ERR_OK;
+	detach_show_wait(join->link, text);
 }
 
-static enum err get_introduced(struct join *join)
+static enum err await_admission(struct join *join)
 {
-	enum err err = load_secrets(join);
+	struct complaint shown = { "" };
+	enum err err;
+	while ((err = applicant_answer_call(&join->applicant, -1, DEADLINE_NEVER, &join->complaint)) != ERR_OK && !join->applicant.has_failed)
+		applicant_show_complaint(&join->complaint, &shown);
+	return err;
+}
+
+static enum err enrol_host(struct join *join)
+{
+	struct node_config *config = join->config;
+	config->id = 0; /* [node] id and [founder] may be left from a node that was here before */
+	enum err err = (join->uses_code ? node_config_try_host : node_config_try)(config, &join->complaint);
 	if (err == ERR_OK)
-		err = reception_open(join->config, join->tls, join->cluster_secret, &join->reception, &join->complaint);
+		err = state_folder_lock(config->state_folder, &config->locked_folder, &join->complaint);
+	if (err == ERR_OK)
+		err = start_listening(join);
 	if (err == ERR_OK)
 		err = prepare_token(join);
-	join->guest.voucher = join->voucher;
-	join->guest.enrolment = join->enrolment;
-	return err == ERR_OK ? await_call(join) : err;
+	if (err == ERR_OK && join->uses_code)
+		err = show_code(join);
+	else if (err == ERR_OK)
+		show_fingerprint(join);
+	return err == ERR_OK ? await_admission(join) : err;
 }
 
-static void release(struct join *join)
+static enum err become_member(struct join *join)
 {
-	reception_close(&join->reception);
-	enrolment_destroy(join->enrolment);
-	buf_finish(&join->transport_key);
-	voucher_close(join->voucher);
+	join->applicant = (struct applicant){ .config = join->config, .keep = keep_membership, .context = join };
+	enum err err = enrol_host(join);
+	applicant_end(&join->applicant);
 	tls_destroy(join->tls);
 	secret_destroy(join->so_pin);
 	secret_destroy(join->pin);
 	secret_destroy(join->cluster_secret);
-	state_folder_unlock(join->folder);
-}
-
-/* A first start, or one that was interrupted before the cluster had given this node its id. */
-static enum err check_settings(struct node_config *config, struct complaint *complaint)
-{
-	config->id = 0; /* [node] id and [founder] may be left from a node that was here before */
-	return node_config_try(config, complaint);
-}
-
-struct work {
-	struct node_config *config;
-	struct so_pin_source *so_pin;
-	enum domain_level level;
-};
-
-/* A node that has an id in its state folder was introduced before, and its token held the keys. */
-static enum err become_member(const struct work *work, struct front_end *front, struct complaint *complaint)
-{
-	struct node_config *config = work->config;
-	struct join join = { .config = config, .so_pin_source = work->so_pin, .level = work->level, .front = front, .reception.listening = -1 };
-	if (config->has_joined || state_folder_is_claimed(config->state_folder))
-		return ERR_OK;
-	buf_init(&join.transport_key, ENROLMENT_TEXT_MAX);
-	join.guest = (struct reception_guest){ .transport_key = &join.transport_key, .level = work->level, .keep_id = keep_id, .context = &join };
-	enum err err = check_settings(config, &join.complaint);
-	if (err == ERR_OK)
-		err = state_folder_lock(config->state_folder, &join.folder, &join.complaint);
-	if (err == ERR_OK)
-		err = get_introduced(&join);
-	release(&join);
-	*complaint = join.complaint;
 	return err;
 }
 
 /* ---- the node */
 
-struct background {
-	const struct node_config *config;
-	struct front_end *front;
-};
-
-static void show(void *context, const char *text)
+static void show_wait(void *context, const char *text)
 {
-	struct background *background = context;
-	front_show(background->front, text);
+	struct join *join = context;
+	detach_show_wait(join->link, text);
 }
 
-static void say(void *context, const char *text)
+static void show_failure(void *context, const char *text)
 {
-	struct background *background = context;
-	front_say(background->front, text);
+	struct join *join = context;
+	detach_show_line(join->link, text);
 }
 
-static void go_on_alone(void *context)
+static void detach_node(void *context)
 {
-	struct background *background = context;
+	struct join *join = context;
 	struct complaint why = { "" };
-	if (takeover_offer(background->config, &why) != ERR_OK)
+	if (takeover_offer(join->config, &why) != ERR_OK)
 		log_warn("node", "takeover not prepared reason=\"%s\"", why.text);
-	front_leave(background->front);
+	detach_complete(join->link);
 }
 
-static int run_node(const struct node_config *config, struct front_end *front)
+static int report_failure(enum err err, const struct complaint *complaint)
 {
-	struct background background = { config, front };
-	struct daemon_events events = { .waits = show, .fails = say, .serves = go_on_alone, .context = &background };
+	fprintf(stderr, "cratond: %s\n", *complaint->text ? complaint->text : err_name(err));
+	return exit_status(err);
+}
+
+/* A state folder with an id was enrolled before, unless files are still missing. */
+static int run_child(void *context, struct detach_link *link)
+{
+	struct join *join = context;
+	struct node_config *config = join->config;
+	const struct daemon_events events = { .waits = show_wait, .fails = show_failure, .serves = detach_node, .context = join };
 	char *arguments[] = { "cratond", "-c", config->file, "--background", NULL };
-	struct complaint complaint = { "" };
+	join->link = link;
+	enum err err = service_user_become(config, join->so_pin_source, &join->complaint);
+	detach_tie(link);
+	if (err == ERR_OK && (join->uses_code || (!config->has_joined && !state_folder_is_claimed(config->state_folder))))
+		err = become_member(join);
+	if (err == ERR_OK)
+		err = detach_redirect(config->state_folder, &join->complaint);
+	if (err != ERR_OK)
+		return report_failure(err, &join->complaint);
 	restart_prepare(arguments);
-	enum err err = front_log_to(config->state_folder, &complaint);
-	if (err == ERR_OK)
-		return daemon_run(config, &events);
-	fprintf(stderr, "cratond: %s\n", complaint.text);
-	return exit_status(err);
-}
-
-static int join_cluster(void *context, struct front_end *front)
-{
-	struct work *work = context;
-	struct complaint complaint = { "" };
-	enum err err = service_user_become(work->config, work->so_pin, &complaint);
-	front_tie();
-	if (err == ERR_OK)
-		err = become_member(work, front, &complaint);
-	if (err == ERR_OK)
-		return run_node(work->config, front);
-	fprintf(stderr, "cratond: %s\n", *complaint.text ? complaint.text : err_name(err));
-	return exit_status(err);
+	return daemon_run(config, &events);
 }
 
 int join_run(struct node_config *config, struct so_pin_source *so_pin, enum domain_level level)
 {
-	struct work work = { config, so_pin, level };
-	int status = takeover_find(config) ? 0 : front_run(join_cluster, &work);
-	if (status == 0)
-		fprintf(stderr, "%s serves, as process %ld in the background, which logs to %s/" FRONT_LOG_FILE ". Start its service now: it takes "
-		        "over from that process.\n",
-		        config->name, (long)takeover_find(config), config->state_folder);
-	return status;
+	struct join join = { .config = config, .so_pin_source = so_pin, .level = level };
+	if (takeover_find(config))
+		return 0;
+	join.uses_code = !state_folder_is_claimed(config->state_folder) && host_files_are_missing(config);
+	enum err err = join.uses_code ? host_files_check_folders(config, &join.complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return report_failure(err, &join.complaint);
+	return detach_run(&(struct detach_job){ .run = run_child, .serve = store_grant, .context = &join });
 }

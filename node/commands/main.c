@@ -6,6 +6,7 @@
 #include "node/commands/command_audit.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
+#include "node/enrol/sponsor.h"
 #include "node/pin/pin_check.h"
 #include "node/restart.h"
 #include <stdlib.h>
@@ -64,6 +65,8 @@ int main(int argc, char **argv)
 	struct options options;
 	if (survey_is_worker(argc, argv))
 		return survey_worker_main();
+	if (sponsor_is_worker(argc, argv))
+		return sponsor_worker_main();
 	if (pin_check_is_worker(argc, argv))
 		return pin_check_serve();
 	restart_prepare(argv);

@@ -31,7 +31,7 @@ static bool is_answered(struct tls *tls, const char *name, const struct address 
 /* A host where `cratond join` waits for the new cluster is no node yet. */
 static bool is_joining(const struct refound *refound, struct tls *tls, const Craton__Member *member, const struct address *address)
 {
-	struct introducer introducer = { (uint64_t)refound->config->id, tls, refound->secret, refound->config->message_age_ms_max };
+	struct introducer introducer = { (uint64_t)refound->config->id, tls, refound->secret, refound->config->message_age_ms_max, false };
 	struct introduction introduction;
 	struct complaint ignored;
 	if (introduction_open(&introducer, address, member->id, member->name, deadline_in(ANSWER_MS), &introduction, &ignored) != ERR_OK)

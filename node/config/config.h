@@ -88,6 +88,8 @@ struct node_config {
 	int64_t connections, hello_ms, frame_ms, command_ms, catch_up_ms, stop_ms;
 	/* Read by service_user_become, before the process could not read them any more; NULL: it did not */
 	struct secret *cluster_secret, *token_pin;
+	/* The state folder, which `cratond join` has locked; node_open takes it over. NULL: node_open locks it */
+	struct state_folder *locked_folder;
 	/* [log] */
 	int crypto_policy;       /* an enum crypto_policy */
 	int log_level;           /* an enum log_level */
@@ -112,6 +114,8 @@ enum err node_config_check(struct node_config *config, struct complaint *complai
 /* Opens all that the settings name, but neither token nor network: secrets, certificate, state folder, the token's module (in a child process,
  * for it is a vendor's code), users. For a start that is the node's first. ERR_CONFIG, ERR_NOT_YET, ERR_IO with file, line, key and what to do. */
 enum err node_config_try(const struct node_config *config, struct complaint *complaint);
+/* The same without the certificates and the cluster secret, for a host that joins by a code. */
+enum err node_config_try_host(const struct node_config *config, struct complaint *complaint);
 /* The same and more, for --check: also what starts, but is of no use, like an address where the other nodes do not find this one. Run by root,
  * it goes on as the user that the node's files belong to. */
 enum err node_config_review(const struct node_config *config, struct complaint *complaint);

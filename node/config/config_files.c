@@ -292,6 +292,12 @@ enum err node_config_try(const struct node_config *config, struct complaint *com
 	return take_steps(steps, config, complaint);
 }
 
+enum err node_config_try_host(const struct node_config *config, struct complaint *complaint)
+{
+	static step *const steps[] = { try_pin_credential, config_try_addresses, try_token, try_state_folder, try_socket_folder, access_find_users, NULL };
+	return take_steps(steps, config, complaint);
+}
+
 bool config_stat_state_owner(const struct node_config *config, struct stat *out)
 {
 	char lock[PATH_MAX];

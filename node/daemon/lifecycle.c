@@ -202,7 +202,8 @@ static enum err open_parts(struct node *node, struct complaint *complaint)
 	enum err err = node_load_cluster_secret(config, &node->cluster_secret, complaint);
 	if (err == ERR_OK)
 		err = tls_watch_open(config, &node->tls_watch, &node->tls, complaint);
-	if (err == ERR_OK)
+	node->folder = config->locked_folder;
+	if (err == ERR_OK && !node->folder)
 		err = state_folder_lock(config->state_folder, &node->folder, complaint);
 	if (err != ERR_OK)
 		return err;

@@ -76,6 +76,7 @@ static const struct kind kinds[] = {
 	KIND(MEMBER_PROMOTE, answer_member_promote, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_promote),
 	KIND(MEMBER_MOVE, answer_member_move, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_move),
 	KIND(MEMBER_REMOVE, answer_member_remove, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_remove),
+	KIND(MEMBER_PROBE, answer_member_probe, NEEDS_ADMIN | NEEDS_SERVING, NOT_AUDITED),
 	KIND(MEMBER_MEET, answer_member_meet, NEEDS_ADMIN | NEEDS_SERVING, audit_member_meet),
 	KIND(MEMBER_ADMIT, answer_member_admit, NEEDS_ADMIN | NEEDS_SERVING | NEEDS_REQUEST, audit_member_admit),
 	KIND(SPARE_ADMIT, answer_spare_admit, NEEDS_ADMIN | NEEDS_SERVING, audit_spare_admit),

@@ -1,25 +1,17 @@
 #include "raft/peer/introduction.h"
 #include "wire/transport/channel.h"
+#include "wire/transport/identity.h"
+#include "wire/transport/peer_certificate.h"
 #include "wire/transport/socket.h"
+#include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
 #define STALL_MS 5000
 #define HEAD_SIZE 4
-
-/* For complaints: the node that is meant, and where it is. */
-struct place_name {
-	const char *name;
-	char address[300];
-};
-
-static struct place_name place_name_make(const char *name, const struct address *address)
-{
-	struct place_name place = { .name = name };
-	snprintf(place.address, sizeof place.address, strchr(address->host, ':') ? "[%s]:%u" : "%s:%u", address->host, (unsigned)address->port);
-	return place;
-}
+#define EXPORTER_LABEL "EXPORTER-craton-join"
 
 /* ------------------------------------------------------------------ frames */
 
@@ -78,6 +70,9 @@ static enum err refuse_certificate(SSL *ssl, const struct identity *expected, co
 {
 	long verdict = SSL_get_verify_result(ssl);
 	char is[IDENTITY_TEXT_SIZE];
+	if (verdict == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT && expected->name[0])
+		return complain(complaint, ERR_REFUSED, "%s shows a self-signed certificate. If `cratond join` shows a code there, run `craton member add` without "
+		                "--fingerprint, and with a craton of the same release", whom);
 	if (verdict != X509_V_OK)
 		return complain(complaint, ERR_REFUSED, "%s shows a certificate that is not valid under this node's authority (%s): compare [tls] "
 		                "authority and certificate on both hosts", whom, X509_verify_cert_error_string(verdict));
@@ -86,6 +81,53 @@ static enum err refuse_certificate(SSL *ssl, const struct identity *expected, co
 	identity_text(peer, is);
 	return complain(complaint, ERR_REFUSED, "%s is %s, not craton:node:%s: check the address, and [tls] certificate there", whom, is,
 	                expected->name[0] ? expected->name : "NAME");
+}
+
+/* A handshake in which no certificate is verified. ERR_REFUSED: the other side sent an alert; ERR_MALFORMED: it speaks no TLS 1.3. */
+static enum err shake_unverified(struct tls *tls, bool is_server, struct stream *stream, deadline_ms deadline)
+{
+	enum err err = tls_start(tls, is_server, stream->fd, 0, &stream->ssl);
+	if (err == ERR_OK)
+		SSL_set_verify(stream->ssl, SSL_VERIFY_NONE, NULL);
+	ERR_clear_error();
+	for (int result; err == ERR_OK && (result = SSL_do_handshake(stream->ssl)) != 1;) {
+		int error = SSL_get_error(stream->ssl, result);
+		if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE)
+			err = socket_wait(stream->fd, error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT, deadline);
+		else if (error == SSL_ERROR_SSL)
+			err = ERR_GET_REASON(ERR_peek_last_error()) > SSL_AD_REASON_OFFSET ? ERR_REFUSED : ERR_MALFORMED;
+		else
+			err = ERR_CLOSED;
+	}
+	ERR_clear_error();
+	return err;
+}
+
+static bool waits_with_code(const SSL *ssl)
+{
+	char name[sizeof INTRODUCTION_CODE_SUBJECT + 1];
+	const X509 *certificate = SSL_get0_peer_certificate(ssl);
+	return certificate && X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name, sizeof name) > 0 &&
+	       strcmp(name, INTRODUCTION_CODE_SUBJECT) == 0;
+}
+
+static enum err begin_tls_with_code(struct tls *tls, const char *name, const char *whom, deadline_ms deadline, struct stream *stream, struct complaint *complaint)
+{
+	struct identity claimed;
+	if (shake_unverified(tls, false, stream, deadline) != ERR_OK || !waits_with_code(stream->ssl))
+		return complain(complaint, ERR_CLOSED, "%s does not wait with a code now", whom);
+	if (identity_of_certificate(&claimed, SSL_get0_peer_certificate(stream->ssl)) && strcmp(claimed.name, name) != 0)
+		return complain(complaint, ERR_REFUSED, "%s is a host that wants to join as %s: check the name and the address", whom, claimed.name);
+	return ERR_OK;
+}
+
+static enum err accept_tls_with_code(struct tls *tls, deadline_ms deadline, struct stream *stream, struct complaint *complaint)
+{
+	enum err err = shake_unverified(tls, true, stream, deadline);
+	if (err != ERR_REFUSED)
+		return err;
+	return complain(complaint, err, "a caller expects a certificate here. If the cluster has this host as a member already, run `craton member remove` first. "
+	                "`craton member add` must run without --fingerprint, and through a node of this release");
 }
 
 static enum err begin_tls(const struct introducer *introducer, bool is_server, const char *name, const char *whom, deadline_ms deadline,
@@ -120,11 +162,28 @@ static enum err receive_hello(struct introduction *introduction, deadline_ms dea
 	return err == ERR_OK ? link_hello_read(bytes, hello) : err;
 }
 
+/* NULL without memory. */
+static struct secret *bind_code(const struct secret *code, SSL *ssl)
+{
+	uint8_t exported[SHA256_SIZE];
+	if (SSL_export_keying_material(ssl, exported, sizeof exported, EXPORTER_LABEL, strlen(EXPORTER_LABEL), NULL, 0, 0) != 1)
+		return NULL;
+	struct secret *bound = secret_create(NULL, SHA256_SIZE);
+	if (bound)
+		hkdf_sha256(code->data, code->size, exported, sizeof exported, "craton join 1", bound->data, bound->size);
+	return bound;
+}
+
 static enum err make_links(const struct introducer *introducer, struct introduction *introduction, const struct link_hello *caller,
                            const struct link_hello *host, bool is_caller)
 {
-	enum err err = link_init(&introduction->out, introducer->secret, caller, host, is_caller, introducer->age_ms_max, INTRODUCTION_SIZE_MAX);
-	return err == ERR_OK ? link_init(&introduction->in, introducer->secret, caller, host, !is_caller, introducer->age_ms_max, LINK_PAYLOAD_EARLY_MAX) : err;
+	struct secret *bound = introducer->has_code ? bind_code(introducer->secret, introduction->stream.ssl) : NULL;
+	const struct secret *secret = introducer->has_code ? bound : introducer->secret;
+	enum err err = secret ? link_init(&introduction->out, secret, caller, host, is_caller, introducer->age_ms_max, INTRODUCTION_SIZE_MAX) : ERR_NO_MEMORY;
+	if (err == ERR_OK)
+		err = link_init(&introduction->in, secret, caller, host, !is_caller, introducer->age_ms_max, LINK_PAYLOAD_EARLY_MAX);
+	secret_destroy(bound);
+	return err;
 }
 
 static enum err send_proof(struct introduction *introduction, enum introduction_side side)
@@ -170,9 +229,14 @@ static enum err call_host(const struct introducer *introducer, const char *whom,
                           struct complaint *complaint)
 {
 	struct link_hello ours = link_hello_make(introducer->self, out->id), theirs;
-	enum err err = begin_tls(introducer, false, name, whom, deadline, out, complaint);
+	struct certificate_summary host;
+	enum err err = introducer->has_code ? begin_tls_with_code(introducer->tls, name, whom, deadline, &out->stream, complaint)
+	                                    : begin_tls(introducer, false, name, whom, deadline, out, complaint);
 	if (err != ERR_OK)
 		return err;
+	if (!certificate_summarise(SSL_get0_peer_certificate(out->stream.ssl), &host))
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	memcpy(out->key_hash, host.key, sizeof out->key_hash);
 	err = send_hello(out, &ours);
 	if (err == ERR_OK)
 		err = receive_hello(out, deadline, &theirs);
@@ -186,32 +250,58 @@ static enum err call_host(const struct introducer *introducer, const char *whom,
 		err = send_proof(out, INTRODUCTION_CALLS);
 	if (err == ERR_OK)
 		err = receive_proof(out, deadline);
-	if (err == ERR_CLOSED)
+	if (err == ERR_REFUSED && introducer->has_code)
+		return complain(complaint, err, "%s does not accept the code: it is another host's, or is from an earlier run of `cratond join`. Check the address, "
+		                "and use the code that the host shows now", whom);
+	if (err == ERR_CLOSED && !introducer->has_code)
 		return complain(complaint, err, "%s rejects the invitation: if a node runs there already, it has another id", whom);
 	return err == ERR_OK ? ERR_OK : refuse_proof(err, whom, complaint);
+}
+
+static enum err connect_host(const struct address *address, deadline_ms deadline, struct stream *stream, struct complaint *complaint)
+{
+	char text[ADDRESS_TEXT_SIZE];
+	enum err err = address_connect(address, deadline, &stream->fd);
+	if (err == ERR_OK)
+		return ERR_OK;
+	stream->fd = -1;
+	address_text(address, text);
+	return complain(complaint, err == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_CLOSED, "nothing answers at %s yet", text);
+}
+
+/* Another program at the address is no error here: introduction_open tells what is wrong with it. */
+enum err introduction_probe(struct tls *tls, const struct address *address, deadline_ms deadline, bool *needs_code, struct complaint *complaint)
+{
+	struct stream stream = { NULL, -1 };
+	char text[ADDRESS_TEXT_SIZE];
+	enum err err = connect_host(address, deadline, &stream, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = shake_unverified(tls, false, &stream, deadline);
+	*needs_code = err == ERR_OK && waits_with_code(stream.ssl);
+	stream_close(&stream);
+	address_text(address, text);
+	return err == ERR_CLOSED || err == ERR_TIMEOUT ? complain(complaint, err, "%s does not complete the TLS handshake (%s)", text, err_name(err)) : ERR_OK;
 }
 
 enum err introduction_open(const struct introducer *introducer, const struct address *address, uint64_t id, const char *name, deadline_ms deadline,
                            struct introduction *out, struct complaint *complaint)
 {
-	struct place_name place = place_name_make(name, address);
-	char whom[sizeof place.address + IDENTITY_NAME_MAX + 8];
+	char text[ADDRESS_TEXT_SIZE], whom[ADDRESS_TEXT_SIZE + IDENTITY_NAME_MAX + 8];
 	*out = (struct introduction){ .stream = { NULL, -1 }, .id = id };
 	buf_init(&out->frame, INTRODUCTION_SIZE_MAX + LINK_FRAME_OVERHEAD);
-	snprintf(whom, sizeof whom, "%s (%s)", place.name, place.address);
-	enum err err = address_connect(address, deadline, &out->stream.fd);
-	if (err != ERR_OK) {
-		out->stream.fd = -1;
-		return complain(complaint, err == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_CLOSED, "nothing answers at %s yet", place.address);
-	}
-	return finish_beginning(out, call_host(introducer, whom, name, deadline, out, complaint));
+	address_text(address, text);
+	snprintf(whom, sizeof whom, "%s (%s)", name, text);
+	enum err err = connect_host(address, deadline, &out->stream, complaint);
+	return finish_beginning(out, err == ERR_OK ? call_host(introducer, whom, name, deadline, out, complaint) : err);
 }
 
 /* The proof goes out in any case, so that the caller, too, can tell what is wrong. */
 static enum err hear_caller(const struct introducer *introducer, deadline_ms deadline, struct introduction *out, struct complaint *complaint)
 {
 	struct link_hello ours, theirs;
-	enum err err = begin_tls(introducer, true, "", "the caller", deadline, out, complaint);
+	enum err err = introducer->has_code ? accept_tls_with_code(introducer->tls, deadline, &out->stream, complaint)
+	                                    : begin_tls(introducer, true, "", "the caller", deadline, out, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = receive_hello(out, deadline, &theirs);
@@ -229,7 +319,9 @@ static enum err hear_caller(const struct introducer *introducer, deadline_ms dea
 	}
 	if (err == ERR_BUSY)
 		return complain(complaint, err, "node %s expects its member %llu at this host's address", out->name, (unsigned long long)out->id);
-	return err == ERR_OK ? ERR_OK : refuse_proof(err, out->name, complaint);
+	if (err == ERR_REFUSED && introducer->has_code)
+		return complain(complaint, err, "a caller gave a wrong code; the code above stays valid");
+	return err == ERR_OK ? ERR_OK : refuse_proof(err, introducer->has_code ? "the caller" : out->name, complaint);
 }
 
 enum err introduction_accept(const struct introducer *introducer, int fd, deadline_ms deadline, struct introduction *out, struct complaint *complaint)

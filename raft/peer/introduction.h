@@ -3,7 +3,11 @@
  *
  * The connection begins as every connection between nodes does (greeting.h): TLS with the certificates of both, and a hello each way, in which the
  * caller names the id of the member that it means. Then one frame each way proves the cluster secret. All further frames are messages of the
- * two programs; this file does not look into them. */
+ * two programs; this file does not look into them.
+ *
+ * A host that waits with a join code has a self-signed certificate and no cluster secret. Neither side verifies a certificate then. The frames are
+ * authenticated with a key from the code and the TLS exporter (RFC 8446, 7.5), so a proof is valid on one connection only. The caller must compare
+ * `key_hash` with the code's commitment. */
 #pragma once
 #include "base/buf.h"
 #include "base/clock.h"
@@ -13,13 +17,15 @@
 #include "wire/transport/tls.h"
 
 #define INTRODUCTION_SIZE_MAX (128u << 10) /* bytes of a message */
+#define INTRODUCTION_CODE_SUBJECT "craton join" /* the common name of a host that waits with a code */
 
 /* The node at the caller's end of the connection, or at the other one. */
 struct introducer {
 	uint64_t self;               /* the caller's id; not used by the host that waits */
 	struct tls *tls;
-	const struct secret *secret; /* the cluster's */
+	const struct secret *secret; /* the cluster's, or the join code */
 	int64_t age_ms_max;          /* of a frame, and so the greatest difference between the clocks */
+	bool has_code;
 };
 
 /* First byte of the frame that proves the secret. */
@@ -35,9 +41,12 @@ struct introduction {
 	struct buf frame;            /* the last one received */
 	uint64_t id;                 /* of the member that the caller means */
 	char name[IDENTITY_NAME_MAX + 1]; /* the other side's, from its certificate */
+	uint8_t key_hash[SHA256_SIZE];    /* of the host's TLS key; for the caller only */
 	enum introduction_side side; /* the other side's */
 };
 
+/* Whether the host at `address` waits with a join code. ERR_CLOSED, ERR_TIMEOUT: no answer yet. */
+enum err introduction_probe(struct tls *tls, const struct address *address, deadline_ms deadline, bool *needs_code, struct complaint *complaint);
 /* The caller's side. ERR_CLOSED, ERR_TIMEOUT: no answer yet, call again; ERR_REFUSED: certificate, name, secret or clock. The complaint says which
  * setting on which host. After an error there is nothing to end. */
 enum err introduction_open(const struct introducer *introducer, const struct address *address, uint64_t id, const char *name, deadline_ms deadline,

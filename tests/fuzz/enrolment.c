@@ -1,60 +1,47 @@
-/* What an operator brings from another node: as text (first byte even), or as a message without its armour and so without
- * what a fuzzer can't guess (odd). */
-#include "node/admin/enrolment.h"
+/* The request and the answer of an enrolment: as text (first byte even), or as a message without its armour, which a fuzzer cannot
+ * guess (odd). */
+#include "node/enrol/message.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/certificates.h"
 #include <openssl/pem.h>
-#include <stdlib.h>
-#include <string.h>
 
-static struct voucher *make_voucher(void)
+static struct tls *create_tls(void)
 {
-	struct voucher *voucher = NULL;
-	struct identity a = { IDENTITY_NODE, "a" };
 	struct test_authority *authority = test_authority_create();
-	test_authority_issue_identity(authority, "a", &a);
-	struct node_config config = {
-		.authority_file = strdup(test_authority_file(authority, "authority", "crt")),
-		.certificate_file = strdup(test_authority_file(authority, "a", "crt")),
-		.key_file = strdup(test_authority_file(authority, "a", "key")),
-	};
-	if (voucher_open(&config, &voucher, NULL) != ERR_OK)
-		abort();
-	free(config.authority_file);
-	free(config.certificate_file);
-	free(config.key_file);
+	struct tls *tls = test_authority_tls(authority, IDENTITY_NODE, "a");
 	test_authority_destroy(authority);
-	return voucher;
+	return tls;
 }
 
-static void read_both(const struct voucher *voucher, const void *text, size_t size)
+static void read_both(struct tls *tls, const struct bytes *text)
 {
-	static const struct bytes key = { "key", 3 };
+	struct enrol_request request;
 	struct complaint complaint;
-	struct identity who;
+	struct identity signer;
 	struct buf out;
-	buf_init(&out, ENROLMENT_TEXT_MAX);
-	enrolment_request_read(voucher, text, size, &who, &out, &complaint);
-	enrolment_answer_read(voucher, text, size, &key, &who, &out, &complaint);
+	buf_init(&out, ENROL_TEXT_SIZE_MAX);
+	enrol_request_read(tls, text, &request, &complaint);
+	enrol_request_set_key(&request, &(struct bytes){ "key", 3 });
+	enrol_answer_read(tls, &request, text, &signer, &out, &complaint);
 	buf_finish(&out);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static struct voucher *voucher;
-	if (!voucher)
-		voucher = make_voucher();
+	static struct tls *tls;
+	if (!tls)
+		tls = create_tls();
 	if (size == 0)
 		return 0;
 	if (data[0] % 2 == 0) {
-		read_both(voucher, data + 1, size - 1);
+		read_both(tls, &(struct bytes){ data + 1, size - 1 });
 		return 0;
 	}
 	BIO *memory = BIO_new(BIO_s_mem());
 	char *text = NULL;
 	PEM_write_bio(memory, data[0] % 4 == 1 ? "CRATON ENROLMENT REQUEST" : "CRATON ENROLMENT ANSWER", "", data + 1, (long)size - 1);
 	long text_size = BIO_get_mem_data(memory, &text);
-	read_both(voucher, text, (size_t)text_size);
+	read_both(tls, &(struct bytes){ text, (size_t)text_size });
 	BIO_free(memory);
 	return 0;
 }

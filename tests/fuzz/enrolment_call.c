@@ -1,29 +1,30 @@
-/* What a node and a host that waits for the domain's keys say to each other: the first byte chooses whose message it is. */
-#include "node/admin/enrolment_call.h"
+/* The messages between a sponsor and a host that waits for the domain keys. Each parser gets the input without its first byte. */
+#include "node/enrol/message.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>
 
-static void check_reply(const struct bytes *message)
+/* The text goes to a terminal or into a settings file. */
+static void require_no_controls(const char *text)
 {
-	struct enrolment_reply reply;
-	if (enrolment_reply_parse(message, &reply) != ERR_OK)
-		return;
-	for (const char *at = reply.complaint.text; *at; at++)
+	for (const char *at = text; *at; at++)
 		if ((unsigned char)*at < ' ')
-			abort(); /* an administrator's terminal would obey it */
-	enrolment_reply_finish(&reply);
+			abort();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	struct enrol_call call;
+	struct enrol_reply reply;
+	struct enrol_grant grant;
 	if (size == 0)
 		return 0;
 	const struct bytes message = { data + 1, size - 1 };
-	struct enrolment_call call;
-	if (data[0] % 2 == 0)
-		check_reply(&message);
-	else if (enrolment_call_parse(&message, &call) == ERR_OK && !call.id)
+	if (enrol_call_parse(&message, &call) == ERR_OK && !call.id)
 		abort();
+	if (enrol_reply_parse(&message, &reply) == ERR_OK)
+		require_no_controls(reply.complaint.text);
+	if (enrol_grant_parse(&message, &grant) == ERR_OK)
+		require_no_controls(grant.host);
 	return 0;
 }

@@ -12,6 +12,7 @@ fuzzers = {
   'enrolment': [node_dep, certificates_support_dep, crypto],
   'frame': wire_dep,
   'identity': wire_dep,
+  'join_code': base_dep,
   'mechanism': wire_dep,
   'monitor': node_dep,
   'node_config': node_dep,

@@ -101,6 +101,7 @@ system_tests = {
   'identity': {},
   'group-secrets': {},
   'join': { 'waits': 25 },
+  'join-code': {},
   'kinds-differ': {},
   'levels': {},
   # The slow token is asked for keys before it has made its samples.

@@ -1,4 +1,4 @@
-foreach file : ['armour', 'buf', 'clock', 'config', 'digest', 'disk_budget', 'err', 'escape', 'file', 'fingerprint', 'id', 'lean_provider', 'log', 'log_history', 'log_text', 'log_write', 'output', 'process_id', 'reminder', 'report', 'routine', 'secret', 'secret_owner', 'secret_text', 'state_folder', 'stepped_clock', 'wait']
+foreach file : ['armour', 'buf', 'clock', 'config', 'config_edit', 'digest', 'disk_budget', 'err', 'escape', 'file', 'fingerprint', 'id', 'join_code', 'lean_provider', 'log', 'log_history', 'log_text', 'log_write', 'output', 'process_id', 'reminder', 'report', 'routine', 'secret', 'secret_owner', 'secret_text', 'state_folder', 'stepped_clock', 'wait']
   clock = file in ['reminder', 'report', 'routine', 'stepped_clock'] ? stepped_clock_dep : []
   test('base: ' + file, executable('test-base-' + file, file + '.c', include_directories: top, dependencies: [base_dep, cunit, clock],
     link_args: {'file': '-Wl,--wrap=fsync', 'lean_provider': '-Wl,--wrap=OSSL_PROVIDER_add_builtin', 'log_write': '-Wl,--wrap=open64', 'process_id': '-Wl,--wrap=getpid', 'secret_owner': '-Wl,--wrap=fstat64,--wrap=geteuid'}.get(file, [])),

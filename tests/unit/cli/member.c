@@ -113,6 +113,10 @@ static void answer(void *context, struct fake_call *call, const Craton__Request 
 		fail(call, reply, CRATON__FAULT__FAULT_NO_MAJORITY, "no leader");
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
 		reply_list(call, reply);
+	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_PROBE) {
+		reply->body_case = CRATON__REPLY__BODY_MEMBER_PROBE;
+		reply->member_probe = fake_alloc(call, sizeof *reply->member_probe);
+		craton__member_probe_reply__init(reply->member_probe);
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_MEET) {
 		meet(call, context, reply);
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_ADMIT) {
@@ -250,7 +254,7 @@ static void an_address_is_checked_before_any_node_is_asked(void)
 	unsigned requests = fake_node_requests(nodes[0]) + fake_node_requests(nodes[1]);
 	CU_ASSERT_EQUAL(RUN("add", "d"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("move", "d"), COMMAND_FAILED);
-	CU_ASSERT_EQUAL(RUN("move", "d", "--address", "hsm-d"), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(RUN("move", "d", "--address", "hsm-d:port"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("move", "d", "--address", "unix:/tmp/d"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", "1234"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(fake_node_requests(nodes[0]) + fake_node_requests(nodes[1]), requests);

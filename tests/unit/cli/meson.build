@@ -6,6 +6,8 @@ test('cli: ask', executable('test-cli-ask', 'ask.c', '../../support/fake_node.c'
   suite: ['unit', 'cli'], timeout: 300)
 test('cli: member', executable('test-cli-member', 'member.c', '../../support/fake_node.c', include_directories: top, dependencies: [cli_dep, stepped_clock_dep, cunit]),
   suite: ['unit', 'cli'], timeout: 300)
+test('cli: member_code', executable('test-cli-member_code', 'member_code.c', '../../support/fake_node.c', include_directories: top,
+  dependencies: [cli_dep, stepped_clock_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 test('cli: backup', executable('test-cli-backup', 'backup.c', '../../support/fake_node.c', include_directories: top, dependencies: [cli_dep, stepped_clock_dep, cunit]),
   suite: ['unit', 'cli'], timeout: 300)
 test('cli: manual', executable('test-cli-manual', 'manual.c', include_directories: top, dependencies: [cli_dep, manual_support_dep, cunit]),

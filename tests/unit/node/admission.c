@@ -1,42 +1,60 @@
-/* The domain's keys are wrapped only for the transport key that the operator has confirmed, and that the member itself has signed. The test plays
- * the member's host and the process that wraps the keys. */
-#include "node/admin/admission.h"
-#include "node/admin/enrolment_call.h"
+/* A sponsor gives the domain keys only to the host that the operator has confirmed, and the cluster secret only after the certificate and
+ * the PIN have passed. The test plays the member's host and the worker that wraps the keys. */
+#include "base/join_code.h"
+#include "node/enrol/sponsor.h"
+#include "store/certificates.h"
 #include "tests/unit/node/asks.h"
 
 static const struct bytes transport_key = { "a transport key", 15 }, other_key = { "another transport key", 21 };
-static const ProtobufCBinaryData so_pin = { 6, (uint8_t *)"123456" };
+static const ProtobufCBinaryData so_pin = { 6, (uint8_t *)"123456" }, wrong_pin = { 5, (uint8_t *)"wrong" }, nothing = { 0, NULL };
 
 static struct {
-	struct buf request;  /* its reply to a call */
-	bool refuses_keys, has_keys;
+	struct buf request, chain, reply;
+	uint8_t key_hash[SHA256_SIZE]; /* of the key with which it answers TLS */
+	unsigned messages;             /* from the sponsor, on this connection */
+	bool is_enrolled, shows_chain, refuses_keys, is_revoked;
+	bool has_secret;
 } host;
-
-static struct {
-	unsigned count;
-	char fingerprint[FINGERPRINT_SIZE];
-} wrappings;
+static unsigned wrappings;
 
 #define WRAPPED(function) typeof(function) __wrap_##function
 WRAPPED(introduction_open);
 WRAPPED(introduction_send);
+WRAPPED(introduction_receive);
 WRAPPED(introduction_end);
-WRAPPED(enrolment_call_send);
-WRAPPED(enrolment_reply_receive);
-WRAPPED(admission_run);
+WRAPPED(sponsor_answer_by_worker);
+WRAPPED(certificates_judge);
 
 enum err __wrap_introduction_open(const struct introducer *introducer, const struct address *address, uint64_t id, const char *name, deadline_ms deadline,
                                   struct introduction *out, struct complaint *complaint)
 {
 	(void)introducer, (void)address, (void)name, (void)deadline, (void)complaint;
 	*out = (struct introduction){ .id = id, .side = INTRODUCTION_WAITS };
+	memcpy(out->key_hash, host.key_hash, SHA256_SIZE);
+	host.messages = 0;
 	return ERR_OK;
 }
 
 enum err __wrap_introduction_send(struct introduction *introduction, const void *data, size_t size)
 {
-	(void)introduction, (void)data, (void)size;
-	host.has_keys = !host.refuses_keys;
+	const struct secret *secret = house.node->cluster_secret;
+	(void)introduction;
+	host.messages++;
+	host.has_secret |= memmem(data, size, secret->data, secret->size) != NULL;
+	return ERR_OK;
+}
+
+enum err __wrap_introduction_receive(struct introduction *introduction, deadline_ms deadline, struct bytes *out)
+{
+	const struct enrol_reply reply = {
+		.is_enrolled = host.messages > 1 ? !host.refuses_keys : host.is_enrolled,
+		.request = { host.request.data, host.request.size },
+		.certificate = { host.chain.data, host.shows_chain ? host.chain.size : 0 },
+	};
+	(void)introduction, (void)deadline;
+	buf_reset(&host.reply);
+	enrol_reply_write(&reply, &host.reply);
+	*out = (struct bytes){ host.reply.data, host.reply.size };
 	return ERR_OK;
 }
 
@@ -45,62 +63,46 @@ void __wrap_introduction_end(struct introduction *introduction)
 	(void)introduction;
 }
 
-enum err __wrap_enrolment_call_send(struct introduction *introduction, const struct enrolment_call *call)
+enum err __wrap_sponsor_answer_by_worker(struct node *node, const struct enrol_request *request, const struct sponsor_terms *terms, struct buf *out,
+                                         struct complaint *complaint)
 {
-	(void)introduction, (void)call;
+	(void)node;
+	if (!secret_equal(terms->pin.data, terms->pin.size, so_pin.data, so_pin.len))
+		return complain(complaint, ERR_CONFIG, "wrong PIN");
+	wrappings += request != NULL;
+	buf_add(out, "wrapped keys", 12);
 	return ERR_OK;
 }
 
-enum err __wrap_enrolment_reply_receive(struct introduction *introduction, deadline_ms deadline, struct enrolment_reply *out)
+enum err __wrap_certificates_judge(struct directory *directory, const char *identity, const uint8_t key[SHA256_SIZE], Craton__Revocation *out)
 {
-	(void)introduction, (void)deadline;
-	*out = (struct enrolment_reply){ .is_enrolled = host.has_keys };
-	buf_init(&out->request, ENROLMENT_TEXT_MAX);
-	buf_add(&out->request, host.request.data, host.request.size);
+	(void)directory, (void)identity;
+	*out = host.is_revoked && memcmp(key, host.key_hash, SHA256_SIZE) == 0 ? CRATON__REVOCATION__REVOKED_KEY : CRATON__REVOCATION__NOT_REVOKED;
 	return ERR_OK;
 }
 
-enum err __wrap_admission_run(struct node *node, const struct admission_terms *terms, const struct buf *request, deadline_ms deadline, struct buf *answer,
-                              struct complaint *complaint)
+static void write_request(struct tls *signer, struct enrol_request request)
 {
-	(void)node, (void)request, (void)deadline, (void)complaint;
-	wrappings.count++;
-	snprintf(wrappings.fingerprint, sizeof wrappings.fingerprint, "%s", terms->fingerprint ? terms->fingerprint : "");
-	buf_add(answer, "wrapped keys", 12);
-	return ERR_OK;
-}
-
-static void reset_host(void)
-{
+	host.is_enrolled = host.shows_chain = host.refuses_keys = host.is_revoked = host.has_secret = false;
+	wrappings = 0;
 	buf_reset(&host.request);
-	host.refuses_keys = host.has_keys = false;
-	wrappings.count = 0;
+	enrol_request_set_key(&request, &transport_key);
+	CHECK_EQUAL(enrol_request_write(signer, &request, &host.request, NULL), ERR_OK);
 }
 
-static void write_signed_request(struct test_authority *authority, struct identity signer)
+/* Gives the host a new key and a certificate for it. */
+static void make_host(struct test_authority *authority, enum identity_kind kind, const char *name, bool signs)
 {
-	struct complaint complaint = { "" };
-	struct voucher *voucher = NULL;
-	test_authority_issue_identity(authority, "host", &signer);
-	struct node_config config = {
-		.authority_file = strdup(test_authority_file(authority, "authority", "crt")),
-		.certificate_file = strdup(test_authority_file(authority, "host", "crt")),
-		.key_file = strdup(test_authority_file(authority, "host", "key")),
-	};
-	reset_host();
-	CU_ASSERT_EQUAL(voucher_open(&config, &voucher, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(enrolment_request_write(voucher, &transport_key, DOMAIN_TRUSTED, &host.request, &complaint), ERR_OK);
-	voucher_close(voucher);
-	free(config.authority_file);
-	free(config.certificate_file);
-	free(config.key_file);
-}
-
-static void write_unsigned_request(struct enrolment_asker asker)
-{
-	struct complaint complaint = { "" };
-	reset_host();
-	CU_ASSERT_EQUAL(enrolment_unsigned_write(&asker, &transport_key, &host.request, &complaint), ERR_OK);
+	struct tls *tls = test_authority_tls(authority, kind, name);
+	struct tls_credentials own;
+	CU_ASSERT_TRUE(tls_get_credentials(tls, &own) && pki_key_hash(own.key, host.key_hash));
+	buf_reset(&host.chain);
+	CHECK_EQUAL(pki_certificates_encode(own.chain, &host.chain, NULL), ERR_OK);
+	tls_release_credentials(&own);
+	struct enrol_request request = { .level = DOMAIN_TRUSTED };
+	snprintf(request.name, sizeof request.name, "%s", name);
+	write_request(signs ? tls : NULL, request);
+	tls_destroy(tls);
 }
 
 /* The address is never connected to. */
@@ -131,52 +133,73 @@ static bool is_admitted(const char *name)
 	return is_found;
 }
 
-static Craton__Fault admit(char *name, const struct bytes *confirmed_key)
+static Craton__Fault send_admission(char *name, Craton__MemberAdmit body)
 {
 	Craton__Fault fault;
+	body.name = name;
+	REQUEST(MEMBER_ADMIT, member_admit, body);
+	talk_rv(&talk, &request, &fault);
+	CHECK_EQUAL(is_admitted(name), fault == CRATON__FAULT__FAULT_NONE);
+	if (fault != CRATON__FAULT__FAULT_NONE && !host.refuses_keys)
+		CHECK_EQUAL(wrappings + host.has_secret, 0);
+	return fault;
+}
+
+static Craton__Fault admit_by_fingerprint(char *name, const struct bytes *confirmed_key)
+{
 	uint8_t digest[SHA256_SIZE];
 	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
 	if (confirmed_key) {
 		sha256(confirmed_key, 1, digest);
 		body.transport_key = (ProtobufCBinaryData){ sizeof digest, digest };
 	}
-	body.name = name;
 	body.so_pin = so_pin;
-	REQUEST(MEMBER_ADMIT, member_admit, body);
-	talk_rv(&talk, &request, &fault);
-	return fault;
+	return send_admission(name, body);
 }
 
-static void check_is_refused(char *name, const struct bytes *confirmed_key, Craton__Fault fault)
+/* The code that the host would show now. */
+static struct secret *make_code(const char *name, const char *level, const struct bytes *key)
 {
-	CU_ASSERT_EQUAL(admit(name, confirmed_key), fault);
-	CU_ASSERT_EQUAL(wrappings.count, 0);
-	CU_ASSERT_FALSE(is_admitted(name));
+	uint8_t digest[SHA256_SIZE];
+	sha256(key, 1, digest);
+	return join_code_create(&(struct join_offer){ name, level, { host.key_hash, SHA256_SIZE }, { digest, *level ? SHA256_SIZE : 0 } });
+}
+
+/* Destroys the code. */
+static Craton__Fault admit_by_code(char *name, struct secret *code, ProtobufCBinaryData pin, bool gives_chain)
+{
+	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
+	body.so_pin = pin;
+	body.code = (ProtobufCBinaryData){ code->size, code->data };
+	body.certificate = gives_chain ? (ProtobufCBinaryData){ host.chain.size, host.chain.data } : nothing;
+	Craton__Fault fault = send_admission(name, body);
+	secret_destroy(code);
+	return fault;
 }
 
 static void keys_are_wrapped_only_for_the_confirmed_transport_key(void)
 {
 	invite("b");
-	write_signed_request(house.authority, (struct identity){ IDENTITY_NODE, "b" });
-	check_is_refused("b", &other_key, CRATON__FAULT__FAULT_NOT_SERVING);
-	check_is_refused("b", NULL, CRATON__FAULT__FAULT_NOT_SERVING);
-	CU_ASSERT_EQUAL(admit("b", &transport_key), CRATON__FAULT__FAULT_NONE);
-	CU_ASSERT_EQUAL(wrappings.count, 1);
-	CU_ASSERT_TRUE(is_admitted("b"));
+	make_host(house.authority, IDENTITY_NODE, "b", true);
+	CHECK_EQUAL(admit_by_fingerprint("b", &other_key), CRATON__FAULT__FAULT_NOT_SERVING);
+	CHECK_EQUAL(admit_by_fingerprint("b", NULL), CRATON__FAULT__FAULT_NOT_SERVING);
+	CHECK_EQUAL(admit_by_fingerprint("b", &transport_key), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(wrappings, 1);
+	CU_ASSERT_FALSE(host.has_secret);
 }
 
 static void keys_are_wrapped_only_for_a_request_that_the_member_has_signed(void)
 {
 	struct test_authority *foreign = test_authority_create();
 	invite("c");
-	write_signed_request(house.authority, (struct identity){ IDENTITY_NODE, "other" });
-	check_is_refused("c", &transport_key, CRATON__FAULT__FAULT_REFUSED);
-	write_signed_request(house.authority, (struct identity){ IDENTITY_ADMIN, "c" });
-	check_is_refused("c", &transport_key, CRATON__FAULT__FAULT_REFUSED);
-	write_signed_request(foreign, (struct identity){ IDENTITY_NODE, "c" });
-	check_is_refused("c", &transport_key, CRATON__FAULT__FAULT_REFUSED);
-	write_unsigned_request((struct enrolment_asker){ .name = "c", .level = DOMAIN_TRUSTED });
-	check_is_refused("c", &transport_key, CRATON__FAULT__FAULT_REFUSED);
+	make_host(house.authority, IDENTITY_NODE, "other", true);
+	CHECK_EQUAL(admit_by_fingerprint("c", &transport_key), CRATON__FAULT__FAULT_REFUSED);
+	make_host(house.authority, IDENTITY_ADMIN, "c", true);
+	CHECK_EQUAL(admit_by_fingerprint("c", &transport_key), CRATON__FAULT__FAULT_REFUSED);
+	make_host(foreign, IDENTITY_NODE, "c", true);
+	CHECK_EQUAL(admit_by_fingerprint("c", &transport_key), CRATON__FAULT__FAULT_REFUSED);
+	make_host(house.authority, IDENTITY_NODE, "c", false);
+	CHECK_EQUAL(admit_by_fingerprint("c", &transport_key), CRATON__FAULT__FAULT_REFUSED);
 	test_authority_destroy(foreign);
 }
 
@@ -186,12 +209,66 @@ static void member_is_not_admitted_before_its_token_holds_the_keys(void)
 	body.name = "d";
 	REQUEST(MEMBER_MEET, member_meet, body);
 	invite("d");
-	write_signed_request(house.authority, (struct identity){ IDENTITY_NODE, "d" });
-	CU_ASSERT_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
+	make_host(house.authority, IDENTITY_NODE, "d", true);
+	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
 	CU_ASSERT_FALSE(is_admitted("d"));
 	host.refuses_keys = true;
-	CU_ASSERT_EQUAL(admit("d", &transport_key), CRATON__FAULT__FAULT_REFUSED);
-	CU_ASSERT_FALSE(is_admitted("d"));
+	CHECK_EQUAL(admit_by_fingerprint("d", &transport_key), CRATON__FAULT__FAULT_REFUSED);
+}
+
+static void revoked_node_is_not_enrolled(void)
+{
+	invite("e");
+	make_host(house.authority, IDENTITY_NODE, "e", true);
+	host.is_revoked = true;
+	CHECK_EQUAL(admit_by_fingerprint("e", &transport_key), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("e", make_code("e", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	host.is_enrolled = true;
+	CHECK_EQUAL(admit_by_fingerprint("e", NULL), CRATON__FAULT__FAULT_REFUSED);
+}
+
+static void host_that_knows_the_code_of_another_is_refused(void)
+{
+	invite("f");
+	make_host(house.authority, IDENTITY_NODE, "f", false);
+	struct secret *code_of_other_key = make_code("f", "trusted", &transport_key);
+	make_host(house.authority, IDENTITY_NODE, "f", false);
+	CHECK_EQUAL(admit_by_code("f", code_of_other_key, so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("f", make_code("f", "trusted", &other_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("f", make_code("f", "user", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("f", make_code("g", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("f", make_code("f", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_TRUE(host.has_secret);
+}
+
+static void cluster_secret_needs_a_node_certificate_for_the_key_of_the_host(void)
+{
+	struct test_authority *foreign = test_authority_create();
+	invite("g");
+	make_host(foreign, IDENTITY_NODE, "g", false);
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	make_host(house.authority, IDENTITY_CLIENT, "g", false);
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	make_host(house.authority, IDENTITY_NODE, "g", false);
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, false), CRATON__FAULT__FAULT_REFUSED);
+	host.shows_chain = true;
+	host.key_hash[0] ^= 1;
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, false), CRATON__FAULT__FAULT_REFUSED);
+	host.key_hash[0] ^= 1;
+	CHECK_EQUAL(admit_by_code("g", make_code("g", "trusted", &transport_key), so_pin, false), CRATON__FAULT__FAULT_NONE);
+	test_authority_destroy(foreign);
+}
+
+static void cluster_secret_needs_the_pin_even_if_the_token_holds_the_keys(void)
+{
+	invite("h");
+	make_host(house.authority, IDENTITY_NODE, "h", false);
+	CHECK_EQUAL(admit_by_code("h", make_code("h", "trusted", &transport_key), wrong_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	host.is_enrolled = true;
+	CHECK_EQUAL(admit_by_code("h", make_code("h", "", &transport_key), wrong_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(admit_by_code("h", make_code("h", "", &transport_key), so_pin, true), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_TRUE(host.has_secret);
+	CHECK_EQUAL(wrappings, 0);
 }
 
 static Craton__Fault admit_spare(ProtobufCBinaryData pin)
@@ -205,23 +282,23 @@ static Craton__Fault admit_spare(ProtobufCBinaryData pin)
 	return fault;
 }
 
-static void spare_token_gets_keys_only_with_the_pin_and_for_its_fingerprint(void)
+static void spare_token_gets_keys_only_with_the_pin(void)
 {
-	char expected[FINGERPRINT_SIZE];
-	write_unsigned_request((struct enrolment_asker){ .name = "node", .level = DOMAIN_TRUSTED });
-	CU_ASSERT_EQUAL(admit_spare(so_pin), CRATON__FAULT__FAULT_REFUSED);
-	CU_ASSERT_EQUAL(wrappings.count, 0);
-	write_unsigned_request((struct enrolment_asker){ .name = "safe", .is_spare = true, .level = DOMAIN_TRUSTED });
-	CU_ASSERT_EQUAL(admit_spare((ProtobufCBinaryData){ 0, NULL }), CRATON__FAULT__FAULT_NONE);
-	CU_ASSERT_EQUAL(wrappings.count, 0);
-	CU_ASSERT_EQUAL(admit_spare(so_pin), CRATON__FAULT__FAULT_NONE);
-	fingerprint(transport_key.data, transport_key.size, expected);
-	CU_ASSERT_STRING_EQUAL(wrappings.fingerprint, expected);
+	write_request(NULL, (struct enrol_request){ .name = "node", .level = DOMAIN_TRUSTED });
+	CHECK_EQUAL(admit_spare(so_pin), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(wrappings, 0);
+	write_request(NULL, (struct enrol_request){ .name = "safe", .is_spare = true, .level = DOMAIN_TRUSTED });
+	CHECK_EQUAL(admit_spare(nothing), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(wrappings, 0);
+	CHECK_EQUAL(admit_spare(so_pin), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(wrappings, 1);
 }
 
 static void start_node(void)
 {
-	buf_init(&host.request, ENROLMENT_TEXT_MAX);
+	buf_init(&host.request, ENROL_TEXT_SIZE_MAX);
+	buf_init(&host.chain, ENROL_TEXT_SIZE_MAX);
+	buf_init(&host.reply, INTRODUCTION_SIZE_MAX);
 	begin();
 }
 
@@ -229,10 +306,16 @@ static void stop_node(void)
 {
 	house_close(&house);
 	buf_finish(&host.request);
+	buf_finish(&host.chain);
+	buf_finish(&host.reply);
 }
 
 TESTS_WITH("node: admission", start_node, stop_node,
 	SAY(keys_are_wrapped_only_for_the_confirmed_transport_key),
 	SAY(keys_are_wrapped_only_for_a_request_that_the_member_has_signed),
 	SAY(member_is_not_admitted_before_its_token_holds_the_keys),
-	SAY(spare_token_gets_keys_only_with_the_pin_and_for_its_fingerprint))
+	SAY(revoked_node_is_not_enrolled),
+	SAY(host_that_knows_the_code_of_another_is_refused),
+	SAY(cluster_secret_needs_a_node_certificate_for_the_key_of_the_host),
+	SAY(cluster_secret_needs_the_pin_even_if_the_token_holds_the_keys),
+	SAY(spare_token_gets_keys_only_with_the_pin))

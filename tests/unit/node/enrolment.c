@@ -1,76 +1,88 @@
-/* What two operators carry between their nodes: believed only from a node of the cluster, and only for this enrolment. */
-#include "node/admin/enrolment.h"
+/* The request and the answer of an enrolment are accepted only from a node of the cluster, and only for this enrolment. */
+#include "node/enrol/message.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
-#include <stdlib.h>
 #include <openssl/pem.h>
 #include <string.h>
 
 static const struct bytes key = { "a transport key", 15 }, other_key = { "another transport key", 21 };
 static const struct bytes wrapped = { "wrapped domain keys", 19 };
 
-static struct voucher *voucher_of(struct test_authority *authority, const char *name)
+static struct test_authority *authority;
+static struct tls *a, *b;
+static struct buf text, out;
+static struct complaint complaint;
+static struct enrol_request request, parsed;
+
+static void set_up(void)
 {
-	struct voucher *voucher = NULL;
-	struct complaint complaint = { "" };
-	struct node_config config = {
-		.authority_file = strdup(test_authority_file(authority, "authority", "crt")),
-		.certificate_file = strdup(test_authority_file(authority, name, "crt")),
-		.key_file = strdup(test_authority_file(authority, name, "key")),
-	};
-	CU_ASSERT_EQUAL_FATAL(voucher_open(&config, &voucher, &complaint), ERR_OK);
-	free(config.authority_file);
-	free(config.certificate_file);
-	free(config.key_file);
-	return voucher;
+	authority = test_authority_create();
+	a = test_authority_tls(authority, IDENTITY_NODE, "a");
+	b = test_authority_tls(authority, IDENTITY_NODE, "b");
+	buf_init(&text, ENROL_TEXT_SIZE_MAX);
+	buf_init(&out, ENROL_TEXT_SIZE_MAX);
 }
 
-static struct voucher *issue(struct test_authority *authority, enum identity_kind kind, const char *name)
+static void tear_down(void)
 {
-	struct identity who = { .kind = kind };
-	snprintf(who.name, sizeof who.name, "%s", name);
-	test_authority_issue_identity(authority, name, &who);
-	return voucher_of(authority, name);
-}
-
-static void request_of(const struct voucher *voucher, struct buf *text)
-{
-	struct complaint complaint = { "" };
-	buf_init(text, ENROLMENT_TEXT_MAX);
-	CU_ASSERT_EQUAL_FATAL(enrolment_request_write(voucher, &key, DOMAIN_TRUSTED, text, &complaint), ERR_OK);
-}
-
-static enum err read_request(const struct voucher *voucher, const struct buf *text, struct complaint *complaint)
-{
-	struct identity who;
-	struct buf out;
-	buf_init(&out, 4096);
-	enum err err = enrolment_request_read(voucher, text->data, text->size, &who, &out, complaint);
-	if (err == ERR_OK) {
-		CU_ASSERT_STRING_EQUAL(who.name, "b");
-		CU_ASSERT_TRUE(out.size == key.size && memcmp(out.data, key.data, key.size) == 0);
-	}
+	buf_finish(&text);
 	buf_finish(&out);
-	return err;
+	tls_destroy(a);
+	tls_destroy(b);
+	test_authority_destroy(authority);
 }
 
-/* The request with the last occurrence of some bytes replaced by as many others. */
-static void change_request(const struct buf *text, const char *from, const char *to, struct buf *out)
+static void write_request(struct tls *signer, struct enrol_request wanted)
+{
+	request = wanted;
+	enrol_request_set_key(&request, &key);
+	buf_reset(&text);
+	CU_ASSERT_EQUAL_FATAL(enrol_request_write(signer, &request, &text, &complaint), ERR_OK);
+}
+
+static void write_answer(struct tls *signer)
+{
+	enrol_request_set_key(&request, &key);
+	buf_reset(&text);
+	CU_ASSERT_EQUAL_FATAL(enrol_answer_write(signer, &request, &wrapped, &text, &complaint), ERR_OK);
+}
+
+static enum err read_request(void)
+{
+	return enrol_request_read(a, &(struct bytes){ text.data, text.size }, &parsed, &complaint);
+}
+
+static enum err read_answer(struct tls *verifier, const struct bytes *transport_key, struct identity *signer)
+{
+	enrol_request_set_key(&request, transport_key);
+	buf_reset(&out);
+	return enrol_answer_read(verifier, &request, &(struct bytes){ text.data, text.size }, signer, &out, &complaint);
+}
+
+static bool is_trusted_request_of_b(void)
+{
+	return strcmp(parsed.name, "b") == 0 && parsed.level == DOMAIN_TRUSTED &&
+	       secret_equal(parsed.transport_key, parsed.transport_key_size, key.data, key.size);
+}
+
+/* Replaces the last occurrence of some bytes in the message by as many others. */
+static void change_message(const char *from, const char *to)
 {
 	char *name = NULL, *header = NULL, *armoured = NULL;
 	unsigned char *data = NULL, *found = NULL;
 	long size = 0;
-	BIO *in = BIO_new_mem_buf(text->data, (int)text->size), *changed = BIO_new(BIO_s_mem());
-	CU_ASSERT_EQUAL_FATAL(PEM_read_bio(in, &name, &header, &data, &size), 1);
+	BIO *in = BIO_new_mem_buf(text.data, (int)text.size), *changed = BIO_new(BIO_s_mem());
+	CHECK_EQUAL(PEM_read_bio(in, &name, &header, &data, &size), 1);
 	for (long i = 0; i + (long)strlen(from) <= size; i++)
 		if (memcmp(data + i, from, strlen(from)) == 0)
 			found = data + i;
-	CU_ASSERT_PTR_NOT_NULL_FATAL(found);
-	memcpy(found, to, strlen(to));
-	CU_ASSERT_FATAL(PEM_write_bio(changed, name, "", data, size) > 0);
-	buf_init(out, ENROLMENT_TEXT_MAX);
+	CU_ASSERT_PTR_NOT_NULL(found);
+	for (size_t i = 0; found && to[i]; i++)
+		found[i] = (unsigned char)to[i];
+	CU_ASSERT(PEM_write_bio(changed, name, "", data, size) > 0);
+	buf_reset(&text);
 	size = BIO_get_mem_data(changed, &armoured);
-	buf_add(out, armoured, (size_t)size);
+	buf_add(&text, armoured, (size_t)size);
 	OPENSSL_free(name);
 	OPENSSL_free(header);
 	OPENSSL_free(data);
@@ -78,210 +90,133 @@ static void change_request(const struct buf *text, const char *from, const char 
 	BIO_free(changed);
 }
 
-static void a_request_arrives_with_the_name_of_its_node(void)
+static void signed_request_has_the_name_of_its_certificate(void)
 {
-	struct complaint complaint = { "" };
-	struct test_authority *authority = test_authority_create();
-	struct voucher *a = issue(authority, IDENTITY_NODE, "a"), *b = issue(authority, IDENTITY_NODE, "b");
-	struct buf text;
-	request_of(b, &text);
-	CU_ASSERT_TRUE(memmem(text.data, text.size, "-----BEGIN CRATON ENROLMENT REQUEST-----", 40) != NULL);
-	CU_ASSERT_EQUAL(read_request(a, &text, &complaint), ERR_OK);
-	buf_finish(&text);
-	voucher_close(a);
-	voucher_close(b);
-	test_authority_destroy(authority);
+	write_request(b, (struct enrol_request){ .name = "other", .level = DOMAIN_TRUSTED });
+	CU_ASSERT_PTR_NOT_NULL(memmem(text.data, text.size, "-----BEGIN CRATON ENROLMENT REQUEST-----", 40));
+	CHECK_EQUAL(read_request(), ERR_OK);
+	CU_ASSERT_TRUE(parsed.is_signed && is_trusted_request_of_b());
 }
 
-static void a_client_cannot_ask_for_the_domains_keys(void)
+static void request_of_a_client_is_refused(void)
 {
-	struct complaint complaint = { "" };
-	struct test_authority *authority = test_authority_create();
-	struct voucher *a = issue(authority, IDENTITY_NODE, "a"), *b = issue(authority, IDENTITY_CLIENT, "b");
-	struct buf text;
-	request_of(b, &text);
-	CU_ASSERT_EQUAL(read_request(a, &text, &complaint), ERR_REFUSED);
+	struct tls *client = test_authority_tls(authority, IDENTITY_CLIENT, "web");
+	write_request(client, (struct enrol_request){ .level = DOMAIN_TRUSTED });
+	CHECK_EQUAL(read_request(), ERR_REFUSED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "not a node certificate"));
-	buf_finish(&text);
-	voucher_close(a);
-	voucher_close(b);
-	test_authority_destroy(authority);
+	tls_destroy(client);
 }
 
-static void nor_can_another_clusters_node(void)
+static void request_of_a_foreign_node_is_refused(void)
 {
-	struct complaint complaint = { "" };
-	struct test_authority *ours = test_authority_create(), *theirs = test_authority_create();
-	struct voucher *a = issue(ours, IDENTITY_NODE, "a"), *b = issue(theirs, IDENTITY_NODE, "b");
-	struct buf text;
-	request_of(b, &text);
-	CU_ASSERT_EQUAL(read_request(a, &text, &complaint), ERR_REFUSED);
+	struct test_authority *foreign = test_authority_create();
+	struct tls *node = test_authority_tls(foreign, IDENTITY_NODE, "b");
+	write_request(node, (struct enrol_request){ .level = DOMAIN_TRUSTED });
+	CHECK_EQUAL(read_request(), ERR_REFUSED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "authority"));
-	buf_finish(&text);
-	voucher_close(a);
-	voucher_close(b);
-	test_authority_destroy(ours);
-	test_authority_destroy(theirs);
+	tls_destroy(node);
+	test_authority_destroy(foreign);
 }
 
-/* All but whether the RSA pair may follow, which is not signed: without it a token gets less. */
-static bool says_the_same(const struct voucher *voucher, const struct buf *text)
+/* takes_pair is not signed: without it a token only gets less. */
+static void changed_request_is_refused_or_unsigned_or_the_same(void)
 {
-	struct complaint unheeded;
-	struct enrolment_asker asker = { .name = "" };
-	struct buf out;
-	buf_init(&out, 4096);
-	bool is_same = enrolment_unsigned_read(text->data, text->size, &asker, &out, &unheeded) == ERR_NOT_FOUND && asker.level == DOMAIN_TRUSTED;
-	buf_finish(&out);
-	return is_same && read_request(voucher, text, &unheeded) == ERR_OK;
-}
-
-static void no_byte_of_a_request_can_be_changed(void)
-{
-	struct complaint complaint = { "" };
-	struct test_authority *authority = test_authority_create();
-	struct voucher *a = issue(authority, IDENTITY_NODE, "a"), *b = issue(authority, IDENTITY_NODE, "b");
-	struct buf text;
-	request_of(b, &text);
-	size_t body = 41; /* the BEGIN line */
-	for (size_t i = body; i + 40 < text.size; i++) {
+	write_request(b, (struct enrol_request){ .level = DOMAIN_TRUSTED });
+	for (size_t i = strcspn((const char *)text.data, "\n"); text.data[i] != '-'; i++) {
 		uint8_t before = text.data[i];
-		if (before == '\n' || before == '=' || before == '-')
-			continue;
-		if (text.data[i + 1] == '=') /* of the last character before the padding, some bits are no data */
-			continue;
 		text.data[i] = before == 'A' ? 'B' : 'A';
-		CU_ASSERT_TRUE(read_request(a, &text, &complaint) != ERR_OK || says_the_same(a, &text));
+		CU_ASSERT_TRUE(read_request() != ERR_OK || !parsed.is_signed || is_trusted_request_of_b());
 		text.data[i] = before;
 	}
-	CU_ASSERT_EQUAL(read_request(a, &text, &complaint), ERR_OK);
-	buf_finish(&text);
-	voucher_close(a);
-	voucher_close(b);
-	test_authority_destroy(authority);
+	CHECK_EQUAL(read_request(), ERR_OK);
 }
 
-static void an_answer_is_good_for_its_request_only(void)
+static void answer_is_valid_for_its_request_only(void)
 {
-	struct complaint complaint = { "" };
-	struct test_authority *authority = test_authority_create();
-	struct voucher *a = issue(authority, IDENTITY_NODE, "a"), *b = issue(authority, IDENTITY_NODE, "b");
-	struct identity who;
-	struct buf text, out;
-	buf_init(&text, ENROLMENT_TEXT_MAX);
-	buf_init(&out, 4096);
-	CU_ASSERT_EQUAL_FATAL(enrolment_answer_write(a, &key, &wrapped, &text, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(enrolment_answer_read(b, text.data, text.size, &other_key, &who, &out, &complaint), ERR_REFUSED);
-	CU_ASSERT_EQUAL(enrolment_answer_read(b, text.data, text.size, &key, &who, &out, &complaint), ERR_OK);
-	CU_ASSERT_STRING_EQUAL(who.name, "a");
-	CU_ASSERT_TRUE(out.size == wrapped.size && memcmp(out.data, wrapped.data, wrapped.size) == 0);
-	CU_ASSERT_NOT_EQUAL(read_request(a, &text, &complaint), ERR_OK);
-	buf_finish(&text);
-	buf_finish(&out);
-	voucher_close(a);
-	voucher_close(b);
-	test_authority_destroy(authority);
+	struct identity signer;
+	write_answer(a);
+	CHECK_EQUAL(read_answer(b, &other_key, &signer), ERR_REFUSED);
+	CHECK_EQUAL(read_answer(b, &key, &signer), ERR_OK);
+	CU_ASSERT_STRING_EQUAL(signer.name, "a");
+	CU_ASSERT_TRUE(secret_equal(out.data, out.size, wrapped.data, wrapped.size));
+	CHECK_EQUAL(read_request(), ERR_MALFORMED);
+	change_message("wrapped", "swapped");
+	CHECK_EQUAL(read_answer(b, &key, &signer), ERR_REFUSED);
 }
 
 static void unsigned_request_names_its_token(void)
 {
-	struct complaint complaint = { "" };
-	struct test_authority *authority = test_authority_create();
-	struct voucher *a = issue(authority, IDENTITY_NODE, "a");
-	const struct enrolment_asker spare = { .name = "safe-1", .label = "a \033label", .serial = "0123456789abcdef", .is_spare = true };
-	struct enrolment_asker read = { .name = "" };
-	struct buf text, out;
-	buf_init(&text, ENROLMENT_TEXT_MAX);
-	buf_init(&out, 4096);
-	CU_ASSERT_EQUAL_FATAL(enrolment_unsigned_write(&spare, &key, &text, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(enrolment_unsigned_read(text.data, text.size, &read, &out, &complaint), ERR_OK);
-	CU_ASSERT_STRING_EQUAL(read.name, "safe-1");
-	CU_ASSERT_STRING_EQUAL(read.label, "a ?label");
-	CU_ASSERT_STRING_EQUAL(read.serial, "0123456789abcdef");
-	CU_ASSERT_TRUE(read.is_spare);
-	CU_ASSERT_TRUE(out.size == key.size && memcmp(out.data, key.data, key.size) == 0);
-	CU_ASSERT_EQUAL(read_request(a, &text, &complaint), ERR_REFUSED); /* no node takes it for signed */
-	buf_finish(&text);
-	request_of(a, &text);
-	CU_ASSERT_EQUAL(enrolment_unsigned_read(text.data, text.size, &read, &out, &complaint), ERR_NOT_FOUND);
-	buf_finish(&text);
-	buf_finish(&out);
-	voucher_close(a);
-	test_authority_destroy(authority);
+	write_request(NULL, (struct enrol_request){ .name = "safe-1", .label = "a \033label", .serial = "0123456789abcdef", .is_spare = true });
+	CHECK_EQUAL(read_request(), ERR_OK);
+	CU_ASSERT_STRING_EQUAL(parsed.name, "safe-1");
+	CU_ASSERT_STRING_EQUAL(parsed.label, "a ?label");
+	CU_ASSERT_STRING_EQUAL(parsed.serial, "0123456789abcdef");
+	CU_ASSERT_TRUE(parsed.is_spare);
+	CU_ASSERT_FALSE(parsed.is_signed);
 }
 
-/* The level is signed: who carries the request can't hide that the token protects the keys less. */
 static void lower_level_of_a_request_is_signed(void)
 {
-	struct complaint complaint = { "" };
-	struct test_authority *authority = test_authority_create();
-	struct voucher *a = issue(authority, IDENTITY_NODE, "a"), *b = issue(authority, IDENTITY_NODE, "b");
-	struct enrolment_asker read = { .name = "" };
-	struct buf text, out, other;
-	buf_init(&text, ENROLMENT_TEXT_MAX);
-	buf_init(&out, 4096);
-	CU_ASSERT_EQUAL_FATAL(enrolment_request_write(b, &key, DOMAIN_USER, &text, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(enrolment_unsigned_read(text.data, text.size, &read, &out, &complaint), ERR_NOT_FOUND);
-	CU_ASSERT_EQUAL(read.level, DOMAIN_USER);
-	CU_ASSERT_EQUAL(read_request(a, &text, &complaint), ERR_OK);
-	change_request(&text, "user", "uses", &other);
-	CU_ASSERT_EQUAL(read_request(a, &other, &complaint), ERR_REFUSED);
-	CU_ASSERT_EQUAL(enrolment_unsigned_read(other.data, other.size, &read, &out, &complaint), ERR_MALFORMED);
-	buf_finish(&other);
-	buf_finish(&text);
-	request_of(b, &text);
-	CU_ASSERT_EQUAL(enrolment_unsigned_read(text.data, text.size, &read, &out, &complaint), ERR_NOT_FOUND);
-	CU_ASSERT_EQUAL(read.level, DOMAIN_TRUSTED);
-	buf_finish(&text);
-	buf_finish(&out);
-	voucher_close(a);
-	voucher_close(b);
-	test_authority_destroy(authority);
+	write_request(b, (struct enrol_request){ .level = DOMAIN_USER });
+	CHECK_EQUAL(read_request(), ERR_OK);
+	CHECK_EQUAL(parsed.level, DOMAIN_USER);
+	change_message("user", "uses");
+	CHECK_EQUAL(read_request(), ERR_MALFORMED);
+	change_message("\x42\004uses", "\x2a\004user"); /* the level becomes the token's label */
+	CHECK_EQUAL(read_request(), ERR_REFUSED);
 }
 
 static void node_refuses_an_unsigned_answer(void)
 {
-	struct complaint complaint = { "" };
-	struct test_authority *authority = test_authority_create();
-	struct voucher *a = issue(authority, IDENTITY_NODE, "a");
-	struct identity who;
-	struct buf text, out;
-	buf_init(&text, ENROLMENT_TEXT_MAX);
-	buf_init(&out, 4096);
-	CU_ASSERT_EQUAL_FATAL(enrolment_answer_write(NULL, &key, &wrapped, &text, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(enrolment_answer_read(a, text.data, text.size, &key, &who, &out, &complaint), ERR_REFUSED);
+	struct identity signer;
+	write_answer(NULL);
+	CHECK_EQUAL(read_answer(b, &key, &signer), ERR_REFUSED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "not signed"));
-	CU_ASSERT_EQUAL(enrolment_answer_read(NULL, text.data, text.size, &other_key, &who, &out, &complaint), ERR_REFUSED);
-	CU_ASSERT_EQUAL(enrolment_answer_read(NULL, text.data, text.size, &key, &who, &out, &complaint), ERR_OK);
-	CU_ASSERT_STRING_EQUAL(who.name, "");
-	CU_ASSERT_TRUE(out.size == wrapped.size && memcmp(out.data, wrapped.data, wrapped.size) == 0);
-	buf_finish(&text);
-	buf_finish(&out);
-	voucher_close(a);
-	test_authority_destroy(authority);
+	CHECK_EQUAL(read_answer(NULL, &other_key, &signer), ERR_REFUSED);
+	CHECK_EQUAL(read_answer(NULL, &key, &signer), ERR_OK);
+	CU_ASSERT_STRING_EQUAL(signer.name, "");
 }
 
-static void nonsense_is_refused(void)
+static void other_text_is_malformed(void)
 {
-	struct complaint complaint = { "" };
-	struct test_authority *authority = test_authority_create();
-	struct voucher *a = issue(authority, IDENTITY_NODE, "a");
 	static const char *const texts[] = {
 		"", "hello", "-----BEGIN CRATON ENROLMENT REQUEST-----\n",
 		"-----BEGIN CRATON ENROLMENT REQUEST-----\nAAAA\n-----END CRATON ENROLMENT REQUEST-----\n",
 	};
-	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-		struct buf text;
-		buf_init(&text, 4096);
-		buf_add(&text, texts[i], strlen(texts[i]));
-		CU_ASSERT_NOT_EQUAL(read_request(a, &text, &complaint), ERR_OK);
-		buf_finish(&text);
-	}
-	voucher_close(a);
-	test_authority_destroy(authority);
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		CHECK_EQUAL(enrol_request_read(a, &(struct bytes){ texts[i], strlen(texts[i]) }, &parsed, &complaint), ERR_MALFORMED);
 }
 
-TESTS("node enrolment", SAY(a_request_arrives_with_the_name_of_its_node), SAY(a_client_cannot_ask_for_the_domains_keys),
-      SAY(nor_can_another_clusters_node), SAY(no_byte_of_a_request_can_be_changed),
-      SAY(an_answer_is_good_for_its_request_only), SAY(unsigned_request_names_its_token),
-      SAY(lower_level_of_a_request_is_signed), SAY(node_refuses_an_unsigned_answer), SAY(nonsense_is_refused))
+static void reply_of_release_0_2_0_parses(void)
+{
+	static const uint8_t message[] = { 0, 0, 0, 0, 0, 0, 0, 0, 2, 'h', 'i' };
+	struct enrol_reply reply;
+	CHECK_EQUAL(enrol_reply_parse(&(struct bytes){ message, sizeof message }, &reply), ERR_OK);
+	CHECK_EQUAL(reply.request.size, 2);
+	CHECK_EQUAL(reply.certificate.size + reply.csr.size, 0);
+}
+
+static void grant_cannot_add_a_line_to_the_settings(void)
+{
+	static const uint8_t secret[ENROL_SECRET_SIZE];
+	struct enrol_grant grant = { .authority = key, .secret = { secret, sizeof secret }, .host = "hsm-b" }, read;
+	buf_reset(&text);
+	enrol_grant_write(&grant, &text);
+	CHECK_EQUAL(enrol_grant_parse(&(struct bytes){ text.data, text.size }, &read), ERR_OK);
+	CU_ASSERT_STRING_EQUAL(read.host, "hsm-b");
+	text.data[text.size - 2] = '\n';
+	CHECK_EQUAL(enrol_grant_parse(&(struct bytes){ text.data, text.size }, &read), ERR_MALFORMED);
+}
+
+TESTS_WITH("node: enrolment", set_up, tear_down,
+	SAY(signed_request_has_the_name_of_its_certificate),
+	SAY(request_of_a_client_is_refused),
+	SAY(request_of_a_foreign_node_is_refused),
+	SAY(changed_request_is_refused_or_unsigned_or_the_same),
+	SAY(answer_is_valid_for_its_request_only),
+	SAY(unsigned_request_names_its_token),
+	SAY(lower_level_of_a_request_is_signed),
+	SAY(node_refuses_an_unsigned_answer),
+	SAY(other_text_is_malformed),
+	SAY(reply_of_release_0_2_0_parses),
+	SAY(grant_cannot_add_a_line_to_the_settings))

@@ -131,6 +131,17 @@ static void learner_votes_when_it_is_promoted(void)
 	CU_ASSERT_EQUAL(promote("c"), id);
 }
 
+static void mistyped_invitation_can_be_corrected(void)
+{
+	begin_with_voters(3);
+	CHECK_EQUAL(add("d", "hsm-x:7410", false), 4);
+	CHECK_EQUAL(add("d", "hsm-d:7410", false), 4);
+	CU_ASSERT_STRING_EQUAL(look(4), "d hsm-d:7410 invited");
+	CHECK_EQUAL(add("d", "hsm-b:7410", false), 0);
+	CHECK_EQUAL(add("e", "hsm-d:7410", false), 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "craton member remove d"));
+}
+
 static void moved_member_has_its_new_address(void)
 {
 	begin_with_voters(3);
@@ -243,6 +254,7 @@ TESTS_WITH("node: members", NULL, tear_down,
 	SAY(founder_has_a_record),
 	SAY(added_member_votes_after_its_token_was_admitted),
 	SAY(learner_votes_when_it_is_promoted),
+	SAY(mistyped_invitation_can_be_corrected),
 	SAY(moved_member_has_its_new_address),
 	SAY(removed_member_leaves_and_its_id_stays_taken),
 	SAY(removal_that_costs_the_majority_is_refused),

@@ -10,6 +10,7 @@ foreach name, part : {
   'crypt': [node_crypt_lib, [node_object_dep, node_login_dep]],
   'reconcile': [node_reconcile_lib, node_health_dep],
   'backup': [node_backup_lib, node_reconcile_dep],
+  'enrol': [node_enrol_lib, node_enrol_deps],
   'admin': [node_admin_lib, node_admin_deps],
   'monitor': [node_monitor_lib, node_monitor_deps],
   'server': [node_server_lib, [node_crypt_dep, node_admin_dep]],
@@ -28,8 +29,10 @@ foreach file : ['input', 'rules_keys', 'rules_making', 'rules_matrix', 'rules_ob
 endforeach
 test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [node_dep, manual_support_dep, cunit]),
   args: [meson.project_source_root()], suite: ['unit', 'node'], timeout: 300)
-test('node: enrolment', executable('test-node-enrolment', 'enrolment.c', include_directories: top,
-  dependencies: [node_dep, certificates_support_dep, cunit]), suite: ['unit', 'node'], timeout: 300)
+foreach file : ['applicant', 'enrolment']
+  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top,
+    dependencies: [node_dep, certificates_support_dep, cunit]), suite: ['unit', 'node'], timeout: 300)
+endforeach
 
 # A whole node on a SoftHSM token.
 node_house_lib = static_library('node-house', 'house.c', 'routines.c', include_directories: top,
@@ -57,8 +60,8 @@ foreach file : ['contact', 'dispatch', 'domain_backup', 'keys', 'members', 'obje
   endif
 endforeach
 foreach file, link_args : {
-  'admission': ['-Wl,--wrap=introduction_open,--wrap=introduction_send,--wrap=introduction_end',
-    '-Wl,--wrap=enrolment_call_send,--wrap=enrolment_reply_receive,--wrap=admission_run'],
+  'admission': ['-Wl,--wrap=introduction_open,--wrap=introduction_send,--wrap=introduction_receive,--wrap=introduction_end',
+    '-Wl,--wrap=sponsor_answer_by_worker,--wrap=certificates_judge'],
   'agreement': [],
   'copying': [],
   'credentials': [],

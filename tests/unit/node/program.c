@@ -1,7 +1,7 @@
 /* cratond as a process: one line and a status where it doesn't start, a good end where it did, and the domain's
  * ceremony between two nodes. $CRATOND is the program. */
 #include "base/file.h"
-#include "node/admin/enrolment.h"
+#include "node/enrol/message.h"
 #include "tests/support/reserved_port.h"
 #include "tests/unit/node/house.h"
 #include "wire/transport/call.h"
@@ -349,14 +349,15 @@ static void a_second_token_is_enrolled_by_word_of_the_first(void)
 /* The request is signed by no certificate. */
 static void check_admit_refuses(enum domain_level level, const char *fingerprint, const char *because)
 {
-	struct enrolment_asker asker = { .name = "b", .level = level };
+	struct enrol_request unsigned_request = { .name = "b", .level = level };
 	struct complaint complaint = { "" };
 	struct child child;
 	struct buf request;
 	begin();
 	house_write(&house, "so-pin", SOFTHSM_SO_PIN "\n", 0600);
-	buf_init(&request, ENROLMENT_TEXT_MAX);
-	CU_ASSERT_EQUAL_FATAL(enrolment_unsigned_write(&asker, &(struct bytes){ "abc", 3 }, &request, &complaint), ERR_OK);
+	buf_init(&request, ENROL_TEXT_SIZE_MAX);
+	enrol_request_set_key(&unsigned_request, &(struct bytes){ "abc", 3 });
+	CU_ASSERT_EQUAL_FATAL(enrol_request_write(NULL, &unsigned_request, &request, &complaint), ERR_OK);
 	start(&child, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit", "--so-pin-file", house_file(&house, "so-pin"),
 	                        "--fingerprint", fingerprint, "--accept-level", "adopted"));
 	CU_ASSERT_EQUAL(write(child.in, request.data, request.size), (ssize_t)request.size);

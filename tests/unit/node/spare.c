@@ -1,5 +1,5 @@
 /* What the cluster keeps of spare tokens. A real node; consensus in memory. */
-#include "node/admin/enrolment.h"
+#include "node/enrol/message.h"
 #include "tests/unit/node/asks.h"
 #include <string.h>
 
@@ -102,18 +102,19 @@ static const char *meet(const struct buf *text)
 
 static void administrator_sees_who_asks_before_keys_are_given(void)
 {
-	struct enrolment_asker spare = { .name = "safe-1", .label = "a label", .serial = "11", .is_spare = true };
+	struct enrol_request spare = { .name = "safe-1", .label = "a label", .serial = "11", .is_spare = true };
 	const struct bytes key = { "a transport key", 15 };
 	struct complaint complaint = { "" };
 	struct buf text;
 	begin();
-	buf_init(&text, ENROLMENT_TEXT_MAX);
+	buf_init(&text, ENROL_TEXT_SIZE_MAX);
 	CU_ASSERT_PTR_NOT_NULL(strstr(meet(&text), "expected a message"));
-	CU_ASSERT_EQUAL_FATAL(enrolment_unsigned_write(&spare, &key, &text, &complaint), ERR_OK);
+	enrol_request_set_key(&spare, &key);
+	CU_ASSERT_EQUAL_FATAL(enrol_request_write(NULL, &spare, &text, &complaint), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(meet(&text), "safe-1 a label 11, c399 of 32, 0");
 	buf_reset(&text);
 	spare.is_spare = false;
-	CU_ASSERT_EQUAL_FATAL(enrolment_unsigned_write(&spare, &key, &text, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(enrol_request_write(NULL, &spare, &text, &complaint), ERR_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(meet(&text), "craton member admit"));
 	buf_finish(&text);
 }

@@ -1,0 +1,159 @@
+#include "base/config/config_edit.h"
+#include "base/file.h"
+#include "node/config/config_private.h"
+#include "node/config/service_user.h"
+#include "node/enrol/applicant.h"
+#include "node/enrol/enrol_private.h"
+#include "node/node_secrets.h"
+#include "wire/transport/tls_texts.h"
+#include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SECRET_FILE "cluster.secret"
+
+static bool is_absent(const char *path)
+{
+	return access(path, F_OK) != 0 && errno == ENOENT;
+}
+
+/* The file that the settings name, or else SECRET_FILE beside them. */
+static void locate_secret(const struct node_config *config, char path[PATH_MAX])
+{
+	char settings[PATH_MAX];
+	snprintf(settings, sizeof settings, "%s", config->file);
+	if (config->secret_file)
+		snprintf(path, PATH_MAX, "%s", config->secret_file);
+	else
+		snprintf(path, PATH_MAX, "%s/" SECRET_FILE, dirname(settings));
+}
+
+/* A secret that exists but is invalid is not missing: loading it reports the mistake. */
+static bool is_secret_missing(const struct node_config *config)
+{
+	char path[PATH_MAX];
+	const char *credentials = getenv("CREDENTIALS_DIRECTORY");
+	if (!config->secret_file && getenv("CRATON_CLUSTER_SECRET"))
+		return false;
+	if (!config->secret_file && credentials && snprintf(path, sizeof path, "%s/cluster-secret", credentials) > 0 && !is_absent(path))
+		return false;
+	locate_secret(config, path);
+	return is_absent(path);
+}
+
+bool host_files_are_missing(const struct node_config *config)
+{
+	return is_absent(config->certificate_file) || is_absent(config->authority_file) || is_secret_missing(config);
+}
+
+static enum err check_folder(const char *path, struct complaint *complaint)
+{
+	char copy[PATH_MAX];
+	snprintf(copy, sizeof copy, "%s", path);
+	if (!is_absent(path) || access(dirname(copy), W_OK | X_OK) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG, "%s: is missing, and cannot be created: %s; check the path in the settings, or run the command as root", path,
+	                strerror(errno));
+}
+
+enum err host_files_check_folders(const struct node_config *config, struct complaint *complaint)
+{
+	char secret[PATH_MAX];
+	locate_secret(config, secret);
+	enum err err = check_folder(config->certificate_file, complaint);
+	if (err == ERR_OK)
+		err = check_folder(config->authority_file, complaint);
+	return err == ERR_OK && is_secret_missing(config) ? check_folder(secret, complaint) : err;
+}
+
+static enum err compare_secret(const struct node_config *config, const struct enrol_grant *grant, struct complaint *complaint)
+{
+	struct secret *own = NULL;
+	if (!config->cluster_secret && is_secret_missing(config))
+		return ERR_OK;
+	enum err err = node_load_cluster_secret(config, &own, complaint);
+	if (err == ERR_OK && !secret_equal(own->data, own->size, grant->secret.data, grant->secret.size))
+		err = complain(complaint, ERR_CONFIG, "%s has the secret of another cluster: remove it there ([raft] secret_file, or " SECRET_FILE " beside the settings), "
+		               "and repeat both commands", config->name);
+	secret_destroy(own);
+	return err;
+}
+
+enum err host_files_try_grant(const struct node_config *config, const struct enrol_grant *grant, struct tls **out, struct complaint *complaint)
+{
+	struct tls_texts texts = { .key = NULL };
+	struct complaint why = { "" };
+	enum err err = compare_secret(config, grant, complaint);
+	if (err != ERR_OK)
+		return err;
+	buf_init(&texts.authority, INTRODUCTION_SIZE_MAX);
+	buf_init(&texts.certificate, INTRODUCTION_SIZE_MAX);
+	if (is_absent(config->authority_file))
+		buf_add(&texts.authority, grant->authority.data, grant->authority.size);
+	buf_add(&texts.certificate, grant->certificate.data, grant->certificate.size);
+	err = tls_create_from_texts(config->authority_file, config->certificate_file, config->key_file, &texts, out, &why);
+	buf_finish(&texts.authority);
+	buf_finish(&texts.certificate);
+	return err == ERR_OK ? ERR_OK : complain(complaint, ERR_CONFIG, "%s cannot use its certificate: %s", config->name, why.text);
+}
+
+/* `owner` NULL: the file belongs to this process. */
+static enum err store_file(const char *path, const struct bytes *data, unsigned mode, const struct stat *owner, struct complaint *complaint)
+{
+	file_sweep(path);
+	if (file_write_owned(path, data->data, data->size, mode, owner ? owner->st_uid : (uid_t)-1, owner ? owner->st_gid : (gid_t)-1) == ERR_OK)
+		return ERR_OK;
+	return complain(complaint, ERR_IO, "%s: cannot be written: %s; put that right, and repeat both commands", path, strerror(errno));
+}
+
+/* The packaged unit passes SECRET_FILE as a credential, so it stays root's. Otherwise the node opens the file itself. */
+static enum err store_secret(const struct node_config *config, const struct bytes *secret, struct complaint *complaint)
+{
+	char path[PATH_MAX], text[2 * ENROL_SECRET_SIZE + 1];
+	struct stat user;
+	bool is_credential = !config->secret_file && config_find_credential(config, ".", path);
+	bool is_for_user = !is_credential && geteuid() == 0 && service_user_find(config, &user);
+	enum err err = config->secret_file || is_credential ? ERR_OK : config_set(config->file, "raft", "secret_file", SECRET_FILE, "listen", complaint);
+	if (err != ERR_OK)
+		return err;
+	for (size_t i = 0; i < ENROL_SECRET_SIZE; i++)
+		snprintf(text + 2 * i, 3, "%02x", ((const uint8_t *)secret->data)[i]);
+	text[sizeof text - 1] = '\n';
+	locate_secret(config, path);
+	err = store_file(path, &(struct bytes){ text, sizeof text }, 0600, is_for_user ? &user : NULL, complaint);
+	secret_wipe(text, sizeof text);
+	return err;
+}
+
+/* False if the settings tell applications an address already, or serve none over TLS. */
+static bool derive_client_address(const struct node_config *config, const struct enrol_grant *grant, char text[ADDRESS_TEXT_SIZE])
+{
+	struct address address = { .port = config->tls_listen.port };
+	if (!config->listens_tls || !address.port || *config->client_address)
+		return false;
+	snprintf(address.host, sizeof address.host, "%s", grant->host);
+	address_text(&address, text);
+	return true;
+}
+
+enum err host_files_store(const struct node_config *config, const struct enrol_grant *grant, struct complaint *complaint)
+{
+	char address[ADDRESS_TEXT_SIZE];
+	enum err err = derive_client_address(config, grant, address) ? config_set(config->file, "listen", "advertise", address, "tls", complaint) : ERR_OK;
+	if (err == ERR_OK && grant->certificate.size)
+		err = store_file(config->certificate_file, &grant->certificate, 0644, NULL, complaint);
+	if (err == ERR_OK && is_absent(config->authority_file))
+		err = store_file(config->authority_file, &grant->authority, 0644, NULL, complaint);
+	return err == ERR_OK && is_secret_missing(config) ? store_secret(config, &grant->secret, complaint) : err;
+}
+
+enum err host_files_update_config(struct node_config *config, const struct enrol_grant *grant, struct complaint *complaint)
+{
+	derive_client_address(config, grant, config->client_address);
+	secret_destroy(config->cluster_secret);
+	config->cluster_secret = secret_create(grant->secret.data, grant->secret.size);
+	return config->cluster_secret ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+}

@@ -1,0 +1,205 @@
+#include "node/enrol/sponsor.h"
+#include "backend/worker/worker.h"
+#include "base/accept_level.h"
+#include "base/log/log.h"
+#include "node/health/health.h"
+#include "node/node_secrets.h"
+#include <string.h>
+#include <sys/prctl.h>
+#include <sysexits.h>
+
+#define WORKER_VERB "wrap-domain-keys" /* the worker's only argument */
+#define PIN_SIZE_MAX 255
+
+enum err sponsor_confirm_level(const struct enrol_request *request, enum domain_level own, const char *accepted, struct complaint *complaint)
+{
+	const struct lower_level lower = { *request->name ? request->name : "the other token", domain_level_name(request->level), domain_level_name(own) };
+	return request->level >= own ? ERR_OK : accept_level_confirm(accepted, &lower, complaint);
+}
+
+enum err sponsor_refuse_revoked(const char *name, Craton__Revocation revocation, struct complaint *complaint)
+{
+	if (revocation == CRATON__REVOCATION__NOT_REVOKED)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED, "the certificate of %s is revoked. Its host needs a new key and a new certificate; if it has these already, "
+	                "run: craton certificate record FILE", name);
+}
+
+static enum err wrap_keys(const struct token_config *token, const struct secret *so_pin, const struct enrol_request *request, struct buf *wrapped,
+                          struct complaint *complaint)
+{
+	return domain_admit(token, so_pin, request->transport_key, request->transport_key_size, request->takes_pair, wrapped, complaint);
+}
+
+enum err sponsor_answer(const struct token_config *token, const struct secret *so_pin, struct tls *tls, const struct enrol_request *request, struct buf *out,
+                        struct complaint *complaint)
+{
+	struct buf wrapped;
+	buf_init(&wrapped, ENROL_TEXT_SIZE_MAX);
+	enum err err = wrap_keys(token, so_pin, request, &wrapped, complaint);
+	if (err == ERR_OK)
+		err = enrol_answer_write(tls, request, &(struct bytes){ wrapped.data, wrapped.size }, out, complaint);
+	buf_finish(&wrapped);
+	return err;
+}
+
+/* ---- in the worker. Both processes are the same program, so structures travel as they are. */
+
+/* The worker's only message, followed by the wrapped keys. */
+struct wrap_result {
+	enum err err;
+	struct complaint complaint;
+};
+
+/* ERR_BUSY makes the node lend its token and try again, so a wrong PIN must never give it. */
+static enum err use_token(const struct token_config *token, const struct secret *so_pin, const struct enrol_request *request, struct buf *wrapped,
+                          struct complaint *complaint)
+{
+	if (domain_try_token(token, complaint) != ERR_OK)
+		return ERR_BUSY;
+	enum err err = request ? wrap_keys(token, so_pin, request, wrapped, complaint) : domain_verify_pins(token, so_pin, complaint);
+	bool may_pass = err == ERR_BUSY || err == ERR_TOKEN || err == ERR_CLOSED || err == ERR_TIMEOUT;
+	return err == ERR_OK ? ERR_OK : may_pass ? ERR_BUSY : ERR_CONFIG;
+}
+
+static enum err serve_job(struct cursor job, struct buf *wrapped, struct complaint *complaint)
+{
+	struct token_config token;
+	struct enrol_request request;
+	size_t so_pin_size;
+	enum err err = cursor_u8(&job) == CRYPTO_POLICY_HOST ? digest_follow_host(complaint) : ERR_OK;
+	struct secret *pin = worker_read_token(&job, &token);
+	const uint8_t *so_pin_data = cursor_block(&job, &so_pin_size);
+	struct secret *so_pin = so_pin_size ? secret_create(so_pin_data, so_pin_size) : NULL;
+	bool has_request = job.size == sizeof request;
+	if (has_request)
+		memcpy(&request, job.data, sizeof request);
+	if (err == ERR_OK && (job.failed || (so_pin_size && !so_pin)))
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK)
+		err = use_token(&token, so_pin, has_request ? &request : NULL, wrapped, complaint);
+	secret_destroy(so_pin);
+	secret_destroy(pin);
+	return err;
+}
+
+bool sponsor_is_worker(int argc, char *const argv[])
+{
+	return argc == 2 && strcmp(argv[1], WORKER_VERB) == 0;
+}
+
+int sponsor_worker_main(void)
+{
+	struct wrap_result result = { .err = ERR_OK };
+	struct buf job, message;
+	prctl(PR_SET_NAME, "cratond-wrap");
+	log_to_stderr(LOG_WARN_LINE);
+	buf_init(&job, WORKER_MESSAGE_SIZE_MAX);
+	buf_init(&message, WORKER_MESSAGE_SIZE_MAX);
+	bool is_attached = worker_attach(&job) == ERR_OK && buf_extend(&message, sizeof result);
+	if (is_attached) {
+		result.err = serve_job(cursor_over(job.data, job.size), &message, &result.complaint);
+		memcpy(message.data, &result, sizeof result);
+		worker_send(TOKEN_WORK_LONG, message.data, message.size);
+	}
+	buf_finish(&job);
+	buf_finish(&message);
+	return is_attached ? EX_OK : EX_USAGE;
+}
+
+/* ---- in the node */
+
+struct wrap_job {
+	const struct node_config *config;
+	const struct secret *pin;
+	struct bytes so_pin;
+	const struct enrol_request *request;
+	bool has_result;
+	struct wrap_result result;
+	struct buf wrapped;
+};
+
+static void write_job(void *context, struct buf *out)
+{
+	const struct wrap_job *job = context;
+	const struct token_config token = node_config_token(job->config, job->pin);
+	buf_add_u8(out, (uint8_t)job->config->crypto_policy);
+	worker_write_token(&token, out);
+	buf_add_block(out, job->so_pin.data, job->so_pin.size);
+	if (job->request)
+		buf_add(out, job->request, sizeof *job->request);
+}
+
+static void receive_result(void *context, struct cursor message)
+{
+	struct wrap_job *job = context;
+	const uint8_t *result = cursor_bytes(&message, sizeof job->result);
+	if (!result)
+		return;
+	memcpy(&job->result, result, sizeof job->result);
+	buf_reset(&job->wrapped);
+	buf_add(&job->wrapped, message.data, message.size);
+	job->has_result = !job->wrapped.failed;
+}
+
+static enum err run_worker(struct wrap_job *job, deadline_ms deadline, struct complaint *complaint)
+{
+	const struct worker_job worker = {
+		.arguments = (char *[]){ "cratond", WORKER_VERB, NULL },
+		.write_request = write_job,
+		.limits_ms[TOKEN_WORK_LONG] = (int64_t)deadline_left(deadline) + 1,
+		.receive = receive_result,
+		.context = job,
+	};
+	struct worker_end end;
+	job->has_result = false;
+	enum err err = worker_run(&worker, &end, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (job->has_result)
+		return job->result.err == ERR_OK ? ERR_OK : complain(complaint, job->result.err, "%s", job->result.complaint.text);
+	if (end.outcome == WORKER_HUNG)
+		return complain(complaint, ERR_TIMEOUT, "the token did not wrap the keys in time");
+	return complain(complaint, ERR_IO, "the process that wraps the keys ended with %s", end.text);
+}
+
+static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms deadline, struct complaint *complaint)
+{
+	enum err err = run_worker(job, deadline, complaint);
+	if (err != ERR_BUSY || health_lend(node->health, deadline) != ERR_OK)
+		return err;
+	err = run_worker(job, deadline, complaint);
+	health_take_back(node->health);
+	return err;
+}
+
+/* The user PIN for the worker: the node's own, or below level trusted the one that the administrator gave. */
+static enum err choose_user_pin(const struct node *node, const struct bytes *given, struct secret **out, struct complaint *complaint)
+{
+	if (domain_level(node->domain) == DOMAIN_TRUSTED)
+		return node_load_token_pin(node->config, out, complaint);
+	*out = secret_create(given->data, given->size);
+	return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+}
+
+enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request *request, const struct sponsor_terms *terms, struct buf *out,
+                                  struct complaint *complaint)
+{
+	enum domain_level level = domain_level(node->domain);
+	struct secret *pin = NULL;
+	if (!terms->pin.size || terms->pin.size > PIN_SIZE_MAX)
+		return complain(complaint, ERR_CONFIG, "the PIN of this node's token must have 1 to %d bytes", PIN_SIZE_MAX);
+	enum err err = request ? sponsor_confirm_level(request, level, terms->accept_level, complaint) : ERR_OK;
+	if (err == ERR_OK)
+		err = choose_user_pin(node, &terms->pin, &pin, complaint);
+	if (err != ERR_OK)
+		return err;
+	struct wrap_job job = { .config = node->config, .pin = pin, .so_pin = { terms->pin.data, level == DOMAIN_TRUSTED ? terms->pin.size : 0 }, .request = request };
+	buf_init(&job.wrapped, ENROL_TEXT_SIZE_MAX);
+	err = run_job(node, &job, terms->deadline, complaint);
+	if (err == ERR_OK && request)
+		err = enrol_answer_write(node->tls, request, &(struct bytes){ job.wrapped.data, job.wrapped.size }, out, complaint);
+	buf_finish(&job.wrapped);
+	secret_destroy(pin);
+	return err;
+}
