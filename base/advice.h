@@ -18,5 +18,5 @@
 #define ADVICE_DAMAGED_FOLDER \
 	"This node can't start with this state folder; the others keep serving while they are a majority. Keep the folder, and " ADVICE_REPLACE_NODE
 
-/* In the last words of a node that does not belong any more: `craton dev` looks for them. */
+/* In the last words of a node that does not belong any more. */
 #define NODE_WAS_REMOVED "was removed from the cluster for good"

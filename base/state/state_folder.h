@@ -66,6 +66,9 @@ enum err state_folder_ids(const char *path, const char *name, struct state_ids *
 /* Records the id that the cluster gave to this node. Call it with the folder locked. ERR_IO, ERR_NO_MEMORY. */
 enum err state_folder_give_id(const char *path, uint64_t id, const char *name, struct complaint *complaint);
 
+/* An empty file that tells commands that the node has ended because it no longer belongs to its cluster. */
+#define STATE_FOLDER_REMOVED "removed"
+
 /* ERR_DAMAGED: "FILE: what is wrong. What to do", for any file in a state folder. */
 enum err complain_of_damage(struct complaint *complaint, const char *file, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));

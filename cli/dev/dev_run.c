@@ -1,7 +1,7 @@
 #include "cli/dev/dev_run.h"
-#include "base/advice.h"
 #include "base/clock.h"
 #include "base/shell_word.h"
+#include "base/state/state_folder.h"
 #include "cli/dev/spawn.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -42,10 +42,7 @@ static enum err judge_process(const struct dev *dev, const struct dev_node *node
 
 bool dev_has_left(const struct dev *dev, const struct dev_node *node, const struct process_status *process)
 {
-	char line[SPAWN_LAST_LINE_SIZE] = "";
-	if (process->state == PROCESS_STOPPED)
-		spawn_last_line(dev_path(dev, node, "log"), line);
-	return strstr(line, NODE_WAS_REMOVED);
+	return process->state == PROCESS_STOPPED && access(dev_path(dev, node, "state/" STATE_FOLDER_REMOVED), F_OK) == 0;
 }
 
 static bool is_serving_alone(const struct member_status *status)

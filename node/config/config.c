@@ -158,7 +158,6 @@ static enum err judge(const char *path, struct node_config *config, struct compl
 	config->file = strdup(path);
 	enum err err = config->file ? node_config_check(config, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err != ERR_OK) {
-		node_config_add_line(path, complaint);
 		node_config_release(config);
 	}
 	return err;

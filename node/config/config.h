@@ -119,5 +119,8 @@ enum err node_config_try_host(const struct node_config *config, struct complaint
 /* The same and more, for --check: also what starts, but is of no use, like an address where the other nodes do not find this one. Run by root,
  * it goes on as the user that the node's files belong to. */
 enum err node_config_review(const struct node_config *config, struct complaint *complaint);
-/* Gives a complaint of the form "FILE: [section] key …" the line: "FILE:12: [section] key …". */
-void node_config_add_line(const char *file, struct complaint *complaint);
+/* The beginning of a complaint about the setting "[section] key": "FILE:12: [section] key". Without the number if the file has no such line. */
+struct config_place {
+	char text[sizeof(struct complaint)];
+};
+struct config_place node_config_locate(const struct node_config *config, const char *format, ...) __attribute__((format(printf, 2, 3)));

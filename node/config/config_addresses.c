@@ -29,7 +29,8 @@ static bool is_same_host(const struct address *a, const struct address *b)
 
 static enum err no_port(const struct node_config *config, const char *setting, const char *text, struct complaint *complaint)
 {
-	return complain(complaint, ERR_CONFIG, "%s: %s: \"%s\" has port 0, which picks a random port at each start; write one from 1 to 65535", config->file, setting,
+	return complain(complaint, ERR_CONFIG, "%s: \"%s\" has port 0, which picks a random port at each start; write one from 1 to 65535",
+	                node_config_locate(config, "%s", setting).text,
 	                text);
 }
 
@@ -42,17 +43,20 @@ enum err config_try_addresses(const struct node_config *config, struct complaint
 {
 	const struct address *raft = &config->raft_listen, *tls = &config->tls_listen, *http = &config->http_listen;
 	if (config->http_listen_text && (is_same_socket(http, raft) || is_same_socket(http, tls)))
-		return complain(complaint, ERR_CONFIG, "%s: [http] listen: \"%s\" is taken by %s; give HTTP a port of its own", config->file,
+		return complain(complaint, ERR_CONFIG, "%s: \"%s\" is taken by %s; give HTTP a port of its own",
+		                node_config_locate(config, "[http] listen").text,
 		                config->http_listen_text, is_same_socket(http, raft) ? "[raft] listen" : "[listen] tls");
 	if (!config->listens_tls || !is_same_socket(tls, raft))
 		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "%s: [listen] tls: \"%s\" is taken by [raft] listen; give applications a port of their own", config->file,
+	return complain(complaint, ERR_CONFIG, "%s: \"%s\" is taken by [raft] listen; give applications a port of their own",
+	                node_config_locate(config, "[listen] tls").text,
 	                config->tls_listen_text);
 }
 
 static enum err wrong_address(const struct node_config *config, const struct node_founder *founder, struct complaint *complaint, const char *why)
 {
-	return complain(complaint, ERR_CONFIG, "%s: [founder %s] address: \"%s\" %s", config->file, founder->name, founder->address_text, why);
+	return complain(complaint, ERR_CONFIG, "%s: \"%s\" %s",
+	                node_config_locate(config, "[founder %s] address", founder->name).text, founder->address_text, why);
 }
 
 static bool may_listen_at(const struct node_config *config, const struct address *address)
@@ -87,12 +91,12 @@ static enum err review_founder(const struct node_config *config, size_t i, struc
 	}
 	if (reach_of(&founder->address) == REACH_ANY) {
 		wrong_address(config, founder, complaint, "is a wildcard address, which other hosts can't connect to; write its host's address");
-		return are_founders_local(config) ? config_warn(config, complaint) : ERR_CONFIG;
+		return are_founders_local(config) ? config_warn(complaint) : ERR_CONFIG;
 	}
 	if (strcmp(founder->name, config->name) != 0 || may_listen_at(config, &founder->address))
 		return ERR_OK;
 	wrong_address(config, founder, complaint, "is not where this node listens; unless that address is forwarded to [raft] listen, make both say the same");
-	return config_warn(config, complaint);
+	return config_warn(complaint);
 }
 
 static const struct address *find_founder_address(const struct node_config *config)
@@ -132,14 +136,14 @@ enum err config_review_addresses(const struct node_config *config, struct compla
 		return no_port(config, "[listen] tls", config->tls_listen_text, complaint);
 	if (!config->raft_listen.port) {
 		no_port(config, "[raft] listen", config->raft_listen_text, complaint);
-		return is_alone ? config_warn(config, complaint) : ERR_CONFIG;
+		return is_alone ? config_warn(complaint) : ERR_CONFIG;
 	}
 	for (size_t i = 0; !config->has_joined && i < config->founder_count; i++) {
 		if (review_founder(config, i, complaint) == ERR_OK)
 			continue;
 		if (!is_alone && !state_folder_is_claimed(config->state_folder))
 			return ERR_CONFIG;
-		config_warn(config, complaint);
+		config_warn(complaint);
 	}
 	return ERR_OK;
 }

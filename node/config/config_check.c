@@ -30,17 +30,17 @@ static enum err check_name(struct judge *judge, const char *what, const char *na
 {
 	if (is_name(name))
 		return ERR_OK;
-	return WRONG(judge, "%s: %s: \"%s\" is not a valid name; use 1 to %d letters, digits, '-', '_' or '.'",
-	             judge->config->file, what, name, IDENTITY_NAME_MAX);
+	return WRONG(judge, "%s: \"%s\" is not a valid name; use 1 to %d letters, digits, '-', '_' or '.'",
+	             node_config_locate(judge->config, "%s", what).text, name, IDENTITY_NAME_MAX);
 }
 
 static enum err parse_host_port(struct judge *judge, const char *what, const char *text, struct address *out)
 {
 	struct complaint why = { "" };
 	if (address_parse(out, text, &why) != ERR_OK)
-		return WRONG(judge, "%s: %s: %s", judge->config->file, what, why.text);
+		return WRONG(judge, "%s: %s", node_config_locate(judge->config, "%s", what).text, why.text);
 	if (out->is_unix)
-		return WRONG(judge, "%s: %s: \"%s\" is a Unix socket; write host:port", judge->config->file, what, text);
+		return WRONG(judge, "%s: \"%s\" is a Unix socket; write host:port", node_config_locate(judge->config, "%s", what).text, text);
 	return ERR_OK;
 }
 
@@ -60,8 +60,8 @@ static enum err check_founder(struct judge *judge, size_t i)
 			return WRONG(judge, "%s: [founder %s] and [founder %s] have the same id; give each node its own",
 			             judge->config->file, config->founders[j].name, founder->name);
 	if (config->id && (founder->id == config->id) != (strcmp(founder->name, config->name) == 0))
-		return WRONG(judge, "%s: [founder %s] id=%lld does not agree with [node] id=%lld name=%s; make both say the same",
-		             judge->config->file, founder->name, (long long)founder->id, (long long)config->id, config->name);
+		return WRONG(judge, "%s=%lld does not agree with [node] id=%lld name=%s; make both say the same",
+		             node_config_locate(judge->config, "[founder %s] id", founder->name).text, (long long)founder->id, (long long)config->id, config->name);
 	return ERR_OK;
 }
 
@@ -89,13 +89,13 @@ static enum err check_raft(struct judge *judge)
 	if (err != ERR_OK)
 		return err;
 	if (config->heartbeat_ms * 2 > config->election_ms)
-		return WRONG(judge, "%s: [raft] heartbeat=%lldms is too long for election=%lldms; make it half or less",
-		             judge->config->file, (long long)config->heartbeat_ms, (long long)config->election_ms);
+		return WRONG(judge, "%s=%lldms is too long for election=%lldms; make it half or less",
+		             node_config_locate(judge->config, "[raft] heartbeat").text, (long long)config->heartbeat_ms, (long long)config->election_ms);
 	if (!config->contact_ms)
 		config->contact_ms = config->election_ms;
 	if (config->contact_ms < config->heartbeat_ms * 2 || config->contact_ms > config->election_ms)
-		return WRONG(judge, "%s: [raft] contact=%lldms is not between twice the heartbeat and election=%lldms; leave it out, or choose one that is",
-		             judge->config->file, (long long)config->contact_ms, (long long)config->election_ms);
+		return WRONG(judge, "%s=%lldms is not between twice the heartbeat and election=%lldms; leave it out, or choose one that is",
+		             node_config_locate(judge->config, "[raft] contact").text, (long long)config->contact_ms, (long long)config->election_ms);
 	return check_founders(judge);
 }
 
@@ -105,8 +105,8 @@ static enum err check_mode(struct judge *judge)
 	char *end;
 	unsigned long mode = strtoul(config->unix_mode_text, &end, 8);
 	if (*end || end == config->unix_mode_text || mode > 0777)
-		return WRONG(judge, "%s: [listen] unix_mode: \"%s\" is not a file mode; write it in octal, for example 0660",
-		             judge->config->file, config->unix_mode_text);
+		return WRONG(judge, "%s: \"%s\" is not a file mode; write it in octal, for example 0660",
+		             node_config_locate(judge->config, "[listen] unix_mode").text, config->unix_mode_text);
 	config->unix_mode = (unsigned)mode;
 	return ERR_OK;
 }
@@ -124,7 +124,7 @@ static enum err check_users(struct judge *judge)
 		if (!*word)
 			continue;
 		if (config->visitor_count == LISTEN_USERS_MAX)
-			return WRONG(judge, "%s: [listen] users: more than %d names; make a group of them and write @GROUP", config->file,
+			return WRONG(judge, "%s: more than %d names; make a group of them and write @GROUP", node_config_locate(config, "[listen] users").text,
 			             LISTEN_USERS_MAX);
 		struct node_visitor *visitor = &config->visitors[config->visitor_count++];
 		visitor->is_group = *word == '@';
@@ -139,7 +139,7 @@ static enum err check_unix(struct judge *judge)
 	struct node_config *config = judge->config;
 	size_t size = strlen(config->unix_path);
 	if (size > 107) /* sun_path, less its NUL */
-		return WRONG(judge, "%s: [listen] unix: the path is longer than 107 bytes; choose a shorter one", judge->config->file);
+		return WRONG(judge, "%s: the path is longer than 107 bytes; choose a shorter one", node_config_locate(judge->config, "[listen] unix").text);
 	config->listens_unix = true;
 	config->unix_listen.is_unix = true;
 	memcpy(config->unix_listen.host, config->unix_path, size + 1);
@@ -153,15 +153,16 @@ static enum err check_advertised(struct judge *judge)
 	struct address advertised = config->tls_listen;
 	enum err err = ERR_OK;
 	if (config->advertise_text && !config->listens_tls)
-		return WRONG(judge, "%s: [listen] advertise: has no effect without [listen] tls; set that too, or remove this line", config->file);
+		return WRONG(judge, "%s: has no effect without [listen] tls; set that too, or remove this line",
+		             node_config_locate(config, "[listen] advertise").text);
 	if (config->advertise_text)
 		err = parse_host_port(judge, "[listen] advertise", config->advertise_text, &advertised);
 	if (err != ERR_OK)
 		return err;
 	bool is_reachable = advertised.port && !address_is_wildcard(&advertised);
 	if (config->advertise_text && !is_reachable)
-		return WRONG(judge, "%s: [listen] advertise: \"%s\" is not an address that applications can connect to; write the host's name or address, and a port",
-		             config->file, config->advertise_text);
+		return WRONG(judge, "%s: \"%s\" is not an address that applications can connect to; write the host's name or address, and a port",
+		             node_config_locate(config, "[listen] advertise").text, config->advertise_text);
 	if (config->listens_tls && is_reachable)
 		address_text(&advertised, config->client_address);
 	return ERR_OK;
@@ -195,7 +196,8 @@ static enum err check_http(struct judge *judge)
 	snprintf(on_loopback, sizeof on_loopback, "127.0.0.1:%.16s", port);
 	if (address_parse(&config->http_listen, port[strspn(port, "0123456789")] ? text : on_loopback, NULL) == ERR_OK && !config->http_listen.is_unix)
 		return ERR_OK;
-	return WRONG(judge, "%s: [http] listen: \"%.100s\" is not an address; write host:port like " HTTP_LISTEN_PRESET ", a port alone, or off", config->file, text);
+	return WRONG(judge, "%s: \"%.100s\" is not an address; write host:port like " HTTP_LISTEN_PRESET ", a port alone, or off",
+	             node_config_locate(config, "[http] listen").text, text);
 }
 
 /* A mechanism's number; 0 if `text` is none. */
@@ -225,7 +227,7 @@ static enum err check_wrap_mechanism(struct judge *judge)
 	config->wrap_mechanism = parse_mechanism(config->wrap_mechanism_text);
 	if (config->wrap_mechanism)
 		return ERR_OK;
-	return WRONG(judge, "%s: [token] wrap_mechanism: \"%s\" is not a mechanism number; write for example 0x80000001", config->file,
+	return WRONG(judge, "%s: \"%s\" is not a mechanism number; write for example 0x80000001", node_config_locate(config, "[token] wrap_mechanism").text,
 	             config->wrap_mechanism_text);
 }
 
@@ -236,8 +238,8 @@ static enum err check_node_generated(struct judge *judge)
 	for (char *word; err == ERR_OK && (word = strsep(&rest, ", \t"));) {
 		unsigned kind = held_named(word);
 		if (*word && !kind)
-			err = WRONG(judge, "%s: [token] node_generated: \"%s\" is not a supported key type; write some of ed25519, ed448, x25519, x448",
-			            judge->config->file, word);
+			err = WRONG(judge, "%s: \"%s\" is not a supported key type; write some of ed25519, ed448, x25519, x448",
+			            node_config_locate(judge->config, "[token] node_generated").text, word);
 		judge->config->wishes.node_generated |= kind;
 	}
 	free(copy);

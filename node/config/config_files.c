@@ -18,9 +18,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum err config_warn(const struct node_config *config, struct complaint *complaint)
+enum err config_warn(struct complaint *complaint)
 {
-	node_config_add_line(config->file, complaint);
 	fprintf(stderr, "cratond: warning: %s\n", complaint->text);
 	*complaint->text = '\0';
 	return ERR_OK;
@@ -42,7 +41,7 @@ static const char *find_hint(const char *setting)
 
 static enum err wrong_path(const struct node_config *config, const char *setting, const char *path, const char *why, struct complaint *complaint)
 {
-	return complain(complaint, ERR_CONFIG, "%s: %s: %s: %s; write %s", config->file, setting, path, why, find_hint(setting));
+	return complain(complaint, ERR_CONFIG, "%s: %s: %s; write %s", node_config_locate(config, "%s", setting).text, path, why, find_hint(setting));
 }
 
 static enum err try_file(const struct node_config *config, const char *setting, const char *path, struct complaint *complaint)
@@ -75,7 +74,8 @@ static enum err try_files(const struct node_config *config, struct complaint *co
 
 static enum err say_where(const struct node_config *config, const char *setting, enum err err, const struct complaint *why, struct complaint *complaint)
 {
-	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: %s: %s", config->file, setting, *why->text ? why->text : err_name(err));
+	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: %s",
+	                                         node_config_locate(config, "%s", setting).text, *why->text ? why->text : err_name(err));
 }
 
 /* `file` NULL: the variable or the credential. A secret that the command holds was read before. */
@@ -142,27 +142,17 @@ static enum err review_credentials(const struct node_config *config, struct comp
 	if (err != ERR_OK && !may_come_from_service(config, "CRATON_CLUSTER_SECRET", "cluster.secret"))
 		return err;
 	if (err != ERR_OK)
-		config_warn(config, complaint);
+		config_warn(complaint);
 	err = try_pin_credential(config, complaint);
-	return err != ERR_OK && may_come_from_service(config, "CRATON_TOKEN_PIN", "token.pin") ? config_warn(config, complaint) : err;
-}
-
-/* The complaint begins with the file it is about. */
-static const char *setting_of(const struct node_config *config, const char *why)
-{
-	const char *file = strncmp(why, "file ", 5) == 0 ? why + 5 : why;
-	if (strncmp(file, config->key_file, strlen(config->key_file)) == 0)
-		return "[tls] key";
-	return strncmp(file, config->authority_file, strlen(config->authority_file)) == 0 ? "[tls] authority" : "[tls] certificate";
+	return err != ERR_OK && may_come_from_service(config, "CRATON_TOKEN_PIN", "token.pin") ? config_warn(complaint) : err;
 }
 
 static enum err try_tls(const struct node_config *config, struct complaint *complaint)
 {
-	struct tls *tls = NULL;
 	struct complaint why = { "" };
-	enum err err = node_load_tls(config, &tls, &why);
-	tls_destroy(tls);
-	return say_where(config, setting_of(config, why.text), err, &why, complaint);
+	const char *setting;
+	enum err err = tls_files_check(config, &setting, &why);
+	return say_where(config, setting, err, &why, complaint);
 }
 
 /* ---- the token's module */
@@ -190,11 +180,12 @@ static enum err review_variables(const struct node_config *config, struct compla
 		bool is_path = strchr(variable->value, '/') && !strchr(variable->value, ':');
 		if (!is_path || !names_settings(variable->name) || access(variable->value, F_OK) == 0)
 			continue;
-		complain(complaint, ERR_CONFIG, "%s: [environment %s] value: %s: %s; write the path of a file that is there", config->file, variable->name,
+		complain(complaint, ERR_CONFIG, "%s: %s: %s; write the path of a file that is there",
+		         node_config_locate(config, "[environment %s] value", variable->name).text,
 		         variable->value, strerror(errno));
 		if (strcmp(variable->name, "SOFTHSM2_CONF") == 0) /* of other variables it is only a guess that the file must exist */
 			return ERR_CONFIG;
-		config_warn(config, complaint);
+		config_warn(complaint);
 	}
 	return ERR_OK;
 }
@@ -226,7 +217,7 @@ static enum err try_state_folder(const struct node_config *config, struct compla
 	find_folder(config->state_folder, folder);
 	if (access(folder, W_OK | X_OK) == 0)
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "%s: %s: %s can't be made in %s: %s", config->file, setting, config->state_folder, folder,
+	return complain(complaint, ERR_IO, "%s: %s can't be made in %s: %s", node_config_locate(config, "%s", setting).text, config->state_folder, folder,
 	                strerror(errno));
 }
 
@@ -242,7 +233,8 @@ static enum err try_socket_folder(const struct node_config *config, struct compl
 		return wrong_path(config, "[listen] unix", config->unix_path, "a file that is not a socket is in the way", complaint);
 	if (access(folder, W_OK | X_OK) == 0)
 		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "%s: [listen] unix: no socket can be made in %s: %s", config->file, folder, strerror(errno));
+	return complain(complaint, ERR_CONFIG, "%s: no socket can be made in %s: %s",
+	                node_config_locate(config, "[listen] unix").text, folder, strerror(errno));
 }
 
 bool config_is_made_later(const char *path, const char *above)
@@ -260,14 +252,14 @@ static enum err review_folders(const struct node_config *config, struct complain
 	const char *folder = dirname(socket);
 	bool is_runtime = config_is_made_later(folder, "/run/") || config_is_made_later(folder, "/var/run/"); /* another unit may make it */
 	err = try_socket_folder(config, complaint);
-	return err != ERR_OK && is_runtime ? config_warn(config, complaint) : err;
+	return err != ERR_OK && is_runtime ? config_warn(complaint) : err;
 }
 
 /* Only a first start needs all of them. */
 static enum err review_users(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = access_find_users(config, complaint);
-	return err != ERR_OK && state_folder_is_claimed(config->state_folder) ? config_warn(config, complaint) : err;
+	return err != ERR_OK && state_folder_is_claimed(config->state_folder) ? config_warn(complaint) : err;
 }
 
 /* ---- all of it */
@@ -279,7 +271,6 @@ static enum err take_steps(step *const *steps, const struct node_config *config,
 	enum err err = ERR_OK;
 	for (; err == ERR_OK && *steps; steps++)
 		err = (*steps)(config, complaint);
-	node_config_add_line(config->file, complaint);
 	return err;
 }
 

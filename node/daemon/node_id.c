@@ -7,8 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REMOVED_FILE "removed"
-
 static int64_t founder_id(const struct node_config *config)
 {
 	for (size_t i = 0; i < config->founder_count; i++)
@@ -21,8 +19,8 @@ static int64_t founder_id(const struct node_config *config)
 static void warn_of_id(const struct node_config *config, int64_t given)
 {
 	struct complaint what;
-	complain(&what, ERR_CONFIG, "%s: [node] id: has no effect, the cluster gave this node the id %lld: remove the line", config->file, (long long)given);
-	node_config_add_line(config->file, &what);
+	complain(&what, ERR_CONFIG, "%s: has no effect, the cluster gave this node the id %lld: remove the line",
+	         node_config_locate(config, "[node] id").text, (long long)given);
 	log_warn("settings", "questionable setting reason=\"%s\"", what.text);
 }
 
@@ -54,7 +52,7 @@ enum err node_id_keep(struct node_config *config, uint64_t id, struct complaint 
 /* Without the file, `cratond join` only needs --again, so a failure is not reported. */
 void node_id_note_removed(const struct node_config *config, bool is_removed)
 {
-	char *path = file_path(config->state_folder, REMOVED_FILE);
+	char *path = file_path(config->state_folder, STATE_FOLDER_REMOVED);
 	if (path && is_removed)
 		file_write(path, "", 0, 0600);
 	else if (path)
@@ -64,7 +62,7 @@ void node_id_note_removed(const struct node_config *config, bool is_removed)
 
 bool node_id_is_removed(const struct node_config *config)
 {
-	char *path = file_path(config->state_folder, REMOVED_FILE);
+	char *path = file_path(config->state_folder, STATE_FOLDER_REMOVED);
 	bool is_removed = path && access(path, F_OK) == 0;
 	free(path);
 	return is_removed;

@@ -19,13 +19,15 @@ enum err founder_compare(const struct node_config *config, const struct node_fou
 	const struct consensus_node *node = find_node(status, founder->name);
 	char address[ADDRESS_TEXT_SIZE];
 	if (!node)
-		return complain(complaint, ERR_CONFIG, "%s: [founder %s] address: has no effect, the cluster has no such node: remove the section. To "
-		                "add the node run: craton member add %s --address %s", config->file, founder->name, founder->name, founder->address_text);
+		return complain(complaint, ERR_CONFIG, "%s: has no effect, the cluster has no such node: remove the section. To "
+		                "add the node run: craton member add %s --address %s",
+		                node_config_locate(config, "[founder %s] address", founder->name).text, founder->name, founder->address_text);
 	if (node->address.port == founder->address.port && strcasecmp(node->address.host, founder->address.host) == 0)
 		return ERR_OK;
 	address_text(&node->address, address);
-	return complain(complaint, ERR_CONFIG, "%s: [founder %s] address: %s has no effect, the cluster reaches %s at %s. If the node has moved "
-	                "run: craton member move %s --address %s", config->file, founder->name, founder->address_text, founder->name, address,
+	return complain(complaint, ERR_CONFIG, "%s: %s has no effect, the cluster reaches %s at %s. If the node has moved "
+	                "run: craton member move %s --address %s",
+	                node_config_locate(config, "[founder %s] address", founder->name).text, founder->address_text, founder->name, address,
 	                founder->name, founder->address_text);
 }
 
@@ -35,7 +37,6 @@ void founders_compare(const struct node_config *config, const struct consensus_s
 		struct complaint why;
 		if (founder_compare(config, &config->founders[i], status, &why) == ERR_OK)
 			continue;
-		node_config_add_line(config->file, &why);
 		log_warn("settings", "questionable setting reason=\"%s\"", why.text);
 	}
 }

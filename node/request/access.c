@@ -68,9 +68,11 @@ enum err access_find_users(const struct node_config *config, struct complaint *c
 		if (find(visitor, &error) >= 0)
 			continue;
 		if (error)
-			return complain(complaint, ERR_NOT_YET, "%s: [listen] users: the %s \"%s\" can't be looked up: %s", config->file, kind,
+			return complain(complaint, ERR_NOT_YET, "%s: the %s \"%s\" can't be looked up: %s",
+			                node_config_locate(config, "[listen] users").text, kind,
 			                visitor->name, strerror(error));
-		return complain(complaint, ERR_NOT_YET, "%s: [listen] users: there is no %s \"%s\"; create it or remove it here", config->file, kind,
+		return complain(complaint, ERR_NOT_YET, "%s: there is no %s \"%s\"; create it or remove it here",
+		                node_config_locate(config, "[listen] users").text, kind,
 		                visitor->name);
 	}
 	return ERR_OK;

@@ -168,13 +168,15 @@ static enum err choose_files(const struct node_config *config, const char *name,
 	return err;
 }
 
-enum err tls_files_try(const struct node_config *config, const struct tls_texts *proposed, const char *name, struct tls **out, struct complaint *complaint)
+static enum err create_tls(const struct node_config *config, const struct tls_texts *proposed, const char *name, struct tls **out, const char **faulty_file,
+                           struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
 	struct choice choice = { .source = { config->authority_file, config->certificate_file, config->key_file, &choice.texts }, .texts = *proposed };
 	snprintf(expected.name, sizeof expected.name, "%s", config->name);
 	/* A cluster of one that runs with a certificate for servers only may go on with it. */
 	choice.source.is_alone = config->founder_count == 1 && !config->has_joined && state_folder_is_claimed(config->state_folder);
+	choice.source.faulty_file = faulty_file;
 	enum err err = choose_files(config, name, &choice, complaint);
 	if (err == ERR_OK)
 		err = tls_create_from(&choice.source, &expected, out, complaint);
@@ -183,13 +185,36 @@ enum err tls_files_try(const struct node_config *config, const struct tls_texts 
 	return err;
 }
 
-enum err node_load_tls(const struct node_config *config, struct tls **out, struct complaint *complaint)
+enum err tls_files_try(const struct node_config *config, const struct tls_texts *proposed, const char *name, struct tls **out, struct complaint *complaint)
+{
+	return create_tls(config, proposed, name, out, NULL, complaint);
+}
+
+static enum err load_current(const struct node_config *config, struct tls **out, const char **faulty_file, struct complaint *complaint)
 {
 	struct stat key;
+	*faulty_file = config->key_file;
 	/* The service could not use the files that root would make. */
 	if (geteuid() == 0 && stat(config->key_file, &key) == 0 && key.st_uid != 0)
 		return complain(complaint, ERR_CONFIG, "file %s: belongs to user %u; run the node as that user, not as root", config->key_file, key.st_uid);
-	return tls_files_try(config, &(struct tls_texts){ .key = NULL }, NULL, out, complaint);
+	*faulty_file = NULL;
+	return create_tls(config, &(struct tls_texts){ .key = NULL }, NULL, out, faulty_file, complaint);
+}
+
+enum err node_load_tls(const struct node_config *config, struct tls **out, struct complaint *complaint)
+{
+	const char *faulty_file;
+	return load_current(config, out, &faulty_file, complaint);
+}
+
+enum err tls_files_check(const struct node_config *config, const char **setting, struct complaint *complaint)
+{
+	struct tls *tls = NULL;
+	const char *faulty_file;
+	enum err err = load_current(config, &tls, &faulty_file, complaint);
+	tls_destroy(tls);
+	*setting = faulty_file == config->key_file ? "[tls] key" : faulty_file == config->authority_file ? "[tls] authority" : "[tls] certificate";
+	return err;
 }
 
 /* ---- writing */

@@ -25,7 +25,9 @@ void tls_files_find_current(const struct node_config *config, enum tls_file file
 /* Loads and checks the files that are in force, as tls_create does. Changes nothing and needs no lock. ERR_CONFIG; ERR_NOT_YET where it may come right by
  * itself: a missing file may be on a mount, and a certificate out of its dates may mean a clock that is not set. */
 enum err node_load_tls(const struct node_config *config, struct tls **out, struct complaint *complaint);
-/* The same with those texts of `proposed` that are not empty in place of the files. Complaints call them `name`. */
+/* The same without keeping them. After an error, *setting is the one whose file is at fault: "[tls] key". */
+enum err tls_files_check(const struct node_config *config, const char **setting, struct complaint *complaint);
+/* node_load_tls with those texts of `proposed` that are not empty in place of the files. Complaints call them `name`. */
 enum err tls_files_try(const struct node_config *config, const struct tls_texts *proposed, const char *name, struct tls **out, struct complaint *complaint);
 
 /* Puts the certificate and key of `texts`, or its authorities, in force, atomically and durably. ERR_IO, ERR_CONFIG, ERR_NO_MEMORY. */

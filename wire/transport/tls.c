@@ -25,6 +25,7 @@ struct loading {
 	EVP_PKEY *key;
 	struct complaint *complaint;
 	bool is_alone;            /* a node that has no others to connect to */
+	const char *faulty_file;  /* if the current step fails */
 };
 
 #define CONFIG_ERROR(loading, ...) complain((loading)->complaint, ERR_CONFIG, __VA_ARGS__)
@@ -192,8 +193,10 @@ static enum err check_issuer(struct loading *l)
 
 static enum err check_key(struct loading *l)
 {
-	if (!X509_check_private_key(l->certificate, l->key))
+	if (!X509_check_private_key(l->certificate, l->key)) {
+		l->faulty_file = l->key_file;
 		return CONFIG_ERROR(l, "%s: the key does not belong to the certificate %s", l->key_file, l->certificate_file);
+	}
 	if (!SSL_CTX_use_certificate(l->tls->context, l->certificate) || !SSL_CTX_use_PrivateKey(l->tls->context, l->key))
 		return CONFIG_ERROR(l, "%s: too weak or of a kind that TLS 1.3 can't use; use an EC P-256 key", l->certificate_file);
 	/* Only now: OpenSSL has a chain for each kind of key, and adds to that of the certificate set last. It leaves out weak certificates. */
@@ -238,11 +241,14 @@ static SSL_CTX *context_create(void)
 
 static enum err load_files(struct loading *l, const struct identity *expected)
 {
+	l->faulty_file = l->authority_file;
 	enum err err = load_authority(l);
-	if (err == ERR_OK)
-		err = read_certificates(l, l->certificate_file, &l->texts.certificate, "the certificate", &l->chain);
-	if (err == ERR_OK)
-		err = load_key(l);
+	if (err != ERR_OK)
+		return err;
+	l->faulty_file = l->certificate_file;
+	err = read_certificates(l, l->certificate_file, &l->texts.certificate, "the certificate", &l->chain);
+	if (err == ERR_OK && (err = load_key(l)) != ERR_OK)
+		l->faulty_file = l->key_file;
 	if (err != ERR_OK)
 		return err;
 	separate_own_certificate(l);
@@ -301,7 +307,10 @@ enum err tls_create_from(const struct tls_source *source, const struct identity 
 	struct loading loading = { source->authority_file, source->certificate_file, source->key_file, .complaint = complaint, .is_alone = source->is_alone };
 	if (source->texts)
 		loading.texts = *source->texts;
-	return create(&loading, expected, out);
+	enum err err = create(&loading, expected, out);
+	if (source->faulty_file)
+		*source->faulty_file = loading.faulty_file;
+	return err;
 }
 
 enum err tls_create_from_texts(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *texts,

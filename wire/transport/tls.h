@@ -35,6 +35,7 @@ struct tls_source {
 	const char *authority_file, *certificate_file, *key_file;
 	const struct tls_texts *texts; /* may be NULL; a file whose text is here is not opened */
 	bool is_alone;                 /* a node that has no others to connect to: its certificate may be for servers only */
+	const char **faulty_file;      /* may be NULL; after an error it gets the one of the three that is at fault */
 };
 /* The same as tls_create. */
 enum err tls_create_from(const struct tls_source *source, const struct identity *expected, struct tls **out, struct complaint *complaint);

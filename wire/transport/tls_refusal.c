@@ -72,6 +72,11 @@ static void name_peer(SSL *ssl, char host[NI_MAXHOST], char port[NI_MAXSERV])
 	snprintf(port, NI_MAXSERV, "0");
 }
 
+static bool is_alert(int reason)
+{
+	return reason >= SSL_AD_REASON_OFFSET && reason <= SSL_AD_REASON_OFFSET + UINT8_MAX;
+}
+
 void tls_log_refusal(SSL *ssl, const char *reason)
 {
 	char host[NI_MAXHOST], port[NI_MAXSERV], text[160];
@@ -79,12 +84,13 @@ void tls_log_refusal(SSL *ssl, const char *reason)
 	long verdict = SSL_get_verify_result(ssl);
 	if (!reason && verdict != X509_V_OK)
 		reason = X509_verify_cert_error_string(verdict);
+	bool is_peers_alert = !reason && ERR_GET_LIB(ERR_peek_last_error()) == ERR_LIB_SSL && is_alert(ERR_GET_REASON(ERR_peek_last_error()));
 	if (!reason)
 		reason = ERR_reason_error_string(ERR_peek_last_error());
 	name_peer(ssl, host, port);
 	snprintf(text, sizeof text, "%.60s %.90s", host, reason ? reason : "");
 	if (is_due(text, &others))
 		report_line(LOG_WARN_LINE, "tls", text, "handshake refused peer=%s port=%s side=%s by=%s reason=\"%s\" suppressed=%u", host, port,
-		            SSL_is_server(ssl) ? "server" : "client", verdict == X509_V_OK && reason && strstr(reason, " alert ") ? "peer" : "us",
+		            SSL_is_server(ssl) ? "server" : "client", is_peers_alert ? "peer" : "us",
 		            reason ? reason : "unknown", others);
 }
