@@ -1,5 +1,6 @@
 /* The status of all members, requested in parallel. */
 #include "cli/ask.h"
+#include "status/view.h"
 #include "wire/transport/census.h"
 #include <poll.h>
 #include <pthread.h>
@@ -95,22 +96,11 @@ static void ask_status_once(const struct asker *asker, struct member_status *out
 	asker->cluster->id = find_cluster(out, count);
 }
 
-/* A learner that is far from the others is never in contact: it asks the leader before each answer. */
-static bool hears_leader(const Craton__Status *body)
-{
-	if (body->in_contact || strcmp(body->role, "learner") != 0)
-		return body->in_contact;
-	for (size_t i = 0; i < body->n_peers; i++)
-		if (strcmp(body->peers[i]->name, body->leader) == 0)
-			return body->peers[i]->connected;
-	return false;
-}
-
 /* A leader is known, but has not confirmed a majority lately. */
 static bool has_lapsed(const struct member_status *status)
 {
 	const Craton__Status *body = member_status(status);
-	return body && body->leader[0] && !hears_leader(body);
+	return body && body->leader[0] && !view_hears_leader(body);
 }
 
 void ask_status(const struct asker *asker, struct member_status *out)
@@ -141,7 +131,7 @@ const Craton__Status *member_status(const struct member_status *status)
 bool member_is_isolated(const struct member_status *status)
 {
 	const Craton__Status *body = member_status(status);
-	return body && strcmp(body->state, "serving") == 0 && (!body->leader[0] || !hears_leader(body));
+	return body && strcmp(body->state, "serving") == 0 && (!body->leader[0] || !view_hears_leader(body));
 }
 
 bool member_is_serving(const struct member_status *status)

@@ -1,21 +1,8 @@
 /* craton cluster show | set, and craton member set. */
-#include "cli/ask.h"
-#include "cli/print.h"
+#include "cli/status.h"
 #include "wire/duty.h"
 #include <stdio.h>
 #include <string.h>
-
-/* Of the first member that is in contact, if one is: one that is cut off may not know of the last change. */
-static const Craton__Status *first_status(const struct asker *asker, const struct member_status *statuses)
-{
-	const Craton__Status *found = NULL;
-	for (size_t i = 0; i < asker->config.member_count; i++) {
-		const Craton__Status *body = statuses[i].is_strange ? NULL : member_status(&statuses[i]);
-		if (body && (!found || (body->in_contact && !found->in_contact)))
-			found = body;
-	}
-	return found;
-}
 
 static void print_settings(const Craton__Status *status)
 {
@@ -28,31 +15,24 @@ static void print_settings(const Craton__Status *status)
 	table_print(&table, stdout);
 }
 
-static void print_settings_json(const Craton__Status *status)
-{
-	json_t *document = json_object();
-	for (size_t i = 0; i < status->n_settings; i++)
-		json_put_text(document, status->settings[i]->name, status->settings[i]->value);
-	json_print(document);
-}
-
 int cluster_show_run(const struct options *options)
 {
-	struct member_status statuses[MEMBERS_MAX] = { 0 };
 	struct complaint complaint = { "" };
+	struct cluster_status status;
 	struct asker asker;
 	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	ask_status(&asker, statuses);
-	const Craton__Status *status = first_status(&asker, statuses);
-	if (status)
-		(options->json ? print_settings_json : print_settings)(status);
-	else
-		complain(&complaint, ERR_CLOSED, "no member answers; first error: %s",
-		         asker.config.member_count ? statuses[0].complaint.text : "craton.conf lists no member");
-	member_status_release(statuses, asker.config.member_count);
+	enum err err = cluster_status_fetch(&asker, &status, &complaint);
+	if (err == ERR_OK && !status.view.facts)
+		err = complain(&complaint, ERR_CLOSED, "no member answers; first error: %s",
+		               status.count ? status.replies[0].complaint.text : "craton.conf lists no member");
+	else if (err == ERR_OK && options->json)
+		json_print(status_settings_to_json(status.view.facts));
+	else if (err == ERR_OK)
+		print_settings(status.view.facts);
+	cluster_status_release(&status);
 	asker_close(&asker);
-	return status ? COMMAND_OK : command_failed(&complaint);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
 static int do_deed(const struct options *options, Craton__Request *request)
@@ -76,6 +56,14 @@ int cluster_set_run(const struct options *options)
 	request.body_case = CRATON__REQUEST__BODY_CLUSTER_SET;
 	request.cluster_set = &body;
 	return do_deed(options, &request);
+}
+
+int cluster_end_old_logins_run(const struct options *options)
+{
+	struct options setting = *options;
+	setting.operand = "old-tickets";
+	setting.value = "refuse";
+	return cluster_set_run(&setting);
 }
 
 int cluster_upgrade_run(const struct options *options)

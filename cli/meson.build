@@ -1,7 +1,6 @@
 cli_sources = files(
   'admin_conf.c', 'ask.c', 'ask_status.c', 'learned_members.c', 'retry.c',
-  'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'old_logins.c', 'print.c',
-  'status.c', 'status_backup.c', 'status_calls.c', 'status_clones.c', 'status_command.c', 'status_space.c', 'status_tokens.c', 'status_trouble.c',
+  'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'print.c', 'status.c',
   'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
   'certificate/inventory.c', 'certificate/list_command.c', 'certificate/records.c', 'certificate/revocation.c', 'certificate/revoke_command.c',
   'certificate/client_changes.c', 'certificate/client_facts.c', 'certificate/client_list.c', 'certificate/issue.c', 'certificate/issue_advice.c',
@@ -12,14 +11,14 @@ cli_sources = files(
   'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/findings.c',
   'doctor/reach.c', 'doctor/visit.c',
   'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c', 'member/member_removal.c',
-  'member/member_settings.c', 'member/spare.c', 'member/spare_admission.c',
+  'member/member_settings.c', 'member/move_check.c', 'member/spare.c', 'member/spare_admission.c',
   'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_limits.c', 'slot/slot_pin.c', 'slot/slots.c',
 )
-cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [command_dep, backup_dep, json_output_dep, pki_dep, wire_dep, cc.find_library('dl')],
+cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [command_dep, backup_dep, status_dep, pki_dep, wire_dep, cc.find_library('dl')],
   c_args: escaped_output + [
     '-DCRATON_VERSION="@0@"'.format(meson.project_version()),
     '-DCRATON_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
     '-DCRATON_LIBDIR="@0@"'.format(get_option('prefix') / get_option('libdir') / 'pkcs11'),
     '-DCRATON_SOFTHSM="@0@"'.format(softhsm),
   ])
-cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [command_dep, backup_dep, json_output_dep, pki_dep, wire_dep])
+cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [command_dep, backup_dep, status_dep, pki_dep, wire_dep])

@@ -1,6 +1,5 @@
 /* Answers for people (a table) and for programs (JSON). */
 #pragma once
-#include "base/json.h"
 #include "base/json_output.h"
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,195 +1,134 @@
+/* craton status, and the view of the cluster for other commands. */
 #include "cli/status.h"
-#include "wire/cryptoki.h"
-#include "wire/duty.h"
-#include <inttypes.h>
+#include "cli/learned_members.h"
 #include <string.h>
 
-static const char *duty_text(Craton__Duty duty)
-{
-	const char *name = duty_name(duty);
-	return name ? name : "unknown";
-}
+#define LIST_PATIENCE_MS 3000
 
-/* The first release does not tell its version. */
-const char *status_version(const char *version)
+static enum err build_view(const struct asker *asker, struct cluster_status *status, struct complaint *complaint)
 {
-	return *version ? version : "0.1.0";
-}
-
-void status_add_cells(struct table *table, const struct member_status *status)
-{
-	const Craton__Status *body = member_status(status);
-	if (!body) {
-		table_add(table, "-");
-		table_add(table, "unreachable");
-		for (int i = 2; i < STATUS_COLUMNS; i++)
-			table_add(table, "-");
-		return;
+	struct view_answer answers[MEMBERS_MAX];
+	for (size_t i = 0; i < status->count; i++) {
+		const struct member_status *reply = &status->replies[i];
+		answers[i] = (struct view_answer){
+			.name = reply->name,
+			.address = asker->config.members[i].address_text,
+			.is_listed = !reply->is_learned,
+			.is_foreign = reply->is_strange && !reply->is_left_behind,
+			.is_left_behind = reply->is_left_behind,
+			.cluster = reply->cluster,
+			.complaint = member_status(reply) ? NULL : reply->complaint.text,
+			.status = member_status(reply),
+		};
 	}
-	table_add(table, "%s", body->role);
-	table_add(table, "%s", status->is_left_behind ? "left behind" : status->is_strange ? "another cluster" : member_is_isolated(status) ? "isolated" : body->state);
-	table_add(table, "%s", duty_text(body->duty));
-	table_add(table, "%s", body->in_contact ? "yes" : "no");
-	table_add(table, "%" PRIu64, body->term);
-	table_add(table, "%" PRIu64, body->applied_index);
-	table_add(table, "%" PRIu64, body->commit_index);
-	table_add(table, "%" PRIu64, body->last_index);
-	table_add(table, "%" PRIu64, body->objects);
-	table_add(table, "%s", status_version(body->version));
+	view_finish(&status->view);
+	if (!view_init(&status->view, answers, status->count, status->list ? status->list->member_list : NULL, asker->config.file, clock_wall_ms()))
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	return ERR_OK;
 }
 
-#define DAY_S 86400
-#define SOON_DAYS 14
-
-static void warn_of_end(FILE *out, const char *name, const char *whose, int64_t seconds)
+static bool needs_list(const struct cluster_view *view)
 {
-	int64_t days = seconds / DAY_S;
-	if (seconds < 0)
-		fprintf(out, "%s: %s certificate has expired; put a new one in its place, then send the node SIGHUP\n", name, whose);
-	else if (seconds > 0 && days < SOON_DAYS)
-		fprintf(out, "%s: %s certificate expires in %" PRId64 " day%s\n", name, whose, days, days == 1 ? "" : "s");
+	for (size_t i = 0; view->facts && !view->record_count && i < view->count; i++)
+		if (!view->members[i].has_answered)
+			return true;
+	return false;
 }
 
-/* What the version gate waits for, as the first member that knows of it says. Lines begin with a word and a colon, so that no script takes
- * them for a row of the table. */
-static void print_gate(FILE *out, const struct member_status *statuses, size_t count)
+/* Release 0.2.0 sends the list only on request, and 0.1.0 has none. */
+static void fetch_list(const struct asker *asker, struct cluster_status *status)
 {
-	const Craton__Status *body = NULL;
-	for (size_t i = 0; i < count && !body; i++)
-		if (!statuses[i].is_strange && member_status(&statuses[i]) && member_status(&statuses[i])->level_known > member_status(&statuses[i])->level)
-			body = member_status(&statuses[i]);
-	if (!body)
-		return;
-	if (body->gate_seconds)
-		fprintf(out, "cluster: every node supports the formats of %s; `craton cluster upgrade` switches them on now, otherwise that happens in %" PRId64 " h; afterwards no node can be downgraded\n",
-		        body->version, body->gate_seconds / 3600 + 1);
-	for (size_t i = 0; i < body->n_peers; i++)
-		if (strcmp(status_version(body->peers[i]->version), body->version) != 0)
-			fprintf(out, "%s: runs %s; the formats of %s wait until it is upgraded\n", body->peers[i]->name,
-			        status_version(body->peers[i]->version), body->version);
+	const struct client_member *informed = &asker->config.members[status->view.informed - status->view.members];
+	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	struct complaint ignored;
+	request.body_case = CRATON__REQUEST__BODY_MEMBER_LIST;
+	request.member_list = &body;
+	if (ask_member(asker, informed, &request, LIST_PATIENCE_MS, &status->list, &ignored) == ERR_OK)
+		reply_check(&status->list, CRATON__REPLY__BODY_MEMBER_LIST, &ignored);
 }
 
-/* Members that have applied the same entries must have the same directory. */
-static void warn_of_digest(FILE *out, const struct member_status *statuses, size_t at)
+enum err cluster_status_fetch(const struct asker *asker, struct cluster_status *out, struct complaint *complaint)
 {
-	const Craton__Status *body = member_status(&statuses[at]);
-	for (size_t i = 0; i < at && !statuses[at].is_strange && body->applied_index && body->digest.len; i++) {
-		const Craton__Status *other = statuses[i].is_strange ? NULL : member_status(&statuses[i]);
-		if (!other || other->applied_index != body->applied_index || other->digest.len != body->digest.len ||
-		    memcmp(other->digest.data, body->digest.data, body->digest.len) == 0)
-			continue;
-		fprintf(out, "%s: its directory differs from that of %s at index %" PRIu64 "; compare the digests in `craton status --json`, and replace "
-		        "the node that disagrees with the majority\n", statuses[at].name, statuses[i].name, body->applied_index);
-		return;
+	*out = (struct cluster_status){ .count = asker->config.member_count };
+	ask_status(asker, out->replies);
+	enum err err = build_view(asker, out, complaint);
+	if (err != ERR_OK || !needs_list(&out->view))
+		return err;
+	fetch_list(asker, out);
+	return build_view(asker, out, complaint);
+}
+
+/* Whether a member that the file does not list was left out, was asked at an old address, or has left the cluster. */
+static bool has_outdated_members(const struct cluster_status *status)
+{
+	struct client_member listed;
+	for (size_t i = 0; status->view.record_count && i < status->view.count; i++) {
+		const struct view_member *member = &status->view.members[i];
+		bool was_asked = i < status->count, can_be_asked = member->record && client_member_from_list(member->record, &listed);
+		if (!member->answer.is_listed && (was_asked != can_be_asked || (was_asked && strcmp(member->answer.address, listed.address_text) != 0)))
+			return true;
 	}
+	return false;
 }
 
-void status_print_warnings(FILE *out, const struct member_status *statuses, size_t count)
+enum err cluster_status_fetch_all(struct asker *asker, struct cluster_status *out, struct complaint *complaint)
 {
-	for (size_t i = 0; i < count; i++) {
-		const Craton__Status *body = member_status(&statuses[i]);
-		if (!body)
-			continue;
-		if (*status_trouble(&statuses[i]))
-			fprintf(out, "%s: %s\n", statuses[i].name, status_trouble(&statuses[i]));
-		if (body->abstains)
-			fprintf(out, "%s: does not vote yet, its state folder is not the one it last ran with; keep a majority of the other nodes running until it does\n",
-			        statuses[i].name);
-		warn_of_digest(out, statuses, i);
-		warn_of_end(out, statuses[i].name, "its", body->certificate_seconds);
-		warn_of_end(out, statuses[i].name, "its authority's", body->authority_seconds);
+	enum err err = cluster_status_fetch(asker, out, complaint);
+	if (err != ERR_OK || !learned_members_are_wanted(asker) || !has_outdated_members(out))
+		return err;
+	Craton__MemberListReply list = CRATON__MEMBER_LIST_REPLY__INIT;
+	list.version = out->replies[out->view.informed - out->view.members].reply->members;
+	list.members = (Craton__Member **)(uintptr_t)out->view.records;
+	list.n_members = out->view.record_count;
+	learned_members_save(asker, &asker->cluster->id, &list);
+	learned_members_replace(asker, &list);
+	cluster_status_release(out);
+	return cluster_status_fetch(asker, out, complaint);
+}
+
+void cluster_status_release(struct cluster_status *status)
+{
+	view_finish(&status->view);
+	reply_free(status->list);
+	member_status_release(status->replies, status->count);
+}
+
+void cluster_status_add_cells(struct table *table, const struct cluster_view *view, const struct view_member *member)
+{
+	struct status_row row = status_format_row(view, member);
+	for (size_t i = 0; i < STATUS_COLUMNS; i++)
+		table_add(table, "%s", row.cells[i]);
+}
+
+static void print_text(const struct cluster_view *view)
+{
+	static struct table table;
+	table_init(&table, "MEMBER ADDRESS " STATUS_TITLES);
+	for (const struct view_member *member = view->members; member < view->members + view->count; member++) {
+		table_add(&table, "%s", member->answer.name);
+		table_add(&table, "%s", *member->answer.address ? member->answer.address : "-");
+		cluster_status_add_cells(&table, view, member);
 	}
-	status_print_clones(out, statuses, count);
-	print_gate(out, statuses, count);
-	size_t informed = status_find_informed(statuses, count);
-	if (informed < count)
-		status_print_space(out, member_status(&statuses[informed]));
-	if (informed < count)
-		status_print_tokens(out, member_status(&statuses[informed]));
+	table_print(&table, stdout);
+	status_print_lines(stdout, view, false);
 }
 
-static void add_digest(FILE *out, const ProtobufCBinaryData *digest)
+int status_run(const struct options *options)
 {
-	fprintf(out, ",\"digest\":\"");
-	for (size_t i = 0; i < digest->len; i++)
-		fprintf(out, "%02x", digest->data[i]);
-	fputc('"', out);
-}
-
-void status_add_peer(FILE *out, const char *separator, const Craton__PeerStatus *peer)
-{
-	json_member(out, separator, "name", peer->name);
-	fprintf(out, ",\"voter\":%s,\"connected\":%s,\"heard_ms_ago\":%" PRId64, peer->voter ? "true" : "false",
-	        peer->connected ? "true" : "false", peer->heard_ms_ago);
-	json_number(out, ",", "match_index", peer->match_index);
-	json_member(out, ",", "duty", duty_text(peer->duty));
-	json_member(out, ",", "version", status_version(peer->version));
-	if (peer->clone[0])
-		json_member(out, ",", "clone", peer->clone);
-}
-
-static void add_peers(FILE *out, const Craton__Status *body)
-{
-	fprintf(out, ",\"peers\":[");
-	for (size_t i = 0; i < body->n_peers; i++) {
-		status_add_peer(out, i ? ",{" : "{", body->peers[i]);
-		fputc('}', out);
-	}
-	fprintf(out, "],\"counters\":{");
-	for (size_t i = 0; i < body->n_counters; i++)
-		json_number(out, i ? "," : "", body->counters[i]->name, body->counters[i]->value);
-	fputc('}', out);
-}
-
-static void add_trouble(FILE *out, const struct member_status *status)
-{
-	fprintf(out, ",\"healthy\":%s", member_is_serving(status) ? "true" : "false");
-	json_member(out, ",", "trouble", status_trouble(status));
-}
-
-static void add_cluster(FILE *out, const struct member_status *status)
-{
-	char text[ID_TEXT_SIZE];
-	id_text(&status->cluster, text);
-	if (!id_is_zero(&status->cluster))
-		json_member(out, ",", "cluster", text);
-	fprintf(out, ",\"another_cluster\":%s", status->is_strange && !status->is_left_behind ? "true" : "false");
-}
-
-void status_add_json(FILE *out, const struct member_status *status)
-{
-	const Craton__Status *body = member_status(status);
-	fprintf(out, ",\"reachable\":%s", body ? "true" : "false");
-	if (!body) {
-		json_member(out, ",", "complaint", status->complaint.text);
-		return;
-	}
-	json_member(out, ",", "role", body->role);
-	json_member(out, ",", "state", body->state);
-	json_member(out, ",", "duty", duty_text(body->duty));
-	fprintf(out, ",\"in_contact\":%s,\"abstains\":%s", body->in_contact ? "true" : "false", body->abstains ? "true" : "false");
-	fprintf(out, ",\"suspended\":%s", body->is_suspended ? "true" : "false");
-	add_cluster(out, status);
-	json_member(out, ",", "version", status_version(body->version));
-	json_number(out, ",", "level", body->level ? body->level : 1);
-	json_number(out, ",", "level_known", body->level_known ? body->level_known : 1);
-	json_number(out, ",", "era", body->era);
-	json_member(out, ",", "leader", body->leader);
-	json_number(out, ",", "term", body->term);
-	json_number(out, ",", "applied", body->applied_index);
-	json_number(out, ",", "committed", body->commit_index);
-	json_number(out, ",", "last", body->last_index);
-	json_number(out, ",", "snapshot", body->snapshot_index);
-	json_number(out, ",", "objects", body->objects);
-	json_number(out, ",", "started_ms_ago", (uint64_t)body->started_ms_ago);
-	json_member(out, ",", "token_label", body->token_label);
-	json_member(out, ",", "token_serial", body->token_serial);
-	if (body->certificate_seconds)
-		fprintf(out, ",\"certificate_seconds\":%" PRId64, body->certificate_seconds);
-	if (body->authority_seconds)
-		fprintf(out, ",\"authority_seconds\":%" PRId64, body->authority_seconds);
-	status_add_space(out, body);
-	add_digest(out, &body->digest);
-	add_peers(out, body);
-	add_trouble(out, status);
+	struct complaint complaint = { "" };
+	struct cluster_status status;
+	struct asker asker;
+	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	asker.checks_pin = true;
+	enum err err = cluster_status_fetch_all(&asker, &status, &complaint);
+	if (err == ERR_OK && options->json)
+		json_print(status_to_json(&status.view));
+	else if (err == ERR_OK)
+		print_text(&status.view);
+	int exit_status = err != ERR_OK ? command_failed(&complaint) : status_has_failure(&status.view) ? COMMAND_FAILED : COMMAND_OK;
+	cluster_status_release(&status);
+	asker_close(&asker);
+	return exit_status;
 }

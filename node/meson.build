@@ -8,7 +8,7 @@
 #	health → pin → state
 
 # What all parts know: the node and its state, the settings of cratond.conf and the secrets they name, and the process.
-node_state_deps = [raft_dep, store_dep, backend_dep, pki_dep, wire_dep, base_dep, systemd, threads]
+node_state_deps = [raft_dep, store_dep, backend_dep, status_dep, pki_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
   'config/config.c', 'config/config_check.c', 'config/config_place.c', 'client_table.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
   'propose.c', 'request_stats.c', 'restart.c', 'signals.c', 'space.c', 'trust.c',

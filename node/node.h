@@ -9,6 +9,7 @@
 #include "node/request_stats.h"
 #include "node/space.h"
 #include "raft/consensus.h"
+#include "status/vitals.h"
 #include "store/directory.h"
 
 /* What a member that is out of contact with the majority does with keys that exist. */
@@ -21,9 +22,6 @@ struct settings {
 	_Atomic int minority, reads; /* enum minority, enum reads */
 	_Atomic int duty;            /* this node's, a Craton__Duty */
 };
-
-/* The numbers travel between nodes (node/monitor/vitals.h): add to the end. */
-enum node_state { NODE_STARTING, NODE_SERVING, NODE_STOPPING, NODE_TOKEN_OUT, NODE_TOKEN_HANGS, NODE_NEEDS_ENROLMENT };
 
 struct agreement;
 struct attempts;
@@ -73,6 +71,7 @@ struct node {
 	struct space space;
 	int certificate, authority; /* each an enum certificate, as it was last said of ours and of its authority's; the main thread's */
 	_Atomic bool is_cut_off; /* contact was waited for in vain, and is not back; contact.c */
+	_Atomic uint64_t misaddressed_id; /* node/monitor/addresses.h */
 	_Atomic uint64_t hardware_verdict; /* node/health/hardware.c */
 	struct health *health;
 	struct pin_watch *pin_watch; /* node/pin/pin_watch.h */
@@ -107,4 +106,3 @@ void node_explain_token(struct node *node, const char *why);
 enum node_state node_token_state(const struct node *node);
 void node_token_why(struct node *node, struct complaint *out); /* as node_set_token was told last; empty if the token is well */
 bool node_is_up(const struct node *node); /* it has joined its peers, and is not stopping */
-const char *node_state_name(enum node_state state);

@@ -5,20 +5,6 @@
 #include <unistd.h>
 #include <stdio.h>
 
-static const char *const state_names[] = {
-	[NODE_STARTING] = "starting",
-	[NODE_SERVING] = "serving",
-	[NODE_STOPPING] = "stopping",
-	[NODE_TOKEN_OUT] = "token out",
-	[NODE_TOKEN_HANGS] = "token hangs",
-	[NODE_NEEDS_ENROLMENT] = "needs enrolment",
-};
-
-const char *node_state_name(enum node_state state)
-{
-	return state_names[state];
-}
-
 enum node_state node_token_state(const struct node *node)
 {
 	return (enum node_state)atomic_load(&node->token_state);
@@ -47,11 +33,11 @@ static void say_state(enum node_state before, enum node_state now, const char *w
 		return;
 	if (now == NODE_NEEDS_ENROLMENT)
 		log_error("node", "state changed state=\"%s\" was=\"%s\" reason=\"%s\" do=\"correct what reason names; only if the token was wiped "
-		          "or replaced: initialise it, stop the node, and run cratond -c FILE domain enroll\"", state_names[now], state_names[before], why);
+		          "or replaced: initialise it, stop the node, and run cratond -c FILE domain enroll\"", node_state_name(now), node_state_name(before), why);
 	else if (*why)
-		log_warn("node", "state changed state=\"%s\" was=\"%s\" reason=\"%s\"", state_names[now], state_names[before], why);
+		log_warn("node", "state changed state=\"%s\" was=\"%s\" reason=\"%s\"", node_state_name(now), node_state_name(before), why);
 	else
-		log_info("node", "state changed state=\"%s\" was=\"%s\"", state_names[now], state_names[before]);
+		log_info("node", "state changed state=\"%s\" was=\"%s\"", node_state_name(now), node_state_name(before));
 }
 
 void node_set_state(struct node *node, enum node_state state)
@@ -80,7 +66,7 @@ void node_set_token(struct node *node, enum node_state state, const char *why)
 	pthread_mutex_unlock(&node->state_lock);
 	say_state(before, now, why);
 	if (now == before && is_due)
-		log_warn("node", "token still unavailable state=\"%s\" reason=\"%s\"", state_names[now], why);
+		log_warn("node", "token still unavailable state=\"%s\" reason=\"%s\"", node_state_name(now), why);
 }
 
 void node_explain_token(struct node *node, const char *why)

@@ -1,5 +1,6 @@
 #include "node/request_stats.h"
 #include "backend/token/answer.h"
+#include "base/clock.h"
 #include <stdio.h>
 
 /* An error's key: the CK_RV in the low 32 bits, then the fault, then the kind. */
@@ -114,6 +115,8 @@ void stats_record(struct request_stats *stats, const Craton__Request *request, c
 	atomic_fetch_add_explicit(&stats->kinds[kind].buckets[bucket], 1, memory_order_relaxed);
 	if (result != STATS_OK)
 		count_error(stats, kind, reply);
+	if (result == STATS_FAILED && kind != STATS_ADMIN)
+		stats->failed_ms = clock_ms();
 }
 
 bool stats_get_error(struct request_stats *stats, size_t index, struct stats_error *out)

@@ -35,6 +35,7 @@ struct request_stats {
 	struct {
 		_Atomic uint64_t key, count; /* key 0: free */
 	} errors[STATS_ERRORS_MAX];
+	_Atomic int64_t failed_ms; /* clock_ms() of an application's last request with STATS_FAILED; 0: none */
 };
 
 void stats_record(struct request_stats *stats, const Craton__Request *request, const Craton__Reply *reply, int64_t duration_us);

@@ -134,6 +134,8 @@ enum err consensus_move(struct consensus *consensus, uint64_t id, const struct a
                         struct complaint *complaint);
 /* On any node, also without a majority: this process looks for that peer at `address`, too, until the peer's configured address changes. */
 void consensus_redirect(struct consensus *consensus, uint64_t id, const struct address *address);
+/* Connects to the address, and gives the name of the node whose [raft] listen it is; empty after an error. Waits for seconds, and for the name server. */
+enum err consensus_probe(struct consensus *consensus, const struct address *address, char name[IDENTITY_NAME_MAX + 1]);
 enum err consensus_transfer(struct consensus *consensus, uint64_t to, deadline_ms deadline,
                             struct complaint *complaint); /* to 0: whoever is there and furthest, and has
                                * not declined lately, and the next if that one goes; ERR_REFUSED at once if there is nobody, or the one

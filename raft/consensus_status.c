@@ -12,6 +12,7 @@ static void add_what_the_world_knows(struct consensus *c, struct consensus_statu
 		status->peers[i].clone = state.clone;
 		status->peers[i].redirect = state.redirect;
 		status->peers[i].connected = state.connected;
+		status->peers[i].is_reached = state.is_reached;
 		status->peers[i].heard_ms_ago = state.heard_ms_ago;
 		status->peers[i].level = state.level;
 		status->peers[i].certificate = state.certificate;
@@ -71,6 +72,11 @@ void consensus_status(struct consensus *c, struct consensus_status *out)
 void consensus_redirect(struct consensus *c, uint64_t id, const struct address *address)
 {
 	peers_redirect(c->peers, id, address);
+}
+
+enum err consensus_probe(struct consensus *c, const struct address *address, char name[IDENTITY_NAME_MAX + 1])
+{
+	return peers_probe(c->peers, address, name);
 }
 
 void consensus_publish_report(struct consensus *c, const struct peer_report *report)

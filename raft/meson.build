@@ -20,7 +20,7 @@ raft_log_dep = declare_dependency(link_with: raft_log_lib, include_directories: 
 # Connections between nodes.
 raft_peer_lib = static_library('raft-peer',
   'peer/access.c', 'peer/clones.c', 'peer/connect.c', 'peer/confirmation.c', 'peer/greeting.c', 'peer/in.c', 'peer/incarnations.c', 'peer/introduction.c', 'peer/link.c', 'peer/out.c',
-  'peer/peers.c', 'peer/queue.c', 'peer/report.c', 'peer/standing.c', 'peer/stream.c', 'peer/transfers.c',
+  'peer/peers.c', 'peer/probe.c', 'peer/queue.c', 'peer/report.c', 'peer/standing.c', 'peer/stream.c', 'peer/transfers.c',
   include_directories: top, dependencies: [raft_snapshot_dep, ssl])
 raft_peer_dep = declare_dependency(link_with: raft_peer_lib, include_directories: top, dependencies: [raft_snapshot_dep, ssl])
 # Decides, without clock, disk, socket or thread.

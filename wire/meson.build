@@ -14,7 +14,7 @@ wire_sources = files(
   'encoding/attribute_form.c', 'encoding/attribute_match.c', 'encoding/attributes.c', 'encoding/attributes_native.c', 'encoding/bytes.c',
   'encoding/canonical.c', 'encoding/curve.c', 'encoding/key_types.c', 'encoding/mechanism.c', 'encoding/mechanism_field.c', 'encoding/mechanism_form.c',
   'encoding/mechanism_kdf.c', 'encoding/mechanism_layout.c', 'encoding/mechanism_row.c', 'encoding/mechanism_table.c',
-  'call_note.c', 'client_config.c', 'client_config_search.c', 'duty.c',
+  'client_config.c', 'client_config_search.c', 'duty.c',
 )
 wire_lib = static_library('wire', wire_sources, include_directories: top, c_args: '-DCRATON_VERSION="@0@"'.format(meson.project_version()),
   dependencies: [base_dep, craton_pb_dep, ssl, p11kit_header], pic: true)

@@ -2,7 +2,6 @@
 #include "cli/debug/debug_private.h"
 #include "cli/member/member.h"
 #include "cli/slot/slots.h"
-#include "cli/member/spare.h"
 #include "cli/status.h"
 #include <string.h>
 #include <time.h>
@@ -26,33 +25,24 @@ static void add_events(struct debug_collection *collection, const char *name, co
 	fclose(out);
 }
 
-static void print_cluster_facts(FILE *out, const Craton__Status *informed)
+/* A node's reasons may quote its settings, and those are on another host. */
+static void redact_reasons(struct debug_archive *archive, struct cluster_view *view)
 {
-	fprintf(out, ",\"settings\":{");
-	for (size_t i = 0; i < informed->n_settings; i++)
-		json_member(out, i ? "," : "", informed->settings[i]->name, informed->settings[i]->value);
-	fprintf(out, "}");
-	status_add_tokens(out, informed);
-	status_add_backup(out, informed, clock_wall_ms());
+	for (size_t i = 0; i < view->count; i++)
+		for (size_t text = VITAL_TOKEN_TROUBLE; text < VITAL_TEXT_COUNT; text++)
+			redact_message(archive->redactor, view->members[i].vitals.texts[text], VITAL_TEXT_SIZE);
 }
 
-static void add_status(struct debug_archive *archive, const struct member_status *statuses, size_t count)
+static void add_status(struct debug_archive *archive, struct cluster_view *view)
 {
-	size_t informed = status_find_informed(statuses, count);
 	FILE *out = archive_add(archive, "cluster/status.json");
 	if (!out)
 		return;
-	fprintf(out, "{\"members\":[");
-	for (size_t i = 0; i < count; i++) {
-		json_member(out, i ? ",\n{" : "\n{", "name", statuses[i].name);
-		status_add_json(out, &statuses[i]);
-		fprintf(out, "}");
-	}
-	fprintf(out, "\n]");
-	if (informed < count)
-		print_cluster_facts(out, member_status(&statuses[informed]));
-	spares_add_json(out, statuses, count);
-	fprintf(out, "}\n");
+	redact_reasons(archive, view);
+	json_t *document = status_to_json(view);
+	if (view->facts)
+		json_put(document, "settings", status_settings_to_json(view->facts));
+	json_write(out, document, JSON_INDENT(1));
 	fclose(out);
 }
 
@@ -61,7 +51,7 @@ static void print_list(FILE *out, const Craton__Reply *reply)
 	if (reply->body_case == CRATON__REPLY__BODY_SLOT_LIST)
 		json_write(out, slots_to_json(reply->slot_list), 0);
 	if (reply->body_case == CRATON__REPLY__BODY_MEMBER_LIST)
-		json_write(out, member_list_to_json(reply->member_list), 0);
+		json_write(out, member_list_to_json(reply->member_list), JSON_INDENT(1));
 }
 
 static void add_list(struct debug_collection *collection, const struct asker *asker, size_t member, const Craton__Request *request, const char *name)
@@ -92,29 +82,33 @@ static void add_lists(struct debug_collection *collection, const struct asker *a
 	add_list(collection, asker, member, &request, "cluster/slots.json");
 }
 
+static void add_all_events(struct debug_collection *collection, const struct cluster_status *cluster)
+{
+	for (const struct member_status *reply = cluster->replies; reply < cluster->replies + cluster->count; reply++) {
+		const Craton__Status *status = member_status(reply);
+		if (!status)
+			debug_print_message(collection, collection->missing, "status and events of %s", reply->complaint.text);
+		else if (status->n_events)
+			add_events(collection, reply->name, status);
+		else
+			fprintf(collection->missing, "events of %s: its version does not keep them\n", reply->name);
+	}
+}
+
 static void ask_nodes(struct debug_collection *collection, struct asker *asker)
 {
-	struct member_status statuses[MEMBERS_MAX] = { 0 };
-	size_t count = asker->config.member_count;
+	struct cluster_status status;
+	struct complaint why = { "" };
 	asker->wants_events = true;
 	asker->config.connect_ms = TIMEOUT_MS;
-	ask_status(asker, statuses);
-	for (size_t i = 0; i < count; i++) {
-		const Craton__Status *status = member_status(&statuses[i]);
-		if (status && status->waits_for[0]) /* it may quote the settings of a node on another host */
-			redact_message(collection->archive.redactor, status->waits_for, strlen(status->waits_for) + 1);
-		if (!status)
-			debug_print_message(collection, collection->missing, "status and events of %s", statuses[i].complaint.text);
-		else if (status->n_events)
-			add_events(collection, statuses[i].name, status);
-		else
-			fprintf(collection->missing, "events of %s: its version does not keep them\n", statuses[i].name);
-	}
-	add_status(&collection->archive, statuses, count);
-	size_t informed = status_find_informed(statuses, count);
-	if (informed < count)
-		add_lists(collection, asker, informed);
-	member_status_release(statuses, count);
+	if (cluster_status_fetch(asker, &status, &why) == ERR_OK)
+		add_status(&collection->archive, &status.view);
+	else
+		fprintf(collection->missing, "cluster/status.json: %s\n", why.text);
+	add_all_events(collection, &status);
+	if (status.view.informed)
+		add_lists(collection, asker, (size_t)(status.view.informed - status.view.members));
+	cluster_status_release(&status);
 }
 
 void debug_collect_cluster(struct debug_collection *collection, const char *conf)

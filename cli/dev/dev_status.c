@@ -4,8 +4,7 @@
 
 _Static_assert(STATUS_COLUMNS + 3 <= TABLE_COLUMNS_MAX, "the table is too narrow");
 
-static void print_table(const struct dev *dev, const struct process_status *processes,
-                        const struct member_status *statuses)
+static void print_table(const struct dev *dev, const struct process_status *processes, const struct cluster_view *view)
 {
 	static struct table table;
 	table_init(&table, "NODE PID PROCESS " STATUS_TITLES);
@@ -16,27 +15,27 @@ static void print_table(const struct dev *dev, const struct process_status *proc
 		else
 			table_add(&table, "-");
 		table_add(&table, "%s", process_state_names[processes[i].state]);
-		status_add_cells(&table, &statuses[i]);
+		cluster_status_add_cells(&table, view, &view->members[i]);
 	}
 	table_print(&table, stdout);
-	status_print_warnings(stdout, statuses, dev->node_count);
+	status_print_lines(stdout, view, true);
 }
 
-static void print_json(const struct dev *dev, const struct process_status *processes,
-                       const struct member_status *statuses)
+static void print_json(const struct dev *dev, const struct process_status *processes, const struct cluster_view *view)
 {
-	json_member(stdout, "{", "dir", dev->dir);
-	printf(",\"nodes\":[");
+	json_t *document = json_object();
+	json_put_text(document, "dir", dev->dir);
+	json_t *nodes = json_put(document, "nodes", json_array());
 	for (size_t i = 0; i < dev->node_count; i++) {
-		json_member(stdout, i ? ",{" : "{", "name", dev->nodes[i].name);
-		json_number(stdout, ",", "pid", (uint64_t)processes[i].pid);
-		json_member(stdout, ",", "process", process_state_names[processes[i].state]);
-		json_number(stdout, ",", "restarts", processes[i].restarts);
-		json_member(stdout, ",", "ending", processes[i].ending);
-		status_add_json(stdout, &statuses[i]);
-		printf("}");
+		json_t *object = json_append(nodes, json_object());
+		json_put_text(object, "name", dev->nodes[i].name);
+		json_put_signed(object, "pid", processes[i].pid);
+		json_put_text(object, "process", process_state_names[processes[i].state]);
+		json_put_unsigned(object, "restarts", processes[i].restarts);
+		json_put_text(object, "ending", processes[i].ending);
+		status_add_member_json(object, view, &view->members[i]);
 	}
-	printf("]}\n");
+	json_print(document);
 }
 
 /* A cluster that is not running has a status too. */
@@ -49,7 +48,7 @@ static void status_of_stopped(const struct dev *dev, struct process_status *proc
 int dev_status_run(const struct options *options)
 {
 	struct process_status processes[DEV_NODES_MAX];
-	struct member_status statuses[MEMBERS_MAX] = { 0 };
+	struct cluster_status status;
 	struct complaint complaint = { "" };
 	char dir[DEV_PATH_MAX];
 	struct asker asker;
@@ -66,12 +65,17 @@ int dev_status_run(const struct options *options)
 	}
 	if (control_status(&dev, processes, &complaint) != ERR_OK)
 		status_of_stopped(&dev, processes);
-	ask_status(&asker, statuses);
-	for (size_t i = 0; i < dev.node_count; i++)
-		if (!member_is_serving(&statuses[i]) && !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
+	err = cluster_status_fetch(&asker, &status, &complaint);
+	if (err == ERR_OK && status.count < dev.node_count)
+		err = complain(&complaint, ERR_CONFIG, "%s lacks a [member] section; it needs one for each node", asker.config.file);
+	for (size_t i = 0; err == ERR_OK && i < dev.node_count; i++)
+		if (!member_is_serving(&status.replies[i]) && !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
 			exit_status = COMMAND_FAILED;
-	(options->json ? print_json : print_table)(&dev, processes, statuses);
-	member_status_release(statuses, asker.config.member_count);
+	if (err == ERR_OK)
+		(options->json ? print_json : print_table)(&dev, processes, &status.view);
+	else
+		exit_status = command_failed(&complaint);
+	cluster_status_release(&status);
 	asker_close(&asker);
 	dev_release(&dev);
 	return exit_status;

@@ -1,4 +1,5 @@
-/* Findings about each member and about the cluster. Sends nothing. */
+/* Findings about each member and about the cluster. Sends nothing. The members' answers are judged by status/; this file adds what only the client's host
+ * can see. */
 #include "cli/doctor/doctor_private.h"
 #include "wire/duty.h"
 #include <inttypes.h>
@@ -38,92 +39,98 @@ static void describe_serving(const struct member_visit *visit, struct finding *f
 	            duty ? duty : visit->health || visit->round_trip_us ? "serving" : "reachable", visit_version(visit), round_trip);
 }
 
-static void check_member(struct doctor *doctor, const struct member_visit *visit)
+static void copy_remedy(const struct cluster_finding *from, struct finding *to)
 {
-	const char *name = visit->member.name, *address = visit->member.address_text, *file = doctor->config.file;
-	struct finding *finding = findings_add(&doctor->findings, "member", name);
-	if (visit->is_foreign) {
-		finding_set(finding, FINDING_ERROR, "the node at %s belongs to another cluster; an application that reaches no other member uses that cluster", address);
-		finding_advise(finding, "Correct or remove [member %s] in %s.", name, file);
-	} else if (visit->is_left_behind) {
-		finding_set(finding, FINDING_ERROR, "the node at %s is outdated: the cluster was restored or recovered without it", address);
-		finding_advise(finding, "On its host run `systemctl disable --now cratond@%s`. The host can then join as a new member.", name);
-	} else if (doctor->members && client_member_is_removed(doctor->members, name)) {
-		finding_set(finding, FINDING_WARNING, "was removed from the cluster");
-		finding_advise(finding, "Remove [member %s] from %s.", name, file);
-	} else if (visit->reach.problem.level == FINDING_ERROR) {
-		describe_problem(doctor, visit, finding);
-	} else {
-		describe_serving(visit, finding);
+	finding_advise(to, "%s", finding_state_remedy(from).text);
+}
+
+static void copy_finding(const struct cluster_finding *from, enum finding_level level, struct finding *to)
+{
+	finding_set(to, level, "%s", from->text);
+	copy_remedy(from, to);
+}
+
+struct member_check {
+	struct doctor *doctor;
+	const struct member_visit *visit;
+	struct finding *line; /* of the check "member" */
+};
+
+static void take_member_finding(void *context, const struct cluster_finding *finding)
+{
+	const struct member_check *check = context;
+	struct findings *findings = &check->doctor->findings;
+	switch (finding->id) {
+	case FINDING_FOREIGN:
+	case FINDING_LEFT_BEHIND:
+		copy_finding(finding, FINDING_ERROR, check->line);
+		break;
+	case FINDING_REMOVED:
+		copy_finding(finding, FINDING_WARNING, check->line);
+		break;
+	case FINDING_WRITE_FAILED:
+	case FINDING_ISOLATED:
+		copy_finding(finding, FINDING_ERROR, findings_add(findings, "majority", check->visit->member.name));
+		break;
+	case FINDING_CERTIFICATE_EXPIRING:
+		copy_finding(finding, FINDING_WARNING, findings_add(findings, "certificate", check->visit->member.name));
+		break;
+	case FINDING_STARTING:
+	case FINDING_STOPPING:
+	case FINDING_TOKEN_OUT:
+	case FINDING_TOKEN_HANGS:
+	case FINDING_NEEDS_ENROLMENT:
+		copy_remedy(finding, check->line);
+		break;
+	default:
+		break;
 	}
 }
 
-static void check_expiry(struct doctor *doctor, const struct member_visit *visit)
+static void check_member(struct doctor *doctor, const struct cluster_view *view, size_t index)
 {
-	int64_t left_s = visit->reach.certificate_seconds;
-	if (!visit_is_member(visit) || !left_s || left_s >= EXPIRY_WARNING_S)
-		return;
-	struct finding *finding = findings_add(&doctor->findings, "certificate", visit->member.name);
-	finding_set(finding, FINDING_WARNING, "the node's certificate expires in %.1f days", (double)left_s / DAY_S);
-	finding_advise(finding, "Install a new certificate on its host and run `systemctl reload cratond@%s` there.", visit->member.name);
+	const struct member_visit *visit = &doctor->visits[index];
+	struct finding *line = findings_add(&doctor->findings, "member", visit->member.name);
+	if (visit->reach.problem.level == FINDING_ERROR)
+		describe_problem(doctor, visit, line);
+	else
+		describe_serving(visit, line);
+	status_judge_member(view, &view->members[index], take_member_finding, &(struct member_check){ doctor, visit, line });
 }
 
 /* ---- the majority */
+
+static void take_majority_finding(void *context, const struct cluster_finding *finding)
+{
+	struct finding *line = context;
+	if (finding->id == FINDING_NO_REDUNDANCY)
+		copy_finding(finding, FINDING_WARNING, line);
+	if (finding->id == FINDING_NO_MAJORITY || finding->id == FINDING_NO_MAJORITY_OF_DISKS)
+		copy_remedy(finding, line);
+}
+
+static void check_majority(struct doctor *doctor, const struct cluster_view *view)
+{
+	struct finding *line = findings_add(&doctor->findings, "majority", "");
+	size_t counts[FINDING_ID_COUNT], connected = view->informed->voters_reached;
+	status_count_findings(view, counts);
+	doctor->lacks_majority = !view->has_majority;
+	finding_set(line, view->has_majority ? FINDING_OK : FINDING_ERROR, "%s%zu of %zu voters connected, %zu needed%s",
+	            view->has_majority ? "" : "no reachable node is in contact with a leader: ", connected, view->voters, view->voters / 2 + 1,
+	            counts[FINDING_FEW_VOTERS] ? "; the next failure stops all changes" : "");
+	if (view->has_majority && connected < view->voters && !findings_count(&doctor->findings, FINDING_ERROR)) {
+		line->level = FINDING_WARNING;
+		finding_advise(line, "An administrator sees the missing nodes in `craton status`.");
+	}
+	status_judge(view, take_majority_finding, line);
+}
+
+/* ---- clocks and versions */
 
 static const Craton__NodeHealth *get_health(const struct member_visit *visit)
 {
 	return visit_is_member(visit) ? visit->health : NULL;
 }
-
-/* Of the member that sees most of the cluster. NULL if all run 0.1.0. */
-static const Craton__NodeHealth *find_best_health(const struct doctor *doctor)
-{
-	const Craton__NodeHealth *best = NULL;
-	for (size_t i = 0; i < doctor->visit_count; i++) {
-		const Craton__NodeHealth *health = get_health(&doctor->visits[i]);
-		if (health && (!best || (health->in_contact == best->in_contact ? health->voters_connected > best->voters_connected : health->in_contact)))
-			best = health;
-	}
-	return best;
-}
-
-static void check_isolation(struct doctor *doctor, const struct member_visit *visit)
-{
-	if (!get_health(visit) || visit->health->in_contact || visit->health->is_suspended)
-		return;
-	struct finding *finding = findings_add(&doctor->findings, "majority", visit->member.name);
-	finding_set(finding, FINDING_ERROR, "this node is cut off from the other nodes and does not learn of new or destroyed keys");
-	finding_advise(finding, "Check its clock and that it reaches their [raft] listen: run `journalctl -u cratond@%s` on its host.", visit->member.name);
-}
-
-static void check_disk(struct doctor *doctor, const struct member_visit *visit)
-{
-	if (!get_health(visit) || !visit->health->is_suspended)
-		return;
-	struct finding *finding = findings_add(&doctor->findings, "majority", visit->member.name);
-	finding_set(finding, FINDING_ERROR, "this node cannot write to its disk, and does not count towards the majority");
-	finding_advise(finding, "Free space on its host, or repair the disk: `craton status` names the file. The node resumes by itself.");
-}
-
-static void check_majority(struct doctor *doctor, const Craton__NodeHealth *best)
-{
-	struct finding *finding = findings_add(&doctor->findings, "majority", "");
-	doctor->lacks_majority = !best->in_contact;
-	finding_set(finding, best->in_contact ? FINDING_OK : FINDING_ERROR, "%s%" PRIu32 " of %" PRIu32 " voters connected, %" PRIu32 " needed",
-	            best->in_contact ? "" : "no reachable node is in contact with a leader: ", best->voters_connected, best->voters, best->voters / 2 + 1);
-	if (!best->in_contact)
-		finding_advise(finding, "Start the missing nodes. If they run, check their clocks and that they reach each other's [raft] listen: see `craton status`.");
-	if (best->in_contact && best->voters_connected < best->voters && !findings_count(&doctor->findings, FINDING_ERROR)) {
-		finding->level = FINDING_WARNING;
-		finding_advise(finding, "An administrator sees the missing nodes in `craton status`.");
-	}
-	for (size_t i = 0; i < doctor->visit_count && best->in_contact; i++)
-		check_isolation(doctor, &doctor->visits[i]);
-	for (size_t i = 0; i < doctor->visit_count; i++)
-		check_disk(doctor, &doctor->visits[i]);
-}
-
-/* ---- clocks and versions */
 
 static void check_clocks(struct doctor *doctor)
 {
@@ -156,24 +163,50 @@ static void check_versions(struct doctor *doctor, const struct member_visit *fir
 	}
 }
 
-void doctor_check_cluster(struct doctor *doctor)
+static bool build_view(const struct doctor *doctor, struct cluster_view *view)
 {
-	const Craton__NodeHealth *best = find_best_health(doctor);
+	struct view_answer answers[VISITS_MAX];
+	for (size_t i = 0; i < doctor->visit_count; i++) {
+		const struct member_visit *visit = &doctor->visits[i];
+		answers[i] = (struct view_answer){
+			.name = visit->member.name,
+			.address = visit->member.address_text,
+			.is_listed = !visit->is_learned,
+			.is_foreign = visit->is_foreign,
+			.is_left_behind = visit->is_left_behind,
+			.health = visit->health,
+			.certificate_s = visit->greeting ? visit->reach.certificate_seconds : 0,
+		};
+	}
+	return view_init(view, answers, doctor->visit_count, doctor->members, doctor->config.file, clock_wall_ms());
+}
+
+static void check_view(struct doctor *doctor, const struct cluster_view *view)
+{
 	const struct member_visit *first = NULL;
 	for (size_t i = 0; i < doctor->visit_count; i++) {
-		check_member(doctor, &doctor->visits[i]);
-		check_expiry(doctor, &doctor->visits[i]);
+		check_member(doctor, view, i);
 		if (!first && visit_is_member(&doctor->visits[i]))
 			first = &doctor->visits[i];
 	}
 	if (!first)
 		return;
-	if (best) {
-		check_majority(doctor, best);
+	if (view->informed) {
+		check_majority(doctor, view);
 		check_clocks(doctor);
 	} else {
 		finding_set(findings_add(&doctor->findings, "majority", ""), FINDING_SKIPPED, "cratond 0.1.0 reports it only to `craton status`");
 		finding_set(findings_add(&doctor->findings, "clock", ""), FINDING_SKIPPED, "cratond 0.1.0 does not report its time");
 	}
 	check_versions(doctor, first);
+}
+
+void doctor_check_cluster(struct doctor *doctor)
+{
+	struct cluster_view view;
+	if (build_view(doctor, &view))
+		check_view(doctor, &view);
+	else
+		finding_set(findings_add(&doctor->findings, "member", ""), FINDING_ERROR, "out of memory");
+	view_finish(&view);
 }

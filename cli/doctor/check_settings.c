@@ -73,7 +73,7 @@ static void check_certificate(struct doctor *doctor, struct finding *finding)
 	if (tls_identity(doctor->tls)->kind != IDENTITY_CLIENT && client_config_has_remote(&doctor->config)) {
 		finding_set(finding, FINDING_ERROR, "%s is for %s, but only craton:client:NAME may use a slot", doctor->config.certificate_file, name);
 		finding_advise(finding, "Set [tls] certificate and key to a client's, or run `craton doctor -c FILE` with the application's craton.conf.");
-	} else if (left_s < EXPIRY_WARNING_S) {
+	} else if (left_s < STATUS_EXPIRY_S) {
 		finding_set(finding, FINDING_WARNING, "%s%s expires in %.1f days", issuer_s < own_s ? "the authority of " : "", name, (double)left_s / DAY_S);
 		finding_advise(finding, "Replace %s with a renewed certificate.", issuer_s < own_s ? doctor->config.authority_file : doctor->config.certificate_file);
 	} else {

@@ -1,10 +1,8 @@
 /* craton doctor: the command and its output. */
 #include "cli/command.h"
 #include "base/escape.h"
-#include "base/json.h"
 #include "base/prompt.h"
 #include "cli/doctor/doctor.h"
-#include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -35,43 +33,45 @@ void doctor_print(FILE *out, const struct doctor *doctor)
 		fprintf(out, "If the application does not run as root, check as its user: `sudo -u USER craton doctor`.\n");
 }
 
-/* Paths and texts of nodes need not be UTF-8. */
-static void print_text(FILE *out, const char *name, const char *value)
+/* As in the findings' texts, a control character is shown as \xNN. */
+static void put_escaped(json_t *object, const char *name, const char *value)
 {
 	char text[PATH_MAX];
 	escape_controls(text, sizeof text, value);
-	json_member(out, ",", name, text);
+	json_put_text(object, name, text);
 }
 
-static void print_visit(FILE *out, const char *separator, const struct member_visit *visit)
+static void add_visit(json_t *object, const struct member_visit *visit)
 {
-	json_member(out, separator, "name", visit->member.name);
-	print_text(out, "address", visit->member.address_text);
-	fprintf(out, ",\"learned\":%s,\"reachable\":%s", visit->is_learned ? "true" : "false", visit->greeting ? "true" : "false");
+	json_put_text(object, "name", visit->member.name);
+	put_escaped(object, "address", visit->member.address_text);
+	json_put_bool(object, "learned", visit->is_learned);
+	json_put_bool(object, "reachable", visit->greeting != NULL);
 	if (visit->greeting)
-		print_text(out, "version", visit_version(visit));
+		put_escaped(object, "version", visit_version(visit));
 	if (visit->health) {
-		print_text(out, "state", visit->health->state);
-		fprintf(out, ",\"in_contact\":%s,\"clock_ahead_ms\":%" PRId64, visit->health->in_contact ? "true" : "false", visit->clock_ahead_ms);
+		put_escaped(object, "state", visit->health->state);
+		json_put_bool(object, "in_contact", visit->health->in_contact);
+		json_put_signed(object, "clock_ahead_ms", visit->clock_ahead_ms);
 	}
 	if (visit->reach.certificate_seconds)
-		fprintf(out, ",\"certificate_seconds\":%" PRId64, visit->reach.certificate_seconds);
+		json_put_signed(object, "certificate_seconds", visit->reach.certificate_seconds);
 	if (visit->round_trip_us)
-		fprintf(out, ",\"round_trip_us\":%" PRId64, visit->round_trip_us);
-	fprintf(out, "}");
+		json_put_signed(object, "round_trip_us", visit->round_trip_us);
 }
 
-void doctor_print_json(FILE *out, const struct doctor *doctor)
+json_t *doctor_to_json(const struct doctor *doctor)
 {
-	fprintf(out, "{\"ok\":%s,\"usable\":%s", findings_count(&doctor->findings, FINDING_ERROR) ? "false" : "true", doctor->is_usable ? "true" : "false");
-	print_text(out, "user", doctor->user);
-	print_text(out, "file", doctor->config.file ? doctor->config.file : "");
-	fprintf(out, ",\"members\":[");
+	json_t *document = json_object();
+	json_put_bool(document, "ok", !findings_count(&doctor->findings, FINDING_ERROR));
+	json_put_bool(document, "usable", doctor->is_usable);
+	put_escaped(document, "user", doctor->user);
+	put_escaped(document, "file", doctor->config.file ? doctor->config.file : "");
+	json_t *members = json_put(document, "members", json_array());
 	for (size_t i = 0; i < doctor->visit_count; i++)
-		print_visit(out, i ? ",{" : "{", &doctor->visits[i]);
-	fprintf(out, "],\"findings\":");
-	findings_print_json(out, &doctor->findings);
-	fprintf(out, "}\n");
+		add_visit(json_append(members, json_object()), &doctor->visits[i]);
+	json_put(document, "findings", findings_to_json(&doctor->findings));
+	return document;
 }
 
 static enum err load_pin(const struct options *options, struct secret **pin, struct complaint *complaint)
@@ -91,7 +91,10 @@ int doctor_run(const struct options *options)
 	secret_destroy(pin);
 	if (!doctor)
 		return command_failed(&(struct complaint){ "out of memory" });
-	(options->json ? doctor_print_json : doctor_print)(stdout, doctor);
+	if (options->json)
+		json_print(doctor_to_json(doctor));
+	else
+		doctor_print(stdout, doctor);
 	int status = findings_count(&doctor->findings, FINDING_ERROR) ? COMMAND_FAILED : COMMAND_OK;
 	doctor_destroy(doctor);
 	return status;

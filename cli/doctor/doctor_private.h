@@ -1,8 +1,7 @@
 /* The checks of an examination, in their order. Each adds its findings. */
 #pragma once
 #include "cli/doctor/doctor.h"
-
-#define EXPIRY_WARNING_S ((int64_t)14 * DAY_S) /* as `craton status` */
+#include "status/findings.h"
 
 /* Loads `config` and `tls`. False if C_Initialize would fail. */
 bool doctor_check_settings(struct doctor *doctor, const char *conf);

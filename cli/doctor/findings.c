@@ -1,6 +1,5 @@
 #include "cli/doctor/findings.h"
 #include "base/escape.h"
-#include "base/json.h"
 #include <assert.h>
 #include <stdarg.h>
 #include <string.h>
@@ -61,17 +60,17 @@ void findings_print(FILE *out, const struct findings *findings)
 	}
 }
 
-void findings_print_json(FILE *out, const struct findings *findings)
+json_t *findings_to_json(const struct findings *findings)
 {
-	fprintf(out, "[");
+	json_t *array = json_array();
 	for (size_t i = 0; i < findings->count; i++) {
 		const struct finding *finding = &findings->list[i];
-		json_member(out, i ? ",{" : "{", "level", level_names[finding->level]);
-		json_member(out, ",", "check", finding->check);
-		json_member(out, ",", "member", finding->member);
-		json_member(out, ",", "text", finding->text);
-		json_member(out, ",", "remedy", finding->remedy);
-		fprintf(out, "}");
+		json_t *object = json_append(array, json_object());
+		json_put_text(object, "level", level_names[finding->level]);
+		json_put_text(object, "check", finding->check);
+		json_put_text(object, "member", finding->member);
+		json_put_text(object, "text", finding->text);
+		json_put_text(object, "remedy", finding->remedy);
 	}
-	fprintf(out, "]");
+	return array;
 }

@@ -1,5 +1,6 @@
 /* The results of `craton doctor`: one finding for each check, with a remedy where something is wrong. */
 #pragma once
+#include "base/json_output.h"
 #include <stddef.h>
 #include <stdio.h>
 
@@ -26,5 +27,4 @@ void finding_advise(struct finding *finding, const char *format, ...) __attribut
 
 size_t findings_count(const struct findings *findings, enum finding_level level);
 void findings_print(FILE *out, const struct findings *findings);
-/* As a JSON array. */
-void findings_print_json(FILE *out, const struct findings *findings);
+json_t *findings_to_json(const struct findings *findings);

@@ -100,11 +100,7 @@ static void fail_serving(struct member_visit *visit, const char *reason)
 	if (problem->level == FINDING_ERROR)
 		return;
 	finding_set(problem, FINDING_ERROR, "the node at %s does not serve: %s", visit->member.address_text, reason);
-	if (strcmp(reason, "needs enrolment") == 0)
-		finding_advise(problem, "Its token lacks the domain keys. Run `cratond -c FILE domain enroll` on its host and `craton member admit %s`.",
-		               visit->member.name);
-	else
-		finding_advise(problem, "%s" READ_LOG, strstr(reason, "token") ? "Check its HSM. " : "", visit->member.name);
+	finding_advise(problem, READ_LOG, visit->member.name);
 }
 
 /* NULL if there is no reply, or it is a fault. */

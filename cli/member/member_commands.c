@@ -4,7 +4,7 @@
 #include "base/prompt.h"
 #include "cli/member/member.h"
 #include "cli/member/member_removal.h"
-#include "cli/status.h"
+#include "cli/member/move_check.h"
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -222,7 +222,7 @@ static enum err move(struct member_task *task, struct complaint *complaint)
 	body.address = (char *)(uintptr_t)task->options->address;
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_MOVE;
 	request.member_move = &body;
-	enum err err = status_check_move(&task->asker, task->options->operand, task->options->address, complaint);
+	enum err err = move_check(&task->asker, task->options->operand, task->options->address, task->options->force, complaint);
 	if (err == ERR_OK)
 		err = change(task, &request, &id, complaint);
 	if (err == ERR_OK)

@@ -1,5 +1,6 @@
 #include "node/admin/diagnosis.h"
 #include "base/log/log_history.h"
+#include "status/view.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,9 +11,13 @@ static bool count_voters(struct node *node, Craton__NodeHealth *health)
 		return false;
 	consensus_status(node->consensus, status);
 	health->voters = health->voters_connected = status->self.voter;
+	health->voters_working = status->self.voter && !health->is_suspended;
 	for (size_t i = 0; i < status->peer_count; i++) {
-		health->voters += status->peers[i].node.voter;
-		health->voters_connected += status->peers[i].node.voter && status->peers[i].connected;
+		const struct consensus_peer *peer = &status->peers[i];
+		bool is_heard = peer->node.voter && view_is_heard(peer->connected, peer->heard_ms_ago);
+		health->voters += peer->node.voter;
+		health->voters_connected += is_heard;
+		health->voters_working += is_heard && !peer->is_suspended;
 	}
 	free(status);
 	return true;

@@ -1,5 +1,6 @@
 /* craton member list, and what applications learn of the members. */
 #include "node/client_table.h"
+#include "node/admin/members.h"
 #include "node/reconcile/member.h"
 #include "node/request/contact.h"
 #include <stdlib.h>
@@ -22,6 +23,20 @@ static bool add_all(struct node *node, const struct membership_state *state, Cra
 			ok = add(node, state, state->view.nodes[i].id, body);
 	for (size_t i = 0; ok && i < state->records.count; i++)
 		ok = add(node, state, state->records.list[i]->member->id, body);
+	return ok;
+}
+
+bool members_describe(struct node *node, Craton__Status *status)
+{
+	Craton__MemberListReply list = CRATON__MEMBER_LIST_REPLY__INIT;
+	struct membership_state state;
+	if (membership_look(node, &state) != ERR_OK)
+		return false;
+	list.members = calloc(state.records.count + state.view.count + 1, sizeof(Craton__Member *));
+	bool ok = list.members && add_all(node, &state, &list);
+	membership_state_release(&state);
+	status->members = list.members;
+	status->n_members = list.n_members;
 	return ok;
 }
 

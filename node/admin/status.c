@@ -1,4 +1,5 @@
 /* What an operator wants to know of a node, and the few things an operator may tell it. */
+#include "node/admin/status.h"
 #include "node/backup/backups.h"
 #include "base/log/log.h"
 #include "node/admin/certificate.h"
@@ -17,6 +18,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define REPORT_AGE_MS_MAX 10000 /* a peer reports every two seconds */
 
 static const char *role_name(enum consensus_role role)
 {
@@ -69,6 +72,30 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 	return ok;
 }
 
+static bool copy_bytes(ProtobufCBinaryData *out, const uint8_t *data, size_t size)
+{
+	out->data = size ? malloc(size) : NULL;
+	out->len = out->data ? size : 0;
+	if (out->data)
+		memcpy(out->data, data, size);
+	return out->data;
+}
+
+static bool add_report(struct node *node, uint64_t id, Craton__PeerStatus *peer)
+{
+	struct peer_report report;
+	bool is_recent = consensus_get_report(node->consensus, id, &report) && clock_ms() - report.received_ms < REPORT_AGE_MS_MAX;
+	return !is_recent || copy_bytes(&peer->vitals, report.data, report.size);
+}
+
+static bool add_vitals(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
+{
+	struct vitals vitals;
+	uint8_t packed[VITALS_SIZE_MAX];
+	node_measure_vitals(node, consensus, &vitals);
+	return copy_bytes(&body->vitals, packed, vitals_pack(&vitals, packed));
+}
+
 static bool add_peers(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
 {
 	struct gate_node program;
@@ -82,6 +109,7 @@ static bool add_peers(struct node *node, const struct consensus_status *consensu
 		peer->name = strdup(from->node.name);
 		peer->voter = from->node.voter;
 		peer->connected = from->connected;
+		peer->is_suspended = from->is_suspended;
 		peer->match_index = from->match_index;
 		peer->heard_ms_ago = from->heard_ms_ago;
 		peer->duty = duty_of(node, from->node.id);
@@ -93,7 +121,7 @@ static bool add_peers(struct node *node, const struct consensus_status *consensu
 		if (from->clone.seen_ms)
 			address_text(&from->clone.address, clone);
 		peer->clone = strdup(clone);
-		if (!peer->name || !peer->version || !peer->clone)
+		if (!peer->name || !peer->version || !peer->clone || !add_report(node, from->node.id, peer))
 			return false;
 	}
 	return body->peers;
@@ -116,7 +144,7 @@ static void describe_isolation(const struct consensus_status *consensus, char *t
 		snprintf(text, size, "waits until a cluster has added it: `craton member add`");
 }
 
-/* What keeps the node from serving: its token, its disk, or the other nodes. */
+/* What keeps the node from serving: its token, its disk, or the other nodes. Releases up to 0.2.0 print this sentence; later ones judge the vitals. */
 static char *describe_wait(struct node *node, const struct consensus_status *consensus)
 {
 	struct complaint why;
@@ -213,37 +241,56 @@ static bool add_space(struct node *node, Craton__Status *body)
 {
 	struct space_disk least = space_measure_least(node);
 	body->directory_bytes = directory_used(node->directory);
+	body->directory_file_bytes = directory_size(node->directory);
 	body->directory_bytes_max = least.directory_max;
 	body->least_space = strdup(least.name);
 	return body->least_space;
 }
 
+Craton__Status *node_describe(struct node *node, const struct consensus_status *consensus)
+{
+	Craton__Status *body = malloc(sizeof *body);
+	if (!body)
+		return NULL;
+	craton__status__init(body);
+	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
+	    add_level(node, body) && add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
+	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body))
+		return body;
+	craton__status__free_unpacked(body, NULL);
+	return NULL;
+}
+
 CK_RV answer_status(struct context *context)
 {
-	struct node *node = context->node;
-	struct consensus_status *consensus = malloc(sizeof *consensus);
-	Craton__Status *body = malloc(sizeof *body);
-	bool ok = consensus && body;
-	if (body) {
-		craton__status__init(body);
-		context->reply->body_case = CRATON__REPLY__BODY_STATUS;
-		context->reply->status = body;
-	}
-	if (ok) {
-		consensus_status(node->consensus, consensus);
-		ok = add_self(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
-		     add_level(node, body) && add_settings(node, body) && add_counters(node, consensus, body) &&
-		     spares_describe(node, body) == ERR_OK && tokens_describe(node, body) == ERR_OK;
-	}
-	free(consensus);
-	ok = ok && add_space(node, body);
+	struct consensus_status consensus;
 	if (context->request->status->checks_pin)
-		pin_watch_refresh(node->pin_watch, deadline_in(context->patience_ms / 2));
-	if (ok)
-		body->pin_state = pin_watch_get_state(node->pin_watch);
-	if (ok && context->request->status->wants_events)
-		ok = diagnosis_add_events(body);
-	return ok ? CKR_OK : CKR_HOST_MEMORY;
+		pin_watch_refresh(context->node->pin_watch, deadline_in(context->patience_ms / 2));
+	consensus_status(context->node->consensus, &consensus);
+	Craton__Status *body = node_describe(context->node, &consensus);
+	if (!body)
+		return CKR_HOST_MEMORY;
+	context->reply->body_case = CRATON__REPLY__BODY_STATUS;
+	context->reply->status = body;
+	return !context->request->status->wants_events || diagnosis_add_events(body) ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+CK_RV answer_address_probe(struct context *context)
+{
+	struct address address;
+	struct complaint why = { "" };
+	char name[IDENTITY_NAME_MAX + 1];
+	if (address_parse(&address, context->request->address_probe->address, &why) != ERR_OK || address.is_unix || !address.port)
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the address is not HOST:PORT");
+	Craton__AddressProbeReply *body = malloc(sizeof *body);
+	if (!body)
+		return CKR_HOST_MEMORY;
+	craton__address_probe_reply__init(body);
+	context->reply->body_case = CRATON__REPLY__BODY_ADDRESS_PROBE;
+	context->reply->address_probe = body;
+	consensus_probe(context->node->consensus, &address, name);
+	body->node = strdup(name);
+	return body->node ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 CK_RV answer_snapshot(struct context *context)

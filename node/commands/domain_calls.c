@@ -1,6 +1,6 @@
 #include "node/commands/domain_calls.h"
 #include "node/agreement/report.h"
-#include "wire/call_note.h"
+#include "status/call_note.h"
 #include "wire/transport/call.h"
 #include <stdlib.h>
 #include <string.h>
@@ -80,10 +80,4 @@ void domain_calls_show(const Craton__Status *calls)
 		bool is_of_token = note->kind == CRATON__CALL_NOTE_KIND__CALLS_REFUSED || note->kind == CRATON__CALL_NOTE_KIND__CALLS_NOT_STANDARD;
 		printf("%-10s%s %s\n", i ? "" : "calls:", is_of_token ? "the token" : note->n_nodes ? "its node" : "its cluster", call_note_describe(note).text);
 	}
-}
-
-void domain_calls_write(const Craton__Status *calls)
-{
-	printf(",\"calls\":");
-	call_notes_write_json(stdout, calls ? calls->call_notes : NULL, calls ? calls->n_call_notes : 0);
 }

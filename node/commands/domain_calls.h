@@ -7,6 +7,5 @@
 /* Only call_notes is set. NULL without memory, which the others accept. */
 Craton__Status *domain_calls_find(const struct node_config *config, const struct question_answers *answers);
 void domain_calls_free(Craton__Status *calls);
-/* To stdout: lines, or a member of a JSON object after a comma. */
+/* To stdout. */
 void domain_calls_show(const Craton__Status *calls);
-void domain_calls_write(const Craton__Status *calls);

@@ -5,10 +5,11 @@
 #include "backend/survey/survey_worker.h"
 #include "backend/token/answer.h"
 #include "backend/worker/worker.h"
-#include "base/json.h"
+#include "base/json_output.h"
 #include "node/commands/domain_calls.h"
 #include "node/commands/domain_private.h"
 #include "node/commands/domain_report.h"
+#include "status/call_note.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -235,43 +236,30 @@ static void show_result(const struct requirements_report *report, const Craton__
 
 /* ---- for programs */
 
-static void write_names(const char *name, const char *const names[], size_t count)
+static void add_finding(json_t *object, const struct requirement *requirement, const struct finding *finding)
 {
-	printf(",\"%s\":[", name);
-	for (size_t i = 0; i < count; i++) {
-		fputs(i ? "," : "", stdout);
-		json_text(stdout, names[i]);
-	}
-	putchar(']');
-}
-
-static void write_finding(const struct requirement *requirement, const struct finding *finding)
-{
-	json_member(stdout, "{", "name", requirement->name);
-	json_member(stdout, ",", "requirement", requirement->text);
-	json_member(stdout, ",", "result", finding_name(finding->result));
-	json_member(stdout, ",", "found", finding->text);
-	json_member(stdout, ",", "consequence", finding_consequence(requirement, finding));
-	json_member(stdout, ",", "advice", finding_advice(requirement, finding));
-	putchar('}');
+	json_put_text(object, "name", requirement->name);
+	json_put_text(object, "requirement", requirement->text);
+	json_put_text(object, "result", finding_name(finding->result));
+	json_put_text(object, "found", finding->text);
+	json_put_text(object, "consequence", finding_consequence(requirement, finding));
+	json_put_text(object, "advice", finding_advice(requirement, finding));
 }
 
 static void write_result(const struct requirements_report *report, const Craton__Status *calls)
 {
-	printf("{\"member\":%s,\"requirements\":[", can_be_member(report) ? "true" : "false");
-	for (int i = 0; i < REQUIREMENT_COUNT; i++) {
-		fputs(i ? "," : "", stdout);
-		write_finding(requirement_get((enum requirement_id)i), &report->findings[i]);
-	}
-	printf("],\"levels\":{");
+	json_t *document = json_object();
+	json_put_bool(document, "member", can_be_member(report));
+	json_t *requirements = json_put(document, "requirements", json_array()), *levels = json_put(document, "levels", json_object());
+	for (int i = 0; i < REQUIREMENT_COUNT; i++)
+		add_finding(json_append(requirements, json_object()), requirement_get((enum requirement_id)i), &report->findings[i]);
 	for (int level = 0; level < DOMAIN_LEVEL_COUNT; level++)
-		json_member(stdout, level ? "," : "", domain_level_name((enum domain_level)level), finding_name(requirements_level(report, (enum domain_level)level)));
-	putchar('}');
-	json_number(stdout, ",", "sessions", report->sessions);
-	write_names("keys", report->served, report->served_count);
-	write_names("unserved", report->unserved, report->unserved_count);
-	domain_calls_write(calls);
-	puts("}");
+		json_put_text(levels, domain_level_name((enum domain_level)level), finding_name(requirements_level(report, (enum domain_level)level)));
+	json_put_unsigned(document, "sessions", report->sessions);
+	json_put(document, "keys", json_from_texts((char *const *)report->served, report->served_count));
+	json_put(document, "unserved", json_from_texts((char *const *)report->unserved, report->unserved_count));
+	json_put(document, "calls", call_notes_to_json(calls ? calls->call_notes : NULL, calls ? calls->n_call_notes : 0));
+	json_print(document);
 }
 
 /* ---- the command */

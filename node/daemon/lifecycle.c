@@ -21,7 +21,7 @@
 #include "node/last_run.h"
 #include "node/left_behind.h"
 #include "node/login/attempts.h"
-#include "node/monitor/vitals.h"
+#include "node/monitor/monitor.h"
 #include "node/node_secrets.h"
 #include "node/pin/pin_watch.h"
 #include "node/request/ticket.h"
@@ -403,7 +403,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.era = get_era,
 		.copy = get_copy,
 		.left_behind = left_behind,
-		.report_has_contact = vitals_have_majority,
+		.report_has_contact = monitor_report_has_contact,
 		.machine_ops = &directory_machine,
 		.machine = node->directory,
 		.fatal = consensus_failed,

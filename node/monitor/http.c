@@ -52,6 +52,11 @@ static unsigned serve_health(struct http_exchange *exchange)
 	return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, node_state_name(state));
 }
 
+static bool serves_minority(const struct node *node)
+{
+	return node->settings.minority == MINORITY_SERVE && node->settings.reads == READS_SESSION;
+}
+
 /* Without a majority a node still serves where contact_may_answer (node/request/contact.h) lets it. */
 static unsigned serve_ready(struct http_exchange *exchange)
 {
@@ -68,7 +73,7 @@ static unsigned serve_ready(struct http_exchange *exchange)
 	bool is_suspended = consensus_is_suspended(node->consensus, NULL);
 	if (committed > applied || consensus_defers(node->consensus))
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, is_suspended ? DISK_FAILED : "catching up");
-	if (needs_majority || applied <= 1 || !overview_serves_minority(node)) /* the first entry is the founders' configuration */
+	if (needs_majority || applied <= 1 || !serves_minority(node)) /* the first entry is the founders' configuration */
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, is_suspended ? DISK_FAILED : "no majority");
 	return reply_line(exchange, MHD_HTTP_OK, is_suspended ? "ready for existing keys only: " DISK_FAILED : "ready for existing keys only: no majority");
 }

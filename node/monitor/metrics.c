@@ -2,7 +2,6 @@
 #include "base/escape.h"
 #include "node/backup/backups.h"
 #include "base/log/log.h"
-#include "node/monitor/findings.h"
 #include "node/monitor/monitor_private.h"
 #include "wire/duty.h"
 #include <string.h>
@@ -63,11 +62,11 @@ static void write_counter(struct exposition *to, const char *name, uint64_t valu
 
 static void write_node(struct exposition *to, struct node *node, const struct overview *overview)
 {
-	const struct overview_member *self = &overview->members[0];
+	const struct view_member *self = &overview->view.members[0];
 	begin_family(to, "gauge", "node_info", "The node's name and version, and the id of its cluster.");
-	write_sample(to, LABELS("node", self->node.name, "version", self->version, "cluster_id", overview->cluster), 1);
+	write_sample(to, LABELS("node", self->answer.name, "version", self->version, "cluster_id", overview->cluster), 1);
 	begin_family(to, "gauge", "node_state", "1 for the state that the node is in, as in craton status.");
-	for (int state = 0; state <= NODE_NEEDS_ENROLMENT; state++)
+	for (int state = 0; state < NODE_STATE_COUNT; state++)
 		write_sample(to, LABELS("state", node_state_name((enum node_state)state)), state == self->vitals.numbers[VITAL_STATE]);
 	begin_family(to, "gauge", "node_duty", "1 for the duty that the cluster has given the node.");
 	for (int duty = 0; duty <= CRATON__DUTY__DUTY_DRAINING; duty++)
@@ -111,7 +110,7 @@ static void write_requests(struct exposition *to, struct node *node)
 
 static void write_token(struct exposition *to, struct node *node, const struct overview *overview)
 {
-	const struct vitals *vitals = &overview->members[0].vitals;
+	const struct vitals *vitals = &overview->view.members[0].vitals;
 	struct token_usage usage = token_get_usage(node->token);
 	struct key_cache_counts keys = key_cache_counts(node->key_cache);
 	begin_family(to, "gauge", "token_info", "The node's token.");
@@ -122,7 +121,7 @@ static void write_token(struct exposition *to, struct node *node, const struct o
 	write_gauge(to, "token_sessions_busy", (int64_t)usage.sessions_busy, "Sessions of the token that are in use.");
 	write_gauge(to, "token_sessions_max", (int64_t)usage.sessions_max, "Sessions that requests can use at once.");
 	write_counter(to, "token_errors", counter_value(&node->counters, COUNTER_TOKEN_ERRORS), "Failures of the token that sent a request to another member.");
-	write_gauge(to, "tokens_disagreeing", (int64_t)findings_count_odd_tokens(overview), "Members whose token does not open some keys of the others.");
+	write_gauge(to, "tokens_disagreeing", (int64_t)status_count_odd_tokens(overview->status), "Members whose token does not open some keys of the others.");
 	write_gauge(to, "key_cache_keys", (int64_t)keys.loaded, "Keys loaded in the token.");
 	write_counter(to, "key_cache_hits", keys.hits, "Uses of a key that was loaded already.");
 	write_counter(to, "key_cache_misses", keys.misses, "Uses of a key that had to be loaded first.");
@@ -151,9 +150,9 @@ static void write_connections(struct exposition *to, struct node *node)
 static void write_raft(struct exposition *to, const struct overview *overview)
 {
 	const struct consensus_status *raft = &overview->consensus;
-	const struct overview_member *self = &overview->members[0];
+	const struct view_member *self = &overview->view.members[0];
 	write_gauge(to, "raft_leader", raft->role == ROLE_LEADER, "1 on the leader.");
-	write_gauge(to, "raft_voter", self->node.voter && !raft->abstains, "1 if the node votes.");
+	write_gauge(to, "raft_voter", raft->self.voter && !raft->abstains, "1 if the node votes.");
 	write_gauge(to, "raft_contact", self->vitals.numbers[VITAL_HAS_MAJORITY], "1 while the node is in contact with a leader that has a majority.");
 	write_gauge(to, "raft_suspended", self->is_suspended, "1 from a failed write until the disk works again.");
 	write_gauge(to, "raft_term", (int64_t)raft->term, "The current term.");
@@ -171,20 +170,20 @@ static void write_raft(struct exposition *to, const struct overview *overview)
 
 static void write_peers(struct exposition *to, const struct overview *overview)
 {
-	const struct overview_member *end = overview->members + overview->member_count;
+	const struct view_member *end = overview->view.members + overview->view.count;
 	begin_family(to, "gauge", "peer_up", "1 if the node has heard from that member within three seconds.");
-	for (const struct overview_member *peer = overview->members + 1; peer < end; peer++)
-		write_sample(to, LABELS("peer", peer->node.name), peer->is_reachable);
+	for (const struct view_member *peer = overview->view.members + 1; peer < end; peer++)
+		write_sample(to, LABELS("peer", peer->answer.name), peer->is_running);
 	begin_family(to, "gauge", "peer_silence_seconds", "Time since the node last heard from that member.");
-	for (const struct overview_member *peer = overview->members + 1; peer < end; peer++)
-		if (peer->heard_ms_ago >= 0)
-			write_sample(to, LABELS("peer", peer->node.name), (double)peer->heard_ms_ago / 1000);
+	for (const struct view_member *peer = overview->view.members + 1; peer < end; peer++)
+		if (peer->peer->heard_ms_ago >= 0)
+			write_sample(to, LABELS("peer", peer->answer.name), (double)peer->peer->heard_ms_ago / 1000);
 }
 
 static void write_resources(struct exposition *to, const struct overview *overview)
 {
-	const int64_t *numbers = overview->members[0].vitals.numbers;
-	int64_t now_s = overview->wall_ms / 1000;
+	const int64_t *numbers = overview->view.members[0].vitals.numbers;
+	int64_t now_s = overview->view.wall_ms / 1000;
 	begin_family(to, "gauge", "certificate_expiry_timestamp_seconds", "When the node's certificate and its authority's expire.");
 	write_sample(to, LABELS("certificate", "node"), (double)now_s + (double)numbers[VITAL_CERTIFICATE_S]);
 	write_sample(to, LABELS("certificate", "authority"), (double)now_s + (double)numbers[VITAL_AUTHORITY_S]);
@@ -192,11 +191,27 @@ static void write_resources(struct exposition *to, const struct overview *overvi
 		write_gauge(to, "disk_free_bytes", numbers[VITAL_DISK_FREE], "Free space on the file system of the state folder.");
 		write_gauge(to, "disk_size_bytes", numbers[VITAL_DISK_SIZE], "Size of the file system of the state folder.");
 	}
-	write_gauge(to, "directory_size_bytes", (int64_t)overview->directory_size, "Size of the directory's file.");
+	write_gauge(to, "directory_size_bytes", (int64_t)overview->status->directory_file_bytes, "Size of the directory's file.");
 	write_counter(to, "log_lines_dropped", log_dropped(), "Log lines that could not be written.");
-	write_gauge(to, "objects", (int64_t)overview->objects, "Objects in all slots.");
-	if (overview->level >= BACKUP_LEVEL)
-		write_gauge(to, "backup_timestamp_seconds", overview->backup_ms / 1000, "When the cluster's last complete backup was taken; 0: never.");
+	write_gauge(to, "objects", (int64_t)overview->status->objects, "Objects in all slots.");
+	if (overview->status->level >= BACKUP_LEVEL)
+		write_gauge(to, "backup_timestamp_seconds", overview->status->backup_ms / 1000, "When the cluster's last complete backup was taken; 0: never.");
+}
+
+/* Every code has a sample, so that a series does not begin with its first finding. */
+static void write_findings(struct exposition *to, const struct cluster_view *view)
+{
+	size_t counts[FINDING_ID_COUNT], sum = 0;
+	status_count_findings(view, counts);
+	begin_family(to, "gauge", "findings", "Findings of the whole cluster as this node sees it, by code.");
+	for (enum finding_id id = 0; id < FINDING_ID_COUNT; id++) {
+		const struct finding_rule *rule = finding_get_rule(id);
+		sum += counts[id];
+		if (id + 1 < FINDING_ID_COUNT && strcmp(finding_get_rule(id + 1)->code, rule->code) == 0)
+			continue;
+		write_sample(to, LABELS("code", rule->code, "severity", severity_name(rule->severity)), (double)sum);
+		sum = 0;
+	}
 }
 
 void metrics_write(FILE *out, struct node *node, const struct overview *overview, bool is_openmetrics)
@@ -209,5 +224,6 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
 	write_raft(&to, overview);
 	write_peers(&to, overview);
 	write_resources(&to, overview);
+	write_findings(&to, &overview->view);
 	fputs("# EOF\n", out);
 }

@@ -1,6 +1,8 @@
 #include "node/monitor/monitor.h"
 #include "base/log/log.h"
+#include "base/routine.h"
 #include "base/thread_name.h"
+#include "node/monitor/addresses.h"
 #include "node/monitor/monitor_private.h"
 #include "node/monitor/peer_disks.h"
 #include "wire/transport/channel.h"
@@ -16,6 +18,8 @@
 
 struct monitor {
 	struct sampler sampler;
+	struct address_watch addresses;
+	struct routine *address_routine;
 	struct http *http;
 	int stop_fd, listening; /* listening -1: not yet, or [http] listen = off */
 	struct reminder cannot_listen;
@@ -102,6 +106,8 @@ static void *run_monitor(void *context)
 
 static void free_monitor(struct monitor *monitor)
 {
+	routine_stop(monitor->address_routine);
+	routine_destroy(monitor->address_routine);
 	http_destroy(monitor->http);
 	if (monitor->listening >= 0)
 		close(monitor->listening);
@@ -114,11 +120,13 @@ struct monitor *monitor_start(struct node *node)
 {
 	struct monitor *monitor = calloc(1, sizeof *monitor);
 	if (monitor) {
-		monitor->sampler.node = node;
+		monitor->sampler.node = monitor->addresses.node = node;
+		monitor->address_routine = routine_create("addresses", address_watch_take_turn, &monitor->addresses);
 		monitor->listening = -1;
 		monitor->stop_fd = eventfd(0, EFD_CLOEXEC);
 		monitor->http = http_create(&monitor->sampler);
-		if (monitor->stop_fd >= 0 && monitor->http && pthread_create(&monitor->thread, NULL, run_monitor, monitor) == 0)
+		if (monitor->stop_fd >= 0 && monitor->http && monitor->address_routine && routine_start(monitor->address_routine) &&
+		    pthread_create(&monitor->thread, NULL, run_monitor, monitor) == 0)
 			return monitor;
 		free_monitor(monitor);
 	}
@@ -133,4 +141,10 @@ void monitor_stop(struct monitor *monitor)
 	eventfd_write(monitor->stop_fd, 1);
 	pthread_join(monitor->thread, NULL);
 	free_monitor(monitor);
+}
+
+bool monitor_report_has_contact(const struct peer_report *report)
+{
+	struct vitals vitals;
+	return vitals_unpack(report->data, report->size, &vitals) && vitals.numbers[VITAL_HAS_MAJORITY];
 }

@@ -1,96 +1,68 @@
 /* /status.json: all that the status page shows. It is served without a login, so it leaves out what a login or a slot's access list protects. */
 #include "base/escape.h"
-#include "base/json.h"
 #include "base/log/log_history.h"
-#include "node/monitor/findings.h"
 #include "node/monitor/monitor_private.h"
-#include "wire/duty.h"
-#include <inttypes.h>
+#include "status/render.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define SLOTS_SHOWN 100
 #define EVENTS_SHOWN 30
+#define FIRST_REPORTS_MS 10000 /* a finding that the node sees so soon after its start may be older */
 
-/* JSON is UTF-8, and a label need not be. */
-static void write_text(FILE *out, const char *separator, const char *name, const char *value)
+/* A mark of direction would turn the text around it. */
+static void put_shown(json_t *object, const char *name, const char *value)
 {
-	char text[1024];
+	char text[sizeof(struct finding_words)];
 	escape_controls(text, sizeof text, value);
-	json_member(out, separator, name, text);
-}
-
-static void write_signed(FILE *out, const char *name, int64_t value)
-{
-	fprintf(out, ",\"%s\":%" PRId64, name, value);
-}
-
-static void write_flag(FILE *out, const char *name, bool value)
-{
-	fprintf(out, ",\"%s\":%s", name, value ? "true" : "false");
+	json_put_text(object, name, text);
 }
 
 /* ---- findings */
 
 struct finding_list {
-	FILE *out;
-	size_t count;
+	json_t *array;
+	const struct sampler *sampler;
+	int64_t now_ms;
 };
 
-static void write_finding(void *context, const struct cluster_finding *finding)
+static void add_finding(void *context, const struct cluster_finding *finding)
 {
-	static const char *const severities[] = { [SEVERITY_NOTE] = "note", [SEVERITY_WARNING] = "warning", [SEVERITY_CRITICAL] = "critical" };
-	struct finding_list *list = context;
-	write_text(list->out, list->count++ ? ",{" : "{", "severity", severities[finding->severity]);
-	write_text(list->out, ",", "code", finding->code);
-	write_text(list->out, ",", "what", finding->what);
-	write_text(list->out, ",", "remedy", finding->remedy);
-	fputc('}', list->out);
+	const struct finding_list *list = context;
+	int64_t since_ms = onsets_find(&list->sampler->onsets, finding, list->now_ms);
+	json_t *object = json_append(list->array, json_object());
+	json_put_text(object, "severity", severity_name(finding->rule->severity));
+	json_put_text(object, "code", finding->rule->code);
+	put_shown(object, "what", finding_state_text(finding).text);
+	put_shown(object, "remedy", finding_state_remedy(finding).text);
+	json_put_signed(object, "age_ms", list->now_ms - since_ms);
+	json_put_bool(object, "may_be_older", since_ms - list->sampler->node->started_ms < FIRST_REPORTS_MS);
 }
 
 /* ---- members */
 
-static void write_vitals(FILE *out, const struct vitals *vitals)
+static void add_vitals(json_t *object, const struct vitals *vitals)
 {
 	static const char *const numbers[VITAL_COUNT] = {
 		[VITAL_APPLIED] = "applied", [VITAL_UPTIME_S] = "uptime_s", [VITAL_TOKEN_PERMILLE] = "token_permille", [VITAL_CONNECTIONS] = "connections",
 		[VITAL_CERTIFICATE_S] = "certificate_s", [VITAL_AUTHORITY_S] = "authority_s", [VITAL_DISK_FREE] = "disk_free",
 	};
-	write_text(out, ",\"vitals\":{", "token_label", vitals->texts[VITAL_TOKEN_LABEL]);
-	write_text(out, ",", "token_model", vitals->texts[VITAL_TOKEN_MODEL]);
-	write_text(out, ",", "token_serial", vitals->texts[VITAL_TOKEN_SERIAL]);
+	put_shown(object, "token_label", vitals->texts[VITAL_TOKEN_LABEL]);
+	put_shown(object, "token_model", vitals->texts[VITAL_TOKEN_MODEL]);
+	put_shown(object, "token_serial", vitals->texts[VITAL_TOKEN_SERIAL]);
 	for (size_t i = 0; i < VITAL_COUNT; i++)
 		if (numbers[i])
-			write_signed(out, numbers[i], vitals->numbers[i]);
-	fputc('}', out);
+			json_put_signed(object, numbers[i], vitals->numbers[i]);
 }
 
-static void write_plots(FILE *out, const struct member_history *history)
+static void add_plots(json_t *object, const struct member_history *history)
 {
 	static const char *const names[PLOT_COUNT] = { [PLOT_REQUESTS_MILLI] = "requests_milli", [PLOT_LATENCY_US] = "latency_us", [PLOT_LAG] = "lag" };
 	for (size_t plot = 0; plot < PLOT_COUNT; plot++) {
-		fprintf(out, ",\"%s\":[", names[plot]);
+		json_t *points = json_put(object, names[plot], json_array());
 		for (size_t i = 0; i < OVERVIEW_SAMPLES; i++)
-			fprintf(out, "%s%" PRId64, i ? "," : "", history ? history->points[plot][i] : -1);
-		fputc(']', out);
+			json_append(points, json_integer(history ? history->points[plot][i] : -1));
 	}
-}
-
-static const char *name_state(const struct overview_member *member)
-{
-	if (!member->has_vitals)
-		return member->is_reachable ? "connected" : "unreachable";
-	enum node_state state = (enum node_state)member->vitals.numbers[VITAL_STATE];
-	return state == NODE_SERVING && !member->vitals.numbers[VITAL_HAS_MAJORITY] ? "isolated" : node_state_name(state);
-}
-
-static const char *name_role(const struct overview *overview, const struct overview_member *member)
-{
-	if (!member->node.voter)
-		return "learner";
-	if (!member->is_reachable)
-		return "voter";
-	return member->node.id == overview->consensus.leader ? "leader" : "follower";
 }
 
 static const char *find_protection(const Craton__Status *status, const char *name)
@@ -101,23 +73,42 @@ static const char *find_protection(const Craton__Status *status, const char *nam
 	return "";
 }
 
-static void write_member(FILE *out, const struct sampler *sampler, const struct overview *overview, const struct overview_member *member)
+static void add_member(json_t *object, const struct sampler *sampler, const struct cluster_view *view, const struct view_member *member)
 {
-	char address[ADDRESS_TEXT_SIZE] = "";
-	if (member->node.address.port)
-		address_text(&member->node.address, address);
-	write_text(out, member == overview->members ? "{" : ",{", "name", member->node.name);
-	write_text(out, ",", "address", address);
-	write_text(out, ",", "role", name_role(overview, member));
-	write_text(out, ",", "state", name_state(member));
-	write_text(out, ",", "duty", duty_name(member->duty) ? duty_name(member->duty) : "unknown");
-	write_text(out, ",", "version", member->version);
-	write_text(out, ",", "protection", find_protection(overview->tokens, member->node.name));
-	write_signed(out, "heard_ms_ago", member->heard_ms_ago);
+	put_shown(object, "name", member->answer.name);
+	put_shown(object, "address", member->record ? member->record->address : "");
+	put_shown(object, "role", view_name_role(view, member));
+	put_shown(object, "state", view_name_state(member));
+	put_shown(object, "duty", view_name_duty(member->duty));
+	put_shown(object, "version", member->version);
+	put_shown(object, "protection", find_protection(view->facts, member->answer.name));
+	json_put_signed(object, "heard_ms_ago", member->peer ? member->peer->heard_ms_ago : 0);
 	if (member->has_vitals)
-		write_vitals(out, &member->vitals);
-	write_plots(out, sampler_find_history(sampler, member->node.id));
-	fputc('}', out);
+		add_vitals(json_put(object, "vitals", json_object()), &member->vitals);
+	add_plots(object, sampler_find_history(sampler, member->answer.name));
+}
+
+static void add_invited(json_t *array, const struct cluster_view *view)
+{
+	for (size_t i = 0; i < view->record_count; i++) {
+		if (view->records[i]->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
+			continue;
+		json_t *object = json_append(array, json_object());
+		put_shown(object, "name", view->records[i]->name);
+		put_shown(object, "address", view->records[i]->address);
+	}
+}
+
+static void add_spares(json_t *array, const Craton__Status *status)
+{
+	for (size_t i = 0; i < status->n_spares; i++) {
+		json_t *object = json_append(array, json_object());
+		put_shown(object, "name", status->spares[i]->name);
+		put_shown(object, "label", status->spares[i]->label);
+		put_shown(object, "serial", status->spares[i]->serial);
+		json_put_text(object, "enrolled", status_format_date(status->spares[i]->enrolled_ms).text);
+		json_put_text(object, "passed", status->spares[i]->passed_ms ? status_format_date(status->spares[i]->passed_ms).text : "");
+	}
 }
 
 /* ---- slots and events */
@@ -132,22 +123,22 @@ static bool is_open_to_all(struct directory *directory, uint32_t slot)
 	return is_open;
 }
 
-static bool write_slots(FILE *out, struct directory *directory)
+static bool add_slots(json_t *document, struct directory *directory)
 {
 	struct slot_record *slots;
 	size_t count;
 	if (directory_slots(directory, &slots, &count) != ERR_OK)
 		return false;
-	fprintf(out, ",\"slot_count\":%zu,\"slots\":[", count);
+	json_put_unsigned(document, "slot_count", count);
+	json_t *array = json_put(document, "slots", json_array());
 	for (size_t i = 0; i < count && i < SLOTS_SHOWN; i++) {
 		bool is_open = is_open_to_all(directory, slots[i].slot);
-		json_number(out, i ? ",{" : "{", "id", slots[i].slot);
-		write_flag(out, "restricted", !is_open);
-		write_flag(out, "has_pin", slots[i].user.is_set);
-		write_text(out, ",", "label", is_open ? slots[i].label : "");
-		fputc('}', out);
+		json_t *object = json_append(array, json_object());
+		json_put_unsigned(object, "id", slots[i].slot);
+		json_put_bool(object, "restricted", !is_open);
+		json_put_bool(object, "has_pin", slots[i].user.is_set);
+		put_shown(object, "label", is_open ? slots[i].label : "");
 	}
-	fputc(']', out);
 	free(slots);
 	return true;
 }
@@ -161,41 +152,40 @@ static void cut_facts(char *text)
 }
 
 /* The audit's facts are labels of keys and slots, and the names of their users. */
-static bool write_events(FILE *out)
+static bool add_events(json_t *array)
 {
 	struct log_event *events = calloc(EVENTS_SHOWN, sizeof *events);
 	if (!events)
 		return false;
 	size_t count = log_history_read(events, EVENTS_SHOWN);
-	fputs(",\"events\":[", out);
 	for (size_t i = 0; i < count; i++) {
+		json_t *object = json_append(array, json_object());
 		if (strcmp(events[i].module, "audit") == 0)
 			cut_facts(events[i].text);
-		write_text(out, i ? ",{" : "{", "level", log_level_name(events[i].level));
-		write_text(out, ",", "text", events[i].text);
-		write_signed(out, "wall_ms", events[i].wall_ms);
-		fputc('}', out);
+		json_put_text(object, "level", log_level_name(events[i].level));
+		put_shown(object, "text", events[i].text);
+		json_put_signed(object, "wall_ms", events[i].wall_ms);
 	}
-	fputc(']', out);
 	free(events);
 	return true;
 }
 
 bool page_write_data(FILE *out, const struct sampler *sampler, const struct overview *overview)
 {
-	write_text(out, "{", "node", overview->members[0].node.name);
-	write_text(out, ",", "cluster", overview->cluster);
-	write_signed(out, "wall_ms", overview->wall_ms);
-	write_signed(out, "backup_ms", overview->backup_ms);
-	json_number(out, ",", "objects", overview->objects);
-	json_number(out, ",", "term", overview->consensus.term);
-	fputs(",\"findings\":[", out);
-	findings_visit(overview, write_finding, &(struct finding_list){ .out = out });
-	fputs("],\"members\":[", out);
-	for (size_t i = 0; i < overview->member_count; i++)
-		write_member(out, sampler, overview, &overview->members[i]);
-	fputc(']', out);
-	bool ok = write_slots(out, sampler->node->directory) && write_events(out);
-	fputs("}\n", out);
-	return ok;
+	const struct cluster_view *view = &overview->view;
+	json_t *document = json_object();
+	put_shown(document, "node", overview->status->node);
+	json_put_text(document, "cluster", overview->cluster);
+	json_put_signed(document, "wall_ms", view->wall_ms);
+	json_put_signed(document, "backup_ms", overview->status->backup_ms);
+	json_put_unsigned(document, "objects", overview->status->objects);
+	json_put_unsigned(document, "term", overview->status->term);
+	status_judge(view, add_finding, &(struct finding_list){ json_put(document, "findings", json_array()), sampler, clock_ms() });
+	json_t *members = json_put(document, "members", json_array());
+	for (size_t i = 0; i < view->count; i++)
+		add_member(json_append(members, json_object()), sampler, view, &view->members[i]);
+	add_invited(json_put(document, "invited", json_array()), view);
+	add_spares(json_put(document, "spares", json_array()), overview->status);
+	bool ok = add_slots(document, sampler->node->directory) && add_events(json_put(document, "events", json_array()));
+	return json_write(out, document, 0) && ok;
 }

@@ -1,6 +1,6 @@
 #include "node/monitor/peer_disks.h"
 #include "base/state/disk_budget.h"
-#include "node/monitor/vitals.h"
+#include "status/vitals.h"
 #include "store/size.h"
 #include <stdio.h>
 
@@ -19,7 +19,7 @@ static bool read_disk(struct node *node, const struct consensus_node *peer, stru
 	const int64_t *numbers = vitals.numbers;
 	if (!consensus_get_report(node->consensus, peer->id, &report) || clock_ms() - report.received_ms > REPORT_AGE_MS_MAX)
 		return false;
-	if (!vitals_unpack(&report, &vitals) || numbers[VITAL_DISK_SIZE] <= 0 || numbers[VITAL_DISK_FREE] < 0)
+	if (!vitals_unpack(report.data, report.size, &vitals) || numbers[VITAL_DISK_SIZE] <= 0 || numbers[VITAL_DISK_FREE] < 0)
 		return false;
 	out->free = (uint64_t)numbers[VITAL_DISK_FREE];
 	out->directory_max = numbers[VITAL_DIRECTORY_MAX] < 0 ? estimate_budget(node, out->free) : (uint64_t)numbers[VITAL_DIRECTORY_MAX];

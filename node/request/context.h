@@ -82,7 +82,7 @@ request_handler answer_wrap_key, answer_unwrap_key, answer_derive_key, answer_co
 request_handler answer_create_object, answer_destroy_object, answer_set_attributes, answer_get_attributes, answer_find;
 request_handler answer_login, answer_init_token, answer_init_pin, answer_set_pin, answer_slot_pin, answer_slot_info;
 request_handler answer_cluster_set, answer_cluster_upgrade, answer_member_set;
-request_handler answer_member_list, answer_member_add, answer_member_promote, answer_member_move, answer_member_remove;
+request_handler answer_member_list, answer_member_add, answer_member_promote, answer_member_move, answer_address_probe, answer_member_remove;
 request_handler answer_member_probe, answer_member_meet, answer_member_admit, answer_spare_set, answer_spare_admit;
 request_handler answer_slot_set, answer_slot_access_edit, answer_client_list;
 request_handler answer_tls_show, answer_tls_request, answer_tls_install, answer_tls_trust;

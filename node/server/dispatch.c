@@ -74,6 +74,7 @@ static const struct kind kinds[] = {
 	KIND(MEMBER_LIST, answer_member_list, SERVES_BACKUP, NOT_AUDITED),
 	KIND(MEMBER_ADD, answer_member_add, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_add),
 	KIND(MEMBER_PROMOTE, answer_member_promote, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_promote),
+	KIND(ADDRESS_PROBE, answer_address_probe, NEEDS_ADMIN, NOT_AUDITED),
 	KIND(MEMBER_MOVE, answer_member_move, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_move),
 	KIND(MEMBER_REMOVE, answer_member_remove, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_remove),
 	KIND(MEMBER_PROBE, answer_member_probe, NEEDS_ADMIN | NEEDS_SERVING, NOT_AUDITED),

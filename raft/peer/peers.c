@@ -137,6 +137,7 @@ struct peer_state peers_state(struct peers *peers, uint64_t id)
 	pthread_mutex_lock(&peers->lock);
 	state.redirect = peer->redirect;
 	state.certificate = peer->certificate;
+	state.is_reached = peer->is_reached && peer_address_equal(&peer->reached_at, &peer->address);
 	if (peer->clone.seen_ms && clock_ms() - peer->clone.seen_ms < CLONE_SHOWN_MS)
 		state.clone = peer->clone;
 	pthread_mutex_unlock(&peers->lock);

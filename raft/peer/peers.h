@@ -80,11 +80,14 @@ void peers_forget_received(struct peers *peers, uint64_t index);
 
 /* As consensus_redirect. */
 void peers_redirect(struct peers *peers, uint64_t id, const struct address *address);
+/* As consensus_probe. */
+enum err peers_probe(struct peers *peers, const struct address *address, char name[IDENTITY_NAME_MAX + 1]);
 
 struct peer_state {
 	struct consensus_clone clone;
 	struct address redirect;
 	bool connected;          /* in either direction */
+	bool is_reached;         /* consensus_peer.is_reached */
 	int64_t heard_ms_ago;    /* -1: never */
 	uint32_t level;          /* consensus_peer.level */
 	struct certificate_summary certificate;

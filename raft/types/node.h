@@ -21,7 +21,7 @@ struct consensus_node {
 };
 
 /* What a node tells all others about itself. Consensus carries it and does not look inside. */
-#define PEER_REPORT_MAX 2048
+#define PEER_REPORT_MAX 4096
 struct peer_report {
 	int64_t received_ms;     /* clock_ms() */
 	size_t size;
@@ -47,6 +47,7 @@ enum consensus_role { ROLE_FOLLOWER, ROLE_CANDIDATE, ROLE_LEADER, ROLE_LEARNER }
 struct consensus_peer {
 	struct consensus_node node;
 	bool connected;          /* in either direction */
+	bool is_reached;         /* our connection to it is open, and was made to node.address */
 	bool is_suspended;       /* it says that it cannot write to its disk */
 	uint64_t match_index;    /* known to the leader only */
 	struct consensus_clone clone; /* within CLONE_SHOWN_MS */

@@ -1,6 +1,5 @@
 /* Another node's report, and the findings made of it; and an HTTP request's Host header. */
 #include "base/escape.h"
-#include "node/monitor/findings.h"
 #include "node/monitor/monitor_private.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
@@ -10,18 +9,24 @@
 static void check_finding(void *context, const struct cluster_finding *finding)
 {
 	(void)context;
-	assert(*finding->code && *finding->what && *finding->remedy);
+	assert(*finding->text && *finding->remedy);
 }
 
-static void judge_report(const struct peer_report *report)
+static void judge_report(struct peer_report *report)
 {
-	static Craton__Status tokens = CRATON__STATUS__INIT;
-	static struct overview overview = { .member_count = 1, .tokens = &tokens, .members[0] = { .is_reachable = true, .has_vitals = true } };
-	if (!vitals_unpack(report, &overview.members[0].vitals))
-		return;
-	for (size_t i = 0; i < VITAL_TEXT_COUNT; i++)
-		assert(escape_is_utf8(overview.members[0].vitals.texts[i]));
-	findings_visit(&overview, check_finding, NULL);
+	static Craton__PeerStatus peer = CRATON__PEER_STATUS__INIT, *peers[] = { &peer };
+	static Craton__Status status = CRATON__STATUS__INIT;
+	struct cluster_view view;
+	peer.connected = peer.voter = true;
+	peer.vitals = status.vitals = (ProtobufCBinaryData){ report->size, report->data };
+	status.peers = peers;
+	status.n_peers = 1;
+	if (view_init(&view, &(struct view_answer){ .name = "a", .status = &status }, 1, NULL, NULL, 0)) {
+		for (size_t i = 0; i < VITAL_TEXT_COUNT; i++)
+			assert(escape_is_utf8(view.members[0].vitals.texts[i]) && escape_is_utf8(view.members[1].vitals.texts[i]));
+		status_judge(&view, check_finding, NULL);
+	}
+	view_finish(&view);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

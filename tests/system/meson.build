@@ -66,6 +66,7 @@ system_needs = {
   'restore-twice': [application_program, clock_ahead],
   'revocation': application_program,
   'slots': [keys_program, hostile_program],
+  'status': fault_token,
   'unreachable': unreachable_program,
   'upgrade': [keys_program, application_program],
   '../standin/alone': [standin_token, standin_kinds],
@@ -130,6 +131,7 @@ system_tests = {
   'service': { 'env': plain_env },
   'spare-check': { 'waits': 10 },
   'state-volume': {},
+  'status': { 'waits': 10 },
   'unreachable': { 'in': ['asan'], 'env': plain_env },
 
   'clients-issue': { 'in': ['integration'] },

@@ -50,6 +50,7 @@ const formatRate = milli => `${rounded(milli / 1000)}/s`;
 const formatLatency = us => scaled(us, [[1e6, 's'], [1e3, 'ms'], [1, 'µs']]);
 const formatBytes = bytes => scaled(bytes, [[2 ** 40, 'TiB'], [2 ** 30, 'GiB'], [2 ** 20, 'MiB']]);
 const formatTime = ms => new Date(ms).toLocaleString('en-GB', { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit', second: '2-digit' });
+const formatMinute = ms => new Date(ms).toLocaleString('en-GB', { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit' });
 
 function formatSpan(seconds) {
 	const [size, unit] = [[365 * 86400, 'years'], [86400, 'days'], [3600, 'h']].find(([size]) => seconds >= 2 * size) ?? [60, 'min'];
@@ -105,6 +106,11 @@ function drawMember(member, members) {
 		drawPlot('Lag, entries', members, member, 'lag', rounded));
 }
 
+function drawInvited({ name, address }) {
+	return element('article.card.member',
+		element('div', element('h3', name, badge('note', 'invited')), element('p', element('small', `${address} · has not joined yet`))));
+}
+
 // ---- tables and lists
 
 function tokenCells({ name, protection, vitals }) {
@@ -112,6 +118,13 @@ function tokenCells({ name, protection, vitals }) {
 		return [name, NONE, protection || NONE, NONE];
 	return [name, [vitals.token_label, element('small', `${vitals.token_model} · ${vitals.token_serial}`)], protection || NONE,
 		`${Math.min(100, Math.round(vitals.token_permille / 10))}%`];
+}
+
+function drawSpares(spares) {
+	if (!spares.length)
+		return element('p', 'None.');
+	return table(['Name', 'Token', 'Enrolled', 'Last check'],
+		spares.map(({ name, label, serial, enrolled, passed }) => [name, [label || NONE, element('small', serial)], enrolled, passed || 'never']));
 }
 
 function expiryCell(seconds) {
@@ -135,9 +148,12 @@ function drawEvent({ wall_ms, level, text }) {
 	return element('li', element('time', formatTime(wall_ms)), badge(level, level), element('p', name, element('small', facts)));
 }
 
-function drawFinding({ severity, what, remedy }) {
-	const [, title, reason] = what.match(/^(.*?)(: .*|)$/s);
-	return element('li.card', element('p', badge(severity, severity), ' ', element('b', title), reason), element('p', ...withCode(remedy)));
+// Times are in minutes, so that the card stays the same from one refresh to the next.
+function drawFinding({ severity, what, remedy, age_ms, may_be_older }, wall_ms) {
+	const [, title, reason] = what.match(/^((?:Node \S+: )?.*?)(: .*|)$/s);
+	const since = `since ${may_be_older ? 'at least ' : ''}${formatMinute(wall_ms - age_ms)} (${formatSpan(age_ms / 1000)})`;
+	return element('li.card', element('p', badge(severity, severity), ' ', element('b', title), reason, ' ', element('time', since)),
+		element('p', ...withCode(remedy)));
 }
 
 // ---- the page
@@ -162,9 +178,10 @@ function showStatus(status) {
 		['ok', 'All is well'];
 	showVerdict(tone, headline, summarize(status));
 	show('origin', element('span', `cluster ${status.cluster.slice(0, 8) || NONE}, seen from node ${status.node} · ${formatTime(status.wall_ms)}`));
-	show('findings', ...findings.map(drawFinding));
-	show('members', ...members.map(member => drawMember(member, members)));
+	show('findings', ...findings.map(finding => drawFinding(finding, status.wall_ms)));
+	show('members', ...members.map(member => drawMember(member, members)), ...status.invited.map(drawInvited));
 	show('tokens', table(['Node', 'Token', 'Protection', 'Busy'], members.map(tokenCells)));
+	show('spares', drawSpares(status.spares));
 	show('certificates', table(['Node', 'Its own', 'Authority'],
 		members.map(({ name, vitals }) => [name, expiryCell(vitals?.certificate_s), expiryCell(vitals?.authority_s)])));
 	show('slots', drawSlots(status));

@@ -1,4 +1,4 @@
-/* JSON that any parser takes, and tables whose columns stand below one another. */
+/* Tables whose columns stand below one another. */
 #include "cli/print.h"
 #include "tests/check.h"
 #include <stdlib.h>
@@ -6,24 +6,6 @@
 
 static char *text;
 static size_t text_size;
-
-static void text_with_quotes_and_lines_stays_one_json_string(void)
-{
-	FILE *out = open_memstream(&text, &text_size);
-	json_text(out, "say \"ja\"\\\nnext");
-	fclose(out);
-	CU_ASSERT_STRING_EQUAL(text, "\"say \\\"ja\\\"\\\\\\u000anext\"");
-	free(text);
-}
-
-static void json_is_valid_and_drives_no_terminal(void)
-{
-	FILE *out = open_memstream(&text, &text_size);
-	json_text(out, "ü \xfc\x9b \x7f\xc2\x9b\xe2\x80\x8f\xe2\x80\xa9 \xed\xa0\x80\xe2\x82");
-	fclose(out);
-	CU_ASSERT_STRING_EQUAL(text, "\"ü \\\\xfc\\\\x9b \\u007f\\u009b\\u200f\\u2029 \\\\xed\\\\xa0\\\\x80\\\\xe2\\\\x82\"");
-	free(text);
-}
 
 static void columns_are_measured_as_they_are_shown(void)
 {
@@ -37,16 +19,6 @@ static void columns_are_measured_as_they_are_shown(void)
 	table_print(&table, out);
 	fclose(out);
 	CU_ASSERT_STRING_EQUAL(text, "A     B\n\\x9b  1\nüü    \\x0a\n");
-	free(text);
-}
-
-static void members_are_separated_as_asked(void)
-{
-	FILE *out = open_memstream(&text, &text_size);
-	json_member(out, "{", "a", "b");
-	json_number(out, ",", "c", 18446744073709551615u);
-	fclose(out);
-	CU_ASSERT_STRING_EQUAL(text, "{\"a\":\"b\",\"c\":18446744073709551615");
 	free(text);
 }
 
@@ -79,9 +51,6 @@ static void long_cell_is_cut_but_no_row_is_left_out(void)
 }
 
 TESTS("cli print",
-      SAY(text_with_quotes_and_lines_stays_one_json_string),
-      SAY(json_is_valid_and_drives_no_terminal),
       SAY(columns_are_measured_as_they_are_shown),
-      SAY(members_are_separated_as_asked),
       SAY(columns_are_as_wide_as_their_widest_cell),
       SAY(long_cell_is_cut_but_no_row_is_left_out))

@@ -1,7 +1,7 @@
 /* Objects are stored only where the voters' disks and the slot's quota have room. */
 #include "base/state/disk_budget.h"
 #include "node/monitor/peer_disks.h"
-#include "node/monitor/vitals.h"
+#include "status/vitals.h"
 #include "node/object/creation.h"
 #include "store/size.h"
 #include "tests/support/stepped_clock.h"
@@ -57,7 +57,7 @@ static void see_peer(bool is_voter)
 static void report_disk(int64_t free_bytes, int64_t directory_max)
 {
 	struct vitals vitals = { .numbers = { [VITAL_DISK_SIZE] = 256 * MIB, [VITAL_DISK_FREE] = free_bytes, [VITAL_DIRECTORY_MAX] = directory_max } };
-	CU_ASSERT_FATAL(vitals_pack(&vitals, &report));
+	report.size = vitals_pack(&vitals, report.data);
 	report.received_ms = clock_ms();
 	see_peer(true);
 }

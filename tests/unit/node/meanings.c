@@ -2,7 +2,7 @@
 #include "node/agreement/meanings.h"
 #include "node/agreement/report.h"
 #include "tests/check.h"
-#include "wire/call_note.h"
+#include "status/call_note.h"
 
 #define A 1
 #define B 2

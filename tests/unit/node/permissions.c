@@ -71,6 +71,7 @@ static const struct permission {
 	{ "member_add", ADMIN_MUTATION },
 	{ "member_promote", ADMIN_MUTATION },
 	{ "member_move", ADMIN_MUTATION },
+	{ "address_probe", ADMIN },
 	{ "member_remove", ADMIN_MUTATION },
 	{ "member_meet", ADMIN | AUDIT | TOKEN },
 	{ "member_admit", ADMIN_MUTATION | TOKEN },

@@ -1,7 +1,7 @@
 /* A CallNote for people and for programs: the same in `craton status`, `cratond domain check` and the status page. */
 #pragma once
+#include "base/json_output.h"
 #include "wire/craton.pb-c.h"
-#include <stdio.h>
 
 /* A sentence without its subject, which is the note's nodes or the cluster: "leaves 2 kinds of calls to other members (CKM_AES_CTR): …".
  * It names the first few mechanisms. */
@@ -11,4 +11,4 @@ struct call_note_text {
 struct call_note_text call_note_describe(const Craton__CallNote *note);
 
 /* A JSON array with all calls of each note. */
-void call_notes_write_json(FILE *out, Craton__CallNote *const *notes, size_t count);
+json_t *call_notes_to_json(Craton__CallNote *const *notes, size_t count);

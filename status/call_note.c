@@ -1,6 +1,6 @@
-#include "wire/call_note.h"
-#include "base/json.h"
+#include "status/call_note.h"
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 #define MECHANISMS_SHOWN 6
@@ -59,25 +59,15 @@ struct call_note_text call_note_describe(const Craton__CallNote *note)
 	return out;
 }
 
-static void write_texts(FILE *out, const char *name, char *const *texts, size_t count)
+json_t *call_notes_to_json(Craton__CallNote *const *notes, size_t count)
 {
-	fprintf(out, ",\"%s\":[", name);
+	json_t *array = json_array();
 	for (size_t i = 0; i < count; i++) {
-		fputs(i ? "," : "", out);
-		json_text(out, texts[i]);
+		json_t *object = json_append(array, json_object());
+		json_put_text(object, "kind", find_kind(notes[i])->name);
+		json_put(object, "nodes", json_from_texts(notes[i]->nodes, notes[i]->n_nodes));
+		json_put_text(object, "why", notes[i]->why);
+		json_put(object, "calls", json_from_texts(notes[i]->calls, notes[i]->n_calls));
 	}
-	fputc(']', out);
-}
-
-void call_notes_write_json(FILE *out, Craton__CallNote *const *notes, size_t count)
-{
-	fputc('[', out);
-	for (size_t i = 0; i < count; i++) {
-		json_member(out, i ? ",{" : "{", "kind", find_kind(notes[i])->name);
-		write_texts(out, "nodes", notes[i]->nodes, notes[i]->n_nodes);
-		json_member(out, ",", "why", notes[i]->why);
-		write_texts(out, "calls", notes[i]->calls, notes[i]->n_calls);
-		fputc('}', out);
-	}
-	fputc(']', out);
+	return array;
 }

@@ -1,0 +1,115 @@
+#include "cli/member/move_check.h"
+#include "base/advice.h"
+#include "cli/status.h"
+#include "wire/transport/socket.h"
+#include <string.h>
+
+#define PROBE_PATIENCE_MS 10000
+
+static bool may_listen_at(const char *listen, const char *address)
+{
+	struct address parsed;
+	return strcmp(listen, address) == 0 || (address_parse(&parsed, listen, NULL) == ERR_OK && address_is_wildcard(&parsed));
+}
+
+static bool leads_to_clone(const struct cluster_view *view, const char *name, const char *address)
+{
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__Status *status = view_belongs(&view->members[i]) ? view->members[i].answer.status : NULL;
+		for (size_t j = 0; status && j < status->n_peers; j++) {
+			const Craton__PeerStatus *peer = status->peers[j];
+			if (strcmp(peer->name, name) == 0 && peer->connected && *peer->clone && may_listen_at(peer->clone, address))
+				return true;
+		}
+	}
+	return false;
+}
+
+struct probe_result {
+	bool was_tried;
+	char node[IDENTITY_NAME_MAX + 1]; /* that answered; empty: none */
+};
+
+static void probe_through(const struct asker *asker, const struct client_member *through, const char *address, struct probe_result *result)
+{
+	Craton__AddressProbe body = CRATON__ADDRESS_PROBE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	struct complaint ignored;
+	body.address = (char *)(uintptr_t)address;
+	request.body_case = CRATON__REQUEST__BODY_ADDRESS_PROBE;
+	request.address_probe = &body;
+	if (ask_member(asker, through, &request, PROBE_PATIENCE_MS, &reply, &ignored) != ERR_OK ||
+	    reply_check(&reply, CRATON__REPLY__BODY_ADDRESS_PROBE, &ignored) != ERR_OK)
+		return;
+	result->was_tried = true;
+	snprintf(result->node, sizeof result->node, "%s", reply->address_probe->node);
+	reply_free(reply);
+}
+
+/* The nodes try it, since the administrator's host need not be on their network. The moved node itself is the last resort. */
+static struct probe_result probe_address(const struct asker *asker, const struct cluster_view *view, const struct view_member *moved, const char *address)
+{
+	struct probe_result result = { .was_tried = false };
+	for (size_t i = 0; i < asker->config.member_count && !*result.node; i++)
+		if (&view->members[i] != moved && view->members[i].has_answered && view_belongs(&view->members[i]))
+			probe_through(asker, &asker->config.members[i], address, &result);
+	if (!result.was_tried && moved->has_answered)
+		probe_through(asker, &asker->config.members[moved - view->members], address, &result);
+	return result;
+}
+
+/* Two nodes that have swapped their addresses pass through a third one, at which neither listens. */
+static bool has_swapped(const struct asker *asker, const struct cluster_view *view, const struct view_member *moved)
+{
+	struct probe_result result = probe_address(asker, view, moved, moved->record->address);
+	return *result.node && strcmp(result.node, moved->record->name) != 0;
+}
+
+static enum err check_running(const struct asker *asker, const struct cluster_view *view, const struct view_member *moved, const char *address,
+                              struct complaint *complaint)
+{
+	const char *name = moved->record->name;
+	struct probe_result result = probe_address(asker, view, moved, address);
+	if (!result.was_tried || strcmp(result.node, name) == 0)
+		return ERR_OK;
+	if (*result.node)
+		return complain(complaint, ERR_REFUSED, "node %s answers at %s, not %s; give the [raft] listen address of %s", result.node, address, name, name);
+	if (!has_swapped(asker, view, moved))
+		return complain(complaint, ERR_REFUSED, "%s runs, but does not answer at %s; change its [raft] listen and restart it first, or correct the "
+		                "address. --force records the address unchecked", name, address);
+	fprintf(stderr, "craton: %s does not answer at %s; move it again once its own address is free\n", name, address);
+	return ERR_OK;
+}
+
+static const struct view_member *find_present(const struct cluster_view *view, const char *name)
+{
+	for (const struct view_member *member = view->members; member < view->members + view->count; member++)
+		if (member->record && !view_is_removed(member) && strcmp(member->record->name, name) == 0)
+			return member;
+	return NULL;
+}
+
+static enum err check_move(const struct asker *asker, const struct cluster_view *view, const char *name, const char *address, bool is_forced,
+                           struct complaint *complaint)
+{
+	const struct view_member *moved = find_present(view, name);
+	if (leads_to_clone(view, name, address))
+		return complain(complaint, ERR_REFUSED, "%s still runs, and %s may be the address of its clone; " ADVICE_STOP_CLONE, name, address);
+	if (is_forced || !view->has_majority || !moved || strcmp(moved->record->address, address) == 0)
+		return ERR_OK;
+	if (moved->is_running)
+		return check_running(asker, view, moved, address, complaint);
+	fprintf(stderr, "craton: %s is not running, so %s is not checked; see `craton status` after its start\n", name, address);
+	return ERR_OK;
+}
+
+enum err move_check(const struct asker *asker, const char *name, const char *address, bool is_forced, struct complaint *complaint)
+{
+	struct cluster_status status;
+	enum err err = cluster_status_fetch(asker, &status, complaint);
+	if (err == ERR_OK)
+		err = check_move(asker, &status.view, name, address, is_forced, complaint);
+	cluster_status_release(&status);
+	return err;
+}

@@ -1,0 +1,104 @@
+#include "status/render.h"
+#include "status/status_private.h"
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+#define HOUR_MS           (INT64_C(3600) * 1000)
+#define DAY_MS            (24 * HOUR_MS)
+#define BACKUP_AGE_MS_MAX (8 * DAY_MS)   /* weekly backups need no reminder */
+#define CHECK_AGE_MS_MAX  (400 * DAY_MS) /* nor do yearly checks of a spare token */
+
+struct status_words status_format_number(uint64_t number)
+{
+	struct status_words out;
+	snprintf(out.text, sizeof out.text, "%" PRIu64, number);
+	return out;
+}
+
+struct status_words status_format_age(int64_t ms)
+{
+	struct status_words out;
+	if (ms < 2 * HOUR_MS)
+		snprintf(out.text, sizeof out.text, "%" PRId64 " min", ms / 60000);
+	else if (ms < 2 * DAY_MS)
+		snprintf(out.text, sizeof out.text, "%" PRId64 " h", ms / HOUR_MS);
+	else
+		snprintf(out.text, sizeof out.text, "%" PRId64 " days", ms / DAY_MS);
+	return out;
+}
+
+struct status_date status_format_date(int64_t wall_ms)
+{
+	struct status_date out;
+	time_t seconds = (time_t)(wall_ms / 1000);
+	struct tm date;
+	if (!gmtime_r(&seconds, &date) || !strftime(out.text, sizeof out.text, "%Y-%m-%d", &date))
+		snprintf(out.text, sizeof out.text, "-");
+	return out;
+}
+
+struct status_words status_join_texts(char *const *texts, size_t count, const char *separator)
+{
+	struct status_words out = { "" };
+	for (size_t i = 0, size = 0; i < count && size < sizeof out.text; i++)
+		size += (size_t)snprintf(out.text + size, sizeof out.text - size, "%s%s", i ? separator : "", texts[i]);
+	return out;
+}
+
+int64_t status_measure_backup_age_ms(const struct cluster_view *view)
+{
+	int64_t taken_ms = view->facts->backup_ms > 0 ? view->facts->backup_ms : 0;
+	return view->wall_ms > taken_ms ? view->wall_ms - taken_ms : 0;
+}
+
+/* Without an object there is nothing to lose. */
+bool status_is_backup_due(const struct cluster_view *view)
+{
+	return view->facts->objects && (!view->facts->backup_ms || status_measure_backup_age_ms(view) > BACKUP_AGE_MS_MAX);
+}
+
+bool status_is_nearly_full(const Craton__Status *facts)
+{
+	return *facts->least_space && facts->directory_bytes >= facts->directory_bytes_max - facts->directory_bytes_max / 5;
+}
+
+bool status_is_check_due(const Craton__SpareToken *spare, int64_t wall_ms)
+{
+	return spare->passed_ms < wall_ms - CHECK_AGE_MS_MAX;
+}
+
+static bool uses_token(const struct view_member *member, const Craton__SpareToken *spare)
+{
+	const Craton__Status *status = member->answer.status;
+	const char *label = status ? status->token_label : member->vitals.texts[VITAL_TOKEN_LABEL];
+	const char *serial = status ? status->token_serial : member->vitals.texts[VITAL_TOKEN_SERIAL];
+	return strcmp(label, spare->label) == 0 && strcmp(serial, spare->serial) == 0;
+}
+
+const struct view_member *status_find_spare_user(const struct cluster_view *view, const Craton__SpareToken *spare)
+{
+	for (size_t i = 0; i < view->count && *spare->serial; i++)
+		if (uses_token(&view->members[i], spare))
+			return &view->members[i];
+	return NULL;
+}
+
+bool status_find_call_finding(const Craton__CallNote *note, enum finding_id *out)
+{
+	static const struct {
+		Craton__CallNoteKind kind;
+		enum finding_id id;
+	} findings[] = {
+		{ CRATON__CALL_NOTE_KIND__CALLS_DISPUTED, FINDING_CALLS_DISPUTED },
+		{ CRATON__CALL_NOTE_KIND__CALLS_UNSERVED, FINDING_CALLS_UNSERVED },
+		{ CRATON__CALL_NOTE_KIND__CALLS_UNDECIDED, FINDING_CALLS_UNDECIDED },
+		{ CRATON__CALL_NOTE_KIND__CALLS_SOLE, FINDING_CALLS_ON_ONE_MEMBER },
+	};
+	for (size_t i = 0; i < sizeof findings / sizeof *findings; i++) {
+		*out = findings[i].id;
+		if (findings[i].kind == note->kind)
+			return true;
+	}
+	return false;
+}

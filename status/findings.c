@@ -1,0 +1,270 @@
+/* The table of findings. */
+#include "status/findings.h"
+#include "base/advice.h"
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#define NOTE     SEVERITY_NOTE
+#define WARNING  SEVERITY_WARNING
+#define CRITICAL SEVERITY_CRITICAL
+#define OUT      (TRAIT_OUT | TRAIT_FAILS)
+
+#define SEE_LOG     "see `journalctl -u cratond@$N` on its host"
+#define LIST_CALLS  "`craton status --json` lists the calls"
+#define CHECK_SPARE "run `cratond -c FILE domain show BACKUP` with it"
+#define SAVE_BACKUP "`craton backup save FILE` takes one"
+
+/* clang-format off */
+static const struct finding_rule rules[FINDING_ID_COUNT] = {
+	/* A member, and the way to it */
+	[FINDING_FOREIGN] = { "member_foreign", WARNING, OUT,
+		"belongs to another cluster than the others",
+		"correct or remove [member $N] in $F: an application that reaches no other member uses that cluster" },
+	[FINDING_LEFT_BEHIND] = { "member_left_behind", WARNING, OUT,
+		"was left behind when the cluster was restored or recovered",
+		"run `systemctl disable --now cratond@$N` on its host, which can then join as a new member" },
+	[FINDING_REMOVED] = { "member_removed", WARNING, OUT | TRAIT_NOT_DEV,
+		"was removed from the cluster",
+		"take [member $N] out of $F" },
+	[FINDING_REVOKED] = { "member_revoked", WARNING, OUT | TRAIT_CLAUSE,
+		"its certificate is revoked, so the other nodes refuse it",
+		"run `craton member remove $N`. Its host can then join as a new member" },
+	[FINDING_UNREACHABLE] = { "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV,
+		"is unreachable",
+		"on its host, run `systemctl status cratond@$N`. If it runs, check the network, the clocks and the certificates" },
+	[FINDING_UNANSWERED] = { "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TRAIT_CLAUSE,
+		"$1",
+		"see `systemctl status cratond@$N` on its host" },
+	[FINDING_UNANSWERED_HERE] = { "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TRAIT_CLAUSE,
+		"$1",
+		"node $2 still hears it, so compare [member $N] in $F with its [listen], and check the firewall" },
+	[FINDING_UNLISTED] = { "member_unlisted", NOTE, TRAIT_NOT_DEV,
+		"is shown as node $1 sees it",
+		"to ask it directly, put [member $N] into $F, with an address that this host reaches" },
+	[FINDING_SILENT] = { "member_silent", WARNING, 0,
+		"is connected, but does not report its state",
+		"it may be starting. If this lasts, check its disk, and " SEE_LOG },
+
+	/* Its state */
+	[FINDING_STARTING] = { "member_starting", WARNING, OUT,
+		"is starting$1",
+		"it serves once its token is open and it has caught up. If this lasts, " SEE_LOG },
+	[FINDING_STOPPING] = { "member_stopping", WARNING, OUT,
+		"is stopping",
+		"start it again with `systemctl start cratond@$N`" },
+	[FINDING_TOKEN_OUT] = { "token_out", WARNING, OUT,
+		"cannot use its token$1",
+		"check the HSM and the connection to it, and " SEE_LOG ". The node retries by itself" },
+	[FINDING_TOKEN_HANGS] = { "token_hangs", WARNING, OUT,
+		"gets no answer from its token$1",
+		"check the HSM and the connection to it. The node restarts itself after `[token] restart_after`" },
+	[FINDING_NEEDS_ENROLMENT] = { "needs_enrolment", WARNING, OUT,
+		"has no token with the cluster's keys$1",
+		"check `[token] uri` and the PIN. If the token was wiped or replaced, stop the node, run `cratond -c FILE domain enroll` on its host, "
+		"and then `craton member admit $N`" },
+	[FINDING_NOT_SERVING] = { "member_not_serving", WARNING, OUT,
+		"does not serve$1",
+		SEE_LOG },
+	[FINDING_WRITE_FAILED] = { "disk_write_failed", WARNING, OUT,
+		"cannot write to its disk and does not count towards the majority$1",
+		"free space on the file system of `[node] state`, or repair the disk. The node resumes by itself" },
+
+	/* Its part in consensus */
+	[FINDING_NOT_A_MEMBER] = { "not_a_member", CRITICAL, OUT,
+		"is not a member of a cluster yet",
+		"run `craton member add $N --address HOST`, and wait for it to finish" },
+	[FINDING_NO_MAJORITY] = { "no_majority", CRITICAL, OUT,
+		"waits for a majority: it reaches $1 of $2 voters$3",
+		"start the missing nodes. If they run, check their clocks and that they reach each other's `[raft] listen`. If they are lost for good, "
+		"see `cratond recover` in cratond(8)" },
+	[FINDING_NO_MAJORITY_OF_DISKS] = { "no_majority", CRITICAL, OUT,
+		"waits for a majority: $1 of $2 voters cannot write to disk",
+		"free space on these nodes, or repair their disks" },
+	[FINDING_ISOLATED] = { "member_isolated", WARNING, OUT,
+		"is out of contact with the leader, and does not learn of new or destroyed keys",
+		"check its clock and that it reaches the other nodes' `[raft] listen`, and " SEE_LOG },
+	[FINDING_MISADDRESSED] = { "member_misaddressed", WARNING, TRAIT_FAILS,
+		"runs, but does not answer node $2 at its recorded address $1",
+		"record its `[raft] listen` with `craton member move $N --address HOST:PORT`. If the address is right, check DNS and the firewall" },
+	[FINDING_ABSTAINS] = { "member_abstains", WARNING, 0,
+		"does not vote yet: its state folder is not the one it last ran with",
+		"keep a majority of the other nodes running until it does" },
+	[FINDING_BEHIND] = { "member_behind", WARNING, 0,
+		"is $1 log entries behind",
+		"it catches up by itself. If the lag grows, check its disk and its network" },
+	[FINDING_DIRECTORY_DIFFERS] = { "directory_differs", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
+		"its directory differs from that of $1 at index $2",
+		"compare the digests in `craton status --json`, and replace the node that disagrees with the majority" },
+	[FINDING_CLONED] = { "member_cloned", WARNING, TRAIT_CLAUSE,
+		"a clone of it, listening at $1, was refused in the last five minutes",
+		ADVICE_STOP_CLONE },
+	[FINDING_DRAINING] = { "member_draining", NOTE, TRAIT_PAGE_ONLY,
+		"is draining",
+		"`craton member set $N active` gives it requests again" },
+	[FINDING_OUTDATED] = { "member_outdated", NOTE, 0,
+		"runs $1",
+		"the formats of $2 wait until it is upgraded" },
+	[FINDING_INVITED] = { "member_invited", NOTE, 0,
+		"is invited at $1, and has not joined yet",
+		"run `cratond join` on its host and repeat `craton member add $N`, or give it up with `craton member remove $N`" },
+
+	/* Its resources */
+	[FINDING_REQUESTS_FAILING] = { "requests_failing", WARNING, 0,
+		"answered an application with a token or device error in the last five minutes",
+		"its metric `craton_request_errors_total` has the return codes, and `journalctl -t craton` on the application's host the reasons" },
+	[FINDING_DISK_LOW] = { "disk_low", WARNING, 0,
+		"has $1 MiB of disk space left",
+		"free space on the file system of `[node] state`. A node with a full disk takes no changes" },
+	[FINDING_CONNECTIONS_HIGH] = { "connections_high", WARNING, 0,
+		"has $1 of at most $2 connections open",
+		"raise `[limits] connections`, then `systemctl restart cratond@$N`" },
+
+	/* Certificates and PINs */
+	[FINDING_CERTIFICATE_EXPIRED] = { "certificate_expired", CRITICAL, TRAIT_FAILS | TRAIT_CLAUSE,
+		"its certificate has expired: new TLS connections fail",
+		"keep the nodes running, and see \"Expired certificates\" in certificates.md for `craton certificate renew`" },
+	[FINDING_AUTHORITY_EXPIRED] = { "certificate_expired", CRITICAL, TRAIT_FAILS | TRAIT_CLAUSE,
+		"its authority's certificate has expired: new TLS connections fail",
+		"keep the nodes running, and see \"Expired certificates\" in certificates.md" },
+	[FINDING_CERTIFICATE_EXPIRING] = { "certificate_expiring", WARNING, TRAIT_CLAUSE,
+		"its certificate expires in $1",
+		"an administrator renews it with `craton certificate renew`" },
+	[FINDING_AUTHORITY_EXPIRING] = { "certificate_expiring", WARNING, TRAIT_CLAUSE,
+		"its authority's certificate expires in $1",
+		"change to a new authority, beginning with `craton authority add`" },
+	[FINDING_RELOAD_FAILED] = { "reload_failed", WARNING, TRAIT_FAILS,
+		"cannot use its changed TLS files$1",
+		"correct the file, and the node loads it by itself. Until then it uses the earlier files, but would not start again" },
+	[FINDING_PIN_REFUSED] = { "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
+		"its token refuses the PIN in its PIN file, so the node will not start again",
+		"on its host, run `cratond -c FILE pin` and enter the token's PIN, or correct the file" },
+	[FINDING_PIN_BLOCKED] = { "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
+		"its token's user PIN is locked, has expired or has one try left, so the node will not start again",
+		"log in once with the token's own tool, or unlock the PIN with the token's SO PIN" },
+	[FINDING_PIN_UNREADABLE] = { "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
+		"its PIN file cannot be read, so the node will not start again",
+		"on its host, run `cratond -c FILE --check`" },
+	[FINDING_PIN_UNCHECKED] = { "token_pin_changed", WARNING, TRAIT_CLAUSE,
+		"its PIN file has changed, and the service may not read it to check the PIN",
+		"on its host, run `cratond -c FILE --check` as root" },
+	[FINDING_PIN_OLD] = { "token_pin_changed", WARNING, 0,
+		"still runs with its token's old PIN",
+		"on its host, run `systemctl restart cratond@$N`" },
+
+	/* The cluster */
+	[FINDING_NONE_SERVES] = { "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_NOT_DEV | TRAIT_CLAUSE,
+		"no reachable node serves applications",
+		"bring back any one of the nodes" },
+	[FINDING_NO_REDUNDANCY] = { "no_redundancy", WARNING, TRAIT_CLAUSE,
+		"the next failure stops all changes: $1 of $2 voters work, and $3 are needed",
+		"bring back or replace the missing voter before you stop another node" },
+	[FINDING_FEW_VOTERS] = { "few_voters", NOTE, TRAIT_NOT_DEV,
+		"has $1, so the next failure stops all changes",
+		"add nodes with `craton member add` until three vote" },
+	[FINDING_TOKENS_DISAGREE] = { "tokens_disagree", WARNING, TRAIT_FAILS,
+		"makes no keys of type $1: $2",
+		"the other members still make these keys" },
+	[FINDING_CALLS_DISPUTED] = { "calls_disputed", WARNING, TRAIT_FAILS, "$1", LIST_CALLS },
+	[FINDING_CALLS_UNSERVED] = { "calls_unserved", WARNING, 0, "$1", LIST_CALLS },
+	[FINDING_CALLS_UNDECIDED] = { "calls_undecided", NOTE, 0, "$1", LIST_CALLS },
+	[FINDING_CALLS_ON_ONE_MEMBER] = { "calls_on_one_member", NOTE, 0, "$1", LIST_CALLS },
+	[FINDING_NEARLY_FULL] = { "directory_nearly_full", WARNING, TRAIT_CLAUSE,
+		"the directory holds $1 KiB, and the disk of $2 allows $3 KiB: at that size new objects are refused",
+		"destroy objects, or give that node more space. `craton slot set` limits a slot" },
+	[FINDING_UPGRADE_UNFINISHED] = { "upgrade_unfinished", NOTE, TRAIT_PAGE_ONLY,
+		"still uses the formats of 0.1.0, in which nodes do not report their state to each other",
+		"upgrade all nodes, then run `craton cluster upgrade`. Until then use `craton status`" },
+	[FINDING_UPGRADE_READY] = { "upgrade_ready", NOTE, TRAIT_CLAUSE,
+		"every node supports the formats of $1",
+		"`craton cluster upgrade` switches them on now, otherwise that happens in $2 h; afterwards no node can be downgraded" },
+	[FINDING_OLD_TICKETS] = { "old_tickets", NOTE, TRAIT_NOT_DEV,
+		"accepts login tickets of release 0.1.0, which can be forged with the cluster secret",
+		"$1`craton cluster end-old-logins` ends them" },
+
+	/* Backups and spare tokens */
+	[FINDING_BACKUP_MISSING] = { "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+		"no backup was taken yet",
+		SAVE_BACKUP },
+	[FINDING_BACKUP_OLD] = { "backup_old", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+		"last backup $1 ago",
+		SAVE_BACKUP ", and `craton-backup.timer` one each night" },
+	[FINDING_SPARE_MISSING] = { "spare_missing", NOTE, TRAIT_NOT_DEV,
+		"has no spare token: if the tokens of all nodes are lost, so is every key, backups included",
+		"see A SPARE TOKEN in cratond(8)" },
+	[FINDING_SPARE_IN_USE] = { "spare_in_use", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+		"token $1 is spare no longer, node $2 uses it",
+		"run `craton spare remove $1`" },
+	[FINDING_SPARE_NEVER_CHECKED] = { "spare_check_due", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+		"$1 has never passed a recorded check",
+		CHECK_SPARE },
+	[FINDING_SPARE_CHECK_OLD] = { "spare_check_due", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+		"$1 last passed its check on $2",
+		CHECK_SPARE },
+};
+/* clang-format on */
+
+const char *severity_name(enum severity severity)
+{
+	static const char *const names[] = { [SEVERITY_NOTE] = "note", [SEVERITY_WARNING] = "warning", [SEVERITY_CRITICAL] = "critical" };
+	return names[severity];
+}
+
+const struct finding_rule *finding_get_rule(enum finding_id id)
+{
+	return &rules[id];
+}
+
+#define PLACEHOLDERS "NF123"
+
+/* In one pass, so that a $ in a value stays text. `values` has one for each of PLACEHOLDERS. */
+static void fill_in(char *out, size_t size_max, const char *pattern, const char *const *values)
+{
+	static const char names[] = PLACEHOLDERS;
+	size_t size = 0;
+	for (; *pattern && size < size_max - 1; pattern++) {
+		if (*pattern != '$') {
+			out[size++] = *pattern;
+			continue;
+		}
+		const char *value = values[strchr(names, *++pattern) - names];
+		size_t length = value ? strnlen(value, size_max - 1 - size) : 0;
+		if (length)
+			memcpy(out + size, value, length);
+		size += length;
+	}
+	out[size] = '\0';
+}
+
+void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject, const char *file, const char *const *details)
+{
+	const char *values[sizeof PLACEHOLDERS] = { subject, file ? file : "craton.conf" };
+	for (size_t i = 0; i < FINDING_DETAILS_MAX && details[i]; i++)
+		values[2 + i] = details[i];
+	finding->id = id;
+	finding->rule = &rules[id];
+	snprintf(finding->subject, sizeof finding->subject, "%s", subject);
+	fill_in(finding->text, sizeof finding->text, finding->rule->text, values);
+	fill_in(finding->remedy, sizeof finding->remedy, finding->rule->remedy, values);
+}
+
+struct finding_words finding_state_text(const struct cluster_finding *finding)
+{
+	struct finding_words out;
+	bool is_clause = finding->rule->traits & TRAIT_CLAUSE;
+	if (*finding->subject)
+		snprintf(out.text, sizeof out.text, "Node %s%s %s", finding->subject, is_clause ? ":" : "", finding->text);
+	else
+		snprintf(out.text, sizeof out.text, "%s%s", is_clause ? "" : "The cluster ", finding->text);
+	if (*finding->rule->text != '$') /* a name keeps its case */
+		*out.text = (char)toupper((unsigned char)*out.text);
+	return out;
+}
+
+struct finding_words finding_state_remedy(const struct cluster_finding *finding)
+{
+	struct finding_words out;
+	snprintf(out.text, sizeof out.text, "%s.", finding->remedy);
+	*out.text = (char)toupper((unsigned char)*out.text);
+	return out;
+}

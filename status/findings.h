@@ -1,0 +1,129 @@
+/* Findings: what is wrong in a view of the cluster, and what the operator can do about it. findings.c has the table, judge.c the conditions. All of it is
+ * pure. docs/monitoring.md lists the codes, and monitoring/craton.rules.yml has the same thresholds. */
+#pragma once
+#include "status/view.h"
+
+#define STATUS_DAY_S    INT64_C(86400)
+#define STATUS_EXPIRY_S (14 * STATUS_DAY_S) /* a certificate with less time left is reported */
+
+enum severity {
+	SEVERITY_NOTE,     /* as the operator wants it, or passing */
+	SEVERITY_WARNING,  /* applications are served, but something needs attention */
+	SEVERITY_CRITICAL, /* applications see errors */
+};
+const char *severity_name(enum severity severity);
+
+enum finding_trait {
+	TRAIT_FAILS = 1 << 0,     /* `craton status` exits with 1 */
+	TRAIT_OUT = 1 << 1,       /* the member does not serve; always with TRAIT_FAILS */
+	TRAIT_PAGE_ONLY = 1 << 2, /* `craton status` shows it in another way */
+	TRAIT_NOT_DEV = 1 << 3,   /* of no use in a cluster of `craton dev` */
+	TRAIT_CLAUSE = 1 << 4,    /* the text has a subject of its own */
+};
+
+/* Rows with the same code follow each other, and have the same severity. */
+enum finding_id {
+	FINDING_FOREIGN,
+	FINDING_LEFT_BEHIND,
+	FINDING_REMOVED,
+	FINDING_REVOKED,
+	FINDING_UNREACHABLE,
+	FINDING_UNANSWERED,
+	FINDING_UNANSWERED_HERE,
+	FINDING_UNLISTED,
+	FINDING_SILENT,
+	FINDING_STARTING,
+	FINDING_STOPPING,
+	FINDING_TOKEN_OUT,
+	FINDING_TOKEN_HANGS,
+	FINDING_NEEDS_ENROLMENT,
+	FINDING_NOT_SERVING,
+	FINDING_WRITE_FAILED,
+	FINDING_NOT_A_MEMBER,
+	FINDING_NO_MAJORITY,
+	FINDING_NO_MAJORITY_OF_DISKS,
+	FINDING_ISOLATED,
+	FINDING_MISADDRESSED,
+	FINDING_ABSTAINS,
+	FINDING_BEHIND,
+	FINDING_DIRECTORY_DIFFERS,
+	FINDING_CLONED,
+	FINDING_DRAINING,
+	FINDING_OUTDATED,
+	FINDING_INVITED,
+	FINDING_REQUESTS_FAILING,
+	FINDING_DISK_LOW,
+	FINDING_CONNECTIONS_HIGH,
+	FINDING_CERTIFICATE_EXPIRED,
+	FINDING_AUTHORITY_EXPIRED,
+	FINDING_CERTIFICATE_EXPIRING,
+	FINDING_AUTHORITY_EXPIRING,
+	FINDING_RELOAD_FAILED,
+	FINDING_PIN_REFUSED,
+	FINDING_PIN_BLOCKED,
+	FINDING_PIN_UNREADABLE,
+	FINDING_PIN_UNCHECKED,
+	FINDING_PIN_OLD,
+	FINDING_NONE_SERVES,
+	FINDING_NO_REDUNDANCY,
+	FINDING_FEW_VOTERS,
+	FINDING_TOKENS_DISAGREE,
+	FINDING_CALLS_DISPUTED,
+	FINDING_CALLS_UNSERVED,
+	FINDING_CALLS_UNDECIDED,
+	FINDING_CALLS_ON_ONE_MEMBER,
+	FINDING_NEARLY_FULL,
+	FINDING_UPGRADE_UNFINISHED,
+	FINDING_UPGRADE_READY,
+	FINDING_OLD_TICKETS,
+	FINDING_BACKUP_MISSING,
+	FINDING_BACKUP_OLD,
+	FINDING_SPARE_MISSING,
+	FINDING_SPARE_IN_USE,
+	FINDING_SPARE_NEVER_CHECKED,
+	FINDING_SPARE_CHECK_OLD,
+	FINDING_ID_COUNT
+};
+
+/* In text and remedy, $N stands for the subject, $F for the craton.conf, and $1 to $3 for the finding's details. Commands stand in `backticks`. */
+struct finding_rule {
+	const char *code; /* for programs, and never changed: "member_unreachable" */
+	enum severity severity;
+	unsigned traits;
+	const char *text, *remedy; /* without a capital or a full stop */
+};
+const struct finding_rule *finding_get_rule(enum finding_id id);
+
+#define FINDING_SUBJECT_SIZE 272
+#define FINDING_DETAILS_MAX  3
+struct cluster_finding {
+	enum finding_id id;
+	const struct finding_rule *rule;
+	char subject[FINDING_SUBJECT_SIZE]; /* the name of a member, or several with commas; empty: the cluster */
+	char text[1280], remedy[1024];      /* they may have any bytes of a name, label or path */
+};
+/* `details` ends with NULL. Texts that do not fit are cut. */
+void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject, const char *file, const char *const *details);
+
+struct finding_words {
+	char text[1600];
+};
+/* As sentences: "Node b is starting", "Start it." */
+struct finding_words finding_state_text(const struct cluster_finding *finding);
+struct finding_words finding_state_remedy(const struct cluster_finding *finding);
+
+/* ---- judge.c */
+
+typedef void finding_visitor(void *context, const struct cluster_finding *finding);
+/* Visits the findings of each member, then those of the cluster. */
+void status_judge(const struct cluster_view *view, finding_visitor *visit, void *context);
+/* The reason why the member does not serve comes first. */
+void status_judge_member(const struct cluster_view *view, const struct view_member *member, finding_visitor *visit, void *context);
+/* Why the member does not serve. False if it serves, as far as is known. */
+bool status_find_trouble(const struct cluster_view *view, const struct view_member *member, struct cluster_finding *out);
+/* The number of findings of each id. */
+void status_count_findings(const struct cluster_view *view, size_t counts[FINDING_ID_COUNT]);
+/* Whether a finding has TRAIT_FAILS. */
+bool status_has_failure(const struct cluster_view *view);
+/* The number of members whose tokens do not open keys that other members make. */
+size_t status_count_odd_tokens(const Craton__Status *facts);

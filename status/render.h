@@ -1,0 +1,27 @@
+/* A view of the cluster as text for people (text.c), and as JSON for programs (json.c). The JSON fields are a released interface: docs/craton.1. */
+#pragma once
+#include "base/json_output.h"
+#include "status/findings.h"
+
+struct status_date {
+	char text[16];
+};
+/* "2027-01-31", in UTC. */
+struct status_date status_format_date(int64_t wall_ms);
+
+#define STATUS_TITLES  "ROLE STATE DUTY CONTACT TERM APPLIED COMMITTED LAST OBJECTS VERSION"
+#define STATUS_COLUMNS 10
+struct status_row {
+	char cells[STATUS_COLUMNS][80];
+};
+struct status_row status_format_row(const struct cluster_view *view, const struct view_member *member);
+/* The lines below the table: problems, facts, and notes. Each begins with a name and a colon, so that no script takes it for a row. `is_dev` leaves out
+ * TRAIT_NOT_DEV, backups and spare tokens. */
+void status_print_lines(FILE *out, const struct cluster_view *view, bool is_dev);
+
+/* The document of `craton status --json`. */
+json_t *status_to_json(const struct cluster_view *view);
+/* Adds the member's fields from "reachable" on. */
+void status_add_member_json(json_t *object, const struct cluster_view *view, const struct view_member *member);
+json_t *status_settings_to_json(const Craton__Status *facts);
+json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms);

@@ -1,0 +1,28 @@
+/* Thresholds and wording that the findings share with the lines and fields about the same facts. */
+#pragma once
+#include "status/findings.h"
+
+#define STATUS_BACKUP_LEVEL       2 /* from these levels on (store/level.h) a cluster notes its last backup, */
+#define STATUS_SPARE_LEVEL        2 /* its spare tokens, */
+#define STATUS_SPARE_PASSED_LEVEL 3 /* their checks, */
+#define STATUS_OLD_TICKETS_LEVEL  3 /* and the end of old tickets */
+
+/* facts.c */
+struct status_words {
+	char text[FINDING_SUBJECT_SIZE];
+};
+struct status_words status_format_number(uint64_t number);
+/* "3 h", "9 days". */
+struct status_words status_format_age(int64_t ms);
+/* With `separator` between them; cut where they do not fit. */
+struct status_words status_join_texts(char *const *texts, size_t count, const char *separator);
+
+/* At least 0: the clock of the node that took it may be ahead. */
+int64_t status_measure_backup_age_ms(const struct cluster_view *view);
+bool status_is_backup_due(const struct cluster_view *view);
+bool status_is_nearly_full(const Craton__Status *facts);
+bool status_is_check_due(const Craton__SpareToken *spare, int64_t wall_ms);
+/* The member that uses the token by now, as after a disaster; NULL: it is spare. */
+const struct view_member *status_find_spare_user(const struct cluster_view *view, const Craton__SpareToken *spare);
+/* False for calls that a member merely leaves to others, or serves in another way. */
+bool status_find_call_finding(const Craton__CallNote *note, enum finding_id *out);

@@ -1,0 +1,69 @@
+/* The cluster at one moment, put together from what its members have answered. `craton status` asks all members, `craton doctor` asks them with a client's
+ * rights, and the status page and the metrics ask their own node. Members of every release end up with the same facts here. Pure. */
+#pragma once
+#include "base/id.h"
+#include "status/vitals.h"
+#include "wire/craton.pb-c.h"
+
+/* The result of asking one member. The view borrows all that it points at. */
+struct view_answer {
+	const char *name, *address;       /* as it was asked */
+	bool is_listed;                   /* in craton.conf; a node lists only itself */
+	bool is_foreign, is_left_behind;  /* it belongs to another cluster than most; to an earlier era of this one */
+	struct id cluster;                /* zero: not said */
+	const char *complaint;            /* why it gave no answer; NULL: it gave one, or was not asked */
+	const Craton__Status *status;     /* its answer to an administrator, */
+	const Craton__NodeHealth *health; /* or to a client, */
+	int64_t certificate_s;            /* with the time left to the certificate that it showed; 0: not known */
+};
+
+struct view_member {
+	struct view_answer answer;      /* only name and address if it was not asked */
+	const Craton__PeerStatus *peer; /* as the informed member sees it; NULL for that one, and for a node outside the configuration */
+	const Craton__Member *record;   /* NULL: none is known */
+	bool has_answered;
+	bool is_running;                /* it has answered, or the informed member hears it */
+	bool is_voter;
+	bool is_suspended;              /* it cannot write to its disk */
+	bool is_isolated;               /* it has no contact with a majority, and is no distant learner */
+	bool has_vitals;                /* recent ones */
+	size_t voters_reached;          /* by its own answer, itself included */
+	int64_t lag;                    /* committed entries that it has not applied; -1: not known */
+	Craton__Duty duty;
+	const char *version;
+	struct vitals vitals;
+};
+
+struct cluster_view {
+	struct view_member *members; /* one for each answer, in their order; then the other nodes of the configuration */
+	size_t count;
+	const struct view_member *informed; /* the member of this cluster that knows most; NULL: none has answered */
+	const Craton__Status *facts;        /* its answer, for all that concerns the whole cluster; NULL for a client */
+	Craton__Member *const *records;     /* the cluster's list of members, with invited and removed ones */
+	size_t record_count;
+	size_t voters, voters_working;      /* 0: not known. Working voters count towards the majority now. */
+	bool has_majority;                  /* a member is in contact with one */
+	const char *file;                   /* the craton.conf of the answers; NULL on a node */
+	int64_t wall_ms;
+};
+
+/* `list` may be NULL: nodes since release 0.2.0 send it within their Status. False without memory. Finish the view in any case. */
+bool view_init(struct cluster_view *view, const struct view_answer *answers, size_t count, const Craton__MemberListReply *list, const char *file, int64_t wall_ms);
+void view_finish(struct cluster_view *view);
+
+/* Whether a peer counts as running. The connections of a frozen node stay open. */
+bool view_is_heard(bool is_connected, int64_t heard_ms_ago);
+/* A learner that is far from the others is never in contact: it asks the leader before each reply. */
+bool view_hears_leader(const Craton__Status *status);
+/* The first release does not send its version. */
+const char *view_name_version(const char *version);
+
+/* The node's own name. A craton.conf may have another one for a Unix socket. */
+const char *view_get_node(const struct view_member *member);
+/* Neither foreign nor left behind. */
+bool view_belongs(const struct view_member *member);
+bool view_is_removed(const struct view_member *member);
+/* A state of cratond(8), or "unreachable", "isolated", "connected" (it reports none), "another cluster", "left behind". */
+const char *view_name_state(const struct view_member *member);
+const char *view_name_role(const struct cluster_view *view, const struct view_member *member);
+const char *view_name_duty(Craton__Duty duty);

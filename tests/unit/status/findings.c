@@ -1,0 +1,441 @@
+/* Each finding, from a view of the cluster. */
+#include "status/onsets.h"
+#include "tests/check.h"
+#include "tests/unit/status/cluster.h"
+
+static struct test_node *const a = &cluster.nodes[0], *const b = &cluster.nodes[1], *const c = &cluster.nodes[2];
+
+static void print_code(void *out, const struct cluster_finding *finding)
+{
+	fprintf(out, "%s%s%s%s%s", ftell(out) ? " " : "", finding->subject, *finding->subject ? ":" : "", finding->rule->code,
+	        finding->rule->traits & TRAIT_FAILS ? "!" : "");
+}
+
+/* "b:token_out! backup_old"; those that fail `craton status` end in "!". */
+static const char *list_codes(const struct cluster_view *view)
+{
+	static char codes[512];
+	memset(codes, 0, sizeof codes);
+	FILE *out = fmemopen(codes, sizeof codes, "w");
+	status_judge(view, print_code, out);
+	fclose(out);
+	CHECK_EQUAL(status_has_failure(view), strchr(codes, '!') != NULL);
+	return codes;
+}
+
+#define CHECK_STATUS(expected) CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(cluster.count)), expected)
+#define CHECK_PAGE(expected)   CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_page()), expected)
+#define CHECK_BOTH(expected)                 \
+	do {                                 \
+		CHECK_STATUS(expected);      \
+		CHECK_PAGE(expected);        \
+	} while (0)
+
+static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
+{
+	static const struct {
+		enum vital vital;
+		int64_t value;
+		const char *codes;
+	} cases[] = {
+		{ VITAL_STATE, NODE_SERVING, "" },
+		{ VITAL_STATE, NODE_STARTING, "c:member_starting!" },
+		{ VITAL_STATE, NODE_STOPPING, "c:member_stopping!" },
+		{ VITAL_STATE, NODE_TOKEN_OUT, "c:token_out!" },
+		{ VITAL_STATE, NODE_TOKEN_HANGS, "c:token_hangs!" },
+		{ VITAL_STATE, NODE_NEEDS_ENROLMENT, "c:needs_enrolment!" },
+		{ VITAL_ABSTAINS, 1, "c:member_abstains no_redundancy" },
+		{ VITAL_LAG, 1000, "" },
+		{ VITAL_LAG, 1001, "c:member_behind" },
+		{ VITAL_FAILED_AGO_S, 0, "c:requests_failing" },
+		{ VITAL_FAILED_AGO_S, 300, "" },
+		{ VITAL_CONNECTIONS, 89, "" },
+		{ VITAL_CONNECTIONS, 90, "c:connections_high" },
+		{ VITAL_CERTIFICATE_S, STATUS_EXPIRY_S - 1, "c:certificate_expiring" },
+		{ VITAL_CERTIFICATE_S, -1, "c:certificate_expired!" },
+		{ VITAL_AUTHORITY_S, 1, "c:certificate_expiring" },
+		{ VITAL_AUTHORITY_S, -1, "c:certificate_expired!" },
+		{ VITAL_DISK_FREE, 512 << 20, "" },
+		{ VITAL_DISK_FREE, 511 << 20, "c:disk_low" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED, "c:token_pin_unusable!" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_BLOCKED, "c:token_pin_unusable!" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_UNREADABLE, "c:token_pin_unusable!" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FILE_CHANGED, "c:token_pin_changed" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART, "c:token_pin_changed" },
+		{ VITAL_PIN_STATE, CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART + 1, "" },
+		{ VITAL_MISADDRESSED, 2, "b:member_misaddressed!" },
+		{ VITAL_MISADDRESSED, 1, "a:member_misaddressed!" },
+		{ VITAL_MISADDRESSED, -1, "" },
+	};
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		cluster_reset(3);
+		c->vitals.numbers[cases[i].vital] = cases[i].value;
+		CHECK_BOTH(cases[i].codes);
+	}
+}
+
+static void failed_reload_fails(void)
+{
+	cluster_reset(3);
+	vitals_set_text(&c->vitals, VITAL_RELOAD_FAILURE, "no key", 6);
+	CHECK_BOTH("c:reload_failed!");
+}
+
+static void member_that_is_down_leaves_no_redundancy(void)
+{
+	cluster_reset(3);
+	cluster_stop(2);
+	CHECK_BOTH("c:member_unreachable! no_redundancy");
+	c->peer.voter = false;
+	CHECK_BOTH("c:member_unreachable! few_voters");
+	c->record.is_revoked = true;
+	CHECK_BOTH("c:member_revoked! few_voters");
+	cluster_reset(5);
+	cluster_stop(2);
+	CHECK_BOTH("c:member_unreachable!");
+	cluster_stop(3);
+	CHECK_BOTH("c:member_unreachable! d:member_unreachable! no_redundancy");
+}
+
+static void small_healthy_cluster_does_not_fail(void)
+{
+	cluster_reset(1);
+	CHECK_BOTH("few_voters");
+	cluster_reset(2);
+	CHECK_BOTH("few_voters");
+	cluster_reset(4);
+	CHECK_BOTH("");
+}
+
+static void unlisted_member_is_judged_by_its_peers(void)
+{
+	cluster_reset(3);
+	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)), "c:member_unlisted");
+	c->vitals.numbers[VITAL_STATE] = NODE_TOKEN_OUT;
+	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)), "c:member_unlisted c:token_out!");
+	cluster_stop(2);
+	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)), "c:member_unreachable! no_redundancy");
+}
+
+static void member_that_only_this_host_cannot_reach_fails_only_if_listed(void)
+{
+	cluster_reset(3);
+	cluster_stop(2);
+	c->peer.connected = true;
+	CHECK_STATUS("c:member_unreachable!");
+	c->answer.is_listed = false;
+	CHECK_STATUS("c:member_unlisted");
+}
+
+static void frozen_member_with_open_connections_is_unreachable(void)
+{
+	cluster_reset(3);
+	c->peer.heard_ms_ago = 3000;
+	CHECK_PAGE("c:member_unreachable! no_redundancy");
+}
+
+static void node_under_another_name_is_recognised(void)
+{
+	cluster_reset(3);
+	b->answer.name = "local";
+	CHECK_STATUS("");
+	c->answer.status = &b->status; /* both sections name one socket */
+	c->answer.name = "other";
+	c->peer.connected = false;
+	CHECK_STATUS("c:member_unreachable! no_redundancy");
+}
+
+static void lost_contact_is_isolation_or_a_lost_majority(void)
+{
+	cluster_reset(3);
+	cluster_isolate(2);
+	CHECK_BOTH("c:member_isolated! no_redundancy");
+	c->vitals.numbers[VITAL_IS_OUTSIDE] = 1;
+	CHECK_STATUS("c:not_a_member! no_redundancy");
+	cluster_reset(3);
+	cluster_isolate(0);
+	cluster_stop(1);
+	cluster_stop(2);
+	CHECK_BOTH("a:no_majority! b:member_unreachable! c:member_unreachable!");
+}
+
+static void distant_learner_is_not_isolated(void)
+{
+	cluster_reset(4);
+	struct test_node *d = &cluster.nodes[3];
+	cluster_isolate(3);
+	d->status.role = TEXT("learner");
+	d->peer.voter = false;
+	d->vitals.numbers[VITAL_FOLLOWS_LEADER] = 1;
+	CHECK_BOTH("");
+}
+
+static void failed_write_is_reported_in_place_of_isolation(void)
+{
+	cluster_reset(3);
+	cluster_isolate(2);
+	c->status.is_suspended = true;
+	CHECK_BOTH("c:disk_write_failed! no_redundancy");
+	cluster_isolate(0);
+	cluster_stop(1);
+	CHECK_PAGE("a:no_majority! b:member_unreachable! c:disk_write_failed!");
+}
+
+static void last_failing_token_is_critical(void)
+{
+	cluster_reset(2);
+	a->vitals.numbers[VITAL_STATE] = NODE_TOKEN_OUT;
+	CHECK_BOTH("a:token_out! few_voters");
+	b->vitals.numbers[VITAL_STATE] = NODE_TOKEN_OUT;
+	CHECK_BOTH("a:token_out! b:token_out! no_member_serves! few_voters");
+	cluster_stop(0);
+	cluster_stop(1);
+	CHECK_STATUS("a:member_unreachable! b:member_unreachable! no_member_serves!");
+}
+
+static void outsiders_do_not_speak_for_the_cluster(void)
+{
+	cluster_reset(3);
+	a->answer.is_foreign = true;
+	a->status.accepts_old_tickets = true;
+	CHECK_STATUS("a:member_foreign! no_redundancy");
+	a->answer.is_foreign = false;
+	a->answer.is_left_behind = true;
+	CHECK_STATUS("a:member_left_behind! no_redundancy");
+}
+
+static void records_show_invited_and_removed_members(void)
+{
+	cluster_reset(3);
+	a->status.n_members = 4;
+	cluster.nodes[3].record.stage = CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	CHECK_BOTH("d:member_invited");
+	cluster_reset(4);
+	cluster_stop(3);
+	cluster.nodes[3].peer.voter = false;
+	cluster.nodes[3].record.stage = CRATON__MEMBER_STAGE__MEMBER_REMOVED;
+	CHECK_STATUS("d:member_removed!");
+	CHECK_PAGE("");
+}
+
+static void released_nodes_are_judged_without_vitals(void)
+{
+	cluster_reset(3);
+	c->is_released = true;
+	CHECK_STATUS("");
+	CHECK_PAGE("c:member_silent");
+	c->status.certificate_seconds = -1;
+	c->status.state = TEXT("token out");
+	CHECK_STATUS("c:token_out! c:certificate_expired!");
+	c->status.certificate_seconds = 0;
+	c->status.state = TEXT("of a later release");
+	CHECK_STATUS("c:member_not_serving!");
+	a->is_released = true;
+	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)), "c:member_unlisted");
+}
+
+static void client_sees_redundancy_from_numbers(void)
+{
+	Craton__NodeHealth health = { .version = TEXT("0.2.0"), .state = TEXT("serving"), .in_contact = true, .voters = 3, .voters_connected = 3 };
+	struct view_answer answer = { .name = "a", .is_listed = true, .health = &health };
+	const char *const expected[] = { "", "no_redundancy", "no_redundancy" };
+	for (size_t i = 0; i < 3; i++) {
+		struct cluster_view view;
+		health.voters_working = i == 1 ? 2 : 0;
+		health.voters_connected = i == 2 ? 2 : 3;
+		CU_ASSERT_FATAL(view_init(&view, &answer, 1, NULL, "craton.conf", NOW_MS));
+		CU_ASSERT_STRING_EQUAL(list_codes(&view), expected[i]);
+		view_finish(&view);
+	}
+}
+
+static void different_digests_at_one_index_fail(void)
+{
+	cluster_reset(3);
+	a->status.applied_index = b->status.applied_index = 5;
+	a->status.digest = (ProtobufCBinaryData){ 1, &(uint8_t){ 1 } };
+	b->status.digest = (ProtobufCBinaryData){ 1, &(uint8_t){ 1 } };
+	CHECK_STATUS("");
+	*b->status.digest.data = 2;
+	CHECK_STATUS("b:directory_differs!");
+	b->status.applied_index = 6;
+	CHECK_STATUS("");
+}
+
+static void clone_and_draining_member_do_not_fail(void)
+{
+	cluster_reset(3);
+	b->status.duty = CRATON__DUTY__DUTY_DRAINING;
+	c->peer.clone = TEXT("other:7410");
+	CHECK_BOTH("b:member_draining c:member_cloned");
+}
+
+static void only_disagreeing_tokens_and_disputed_calls_fail(void)
+{
+	static const char *const codes[] = { "calls_disputed!", "calls_unserved", "calls_undecided", "calls_on_one_member", "" };
+	Craton__CallNote note = CRATON__CALL_NOTE__INIT, *notes[] = { &note };
+	Craton__KeyTrouble trouble = CRATON__KEY_TROUBLE__INIT, *troubles[] = { &trouble };
+	Craton__MemberToken token = { .node = TEXT("b"), .troubles = troubles, .n_troubles = 1 }, *tokens[] = { &token };
+	cluster_reset(3);
+	a->status.tokens = tokens;
+	a->status.call_notes = notes;
+	a->status.n_tokens = a->status.n_call_notes = 1;
+	for (note.kind = CRATON__CALL_NOTE_KIND__CALLS_DISPUTED; note.kind <= CRATON__CALL_NOTE_KIND__CALLS_LEFT; note.kind++)
+		CHECK_BOTH(codes[note.kind - CRATON__CALL_NOTE_KIND__CALLS_DISPUTED]);
+	CHECK_EQUAL(status_count_odd_tokens(&a->status), 0);
+	trouble.needs_attention = true;
+	CHECK_BOTH("b:tokens_disagree!");
+	CHECK_EQUAL(status_count_odd_tokens(&a->status), 1);
+}
+
+static void directory_is_nearly_full_at_four_fifths(void)
+{
+	cluster_reset(3);
+	a->status.least_space = TEXT("c");
+	a->status.directory_bytes_max = 100;
+	a->status.directory_bytes = 79;
+	CHECK_BOTH("");
+	a->status.directory_bytes = 80;
+	CHECK_BOTH("directory_nearly_full");
+}
+
+static void unfinished_upgrade_is_noted_without_reminders(void)
+{
+	cluster_reset(3);
+	a->status.level = 1;
+	a->status.backup_ms = 0;
+	a->status.n_spares = 0;
+	a->status.accepts_old_tickets = c->is_released = true;
+	c->peer.version = TEXT("");
+	CHECK_BOTH("upgrade_unfinished c:member_outdated old_tickets");
+	cluster_reset(3);
+	a->status.level = 2;
+	a->status.gate_seconds = 1;
+	CHECK_BOTH("upgrade_ready");
+}
+
+static void backup_is_due_after_eight_days_if_there_are_objects(void)
+{
+	cluster_reset(3);
+	a->status.backup_ms = NOW_MS - 8 * DAY_MS;
+	CHECK_BOTH("");
+	a->status.backup_ms--;
+	CHECK_BOTH("backup_old");
+	a->status.backup_ms = 0;
+	CHECK_BOTH("backup_missing");
+	a->status.objects = 0;
+	CHECK_BOTH("");
+}
+
+static void spare_token_is_missing_in_use_or_unchecked(void)
+{
+	cluster_reset(3);
+	cluster.spare.passed_ms = 0;
+	CHECK_BOTH("spare_check_due");
+	cluster.spare.passed_ms = NOW_MS - 401 * DAY_MS;
+	CHECK_BOTH("spare_check_due");
+	c->status.token_label = cluster.spare.label;
+	c->status.token_serial = cluster.spare.serial;
+	vitals_set_text(&c->vitals, VITAL_TOKEN_LABEL, "spare", 5);
+	vitals_set_text(&c->vitals, VITAL_TOKEN_SERIAL, "11", 2);
+	CHECK_BOTH("spare_in_use spare_missing");
+}
+
+static void details_stay_text_and_are_cut_to_fit(void)
+{
+	static char long_text[4000];
+	struct cluster_finding finding;
+	finding_init(&finding, FINDING_SPARE_IN_USE, "", NULL, (const char *[]){ "$2%s", "$N", NULL });
+	CU_ASSERT_STRING_EQUAL(finding_state_text(&finding).text, "Token $2%s is spare no longer, node $N uses it");
+	memset(long_text, 'x', sizeof long_text - 1);
+	finding_init(&finding, FINDING_SPARE_IN_USE, long_text, NULL, (const char *[]){ long_text, NULL });
+	CHECK_EQUAL(strlen(finding.text), sizeof finding.text - 1);
+	CHECK_EQUAL(strlen(finding.remedy), sizeof finding.remedy - 1);
+}
+
+static void manual_lists_each_code_with_its_severity(void)
+{
+	static char manual[64 << 10];
+	FILE *file = fopen("docs/monitoring.md", "r");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	CU_ASSERT(fread(manual, 1, sizeof manual - 1, file) < sizeof manual - 1);
+	fclose(file);
+	for (enum finding_id id = 0; id < FINDING_ID_COUNT; id++) {
+		struct cluster_finding finding;
+		char row[128];
+		finding_init(&finding, id, "a", NULL, (const char *[]){ "1", "2", "3", NULL });
+		snprintf(row, sizeof row, "\n| `%s` | %s%s |", finding.rule->code, severity_name(finding.rule->severity), finding.rule->traits & TRAIT_FAILS ? ", fails" : "");
+		CU_ASSERT_STRING_EQUAL(strstr(manual, row) ? row : "missing", row);
+		CU_ASSERT(*finding.text && *finding.remedy);
+	}
+}
+
+static void onset_lasts_until_the_finding_ends(void)
+{
+	static struct onsets onsets;
+	struct cluster_finding of_b, of_c;
+	finding_init(&of_b, FINDING_DRAINING, "b", NULL, (const char *[]){ NULL });
+	finding_init(&of_c, FINDING_DRAINING, "c", NULL, (const char *[]){ NULL });
+	cluster_reset(3);
+	b->status.duty = CRATON__DUTY__DUTY_DRAINING;
+	onsets_update(&onsets, cluster_view_page(), 10);
+	c->status.duty = CRATON__DUTY__DUTY_DRAINING;
+	onsets_update(&onsets, cluster_view_page(), 20);
+	CHECK_EQUAL(onsets_find(&onsets, &of_b, 25), 10);
+	b->status.duty = CRATON__DUTY__DUTY_ACTIVE;
+	onsets_update(&onsets, cluster_view_page(), 30);
+	CHECK_EQUAL(onsets_find(&onsets, &of_b, 35), 35);
+	CHECK_EQUAL(onsets_find(&onsets, &of_c, 35), 20);
+}
+
+static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
+{
+	struct vitals sent = { .numbers[VITAL_CERTIFICATE_S] = -7 }, received;
+	uint8_t packed[VITALS_SIZE_MAX];
+	const size_t numbers_end = 1 + VITAL_COUNT * sizeof(int64_t), released_end = 1 + VITAL_COUNT_MIN * sizeof(int64_t);
+	vitals_set_text(&sent, VITAL_TOKEN_TROUBLE, "a\n\xff", 3);
+	size_t size = vitals_pack(&sent, packed);
+	memmove(packed + numbers_end + sizeof(int64_t), packed + numbers_end, size - numbers_end);
+	packed[0]++;
+	CU_ASSERT_FATAL(vitals_unpack(packed, size + sizeof(int64_t), &received));
+	CHECK_EQUAL(received.numbers[VITAL_CERTIFICATE_S], -7);
+	CU_ASSERT_STRING_EQUAL(received.texts[VITAL_TOKEN_TROUBLE], "a\\x0a\\xff");
+	memmove(packed + released_end, packed + numbers_end + sizeof(int64_t), size - numbers_end);
+	packed[0] = VITAL_COUNT_MIN;
+	packed[released_end] = VITAL_TEXT_COUNT_MIN;
+	size -= numbers_end - released_end + sizeof(uint32_t) * (VITAL_TEXT_COUNT - VITAL_TEXT_COUNT_MIN);
+	CU_ASSERT_FATAL(vitals_unpack(packed, size, &received));
+	CHECK_EQUAL(received.numbers[VITAL_MISADDRESSED], -1);
+	CU_ASSERT_STRING_EQUAL(received.texts[VITAL_WRITE_FAILURE], "");
+	while (size--)
+		CU_ASSERT_FALSE(vitals_unpack(packed, size, &received));
+}
+
+TESTS("status findings",
+      SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
+      SAY(failed_reload_fails),
+      SAY(member_that_is_down_leaves_no_redundancy),
+      SAY(small_healthy_cluster_does_not_fail),
+      SAY(unlisted_member_is_judged_by_its_peers),
+      SAY(member_that_only_this_host_cannot_reach_fails_only_if_listed),
+      SAY(frozen_member_with_open_connections_is_unreachable),
+      SAY(node_under_another_name_is_recognised),
+      SAY(lost_contact_is_isolation_or_a_lost_majority),
+      SAY(distant_learner_is_not_isolated),
+      SAY(failed_write_is_reported_in_place_of_isolation),
+      SAY(last_failing_token_is_critical),
+      SAY(outsiders_do_not_speak_for_the_cluster),
+      SAY(records_show_invited_and_removed_members),
+      SAY(released_nodes_are_judged_without_vitals),
+      SAY(client_sees_redundancy_from_numbers),
+      SAY(different_digests_at_one_index_fail),
+      SAY(clone_and_draining_member_do_not_fail),
+      SAY(only_disagreeing_tokens_and_disputed_calls_fail),
+      SAY(directory_is_nearly_full_at_four_fifths),
+      SAY(unfinished_upgrade_is_noted_without_reminders),
+      SAY(backup_is_due_after_eight_days_if_there_are_objects),
+      SAY(spare_token_is_missing_in_use_or_unchecked),
+      SAY(details_stay_text_and_are_cut_to_fit),
+      SAY(manual_lists_each_code_with_its_severity),
+      SAY(onset_lasts_until_the_finding_ends),
+      SAY(vitals_of_other_releases_are_read_and_short_ones_refused))
