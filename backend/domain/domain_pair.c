@@ -24,6 +24,11 @@ static const char *const labels[DOMAIN_LEVEL_COUNT] = {
 	[DOMAIN_TRUSTED] = "craton domain pair", [DOMAIN_USER] = "craton-user-pair", [DOMAIN_ADOPTED] = "craton-adopted-pair",
 };
 
+const char *domain_pair_label(enum domain_level level)
+{
+	return labels[level];
+}
+
 /* ---- finding it */
 
 static CK_RV find_half(const struct module *module, CK_SESSION_HANDLE session, const char *label, CK_OBJECT_CLASS *class, CK_OBJECT_HANDLE *out)

@@ -17,6 +17,8 @@ struct domain_pair {
 
 extern CK_MECHANISM domain_pair_mechanism;
 
+const char *domain_pair_label(enum domain_level level);
+
 /* In a user's session. CKR_OK with handles of 0 where there is no complete pair. */
 CK_RV domain_pair_find(const struct module *module, CK_SESSION_HANDLE session, enum domain_level level, struct domain_pair *out);
 

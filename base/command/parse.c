@@ -212,6 +212,24 @@ static const char *find_foreign_option(const struct program *program, const stru
 	return line->wants_version ? "version" : NULL;
 }
 
+static bool report_second_word(const struct program *program, const struct command_line *line, FILE *messages)
+{
+	const char *previous = NULL, *separator = "";
+	size_t size = strlen(line->words[0]);
+	fprintf(messages, "%s: %s %s: no such command; there are ", program->name, line->words[0], line->words[1]);
+	for (const struct command *command = program->commands; command->name; command++) {
+		if (command->hidden || strncmp(command->name, line->words[0], size) != 0 || command->name[size] != ' ')
+			continue;
+		if (previous) {
+			fprintf(messages, "%s%s", separator, previous);
+			separator = ", ";
+		}
+		previous = command->name + size + 1;
+	}
+	fprintf(messages, "%s%s\n", *separator ? " and " : "", previous ? previous : "");
+	return false;
+}
+
 static bool check_without_command(const struct parser *parser, FILE *messages)
 {
 	const struct program *program = parser->program;
@@ -224,8 +242,10 @@ static bool check_without_command(const struct parser *parser, FILE *messages)
 		return true;
 	if (line->wants_help && is_group && line->word_count == 1)
 		return true;
-	if (line->word_count > is_group)
-		fprintf(messages, "%s: no such command: %s%s%s\n", program->name, first, is_group ? " " : "", is_group ? line->words[1] : "");
+	if (is_group && line->word_count > 1)
+		return report_second_word(program, line, messages);
+	if (!is_group && line->word_count)
+		fprintf(messages, "%s: no such command: %s\n", program->name, first);
 	command_print_overview(program, first, messages);
 	return false;
 }

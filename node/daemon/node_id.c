@@ -3,6 +3,7 @@
 #include "base/log/log.h"
 #include "base/shell_word.h"
 #include "base/state/state_folder.h"
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -53,9 +54,10 @@ enum err node_id_keep(struct node_config *config, uint64_t id, struct complaint 
 void node_id_note_removed(const struct node_config *config, bool is_removed)
 {
 	char *path = file_path(config->state_folder, STATE_FOLDER_REMOVED);
-	if (path && is_removed)
-		file_write(path, "", 0, 0600);
-	else if (path)
+	int fd = path && is_removed ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+	if (fd >= 0)
+		close(fd);
+	if (path && !is_removed)
 		unlink(path);
 	free(path);
 }

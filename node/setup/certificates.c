@@ -98,7 +98,7 @@ static enum err check_authority_folder(struct setup *setup)
 	pki_certificates_free(trusted);
 	if (contradicts || (has_cluster(setup) && !(setup->is_resumed && is_copied) && !setup->options->is_settings_only))
 		return complain(&setup->complaint, ERR_CONFIG, "%s holds the authority of another cluster, and was not changed. To add this host to that cluster, "
-		                "use `cratond join`; for a new cluster, name a new folder with --authority", files->folder);
+		                "use `cratond join`; for a new cluster, move that folder away or name another with --authority", files->folder);
 	if (!setup->company && !is_copied && path_exists(copy))
 		return complain(&setup->complaint, ERR_CONFIG, "%s is not the authority in %s; name the folder of that authority with --authority, or remove %s",
 		                copy.text, files->folder, setup->folder.text);
@@ -218,7 +218,7 @@ static enum err write_cluster_secret(struct setup *setup)
 	id_text(&halves[0], text);
 	id_text(&halves[1], text + ID_TEXT_SIZE - 1);
 	text[4 * ID_SIZE] = '\n';
-	enum err err = path_exists(file) ? ERR_OK : setup_write(setup, file, text, 4 * ID_SIZE + 1, 0600, !setup->has_systemd);
+	enum err err = path_exists(file) ? ERR_OK : setup_write(setup, file, text, 4 * ID_SIZE + 1, 0600, setup->config.secret_file != NULL);
 	secret_wipe(halves, sizeof halves);
 	secret_wipe(text, sizeof text);
 	return err;
@@ -239,7 +239,7 @@ static enum err write_admin_conf(struct setup *setup, bool has_certificate)
 {
 	const char *name = setup->name, *admin = setup->admin;
 	struct path head = path_format("# The settings of the command craton; see craton.conf(5).\n[member %s]\naddress", name);
-	struct path text = path_format("%s = \"unix:%s\"\n", head.text, setup->config.unix_path);
+	struct path text = path_format("%s = %s\n", head.text, setup_quote(path_format("unix:%s", setup->config.unix_path).text).text);
 	if (has_certificate)
 		text = path_format("%s = %s\n\n[tls]\nauthority = authority.pem\ncertificate = admin-%s.pem\nkey = admin-%s.key\n", head.text,
 		                   setup->config.client_address, admin, admin);

@@ -201,7 +201,7 @@ enum err setup_begin(struct setup *setup)
 enum err setup_finish(struct setup *setup)
 {
 	struct path marker = setup_marker(setup, setup->command);
-	if (unlink(marker.text) == 0 && sync_parent(marker))
+	if ((unlink(setup_marker(setup, "domain").text) == 0 || errno == ENOENT) && unlink(marker.text) == 0 && sync_parent(marker))
 		return ERR_OK;
 	return complain(&setup->complaint, ERR_IO, "%s: cannot be removed: %s", marker.text, strerror(errno));
 }

@@ -49,10 +49,10 @@ static void print_address(FILE *out, const char *key, struct address address, ui
 	fprintf(out, "%s = %s\n", key, text);
 }
 
-static void print_quoted(FILE *out, const char *key, const char *value)
+struct path setup_quote(const char *value)
 {
 	const char *quote = !strpbrk(value, " \t#;") ? "" : !strchr(value, '"') ? "\"" : !strchr(value, '\'') ? "'" : "";
-	fprintf(out, "%s = %s%s%s\n", key, quote, value, quote);
+	return path_format("%s%s%s", quote, value, quote);
 }
 
 static void print_listeners(FILE *out, const struct setup *setup)
@@ -67,9 +67,7 @@ static void print_listeners(FILE *out, const struct setup *setup)
 
 static void print_token(FILE *out, const struct setup *setup)
 {
-	fprintf(out, "\n[token]\n");
-	print_quoted(out, "module", setup->module.text);
-	print_quoted(out, "uri", setup->uri);
+	fprintf(out, "\n[token]\nmodule = %s\nuri = %s\n", setup_quote(setup->module.text).text, setup_quote(setup->uri).text);
 	if (setup->init_arguments)
 		fprintf(out, "init_arguments = %s\n", setup->init_arguments);
 	if (!setup->has_systemd)

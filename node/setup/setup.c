@@ -4,6 +4,7 @@
 #include "node/daemon/node_id.h"
 #include "node/daemon/takeover.h"
 #include "node/setup/setup_private.h"
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,13 +41,25 @@ static enum err set_state_aside(struct setup *setup)
 	return ERR_OK;
 }
 
+/* A repeated --again must not set aside the state of the new member, so the marker gets a byte. */
+static enum err note_again(struct setup *setup)
+{
+	return ftruncate(setup->lock, 1) == 0 ? ERR_OK : complain(&setup->complaint, ERR_IO, "%s: cannot be written: %s", setup->folder.text, strerror(errno));
+}
+
+static bool has_joined_again(const struct setup *setup)
+{
+	struct stat marker;
+	return setup->lock >= 0 && fstat(setup->lock, &marker) == 0 && marker.st_size > 0;
+}
+
 /* The cluster may have revoked the old key, or have another secret after a restore. The state goes last: until then a repeated command comes here again. */
 static enum err retire_node(struct setup *setup)
 {
 	const struct path files[] = {
 		setup_file(setup, "cluster.secret"), setup_file(setup, "authority.pem"), setup_node_file(setup, "pem"), setup_node_file(setup, "key"),
 	};
-	static setup_step *const steps[] = { setup_remove_founder, set_state_aside, setup_begin, setup_read_settings, NULL };
+	static setup_step *const steps[] = { setup_remove_founder, set_state_aside, setup_begin, note_again, setup_read_settings, NULL };
 	enum err err = ERR_OK;
 	setup_stop_node(setup);
 	for (size_t i = 0; err == ERR_OK && i < sizeof files / sizeof *files; i++)
@@ -93,10 +106,10 @@ static enum err report_finished(struct setup *setup)
 /* Sets *is_finished if nothing is left to do. */
 static enum err examine_node(struct setup *setup, bool *is_finished)
 {
-	bool is_again = setup->options->is_again;
-	if (is_again && setup_is_running(setup) && is_member(setup) && !setup->is_resumed)
+	bool is_again = setup->options->is_again && !has_joined_again(setup);
+	if (is_again && is_member(setup) && !setup->is_resumed && setup_is_running(setup))
 		return complain(&setup->complaint, ERR_CONFIG, "%s runs; nothing was changed. Run `craton member remove %s` first, or stop it", setup->name, setup->name);
-	bool is_former = is_member(setup) ? node_id_is_removed(&setup->config) || (is_again && !setup->is_resumed) : !setup->is_resumed;
+	bool is_former = is_member(setup) ? node_id_is_removed(&setup->config) || is_again : !setup->is_resumed;
 	if (is_former && !setup->is_init && setup_owns_settings(setup))
 		return retire_node(setup);
 	if (setup->is_resumed)
@@ -145,7 +158,7 @@ static enum err prepare_node(struct setup *setup)
 		setup_choose_addresses, setup_choose_token, setup_check_settings, create_softhsm, setup_check_token, setup_begin, setup_write_settings, NULL,
 	};
 	static setup_step *const resume[] = { setup_adopt_settings, create_softhsm, setup_check_token, NULL };
-	static setup_step *const write[] = { setup_write_pin, setup_open_sandbox, setup_write_certificates, create_domain, NULL };
+	static setup_step *const write[] = { setup_write_pin, setup_open_sandbox, setup_write_certificates, setup_note_empty_token, create_domain, NULL };
 	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings, setup_open_sandbox, NULL };
 	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
 	if (is_member(setup) && option)

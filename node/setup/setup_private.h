@@ -96,6 +96,8 @@ const char *setup_compare_addresses(const struct setup *setup);
 enum err setup_add_variable(struct setup *setup, const char *name, size_t name_size, const char *value);
 const char *setup_find_variable(const struct setup *setup, const char *name);
 void setup_clear_variables(struct setup *setup);
+/* A path or word as the value of a setting. */
+struct path setup_quote(const char *value);
 /* Checks that the chosen settings can be written, and read back unchanged. */
 enum err setup_check_settings(struct setup *setup);
 /* Writes and reads them. An earlier file is kept as cratond.conf.old. */
@@ -132,13 +134,15 @@ struct token_list {
 	struct token_entry entries[SETUP_TOKENS_MAX];
 	size_t count;
 };
-/* The initialised tokens. */
+/* The initialised tokens. ERR_TOO_BIG: more than SETUP_TOKENS_MAX. */
 enum err setup_list_tokens(struct setup *setup, struct token_list *out);
 /* One login. *is_wrong: it failed, and another PIN may be tried. */
 enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin, bool *is_wrong);
 /* Sets has_domain and devices. `is_founder`: ERR_REFUSED if the token has served in a cluster. */
 enum err setup_inspect_token(struct setup *setup, bool is_founder, enum domain_level *level);
-/* Completes the domain keys. */
+/* Records that the token has no domain keys, if so. After a kill, setup_inspect_token may then remove incomplete ones. */
+enum err setup_note_empty_token(struct setup *setup);
+/* Unless the token has domain keys. */
 enum err setup_create_domain(struct setup *setup);
 /* Initialises SoftHSM's free token, or the one with this label that has no user PIN yet. */
 enum err setup_create_token(struct setup *setup, const char *label, const struct secret *so_pin);

@@ -2,6 +2,7 @@
 #include "base/secret_text.h"
 #include "base/file.h"
 #include "base/id.h"
+#include "base/secret_text.h"
 #include "node/setup/setup_private.h"
 #include <ctype.h>
 #include <dirent.h>
@@ -97,8 +98,11 @@ enum err setup_create_softhsm(struct setup *setup)
 		return err;
 	for (size_t i = 0; i < list.count; i++) {
 		char uri[SETUP_URI_SIZE];
-		if (list.entries[i].has_pin && setup_format_uri(list.entries[i].label, uri) && strcmp(uri, setup->uri) == 0)
-			return ERR_OK;
+		if (!list.entries[i].has_pin || !setup_format_uri(list.entries[i].label, uri) || strcmp(uri, setup->uri) != 0)
+			continue;
+		if (!path_exists(setup_file(setup, "token.pin")))
+			fprintf(stderr, "Using the token of an earlier node in %s. For a new token, move that folder away.\n", setup->softhsm_tokens.text);
+		return ERR_OK;
 	}
 	return create_token(setup, label.text);
 }

@@ -1,6 +1,7 @@
 /* Which module and token the node gets, and the token's PINs. */
 #include "base/prompt.h"
 #include "base/secret_text.h"
+#include "base/secret_text.h"
 #include "node/setup/setup_private.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -156,10 +157,14 @@ static enum err complain_of_label(struct setup *setup, const struct token_list *
 	return complain(&setup->complaint, ERR_CONFIG, "%s has no token \"%s\"; it has %s", setup->module.text, label, labels.text);
 }
 
-static enum err choose_from_list(struct setup *setup, const char *label)
+/* A URI is matched later, by the login. */
+static enum err choose_from_list(struct setup *setup, const char *token)
 {
 	struct token_list list;
+	const char *label = token && is_uri(token) ? NULL : token;
 	enum err err = setup_list_tokens(setup, &list);
+	if (token && !label && (err == ERR_TOO_BIG || (err == ERR_OK && list.count)))
+		return token_check_uri(token, &setup->complaint);
 	if (err == ERR_OK && (!list.count || (label && !count_label(&list, label))))
 		err = complain_of_label(setup, &list, label);
 	if (err != ERR_OK)
@@ -181,9 +186,7 @@ enum err setup_choose_token(struct setup *setup)
 		err = choose_module(setup);
 	if (err == ERR_OK)
 		err = setup_check_sandbox(setup);
-	if (err != ERR_OK)
-		return err;
-	return token && is_uri(token) ? token_check_uri(token, &setup->complaint) : choose_from_list(setup, token);
+	return err == ERR_OK ? choose_from_list(setup, token) : err;
 }
 
 /* ---- PINs */
@@ -199,7 +202,7 @@ struct pin_source {
 static enum err load_pin(struct setup *setup, const struct pin_source *source, struct secret **out)
 {
 	const char *file = source->file || !path_exists(source->stored) ? source->file : source->stored.text;
-	return secret_load(file, source->variable, source->credential, 1, SETUP_PIN_SIZE_MAX, out, &setup->complaint);
+	return secret_text_load(file, source->variable, source->credential, 1, SETUP_PIN_SIZE_MAX, out, &setup->complaint);
 }
 
 /* The label in a URI that was made from one, else the URI. */
@@ -239,7 +242,6 @@ static enum err verify_pin(struct setup *setup, const struct pin_source *source,
 	return err;
 }
 
-/* A founder whose token has the domain keys may still have to add the domain's RSA pair. */
 enum err setup_check_token(struct setup *setup)
 {
 	const struct pin_source user = {
@@ -253,14 +255,12 @@ enum err setup_check_token(struct setup *setup)
 		err = setup_inspect_token(setup, is_founder, &level);
 	if (err == ERR_OK && setup->has_domain)
 		setup->level = level;
-	if (err != ERR_OK || setup->level != DOMAIN_TRUSTED || setup->options->is_settings_only || (setup->has_domain && !is_founder))
+	if (err != ERR_OK || setup->level != DOMAIN_TRUSTED || setup->options->is_settings_only || setup->has_domain)
 		return err;
-	if (!path_exists(so.stored))
-		so_pin_hold(setup->so_pin);
 	return verify_pin(setup, &so, &setup->so_pin->held);
 }
 
 enum err setup_write_pin(struct setup *setup)
 {
-	return setup_write(setup, setup_file(setup, "token.pin"), setup->pin->data, setup->pin->size, 0600, !setup->has_systemd);
+	return setup_write(setup, setup_file(setup, "token.pin"), setup->pin->data, setup->pin->size, 0600, setup->config.pin_file != NULL);
 }

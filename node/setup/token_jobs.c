@@ -1,4 +1,5 @@
 /* The set-up's calls of the vendor's module. Each runs in a worker, with the user and the environment that the node will have. */
+#include "backend/domain/discard.h"
 #include "backend/domain/domain.h"
 #include "backend/token/cluster_record.h"
 #include "backend/token/module.h"
@@ -36,7 +37,7 @@ struct job {
 	CK_USER_TYPE user;
 	const struct secret *pin; /* of `user` */
 	const char *label;
-	bool is_founder, has_result;
+	bool is_founder, is_retry, has_result;
 	struct job_result result;
 };
 
@@ -120,7 +121,7 @@ static enum err list_slots(struct job *job, struct module *module, CK_SLOT_ID sl
 		return err;
 	CK_RV rv = module->p11->C_GetSlotList(CK_TRUE, NULL, count);
 	if (rv == CKR_OK && *count > SETUP_TOKENS_MAX)
-		return complain(complaint, ERR_CONFIG, "%s has more than %d tokens; name one with --token pkcs11:token=LABEL", module->path, SETUP_TOKENS_MAX);
+		return complain(complaint, ERR_TOO_BIG, "%s has more than %d tokens; name one with --token pkcs11:token=LABEL", module->path, SETUP_TOKENS_MAX);
 	if (rv == CKR_OK)
 		rv = module->p11->C_GetSlotList(CK_TRUE, slots, count);
 	return rv == CKR_OK ? ERR_OK : module_complain(module, complaint, "its slots cannot be listed", rv);
@@ -230,7 +231,10 @@ static enum err inspect_token(struct job *job)
 	struct job_result *result = &job->result;
 	struct id cluster = { { 0 } };
 	char text[ID_TEXT_SIZE];
-	enum err err = domain_look(&job->token, &result->level, &result->complaint);
+	enum err err = job->is_retry ? domain_discard_incomplete(&job->token, job->is_founder, &result->complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return err;
+	err = domain_look(&job->token, &result->level, &result->complaint);
 	result->has_domain = err == ERR_OK;
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = read_cluster_record(job, &cluster);
@@ -242,9 +246,33 @@ static enum err inspect_token(struct job *job)
 	                "another token", job->token.uri, text);
 }
 
+static struct path name_token(const struct setup *setup)
+{
+	return path_format("%s\n%s\n", setup->module.text, setup->uri);
+}
+
+enum err setup_note_empty_token(struct setup *setup)
+{
+	struct path token = name_token(setup);
+	if (setup->has_domain || setup->options->is_settings_only)
+		return ERR_OK;
+	return setup_write(setup, setup_marker(setup, "domain"), token.text, strlen(token.text), 0600, false);
+}
+
+static bool was_token_empty(const struct setup *setup)
+{
+	struct path token = name_token(setup);
+	struct buf noted;
+	buf_init(&noted, sizeof token.text);
+	bool was_empty = file_read(setup_marker(setup, "domain").text, &noted) == ERR_OK && noted.size == strlen(token.text) &&
+	                 memcmp(noted.data, token.text, noted.size) == 0;
+	buf_finish(&noted);
+	return was_empty;
+}
+
 enum err setup_inspect_token(struct setup *setup, bool is_founder, enum domain_level *level)
 {
-	struct job job = { .run = inspect_token, .is_founder = is_founder };
+	struct job job = { .run = inspect_token, .is_founder = is_founder, .is_retry = was_token_empty(setup) };
 	enum err err = run_job(setup, &job, CALLS_MS);
 	setup->has_domain = job.result.has_domain;
 	*level = job.result.level;
@@ -257,7 +285,7 @@ enum err setup_inspect_token(struct setup *setup, bool is_founder, enum domain_l
 static enum err create_domain(struct job *job)
 {
 	struct complaint why = { "" };
-	enum err err = job->setup->has_domain ? ERR_OK : domain_create(&job->token, job->pin, &job->result.complaint);
+	enum err err = domain_create(&job->token, job->pin, &job->result.complaint);
 	if (err == ERR_OK && domain_add_pair(&job->token, job->pin, &why) != ERR_OK)
 		fprintf(stderr, "cratond: unextractable secret keys of more than 64 bytes whose length is no multiple of eight may be refused: %s\n", why.text);
 	return err;
@@ -266,7 +294,7 @@ static enum err create_domain(struct job *job)
 enum err setup_create_domain(struct setup *setup)
 {
 	struct job job = { .run = create_domain, .pin = setup->level == DOMAIN_TRUSTED ? setup->so_pin->held : NULL };
-	return setup->level == DOMAIN_ADOPTED ? ERR_OK : run_job(setup, &job, GENERATION_MS);
+	return setup->has_domain ? ERR_OK : run_job(setup, &job, GENERATION_MS);
 }
 
 static CK_RV initialise_token(const struct job *job, const struct module *module, CK_SLOT_ID slot, CK_UTF8CHAR *label)

@@ -65,6 +65,7 @@ system_needs = {
   'restore-faults': [keys_program, kill_at_program, fault_disk],
   'restore-twice': [application_program, clock_ahead],
   'revocation': application_program,
+  'setup-kills': kill_at_program,
   'slots': [keys_program, hostile_program],
   'status': fault_token,
   'unreachable': unreachable_program,
@@ -129,12 +130,14 @@ system_tests = {
   'revocation': {},
   'revocation, in every way': { 'run': ['revocation', '--all'], 'in': ['integration'], 'waits': 30 },
   'service': { 'env': plain_env },
+  'setup': {},
   'spare-check': { 'waits': 10 },
   'state-volume': {},
   'status': { 'waits': 10 },
   'unreachable': { 'in': ['asan'], 'env': plain_env },
 
   'clients-issue': { 'in': ['integration'] },
+  'setup-cases': { 'in': ['integration', 'manual'], 'waits': 30 },
 
   # The manual's own commands, on hosts that are network namespaces.
   'membership': { 'in': ['integration', 'manual'], 'waits': 60 },
@@ -157,6 +160,7 @@ system_soak_runs = {
   'recovery, interrupted': ['recovery', '--interrupt'],
   'rejoin, many keys': ['rejoin', '10000'],
   'restore-faults, killed at each change': ['restore-faults', '--stride', '1'],
+  'setup, killed at each change': ['setup-kills'],
 }
 foreach pair : [['kryoptic', 'nss'], ['nshield', 'cloudhsm'], ['luna-export', 'opencryptoki']]
   system_soak_runs += { 'makers, ' + ' and '.join(pair): ['../standin/cluster', pair[0], pair[1], 'a', 'b', 'c'] }

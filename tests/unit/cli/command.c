@@ -1,4 +1,5 @@
 /* A command line is understood, or refused with a reason. */
+#include "cli/admin_conf.h"
 #include "cli/command.h"
 #include "tests/check.h"
 #include <fcntl.h>
@@ -107,8 +108,37 @@ static void every_option_that_a_command_takes_exists(void)
 	}
 }
 
+static void operand_may_begin_with_one_dash(void)
+{
+	CU_ASSERT_EQUAL(RUN("slot", "unlock", "-x"), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(RUN("slot", "unlock", "--x"), COMMAND_USAGE);
+	CU_ASSERT_EQUAL(RUN("slot", "unlock", "--", "--x"), COMMAND_FAILED);
+}
+
+static void admin_conf_of_the_authority_follows_the_variables(void)
+{
+	char path[PATH_MAX], admin[128];
+	snprintf(admin, sizeof admin, "%s/admin.conf", folder);
+	CU_ASSERT_EQUAL_FATAL(link(file, admin), 0);
+	setenv("CRATON_AUTHORITY", folder, 1);
+	CU_ASSERT_STRING_EQUAL(admin_conf_find("given", path), "given");
+	CU_ASSERT_STRING_EQUAL(admin_conf_find(NULL, path), missing);
+	unsetenv("CRATON_ADMIN_CONF");
+	CU_ASSERT_PTR_NULL(admin_conf_find(NULL, path));
+	unsetenv("CRATON_CONF");
+	CU_ASSERT_STRING_EQUAL(admin_conf_find(NULL, path), admin);
+	admin_conf_set_authority(missing);
+	CU_ASSERT_PTR_NULL(admin_conf_find(NULL, path));
+	admin_conf_set_authority(NULL);
+	setenv("CRATON_ADMIN_CONF", missing, 1);
+	setenv("CRATON_CONF", missing, 1);
+	unlink(admin);
+}
+
 TESTS_WITH("cli command", make_folder, remove_folder,
       SAY(help_is_an_answer),
       SAY(what_makes_no_sense_is_refused),
       SAY(a_cluster_that_is_not_there_is_not_touched),
+      SAY(operand_may_begin_with_one_dash),
+      SAY(admin_conf_of_the_authority_follows_the_variables),
       SAY(every_option_that_a_command_takes_exists))

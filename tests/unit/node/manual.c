@@ -1,4 +1,5 @@
 /* The node's settings, as their manual has them. argv: the top of the source tree. */
+#include "node/commands/arguments.h"
 #include "node/config/config.h"
 #include "tests/check.h"
 #include "tests/support/manual.h"
@@ -18,6 +19,17 @@ static void every_preset_is_said_in_the_page(void)
 static void every_setting_and_preset_is_in_the_example(void)
 {
 	manual_check_example("examples/cratond.conf", node_config_keys);
+}
+
+static void every_option_is_in_the_page(void)
+{
+	char *page = manual_load("docs/cratond.8"), name[64];
+	for (const struct option *option = cratond_program.options; option->name; option++) {
+		snprintf(name, sizeof name, "Fl -%s", option->name);
+		if (option->summary)
+			CU_ASSERT_STRING_EQUAL(strstr(page, name) ? name : "missing", name);
+	}
+	free(page);
 }
 
 /* But for what a reader has to replace anyway. */
@@ -44,6 +56,7 @@ int main(int argc, char **argv)
 		SAY(every_setting_is_in_the_page),
 		SAY(every_preset_is_said_in_the_page),
 		SAY(every_setting_and_preset_is_in_the_example),
+		SAY(every_option_is_in_the_page),
 		SAY(the_example_is_in_order),
 	};
 	setvbuf(stdout, NULL, _IOLBF, 0);

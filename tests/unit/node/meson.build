@@ -16,10 +16,11 @@ foreach name, part : {
   'server': [node_server_lib, [node_crypt_dep, node_admin_dep]],
   'config': [node_config_lib, node_state_dep],
   'daemon': [node_daemon_lib, node_daemon_deps],
+  'setup': [node_setup_lib, node_setup_deps],
 }
   executable('node-part-' + name, 'part.c', include_directories: top, link_whole: part[0], dependencies: part[1])
 endforeach
-foreach file : ['access', 'arguments', 'client_table', 'command_audit', 'config', 'founders', 'founding', 'joining', 'gate', 'membership', 'last_run', 'meanings', 'monitor', 'proof', 'signals', 'ticket']
+foreach file : ['access', 'arguments', 'client_table', 'command_audit', 'config', 'founders', 'founding', 'joining', 'gate', 'membership', 'last_run', 'meanings', 'monitor', 'proof', 'setup', 'signals', 'ticket']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_dep, cunit]),
     suite: ['unit', 'node'], timeout: 300)
 endforeach

@@ -1,0 +1,202 @@
+/* The parts of cratond init and join that need no token. tests/system/setup* run the whole commands. */
+#include "base/file.h"
+#include "node/setup/setup_private.h"
+#include "tests/check.h"
+#include "tests/support/reserved_port.h"
+#include <ftw.h>
+#include <string.h>
+#include <sys/stat.h>
+
+static char folder[] = "/tmp/craton-test-XXXXXX", raft_port[8], client_port[8];
+static struct setup_options options;
+static struct setup setup;
+
+static void set_up(void)
+{
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	snprintf(raft_port, sizeof raft_port, "%u", (unsigned)reserve_port());
+	snprintf(client_port, sizeof client_port, "%u", (unsigned)reserve_port());
+}
+
+static void release_setup(void)
+{
+	if (setup.config.file)
+		node_config_release(&setup.config);
+	setup_clear_variables(&setup);
+}
+
+static int remove_entry(const char *path, const struct stat *about, int kind, struct FTW *place)
+{
+	(void)about, (void)kind, (void)place;
+	return remove(path);
+}
+
+static void tear_down(void)
+{
+	release_setup();
+	CHECK_EQUAL(nftw(folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS), 0);
+}
+
+static void begin_setup(const char *address)
+{
+	release_setup();
+	options = (struct setup_options){ .name = "a", .dir = folder, .address = address, .listen = "127.0.0.1", .port = raft_port, .client_port = client_port };
+	setup = (struct setup){ .options = &options, .is_init = true, .command = "init", .lock = -1, .module = { "/module.so" }, .uri = "pkcs11:token=a" };
+	CU_ASSERT_EQUAL_FATAL(setup_find_host(&setup), ERR_OK);
+}
+
+static void write_file(const char *name, const char *text)
+{
+	CU_ASSERT_EQUAL_FATAL(file_write(path_format("%s/%s", folder, name).text, text, strlen(text), 0600), ERR_OK);
+}
+
+/* "HOST PORT", where "own" is the port that the node listens on; or "refused". */
+static const char *choose_address(const char *address)
+{
+	static struct path result;
+	begin_setup(address);
+	if (setup_choose_addresses(&setup) != ERR_OK)
+		return "refused";
+	bool is_own = setup.address.port == setup.raft_listen.port;
+	result = is_own ? path_format("%s own", setup.address.host) : path_format("%s %u", setup.address.host, setup.address.port);
+	return result.text;
+}
+
+static void address_takes_each_form_of_host_and_port(void)
+{
+	CU_ASSERT_STRING_EQUAL(choose_address("127.0.0.1"), "127.0.0.1 own");
+	CU_ASSERT_STRING_EQUAL(choose_address("localhost:17"), "localhost 17");
+	CU_ASSERT_STRING_EQUAL(choose_address("2001:db8::1"), "2001:db8::1 own");
+	CU_ASSERT_STRING_EQUAL(choose_address("[2001:db8::1]"), "2001:db8::1 own");
+	CU_ASSERT_STRING_EQUAL(choose_address("[2001:db8::1]:17"), "2001:db8::1 17");
+}
+
+static void address_that_no_host_can_reach_is_refused(void)
+{
+	static const char *const addresses[] = { "", "0.0.0.0", "::", "localhost:0", "localhost:65536", "localhost:", "unix:/socket", "a b", "a\n[log]" };
+	for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++)
+		CU_ASSERT_STRING_EQUAL(choose_address(addresses[i]), "refused");
+}
+
+static void name_cannot_leave_its_folder(void)
+{
+	CU_ASSERT_TRUE(setup_is_name("hsm-1_a.example"));
+	CU_ASSERT_FALSE(setup_is_name(""));
+	CU_ASSERT_FALSE(setup_is_name(".."));
+	CU_ASSERT_FALSE(setup_is_name("a/b"));
+	CU_ASSERT_FALSE(setup_is_name("--now"));
+	CU_ASSERT_FALSE(setup_is_name(path_format("%065d", 1).text));
+}
+
+static void label_becomes_an_escaped_uri(void)
+{
+	char uri[SETUP_URI_SIZE];
+	CU_ASSERT_TRUE(setup_format_uri("a b;#%\"\xc3\xa4", uri));
+	CU_ASSERT_STRING_EQUAL(uri, "pkcs11:token=a%20b%3B%23%25%22%C3%A4");
+	CU_ASSERT_TRUE(setup_format_uri("pkcs11:serial=1", uri));
+	CU_ASSERT_STRING_EQUAL(uri, "pkcs11:serial=1");
+	CU_ASSERT_FALSE(setup_format_uri(path_format("%033d", 1).text, uri));
+}
+
+static enum err check_values(const char *module, const char *variable)
+{
+	choose_address("[2001:db8::1]");
+	setup.module = path_format("%s", module);
+	CU_ASSERT_EQUAL_FATAL(setup_add_variable(&setup, "NAME", 4, variable), ERR_OK);
+	return setup_check_settings(&setup);
+}
+
+static void settings_keep_each_value_or_are_refused(void)
+{
+	CHECK_EQUAL(check_values("/a b/c #d ;e/%f.so", "a b#c;d=%e"), ERR_OK);
+	CHECK_EQUAL(check_values("/it's here.so", "it's"), ERR_OK);
+	CHECK_EQUAL(check_values("/\"a\" b.so", "a\"b"), ERR_OK);
+	CHECK_EQUAL(check_values("/\"it's\" ;.so", "a"), ERR_CONFIG);
+	CHECK_EQUAL(check_values("/a.so", "a ;b"), ERR_CONFIG);
+	CHECK_EQUAL(check_values("/a.so", "a\n[log]\nlevel = debug"), ERR_CONFIG);
+	CHECK_EQUAL(check_values("/a.so", ""), ERR_CONFIG);
+}
+
+static void write_settings(void)
+{
+	CHECK_EQUAL(check_values("/module.so", "value"), ERR_OK);
+	CHECK_EQUAL(file_make_folder(setup.folder.text, 0700), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(setup_write_settings(&setup), ERR_OK);
+}
+
+static void option_that_contradicts_the_settings_is_named(void)
+{
+	write_settings();
+	options.token = "a";
+	options.module = "/module.so";
+	options.environment = (struct option_list){ { "NAME=value" }, 1 };
+	CU_ASSERT_PTR_NULL(setup_compare_settings(&setup));
+	options.address = "2001:db8::2";
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--address");
+	options.environment.values[0] = "NAME=other";
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--environment");
+	options.token = "ab";
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--token");
+	options.is_softhsm = true;
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--softhsm");
+}
+
+static void removing_the_founder_keeps_the_operators_edits(void)
+{
+	write_settings();
+	FILE *file = fopen(setup.file.text, "ae");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	fputs("[limits]\nconnections = 7\n", file);
+	fclose(file);
+	CHECK_EQUAL(setup.config.founder_count, 1);
+	CHECK_EQUAL(setup_remove_founder(&setup), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(setup_read_settings(&setup), ERR_OK);
+	CHECK_EQUAL(setup.config.founder_count, 0);
+	CHECK_EQUAL(setup.config.connections, 7);
+	CU_ASSERT_TRUE(setup_owns_settings(&setup));
+}
+
+static void modules_of_p11_kit_are_listed_once_without_cratons_own(void)
+{
+	static struct module_list list;
+	struct path vendor = path_format("%s/a vendor.so", folder);
+	write_file("a vendor.so", "");
+	write_file("libcraton-pkcs11.so", "");
+	write_file("a.module", path_format("# module: none\r\n  module :  %s \r\n", vendor.text).text);
+	write_file("b.module", path_format("module: %s/./a vendor.so\n", folder).text);
+	write_file("c.module", path_format("module: %s/libcraton-pkcs11.so\nmodule:\nmodule: %s/missing.so", folder, folder).text);
+	module_list_add_configured(&list, folder);
+	CHECK_EQUAL(list.count, 1);
+	CU_ASSERT_STRING_EQUAL(list.paths[0].text, vendor.text);
+}
+
+static void drop_in_quotes_each_path_once(void)
+{
+	struct buf text;
+	buf_init(&text, 1024);
+	sandbox_add_path(&text, "/a \"b\"\\%i", false);
+	sandbox_add_path(&text, "/dev/hsm0", true);
+	sandbox_add_path(&text, "/dev/hsm0", true);
+	buf_add_u8(&text, 0);
+	CU_ASSERT_STRING_EQUAL((char *)text.data, "[Service]\nReadWritePaths=\"-/a \\\"b\\\"\\\\%%i\"\nPrivateDevices=no\nDeviceAllow=\"/dev/hsm0\" rw\n");
+	buf_finish(&text);
+}
+
+static void softhsm_conf_that_the_service_cannot_see_is_refused(void)
+{
+	begin_setup(NULL);
+	setup.module = path_format("/libsofthsm2.so");
+	write_file("softhsm2.conf", "# directories.tokendir = /old\ndirectories.tokendir=/a b/tokens/ # comment\r\n");
+	CHECK_EQUAL(setup_add_variable(&setup, "SOFTHSM2_CONF", 13, path_format("%s/softhsm2.conf", folder).text), ERR_OK);
+	CU_ASSERT_STRING_EQUAL(setup_find_softhsm_tokens(&setup).text, "/a b/tokens");
+	CHECK_EQUAL(setup_check_sandbox(&setup), ERR_OK);
+	setup.has_systemd = true;
+	CHECK_EQUAL(setup_check_sandbox(&setup), ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(setup.complaint.text, "the service cannot see /tmp"));
+}
+
+TESTS_WITH("node/setup", set_up, tear_down, SAY(address_takes_each_form_of_host_and_port), SAY(address_that_no_host_can_reach_is_refused),
+           SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri), SAY(settings_keep_each_value_or_are_refused),
+           SAY(option_that_contradicts_the_settings_is_named), SAY(removing_the_founder_keeps_the_operators_edits),
+           SAY(modules_of_p11_kit_are_listed_once_without_cratons_own), SAY(drop_in_quotes_each_path_once),
+           SAY(softhsm_conf_that_the_service_cannot_see_is_refused))
