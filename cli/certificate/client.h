@@ -9,9 +9,9 @@ bool client_is_listed(const Craton__SlotInfo *slot, const char *identity);
 
 /* All that the cluster knows of its clients. */
 struct client_facts {
-	Craton__Reply *slots, *records;
-	Craton__Reply *tables[MEMBERS_MAX]; /* of the asker's members; NULL: it did not tell */
-	bool is_missing[MEMBERS_MAX];       /* it did not tell, and was not removed */
+	Craton__Reply *members, *slots, *records;
+	Craton__Reply *tables[MEMBERS_MAX]; /* one for each admitted member; NULL: it did not tell */
+	const char *names[MEMBERS_MAX];     /* of these members */
 	size_t table_count;
 };
 /* Also learns the members. A member that does not tell its clients is reported on stderr, and is no error. client_facts_release follows in any case. */

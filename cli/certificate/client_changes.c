@@ -74,16 +74,16 @@ static enum err parse_slots(const char *text, const Craton__SlotListReply *slots
 	return ERR_OK;
 }
 
-/* The slot of a client that is renewed: that of its present settings, or the first that lists it. */
-static const Craton__SlotInfo *find_own_slot(const struct client_config *previous, const Craton__SlotListReply *slots, const char *identity)
+/* The index of a renewed client's slot: that of its present settings, or the first that lists it. n_list: it has none. */
+static size_t find_own_slot(const struct client_config *previous, const Craton__SlotListReply *slots, const char *identity)
 {
 	for (size_t i = 0; previous->file && i < slots->n_list; i++)
 		if (previous->slot_label ? strcmp(previous->slot_label, slots->list[i]->label) == 0 : previous->slot == slots->list[i]->slot)
-			return slots->list[i];
+			return i;
 	for (size_t i = 0; i < slots->n_list; i++)
 		if (client_is_listed(slots->list[i], identity))
-			return slots->list[i];
-	return NULL;
+			return i;
+	return slots->n_list;
 }
 
 static const Craton__SlotInfo *find_default_slot(const Craton__SlotListReply *slots)
@@ -112,10 +112,12 @@ static enum err choose_slots(const struct issuance *issuance, const Craton__Slot
 	char answer[SLOTS_TEXT_SIZE];
 	if (issuance->options->slot)
 		return parse_slots(issuance->options->slot, slots, choice, complaint);
-	choice->configured = find_own_slot(&issuance->previous, slots, identity);
-	if (choice->configured || !slots->n_list)
+	if (!slots->n_list)
 		return ERR_OK;
-	choice->configured = find_default_slot(slots);
+	size_t own = find_own_slot(&issuance->previous, slots, identity);
+	choice->configured = own < slots->n_list ? slots->list[own] : find_default_slot(slots);
+	if (own < slots->n_list)
+		return ERR_OK;
 	return ask_for_slots(slots, choice->configured, answer) ? parse_slots(answer, slots, choice, complaint) : ERR_OK;
 }
 

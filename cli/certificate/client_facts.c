@@ -16,7 +16,7 @@ bool client_is_listed(const Craton__SlotInfo *slot, const char *identity)
 
 /* Fetching */
 
-static Craton__Reply *fetch_table(const struct asker *asker, const struct client_member *member)
+static Craton__Reply *fetch_table(const struct asker *asker, const char *name)
 {
 	Craton__ClientListRequest body = CRATON__CLIENT_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -24,35 +24,34 @@ static Craton__Reply *fetch_table(const struct asker *asker, const struct client
 	struct complaint cause;
 	request.body_case = CRATON__REQUEST__BODY_CLIENT_LIST;
 	request.client_list = &body;
-	if (ask_member(asker, member, &request, asker->config.connect_ms, &reply, &cause) != ERR_OK ||
+	const struct client_member *member = asker_member(asker, name, &cause);
+	if (!member || ask_member(asker, member, &request, asker->config.connect_ms, &reply, &cause) != ERR_OK ||
 	    reply_check(&reply, CRATON__REPLY__BODY_CLIENT_LIST, &cause) != ERR_OK)
-		fprintf(stderr, "craton: the connections to one member are missing: %s\n", cause.text);
+		fprintf(stderr, "craton: the connections to member %s are not known: %s\n", name, cause.text);
 	return reply;
 }
 
 enum err client_facts_fetch(struct asker *asker, struct client_facts *facts, struct complaint *complaint)
 {
-	Craton__Reply *members = NULL;
 	*facts = (struct client_facts){ .table_count = 0 };
-	enum err err = asker_learn_members(asker, &members, complaint);
+	enum err err = asker_learn_members(asker, &facts->members, complaint);
 	if (err == ERR_OK)
 		err = slots_ask(asker, &facts->slots, complaint);
 	if (err == ERR_OK)
 		err = records_fetch(asker, &facts->records, complaint);
-	for (size_t i = 0; err == ERR_OK && i < asker->config.member_count; i++) {
-		const struct client_member *member = &asker->config.members[i];
-		facts->table_count++;
-		if (client_member_is_removed(members->member_list, member->name))
+	for (size_t i = 0; err == ERR_OK && i < facts->members->member_list->n_members && facts->table_count < MEMBERS_MAX; i++) {
+		const Craton__Member *member = facts->members->member_list->members[i];
+		if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
 			continue;
-		facts->tables[i] = fetch_table(asker, member);
-		facts->is_missing[i] = !facts->tables[i];
+		facts->names[facts->table_count] = member->name;
+		facts->tables[facts->table_count++] = fetch_table(asker, member->name);
 	}
-	reply_free(members);
 	return err;
 }
 
 void client_facts_release(struct client_facts *facts)
 {
+	reply_free(facts->members);
 	reply_free(facts->slots);
 	reply_free(facts->records);
 	for (size_t i = 0; i < facts->table_count; i++)

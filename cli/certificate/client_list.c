@@ -87,7 +87,7 @@ static void print_renewal_note(const struct client_row *row)
 
 static void print_text(const struct client_row *rows, size_t count, const Craton__SlotListReply *slots)
 {
-	static struct table table;
+	struct table table;
 	table_init(&table, "CLIENT SLOTS EXPIRES LIBRARY CONNECTED FROM");
 	for (size_t i = 0; i < count; i++)
 		add_table_row(&table, &rows[i], slots);
@@ -111,19 +111,19 @@ static void put_slots(json_t *client, const struct client_row *row, const Craton
 	}
 }
 
-static json_t *describe_connection(const struct client_row *row, const struct asker *asker)
+static json_t *describe_connection(const struct client_row *row, const struct client_facts *facts)
 {
 	if (!row->last)
 		return json_null();
 	json_t *connection = json_object();
 	json_put_signed(connection, "time_ms", row->last->last_ms);
-	json_put_text(connection, "member", asker->config.members[row->last_table].name);
+	json_put_text(connection, "member", facts->names[row->last_table]);
 	json_put_text(connection, "origin", row->last->origin);
 	json_put_signed(connection, "certificate_expires_ms", row->last->expires_ms);
 	return connection;
 }
 
-static void print_json(const struct client_row *rows, size_t count, const struct client_facts *facts, const struct asker *asker)
+static void print_json(const struct client_row *rows, size_t count, const struct client_facts *facts)
 {
 	json_t *document = json_object();
 	json_t *clients = json_put(document, "clients", json_array()), *missing = json_put(document, "members_missing", json_array());
@@ -137,15 +137,15 @@ static void print_json(const struct client_row *rows, size_t count, const struct
 		json_put(client, "library", row->library ? json_from_text(name_library(row)) : json_null());
 		json_put(client, "program", row->library ? json_from_text(row->library->program) : json_null());
 		json_put_unsigned(client, "connections", row->connections);
-		json_put(client, "last_connection", describe_connection(row, asker));
+		json_put(client, "last_connection", describe_connection(row, facts));
 	}
 	for (size_t i = 0; i < facts->table_count; i++)
-		if (facts->is_missing[i])
-			json_append(missing, json_from_text(asker->config.members[i].name));
+		if (!facts->tables[i])
+			json_append(missing, json_from_text(facts->names[i]));
 	json_print(document);
 }
 
-static enum err print_clients(const struct client_facts *facts, const struct asker *asker, bool is_json, struct complaint *complaint)
+static enum err print_clients(const struct client_facts *facts, bool is_json, struct complaint *complaint)
 {
 	struct client_row *rows = NULL;
 	size_t count = 0, kept = 0;
@@ -154,7 +154,7 @@ static enum err print_clients(const struct client_facts *facts, const struct ask
 		if (!is_removed(&rows[i]))
 			rows[kept++] = rows[i];
 	if (is_merged && is_json)
-		print_json(rows, kept, facts, asker);
+		print_json(rows, kept, facts);
 	else if (is_merged)
 		print_text(rows, kept, facts->slots->slot_list);
 	free(rows);
@@ -170,7 +170,7 @@ int client_list_run(const struct options *options)
 		return command_failed(&complaint);
 	enum err err = client_facts_fetch(&asker, &facts, &complaint);
 	if (err == ERR_OK)
-		err = print_clients(&facts, &asker, options->json, &complaint);
+		err = print_clients(&facts, options->json, &complaint);
 	client_facts_release(&facts);
 	asker_close(&asker);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);

@@ -39,12 +39,23 @@ static enum err parse_days(const struct options *options, unsigned *days, struct
 	return ERR_OK;
 }
 
+/* No shell has seen the answer, so "~/" is expanded here. */
+static bool ask_for_output(const char *preset, char path[PATH_MAX])
+{
+	char answer[PATH_MAX];
+	const char *home = getenv("HOME");
+	if (!issue_ask("Archive or folder to write", preset, answer, sizeof answer))
+		return false;
+	bool is_below_home = home && strncmp(answer, "~/", 2) == 0;
+	return snprintf(path, PATH_MAX, "%s%s", is_below_home ? home : "", answer + is_below_home) < PATH_MAX;
+}
+
 static enum err choose_output(struct issuance *issuance, struct complaint *complaint)
 {
 	const struct options *options = issuance->options;
 	char preset[OUTPUT_NAME_SIZE], answer[PATH_MAX];
 	snprintf(preset, sizeof preset, "%s.tar", issuance->identity.name);
-	if (!options->output && !issue_ask("Archive or folder to write", preset, answer, sizeof answer))
+	if (!options->output && !ask_for_output(preset, answer))
 		return complain(complaint, ERR_CONFIG, "--output is missing; give an archive such as %s, or a folder", preset);
 	enum err err = output_init(&issuance->output, options->output ? options->output : answer, &issuance->identity, options->user, options->force, complaint);
 	if (err == ERR_OK && issuance->output.form == OUTPUT_CERTIFICATE && !options->csr && !options->key && !options->certificate)

@@ -261,20 +261,27 @@ static bool is_below_system_folder(const char *folder)
 	return realpath(folder, real) && strncmp(real, SYSTEM_FOLDER, size) == 0 && (!real[size] || real[size] == '/');
 }
 
-static void choose_key_owner(const struct issue_output *output, struct target *key)
+/* A key that is replaced has one of the forms that secret_load accepts: a user's, or root's for a group. */
+static bool inherit_owner(struct target *key)
 {
 	struct stat before;
+	if (lstat(key->path, &before) != 0 || !S_ISREG(before.st_mode) || (before.st_uid == 0 && !(before.st_mode & S_IRGRP)))
+		return false;
+	key->uid = before.st_uid;
+	key->gid = before.st_gid;
+	key->mode |= before.st_uid == 0 ? S_IRGRP : 0;
+	return true;
+}
+
+static void choose_key_owner(const struct issue_output *output, struct target *key)
+{
+	const char *user = output->user;
 	uid_t uid;
 	key->mode = 0600;
-	if (output->user && find_user(output->user, &uid)) {
+	if (!user && geteuid() == 0 && !inherit_owner(key) && is_below_system_folder(output->folder))
+		user = output->service_user;
+	if (user && find_user(user, &uid))
 		key->uid = uid;
-	} else if (geteuid() == 0 && lstat(key->path, &before) == 0 && S_ISREG(before.st_mode) && (before.st_uid != 0 || before.st_mode & S_IRGRP)) {
-		key->uid = before.st_uid;
-		key->gid = before.st_gid;
-		key->mode |= before.st_uid == 0 ? S_IRGRP : 0; /* the two forms that secret_load accepts */
-	} else if (geteuid() == 0 && output->service_user && is_below_system_folder(output->folder) && find_user(output->service_user, &uid)) {
-		key->uid = uid;
-	}
 }
 
 static bool is_in_place(const struct target *target)
