@@ -18,6 +18,7 @@ struct options {
 	const char *dir;         /* --dir DIR */
 	const char *fingerprint; /* --fingerprint TEXT */
 	const char *folder;      /* --folder DIR */
+	const char *install;     /* --install DIR */
 	const char *keep;        /* --keep N */
 	const char *key;         /* --key FILE */
 	const char *label;       /* --label TEXT */
@@ -61,9 +62,12 @@ int command_main(int argc, char **argv);
 /* For a command that has failed: one line on stderr; COMMAND_FAILED. */
 int command_failed(const struct complaint *complaint);
 
+int authority_add_run(const struct options *options);
+int authority_remove_run(const struct options *options);
 int backup_save_run(const struct options *options);
 int backup_verify_run(const struct options *options);
 int certificate_issue_run(const struct options *options);
+int certificate_renew_run(const struct options *options);
 int client_add_run(const struct options *options);
 int client_list_run(const struct options *options);
 int client_remove_run(const struct options *options);

@@ -3,6 +3,7 @@ cli_sources = files(
   'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'print.c', 'status.c',
   'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
   'certificate/inventory.c', 'certificate/list_command.c', 'certificate/records.c', 'certificate/revocation.c', 'certificate/revoke_command.c',
+  'certificate/authority_commands.c', 'certificate/changeover.c', 'certificate/renew.c', 'certificate/renew_admin.c', 'certificate/trust_view.c',
   'certificate/client_changes.c', 'certificate/client_facts.c', 'certificate/client_list.c', 'certificate/issue.c', 'certificate/issue_advice.c',
   'certificate/issue_output.c', 'certificate/issue_settings.c', 'tar.c',
   'debug/archive.c', 'debug/cluster.c', 'debug/command.c', 'debug/host.c', 'debug/redact.c',

@@ -92,7 +92,7 @@ node_lib = static_library('node',
   'commands/arguments.c', 'commands/backup_check.c', 'commands/backup_trial.c', 'commands/command_audit.c', 'commands/commands.c', 'commands/detach.c',
   'commands/domain_backup.c', 'commands/domain_calls.c', 'commands/domain_check.c', 'commands/domain_command.c', 'commands/domain_enrolment.c',
   'commands/domain_pair.c', 'commands/domain_report.c', 'commands/found.c', 'commands/join.c', 'commands/lost_revocations.c',
-  'commands/recover.c', 'commands/refound.c', 'commands/restore.c', 'commands/running_member.c', 'commands/token_pin.c',
+  'commands/recover.c', 'commands/refound.c', 'commands/restore.c', 'commands/running_member.c', 'commands/tls_commands.c', 'commands/token_pin.c',
   include_directories: top, dependencies: node_setup_dep, c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())])
 node_dep = declare_dependency(link_with: node_lib, include_directories: top, dependencies: node_setup_dep)
 

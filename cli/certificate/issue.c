@@ -26,7 +26,7 @@ bool issue_ask(const char *question, const char *preset, char *answer, size_t si
 	return true;
 }
 
-static enum err parse_days(const struct options *options, unsigned *days, struct complaint *complaint)
+enum err issue_parse_days(const struct options *options, unsigned *days, struct complaint *complaint)
 {
 	if (!options->days)
 		return ERR_OK;
@@ -72,7 +72,7 @@ enum err issue_begin(struct issuance *issuance, const struct options *options, c
 	buf_init(&issuance->previous_text, SETTINGS_SIZE_MAX);
 	if (options->csr && options->key)
 		return complain(complaint, ERR_CONFIG, "--csr does not go with --key: with a request, the key stays on its host");
-	enum err err = parse_days(options, &issuance->days, complaint);
+	enum err err = issue_parse_days(options, &issuance->days, complaint);
 	if (err == ERR_OK)
 		err = choose_output(issuance, complaint);
 	if (err == ERR_OK)

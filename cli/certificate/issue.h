@@ -36,6 +36,8 @@ enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *c
  * output_write is left to the caller. */
 enum err issue_record(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint);
 void issue_finish(struct issuance *issuance);
+/* Leaves *days alone without --days. */
+enum err issue_parse_days(const struct options *options, unsigned *days, struct complaint *complaint);
 
 /* issue_settings.c */
 

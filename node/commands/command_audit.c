@@ -6,7 +6,7 @@
 
 static bool is_read_only(const char *command, const char *argument)
 {
-	return strcmp(command, "domain") == 0 && (strcmp(argument, "check") == 0 || strcmp(argument, "show") == 0);
+	return strcmp(command, "reload") == 0 || (strcmp(command, "domain") == 0 && (strcmp(argument, "check") == 0 || strcmp(argument, "show") == 0));
 }
 
 void command_audit_log(char *const *words, int word_count, const char *config_file, uid_t uid, int status)

@@ -5,6 +5,7 @@
 #include "node/commands/found.h"
 #include "node/commands/join.h"
 #include "node/commands/recover.h"
+#include "node/commands/tls_commands.h"
 #include "node/commands/token_pin.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
@@ -184,17 +185,23 @@ static const struct command command_rows[] = {
 	  run_domain },
 	{ "domain renew", NULL, "config level pin-fd " SO_PIN, "update domain keys that an older version made", NULL, false, run_domain },
 	{ "domain show", "[BACKUP]", "config pin-fd", "show which domain the token is in, and whether it opens a backup", NULL, false, run_domain },
+	{ "certificate request", NULL, "config", "make a new key, and print its signing request",
+	  "For a node whose certificate has expired or is revoked. Otherwise use `craton certificate renew`.", false, tls_request_run },
+	{ "certificate install", "FILE", "config", "adopt the certificate for that request", NULL, false, tls_install_run },
+	{ "reload", "PID", "config", "make the node with this process id load its TLS files, and report the result", NULL, false, tls_reload_run },
 	{ "completion", "SHELL", NULL, "print the completion script for bash, zsh or fish", NULL, false, run_completion },
 	{ NULL, NULL, NULL, NULL, NULL, false, NULL },
 };
 
 static const struct command_group groups[] = {
 	{ "domain", "check a token, and manage its domain keys" },
+	{ "certificate", "renew the node's certificate on its host" },
 	{ NULL, NULL },
 };
 
 static const struct command_choice choices[] = {
-	{ "-c", "FILE" }, { "restore", "FILE" }, { "domain show", "FILE" }, { "completion", "bash|zsh|fish" }, { NULL, NULL },
+	{ "-c", "FILE" }, { "restore", "FILE" }, { "domain show", "FILE" }, { "certificate install", "FILE" },
+	{ "completion", "bash|zsh|fish" }, { NULL, NULL },
 };
 
 static const char *const getopt_releases[] = {

@@ -50,6 +50,7 @@ system_needs = {
   'members-differ': [bench, craton_load, fault_token],
   'membership': teller_program,
   'minority': [teller_program, fault_relay],
+  'new-authority': keys_program,
   'no-timeouts': teller_program,
   'one-answer': [one_answer_program, standin_token],
   'own-malloc': [own_malloc, application_program, conformance_suite],
@@ -61,6 +62,7 @@ system_needs = {
   'recover': [keys_program, teller_program, application_program, kill_at_program, fault_disk],
   'recovery': teller_program,
   'rejoin': [keys_program, rejoin_program],
+  'renewal': keys_program,
   'restore': teller_program,
   'restore-faults': [keys_program, kill_at_program, fault_disk],
   'restore-twice': [application_program, clock_ahead],
@@ -124,6 +126,7 @@ system_tests = {
   'recertified': {},
   'recover': { 'waits': 40 },
   'rejoin': { 'in': ['asan'], 'waits': 20 },
+  'renewal': {},
   'restore': { 'waits': 25 },
   'restore-faults': {},
   'restore-twice': {},
@@ -137,6 +140,7 @@ system_tests = {
   'unreachable': { 'in': ['asan'], 'env': plain_env },
 
   'clients-issue': { 'in': ['integration'] },
+  'new-authority': { 'in': ['integration'], 'waits': 30 },
   'setup-cases': { 'in': ['integration', 'manual'], 'waits': 30 },
 
   # The manual's own commands, on hosts that are network namespaces.

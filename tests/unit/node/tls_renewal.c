@@ -5,6 +5,7 @@
 #include "pki/csr.h"
 #include "tests/unit/node/house.h"
 #include "wire/transport/pem.h"
+#include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -150,6 +151,29 @@ static void request_keeps_its_key_until_the_certificate_comes(void)
 	CU_ASSERT_EQUAL(EVP_PKEY_eq(first, third), 0);
 	CU_ASSERT_EQUAL(install_for_key(&old, &node_a, first), ERR_OK); /* a repeated command */
 	EVP_PKEY_free(third);
+}
+
+static bool is_request_for_node_a(const char *alternative_names)
+{
+	X509_REQ *request = X509_REQ_new();
+	X509_EXTENSIONS *extensions = sk_X509_EXTENSION_new_null();
+	unsigned char *der = NULL;
+	sk_X509_EXTENSION_push(extensions, X509V3_EXT_conf_nid(NULL, NULL, NID_subject_alt_name, alternative_names));
+	CU_ASSERT(X509_NAME_add_entry_by_txt(X509_REQ_get_subject_name(request), "CN", MBSTRING_ASC, (const unsigned char *)"craton:node:a", -1, -1, 0) &&
+	          X509_REQ_set_pubkey(request, old.key) && X509_REQ_add_extensions(request, extensions) && X509_REQ_sign(request, old.key, EVP_sha256()));
+	size_t size = (size_t)i2d_X509_REQ(request, &der);
+	bool is_for = pki_csr_is_for(der, size, &node_a);
+	OPENSSL_free(der);
+	sk_X509_EXTENSION_pop_free(extensions, X509_EXTENSION_free);
+	X509_REQ_free(request);
+	return is_for;
+}
+
+static void request_that_asks_for_another_name_is_recognised(void)
+{
+	CU_ASSERT(is_request_for_node_a("URI:craton:node:a"));
+	CU_ASSERT_FALSE(is_request_for_node_a("URI:craton:admin:a"));
+	CU_ASSERT_FALSE(is_request_for_node_a("URI:craton:node:a,DNS:example.org"));
 }
 
 static void next_key_is_of_the_kind_of_the_present_one(void)
@@ -332,4 +356,4 @@ TESTS_WITH("node: tls_renewal", set_up, tear_down, SAY(renewed_certificate_is_us
            SAY(later_certificate_of_the_operator_wins_but_a_saved_copy_does_not), SAY(certificate_and_key_may_change_a_moment_apart),
            SAY(swapped_link_of_a_folder_is_followed), SAY(unusable_file_is_reported_once_and_the_old_one_stays_in_use),
            SAY(authority_is_withdrawn_only_after_the_renewal_and_stays_so), SAY(authority_is_not_added_without_the_signature_of_a_trusted_one),
-           SAY(signed_change_cannot_be_replayed))
+           SAY(signed_change_cannot_be_replayed), SAY(request_that_asks_for_another_name_is_recognised))

@@ -1,0 +1,251 @@
+/* craton certificate renew. Each node makes its next key itself, and gets a certificate for the name that its connection has proved. */
+#include "base/file.h"
+#include "cli/certificate/issue.h"
+#include "cli/certificate/records.h"
+#include "cli/certificate/renew_private.h"
+#include "pki/csr.h"
+#include "wire/transport/tls_trust.h"
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- files for a company's PKI */
+
+/* FOLDER/node-a.SUFFIX */
+static void name_file(const char *folder, const struct identity *identity, const char *suffix, char path[PATH_MAX])
+{
+	snprintf(path, PATH_MAX, "%s/%s-%s.%s", folder, identity->kind == IDENTITY_NODE ? "node" : "admin", identity->name, suffix);
+}
+
+enum err renew_save_request(const struct renew_job *job, const struct identity *identity, struct bytes request, struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	name_file(job->options->output, identity, "csr", path);
+	if (file_make_folder(job->options->output, ACCESSPERMS) != ERR_OK ||
+	    file_write(path, request.data, request.size, S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH) != ERR_OK)
+		return complain(complaint, ERR_IO, "%s: cannot be written: %s", path, strerror(errno));
+	printf("%s\n", path);
+	return ERR_OK;
+}
+
+enum err renew_read_chain(const struct renew_job *job, const struct identity *identity, const pki_certificates *authorities, pki_certificates **chain,
+                          struct complaint *complaint)
+{
+	static const char *const suffixes[] = { "pem", "crt", "cer" };
+	char path[PATH_MAX];
+	for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+		name_file(job->options->install, identity, suffixes[i], path);
+		enum err err = pki_certificates_read(path, chain, complaint);
+		if (err != ERR_NOT_FOUND)
+			return err == ERR_OK ? pki_chain_verify(*chain, authorities, identity, path, complaint) : err;
+	}
+	name_file(job->options->install, identity, suffixes[0], path);
+	return complain(complaint, ERR_NOT_FOUND, "%s does not exist; save the signed certificate there", path);
+}
+
+void renew_print_result(const pki_certificates *chain)
+{
+	char date[DATE_TEXT_SIZE];
+	struct certificate_summary summary;
+	certificate_summarise(sk_X509_value(chain, 0), &summary);
+	printf("%s renewed, valid until %s\n", summary.identity, issue_format_date(summary.expires_ms, date));
+	fflush(stdout);
+}
+
+/* ---- one node */
+
+struct node_job {
+	const struct renew_job *job;
+	const struct trust_member *node;
+	struct identity identity;
+	struct ask_connection connection;
+	pki_certificates *chain; /* the new one */
+	bool stops_command;      /* the refusal holds for the other nodes too */
+	struct complaint complaint;
+};
+
+/* Over TLS the handshake has checked the name. A Unix socket has no certificate, and the settings alone say which node is behind it. */
+static enum err connect_node(struct node_job *job)
+{
+	struct peer_certificate peer = { .certificate = NULL };
+	enum err err = ask_connect(&job->job->view.asker, job->node->member, &job->connection, &job->complaint);
+	if (err != ERR_OK)
+		return err;
+	if (peer_certificate_take_of_channel(job->connection.channel, &peer) == ERR_OK &&
+	    (peer.certificate || certificate_summarise(sk_X509_value(job->node->chain, 0), &peer.summary)))
+		err = trust_view_check_not_revoked(&job->job->view, job->node, &peer.summary, &job->complaint);
+	else
+		err = complain(&job->complaint, ERR_NO_MEMORY, "out of memory");
+	peer_certificate_finish(&peer);
+	return err;
+}
+
+/* Only the key of the node's request is used. The request is saved only if it asks for the node's own name, since a company's PKI may copy that. */
+static enum err use_request(struct node_job *job, const char *request)
+{
+	EVP_PKEY *key = NULL;
+	enum err err = pki_csr_parse(request, strlen(request), job->node->name, &key, &job->complaint);
+	if (err == ERR_OK && !job->job->options->output)
+		err = authority_issue(&job->job->authority, &job->identity, key, job->job->days, &job->chain, &job->complaint);
+	else if (err == ERR_OK && !pki_csr_is_for(request, strlen(request), &job->identity))
+		err = complain(&job->complaint, ERR_REFUSED, "%s: its signing request asks for more than its own name; check its host", job->node->name);
+	else if (err == ERR_OK)
+		err = renew_save_request(job->job, &job->identity, (struct bytes){ request, strlen(request) }, &job->complaint);
+	EVP_PKEY_free(key);
+	return err;
+}
+
+static enum err fetch_request(struct node_job *job)
+{
+	Craton__TlsRequest body = CRATON__TLS_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	request.body_case = CRATON__REQUEST__BODY_TLS_REQUEST;
+	request.tls_request = &body;
+	enum err err = ask_through(&job->connection, &request, job->job->view.asker.config.command_ms, &reply, &job->complaint);
+	if (err == ERR_OK)
+		err = reply_check(&reply, CRATON__REPLY__BODY_TLS_STATE, &job->complaint);
+	if (err == ERR_OK)
+		err = use_request(job, reply->tls_state->signing_request);
+	reply_free(reply);
+	return err;
+}
+
+/* Those of `authorities` that accept the chain by themselves. The list borrows them. */
+static pki_certificates *select_authorities(const pki_certificates *authorities, pki_certificates *chain)
+{
+	pki_certificates *selected = sk_X509_new_null(), *one = sk_X509_new_null();
+	for (int i = 0; selected && one && i < sk_X509_num(authorities); i++) {
+		if (sk_X509_push(one, sk_X509_value(authorities, i)) && tls_trust_covers(one, chain))
+			sk_X509_push(selected, sk_X509_value(authorities, i));
+		sk_X509_zero(one);
+	}
+	sk_X509_free(one);
+	return selected;
+}
+
+/* The authorities that a client trusts are not known, but it gets the new one together with its new certificate. */
+static enum err check_change_of_authority(struct node_job *job)
+{
+	const struct trust_view *view = &job->job->view;
+	pki_certificates *before = select_authorities(job->node->authorities, job->node->chain), *after = select_authorities(job->node->authorities, job->chain);
+	enum err err = ERR_OK;
+	if (!job->job->options->force && !tls_trust_covers(before, job->chain)) {
+		err = trust_view_require_all(view, &job->complaint);
+		if (err == ERR_OK)
+			err = trust_view_check_clients(view, before, after, "may refuse nodes of the new authority", &job->complaint);
+	}
+	job->stops_command = err != ERR_OK;
+	sk_X509_free(before);
+	sk_X509_free(after);
+	return err;
+}
+
+static enum err send_chain(struct node_job *job)
+{
+	Craton__TlsInstall body = CRATON__TLS_INSTALL__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	struct buf text;
+	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
+	enum err err = trust_encode_text(job->chain, &text, &job->complaint);
+	body.chain = (char *)text.data;
+	request.body_case = CRATON__REQUEST__BODY_TLS_INSTALL;
+	request.tls_install = &body;
+	if (err == ERR_OK)
+		err = ask_through(&job->connection, &request, job->job->view.asker.config.command_ms, &reply, &job->complaint);
+	reply_free(reply);
+	buf_finish(&text);
+	return err;
+}
+
+static enum err install_chain(struct node_job *job)
+{
+	enum err err = trust_view_check_chain(&job->job->view, job->chain, job->node->name, &job->complaint);
+	if (err == ERR_OK)
+		err = check_change_of_authority(job);
+	if (err == ERR_OK)
+		err = records_add(&job->job->view.asker, sk_X509_value(job->chain, 0), &job->complaint);
+	if (err == ERR_OK)
+		err = send_chain(job);
+	if (err == ERR_OK)
+		renew_print_result(job->chain);
+	return err;
+}
+
+static enum err renew_node(struct node_job *job)
+{
+	const struct options *options = job->job->options;
+	if (!job->node->state)
+		return complain(&job->complaint, ERR_CLOSED, "%s", job->node->complaint.text);
+	snprintf(job->identity.name, sizeof job->identity.name, "%s", job->node->name);
+	enum err err = connect_node(job);
+	if (err == ERR_OK)
+		err = options->install ? renew_read_chain(job->job, &job->identity, job->node->authorities, &job->chain, &job->complaint) : fetch_request(job);
+	if (err == ERR_OK && !options->output)
+		err = install_chain(job);
+	ask_disconnect(&job->connection);
+	pki_certificates_free(job->chain);
+	return err;
+}
+
+/* ---- the command */
+
+static enum err renew_all(const struct renew_job *job, struct complaint *complaint)
+{
+	const char *only = job->options->operand;
+	size_t tried = 0, failed = 0;
+	for (size_t i = 0; i < job->view.count; i++) {
+		struct node_job node = { .job = job, .node = &job->view.members[i], .identity.kind = IDENTITY_NODE };
+		if (only && strcmp(only, node.node->name) != 0)
+			continue;
+		tried++;
+		if (renew_node(&node) == ERR_OK)
+			continue;
+		if (node.stops_command || only)
+			return complain(complaint, ERR_REFUSED, "%s", node.complaint.text);
+		command_failed(&node.complaint);
+		failed++;
+	}
+	if (only)
+		return tried ? ERR_OK : complain(complaint, ERR_NOT_FOUND, "the cluster has no member %s; `craton member list` shows its members", only);
+	enum err err = failed < tried ? renew_admin(job, complaint) : ERR_OK;
+	if (err != ERR_OK || !failed)
+		return err;
+	return complain(complaint, ERR_REFUSED, "%zu of %zu nodes failed; correct that, then repeat the command", failed, tried);
+}
+
+static enum err open_authority(struct renew_job *job, struct complaint *complaint)
+{
+	if (job->options->output || job->options->install)
+		return ERR_OK;
+	if (job->view.has_folder && (access(job->view.folder.key, F_OK) == 0 || errno != ENOENT))
+		return authority_open(&job->view.folder, job->options->passphrase_file, &job->authority, complaint);
+	return complain(complaint, ERR_NOT_FOUND, "no authority's key was found; name its folder with --authority DIR, or for a company's PKI write signing "
+	                "requests with --output DIR");
+}
+
+int certificate_renew_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct renew_job job = { .options = options };
+	if ((options->output != NULL) + (options->install != NULL) + (options->days != NULL) > 1) {
+		fprintf(stderr, "craton: give only one of --days, --output and --install\n");
+		return COMMAND_USAGE;
+	}
+	enum err err = issue_parse_days(options, &job.days, &complaint);
+	if (err == ERR_OK)
+		err = trust_view_open(options, &job.view, &complaint);
+	if (err == ERR_OK)
+		err = open_authority(&job, &complaint);
+	if (err == ERR_OK)
+		err = trust_view_fetch(&job.view, &complaint);
+	if (err == ERR_OK)
+		err = renew_all(&job, &complaint);
+	authority_close(&job.authority);
+	trust_view_close(&job.view);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}

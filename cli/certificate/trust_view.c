@@ -1,0 +1,261 @@
+#include "cli/certificate/trust_view.h"
+#include "wire/transport/identity.h"
+#include "wire/transport/tls_trust.h"
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define IS_REVOKED "its certificate is revoked; remove the member, or if its host is safe run `cratond -c FILE certificate request` there"
+
+/* ---- opening */
+
+/* After a change to a company's PKI the folder has no key, so authority_find passes it over. */
+static enum err find_folder(const struct options *options, struct trust_view *view, struct complaint *complaint)
+{
+	char settings[PATH_MAX];
+	enum err err = authority_find(options->authority, view->asker.config.file, &view->folder, complaint);
+	snprintf(settings, sizeof settings, "%s", view->asker.config.file);
+	view->has_folder = err == ERR_OK || (err == ERR_NOT_FOUND && authority_locate(dirname(settings), &view->folder, NULL) == ERR_OK &&
+	                                     access(view->folder.certificates, F_OK) == 0);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err trust_view_open(const struct options *options, struct trust_view *view, struct complaint *complaint)
+{
+	*view = (struct trust_view){ .count = 0 };
+	enum err err = asker_open(options->conf, &view->asker, complaint);
+	if (err == ERR_OK && view->asker.tls && !tls_get_credentials(view->asker.tls, &view->own))
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+	return err == ERR_OK ? find_folder(options, view, complaint) : err;
+}
+
+void trust_view_close(struct trust_view *view)
+{
+	for (size_t i = 0; i < view->count; i++) {
+		reply_free(view->members[i].state);
+		reply_free(view->members[i].records);
+		pki_certificates_free(view->members[i].chain);
+		pki_certificates_free(view->members[i].authorities);
+	}
+	reply_free(view->list);
+	tls_release_credentials(&view->own);
+	asker_close(&view->asker);
+}
+
+/* ---- asking the members */
+
+static enum err parse_text(const char *text, const char *source, pki_certificates **out, struct complaint *complaint)
+{
+	return pki_certificates_parse(text, strlen(text), source, out, complaint);
+}
+
+static enum err fetch_state(struct ask_connection *connection, struct trust_member *member)
+{
+	Craton__TlsShow body = CRATON__TLS_SHOW__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = CRATON__REQUEST__BODY_TLS_SHOW;
+	request.tls_show = &body;
+	enum err err = ask_through(connection, &request, connection->asker->config.command_ms, &member->state, &member->complaint);
+	member->is_outdated = err != ERR_OK && connection->codes.is_unknown_request;
+	if (err == ERR_OK)
+		err = reply_check(&member->state, CRATON__REPLY__BODY_TLS_STATE, &member->complaint);
+	if (err == ERR_OK)
+		err = parse_text(member->state->tls_state->chain, member->name, &member->chain, &member->complaint);
+	return err == ERR_OK ? parse_text(member->state->tls_state->authorities, member->name, &member->authorities, &member->complaint) : err;
+}
+
+static void fetch_records(struct ask_connection *connection, struct trust_member *member)
+{
+	Craton__CertificateListRequest body = CRATON__CERTIFICATE_LIST_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	struct complaint ignored;
+	request.body_case = CRATON__REQUEST__BODY_CERTIFICATE_LIST;
+	request.certificate_list = &body;
+	if (ask_through(connection, &request, connection->asker->config.command_ms, &member->records, &ignored) == ERR_OK)
+		reply_check(&member->records, CRATON__REPLY__BODY_CERTIFICATE_LIST, &ignored);
+}
+
+static bool is_listed_as_revoked(const Craton__MemberListReply *list, const char *name)
+{
+	for (size_t i = 0; i < list->n_members; i++)
+		if (list->members[i]->is_revoked && list->members[i]->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && strcmp(list->members[i]->name, name) == 0)
+			return true;
+	return false;
+}
+
+static void fetch_member(const struct trust_view *view, struct trust_member *member)
+{
+	const struct asker *asker = &view->asker;
+	struct ask_connection connection;
+	if (is_listed_as_revoked(view->list->member_list, member->name)) {
+		complain(&member->complaint, ERR_REFUSED, "%s: " IS_REVOKED, member->name);
+		return;
+	}
+	if (!member->member) {
+		complain(&member->complaint, ERR_CLOSED, "%s: has no address for clients; add [member %s] to %s, or make the change on its host", member->name,
+		         member->name, asker->config.file);
+		return;
+	}
+	if (ask_connect(asker, member->member, &connection, &member->complaint) != ERR_OK)
+		return;
+	if (fetch_state(&connection, member) == ERR_OK) {
+		fetch_records(&connection, member);
+	} else {
+		reply_free(member->state);
+		member->state = NULL;
+	}
+	ask_disconnect(&connection);
+}
+
+static bool is_listed(const Craton__MemberListReply *list, const char *name, bool must_be_admitted)
+{
+	for (size_t i = 0; i < list->n_members; i++)
+		if (strcmp(list->members[i]->name, name) == 0 && (!must_be_admitted || list->members[i]->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED))
+			return true;
+	return false;
+}
+
+/* A member of the settings that the list lacks may have joined after the node that gave it was cut off. */
+static void collect_members(struct trust_view *view, const Craton__MemberListReply *list)
+{
+	const struct client_config *config = &view->asker.config;
+	for (size_t i = 0; i < config->member_count; i++)
+		if (is_listed(list, config->members[i].name, true) || !is_listed(list, config->members[i].name, false))
+			view->members[view->count++] = (struct trust_member){ .name = config->members[i].name, .member = &config->members[i] };
+	for (size_t i = 0; i < list->n_members && view->count < MEMBERS_MAX; i++)
+		if (list->members[i]->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !asker_member(&view->asker, list->members[i]->name, NULL))
+			view->members[view->count++] = (struct trust_member){ .name = list->members[i]->name };
+}
+
+enum err trust_view_fetch(struct trust_view *view, struct complaint *complaint)
+{
+	enum err err = asker_learn_members(&view->asker, &view->list, complaint);
+	if (err != ERR_OK)
+		return err;
+	collect_members(view, view->list->member_list);
+	for (size_t i = 0; i < view->count; i++)
+		fetch_member(view, &view->members[i]);
+	return ERR_OK;
+}
+
+/* ---- checks of nodes */
+
+enum err trust_view_require_all(const struct trust_view *view, struct complaint *complaint)
+{
+	for (size_t i = 0; i < view->count; i++)
+		if (!view->members[i].state)
+			return complain(complaint, ERR_REFUSED, "%s. A change of authority needs every member", view->members[i].complaint.text);
+	return ERR_OK;
+}
+
+static bool is_revoked(const struct trust_member *member, const struct certificate_summary *summary)
+{
+	const Craton__CertificateListReply *list = member->records ? member->records->certificate_list : NULL;
+	return list && certificate_find_revocation(list->entries, list->n_entries, summary->identity, summary->key) != CRATON__REVOCATION__NOT_REVOKED;
+}
+
+enum err trust_view_check_not_revoked(const struct trust_view *view, const struct trust_member *node, const struct certificate_summary *shown,
+                                      struct complaint *complaint)
+{
+	bool is_confirmed = view->count == 1;
+	for (const struct trust_member *other = view->members; other < view->members + view->count; other++) {
+		if (is_revoked(other, shown))
+			return complain(complaint, ERR_REFUSED, "%s: " IS_REVOKED, node->name);
+		is_confirmed |= other != node && (other->records || other->is_outdated);
+	}
+	return is_confirmed ? ERR_OK : complain(complaint, ERR_REFUSED, "%s: no other member confirms that its certificate is not revoked; start one", node->name);
+}
+
+enum err trust_view_check_chain(const struct trust_view *view, pki_certificates *chain, const char *name, struct complaint *complaint)
+{
+	for (size_t i = 0; i < view->count; i++)
+		if (view->members[i].state && !tls_trust_covers(view->members[i].authorities, chain))
+			return complain(complaint, ERR_REFUSED, "%s: node %s does not trust the authority of the new certificate; run `craton authority add` first",
+			                name, view->members[i].name);
+	if (view->own.authorities && !tls_trust_covers(view->own.authorities, chain))
+		return complain(complaint, ERR_REFUSED, "%s: this command does not trust the authority of the new certificate; add it to %s", name,
+		                view->asker.config.authority_file);
+	return ERR_OK;
+}
+
+/* ---- checks of clients */
+
+struct seen_client {
+	struct certificate_summary summary;
+	const Craton__TlsClient *report;
+	bool is_old, is_new; /* accepted only before the change; accepted after it */
+};
+
+static void judge_client(const struct trust_member *member, const pki_certificates *before, const pki_certificates *after, struct seen_client *client)
+{
+	pki_certificates *chain = NULL;
+	if (parse_text(client->report->chain, member->name, &chain, NULL) == ERR_OK && certificate_summarise(sk_X509_value(chain, 0), &client->summary)) {
+		client->is_new = tls_trust_covers(after, chain);
+		client->is_old = !client->is_new && tls_trust_covers(before, chain) && !is_revoked(member, &client->summary);
+	}
+	pki_certificates_free(chain);
+}
+
+static bool has_moved_on(const struct seen_client *clients, size_t count, const struct seen_client *client)
+{
+	for (size_t i = 0; i < count && !client->report->connections; i++)
+		if (clients[i].is_new && clients[i].report->connected_ms >= client->report->connected_ms &&
+		    strcmp(clients[i].summary.identity, client->summary.identity) == 0)
+			return true;
+	return false;
+}
+
+/* Each identity once. */
+static size_t list_old_clients(const struct trust_view *view, struct seen_client *clients, size_t count)
+{
+	char own[IDENTITY_TEXT_SIZE] = "";
+	size_t listed = 0;
+	if (view->asker.tls)
+		identity_format_short(tls_identity(view->asker.tls), own);
+	for (size_t i = 0; i < count; i++) {
+		if (!clients[i].is_old || strcmp(clients[i].summary.identity, own) == 0 || has_moved_on(clients, count, &clients[i]))
+			continue;
+		fprintf(stderr, "craton: %s still uses the old authority\n", clients[i].summary.identity);
+		listed++;
+		for (size_t later = i + 1; later < count; later++)
+			clients[later].is_old &= strcmp(clients[later].summary.identity, clients[i].summary.identity) != 0;
+	}
+	return listed;
+}
+
+static size_t count_reports(const struct trust_member *member)
+{
+	return member->state ? member->state->tls_state->n_clients : 0;
+}
+
+enum err trust_view_check_clients(const struct trust_view *view, const pki_certificates *before, const pki_certificates *after, const char *consequence,
+                                  struct complaint *complaint)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < view->count; i++)
+		count += count_reports(&view->members[i]);
+	struct seen_client *clients = calloc(count + 1, sizeof *clients), *next = clients;
+	if (!clients)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	for (const struct trust_member *member = view->members; member < view->members + view->count; member++) {
+		for (size_t i = 0; i < count_reports(member); i++, next++) {
+			next->report = member->state->tls_state->clients[i];
+			judge_client(member, before, after, next);
+		}
+	}
+	size_t listed = list_old_clients(view, clients, count);
+	free(clients);
+	if (!listed)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED, "these clients %s. Give each its new files (`craton client add`, `craton certificate issue`) and let it make "
+	                "a call, or repeat with --force", consequence);
+}
+
+enum err trust_encode_text(const pki_certificates *certificates, struct buf *out, struct complaint *complaint)
+{
+	enum err err = pki_certificates_encode(certificates, out, complaint);
+	buf_add_u8(out, 0);
+	return err == ERR_OK && out->failed ? complain(complaint, ERR_TOO_BIG, "the certificates take more than %zu bytes", out->size_max) : err;
+}

@@ -1,0 +1,76 @@
+#include "node/commands/tls_commands.h"
+#include "base/file.h"
+#include "node/config/config_private.h"
+#include "node/config/service_user.h"
+#include "node/daemon/daemon.h"
+#include "node/daemon/reload.h"
+#include "node/tls/tls_files.h"
+#include "node/tls/tls_renewal.h"
+#include "pki/csr.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+static int report_result(enum err err, const struct complaint *complaint)
+{
+	if (err != ERR_OK)
+		fprintf(stderr, "cratond: %s\n", complaint->text);
+	return exit_status(err);
+}
+
+int tls_reload_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	char *end;
+	long pid = strtol(options->line.operands[0], &end, 10);
+	if (*end || pid < 1 || pid > INT_MAX) {
+		fprintf(stderr, "cratond: %s is not a process id; give that of the node\n", options->line.operands[0]);
+		return EX_USAGE;
+	}
+	enum err err = config_become_owner(options->config, &complaint);
+	if (err == ERR_OK)
+		err = reload_request(options->config, (pid_t)pid, &complaint);
+	if (err != ERR_TIMEOUT)
+		return report_result(err, &complaint);
+	fprintf(stderr, "cratond: warning: %s\n", complaint.text);
+	return EX_OK;
+}
+
+/* An earlier next key may have been stolen together with a revoked one, so this request always has a new key. */
+int tls_request_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct buf request;
+	buf_init(&request, PKI_CSR_SIZE_MAX);
+	enum err err = service_user_become(options->config, options->so_pin, &complaint);
+	if (err == ERR_OK) {
+		tls_files_remove(options->config, TLS_FILE_NEXT_KEY);
+		err = tls_renewal_make_request(options->config, &request, &complaint);
+	}
+	if (err == ERR_OK && (fwrite(request.data, 1, request.size, stdout) != request.size || fflush(stdout) != 0))
+		err = complain(&complaint, ERR_IO, "the request cannot be written: %s", strerror(errno));
+	buf_finish(&request);
+	return report_result(err, &complaint);
+}
+
+/* The file is read first: the service's user may be unable to. */
+int tls_install_run(const struct options *options)
+{
+	const char *path = options->line.operands[0];
+	struct complaint complaint = { "" };
+	struct buf chain;
+	buf_init(&chain, PKI_CERTIFICATES_SIZE_MAX);
+	enum err err = file_read(path, &chain);
+	if (err != ERR_OK)
+		err = complain(&complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(err == ERR_TOO_BIG ? EFBIG : errno));
+	if (err == ERR_OK)
+		err = service_user_become(options->config, options->so_pin, &complaint);
+	if (err == ERR_OK)
+		err = tls_renewal_install(options->config, (struct bytes){ chain.data, chain.size }, path, &complaint);
+	if (err == ERR_OK)
+		printf("The certificate of %s is installed. A running node loads it by itself.\n", options->config->name);
+	buf_finish(&chain);
+	return report_result(err, &complaint);
+}

@@ -1,0 +1,107 @@
+/* The authority's folder during a change of authority, and the checks before a node is renewed. No node runs. */
+#include "cli/certificate/changeover.h"
+#include "cli/certificate/trust_view.h"
+#include "pki/authority_change.h"
+#include "tests/check.h"
+#include "tests/support/certificates.h"
+#include <unistd.h>
+
+/* ---- the folder */
+
+/* The command is killed at its nth rename, which every write of a file ends with. Linked with --wrap. */
+static int renames_left = -1;
+
+int __real_rename(const char *from, const char *to);
+int __wrap_rename(const char *from, const char *to);
+int __wrap_rename(const char *from, const char *to)
+{
+	if (renames_left == 0)
+		return -1;
+	renames_left -= renames_left > 0;
+	return __real_rename(from, to);
+}
+
+static enum err run_add(const struct authority_files *files)
+{
+	struct changeover changeover;
+	pki_certificates *added = NULL;
+	enum err err = changeover_open(files, NULL, &changeover, NULL);
+	if (err == ERR_OK)
+		err = changeover_prepare(&changeover, NULL, &added, NULL);
+	if (err == ERR_OK)
+		err = changeover_begin(&changeover, added, NULL);
+	pki_certificates_free(added);
+	changeover_close(&changeover);
+	return err;
+}
+
+static enum err run_remove(const struct authority_files *files)
+{
+	struct changeover changeover;
+	enum err err = changeover_open(files, NULL, &changeover, NULL);
+	if (err == ERR_OK && changeover.old)
+		err = changeover_remove(&changeover, changeover.old, NULL);
+	changeover_close(&changeover);
+	return err;
+}
+
+/* True if the command had no more than `renames` of them. */
+static bool kill_and_repeat(enum err (*command)(const struct authority_files *files), const struct authority_files *files, int renames)
+{
+	renames_left = renames;
+	bool is_finished = command(files) == ERR_OK;
+	renames_left = -1;
+	CU_ASSERT_EQUAL(command(files), ERR_OK);
+	return is_finished;
+}
+
+static void check_folder(const struct authority_files *files, const struct authority *first, int count)
+{
+	struct authority now;
+	CU_ASSERT_EQUAL_FATAL(authority_open(files, NULL, &now, NULL), ERR_OK);
+	CU_ASSERT_EQUAL(sk_X509_num(now.trusted), count);
+	CU_ASSERT_EQUAL(authority_list_has_all(now.trusted, first->trusted), count == 2);
+	CU_ASSERT_EQUAL(EVP_PKEY_eq(now.key, first->key), 0);
+	authority_close(&now);
+}
+
+static void commands_can_be_repeated_after_a_kill_at_each_step(void)
+{
+	bool is_finished = false;
+	for (int renames = 0; !is_finished; renames++) {
+		struct test_authority *folder = test_authority_create();
+		struct authority_files files;
+		struct authority first;
+		CU_ASSERT_EQUAL(authority_locate(test_authority_folder(folder), &files, NULL), ERR_OK);
+		unlink(files.key);
+		CU_ASSERT_EQUAL_FATAL(authority_create(&files, NULL, &first, NULL), ERR_OK);
+		is_finished = kill_and_repeat(run_add, &files, renames);
+		check_folder(&files, &first, 2);
+		is_finished &= kill_and_repeat(run_remove, &files, renames);
+		check_folder(&files, &first, 1);
+		authority_close(&first);
+		test_authority_destroy(folder);
+	}
+}
+
+/* ---- revoked nodes */
+
+static void node_is_renewed_only_if_another_member_has_it_as_not_revoked(void)
+{
+	static struct trust_view view = { .count = 2, .members = { { .name = "a" }, { .name = "b" } } };
+	struct certificate_summary shown = { .identity = "node:a" };
+	Craton__CertificateInfo revoked = certificate_summary_message(&shown), *entries[] = { &revoked };
+	Craton__CertificateListReply empty = CRATON__CERTIFICATE_LIST_REPLY__INIT, list = empty;
+	Craton__Reply without = { .certificate_list = &empty }, with = { .certificate_list = &list };
+	revoked.revoked_ms = 1;
+	list.entries = entries;
+	list.n_entries = 1;
+	view.members[0].records = &without;
+	CU_ASSERT_EQUAL(trust_view_check_not_revoked(&view, view.members, &shown, NULL), ERR_REFUSED);
+	view.members[1].records = &without;
+	CU_ASSERT_EQUAL(trust_view_check_not_revoked(&view, view.members, &shown, NULL), ERR_OK);
+	view.members[1].records = &with;
+	CU_ASSERT_EQUAL(trust_view_check_not_revoked(&view, view.members, &shown, NULL), ERR_REFUSED);
+}
+
+TESTS("cli: changeover", SAY(commands_can_be_repeated_after_a_kill_at_each_step), SAY(node_is_renewed_only_if_another_member_has_it_as_not_revoked))
