@@ -61,6 +61,7 @@ static int compare_rows(const void *left, const void *right)
 enum err inventory_merge(struct inventory *inventory)
 {
 	const Craton__CertificateListReply *list = inventory->list = inventory->replies[0]->certificate_list;
+	inventory->count = 0;
 	inventory->rows = calloc(list->n_entries + list->n_nodes + MEMBERS_MAX + 1, sizeof *inventory->rows);
 	if (!inventory->rows)
 		return ERR_NO_MEMORY;

@@ -502,12 +502,13 @@ static void note_end(struct connection *connection, const struct client *client,
 		         connection->is_busy_here ? "busy" : err_name(err), untold);
 }
 
+/* A revoked library keeps trying to connect. That must not hide the end of another client's connection. */
 static void note_rejection(struct connection *connection, const struct client *client)
 {
-	static struct seldom seldom;
+	static struct seldom refused, ended;
 	unsigned untold;
 	count_one(&connection->node->counters, COUNTER_CONNECTIONS_REFUSED);
-	if (seldom_may_tell(&seldom, &untold))
+	if (seldom_may_tell(connection->is_watched ? &ended : &refused, &untold))
 		log_warn("node", "client certificate rejected client=%s origin=%s reason=\"%s\" suppressed=%u", client->name, client->origin, connection->rejection, untold);
 }
 

@@ -54,7 +54,6 @@ static void add_node(const char *identity, uint8_t key, uint8_t serial)
 static void merge_inventory(void)
 {
 	free(inventory.rows);
-	inventory.count = 0;
 	CU_ASSERT_EQUAL_FATAL(inventory_merge(&inventory), ERR_OK);
 }
 

@@ -7,6 +7,9 @@ endforeach
 test('ha: addresses', executable('test-ha-addresses', 'addresses.c', include_directories: top, link_args: '-Wl,--wrap=socket_resolve',
   dependencies: [ha_dep, certificates_support_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
 
+test('ha: revoked_node', executable('test-ha-revoked_node', 'revoked_node.c', include_directories: top,
+  dependencies: [ha_dep, cli_dep, certificates_support_dep, stepped_clock_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
+
 test('ha: inheritance', executable('test-ha-inheritance', 'inheritance.c', include_directories: top,
   dependencies: [ha_dep, certificates_support_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
 
