@@ -60,7 +60,7 @@ static void forget(const struct state_row *before)
 	directory->in_batch = false;
 	directory->state = *before;
 	directory->level = LEVEL_FIRST;
-	directory->members = 0;
+	directory->members = directory->certificates = directory->revocations = 0;
 	directory->news.gone_count = directory->news.reset_count = 0;
 }
 
