@@ -123,6 +123,8 @@ int status_run(const struct options *options)
 		return command_failed(&complaint);
 	asker.checks_pin = true;
 	enum err err = cluster_status_fetch_all(&asker, &status, &complaint);
+	if (err == ERR_OK && status.view.facts && !status.view.facts->digest.len) /* node/admin/backup_status.c */
+		err = complain(&complaint, ERR_REFUSED, "the certificate in %s may only take backups; -c FILE selects an administrator's file", asker.config.file);
 	if (err == ERR_OK && options->json)
 		json_print(status_to_json(&status.view));
 	else if (err == ERR_OK)

@@ -7,7 +7,7 @@
 struct cluster_status {
 	struct member_status replies[MEMBERS_MAX];
 	size_t count;
-	Craton__Reply *list; /* of members, from a node whose Status has none; NULL: not needed, or not known */
+	Craton__Reply *list; /* the members, from a node whose Status has none; NULL: not needed, or not known */
 	struct cluster_view view; /* it begins with the asker's members, in their order */
 };
 

@@ -42,6 +42,14 @@ groups:
           summary: "No node hears from member {{ $labels.peer }}"
           description: "Start it, or remove it with `craton member remove` if it is gone for good."
 
+      - alert: CratonMemberMisaddressed
+        expr: max by (job) (craton_findings{code="member_misaddressed"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A member of {{ $labels.job }} does not answer at its recorded address"
+          description: "`craton status` names it. Record its [raft] listen with `craton member move`, or check DNS and the firewall."
+
       - alert: CratonTokenDown
         expr: craton_token_up == 0
         for: 1m
@@ -49,6 +57,14 @@ groups:
         annotations:
           summary: "The token of node {{ $labels.instance }} does not work"
           description: "The status page and `craton status` show the reason. Check the HSM and the connection to it."
+
+      - alert: CratonTokenPinUnusable
+        expr: max by (job) (craton_findings{code="token_pin_unusable"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} could not log in to its token at its next start"
+          description: "`craton status` names the node and the remedy. Do not restart the node before that."
 
       - alert: CratonTokenErrors
         expr: increase(craton_token_errors_total[10m]) > 5
@@ -130,14 +146,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 14 days"
-          description: "Replace the file named under [tls], then run `systemctl reload cratond@NAME`."
+          description: "Run `craton certificate renew`, or for the authority `craton authority add`."
 
       - alert: CratonCertificateLastDay
         expr: craton_certificate_expiry_timestamp_seconds - time() < 86400
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within a day, or has expired"
-          description: "New TLS connections fail once it has. Replace the file, then run `systemctl reload cratond@NAME`."
+          description: "New TLS connections fail once it has. Run `craton certificate renew`, and keep the nodes running."
+
+      - alert: CratonClientCertificateExpiring
+        expr: max by (job) (craton_findings{code=~"client_certificate_expir(ing|ed)"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A client's or administrator's certificate of {{ $labels.job }} expires within 14 days, or has expired"
+          description: "`craton certificate list` names it. Renew it, or revoke it if it is no longer used."
+
+      - alert: CratonReloadFailed
+        expr: max by (job) (craton_findings{code="reload_failed"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} cannot use its changed TLS files"
+          description: "`craton status` names the node and the file. Correct it before the node's next start."
 
       - alert: CratonDiskLow
         expr: craton_disk_free_bytes < 512 * 2^20 + 2 * craton_directory_size_bytes

@@ -10,10 +10,11 @@
 #define CRITICAL SEVERITY_CRITICAL
 #define OUT      (TRAIT_OUT | TRAIT_FAILS)
 
-#define SEE_LOG     "see `journalctl -u cratond@$N` on its host"
-#define LIST_CALLS  "`craton status --json` lists the calls"
-#define CHECK_SPARE "run `cratond -c FILE domain show BACKUP` with it"
-#define SAVE_BACKUP "`craton backup save FILE` takes one"
+#define RENEW_CLIENT "renew a client's with `craton client add`, your own with `craton certificate renew`, others with `craton certificate issue`"
+#define SEE_LOG      "see `journalctl -u cratond@$N` on its host"
+#define LIST_CALLS   "`craton status --json` lists the calls"
+#define CHECK_SPARE  "run `cratond -c FILE domain show BACKUP` with it"
+#define SAVE_BACKUP  "`craton backup save FILE` takes one"
 
 /* clang-format off */
 static const struct finding_rule rules[FINDING_ID_COUNT] = {
@@ -133,6 +134,12 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 	[FINDING_AUTHORITY_EXPIRING] = { "certificate_expiring", WARNING, TRAIT_CLAUSE,
 		"its authority's certificate expires in $1",
 		"change to a new authority, beginning with `craton authority add`" },
+	[FINDING_CLIENTS_EXPIRED] = { "client_certificate_expired", WARNING, TRAIT_CLAUSE,
+		"the certificate of $1 expired on $2$3",
+		RENEW_CLIENT ". `craton certificate revoke` ends one that is no longer used" },
+	[FINDING_CLIENTS_EXPIRING] = { "client_certificate_expiring", WARNING, TRAIT_CLAUSE,
+		"the certificate of $1 expires on $2$3",
+		RENEW_CLIENT },
 	[FINDING_RELOAD_FAILED] = { "reload_failed", WARNING, TRAIT_FAILS,
 		"cannot use its changed TLS files$1",
 		"correct the file, and the node loads it by itself. Until then it uses the earlier files, but would not start again" },

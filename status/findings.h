@@ -1,5 +1,5 @@
-/* Findings: what is wrong in a view of the cluster, and what the operator can do about it. findings.c has the table, judge.c the conditions. All of it is
- * pure. docs/monitoring.md lists the codes, and monitoring/craton.rules.yml has the same thresholds. */
+/* Findings: what is wrong in a view of the cluster, and what the operator can do about it. findings.c has the table, judge.c and judge_member.c the
+ * conditions. All of it is pure. docs/monitoring.md lists the codes, and monitoring/craton.rules.yml has the same thresholds. */
 #pragma once
 #include "status/view.h"
 
@@ -58,6 +58,8 @@ enum finding_id {
 	FINDING_AUTHORITY_EXPIRED,
 	FINDING_CERTIFICATE_EXPIRING,
 	FINDING_AUTHORITY_EXPIRING,
+	FINDING_CLIENTS_EXPIRED,
+	FINDING_CLIENTS_EXPIRING,
 	FINDING_RELOAD_FAILED,
 	FINDING_PIN_REFUSED,
 	FINDING_PIN_BLOCKED,
@@ -112,7 +114,7 @@ struct finding_words {
 struct finding_words finding_state_text(const struct cluster_finding *finding);
 struct finding_words finding_state_remedy(const struct cluster_finding *finding);
 
-/* ---- judge.c */
+/* ---- judging a view */
 
 typedef void finding_visitor(void *context, const struct cluster_finding *finding);
 /* Visits the findings of each member, then those of the cluster. */

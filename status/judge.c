@@ -1,241 +1,16 @@
-/* The conditions under which each finding holds. */
+/* The conditions of the findings about the whole cluster, and summaries of all findings. */
 #include "status/call_note.h"
 #include "status/render.h"
 #include "status/status_private.h"
-#include <inttypes.h>
 #include <string.h>
 
-#define LAG_MAX           1000                  /* entries */
-#define DISK_FREE_MIN     (UINT64_C(512) << 20) /* bytes, beyond twice the directory: a snapshot and a backup each copy it */
-#define FAILED_RECENTLY_S 300
+#define CLUSTER "" /* as a subject */
 
-struct judging {
-	const struct cluster_view *view;
-	finding_visitor *visit;
-	void *context;
-};
-
-static void add_finding(const struct judging *judging, enum finding_id id, const char *subject, const char *const *details)
+void judge_report(const struct judging *judging, enum finding_id id, const char *subject, const char *const *details)
 {
 	struct cluster_finding finding;
 	finding_init(&finding, id, subject, judging->view->file, details);
 	judging->visit(judging->context, &finding);
-}
-
-#define DETAILS(...)   ((const char *const[]){ __VA_ARGS__, NULL })
-#define NO_DETAILS     DETAILS(NULL)
-#define NUMBER(number) (status_format_number((uint64_t)(number)).text)
-#define CLUSTER        ""
-
-/* ---- one member */
-
-/* The complaint of a command begins with the member's name. */
-static const char *skip_name(const char *complaint, const char *name)
-{
-	size_t size = strlen(name);
-	return strncmp(complaint, name, size) == 0 && strncmp(complaint + size, ": ", 2) == 0 ? complaint + size + 2 : complaint;
-}
-
-/* False if nothing else is known of the member. One that craton.conf does not list counts as reachable while its peers hear it. */
-static bool judge_reach(const struct judging *judging, const struct view_member *member)
-{
-	const struct view_answer *answer = &member->answer;
-	const char *informed = judging->view->informed ? judging->view->informed->answer.name : "";
-	if (!view_belongs(member)) {
-		add_finding(judging, answer->is_left_behind ? FINDING_LEFT_BEHIND : FINDING_FOREIGN, answer->name, NO_DETAILS);
-		return false;
-	}
-	if (view_is_removed(member) && !answer->status) {
-		if (answer->is_listed)
-			add_finding(judging, FINDING_REMOVED, answer->name, NO_DETAILS);
-		return false;
-	}
-	if (member->record && member->record->is_revoked) {
-		add_finding(judging, FINDING_REVOKED, answer->name, NO_DETAILS);
-		return false;
-	}
-	if (answer->complaint && (answer->is_listed || !member->is_running))
-		add_finding(judging, member->is_running ? FINDING_UNANSWERED_HERE : FINDING_UNANSWERED, answer->name,
-		            DETAILS(skip_name(answer->complaint, answer->name), informed));
-	else if (!member->is_running && member->peer)
-		add_finding(judging, FINDING_UNREACHABLE, answer->name, NO_DETAILS);
-	else if (!member->has_answered && member->peer && judging->view->file)
-		add_finding(judging, FINDING_UNLISTED, answer->name, DETAILS(informed));
-	return member->is_running;
-}
-
-static void add_with_reason(const struct judging *judging, enum finding_id id, const struct view_member *member, enum vital_text which)
-{
-	char reason[VITAL_TEXT_SIZE + 2];
-	snprintf(reason, sizeof reason, "%s%s", *member->vitals.texts[which] ? ": " : "", member->vitals.texts[which]);
-	add_finding(judging, id, member->answer.name, DETAILS(reason));
-}
-
-static void judge_state(const struct judging *judging, const struct view_member *member)
-{
-	static const enum finding_id ids[] = {
-		[NODE_STARTING] = FINDING_STARTING,       [NODE_STOPPING] = FINDING_STOPPING,
-		[NODE_TOKEN_OUT] = FINDING_TOKEN_OUT,     [NODE_TOKEN_HANGS] = FINDING_TOKEN_HANGS,
-		[NODE_STATE_COUNT] = FINDING_NOT_SERVING, [NODE_NEEDS_ENROLMENT] = FINDING_NEEDS_ENROLMENT,
-	};
-	const Craton__Status *facts = judging->view->facts;
-	int64_t state = member->vitals.numbers[VITAL_STATE];
-	if (member->has_vitals && state != NODE_SERVING)
-		add_with_reason(judging, ids[state], member, VITAL_TOKEN_TROUBLE);
-	if (member->is_suspended)
-		add_with_reason(judging, FINDING_WRITE_FAILED, member, VITAL_WRITE_FAILURE);
-	if (!member->has_vitals && facts && facts->vitals.len && facts->level >= VITALS_LEVEL)
-		add_finding(judging, FINDING_SILENT, member->answer.name, NO_DETAILS);
-}
-
-static bool has_setting(const Craton__Status *status, const char *name, const char *value)
-{
-	for (size_t i = 0; i < status->n_settings; i++)
-		if (strcmp(status->settings[i]->name, name) == 0)
-			return strcmp(status->settings[i]->value, value) == 0;
-	return false;
-}
-
-static const char *describe_minority(const Craton__Status *status)
-{
-	if (!status)
-		return "";
-	if (has_setting(status, "minority", "refuse") || has_setting(status, "reads", "linearizable"))
-		return ". It refuses to use keys";
-	return ". Existing keys work, but none can be created, changed or destroyed";
-}
-
-static void judge_contact(const struct judging *judging, const struct view_member *member)
-{
-	const struct cluster_view *view = judging->view;
-	const char *name = member->answer.name;
-	size_t suspended = 0;
-	if (!member->is_isolated)
-		return;
-	for (size_t i = 0; i < view->count; i++)
-		suspended += view->members[i].is_voter && view->members[i].is_suspended;
-	if (member->vitals.numbers[VITAL_IS_OUTSIDE] > 0 && member->has_answered)
-		add_finding(judging, FINDING_NOT_A_MEMBER, name, NO_DETAILS);
-	else if (!view->has_majority && member->has_answered && suspended)
-		add_finding(judging, FINDING_NO_MAJORITY_OF_DISKS, name, DETAILS(NUMBER(suspended), NUMBER(view->voters)));
-	else if (!view->has_majority && member->has_answered)
-		add_finding(judging, FINDING_NO_MAJORITY, name, DETAILS(NUMBER(member->voters_reached), NUMBER(view->voters), describe_minority(member->answer.status)));
-	else if (!member->is_suspended)
-		add_finding(judging, FINDING_ISOLATED, name, NO_DETAILS);
-}
-
-static void judge_address(const struct judging *judging, const struct view_member *member)
-{
-	const struct cluster_view *view = judging->view;
-	for (const struct view_member *other = view->members; member->record && other < view->members + view->count; other++) {
-		int64_t id = other->vitals.numbers[VITAL_MISADDRESSED];
-		if (view_belongs(other) && id > 0 && (uint64_t)id == member->record->id) {
-			add_finding(judging, FINDING_MISADDRESSED, member->answer.name, DETAILS(member->record->address, other->answer.name));
-			return;
-		}
-	}
-}
-
-static bool has_other_digest(const Craton__Status *a, const Craton__Status *b)
-{
-	bool are_comparable = a && b && a->applied_index && a->applied_index == b->applied_index && a->digest.len && a->digest.len == b->digest.len;
-	return are_comparable && memcmp(a->digest.data, b->digest.data, a->digest.len) != 0;
-}
-
-/* Members that have applied the same entries must have the same directory. */
-static void judge_digest(const struct judging *judging, const struct view_member *member)
-{
-	for (const struct view_member *other = judging->view->members; other < member; other++)
-		if (view_belongs(other) && has_other_digest(member->answer.status, other->answer.status)) {
-			add_finding(judging, FINDING_DIRECTORY_DIFFERS, member->answer.name,
-			            DETAILS(other->answer.name, NUMBER(member->answer.status->applied_index)));
-			return;
-		}
-}
-
-static void judge_expiry(const struct judging *judging, const struct view_member *member, enum vital which, enum finding_id expired, enum finding_id expiring)
-{
-	int64_t left_s = member->vitals.numbers[which], days = left_s / STATUS_DAY_S;
-	char left[32];
-	snprintf(left, sizeof left, "%" PRId64 " day%s", days, days == 1 ? "" : "s");
-	if (left_s && left_s < STATUS_EXPIRY_S)
-		add_finding(judging, left_s < 0 ? expired : expiring, member->answer.name, DETAILS(left));
-}
-
-static void judge_pin(const struct judging *judging, const struct view_member *member)
-{
-	static const enum finding_id ids[] = {
-		[CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED] = FINDING_PIN_REFUSED,
-		[CRATON__TOKEN_PIN_STATE__TOKEN_PIN_BLOCKED] = FINDING_PIN_BLOCKED,
-		[CRATON__TOKEN_PIN_STATE__TOKEN_PIN_UNREADABLE] = FINDING_PIN_UNREADABLE,
-		[CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FILE_CHANGED] = FINDING_PIN_UNCHECKED,
-		[CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART] = FINDING_PIN_OLD,
-	};
-	int64_t state = member->vitals.numbers[VITAL_PIN_STATE];
-	if (state > CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS && (size_t)state < sizeof ids / sizeof *ids)
-		add_finding(judging, ids[state], member->answer.name, NO_DETAILS);
-}
-
-static void judge_credentials(const struct judging *judging, const struct view_member *member)
-{
-	judge_expiry(judging, member, VITAL_CERTIFICATE_S, FINDING_CERTIFICATE_EXPIRED, FINDING_CERTIFICATE_EXPIRING);
-	judge_expiry(judging, member, VITAL_AUTHORITY_S, FINDING_AUTHORITY_EXPIRED, FINDING_AUTHORITY_EXPIRING);
-	if (*member->vitals.texts[VITAL_RELOAD_FAILURE])
-		add_with_reason(judging, FINDING_RELOAD_FAILED, member, VITAL_RELOAD_FAILURE);
-	judge_pin(judging, member);
-}
-
-static void judge_resources(const struct judging *judging, const struct view_member *member)
-{
-	const int64_t *numbers = member->vitals.numbers, connections_max = numbers[VITAL_CONNECTIONS_MAX];
-	const char *name = member->answer.name;
-	uint64_t directory_size = judging->view->facts ? judging->view->facts->directory_file_bytes : 0;
-	if (member->has_vitals && numbers[VITAL_FAILED_AGO_S] >= 0 && numbers[VITAL_FAILED_AGO_S] < FAILED_RECENTLY_S)
-		add_finding(judging, FINDING_REQUESTS_FAILING, name, NO_DETAILS);
-	if (numbers[VITAL_DISK_SIZE] > 0 && (uint64_t)numbers[VITAL_DISK_FREE] < DISK_FREE_MIN + 2 * directory_size)
-		add_finding(judging, FINDING_DISK_LOW, name, DETAILS(NUMBER(numbers[VITAL_DISK_FREE] / (1 << 20))));
-	if (connections_max > 0 && numbers[VITAL_CONNECTIONS] >= connections_max - connections_max / 10)
-		add_finding(judging, FINDING_CONNECTIONS_HIGH, name, DETAILS(NUMBER(numbers[VITAL_CONNECTIONS]), NUMBER(connections_max)));
-}
-
-/* NULL if no member has seen one. */
-static const char *find_clone(const struct cluster_view *view, const char *node)
-{
-	for (size_t i = 0; i < view->count; i++) {
-		const Craton__Status *status = view_belongs(&view->members[i]) ? view->members[i].answer.status : NULL;
-		for (size_t j = 0; status && j < status->n_peers; j++)
-			if (*status->peers[j]->clone && strcmp(status->peers[j]->name, node) == 0)
-				return status->peers[j]->clone;
-	}
-	return NULL;
-}
-
-static void judge_running(const struct judging *judging, const struct view_member *member)
-{
-	const char *name = member->answer.name;
-	judge_state(judging, member);
-	judge_contact(judging, member);
-	judge_address(judging, member);
-	if (member->vitals.numbers[VITAL_ABSTAINS] > 0)
-		add_finding(judging, FINDING_ABSTAINS, name, NO_DETAILS);
-	if (member->lag > LAG_MAX)
-		add_finding(judging, FINDING_BEHIND, name, DETAILS(NUMBER(member->lag)));
-	judge_digest(judging, member);
-	judge_resources(judging, member);
-	if (member->duty == CRATON__DUTY__DUTY_DRAINING)
-		add_finding(judging, FINDING_DRAINING, name, NO_DETAILS);
-}
-
-void status_judge_member(const struct cluster_view *view, const struct view_member *member, finding_visitor *visit, void *context)
-{
-	const struct judging judging = { view, visit, context };
-	const char *clone = find_clone(view, view_get_node(member));
-	if (judge_reach(&judging, member))
-		judge_running(&judging, member);
-	if (view_belongs(member))
-		judge_credentials(&judging, member);
-	if (clone)
-		add_finding(&judging, FINDING_CLONED, member->answer.name, DETAILS(clone));
 }
 
 /* ---- the cluster */
@@ -252,13 +27,13 @@ static void judge_service(const struct judging *judging)
 	for (size_t i = 0; i < view->count; i++)
 		serving += may_serve(&view->members[i]);
 	if (!serving)
-		add_finding(judging, FINDING_NONE_SERVES, CLUSTER, NO_DETAILS);
+		judge_report(judging, FINDING_NONE_SERVES, CLUSTER, NO_DETAILS);
 	if (!view->has_majority || !view->voters || view->voters_working > needed)
 		return;
 	if (view->voters_working < view->voters)
-		add_finding(judging, FINDING_NO_REDUNDANCY, CLUSTER, DETAILS(NUMBER(view->voters_working), NUMBER(view->voters), NUMBER(needed)));
+		judge_report(judging, FINDING_NO_REDUNDANCY, CLUSTER, DETAILS(NUMBER(view->voters_working), NUMBER(view->voters), NUMBER(needed)));
 	else
-		add_finding(judging, FINDING_FEW_VOTERS, CLUSTER, DETAILS(view->voters == 1 ? "one voter" : "two voters"));
+		judge_report(judging, FINDING_FEW_VOTERS, CLUSTER, DETAILS(view->voters == 1 ? "one voter" : "two voters"));
 }
 
 static void judge_invitations(const struct judging *judging)
@@ -266,7 +41,28 @@ static void judge_invitations(const struct judging *judging)
 	const struct cluster_view *view = judging->view;
 	for (size_t i = 0; i < view->record_count; i++)
 		if (view->records[i]->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
-			add_finding(judging, FINDING_INVITED, view->records[i]->name, DETAILS(view->records[i]->address));
+			judge_report(judging, FINDING_INVITED, view->records[i]->name, DETAILS(view->records[i]->address));
+}
+
+/* One finding for a run of certificates, since hundreds may have been issued on one day. */
+static void judge_due_run(const struct judging *judging, enum finding_id id, Craton__CertificateInfo *const *run, size_t count)
+{
+	char more[96] = "";
+	if (count > 1)
+		snprintf(more, sizeof more, ", and %zu more %s (`craton certificate list`)", count - 1, id == FINDING_CLIENTS_EXPIRED ? "since" : "within 14 days");
+	if (count)
+		judge_report(judging, id, CLUSTER, DETAILS(run[0]->identity, status_format_date(run[0]->expires_ms).text, more));
+}
+
+static void judge_due_certificates(const struct judging *judging, const Craton__Status *facts)
+{
+	size_t expired = 0;
+	if (!facts->n_due_certificates)
+		return;
+	while (expired < facts->n_due_certificates && facts->due_certificates[expired]->expires_ms <= judging->view->wall_ms)
+		expired++;
+	judge_due_run(judging, FINDING_CLIENTS_EXPIRED, facts->due_certificates, expired);
+	judge_due_run(judging, FINDING_CLIENTS_EXPIRING, facts->due_certificates + expired, facts->n_due_certificates - expired);
 }
 
 static void judge_token(const struct judging *judging, const Craton__MemberToken *token)
@@ -274,7 +70,7 @@ static void judge_token(const struct judging *judging, const Craton__MemberToken
 	for (size_t i = 0; i < token->n_troubles; i++) {
 		const Craton__KeyTrouble *trouble = token->troubles[i];
 		if (trouble->needs_attention)
-			add_finding(judging, FINDING_TOKENS_DISAGREE, token->node, DETAILS(status_join_texts(trouble->kinds, trouble->n_kinds, ", ").text, trouble->why));
+			judge_report(judging, FINDING_TOKENS_DISAGREE, token->node, DETAILS(status_join_texts(trouble->kinds, trouble->n_kinds, ", ").text, trouble->why));
 	}
 }
 
@@ -286,7 +82,7 @@ static void judge_tokens(const struct judging *judging, const Craton__Status *fa
 	for (size_t i = 0; i < facts->n_call_notes; i++) {
 		const Craton__CallNote *note = facts->call_notes[i];
 		if (status_find_call_finding(note, &id))
-			add_finding(judging, id, status_join_texts(note->nodes, note->n_nodes, ",").text, DETAILS(call_note_describe(note).text));
+			judge_report(judging, id, status_join_texts(note->nodes, note->n_nodes, ",").text, DETAILS(call_note_describe(note).text));
 	}
 }
 
@@ -305,16 +101,16 @@ static void judge_upgrade(const struct judging *judging, const Craton__Status *f
 {
 	const Craton__Status *upgraded = find_upgraded(judging->view);
 	if (facts->level < VITALS_LEVEL)
-		add_finding(judging, FINDING_UPGRADE_UNFINISHED, CLUSTER, NO_DETAILS);
+		judge_report(judging, FINDING_UPGRADE_UNFINISHED, CLUSTER, NO_DETAILS);
 	if (upgraded && upgraded->gate_seconds)
-		add_finding(judging, FINDING_UPGRADE_READY, CLUSTER, DETAILS(upgraded->version, NUMBER(upgraded->gate_seconds / 3600 + 1)));
+		judge_report(judging, FINDING_UPGRADE_READY, CLUSTER, DETAILS(upgraded->version, NUMBER(upgraded->gate_seconds / 3600 + 1)));
 	for (size_t i = 0; upgraded && i < upgraded->n_peers; i++) {
 		const char *version = view_name_version(upgraded->peers[i]->version);
 		if (strcmp(version, upgraded->version) != 0)
-			add_finding(judging, FINDING_OUTDATED, upgraded->peers[i]->name, DETAILS(version, upgraded->version));
+			judge_report(judging, FINDING_OUTDATED, upgraded->peers[i]->name, DETAILS(version, upgraded->version));
 	}
 	if (facts->accepts_old_tickets)
-		add_finding(judging, FINDING_OLD_TICKETS, CLUSTER, DETAILS(facts->level < STATUS_OLD_TICKETS_LEVEL ? "after the upgrade, " : ""));
+		judge_report(judging, FINDING_OLD_TICKETS, CLUSTER, DETAILS(facts->level < STATUS_OLD_TICKETS_LEVEL ? "after the upgrade, " : ""));
 }
 
 static void judge_spares(const struct judging *judging, const Craton__Status *facts)
@@ -325,26 +121,27 @@ static void judge_spares(const struct judging *judging, const Craton__Status *fa
 		const struct view_member *user = status_find_spare_user(judging->view, spare);
 		spare_count += !user;
 		if (user)
-			add_finding(judging, FINDING_SPARE_IN_USE, CLUSTER, DETAILS(spare->name, user->answer.name));
+			judge_report(judging, FINDING_SPARE_IN_USE, CLUSTER, DETAILS(spare->name, user->answer.name));
 		else if (facts->level >= STATUS_SPARE_PASSED_LEVEL && status_is_check_due(spare, judging->view->wall_ms))
-			add_finding(judging, spare->passed_ms ? FINDING_SPARE_CHECK_OLD : FINDING_SPARE_NEVER_CHECKED, CLUSTER,
-			            DETAILS(spare->name, status_format_date(spare->passed_ms).text));
+			judge_report(judging, spare->passed_ms ? FINDING_SPARE_CHECK_OLD : FINDING_SPARE_NEVER_CHECKED, CLUSTER,
+			             DETAILS(spare->name, status_format_date(spare->passed_ms).text));
 	}
 	if (!spare_count)
-		add_finding(judging, FINDING_SPARE_MISSING, CLUSTER, NO_DETAILS);
+		judge_report(judging, FINDING_SPARE_MISSING, CLUSTER, NO_DETAILS);
 }
 
 static void judge_facts(const struct judging *judging, const Craton__Status *facts)
 {
 	judge_invitations(judging);
+	judge_due_certificates(judging, facts);
 	judge_tokens(judging, facts);
 	if (status_is_nearly_full(facts))
-		add_finding(judging, FINDING_NEARLY_FULL, CLUSTER,
-		            DETAILS(NUMBER(facts->directory_bytes >> 10), facts->least_space, NUMBER(facts->directory_bytes_max >> 10)));
+		judge_report(judging, FINDING_NEARLY_FULL, CLUSTER,
+		             DETAILS(NUMBER(facts->directory_bytes >> 10), facts->least_space, NUMBER(facts->directory_bytes_max >> 10)));
 	judge_upgrade(judging, facts);
 	if (facts->level >= STATUS_BACKUP_LEVEL && status_is_backup_due(judging->view))
-		add_finding(judging, facts->backup_ms ? FINDING_BACKUP_OLD : FINDING_BACKUP_MISSING, CLUSTER,
-		            DETAILS(status_format_age(status_measure_backup_age_ms(judging->view)).text));
+		judge_report(judging, facts->backup_ms ? FINDING_BACKUP_OLD : FINDING_BACKUP_MISSING, CLUSTER,
+		             DETAILS(status_format_age(status_measure_backup_age_ms(judging->view)).text));
 	if (facts->level >= STATUS_SPARE_LEVEL)
 		judge_spares(judging, facts);
 }

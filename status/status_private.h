@@ -1,11 +1,12 @@
-/* Thresholds and wording that the findings share with the lines and fields about the same facts. */
+/* Shared by the files of status/. The findings use the same thresholds as the lines and fields about the same facts. */
 #pragma once
 #include "status/findings.h"
 
-#define STATUS_BACKUP_LEVEL       2 /* from these levels on (store/level.h) a cluster notes its last backup, */
-#define STATUS_SPARE_LEVEL        2 /* its spare tokens, */
-#define STATUS_SPARE_PASSED_LEVEL 3 /* their checks, */
-#define STATUS_OLD_TICKETS_LEVEL  3 /* and the end of old tickets */
+/* The levels (store/level.h) from which a cluster keeps each of these. */
+#define STATUS_BACKUP_LEVEL       2
+#define STATUS_SPARE_LEVEL        2
+#define STATUS_SPARE_PASSED_LEVEL 3
+#define STATUS_OLD_TICKETS_LEVEL  3
 
 /* facts.c */
 struct status_words {
@@ -26,3 +27,15 @@ bool status_is_check_due(const Craton__SpareToken *spare, int64_t wall_ms);
 const struct view_member *status_find_spare_user(const struct cluster_view *view, const Craton__SpareToken *spare);
 /* False for calls that a member merely leaves to others, or serves in another way. */
 bool status_find_call_finding(const Craton__CallNote *note, enum finding_id *out);
+
+/* judge.c */
+struct judging {
+	const struct cluster_view *view;
+	finding_visitor *visit;
+	void *context;
+};
+void judge_report(const struct judging *judging, enum finding_id id, const char *subject, const char *const *details);
+
+#define DETAILS(...)   ((const char *const[]){ __VA_ARGS__, NULL })
+#define NO_DETAILS     DETAILS(NULL)
+#define NUMBER(number) (status_format_number((uint64_t)(number)).text)

@@ -98,7 +98,7 @@ static void print_reserves(FILE *out, const struct cluster_view *view)
 struct printing {
 	FILE *out;
 	unsigned hidden_traits;
-	bool wants_notes; /* and nothing else */
+	bool wants_notes; /* true: only notes; false: all others */
 };
 
 static void print_finding(void *context, const struct cluster_finding *finding)

@@ -12,9 +12,9 @@ struct view_answer {
 	bool is_foreign, is_left_behind;  /* it belongs to another cluster than most; to an earlier era of this one */
 	struct id cluster;                /* zero: not said */
 	const char *complaint;            /* why it gave no answer; NULL: it gave one, or was not asked */
-	const Craton__Status *status;     /* its answer to an administrator, */
-	const Craton__NodeHealth *health; /* or to a client, */
-	int64_t certificate_s;            /* with the time left to the certificate that it showed; 0: not known */
+	const Craton__Status *status;     /* its answer to an administrator; NULL: none */
+	const Craton__NodeHealth *health; /* its answer to a client; NULL: none */
+	int64_t certificate_s;            /* time left to the certificate that it showed a client; 0: not known */
 };
 
 struct view_member {

@@ -46,8 +46,8 @@ enum vital_text {
 	VITAL_TOKEN_MODEL,
 	VITAL_TOKEN_SERIAL,
 	VITAL_TOKEN_TROUBLE,
-	VITAL_WRITE_FAILURE,  /* why the node is suspended */
-	VITAL_RELOAD_FAILURE, /* why it cannot use its changed TLS files */
+	VITAL_WRITE_FAILURE,  /* the reason of a suspension */
+	VITAL_RELOAD_FAILURE, /* the fault in its changed TLS files */
 	VITAL_TEXT_COUNT
 };
 #define VITAL_TEXT_COUNT_MIN VITAL_WRITE_FAILURE /* release 0.2.0 sends so many */

@@ -75,7 +75,7 @@ static void check_certificate(struct doctor *doctor, struct finding *finding)
 		finding_advise(finding, "Set [tls] certificate and key to a client's, or run `craton doctor -c FILE` with the application's craton.conf.");
 	} else if (left_s < STATUS_EXPIRY_S) {
 		finding_set(finding, FINDING_WARNING, "%s%s expires in %.1f days", issuer_s < own_s ? "the authority of " : "", name, (double)left_s / DAY_S);
-		finding_advise(finding, "Replace %s with a renewed certificate.", issuer_s < own_s ? doctor->config.authority_file : doctor->config.certificate_file);
+		finding_advise(finding, "Replace %s with a renewed one. An administrator makes it with `craton client add`.", issuer_s < own_s ? doctor->config.authority_file : doctor->config.certificate_file);
 	} else {
 		finding_set(finding, FINDING_OK, "%s, valid for %" PRId64 " more days", name, left_s / DAY_S);
 	}

@@ -175,7 +175,7 @@ static bool fail_node_certificate(struct reach *reach, long verdict, const char 
 	finding_set(problem, FINDING_ERROR, "the certificate of the node at %s is not accepted: %s (issuer %s)", reach->member->address_text,
 	            X509_verify_cert_error_string(verdict), issuer);
 	if (verdict == X509_V_ERR_CERT_HAS_EXPIRED)
-		finding_advise(problem, "If `date` is right here, an administrator renews it: `craton certificate renew %s`.", name);
+		finding_advise(problem, "If `date` is right here, the certificate of %s has to be renewed: see \"Expired certificates\" in certificates.md.", name);
 	else if (verdict == X509_V_ERR_CERT_NOT_YET_VALID)
 		finding_advise(problem, "This host's clock may be behind: check `timedatectl`.");
 	else

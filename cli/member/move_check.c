@@ -27,7 +27,7 @@ static bool leads_to_clone(const struct cluster_view *view, const char *name, co
 
 struct probe_result {
 	bool was_tried;
-	char node[IDENTITY_NAME_MAX + 1]; /* that answered; empty: none */
+	char node[IDENTITY_NAME_MAX + 1]; /* empty: no node answered */
 };
 
 static void probe_through(const struct asker *asker, const struct client_member *through, const char *address, struct probe_result *result)

@@ -13,6 +13,8 @@
 #include "node/pin/pin_watch.h"
 #include "node/request/context.h"
 #include "node/request/ticket_keys.h"
+#include "status/expiry.h"
+#include "store/certificates.h"
 #include "store/refounding.h"
 #include "store/size.h"
 #include <stdio.h>
@@ -247,6 +249,19 @@ static bool add_space(struct node *node, Craton__Status *body)
 	return body->least_space;
 }
 
+static bool add_due_certificates(struct node *node, Craton__Status *body)
+{
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	if (certificates_read(node->directory, &list) != ERR_OK) {
+		certificates_release(&list);
+		return false;
+	}
+	expiry_keep_due(&list, clock_wall_ms());
+	body->due_certificates = list.entries;
+	body->n_due_certificates = list.n_entries;
+	return true;
+}
+
 Craton__Status *node_describe(struct node *node, const struct consensus_status *consensus)
 {
 	Craton__Status *body = malloc(sizeof *body);
@@ -255,7 +270,7 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	craton__status__init(body);
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
 	    add_level(node, body) && add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
-	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body))
+	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body) && add_due_certificates(node, body))
 		return body;
 	craton__status__free_unpacked(body, NULL);
 	return NULL;

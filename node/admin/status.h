@@ -1,4 +1,4 @@
-/* What a node says of itself and of its peers: the reply to a status request, from which its own status page and metrics are made, too. Neither function
+/* A node's description of itself and its peers: the reply to a status request, from which its own status page and metrics are made, too. Neither function
  * calls the token or waits for another node. */
 #pragma once
 #include "node/node.h"

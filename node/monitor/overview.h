@@ -10,7 +10,7 @@
 struct overview {
 	struct consensus_status consensus;
 	Craton__Status *status;     /* as the node would answer it */
-	struct cluster_view view;   /* of that answer: this node, then the peers of `consensus` */
+	struct cluster_view view;   /* this node, then the peers of `consensus` */
 	char cluster[ID_TEXT_SIZE]; /* "": not founded yet */
 	uint64_t elections;
 };

@@ -57,6 +57,9 @@ class Cluster:
     def craton(self, *arguments):
         self.run(BUILD / "craton", *arguments)
 
+    def start_craton(self, *arguments):
+        return subprocess.Popen([BUILD / "craton", *arguments], env=self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+
     def dev(self, *arguments):
         self.craton("dev", *arguments, "--dir", self.folder)
 

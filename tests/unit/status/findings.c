@@ -1,4 +1,5 @@
 /* Each finding, from a view of the cluster. */
+#include "status/expiry.h"
 #include "status/onsets.h"
 #include "tests/check.h"
 #include "tests/unit/status/cluster.h"
@@ -79,6 +80,44 @@ static void failed_reload_fails(void)
 	cluster_reset(3);
 	vitals_set_text(&c->vitals, VITAL_RELOAD_FAILURE, "no key", 6);
 	CHECK_BOTH("c:reload_failed!");
+}
+
+static void add_record(Craton__CertificateListReply *list, const char *identity, int64_t recorded_ms, int64_t left_days, bool is_revoked)
+{
+	Craton__CertificateInfo *entry = malloc(sizeof *entry);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(entry);
+	craton__certificate_info__init(entry);
+	entry->identity = strdup(identity);
+	entry->key = (ProtobufCBinaryData){ 1, calloc(1, 1) };
+	entry->recorded_ms = recorded_ms;
+	entry->expires_ms = NOW_MS + left_days * DAY_MS;
+	entry->revoked_ms = is_revoked;
+	list->entries[list->n_entries++] = entry;
+}
+
+static void only_the_last_usable_certificate_of_an_identity_is_due(void)
+{
+	Craton__CertificateInfo *entries[8];
+	Craton__CertificateListReply list = { .entries = entries };
+	add_record(&list, "client:renewed", 2, 14, false);
+	add_record(&list, "client:renewed", 1, 1, false);
+	add_record(&list, "admin:due", 1, 13, false);
+	add_record(&list, "admin:due", 2, 100, true);
+	add_record(&list, "client:revoked", 1, 1, true);
+	add_record(&list, "node:a", 1, 1, false);
+	add_record(&list, "client:expired", 1, -1, false);
+	expiry_keep_due(&list, NOW_MS);
+	CU_ASSERT_EQUAL_FATAL(list.n_entries, 2);
+	CU_ASSERT_STRING_EQUAL(entries[0]->identity, "client:expired");
+	CU_ASSERT_STRING_EQUAL(entries[1]->identity, "admin:due");
+	cluster_reset(3);
+	a->status.due_certificates = entries;
+	a->status.n_due_certificates = 2;
+	CHECK_BOTH("client_certificate_expired client_certificate_expiring");
+	entries[0]->expires_ms = NOW_MS + 1;
+	CHECK_BOTH("client_certificate_expiring");
+	for (size_t i = 0; i < list.n_entries; i++)
+		craton__certificate_info__free_unpacked(entries[i], NULL);
 }
 
 static void member_that_is_down_leaves_no_redundancy(void)
@@ -414,6 +453,7 @@ static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
 TESTS("status findings",
       SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
       SAY(failed_reload_fails),
+      SAY(only_the_last_usable_certificate_of_an_identity_is_due),
       SAY(member_that_is_down_leaves_no_redundancy),
       SAY(small_healthy_cluster_does_not_fail),
       SAY(unlisted_member_is_judged_by_its_peers),
