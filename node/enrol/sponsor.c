@@ -4,6 +4,7 @@
 #include "base/log/log.h"
 #include "node/health/health.h"
 #include "node/node_secrets.h"
+#include "node/pin/pin_watch.h"
 #include <string.h>
 #include <sys/prctl.h>
 #include <sysexits.h>
@@ -173,13 +174,20 @@ static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms dea
 	return err;
 }
 
-/* The user PIN for the worker: the node's own, or below level trusted the one that the administrator gave. */
+/* The user PIN for the worker: the one that the node uses, or below level trusted the one that the administrator gave. */
 static enum err choose_user_pin(const struct node *node, const struct bytes *given, struct secret **out, struct complaint *complaint)
 {
-	if (domain_level(node->domain) == DOMAIN_TRUSTED)
-		return node_load_token_pin(node->config, out, complaint);
-	*out = secret_create(given->data, given->size);
-	return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (domain_level(node->domain) != DOMAIN_TRUSTED) {
+		*out = secret_create(given->data, given->size);
+		return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	}
+	enum err err = node_load_token_pin(node->config, out, complaint);
+	struct secret *in_use = err == ERR_OK ? pin_watch_copy_new_pin(node->pin_watch, *out) : NULL;
+	if (in_use) {
+		secret_destroy(*out);
+		*out = in_use;
+	}
+	return err;
 }
 
 enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request *request, const struct sponsor_terms *terms, struct buf *out,
