@@ -4,7 +4,7 @@
 
 /* A token that asks for the keys at a lower protection level; levels by name. */
 struct lower_level {
-	const char *asker;  /* the node or spare token */
+	const char *applicant; /* the node or spare token */
 	const char *level;
 	const char *giver;  /* the level of the token that gives the keys */
 };

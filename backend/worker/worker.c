@@ -13,7 +13,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#define LINK_FD WORKER_FD_COUNT /* in a worker that is a new program */
+#define LINK_FD 3               /* in a worker that is a new program */
 #define LOOK_MS 100             /* between calls of is_wanted */
 #define CANCEL_MS 1000          /* for the step of a cancelled worker */
 #define ORPHAN_S 10             /* for the step of a fork whose supervisor has ended */
@@ -122,8 +122,7 @@ __attribute__((noreturn)) static void run_function(const struct worker_job *job,
 /* Between fork and exec in a process that had threads: system calls only. The descriptors are first moved above those that they are to become. */
 __attribute__((noreturn)) static void run_program(const struct worker_job *job, int link, pid_t supervisor)
 {
-	static const int usual[WORKER_FD_COUNT] = { STDIN_FILENO, STDERR_FILENO, STDERR_FILENO, STDERR_FILENO };
-	const int *fds = job->fds ? job->fds : usual;
+	static const int fds[LINK_FD] = { STDIN_FILENO, STDERR_FILENO, STDERR_FILENO };
 	int moved[LINK_FD + 1];
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	for (int i = 0; i <= LINK_FD; i++)

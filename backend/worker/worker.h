@@ -7,7 +7,6 @@
 #include "base/buf.h"
 
 #define WORKER_MESSAGE_SIZE_MAX (192u << 10) /* one packet on a Unix socket with the default buffer */
-#define WORKER_FD_COUNT 4
 
 enum worker_outcome {
 	WORKER_DONE,      /* exit status 0, which a module can also cause in the middle of a step */
@@ -27,9 +26,8 @@ struct worker_end {
 struct worker_job {
 	/* Runs in a fork, whose stdout goes to stderr. If the supervisor is interrupted, it has 10 s to finish its step. */
 	void (*run)(void *context);
-	/* Of this program, which is killed when the supervisor's thread ends. */
+	/* Of this program, which is killed when the supervisor's thread ends. Its stdout goes to stderr, too. */
 	char *const *arguments;
-	const int *fds;                       /* the program's first WORKER_FD_COUNT descriptors; NULL: stdin, and stderr for all output */
 	void (*write_request)(void *context, struct buf *out); /* for worker_attach */
 
 	int64_t limits_ms[TOKEN_WORK_COUNT];  /* of one step; the start counts as long work; 0: no limit */

@@ -120,14 +120,19 @@ static enum err announce_id(struct member_task *task, uint64_t id, struct compla
 	enum err err = fetch_is_admitted(task, &is_admitted, complaint);
 	if (err != ERR_OK)
 		return err;
-	if (!options->fingerprint)
-		member_probe(task, name, &needs_code, &ignored);
+	bool is_waiting = !options->fingerprint && member_probe(task, name, &needs_code, &ignored) == ERR_OK;
 	if (is_admitted && needs_code)
 		return complain(complaint, ERR_REFUSED, "%s is a member already, but its host waits to join as a new one. If it has lost its state, run "
 		                "`craton member remove %s`, and then this command again", name, name);
 	if (is_admitted && options->code_file)
 		fprintf(stderr, "%s is a member already; the code is not used.\n", name);
-	fprintf(options->json ? stderr : stdout, "%s has id %" PRIu64 ".%s\n", name, id, needs_code || options->code_file ? "" : " On its host run: cratond -c FILE join");
+	FILE *out = options->json ? stderr : stdout;
+	fprintf(out, "%s has id %" PRIu64 ".", name, id);
+	if (options->fingerprint)
+		fprintf(out, " On its host run: cratond -c FILE join");
+	else if (!is_waiting && !is_admitted && !options->code_file)
+		fprintf(out, " Its host does not answer yet; there run: cratond join --name %s (with hand-written settings: cratond -c FILE join)", name);
+	fprintf(out, "\n");
 	fflush(stdout);
 	return ERR_OK;
 }

@@ -8,7 +8,7 @@ struct domain_options {
 	const char *from;             /* enroll: the settings of a token that this host reaches, too, and that gives the keys; NULL: a message brings them */
 	const char *from_so_pin_file; /* with its SO PIN; NULL: asked for on the terminal */
 	const char *fingerprint;      /* admit: of the new token's transport key; NULL: asked for on the terminal where it is needed */
-	int pin_fd;                   /* admit: the user PIN is read there, for a node that starts the command; -1: it is that of the settings */
+	int pin_fd;                   /* admit: the user PIN is read there, for a program that starts the command; -1: it is that of the settings */
 	enum domain_level level;      /* create, enroll: at which the token is to hold the keys; trusted or user */
 	const char *accept_level;     /* admit: of a token that protects the keys less; NULL: asked for on the terminal where it is needed */
 	const char *backup;           /* show: a file that the token should open; NULL: none */

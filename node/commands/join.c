@@ -206,6 +206,8 @@ static int run_child(void *context, struct detach_link *link)
 	detach_tie(link);
 	if (err == ERR_OK && (join->uses_code || (!config->has_joined && !state_folder_is_claimed(config->state_folder))))
 		err = become_member(join);
+	else if (err == ERR_OK && config->has_joined)
+		fprintf(stderr, "%s was enrolled before, and needs no code. If `craton member add %s` has not finished, repeat it.\n", config->name, config->name);
 	if (err == ERR_OK)
 		err = detach_redirect(config->state_folder, &join->complaint);
 	if (err != ERR_OK)

@@ -86,7 +86,7 @@ static const char *reason_of(const struct membership_view *view, const struct me
 		break;
 	}
 	bool is_invited = node->member && node->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
-	return is_invited ? "its token has to be admitted to the domain: on its host run cratond -c FILE join" : "";
+	return is_invited ? "its token has to be admitted to the domain: on its host run cratond join, and here craton member add" : "";
 }
 
 static void explain(struct node *node, const struct membership_view *view, const struct membership_node *at, char text[WAITS_SIZE])

@@ -281,7 +281,9 @@ enum err introduction_probe(struct tls *tls, const struct address *address, dead
 	*needs_code = err == ERR_OK && waits_with_code(stream.ssl);
 	stream_close(&stream);
 	address_text(address, text);
-	return err == ERR_CLOSED || err == ERR_TIMEOUT ? complain(complaint, err, "%s does not complete the TLS handshake (%s)", text, err_name(err)) : ERR_OK;
+	if (err == ERR_CLOSED || err == ERR_TIMEOUT)
+		return complain(complaint, err, "%s is not ready yet; `cratond join` may still be preparing its token", text);
+	return ERR_OK;
 }
 
 enum err introduction_open(const struct introducer *introducer, const struct address *address, uint64_t id, const char *name, deadline_ms deadline,

@@ -85,7 +85,6 @@ class Joining:
         self.start()
 
     def is_free_or_done(self):
-        """The state folder's lock would not tell: the command releases it for a moment before it starts the node."""
         return self.join.have_all_ended() or os.path.exists(self.node.path("state/background"))
 
     def must_succeed(self):

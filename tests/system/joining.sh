@@ -57,7 +57,7 @@ await_join() { # await_join NAME: the node stays in the background
 }
 stop_host() { kill "${nodes[$1]}" && until_true "node $1 ends" is_folder_free "$1"; }
 
-# add NAME [OPTION...]: later options win.
+# add NAME [OPTION...]: a later option overrides an earlier one.
 add() {
 	member add "$1" --address "127.0.0.1:${ports[$1]}" --code-file "$dir/$1.code" --so-pin-file "$cluster/a/token.so-pin" --through a "${@:2}" </dev/null
 }

@@ -20,6 +20,7 @@ teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, i
   dependencies: [p11kit_header, cc.find_library('dl')])
 clock_ahead = shared_library('clock-ahead', 'clock_ahead.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 hold_backup = shared_library('hold-backup', 'hold_backup.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
+kill_at_rename = shared_library('kill-at-rename', 'kill_at_rename.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 own_malloc = shared_library('own-malloc', 'own_malloc.c', override_options: ['b_sanitize=none'], c_args: ['-fno-sanitize=all', '-fno-builtin'])
 
 # Two savings of processor time. Tokens take their primes from a pool, unless the test is about the application's process. And where an application only
@@ -43,6 +44,7 @@ system_needs = {
   'fips-host': approved_provider,
   'full-disks': [teller_program, fault_relay],
   'join': [keys_program, fault_token],
+  'join-kills': [fault_token, kill_at_rename],
   'kinds-differ': standin_token,
   'leader-killed': keys_program,
   'logins': application_program,
@@ -107,6 +109,9 @@ system_tests = {
   'group-secrets': {},
   'join': { 'waits': 25 },
   'join-code': {},
+  'join-kills': { 'in': ['integration'] },
+  'join-pki': { 'in': ['integration'] },
+  'join-release': { 'run': ['join-release', '0.2.0'], 'in': ['integration'] },
   'kinds-differ': {},
   'levels': {},
   # The slow token is asked for keys before it has made its samples.

@@ -89,10 +89,12 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		reply->member_probe->needs_code = true;
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_MEET) {
 		reply_meet(call, reply);
-	} else {
+	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_ADD || request->body_case == CRATON__REQUEST__BODY_MEMBER_ADMIT) {
 		note_mutation(request);
 		SET_BODY(MEMBER, member, member_reply);
 		reply->member->member = describe_member(call);
+	} else {
+		SET_BODY(DONE, done, done);
 	}
 }
 

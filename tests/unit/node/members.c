@@ -136,7 +136,7 @@ static void mistyped_invitation_can_be_corrected(void)
 	begin_with_voters(3);
 	CHECK_EQUAL(add("d", "hsm-x:7410", false), 4);
 	CHECK_EQUAL(add("d", "hsm-d:7410", false), 4);
-	CU_ASSERT_STRING_EQUAL(look(4), "d hsm-d:7410 invited");
+	CU_ASSERT_STRING_EQUAL(look(4), "d hsm-d:7410 out");
 	CHECK_EQUAL(add("d", "hsm-b:7410", false), 0);
 	CHECK_EQUAL(add("e", "hsm-d:7410", false), 0);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "craton member remove d"));

@@ -73,6 +73,7 @@ static const struct permission {
 	{ "member_move", ADMIN_MUTATION },
 	{ "address_probe", ADMIN },
 	{ "member_remove", ADMIN_MUTATION },
+	{ "member_probe", ADMIN | TOKEN },
 	{ "member_meet", ADMIN | AUDIT | TOKEN },
 	{ "member_admit", ADMIN_MUTATION | TOKEN },
 	{ "spare_admit", ADMIN | AUDIT | TOKEN },
