@@ -207,10 +207,10 @@ static void print_first_words(const struct program *program, const struct shell 
 			print_candidate("", command->name, command->summary);
 	fputs(shell->case_end, stdout);
 	begin_case(shell, "-:");
-	if (*program->commands->name)
-		print_candidate("--", "help", "list the commands");
-	else
+	if (program->commands->name && !*program->commands->name)
 		print_options(program, program->commands);
+	else
+		print_candidate("--", "help", "list the commands");
 	print_candidate("--", "version", "show the version");
 	fputs(shell->case_end, stdout);
 }

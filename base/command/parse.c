@@ -178,7 +178,7 @@ static void take_operands(struct parser *parser, int first)
 		return;
 	if (count > count_max)
 		note_error(parser, "unexpected argument:", line->words[first + count_max]);
-	else if (count < count_max && *operand != '[' && !line->wants_help)
+	else if (operand && count < count_max && *operand != '[' && !line->wants_help)
 		note_error(parser, "missing argument:", operand);
 }
 

@@ -1,5 +1,4 @@
 /* SoftHSM: the token that --softhsm creates, and tokens that an operator has made with softhsm2-util. */
-#include "base/secret_text.h"
 #include "base/file.h"
 #include "base/id.h"
 #include "base/secret_text.h"
@@ -58,7 +57,7 @@ static enum err choose_pin(struct setup *setup, const char *file, const char *va
 	*out = secret_create(text, strlen(text));
 	secret_wipe(text, sizeof text);
 	secret_wipe(&random, sizeof random);
-	return *out ? ERR_OK : complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
+	return *out ? ERR_OK : ERR_NO_MEMORY;
 }
 
 /* The PINs are stored first, so that no kill leaves a token without them. */

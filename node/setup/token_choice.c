@@ -1,7 +1,6 @@
 /* Which module and token the node gets, and the token's PINs. */
 #include "base/prompt.h"
 #include "base/secret_text.h"
-#include "base/secret_text.h"
 #include "node/setup/setup_private.h"
 #include <ctype.h>
 #include <stdio.h>

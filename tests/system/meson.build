@@ -171,7 +171,7 @@ system_soak_runs = {
   'recovery, interrupted': ['recovery', '--interrupt'],
   'rejoin, many keys': ['rejoin', '10000'],
   'restore-faults, killed at each change': ['restore-faults', '--stride', '1'],
-  'setup, killed at each change': ['setup-kills'],
+  'setup, killed': ['setup-kills', '2'],
 }
 foreach pair : [['kryoptic', 'nss'], ['nshield', 'cloudhsm'], ['luna-export', 'opencryptoki']]
   system_soak_runs += { 'makers, ' + ' and '.join(pair): ['../standin/cluster', pair[0], pair[1], 'a', 'b', 'c'] }
