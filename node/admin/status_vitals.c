@@ -37,7 +37,7 @@ static void describe_consensus(struct node *node, const struct consensus_status 
 
 static void describe_credentials(struct node *node, struct vitals *out)
 {
-	struct complaint why = tls_watch_get_failure(node->tls_watch).reason;
+	struct complaint why = tls_watch_get_failure(node->tls_watch);
 	vitals_set_text(out, VITAL_RELOAD_FAILURE, why.text, strlen(why.text));
 	out->numbers[VITAL_PIN_STATE] = pin_watch_get_state(node->pin_watch);
 	out->numbers[VITAL_CERTIFICATE_S] = certificate_seconds(node);

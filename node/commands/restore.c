@@ -59,7 +59,7 @@ static enum err check_empty(struct restoration *restoration)
 		closedir(folder);
 	if (!*found)
 		return ERR_OK;
-	return complain(&restoration->refound.complaint, ERR_CONFIG, "%s is not empty, it holds %s; move its contents away, or name another folder in [node] state",
+	return complain(&restoration->refound.complaint, ERR_CONFIG, "%s is not empty, it holds %s; move its contents away, all but " TLS_FILES_FOLDER ", or name another folder in [node] state",
 	                config->state_folder, found);
 }
 
@@ -70,7 +70,7 @@ static enum err check_host(struct restoration *restoration)
 	struct complaint *complaint = &restoration->refound.complaint;
 	if (state_folder_is_claimed(config->state_folder))
 		return complain(complaint, ERR_CONFIG, "%s holds a node's state. If an earlier run of this command made it, it is complete: start the node's service. If "
-		                "that node is the last one left of its cluster, run: cratond -c %s recover. Otherwise move the folder's contents away, or name another "
+		                "that node is the last one left of its cluster, run: cratond -c %s recover. Otherwise move the folder's contents away, all but " TLS_FILES_FOLDER ", or name another "
 		                "folder in [node] state", config->state_folder, shell_word_quote(config->file).text);
 	enum err err = check_empty(restoration);
 	if (err == ERR_OK)

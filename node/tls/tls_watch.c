@@ -16,7 +16,7 @@ struct tls_watch {
 	bool has_failed; /* with the files as they are now */
 	struct id challenge;
 	pthread_mutex_t failure_lock; /* a lock of its own, so that a status never waits for a disk */
-	struct tls_failure failure;
+	struct complaint failure;
 };
 
 static bool update_stamps_locked(struct tls_watch *watch)
@@ -39,10 +39,8 @@ static bool update_stamps_locked(struct tls_watch *watch)
 static bool set_failure(struct tls_watch *watch, const struct complaint *reason)
 {
 	pthread_mutex_lock(&watch->failure_lock);
-	bool is_new = strcmp(reason->text, watch->failure.reason.text) != 0;
-	if (!*watch->failure.reason.text || !*reason->text)
-		watch->failure.since_ms = *reason->text ? clock_wall_ms() : 0;
-	watch->failure.reason = *reason;
+	bool is_new = strcmp(reason->text, watch->failure.text) != 0;
+	watch->failure = *reason;
 	pthread_mutex_unlock(&watch->failure_lock);
 	return is_new;
 }
@@ -95,12 +93,12 @@ bool tls_watch_reload(struct tls_watch *watch)
 	return is_loaded;
 }
 
-struct tls_failure tls_watch_get_failure(struct tls_watch *watch)
+struct complaint tls_watch_get_failure(struct tls_watch *watch)
 {
 	if (!watch)
-		return (struct tls_failure){ .since_ms = 0 };
+		return (struct complaint){ "" };
 	pthread_mutex_lock(&watch->failure_lock);
-	struct tls_failure failure = watch->failure;
+	struct complaint failure = watch->failure;
 	pthread_mutex_unlock(&watch->failure_lock);
 	return failure;
 }

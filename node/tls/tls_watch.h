@@ -21,12 +21,8 @@ void tls_watch_look(struct tls_watch *watch, int64_t now_ms);
 /* Loads the files now, and logs the result. False: they cannot be used. */
 bool tls_watch_reload(struct tls_watch *watch);
 
-struct tls_failure {
-	struct complaint reason; /* empty: the files are in use */
-	int64_t since_ms;        /* wall clock */
-};
-/* `watch` may be NULL. */
-struct tls_failure tls_watch_get_failure(struct tls_watch *watch);
+/* The reason why the files cannot be used; empty if they are in use, or if `watch` is NULL. */
+struct complaint tls_watch_get_failure(struct tls_watch *watch);
 
 /* The functions of tls_renewal.h for the running node: one at a time, and new connections use the result when they return. */
 enum err tls_watch_make_request(struct tls_watch *watch, struct buf *out, struct complaint *complaint);

@@ -275,11 +275,11 @@ static void unusable_file_is_reported_once_and_the_old_one_stays_in_use(void)
 	pass_time(5L * TLS_WATCH_RETRY_MS);
 	CU_ASSERT_EQUAL(log_heard("certificates not reloaded"), 1);
 	CU_ASSERT_EQUAL(count_days_left(), CONFIGURED_DAYS);
-	struct tls_failure failure = tls_watch_get_failure(watch);
-	CU_ASSERT_PTR_NOT_NULL(strstr(failure.reason.text, "a.pem: holds no certificate"));
+	struct complaint failure = tls_watch_get_failure(watch);
+	CU_ASSERT_PTR_NOT_NULL(strstr(failure.text, "a.pem: holds no certificate"));
 	issue_files(config.certificate_file, config.key_file, LATER_DAYS);
 	pass_time(TLS_WATCH_LOOK_MS);
-	CU_ASSERT_STRING_EQUAL(tls_watch_get_failure(watch).reason.text, "");
+	CU_ASSERT_STRING_EQUAL(tls_watch_get_failure(watch).text, "");
 }
 
 /* ---- authorities */
