@@ -79,10 +79,11 @@ static enum err read_stored(const struct node_config *config, enum tls_file file
 		return ERR_NOT_FOUND;
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 	*out = fd >= 0 ? read_descriptor(fd) : NULL;
-	enum err err = *out ? ERR_OK : complain(complaint, ERR_IO, "%s: cannot be read: %s", path, strerror(errno));
+	if (!*out)
+		complain(complaint, ERR_IO, "%s: cannot be read: %s", path, strerror(errno));
 	if (fd >= 0)
 		close(fd);
-	return err;
+	return *out ? ERR_OK : ERR_IO;
 }
 
 /* ERR_NOT_FOUND: the configured file is in force. That is also so if it is unusable, which loading it reports. */

@@ -88,7 +88,7 @@ static void commands_can_be_repeated_after_a_kill_at_each_step(void)
 
 static void node_is_renewed_only_if_another_member_has_it_as_not_revoked(void)
 {
-	static struct trust_view view = { .count = 2, .members = { { .name = "a" }, { .name = "b" } } };
+	struct trust_view view = { .count = 2, .members = { { .name = "a" }, { .name = "b" } } };
 	struct certificate_summary shown = { .identity = "node:a" };
 	Craton__CertificateInfo revoked = certificate_summary_message(&shown), *entries[] = { &revoked };
 	Craton__CertificateListReply empty = CRATON__CERTIFICATE_LIST_REPLY__INIT, list = empty;

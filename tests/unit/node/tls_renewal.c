@@ -179,7 +179,7 @@ static void request_that_asks_for_another_name_is_recognised(void)
 static void next_key_is_of_the_kind_of_the_present_one(void)
 {
 	EVP_PKEY *kinds[] = { EVP_EC_gen("P-384"), EVP_PKEY_Q_keygen(NULL, NULL, "ED448"), EVP_RSA_gen(2048) };
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+	for (size_t i = 0; i < sizeof kinds / sizeof(EVP_PKEY *); i++) {
 		start_node();
 		CU_ASSERT_EQUAL(pki_key_save(kinds[i], config.key_file, &complaint), ERR_OK);
 		EVP_PKEY *next = request_key();
