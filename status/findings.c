@@ -108,7 +108,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		"the formats of $2 wait until it is upgraded" },
 	[FINDING_INVITED] = { "member_invited", NOTE, 0,
 		"is invited at $1, and has not joined yet",
-		"run `cratond join` on its host and repeat `craton member add $N`, or give it up with `craton member remove $N`" },
+		"run `cratond join` on its host and repeat `craton member add $N --address $1`, or give it up with `craton member remove $N`" },
 
 	/* Its resources */
 	[FINDING_REQUESTS_FAILING] = { "requests_failing", WARNING, 0,

@@ -67,6 +67,16 @@ static void unlisted_member_has_a_row_from_its_peers(void)
 	                              "\"version\":\"0.3.0\",\"address\":\"\",\"reachable\":false,\"role\":\"follower\",\"state\":\"token out\",\"healthy\":false,");
 }
 
+static void unlisted_member_gets_no_invented_fields_while_all_are_down(void)
+{
+	cluster_reset(2);
+	cluster_stop(0);
+	cluster_stop(1);
+	b->answer.is_listed = false;
+	check_contains(print_json(2), "\"unnamed\":[],");
+	check_contains(output, "\"member\":\"b\"");
+}
+
 static void problems_come_before_facts_and_notes(void)
 {
 	cluster_reset(3);
@@ -173,6 +183,7 @@ static void trouble_names_the_token_before_the_lost_contact(void)
 TESTS("status render",
       SAY(row_shows_duty_contact_and_standing),
       SAY(unlisted_member_has_a_row_from_its_peers),
+      SAY(unlisted_member_gets_no_invented_fields_while_all_are_down),
       SAY(problems_come_before_facts_and_notes),
       SAY(days_to_an_expiry_are_rounded_down),
       SAY(age_of_the_backup_is_shown_once),
