@@ -7,6 +7,7 @@
 #define LAG_MAX           1000                  /* entries */
 #define DISK_FREE_MIN     (UINT64_C(512) << 20) /* bytes, beyond twice the directory: a snapshot and a backup each copy it */
 #define FAILED_RECENTLY_S 300
+#define CONNECTING_MS     10000 /* after its start, a node may not have all connections yet */
 
 /* The complaint of a command begins with the member's name. */
 static const char *skip_name(const char *complaint, const char *name)
@@ -115,6 +116,26 @@ static void judge_address(const struct judging *judging, const struct view_membe
 	}
 }
 
+static bool is_settled_voter(const struct view_member *member)
+{
+	const Craton__Status *status = member->answer.status;
+	return status && view_belongs(member) && member->is_voter && !member->is_isolated && status->started_ms_ago > CONNECTING_MS;
+}
+
+/* Two followers work without a connection between them, until the leader fails. */
+static void judge_links(const struct judging *judging, const struct view_member *member)
+{
+	const struct cluster_view *view = judging->view;
+	for (size_t i = 0; is_settled_voter(member) && i < member->answer.status->n_peers; i++) {
+		const Craton__PeerStatus *peer = member->answer.status->peers[i];
+		if (view_is_heard(peer->connected, peer->heard_ms_ago))
+			continue;
+		for (const struct view_member *other = view->members; other < view->members + view->count; other++)
+			if (is_settled_voter(other) && strcmp(view_get_node(other), peer->name) == 0)
+				judge_report(judging, FINDING_LINK_DOWN, member->answer.name, DETAILS(other->answer.name));
+	}
+}
+
 static bool has_other_digest(const Craton__Status *a, const Craton__Status *b)
 {
 	bool are_comparable = a && b && a->applied_index && a->applied_index == b->applied_index && a->digest.len && a->digest.len == b->digest.len;
@@ -195,6 +216,7 @@ static void judge_running(const struct judging *judging, const struct view_membe
 	judge_state(judging, member);
 	judge_contact(judging, member);
 	judge_address(judging, member);
+	judge_links(judging, member);
 	if (member->vitals.numbers[VITAL_ABSTAINS] > 0)
 		judge_report(judging, FINDING_ABSTAINS, name, NO_DETAILS);
 	if (member->lag > LAG_MAX)

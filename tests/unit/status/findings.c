@@ -173,6 +173,17 @@ static void frozen_member_with_open_connections_is_unreachable(void)
 	CHECK_PAGE("c:member_unreachable! no_redundancy");
 }
 
+static void voters_that_do_not_hear_each_other_are_reported(void)
+{
+	cluster_reset(3);
+	b->status.started_ms_ago = c->status.started_ms_ago = 10001;
+	CHECK_STATUS("");
+	c->peer.connected = false;
+	CHECK_STATUS("b:link_down");
+	c->status.started_ms_ago = 10000;
+	CHECK_STATUS("");
+}
+
 static void node_under_another_name_is_recognised(void)
 {
 	cluster_reset(3);
@@ -459,6 +470,7 @@ TESTS("status findings",
       SAY(unlisted_member_is_judged_by_its_peers),
       SAY(member_that_only_this_host_cannot_reach_fails_only_if_listed),
       SAY(frozen_member_with_open_connections_is_unreachable),
+      SAY(voters_that_do_not_hear_each_other_are_reported),
       SAY(node_under_another_name_is_recognised),
       SAY(lost_contact_is_isolation_or_a_lost_majority),
       SAY(distant_learner_is_not_isolated),
