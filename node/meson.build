@@ -10,7 +10,7 @@
 # What all parts know: the node and its state, the settings of cratond.conf and the secrets they name, and the process.
 node_state_deps = [raft_dep, store_dep, backend_dep, status_dep, pki_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
-  'config/config.c', 'config/config_check.c', 'config/config_place.c', 'client_table.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
+  'access.c', 'config/config.c', 'config/config_check.c', 'config/config_place.c', 'client_table.c', 'counters.c', 'last_run.c', 'left_behind.c', 'node_secrets.c', 'node_state.c',
   'propose.c', 'request_stats.c', 'restart.c', 'signals.c', 'space.c', 'trust.c',
   'tls/client_chains.c', 'tls/tls_files.c', 'tls/tls_renewal.c', 'tls/tls_watch.c',
   include_directories: top, dependencies: node_state_deps)
@@ -47,7 +47,7 @@ rules_lib = static_library('node-rules',
 rules_dep = declare_dependency(link_with: rules_lib, include_directories: top, dependencies: [wire_dep, base_dep])
 # The context of a request, and what its handlers share.
 node_request_lib = static_library('node-request',
-  'request/access.c', 'request/budget.c', 'request/change.c', 'request/contact.c', 'request/context.c', 'request/credentials.c', 'request/seldom.c',
+  'request/budget.c', 'request/change.c', 'request/contact.c', 'request/context.c', 'request/credentials.c', 'request/seldom.c',
   'request/ticket.c', 'request/ticket_keys.c', 'request/token_failure.c',
   include_directories: top, dependencies: [node_health_dep, rules_dep])
 node_request_dep = declare_dependency(link_with: node_request_lib, include_directories: top, dependencies: [node_health_dep, rules_dep])

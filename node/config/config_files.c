@@ -5,7 +5,7 @@
 #include "node/config/service_user.h"
 #include "node/node.h"
 #include "node/node_secrets.h"
-#include "node/request/access.h"
+#include "node/access.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>

@@ -9,7 +9,7 @@
 #include "node/node.h"
 #include "node/node_secrets.h"
 #include "node/pin/pin_watch.h"
-#include "node/request/access.h"
+#include "node/access.h"
 #include "node/server/server.h"
 #include "node/signals.h"
 #include "node/tls/tls_watch.h"

@@ -1,5 +1,5 @@
 /* Virtual slots: what they look like, and who sees them. */
-#include "node/request/access.h"
+#include "node/access.h"
 #include "node/health/hardware.h"
 #include "node/login/guess.h"
 #include <stdlib.h>

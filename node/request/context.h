@@ -1,7 +1,7 @@
 /* The context of one request: all that its handler needs, from the frame read to the frame written. Owned by the connection's thread. */
 #pragma once
 #include "node/node.h"
-#include "node/request/access.h"
+#include "node/access.h"
 #include "node/request/ticket.h"
 #include "node/request/token_failure.h"
 #include "node/rules/rules.h"

@@ -1,6 +1,6 @@
 #include "node/request/credentials.h"
 #include "base/log/log.h"
-#include "node/request/access.h"
+#include "node/access.h"
 #include "node/request/change.h"
 #include "node/request/seldom.h"
 #include "node/request/ticket_keys.h"

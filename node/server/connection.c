@@ -6,7 +6,7 @@
 #include "node/client_table.h"
 #include "node/crypt/crypt.h"
 #include "node/left_behind.h"
-#include "node/request/access.h"
+#include "node/access.h"
 #include "node/request/seldom.h"
 #include "node/server/dispatch.h"
 #include "node/tls/client_chains.h"

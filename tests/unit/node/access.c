@@ -1,5 +1,5 @@
 /* The rights of each kind of identity: to connect, to administer, to use a slot. */
-#include "node/request/access.h"
+#include "node/access.h"
 #include "tests/check.h"
 #include <pwd.h>
 

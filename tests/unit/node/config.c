@@ -1,6 +1,6 @@
 /* Each mistake in a node's settings is one line that says where, what and what instead. */
 #include "node/config/config_private.h"
-#include "node/request/access.h"
+#include "node/access.h"
 #include "backend/key/held.h"
 #include "tests/check.h"
 #include <stdlib.h>

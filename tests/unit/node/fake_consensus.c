@@ -451,6 +451,19 @@ void consensus_redirect(struct consensus *consensus, uint64_t id, const struct a
 	(void)consensus, (void)id, (void)address;
 }
 
+enum err consensus_probe(struct consensus *consensus, const struct address *address, char name[IDENTITY_NAME_MAX + 1])
+{
+	(void)consensus, (void)address;
+	name[0] = '\0';
+	return ERR_CLOSED;
+}
+
+bool consensus_get_report(struct consensus *consensus, uint64_t id, struct peer_report *out)
+{
+	(void)consensus, (void)id, (void)out;
+	return false;
+}
+
 enum err consensus_move(struct consensus *consensus, uint64_t id, const struct address *address, deadline_ms deadline, struct complaint *complaint)
 {
 	(void)consensus, (void)deadline;

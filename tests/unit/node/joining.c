@@ -1,6 +1,6 @@
-/* What `cratond join` is made of, without a cluster: the id that a node gets, the process that waits in front, and the one that a later start ends. */
+/* What `cratond join` is made of, without a cluster: the id that a node gets, the process that waits for its child, and the one that a later start ends. */
 #include "base/state/state_folder.h"
-#include "node/commands/front.h"
+#include "node/commands/detach.h"
 #include "node/daemon/node_id.h"
 #include "node/daemon/takeover.h"
 #include "tests/check.h"
@@ -54,38 +54,43 @@ static void a_node_without_an_id_is_told_how_to_join(void)
 	scratch_remove(&folder);
 }
 
-/* ---- the front */
+/* ---- detaching */
 
-static int end_with(void *context, struct front_end *front)
+static int run_job(int (*run)(void *context, struct detach_link *link), void *context)
 {
-	(void)front;
+	return detach_run(&(struct detach_job){ .run = run, .context = context });
+}
+
+static int end_with(void *context, struct detach_link *link)
+{
+	(void)link;
 	return *(int *)context;
 }
 
-static int be_killed(void *context, struct front_end *front)
+static int be_killed(void *context, struct detach_link *link)
 {
-	(void)context, (void)front;
+	(void)context, (void)link;
 	return raise(SIGKILL);
 }
 
 /* Goes on until a later start ends it. */
-static int offer_takeover(void *context, struct front_end *front)
+static int offer_takeover(void *context, struct detach_link *link)
 {
 	const struct node_config *config = context;
 	struct complaint why;
 	if (takeover_offer(config, &why) != ERR_OK)
 		return 1;
-	front_leave(front);
+	detach_complete(link);
 	for (;;)
 		pause();
 }
 
-static void the_front_ends_as_the_work_does(void)
+static void parent_exits_with_the_status_of_its_child(void)
 {
 	int failed = 78, early = 0;
-	CU_ASSERT_EQUAL(front_run(end_with, &failed), 78);
-	CU_ASSERT_NOT_EQUAL(front_run(end_with, &early), 0); /* it has not left the front: nothing serves */
-	CU_ASSERT_EQUAL(front_run(be_killed, NULL), 128 + SIGKILL);
+	CU_ASSERT_EQUAL(run_job(end_with, &failed), 78);
+	CU_ASSERT_NOT_EQUAL(run_job(end_with, &early), 0); /* it has not detached, so nothing serves */
+	CU_ASSERT_EQUAL(run_job(be_killed, NULL), 128 + SIGKILL);
 }
 
 static void a_later_start_ends_the_process_in_the_background(void)
@@ -93,7 +98,7 @@ static void a_later_start_ends_the_process_in_the_background(void)
 	scratch_make(&folder);
 	struct node_config config = config_make(3);
 	CU_ASSERT_EQUAL(takeover_find(&config), 0);
-	CU_ASSERT_EQUAL_FATAL(front_run(offer_takeover, &config), 0);
+	CU_ASSERT_EQUAL_FATAL(run_job(offer_takeover, &config), 0);
 	pid_t pid = takeover_find(&config);
 	CU_ASSERT_FATAL(pid > 0);
 	takeover_take(&config);
@@ -103,4 +108,4 @@ static void a_later_start_ends_the_process_in_the_background(void)
 }
 
 TESTS("joining", SAY(a_founder_finds_its_id_in_its_section), SAY(the_id_that_the_cluster_gave_counts_more_than_founders),
-      SAY(a_node_without_an_id_is_told_how_to_join), SAY(the_front_ends_as_the_work_does), SAY(a_later_start_ends_the_process_in_the_background))
+      SAY(a_node_without_an_id_is_told_how_to_join), SAY(parent_exits_with_the_status_of_its_child), SAY(a_later_start_ends_the_process_in_the_background))

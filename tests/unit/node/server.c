@@ -1,5 +1,5 @@
 /* A node's doors: who comes in, who is thrown out, and that the others notice nothing. */
-#include "node/request/access.h"
+#include "node/access.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/doors.h"
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-#include "node/request/access.h"
+#include "node/access.h"
 #include <errno.h>
 #include <grp.h>
 #include <pwd.h>
