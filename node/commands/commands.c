@@ -171,7 +171,7 @@ static const struct command command_rows[] = {
 	  "With -c FILE it uses those settings, starts no service, and takes only --so-pin-file and --level.", false, run_join },
 	{ "found", NULL, "config yes", "let [founder] found a new cluster, although the token has served in an earlier one", NULL, false, run_found },
 	{ "pin", NULL, "config new-pin-file", "change the token's user PIN, in the token and in its file",
-	  "If the token has the new PIN already, only the file changes.", false, run_pin },
+	  "Stop the node first. If the token has the new PIN already, only the file changes, and the node may run.", false, run_pin },
 	{ "recover", NULL, "config address end-logins yes", "continue with this node alone, after the majority of the nodes is lost for good", NULL, false,
 	  run_recover },
 	{ "restore", "BACKUP", "config address copy end-logins yes", "rebuild a cluster from a backup, on this node alone, after all nodes are lost", NULL, false,

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #define TOKEN_PIN_SIZE_MAX 255
@@ -149,17 +150,29 @@ static enum err change_token(const struct pin_check *check, const char *file, st
 	return complain(complaint, verdict == PIN_BLOCKED ? ERR_CONFIG : ERR_TOKEN, "%s; %s is unchanged, and the command can be repeated", why.text, file);
 }
 
-static void print_next_step(const struct node_config *config, const struct pin_file *file)
+static void print_next_step(const struct pin_file *file, bool is_node_running)
 {
 	char folder[PATH_MAX];
+	const char *verb = is_node_running ? "restart" : "start";
 	snprintf(folder, sizeof folder, "%s", file->path);
 	printf("The token and %s have the new PIN.\n", file->path);
 	if (file->kind == PIN_FILE_CREDENTIAL)
-		printf("The service reads it when it starts. Run: systemctl restart cratond@%s\n", shell_word_quote(basename(dirname(folder))).text);
-	else if (config->pin_check_ms)
-		printf("A running node takes it over within a minute.\n");
+		printf("The service reads it when it starts. Run: systemctl %s cratond@%s\n", verb, shell_word_quote(basename(dirname(folder))).text);
 	else
-		printf("Restart the node, so that it uses the new PIN.\n");
+		printf("Now %s the node.\n", verb);
+}
+
+/* Not by state_folder_lock, which would make root the owner of a new lock file. */
+static bool is_folder_locked(const char *state_folder)
+{
+	char path[PATH_MAX];
+	snprintf(path, sizeof path, "%s/node.lock", state_folder);
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	bool is_locked = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+	close(fd);
+	return is_locked;
 }
 
 static enum err change_pin(const struct node_config *config, const struct held_secrets *held, const struct pin_files *files, const struct secret *new_pin,
@@ -167,13 +180,13 @@ static enum err change_pin(const struct node_config *config, const struct held_s
 {
 	enum err err = stage_pin(files, new_pin, complaint);
 	const struct pin_check check = { config, held->cluster_secret, held->pin, .file_stamp = pin_file_stamp(files->staged), .new_pin = new_pin,
-		                         .switch_user = become_service_user };
+		                         .is_node_running = is_folder_locked(config->state_folder), .switch_user = become_service_user };
 	if (err == ERR_OK)
 		err = change_token(&check, files->current, complaint);
 	if (err == ERR_OK)
 		err = install_pin(files, complaint);
 	if (err == ERR_OK)
-		print_next_step(config, &held->file);
+		print_next_step(&held->file, check.is_node_running);
 	else
 		unlink(files->staged);
 	return err;

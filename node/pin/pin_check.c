@@ -25,6 +25,7 @@ struct trial {
 	struct token_config token;
 	const char *state_folder;
 	const struct secret *new_pin;
+	bool is_node_running;
 	struct trial_facts facts;
 	struct pin_history history;
 	struct module module;
@@ -75,6 +76,10 @@ static enum pin_verdict change_pin(struct trial *trial, struct complaint *why)
 		return try_pin(trial, new_pin, &trial->facts.new_digest, why);
 	if (verdict != PIN_ACCEPTED)
 		return verdict;
+	if (trial->is_node_running) {
+		complain(why, ERR_BUSY, "the node is running, and logged in with the old PIN: stop it first (systemctl stop cratond@NAME)");
+		return PIN_UNCHECKED;
+	}
 	CK_RV rv = trial->module.p11->C_SetPIN(trial->session, pin->data, pin->size, new_pin->data, new_pin->size);
 	if (rv != CKR_OK) {
 		module_complain(&trial->module, why, "it does not take the new PIN", rv);
@@ -169,6 +174,7 @@ static void prepare_trial(const struct pin_check *check, struct trial *out)
 		.token = node_config_token(check->config, check->pin),
 		.state_folder = check->config->state_folder,
 		.new_pin = check->new_pin,
+		.is_node_running = check->is_node_running,
 		.facts = { .file_stamp = check->file_stamp, .has_logged_in = check->has_logged_in },
 	};
 	if (check->pin)
