@@ -122,7 +122,8 @@ const struct command commands[] = {
 	  "Run `cratond -c FILE domain enroll` on its host, and type here the fingerprint that it shows." TOKEN_PINS, false, member_admit_run },
 	{ "member promote", "NAME", "conf json", "make a learner a voter", NULL, false, member_promote_run },
 	{ "member move", "NAME", "address conf force json", "change the address at which the other nodes reach a member",
-	  "Needs --address. First change [raft] listen in the member's cratond.conf, and restart it.\nA member that runs must answer at the address, unless --force is given.", false, member_move_run },
+	  "Needs --address. First change [raft] listen in the member's cratond.conf, and restart it.\n"
+	  "A member that runs must answer at the address, unless --force is given; a script only gets a warning.", false, member_move_run },
 	{ "member remove", "NAME", "conf json yes", "remove a member permanently, whether it runs or not",
 	  "Asks for confirmation on the terminal. Its host may join again as a new member.", false, member_remove_run },
 	{ "member set", "NODE DUTY", "conf", "make NODE active, standby or draining",

@@ -3,6 +3,7 @@
 #include "cli/status.h"
 #include "wire/transport/socket.h"
 #include <string.h>
+#include <unistd.h>
 
 #define PROBE_PATIENCE_MS 10000
 
@@ -66,6 +67,7 @@ static bool has_swapped(const struct asker *asker, const struct cluster_view *vi
 	return *result.node && strcmp(result.node, moved->record->name) != 0;
 }
 
+/* A script may move a node before it restarts it, so only an operator at a terminal is stopped. */
 static enum err check_running(const struct asker *asker, const struct cluster_view *view, const struct view_member *moved, const char *address,
                               struct complaint *complaint)
 {
@@ -75,10 +77,13 @@ static enum err check_running(const struct asker *asker, const struct cluster_vi
 		return ERR_OK;
 	if (*result.node)
 		return complain(complaint, ERR_REFUSED, "node %s answers at %s, not %s; give the [raft] listen address of %s", result.node, address, name, name);
-	if (!has_swapped(asker, view, moved))
+	if (has_swapped(asker, view, moved))
+		fprintf(stderr, "craton: %s does not answer at %s; move it again once its own address is free\n", name, address);
+	else if (!isatty(STDIN_FILENO))
+		fprintf(stderr, "craton: %s runs, but does not answer at %s yet; `craton status` fails until it is restarted there\n", name, address);
+	else
 		return complain(complaint, ERR_REFUSED, "%s runs, but does not answer at %s; change its [raft] listen and restart it first, or correct the "
 		                "address. --force records the address unchecked", name, address);
-	fprintf(stderr, "craton: %s does not answer at %s; move it again once its own address is free\n", name, address);
 	return ERR_OK;
 }
 
