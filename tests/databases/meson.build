@@ -1,7 +1,9 @@
-# docs/databases.md describes these tests. They share one cluster.
+# docs/databases.md describes these tests.
 tde_load_program = executable('tde-load', 'tde_load.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, threads, cc.find_library('dl')])
-test('databases', find_program('../clients/with-slot'), args: ['3', '--each', files('secret', 'tde', 'manual')], suite: ['databases', 'integration'],
+test('databases', find_program('../clients/with-slot'), args: ['3', '--each', files('secret', 'tde')], suite: ['databases', 'integration'],
   timeout: 600, depends: [tde_load_program, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
+test('databases: manual', find_program('manual'), suite: ['databases', 'integration'], timeout: 900, priority: 60,
+  depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 test('databases: 100 kills', find_program('../clients/with-slot'), args: ['3', files('tde'), '100', '10'], suite: ['databases', 'soak'],
   timeout: 3600, depends: [tde_load_program, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])

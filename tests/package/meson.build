@@ -1,6 +1,19 @@
 package_environment = ['CRATON_BUILD=' + meson.project_build_root()]
-test('package: lifecycle', find_program('lifecycle'), suite: ['package', 'integration'], timeout: 900,
-  depends: [craton, cratond, craton_pkcs11], env: package_environment)
+# The pages of the manual on hosts with systemd: script, arguments and suites.
+host_tests = {
+  'recovery': ['recovery', [], ['manual', 'integration']],
+  'operations': ['operations', [], ['manual', 'integration']],
+  'certificates': ['certificates', [], ['manual', 'integration']],
+  'lifecycle': ['lifecycle', [], ['package', 'integration']],
+  'setup': ['setup', [], ['package', 'integration']],
+  'by hand': ['by-hand', [], ['package', 'integration']],
+  'operations, at full load': ['operations', [], ['manual', 'soak']],
+  'recovery, interrupted': ['recovery', ['--interrupt'], ['manual', 'soak']],
+}
+foreach name, about : host_tests
+  test('package: ' + name, find_program(about[0]), args: about[1], suite: about[2], timeout: 900, priority: 60,
+    depends: [craton, cratond, craton_pkcs11, teller_program], env: package_environment + ('soak' in about[2] ? [] : ['LOAD_PAUSE_MS=5']))
+endforeach
 test('package: clean builds on Debian 12 and 13', find_program('release'), suite: ['package', 'soak'], timeout: 7200, is_parallel: false)
 if has_portable
   test('package: portable', find_program('portable'), suite: ['package', 'integration'], timeout: 600,

@@ -50,7 +50,6 @@ system_needs = {
   'logins': application_program,
   'member-changes': keys_program,
   'members-differ': [bench, craton_load, fault_token],
-  'membership': teller_program,
   'minority': [teller_program, fault_relay],
   'new-authority': keys_program,
   'no-timeouts': teller_program,
@@ -62,7 +61,6 @@ system_needs = {
   'quota': [keys_program, fault_greedy],
   'recertified': application_program,
   'recover': [keys_program, teller_program, application_program, kill_at_program, fault_disk],
-  'recovery': teller_program,
   'rejoin': [keys_program, rejoin_program],
   'renewal': keys_program,
   'restore': teller_program,
@@ -149,10 +147,6 @@ system_tests = {
   'clients-issue': { 'in': ['integration'] },
   'new-authority': { 'in': ['integration'], 'waits': 30 },
   'setup-cases': { 'in': ['integration', 'manual'], 'waits': 30 },
-
-  # The manual's own commands, on hosts that are network namespaces.
-  'membership': { 'in': ['integration', 'manual'], 'waits': 60 },
-  'recovery': { 'in': ['integration', 'manual'], 'waits': 90 },
 }
 
 # Rates, matrices and long forms.
@@ -166,9 +160,7 @@ system_soak_runs = {
   'many-keys': ['../../scripts/scale', '50000', '--originals', '16'],
   'member-changes, at full load': ['member-changes'],
   'members-differ, in every way': ['members-differ', '--all'],
-  'membership, at full load': ['membership'],
   'recover, killed at each change': ['recover', '--stride', '1'],
-  'recovery, interrupted': ['recovery', '--interrupt'],
   'rejoin, many keys': ['rejoin', '10000'],
   'restore-faults, killed at each change': ['restore-faults', '--stride', '1'],
   'setup, killed': ['setup-kills', '2'],

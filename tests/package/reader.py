@@ -1,0 +1,143 @@
+"""A user who follows pages of the manual on the hosts of machines.py, with one terminal on each host.
+
+Only scp is imitated, because the hosts have no SSH: it copies to a home folder, and the files arrive when the command has ended."""
+import re
+import shutil
+import subprocess
+
+from checks import Untrue, until
+from events import apply_event
+from machines import ENVIRONMENT
+from page import CODE, FINGERPRINT, Step, find_difference, read_sections
+from terminal import Terminal
+
+PIN, SO_PIN, NEW_PIN = "123456", "87654321", "24681357"
+WAITS_FOR_ADMINISTRATOR = re.compile(r"\bcratond .*\b(join|domain enroll(?! --from))\b")
+ADMITS = re.compile(r"craton member (?:add|admit) (\w+)")
+# The pages must work with the strictest umask. Exported variables and the current folder last from command to command.
+BEFORE = 'umask 077; scp() { local to=/run/outbox/${!#}; mkdir -p "$to" && cp -r "${@:1:$#-1}" "$to"; }\n'
+AFTER = '\nstatus=$?; { export -p; echo "cd $PWD"; } >~/.shell; exit $status'
+
+
+class Reader:
+    """A command that ends with the wrong status ends the test. Wrong output is collected in `differences`, so that one run shows all of it."""
+
+    def __init__(self, hosts):
+        self.hosts, self.terminals, self.differences = hosts, {}, []
+        self.stand_ins = {}    # {a host of the page: the host whose root does its work}
+        self.tokens = {}    # {host: the folder with the token that its lost disk has left}
+
+    def answer_question(self, question):
+        if question.endswith(("(yes/no) ", "Type yes: ")):
+            return "yes\n"
+        if not question.endswith(": "):
+            return None
+        if match := re.match(r"Fingerprint that (\w+) shows", question):
+            return self.find_shown(match[1], FINGERPRINT)[:17] + "\n"
+        if match := re.match(r"Code that (\w+) shows", question):
+            return self.find_shown(match[1], CODE) + "\n"
+        if "PIN" in question:
+            return self.find_pin(question) + "\n"
+        return None
+
+    def find_pin(self, question):
+        """The PINs that --softhsm has chosen are in files, of which the user keeps a copy. The user has chosen all others."""
+        if question.startswith("New "):
+            return NEW_PIN
+        is_officer = "SO PIN" in question or "security officer" in question
+        if match := re.search(r"\bcraton-(\w)\b", question):
+            machine = self.hosts.machines["hsm-" + match[1]]
+            files = (disk / f"etc/craton/{match[1]}/token.{'so-pin' if is_officer else 'pin'}" for disk in (machine.disk, *machine.old_disks))
+            return next(file for file in files if file.exists()).read_text().strip()
+        return SO_PIN if is_officer else PIN
+
+    def find_shown(self, name, pattern):
+        return pattern.search(self.terminals["hsm-" + name][1].text)[0]
+
+    def start_terminal(self, host, step):
+        script = BEFORE + step.command.replace("NODE=a", "NODE=" + host[-1]) + AFTER
+        return Terminal(self.hosts[host], script, step.is_root, self.answer_question)
+
+    def find_failed(self):
+        """A host whose command has ended with the wrong status. A command on another host may be waiting for it."""
+        return next((host for host, (step, terminal) in self.terminals.items() if terminal.process.poll() not in (None, step.status)), None)
+
+    def finish_command(self, host):
+        step, terminal = self.terminals[host]
+        until(step.command + " ends", lambda: terminal.has_ended() or self.find_failed())
+        host = self.find_failed() or host
+        step, terminal = self.terminals.pop(host)
+        status = terminal.close()
+        show_command(host, step, terminal.text)
+        self.judge_command(host, step, status, terminal.text)
+        self.deliver_files(self.hosts[host])
+
+    def judge_command(self, host, step, status, text):
+        if status != step.status:
+            raise Untrue(f"{host}: {step.command}: status {status}, expected {step.status}")
+        if difference := find_difference(step, text.splitlines()):
+            self.differences.append(f"{host}: {step.command}: {difference}")
+
+    def deliver_files(self, machine):
+        for folder in machine.get_path("/run/outbox").glob("*"):
+            user, host = re.fullmatch(r"(\w+)@([\w-]+):", folder.name).groups()
+            archive = subprocess.run(["tar", "-cC", folder, *(path.name for path in folder.iterdir())], check=True, stdout=subprocess.PIPE).stdout
+            subprocess.run(self.hosts[host].wrap_command(f"tar -x --no-same-owner -C ~{user}", user == "root"), env=ENVIRONMENT, input=archive, check=True)
+            shutil.rmtree(folder)
+
+    def prepare_host(self, host, step):
+        """For a new host of a node the pages refer to the first command of install.md."""
+        machine = self.hosts[host]
+        if host.startswith("hsm-") and "apt-get" not in step.command and not machine.get_path("/usr/sbin/cratond").exists():
+            machine.run(next(iter(read_sections("install.md").values()))[0].command)
+            if host in self.tokens:
+                subprocess.run(["cp", "-aT", self.tokens.pop(host), machine.get_path("/var/lib/craton-tokens")], check=True)
+
+    def run_step(self, step):
+        """A command that waits for the administrator keeps running until the node is added."""
+        if not step.hosts:
+            apply_event(self, step.command)
+            return
+        if step.hosts[0] in self.stand_ins:
+            step = Step(**{**vars(step), "hosts": [self.stand_ins[step.hosts[0]]], "is_root": True})
+        for host in step.hosts:
+            if host in self.terminals:
+                self.finish_command(host)
+            self.prepare_host(host, step)
+            if step.is_repeated:
+                until(step.command + " succeeds", lambda: self.hosts[host].try_run(step.command, step.is_root).returncode == 0)
+            self.terminals[host] = step, self.start_terminal(host, step)
+        if WAITS_FOR_ADMINISTRATOR.search(step.command):
+            self.wait_for_codes(step.hosts)
+            return
+        for host in step.hosts + ["hsm-" + name for name in ADMITS.findall(step.command)]:
+            self.finish_command(host)
+
+    def wait_for_codes(self, hosts):
+        for host in hosts:
+            terminal = self.terminals[host][1]
+            until(host + " shows a code or fingerprint", lambda: CODE.search(terminal.text) or FINGERPRINT.search(terminal.text) or terminal.has_ended())
+
+    def run_steps(self, steps):
+        for step in steps:
+            self.run_step(step)
+        while self.terminals:
+            self.finish_command(next(iter(self.terminals)))
+
+    def follow_section(self, page, heading):
+        print(f"\n## {page}: {heading}", flush=True)
+        self.run_steps(read_sections(page)[heading])
+
+    def install_cluster(self):
+        """Nodes a, b and c, the slot `payments`, and the hosts `admin` and `app`."""
+        for heading in ("A cluster in seven commands", "The administrator's machine", "An application's host"):
+            self.follow_section("install.md", heading)
+
+    def show_unfinished(self):
+        for host, (step, terminal) in self.terminals.items():
+            show_command(host, step, terminal.text + "\n(still running)")
+
+
+def show_command(host, step, text):
+    lines = [] if "apt-get" in step.command and "\nE: " not in text else text.split("\n")
+    print(f"{host}{'#' if step.is_root else '$'} {step.command.splitlines()[0]}", *("    " + line.split("\r")[-1] for line in lines if line), sep="\n", flush=True)
