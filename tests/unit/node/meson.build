@@ -49,7 +49,7 @@ node_house_stepped_dep = declare_dependency(dependencies: [node_house_fake_dep, 
 # A test replaces functions of the token when the module is loaded: later the node's threads read the function list.
 patches_token = '-Wl,--wrap=p11_kit_module_load'
 
-test('node: tls_renewal', executable('test-node-tls-renewal', 'tls_renewal.c', include_directories: top, dependencies: node_house_fake_dep),
+test('node: tls_renewal', executable('test-node-tls-renewal', 'tls_renewal.c', include_directories: top, dependencies: node_house_dep),
   suite: ['unit', 'node'], timeout: 300)
 foreach file : ['contact', 'dispatch', 'domain_backup', 'keys', 'members', 'objects', 'outcomes', 'parts', 'policy', 'proofs', 'settings', 'slots', 'spare']
   exe = executable('test-node-' + file, file + '.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
