@@ -128,10 +128,10 @@ static CK_RV record_admission(struct admission *admission)
 	return context_fail_err(context, err, "recording that the member holds the domain's keys");
 }
 
-static bool describe_request(const struct sponsor_call *call, Craton__MemberMeetReply *reply)
+static bool describe_request(const struct node *node, const struct sponsor_call *call, Craton__MemberMeetReply *reply)
 {
 	reply->level = strdup(domain_level_name(call->request.level));
-	reply->lower_level = copy_lower_level(call->node, &call->request);
+	reply->lower_level = copy_lower_level(node, &call->request);
 	return reply->level && reply->lower_level && copy_bytes(call->request.fingerprint, SHA256_SIZE, &reply->transport_key);
 }
 
@@ -163,7 +163,7 @@ static CK_RV set_meet_reply(struct admission *admission)
 	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
 	reply->token_label = copy_token_label(context->node);
 	reply->token_level = strdup(domain_level_name(domain_level(context->node->domain)));
-	bool is_complete = reply->token_label && reply->token_level && (reply->is_enrolled || describe_request(call, reply)) &&
+	bool is_complete = reply->token_label && reply->token_level && (reply->is_enrolled || describe_request(context->node, call, reply)) &&
 	                   (!call->code || describe_credentials(call, reply));
 	return is_complete ? CKR_OK : CKR_HOST_MEMORY;
 }
@@ -182,14 +182,16 @@ CK_RV answer_member_meet(struct context *context)
 }
 
 /* With a code, sponsor_call_open has compared the transport key. */
-static CK_RV admit_host(struct context *context, struct sponsor_call *call)
+static CK_RV admit_host(struct admission *admission)
 {
+	struct context *context = admission->context;
+	struct sponsor_call *call = &admission->call;
 	const Craton__MemberAdmit *body = context->request->member_admit;
 	const struct sponsor_terms terms = { { body->so_pin.data, body->so_pin.len }, body->accept_level, context->deadline };
 	struct complaint why = { "" };
 	if (!call->code && !secret_equal(body->transport_key.data, body->transport_key.len, call->request.fingerprint, SHA256_SIZE))
 		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s has another transport key than before: its command was repeated. "
-		                    "Compare the fingerprint again", call->member->name);
+		                    "Compare the fingerprint again", body->name);
 	enum err err = sponsor_call_admit(call, &terms, &(struct bytes){ body->certificate.data, body->certificate.len }, &why);
 	return err == ERR_OK ? CKR_OK : fail_request(context, err, &why);
 }
@@ -213,7 +215,7 @@ CK_RV answer_member_admit(struct context *context)
 	struct admission admission;
 	CK_RV rv = begin_admission(&admission, context, body->name, &body->code);
 	if (rv == CKR_OK && !needs_nothing(&admission.call))
-		rv = admit_host(context, &admission.call);
+		rv = admit_host(&admission);
 	if (rv == CKR_OK)
 		rv = record_admission(&admission);
 	if (rv == CKR_OK)

@@ -14,12 +14,12 @@
 
 /* ---- the token */
 
-enum err applicant_inspect_token(struct applicant *applicant, const struct token_config *config, struct complaint *complaint)
+enum err applicant_inspect_token(struct applicant *applicant, const struct token_config *settings, struct complaint *complaint)
 {
 	struct token *token = NULL;
 	struct domain *domain = NULL;
 	struct complaint why = { "" };
-	enum err err = token_open(config, &token, complaint);
+	enum err err = token_open(settings, &token, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = domain_open(token, &domain, &why);
