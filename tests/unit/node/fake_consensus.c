@@ -458,6 +458,11 @@ enum err consensus_probe(struct consensus *consensus, const struct address *addr
 	return ERR_CLOSED;
 }
 
+void consensus_publish_report(struct consensus *consensus, const struct peer_report *report)
+{
+	(void)consensus, (void)report;
+}
+
 bool consensus_get_report(struct consensus *consensus, uint64_t id, struct peer_report *out)
 {
 	(void)consensus, (void)id, (void)out;
