@@ -116,11 +116,11 @@ enum err prompt_new_secret(const char *question, size_t size_min, size_t size_ma
 	char again[QUESTION_SIZE_MAX];
 	struct secret *first = NULL, *second = NULL;
 	enum err err = prompt_secret(question, size_min, size_max, &first, complaint);
-	if (err != ERR_OK)
+	if (!first)
 		return err;
 	snprintf(again, sizeof again, "%s (again)", question);
 	err = prompt_secret(again, 0, LINE_SIZE_MAX, &second, complaint);
-	if (err == ERR_OK && !secret_equal(first->data, first->size, second->data, second->size))
+	if (second && !secret_equal(first->data, first->size, second->data, second->size))
 		err = complain(complaint, ERR_REFUSED, "%s: the two entries differ; run the command again", question);
 	secret_destroy(second);
 	if (err == ERR_OK)

@@ -214,9 +214,9 @@ enum err ask_member(const struct asker *asker, const struct client_member *membe
 
 enum err reply_check(Craton__Reply **reply, Craton__Reply__BodyCase expected, struct complaint *complaint)
 {
-	if ((*reply)->body_case == expected)
+	if (*reply && (*reply)->body_case == expected)
 		return ERR_OK;
-	craton__reply__free_unpacked(*reply, NULL);
+	reply_free(*reply);
 	*reply = NULL;
 	complain(complaint, ERR_MALFORMED, "the node's reply does not match the request; compare the versions of craton and cratond");
 	return ERR_MALFORMED;
@@ -264,8 +264,8 @@ static struct retry_result attempt_request(void *data, size_t index, struct comp
 		err = ask_through(&connection, pending->request, pending->request->timeout_ms, pending->reply, complaint);
 	if (err == ERR_OK || err == ERR_REFUSED)
 		cursor->codes = connection.codes;
-	if (err == ERR_OK) {
-		const Craton__Reply *reply = *pending->reply;
+	const Craton__Reply *reply = *pending->reply;
+	if (reply) {
 		cursor->first = (size_t)(member - cursor->asker->config.members);
 		cursor->index = reply->index > cursor->index ? reply->index : cursor->index;
 		save_members_if_changed(&connection, reply);

@@ -196,7 +196,7 @@ int token_pin_run(const struct node_config *config, const char *new_pin_file)
 {
 	struct complaint complaint = { "" };
 	struct held_secrets held;
-	struct pin_files files;
+	struct pin_files files = { .current = "" };
 	struct secret *new_pin = NULL;
 	hold_secrets(config, &held);
 	enum err err = find_files(config, &held, &files, &complaint);

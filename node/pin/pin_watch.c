@@ -166,7 +166,7 @@ static void check_pins(struct pin_watch *watch, const struct turn *turn)
 		facts->of_file = facts->in_use == PIN_REFUSED ? check_pin(watch, turn->file_pin, false) : PIN_UNCHECKED;
 	if (facts->file == PIN_FILE_HIDDEN && facts->in_use == PIN_ACCEPTED && facts->of_file == PIN_ACCEPTED)
 		watch->stamp_in_use = turn->stamp;
-	bool is_replaced = facts->file == PIN_FILE_OTHER && facts->of_file == PIN_ACCEPTED;
+	bool is_replaced = turn->file_pin && facts->file == PIN_FILE_OTHER && facts->of_file == PIN_ACCEPTED;
 	pthread_mutex_lock(&watch->lock);
 	watch->checked_ms = clock_ms();
 	watch->rest_ms = REST_FACTOR * (watch->checked_ms - begun_ms) > REST_MS ? REST_FACTOR * (watch->checked_ms - begun_ms) : REST_MS;
