@@ -7,14 +7,6 @@ import re
 from checks import Untrue, until
 
 LOSS = re.compile(r"(hsm-\w+(?:(?:, | and )hsm-\w+)*) loses? (?:power|(?:its|their) (disks?)?(?: and )?(tokens?)?)")
-# An initialised token with the label and the PINs of the old one. It is moved in whole, because the node may be reading the folder.
-REPLACE_TOKEN = """
-cd "$(mktemp -d /var/lib/new-token.XXXXXX)"
-mkdir tokens; echo "directories.tokendir = $PWD/tokens" >softhsm2.conf
-SOFTHSM2_CONF=$PWD/softhsm2.conf softhsm2-util --init-token --free --label craton-{name} --pin {pin} --so-pin {so_pin}
-chown -R craton: tokens
-mv /var/lib/craton-tokens/{name}/* .; mv tokens/* /var/lib/craton-tokens/{name}
-"""
 
 
 def have_noticed_loss(admin):
@@ -42,7 +34,6 @@ def apply_event(reader, event):
         elif not token:
             machine.switch_off()
         elif machine.is_on():
-            name = machine.name[-1]
-            machine.run(REPLACE_TOKEN.format(name=name, pin=reader.find_pin("PIN of craton-" + name), so_pin=reader.find_pin("SO PIN of craton-" + name)))
+            machine.run("rm -r /var/lib/craton-tokens/*/*")
     if disk or not token:
         until("the other nodes notice it", lambda: have_noticed_loss(reader.hosts["admin"]))

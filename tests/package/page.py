@@ -24,7 +24,8 @@ PROGRESS = re.compile(r"\w+: |[Ww]aiting |(making|opening|fetching|checking|rest
 FINGERPRINT = re.compile(r"\b[0-9a-f]{8}(?: [0-9a-f]{8})+\b")
 CODE = re.compile(r"\b[0-9A-Z]{8}(?:-[0-9A-Z]{8}){7}\b")
 VARIABLE = [(re.compile(pattern), word) for pattern, word in (
-    (FINGERPRINT, "FINGERPRINT"), (CODE, "CODE"), (r"\b(leader|follower|candidate)\b", "ROLE"), (r"\b\d+\.\d+\.\d+\b(?!\.)", "VERSION"), (r"process \d+", "process N"),
+    (FINGERPRINT, "FINGERPRINT"), (CODE, "CODE"),
+    (r"\b(leader|follower|candidate)\b", "ROLE"), (r"\b\d+\.\d+\.\d+\b(?!\.)", "VERSION"), (r"process \d+", "process N"),
     (r"\b[0-9a-f]{16,}\b", "ID"), (r"\b\d{4}-\d\d-\d\d(?: \d\d:\d\d:\d\d)?\b", "DATE"), (r"\b(entry|index|objects) +\d+", r"\1 N"),
     (r"\b\d+ (objects|min)\b", r"N \1"), (r"\b[\d.]+ [KM]iB\b", "SIZE"), (r"^(\d+) +\d+ +(\w+)$", r"\1 N \2"),
     (r"\b(from|saved by) +[a-f]\b", r"\1 NODE"), (r"\s+", " "))]

@@ -27,7 +27,7 @@ class Reader:
         self.stand_ins = {}    # {a host of the page: the host whose root does its work}
         self.tokens = {}    # {host: the folder with the token that its lost disk has left}
 
-    def answer_question(self, question):
+    def answer_question(self, question, command):
         if question.endswith(("(yes/no) ", "Type yes: ")):
             return "yes\n"
         if not question.endswith(": "):
@@ -37,15 +37,15 @@ class Reader:
         if match := re.match(r"Code that (\w+) shows", question):
             return self.find_shown(match[1], CODE) + "\n"
         if "PIN" in question:
-            return self.find_pin(question) + "\n"
+            return self.find_pin(question, command) + "\n"
         return None
 
-    def find_pin(self, question):
+    def find_pin(self, question, command):
         """The PINs that --softhsm has chosen are in files, of which the user keeps a copy. The user has chosen all others."""
         if question.startswith("New "):
             return NEW_PIN
         is_officer = "SO PIN" in question or "security officer" in question
-        if match := re.search(r"\bcraton-(\w)\b", question):
+        if match := re.search(r"\bcraton-(\w)\b", question + command):
             machine = self.hosts.machines["hsm-" + match[1]]
             files = (disk / f"etc/craton/{match[1]}/token.{'so-pin' if is_officer else 'pin'}" for disk in (machine.disk, *machine.old_disks))
             return next(file for file in files if file.exists()).read_text().strip()
@@ -56,7 +56,7 @@ class Reader:
 
     def start_terminal(self, host, step):
         script = BEFORE + step.command.replace("NODE=a", "NODE=" + host[-1]) + AFTER
-        return Terminal(self.hosts[host], script, step.is_root, self.answer_question)
+        return Terminal(self.hosts[host], script, step.is_root, lambda question: self.answer_question(question, step.command))
 
     def find_failed(self):
         """A host whose command has ended with the wrong status. A command on another host may be waiting for it."""
