@@ -34,6 +34,6 @@ def apply_event(reader, event):
         elif not token:
             machine.switch_off()
         elif machine.is_on():
-            machine.run("rm -r /var/lib/craton-tokens/*/*")
+            machine.run('mv /var/lib/craton-tokens/*/* "$(mktemp -d)"')
     if disk or not token:
         until("the other nodes notice it", lambda: have_noticed_loss(reader.hosts["admin"]))

@@ -5,7 +5,8 @@ A command has its host as the prompt, `#` for root and `$` for the host's ordina
     admin$ craton member list
     MEMBER  ID  ROLE ...
 
-An `sh` block is one command for root, on the hosts that the paragraph before it names: "**On hsm-b and hsm-c**" or "**On each host**".
+An `sh` block is one command for root, on the hosts that the paragraph before it names: "**On hsm-b and hsm-c**" or "**On each host**". If the
+paragraph before a command says "repeat this until" or "After a moment", the command is repeated until it has the page's result.
 
 Comments, which the page's readers do not see, say the rest: `<!-- status 1 -->` how the next command ends, and `<!-- not run -->` that the next block needs
 something that the hosts lack. Any other comment is an event (events.py)."""
@@ -37,7 +38,7 @@ class Step:
     hosts: list
     command: str
     is_root: bool = True
-    is_repeated: bool = False    # until it succeeds
+    is_repeated: bool = False    # until it succeeds and prints what the page shows
     status: int = 0
     output: list = field(default_factory=list)
 
@@ -61,7 +62,7 @@ def parse_script(block, paragraph):
     if not match:
         raise Untrue("a block without its hosts:\n" + block)
     hosts = FIRST_HOSTS if match[1] == "each host" else match[1].split(" and ")
-    return [Step(hosts, "\n".join(block.splitlines()[1:-1]), is_repeated="repeat this until" in paragraph)]
+    return [Step(hosts, "\n".join(block.splitlines()[1:-1]))]
 
 
 def read_sections(name):
@@ -76,6 +77,7 @@ def read_sections(name):
             found = parse_script(block, previous) if block.startswith("```") else parse_prompts(block)
             if status := re.fullmatch(r"<!-- status (\d+) -->", previous):
                 found[0].status = int(status[1])
+            found[0].is_repeated = "repeat this until" in previous or "After a moment" in previous
             steps += found
         previous = block
     return {heading: steps for heading, steps in sections.items() if steps}

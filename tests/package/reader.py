@@ -105,7 +105,7 @@ class Reader:
                 self.finish_command(host)
             self.prepare_host(host, step)
             if step.is_repeated:
-                until(step.command + " succeeds", lambda: self.hosts[host].try_run(step.command, step.is_root).returncode == 0)
+                until(step.command + " succeeds", lambda: has_result(self.hosts[host], step))
             self.terminals[host] = step, self.start_terminal(host, step)
         if WAITS_FOR_ADMINISTRATOR.search(step.command):
             self.wait_for_codes(step.hosts)
@@ -136,6 +136,11 @@ class Reader:
     def show_unfinished(self):
         for host, (step, terminal) in self.terminals.items():
             show_command(host, step, terminal.text + "\n(still running)")
+
+
+def has_result(machine, step):
+    done = machine.try_run(step.command, step.is_root)
+    return done.returncode == step.status and not find_difference(step, done.stdout.splitlines())
 
 
 def show_command(host, step, text):
