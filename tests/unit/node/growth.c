@@ -12,7 +12,9 @@
 /* The one other voter's. */
 static struct peer_report report;
 
-bool consensus_get_report(struct consensus *consensus, uint64_t id, struct peer_report *out)
+bool __wrap_consensus_get_report(struct consensus *consensus, uint64_t id, struct peer_report *out);
+
+bool __wrap_consensus_get_report(struct consensus *consensus, uint64_t id, struct peer_report *out)
 {
 	(void)consensus;
 	(void)id;

@@ -68,7 +68,7 @@ foreach file, link_args : {
   'credentials': [],
   'gate_members': [],
   'given_curve': [],
-  'growth': '-Wl,--wrap=disk_usage_measure,--wrap=creation_keep_given_curve',
+  'growth': '-Wl,--wrap=consensus_get_report,--wrap=disk_usage_measure,--wrap=creation_keep_given_curve',
   'health': patches_token,
   'object_access': '-Wl,--wrap=directory_object',
   'object_end': [],
