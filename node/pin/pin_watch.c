@@ -9,8 +9,9 @@
 #include <unistd.h>
 
 #define TURN_MS 60000 /* between two looks at the PIN file */
-#define REST_MS 10000 /* at least, between two checks for `craton status` */
+#define REST_MS 10000 /* at least, on average, between two checks for `craton status` */
 #define REST_FACTOR 20 /* a slow token rests for this multiple of the time of its check */
+#define BURST 6       /* checks in a row, after as many rests */
 
 struct pin_watch {
 	struct node *node;
@@ -29,7 +30,7 @@ struct pin_watch {
 	struct secret *pin;   /* in use; NULL before the first login */
 	bool is_refused;      /* at the node's own login */
 	bool has_new_login;
-	int64_t checked_ms, rest_ms;
+	int64_t checked_ms, next_check_ms; /* the latter is the earliest time of a check for `craton status` */
 	uint64_t refreshes_asked, refreshes_done;
 };
 
@@ -47,6 +48,13 @@ Craton__TokenPinState pin_watch_judge(const struct pin_facts *facts)
 	if (facts->of_file == PIN_ACCEPTED)
 		return is_refused ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
 	return facts->of_file == PIN_BLOCKED && is_refused ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_BLOCKED : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FILE_CHANGED;
+}
+
+int64_t pin_watch_plan_check(int64_t planned_ms, int64_t begun_ms, int64_t ended_ms)
+{
+	int64_t rest_ms = REST_FACTOR * (ended_ms - begun_ms) > REST_MS ? REST_FACTOR * (ended_ms - begun_ms) : REST_MS;
+	int64_t oldest_ms = ended_ms - (BURST - 1) * rest_ms;
+	return rest_ms + (planned_ms < oldest_ms ? oldest_ms : planned_ms > ended_ms ? ended_ms : planned_ms);
 }
 
 static bool is_same_pin(const struct secret *a, const struct secret *b)
@@ -75,12 +83,12 @@ struct turn {
 static struct turn begin_turn(struct pin_watch *watch)
 {
 	pthread_mutex_lock(&watch->lock);
-	int64_t age_ms = clock_ms() - watch->checked_ms;
+	int64_t now_ms = clock_ms();
 	bool is_asked = watch->refreshes_asked != watch->refreshes_done;
 	struct turn turn = {
 		.pin = watch->pin ? secret_create(watch->pin->data, watch->pin->size) : NULL,
 		.is_refused = watch->is_refused,
-		.is_due = age_ms >= watch->node->config->pin_check_ms || (is_asked && age_ms >= watch->rest_ms),
+		.is_due = now_ms - watch->checked_ms >= watch->node->config->pin_check_ms || (is_asked && now_ms >= watch->next_check_ms),
 		.refreshes = watch->refreshes_asked,
 	};
 	if (watch->has_new_login) {
@@ -169,7 +177,7 @@ static void check_pins(struct pin_watch *watch, const struct turn *turn)
 	bool is_replaced = turn->file_pin && facts->file == PIN_FILE_OTHER && facts->of_file == PIN_ACCEPTED;
 	pthread_mutex_lock(&watch->lock);
 	watch->checked_ms = clock_ms();
-	watch->rest_ms = REST_FACTOR * (watch->checked_ms - begun_ms) > REST_MS ? REST_FACTOR * (watch->checked_ms - begun_ms) : REST_MS;
+	watch->next_check_ms = pin_watch_plan_check(watch->next_check_ms, begun_ms, watch->checked_ms);
 	if (is_replaced) {
 		replace_pin_locked(watch, turn->file_pin);
 		watch->is_refused = watch->has_new_login = false;
@@ -225,7 +233,7 @@ struct pin_watch *pin_watch_create(struct node *node)
 		return NULL;
 	}
 	watch->node = node;
-	watch->rest_ms = REST_MS;
+	watch->next_check_ms = clock_ms() - REST_MS; /* a node that has just started has two checks */
 	pin_file_find(node->config, &watch->file);
 	watch->stamp_in_use = watch->stamp_seen = pin_file_stamp(watch->file.path);
 	pthread_mutex_init(&watch->lock, NULL);

@@ -16,7 +16,7 @@ void pin_watch_stop(struct pin_watch *watch);
 void pin_watch_destroy(struct pin_watch *watch); /* stopped by now */
 
 Craton__TokenPinState pin_watch_get_state(const struct pin_watch *watch);
-/* Brings the state up to date, and waits for that until the deadline. The token is left alone if it was checked in the last 10 s, or longer if it is slow. */
+/* Brings the state up to date, and waits for that until the deadline. Frequent calls do not all check the token: see pin_watch_plan_check. */
 void pin_watch_refresh(struct pin_watch *watch, deadline_ms deadline);
 
 /* The node itself has logged in with this PIN, or was refused. */
@@ -36,3 +36,6 @@ struct pin_facts {
 };
 /* Pure. */
 Craton__TokenPinState pin_watch_judge(const struct pin_facts *facts);
+/* The earliest time of the next check for `craton status`, after a check whose earliest time was `planned_ms`. Checks are 10 s apart on average, more if the
+ * token is slow. Up to six that were not used are saved, so that the command sees a change that was made just after its last run. Pure. */
+int64_t pin_watch_plan_check(int64_t planned_ms, int64_t begun_ms, int64_t ended_ms);

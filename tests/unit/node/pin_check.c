@@ -198,7 +198,28 @@ static void state_tells_whether_the_next_start_logs_in(void)
 		CHECK_EQUAL(pin_watch_judge(&rows[i].facts), rows[i].state);
 }
 
-TESTS_WITH("node pin check", set_up, tear_down, SAY(wrong_pin_is_tried_once), SAY(refusal_with_a_vendors_code_is_remembered),
+/* For commands that follow each other without a pause. */
+static int count_checks(int64_t *planned_ms, int64_t now_ms, int64_t check_ms)
+{
+	int count = 0;
+	for (; now_ms >= *planned_ms && count < 100; now_ms += check_ms, count++)
+		*planned_ms = pin_watch_plan_check(*planned_ms, now_ms, now_ms + check_ms);
+	return count;
+}
+
+static void unused_checks_are_saved_up_to_six(void)
+{
+	int64_t planned_ms = 0;
+	CHECK_EQUAL(count_checks(&planned_ms, 3600000, 20), 6);
+	CHECK_EQUAL(count_checks(&planned_ms, 3609000, 20), 0);
+	CHECK_EQUAL(count_checks(&planned_ms, 3611000, 20), 1);
+	CHECK_EQUAL(count_checks(&planned_ms, 3631000, 20), 2);
+	CHECK_EQUAL(pin_watch_plan_check(0, 0, 2000), 40000);
+	CHECK_EQUAL(pin_watch_plan_check(9000, 0, 20), 10020);
+}
+
+TESTS_WITH("node pin check", set_up, tear_down, SAY(unused_checks_are_saved_up_to_six), SAY(wrong_pin_is_tried_once),
+           SAY(refusal_with_a_vendors_code_is_remembered),
            SAY(refused_pin_is_tried_again_after_another_programs_login), SAY(final_try_is_never_used), SAY(pin_is_not_tried_without_history_or_token),
            SAY(editors_bytes_are_tried_as_they_are_and_named), SAY(change_can_be_repeated_without_a_wrong_try),
            SAY(change_confirms_a_pin_that_the_token_got_later), SAY(state_tells_whether_the_next_start_logs_in))
