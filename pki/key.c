@@ -1,5 +1,6 @@
 #include "pki/key.h"
 #include "base/prompt.h"
+#include "base/secret_text.h"
 #include "pki/pki_private.h"
 #include "wire/transport/tls_texts.h"
 #include <errno.h>
@@ -88,6 +89,10 @@ static enum err decrypt_key(const struct secret *text, const char *path, const c
 	if (err != ERR_OK)
 		return err;
 	*out = decode_key(text, passphrase);
+	struct secret *trimmed = *out ? NULL : secret_text_trim(passphrase); /* second, since `openssl -passout file:` keeps a carriage return */
+	if (trimmed)
+		*out = decode_key(text, trimmed);
+	secret_destroy(trimmed);
 	secret_destroy(passphrase);
 	return *out ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: the passphrase is wrong", path);
 }

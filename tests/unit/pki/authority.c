@@ -170,6 +170,9 @@ static void encrypted_key_opens_with_its_passphrase_only(void)
 	check_complaint(authority_open(&files, "wrong", &authority, &complaint), "passphrase is wrong");
 	CHECK_EQUAL(authority_open(&files, "right", &authority, &complaint), ERR_OK);
 	authority_close(&authority);
+	run_shell("printf '\\357\\273\\277right\\r\\n\\r\\n' >windows");
+	CU_ASSERT_EQUAL_FATAL(authority_open(&files, "windows", &authority, &complaint), ERR_OK);
+	authority_close(&authority);
 }
 
 static enum err verify_file(const char *path, const char *trusted_file, const struct identity *expected)
