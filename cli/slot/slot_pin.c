@@ -4,6 +4,7 @@
 #include "base/secret_text.h"
 #include "cli/slot/slots.h"
 #include "wire/cryptoki.h"
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -50,8 +51,11 @@ enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out,
 	if (err != ERR_OK)
 		return err;
 	report_addition(origin);
+	const char *source = origin->file ? origin->file : origin->variable;
 	if (has_line_end(*out))
-		fprintf(stderr, "craton: warning: %s has several lines, and all are part of the PIN\n", origin->file ? origin->file : origin->variable);
+		fprintf(stderr, "craton: warning: %s has several lines, and all are part of the PIN\n", source);
+	else if (isblank((*out)->data[0]) || isblank((*out)->data[(*out)->size - 1]))
+		fprintf(stderr, "craton: warning: %s begins or ends with a blank, which is part of the PIN\n", source);
 	return ERR_OK;
 }
 
