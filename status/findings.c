@@ -154,7 +154,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		"log in once with the token's own tool, or unlock the PIN with the token's SO PIN" },
 	[FINDING_PIN_UNREADABLE] = { "token_pin_unusable", WARNING, TRAIT_FAILS | TRAIT_CLAUSE,
 		"its PIN file cannot be read, so the node will not start again",
-		"on its host, run `cratond -c FILE --check`" },
+		"on its host, write the PIN into `[token] pin_file`, or else token.pin beside cratond.conf, with mode 0600. Then run `cratond -c FILE --check`" },
 	[FINDING_PIN_UNCHECKED] = { "token_pin_changed", WARNING, TRAIT_CLAUSE,
 		"its PIN file has changed, and the service may not read it to check the PIN",
 		"on its host, run `cratond -c FILE --check` as root" },
