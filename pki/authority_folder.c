@@ -43,16 +43,16 @@ enum err authority_locate(const char *folder, struct authority_files *out, struc
 	size_t size = strlen(folder);
 	while (size > 1 && folder[size - 1] == '/')
 		size--;
-	if (!size || size >= PATH_MAX - sizeof "/authority/certificate.pem")
-		return complain(complaint, ERR_CONFIG, "the name of the authority's folder is empty or too long");
+	if (!size)
+		return complain(complaint, ERR_CONFIG, "the name of the authority's folder is empty");
 	snprintf(out->folder, sizeof out->folder, "%.*s", (int)size, folder);
 	const char *slash = strrchr(out->folder, '/');
 	size_t count = strcmp(slash ? slash + 1 : out->folder, "authority") == 0 ? 3 : 2, chosen = 0;
 	while (chosen < count && !(join_path(out->certificates, out->folder, layouts[chosen].certificates) && is_present(out->certificates)))
 		chosen++;
 	chosen %= count;
-	join_path(out->certificates, out->folder, layouts[chosen].certificates);
-	join_path(out->key, out->folder, layouts[chosen].key);
+	if (!join_path(out->certificates, out->folder, layouts[chosen].certificates) || !join_path(out->key, out->folder, layouts[chosen].key))
+		return complain(complaint, ERR_CONFIG, "the name of the authority's folder is too long");
 	return ERR_OK;
 }
 
