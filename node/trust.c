@@ -60,20 +60,10 @@ enum peer_standing trust_judge_peer(struct node *node, uint64_t id, const struct
 	return may_be_successor(node, id) ? PEER_PROVISIONAL : PEER_REFUSED;
 }
 
-bool trust_summarise_own(struct node *node, struct certificate_summary *out)
-{
-	struct tls_credentials credentials;
-	if (!node->tls)
-		return false;
-	bool is_known = tls_get_credentials(node->tls, &credentials) && certificate_summarise(sk_X509_value(credentials.chain, 0), out);
-	tls_release_credentials(&credentials);
-	return is_known;
-}
-
 bool trust_is_own_key_revoked(struct node *node)
 {
 	struct certificate_summary own;
 	Craton__Revocation revocation;
-	return directory_revocations(node->directory) && trust_summarise_own(node, &own) &&
+	return directory_revocations(node->directory) && certificate_summarise_own(node->tls, &own) &&
 	       certificates_judge(node->directory, own.identity, own.key, &revocation) == ERR_OK && revocation == CRATON__REVOCATION__REVOKED_KEY;
 }

@@ -22,7 +22,5 @@ struct trust_verdict trust_check_revocations(struct node *node, const struct pee
 /* consensus_config.judge_certificate */
 enum peer_standing trust_judge_peer(struct node *node, uint64_t id, const struct certificate_summary *certificate, bool is_in_contact);
 
-/* The certificate that the node shows. False if it has none, or without memory. */
-bool trust_summarise_own(struct node *node, struct certificate_summary *out);
-/* Whether its key is revoked. A revoked name does not count: the record of a later key may not have reached this node. */
+/* Whether the node's own key is revoked. A revoked name does not count: the record of a later key may not have reached this node. */
 bool trust_is_own_key_revoked(struct node *node);

@@ -1,6 +1,7 @@
 #include "pki/certificate.h"
 #include "pki/pki_private.h"
 #include "wire/transport/identity.h"
+#include "wire/transport/peer_certificate.h"
 #include "wire/transport/pem.h"
 #include "wire/transport/tls_trust.h"
 #include <openssl/err.h>
@@ -85,35 +86,6 @@ void pki_certificates_free(pki_certificates *certificates)
 
 /* Description */
 
-static bool convert_time(const ASN1_TIME *time, int64_t *out_s)
-{
-	struct tm parts;
-	if (!ASN1_TIME_to_tm(time, &parts))
-		return false;
-	*out_s = timegm(&parts);
-	return true;
-}
-
-static bool format_serial(const X509 *certificate, char out[PKI_SERIAL_TEXT_SIZE])
-{
-	BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(certificate), NULL);
-	char *text = number ? BN_bn2hex(number) : NULL;
-	bool fits = text && snprintf(out, PKI_SERIAL_TEXT_SIZE, "%s", text) < PKI_SERIAL_TEXT_SIZE;
-	OPENSSL_free(text);
-	BN_free(number);
-	return fits;
-}
-
-static bool format_issuer(const X509 *certificate, char out[PKI_ISSUER_TEXT_SIZE])
-{
-	BIO *bio = BIO_new(BIO_s_mem());
-	bool is_printed = bio && X509_NAME_print_ex(bio, X509_get_issuer_name(certificate), 0, XN_FLAG_RFC2253) >= 0;
-	int size = is_printed ? BIO_read(bio, out, PKI_ISSUER_TEXT_SIZE - 1) : 0;
-	out[size > 0 ? size : 0] = '\0';
-	BIO_free(bio);
-	return is_printed;
-}
-
 static enum err read_identity(const X509 *certificate, const struct identity *expected, const char *source, struct identity *out,
                               struct complaint *complaint)
 {
@@ -137,12 +109,18 @@ enum err pki_chain_describe(const pki_certificates *chain, const char *source, s
 	enum err err = read_identity(certificate, NULL, source, &out->identity, complaint);
 	if (err != ERR_OK)
 		return err;
-	const EVP_PKEY *key = X509_get0_pubkey(certificate);
-	if (key && pki_key_hash(key, out->key_hash) && format_serial(certificate, out->serial) && format_issuer(certificate, out->issuer) &&
-	    convert_time(X509_get0_notBefore(certificate), &out->not_before_s) && convert_time(X509_get0_notAfter(certificate), &out->not_after_s))
-		return ERR_OK;
-	ERR_clear_error();
-	return complain(complaint, ERR_CONFIG, "%s: the certificate's key, serial number or dates cannot be read", source);
+	struct certificate_summary summary;
+	struct tm start;
+	if (!X509_get0_pubkey(certificate) || !certificate_summarise(certificate, &summary) || !ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &start)) {
+		ERR_clear_error();
+		return complain(complaint, ERR_CONFIG, "%s: the certificate's key or dates cannot be read", source);
+	}
+	memcpy(out->key_hash, summary.key, sizeof out->key_hash);
+	for (size_t i = 0; i < summary.serial_size; i++)
+		snprintf(out->serial + 2 * i, sizeof out->serial - 2 * i, "%02X", summary.serial[i]);
+	out->not_before_s = timegm(&start);
+	out->not_after_s = summary.expires_ms / 1000;
+	return ERR_OK;
 }
 
 bool pki_chain_has_key(const pki_certificates *chain, const EVP_PKEY *key)

@@ -8,7 +8,6 @@
 
 #define PKI_CERTIFICATES_SIZE_MAX (1 << 20) /* bytes of a file */
 #define PKI_SERIAL_TEXT_SIZE 66
-#define PKI_ISSUER_TEXT_SIZE 256
 
 typedef STACK_OF(X509) pki_certificates;
 
@@ -25,10 +24,9 @@ void pki_certificates_free(pki_certificates *certificates); /* accepts NULL */
 
 struct pki_description {
 	struct identity identity;
-	uint8_t key_hash[SHA256_SIZE];     /* as pki_key_hash gives it */
+	uint8_t key_hash[SHA256_SIZE];     /* as in a certificate_summary */
 	char serial[PKI_SERIAL_TEXT_SIZE]; /* upper-case hex, as `openssl x509 -serial` prints it */
 	int64_t not_before_s, not_after_s; /* Unix time */
-	char issuer[PKI_ISSUER_TEXT_SIZE]; /* RFC 2253, in printable ASCII; a longer name is cut */
 };
 
 /* Describes the first certificate of a chain. ERR_CONFIG if it has no Craton identity, or several. */

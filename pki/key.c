@@ -2,6 +2,7 @@
 #include "base/prompt.h"
 #include "base/secret_text.h"
 #include "pki/pki_private.h"
+#include "wire/transport/pem.h"
 #include "wire/transport/tls_texts.h"
 #include <errno.h>
 #include <limits.h>
@@ -108,8 +109,8 @@ enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **
 		return err;
 	if (has_text(text, "BEGIN ENCRYPTED PRIVATE KEY") || has_text(text, "Proc-Type: 4,ENCRYPTED"))
 		err = decrypt_key(text, path, passphrase_file, out, complaint);
-	else if (!(*out = decode_key(text, NULL)))
-		err = complain(complaint, ERR_CONFIG, "%s: holds no private key in PEM form", path);
+	else
+		err = pem_read_key((struct bytes){ text->data, text->size }, path, NULL, digest_context(), out, complaint);
 	secret_destroy(text);
 	return err;
 }

@@ -46,16 +46,6 @@ static bool has_member(const struct certificate_task *task, const struct identit
 	return false;
 }
 
-static bool summarise_own(const struct asker *asker, struct certificate_summary *out)
-{
-	struct tls_credentials credentials;
-	if (!asker->tls)
-		return false;
-	bool is_known = tls_get_credentials(asker->tls, &credentials) && certificate_summarise(sk_X509_value(credentials.chain, 0), out);
-	tls_release_credentials(&credentials);
-	return is_known;
-}
-
 static enum err confirm_risk(enum revocation_risk risk, const char *identity, struct complaint *complaint)
 {
 	static const char *const warnings[] = {
@@ -119,7 +109,7 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	if (!identity_parse_short(&identity, target.certificate.identity))
 		return complain(complaint, ERR_MALFORMED, "the cluster lists this certificate without an identity; compare the versions of craton and cratond");
 	enum revocation_risk risk =
-		revocation_assess(&task->inventory, &target, summarise_own(&task->asker, &own) ? &own : NULL, has_member(task, &identity), clock_wall_ms());
+		revocation_assess(&task->inventory, &target, certificate_summarise_own(task->asker.tls, &own) ? &own : NULL, has_member(task, &identity), clock_wall_ms());
 	if (risk != REVOCATION_ROUTINE && !task->options->yes && (err = confirm_risk(risk, target.certificate.identity, complaint)) != ERR_OK)
 		return err;
 	Craton__CertificateInfo message = certificate_summary_message(&target.certificate), whole = CRATON__CERTIFICATE_INFO__INIT;

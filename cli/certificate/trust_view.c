@@ -1,4 +1,5 @@
 #include "cli/certificate/trust_view.h"
+#include "cli/certificate/records.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/tls_trust.h"
 #include <libgen.h>
@@ -68,11 +69,9 @@ static enum err fetch_state(struct ask_connection *connection, struct trust_memb
 
 static void fetch_records(struct ask_connection *connection, struct trust_member *member)
 {
-	Craton__CertificateListRequest body = CRATON__CERTIFICATE_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__CertificateListRequest body;
+	Craton__Request request = records_make_list_request(&body);
 	struct complaint ignored;
-	request.body_case = CRATON__REQUEST__BODY_CERTIFICATE_LIST;
-	request.certificate_list = &body;
 	if (ask_through(connection, &request, connection->asker->config.command_ms, &member->records, &ignored) == ERR_OK)
 		reply_check(&member->records, CRATON__REPLY__BODY_CERTIFICATE_LIST, &ignored);
 }

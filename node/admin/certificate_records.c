@@ -61,7 +61,7 @@ static bool add_nodes(struct node *node, Craton__CertificateListReply *list)
 	struct certificate_summary own;
 	struct consensus_status *status = malloc(sizeof *status);
 	list->nodes = calloc(NODES_MAX + 1, sizeof(Craton__CertificateInfo *));
-	bool is_done = status && list->nodes && trust_summarise_own(node, &own) && add_node(list, &own);
+	bool is_done = status && list->nodes && certificate_summarise_own(node->tls, &own) && add_node(list, &own);
 	if (is_done)
 		consensus_status(node->consensus, status);
 	for (size_t i = 0; is_done && i < status->peer_count; i++)

@@ -148,7 +148,7 @@ static CK_RV revoke_target(struct context *context, struct revocation *revocatio
 	struct request_record record;
 	revocation->change.revocations = directory_revocations(node->directory);
 	consensus_status(node->consensus, &revocation->status);
-	if (node->tls && !trust_summarise_own(node, &revocation->own))
+	if (node->tls && !certificate_summarise_own(node->tls, &revocation->own))
 		return CKR_HOST_MEMORY;
 	collect_targets(context, revocation);
 	CK_RV rv = change_is_known(context, &key, &record) ? CKR_OK : check_majority(context, revocation);

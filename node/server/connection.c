@@ -476,7 +476,7 @@ static enum err serve(struct connection *connection, struct client *client)
 	if (err == ERR_OK && client->certificate)
 		watch_certificate(connection, client);
 	connection->idle_since_ms = clock_ms();
-	struct client_chain *chain = err == ERR_OK ? client_chains_open(connection->node->client_chains, connection->channel) : NULL;
+	struct client_chain *chain = err == ERR_OK ? client_chains_open(connection->node->client_chains, client->certificate) : NULL;
 	while (err == ERR_OK)
 		err = serve_one(connection, client);
 	client_chains_close(chain);

@@ -1,5 +1,4 @@
 #include "node/tls/client_chains.h"
-#include "wire/transport/peer_certificate.h"
 #include "wire/transport/pem.h"
 #include <openssl/x509v3.h>
 #include <pthread.h>
@@ -77,9 +76,11 @@ static void fill_entry_locked(struct client_chain *entry, const struct peer_cert
 	sk_X509_free(chain);
 }
 
-static struct client_chain *count_connection(struct client_chains *chains, const struct peer_certificate *peer)
+struct client_chain *client_chains_open(struct client_chains *chains, const struct peer_certificate *peer)
 {
 	uint8_t issuer[SHA256_SIZE];
+	if (!chains || !peer)
+		return NULL;
 	hash_issuer(peer->certificate, issuer);
 	pthread_mutex_lock(&chains->lock);
 	struct client_chain *entry = find_entry_locked(chains, peer->summary.identity, issuer);
@@ -89,15 +90,6 @@ static struct client_chain *count_connection(struct client_chains *chains, const
 		entry->connections++;
 	}
 	pthread_mutex_unlock(&chains->lock);
-	return entry;
-}
-
-struct client_chain *client_chains_open(struct client_chains *chains, const struct channel *channel)
-{
-	struct peer_certificate peer;
-	bool has_certificate = peer_certificate_take_of_channel(channel, &peer) == ERR_OK && peer.certificate;
-	struct client_chain *entry = chains && has_certificate ? count_connection(chains, &peer) : NULL;
-	peer_certificate_finish(&peer);
 	return entry;
 }
 

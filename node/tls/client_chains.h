@@ -3,8 +3,7 @@
  *
  * Safe from many threads. */
 #pragma once
-#include "wire/transport/channel.h"
-#include "wire/craton.pb-c.h"
+#include "wire/transport/peer_certificate.h"
 
 #define CLIENT_CHAINS_MAX 1024 /* entries; beyond it the oldest one without an open connection is replaced */
 
@@ -14,8 +13,8 @@ struct client_chain;
 struct client_chains *client_chains_create(void); /* NULL without memory */
 void client_chains_destroy(struct client_chains *chains); /* accepts NULL */
 
-/* Counts an open connection. NULL if it is not counted: it has no certificate, there is no room, or `chains` is NULL. */
-struct client_chain *client_chains_open(struct client_chains *chains, const struct channel *channel);
+/* Counts an open connection. NULL if it is not counted: there is no room, or an argument is NULL. */
+struct client_chain *client_chains_open(struct client_chains *chains, const struct peer_certificate *peer);
 void client_chains_close(struct client_chain *entry); /* accepts NULL */
 
 /* Sets out->clients, which the caller frees also after a failure. False without memory. */

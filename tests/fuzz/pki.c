@@ -3,13 +3,13 @@
 #include "pki/csr.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
+#include <string.h>
 
 static void check_certificates(pki_certificates *chain, const pki_certificates *authorities)
 {
 	struct pki_description description;
 	if (pki_chain_describe(chain, "input", &description, NULL) == ERR_OK)
-		for (const char *at = description.issuer; *at; at++)
-			assert(*at >= ' ' && *at <= '~');
+		assert(strspn(description.serial, "0123456789ABCDEF") == strlen(description.serial));
 	pki_chain_verify(chain, authorities, NULL, "input", NULL);
 	assert(sk_X509_num(chain) > 0);
 }

@@ -41,6 +41,16 @@ bool certificate_summarise(const X509 *certificate, struct certificate_summary *
 	return size > 0;
 }
 
+bool certificate_summarise_own(struct tls *tls, struct certificate_summary *out)
+{
+	struct tls_credentials credentials;
+	if (!tls)
+		return false;
+	bool is_known = tls_get_credentials(tls, &credentials) && certificate_summarise(sk_X509_value(credentials.chain, 0), out);
+	tls_release_credentials(&credentials);
+	return is_known;
+}
+
 Craton__CertificateInfo certificate_summary_message(const struct certificate_summary *summary)
 {
 	struct certificate_summary *fields = (struct certificate_summary *)(uintptr_t)summary; /* packing only reads them */

@@ -18,6 +18,8 @@ struct certificate_summary {
 
 /* False without memory. */
 bool certificate_summarise(const X509 *certificate, struct certificate_summary *out);
+/* The certificate that `tls` shows. False if `tls` is NULL, or without memory. */
+bool certificate_summarise_own(struct tls *tls, struct certificate_summary *out);
 /* The message points into `summary`. */
 Craton__CertificateInfo certificate_summary_message(const struct certificate_summary *summary);
 /* The verdict of a list of entries (store/certificates.h) on a certificate. */

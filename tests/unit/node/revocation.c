@@ -288,7 +288,7 @@ static void revocation_that_would_lose_the_majority_is_refused(void)
 {
 	struct certificate_summary own;
 	doors_open(0, 0);
-	CU_ASSERT_TRUE_FATAL(trust_summarise_own(house.node, &own));
+	CU_ASSERT_TRUE_FATAL(certificate_summarise_own(house.node->tls, &own));
 	Craton__CertificateInfo key = certificate_summary_message(&own);
 	CU_ASSERT_EQUAL(revoke_over(NULL, "node:a"), CRATON__FAULT__FAULT_REFUSED);
 	CU_ASSERT_EQUAL(send_certificate(NULL, CRATON__REQUEST__BODY_CERTIFICATE_REVOKE, &key), CRATON__FAULT__FAULT_REFUSED);
@@ -333,7 +333,7 @@ static void client_learns_revoked_keys_of_nodes_and_excludes_open_channels(void)
 	Craton__Reply *reply = exchange_hello(client.tls);
 	CU_ASSERT_PTR_NOT_NULL(memmem(reply->revoked_keys.data, reply->revoked_keys.len, other.key, SHA256_SIZE));
 	CU_ASSERT_FALSE(revoked_keys_check_peer(client.channel));
-	CU_ASSERT_TRUE(trust_summarise_own(house.node, &own));
+	CU_ASSERT_TRUE(certificate_summarise_own(house.node->tls, &own));
 	revoked_keys_learn(second, &(ProtobufCBinaryData){ SHA256_SIZE, own.key });
 	CU_ASSERT_TRUE(revoked_keys_check_peer(client.channel));
 	reply_free(reply);
