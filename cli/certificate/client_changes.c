@@ -148,7 +148,9 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 	if (err == ERR_OK)
 		err = issue_obtain_certificate(issuance, complaint);
 	if (err == ERR_OK)
-		err = issue_record(issuance, choice.configured, complaint);
+		err = issue_compose(issuance, choice.configured, complaint);
+	if (err == ERR_OK)
+		err = issue_record(issuance, complaint);
 	for (size_t i = 0; err == ERR_OK && i < choice.count; i++)
 		if (choice.granted[i]->n_allowed && !client_is_listed(choice.granted[i], identity))
 			err = edit_access(&issuance->asker, choice.granted[i], identity, false, complaint);
@@ -159,6 +161,7 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 	issue_print_advice(issuance);
 	if (issuance->output.form != OUTPUT_CERTIFICATE)
 		print_slots(&choice, slots, identity);
+	issue_warn_if_unrecorded(issuance);
 	return ERR_OK;
 }
 
@@ -236,6 +239,8 @@ int client_remove_run(const struct options *options)
 	if (parse_client(options->operand, &identity, text, &complaint) != ERR_OK || asker_open(options->conf, &asker, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = client_facts_fetch(&asker, &facts, &complaint);
+	if (err == ERR_OK)
+		err = records_require(facts.records->certificate_list, &complaint);
 	if (err == ERR_OK && !options->force)
 		err = check_known(&facts, identity.name, &complaint);
 	if (err == ERR_OK)

@@ -84,8 +84,10 @@ enum err issue_connect(struct issuance *issuance, struct complaint *complaint)
 {
 	enum err err = asker_open(issuance->options->conf, &issuance->asker, complaint);
 	issuance->is_open = err == ERR_OK;
-	if (issuance->is_open)
-		return asker_learn_members(&issuance->asker, &issuance->members, complaint);
+	if (issuance->is_open) {
+		err = asker_learn_members(&issuance->asker, &issuance->members, complaint);
+		return err == ERR_OK ? records_fetch(&issuance->asker, &issuance->records, complaint) : err;
+	}
 	char path[PATH_MAX];
 	struct complaint cause;
 	if (client_config_load(admin_conf_find(issuance->options->conf, path), &issuance->settings, &cause) != ERR_OK)
@@ -133,6 +135,25 @@ static enum err take_certificate(struct issuance *issuance, const EVP_PKEY *publ
 	return err;
 }
 
+/* Under a revoked identity the cluster may not know the earlier key. The certificate beside a key shows that it is not that of a pending request. */
+static bool is_key_revoked(const struct issuance *issuance)
+{
+	char identity[IDENTITY_TEXT_SIZE], path[PATH_MAX];
+	uint8_t hash[SHA256_SIZE];
+	pki_certificates *earlier = NULL;
+	if (!issuance->records || !pki_key_hash(issuance->key, hash))
+		return false;
+	const Craton__CertificateListReply *list = issuance->records->certificate_list;
+	identity_format_short(&issuance->identity, identity);
+	Craton__Revocation revocation = certificate_find_revocation(list->entries, list->n_entries, identity, hash);
+	if (revocation != CRATON__REVOCATION__REVOKED_IDENTITY)
+		return revocation == CRATON__REVOCATION__REVOKED_KEY;
+	output_locate(&issuance->output, issuance->output.stem, ".pem", path);
+	bool is_earlier = pki_certificates_read(path, &earlier, NULL) == ERR_OK && pki_chain_has_key(earlier, issuance->key);
+	pki_certificates_free(earlier);
+	return is_earlier;
+}
+
 static enum err write_request(struct issuance *issuance, const char *key_path, const char *request_path, struct complaint *complaint)
 {
 	struct buf request;
@@ -140,6 +161,9 @@ static enum err write_request(struct issuance *issuance, const char *key_path, c
 	enum err err = output_make_folder(&issuance->output, complaint);
 	if (err == ERR_OK && !issuance->key)
 		err = pki_key_load_or_create(key_path, &issuance->key, complaint);
+	if (err == ERR_OK && is_key_revoked(issuance))
+		err = complain(complaint, ERR_REFUSED, "%s: this key is revoked; %s, and repeat the command", issuance->options->key ? issuance->options->key : key_path,
+		               issuance->options->key ? "leave out --key" : "delete the file");
 	if (err == ERR_OK)
 		err = pki_csr_create(issuance->key, &issuance->identity, &request, complaint);
 	if (err == ERR_OK && (err = file_write(request_path, request.data, request.size, 0644)) != ERR_OK)
@@ -232,17 +256,32 @@ static enum err compose_files(struct issuance *issuance, const Craton__SlotInfo 
 	return err == ERR_OK ? issue_add_settings(issuance, slot, complaint) : err;
 }
 
-enum err issue_record(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint)
+enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	enum err err = compose_files(issuance, slot, complaint);
-	if (err == ERR_OK)
-		err = output_check(&issuance->output, complaint);
-	return err == ERR_OK && issuance->members ? records_add(&issuance->asker, sk_X509_value(issuance->chain, 0), complaint) : err;
+	return err == ERR_OK ? output_check(&issuance->output, complaint) : err;
+}
+
+enum err issue_record(const struct issuance *issuance, struct complaint *complaint)
+{
+	return records_add(&issuance->asker, sk_X509_value(issuance->chain, 0), complaint);
+}
+
+void issue_warn_if_unrecorded(const struct issuance *issuance)
+{
+	struct complaint cause;
+	if (records_require(issuance->records->certificate_list, &cause) == ERR_OK)
+		return;
+	fflush(stdout);
+	fprintf(stderr, "craton: the certificate is not recorded, because %s, and `craton certificate record FILE`\n", cause.text);
+	if (issuance->identity.kind == IDENTITY_BACKUP)
+		fprintf(stderr, "craton: nodes of release 0.2.0 and earlier refuse a backup's certificate\n");
 }
 
 void issue_finish(struct issuance *issuance)
 {
 	reply_free(issuance->members);
+	reply_free(issuance->records);
 	if (issuance->is_open)
 		asker_close(&issuance->asker);
 	client_config_release(&issuance->settings);
@@ -271,21 +310,25 @@ static enum err parse_identity(const char *operand, struct identity *identity, s
 	                "digits, dots, dashes and underscores", text, IDENTITY_NAME_MAX);
 }
 
-/* Expired certificates lock the administrator out, so this command must not depend on the cluster. */
+/* Expired certificates lock out the administrator, or so many nodes that no majority is left. So this command must not depend on the cluster. */
 static enum err issue_with_or_without_cluster(struct issuance *issuance, struct complaint *complaint)
 {
 	struct complaint cause = { "" };
-	enum err err = issue_connect(issuance, &cause);
-	if (err != ERR_OK && issuance->options->conf && !get_settings(issuance)->file)
-		return complain(complaint, err, "%s", cause.text);
-	err = issue_obtain_certificate(issuance, complaint);
+	enum err cluster_err = issue_connect(issuance, &cause);
+	if (cluster_err != ERR_OK && issuance->options->conf && !get_settings(issuance)->file)
+		return complain(complaint, cluster_err, "%s", cause.text);
+	enum err err = issue_obtain_certificate(issuance, complaint);
 	if (err == ERR_OK)
-		err = issue_record(issuance, NULL, complaint);
+		err = issue_compose(issuance, NULL, complaint);
+	if (err == ERR_OK && cluster_err == ERR_OK && (cluster_err = issue_record(issuance, &cause)) != ERR_OK && !ask_may_repeat(cluster_err))
+		return complain(complaint, cluster_err, "%s", cause.text);
 	if (err == ERR_OK)
 		err = output_write(&issuance->output, complaint);
-	if (err == ERR_OK && !issuance->members)
+	if (err == ERR_OK && cluster_err == ERR_OK)
+		issue_warn_if_unrecorded(issuance);
+	else if (err == ERR_OK)
 		fprintf(stderr, "craton: the certificate is not recorded in the cluster: %s\n"
-		        "craton: when a node answers, run `craton certificate record FILE`. Under a name that was revoked, it is refused until then.\n", cause.text);
+		        "craton: when a majority runs, run `craton certificate record FILE`. Under a name that was revoked, it is refused until then.\n", cause.text);
 	return err;
 }
 

@@ -14,6 +14,7 @@ struct issuance {
 	struct asker asker;
 	bool is_open;                     /* the asker is */
 	Craton__Reply *members;           /* the cluster's list; NULL: no node answers */
+	Craton__Reply *records;           /* its certificates; NULL: no node gives them */
 	struct client_config settings;    /* the administrator's, if the asker is not open; its file is NULL if there are none */
 
 	pki_certificates *trusted, *chain;
@@ -28,13 +29,16 @@ struct issuance {
 
 /* Checks the options, and asks for a missing --output. issue_finish follows in any case. */
 enum err issue_begin(struct issuance *issuance, const struct options *options, const struct identity *identity, struct complaint *complaint);
-/* Opens the asker, and fetches the list of members. The later steps also work after a failure, without the cluster. */
+/* Opens the asker, and fetches the members and the records. The later steps also work after a failure, without the cluster. */
 enum err issue_connect(struct issuance *issuance, struct complaint *complaint);
 /* Issues the certificate, or checks the given one. Without either, it writes a key and a request, and fails with the next step. */
 enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *complaint);
-/* Composes the files, checks that they can be written, and records the certificate in the cluster. `slot` is for a client's settings, or NULL.
- * output_write is left to the caller. */
-enum err issue_record(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint);
+/* Composes the files, and checks that they can be written. `slot` is for a client's settings, or NULL. output_write is left to the caller. */
+enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint);
+/* Records the certificate in the cluster. Only after issue_connect has succeeded. */
+enum err issue_record(const struct issuance *issuance, struct complaint *complaint);
+/* Warns if the cluster keeps no records yet. Only after issue_connect has succeeded. */
+void issue_warn_if_unrecorded(const struct issuance *issuance);
 void issue_finish(struct issuance *issuance);
 /* Leaves *days alone without --days. */
 enum err issue_parse_days(const struct options *options, unsigned *days, struct complaint *complaint);

@@ -60,6 +60,13 @@ enum err records_fetch(const struct asker *asker, Craton__Reply **out, struct co
 	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_CERTIFICATE_LIST, complaint) : err;
 }
 
+enum err records_require(const Craton__CertificateListReply *list, struct complaint *complaint)
+{
+	if (list->keeps_entries)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED, "the cluster keeps no list of certificates yet: upgrade every node, then run `craton cluster upgrade`");
+}
+
 enum err records_revoke(struct ask_cursor *cursor, const Craton__CertificateInfo *target, struct complaint *complaint)
 {
 	Craton__CertificateInfo body = *target;

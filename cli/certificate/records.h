@@ -10,7 +10,9 @@ enum err records_add(const struct asker *asker, const X509 *certificate, struct 
 /* The reply (certificate_list) is the caller's: craton__reply__free_unpacked. It has no entries until the cluster's upgrade is finished, and is
  * empty altogether if the member runs 0.2.0 or earlier. */
 enum err records_fetch(const struct asker *asker, Craton__Reply **out, struct complaint *complaint);
-/* The request for it, which points to `body`. */
+/* ERR_REFUSED, with the remedy, unless the cluster keeps the list. */
+enum err records_require(const Craton__CertificateListReply *list, struct complaint *complaint);
+/* The request for the list, which points to `body`. */
 Craton__Request records_make_list_request(Craton__CertificateListRequest *body);
 
 /* Revokes every certificate of an identity such as "client:web", recorded or not. When it returns, no member in contact accepts one. ERR_REFUSED:

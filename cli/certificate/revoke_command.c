@@ -25,8 +25,8 @@ static int run_task(const struct options *options, enum err (*work)(struct certi
 	enum err err = asker_learn_members(&task.asker, &task.members, &complaint);
 	if (err == ERR_OK)
 		err = inventory_fetch(&task.asker, &task.inventory, &complaint);
-	if (err == ERR_OK && !task.inventory.list->keeps_entries)
-		err = complain(&complaint, ERR_REFUSED, "the cluster keeps no list of certificates yet: upgrade every node, then run `craton cluster upgrade`");
+	if (err == ERR_OK)
+		err = records_require(task.inventory.list, &complaint);
 	if (err == ERR_OK)
 		err = work(&task, &complaint);
 	inventory_release(&task.inventory);
