@@ -1,6 +1,7 @@
 #include "node/commands/lost_revocations.h"
 #include "backup/file.h"
 #include "base/file.h"
+#include "node/tls/tls_files.h"
 #include "store/certificates.h"
 #include <dirent.h>
 #include <libgen.h>
@@ -38,6 +39,15 @@ static void print_command(const Craton__CertificateInfo *entry)
 	printf("\n");
 }
 
+/* Whether the identity was given a new key after its revocation. */
+static bool has_valid_record(const Craton__CertificateListReply *list, const char *identity)
+{
+	for (size_t i = 0; i < list->n_entries; i++)
+		if (list->entries[i] && !list->entries[i]->revoked_ms && strcmp(list->entries[i]->identity, identity) == 0)
+			return true;
+	return false;
+}
+
 /* Takes the entries of `later`. */
 static void show_lost(struct revocation_search *search, Craton__CertificateListReply *later, const char *source)
 {
@@ -49,6 +59,8 @@ static void show_lost(struct revocation_search *search, Craton__CertificateListR
 		if (!shown++)
 			printf("\nThese revocations, found in %s, are undone. Repeat them as soon as the node runs:\n\n", source);
 		print_command(entry);
+		if (!entry->key.len && has_valid_record(later, entry->identity))
+			printf("    # That also shuts out the certificate that %s got afterwards: issue a new one.\n", entry->identity);
 		later->entries[i] = NULL;
 		certificates_append(&search->known, entry);
 	}
@@ -139,8 +151,22 @@ static void show_unknown(size_t kept)
 	       kept);
 }
 
-void lost_revocations_show_for_backup(int fd, const char *path, const char *state_folder)
+/* Renewed files are lost with the state folder, and the configured ones may have been revoked since. */
+static void warn_if_own_revoked(const struct node_config *config, const Craton__CertificateListReply *list)
 {
+	struct tls *tls = NULL;
+	struct certificate_summary own;
+	struct complaint ignored;
+	if (node_load_tls(config, &tls, &ignored) == ERR_OK && certificate_summarise_own(tls, &own) &&
+	    certificate_find_revocation(list->entries, list->n_entries, own.identity, own.key) != CRATON__REVOCATION__NOT_REVOKED)
+		printf("\nThis node's certificate is revoked in the backup. Before you start the node, give it a new one: `cratond certificate request`,\n"
+		       "`craton certificate issue`, `cratond certificate install`. Once it runs, run `craton certificate record FILE`.\n");
+	tls_destroy(tls);
+}
+
+void lost_revocations_show_for_backup(int fd, const char *path, const struct node_config *config)
+{
+	const char *state_folder = config->state_folder;
 	struct backup_reader *reader = NULL;
 	struct complaint ignored;
 	char copy[PATH_MAX];
@@ -151,6 +177,7 @@ void lost_revocations_show_for_backup(int fd, const char *path, const char *stat
 	struct revocation_search search = { .head = head, .known = CRATON__CERTIFICATE_LIST_REPLY__INIT, .latest_index = head->index, .state_name = basename(copy) };
 	read_backup_entries(reader, &search.known);
 	show_unknown(count_revoked(&search.known));
+	warn_if_own_revoked(config, &search.known);
 	if (head->cluster.len) {
 		visit_siblings(&search, state_folder, show_state_folder);
 		visit_siblings(&search, path, note_backup);

@@ -240,7 +240,7 @@ static void show_backup(struct restoration *restoration)
 	else
 		refound_show_members(head->members, head->n_members, 0);
 	refound_show_revocations(restoration->options->ends_logins);
-	lost_revocations_show_for_backup(restoration->fd, restoration->options->backup, restoration->refound.config->state_folder);
+	lost_revocations_show_for_backup(restoration->fd, restoration->options->backup, restoration->refound.config);
 	show_ignored(restoration->refound.config);
 }
 
