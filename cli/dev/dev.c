@@ -239,7 +239,7 @@ static int remove_one(const char *path, const struct stat *status, int type, str
 static enum err remove_folder(const struct dev *dev, struct complaint *complaint)
 {
 	static const char *const files[] = { "env", "craton.conf", "admin.conf", "craton.module", "slot.pin",
-	                                     "slot.so-pin", "control", "supervisor.pid", "supervisor.log", NULL };
+	                                     "slot.so-pin", "control", "supervisor.pid", "supervisor.log", "admin.conf.members", NULL };
 	static const char *const folders[] = { "authority", "certificates", NULL };
 	for (size_t i = 0; files[i]; i++)
 		unlink(dev_path(dev, NULL, files[i]));
