@@ -55,7 +55,7 @@ static struct path complete_path(const char *name)
 }
 
 /* pkcs11.conf(5). p11-kit's own functions would load every module. */
-static void add_from_file(struct module_list *list, const char *path)
+void module_list_add_file(struct module_list *list, const char *path)
 {
 	char line[PATH_MAX];
 	FILE *file = fopen(path, "re");
@@ -84,7 +84,7 @@ static void add_matches(struct module_list *list, const char *pattern, void (*ad
 
 void module_list_add_configured(struct module_list *list, const char *folder)
 {
-	add_matches(list, path_format("%s/*.module", folder).text, add_from_file);
+	add_matches(list, path_format("%s/*.module", folder).text, module_list_add_file);
 }
 
 struct module_list *module_list_find(void)

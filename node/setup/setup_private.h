@@ -117,6 +117,8 @@ struct module_list {
 	struct path paths[SETUP_MODULES_MAX];
 	size_t count;
 };
+/* Adds those that one module file of p11-kit names. */
+void module_list_add_file(struct module_list *list, const char *path);
 /* Adds those that the p11-kit configuration in `folder` names. */
 void module_list_add_configured(struct module_list *list, const char *folder);
 /* From p11-kit's configuration and the makers' usual paths. NULL without memory; free(). */
