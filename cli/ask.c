@@ -31,6 +31,10 @@ static enum err open_asker(const char *conf, bool takes_backup_role, struct aske
 		if (err != ERR_OK)
 			complain(complaint, err, "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an administrator's file)", complaint->text, asker->config.file);
 	}
+	if (err != ERR_OK && !named && !getenv("CRATON_CONF")) {
+		const struct complaint why = *complaint;
+		complain(complaint, err, "%s. This user has no ~/craton-authority; after `sudo cratond init` it is root's: use `sudo craton`", why.text);
+	}
 	if (err == ERR_OK)
 		learned_members_load(asker);
 	else

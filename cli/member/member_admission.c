@@ -26,6 +26,22 @@ static bool find_stored_pin(const struct asker *asker, const char *node, char pa
 	return snprintf(path, PATH_MAX, "%s/token-%s.so-pin", dirname(settings), node) < PATH_MAX && access(path, F_OK) == 0;
 }
 
+/* A node that joins under that name with an empty token has another SO PIN. */
+static void retire_stored_pin(const struct asker *asker, const char *node)
+{
+	char path[PATH_MAX], old[PATH_MAX + 8];
+	if (!find_stored_pin(asker, node, path))
+		return;
+	snprintf(old, sizeof old, "%s.old", path);
+	if (rename(path, old) != 0)
+		fprintf(stderr, "craton: warning: %s has the SO PIN of the former token of %s; remove it\n", path, node);
+}
+
+static bool is_softhsm_label(const struct sponsor_token *token)
+{
+	return strncmp(token->label, "craton-", 7) == 0 && strcmp(token->label + 7, token->node) == 0;
+}
+
 enum err sponsor_token_prepare(const struct asker *asker, const struct options *options, const struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint)
 {
@@ -40,6 +56,9 @@ enum err sponsor_token_prepare(const struct asker *asker, const struct options *
 		file = stored;
 	if (file || getenv(SO_PIN_VARIABLE))
 		return secret_load(file, SO_PIN_VARIABLE, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
+	if (is_softhsm_label(token))
+		fprintf(stderr, "If --softhsm has chosen this PIN, it is in /etc/craton/%s/token.%s on the host of %s.\n", token->node, is_of_so ? "so-pin" : "pin",
+		        token->node);
 	snprintf(question, sizeof question, "%s PIN of token %.32s (node %.64s)", is_of_so ? "SO" : "User", token->label, token->node);
 	return prompt_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
 }
@@ -186,6 +205,8 @@ static enum err admit_host(struct admission *admission, const Craton__MemberMeet
 	buf_init(&certificate, PKI_CERTIFICATES_SIZE_MAX);
 	enum err err = admission->needs_code ? member_code_certify(admission->task, admission->name, met, &certificate, complaint)
 	                                     : confirm_fingerprint(admission->task, admission->name, &met->transport_key, complaint);
+	if (err == ERR_OK && admission->needs_code && !met->is_enrolled)
+		retire_stored_pin(&admission->task->asker, admission->name);
 	if (err == ERR_OK)
 		err = request_admission(admission, met, &certificate, complaint);
 	buf_finish(&certificate);
