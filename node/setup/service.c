@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -201,7 +200,6 @@ static enum err start_service(struct setup *setup)
 
 enum err setup_start_node(struct setup *setup)
 {
-	signal(SIGINT, SIG_DFL); /* join ignores it while its own child runs */
 	if (!setup->config.listens_unix)
 		return complain(&setup->complaint, ERR_CONFIG, "%s has no [listen] unix, which this command needs to see the node serve; add it", setup->file.text);
 	if (setup->has_systemd)

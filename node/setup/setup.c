@@ -253,7 +253,8 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 		err = run_steps(setup, prepare);
 	if (err != ERR_OK || is_finished)
 		return report_error(setup, err);
-	int status = enrol && !is_member(setup) ? enrol_node(setup, enrol) : EX_OK;
+	/* A host that has got its id may still lack the files that come with it. */
+	int status = enrol && !state_folder_is_claimed(setup->config.state_folder) ? enrol_node(setup, enrol) : EX_OK;
 	if (status != EX_OK)
 		return status;
 	err = setup->options->is_settings_only ? setup_finish(setup) : run_steps(setup, start);

@@ -149,6 +149,8 @@ enum err setup_create_domain(struct setup *setup);
 /* Initialises SoftHSM's free token, or the one with this label that has no user PIN yet. */
 enum err setup_create_token(struct setup *setup, const char *label, const struct secret *so_pin);
 enum err setup_make_token_folder(struct setup *setup);
+/* Moves that folder aside unless it is empty, and makes a new one. */
+enum err setup_clear_token_folder(struct setup *setup);
 
 /* ---- token_choice.c */
 

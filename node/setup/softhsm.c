@@ -88,6 +88,7 @@ enum err setup_create_softhsm(struct setup *setup)
 	struct path file = setup_file(setup, "softhsm2.conf"), label = choose_label(setup);
 	struct path text = path_format("directories.tokendir = %s\nlog.level = ERROR\n", setup->softhsm_tokens.text);
 	struct token_list list;
+	bool has_usable = false;
 	enum err err = path_exists(file) ? ERR_OK : setup_write(setup, file, text.text, strlen(text.text), 0644, false);
 	if (err == ERR_OK)
 		err = setup_make_token_folder(setup);
@@ -97,13 +98,16 @@ enum err setup_create_softhsm(struct setup *setup)
 		return err;
 	for (size_t i = 0; i < list.count; i++) {
 		char uri[SETUP_URI_SIZE];
+		has_usable |= list.entries[i].has_pin;
 		if (!list.entries[i].has_pin || !setup_format_uri(list.entries[i].label, uri) || strcmp(uri, setup->uri) != 0)
 			continue;
 		if (!path_exists(setup_file(setup, "token.pin")))
 			fprintf(stderr, "Using the token of an earlier node in %s. For a new token, move that folder away.\n", setup->softhsm_tokens.text);
 		return ERR_OK;
 	}
-	return create_token(setup, label.text);
+	/* A kill inside SoftHSM can leave a token that has its label and no SO PIN, and cannot be initialised again. */
+	err = has_usable ? ERR_OK : setup_clear_token_folder(setup);
+	return err == ERR_OK ? create_token(setup, label.text) : err;
 }
 
 /* ---- any token of SoftHSM */
@@ -155,7 +159,7 @@ static bool has_label(struct path token, const char *label)
 static void advise_group(const struct setup *setup, const char *path, struct path *commands)
 {
 	struct stat file;
-	const struct group *group = stat(path, &file) == 0 && !(file.st_mode & S_IXOTH) && file.st_gid != 0 ? getgrgid(file.st_gid) : NULL;
+	const struct group *group = stat(path, &file) == 0 && (file.st_mode & (S_IXGRP | S_IXOTH)) == S_IXGRP && file.st_gid != 0 ? getgrgid(file.st_gid) : NULL;
 	if (!group || file.st_uid == setup->uid || file.st_gid == setup->gid)
 		return;
 	for (char *const *member = group->gr_mem; *member; member++)
@@ -166,12 +170,23 @@ static void advise_group(const struct setup *setup, const char *path, struct pat
 		*commands = path_format("%s%s", commands->text, command.text);
 }
 
+/* Adds the command, if the mode of `path` admits only another owner. */
+static void advise_mode(const struct setup *setup, const char *path, struct path *commands)
+{
+	struct stat file;
+	if (stat(path, &file) != 0 || file.st_uid == setup->uid || (file.st_mode & S_IROTH) || ((file.st_mode & S_IRGRP) && file.st_gid != 0))
+		return;
+	*commands = path_format("%s    chgrp craton %s && chmod g+rX %s\n", commands->text, shell_word_quote(path).text, shell_word_quote(path).text);
+}
+
 bool setup_advise_softhsm(const struct setup *setup, const char *label)
 {
 	struct path commands = { "" }, conf = find_conf(setup), folder = setup_find_softhsm_tokens(setup);
 	DIR *tokens = opendir(folder.text);
 	if (!tokens)
 		return false;
+	advise_mode(setup, conf.text, &commands);
+	advise_mode(setup, folder.text, &commands);
 	advise_group(setup, dirname(conf.text), &commands);
 	advise_group(setup, folder.text, &commands);
 	for (const struct dirent *entry; (entry = readdir(tokens));) {

@@ -194,13 +194,22 @@ struct pin_source {
 	CK_USER_TYPE user;
 	const char *title, *option;
 	const char *file, *variable, *credential;
-	struct path stored;
+	struct path stored; /* an earlier run's file for this token; empty: none */
 };
+
+/* The PIN of an earlier token would count as a wrong one against this token. */
+static struct path find_stored_pin(const struct setup *setup, CK_USER_TYPE user)
+{
+	const struct node_config *config = &setup->config;
+	struct path file = setup_file(setup, user == CKU_SO ? "token.so-pin" : "token.pin");
+	bool is_same_token = config->file && strcmp(config->module, setup->module.text) == 0 && strcmp(config->uri, setup->uri) == 0;
+	return (setup->is_softhsm || (user == CKU_USER && is_same_token)) && path_exists(file) ? file : (struct path){ "" };
+}
 
 /* ERR_NOT_FOUND: it has to be asked for. */
 static enum err load_pin(struct setup *setup, const struct pin_source *source, struct secret **out)
 {
-	const char *file = source->file || !path_exists(source->stored) ? source->file : source->stored.text;
+	const char *file = source->file || !*source->stored.text ? source->file : source->stored.text;
 	return secret_text_load(file, source->variable, source->credential, 1, SETUP_PIN_SIZE_MAX, out, &setup->complaint);
 }
 
@@ -216,6 +225,7 @@ static struct path describe_token(const struct setup *setup)
 static enum err verify_pin(struct setup *setup, const struct pin_source *source, struct secret **pin)
 {
 	struct path token = describe_token(setup);
+	bool is_stored = !*pin && !source->file && *source->stored.text;
 	enum err err = *pin ? ERR_OK : load_pin(setup, source, pin);
 	bool is_typed = err == ERR_NOT_FOUND, is_wrong = false;
 	if (is_typed && !setup_has_terminal())
@@ -233,6 +243,11 @@ static enum err verify_pin(struct setup *setup, const struct pin_source *source,
 		if (addition)
 			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong: it has %s, which counted as part of it; give %s a file with the PIN "
 			                "alone, as one line of UTF-8", source->title, token.text, addition, source->option);
+		if (is_stored && !is_typed && setup_has_terminal()) {
+			fprintf(stderr, "The token no longer has the %s in %s.\n", source->title, source->stored.text);
+			is_typed = true;
+			continue;
+		}
 		if (!is_typed || try == SETUP_TRIES)
 			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong, and was not stored; run the command again with the right one%s%s",
 			                source->title, token.text, is_typed ? "" : " in ", is_typed ? "" : source->option);
@@ -244,9 +259,9 @@ static enum err verify_pin(struct setup *setup, const struct pin_source *source,
 enum err setup_check_token(struct setup *setup)
 {
 	const struct pin_source user = {
-		CKU_USER, "user PIN", "--pin-file", setup->options->pin_file, "CRATON_TOKEN_PIN", "token-pin", setup_file(setup, "token.pin"),
+		CKU_USER, "user PIN", "--pin-file", setup->options->pin_file, "CRATON_TOKEN_PIN", "token-pin", find_stored_pin(setup, CKU_USER),
 	};
-	const struct pin_source so = { CKU_SO, "SO PIN", "--so-pin-file", setup->so_pin->file, SO_PIN_VARIABLE, "so-pin", setup_file(setup, "token.so-pin") };
+	const struct pin_source so = { CKU_SO, "SO PIN", "--so-pin-file", setup->so_pin->file, SO_PIN_VARIABLE, "so-pin", find_stored_pin(setup, CKU_SO) };
 	bool is_founder = setup->is_init && !setup->options->is_settings_only;
 	enum domain_level level;
 	enum err err = verify_pin(setup, &user, &setup->pin);

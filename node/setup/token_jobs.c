@@ -231,7 +231,8 @@ static enum err inspect_token(struct job *job)
 	struct job_result *result = &job->result;
 	struct id cluster = { { 0 } };
 	char text[ID_TEXT_SIZE];
-	enum err err = job->is_retry ? domain_discard_incomplete(&job->token, job->is_founder, &result->complaint) : ERR_OK;
+	bool needs_pair = !job->setup->options->is_settings_only; /* an enrolment stores the pair last, and is not repeated for it */
+	enum err err = job->is_retry ? domain_discard_incomplete(&job->token, needs_pair, &result->complaint) : ERR_OK;
 	if (err != ERR_OK)
 		return err;
 	err = domain_look(&job->token, &result->level, &result->complaint);
@@ -349,5 +350,20 @@ static enum err make_token_folder(struct job *job)
 enum err setup_make_token_folder(struct setup *setup)
 {
 	struct job job = { .run = make_token_folder };
+	return run_job(setup, &job, CALLS_MS);
+}
+
+static enum err clear_token_folder(struct job *job)
+{
+	const char *folder = job->setup->softhsm_tokens.text;
+	struct path aside = path_format("%s.old-%lld", folder, (long long)clock_wall_ms());
+	if (rmdir(folder) != 0 && rename(folder, aside.text) == 0)
+		fprintf(stderr, "%s held no usable token, and was moved to %s.\n", folder, aside.text);
+	return make_token_folder(job);
+}
+
+enum err setup_clear_token_folder(struct setup *setup)
+{
+	struct job job = { .run = clear_token_folder };
 	return run_job(setup, &job, CALLS_MS);
 }

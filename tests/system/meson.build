@@ -67,6 +67,7 @@ system_needs = {
   'restore-faults': [keys_program, kill_at_program, fault_disk],
   'restore-twice': [application_program, clock_ahead],
   'revocation': application_program,
+  'setup-join-kills': kill_at_program,
   'setup-kills': kill_at_program,
   'revoked-node-replaced': keys_program,
   'slots': [keys_program, hostile_program],
@@ -146,6 +147,7 @@ system_tests = {
 
   'clients-issue': { 'in': ['integration'] },
   'new-authority': { 'in': ['integration'], 'waits': 30 },
+  'join-repeated': { 'in': ['integration'], 'waits': 30 },
   'setup-cases': { 'in': ['integration', 'manual'], 'waits': 30 },
 }
 
@@ -163,6 +165,7 @@ system_soak_runs = {
   'recover, killed at each change': ['recover', '--stride', '1'],
   'rejoin, many keys': ['rejoin', '10000'],
   'restore-faults, killed at each change': ['restore-faults', '--stride', '1'],
+  'setup, join killed': ['setup-join-kills', '5'],
   'setup, killed': ['setup-kills', '2'],
 }
 foreach pair : [['kryoptic', 'nss'], ['nshield', 'cloudhsm'], ['luna-export', 'opencryptoki']]

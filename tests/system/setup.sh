@@ -58,16 +58,30 @@ says() { grep -qF -- "$1" "$dir/out" || { cat "$dir/out"; fail "it does not say:
 list_files() { find "$nodes" "$authority" \( -name state -o -name tokens \) -prune -o -type f -printf '%p %m %i %T@\n' | sort; }
 create_slot() { CRATON_PIN=123456 CRATON_SO_PIN=12345678 must_run "$craton" slot create --label "$1"; }
 
-# add_node NAME OPTION...: cratond join and craton member add.
-add_node() {
+find_module() { sed -n 's/^module = //p' "$nodes/$1/cratond.conf"; }
+# use_token NAME ARGUMENT...: pkcs11-tool on the token that --softhsm has made for that node.
+use_token() {
+	SOFTHSM2_CONF=$nodes/$1/softhsm2.conf PIN=$(<"$nodes/$1/token.pin") LD_PRELOAD='' \
+		pkcs11-tool --module "$(find_module "$1")" --token-label "craton-$1" --login --pin env:PIN "${@:2}"
+}
+list_domain_keys() { use_token "$1" --list-objects 2>&1 | grep -oE 'craton domain (closed|open|mac|pair)' | sort; }
+
+# start_join NAME OPTION...: sets $join to the process of a cratond join that has shown its code.
+start_join() {
 	place_node "$1"
 	: >"$dir/code"
 	"$cratond" join "${place[@]}" "${@:2}" >"$dir/code" 2>"$dir/join.out" &
-	local join=$!
+	join=$!
 	started+=($join)
 	until_true "join shows its code, or ends" eval '[ -s "$dir/code" ] || ! kill -0 $join 2>/dev/null'
 	[ -s "$dir/code" ] || { cat "$dir/join.out"; fail "cratond join $*"; }
 	head -n 1 "$dir/code" >"$dir/code-only"
-	must_run "$craton" member add "$1" --address "127.0.0.1:${raft_ports[$1]}" --code-file "$dir/code-only"
+}
+add_member() { "$craton" member add "$1" --address "127.0.0.1:${raft_ports[$1]}" --code-file "$dir/code-only" "${@:2}"; }
+
+# add_node NAME OPTION...: cratond join and craton member add.
+add_node() {
+	start_join "$@"
+	must_run add_member "$1"
 	await_end $join || { cat "$dir/join.out"; fail "cratond join $*"; }
 }
