@@ -99,6 +99,7 @@ struct member_status {
 	struct id cluster;          /* what it said it belongs to; zero: not said (yet) */
 	bool is_strange;            /* of another cluster than the others, or of an earlier era: nothing that it says is of the cluster */
 	bool is_left_behind;        /* the second of these: the cluster was restored or recovered without it */
+	bool is_revoked;            /* it refused the certificate of this command as revoked */
 	Craton__Reply *reply;       /* NULL if it did not answer */
 	struct complaint complaint; /* why not */
 };

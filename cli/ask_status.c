@@ -28,7 +28,9 @@ static void *run_status_job(void *data)
 	body.checks_pin = job->asker->checks_pin;
 	request.timeout_ms = STATUS_PATIENCE_MS;
 	struct ask_connection connection;
-	if (ask_connect_unchecked(job->asker, job->member, &connection, &job->status->complaint) == ERR_OK)
+	enum err err = ask_connect_unchecked(job->asker, job->member, &connection, &job->status->complaint);
+	job->status->is_revoked = err == ERR_REFUSED;
+	if (err == ERR_OK)
 		ask_through(&connection, &request, STATUS_PATIENCE_MS, &job->status->reply, &job->status->complaint);
 	job->status->cluster = connection.cluster;
 	ask_disconnect(&connection);

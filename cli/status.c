@@ -114,6 +114,18 @@ static void print_text(const struct cluster_view *view)
 	status_print_lines(stdout, view, false);
 }
 
+/* A certificate that may not read the status learns nothing about the nodes, so no table is shown. */
+static enum err check_certificate(const struct asker *asker, const struct cluster_status *status, struct complaint *complaint)
+{
+	const Craton__Status *facts = status->view.facts;
+	if (facts && !facts->digest.len) /* node/admin/backup_status.c */
+		return complain(complaint, ERR_REFUSED, "the certificate in %s may only take backups; -c FILE selects an administrator's file", asker->config.file);
+	for (size_t i = 0; !facts && i < status->count; i++)
+		if (status->replies[i].is_revoked)
+			return complain(complaint, ERR_REFUSED, "%s", status->replies[i].complaint.text);
+	return ERR_OK;
+}
+
 int status_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
@@ -123,8 +135,8 @@ int status_run(const struct options *options)
 		return command_failed(&complaint);
 	asker.checks_pin = true;
 	enum err err = cluster_status_fetch_all(&asker, &status, &complaint);
-	if (err == ERR_OK && status.view.facts && !status.view.facts->digest.len) /* node/admin/backup_status.c */
-		err = complain(&complaint, ERR_REFUSED, "the certificate in %s may only take backups; -c FILE selects an administrator's file", asker.config.file);
+	if (err == ERR_OK)
+		err = check_certificate(&asker, &status, &complaint);
 	if (err == ERR_OK && options->json)
 		json_print(status_to_json(&status.view));
 	else if (err == ERR_OK)
