@@ -13,70 +13,70 @@
 
 #define LIST_PATIENCE_MS 3000
 
-static enum err open_asker(const char *conf, bool takes_backup_role, struct asker *asker, struct complaint *complaint)
+static enum err open_admin(const char *conf, bool takes_backup_role, struct admin *admin, struct complaint *complaint)
 {
 	char path[PATH_MAX];
 	const char *named = admin_conf_find(conf, path);
-	*asker = (struct asker){ 0 };
-	enum err err = client_config_load(named, &asker->config, complaint);
-	if (err == ERR_OK && !(asker->cluster = calloc(1, sizeof *asker->cluster)))
+	*admin = (struct admin){ 0 };
+	enum err err = client_config_load(named, &admin->config, complaint);
+	if (err == ERR_OK && !(admin->cluster = calloc(1, sizeof *admin->cluster)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && asker->config.certificate_file) {
-		struct identity admin = { .kind = IDENTITY_ADMIN };
-		err = tls_create(asker->config.authority_file, asker->config.certificate_file, asker->config.key_file,
-		                 &admin, &asker->tls, complaint);
+	if (err == ERR_OK && admin->config.certificate_file) {
+		struct identity expected = { .kind = IDENTITY_ADMIN };
+		err = tls_create(admin->config.authority_file, admin->config.certificate_file, admin->config.key_file,
+		                 &expected, &admin->tls, complaint);
 		if (err != ERR_OK && takes_backup_role)
-			err = tls_create(asker->config.authority_file, asker->config.certificate_file, asker->config.key_file,
-			                 &(struct identity){ .kind = IDENTITY_BACKUP }, &asker->tls, complaint);
+			err = tls_create(admin->config.authority_file, admin->config.certificate_file, admin->config.key_file,
+			                 &(struct identity){ .kind = IDENTITY_BACKUP }, &admin->tls, complaint);
 		if (err != ERR_OK)
-			complain(complaint, err, "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an administrator's file)", complaint->text, asker->config.file);
+			complain(complaint, err, "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an administrator's file)", complaint->text, admin->config.file);
 	}
 	if (err != ERR_OK && !named && !getenv("CRATON_CONF")) {
 		const struct complaint why = *complaint;
 		complain(complaint, err, "%s. This user has no ~/craton-authority; after `sudo cratond init` it is root's: use `sudo craton`", why.text);
 	}
 	if (err == ERR_OK)
-		learned_members_load(asker);
+		learned_members_load(admin);
 	else
-		asker_close(asker);
+		admin_close(admin);
 	return err;
 }
 
-enum err asker_open(const char *conf, struct asker *asker, struct complaint *complaint)
+enum err admin_open(const char *conf, struct admin *admin, struct complaint *complaint)
 {
-	return open_asker(conf, false, asker, complaint);
+	return open_admin(conf, false, admin, complaint);
 }
 
-enum err asker_open_for_backup(const char *conf, struct asker *asker, struct complaint *complaint)
+enum err admin_open_for_backup(const char *conf, struct admin *admin, struct complaint *complaint)
 {
-	return open_asker(conf, true, asker, complaint);
+	return open_admin(conf, true, admin, complaint);
 }
 
-void asker_close(struct asker *asker)
+void admin_close(struct admin *admin)
 {
-	free(asker->cluster);
-	tls_destroy(asker->tls);
-	client_config_release(&asker->config);
-	*asker = (struct asker){ 0 };
+	free(admin->cluster);
+	tls_destroy(admin->tls);
+	client_config_release(&admin->config);
+	*admin = (struct admin){ 0 };
 }
 
-const struct client_member *asker_member(const struct asker *asker, const char *name, struct complaint *complaint)
+const struct client_member *admin_member(const struct admin *admin, const char *name, struct complaint *complaint)
 {
 	char names[256] = "";
-	for (size_t i = 0; i < asker->config.member_count; i++) {
-		const struct client_member *member = &asker->config.members[i];
+	for (size_t i = 0; i < admin->config.member_count; i++) {
+		const struct client_member *member = &admin->config.members[i];
 		if (strcmp(member->name, name) == 0)
 			return member;
 		size_t used = strlen(names);
 		snprintf(names + used, sizeof names - used, " %s", member->name);
 	}
-	complain(complaint, ERR_NOT_FOUND, "unknown member %s; the members in %s are:%s", name, asker->config.file, names);
+	complain(complaint, ERR_NOT_FOUND, "unknown member %s; the members in %s are:%s", name, admin->config.file, names);
 	return NULL;
 }
 
-bool asker_is_learned(const struct asker *asker, const struct client_member *member)
+bool admin_is_learned(const struct admin *admin, const struct client_member *member)
 {
-	return (size_t)(member - asker->config.members) >= asker->config.member_count - asker->learned_count;
+	return (size_t)(member - admin->config.members) >= admin->config.member_count - admin->learned_count;
 }
 
 /* ---- one member */
@@ -143,7 +143,7 @@ static enum err complain_of_silence(const struct client_member *member, enum err
 static enum err send_hello(struct ask_connection *connection, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = call_hello_for_reply(connection->channel, "craton", deadline_in(connection->asker->config.connect_ms), &reply);
+	enum err err = call_hello_for_reply(connection->channel, "craton", deadline_in(connection->admin->config.connect_ms), &reply);
 	bool is_revoked = err == ERR_OK && reply->revocation != CRATON__REVOCATION__NOT_REVOKED;
 	if (err == ERR_OK)
 		err = call_judge_hello(reply);
@@ -157,24 +157,24 @@ static enum err send_hello(struct ask_connection *connection, struct complaint *
 	return err;
 }
 
-enum err ask_connect_unchecked(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
+enum err ask_connect_unchecked(const struct admin *admin, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
-	*out = (struct ask_connection){ .asker = asker, .member = member };
+	*out = (struct ask_connection){ .admin = admin, .member = member };
 	snprintf(expected.name, sizeof expected.name, "%s", member->name);
-	enum err err = channel_connect(&member->address, asker->tls, &expected, deadline_in(asker->config.connect_ms), &out->channel);
+	enum err err = channel_connect(&member->address, admin->tls, &expected, deadline_in(admin->config.connect_ms), &out->channel);
 	err = err == ERR_OK ? send_hello(out, complaint) : complain_of_silence(member, err, complaint);
 	if (err != ERR_OK)
 		ask_disconnect(out);
 	return err;
 }
 
-enum err ask_connect(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
+enum err ask_connect(const struct admin *admin, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
 {
-	enum err err = ask_connect_unchecked(asker, member, out, complaint);
+	enum err err = ask_connect_unchecked(admin, member, out, complaint);
 	if (err != ERR_OK)
 		return err;
-	bool is_foreign = cluster_choice_excludes(asker, member, &out->cluster); /* the other members tell of revoked nodes, too */
+	bool is_foreign = cluster_choice_excludes(admin, member, &out->cluster); /* the other members tell of revoked nodes, too */
 	if (!is_foreign && !revoked_keys_check_peer(out->channel))
 		return ERR_OK;
 	ask_disconnect(out);
@@ -204,12 +204,12 @@ enum err ask_through(struct ask_connection *connection, const Craton__Request *r
 	return err;
 }
 
-enum err ask_member(const struct asker *asker, const struct client_member *member, const Craton__Request *request,
+enum err ask_member(const struct admin *admin, const struct client_member *member, const Craton__Request *request,
                     int64_t patience_ms, Craton__Reply **out, struct complaint *complaint)
 {
 	struct ask_connection connection;
 	*out = NULL;
-	enum err err = ask_connect(asker, member, &connection, complaint);
+	enum err err = ask_connect(admin, member, &connection, complaint);
 	if (err == ERR_OK)
 		err = ask_through(&connection, request, patience_ms, out, complaint);
 	ask_disconnect(&connection);
@@ -243,10 +243,10 @@ static void save_members_if_changed(struct ask_connection *connection, const Cra
 	Craton__MemberListRequest body;
 	Craton__Request request = make_list_request(&body);
 	Craton__Reply *list = NULL;
-	if (!learned_members_are_stale(connection->asker, &connection->cluster, reply->members))
+	if (!learned_members_are_stale(connection->admin, &connection->cluster, reply->members))
 		return;
 	if (ask_through(connection, &request, LIST_PATIENCE_MS, &list, NULL) == ERR_OK && reply_check(&list, CRATON__REPLY__BODY_MEMBER_LIST, NULL) == ERR_OK)
-		learned_members_save(connection->asker, &connection->cluster, list->member_list);
+		learned_members_save(connection->admin, &connection->cluster, list->member_list);
 	reply_free(list);
 }
 
@@ -261,16 +261,16 @@ static struct retry_result attempt_request(void *data, size_t index, struct comp
 {
 	const struct pending_request *pending = data;
 	struct ask_cursor *cursor = pending->cursor;
-	const struct client_member *member = cursor->only ? cursor->only : &cursor->asker->config.members[index];
+	const struct client_member *member = cursor->only ? cursor->only : &cursor->admin->config.members[index];
 	struct ask_connection connection;
-	enum err err = ask_connect(cursor->asker, member, &connection, complaint);
+	enum err err = ask_connect(cursor->admin, member, &connection, complaint);
 	if (err == ERR_OK)
 		err = ask_through(&connection, pending->request, pending->request->timeout_ms, pending->reply, complaint);
 	if (err == ERR_OK || err == ERR_REFUSED)
 		cursor->codes = connection.codes;
 	const Craton__Reply *reply = *pending->reply;
 	if (reply) {
-		cursor->first = (size_t)(member - cursor->asker->config.members);
+		cursor->first = (size_t)(member - cursor->admin->config.members);
 		cursor->index = reply->index > cursor->index ? reply->index : cursor->index;
 		save_members_if_changed(&connection, reply);
 	}
@@ -280,7 +280,7 @@ static struct retry_result attempt_request(void *data, size_t index, struct comp
 
 static enum err send_request(struct ask_cursor *cursor, Craton__Request *request, deadline_ms deadline, Craton__Reply **out, struct complaint *complaint)
 {
-	const struct client_config *config = &cursor->asker->config;
+	const struct client_config *config = &cursor->admin->config;
 	struct retry retry = { .count = cursor->only ? 1 : config->member_count, .first = cursor->first, .deadline = deadline };
 	*out = NULL;
 	cursor->codes = (struct ask_codes){ .rv = 0 };
@@ -302,16 +302,16 @@ static enum err send_mutation(struct ask_cursor *cursor, Craton__Request *reques
 	return err;
 }
 
-enum err ask_any(const struct asker *asker, const Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
+enum err ask_any(const struct admin *admin, const Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__Request copy = *request;
-	return send_request(&(struct ask_cursor){ .asker = asker }, &copy, 0, out, complaint);
+	return send_request(&(struct ask_cursor){ .admin = admin }, &copy, 0, out, complaint);
 }
 
-enum err ask_deed(const struct asker *asker, Craton__Request *request, struct complaint *complaint)
+enum err ask_mutation(const struct admin *admin, Craton__Request *request, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = send_mutation(&(struct ask_cursor){ .asker = asker }, request, 0, &reply, complaint);
+	enum err err = send_mutation(&(struct ask_cursor){ .admin = admin }, request, 0, &reply, complaint);
 	reply_free(reply);
 	return err;
 }
@@ -323,7 +323,7 @@ enum err ask_next(struct ask_cursor *cursor, Craton__Request *request, Craton__R
 
 enum err ask_until_answered(struct ask_cursor *cursor, Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
 {
-	return send_mutation(cursor, request, deadline_in(cursor->asker->config.command_ms), out, complaint);
+	return send_mutation(cursor, request, deadline_in(cursor->admin->config.command_ms), out, complaint);
 }
 
 bool ask_may_repeat(enum err err)
@@ -331,16 +331,16 @@ bool ask_may_repeat(enum err err)
 	return retry_is_transient(err);
 }
 
-enum err asker_learn_members(struct asker *asker, Craton__Reply **out, struct complaint *complaint)
+enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__MemberListRequest body;
 	Craton__Request request = make_list_request(&body);
 	Craton__Reply *reply = NULL;
-	enum err err = ask_any(asker, &request, &reply, complaint);
+	enum err err = ask_any(admin, &request, &reply, complaint);
 	if (err == ERR_OK)
 		err = reply_check(&reply, CRATON__REPLY__BODY_MEMBER_LIST, complaint);
-	if (err == ERR_OK && learned_members_are_wanted(asker))
-		learned_members_replace(asker, reply->member_list);
+	if (err == ERR_OK && learned_members_are_wanted(admin))
+		learned_members_replace(admin, reply->member_list);
 	if (out)
 		*out = reply;
 	else

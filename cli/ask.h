@@ -8,34 +8,35 @@
 #include "wire/client_config.h"
 
 /* The cluster that the command is about (cli/cluster_choice.h). */
-struct asker_cluster {
+struct admin_cluster {
 	struct id id;                 /* zero: not chosen yet */
 	bool is_foreign[MEMBERS_MAX]; /* the member was found to be of another one, and reported */
 	struct id saved_id;           /* of the saved list of members (cli/learned_members.h); zero: there is none */
 	uint64_t saved_version;
 };
 
-struct asker {
+/* An administrator's settings and TLS context, for one command. */
+struct admin {
 	struct client_config config; /* its members are those of the file, then the learned ones */
 	size_t learned_count;
 	struct tls *tls;         /* NULL if every member is on a Unix socket */
-	struct asker_cluster *cluster;
+	struct admin_cluster *cluster;
 	bool wants_events;       /* ask_status also fetches each node's latest log lines */
 	bool checks_pin;         /* ask_status has each node check its token's PIN; not for commands that poll */
 };
 
 /* `conf` NULL: $CRATON_ADMIN_CONF, else as the module finds its own. */
-enum err asker_open(const char *conf, struct asker *asker, struct complaint *complaint);
+enum err admin_open(const char *conf, struct admin *admin, struct complaint *complaint);
 /* The same, but the certificate may also be of the role `backup`. */
-enum err asker_open_for_backup(const char *conf, struct asker *asker, struct complaint *complaint);
-void asker_close(struct asker *asker);
+enum err admin_open_for_backup(const char *conf, struct admin *admin, struct complaint *complaint);
+void admin_close(struct admin *admin);
 /* NULL with a complaint that lists the names there are. */
-const struct client_member *asker_member(const struct asker *asker, const char *name, struct complaint *complaint);
-/* Whether the member, one of asker->config, is not in the file. */
-bool asker_is_learned(const struct asker *asker, const struct client_member *member);
-/* Fetches the cluster's list of members, and adds to asker->config those that the file does not name and that have an address for clients. Call it before
+const struct client_member *admin_member(const struct admin *admin, const char *name, struct complaint *complaint);
+/* Whether the member, one of admin->config, is not in the file. */
+bool admin_is_learned(const struct admin *admin, const struct client_member *member);
+/* Fetches the cluster's list of members, and adds to admin->config those that the file does not name and that have an address for clients. Call it before
  * anything keeps a member or their count. `out` (may be NULL) gets the reply with the list. After an error the members saved by earlier commands stay. */
-enum err asker_learn_members(struct asker *asker, Craton__Reply **out, struct complaint *complaint);
+enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 
 /* The codes of a reply, for a caller that has to tell refusals apart. */
 struct ask_codes {
@@ -46,16 +47,16 @@ struct ask_codes {
 
 /* A connection to one member, for several requests. */
 struct ask_connection {
-	const struct asker *asker;
+	const struct admin *admin;
 	const struct client_member *member;
 	struct channel *channel; /* NULL: there is none */
 	struct id cluster;       /* that the member says it belongs to; zero: to none yet */
 	struct ask_codes codes;  /* of the last reply */
 };
 /* After an error there is nothing to disconnect. A member of another cluster than most counts as unreachable: ERR_CLOSED. */
-enum err ask_connect(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint);
+enum err ask_connect(const struct admin *admin, const struct client_member *member, struct ask_connection *out, struct complaint *complaint);
 /* The same, whichever cluster the member belongs to. Safe from several threads. */
-enum err ask_connect_unchecked(const struct asker *asker, const struct client_member *member, struct ask_connection *out, struct complaint *complaint);
+enum err ask_connect_unchecked(const struct admin *admin, const struct client_member *member, struct ask_connection *out, struct complaint *complaint);
 void ask_disconnect(struct ask_connection *connection);
 /* As ask_member. After ERR_CLOSED, ERR_TIMEOUT or ERR_MALFORMED only ask_disconnect is left. ERR_NOT_FOUND: the member does not know the object. */
 enum err ask_through(struct ask_connection *connection, const Craton__Request *request, int64_t patience_ms, Craton__Reply **out,
@@ -64,22 +65,22 @@ enum err ask_through(struct ask_connection *connection, const Craton__Request *r
 /* One request to one member. ERR_OK means a reply without fault and with CKR_OK; a fault or
  * return value becomes an error and a line. The reply is the caller's
  * (craton__reply__free_unpacked), and NULL on error. */
-enum err ask_member(const struct asker *asker, const struct client_member *member, const Craton__Request *request,
+enum err ask_member(const struct admin *admin, const struct client_member *member, const Craton__Request *request,
                     int64_t patience_ms, Craton__Reply **out, struct complaint *complaint);
 /* One round of the retry loop (cli/retry.h): each member in turn, until one replies or refuses for good. All attempts have the same request id. A request
  * without a timeout gets [timeouts] command. */
-enum err ask_any(const struct asker *asker, const Craton__Request *request, Craton__Reply **out,
+enum err ask_any(const struct admin *admin, const Craton__Request *request, Craton__Reply **out,
                  struct complaint *complaint);
 
 /* ERR_MALFORMED if the reply is to another kind of request: then it is freed and NULL. */
 enum err reply_check(Craton__Reply **reply, Craton__Reply__BodyCase expected, struct complaint *complaint);
 
 /* ask_any for a mutation whose reply has no content. Gives the request an id, so that it is applied once. */
-enum err ask_deed(const struct asker *asker, Craton__Request *request, struct complaint *complaint);
+enum err ask_mutation(const struct admin *admin, Craton__Request *request, struct complaint *complaint);
 
 /* For commands that go on while members fail. */
 struct ask_cursor {
-	const struct asker *asker;
+	const struct admin *admin;
 	const struct client_member *only; /* NULL: every member is asked */
 	size_t first;      /* the member that is asked first: the one that answered last */
 	uint64_t index;    /* highest log index seen; a reply must not be older */
@@ -104,7 +105,7 @@ struct member_status {
 	struct complaint complaint; /* why not */
 };
 /* `out` has room for config.member_count. Asks again if a member has just lost contact, so that what is shown lasts. */
-void ask_status(const struct asker *asker, struct member_status *out);
+void ask_status(const struct admin *admin, struct member_status *out);
 void member_status_release(struct member_status *statuses, size_t count);
 /* NULL if it did not answer. */
 const Craton__Status *member_status(const struct member_status *status);

@@ -10,7 +10,7 @@
 #define LAPSE_MS 300 /* a lease that lapsed after an election, or on a busy host, is renewed by then */
 
 struct status_job {
-	const struct asker *asker;
+	const struct admin *admin;
 	const struct client_member *member;
 	struct member_status *status;
 	pthread_t thread;
@@ -24,11 +24,11 @@ static void *run_status_job(void *data)
 	Craton__Request request = CRATON__REQUEST__INIT;
 	request.body_case = CRATON__REQUEST__BODY_STATUS;
 	request.status = &body;
-	body.wants_events = job->asker->wants_events;
-	body.checks_pin = job->asker->checks_pin;
+	body.wants_events = job->admin->wants_events;
+	body.checks_pin = job->admin->checks_pin;
 	request.timeout_ms = STATUS_PATIENCE_MS;
 	struct ask_connection connection;
-	enum err err = ask_connect_unchecked(job->asker, job->member, &connection, &job->status->complaint);
+	enum err err = ask_connect_unchecked(job->admin, job->member, &connection, &job->status->complaint);
 	job->status->is_revoked = err == ERR_REFUSED;
 	if (err == ERR_OK)
 		ask_through(&connection, &request, STATUS_PATIENCE_MS, &job->status->reply, &job->status->complaint);
@@ -80,13 +80,13 @@ void members_find_strange(struct member_status *statuses, size_t count)
 	find_left_behind(statuses, count);
 }
 
-static void ask_status_once(const struct asker *asker, struct member_status *out)
+static void ask_status_once(const struct admin *admin, struct member_status *out)
 {
 	struct status_job jobs[MEMBERS_MAX] = { 0 };
-	size_t count = asker->config.member_count;
+	size_t count = admin->config.member_count;
 	for (size_t i = 0; i < count; i++) {
-		out[i] = (struct member_status){ .name = asker->config.members[i].name, .is_learned = asker_is_learned(asker, &asker->config.members[i]) };
-		jobs[i] = (struct status_job){ asker, &asker->config.members[i], &out[i], 0, false };
+		out[i] = (struct member_status){ .name = admin->config.members[i].name, .is_learned = admin_is_learned(admin, &admin->config.members[i]) };
+		jobs[i] = (struct status_job){ admin, &admin->config.members[i], &out[i], 0, false };
 		jobs[i].started = pthread_create(&jobs[i].thread, NULL, run_status_job, &jobs[i]) == 0;
 		if (!jobs[i].started)
 			run_status_job(&jobs[i]);
@@ -95,7 +95,7 @@ static void ask_status_once(const struct asker *asker, struct member_status *out
 		if (jobs[i].started)
 			pthread_join(jobs[i].thread, NULL);
 	members_find_strange(out, count);
-	asker->cluster->id = find_cluster(out, count);
+	admin->cluster->id = find_cluster(out, count);
 }
 
 /* A leader is known, but has not confirmed a majority lately. */
@@ -105,17 +105,17 @@ static bool has_lapsed(const struct member_status *status)
 	return body && body->leader[0] && !view_hears_leader(body);
 }
 
-void ask_status(const struct asker *asker, struct member_status *out)
+void ask_status(const struct admin *admin, struct member_status *out)
 {
 	bool has_one_lapsed = false;
-	ask_status_once(asker, out);
-	for (size_t i = 0; i < asker->config.member_count; i++)
+	ask_status_once(admin, out);
+	for (size_t i = 0; i < admin->config.member_count; i++)
 		has_one_lapsed |= has_lapsed(&out[i]);
 	if (!has_one_lapsed)
 		return;
 	poll(NULL, 0, LAPSE_MS);
-	member_status_release(out, asker->config.member_count);
-	ask_status_once(asker, out);
+	member_status_release(out, admin->config.member_count);
+	ask_status_once(admin, out);
 }
 
 void member_status_release(struct member_status *statuses, size_t count)

@@ -19,10 +19,10 @@ int cluster_show_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct cluster_status status;
-	struct asker asker;
-	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+	struct admin admin;
+	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = cluster_status_fetch(&asker, &status, &complaint);
+	enum err err = cluster_status_fetch(&admin, &status, &complaint);
 	if (err == ERR_OK && !status.view.facts)
 		err = complain(&complaint, ERR_CLOSED, "no member answers; first error: %s",
 		               status.count ? status.replies[0].complaint.text : "craton.conf lists no member");
@@ -31,18 +31,18 @@ int cluster_show_run(const struct options *options)
 	else if (err == ERR_OK)
 		print_settings(status.view.facts);
 	cluster_status_release(&status);
-	asker_close(&asker);
+	admin_close(&admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
 static int do_deed(const struct options *options, Craton__Request *request)
 {
 	struct complaint complaint = { "" };
-	struct asker asker;
-	enum err err = asker_open(options->conf, &asker, &complaint);
+	struct admin admin;
+	enum err err = admin_open(options->conf, &admin, &complaint);
 	if (err == ERR_OK) {
-		err = ask_deed(&asker, request, &complaint);
-		asker_close(&asker);
+		err = ask_mutation(&admin, request, &complaint);
+		admin_close(&admin);
 	}
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

@@ -33,12 +33,12 @@ static void continue_connection(struct census *census, struct census_connection 
 	reply_free(reply);
 }
 
-static void begin_connection(const struct asker *asker, struct census *census, struct census_connection *connections, size_t i)
+static void begin_connection(const struct admin *admin, struct census *census, struct census_connection *connections, size_t i)
 {
-	const struct client_member *member = &asker->config.members[i];
+	const struct client_member *member = &admin->config.members[i];
 	struct identity expected = { .kind = IDENTITY_NODE };
 	snprintf(expected.name, sizeof expected.name, "%s", member->name);
-	if (channel_dial(&member->address, NULL, asker->tls, &expected, &connections[i].channel) != ERR_OK)
+	if (channel_dial(&member->address, NULL, admin->tls, &expected, &connections[i].channel) != ERR_OK)
 		connections[i].channel = NULL;
 	census_note_asked(census, i, clock_ms());
 	continue_connection(census, connections, i);
@@ -59,13 +59,13 @@ static void wait_for_connections(struct census *census, struct census_connection
 			continue_connection(census, connections, i);
 }
 
-static void run_census(const struct asker *asker, struct census *census)
+static void run_census(const struct admin *admin, struct census *census)
 {
 	struct census_connection connections[MEMBERS_MAX] = { 0 };
 	struct census_step step;
 	while ((step = census_next(census, clock_ms())).action != CENSUS_END) {
 		if (step.action == CENSUS_ASK)
-			begin_connection(asker, census, connections, step.member);
+			begin_connection(admin, census, connections, step.member);
 		else
 			wait_for_connections(census, connections, step.until);
 	}
@@ -73,47 +73,47 @@ static void run_census(const struct asker *asker, struct census *census)
 		channel_close(connections[i].channel);
 }
 
-static bool report_if_foreign(const struct asker *asker, size_t i, const struct id *cluster)
+static bool report_if_foreign(const struct admin *admin, size_t i, const struct id *cluster)
 {
-	struct asker_cluster *chosen = asker->cluster;
-	const char *name = asker->config.members[i].name;
+	struct admin_cluster *chosen = admin->cluster;
+	const char *name = admin->config.members[i].name;
 	if (id_is_zero(cluster) || id_is_zero(&chosen->id) || id_equal(cluster, &chosen->id))
 		return false;
-	if (!chosen->is_foreign[i] && !asker_is_learned(asker, &asker->config.members[i]))
+	if (!chosen->is_foreign[i] && !admin_is_learned(admin, &admin->config.members[i]))
 		fprintf(stderr, "craton: %s belongs to another cluster than the others, and is left out; stop its node, or correct [member %s] in %s\n", name, name,
-		        asker->config.file);
+		        admin->config.file);
 	chosen->is_foreign[i] = true;
 	return true;
 }
 
-static size_t count_listed(const struct asker *asker)
+static size_t count_listed(const struct admin *admin)
 {
-	return asker->config.member_count - asker->learned_count;
+	return admin->config.member_count - admin->learned_count;
 }
 
-static void choose_cluster(const struct asker *asker)
+static void choose_cluster(const struct admin *admin)
 {
-	struct census census = { .count = count_listed(asker), .asks_all = true, .begun_ms = clock_ms(), .deadline = deadline_in(asker->config.connect_ms) };
-	run_census(asker, &census);
-	asker->cluster->id = census_find_winner(census.votes, census.count);
+	struct census census = { .count = count_listed(admin), .asks_all = true, .begun_ms = clock_ms(), .deadline = deadline_in(admin->config.connect_ms) };
+	run_census(admin, &census);
+	admin->cluster->id = census_find_winner(census.votes, census.count);
 	for (size_t i = 0; i < census.count; i++)
-		report_if_foreign(asker, i, &census.votes[i].cluster);
+		report_if_foreign(admin, i, &census.votes[i].cluster);
 }
 
-bool cluster_choice_excludes(const struct asker *asker, const struct client_member *member, const struct id *cluster)
+bool cluster_choice_excludes(const struct admin *admin, const struct client_member *member, const struct id *cluster)
 {
-	bool is_learned = asker_is_learned(asker, member);
+	bool is_learned = admin_is_learned(admin, member);
 	if (id_is_zero(cluster))
 		return false;
-	if (count_listed(asker) < 2 && !is_learned) {
-		asker->cluster->id = *cluster;
+	if (count_listed(admin) < 2 && !is_learned) {
+		admin->cluster->id = *cluster;
 		return false;
 	}
-	if (id_is_zero(&asker->cluster->id))
-		choose_cluster(asker);
-	if (id_is_zero(&asker->cluster->id) && is_learned)
-		asker->cluster->id = asker->cluster->saved_id;
-	if (id_is_zero(&asker->cluster->id))
-		asker->cluster->id = *cluster;
-	return report_if_foreign(asker, (size_t)(member - asker->config.members), cluster);
+	if (id_is_zero(&admin->cluster->id))
+		choose_cluster(admin);
+	if (id_is_zero(&admin->cluster->id) && is_learned)
+		admin->cluster->id = admin->cluster->saved_id;
+	if (id_is_zero(&admin->cluster->id))
+		admin->cluster->id = *cluster;
+	return report_if_foreign(admin, (size_t)(member - admin->config.members), cluster);
 }

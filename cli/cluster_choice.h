@@ -4,4 +4,4 @@
 
 /* Whether the member, which has told that it belongs to `cluster`, is of another one. The first call takes the census. Each such member is reported once on
  * stderr. For the command's main thread. */
-bool cluster_choice_excludes(const struct asker *asker, const struct client_member *member, const struct id *cluster);
+bool cluster_choice_excludes(const struct admin *admin, const struct client_member *member, const struct id *cluster);

@@ -12,31 +12,31 @@
 
 #define SAVED_SIZE_MAX (1 << 20)
 
-static size_t count_listed(const struct asker *asker)
+static size_t count_listed(const struct admin *admin)
 {
-	return asker->config.member_count - asker->learned_count;
+	return admin->config.member_count - admin->learned_count;
 }
 
-static bool find_path(const struct asker *asker, char path[PATH_MAX])
+static bool find_path(const struct admin *admin, char path[PATH_MAX])
 {
-	return snprintf(path, PATH_MAX, "%s.members", asker->config.file) < PATH_MAX;
+	return snprintf(path, PATH_MAX, "%s.members", admin->config.file) < PATH_MAX;
 }
 
-static void hash_listed(const struct asker *asker, uint8_t out[SHA256_SIZE])
+static void hash_listed(const struct admin *admin, uint8_t out[SHA256_SIZE])
 {
 	struct bytes parts[2 * MEMBERS_MAX];
 	size_t count = 0;
-	for (size_t i = 0; i < count_listed(asker); i++) {
-		const struct client_member *member = &asker->config.members[i];
+	for (size_t i = 0; i < count_listed(admin); i++) {
+		const struct client_member *member = &admin->config.members[i];
 		parts[count++] = (struct bytes){ member->name, strlen(member->name) + 1 };
 		parts[count++] = (struct bytes){ member->address_text, strlen(member->address_text) + 1 };
 	}
 	sha256(parts, count, out);
 }
 
-bool learned_members_are_wanted(const struct asker *asker)
+bool learned_members_are_wanted(const struct admin *admin)
 {
-	return asker->tls && asker->config.learns_members;
+	return admin->tls && admin->config.learns_members;
 }
 
 static bool has_member(const struct client_config *config, const char *name)
@@ -54,9 +54,9 @@ static void free_member(struct client_member *member)
 }
 
 /* The configuration owns the copy. */
-static void append_member(struct asker *asker, const struct client_member *member)
+static void append_member(struct admin *admin, const struct client_member *member)
 {
-	struct client_config *config = &asker->config;
+	struct client_config *config = &admin->config;
 	struct client_member copy = { strdup(member->name), strdup(member->address_text), member->address };
 	struct client_member *members = reallocarray(config->members, config->member_count + 1, sizeof *members);
 	if (members)
@@ -65,73 +65,73 @@ static void append_member(struct asker *asker, const struct client_member *membe
 		free_member(&copy);
 		return;
 	}
-	asker->cluster->is_foreign[config->member_count] = false;
+	admin->cluster->is_foreign[config->member_count] = false;
 	members[config->member_count++] = copy;
-	asker->learned_count++;
+	admin->learned_count++;
 }
 
-void learned_members_replace(struct asker *asker, const Craton__MemberListReply *list)
+void learned_members_replace(struct admin *admin, const Craton__MemberListReply *list)
 {
-	struct client_config *config = &asker->config;
-	for (; asker->learned_count; asker->learned_count--)
+	struct client_config *config = &admin->config;
+	for (; admin->learned_count; admin->learned_count--)
 		free_member(&config->members[--config->member_count]);
 	for (size_t i = 0; i < list->n_members && config->member_count < MEMBERS_MAX; i++) {
 		struct client_member member;
 		if (client_member_from_list(list->members[i], &member) && !has_member(config, member.name))
-			append_member(asker, &member);
+			append_member(admin, &member);
 	}
 }
 
 /* In a shared folder such as /tmp another user could have made the file. */
-static bool has_trusted_owner(const struct asker *asker, const char *path)
+static bool has_trusted_owner(const struct admin *admin, const char *path)
 {
 	struct stat saved, settings;
-	return lstat(path, &saved) == 0 && stat(asker->config.file, &settings) == 0 && S_ISREG(saved.st_mode) &&
+	return lstat(path, &saved) == 0 && stat(admin->config.file, &settings) == 0 && S_ISREG(saved.st_mode) &&
 	       (saved.st_uid == 0 || saved.st_uid == geteuid() || saved.st_uid == settings.st_uid);
 }
 
-static void unpack_saved(struct asker *asker, const struct buf *saved)
+static void unpack_saved(struct admin *admin, const struct buf *saved)
 {
 	uint8_t expected[SHA256_SIZE];
 	struct cursor cursor = cursor_over(saved->data, saved->size);
 	const uint8_t *hash = cursor_bytes(&cursor, SHA256_SIZE), *cluster = cursor_bytes(&cursor, ID_SIZE);
-	hash_listed(asker, expected);
+	hash_listed(admin, expected);
 	if (cursor.failed || memcmp(hash, expected, SHA256_SIZE) != 0)
 		return;
 	Craton__MemberListReply *list = craton__member_list_reply__unpack(NULL, cursor.size, cursor.data);
 	if (!list)
 		return;
-	id_from_bytes(&asker->cluster->saved_id, cluster, ID_SIZE);
-	asker->cluster->saved_version = list->version;
-	learned_members_replace(asker, list);
+	id_from_bytes(&admin->cluster->saved_id, cluster, ID_SIZE);
+	admin->cluster->saved_version = list->version;
+	learned_members_replace(admin, list);
 	craton__member_list_reply__free_unpacked(list, NULL);
 }
 
-void learned_members_load(struct asker *asker)
+void learned_members_load(struct admin *admin)
 {
 	char path[PATH_MAX];
 	struct buf saved;
-	if (!learned_members_are_wanted(asker) || !find_path(asker, path) || !has_trusted_owner(asker, path))
+	if (!learned_members_are_wanted(admin) || !find_path(admin, path) || !has_trusted_owner(admin, path))
 		return;
 	buf_init(&saved, SAVED_SIZE_MAX);
 	if (file_read(path, &saved) == ERR_OK)
-		unpack_saved(asker, &saved);
+		unpack_saved(admin, &saved);
 	buf_finish(&saved);
 }
 
-bool learned_members_are_stale(const struct asker *asker, const struct id *cluster, uint64_t version)
+bool learned_members_are_stale(const struct admin *admin, const struct id *cluster, uint64_t version)
 {
 	char path[PATH_MAX];
-	if (!learned_members_are_wanted(asker) || !version || id_is_zero(cluster))
+	if (!learned_members_are_wanted(admin) || !version || id_is_zero(cluster))
 		return false;
-	if (id_equal(cluster, &asker->cluster->saved_id) && version == asker->cluster->saved_version)
+	if (id_equal(cluster, &admin->cluster->saved_id) && version == admin->cluster->saved_version)
 		return false;
-	return find_path(asker, path) && access(dirname(path), W_OK) == 0;
+	return find_path(admin, path) && access(dirname(path), W_OK) == 0;
 }
 
-static bool has_unlisted(const struct asker *asker, const Craton__MemberListReply *list)
+static bool has_unlisted(const struct admin *admin, const Craton__MemberListReply *list)
 {
-	const struct client_config listed = { .members = asker->config.members, .member_count = count_listed(asker) };
+	const struct client_config listed = { .members = admin->config.members, .member_count = count_listed(admin) };
 	struct client_member member;
 	for (size_t i = 0; i < list->n_members; i++)
 		if (client_member_from_list(list->members[i], &member) && !has_member(&listed, member.name))
@@ -139,14 +139,14 @@ static bool has_unlisted(const struct asker *asker, const Craton__MemberListRepl
 	return false;
 }
 
-static void write_saved(const struct asker *asker, const char *path, const Craton__MemberListReply *list)
+static void write_saved(const struct admin *admin, const char *path, const Craton__MemberListReply *list)
 {
 	uint8_t hash[SHA256_SIZE];
 	struct buf saved;
-	hash_listed(asker, hash);
+	hash_listed(admin, hash);
 	buf_init(&saved, SAVED_SIZE_MAX);
 	buf_add(&saved, hash, sizeof hash);
-	buf_add(&saved, asker->cluster->saved_id.bytes, ID_SIZE);
+	buf_add(&saved, admin->cluster->saved_id.bytes, ID_SIZE);
 	uint8_t *packed = buf_extend(&saved, craton__member_list_reply__get_packed_size(list));
 	if (packed) {
 		craton__member_list_reply__pack(list, packed);
@@ -156,15 +156,15 @@ static void write_saved(const struct asker *asker, const char *path, const Crato
 }
 
 /* A craton.conf that lists every member gets no file beside it. */
-void learned_members_save(const struct asker *asker, const struct id *cluster, const Craton__MemberListReply *list)
+void learned_members_save(const struct admin *admin, const struct id *cluster, const Craton__MemberListReply *list)
 {
 	char path[PATH_MAX];
-	if (!find_path(asker, path))
+	if (!find_path(admin, path))
 		return;
-	asker->cluster->saved_id = *cluster;
-	asker->cluster->saved_version = list->version;
-	if (has_unlisted(asker, list))
-		write_saved(asker, path, list);
+	admin->cluster->saved_id = *cluster;
+	admin->cluster->saved_version = list->version;
+	if (has_unlisted(admin, list))
+		write_saved(admin, path, list);
 	else
 		unlink(path);
 }

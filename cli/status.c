@@ -5,14 +5,14 @@
 
 #define LIST_PATIENCE_MS 3000
 
-static enum err build_view(const struct asker *asker, struct cluster_status *status, struct complaint *complaint)
+static enum err build_view(const struct admin *admin, struct cluster_status *status, struct complaint *complaint)
 {
 	struct view_answer answers[MEMBERS_MAX];
 	for (size_t i = 0; i < status->count; i++) {
 		const struct member_status *reply = &status->replies[i];
 		answers[i] = (struct view_answer){
 			.name = reply->name,
-			.address = asker->config.members[i].address_text,
+			.address = admin->config.members[i].address_text,
 			.is_listed = !reply->is_learned,
 			.is_foreign = reply->is_strange && !reply->is_left_behind,
 			.is_left_behind = reply->is_left_behind,
@@ -22,7 +22,7 @@ static enum err build_view(const struct asker *asker, struct cluster_status *sta
 		};
 	}
 	view_finish(&status->view);
-	if (!view_init(&status->view, answers, status->count, status->list ? status->list->member_list : NULL, asker->config.file, clock_wall_ms()))
+	if (!view_init(&status->view, answers, status->count, status->list ? status->list->member_list : NULL, admin->config.file, clock_wall_ms()))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	return ERR_OK;
 }
@@ -36,27 +36,27 @@ static bool needs_list(const struct cluster_view *view)
 }
 
 /* Release 0.2.0 sends the list only on request, and 0.1.0 has none. */
-static void fetch_list(const struct asker *asker, struct cluster_status *status)
+static void fetch_list(const struct admin *admin, struct cluster_status *status)
 {
-	const struct client_member *informed = &asker->config.members[status->view.informed - status->view.members];
+	const struct client_member *informed = &admin->config.members[status->view.informed - status->view.members];
 	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	struct complaint ignored;
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_LIST;
 	request.member_list = &body;
-	if (ask_member(asker, informed, &request, LIST_PATIENCE_MS, &status->list, &ignored) == ERR_OK)
+	if (ask_member(admin, informed, &request, LIST_PATIENCE_MS, &status->list, &ignored) == ERR_OK)
 		reply_check(&status->list, CRATON__REPLY__BODY_MEMBER_LIST, &ignored);
 }
 
-enum err cluster_status_fetch(const struct asker *asker, struct cluster_status *out, struct complaint *complaint)
+enum err cluster_status_fetch(const struct admin *admin, struct cluster_status *out, struct complaint *complaint)
 {
-	*out = (struct cluster_status){ .count = asker->config.member_count };
-	ask_status(asker, out->replies);
-	enum err err = build_view(asker, out, complaint);
+	*out = (struct cluster_status){ .count = admin->config.member_count };
+	ask_status(admin, out->replies);
+	enum err err = build_view(admin, out, complaint);
 	if (err != ERR_OK || !needs_list(&out->view))
 		return err;
-	fetch_list(asker, out);
-	return build_view(asker, out, complaint);
+	fetch_list(admin, out);
+	return build_view(admin, out, complaint);
 }
 
 /* Whether a member that the file does not list was left out, was asked at an old address, or has left the cluster. */
@@ -72,19 +72,19 @@ static bool has_outdated_members(const struct cluster_status *status)
 	return false;
 }
 
-enum err cluster_status_fetch_all(struct asker *asker, struct cluster_status *out, struct complaint *complaint)
+enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out, struct complaint *complaint)
 {
-	enum err err = cluster_status_fetch(asker, out, complaint);
-	if (err != ERR_OK || !learned_members_are_wanted(asker) || !has_outdated_members(out))
+	enum err err = cluster_status_fetch(admin, out, complaint);
+	if (err != ERR_OK || !learned_members_are_wanted(admin) || !has_outdated_members(out))
 		return err;
 	Craton__MemberListReply list = CRATON__MEMBER_LIST_REPLY__INIT;
 	list.version = out->replies[out->view.informed - out->view.members].reply->members;
 	list.members = (Craton__Member **)(uintptr_t)out->view.records;
 	list.n_members = out->view.record_count;
-	learned_members_save(asker, &asker->cluster->id, &list);
-	learned_members_replace(asker, &list);
+	learned_members_save(admin, &admin->cluster->id, &list);
+	learned_members_replace(admin, &list);
 	cluster_status_release(out);
-	return cluster_status_fetch(asker, out, complaint);
+	return cluster_status_fetch(admin, out, complaint);
 }
 
 void cluster_status_release(struct cluster_status *status)
@@ -115,11 +115,11 @@ static void print_text(const struct cluster_view *view)
 }
 
 /* A certificate that may not read the status learns nothing about the nodes, so no table is shown. */
-static enum err check_certificate(const struct asker *asker, const struct cluster_status *status, struct complaint *complaint)
+static enum err check_certificate(const struct admin *admin, const struct cluster_status *status, struct complaint *complaint)
 {
 	const Craton__Status *facts = status->view.facts;
 	if (facts && !facts->digest.len) /* node/admin/backup_status.c */
-		return complain(complaint, ERR_REFUSED, "the certificate in %s may only take backups; -c FILE selects an administrator's file", asker->config.file);
+		return complain(complaint, ERR_REFUSED, "the certificate in %s may only take backups; -c FILE selects an administrator's file", admin->config.file);
 	for (size_t i = 0; !facts && i < status->count; i++)
 		if (status->replies[i].is_revoked)
 			return complain(complaint, ERR_REFUSED, "%s", status->replies[i].complaint.text);
@@ -130,19 +130,19 @@ int status_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct cluster_status status;
-	struct asker asker;
-	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+	struct admin admin;
+	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	asker.checks_pin = true;
-	enum err err = cluster_status_fetch_all(&asker, &status, &complaint);
+	admin.checks_pin = true;
+	enum err err = cluster_status_fetch_all(&admin, &status, &complaint);
 	if (err == ERR_OK)
-		err = check_certificate(&asker, &status, &complaint);
+		err = check_certificate(&admin, &status, &complaint);
 	if (err == ERR_OK && options->json)
 		json_print(status_to_json(&status.view));
 	else if (err == ERR_OK)
 		print_text(&status.view);
 	int exit_status = err != ERR_OK ? command_failed(&complaint) : status_has_failure(&status.view) ? COMMAND_FAILED : COMMAND_OK;
 	cluster_status_release(&status);
-	asker_close(&asker);
+	admin_close(&admin);
 	return exit_status;
 }

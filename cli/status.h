@@ -8,13 +8,13 @@ struct cluster_status {
 	struct member_status replies[MEMBERS_MAX];
 	size_t count;
 	Craton__Reply *list; /* the members, from a node whose Status has none; NULL: not needed, or not known */
-	struct cluster_view view; /* it begins with the asker's members, in their order */
+	struct cluster_view view; /* it begins with the members of `admin`, in their order */
 };
 
-/* Asks the asker's members. ERR_NO_MEMORY. Release it in any case. */
-enum err cluster_status_fetch(const struct asker *asker, struct cluster_status *out, struct complaint *complaint);
-/* The same, but first the asker learns the members that its file does not list (cli/learned_members.h). */
-enum err cluster_status_fetch_all(struct asker *asker, struct cluster_status *out, struct complaint *complaint);
+/* Asks the members of `admin`. ERR_NO_MEMORY. Release it in any case. */
+enum err cluster_status_fetch(const struct admin *admin, struct cluster_status *out, struct complaint *complaint);
+/* The same, but first `admin` learns the members that its file does not list (cli/learned_members.h). */
+enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out, struct complaint *complaint);
 void cluster_status_release(struct cluster_status *status);
 
 /* The cells under STATUS_TITLES. */

@@ -17,7 +17,7 @@
 struct save {
 	const struct options *options;
 	uint64_t keep;           /* 0: all */
-	struct asker asker;
+	struct admin admin;
 	struct backup_members members;
 	struct backup_file file;
 	struct progress progress;
@@ -117,7 +117,7 @@ static enum err rotate(struct save *save, struct complaint *complaint)
 
 static enum err save_backup(struct save *save, struct complaint *complaint)
 {
-	struct backup_fetch state = { .asker = &save->asker, .members = &save->members, .file = &save->file, .progress = &save->progress };
+	struct backup_fetch state = { .admin = &save->admin, .members = &save->members, .file = &save->file, .progress = &save->progress };
 	struct backup_contents contents = { .reader = NULL };
 	if (save->members.is_cut_off)
 		fprintf(stderr, "craton: no member is in contact with a majority: the backup may lack the latest changes\n");
@@ -157,13 +157,13 @@ int backup_save_run(const struct options *options)
 		command_failed(&complaint);
 		return COMMAND_USAGE;
 	}
-	enum err err = asker_open_for_backup(choose_settings(options), &save.asker, &complaint);
+	enum err err = admin_open_for_backup(choose_settings(options), &save.admin, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
-	err = backup_members_find(&save.asker, &save.members, &complaint);
+	err = backup_members_find(&save.admin, &save.members, &complaint);
 	if (err == ERR_OK)
 		err = save_backup(&save, &complaint);
-	asker_close(&save.asker);
+	admin_close(&save.admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 

@@ -22,29 +22,29 @@ static unsigned rank(const struct member_status *status)
 	return strcmp(body->role, "leader") == 0 ? 2 : 1;
 }
 
-static void order(const struct asker *asker, const struct member_status *statuses, struct backup_members *out)
+static void order(const struct admin *admin, const struct member_status *statuses, struct backup_members *out)
 {
 	for (unsigned wanted = 1; wanted <= 4; wanted++)
-		for (size_t i = 0; i < asker->config.member_count; i++)
+		for (size_t i = 0; i < admin->config.member_count; i++)
 			if (!statuses[i].is_strange && rank(&statuses[i]) == wanted)
-				out->list[out->count++] = &asker->config.members[i];
+				out->list[out->count++] = &admin->config.members[i];
 }
 
-enum err backup_members_find(const struct asker *asker, struct backup_members *out, struct complaint *complaint)
+enum err backup_members_find(const struct admin *admin, struct backup_members *out, struct complaint *complaint)
 {
 	struct member_status statuses[MEMBERS_MAX] = { 0 };
-	size_t count = asker->config.member_count;
+	size_t count = admin->config.member_count;
 	*out = (struct backup_members){ .is_cut_off = true };
 	if (!count)
-		return complain(complaint, ERR_CONFIG, "%s has no [member NAME] section; add one for each node", asker->config.file);
-	ask_status(asker, statuses);
+		return complain(complaint, ERR_CONFIG, "%s has no [member NAME] section; add one for each node", admin->config.file);
+	ask_status(admin, statuses);
 	for (size_t i = 0; i < count; i++) {
 		if (!statuses[i].is_strange && !id_is_zero(&statuses[i].cluster))
 			out->cluster = statuses[i].cluster;
 		if (member_is_serving(&statuses[i]))
 			out->is_cut_off = false;
 	}
-	order(asker, statuses, out);
+	order(admin, statuses, out);
 	if (id_is_zero(&out->cluster))
 		complain(complaint, ERR_CLOSED, "no member answers; first error: %s", statuses[0].complaint.text);
 	member_status_release(statuses, count);
@@ -60,7 +60,7 @@ static ProtobufCBinaryData id_data(struct backup_fetch *fetch)
 
 static enum err ask(struct backup_fetch *fetch, Craton__Request *request, Craton__Reply__BodyCase expected, Craton__Reply **out, struct complaint *complaint)
 {
-	int64_t patience_ms = fetch->asker->config.command_ms;
+	int64_t patience_ms = fetch->admin->config.command_ms;
 	request->timeout_ms = (uint32_t)patience_ms;
 	enum err err = ask_through(&fetch->connection, request, patience_ms, out, complaint);
 	return err == ERR_OK ? reply_check(out, expected, complaint) : err;
@@ -132,7 +132,7 @@ static struct retry_result attempt_member(void *data, size_t index, struct compl
 {
 	const struct member_search *search = data;
 	struct backup_fetch *fetch = search->fetch;
-	enum err err = ask_connect(fetch->asker, fetch->members->list[index], &fetch->connection, complaint);
+	enum err err = ask_connect(fetch->admin, fetch->members->list[index], &fetch->connection, complaint);
 	if (err == ERR_OK)
 		err = search->request(fetch, complaint);
 	if (err == ERR_OK)
@@ -203,7 +203,7 @@ static enum err fetch_pieces(struct backup_fetch *fetch, struct complaint *compl
 
 enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complaint)
 {
-	int64_t patience_ms = fetch->asker->config.command_ms;
+	int64_t patience_ms = fetch->admin->config.command_ms;
 	deadline_ms deadline = deadline_in(patience_ms);
 	uint64_t most = fetch->file->size;
 	for (;; fetch->first++) { /* a backup that has to begin again does so at another member */
@@ -226,7 +226,7 @@ enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complain
 /* The member that had it is asked first, so that it forgets it. */
 enum err backup_fetch_end(struct backup_fetch *fetch, int64_t taken_ms, struct complaint *complaint)
 {
-	struct ask_cursor cursor = { .asker = fetch->asker, .first = (size_t)(fetch->connection.member - fetch->asker->config.members) };
+	struct ask_cursor cursor = { .admin = fetch->admin, .first = (size_t)(fetch->connection.member - fetch->admin->config.members) };
 	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;

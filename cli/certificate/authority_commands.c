@@ -35,7 +35,7 @@ static enum err send_signed(struct authority_job *job, const struct trust_member
 	request.body_case = CRATON__REQUEST__BODY_TLS_TRUST;
 	request.tls_trust = &body;
 	if (err == ERR_OK)
-		err = ask_member(&job->view.asker, node->member, &request, job->view.asker.config.command_ms, &reply, &job->complaint);
+		err = ask_member(&job->view.admin, node->member, &request, job->view.admin.config.command_ms, &reply, &job->complaint);
 	reply_free(reply);
 	buf_finish(&signature);
 	return err;
@@ -98,7 +98,7 @@ static enum err check_survivors(struct authority_job *job, const pki_certificate
 			                "certificate renew` first", job->view.members[i].name);
 	if (job->view.own.chain && !tls_trust_covers(left, job->view.own.chain))
 		return complain(&job->complaint, ERR_REFUSED, "you would be cut off, because %s is from this authority; renew it first",
-		                job->view.asker.config.certificate_file);
+		                job->view.admin.config.certificate_file);
 	return ERR_OK;
 }
 

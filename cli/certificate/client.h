@@ -15,7 +15,7 @@ struct client_facts {
 	size_t table_count;
 };
 /* Also learns the members. A member that does not tell its clients is reported on stderr, and is no error. client_facts_release follows in any case. */
-enum err client_facts_fetch(struct asker *asker, struct client_facts *facts, struct complaint *complaint);
+enum err client_facts_fetch(struct admin *admin, struct client_facts *facts, struct complaint *complaint);
 void client_facts_release(struct client_facts *facts);
 
 /* One client. Its pointers are into the facts. */

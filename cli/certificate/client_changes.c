@@ -30,7 +30,7 @@ static enum err parse_client(const char *name, struct identity *identity, char t
 	return complain(complaint, ERR_CONFIG, "\"%s\" is no client's name; give 1 to %d letters, digits, dots, dashes and underscores", name, IDENTITY_NAME_MAX);
 }
 
-static enum err edit_access(const struct asker *asker, const Craton__SlotInfo *slot, const char *identity, bool is_removed, struct complaint *complaint)
+static enum err edit_access(const struct admin *admin, const Craton__SlotInfo *slot, const char *identity, bool is_removed, struct complaint *complaint)
 {
 	Craton__SlotAccessEdit body = CRATON__SLOT_ACCESS_EDIT__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -41,7 +41,7 @@ static enum err edit_access(const struct asker *asker, const Craton__SlotInfo *s
 	body.is_removed = is_removed;
 	request.body_case = CRATON__REQUEST__BODY_SLOT_ACCESS_EDIT;
 	request.slot_access_edit = &body;
-	enum err err = ask_until_answered(&(struct ask_cursor){ .asker = asker }, &request, &reply, &cause);
+	enum err err = ask_until_answered(&(struct ask_cursor){ .admin = admin }, &request, &reply, &cause);
 	reply_free(reply);
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "the access list of slot %s was not changed: %s", slot->label, cause.text);
 }
@@ -153,7 +153,7 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 		err = issue_record(issuance, complaint);
 	for (size_t i = 0; err == ERR_OK && i < choice.count; i++)
 		if (choice.granted[i]->n_allowed && !client_is_listed(choice.granted[i], identity))
-			err = edit_access(&issuance->asker, choice.granted[i], identity, false, complaint);
+			err = edit_access(&issuance->admin, choice.granted[i], identity, false, complaint);
 	if (err == ERR_OK)
 		err = output_write(&issuance->output, complaint);
 	if (err != ERR_OK)
@@ -182,7 +182,7 @@ int client_add_run(const struct options *options)
 	if (err == ERR_OK)
 		err = issue_connect(&issuance, &complaint);
 	if (err == ERR_OK)
-		err = slots_ask(&issuance.asker, &slots, &complaint);
+		err = slots_ask(&issuance.admin, &slots, &complaint);
 	if (err == ERR_OK)
 		err = add_client(&issuance, slots->slot_list, text, &complaint);
 	reply_free(slots);
@@ -216,13 +216,13 @@ static enum err confirm_removal(const struct options *options, const char *name,
 }
 
 /* The lists are read after the revocation, since another administrator may have changed them during the question. */
-static enum err remove_from_slots(const struct asker *asker, const char *identity, struct complaint *complaint)
+static enum err remove_from_slots(const struct admin *admin, const char *identity, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = slots_ask(asker, &reply, complaint);
+	enum err err = slots_ask(admin, &reply, complaint);
 	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++) {
 		const Craton__SlotInfo *slot = reply->slot_list->list[i];
-		if (client_is_listed(slot, identity) && (err = edit_access(asker, slot, identity, true, complaint)) == ERR_OK)
+		if (client_is_listed(slot, identity) && (err = edit_access(admin, slot, identity, true, complaint)) == ERR_OK)
 			printf("Slot %s no longer lists it%s.\n", slot->label, slot->n_allowed == 1 ? ", and admits no client now" : "");
 	}
 	reply_free(reply);
@@ -234,11 +234,11 @@ int client_remove_run(const struct options *options)
 	struct complaint complaint = { "" };
 	struct client_facts facts;
 	struct identity identity;
-	struct asker asker;
+	struct admin admin;
 	char text[IDENTITY_TEXT_SIZE];
-	if (parse_client(options->operand, &identity, text, &complaint) != ERR_OK || asker_open(options->conf, &asker, &complaint) != ERR_OK)
+	if (parse_client(options->operand, &identity, text, &complaint) != ERR_OK || admin_open(options->conf, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = client_facts_fetch(&asker, &facts, &complaint);
+	enum err err = client_facts_fetch(&admin, &facts, &complaint);
 	if (err == ERR_OK)
 		err = records_require(facts.records->certificate_list, &complaint);
 	if (err == ERR_OK && !options->force)
@@ -246,12 +246,12 @@ int client_remove_run(const struct options *options)
 	if (err == ERR_OK)
 		err = confirm_removal(options, identity.name, &complaint);
 	if (err == ERR_OK)
-		err = records_revoke_identity(&asker, text, &complaint);
+		err = records_revoke_identity(&admin, text, &complaint);
 	if (err == ERR_OK) {
 		printf("The certificates of %s are revoked.\n", text);
-		err = remove_from_slots(&asker, text, &complaint);
+		err = remove_from_slots(&admin, text, &complaint);
 	}
 	client_facts_release(&facts);
-	asker_close(&asker);
+	admin_close(&admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

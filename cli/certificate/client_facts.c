@@ -16,7 +16,7 @@ bool client_is_listed(const Craton__SlotInfo *slot, const char *identity)
 
 /* Fetching */
 
-static Craton__Reply *fetch_table(const struct asker *asker, const char *name)
+static Craton__Reply *fetch_table(const struct admin *admin, const char *name)
 {
 	Craton__ClientListRequest body = CRATON__CLIENT_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -24,27 +24,27 @@ static Craton__Reply *fetch_table(const struct asker *asker, const char *name)
 	struct complaint cause;
 	request.body_case = CRATON__REQUEST__BODY_CLIENT_LIST;
 	request.client_list = &body;
-	const struct client_member *member = asker_member(asker, name, &cause);
-	if (!member || ask_member(asker, member, &request, asker->config.connect_ms, &reply, &cause) != ERR_OK ||
+	const struct client_member *member = admin_member(admin, name, &cause);
+	if (!member || ask_member(admin, member, &request, admin->config.connect_ms, &reply, &cause) != ERR_OK ||
 	    reply_check(&reply, CRATON__REPLY__BODY_CLIENT_LIST, &cause) != ERR_OK)
 		fprintf(stderr, "craton: the connections to member %s are not known: %s\n", name, cause.text);
 	return reply;
 }
 
-enum err client_facts_fetch(struct asker *asker, struct client_facts *facts, struct complaint *complaint)
+enum err client_facts_fetch(struct admin *admin, struct client_facts *facts, struct complaint *complaint)
 {
 	*facts = (struct client_facts){ .table_count = 0 };
-	enum err err = asker_learn_members(asker, &facts->members, complaint);
+	enum err err = admin_learn_members(admin, &facts->members, complaint);
 	if (err == ERR_OK)
-		err = slots_ask(asker, &facts->slots, complaint);
+		err = slots_ask(admin, &facts->slots, complaint);
 	if (err == ERR_OK)
-		err = records_fetch(asker, &facts->records, complaint);
+		err = records_fetch(admin, &facts->records, complaint);
 	for (size_t i = 0; err == ERR_OK && i < facts->members->member_list->n_members && facts->table_count < MEMBERS_MAX; i++) {
 		const Craton__Member *member = facts->members->member_list->members[i];
 		if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
 			continue;
 		facts->names[facts->table_count] = member->name;
-		facts->tables[facts->table_count++] = fetch_table(asker, member->name);
+		facts->tables[facts->table_count++] = fetch_table(admin, member->name);
 	}
 	return err;
 }

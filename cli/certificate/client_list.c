@@ -165,13 +165,13 @@ int client_list_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct client_facts facts;
-	struct asker asker;
-	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+	struct admin admin;
+	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = client_facts_fetch(&asker, &facts, &complaint);
+	enum err err = client_facts_fetch(&admin, &facts, &complaint);
 	if (err == ERR_OK)
 		err = print_clients(&facts, options->json, &complaint);
 	client_facts_release(&facts);
-	asker_close(&asker);
+	admin_close(&admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

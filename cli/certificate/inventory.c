@@ -78,17 +78,17 @@ enum err inventory_merge(struct inventory *inventory)
 	return ERR_OK;
 }
 
-enum err inventory_fetch(const struct asker *asker, struct inventory *out, struct complaint *complaint)
+enum err inventory_fetch(const struct admin *admin, struct inventory *out, struct complaint *complaint)
 {
 	Craton__CertificateListRequest body;
 	Craton__Request request = records_make_list_request(&body);
 	*out = (struct inventory){ .count = 0 };
-	enum err err = records_fetch(asker, &out->replies[0], complaint);
+	enum err err = records_fetch(admin, &out->replies[0], complaint);
 	if (err != ERR_OK)
 		return err;
 	request.timeout_ms = MEMBER_PATIENCE_MS;
-	for (size_t i = 0; i < asker->config.member_count; i++)
-		if (ask_member(asker, &asker->config.members[i], &request, MEMBER_PATIENCE_MS, &out->replies[i + 1], NULL) == ERR_OK)
+	for (size_t i = 0; i < admin->config.member_count; i++)
+		if (ask_member(admin, &admin->config.members[i], &request, MEMBER_PATIENCE_MS, &out->replies[i + 1], NULL) == ERR_OK)
 			reply_check(&out->replies[i + 1], CRATON__REPLY__BODY_CERTIFICATE_LIST, NULL);
 	return inventory_merge(out) == ERR_OK ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 }

@@ -16,8 +16,8 @@ struct inventory {
 	size_t count;
 };
 
-/* Asks every member of asker->config. Release `out` in any case. */
-enum err inventory_fetch(const struct asker *asker, struct inventory *out, struct complaint *complaint);
+/* Asks every member of admin->config. Release `out` in any case. */
+enum err inventory_fetch(const struct admin *admin, struct inventory *out, struct complaint *complaint);
 /* Makes `list` and `rows` from `replies`. ERR_NO_MEMORY. */
 enum err inventory_merge(struct inventory *inventory);
 void inventory_release(struct inventory *inventory);

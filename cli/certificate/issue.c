@@ -82,11 +82,11 @@ enum err issue_begin(struct issuance *issuance, const struct options *options, c
 
 enum err issue_connect(struct issuance *issuance, struct complaint *complaint)
 {
-	enum err err = asker_open(issuance->options->conf, &issuance->asker, complaint);
+	enum err err = admin_open(issuance->options->conf, &issuance->admin, complaint);
 	issuance->is_open = err == ERR_OK;
 	if (issuance->is_open) {
-		err = asker_learn_members(&issuance->asker, &issuance->members, complaint);
-		return err == ERR_OK ? records_fetch(&issuance->asker, &issuance->records, complaint) : err;
+		err = admin_learn_members(&issuance->admin, &issuance->members, complaint);
+		return err == ERR_OK ? records_fetch(&issuance->admin, &issuance->records, complaint) : err;
 	}
 	char path[PATH_MAX];
 	struct complaint cause;
@@ -99,7 +99,7 @@ enum err issue_connect(struct issuance *issuance, struct complaint *complaint)
 
 static const struct client_config *get_settings(const struct issuance *issuance)
 {
-	return issuance->is_open ? &issuance->asker.config : &issuance->settings;
+	return issuance->is_open ? &issuance->admin.config : &issuance->settings;
 }
 
 /* The file with which the administrator has reached the nodes is known to be the cluster's. A folder may be another cluster's. */
@@ -264,7 +264,7 @@ enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot, 
 
 enum err issue_record(const struct issuance *issuance, struct complaint *complaint)
 {
-	return records_add(&issuance->asker, sk_X509_value(issuance->chain, 0), complaint);
+	return records_add(&issuance->admin, sk_X509_value(issuance->chain, 0), complaint);
 }
 
 void issue_warn_if_unrecorded(const struct issuance *issuance)
@@ -283,7 +283,7 @@ void issue_finish(struct issuance *issuance)
 	reply_free(issuance->members);
 	reply_free(issuance->records);
 	if (issuance->is_open)
-		asker_close(&issuance->asker);
+		admin_close(&issuance->admin);
 	client_config_release(&issuance->settings);
 	client_config_release(&issuance->previous);
 	pki_certificates_free(issuance->trusted);

@@ -11,11 +11,11 @@ struct issuance {
 	unsigned days;
 	struct issue_output output;
 
-	struct asker asker;
-	bool is_open;                     /* the asker is */
+	struct admin admin;
+	bool is_open;                     /* `admin` is open */
 	Craton__Reply *members;           /* the cluster's list; NULL: no node answers */
 	Craton__Reply *records;           /* its certificates; NULL: no node gives them */
-	struct client_config settings;    /* the administrator's, if the asker is not open; its file is NULL if there are none */
+	struct client_config settings;    /* the administrator's, if `admin` is not open; its file is NULL if there are none */
 
 	pki_certificates *trusted, *chain;
 	struct pki_description description;
@@ -29,7 +29,7 @@ struct issuance {
 
 /* Checks the options, and asks for a missing --output. issue_finish follows in any case. */
 enum err issue_begin(struct issuance *issuance, const struct options *options, const struct identity *identity, struct complaint *complaint);
-/* Opens the asker, and fetches the members and the records. The later steps also work after a failure, without the cluster. */
+/* Opens `admin`, and fetches the members and the records. The later steps also work after a failure, without the cluster. */
 enum err issue_connect(struct issuance *issuance, struct complaint *complaint);
 /* Issues the certificate, or checks the given one. Without either, it writes a key and a request, and fails with the next step. */
 enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *complaint);

@@ -50,7 +50,7 @@ static void add_listed_member(struct member_addresses *members, const Craton__Me
 
 static void collect_members(const struct issuance *issuance, struct member_addresses *members)
 {
-	const struct client_config *settings = issuance->is_open ? &issuance->asker.config : &issuance->settings;
+	const struct client_config *settings = issuance->is_open ? &issuance->admin.config : &issuance->settings;
 	const Craton__MemberListReply *list = issuance->members ? issuance->members->member_list : NULL;
 	members->count = 0;
 	for (size_t i = 0; list && i < list->n_members; i++)

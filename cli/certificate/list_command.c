@@ -101,16 +101,16 @@ int certificate_list_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct inventory inventory;
-	struct asker asker;
-	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+	struct admin admin;
+	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	asker_learn_members(&asker, NULL, NULL); /* without the list, the members of the file have to do */
-	enum err err = inventory_fetch(&asker, &inventory, &complaint);
+	admin_learn_members(&admin, NULL, NULL); /* without the list, the members of the file have to do */
+	enum err err = inventory_fetch(&admin, &inventory, &complaint);
 	if (err == ERR_OK && options->json)
 		print_json(&inventory);
 	else if (err == ERR_OK)
 		print_table(&inventory);
 	inventory_release(&inventory);
-	asker_close(&asker);
+	admin_close(&admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

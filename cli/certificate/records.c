@@ -9,9 +9,9 @@ static enum err send_mutation(struct ask_cursor *cursor, Craton__Request *reques
 	return err;
 }
 
-enum err records_add(const struct asker *asker, const X509 *certificate, struct complaint *complaint)
+enum err records_add(const struct admin *admin, const X509 *certificate, struct complaint *complaint)
 {
-	struct ask_cursor cursor = { .asker = asker };
+	struct ask_cursor cursor = { .admin = admin };
 	struct certificate_summary summary;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	if (!certificate_summarise(certificate, &summary))
@@ -49,9 +49,9 @@ Craton__Request records_make_list_request(Craton__CertificateListRequest *body)
 	return request;
 }
 
-enum err records_fetch(const struct asker *asker, Craton__Reply **out, struct complaint *complaint)
+enum err records_fetch(const struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
-	struct ask_cursor cursor = { .asker = asker };
+	struct ask_cursor cursor = { .admin = admin };
 	Craton__CertificateListRequest body;
 	Craton__Request request = records_make_list_request(&body);
 	enum err err = ask_until_answered(&cursor, &request, out, complaint);
@@ -76,9 +76,9 @@ enum err records_revoke(struct ask_cursor *cursor, const Craton__CertificateInfo
 	return send_mutation(cursor, &request, complaint);
 }
 
-enum err records_revoke_identity(const struct asker *asker, const char *identity, struct complaint *complaint)
+enum err records_revoke_identity(const struct admin *admin, const char *identity, struct complaint *complaint)
 {
 	Craton__CertificateInfo target = CRATON__CERTIFICATE_INFO__INIT;
 	target.identity = (char *)(uintptr_t)identity; /* packing only reads it */
-	return records_revoke(&(struct ask_cursor){ .asker = asker }, &target, complaint);
+	return records_revoke(&(struct ask_cursor){ .admin = admin }, &target, complaint);
 }

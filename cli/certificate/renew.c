@@ -71,7 +71,7 @@ struct node_job {
 static enum err connect_node(struct node_job *job)
 {
 	struct peer_certificate peer = { .certificate = NULL };
-	enum err err = ask_connect(&job->job->view.asker, job->node->member, &job->connection, &job->complaint);
+	enum err err = ask_connect(&job->job->view.admin, job->node->member, &job->connection, &job->complaint);
 	if (err != ERR_OK)
 		return err;
 	if (peer_certificate_take_of_channel(job->connection.channel, &peer) == ERR_OK &&
@@ -105,7 +105,7 @@ static enum err fetch_request(struct node_job *job)
 	Craton__Reply *reply = NULL;
 	request.body_case = CRATON__REQUEST__BODY_TLS_REQUEST;
 	request.tls_request = &body;
-	enum err err = ask_through(&job->connection, &request, job->job->view.asker.config.command_ms, &reply, &job->complaint);
+	enum err err = ask_through(&job->connection, &request, job->job->view.admin.config.command_ms, &reply, &job->complaint);
 	if (err == ERR_OK)
 		err = reply_check(&reply, CRATON__REPLY__BODY_TLS_STATE, &job->complaint);
 	if (err == ERR_OK)
@@ -156,7 +156,7 @@ static enum err send_chain(struct node_job *job)
 	request.body_case = CRATON__REQUEST__BODY_TLS_INSTALL;
 	request.tls_install = &body;
 	if (err == ERR_OK)
-		err = ask_through(&job->connection, &request, job->job->view.asker.config.command_ms, &reply, &job->complaint);
+		err = ask_through(&job->connection, &request, job->job->view.admin.config.command_ms, &reply, &job->complaint);
 	reply_free(reply);
 	buf_finish(&text);
 	return err;
@@ -168,7 +168,7 @@ static enum err install_chain(struct node_job *job)
 	if (err == ERR_OK)
 		err = check_change_of_authority(job);
 	if (err == ERR_OK)
-		err = records_add(&job->job->view.asker, sk_X509_value(job->chain, 0), &job->complaint);
+		err = records_add(&job->job->view.admin, sk_X509_value(job->chain, 0), &job->complaint);
 	if (err == ERR_OK)
 		err = send_chain(job);
 	if (err == ERR_OK)

@@ -25,110 +25,110 @@ static bool is_in_folder(const char *path, const char *folder)
 }
 
 /* A command that was killed may have left the key that is now in use. */
-static enum err prepare_next_key(struct admin_job *admin, struct complaint *complaint)
+static enum err prepare_next_key(struct admin_job *own, struct complaint *complaint)
 {
-	EVP_PKEY *present = admin->job->view.own.key;
-	enum err err = pki_key_load(admin->next_file, NULL, &admin->key, complaint);
-	if (err != ERR_NOT_FOUND && (err != ERR_OK || EVP_PKEY_eq(admin->key, present) != 1))
+	EVP_PKEY *present = own->job->view.own.key;
+	enum err err = pki_key_load(own->next_file, NULL, &own->key, complaint);
+	if (err != ERR_NOT_FOUND && (err != ERR_OK || EVP_PKEY_eq(own->key, present) != 1))
 		return err;
-	EVP_PKEY_free(admin->key);
-	admin->key = NULL;
-	err = pki_key_create_like(present, &admin->key, complaint);
-	return err == ERR_OK ? pki_key_save(admin->key, admin->next_file, complaint) : err;
+	EVP_PKEY_free(own->key);
+	own->key = NULL;
+	err = pki_key_create_like(present, &own->key, complaint);
+	return err == ERR_OK ? pki_key_save(own->key, own->next_file, complaint) : err;
 }
 
-static enum err write_request(struct admin_job *admin, struct complaint *complaint)
+static enum err write_request(struct admin_job *own, struct complaint *complaint)
 {
 	struct buf request;
 	buf_init(&request, PKI_CSR_SIZE_MAX);
-	enum err err = prepare_next_key(admin, complaint);
+	enum err err = prepare_next_key(own, complaint);
 	if (err == ERR_OK)
-		err = pki_csr_create(admin->key, admin->identity, &request, complaint);
+		err = pki_csr_create(own->key, own->identity, &request, complaint);
 	if (err == ERR_OK)
-		err = renew_save_request(admin->job, admin->identity, (struct bytes){ request.data, request.size }, complaint);
+		err = renew_save_request(own->job, own->identity, (struct bytes){ request.data, request.size }, complaint);
 	buf_finish(&request);
 	return err;
 }
 
-static enum err issue_chain(struct admin_job *admin, struct complaint *complaint)
+static enum err issue_chain(struct admin_job *own, struct complaint *complaint)
 {
-	enum err err = prepare_next_key(admin, complaint);
-	return err == ERR_OK ? authority_issue(&admin->job->authority, admin->identity, admin->key, admin->job->days, &admin->chain, complaint) : err;
+	enum err err = prepare_next_key(own, complaint);
+	return err == ERR_OK ? authority_issue(&own->job->authority, own->identity, own->key, own->job->days, &own->chain, complaint) : err;
 }
 
 /* admin->key stays NULL if the certificate is for the present key. */
-static enum err read_chain(struct admin_job *admin, struct complaint *complaint)
+static enum err read_chain(struct admin_job *own, struct complaint *complaint)
 {
-	const struct tls_credentials *own = &admin->job->view.own;
-	enum err err = renew_read_chain(admin->job, admin->identity, own->authorities, &admin->chain, complaint);
-	if (err != ERR_OK || pki_chain_has_key(admin->chain, own->key))
+	const struct tls_credentials *own = &own->job->view.own;
+	enum err err = renew_read_chain(own->job, own->identity, own->authorities, &own->chain, complaint);
+	if (err != ERR_OK || pki_chain_has_key(own->chain, own->key))
 		return err;
-	if (pki_key_load(admin->next_file, NULL, &admin->key, NULL) == ERR_OK && pki_chain_has_key(admin->chain, admin->key))
+	if (pki_key_load(own->next_file, NULL, &own->key, NULL) == ERR_OK && pki_chain_has_key(own->chain, own->key))
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "the certificate of admin:%s is not for the key of its signing request; have a new request signed",
-	                admin->identity->name);
+	                own->identity->name);
 }
 
 /* Two files cannot be replaced at once. So the certificate's file holds both certificates while the key changes, and a kill leaves a pair that works. */
-static enum err replace_key(const struct admin_job *admin, struct complaint *complaint)
+static enum err replace_key(const struct admin_job *own, struct complaint *complaint)
 {
-	pki_certificates *both = authority_list_combine(admin->job->view.own.chain, admin->chain, NULL);
-	enum err err = both ? pki_certificates_save(both, admin->config->certificate_file, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	pki_certificates *both = authority_list_combine(own->job->view.own.chain, own->chain, NULL);
+	enum err err = both ? pki_certificates_save(both, own->config->certificate_file, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
-		err = pki_key_save(admin->key, admin->config->key_file, complaint);
+		err = pki_key_save(own->key, own->config->key_file, complaint);
 	if (err == ERR_OK)
-		unlink(admin->next_file);
+		unlink(own->next_file);
 	pki_certificates_free(both);
 	return err;
 }
 
-static enum err install_chain(struct admin_job *admin, struct complaint *complaint)
+static enum err install_chain(struct admin_job *own, struct complaint *complaint)
 {
-	enum err err = trust_view_check_chain(&admin->job->view, admin->chain, admin->config->certificate_file, complaint);
+	enum err err = trust_view_check_chain(&own->job->view, own->chain, own->config->certificate_file, complaint);
 	if (err == ERR_OK)
-		err = records_add(&admin->job->view.asker, sk_X509_value(admin->chain, 0), complaint);
-	if (err == ERR_OK && admin->key)
-		err = replace_key(admin, complaint);
+		err = records_add(&own->job->view.admin, sk_X509_value(own->chain, 0), complaint);
+	if (err == ERR_OK && own->key)
+		err = replace_key(own, complaint);
 	if (err == ERR_OK)
-		err = pki_certificates_save(admin->chain, admin->config->certificate_file, complaint);
+		err = pki_certificates_save(own->chain, own->config->certificate_file, complaint);
 	if (err == ERR_OK)
-		renew_print_result(admin->chain);
+		renew_print_result(own->chain);
 	return err;
 }
 
-static enum err run_job(struct admin_job *admin, struct complaint *complaint)
+static enum err run_job(struct admin_job *own, struct complaint *complaint)
 {
-	const struct options *options = admin->job->options;
+	const struct options *options = own->job->options;
 	if (options->output)
-		return write_request(admin, complaint);
-	enum err err = options->install ? read_chain(admin, complaint) : issue_chain(admin, complaint);
+		return write_request(own, complaint);
+	enum err err = options->install ? read_chain(own, complaint) : issue_chain(own, complaint);
 	if (err != ERR_NOT_FOUND)
-		return err == ERR_OK ? install_chain(admin, complaint) : err;
-	printf("admin:%s not renewed: %s\n", admin->identity->name, complaint->text);
+		return err == ERR_OK ? install_chain(own, complaint) : err;
+	printf("admin:%s not renewed: %s\n", own->identity->name, complaint->text);
 	return ERR_OK;
 }
 
 static bool has_files_in_folder(const struct trust_view *view)
 {
-	const struct client_config *config = &view->asker.config;
+	const struct client_config *config = &view->admin.config;
 	return view->has_folder && is_in_folder(config->certificate_file, view->folder.folder) && is_in_folder(config->key_file, view->folder.folder) &&
 	       strcmp(config->certificate_file, config->key_file) != 0;
 }
 
 enum err renew_admin(const struct renew_job *job, struct complaint *complaint)
 {
-	const struct asker *asker = &job->view.asker;
-	if (!asker->tls)
+	const struct admin *admin = &job->view.admin;
+	if (!admin->tls)
 		return ERR_OK;
-	struct admin_job admin = { .job = job, .config = &asker->config, .identity = tls_identity(asker->tls) };
+	struct admin_job own = { .job = job, .config = &admin->config, .identity = tls_identity(admin->tls) };
 	if (!has_files_in_folder(&job->view)) {
 		printf("admin:%s not renewed: its certificate and key are not two files in the authority's folder; use `craton certificate issue`\n",
-		       admin.identity->name);
+		       own.identity->name);
 		return ERR_OK;
 	}
-	snprintf(admin.next_file, sizeof admin.next_file, "%s.next", admin.config->key_file);
-	enum err err = run_job(&admin, complaint);
-	pki_certificates_free(admin.chain);
-	EVP_PKEY_free(admin.key);
+	snprintf(own.next_file, sizeof own.next_file, "%s.next", own.config->key_file);
+	enum err err = run_job(&own, complaint);
+	pki_certificates_free(own.chain);
+	EVP_PKEY_free(own.key);
 	return err;
 }

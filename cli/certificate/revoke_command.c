@@ -11,7 +11,7 @@
 
 struct certificate_task {
 	const struct options *options;
-	struct asker asker;
+	struct admin admin;
 	Craton__Reply *members; /* MemberListReply */
 	struct inventory inventory;
 };
@@ -20,18 +20,18 @@ static int run_task(const struct options *options, enum err (*work)(struct certi
 {
 	struct complaint complaint = { "" };
 	struct certificate_task task = { .options = options };
-	if (asker_open(options->conf, &task.asker, &complaint) != ERR_OK)
+	if (admin_open(options->conf, &task.admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = asker_learn_members(&task.asker, &task.members, &complaint);
+	enum err err = admin_learn_members(&task.admin, &task.members, &complaint);
 	if (err == ERR_OK)
-		err = inventory_fetch(&task.asker, &task.inventory, &complaint);
+		err = inventory_fetch(&task.admin, &task.inventory, &complaint);
 	if (err == ERR_OK)
 		err = records_require(task.inventory.list, &complaint);
 	if (err == ERR_OK)
 		err = work(&task, &complaint);
 	inventory_release(&task.inventory);
 	reply_free(task.members);
-	asker_close(&task.asker);
+	admin_close(&task.admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
@@ -60,10 +60,10 @@ static enum err confirm_risk(enum revocation_risk risk, const char *identity, st
 }
 
 /* Only a node itself is certain that a key under its name is not the one it uses. */
-static size_t choose_first_member(const struct asker *asker, const struct identity *identity, bool has_key)
+static size_t choose_first_member(const struct admin *admin, const struct identity *identity, bool has_key)
 {
-	for (size_t i = 0; identity->kind == IDENTITY_NODE && i < asker->config.member_count; i++)
-		if ((strcmp(asker->config.members[i].name, identity->name) == 0) == has_key)
+	for (size_t i = 0; identity->kind == IDENTITY_NODE && i < admin->config.member_count; i++)
+		if ((strcmp(admin->config.members[i].name, identity->name) == 0) == has_key)
 			return i;
 	return 0;
 }
@@ -80,7 +80,7 @@ static bool has_key_entry(const Craton__CertificateListReply *list, const char *
 static void warn_if_unknown(const struct certificate_task *task, const char *identity)
 {
 	Craton__Reply *reply = NULL;
-	if (!has_key_entry(task->inventory.list, identity) && records_fetch(&task->asker, &reply, NULL) == ERR_OK && !has_key_entry(reply->certificate_list, identity))
+	if (!has_key_entry(task->inventory.list, identity) && records_fetch(&task->admin, &reply, NULL) == ERR_OK && !has_key_entry(reply->certificate_list, identity))
 		fprintf(stderr, "craton: no certificate of %s was recorded; check the spelling\n", identity);
 	reply_free(reply);
 }
@@ -109,13 +109,13 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	if (!identity_parse_short(&identity, target.certificate.identity))
 		return complain(complaint, ERR_MALFORMED, "the cluster lists this certificate without an identity; compare the versions of craton and cratond");
 	enum revocation_risk risk =
-		revocation_assess(&task->inventory, &target, certificate_summarise_own(task->asker.tls, &own) ? &own : NULL, has_member(task, &identity), clock_wall_ms());
+		revocation_assess(&task->inventory, &target, certificate_summarise_own(task->admin.tls, &own) ? &own : NULL, has_member(task, &identity), clock_wall_ms());
 	if (risk != REVOCATION_ROUTINE && !task->options->yes && (err = confirm_risk(risk, target.certificate.identity, complaint)) != ERR_OK)
 		return err;
 	Craton__CertificateInfo message = certificate_summary_message(&target.certificate), whole = CRATON__CERTIFICATE_INFO__INIT;
 	whole.identity = message.identity;
 	const Craton__CertificateInfo *sent = target.has_key && risk != REVOCATION_OF_MEMBER ? &message : &whole;
-	struct ask_cursor cursor = { .asker = &task->asker, .first = choose_first_member(&task->asker, &identity, sent == &message) };
+	struct ask_cursor cursor = { .admin = &task->admin, .first = choose_first_member(&task->admin, &identity, sent == &message) };
 	err = records_revoke(&cursor, sent, complaint);
 	if (err == ERR_OK && target.has_key && sent == &whole) /* the cluster may not have known this key */
 		err = records_revoke(&cursor, &message, complaint);
@@ -164,7 +164,7 @@ static enum err record_certificate(struct certificate_task *task, struct complai
 		err = confirm_if_earlier(task, &description, identity, complaint);
 	}
 	if (err == ERR_OK)
-		err = records_add(&task->asker, sk_X509_value(chain, 0), complaint);
+		err = records_add(&task->admin, sk_X509_value(chain, 0), complaint);
 	if (err == ERR_OK)
 		printf("Recorded the certificate of %s with serial %s.\n", identity, description.serial);
 	pki_certificates_free(chain);

@@ -15,7 +15,7 @@ struct trust_member {
 };
 
 struct trust_view {
-	struct asker asker;
+	struct admin admin;
 	struct tls_credentials own; /* the administrator's; zeros without [tls] */
 	bool has_folder;
 	struct authority_files folder;

@@ -54,12 +54,12 @@ static void print_list(FILE *out, const Craton__Reply *reply)
 		json_write(out, member_list_to_json(reply->member_list), JSON_INDENT(1));
 }
 
-static void add_list(struct debug_collection *collection, const struct asker *asker, size_t member, const Craton__Request *request, const char *name)
+static void add_list(struct debug_collection *collection, const struct admin *admin, size_t member, const Craton__Request *request, const char *name)
 {
 	struct complaint why = { "" };
 	Craton__Reply *reply = NULL;
 	FILE *out = NULL;
-	if (ask_member(asker, &asker->config.members[member], request, TIMEOUT_MS, &reply, &why) != ERR_OK) {
+	if (ask_member(admin, &admin->config.members[member], request, TIMEOUT_MS, &reply, &why) != ERR_OK) {
 		debug_print_message(collection, collection->missing, "%s: %s", name, why.text);
 	} else if ((out = archive_add(&collection->archive, "%s", name))) {
 		print_list(out, reply);
@@ -68,7 +68,7 @@ static void add_list(struct debug_collection *collection, const struct asker *as
 	reply_free(reply);
 }
 
-static void add_lists(struct debug_collection *collection, const struct asker *asker, size_t member)
+static void add_lists(struct debug_collection *collection, const struct admin *admin, size_t member)
 {
 	Craton__MemberListRequest members = CRATON__MEMBER_LIST_REQUEST__INIT;
 	Craton__SlotListRequest slots = CRATON__SLOT_LIST_REQUEST__INIT;
@@ -76,10 +76,10 @@ static void add_lists(struct debug_collection *collection, const struct asker *a
 	request.timeout_ms = TIMEOUT_MS;
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_LIST;
 	request.member_list = &members;
-	add_list(collection, asker, member, &request, "cluster/members.json");
+	add_list(collection, admin, member, &request, "cluster/members.json");
 	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
 	request.slot_list = &slots;
-	add_list(collection, asker, member, &request, "cluster/slots.json");
+	add_list(collection, admin, member, &request, "cluster/slots.json");
 }
 
 static void add_all_events(struct debug_collection *collection, const struct cluster_status *cluster)
@@ -95,33 +95,33 @@ static void add_all_events(struct debug_collection *collection, const struct clu
 	}
 }
 
-static void ask_nodes(struct debug_collection *collection, struct asker *asker)
+static void ask_nodes(struct debug_collection *collection, struct admin *admin)
 {
 	struct cluster_status status;
 	struct complaint why = { "" };
-	asker->wants_events = true;
-	asker->config.connect_ms = TIMEOUT_MS;
-	if (cluster_status_fetch(asker, &status, &why) == ERR_OK)
+	admin->wants_events = true;
+	admin->config.connect_ms = TIMEOUT_MS;
+	if (cluster_status_fetch(admin, &status, &why) == ERR_OK)
 		add_status(&collection->archive, &status.view);
 	else
 		fprintf(collection->missing, "cluster/status.json: %s\n", why.text);
 	add_all_events(collection, &status);
 	if (status.view.informed)
-		add_lists(collection, asker, (size_t)(status.view.informed - status.view.members));
+		add_lists(collection, admin, (size_t)(status.view.informed - status.view.members));
 	cluster_status_release(&status);
 }
 
 void debug_collect_cluster(struct debug_collection *collection, const char *conf)
 {
-	struct asker asker;
-	if (asker_open(conf, &asker, &(struct complaint){ "" }) == ERR_OK) {
-		ask_nodes(collection, &asker);
-		asker_close(&asker);
+	struct admin admin;
+	if (admin_open(conf, &admin, &(struct complaint){ "" }) == ERR_OK) {
+		ask_nodes(collection, &admin);
+		admin_close(&admin);
 		return;
 	}
 	fprintf(collection->missing, "status and events of %s: set CRATON_ADMIN_CONF to a craton.conf with which `craton status` works\n",
 	        collection->local_count ? "nodes on other hosts" : "the nodes");
 	if (collection->local_count && !collection->archive.has_failed)
-		ask_nodes(collection, &(struct asker){ .config = { .members = collection->local, .member_count = collection->local_count },
-		                                       .cluster = &(struct asker_cluster){ .id = { { 0 } } } });
+		ask_nodes(collection, &(struct admin){ .config = { .members = collection->local, .member_count = collection->local_count },
+		                                       .cluster = &(struct admin_cluster){ .id = { { 0 } } } });
 }

@@ -14,5 +14,5 @@ struct debug_collection {
 void debug_print_message(const struct debug_collection *collection, FILE *out, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* System, environment, settings, certificates, state folders and logs of this host. `conf`: the application's craton.conf, or NULL. */
 void debug_collect_host(struct debug_collection *collection, const char *conf);
-/* Status, events, members and slots, with an administrator's rights. `conf` as for asker_open; the local sockets are used if that fails. */
+/* Status, events, members and slots, with an administrator's rights. `conf` as for admin_open; the local sockets are used if that fails. */
 void debug_collect_cluster(struct debug_collection *collection, const char *conf);

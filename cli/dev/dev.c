@@ -49,20 +49,20 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 {
 	struct secret *so_pin = NULL, *pin = NULL;
 	Craton__Reply *reply = NULL;
-	struct asker asker;
-	enum err err = asker_open(dev_path(dev, NULL, "admin.conf"), &asker, complaint);
+	struct admin admin;
+	enum err err = admin_open(dev_path(dev, NULL, "admin.conf"), &admin, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = secret_load(dev_path(dev, NULL, "slot.so-pin"), NULL, NULL, 1, PIN_SIZE_MAX, &so_pin, complaint);
 	if (err == ERR_OK)
 		err = secret_load(dev_path(dev, NULL, "slot.pin"), NULL, NULL, 1, PIN_SIZE_MAX, &pin, complaint);
 	if (err == ERR_OK)
-		err = slot_create(&asker, &(struct new_slot){ .label = SLOT_LABEL, .so_pin = so_pin, .pin = pin }, &reply, complaint);
+		err = slot_create(&admin, &(struct new_slot){ .label = SLOT_LABEL, .so_pin = so_pin, .pin = pin }, &reply, complaint);
 	if (reply)
 		craton__reply__free_unpacked(reply, NULL);
 	secret_destroy(pin);
 	secret_destroy(so_pin);
-	asker_close(&asker);
+	admin_close(&admin);
 	return err;
 }
 

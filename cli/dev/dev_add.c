@@ -37,17 +37,17 @@ static enum err prepare(struct dev *dev, const char *token, struct complaint *co
 static enum err find_running(const struct dev *dev, const struct dev_node **out, struct complaint *complaint)
 {
 	struct member_status statuses[MEMBERS_MAX] = { 0 };
-	struct asker asker;
-	enum err err = asker_open(dev_path(dev, NULL, "admin.conf"), &asker, complaint);
+	struct admin admin;
+	enum err err = admin_open(dev_path(dev, NULL, "admin.conf"), &admin, complaint);
 	if (err != ERR_OK)
 		return err;
-	ask_status(&asker, statuses);
+	ask_status(&admin, statuses);
 	*out = NULL;
-	for (size_t i = 0; i < asker.config.member_count && i < dev->node_count && !*out; i++)
+	for (size_t i = 0; i < admin.config.member_count && i < dev->node_count && !*out; i++)
 		if (member_is_serving(&statuses[i]))
 			*out = &dev->nodes[i];
-	member_status_release(statuses, asker.config.member_count);
-	asker_close(&asker);
+	member_status_release(statuses, admin.config.member_count);
+	admin_close(&admin);
 	if (*out)
 		return ERR_OK;
 	complain(complaint, ERR_BUSY, "no node serves; start the cluster first: craton dev start --dir %s", shell_word_quote(dev->dir).text);
@@ -119,17 +119,17 @@ static enum err join(const struct dev *dev, const struct dev_programs *programs,
 static enum err await_successor(const struct dev *dev, const struct dev_node *node, int64_t since_ms, struct complaint *complaint)
 {
 	struct member_status statuses[MEMBERS_MAX];
-	struct asker asker;
+	struct admin admin;
 	bool is_there = false;
-	enum err err = asker_open(dev_path(dev, NULL, "admin.conf"), &asker, complaint);
+	enum err err = admin_open(dev_path(dev, NULL, "admin.conf"), &admin, complaint);
 	for (deadline_ms deadline = deadline_in(dev_patience_ms(dev)); err == ERR_OK && !is_there && !deadline_passed(deadline); poll(NULL, 0, LOOK_EVERY_MS)) {
-		ask_status(&asker, statuses);
+		ask_status(&admin, statuses);
 		const Craton__Status *body = member_status(&statuses[node - dev->nodes]);
 		is_there = body && body->started_ms_ago < clock_ms() - since_ms;
-		member_status_release(statuses, asker.config.member_count);
+		member_status_release(statuses, admin.config.member_count);
 	}
 	if (err == ERR_OK)
-		asker_close(&asker);
+		admin_close(&admin);
 	return err;
 }
 

@@ -86,7 +86,7 @@ static enum err say_no_majority(const struct dev *dev, const struct dev_node *no
 }
 
 /* *done once all that are waited for serve; ERR_REFUSED once all do but those for which waiting is no use. */
-static enum err look(const struct dev *dev, const struct asker *asker, const struct dev_node *only, bool *done,
+static enum err look(const struct dev *dev, const struct admin *admin, const struct dev_node *only, bool *done,
                      struct complaint *complaint)
 {
 	struct process_status processes[DEV_NODES_MAX];
@@ -95,7 +95,7 @@ static enum err look(const struct dev *dev, const struct asker *asker, const str
 	enum err err = control_status(dev, processes, complaint);
 	if (err != ERR_OK)
 		return err;
-	ask_status(asker, statuses);
+	ask_status(admin, statuses);
 	*done = true;
 	for (size_t i = 0; i < dev->node_count && err == ERR_OK; i++) {
 		bool is_awaited = only ? only == &dev->nodes[i] : !dev_has_left(dev, &dev->nodes[i], &processes[i]);
@@ -110,7 +110,7 @@ static enum err look(const struct dev *dev, const struct asker *asker, const str
 		if (err == ERR_OK && missing)
 			err = say_no_majority(dev, only, processes, missing, complaint);
 	}
-	member_status_release(statuses, asker->config.member_count);
+	member_status_release(statuses, admin->config.member_count);
 	return err == ERR_OK && *done && is_stuck ? ERR_REFUSED : err;
 }
 
@@ -139,19 +139,19 @@ int64_t dev_patience_ms(const struct dev *dev)
 enum err dev_wait(const struct dev *dev, const struct dev_node *only, struct complaint *complaint)
 {
 	deadline_ms deadline = deadline_in(dev_patience_ms(dev));
-	struct asker asker;
+	struct admin admin;
 	bool done = false;
-	enum err err = asker_open(dev_path(dev, NULL, "admin.conf"), &asker, complaint);
+	enum err err = admin_open(dev_path(dev, NULL, "admin.conf"), &admin, complaint);
 	if (err != ERR_OK)
 		return err;
 	while (err == ERR_OK && !done) {
-		err = look(dev, &asker, only, &done, complaint);
+		err = look(dev, &admin, only, &done, complaint);
 		if (err == ERR_OK && !done && deadline_passed(deadline))
 			err = ERR_TIMEOUT; /* the complaint has the last that was seen */
 		if (err == ERR_OK && !done)
 			poll(NULL, 0, LOOK_EVERY_MS);
 	}
-	asker_close(&asker);
+	admin_close(&admin);
 	return err;
 }
 

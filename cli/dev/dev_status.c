@@ -51,23 +51,23 @@ int dev_status_run(const struct options *options)
 	struct cluster_status status;
 	struct complaint complaint = { "" };
 	char dir[DEV_PATH_MAX];
-	struct asker asker;
+	struct admin admin;
 	struct dev dev = { 0 };
 	int exit_status = COMMAND_OK;
 	enum err err = dev_folder(options, dir, &complaint);
 	if (err == ERR_OK)
 		err = dev_load(dir, &dev, &complaint);
 	if (err == ERR_OK)
-		err = asker_open(dev_path(&dev, NULL, "admin.conf"), &asker, &complaint);
+		err = admin_open(dev_path(&dev, NULL, "admin.conf"), &admin, &complaint);
 	if (err != ERR_OK) {
 		dev_release(&dev);
 		return command_failed(&complaint);
 	}
 	if (control_status(&dev, processes, &complaint) != ERR_OK)
 		status_of_stopped(&dev, processes);
-	err = cluster_status_fetch(&asker, &status, &complaint);
+	err = cluster_status_fetch(&admin, &status, &complaint);
 	if (err == ERR_OK && status.count < dev.node_count)
-		err = complain(&complaint, ERR_CONFIG, "%s lacks a [member] section; it needs one for each node", asker.config.file);
+		err = complain(&complaint, ERR_CONFIG, "%s lacks a [member] section; it needs one for each node", admin.config.file);
 	for (size_t i = 0; err == ERR_OK && i < dev.node_count; i++)
 		if (!member_is_serving(&status.replies[i]) && !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
 			exit_status = COMMAND_FAILED;
@@ -76,7 +76,7 @@ int dev_status_run(const struct options *options)
 	else
 		exit_status = command_failed(&complaint);
 	cluster_status_release(&status);
-	asker_close(&asker);
+	admin_close(&admin);
 	dev_release(&dev);
 	return exit_status;
 }

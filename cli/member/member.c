@@ -24,8 +24,8 @@ enum member_progress member_progress(enum member_wish wish, const Craton__Member
 enum err member_task_begin(struct member_task *task, const struct options *options, struct complaint *complaint)
 {
 	*task = (struct member_task){ .options = options, .show_after = deadline_in(SHOW_AFTER_MS) };
-	enum err err = asker_open(options->conf, &task->asker, complaint);
-	task->cursor.asker = &task->asker;
+	enum err err = admin_open(options->conf, &task->admin, complaint);
+	task->cursor.admin = &task->admin;
 	return err;
 }
 
@@ -33,7 +33,7 @@ void member_task_end(struct member_task *task)
 {
 	secret_destroy(task->code);
 	pki_certificates_free(task->chain);
-	asker_close(&task->asker);
+	admin_close(&task->admin);
 }
 
 void member_task_show(struct member_task *task, const char *name, const char *text)

@@ -21,7 +21,7 @@ enum member_progress member_progress(enum member_wish wish, const Craton__Member
 
 /* One command at work. */
 struct member_task {
-	struct asker asker;
+	struct admin admin;
 	struct ask_cursor cursor;
 	const struct options *options;
 	deadline_ms show_after;       /* progress is shown from then on */
@@ -62,7 +62,7 @@ struct sponsor_token {
 };
 /* Gets the operator's consent to a lower level, and the token's PIN: the SO's, or the user's if its level is not trusted. The PIN comes
  * from an option's file, CRATON_TOKEN_SO_PIN, token-NODE.so-pin beside the settings, or the terminal. */
-enum err sponsor_token_prepare(const struct asker *asker, const struct options *options, const struct sponsor_token *token, struct secret **pin,
+enum err sponsor_token_prepare(const struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint);
 
 /* ---- member_code.c */

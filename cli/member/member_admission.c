@@ -19,18 +19,18 @@
 /* ---- the sponsor's PIN */
 
 /* `cratond init --softhsm` leaves it there. Only the folder of the settings in use counts: any other may be another cluster's. */
-static bool find_stored_pin(const struct asker *asker, const char *node, char path[PATH_MAX])
+static bool find_stored_pin(const struct admin *admin, const char *node, char path[PATH_MAX])
 {
 	char settings[PATH_MAX];
-	snprintf(settings, sizeof settings, "%s", asker->config.file);
+	snprintf(settings, sizeof settings, "%s", admin->config.file);
 	return snprintf(path, PATH_MAX, "%s/token-%s.so-pin", dirname(settings), node) < PATH_MAX && access(path, F_OK) == 0;
 }
 
 /* A node that joins under that name with an empty token has another SO PIN. */
-static void retire_stored_pin(const struct asker *asker, const char *node)
+static void retire_stored_pin(const struct admin *admin, const char *node)
 {
 	char path[PATH_MAX], old[PATH_MAX + 8];
-	if (!find_stored_pin(asker, node, path))
+	if (!find_stored_pin(admin, node, path))
 		return;
 	snprintf(old, sizeof old, "%s.old", path);
 	if (rename(path, old) != 0)
@@ -42,7 +42,7 @@ static bool is_softhsm_label(const struct sponsor_token *token)
 	return strncmp(token->label, "craton-", 7) == 0 && strcmp(token->label + 7, token->node) == 0;
 }
 
-enum err sponsor_token_prepare(const struct asker *asker, const struct options *options, const struct sponsor_token *token, struct secret **pin,
+enum err sponsor_token_prepare(const struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint)
 {
 	const struct lower_level lower = { token->applicant, token->lower_level, token->level };
@@ -52,7 +52,7 @@ enum err sponsor_token_prepare(const struct asker *asker, const struct options *
 	enum err err = *token->lower_level ? accept_level_confirm(options->accept_level, &lower, complaint) : ERR_OK;
 	if (err != ERR_OK)
 		return err;
-	if (!file && !getenv(SO_PIN_VARIABLE) && is_of_so && find_stored_pin(asker, token->node, stored))
+	if (!file && !getenv(SO_PIN_VARIABLE) && is_of_so && find_stored_pin(admin, token->node, stored))
 		file = stored;
 	if (file || getenv(SO_PIN_VARIABLE))
 		return secret_load(file, SO_PIN_VARIABLE, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
@@ -112,7 +112,7 @@ static enum err choose_authentication(struct admission *admission, struct compla
 		return ERR_OK;
 	if (err != ERR_OK || !admission->needs_code)
 		return err;
-	task->cursor.only = &task->asker.config.members[task->cursor.first];
+	task->cursor.only = &task->admin.config.members[task->cursor.first];
 	return member_code_read(task, admission->name, complaint);
 }
 
@@ -170,14 +170,14 @@ static enum err confirm_fingerprint(struct member_task *task, const char *name, 
 static enum err request_admission(struct admission *admission, const Craton__MemberMeetReply *met, const struct buf *certificate, struct complaint *complaint)
 {
 	struct member_task *task = admission->task;
-	const struct client_member *sponsor = &task->asker.config.members[task->cursor.first];
+	const struct client_member *sponsor = &task->admin.config.members[task->cursor.first];
 	const struct sponsor_token token = { sponsor->name, met->token_label, met->token_level, admission->name, met->lower_level };
 	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	struct id request_id = id_random();
 	struct secret *pin = NULL;
-	enum err err = sponsor_token_prepare(&task->asker, task->options, &token, &pin, complaint);
+	enum err err = sponsor_token_prepare(&task->admin, task->options, &token, &pin, complaint);
 	if (err != ERR_OK)
 		return err;
 	body.name = make_text_field(admission->name);
@@ -187,10 +187,10 @@ static enum err request_admission(struct admission *admission, const Craton__Mem
 	body.code = make_code_field(admission);
 	body.certificate = (ProtobufCBinaryData){ certificate->size, certificate->data };
 	request.request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
-	request.timeout_ms = (uint32_t)task->asker.config.command_ms;
+	request.timeout_ms = (uint32_t)task->admin.config.command_ms;
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_ADMIT;
 	request.member_admit = &body;
-	err = ask_member(&task->asker, sponsor, &request, task->asker.config.command_ms, &reply, complaint);
+	err = ask_member(&task->admin, sponsor, &request, task->admin.config.command_ms, &reply, complaint);
 	reply_free(reply);
 	secret_destroy(pin);
 	return err;
@@ -206,7 +206,7 @@ static enum err admit_host(struct admission *admission, const Craton__MemberMeet
 	enum err err = admission->needs_code ? member_code_certify(admission->task, admission->name, met, &certificate, complaint)
 	                                     : confirm_fingerprint(admission->task, admission->name, &met->transport_key, complaint);
 	if (err == ERR_OK && admission->needs_code && !met->is_enrolled)
-		retire_stored_pin(&admission->task->asker, admission->name);
+		retire_stored_pin(&admission->task->admin, admission->name);
 	if (err == ERR_OK)
 		err = request_admission(admission, met, &certificate, complaint);
 	buf_finish(&certificate);
@@ -230,12 +230,12 @@ static struct retry_result attempt_admission(void *data, size_t unused, struct c
 /* The first member of the settings; if no PIN was given, the first one whose PIN is stored. */
 static size_t choose_sponsor(const struct member_task *task)
 {
-	const struct client_config *config = &task->asker.config;
+	const struct client_config *config = &task->admin.config;
 	char path[PATH_MAX];
 	if (task->options->so_pin_file || task->options->pin_file || getenv(SO_PIN_VARIABLE))
 		return 0;
 	for (size_t i = 0; i < config->member_count; i++)
-		if (find_stored_pin(&task->asker, config->members[i].name, path))
+		if (find_stored_pin(&task->admin, config->members[i].name, path))
 			return i;
 	return 0;
 }
@@ -244,7 +244,7 @@ enum err member_admit(struct member_task *task, const char *name, bool *was_enro
 {
 	const char *through = task->options->through;
 	struct admission admission = { .task = task, .name = name, .preferred = choose_sponsor(task) };
-	if (through && !(admission.through = asker_member(&task->asker, through, complaint)))
+	if (through && !(admission.through = admin_member(&task->admin, through, complaint)))
 		return ERR_NOT_FOUND;
 	enum err err = retry_run(&(struct retry){ .count = 1, .deadline = DEADLINE_NEVER }, attempt_admission, &admission, complaint);
 	task->cursor.only = NULL;

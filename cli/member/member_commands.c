@@ -227,7 +227,7 @@ static enum err move(struct member_task *task, struct complaint *complaint)
 	body.address = (char *)(uintptr_t)task->options->address;
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_MOVE;
 	request.member_move = &body;
-	enum err err = move_check(&task->asker, task->options->operand, task->options->address, task->options->force, complaint);
+	enum err err = move_check(&task->admin, task->options->operand, task->options->address, task->options->force, complaint);
 	if (err == ERR_OK)
 		err = change(task, &request, &id, complaint);
 	if (err == ERR_OK)

@@ -31,7 +31,7 @@ struct probe_result {
 	char node[IDENTITY_NAME_MAX + 1]; /* empty: no node answered */
 };
 
-static void probe_through(const struct asker *asker, const struct client_member *through, const char *address, struct probe_result *result)
+static void probe_through(const struct admin *admin, const struct client_member *through, const char *address, struct probe_result *result)
 {
 	Craton__AddressProbe body = CRATON__ADDRESS_PROBE__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -40,7 +40,7 @@ static void probe_through(const struct asker *asker, const struct client_member 
 	body.address = (char *)(uintptr_t)address;
 	request.body_case = CRATON__REQUEST__BODY_ADDRESS_PROBE;
 	request.address_probe = &body;
-	if (ask_member(asker, through, &request, PROBE_PATIENCE_MS, &reply, &ignored) != ERR_OK ||
+	if (ask_member(admin, through, &request, PROBE_PATIENCE_MS, &reply, &ignored) != ERR_OK ||
 	    reply_check(&reply, CRATON__REPLY__BODY_ADDRESS_PROBE, &ignored) != ERR_OK)
 		return;
 	result->was_tried = true;
@@ -49,35 +49,35 @@ static void probe_through(const struct asker *asker, const struct client_member 
 }
 
 /* The nodes try it, since the administrator's host need not be on their network. The moved node itself is the last resort. */
-static struct probe_result probe_address(const struct asker *asker, const struct cluster_view *view, const struct view_member *moved, const char *address)
+static struct probe_result probe_address(const struct admin *admin, const struct cluster_view *view, const struct view_member *moved, const char *address)
 {
 	struct probe_result result = { .was_tried = false };
-	for (size_t i = 0; i < asker->config.member_count && !*result.node; i++)
+	for (size_t i = 0; i < admin->config.member_count && !*result.node; i++)
 		if (&view->members[i] != moved && view->members[i].has_answered && view_belongs(&view->members[i]))
-			probe_through(asker, &asker->config.members[i], address, &result);
+			probe_through(admin, &admin->config.members[i], address, &result);
 	if (!result.was_tried && moved->has_answered)
-		probe_through(asker, &asker->config.members[moved - view->members], address, &result);
+		probe_through(admin, &admin->config.members[moved - view->members], address, &result);
 	return result;
 }
 
 /* Two nodes that have swapped their addresses pass through a third one, at which neither listens. */
-static bool has_swapped(const struct asker *asker, const struct cluster_view *view, const struct view_member *moved)
+static bool has_swapped(const struct admin *admin, const struct cluster_view *view, const struct view_member *moved)
 {
-	struct probe_result result = probe_address(asker, view, moved, moved->record->address);
+	struct probe_result result = probe_address(admin, view, moved, moved->record->address);
 	return *result.node && strcmp(result.node, moved->record->name) != 0;
 }
 
 /* A script may move a node before it restarts it, so only an operator at a terminal is stopped. */
-static enum err check_running(const struct asker *asker, const struct cluster_view *view, const struct view_member *moved, const char *address,
+static enum err check_running(const struct admin *admin, const struct cluster_view *view, const struct view_member *moved, const char *address,
                               struct complaint *complaint)
 {
 	const char *name = moved->record->name;
-	struct probe_result result = probe_address(asker, view, moved, address);
+	struct probe_result result = probe_address(admin, view, moved, address);
 	if (!result.was_tried || strcmp(result.node, name) == 0)
 		return ERR_OK;
 	if (*result.node)
 		return complain(complaint, ERR_REFUSED, "node %s answers at %s, not %s; give the [raft] listen address of %s", result.node, address, name, name);
-	if (has_swapped(asker, view, moved))
+	if (has_swapped(admin, view, moved))
 		fprintf(stderr, "craton: %s does not answer at %s; move it again once its own address is free\n", name, address);
 	else if (!isatty(STDIN_FILENO))
 		fprintf(stderr, "craton: %s runs, but does not answer at %s yet; `craton status` fails until it is restarted there\n", name, address);
@@ -95,7 +95,7 @@ static const struct view_member *find_present(const struct cluster_view *view, c
 	return NULL;
 }
 
-static enum err check_move(const struct asker *asker, const struct cluster_view *view, const char *name, const char *address, bool is_forced,
+static enum err check_move(const struct admin *admin, const struct cluster_view *view, const char *name, const char *address, bool is_forced,
                            struct complaint *complaint)
 {
 	const struct view_member *moved = find_present(view, name);
@@ -104,17 +104,17 @@ static enum err check_move(const struct asker *asker, const struct cluster_view 
 	if (is_forced || !view->has_majority || !moved || strcmp(moved->record->address, address) == 0)
 		return ERR_OK;
 	if (moved->is_running)
-		return check_running(asker, view, moved, address, complaint);
+		return check_running(admin, view, moved, address, complaint);
 	fprintf(stderr, "craton: %s is not running, so %s is not checked; see `craton status` after its start\n", name, address);
 	return ERR_OK;
 }
 
-enum err move_check(const struct asker *asker, const char *name, const char *address, bool is_forced, struct complaint *complaint)
+enum err move_check(const struct admin *admin, const char *name, const char *address, bool is_forced, struct complaint *complaint)
 {
 	struct cluster_status status;
-	enum err err = cluster_status_fetch(asker, &status, complaint);
+	enum err err = cluster_status_fetch(admin, &status, complaint);
 	if (err == ERR_OK)
-		err = check_move(asker, &status.view, name, address, is_forced, complaint);
+		err = check_move(admin, &status.view, name, address, is_forced, complaint);
 	cluster_status_release(&status);
 	return err;
 }

@@ -28,10 +28,10 @@ int spare_list_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct cluster_status status;
-	struct asker asker;
-	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+	struct admin admin;
+	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = cluster_status_fetch(&asker, &status, &complaint);
+	enum err err = cluster_status_fetch(&admin, &status, &complaint);
 	const Craton__Status *facts = status.view.facts;
 	if (err == ERR_OK && (!facts || facts->level < SPARE_LEVEL))
 		err = complain(&complaint, ERR_CLOSED, "no reachable member supports spare tokens; see `craton status`, and run `craton cluster upgrade` after an upgrade");
@@ -40,7 +40,7 @@ int spare_list_run(const struct options *options)
 	else if (err == ERR_OK)
 		print_table(facts);
 	cluster_status_release(&status);
-	asker_close(&asker);
+	admin_close(&admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
@@ -50,7 +50,7 @@ static char *as_field(const char *text)
 	return (char *)(uintptr_t)(text ? text : "");
 }
 
-enum err spare_set(const struct asker *asker, Craton__SpareToken *token, bool is_removed, struct complaint *complaint)
+enum err spare_set(const struct admin *admin, Craton__SpareToken *token, bool is_removed, struct complaint *complaint)
 {
 	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -58,21 +58,21 @@ enum err spare_set(const struct asker *asker, Craton__SpareToken *token, bool is
 	body.is_removed = is_removed;
 	request.body_case = CRATON__REQUEST__BODY_SPARE_SET;
 	request.spare_set = &body;
-	return ask_deed(asker, &request, complaint);
+	return ask_mutation(admin, &request, complaint);
 }
 
 static int set_named(const struct options *options, bool is_removed)
 {
 	Craton__SpareToken token = CRATON__SPARE_TOKEN__INIT;
 	struct complaint complaint = { "" };
-	struct asker asker;
+	struct admin admin;
 	token.name = as_field(options->operand);
 	token.label = as_field(options->label);
 	token.serial = as_field(options->serial);
-	enum err err = asker_open(options->conf, &asker, &complaint);
+	enum err err = admin_open(options->conf, &admin, &complaint);
 	if (err == ERR_OK) {
-		err = spare_set(&asker, &token, is_removed, &complaint);
-		asker_close(&asker);
+		err = spare_set(&admin, &token, is_removed, &complaint);
+		admin_close(&admin);
 	}
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
@@ -97,7 +97,7 @@ static enum err parse_day(const char *text, int64_t *day_ms, struct complaint *c
 	return ERR_OK;
 }
 
-static enum err record_check(const struct asker *asker, const Craton__Status *body, const struct options *options, struct complaint *complaint)
+static enum err record_check(const struct admin *admin, const Craton__Status *body, const struct options *options, struct complaint *complaint)
 {
 	size_t at = 0;
 	if (!body || body->level < SPARE_PASSED_LEVEL)
@@ -111,21 +111,21 @@ static enum err record_check(const struct asker *asker, const Craton__Status *bo
 		return complain(complaint, ERR_CONFIG, "spare token %s has serial %s; give the --serial that `cratond -c FILE domain show BACKUP` printed. "
 		                "If they differ, another token was checked", token.name, token.serial);
 	enum err err = parse_day(options->date, &token.passed_ms, complaint);
-	return err == ERR_OK ? spare_set(asker, &token, false, complaint) : err;
+	return err == ERR_OK ? spare_set(admin, &token, false, complaint) : err;
 }
 
 int spare_passed_run(const struct options *options)
 {
 	struct cluster_status status;
 	struct complaint complaint = { "" };
-	struct asker asker;
-	if (asker_open(options->conf, &asker, &complaint) != ERR_OK)
+	struct admin admin;
+	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = cluster_status_fetch(&asker, &status, &complaint);
+	enum err err = cluster_status_fetch(&admin, &status, &complaint);
 	if (err == ERR_OK)
-		err = record_check(&asker, status.view.facts, options, &complaint);
+		err = record_check(&admin, status.view.facts, options, &complaint);
 	cluster_status_release(&status);
-	asker_close(&asker);
+	admin_close(&admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 

@@ -3,4 +3,4 @@
 #include "cli/ask.h"
 
 /* Tells the cluster of a spare token, or has it forget one. */
-enum err spare_set(const struct asker *asker, Craton__SpareToken *token, bool is_removed, struct complaint *complaint);
+enum err spare_set(const struct admin *admin, Craton__SpareToken *token, bool is_removed, struct complaint *complaint);

@@ -31,9 +31,9 @@ static enum err take_keys(struct ask_cursor *cursor, const struct options *optio
 {
 	Craton__Reply *reply = NULL;
 	struct secret *pin = NULL;
-	cursor->only = &cursor->asker->config.members[cursor->first];
+	cursor->only = &cursor->admin->config.members[cursor->first];
 	const struct sponsor_token token = { cursor->only->name, met->token_label, met->token_level, met->token->name, met->lower_level };
-	enum err err = sponsor_token_prepare(cursor->asker, options, &token, &pin, complaint);
+	enum err err = sponsor_token_prepare(cursor->admin, options, &token, &pin, complaint);
 	if (err == ERR_OK)
 		err = ask(cursor, text, pin, met->lower_level, &reply, complaint);
 	if (err == ERR_OK && (fwrite(reply->spare_admit->answer.data, 1, reply->spare_admit->answer.len, stdout) != reply->spare_admit->answer.len || fflush(stdout) != 0))
@@ -46,10 +46,10 @@ static enum err take_keys(struct ask_cursor *cursor, const struct options *optio
 }
 
 /* The keys are given by then, so that nothing here is an error of the command. */
-static void note_spare(const struct asker *asker, Craton__SpareToken *spare)
+static void note_spare(const struct admin *admin, Craton__SpareToken *spare)
 {
 	struct complaint why = { "" };
-	enum err err = armour_await_enrolled() ? spare_set(asker, spare, false, &why) : complain(&why, ERR_CLOSED, "the enrolment was not confirmed");
+	enum err err = armour_await_enrolled() ? spare_set(admin, spare, false, &why) : complain(&why, ERR_CLOSED, "the enrolment was not confirmed");
 	if (err == ERR_OK)
 		fprintf(stderr, "The cluster knows spare token %s from now on.\n", spare->name);
 	else
@@ -68,7 +68,7 @@ static enum err admit(struct ask_cursor *cursor, const struct options *options, 
 	if (err == ERR_OK)
 		err = take_keys(cursor, options, text, met, complaint);
 	if (err == ERR_OK)
-		note_spare(cursor->asker, met->token);
+		note_spare(cursor->admin, met->token);
 	craton__reply__free_unpacked(reply, NULL);
 	return err;
 }
@@ -76,20 +76,20 @@ static enum err admit(struct ask_cursor *cursor, const struct options *options, 
 int spare_admit_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
-	struct asker asker;
+	struct admin admin;
 	struct buf text;
 	buf_init(&text, REQUEST_MAX);
-	enum err err = asker_open(options->conf, &asker, &complaint);
+	enum err err = admin_open(options->conf, &admin, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
-	struct ask_cursor cursor = { .asker = &asker };
-	if (options->through && !(cursor.only = asker_member(&asker, options->through, &complaint)))
+	struct ask_cursor cursor = { .admin = &admin };
+	if (options->through && !(cursor.only = admin_member(&admin, options->through, &complaint)))
 		err = ERR_NOT_FOUND;
 	if (err == ERR_OK)
 		err = armour_read(&text, &complaint);
 	if (err == ERR_OK)
 		err = admit(&cursor, options, &text, &complaint);
 	buf_finish(&text);
-	asker_close(&asker);
+	admin_close(&admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

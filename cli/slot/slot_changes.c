@@ -12,22 +12,22 @@ int slot_run_action(const struct options *options, slot_action *act)
 	struct complaint complaint = { "" };
 	const Craton__SlotInfo *slot = NULL;
 	Craton__Reply *list = NULL;
-	struct asker asker;
-	enum err err = asker_open(options->conf, &asker, &complaint);
+	struct admin admin;
+	enum err err = admin_open(options->conf, &admin, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
-	err = slots_ask(&asker, &list, &complaint);
+	err = slots_ask(&admin, &list, &complaint);
 	if (err == ERR_OK)
 		slot = slot_named(list->slot_list, options->operand, &complaint);
 	if (slot)
-		err = act(&asker, options, slot, &complaint);
+		err = act(&admin, options, slot, &complaint);
 	if (list)
 		craton__reply__free_unpacked(list, NULL);
-	asker_close(&asker);
+	admin_close(&admin);
 	return slot && err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
-static enum err set_access(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+static enum err set_access(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                            struct complaint *complaint)
 {
 	Craton__SlotAccess body = CRATON__SLOT_ACCESS__INIT;
@@ -40,7 +40,7 @@ static enum err set_access(const struct asker *asker, const struct options *opti
 	request.body_case = CRATON__REQUEST__BODY_SLOT_ACCESS;
 	request.slot_access = &body;
 	if (err == ERR_OK)
-		err = ask_deed(asker, &request, complaint);
+		err = ask_mutation(admin, &request, complaint);
 	free(who.copy);
 	return err;
 }
@@ -55,7 +55,7 @@ int slot_access_run(const struct options *options)
 	return slot_run_action(options, set_access);
 }
 
-static enum err set_limits(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+static enum err set_limits(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                            struct complaint *complaint)
 {
 	Craton__SlotSet body = CRATON__SLOT_SET__INIT;
@@ -64,7 +64,7 @@ static enum err set_limits(const struct asker *asker, const struct options *opti
 	body.slot = slot->slot;
 	request.body_case = CRATON__REQUEST__BODY_SLOT_SET;
 	request.slot_set = &body;
-	return err == ERR_OK ? ask_deed(asker, &request, complaint) : err;
+	return err == ERR_OK ? ask_mutation(admin, &request, complaint) : err;
 }
 
 int slot_set_run(const struct options *options)
@@ -72,7 +72,7 @@ int slot_set_run(const struct options *options)
 	return slot_run_action(options, set_limits);
 }
 
-static enum err remove_slot(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+static enum err remove_slot(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                             struct complaint *complaint)
 {
 	Craton__SlotRemove body = CRATON__SLOT_REMOVE__INIT;
@@ -84,7 +84,7 @@ static enum err remove_slot(const struct asker *asker, const struct options *opt
 	body.slot = slot->slot;
 	request.body_case = CRATON__REQUEST__BODY_SLOT_REMOVE;
 	request.slot_remove = &body;
-	return err == ERR_OK ? ask_deed(asker, &request, complaint) : err;
+	return err == ERR_OK ? ask_mutation(admin, &request, complaint) : err;
 }
 
 int slot_remove_run(const struct options *options)
@@ -92,10 +92,10 @@ int slot_remove_run(const struct options *options)
 	return slot_run_action(options, remove_slot);
 }
 
-static enum err change_logins(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+static enum err change_logins(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                               Craton__Request *request, struct complaint *complaint)
 {
-	enum err err = ask_deed(asker, request, complaint);
+	enum err err = ask_mutation(admin, request, complaint);
 	if (err != ERR_OK || !options->json)
 		return err;
 	json_t *document = json_object();
@@ -105,7 +105,7 @@ static enum err change_logins(const struct asker *asker, const struct options *o
 	return ERR_OK;
 }
 
-static enum err unlock(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+static enum err unlock(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                        struct complaint *complaint)
 {
 	Craton__SlotUnlock body = CRATON__SLOT_UNLOCK__INIT;
@@ -113,7 +113,7 @@ static enum err unlock(const struct asker *asker, const struct options *options,
 	body.slot = slot->slot;
 	request.body_case = CRATON__REQUEST__BODY_SLOT_UNLOCK;
 	request.slot_unlock = &body;
-	return change_logins(asker, options, slot, &request, complaint);
+	return change_logins(admin, options, slot, &request, complaint);
 }
 
 int slot_unlock_run(const struct options *options)
@@ -121,7 +121,7 @@ int slot_unlock_run(const struct options *options)
 	return slot_run_action(options, unlock);
 }
 
-static enum err end_logins(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot,
+static enum err end_logins(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                            struct complaint *complaint)
 {
 	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
@@ -129,7 +129,7 @@ static enum err end_logins(const struct asker *asker, const struct options *opti
 	body.slot = slot->slot;
 	request.body_case = CRATON__REQUEST__BODY_SLOT_LOGOUT;
 	request.slot_logout = &body;
-	return change_logins(asker, options, slot, &request, complaint);
+	return change_logins(admin, options, slot, &request, complaint);
 }
 
 int slot_logout_run(const struct options *options)

@@ -42,10 +42,10 @@ static enum err send_creation(struct ask_cursor *cursor, const struct new_slot *
 	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_CREATE, complaint) : err;
 }
 
-enum err slot_create(const struct asker *asker, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint)
+enum err slot_create(const struct admin *admin, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint)
 {
 	enum err err = check_label(slot->label, complaint);
-	return err == ERR_OK ? send_creation(&(struct ask_cursor){ .asker = asker }, slot, id_random(), out, complaint) : err;
+	return err == ERR_OK ? send_creation(&(struct ask_cursor){ .admin = admin }, slot, id_random(), out, complaint) : err;
 }
 
 /* ---- the request id, which lies beside craton.conf until the command has shown the result */
@@ -125,12 +125,12 @@ static void print_slot(uint32_t slot, const char *serial)
 	fflush(stdout);
 }
 
-static enum err confirm_existing(const struct asker *asker, const Craton__SlotInfo *existing, const struct new_slot *slot, struct complaint *complaint)
+static enum err confirm_existing(const struct admin *admin, const Craton__SlotInfo *existing, const struct new_slot *slot, struct complaint *complaint)
 {
 	struct complaint why = { "its access list is different" };
-	enum err err = admits_all(existing, &slot->who) ? slot_pin_verify(asker, existing, CRATON__ROLE__ROLE_USER, slot->pin, &why) : ERR_REFUSED;
+	enum err err = admits_all(existing, &slot->who) ? slot_pin_verify(admin, existing, CRATON__ROLE__ROLE_USER, slot->pin, &why) : ERR_REFUSED;
 	if (err == ERR_OK)
-		err = slot_pin_verify(asker, existing, CRATON__ROLE__ROLE_SO, slot->so_pin, &why);
+		err = slot_pin_verify(admin, existing, CRATON__ROLE__ROLE_SO, slot->so_pin, &why);
 	if (err != ERR_OK)
 		return complain(complaint, err, "slot %" PRIu32 " has the label %s already, and was left as it is (%s). Choose another label, or change that "
 		                "slot with `craton slot pin` or `craton slot access`", existing->slot, slot->label, why.text);
@@ -139,14 +139,14 @@ static enum err confirm_existing(const struct asker *asker, const Craton__SlotIn
 }
 
 /* ERR_NOT_FOUND: no slot has the label. */
-static enum err find_existing(const struct asker *asker, const struct new_slot *slot, struct complaint *complaint)
+static enum err find_existing(const struct admin *admin, const struct new_slot *slot, struct complaint *complaint)
 {
 	Craton__Reply *list = NULL;
-	enum err err = slots_ask(asker, &list, complaint);
+	enum err err = slots_ask(admin, &list, complaint);
 	if (err != ERR_OK)
 		return err;
 	const Craton__SlotInfo *existing = find_newest(list->slot_list, slot->label);
-	err = existing ? confirm_existing(asker, existing, slot, complaint)
+	err = existing ? confirm_existing(admin, existing, slot, complaint)
 	               : complain(complaint, ERR_NOT_FOUND, "the slot %s was removed or renamed during this command; run it again", slot->label);
 	reply_free(list);
 	return err;
@@ -154,50 +154,50 @@ static enum err find_existing(const struct asker *asker, const struct new_slot *
 
 /* ---- the command */
 
-static void warn_of_twin(const struct asker *asker, const char *label)
+static void warn_of_twin(const struct admin *admin, const char *label)
 {
 	Craton__Reply *list = NULL;
-	const Craton__SlotInfo *twin = slots_ask(asker, &list, NULL) == ERR_OK ? find_newest(list->slot_list, label) : NULL;
+	const Craton__SlotInfo *twin = slots_ask(admin, &list, NULL) == ERR_OK ? find_newest(list->slot_list, label) : NULL;
 	if (twin)
 		fprintf(stderr, "craton: warning: slot %" PRIu32 " has the label %s too; an application that sees both must name its slot by id\n", twin->slot, label);
 	reply_free(list);
 }
 
 /* A resumed request may have been applied with the earlier command's PINs, and its slot may have been removed since. */
-static enum err create_once(const struct asker *asker, const struct new_slot *slot, const struct pending_creation *pending, struct complaint *complaint)
+static enum err create_once(const struct admin *admin, const struct new_slot *slot, const struct pending_creation *pending, struct complaint *complaint)
 {
-	struct ask_cursor cursor = { .asker = asker };
+	struct ask_cursor cursor = { .admin = admin };
 	Craton__Reply *reply = NULL;
 	enum err err = send_creation(&cursor, slot, pending->request_id, &reply, complaint);
 	if (pending->is_resumed && cursor.codes.rv == CKR_SLOT_ID_INVALID)
 		err = send_creation(&cursor, slot, id_random(), &reply, complaint);
 	if (err == ERR_OK && pending->is_resumed)
-		err = find_existing(asker, slot, complaint);
+		err = find_existing(admin, slot, complaint);
 	else if (err == ERR_OK)
 		print_slot(reply->slot_create->slot, reply->slot_create->serial);
 	reply_free(reply);
 	return err;
 }
 
-static enum err create_or_find(const struct asker *asker, const struct new_slot *slot, bool is_interactive, struct complaint *complaint)
+static enum err create_or_find(const struct admin *admin, const struct new_slot *slot, bool is_interactive, struct complaint *complaint)
 {
 	struct pending_creation pending;
 	enum err err = ERR_NOT_FOUND;
-	open_pending(asker->config.file, slot->label, &pending);
+	open_pending(admin->config.file, slot->label, &pending);
 	if (is_interactive || pending.is_resumed)
-		err = find_existing(asker, slot, complaint);
+		err = find_existing(admin, slot, complaint);
 	else
-		warn_of_twin(asker, slot->label);
+		warn_of_twin(admin, slot->label);
 	if (err == ERR_OK)
 		fprintf(stderr, "craton: this slot existed already, with these PINs\n");
 	bool is_sent = pending.is_resumed || err == ERR_NOT_FOUND;
 	if (err == ERR_NOT_FOUND)
-		err = create_once(asker, slot, &pending, complaint);
+		err = create_once(admin, slot, &pending, complaint);
 	close_pending(&pending, !is_sent || (!ask_may_repeat(err) && !ferror(stdout)));
 	return err;
 }
 
-static enum err read_pins_and_create(const struct asker *asker, const struct options *options, struct new_slot *slot, struct complaint *complaint)
+static enum err read_pins_and_create(const struct admin *admin, const struct options *options, struct new_slot *slot, struct complaint *complaint)
 {
 	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN", "PIN of the security officer" };
 	const struct pin_origin user = { options->pin_file, "CRATON_PIN", "PIN of the user" };
@@ -208,7 +208,7 @@ static enum err read_pins_and_create(const struct asker *asker, const struct opt
 	slot->so_pin = so_pin;
 	slot->pin = pin;
 	if (err == ERR_OK)
-		err = create_or_find(asker, slot, slot_pin_is_typed(&so) || slot_pin_is_typed(&user) || isatty(STDOUT_FILENO), complaint);
+		err = create_or_find(admin, slot, slot_pin_is_typed(&so) || slot_pin_is_typed(&user) || isatty(STDOUT_FILENO), complaint);
 	secret_destroy(pin);
 	secret_destroy(so_pin);
 	return err;
@@ -226,17 +226,17 @@ int slot_create_run(const struct options *options)
 	struct complaint complaint = { "" };
 	char typed[4 * LABEL_SIZE_MAX] = "";
 	struct new_slot slot = { .label = options->label ? options->label : typed };
-	struct asker asker;
+	struct admin admin;
 	enum err err = who_parse(options->allow, &slot.who, &complaint);
 	if (err == ERR_OK && !options->label)
 		err = prompt_label(typed, sizeof typed, &complaint);
 	if (err == ERR_OK)
 		err = check_label(slot.label, &complaint);
 	if (err == ERR_OK)
-		err = asker_open(options->conf, &asker, &complaint);
+		err = admin_open(options->conf, &admin, &complaint);
 	if (err == ERR_OK) {
-		err = read_pins_and_create(&asker, options, &slot, &complaint);
-		asker_close(&asker);
+		err = read_pins_and_create(&admin, options, &slot, &complaint);
+		admin_close(&admin);
 	}
 	free(slot.who.copy);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);

@@ -91,9 +91,9 @@ static enum err explain_refusal(const struct pin_change *change, struct complain
 	return ERR_REFUSED;
 }
 
-static enum err send_change(const struct asker *asker, struct pin_change *change, struct complaint *complaint)
+static enum err send_change(const struct admin *admin, struct pin_change *change, struct complaint *complaint)
 {
-	struct ask_cursor cursor = { .asker = asker };
+	struct ask_cursor cursor = { .admin = admin };
 	Craton__SlotPin body = CRATON__SLOT_PIN__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
@@ -115,24 +115,24 @@ static enum err send_change(const struct asker *asker, struct pin_change *change
 }
 
 /* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's bytes come first. */
-static enum err send_both_forms(const struct asker *asker, struct pin_change *change, struct complaint *complaint)
+static enum err send_both_forms(const struct admin *admin, struct pin_change *change, struct complaint *complaint)
 {
 	const struct secret *raw = change->pin;
-	enum err err = send_change(asker, change, complaint);
+	enum err err = send_change(admin, change, complaint);
 	if (change->rv != CKR_PIN_INCORRECT || !secret_text_find_addition(raw))
 		return err;
 	struct secret *trimmed = secret_text_trim(raw);
 	change->pin = trimmed;
 	if (trimmed)
-		err = send_change(asker, change, complaint);
+		err = send_change(admin, change, complaint);
 	change->pin = raw;
 	secret_destroy(trimmed);
 	return err;
 }
 
-enum err slot_pin_verify(const struct asker *asker, const Craton__SlotInfo *slot, Craton__Role role, const struct secret *pin, struct complaint *complaint)
+enum err slot_pin_verify(const struct admin *admin, const Craton__SlotInfo *slot, Craton__Role role, const struct secret *pin, struct complaint *complaint)
 {
-	return send_change(asker, &(struct pin_change){ .slot = slot, .role = role, .shown_role = role, .pin = pin }, complaint);
+	return send_change(admin, &(struct pin_change){ .slot = slot, .role = role, .shown_role = role, .pin = pin }, complaint);
 }
 
 /* ---- the command */
@@ -156,7 +156,7 @@ static void print_result(const struct options *options, const struct pin_change 
 		printf("Applications stay logged in, and need the new PIN for their next login. `craton slot logout %" PRIu32 "` ends all logins.\n", slot->slot);
 }
 
-static enum err change_pin(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint)
+static enum err change_pin(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	const struct pin_origin user = { options->pin_file, "CRATON_PIN", "Current PIN of the user" };
 	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN", "Current PIN of the security officer" };
@@ -169,7 +169,7 @@ static enum err change_pin(const struct asker *asker, const struct options *opti
 	change.pin = pin;
 	change.new_pin = new_pin;
 	if (err == ERR_OK)
-		err = send_both_forms(asker, &change, complaint);
+		err = send_both_forms(admin, &change, complaint);
 	if (err == ERR_OK)
 		print_result(options, &change);
 	secret_destroy(new_pin);

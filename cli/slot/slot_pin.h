@@ -12,4 +12,4 @@ bool slot_pin_is_typed(const struct pin_origin *origin);
 /* A PIN that is being chosen: typed twice, or read without an editor's additions (base/secret_text.h). ERR_CONFIG, ERR_REFUSED. */
 enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out, struct complaint *complaint);
 /* Whether the slot has this PIN. A wrong one is counted. ERR_REFUSED. */
-enum err slot_pin_verify(const struct asker *asker, const Craton__SlotInfo *slot, Craton__Role role, const struct secret *pin, struct complaint *complaint);
+enum err slot_pin_verify(const struct admin *admin, const Craton__SlotInfo *slot, Craton__Role role, const struct secret *pin, struct complaint *complaint);

@@ -24,14 +24,14 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 	return ERR_OK;
 }
 
-enum err slots_ask(const struct asker *asker, Craton__Reply **out, struct complaint *complaint)
+enum err slots_ask(const struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
-	request.timeout_ms = (uint32_t)asker->config.command_ms;
+	request.timeout_ms = (uint32_t)admin->config.command_ms;
 	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
 	request.slot_list = &body;
-	enum err err = ask_any(asker, &request, out, complaint);
+	enum err err = ask_any(admin, &request, out, complaint);
 	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_LIST, complaint) : err;
 }
 
@@ -114,17 +114,17 @@ int slot_list_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	Craton__Reply *reply = NULL;
-	struct asker asker;
-	enum err err = asker_open(options->conf, &asker, &complaint);
+	struct admin admin;
+	enum err err = admin_open(options->conf, &admin, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
-	err = slots_ask(&asker, &reply, &complaint);
+	err = slots_ask(&admin, &reply, &complaint);
 	if (err == ERR_OK && options->json)
 		json_print(slots_to_json(reply->slot_list));
 	else if (err == ERR_OK)
 		print_slots(stdout, reply->slot_list);
 	if (reply)
 		craton__reply__free_unpacked(reply, NULL);
-	asker_close(&asker);
+	admin_close(&admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

@@ -25,14 +25,14 @@ struct new_slot {
 	struct who who;
 };
 /* Once, whichever member is asked and however often. */
-enum err slot_create(const struct asker *asker, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint);
+enum err slot_create(const struct admin *admin, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint);
 
 /* All slots, the caller's. */
-enum err slots_ask(const struct asker *asker, Craton__Reply **out, struct complaint *complaint);
+enum err slots_ask(const struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 json_t *slots_to_json(const Craton__SlotListReply *list);
 /* The one with this id (all digits) or label. ERR_NOT_FOUND with a line, also where several have the label. */
 const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name, struct complaint *complaint);
 
-typedef enum err slot_action(const struct asker *asker, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint);
+typedef enum err slot_action(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint);
 /* Runs a command on the slot that its operand names. Returns the exit status. */
 int slot_run_action(const struct options *options, slot_action *act);

@@ -12,7 +12,7 @@ struct refusal {
 static char folder[] = "/tmp/craton-test-XXXXXX", conf[64], sockets[2][64];
 static struct refusal refusals[2];
 static struct fake_node *nodes[2];
-static struct asker asker;
+static struct admin admin;
 static struct complaint complaint;
 
 static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
@@ -39,12 +39,12 @@ static void set_up(void)
 		nodes[i] = fake_node_start(names[i], sockets[i], answer_request, &refusals[i]);
 	}
 	fclose(file);
-	CU_ASSERT_EQUAL_FATAL(asker_open(conf, &asker, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(admin_open(conf, &admin, &complaint), ERR_OK);
 }
 
 static void tear_down(void)
 {
-	asker_close(&asker);
+	admin_close(&admin);
 	for (size_t i = 0; i < 2; i++) {
 		fake_node_stop(nodes[i]);
 		unlink(sockets[i]);
@@ -61,7 +61,7 @@ static enum err send_unlock(struct refusal first, struct refusal second)
 	request.slot_unlock = &body;
 	refusals[0] = first;
 	refusals[1] = second;
-	return ask_deed(&asker, &request, &complaint);
+	return ask_mutation(&admin, &request, &complaint);
 }
 
 static void unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade(void)

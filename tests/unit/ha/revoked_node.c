@@ -102,7 +102,7 @@ static void stop_node(struct tls_node *node)
 }
 
 /* The revoked node is the first of craton.conf. */
-static void open_cluster(struct asker *asker)
+static void open_cluster(struct admin *admin)
 {
 	struct tls_credentials credentials;
 	authority = test_authority_create();
@@ -116,12 +116,12 @@ static void open_cluster(struct asker *asker)
 	fprintf(file, "[tls]\nauthority = authority.crt\ncertificate = own.crt\nkey = own.key\n[members]\nlearn = no\n"
 	        "[member a]\naddress = 127.0.0.1:%u\n[member b]\naddress = 127.0.0.1:%u\n", revoked.port, other.port);
 	fclose(file);
-	CU_ASSERT_EQUAL_FATAL(asker_open(test_authority_file(authority, "craton", "conf"), asker, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(admin_open(test_authority_file(authority, "craton", "conf"), admin, NULL), ERR_OK);
 }
 
-static void close_cluster(struct asker *asker)
+static void close_cluster(struct admin *admin)
 {
-	asker_close(asker);
+	admin_close(admin);
 	stop_node(&revoked);
 	stop_node(&other);
 	test_authority_destroy(authority);
@@ -148,21 +148,21 @@ static void call_often(struct group *group)
 
 static void new_library_sends_no_request_to_a_revoked_node(void)
 {
-	struct asker asker;
-	open_cluster(&asker);
+	struct admin admin;
+	open_cluster(&admin);
 	other.tells_revocation = true;
-	struct group *group = group_create_configured(&asker.config, asker.tls, false);
+	struct group *group = group_create_configured(&admin.config, admin.tls, false);
 	call_often(group);
 	CU_ASSERT_EQUAL(revoked.requests, 0);
 	group_destroy(group);
-	close_cluster(&asker);
+	close_cluster(&admin);
 }
 
 static void running_library_leaves_its_connections_to_a_revoked_node(void)
 {
-	struct asker asker;
-	open_cluster(&asker);
-	struct group *group = group_create_configured(&asker.config, asker.tls, false);
+	struct admin admin;
+	open_cluster(&admin);
+	struct group *group = group_create_configured(&admin.config, admin.tls, false);
 	call_often(group);
 	CU_ASSERT_NOT_EQUAL(revoked.requests, 0);
 	other.tells_revocation = true;
@@ -171,7 +171,7 @@ static void running_library_leaves_its_connections_to_a_revoked_node(void)
 	call_often(group);
 	CU_ASSERT_EQUAL(revoked.requests, requests);
 	group_destroy(group);
-	close_cluster(&asker);
+	close_cluster(&admin);
 }
 
 static void craton_sends_no_request_to_a_revoked_node(void)
@@ -179,14 +179,14 @@ static void craton_sends_no_request_to_a_revoked_node(void)
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	struct complaint complaint = { "" };
-	struct asker asker;
+	struct admin admin;
 	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
 	request.slot_list = &body;
-	open_cluster(&asker);
+	open_cluster(&admin);
 	other.tells_revocation = true;
-	CU_ASSERT_EQUAL(ask_deed(&asker, &request, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(ask_mutation(&admin, &request, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(revoked.requests, 0);
-	close_cluster(&asker);
+	close_cluster(&admin);
 }
 
 TESTS("ha: revoked node",
