@@ -25,86 +25,86 @@ static bool is_in_folder(const char *path, const char *folder)
 }
 
 /* A command that was killed may have left the key that is now in use. */
-static enum err prepare_next_key(struct admin_job *own, struct complaint *complaint)
+static enum err prepare_next_key(struct admin_job *task, struct complaint *complaint)
 {
-	EVP_PKEY *present = own->job->view.own.key;
-	enum err err = pki_key_load(own->next_file, NULL, &own->key, complaint);
-	if (err != ERR_NOT_FOUND && (err != ERR_OK || EVP_PKEY_eq(own->key, present) != 1))
+	EVP_PKEY *present = task->job->view.own.key;
+	enum err err = pki_key_load(task->next_file, NULL, &task->key, complaint);
+	if (err != ERR_NOT_FOUND && (err != ERR_OK || EVP_PKEY_eq(task->key, present) != 1))
 		return err;
-	EVP_PKEY_free(own->key);
-	own->key = NULL;
-	err = pki_key_create_like(present, &own->key, complaint);
-	return err == ERR_OK ? pki_key_save(own->key, own->next_file, complaint) : err;
+	EVP_PKEY_free(task->key);
+	task->key = NULL;
+	err = pki_key_create_like(present, &task->key, complaint);
+	return err == ERR_OK ? pki_key_save(task->key, task->next_file, complaint) : err;
 }
 
-static enum err write_request(struct admin_job *own, struct complaint *complaint)
+static enum err write_request(struct admin_job *task, struct complaint *complaint)
 {
 	struct buf request;
 	buf_init(&request, PKI_CSR_SIZE_MAX);
-	enum err err = prepare_next_key(own, complaint);
+	enum err err = prepare_next_key(task, complaint);
 	if (err == ERR_OK)
-		err = pki_csr_create(own->key, own->identity, &request, complaint);
+		err = pki_csr_create(task->key, task->identity, &request, complaint);
 	if (err == ERR_OK)
-		err = renew_save_request(own->job, own->identity, (struct bytes){ request.data, request.size }, complaint);
+		err = renew_save_request(task->job, task->identity, (struct bytes){ request.data, request.size }, complaint);
 	buf_finish(&request);
 	return err;
 }
 
-static enum err issue_chain(struct admin_job *own, struct complaint *complaint)
+static enum err issue_chain(struct admin_job *task, struct complaint *complaint)
 {
-	enum err err = prepare_next_key(own, complaint);
-	return err == ERR_OK ? authority_issue(&own->job->authority, own->identity, own->key, own->job->days, &own->chain, complaint) : err;
+	enum err err = prepare_next_key(task, complaint);
+	return err == ERR_OK ? authority_issue(&task->job->authority, task->identity, task->key, task->job->days, &task->chain, complaint) : err;
 }
 
-/* admin->key stays NULL if the certificate is for the present key. */
-static enum err read_chain(struct admin_job *own, struct complaint *complaint)
+/* task->key stays NULL if the certificate is for the present key. */
+static enum err read_chain(struct admin_job *task, struct complaint *complaint)
 {
-	const struct tls_credentials *own = &own->job->view.own;
-	enum err err = renew_read_chain(own->job, own->identity, own->authorities, &own->chain, complaint);
-	if (err != ERR_OK || pki_chain_has_key(own->chain, own->key))
+	const struct tls_credentials *own = &task->job->view.own;
+	enum err err = renew_read_chain(task->job, task->identity, own->authorities, &task->chain, complaint);
+	if (err != ERR_OK || pki_chain_has_key(task->chain, own->key))
 		return err;
-	if (pki_key_load(own->next_file, NULL, &own->key, NULL) == ERR_OK && pki_chain_has_key(own->chain, own->key))
+	if (pki_key_load(task->next_file, NULL, &task->key, NULL) == ERR_OK && pki_chain_has_key(task->chain, task->key))
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "the certificate of admin:%s is not for the key of its signing request; have a new request signed",
-	                own->identity->name);
+	                task->identity->name);
 }
 
 /* Two files cannot be replaced at once. So the certificate's file holds both certificates while the key changes, and a kill leaves a pair that works. */
-static enum err replace_key(const struct admin_job *own, struct complaint *complaint)
+static enum err replace_key(const struct admin_job *task, struct complaint *complaint)
 {
-	pki_certificates *both = authority_list_combine(own->job->view.own.chain, own->chain, NULL);
-	enum err err = both ? pki_certificates_save(both, own->config->certificate_file, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	pki_certificates *both = authority_list_combine(task->job->view.own.chain, task->chain, NULL);
+	enum err err = both ? pki_certificates_save(both, task->config->certificate_file, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
-		err = pki_key_save(own->key, own->config->key_file, complaint);
+		err = pki_key_save(task->key, task->config->key_file, complaint);
 	if (err == ERR_OK)
-		unlink(own->next_file);
+		unlink(task->next_file);
 	pki_certificates_free(both);
 	return err;
 }
 
-static enum err install_chain(struct admin_job *own, struct complaint *complaint)
+static enum err install_chain(struct admin_job *task, struct complaint *complaint)
 {
-	enum err err = trust_view_check_chain(&own->job->view, own->chain, own->config->certificate_file, complaint);
+	enum err err = trust_view_check_chain(&task->job->view, task->chain, task->config->certificate_file, complaint);
 	if (err == ERR_OK)
-		err = records_add(&own->job->view.admin, sk_X509_value(own->chain, 0), complaint);
-	if (err == ERR_OK && own->key)
-		err = replace_key(own, complaint);
+		err = records_add(&task->job->view.admin, sk_X509_value(task->chain, 0), complaint);
+	if (err == ERR_OK && task->key)
+		err = replace_key(task, complaint);
 	if (err == ERR_OK)
-		err = pki_certificates_save(own->chain, own->config->certificate_file, complaint);
+		err = pki_certificates_save(task->chain, task->config->certificate_file, complaint);
 	if (err == ERR_OK)
-		renew_print_result(own->chain);
+		renew_print_result(task->chain);
 	return err;
 }
 
-static enum err run_job(struct admin_job *own, struct complaint *complaint)
+static enum err run_job(struct admin_job *task, struct complaint *complaint)
 {
-	const struct options *options = own->job->options;
+	const struct options *options = task->job->options;
 	if (options->output)
-		return write_request(own, complaint);
-	enum err err = options->install ? read_chain(own, complaint) : issue_chain(own, complaint);
+		return write_request(task, complaint);
+	enum err err = options->install ? read_chain(task, complaint) : issue_chain(task, complaint);
 	if (err != ERR_NOT_FOUND)
-		return err == ERR_OK ? install_chain(own, complaint) : err;
-	printf("admin:%s not renewed: %s\n", own->identity->name, complaint->text);
+		return err == ERR_OK ? install_chain(task, complaint) : err;
+	printf("admin:%s not renewed: %s\n", task->identity->name, complaint->text);
 	return ERR_OK;
 }
 
@@ -120,15 +120,15 @@ enum err renew_admin(const struct renew_job *job, struct complaint *complaint)
 	const struct admin *admin = &job->view.admin;
 	if (!admin->tls)
 		return ERR_OK;
-	struct admin_job own = { .job = job, .config = &admin->config, .identity = tls_identity(admin->tls) };
+	struct admin_job task = { .job = job, .config = &admin->config, .identity = tls_identity(admin->tls) };
 	if (!has_files_in_folder(&job->view)) {
 		printf("admin:%s not renewed: its certificate and key are not two files in the authority's folder; use `craton certificate issue`\n",
-		       own.identity->name);
+		       task.identity->name);
 		return ERR_OK;
 	}
-	snprintf(own.next_file, sizeof own.next_file, "%s.next", own.config->key_file);
-	enum err err = run_job(&own, complaint);
-	pki_certificates_free(own.chain);
-	EVP_PKEY_free(own.key);
+	snprintf(task.next_file, sizeof task.next_file, "%s.next", task.config->key_file);
+	enum err err = run_job(&task, complaint);
+	pki_certificates_free(task.chain);
+	EVP_PKEY_free(task.key);
 	return err;
 }
