@@ -39,7 +39,7 @@ enum err dev_find_programs(struct dev_programs *programs, struct complaint *comp
 	if (size < 0)
 		return complain(complaint, ERR_IO, "/proc/self/exe: %s", strerror(errno));
 	folder[size] = '\0';
-	strcpy(programs->craton, folder);
+	memcpy(programs->craton, folder, (size_t)size + 1);
 	*strrchr(folder, '/') = '\0';
 	if (!find_beside(folder, CRATON_SBINDIR, "cratond", programs->cratond))
 		return complain(complaint, ERR_CONFIG, "cratond is neither in %s nor in %s", folder, CRATON_SBINDIR);
@@ -52,13 +52,12 @@ enum err dev_find_programs(struct dev_programs *programs, struct complaint *comp
  * node's port while the node is down, or even connect to itself. */
 static uint32_t port_end(void)
 {
-	unsigned first = 0;
+	char text[32];
 	FILE *file = fopen("/proc/sys/net/ipv4/ip_local_port_range", "re");
-	if (file && fscanf(file, "%u", &first) != 1)
-		first = 0;
+	unsigned long first = file && fgets(text, sizeof text, file) ? strtoul(text, NULL, 10) : 0;
 	if (file)
 		fclose(file);
-	return first > PORT_FIRST + 1000 && first <= 65536 ? first : 32768;
+	return first > PORT_FIRST + 1000 && first <= 65536 ? (uint32_t)first : 32768;
 }
 
 /* Binds a socket that never listens and stays open until the process ends. A node can still listen on the port, because both set SO_REUSEADDR.

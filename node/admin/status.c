@@ -65,7 +65,7 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 		{ "log_lines_dropped", log_dropped() },
 	};
 	size_t other_count = sizeof others / sizeof *others;
-	body->counters = calloc(COUNTER_COUNT + other_count, sizeof *body->counters);
+	body->counters = calloc(COUNTER_COUNT + other_count, sizeof(Craton__Counter *));
 	bool ok = body->counters;
 	for (unsigned i = 0; ok && i < COUNTER_COUNT; i++)
 		ok = add_counter(body, counter_name((enum counter)i), counter_value(&node->counters, (enum counter)i));
@@ -101,7 +101,7 @@ static bool add_vitals(struct node *node, const struct consensus_status *consens
 static bool add_peers(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
 {
 	struct gate_node program;
-	body->peers = calloc(consensus->peer_count + 1, sizeof *body->peers);
+	body->peers = calloc(consensus->peer_count + 1, sizeof(Craton__PeerStatus *));
 	for (size_t i = 0; body->peers && i < consensus->peer_count; i++) {
 		const struct consensus_peer *from = &consensus->peers[i];
 		Craton__PeerStatus *peer = malloc(sizeof *peer);
@@ -209,7 +209,7 @@ static bool add_settings(const struct node *node, Craton__Status *body)
 	size_t count = 0;
 	while (settings_name(count))
 		count++;
-	body->settings = calloc(count, sizeof *body->settings);
+	body->settings = calloc(count + 1, sizeof(Craton__ClusterSetting *));
 	for (size_t i = 0; body->settings && i < count; i++) {
 		Craton__ClusterSetting *setting = malloc(sizeof *setting);
 		if (!setting)

@@ -94,7 +94,7 @@ static enum err try_token_pin(const struct node_config *config, const char *file
 	struct secret *read = NULL;
 	enum err err = config->token_pin ? ERR_OK : node_read_token_pin(file, &read, &why);
 	const struct secret *pin = read ? read : config->token_pin;
-	if (err == ERR_OK && (pin->data[pin->size - 1] == '\r' || pin->data[pin->size - 1] == '\n'))
+	if (err == ERR_OK && pin && (pin->data[pin->size - 1] == '\r' || pin->data[pin->size - 1] == '\n'))
 		err = complain(&why, ERR_CONFIG, "ends with %s, which would be part of the PIN; write it with printf %%s",
 		               memchr(pin->data, '\r', pin->size) ? "a carriage return (CRLF line end)" : "a blank line (more than one line end)");
 	secret_destroy(read);

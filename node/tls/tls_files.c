@@ -173,7 +173,10 @@ static enum err create_tls(const struct node_config *config, const struct tls_te
                            struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
-	struct choice choice = { .source = { config->authority_file, config->certificate_file, config->key_file, &choice.texts }, .texts = *proposed };
+	struct choice choice = {
+		.source = { .authority_file = config->authority_file, .certificate_file = config->certificate_file, .key_file = config->key_file, .texts = &choice.texts },
+		.texts = *proposed,
+	};
 	snprintf(expected.name, sizeof expected.name, "%s", config->name);
 	/* A cluster of one that runs with a certificate for servers only may go on with it. */
 	choice.source.is_alone = config->founder_count == 1 && !config->has_joined && state_folder_is_claimed(config->state_folder);
