@@ -11,7 +11,7 @@
 struct admin_cluster {
 	struct id id;                 /* zero: not chosen yet */
 	bool is_foreign[MEMBERS_MAX]; /* the member was found to be of another one, and reported */
-	struct id saved_id;           /* of the saved list of members (cli/learned_members.h); zero: there is none */
+	struct id saved_id;           /* the cluster of the saved list of members (cli/learned_members.h); zero: there is none */
 	uint64_t saved_version;
 };
 
@@ -51,7 +51,7 @@ struct ask_connection {
 	const struct client_member *member;
 	struct channel *channel; /* NULL: there is none */
 	struct id cluster;       /* that the member says it belongs to; zero: to none yet */
-	struct ask_codes codes;  /* of the last reply */
+	struct ask_codes codes;  /* the codes of the last reply */
 };
 /* After an error there is nothing to disconnect. A member of another cluster than most counts as unreachable: ERR_CLOSED. */
 enum err ask_connect(const struct admin *admin, const struct client_member *member, struct ask_connection *out, struct complaint *complaint);
@@ -84,7 +84,7 @@ struct ask_cursor {
 	const struct client_member *only; /* NULL: every member is asked */
 	size_t first;      /* the member that is asked first: the one that answered last */
 	uint64_t index;    /* highest log index seen; a reply must not be older */
-	struct ask_codes codes; /* of the last reply, after ERR_OK or ERR_REFUSED */
+	struct ask_codes codes; /* the codes of the last reply, after ERR_OK or ERR_REFUSED */
 };
 /* As ask_any, but from the cursor's member and index on. */
 enum err ask_next(struct ask_cursor *cursor, Craton__Request *request, Craton__Reply **out, struct complaint *complaint);

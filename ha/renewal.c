@@ -19,7 +19,7 @@ struct renewal {
 	char settings_file[PATH_MAX], authority_file[PATH_MAX], certificate_file[PATH_MAX], key_file[PATH_MAX];
 	struct stamps stamps;      /* of the files, before they were read last */
 	struct complaint reported; /* the last failure */
-	bool is_early;             /* that failure may pass with time: a certificate is not valid yet */
+	bool is_early;             /* the failure may pass with time: a certificate is not valid yet */
 	_Atomic int64_t poll_at_ms;
 	_Atomic uint64_t polled_generation;
 };

@@ -13,13 +13,13 @@
 #define SAVE_PAUSE_MS 2000      /* the least time between two writes */
 #define SAVE_INTERVAL_MS 60000  /* for changed times */
 #define SAVE_OPEN_MS 3600000    /* for connections that merely stay open */
-#define CLIENT_PREFIX "client:" /* of a certificate_summary's identity */
+#define CLIENT_PREFIX "client:" /* the start of a certificate_summary's identity */
 #define LIBRARY_PROGRAM "libcraton-pkcs11"
 
 struct client_entry {
 	char name[IDENTITY_NAME_MAX + 1], origin[64];
 	Craton__Library library;
-	char version[32], program[65]; /* of the last connection of a library */
+	char version[32], program[65]; /* from the last connection of a library */
 	uint8_t key[SHA256_SIZE];
 	int64_t expires_ms, last_ms; /* wall clock */
 	uint32_t connections;

@@ -1,4 +1,4 @@
-/* What an operator keeps for a node: the cluster's secret and the token's PIN. */
+/* A node's secrets: the cluster's secret and the token's PIN. */
 #include "node/node_secrets.h"
 #include "base/secret_text.h"
 #include <ctype.h>

@@ -17,7 +17,7 @@ enum finding_trait {
 	TRAIT_FAILS = 1 << 0,     /* `craton status` exits with 1 */
 	TRAIT_OUT = 1 << 1,       /* the member does not serve; always with TRAIT_FAILS */
 	TRAIT_PAGE_ONLY = 1 << 2, /* `craton status` shows it in another way */
-	TRAIT_NOT_DEV = 1 << 3,   /* of no use in a cluster of `craton dev` */
+	TRAIT_NOT_DEV = 1 << 3,   /* useless in a cluster of `craton dev` */
 	TRAIT_CLAUSE = 1 << 4,    /* the text has a subject of its own */
 };
 

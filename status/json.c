@@ -205,7 +205,7 @@ json_t *status_to_json(const struct cluster_view *view)
 	for (const struct view_member *member = view->members; member < view->members + view->count; member++)
 		if (member->answer.is_listed)
 			add_listed(json_append(listed, json_object()), view, member);
-		else if (member->peer || member->has_answered) /* of others only the name is known, which a finding has */
+		else if (member->peer || member->has_answered) /* only the name of another member is known, which a finding has */
 			add_unlisted(json_append(unlisted, json_object()), view, member);
 	if (facts)
 		add_facts(document, view, facts);

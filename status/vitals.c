@@ -5,7 +5,7 @@
 
 #define NUMBER_MAX (INT64_C(1) << 60) /* so that sums and differences do not overflow */
 
-#define NAMES_SIZE_MAX 256 /* of label, model and serial together, if all their bytes are escaped */
+#define NAMES_SIZE_MAX 256 /* bytes of label, model and serial together, if all their bytes are escaped */
 _Static_assert(2 + VITAL_COUNT * 8 + VITAL_TEXT_COUNT * 4 + NAMES_SIZE_MAX + (VITAL_TEXT_COUNT - VITAL_TOKEN_TROUBLE) * VITAL_TEXT_SIZE <= VITALS_SIZE_MAX,
                "vitals do not fit a report");
 

@@ -2,7 +2,7 @@
 #pragma once
 #include "cli/ask.h"
 
-#define CLIENT_PREFIX "client:" /* of a client's identity, in access lists and in certificate records */
+#define CLIENT_PREFIX "client:" /* the start of a client's identity, in access lists and in certificate records */
 
 /* Whether the slot's access list has `identity`, such as "client:web". False for a slot that is open to every client. */
 bool client_is_listed(const Craton__SlotInfo *slot, const char *identity);
@@ -11,7 +11,7 @@ bool client_is_listed(const Craton__SlotInfo *slot, const char *identity);
 struct client_facts {
 	Craton__Reply *members, *slots, *records;
 	Craton__Reply *tables[MEMBERS_MAX]; /* one for each admitted member; NULL: it did not tell */
-	const char *names[MEMBERS_MAX];     /* of these members */
+	const char *names[MEMBERS_MAX];     /* these members' names */
 	size_t table_count;
 };
 /* Also learns the members. A member that does not tell its clients is reported on stderr, and is no error. client_facts_release follows in any case. */
@@ -25,8 +25,8 @@ struct client_row {
 	const Craton__ClientInfo *library; /* the last one of a library */
 	size_t last_table;                 /* the index of its table */
 	uint32_t connections;
-	int64_t expires_ms;                /* of its newest certificate that is not revoked; 0: none is known */
-	int64_t recorded_ms;               /* of that certificate; 0: it is not recorded */
+	int64_t expires_ms;                /* the end of its newest certificate that is not revoked; 0: none is known */
+	int64_t recorded_ms;               /* when that certificate was recorded; 0: it is not recorded */
 	bool is_listed;                    /* an access list names it */
 	bool is_identity_revoked, has_revoked_key, is_last_revoked;
 };

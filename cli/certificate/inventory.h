@@ -11,7 +11,7 @@ struct inventory_row {
 
 struct inventory {
 	Craton__Reply *replies[MEMBERS_MAX + 1]; /* the first has the entries; the others are of single members, and may be NULL */
-	const Craton__CertificateListReply *list; /* of the first */
+	const Craton__CertificateListReply *list; /* the list in the first reply */
 	struct inventory_row *rows;               /* by identity, then by expiry */
 	size_t count;
 };
@@ -26,7 +26,7 @@ void inventory_release(struct inventory *inventory);
 const struct inventory_row *inventory_find_shown(const struct inventory *inventory, const char *identity);
 bool inventory_row_has_key(const struct inventory_row *row, const uint8_t key[SHA256_SIZE]);
 
-#define INVENTORY_KEY_DIGITS 16 /* of a key hash, in the table */
+#define INVENTORY_KEY_DIGITS 16 /* digits of a key hash in the table */
 /* Finds the one certificate with this serial, or whose key hash begins with these 8 or more digits. Case, colons and a serial's leading zeros do not matter.
  * ERR_NOT_FOUND; ERR_CONFIG: certificates of several keys fit. */
 enum err inventory_find_digits(const struct inventory *inventory, const char *text, const struct inventory_row **out, struct complaint *complaint);

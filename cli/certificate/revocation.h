@@ -1,4 +1,4 @@
-/* What `craton certificate revoke` is about, and what it has to confirm. Sends nothing. */
+/* The target of `craton certificate revoke`, and the confirmation that it needs. Sends nothing. */
 #pragma once
 #include "cli/certificate/inventory.h"
 

@@ -1,4 +1,4 @@
-/* Which certificates the members of a cluster show and trust, for `craton certificate renew` and `craton authority`. */
+/* The certificates that the members of a cluster show and trust, for `craton certificate renew` and `craton authority`. */
 #pragma once
 #include "cli/ask.h"
 #include "pki/authority.h"
@@ -10,7 +10,7 @@ struct trust_member {
 	Craton__Reply *state;               /* a TlsState; NULL: the member did not answer */
 	struct complaint complaint;         /* why not */
 	bool is_outdated;                   /* it runs an earlier release */
-	pki_certificates *chain, *authorities; /* of `state` */
+	pki_certificates *chain, *authorities; /* parsed from `state` */
 	Craton__Reply *records;             /* its list of certificates; NULL: it gave none */
 };
 

@@ -53,7 +53,7 @@ static void copy_finding(const struct cluster_finding *from, enum finding_level 
 struct member_check {
 	struct doctor *doctor;
 	const struct member_visit *visit;
-	struct finding *line; /* of the check "member" */
+	struct finding *line; /* the line of the check "member" */
 };
 
 static void take_member_finding(void *context, const struct cluster_finding *finding)

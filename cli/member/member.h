@@ -4,7 +4,7 @@
 #include "cli/print.h"
 #include "pki/certificate.h"
 
-/* What a command wants of a member. */
+/* The change of a member that a command asks for. */
 enum member_wish {
 	MEMBER_JOINS,  /* it belongs, and votes unless it is to stay a learner */
 	MEMBER_MOVES,  /* it has the address of its record */

@@ -10,7 +10,7 @@
 
 #define PIN_SIZE_MIN 4
 #define PIN_SIZE_MAX 255
-#define RAW_SIZE_MAX 4096 /* of a file, with an editor's additions */
+#define RAW_SIZE_MAX 4096 /* bytes of a file, with an editor's additions */
 #define USER CRATON__ROLE__ROLE_USER
 #define SO CRATON__ROLE__ROLE_SO
 
@@ -72,7 +72,7 @@ struct pin_change {
 	const Craton__SlotInfo *slot;
 	Craton__Role role, shown_role;
 	const struct secret *pin, *new_pin; /* new_pin NULL: nothing is changed */
-	uint64_t rv;                        /* of the reply */
+	uint64_t rv;                        /* the reply's return value */
 	bool has_ended_logins;
 };
 

@@ -52,7 +52,7 @@ static void clear_text(char **text)
 	*text = (char *)(uintptr_t)protobuf_c_empty_string;
 }
 
-/* What only administrators need to know. Libraries of every release drop a member that is listed as removed. */
+/* Facts for administrators only. Libraries of every release drop a member that is listed as removed. */
 static void hide_details(Craton__Member *member)
 {
 	if (member->is_revoked)

@@ -146,7 +146,7 @@ static void describe_isolation(const struct consensus_status *consensus, char *t
 		snprintf(text, size, "waits until a cluster has added it: `craton member add`");
 }
 
-/* What keeps the node from serving: its token, its disk, or the other nodes. Releases up to 0.2.0 print this sentence; later ones judge the vitals. */
+/* The reason that the node does not serve: its token, its disk, or the other nodes. Releases up to 0.2.0 print this sentence; later ones judge the vitals. */
 static char *describe_wait(struct node *node, const struct consensus_status *consensus)
 {
 	struct complaint why;

@@ -10,7 +10,7 @@
 #define ANNOUNCEMENT_MS 5000 /* how long a request waits for a node to announce its version */
 #define POLL_MS 50
 
-static CK_RV refuse(struct context *context, const struct gate_node *older)
+static CK_RV refuse_older_node(struct context *context, const struct gate_node *older)
 {
 	struct consensus_status *status = malloc(sizeof *status);
 	if (!status)
@@ -22,8 +22,8 @@ static CK_RV refuse(struct context *context, const struct gate_node *older)
 	return CKR_FUNCTION_FAILED;
 }
 
-/* What an administrator's request meets. A node that was upgraded just now has connected with its new level, and announces it within moments. */
-static CK_RV decide(struct context *context, struct gate_view *view, struct gate_next *next)
+/* The gate's next step for an administrator's request. A node that was upgraded just now has connected with its new level, and announces it within moments. */
+static CK_RV await_gate_step(struct context *context, struct gate_view *view, struct gate_next *next)
 {
 	deadline_ms until = deadline_in(ANNOUNCEMENT_MS);
 	for (;;) {
@@ -45,11 +45,11 @@ CK_RV gate_require(struct context *context, uint32_t level)
 	struct gate_next next = { .node = NULL };
 	if (directory_level(context->node->directory) >= level)
 		return CKR_OK;
-	CK_RV rv = decide(context, &view, &next);
+	CK_RV rv = await_gate_step(context, &view, &next);
 	if (rv != CKR_OK)
 		return rv;
 	if (next.step == GATE_WAITS_FOR_NODE || next.step == GATE_CORRECT)
-		return refuse(context, next.node);
+		return refuse_older_node(context, next.node);
 	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this needs a cluster upgrade that is not finished: upgrade every node, then run "
 	                    "`craton cluster upgrade`");
 }
@@ -65,13 +65,13 @@ CK_RV answer_cluster_upgrade(struct context *context)
 	char text[16];
 	CK_RV rv = context_fail_err(context, consensus_barrier(node->consensus, context->deadline, &index), "reading the nodes' versions");
 	if (rv == CKR_OK)
-		rv = decide(context, &view, &next);
+		rv = await_gate_step(context, &view, &next);
 	if (rv != CKR_OK)
 		return rv;
 	if (next.step == GATE_IS_OPEN)
 		return context_set_done(context);
 	if (next.step != GATE_OPENS)
-		return refuse(context, next.node);
+		return refuse_older_node(context, next.node);
 	snprintf(text, sizeof text, "%u", LEVEL_KNOWN);
 	setting_event_init(&event, SETTING_LEVEL, text, strlen(text));
 	event.event.level = LEVEL_KNOWN;

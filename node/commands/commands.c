@@ -1,4 +1,4 @@
-/* What `cratond` can do. */
+/* The commands of `cratond`. */
 #include "base/log/log.h"
 #include "node/commands/arguments.h"
 #include "node/commands/command_audit.h"

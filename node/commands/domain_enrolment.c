@@ -19,7 +19,7 @@
 /* The waits of `enroll` without input: for the cluster's first call, and for the one after the administrator has compared the fingerprint. */
 #define FIRST_CALL_MS 10000
 #define NEXT_CALL_MS 600000
-#define UNSIGNED_DIGITS_MIN 32 /* of the fingerprint, if no certificate authenticates the transport key */
+#define UNSIGNED_DIGITS_MIN 32 /* digits of the fingerprint, if no certificate authenticates the transport key */
 #define CONNECT_MS 3000
 #define REQUEST_MS 20000
 

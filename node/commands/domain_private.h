@@ -1,4 +1,4 @@
-/* What the commands on a token share: cratond domain enroll and admit (domain_enrolment.c), and the others (domain_command.c). */
+/* Shared by the commands on a token: cratond domain enroll and admit (domain_enrolment.c), and the others (domain_command.c). */
 #pragma once
 #include "backend/domain/domain.h"
 #include "base/state/state_folder.h"

@@ -12,9 +12,9 @@
 #include <sys/stat.h>
 
 struct revocation_search {
-	const Craton__BackupHead *head;     /* of the backup that is restored */
+	const Craton__BackupHead *head;     /* the head of the backup that is restored */
 	Craton__CertificateListReply known; /* its entries, and those that were printed */
-	char latest_path[PATH_MAX];         /* of the latest other backup; empty: there is none */
+	char latest_path[PATH_MAX];         /* the latest other backup; empty: there is none */
 	uint64_t latest_index;
 	const char *state_name;
 };

@@ -77,7 +77,7 @@ enum err token_pin_review(const struct node_config *config, struct complaint *co
 
 struct pin_files {
 	char current[PATH_MAX], staged[PATH_MAX + 8];
-	struct stat about; /* of the current one */
+	struct stat about; /* the current file's owner and mode */
 };
 
 static enum err find_files(const struct node_config *config, const struct held_secrets *held, struct pin_files *out, struct complaint *complaint)

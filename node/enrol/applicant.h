@@ -12,7 +12,7 @@ struct applicant {
 	/* Set by the caller; all other fields start as zero. */
 	const struct node_config *config;
 	struct tls *tls;        /* borrowed; signs the request and checks the answer. NULL: neither is signed */
-	uint64_t id;            /* of the host's state folder; 0: it has none */
+	uint64_t id;            /* the id in the host's state folder; 0: it has none */
 	applicant_keeper *keep; /* NULL: the host cannot become a new member */
 	void *context;
 

@@ -18,13 +18,13 @@
 
 struct enrol_request {
 	char name[IDENTITY_NAME_MAX + 1]; /* the signer's, or in an unsigned request the applicant's own claim */
-	char label[33], serial[17];       /* of the token, in an unsigned request */
+	char label[33], serial[17];       /* the token's label and serial, in an unsigned request */
 	bool is_spare;                    /* the token is no node's */
 	bool takes_pair;                  /* the domain's RSA pair may follow the keys */
 	enum domain_level level;          /* at which the token is to hold the keys */
 	uint8_t transport_key[ENROL_TRANSPORT_KEY_SIZE_MAX];
 	size_t transport_key_size;
-	uint8_t fingerprint[SHA256_SIZE]; /* of the transport key */
+	uint8_t fingerprint[SHA256_SIZE]; /* SHA-256 of the transport key */
 	bool is_signed;                   /* by the node certificate in `signer`; set by enrol_request_read */
 	struct pki_description signer;
 };

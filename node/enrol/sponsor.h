@@ -15,7 +15,7 @@ enum err sponsor_answer(const struct token_config *token, const struct secret *s
 
 /* The administrator's part of an admission. */
 struct sponsor_terms {
-	struct bytes pin;         /* of the sponsor's token: the SO's, or the user's if its level is not trusted */
+	struct bytes pin;         /* the PIN of the sponsor's token: the SO's, or the user's if its level is not trusted */
 	const char *accept_level; /* the lower level that the applicant may have; empty: none */
 	deadline_ms deadline;
 };

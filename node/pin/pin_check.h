@@ -11,7 +11,7 @@ struct pin_check {
 	const struct secret *cluster_secret;
 	const struct secret *pin;     /* NULL only with new_pin: it is not known */
 	bool has_logged_in;           /* with this PIN; a refusal then means that the token has a new one, which may be among those refused earlier */
-	struct id file_stamp;         /* of the file with the PIN, to record the verdict for it; zero: none */
+	struct id file_stamp;         /* the stamp of the file with the PIN, to record the verdict for it; zero: none */
 	const struct secret *new_pin; /* pin_check_run only: the token gets this PIN, unless it has it already. The verdict and the file are this PIN's */
 	bool is_node_running;         /* the token's PIN is then not changed: NSS, for one, fails or crashes in a process that is logged in with the old one */
 	enum err (*switch_user)(const struct node_config *config, struct complaint *complaint); /* pin_check_run only: the worker's first step; may be NULL */

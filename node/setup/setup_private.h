@@ -31,7 +31,7 @@ struct setup {
 
 	bool is_system;   /* no --dir: the node has the system's folders and the user craton */
 	bool has_systemd; /* is_system, and systemd runs */
-	uid_t uid;        /* of the node */
+	uid_t uid;        /* the node's user */
 	gid_t gid;
 	struct path folder, file, state, socket, softhsm_tokens;
 	int lock;         /* the file that marks the set-up as unfinished, or -1 */
@@ -51,7 +51,7 @@ struct setup {
 
 	struct secret *pin;
 	bool has_domain;
-	char devices[SETUP_DEVICES_MAX][128]; /* that the module opens; unused ones are empty */
+	char devices[SETUP_DEVICES_MAX][128]; /* devices that the module opens; unused ones are empty */
 
 	struct authority_files authority_files; /* init only */
 	struct authority authority;

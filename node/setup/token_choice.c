@@ -1,4 +1,4 @@
-/* Which module and token the node gets, and the token's PINs. */
+/* The choice of the node's module and token, and the token's PINs. */
 #include "base/prompt.h"
 #include "base/secret_text.h"
 #include "node/setup/setup_private.h"

@@ -35,7 +35,7 @@ struct job {
 	enum err (*run)(struct job *job);
 	struct token_config token;
 	CK_USER_TYPE user;
-	const struct secret *pin; /* of `user` */
+	const struct secret *pin; /* the PIN of `user` */
 	const char *label;
 	bool is_founder, is_retry, has_result;
 	struct job_result result;

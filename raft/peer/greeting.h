@@ -84,7 +84,7 @@ struct greeted {
 	bool is_revoked;         /* ERR_REFUSED because this node's certificate is revoked */
 	enum access access;      /* theirs here */
 	struct peer_certificate certificate;
-	enum peer_standing standing; /* of that certificate */
+	enum peer_standing standing; /* the verdict on that certificate */
 	uint64_t tls_generation, revocations; /* when it was last judged */
 	bool is_introduction;    /* ERR_BUSY: it was a call to a host that waits to join, and was told that a node runs here */
 };

@@ -41,7 +41,7 @@ struct introduction {
 	struct buf frame;            /* the last one received */
 	uint64_t id;                 /* of the member that the caller means */
 	char name[IDENTITY_NAME_MAX + 1]; /* the other side's, from its certificate */
-	uint8_t key_hash[SHA256_SIZE];    /* of the host's TLS key; for the caller only */
+	uint8_t key_hash[SHA256_SIZE];    /* the hash of the host's TLS key; for the caller only */
 	enum introduction_side side; /* the other side's */
 };
 

@@ -60,7 +60,7 @@ struct peer {
 	size_t rival_count;      /* so far */
 	struct consensus_clone clone;
 	int64_t clone_logged_ms;
-	struct certificate_summary certificate; /* of its latest connection */
+	struct certificate_summary certificate; /* the certificate of its latest connection */
 	bool belongs;            /* to the configuration */
 	uint64_t era;            /* a guest's, as it said when it last connected */
 

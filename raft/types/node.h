@@ -54,7 +54,7 @@ struct consensus_peer {
 	struct address redirect; /* consensus_redirect; port 0: none */
 	int64_t heard_ms_ago;    /* -1: never */
 	uint32_t level;          /* what its program knows, as of its last connection; 0: none since this process started */
-	struct certificate_summary certificate; /* that it showed then; without an identity if there was no connection */
+	struct certificate_summary certificate; /* the certificate that it showed then; without an identity if there was no connection */
 };
 struct consensus_status {
 	enum consensus_role role;

@@ -18,7 +18,7 @@ struct channel {
 	pthread_mutex_t ssl_lock;     /* guards the SSL's state, never a wait */
 	/* revoked_keys.c */
 	struct tls *dialled_with;     /* NULL: accepted, or over a Unix socket */
-	size_t revoked_count;         /* of its keys, when the peer was last compared with them */
+	size_t revoked_count;         /* revoked keys in the list when the peer was last compared with them */
 	bool is_peer_revoked;
 	/* Used while connecting. */
 	struct dial dial;

@@ -1,4 +1,4 @@
-/* What `craton certificate revoke` takes its operand for, and when it asks first. */
+/* The operand of `craton certificate revoke`, and when the command asks first. */
 #include "cli/certificate/revocation.h"
 #include "tests/check.h"
 #include <stdio.h>

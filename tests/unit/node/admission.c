@@ -10,7 +10,7 @@ static const ProtobufCBinaryData so_pin = { 6, (uint8_t *)"123456" }, wrong_pin 
 
 static struct {
 	struct buf request, chain, reply;
-	uint8_t key_hash[SHA256_SIZE]; /* of the key with which it answers TLS */
+	uint8_t key_hash[SHA256_SIZE]; /* the hash of the key with which it answers TLS */
 	unsigned messages;             /* from the sponsor, on this connection */
 	bool is_enrolled, shows_chain, refuses_keys, is_revoked;
 	bool has_secret;

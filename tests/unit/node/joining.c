@@ -1,4 +1,4 @@
-/* What `cratond join` is made of, without a cluster: the id that a node gets, the process that waits for its child, and the one that a later start ends. */
+/* The parts of `cratond join`, without a cluster: the id that a node gets, the process that waits for its child, and the one that a later start ends. */
 #include "base/state/state_folder.h"
 #include "node/commands/detach.h"
 #include "node/daemon/node_id.h"

@@ -70,7 +70,7 @@ struct side {
 	uint64_t era;
 	struct id copy;
 	enum access access; /* of the other side */
-	enum peer_standing standing; /* of its certificate */
+	enum peer_standing standing; /* the verdict on its certificate */
 	uint64_t revocations;
 	bool remembers;     /* the other side's incarnation */
 	int fd;

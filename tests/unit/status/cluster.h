@@ -19,7 +19,7 @@ struct test_node {
 
 struct test_cluster {
 	struct test_node nodes[5];
-	size_t count; /* of the configuration; further records may be invited */
+	size_t count; /* nodes of the configuration; further records may be invited */
 	Craton__Member *records[5];
 	Craton__SpareToken spare, *spares[1];
 	struct cluster_view view;
