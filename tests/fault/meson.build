@@ -38,7 +38,7 @@ fault_cutting = ['partition-full', 'partition-minority', 'partition-leader', 'pa
 # Name: suites, seconds, seed, kinds, further arguments. A run of 0 seconds injects each kind once; together those cover every family of faults.
 # Clock faults can't run under AddressSanitizer: libfaketime asks for memory before the sanitizer has any to give.
 fault_runs = {
-  'processes, tokens and power': [['asan'], 0, 20261124, ['kill-leader', 'stop', 'token-error', 'token-restart', 'power-one', 'power-all', 'cut'], []],
+  'processes, tokens and power': [[], 0, 20261124, ['kill-leader', 'stop', 'token-error', 'token-restart', 'power-one', 'power-all', 'cut'], []],
   'network, disks, clocks and members': [[], 0, 20261222, ['partition-leader', 'half-open', 'fsync-error', 'disk-full', 'clock', 'member-replaced'], []],
   'all disks full': [[], 0, 20261226, ['disk-full-all'], []],
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],

@@ -15,9 +15,9 @@ power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'r
 # Name: suites, arguments.
 power_runs = {
   'daemons after success': [['quick'], power_procedures],
-  'three nodes': [[], ['--stride', '4', 'creation', 'installation']],
-  'joining node': [[], ['--stride', '19', 'join']],
-  'one node': [[], ['--stride', '7', 'snapshot', 'backup', 'restore', 'recovery', 'founding']],
+  'three nodes': [[], ['--stride', '7', 'creation', 'installation']],
+  'joining node': [[], ['--stride', '37', 'join']],
+  'one node': [[], ['--stride', '19', 'snapshot', 'backup', 'restore', 'recovery', 'founding']],
 }
 foreach name : power_procedures
   power_runs += {'every cut of ' + name: [['soak'], ['--stride', '1', '--all-survivors', name]]}

@@ -117,7 +117,6 @@ system_tests = {
   'makers': { 'run': ['../standin/cluster', 'kryoptic', 'opencryptoki,slow-pairs=300'], 'waits': 20 },
   'makers, keys that never open': { 'run': ['../standin/alone'] },
   'makers, replayed': { 'run': ['../standin/report', 'cloudhsm', 'real-nss'] },
-  'life on luna-export': { 'run': ['../standin/life', 'luna-export'], 'waits': 15 },
   'life on cloudhsm': { 'run': ['../standin/life', 'cloudhsm'], 'waits': 10 },
   'member-changes': { 'waits': 40 },
   'members-differ': { 'waits': 20 },
@@ -126,11 +125,11 @@ system_tests = {
   'nss-member': { 'waits': 20 },
   'one-answer': { 'waits': 15 },
   'p11-kit': { 'env': plain_env },
-  'process': { 'in': ['asan'], 'env': plain_env, 'waits': 20 },
+  'process': { 'env': plain_env, 'waits': 20 },
   'quota': {},
   'recertified': {},
   'recover': { 'waits': 40 },
-  'rejoin': { 'in': ['asan'], 'waits': 20 },
+  'rejoin': { 'waits': 20 },
   'renewal': {},
   'restore': { 'waits': 25 },
   'restore-faults': {},
@@ -171,7 +170,7 @@ system_soak_runs = {
 foreach pair : [['kryoptic', 'nss'], ['nshield', 'cloudhsm'], ['luna-export', 'opencryptoki']]
   system_soak_runs += { 'makers, ' + ' and '.join(pair): ['../standin/cluster', pair[0], pair[1], 'a', 'b', 'c'] }
 endforeach
-foreach profile : ['luna', 'nshield', 'kryoptic', 'nss', 'opencryptoki', 'wolfpkcs11', 'strictest']
+foreach profile : ['luna', 'luna-export', 'nshield', 'kryoptic', 'nss', 'opencryptoki', 'wolfpkcs11', 'strictest']
   system_soak_runs += { 'life on ' + profile: ['../standin/life', profile] }
 endforeach
 system_soak_runs += { 'makers, all replayed': ['../standin/report', 'real-nss-fips', 'luna', 'luna-export', 'nshield', 'opencryptoki', 'wolfpkcs11', 'strictest'] }
