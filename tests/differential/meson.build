@@ -3,6 +3,7 @@ differential = executable('differential',
     'signatures.c', 'subjects.c', '../conformance/names.c', '../conformance/reference.c'),
   link_with: bench_module_lib, include_directories: top, dependencies: [wire_dep, cunit, crypto, threads, cc.find_library('dl')])
 
-# `scripts/soak tokens` has new seeds, and more and newer tokens.
-test('differential: SoftHSM and NSS', find_program('run'), args: ['softhsm', 'nss'], suite: ['differential'],
+# The most used mechanisms. `scripts/soak tokens` has all of them, new seeds and newer tokens.
+test('differential: SoftHSM and NSS', find_program('run'), suite: ['differential'],
+  args: ['--only', 'CKM_@(AES_@(GCM|CBC*|KEY_WRAP*)|ECDSA|ECDH1_DERIVE|RSA_PKCS?(_PSS|_OAEP)|SHA256_HMAC)', 'softhsm', 'softhsm', 'nss', 'nss-fips'],
   depends: [differential, prime_pool, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()], priority: 50, timeout: 600)
