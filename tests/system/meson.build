@@ -132,7 +132,6 @@ system_tests = {
   'rejoin': { 'waits': 20 },
   'renewal': {},
   'restore': { 'waits': 25 },
-  'restore-faults': {},
   'restore-twice': {},
   'revocation': {},
   'revocation, in every way': { 'run': ['revocation', '--all'], 'in': ['integration'], 'waits': 30 },
