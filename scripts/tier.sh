@@ -3,6 +3,8 @@
 set -uo pipefail
 processes=$(($(nproc) * 2 + 2)) # many tests wait, mostly for elections
 prime_pool=$PWD/build/tests/support/libprime-pool.so
+# The sanitizers guess the size of a loaded library's thread-local block from its address, and crash if that is 16 bytes into a page.
+export {ASAN,TSAN}_OPTIONS=intercept_tls_get_addr=0
 scratch=$(mktemp -d)
 memory=
 trap 'rm -rf "$scratch" $memory' EXIT

@@ -12,7 +12,7 @@ foreach name : ['afresh', 'answer', 'preinit', 'attack', 'domain', 'import', 'ke
     link_args: wrapped.get(name, []))
   backend_programs += {name: exe}
   test('backend: ' + name, exe, suite: ['unit', 'backend'], timeout: 600,
-    env: ['TSAN_OPTIONS=suppressions=' + meson.project_source_root() / 'tests/support/tsan.supp'])
+    env: ['TSAN_OPTIONS=intercept_tls_get_addr=0:suppressions=' + meson.project_source_root() / 'tests/support/tsan.supp'])
 endforeach
 # With tokens like those of other makers (tests/standin/profiles.h), to the level that each can reach. Luna's wraps no private keys here, and wolfPKCS11's no EC
 # keys. The three that differ most are in no tier, so .ci/run has them; the others are for scripts/soak. The sanitizers see this code with SoftHSM.
