@@ -52,14 +52,17 @@ run_tests() {
 	logs+=("$log")
 }
 
+# with_huge_pages COMMAND...: clang spends a quarter of its time on page faults.
+with_huge_pages() { GLIBC_TUNABLES=glibc.malloc.hugetlb=1 "$@"; }
+
 # configure_clang FOLDER MESON-OPTIONS...: without optimisation, for these tests spend most of their time in libraries.
 configure_clang() {
 	[[ -f $1/build.ninja ]] || CC=clang CC_LD=lld meson setup "$1" -Doptimization=0 -Db_lundef=false "${@:2}" 2>&1 | tail -n 20
 }
 
-# AddressSanitizer, UndefinedBehaviorSanitizer and libFuzzer.
+# build_asan FOLDER [COMPILER-OPTION]: with AddressSanitizer and UndefinedBehaviorSanitizer.
 build_asan() {
-	configure_clang build-clang -Db_sanitize=address,undefined "-Dc_args=-gline-tables-only -fsanitize=fuzzer-no-link" && ninja --quiet -C build-clang
+	configure_clang "$1" -Db_sanitize=address,undefined "-Dc_args=-gline-tables-only ${2:-}" && with_huge_pages ninja --quiet -C "$1"
 }
 
 finish() {

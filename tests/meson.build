@@ -1,6 +1,8 @@
 # Optimising the tests' own code would take longer than running it.
 unoptimised = declare_dependency(compile_args: ['-O0', '-U_FORTIFY_SOURCE'])
-cunit = declare_dependency(dependencies: [dependency('cunit'), unoptimised])
+# GNU ld takes more than twice as long for the hundreds of test programs. Builds with clang name their own linker.
+quick_link = declare_dependency(link_args: cc.get_id() == 'gcc' ? cc.get_supported_link_arguments('-fuse-ld=mold') : [])
+cunit = declare_dependency(dependencies: [dependency('cunit'), unoptimised, quick_link])
 inih = dependency('inih')
 
 # One folder for each kind of test; CONTRIBUTING.md says what each is for.

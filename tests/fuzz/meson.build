@@ -33,13 +33,14 @@ fuzzers = {
 }
 is_fuzzing = cc.get_id() == 'clang' and cc.links('int LLVMFuzzerTestOneInput(const void *d, unsigned long s); int LLVMFuzzerTestOneInput(const void *d, unsigned long s) { return !d && s; }',
   args: '-fsanitize=fuzzer', name: 'libFuzzer')
+replay_main = static_library('fuzz-replay', 'replay.c', include_directories: top)
 foreach name, needs : fuzzers
   corpus = meson.current_source_dir() / 'corpus' / name
   if is_fuzzing
     fuzzer = executable('fuzz-' + name, name + '.c', include_directories: top, dependencies: needs,
       c_args: '-fsanitize=fuzzer', link_args: '-fsanitize=fuzzer')
   else
-    fuzzer = executable('fuzz-' + name, name + '.c', 'replay.c', include_directories: top, dependencies: needs)
+    fuzzer = executable('fuzz-' + name, name + '.c', include_directories: top, link_whole: replay_main, dependencies: [needs, quick_link])
   endif
   # -runs=0: each file of the folder once, and nothing more
   test('fuzz: ' + name, fuzzer, args: is_fuzzing ? ['-runs=0', corpus] : [corpus], suite: 'fuzz', timeout: 300)

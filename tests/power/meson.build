@@ -23,6 +23,6 @@ foreach name : power_procedures
   power_runs += {'every cut of ' + name: [['soak'], ['--stride', '1', '--all-survivors', name]]}
 endforeach
 foreach name, run : power_runs
-  test('power: ' + name, find_program('daemons'), args: run[1], suite: ['power'] + run[0], timeout: run[0] == ['soak'] ? 3600 : 600,
+  test('power: ' + name, find_program('daemons'), args: run[1], suite: ['power'] + run[0], timeout: run[0] == ['soak'] ? 3600 : 600, priority: 50,
     depends: [fault_disk, fault_power, keys_program, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach

@@ -12,6 +12,9 @@ certificates_support_dep = declare_dependency(link_with: certificates_support_li
 manual_support_lib = static_library('manual-support', 'manual.c', include_directories: top, dependencies: [base_dep, cunit])
 manual_support_dep = declare_dependency(link_with: manual_support_lib, include_directories: top, dependencies: [base_dep, cunit])
 
+# A node that answers as the test says.
+fake_node_lib = static_library('fake-node', 'fake_node.c', include_directories: top, dependencies: [wire_dep, cunit])
+
 # Processes that die at a chosen place.
 kill_at_support_lib = static_library('kill-at-support', 'kill_at.c', include_directories: top)
 kill_at_support_dep = declare_dependency(link_with: kill_at_support_lib, include_directories: top)

@@ -2,13 +2,13 @@ foreach name : ['clients', 'command', 'print', 'retry', 'revocation', 'dev', 'sl
   test('cli: ' + name, executable('test-cli-' + name, name + '.c', include_directories: top, dependencies: [cli_dep, cunit]),
     suite: ['unit', 'cli'], timeout: 300)
 endforeach
-test('cli: ask', executable('test-cli-ask', 'ask.c', '../../support/fake_node.c', include_directories: top, dependencies: [cli_dep, cunit]),
+test('cli: ask', executable('test-cli-ask', 'ask.c', link_with: fake_node_lib, include_directories: top, dependencies: [cli_dep, cunit]),
   suite: ['unit', 'cli'], timeout: 300)
-test('cli: member', executable('test-cli-member', 'member.c', '../../support/fake_node.c', include_directories: top, dependencies: [cli_dep, stepped_clock_dep, cunit]),
+test('cli: member', executable('test-cli-member', 'member.c', link_with: fake_node_lib, include_directories: top, dependencies: [cli_dep, stepped_clock_dep, cunit]),
   suite: ['unit', 'cli'], timeout: 300)
-test('cli: member_code', executable('test-cli-member_code', 'member_code.c', '../../support/fake_node.c', include_directories: top,
+test('cli: member_code', executable('test-cli-member_code', 'member_code.c', link_with: fake_node_lib, include_directories: top,
   dependencies: [cli_dep, stepped_clock_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
-test('cli: backup', executable('test-cli-backup', 'backup.c', '../../support/fake_node.c', include_directories: top, dependencies: [cli_dep, stepped_clock_dep, cunit]),
+test('cli: backup', executable('test-cli-backup', 'backup.c', link_with: fake_node_lib, include_directories: top, dependencies: [cli_dep, stepped_clock_dep, cunit]),
   suite: ['unit', 'cli'], timeout: 300)
 test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename',
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)

@@ -1,6 +1,5 @@
-fake_node_sources = files('../../support/fake_node.c')
 foreach file : ['brief', 'call', 'changing_group', 'cluster_choice', 'connection', 'endpoints', 'era', 'group', 'hedge', 'leader_route', 'member', 'membership', 'multipart', 'mutations', 'recovery', 'request', 'storm', 'table', 'wake', 'window']
-  test('ha: ' + file, executable('test-ha-' + file, [file + '.c', file in ['connection', 'era', 'storm'] ? fake_node_sources : []],
+  test('ha: ' + file, executable('test-ha-' + file, file + '.c', link_with: fake_node_lib,
     include_directories: top, dependencies: [ha_dep, cunit, file == 'wake' ? threads : stepped_clock_dep]), suite: ['unit', 'ha'], timeout: 300)
 endforeach
 
@@ -14,7 +13,7 @@ test('ha: inheritance', executable('test-ha-inheritance', 'inheritance.c', inclu
   dependencies: [ha_dep, certificates_support_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
 
 # What was looked up is old at once.
-test('ha: names', executable('test-ha-names', 'names.c', '../../../ha/names.c', fake_node_sources, include_directories: top,
+test('ha: names', executable('test-ha-names', 'names.c', '../../../ha/names.c', link_with: fake_node_lib, include_directories: top,
   c_args: '-DNAMES_FRESH_MS=0', dependencies: [ha_dep, cunit, stepped_clock_dep]), suite: ['unit', 'ha'], timeout: 300)
 
 # Whoever lets go of the lock is disturbed at once.

@@ -20,11 +20,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A node in a test has its token tried by this same program. */
+/* This program is also the worker that surveys the node's token. Every test would repeat the same survey under a sanitizer, so SURVEY_PROGRAM may name
+ * a cratond of the same sources without one. */
 __attribute__((constructor)) static void become_probe_child(int argc, char **argv)
 {
-	if (survey_is_worker(argc, argv))
+	const char *program = getenv("SURVEY_PROGRAM");
+	if (!survey_is_worker(argc, argv))
+		return;
+	if (!program || !*program)
 		exit(survey_worker_main());
+	execv(program, argv);
+	perror(program);
+	abort();
 }
 
 static void must(enum err err, const struct complaint *complaint, const char *what)

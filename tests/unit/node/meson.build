@@ -1,3 +1,5 @@
+# Each links one part of node/ whole, with the parts that it may call and no other: any other call does not link.
+node_part_main = static_library('node-part-main', 'part.c')
 foreach name, part : {
   'state': [node_state_lib, node_state_deps],
   'agreement': [node_agreement_lib, node_state_dep],
@@ -18,7 +20,7 @@ foreach name, part : {
   'daemon': [node_daemon_lib, node_daemon_deps],
   'setup': [node_setup_lib, node_setup_deps],
 }
-  executable('node-part-' + name, 'part.c', include_directories: top, link_whole: part[0], dependencies: part[1])
+  executable('node-part-' + name, link_whole: [node_part_main, part[0]], dependencies: part[1])
 endforeach
 foreach file : ['access', 'arguments', 'client_table', 'command_audit', 'config', 'founders', 'founding', 'joining', 'gate', 'membership', 'last_run', 'meanings', 'monitor', 'proof', 'setup', 'signals', 'ticket']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_dep, cunit]),
@@ -46,13 +48,19 @@ fake_consensus_lib = static_library('fake-consensus', 'fake_consensus.c', includ
 node_house_fake_dep = declare_dependency(link_whole: fake_consensus_lib, dependencies: node_house_dep)
 # The same, with a clock that the test steps.
 node_house_stepped_dep = declare_dependency(dependencies: [node_house_fake_dep, stepped_clock_dep])
+# Helpers that several tests share, each with such a node.
+node_helpers = {}
+foreach name : ['asks', 'doors', 'key_asks', 'pin_asks', 'through_library']
+  helper = static_library('node-' + name, name + '.c', include_directories: top, dependencies: [node_dep, certificates_support_dep, softhsm_support_dep, cunit])
+  node_helpers += {name: declare_dependency(link_whole: helper, dependencies: node_house_stepped_dep)}
+endforeach
 # A test replaces functions of the token when the module is loaded: later the node's threads read the function list.
 patches_token = '-Wl,--wrap=p11_kit_module_load'
 
 test('node: tls_renewal', executable('test-node-tls-renewal', 'tls_renewal.c', include_directories: top, dependencies: node_house_dep),
   suite: ['unit', 'node'], timeout: 300)
 foreach file : ['contact', 'dispatch', 'domain_backup', 'keys', 'members', 'objects', 'outcomes', 'parts', 'policy', 'proofs', 'settings', 'slots', 'spare']
-  exe = executable('test-node-' + file, file + '.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+  exe = executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['asks'],
     link_args: file == 'keys' ? patches_token : [])
   test('node: ' + file, exe, suite: ['unit', 'node'], timeout: 300)
   if file in ['keys', 'parts'] # and with a token that is used through one session
@@ -77,7 +85,7 @@ foreach file, link_args : {
   'token_failure': [patches_token, '-Wl,--wrap=proofs_are_tokens_unlike,--wrap=domain_probe'],
   'wrapping': [],
 }
-  test('node: ' + file, executable('test-node-' + file, file + '.c', 'asks.c', 'key_asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_helpers['asks'], node_helpers['key_asks']],
     link_args: link_args), suite: ['unit', 'node'], timeout: 300)
 endforeach
 # With the real library in the same process.
@@ -86,39 +94,40 @@ foreach file, link_args : {
   'slow_token': [],
   'token_calls': ['-Wl,--wrap=overlap_end,--wrap=background_run,--wrap=background_return_session'],
 }
-  test('node: ' + file, executable('test-node-' + file, file + '.c', 'asks.c', 'through_library.c', include_directories: top,
-    dependencies: [node_house_stepped_dep, crypto, cc.find_library('dl')], link_args: [patches_token, '-Wl,--wrap=dispatch_request,--wrap=key_cache_tidy'] + link_args),
+  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top,
+    dependencies: [node_helpers['asks'], node_helpers['through_library'], crypto, cc.find_library('dl')],
+    link_args: [patches_token, '-Wl,--wrap=dispatch_request,--wrap=key_cache_tidy'] + link_args),
     suite: ['unit', 'node'], timeout: 300, depends: craton_pkcs11,
     env: ['CRATON_LIBRARY=' + craton_pkcs11.full_path(), 'PERFORMANCE_PAGE=' + meson.project_source_root() / 'docs/performance.md'])
 endforeach
-test('node: meanwhile', executable('test-node-meanwhile', 'meanwhile.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+test('node: meanwhile', executable('test-node-meanwhile', 'meanwhile.c', include_directories: top, dependencies: node_helpers['asks'],
   link_args: ['-Wl,--wrap=directory_object', '-Wl,--wrap=attempts_enter', '-Wl,--wrap=audit_target_read']), suite: ['unit', 'node'], timeout: 300)
-test('node: audit', executable('test-node-audit', 'audit.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep),
+test('node: audit', executable('test-node-audit', 'audit.c', include_directories: top, dependencies: node_helpers['asks']),
   suite: ['unit', 'node'], timeout: 300)
-test('node: mechanism', executable('test-node-mechanism', 'mechanism.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+test('node: mechanism', executable('test-node-mechanism', 'mechanism.c', include_directories: top, dependencies: node_helpers['asks'],
   link_args: ['-Wl,--wrap=mechanism_find', '-Wl,--wrap=mechanism_facts', '-Wl,--wrap=capabilities_take_bytes']), suite: ['unit', 'node'], timeout: 300)
-test('node: backup', executable('test-node-backup', 'backup.c', 'asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+test('node: backup', executable('test-node-backup', 'backup.c', include_directories: top, dependencies: node_helpers['asks'],
   link_args: '-Wl,--wrap=fstatvfs64'), suite: ['unit', 'node'], timeout: 300)
 test('node: certificate', executable('test-node-certificate', 'certificate.c', include_directories: top, dependencies: [node_house_dep, crypto],
   link_args: '-Wl,--wrap=ASN1_TIME_diff'), suite: ['unit', 'node'], timeout: 300)
 foreach file : ['calls', 'pace', 'revocation', 'server']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', 'doors.c', include_directories: top, dependencies: node_house_stepped_dep,
+  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['doors'],
     link_args: file == 'server' ? '-Wl,--wrap=pthread_mutex_timedlock' : []), suite: ['unit', 'node'], timeout: 300)
 endforeach
-test('node: greedy', executable('test-node-greedy', 'greedy.c', 'doors.c', include_directories: top, dependencies: node_house_stepped_dep,
+test('node: greedy', executable('test-node-greedy', 'greedy.c', include_directories: top, dependencies: node_helpers['doors'],
   link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
 foreach file : ['credentials_closed', 'login', 'login_closed', 'pin', 'slot_pin']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep),
+  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['pin_asks']),
     suite: ['unit', 'node'], timeout: 300)
 endforeach
 test('node: pin_check', executable('test-node-pin_check', 'pin_check.c', include_directories: top, dependencies: [node_pin_dep, softhsm_support_dep, cunit],
   link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
-test('node: old_tickets', executable('test-node-old_tickets', 'old_tickets.c', 'pin_asks.c', include_directories: top, dependencies: node_house_stepped_dep,
+test('node: old_tickets', executable('test-node-old_tickets', 'old_tickets.c', include_directories: top, dependencies: node_helpers['pin_asks'],
   link_args: '-Wl,--wrap=directory_setting,--wrap=consensus_status'), suite: ['unit', 'node'], timeout: 300)
-# With a token that is faulty on command.
+# With a token that is faulty on command. `trial` is about the survey, so its worker keeps the sanitizer.
 foreach file, house : {'start': node_house_stepped_dep, 'trial': node_house_fake_dep}
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: house), suite: ['unit', 'node'],
-    timeout: 300, depends: fault_token, env: ['FAULT_TOKEN=' + fault_token.full_path()])
+    timeout: 300, depends: fault_token, env: ['FAULT_TOKEN=' + fault_token.full_path()] + (file == 'trial' ? ['SURVEY_PROGRAM='] : []))
 endforeach
 test('node: single', executable('test-node-single', 'single.c', include_directories: top, dependencies: node_house_dep),
   suite: ['unit', 'node'], timeout: 300)
