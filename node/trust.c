@@ -1,6 +1,7 @@
 #include "node/trust.h"
 #include "store/certificates.h"
 #include "store/members.h"
+#include <openssl/x509.h>
 
 /* ---- clients */
 

@@ -2,6 +2,7 @@
 #include "node/request/change.h"
 #include "store/certificates.h"
 #include "wire/encoding/bytes.h"
+#include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,6 +2,7 @@
  *
  * Dates count in the handshake only. The nodes' certificates expire together, and the cluster would end with its connections. */
 #include "raft/peer/greeting.h"
+#include <openssl/x509.h>
 
 static uint64_t count_revocations(const struct greeter *greeter)
 {

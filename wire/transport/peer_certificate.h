@@ -4,7 +4,6 @@
 #include "base/digest.h"
 #include "wire/craton.pb-c.h"
 #include "wire/transport/tls.h"
-#include <openssl/x509.h>
 
 #define CERTIFICATE_SERIAL_MAX 32 /* bytes; RFC 5280 4.1.2.2 allows 20 */
 

@@ -4,7 +4,7 @@
 #pragma once
 #include "base/clock.h"
 #include "base/err.h"
-#include <openssl/x509.h>
+#include <openssl/types.h>
 #include <stdbool.h>
 #include <stddef.h>
 

@@ -7,6 +7,7 @@
 #include "tests/support/reserved_port.h"
 #include "wire/transport/peer_certificate.h"
 #include "wire/transport/socket.h"
+#include <openssl/x509.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>

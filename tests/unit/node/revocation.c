@@ -5,6 +5,7 @@
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/doors.h"
 #include "wire/transport/revoked_keys.h"
+#include <openssl/x509.h>
 #include <stdio.h>
 #include <time.h>
 

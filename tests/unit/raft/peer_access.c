@@ -3,6 +3,7 @@
 #include "raft/peer/peers_private.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
+#include <openssl/x509.h>
 #include <sys/socket.h>
 
 static struct test_authority *authority;
