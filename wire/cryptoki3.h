@@ -39,13 +39,7 @@ typedef CK_ULONG CK_PROFILE_ID;
 
 #define CKK_CHACHA20 (0x33UL)
 #define CKK_POLY1305 (0x34UL)
-#define CKK_BLAKE2B_160_HMAC (0x3aUL)
-#define CKK_BLAKE2B_256_HMAC (0x3bUL)
-#define CKK_BLAKE2B_384_HMAC (0x3cUL)
-#define CKK_BLAKE2B_512_HMAC (0x3dUL)
 #define CKK_SALSA20 (0x3eUL)
-#define CKK_X2RATCHET (0x3fUL)
-#define CKK_SHA512_T_HMAC (0x45UL)
 #define CKK_EC_MONTGOMERY (0x41UL)
 #define CKM_CHACHA20_KEY_GEN (0x1225UL)
 #define CKM_CHACHA20 (0x1226UL)
@@ -114,6 +108,14 @@ typedef struct {
 #define CKG_GENERATE_COUNTER_XOR (4UL)
 
 typedef struct ck_gcm_message_params CK_GCM_MESSAGE_PARAMS, *CK_GCM_MESSAGE_PARAMS_PTR;
+
+/* Key types that p11-kit 0.25 lacks, too */
+#define CKK_BLAKE2B_160_HMAC (0x3aUL)
+#define CKK_BLAKE2B_256_HMAC (0x3bUL)
+#define CKK_BLAKE2B_384_HMAC (0x3cUL)
+#define CKK_BLAKE2B_512_HMAC (0x3dUL)
+#define CKK_X2RATCHET (0x3fUL)
+#define CKK_SHA512_T_HMAC (0x45UL)
 
 /* SHA-3, and truncated SHA-512 */
 #define CKK_SHA3_224_HMAC (0x36UL)

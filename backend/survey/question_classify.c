@@ -5,7 +5,7 @@
 #include <string.h>
 
 #define BIT(name) CASE_BIT(CASE_##name)
-#define WHEN(condition, name) ((condition) ? BIT(name) : 0)
+#define WHEN(condition, name) ((condition) ? CASE_BIT(CASE_##name) : 0) /* pasted here, or <endian.h> would replace LITTLE_ENDIAN */
 #define BLOCK_SIZE 16
 
 /* ---- mechanism, use, key and variant */
