@@ -3,6 +3,7 @@
 #include "backend/key/trial.h"
 #include "backend/survey/question_private.h"
 #include "tests/unit/backend/house.h"
+#include <openssl/crypto.h>
 
 /* Few mechanisms keep the surveys short. */
 #define LACKS_PAIRS "lacks=0x0+0x10+0x20+0x2000+0x2001+0x1055"
@@ -63,13 +64,24 @@ static void check_offers_have_answers(void)
 	}
 }
 
+/* From OpenSSL 3.2 on, a wrong PKCS #1 v1.5 padding decrypts to random bytes, and SoftHSM passes them on. */
+static bool is_rejected_implicitly(const char *name)
+{
+	return OpenSSL_version_num() >= 0x30200000 &&
+	       (strcmp(name, "CKM_RSA_PKCS/decrypt/wrong-padding") == 0 || strcmp(name, "CKM_RSA_PKCS/unwrap/damaged-key") == 0);
+}
+
 static void softhsm_gives_the_standards_results(void)
 {
 	survey_with("");
 	check_offers_have_answers();
-	for (size_t i = 0; i < found.answers.count; i++)
-		if (found.answers.list[i].outcome == OUTCOME_OTHER || found.answers.list[i].outcome == OUTCOME_OWN_KEY)
-			CU_ASSERT_STRING_EQUAL(question_name(found.answers.list[i].id).text, "");
+	for (size_t i = 0; i < found.answers.count; i++) {
+		const struct question_answer *answer = &found.answers.list[i];
+		if (answer->outcome == OUTCOME_OWN_KEY || (answer->outcome == OUTCOME_OTHER && !is_rejected_implicitly(question_name(answer->id).text)))
+			CU_ASSERT_STRING_EQUAL(question_name(answer->id).text, "");
+	}
+	const char *wrong_padding = "CKM_RSA_PKCS/decrypt/wrong-padding";
+	CHECK_EQUAL(find_answer(wrong_padding).outcome, is_rejected_implicitly(wrong_padding) ? OUTCOME_OTHER : OUTCOME_REFUSED);
 	static const char *const judged[] = {
 		"CKM_RSA_PKCS_PSS/sign/SHA384/no-salt", "CKM_RSA_X_509/sign/short-input", "CKM_RSA_PKCS_OAEP/unwrap/SHA1", "CKM_DSA/sign", "CKM_EDDSA/sign/Ed25519",
 		"CKM_ECDSA/sign/EC-P-521/long-input", "CKM_ECDH1_DERIVE/derive/EC-P-384/des-key", "CKM_DH_PKCS_DERIVE/derive/leading-zero",
