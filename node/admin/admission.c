@@ -35,11 +35,25 @@ static char *copy_lower_level(const struct node *node, const struct enrol_reques
 
 /* ---- members */
 
+/* The leader may have added the member a moment ago, so this node catches up before it misses one. Without a majority it judges by what it has. */
+static enum err read_members(struct context *context, const char *name, struct membership_state *state)
+{
+	struct node *node = context->node;
+	deadline_ms until = deadline_in(node->config->catch_up_ms);
+	uint64_t index;
+	enum err err = membership_look(node, state);
+	if (err != ERR_OK || members_find_name(&state->records, name))
+		return err;
+	membership_state_release(state);
+	consensus_barrier(node->consensus, until < context->deadline ? until : context->deadline, &index);
+	return membership_look(node, state);
+}
+
 /* NULL with a fault. */
 static Craton__Member *find_member(struct context *context, const char *name)
 {
 	struct membership_state state;
-	enum err err = membership_look(context->node, &state);
+	enum err err = read_members(context, name, &state);
 	if (err != ERR_OK) {
 		context_fail_err(context, err, "reading the members' records");
 		return NULL;

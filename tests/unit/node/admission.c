@@ -216,6 +216,19 @@ static void member_is_not_admitted_before_its_token_holds_the_keys(void)
 	CHECK_EQUAL(admit_by_fingerprint("d", &transport_key), CRATON__FAULT__FAULT_REFUSED);
 }
 
+static void invite_late(void *name)
+{
+	invite(name);
+}
+
+static void sponsor_catches_up_before_it_misses_a_member(void)
+{
+	make_host(house.authority, IDENTITY_NODE, "late", true);
+	CHECK_EQUAL(admit_by_fingerprint("late", &transport_key), CRATON__FAULT__FAULT_REFUSED);
+	fake_with_barrier(invite_late, "late");
+	CHECK_EQUAL(admit_by_fingerprint("late", &transport_key), CRATON__FAULT__FAULT_NONE);
+}
+
 static void revoked_node_is_not_enrolled(void)
 {
 	invite("e");
@@ -314,6 +327,7 @@ TESTS_WITH("node: admission", start_node, stop_node,
 	SAY(keys_are_wrapped_only_for_the_confirmed_transport_key),
 	SAY(keys_are_wrapped_only_for_a_request_that_the_member_has_signed),
 	SAY(member_is_not_admitted_before_its_token_holds_the_keys),
+	SAY(sponsor_catches_up_before_it_misses_a_member),
 	SAY(revoked_node_is_not_enrolled),
 	SAY(host_that_knows_the_code_of_another_is_refused),
 	SAY(cluster_secret_needs_a_node_certificate_for_the_key_of_the_host),
