@@ -2,7 +2,7 @@
 #include "base/advice.h"
 #include "base/file.h"
 #include "base/log/log.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

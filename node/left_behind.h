@@ -1,4 +1,4 @@
-/* A node of an earlier era than the cluster (store/refounding.h): the cluster was restored or recovered without it. It ends as a removed node does. */
+/* A node of an earlier era than the cluster (store/transfer/refounding.h): the cluster was restored or recovered without it. It ends as a removed node does. */
 #pragma once
 #include "node/node.h"
 

@@ -49,7 +49,7 @@ struct consensus_config {
 	uint64_t (*revocations)(void *context);
 	/* From any thread: another node says that this one's certificate is revoked. It should end. NULL: fatal. */
 	void (*revoked)(void *context);
-	/* The era of the state that is applied here (store/refounding.h), ERA_UNKNOWN while there is none. From any thread. NULL: 0. */
+	/* The era of the state that is applied here (store/transfer/refounding.h), ERA_UNKNOWN while there is none. From any thread. NULL: 0. */
 	uint64_t (*era)(void *context);
 	/* The id of the copy of a cluster (cratond restore --copy) that this state is of; zero: it is of none. From any thread. NULL: zero. */
 	struct id (*copy)(void *context);

@@ -1,7 +1,7 @@
 #include "store/certificates.h"
 #include "base/file.h"
 #include "store/parts.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/revoked_keys.h"
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "base/log/log.h"
 #include "base/state/state_folder.h"
 #include "store/parts.h"
-#include "store/schema.h"
+#include "store/sql/schema.h"
 #include "store/suspend.h"
 #include <assert.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* The era as readers see it. Only a command on a stopped node, or a snapshot, changes it. */
 #include "store/parts.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 
 #define ERA_TEXT_SIZE 20 /* digits of the greatest */
 

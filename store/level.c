@@ -1,7 +1,7 @@
 #include "store/level.h"
 #include "base/log/log.h"
 #include "store/parts.h"
-#include "store/schema.h"
+#include "store/sql/schema.h"
 #include <stdio.h>
 
 uint32_t directory_level(struct directory *directory)

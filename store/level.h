@@ -12,7 +12,7 @@
  *   - in apply functions `directory->level` is the cluster's level as of the entry being applied: the same on every node. */
 #pragma once
 #include "base/digest.h"
-#include "store/database.h"
+#include "store/sql/database.h"
 #include <inttypes.h>
 
 #define LEVEL_FIRST 1 /* the first release; its events have Event.level 0 */

@@ -7,8 +7,11 @@ events_pb_dep = declare_dependency(link_with: events_pb_lib, sources: events_pb[
   include_directories: top, dependencies: craton_pb_dep)
 
 store_lib = static_library('store',
-  'apply.c', 'brief.c', 'carried.c', 'certificates.c', 'check.c', 'checkpoint.c', 'database.c', 'directory.c', 'era.c', 'export.c', 'find.c', 'find_keys.c', 'fingerprint.c', 'guesses.c', 'import.c', 'level.c', 'logins.c', 'members.c', 'news.c',
-  'objects.c', 'old_tickets.c', 'quota.c', 'read.c', 'readers.c', 'refounding.c', 'requests.c', 'rows.c', 'schema.c', 'search.c', 'search_load.c', 'size.c', 'slot_access.c', 'slot_cache.c', 'slot_identity.c', 'slot_row.c', 'slots.c', 'snapshot.c', 'state.c', 'suspend.c', 'tables.c',
+  'certificates.c', 'directory.c', 'era.c', 'guesses.c', 'level.c', 'members.c', 'old_tickets.c', 'size.c', 'slot_access.c', 'suspend.c',
+  'apply/apply.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/slot_identity.c', 'apply/slots.c',
+  'read/brief.c', 'read/find.c', 'read/find_keys.c', 'read/read.c', 'read/readers.c',
+  'sql/carried.c', 'sql/check.c', 'sql/checkpoint.c', 'sql/database.c', 'sql/fingerprint.c', 'sql/news.c', 'sql/requests.c', 'sql/rows.c', 'sql/schema.c', 'sql/search.c', 'sql/search_load.c', 'sql/slot_cache.c', 'sql/slot_row.c', 'sql/state.c', 'sql/tables.c',
+  'transfer/export.c', 'transfer/import.c', 'transfer/refounding.c', 'transfer/snapshot.c',
   include_directories: top, dependencies: [backup_dep, wire_dep, events_pb_dep, sqlite_wal_dep, threads])
 store_dep = declare_dependency(link_with: store_lib, include_directories: top,
   dependencies: [backup_dep, wire_dep, events_pb_dep, sqlite_wal_dep, threads])

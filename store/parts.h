@@ -1,13 +1,13 @@
 /* The directory's insides, for the files of this room. */
 #pragma once
-#include "store/checkpoint.h"
-#include "store/database.h"
+#include "store/sql/checkpoint.h"
+#include "store/sql/database.h"
 #include "store/directory.h"
 #include "store/level.h"
-#include "store/readers.h"
-#include "store/rows.h"
+#include "store/read/readers.h"
+#include "store/sql/rows.h"
 #include "store/size.h"
-#include "store/slot_cache.h"
+#include "store/sql/slot_cache.h"
 #include <stdatomic.h>
 
 #define DIRECTORY_FILE "directory.db"

@@ -1,6 +1,6 @@
 #include "base/advice.h"
 #include "store/parts.h"
-#include "store/schema.h"
+#include "store/sql/schema.h"
 #include "store/suspend.h"
 
 /* Closing the writer copies the WAL into the file and removes it. That must not rest on a sync that has failed before. */

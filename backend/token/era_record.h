@@ -1,4 +1,4 @@
-/* The highest era in which a token has served (store/refounding.h). Applications refuse a lower one, and an older backup does not know it.
+/* The highest era in which a token has served (store/transfer/refounding.h). Applications refuse a lower one, and an older backup does not know it.
  * For an admitted token. Both functions return ERR_TOKEN if it fails. */
 #pragma once
 #include "backend/token/token.h"

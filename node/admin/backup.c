@@ -4,7 +4,7 @@
 #include "node/request/change.h"
 #include "node/request/contact.h"
 #include "store/level.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

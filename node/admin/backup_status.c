@@ -1,7 +1,7 @@
 /* The status that the role `backup` gets: only what `craton backup save` needs to choose a member. */
 #include "node/admin/members.h"
 #include "node/request/context.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -15,7 +15,7 @@
 #include "node/request/ticket_keys.h"
 #include "status/expiry.h"
 #include "store/certificates.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include "store/size.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "node/agreement/view.h"
 #include "node/agreement/ways.h"
 #include "store/members.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "node/reconcile/member.h"
 #include "node/health/health.h"
 #include "node/node.h"
-#include "store/transfer.h"
+#include "store/transfer/transfer.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

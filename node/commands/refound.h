@@ -7,7 +7,7 @@
 #pragma once
 #include "node/config/config.h"
 #include "node/config/so_pin.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 
 struct refound {
 	const struct node_config *config;

@@ -11,7 +11,7 @@
 #include "node/commands/refound.h"
 #include "node/commands/running_member.h"
 #include "node/node_secrets.h"
-#include "store/transfer.h"
+#include "store/transfer/transfer.h"
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>

@@ -31,7 +31,7 @@
 #include "store/level.h"
 #include "node/trust.h"
 #include "store/certificates.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -10,7 +10,7 @@
 #include "node/node_secrets.h"
 #include "node/pin/pin_watch.h"
 #include "node/restart.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "base/log/log.h"
 #include "base/shell_word.h"
 #include "node/health/health_private.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 
 static void warn_of_record(const struct complaint *why)
 {

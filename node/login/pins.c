@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Until the gate is open only the handler can keep a slot from taking the label of another; then the directory does (store/slots.c). */
+/* Until the gate is open only the handler can keep a slot from taking the label of another; then the directory does (store/apply/slots.c). */
 static CK_RV check_label(struct context *context, const struct slot_record *slot, Craton__TokenInitialised *change)
 {
 	struct directory *directory = context->node->directory;

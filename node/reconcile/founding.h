@@ -1,7 +1,7 @@
 /* A cluster's first agreement: its id, and the domain of its keys. Every node proposes both, under the same request ids, so that exactly one proposal counts. */
 #pragma once
 #include "base/id.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include <stdbool.h>
 
 struct node;

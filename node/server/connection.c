@@ -12,7 +12,7 @@
 #include "node/tls/client_chains.h"
 #include "node/server/server.h"
 #include "store/members.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include "wire/transport/socket.h"
 #include <fcntl.h>
 #include <netdb.h>

@@ -3,7 +3,7 @@
  * that comes back with another folder has forgotten its votes and must not be listened to. One that was removed from the cluster is told so: to a
  * program of the first release that means that its memory is lost, and it stops, too.
  *
- * Both sides tell the era of their state (store/refounding.h). A node of an earlier era was left behind when the cluster was restored or recovered: it
+ * Both sides tell the era of their state (store/transfer/refounding.h). A node of an earlier era was left behind when the cluster was restored or recovered: it
  * is told so, under whatever id it looks for, and nothing that it says is believed, also not of this node. A cluster and a copy of it refuse each
  * other, and no node ends because of that. */
 #pragma once

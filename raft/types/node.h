@@ -10,7 +10,7 @@
 #define VOTERS_MAX 7
 #define NODES_MAX 32
 
-/* In place of an era (store/refounding.h): this node has no state of the cluster yet. */
+/* In place of an era (store/transfer/refounding.h): this node has no state of the cluster yet. */
 #define ERA_UNKNOWN UINT64_MAX
 
 struct consensus_node {

@@ -3,7 +3,7 @@
  * bytes, the event. It all happens in one transaction that is rolled back. */
 #include "base/buf.h"
 #include "base/log/log.h"
-#include "store/check.h"
+#include "store/sql/check.h"
 #include "store/parts.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdio.h>

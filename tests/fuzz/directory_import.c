@@ -2,7 +2,7 @@
  * some records: the size as two bytes, the record. */
 #include "base/buf.h"
 #include "base/log/log.h"
-#include "store/transfer.h"
+#include "store/transfer/transfer.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/memory_folder.h"
 #include <stdio.h>

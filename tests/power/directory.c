@@ -1,6 +1,6 @@
 /* directory.db across a power failure. It may lose its last commits, which the log repeats, but it always opens. */
 #include "base/file.h"
-#include "store/transfer.h"
+#include "store/transfer/transfer.h"
 #include "tests/check.h"
 #include "tests/power/scenario.h"
 #include "tests/unit/store/world.h"
@@ -184,7 +184,7 @@ static bool commit_and_compare_size(const char *label, off_t size)
 	return measure_file() > size;
 }
 
-/* Ends right after the commit at which the checkpoint has copied its pages (store/checkpoint.h). */
+/* Ends right after the commit at which the checkpoint has copied its pages (store/sql/checkpoint.h). */
 static void commit_until_checkpoint(void)
 {
 	static char label[200000];

@@ -1,7 +1,7 @@
 /* Records and revocations of certificates in the directory. */
 #include "store/certificates.h"
 #include "store/members.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 #include "wire/transport/revoked_keys.h"

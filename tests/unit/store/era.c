@@ -1,7 +1,7 @@
 /* The era as the directory keeps it. */
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 
 static void a_new_directory_has_no_era(void)
 {

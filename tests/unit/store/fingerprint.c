@@ -1,5 +1,5 @@
 /* Two collections of rows are told apart by one number each, whatever their order. */
-#include "store/fingerprint.h"
+#include "store/sql/fingerprint.h"
 #include "tests/check.h"
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* Records that no cluster can have written are refused, and leave nothing. */
-#include "store/transfer.h"
+#include "store/transfer/transfer.h"
 #include "tests/check.h"
 #include "tests/unit/base/failing_sync.h"
 #include "tests/unit/store/world.h"

@@ -1,7 +1,7 @@
 /* A restore turns the directory back, but applications keep what the lost history gave them: slot ids, tickets, indexes. */
 #include "store/old_tickets.h"
-#include "store/refounding.h"
-#include "store/transfer.h"
+#include "store/transfer/refounding.h"
+#include "store/transfer/transfer.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 

@@ -125,7 +125,7 @@ static bool is_directory(int fd)
 	return size > 3 && memcmp(path + size - 3, ".db", 3) == 0;
 }
 
-/* Pages may only be copied on the connection that commits them: another one may lose some (store/checkpoint.h). */
+/* Pages may only be copied on the connection that commits them: another one may lose some (store/sql/checkpoint.h). */
 __attribute__((visibility("default"))) int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *name, int mode, int *size, int *moved)
 {
 	int (*real)(sqlite3 *, const char *, int, int *, int *) = NULL;

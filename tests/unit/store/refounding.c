@@ -1,5 +1,5 @@
 /* A directory whose cluster begins again with one member. */
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include "store/members.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"

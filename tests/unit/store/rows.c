@@ -1,6 +1,6 @@
 /* The digest is a sum: rows come and go in any order and leave no trace; no two rows hash alike. */
 #include "tests/check.h"
-#include "store/rows.h"
+#include "store/sql/rows.h"
 #include <string.h>
 
 static struct row_key key;

@@ -1,6 +1,6 @@
 /* The directory's contents go through a backup's file into a new directory. */
 #include "store/members.h"
-#include "store/transfer.h"
+#include "store/transfer/transfer.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* A pool of read-only connections, each borrowed for one question. */
 #pragma once
-#include "store/database.h"
+#include "store/sql/database.h"
 
 struct readers;
 /* Opened as they are needed, up to count_max; beyond it borrowers wait for one to come back. */

@@ -1,4 +1,4 @@
-#include "store/readers.h"
+#include "store/read/readers.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

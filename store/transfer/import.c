@@ -2,9 +2,9 @@
 #include "base/file.h"
 #include "store/members.h"
 #include "store/parts.h"
-#include "store/refounding.h"
-#include "store/schema.h"
-#include "store/transfer.h"
+#include "store/transfer/refounding.h"
+#include "store/sql/schema.h"
+#include "store/transfer/transfer.h"
 #include "wire/transport/unpacking.h"
 #include <errno.h>
 #include <fcntl.h>

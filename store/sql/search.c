@@ -1,4 +1,4 @@
-#include "store/search.h"
+#include "store/sql/search.h"
 #include "base/digest.h"
 
 static const CK_ATTRIBUTE_TYPE searchable[] = {

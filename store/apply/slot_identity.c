@@ -1,6 +1,6 @@
 /* The id and the label of a slot, by which applications find it. Neither may come to mean another slot. */
 #include "store/parts.h"
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include <string.h>
 
 /* The ids of later eras begin above those of era 0, and leave room below INT32_MAX, the highest that craton.conf and Java accept. */

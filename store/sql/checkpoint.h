@@ -11,7 +11,7 @@
  * So the order is SQLite's own: WAL on the disk, pages copied, file on the disk, WAL overwritten. A power cut in between finds the
  * WAL whole, and the next start copies all of it again. */
 #pragma once
-#include "store/database.h"
+#include "store/sql/database.h"
 
 struct checkpoint;
 struct checkpoint *checkpoint_create(const char *path); /* NULL without memory */

@@ -1,4 +1,4 @@
-#include "store/slot_cache.h"
+#include "store/sql/slot_cache.h"
 
 static void clear_entry(struct cached_slot *entry)
 {

@@ -1,7 +1,7 @@
-#include "store/database.h"
+#include "store/sql/database.h"
 #include "base/log/log.h"
 #include "base/sqlite_wal.h"
-#include "store/statements.h"
+#include "store/sql/statements.h"
 #include <assert.h>
 #include <string.h>
 

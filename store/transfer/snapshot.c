@@ -2,8 +2,8 @@
 #include "base/file.h"
 #include "base/log/log.h"
 #include "store/parts.h"
-#include "store/refounding.h"
-#include "store/schema.h"
+#include "store/transfer/refounding.h"
+#include "store/sql/schema.h"
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>

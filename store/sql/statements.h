@@ -1,6 +1,6 @@
 /* The statements of `enum statement`, in words. */
 #pragma once
-#include "store/database.h"
+#include "store/sql/database.h"
 
 /* id in (slot, id) and in the search rows gives every answer in the order of ids, whatever index
  * finds it, so that a search can go on where it stopped.

@@ -2,8 +2,8 @@
  * collected, and a record is a view of the row. */
 #include "store/members.h"
 #include "store/parts.h"
-#include "store/refounding.h"
-#include "store/transfer.h"
+#include "store/transfer/refounding.h"
+#include "store/transfer/transfer.h"
 #include <stdlib.h>
 #include <string.h>
 

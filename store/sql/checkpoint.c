@@ -1,4 +1,4 @@
-#include "store/checkpoint.h"
+#include "store/sql/checkpoint.h"
 #include "base/log/log.h"
 #include "base/sqlite_file.h"
 #include "base/thread_name.h"

@@ -1,4 +1,4 @@
-#include "store/fingerprint.h"
+#include "store/sql/fingerprint.h"
 #include "base/id.h"
 #include <assert.h>
 

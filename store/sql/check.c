@@ -1,10 +1,10 @@
-#include "store/check.h"
+#include "store/sql/check.h"
 #include "base/log/log.h"
 #include "base/thread_name.h"
-#include "store/fingerprint.h"
+#include "store/sql/fingerprint.h"
 #include "store/parts.h"
-#include "store/schema.h"
-#include "store/search.h"
+#include "store/sql/schema.h"
+#include "store/sql/search.h"
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>

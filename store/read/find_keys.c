@@ -1,7 +1,7 @@
 /* The rows of the search table that lead to a template's objects. A row has the hash of a value as it is stored, which may be another form
  * than the template's. */
 #include "store/parts.h"
-#include "store/search.h"
+#include "store/sql/search.h"
 #include "wire/encoding/attribute_match.h"
 
 struct form_lookup {

@@ -1,4 +1,4 @@
-#include "store/refounding.h"
+#include "store/transfer/refounding.h"
 #include "base/log/log.h"
 #include "store/members.h"
 #include "store/old_tickets.h"

@@ -1,7 +1,7 @@
-#include "store/schema.h"
+#include "store/sql/schema.h"
 #include "base/file.h"
 #include "base/log/log.h"
-#include "store/check.h"
+#include "store/sql/check.h"
 #include "store/level.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* Searches, in the order of creation or of ids. Whatever way the candidates are found, each is compared whole. */
 #include "store/parts.h"
-#include "store/search.h"
+#include "store/sql/search.h"
 #include "wire/encoding/attribute_match.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 #include "store/parts.h"
-#include "store/search.h"
+#include "store/sql/search.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* The directory's file: how it is made, and how one is judged before a word of it is believed. */
 #pragma once
-#include "store/database.h"
-#include "store/rows.h"
+#include "store/sql/database.h"
+#include "store/sql/rows.h"
 
 /* Makes an empty directory at `path`, whole or not at all. */
 enum err schema_create(const char *path, const struct row_key *key, struct complaint *complaint);
