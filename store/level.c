@@ -44,7 +44,7 @@ enum err directory_take_level(struct directory *directory)
 {
 	enum err err = level_read(&directory->writer, &directory->level);
 	atomic_store(&directory->open_level, directory->level);
-	return err;
+	return err == ERR_OK ? schema_add_tables(&directory->writer, directory->level) : err;
 }
 
 enum err apply_level(struct directory *directory, const struct bytes *text, struct request_record *record)
@@ -58,6 +58,8 @@ enum err apply_level(struct directory *directory, const struct bytes *text, stru
 	enum err err = table_setting_write(directory, SETTING_LEVEL, text);
 	if (err == ERR_OK)
 		err = schema_set_version(&directory->writer, level);
+	if (err == ERR_OK)
+		err = schema_add_tables(&directory->writer, level);
 	if (err != ERR_OK)
 		return err;
 	directory->level = level;

@@ -165,6 +165,14 @@ static bool check_objects(struct check *check)
 	return check_table(check, "SELECT slot, id, private, version, hash, body FROM objects", check_object);
 }
 
+static bool check_added_tables(struct check *check)
+{
+	if (!schema_has_added_tables(check->database))
+		return true;
+	bool good = true;
+	return good;
+}
+
 static bool check_rest(struct check *check)
 {
 	if (!schema_is_intact(check->database))
@@ -172,7 +180,8 @@ static bool check_rest(struct check *check)
 	return check_table(check, "SELECT slot, body, hash FROM slots", check_slot)
 	       && check_table(check, "SELECT name, value, hash FROM settings", check_setting)
 	       && check_table(check, "SELECT applied, id, time, slot, outcome, objects, carried, hash FROM requests", check_request)
-	       && check_table(check, "SELECT slot, type, value, id FROM search", check_search);
+	       && check_table(check, "SELECT slot, type, value, id FROM search", check_search)
+	       && check_added_tables(check);
 }
 
 /* First: under another cluster's secret every row would look altered. */

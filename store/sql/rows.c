@@ -83,6 +83,15 @@ void setting_row_hash(const struct row_key *key, const char *name, const struct 
 	buf_finish(&fixed);
 }
 
+void numbered_row_hash(const struct row_key *key, char table, uint64_t number, const struct bytes *body, struct hash *out)
+{
+	struct buf fixed;
+	buf_init(&fixed, FIXED_MAX);
+	buf_add_u64(&fixed, number);
+	keyed(key, table, &fixed, body, out);
+	buf_finish(&fixed);
+}
+
 void request_row_hash(const struct row_key *key, const struct request_row *row, struct hash *out)
 {
 	const struct request_record *record = &row->record;

@@ -29,6 +29,8 @@ struct object_row {
 void object_row_hash(const struct row_key *key, const struct object_row *row, struct hash *out);
 void slot_row_hash(const struct row_key *key, uint32_t slot, const struct bytes *body, struct hash *out);
 void setting_row_hash(const struct row_key *key, const char *name, const struct bytes *value, struct hash *out);
+/* A row of one of the added tables (schema.h). `table` is a letter of its own; `body` includes or determines every other column. */
+void numbered_row_hash(const struct row_key *key, char table, uint64_t number, const struct bytes *body, struct hash *out);
 
 struct request_row {
 	struct id id;

@@ -29,6 +29,18 @@ static const char schema[] =
 	"CREATE TABLE state(one INTEGER PRIMARY KEY, applied INTEGER NOT NULL, time INTEGER NOT NULL,"
 	" objects INTEGER NOT NULL, requests INTEGER NOT NULL, digest BLOB NOT NULL, seal BLOB NOT NULL) STRICT;";
 
+/* Created when the gate opens, so that a node can go back to an older program until then. */
+static const char added_schema[] =
+	""
+	;
+
+enum err schema_add_tables(struct database *database, uint32_t level)
+{
+	if (level < ADDED_TABLES_LEVEL || sqlite3_exec(database->db, added_schema, NULL, NULL, NULL) == SQLITE_OK)
+		return ERR_OK;
+	return database_failure(database, "add tables");
+}
+
 static enum err write_first_state(struct database *database, const struct row_key *key)
 {
 	struct state_row row = { 0 };
@@ -149,25 +161,38 @@ static char *describe(sqlite3 *db)
 	return text;
 }
 
-/* What we would make, for good; NULL without memory. */
-static char *model_text;
+/* The descriptions of a directory without and with the added tables; NULL without memory. */
+static char *first_model, *added_model;
 
-static void describe_model(void)
+static void describe_models(void)
 {
 	sqlite3 *model = NULL;
 	if (sqlite3_open(":memory:", &model) == SQLITE_OK && sqlite3_exec(model, schema, NULL, NULL, NULL) == SQLITE_OK)
-		model_text = describe(model);
+		first_model = describe(model);
+	if (first_model && sqlite3_exec(model, added_schema, NULL, NULL, NULL) == SQLITE_OK)
+		added_model = describe(model);
 	sqlite3_close(model);
 }
 
-static bool tables_are_ours(struct database *database)
+static bool is_like_model(struct database *database, char *const *model)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
-	pthread_once(&once, describe_model);
+	pthread_once(&once, describe_models);
 	char *text = describe(database->db);
-	bool same = model_text && text && !strcmp(model_text, text);
+	bool same = *model && text && !strcmp(*model, text);
 	sqlite3_free(text);
 	return same;
+}
+
+bool schema_has_added_tables(struct database *database)
+{
+	return is_like_model(database, &added_model);
+}
+
+/* The added tables may be missing at any level: the digest shows whether they had rows. */
+static bool tables_are_ours(struct database *database, uint32_t level)
+{
+	return (level >= ADDED_TABLES_LEVEL && schema_has_added_tables(database)) || is_like_model(database, &first_model);
 }
 
 /* For each row SQLite looks into the index of ids, whose pages come in no order: with the two MiB that a reader has it would read most of them for
@@ -209,7 +234,7 @@ enum err schema_check(struct database *database, const char *path, const struct 
 	else if (version > LEVEL_KNOWN)
 		return complain(complaint, ERR_REFUSED, "%s was written by a newer cratond: it has level %u, and this program knows %u. "
 		                "Install the newer version on this node again", path, version, LEVEL_KNOWN);
-	else if (!tables_are_ours(database))
+	else if (!tables_are_ours(database, version))
 		wrong = "has unexpected tables";
 	else if (!check_rows(database, path, key, state, detail, sizeof detail))
 		wrong = detail;

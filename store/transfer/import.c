@@ -96,7 +96,8 @@ static enum err write_setting(struct directory_import *import, const char *name,
 	enum err err = table_setting_write(directory, name, value);
 	if (err != ERR_OK || strcmp(name, SETTING_LEVEL) != 0)
 		return err;
-	return level_parse(value, &directory->level) ? schema_set_version(&directory->writer, directory->level) : ERR_MALFORMED;
+	err = level_parse(value, &directory->level) ? schema_set_version(&directory->writer, directory->level) : ERR_MALFORMED;
+	return err == ERR_OK ? schema_add_tables(&directory->writer, directory->level) : err;
 }
 
 /* They come by name, each once. */
