@@ -1,6 +1,7 @@
 cli_sources = files(
   'admin_conf.c', 'ask.c', 'ask_status.c', 'learned_members.c', 'retry.c',
   'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'print.c', 'status.c',
+  'audit/flush.c',
   'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
   'certificate/inventory.c', 'certificate/list_command.c', 'certificate/records.c', 'certificate/revocation.c', 'certificate/revoke_command.c',
   'certificate/authority_commands.c', 'certificate/changeover.c', 'certificate/renew.c', 'certificate/renew_admin.c', 'certificate/trust_view.c',

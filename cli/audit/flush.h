@@ -1,0 +1,13 @@
+/* Nodes count uses in memory and propose the sums once a minute. A command that shows uses has them proposed first. */
+#pragma once
+#include "cli/ask.h"
+
+struct audit_flush {
+	uint64_t index;  /* a read with this index_min sees all sums that were proposed; 0: no member replied */
+	size_t missing;  /* members whose latest uses may be absent */
+	char names[256]; /* their names, separated by ", " */
+};
+
+/* Sends UsageFlush to all members of admin->config in parallel; admin_learn_members adds those that the file lacks. Never fails and prints nothing.
+ * A member that is stopped or has no majority causes no delay, and a silent one a second or two. */
+struct audit_flush audit_flush_members(const struct admin *admin);
