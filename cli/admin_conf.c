@@ -17,6 +17,11 @@ static const char *read_variable(const char *name)
 	return value && *value ? value : NULL;
 }
 
+static bool find_file(const char *folder, const char *name, char path[PATH_MAX])
+{
+	return snprintf(path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX && access(path, F_OK) == 0;
+}
+
 const char *admin_conf_find(const char *given, char path[PATH_MAX])
 {
 	char usual[PATH_MAX];
@@ -26,5 +31,6 @@ const char *admin_conf_find(const char *given, char path[PATH_MAX])
 		return file;
 	if (!folder && authority_default_folder(usual, &(struct complaint){ "" }) != ERR_OK)
 		return NULL;
-	return snprintf(path, PATH_MAX, "%s/admin.conf", folder ? folder : usual) < PATH_MAX && access(path, F_OK) == 0 ? path : NULL;
+	folder = folder ? folder : usual;
+	return find_file(folder, "admin.conf", path) || find_file(folder, "auditor.conf", path) ? path : NULL;
 }

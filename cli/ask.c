@@ -13,7 +13,8 @@
 
 #define LIST_PATIENCE_MS 3000
 
-static enum err open_admin(const char *conf, bool takes_backup_role, struct admin *admin, struct complaint *complaint)
+/* The certificate is an administrator's, or of `other_role`. */
+static enum err open_admin(const char *conf, enum identity_kind other_role, struct admin *admin, struct complaint *complaint)
 {
 	char path[PATH_MAX];
 	const char *named = admin_conf_find(conf, path);
@@ -25,9 +26,10 @@ static enum err open_admin(const char *conf, bool takes_backup_role, struct admi
 		struct identity expected = { .kind = IDENTITY_ADMIN };
 		err = tls_create(admin->config.authority_file, admin->config.certificate_file, admin->config.key_file,
 		                 &expected, &admin->tls, complaint);
-		if (err != ERR_OK && takes_backup_role)
+		if (err != ERR_OK && other_role != IDENTITY_ADMIN)
 			err = tls_create(admin->config.authority_file, admin->config.certificate_file, admin->config.key_file,
-			                 &(struct identity){ .kind = IDENTITY_BACKUP }, &admin->tls, complaint);
+			                 &(struct identity){ .kind = other_role }, &admin->tls, complaint);
+		admin->is_auditor = err == ERR_OK && tls_identity(admin->tls)->kind == IDENTITY_AUDITOR;
 		if (err != ERR_OK)
 			complain(complaint, err, "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an administrator's file)", complaint->text, admin->config.file);
 	}
@@ -44,12 +46,17 @@ static enum err open_admin(const char *conf, bool takes_backup_role, struct admi
 
 enum err admin_open(const char *conf, struct admin *admin, struct complaint *complaint)
 {
-	return open_admin(conf, false, admin, complaint);
+	return open_admin(conf, IDENTITY_ADMIN, admin, complaint);
 }
 
 enum err admin_open_for_backup(const char *conf, struct admin *admin, struct complaint *complaint)
 {
-	return open_admin(conf, true, admin, complaint);
+	return open_admin(conf, IDENTITY_BACKUP, admin, complaint);
+}
+
+enum err admin_open_for_auditor(const char *conf, struct admin *admin, struct complaint *complaint)
+{
+	return open_admin(conf, IDENTITY_AUDITOR, admin, complaint);
 }
 
 void admin_close(struct admin *admin)

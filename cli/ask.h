@@ -21,6 +21,7 @@ struct admin {
 	size_t learned_count;
 	struct tls *tls;         /* NULL if every member is on a Unix socket */
 	struct admin_cluster *cluster;
+	bool is_auditor;         /* the certificate is of the role `auditor` */
 	bool wants_events;       /* ask_status also fetches each node's latest log lines */
 	bool checks_pin;         /* ask_status has each node check its token's PIN; not for commands that poll */
 };
@@ -29,6 +30,8 @@ struct admin {
 enum err admin_open(const char *conf, struct admin *admin, struct complaint *complaint);
 /* The same, but the certificate may also be of the role `backup`. */
 enum err admin_open_for_backup(const char *conf, struct admin *admin, struct complaint *complaint);
+/* The same for the role `auditor`. */
+enum err admin_open_for_auditor(const char *conf, struct admin *admin, struct complaint *complaint);
 void admin_close(struct admin *admin);
 /* NULL with a complaint that lists the names there are. */
 const struct client_member *admin_member(const struct admin *admin, const char *name, struct complaint *complaint);

@@ -88,8 +88,8 @@ const struct command commands[] = {
 	{ "client remove", "NAME", "conf force yes", "revoke all certificates of a client, and take it off all access lists",
 	  "Its connections are closed, and other clients stay logged in. On a terminal it asks for confirmation.", false, client_remove_run },
 	{ "certificate issue", "[KIND:NAME]", "authority certificate conf csr days force key output passphrase-file user",
-	  "issue a certificate for a node, a client, an administrator or the backup",
-	  "KIND is node, client, admin or backup. All but a node also get a settings file. It works while no node answers.", false, certificate_issue_run },
+	  "issue a certificate for a node, a client, an administrator, an auditor or the backup",
+	  "KIND is node, client, admin, auditor or backup. All but a node also get a settings file. It works while no node answers.", false, certificate_issue_run },
 	{ "certificate renew", "[NODE]", "authority conf days force install output passphrase-file", "give all nodes and yourself, or NODE, a new key and certificate",
 	  "Applications keep working, and no key leaves its host. Exits with 1 if a node was left out; repeat the command then.\n"
 	  "For a company's PKI, --output writes signing requests to a folder, and --install takes the certificates.", false, certificate_renew_run },
@@ -132,8 +132,8 @@ const struct command commands[] = {
 	  "draining    finishes its current operations and gets no new ones", false, member_set_run },
 	{ "certificate list", NULL, "conf json", "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL, false, certificate_list_run },
 	{ "certificate revoke", "WHAT", "conf yes", "revoke an identity or one key on all members, open connections included",
-	  "client:NAME, admin:NAME, backup:NAME, node:NAME    every certificate of that identity, recorded or not\n"
-	  "a certificate's file, a serial or a key hash       every certificate for that key\n"
+	  "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that identity, recorded or not\n"
+	  "a certificate's file, a serial or a key hash        every certificate for that key\n"
 	  "This cannot be undone. Asks for confirmation for a member, your own certificate and the last administrator's.", false, certificate_revoke_run },
 	{ "certificate record", "FILE", "conf yes", "add a certificate that was issued elsewhere to the cluster's list",
 	  "Under an identity that was revoked, only certificates with a new key that are recorded afterwards are accepted.", false, certificate_record_run },

@@ -116,6 +116,7 @@ bool access_allowed(const struct node_config *config, const struct identity *ide
 	case IDENTITY_CLIENT:
 	case IDENTITY_ADMIN:
 	case IDENTITY_BACKUP:
+	case IDENTITY_AUDITOR:
 		return true;
 	case IDENTITY_LOCAL_USER:
 		return uid_of(identity, &uid) && (is_own(uid) || is_listed(config, uid));

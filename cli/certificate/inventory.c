@@ -157,5 +157,6 @@ enum err inventory_find_digits(const struct inventory *inventory, const char *te
 	if (*out)
 		return ERR_OK;
 	return complain(complaint, ERR_NOT_FOUND,
-	                "%.200s is no identity (client:NAME, admin:NAME, backup:NAME, node:NAME), no file, and no serial or key hash in `craton certificate list`", text);
+	                "%.200s is no identity (client:NAME, admin:NAME, backup:NAME, auditor:NAME, node:NAME), no file, and no serial or key hash in "
+	                "`craton certificate list`", text);
 }

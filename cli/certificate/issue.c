@@ -274,8 +274,8 @@ void issue_warn_if_unrecorded(const struct issuance *issuance)
 		return;
 	fflush(stdout);
 	fprintf(stderr, "craton: the certificate is not recorded, because %s, and `craton certificate record FILE`\n", cause.text);
-	if (issuance->identity.kind == IDENTITY_BACKUP)
-		fprintf(stderr, "craton: nodes of release 0.2.0 and earlier refuse a backup's certificate\n");
+	if (issuance->identity.kind == IDENTITY_BACKUP || issuance->identity.kind == IDENTITY_AUDITOR)
+		fprintf(stderr, "craton: nodes of release 0.2.0 and earlier refuse a backup's or an auditor's certificate\n");
 }
 
 void issue_finish(struct issuance *issuance)
@@ -302,12 +302,12 @@ static enum err parse_identity(const char *operand, struct identity *identity, s
 {
 	char answer[2 * IDENTITY_TEXT_SIZE] = "";
 	if (!operand)
-		issue_ask("Identity (node:NAME, client:NAME, admin:NAME or backup:NAME)", "", answer, sizeof answer);
+		issue_ask("Identity (node:NAME, client:NAME, admin:NAME, backup:NAME or auditor:NAME)", "", answer, sizeof answer);
 	const char *text = operand ? operand : answer;
 	if (identity_parse_short(identity, text) || identity_parse(identity, text, strlen(text)))
 		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "\"%s\" is no identity; write node:NAME, client:NAME, admin:NAME or backup:NAME, where NAME has at most %d letters, "
-	                "digits, dots, dashes and underscores", text, IDENTITY_NAME_MAX);
+	return complain(complaint, ERR_CONFIG, "\"%s\" is no identity; write node:NAME, client:NAME, admin:NAME, backup:NAME or auditor:NAME, where NAME has "
+	                "at most %d letters, digits, dots, dashes and underscores", text, IDENTITY_NAME_MAX);
 }
 
 /* Expired certificates lock out the administrator, or so many nodes that no majority is left. So this command must not depend on the cluster. */

@@ -37,8 +37,9 @@ static void find_destination(const struct issuance *issuance, struct destination
 	const struct issue_output *output = &issuance->output;
 	const char *settings = issue_name_settings(issuance->identity.kind);
 	bool is_node = issuance->identity.kind == IDENTITY_NODE;
+	bool is_person = issuance->identity.kind == IDENTITY_ADMIN || issuance->identity.kind == IDENTITY_AUDITOR;
 	char usual[PATH_MAX];
-	if (issuance->identity.kind != IDENTITY_ADMIN || authority_default_folder(usual, NULL) != ERR_OK)
+	if (!is_person || authority_default_folder(usual, NULL) != ERR_OK)
 		snprintf(usual, sizeof usual, SYSTEM_FOLDER "%s%s", is_node ? "/" : "", is_node ? issuance->identity.name : "");
 	if (output->form != OUTPUT_FOLDER || !realpath(output->folder, out->folder))
 		memcpy(out->folder, output->form == OUTPUT_FOLDER ? output->folder : usual, sizeof out->folder);
@@ -111,18 +112,18 @@ static void advise_client(const struct issuance *issuance, const struct destinat
 		printf("    CRATON_CONF=%s craton doctor\n", place->settings.text);
 }
 
-static void advise_administrator(const struct issuance *issuance, const struct destination *place)
+static void advise_person(const struct issuance *issuance, const struct destination *place, const char *role, const char *command)
 {
 	if (issuance->output.form == OUTPUT_ARCHIVE) {
-		printf("\nCopy it to the administrator's machine, and run there as the administrator:\n    mkdir -p -m 700 ~/craton-authority\n");
+		printf("\nCopy it to the %s's machine, and run there as the %s:\n    mkdir -p -m 700 ~/craton-authority\n", role, role);
 		print_unpacking(issuance, "~/craton-authority");
 	} else {
 		printf("Try it:\n");
 	}
 	if (place->is_default)
-		printf("    craton status\n");
+		printf("    craton %s\n", command);
 	else
-		printf("    craton -c %s status\n", place->settings.text);
+		printf("    craton -c %s %s\n", place->settings.text, command);
 }
 
 static void advise_backup(const struct issuance *issuance, const struct destination *place)
@@ -160,7 +161,9 @@ void issue_print_advice(const struct issuance *issuance)
 	if (issuance->identity.kind == IDENTITY_CLIENT)
 		advise_client(issuance, &place);
 	else if (issuance->identity.kind == IDENTITY_ADMIN)
-		advise_administrator(issuance, &place);
+		advise_person(issuance, &place, "administrator", "status");
+	else if (issuance->identity.kind == IDENTITY_AUDITOR)
+		advise_person(issuance, &place, "auditor", "audit --since 1d");
 	else if (issuance->identity.kind == IDENTITY_BACKUP)
 		advise_backup(issuance, &place);
 	else

@@ -15,7 +15,10 @@ struct member_addresses {
 
 const char *issue_name_settings(enum identity_kind kind)
 {
-	return kind == IDENTITY_CLIENT ? "craton.conf" : kind == IDENTITY_ADMIN ? "admin.conf" : kind == IDENTITY_BACKUP ? "backup.conf" : NULL;
+	static const char *const names[] = {
+		[IDENTITY_CLIENT] = "craton.conf", [IDENTITY_ADMIN] = "admin.conf", [IDENTITY_BACKUP] = "backup.conf", [IDENTITY_AUDITOR] = "auditor.conf",
+	};
+	return names[kind];
 }
 
 /* Members */

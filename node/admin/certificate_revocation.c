@@ -159,7 +159,7 @@ CK_RV answer_certificate_revoke(struct context *context)
 {
 	Craton__CertificateInfo *target = context->request->certificate_revoke;
 	if (!certificate_entry_is_well_formed(target))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "\"%.80s\" is not an identity; use client:NAME, admin:NAME, backup:NAME or node:NAME",
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "\"%.80s\" is not an identity; use client:NAME, admin:NAME, backup:NAME, auditor:NAME or node:NAME",
 		                    target->identity);
 	CK_RV rv = gate_require(context, CERTIFICATES_LEVEL);
 	if (rv != CKR_OK)

@@ -123,7 +123,7 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? CKR_OK : context_fail_err(context, err, "reading the slots");
 	access_name(&client->identity, name);
-	if (client->may_administer || access_sees(&client->identity, name, &access)) {
+	if (client->may_administer || client->identity.kind == IDENTITY_AUDITOR || access_sees(&client->identity, name, &access)) {
 		CK_FLAGS flags;
 		err = token_flags(context, slot, client->may_administer, &flags);
 		Craton__SlotInfo *info = err == ERR_OK ? slot_info(slot, flags) : NULL;

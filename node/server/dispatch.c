@@ -18,6 +18,7 @@ enum need {
 	VOIDS_TICKET = 64,   /* when done, as long as the gate is closed (LOGINS_LEVEL): so its retry comes with the ticket it made void */
 	MAY_NEED_LOGIN = 128, /* in a slot that requires one for changes */
 	SERVES_BACKUP = 256, /* the role `backup` may send it, and no other request */
+	SERVES_AUDITOR = 512, /* the same for the role `auditor` */
 };
 #define TOUCHES_SLOT (NEEDS_SLOT | CATCHES_UP)
 #define USES_OBJECTS (TOUCHES_SLOT | TAKES_TICKET | NEEDS_SERVING)
@@ -65,13 +66,13 @@ static const struct kind kinds[] = {
 	KIND(SLOT_UNLOCK, answer_slot_unlock, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_unlock),
 	KIND(SLOT_LOGOUT, answer_slot_logout, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_logout),
 	KIND(SLOT_SET, answer_slot_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_set),
-	KIND(SLOT_LIST, answer_slot_list, CATCHES_UP, NOT_AUDITED),
+	KIND(SLOT_LIST, answer_slot_list, CATCHES_UP | SERVES_AUDITOR, NOT_AUDITED),
 	KIND(SNAPSHOT, answer_snapshot, NEEDS_ADMIN, audit_snapshot),
 	KIND(TRANSFER, answer_transfer, NEEDS_ADMIN, audit_transfer),
 	KIND(CLUSTER_SET, answer_cluster_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_cluster_set),
 	KIND(CLUSTER_UPGRADE, answer_cluster_upgrade, NEEDS_ADMIN | NEEDS_REQUEST, audit_cluster_upgrade),
 	KIND(MEMBER_SET, answer_member_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_set),
-	KIND(MEMBER_LIST, answer_member_list, SERVES_BACKUP, NOT_AUDITED),
+	KIND(MEMBER_LIST, answer_member_list, SERVES_BACKUP | SERVES_AUDITOR, NOT_AUDITED),
 	KIND(MEMBER_ADD, answer_member_add, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_add),
 	KIND(MEMBER_PROMOTE, answer_member_promote, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_promote),
 	KIND(ADDRESS_PROBE, answer_address_probe, NEEDS_ADMIN, NOT_AUDITED),
@@ -124,22 +125,34 @@ static bool catch_up(struct context *context)
 	return contact_reach(context, index);
 }
 
-static bool may_ask(struct context *context, unsigned needs)
+static bool check_role(struct context *context, unsigned needs)
 {
-	struct node *node = context->node;
-	enum node_state state = node_state(node);
 	bool is_backup = context->client->identity.kind == IDENTITY_BACKUP;
+	bool is_auditor = context->client->identity.kind == IDENTITY_AUDITOR;
+	if (is_auditor && !(needs & SERVES_AUDITOR)) {
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "auditor:%s may only read the audit trail and the list of keys", context->client->identity.name);
+		credentials_refused(context, "may only audit");
+		return false;
+	}
 	if (is_backup && !(needs & SERVES_BACKUP)) {
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "backup:%s may only run `craton backup save`", context->client->identity.name);
 		credentials_refused(context, "may only take backups");
 		return false;
 	}
-	if (!is_backup && (needs & NEEDS_ADMIN) && !context->client->may_administer) {
+	if (!is_backup && !is_auditor && (needs & NEEDS_ADMIN) && !context->client->may_administer) {
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s may not administer: use an admin certificate, or root on the node's Unix socket",
 		             context->client->identity.name);
 		credentials_refused(context, "may not administer");
 		return false;
 	}
+	return true;
+}
+
+static bool may_ask(struct context *context, unsigned needs)
+{
+	enum node_state state = node_state(context->node);
+	if (!check_role(context, needs))
+		return false;
 	if ((needs & NEEDS_SERVING) && state != NODE_SERVING) {
 		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s", node_state_name(state));
 		return false;

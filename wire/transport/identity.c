@@ -4,7 +4,9 @@
 #include <string.h>
 
 #define SCHEME "craton:"
-static const char *const kinds[] = { [IDENTITY_NODE] = "node", [IDENTITY_CLIENT] = "client", [IDENTITY_ADMIN] = "admin", [IDENTITY_BACKUP] = "backup" };
+static const char *const kinds[] = {
+	[IDENTITY_NODE] = "node", [IDENTITY_CLIENT] = "client", [IDENTITY_ADMIN] = "admin", [IDENTITY_BACKUP] = "backup", [IDENTITY_AUDITOR] = "auditor",
+};
 #define KINDS (sizeof kinds / sizeof *kinds)
 
 void identity_text(const struct identity *identity, char text[IDENTITY_TEXT_SIZE])
@@ -30,7 +32,7 @@ static bool name_parse(struct identity *identity, const char *name, size_t size)
 
 bool identity_parse(struct identity *identity, const char *text, size_t size)
 {
-	char start[sizeof SCHEME + 8];
+	char start[sizeof SCHEME "auditor:"];
 	for (size_t kind = 0; kind < KINDS; kind++) {
 		if (!kinds[kind])
 			continue;

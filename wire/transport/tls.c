@@ -122,7 +122,7 @@ static enum err check_identity(struct loading *l, const struct identity *expecte
 	struct identity *self = &l->tls->self;
 	if (!identity_of_certificate(self, l->certificate))
 		return CONFIG_ERROR(l, "%s: the certificate must have exactly one subjectAltName of the form URI:craton:node:NAME, "
-		                    "URI:craton:client:NAME, URI:craton:admin:NAME or URI:craton:backup:NAME", l->certificate_file);
+		                    "URI:craton:client:NAME, URI:craton:admin:NAME, URI:craton:backup:NAME or URI:craton:auditor:NAME", l->certificate_file);
 	if (!expected || identity_is(self, expected))
 		return ERR_OK;
 	identity_text(self, is);

@@ -1,5 +1,5 @@
 /* TLS 1.3 with certificates on both sides. Who a peer is stands in its certificate as a URI
- * subjectAltName: craton:node:NAME, craton:client:NAME, craton:admin:NAME or craton:backup:NAME, under the
+ * subjectAltName: craton:node:NAME, craton:client:NAME, craton:admin:NAME, craton:backup:NAME or craton:auditor:NAME, under the
  * cluster's authority. Nothing of the process's own OpenSSL configuration is used. */
 #pragma once
 #include "base/clock.h"
@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum identity_kind { IDENTITY_NODE, IDENTITY_CLIENT, IDENTITY_ADMIN, IDENTITY_LOCAL_USER, IDENTITY_BACKUP }; /* tickets carry these numbers */
+enum identity_kind { IDENTITY_NODE, IDENTITY_CLIENT, IDENTITY_ADMIN, IDENTITY_LOCAL_USER, IDENTITY_BACKUP, IDENTITY_AUDITOR }; /* tickets carry these numbers */
 
 #define IDENTITY_NAME_MAX 64
 struct identity {

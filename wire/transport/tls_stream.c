@@ -202,7 +202,8 @@ static enum err judge(SSL *ssl, const struct identity *expected, struct identity
 		identity_text(expected, should);
 		snprintf(reason, sizeof reason, "it is %s, not %s%s", is, should, expected->name[0] ? "" : "NAME");
 	}
-	tls_log_refusal(ssl, is_ours ? reason : "its certificate must have exactly one URI craton:node:NAME, craton:client:NAME, craton:admin:NAME or craton:backup:NAME");
+	tls_log_refusal(ssl, is_ours ? reason : "its certificate must have exactly one URI craton:node:NAME, craton:client:NAME, craton:admin:NAME, "
+	                                        "craton:backup:NAME or craton:auditor:NAME");
 	return ERR_REFUSED;
 }
 

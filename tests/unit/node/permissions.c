@@ -15,6 +15,7 @@ enum {
 	AUDIT = 64,   /* the table names an auditor */
 	LOGIN = 128,  /* refused without a login where the slot requires one */
 	BACKUP = 256, /* not refused to the role `backup` */
+	AUDITOR = 512, /* not refused to the role `auditor` */
 	READS_OBJECTS = SLOT | TICKET | TOKEN | CURRENT,
 	WRITES_OBJECTS = READS_OBJECTS | ID | LOGIN,
 	ADMIN_MUTATION = ADMIN | ID | AUDIT,
@@ -24,8 +25,8 @@ static const struct permission {
 	const char *request;
 	unsigned needs;
 } permissions[] = {
-	{ "member_list", BACKUP },
-	{ "slot_list", CURRENT },
+	{ "member_list", BACKUP | AUDITOR },
+	{ "slot_list", CURRENT | AUDITOR },
 	{ "slot_info", SLOT | CURRENT },
 	{ "mechanism_list", SLOT | CURRENT | TOKEN },
 	{ "random", SLOT | CURRENT | TOKEN },
@@ -213,16 +214,26 @@ static void every_administrators_request_is_refused_to_another_local_user(void)
 	check_refusals(&caller, ADMIN, CRATON__FAULT__FAULT_REFUSED, CKR_OK);
 }
 
-static void backup_role_may_only_send_the_requests_of_a_backup(void)
+static void check_limited_role(struct identity identity, unsigned allowed)
 {
 	struct caller caller = privileged_caller();
-	become(&caller, (struct identity){ IDENTITY_BACKUP, "nightly" });
+	become(&caller, identity);
 	for (size_t i = 0; i < PERMISSION_COUNT; i++) {
 		struct result result = send_empty(&caller, permissions[i].request);
-		bool is_allowed = permissions[i].needs & BACKUP;
+		bool is_allowed = permissions[i].needs & allowed;
 		check_request(permissions[i].request, is_allowed ? "reaches its handler" : "refused",
 		              is_allowed ? result.reached_handler : !result.reached_handler && result.fault == CRATON__FAULT__FAULT_REFUSED);
 	}
+}
+
+static void backup_role_may_only_send_the_requests_of_a_backup(void)
+{
+	check_limited_role((struct identity){ IDENTITY_BACKUP, "nightly" }, BACKUP);
+}
+
+static void auditor_role_may_only_read_the_trail_and_the_inventory(void)
+{
+	check_limited_role((struct identity){ IDENTITY_AUDITOR, "carol" }, AUDITOR);
 }
 
 static void every_request_for_a_slot_is_refused_to_an_admin_certificate(void)
@@ -353,6 +364,7 @@ TESTS_WITH("node: permissions", start_node, stop_node,
 	SAY(every_administrators_request_is_refused_to_a_client),
 	SAY(every_administrators_request_is_refused_to_another_local_user),
 	SAY(backup_role_may_only_send_the_requests_of_a_backup),
+	SAY(auditor_role_may_only_read_the_trail_and_the_inventory),
 	SAY(every_request_for_a_slot_is_refused_to_an_admin_certificate),
 	SAY(every_request_for_a_slot_is_refused_to_a_client_that_is_not_on_its_list),
 	SAY(every_request_that_takes_a_ticket_refuses_an_altered_one),
