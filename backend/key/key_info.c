@@ -1,108 +1,18 @@
 #include "backend/key/key_info.h"
 #include "base/digest.h"
 #include "wire/encoding/curve.h"
-#include "wire/encoding/key_types.h"
-#include <limits.h>
-#include <openssl/core_names.h>
+#include "wire/encoding/openssl_key.h"
 #include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <openssl/objects.h>
-#include <openssl/param_build.h>
 #include <openssl/x509.h>
 
-static bool is_said(const Craton__Attribute *attribute)
-{
-	return attribute && attribute->value.len > 0;
-}
-
-static bool add_number(OSSL_PARAM_BLD *builder, const struct attribute_list *key, const struct key_part *part, BIGNUM **out)
-{
-	const Craton__Attribute *attribute = attribute_list_get(key, part->type);
-	if (!is_said(attribute) || attribute->value.len > INT_MAX)
-		return false;
-	*out = BN_bin2bn(attribute->value.data, (int)attribute->value.len, NULL);
-	return *out && OSSL_PARAM_BLD_push_BN(builder, part->number, *out) == 1;
-}
-
-static EVP_PKEY *build(const char *algorithm, OSSL_PARAM_BLD *builder)
-{
-	EVP_PKEY *out = NULL;
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(digest_context(), algorithm, NULL);
-	OSSL_PARAM *params = OSSL_PARAM_BLD_to_param(builder);
-	if (context && params && EVP_PKEY_fromdata_init(context) == 1)
-		EVP_PKEY_fromdata(context, &out, EVP_PKEY_PUBLIC_KEY, params);
-	OSSL_PARAM_free(params);
-	EVP_PKEY_CTX_free(context);
-	return out;
-}
-
 #define POINT_SIZE_MAX 160 /* bytes: 1 and twice those of a field of 636 bits */
-
-/* NULL if the key lacks one. CKA_VALUE of a private key is not the part of that name. */
-static EVP_PKEY *from_numbers(const struct key_type *type, CK_OBJECT_CLASS class, const struct attribute_list *key)
-{
-	OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
-	BIGNUM *numbers[KEY_PARTS_MAX] = { NULL };
-	bool all = builder != NULL;
-	for (size_t i = 0; all && i < KEY_PARTS_MAX; i++)
-		if (type->parts[i].number)
-			all = key_part_need(&type->parts[i], class) != PART_ABSENT && add_number(builder, key, &type->parts[i], &numbers[i]);
-	EVP_PKEY *out = all ? build(type->algorithm, builder) : NULL;
-	OSSL_PARAM_BLD_free(builder);
-	for (size_t i = 0; i < KEY_PARTS_MAX; i++)
-		BN_free(numbers[i]);
-	return out;
-}
 
 static struct bytes bytes_of(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type)
 {
 	const Craton__Attribute *attribute = attribute_list_get(key, type);
 	return (struct bytes){ attribute ? attribute->value.data : NULL, attribute ? attribute->value.len : 0 };
-}
-
-static const char *group_name(struct bytes params)
-{
-	struct curve_oid curve = curve_find_oid(params);
-	const unsigned char *at = curve.der;
-	ASN1_OBJECT *oid = curve.size ? d2i_ASN1_OBJECT(NULL, &at, (long)curve.size) : NULL;
-	int nid = oid ? OBJ_obj2nid(oid) : NID_undef;
-	ASN1_OBJECT_free(oid);
-	return nid == NID_undef ? NULL : OBJ_nid2sn(nid);
-}
-
-static EVP_PKEY *from_point(const char *group, struct bytes point)
-{
-	OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
-	EVP_PKEY *out = NULL;
-	if (builder && OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, group, 0) == 1 &&
-	    OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point.data, point.size) == 1)
-		out = build("EC", builder);
-	OSSL_PARAM_BLD_free(builder);
-	return out;
-}
-
-static EVP_PKEY *from_curve(const struct attribute_list *key)
-{
-	struct bytes params = bytes_of(key, CKA_EC_PARAMS);
-	const char *algorithm = curve_algorithm(params), *group = group_name(params);
-	struct buf point;
-	EVP_PKEY *out = NULL;
-	buf_init(&point, ATTRIBUTE_SIZE_MAX);
-	if (curve_point(params, bytes_of(key, CKA_EC_POINT), &point) == CKR_OK && algorithm)
-		out = EVP_PKEY_new_raw_public_key_ex(digest_context(), algorithm, NULL, point.data, point.size);
-	else if (point.size && group)
-		out = from_point(group, (struct bytes){ point.data, point.size });
-	buf_finish(&point);
-	return out;
-}
-
-static EVP_PKEY *public_key_of(const struct attribute_list *key)
-{
-	const struct key_type *type = key_type_of(key);
-	CK_OBJECT_CLASS class = attribute_list_ulong(key, CKA_CLASS, CKO_DATA);
-	if (type->algorithm)
-		return from_numbers(type, class, key);
-	return type->layout == KEY_LAYOUT_CURVE && class == CKO_PUBLIC_KEY ? from_curve(key) : NULL;
 }
 
 static CK_RV check(const Craton__Attribute *said, const EVP_PKEY *key)
@@ -128,7 +38,7 @@ CK_RV key_info_set(struct attribute_list *list)
 	const Craton__Attribute *said = attribute_list_get(list, CKA_PUBLIC_KEY_INFO);
 	if (said && said->value.len == 0)
 		return CKR_OK;
-	EVP_PKEY *key = public_key_of(list);
+	EVP_PKEY *key = openssl_key_from_parts(list);
 	CK_RV rv = CKR_OK;
 	if (key)
 		rv = said ? check(said, key) : set(list, key);
@@ -205,13 +115,13 @@ static bool multiply(const EC_GROUP *group, struct bytes value, uint8_t out[POIN
 
 CK_RV key_info_set_private(struct attribute_list *list, struct bytes value)
 {
-	const char *name = group_name(bytes_of(list, CKA_EC_PARAMS));
+	const char *name = openssl_key_name_curve(bytes_of(list, CKA_EC_PARAMS));
 	uint8_t point[POINT_SIZE_MAX];
 	size_t size;
 	if (!name || attribute_list_get(list, CKA_PUBLIC_KEY_INFO) || value.size > POINT_SIZE_MAX)
 		return CKR_OK;
 	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, OBJ_sn2nid(name));
-	EVP_PKEY *key = group && multiply(group, value, point, &size) ? from_point(name, (struct bytes){ point, size }) : NULL;
+	EVP_PKEY *key = group && multiply(group, value, point, &size) ? openssl_key_from_point(name, (struct bytes){ point, size }) : NULL;
 	CK_RV rv = key ? set(list, key) : CKR_OK;
 	EVP_PKEY_free(key);
 	EC_GROUP_free(group);
