@@ -1,0 +1,165 @@
+#include "audit/record.h"
+#include "base/escape.h"
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#define HASH_PREFIX "craton-audit-1"
+#define CHARACTER_SIZE_MAX 4 /* bytes of UTF-8 */
+#define ESCAPE_SIZE 4        /* \xNN */
+#define CUT_MARK "..."
+#define CUT_HASH_SIZE ((size_t)8)
+#define CUT_END_SIZE (sizeof CUT_MARK + 2 * CUT_HASH_SIZE) /* with the NUL */
+
+const char *audit_chain_name(Craton__AuditChain chain)
+{
+	if (chain == CRATON__AUDIT_CHAIN__AUDIT_CHANGES)
+		return "changes";
+	return chain == CRATON__AUDIT_CHAIN__AUDIT_USES ? "uses" : NULL;
+}
+
+/* ------------------------------------------------------------------ bounds */
+
+static struct text_character read_character(const uint8_t *data, size_t size)
+{
+	char text[CHARACTER_SIZE_MAX + 1] = "";
+	memcpy(text, data, size < CHARACTER_SIZE_MAX ? size : CHARACTER_SIZE_MAX);
+	return escape_read_character(text);
+}
+
+/* Writes the characters that fit, and a NUL. Returns whether that was all of them. */
+static bool escape_prefix(char *out, size_t out_size, const uint8_t *data, size_t size)
+{
+	size_t used = 0, at = 0;
+	while (at < size && used + 1 < out_size) {
+		if (data[at] >= ' ' && data[at] <= '~') {
+			out[used++] = (char)data[at++];
+			continue;
+		}
+		struct text_character character = read_character(data + at, size - at);
+		if (used + character.size * (character.is_plain ? 1 : ESCAPE_SIZE) >= out_size)
+			break;
+		for (size_t end = at + character.size; at < end; at++) {
+			if (character.is_plain)
+				out[used++] = (char)data[at];
+			else
+				used += (size_t)snprintf(out + used, ESCAPE_SIZE + 1, "\\x%02x", data[at]);
+		}
+	}
+	out[used] = '\0';
+	return at == size;
+}
+
+void audit_escape_text(char *out, size_t out_size, const void *data, size_t size)
+{
+	uint8_t hash[SHA256_SIZE];
+	assert(out_size >= AUDIT_WORD_SIZE);
+	if (escape_prefix(out, out_size, data, size))
+		return;
+	escape_prefix(out, out_size - CUT_END_SIZE + 1, data, size);
+	sha256(&(struct bytes){ data, size }, 1, hash);
+	char *end = stpcpy(out + strlen(out), CUT_MARK);
+	for (size_t i = 0; i < CUT_HASH_SIZE; i++)
+		snprintf(end + 2 * i, 3, "%02x", hash[i]);
+}
+
+size_t audit_bound_key_id(uint8_t out[AUDIT_KEY_ID_SIZE_MAX], const void *data, size_t size)
+{
+	size_t kept = size < AUDIT_KEY_ID_SIZE_MAX ? size : AUDIT_KEY_ID_SIZE_MAX;
+	if (kept)
+		memcpy(out, data, kept);
+	if (kept < size)
+		sha256(&(struct bytes){ data, size }, 1, out + kept - SHA256_SIZE);
+	return kept;
+}
+
+static char *bound_text(char *out, size_t out_size, const char *text)
+{
+	audit_escape_text(out, out_size, text, text ? strlen(text) : 0);
+	return out;
+}
+
+Craton__AuditRecord audit_bound_record(const Craton__AuditRecord *record, struct audit_fields *fields)
+{
+	Craton__AuditRecord out = *record;
+	out.base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&craton__audit_record__descriptor);
+	out.client = bound_text(fields->client, sizeof fields->client, record->client);
+	out.origin = bound_text(fields->origin, sizeof fields->origin, record->origin);
+	out.program = bound_text(fields->program, sizeof fields->program, record->program);
+	out.node = bound_text(fields->node, sizeof fields->node, record->node);
+	out.action = bound_text(fields->action, sizeof fields->action, record->action);
+	out.label = bound_text(fields->label, sizeof fields->label, record->label);
+	out.detail = bound_text(fields->detail, sizeof fields->detail, record->detail);
+	out.outcome = bound_text(fields->outcome, sizeof fields->outcome, record->outcome);
+	out.key_id = (ProtobufCBinaryData){ audit_bound_key_id(fields->key_id, record->key_id.data, record->key_id.len), fields->key_id };
+	if (out.object.len != ID_SIZE)
+		out.object = (ProtobufCBinaryData){ 0, NULL };
+	return out;
+}
+
+/* ------------------------------------------------------------------ the hash */
+
+#define CANONICAL_FIXED_SIZE_MAX 256 /* the prefix, `previous`, the integers, the sizes and the object's id */
+
+struct canonical_record {
+	size_t size;
+	bool has_overflowed;
+	uint8_t bytes[CANONICAL_FIXED_SIZE_MAX + sizeof(struct audit_fields)];
+};
+
+static void add_bytes(struct canonical_record *out, const void *data, size_t size)
+{
+	out->has_overflowed |= size > sizeof out->bytes - out->size;
+	if (out->has_overflowed || !size)
+		return;
+	memcpy(out->bytes + out->size, data, size);
+	out->size += size;
+}
+
+static void add_integer(struct canonical_record *out, uint64_t value, size_t size)
+{
+	uint8_t bytes[sizeof value];
+	for (size_t i = size; i-- > 0; value >>= 8)
+		bytes[i] = (uint8_t)value;
+	add_bytes(out, bytes, size);
+}
+
+static void add_field(struct canonical_record *out, const void *data, size_t size)
+{
+	add_integer(out, size, sizeof(uint32_t));
+	add_bytes(out, data, size);
+}
+
+static void add_text(struct canonical_record *out, const char *text)
+{
+	add_field(out, text, text ? strlen(text) : 0);
+}
+
+bool audit_hash_record(const Craton__AuditRecord *record, uint8_t out[SHA256_SIZE])
+{
+	struct canonical_record canonical;
+	canonical.size = 0;
+	canonical.has_overflowed = false;
+	add_bytes(&canonical, HASH_PREFIX, strlen(HASH_PREFIX));
+	add_bytes(&canonical, record->previous.data, record->previous.len);
+	add_integer(&canonical, (uint32_t)record->chain, sizeof(uint32_t));
+	add_integer(&canonical, record->number, sizeof(uint64_t));
+	add_integer(&canonical, record->index, sizeof(uint64_t));
+	add_integer(&canonical, (uint64_t)record->time_ms, sizeof(uint64_t));
+	add_integer(&canonical, record->slot, sizeof(uint32_t));
+	add_integer(&canonical, record->count, sizeof(uint64_t));
+	add_text(&canonical, record->client);
+	add_text(&canonical, record->origin);
+	add_text(&canonical, record->program);
+	add_text(&canonical, record->node);
+	add_text(&canonical, record->action);
+	add_field(&canonical, record->object.data, record->object.len);
+	add_text(&canonical, record->label);
+	add_field(&canonical, record->key_id.data, record->key_id.len);
+	add_text(&canonical, record->detail);
+	add_text(&canonical, record->outcome);
+	if (canonical.has_overflowed || record->previous.len != SHA256_SIZE)
+		return false;
+	sha256(&(struct bytes){ canonical.bytes, canonical.size }, 1, out);
+	return true;
+}
