@@ -13,6 +13,7 @@ cli_sources = files(
   'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/findings.c',
   'doctor/reach.c', 'doctor/visit.c',
   'key/public.c',
+  'key/name.c',
   'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c', 'member/member_removal.c',
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c', 'member/spare_admission.c',
   'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_limits.c', 'slot/slot_pin.c', 'slot/slots.c',

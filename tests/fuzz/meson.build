@@ -13,6 +13,7 @@ fuzzers = {
   'frame': wire_dep,
   'identity': wire_dep,
   'join_code': base_dep,
+  'key_name': cli_dep,
   'mechanism': wire_dep,
   'module_settings': node_setup_dep,
   'monitor': node_dep,
