@@ -35,6 +35,7 @@ struct directory {
 	_Atomic uint64_t open_revocations; /* as of the last commit */
 	_Atomic uint64_t open_era; /* the cluster's (refounding.h) */
 	int64_t now_ms;           /* when the entry being applied was proposed, by its leader's clock */
+	const Craton__EventSource *source; /* the source of the event being applied, or NULL */
 	struct news news;
 	struct buf carried;       /* of the request being applied: what its asker keeps, packed */
 	struct directory_watch watch;

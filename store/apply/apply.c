@@ -149,6 +149,7 @@ static enum err apply_event(struct directory *directory, const struct committed 
 	Craton__Event *event = craton__event__unpack(&allocator, entry->size, entry->data);
 	/* An event that does not parse is ignored on all nodes. A lack of memory on this one must not look the same. */
 	enum err err = memory.has_failed ? ERR_NO_MEMORY : ERR_OK;
+	directory->source = event ? event->source : NULL;
 	if (event && event->level > EVENT_LEVEL)
 		err = refuse_to_guess(entry, event);
 	else if (event)
@@ -156,6 +157,7 @@ static enum err apply_event(struct directory *directory, const struct committed 
 	if (err == ERR_OK && record->outcome == OUTCOME_MALFORMED)
 		log_warn("store", "invalid log entry ignored index=%llu kind=%d",
 		         (unsigned long long)entry->index, event ? (int)event->change_case : -1);
+	directory->source = NULL;
 	if (event)
 		craton__event__free_unpacked(event, &allocator);
 	return err;

@@ -2,6 +2,7 @@
 #include "base/log/log.h"
 #include "base/thread_name.h"
 #include "store/sql/fingerprint.h"
+#include "store/history.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include "store/sql/search.h"
@@ -137,6 +138,16 @@ static bool check_request(struct check *check, sqlite3_stmt *statement)
 	return hash_is(check, statement, 7, &hash) || no(check, "has a request that was altered");
 }
 
+static bool check_history(struct check *check, sqlite3_stmt *statement)
+{
+	struct bytes body = column_bytes(statement, 1);
+	struct hash hash;
+	numbered_row_hash(&check->key, HISTORY_TABLE, column_u64(statement, 0), &body, &hash);
+	if (!column_u64(statement, 3))
+		return no(check, "has a history without its object");
+	return hash_is(check, statement, 2, &hash) || no(check, "has an object's history that was altered");
+}
+
 static bool check_search(struct check *check, sqlite3_stmt *statement)
 {
 	struct id id;
@@ -170,6 +181,7 @@ static bool check_added_tables(struct check *check)
 	if (!schema_has_added_tables(check->database))
 		return true;
 	bool good = true;
+	good = good && check_table(check, "SELECT place, body, hash, EXISTS(SELECT 1 FROM objects WHERE rowid = place) FROM history", check_history);
 	return good;
 }
 

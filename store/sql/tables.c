@@ -1,3 +1,4 @@
+#include "store/history.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
 #include <stdlib.h>
@@ -107,6 +108,8 @@ static enum err add_object(struct directory *directory, enum statement which, co
 		return err;
 	object_row_hash(&directory->key, &row, &hash);
 	err = write_object(directory, which, &row, &hash, place);
+	if (err == ERR_OK && which == OBJECT_ADD)
+		err = history_note_creation(directory, (uint64_t)sqlite3_last_insert_rowid(directory->writer.db));
 	if (err == ERR_OK)
 		err = write_search(directory, directory->defers_search ? SEARCH_DEFER : SEARCH_ADD, object);
 	hash_add(&directory->state.digest, &hash);
@@ -142,6 +145,8 @@ enum err table_object_change(struct directory *directory, const Craton__Object *
 		err = write_object(directory, OBJECT_CHANGE, &row, &hash, 0);
 	if (err == ERR_OK)
 		err = write_search(directory, SEARCH_ADD, object);
+	if (err == ERR_OK)
+		err = history_note_change(directory, before, object);
 	if (err == ERR_OK) {
 		hash_subtract(&directory->state.digest, &old);
 		hash_add(&directory->state.digest, &hash);
@@ -160,6 +165,8 @@ enum err table_object_remove(struct directory *directory, uint32_t slot, const s
 	enum err err = read_object(directory, slot, id, &version, &hash, &before);
 	if (err == ERR_OK)
 		err = write_search(directory, SEARCH_REMOVE, before);
+	if (err == ERR_OK)
+		err = history_remove(directory, slot, id);
 	if (before)
 		craton__object__free_unpacked(before, NULL);
 	sqlite3_stmt *statement = err == ERR_OK ? database_statement(&directory->writer, OBJECT_REMOVE) : NULL;
@@ -199,6 +206,8 @@ enum err table_objects_remove_all(struct directory *directory, uint32_t slot)
 	}
 	sqlite3_reset(statement);
 	if (err == ERR_NOT_FOUND)
+		err = history_remove_all(directory, slot);
+	if (err == ERR_OK)
 		err = run_for_slot(directory, SEARCH_REMOVE_OF_SLOT, slot);
 	return err == ERR_OK ? run_for_slot(directory, OBJECTS_REMOVE_OF_SLOT, slot) : err;
 }

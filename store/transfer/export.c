@@ -1,5 +1,6 @@
 /* The directory's contents, record by record, in one read transaction. Rows are read in the order in which they are stored, so nothing is sorted or
  * collected, and a record is a view of the row. */
+#include "store/history.h"
 #include "store/members.h"
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
@@ -22,6 +23,7 @@ struct directory_export {
 	Craton__BackupSlot slot;
 	struct slot_record slot_record;
 	Craton__BackupObject object;
+	struct packed_history history;
 };
 
 static enum err complain_of_reading(const struct directory_export *export, enum err err, struct complaint *complaint)
@@ -199,7 +201,9 @@ static enum err object_from(struct directory_export *export, sqlite3_stmt *state
 	export->object.object = column_view(statement, 3);
 	export->record.content_case = CRATON__BACKUP_RECORD__CONTENT_OBJECT;
 	export->record.object = &export->object;
-	return ERR_OK;
+	enum err err = export->head.level >= HISTORY_LEVEL ? history_read_at(&export->reader, export->object.place, &export->history) : ERR_OK;
+	export->object.history = (ProtobufCBinaryData){ export->history.size, export->history.data };
+	return err;
 }
 
 static const struct {

@@ -1,5 +1,6 @@
 /* A new directory out of records. They may come from a file whose MAC was not checked: what no cluster could have written is refused. */
 #include "base/file.h"
+#include "store/history.h"
 #include "store/members.h"
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
@@ -176,10 +177,13 @@ static enum err put_object(struct directory_import *import, const Craton__Backup
 {
 	struct id id;
 	char text[ID_TEXT_SIZE];
+	struct bytes history = { record->history.data, record->history.len };
 	if (object->slot != record->slot || !is_slot_there(import, object->slot) || !object_is_well_formed(object, &id) ||
-	    !is_place_well_formed(import, record))
+	    !is_place_well_formed(import, record) || !history_is_well_formed(&history))
 		return refuse(complaint, "an invalid object");
 	enum err err = table_object_put(&import->directory, object, record->version, record->place);
+	if (err == ERR_OK)
+		err = history_add_at(&import->directory, record->place, &history);
 	import->last_place = record->place;
 	if (err == ERR_OK)
 		return err;

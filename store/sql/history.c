@@ -1,0 +1,227 @@
+#include "store/history.h"
+#include "store/parts.h"
+#include "wire/encoding/key_state.h"
+#include <stdio.h>
+#include <string.h>
+
+/* ---- rows */
+
+enum err history_read_at(struct database *database, uint64_t place, struct packed_history *out)
+{
+	out->size = 0;
+	sqlite3_stmt *statement = database_statement(database, HISTORY_READ);
+	if (!statement)
+		return ERR_IO;
+	bind_u64(statement, 1, place);
+	enum err err = database_step(database, statement);
+	size_t size = err == ERR_OK ? (size_t)sqlite3_column_bytes(statement, 0) : 0;
+	if (err == ERR_OK && (size > sizeof out->data || !column_exactly(statement, 0, out->data, size)))
+		err = ERR_DAMAGED;
+	if (err == ERR_OK)
+		out->size = size;
+	sqlite3_reset(statement);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err history_add_at(struct directory *directory, uint64_t place, const struct bytes *packed)
+{
+	struct hash hash;
+	if (directory->level < HISTORY_LEVEL || packed->size == 0)
+		return ERR_OK;
+	sqlite3_stmt *statement = database_statement(&directory->writer, HISTORY_ADD);
+	if (!statement)
+		return ERR_IO;
+	numbered_row_hash(&directory->key, HISTORY_TABLE, place, packed, &hash);
+	hash_add(&directory->state.digest, &hash);
+	bind_u64(statement, 1, place);
+	bind_bytes(statement, 2, packed->data, packed->size);
+	bind_bytes(statement, 3, hash.bytes, SHA256_SIZE);
+	return database_run(&directory->writer, statement);
+}
+
+static sqlite3_stmt *bind_number(struct directory *directory, enum statement which, uint64_t number)
+{
+	sqlite3_stmt *statement = database_statement(&directory->writer, which);
+	if (statement)
+		bind_u64(statement, 1, number);
+	return statement;
+}
+
+/* Takes the rows that `hashes` selects out of the digest, then runs `removal`. Both take `number`. */
+static enum err remove_rows(struct directory *directory, enum statement hashes, enum statement removal, uint64_t number)
+{
+	struct hash hash;
+	sqlite3_stmt *statement = bind_number(directory, hashes, number);
+	enum err err = statement ? ERR_OK : ERR_IO;
+	while (err == ERR_OK && (err = database_step(&directory->writer, statement)) == ERR_OK) {
+		if (column_exactly(statement, 0, hash.bytes, SHA256_SIZE))
+			hash_subtract(&directory->state.digest, &hash);
+		else
+			err = ERR_DAMAGED;
+	}
+	sqlite3_reset(statement);
+	return err == ERR_NOT_FOUND ? database_run(&directory->writer, bind_number(directory, removal, number)) : err;
+}
+
+static enum err replace_at(struct directory *directory, uint64_t place, const struct bytes *packed)
+{
+	enum err err = remove_rows(directory, HISTORY_HASH, HISTORY_REMOVE, place);
+	return err == ERR_OK ? history_add_at(directory, place, packed) : err;
+}
+
+static enum err find_place(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *place)
+{
+	sqlite3_stmt *statement = bind_number(directory, HISTORY_PLACE, slot);
+	if (!statement)
+		return ERR_IO;
+	bind_id(statement, 2, id);
+	enum err err = database_step(&directory->writer, statement);
+	*place = err == ERR_OK ? column_u64(statement, 0) : 0;
+	sqlite3_reset(statement);
+	return err;
+}
+
+enum err history_read(struct directory *directory, uint32_t slot, const struct id *id, struct packed_history *out)
+{
+	uint64_t place;
+	out->size = 0;
+	if (directory->level < HISTORY_LEVEL)
+		return ERR_OK;
+	enum err err = find_place(directory, slot, id, &place);
+	return err == ERR_OK ? history_read_at(&directory->writer, place, out) : err;
+}
+
+enum err history_put(struct directory *directory, uint32_t slot, const struct id *id, const struct bytes *packed)
+{
+	uint64_t place;
+	if (directory->level < HISTORY_LEVEL)
+		return ERR_OK;
+	enum err err = find_place(directory, slot, id, &place);
+	return err == ERR_OK ? replace_at(directory, place, packed) : err;
+}
+
+enum err history_remove(struct directory *directory, uint32_t slot, const struct id *id)
+{
+	return history_put(directory, slot, id, &(struct bytes){ NULL, 0 });
+}
+
+enum err history_remove_all(struct directory *directory, uint32_t slot)
+{
+	return directory->level < HISTORY_LEVEL ? ERR_OK : remove_rows(directory, HISTORY_HASHES_OF_SLOT, HISTORY_REMOVE_OF_SLOT, slot);
+}
+
+/* ---- contents */
+
+static bool is_step_well_formed(const Craton__HistoryStep *step)
+{
+	return !step || (step->base.n_unknown_fields == 0 && strlen(step->client) <= HISTORY_TEXT_MAX && strlen(step->action) <= HISTORY_TEXT_MAX);
+}
+
+/* With these limits, a history still fits HISTORY_SIZE_MAX after any of its steps is replaced. */
+bool history_is_well_formed(const struct bytes *packed)
+{
+	Craton__ObjectHistory *history = packed->size <= HISTORY_SIZE_MAX ? craton__object_history__unpack(NULL, packed->size, packed->data) : NULL;
+	if (!history)
+		return false;
+	bool is_good = history->base.n_unknown_fields == 0 && is_step_well_formed(history->created) && is_step_well_formed(history->used) &&
+	               is_step_well_formed(history->retired);
+	craton__object_history__free_unpacked(history, NULL);
+	return is_good;
+}
+
+struct step {
+	Craton__HistoryStep message;
+	char client[HISTORY_TEXT_MAX + 1], action[HISTORY_TEXT_MAX + 1];
+};
+
+static Craton__HistoryStep *fill_step(struct step *step, int64_t time_ms, const char *client, const char *action)
+{
+	craton__history_step__init(&step->message);
+	snprintf(step->client, sizeof step->client, "%s", client);
+	snprintf(step->action, sizeof step->action, "%s", action);
+	step->message.time_ms = time_ms;
+	step->message.client = step->client;
+	step->message.action = step->action;
+	return &step->message;
+}
+
+static Craton__HistoryStep *fill_step_of_entry(struct step *step, const struct directory *directory)
+{
+	const Craton__EventSource *source = directory->source;
+	return fill_step(step, directory->now_ms, source ? source->client : "", source ? source->action : "");
+}
+
+static enum err pack_history(const Craton__ObjectHistory *history, struct packed_history *out)
+{
+	if (craton__object_history__get_packed_size(history) > sizeof out->data)
+		return ERR_DAMAGED;
+	out->size = craton__object_history__pack(history, out->data);
+	return ERR_OK;
+}
+
+enum err history_note_creation(struct directory *directory, uint64_t place)
+{
+	struct step step;
+	struct packed_history packed;
+	Craton__ObjectHistory history = CRATON__OBJECT_HISTORY__INIT;
+	history.created = fill_step_of_entry(&step, directory);
+	enum err err = pack_history(&history, &packed);
+	return err == ERR_OK ? history_add_at(directory, place, &(struct bytes){ packed.data, packed.size }) : err;
+}
+
+/* Changes a shallow copy of the stored history. False: it stays as it is. */
+typedef bool history_edit(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step);
+
+static enum err edit_history(struct directory *directory, uint32_t slot, const struct id *id, history_edit *edit, Craton__HistoryStep *step)
+{
+	uint64_t place;
+	struct packed_history packed;
+	if (directory->level < HISTORY_LEVEL)
+		return ERR_OK;
+	enum err err = find_place(directory, slot, id, &place);
+	if (err == ERR_OK)
+		err = history_read_at(&directory->writer, place, &packed);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	Craton__ObjectHistory *stored = craton__object_history__unpack(NULL, packed.size, packed.data);
+	if (!stored)
+		return ERR_NO_MEMORY;
+	Craton__ObjectHistory edited = *stored;
+	if (edit(directory, &edited, step) && (err = pack_history(&edited, &packed)) == ERR_OK)
+		err = replace_at(directory, place, &(struct bytes){ packed.data, packed.size });
+	craton__object_history__free_unpacked(stored, NULL);
+	return err;
+}
+
+/* A time in the future, from a clock that was wrong, must not hide the uses that follow. */
+static bool edit_use(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step)
+{
+	if (history->used && history->used->time_ms > step->time_ms && history->used->time_ms <= directory->now_ms)
+		return false;
+	history->used = step;
+	return true;
+}
+
+enum err history_note_use(struct directory *directory, uint32_t slot, const struct id *id, int64_t time_ms, const char *client, const char *action)
+{
+	struct step step;
+	return edit_history(directory, slot, id, edit_use, fill_step(&step, time_ms, client, action));
+}
+
+static bool edit_retirement(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step)
+{
+	(void)directory;
+	history->retired = step;
+	return true;
+}
+
+enum err history_note_change(struct directory *directory, const Craton__Object *before, const Craton__Object *after)
+{
+	struct step step;
+	struct id id;
+	struct attribute_list old_attributes = object_attributes(before), attributes = object_attributes(after);
+	bool is_producing = key_is_producing(&attributes);
+	if (is_producing == key_is_producing(&old_attributes) || !id_from_bytes(&id, after->id.data, after->id.len))
+		return ERR_OK;
+	return edit_history(directory, after->slot, &id, edit_retirement, is_producing ? NULL : fill_step_of_entry(&step, directory));
+}
