@@ -28,7 +28,7 @@ const struct option command_options[] = {
 	ROW(login, "login", NULL, "try the user PIN once; from --pin-file, $CRATON_PIN or the terminal"),
 	ROW(max_bytes, "max-bytes", "SIZE", "the most bytes that the slot's objects may take; such as 50000, 64KiB, 10MiB, or none"),
 	ROW(max_objects, "max-objects", "N", "the most objects that the slot may hold; a number or none"),
-	ROW(module, "module", "FILE", "the PKCS#11 module for the nodes' tokens; default: SoftHSM"),
+	ROW(module, "module", "FILE", "the PKCS#11 module; key: libcraton-pkcs11.so, default: $CRATON_MODULE or the installed one; dev: that of the nodes' tokens, default: SoftHSM"),
 	ROW(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600"),
 	ROW(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3"),
 	ROW(output, "output", "FILE", "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone"),
@@ -37,7 +37,7 @@ const struct option command_options[] = {
 	ROW(require_login, "require-login", "yes|no", "whether creating, generating, changing and destroying any object needs a login"),
 	ROW(reset, "reset", NULL, "set a new user PIN with the security officer's PIN"),
 	ROW(serial, "serial", "TEXT", "the serial number of the spare token"),
-	ROW(slot, "slot", "SLOT[,SLOT...]", "the slots that the client may use, by id or label; its craton.conf names the first"),
+	ROW(slot, "slot", "SLOT[,SLOT...]", "the slot, by id or label; client add: all that the client may use, and its craton.conf names the first"),
 	ROW(so, "so", NULL, "change the security officer's PIN"),
 	ROW(so_pin_file, "so-pin-file", "FILE", "read the security officer's PIN from this file; mode 0600"),
 	ROW(through, "through", "NODE", "the node whose token hands over the domain keys; default: the first that answers"),
@@ -51,6 +51,9 @@ const struct option command_options[] = {
 #define TOKEN_PINS \
 	"\nThe token that hands over the domain keys needs its SO PIN: from --so-pin-file, $CRATON_TOKEN_SO_PIN or the terminal.\n" \
 	"If its protection level is not trusted, it needs its user PIN instead: from --pin-file or the terminal."
+
+/* The options of every command that logs in to a slot (cli/key/session.h). */
+#define KEY_OPTIONS "conf module pin-file slot"
 
 const struct command commands[] = {
 	{ "status", NULL, "conf json", "show each member's role, state and log position",

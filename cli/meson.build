@@ -14,6 +14,7 @@ cli_sources = files(
   'doctor/reach.c', 'doctor/visit.c',
   'key/public.c',
   'key/name.c',
+  'key/module.c', 'key/module_settings.c', 'key/session.c',
   'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c', 'member/member_removal.c',
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c', 'member/spare_admission.c',
   'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_limits.c', 'slot/slot_pin.c', 'slot/slots.c',
