@@ -1,6 +1,6 @@
 base_lib = static_library('base',
   'accept_level.c', 'armour.c', 'buf.c', 'clock.c', 'crypto_policy.c', 'digest.c', 'err.c', 'escape.c', 'file.c', 'file_stamp.c', 'fingerprint.c', 'id.c',
-  'join_code.c', 'lean_provider.c', 'output.c', 'process_id.c', 'progress.c', 'prompt.c', 'routine.c', 'secret.c', 'secret_text.c', 'shell_word.c', 'wait.c',
+  'join_code.c', 'lean_provider.c', 'output.c', 'process_id.c', 'progress.c', 'prompt.c', 'quantity.c', 'routine.c', 'secret.c', 'secret_text.c', 'shell_word.c', 'wait.c',
   'config/config.c', 'config/config_edit.c', 'config/config_line.c', 'config/config_section.c', 'config/config_trim.c', 'config/config_value.c',
   'log/log.c', 'log/log_history.c', 'log/log_text.c', 'log/log_write.c', 'log/reminder.c', 'log/report.c',
   'state/disk_budget.c', 'state/state_access.c', 'state/state_folder.c', 'state/state_next.c', 'state/state_record.c',

@@ -33,7 +33,7 @@ node_health_dep = declare_dependency(link_with: node_health_lib, include_directo
 # Founding, the version gate and the members: one thread.
 node_reconcile_lib = static_library('node-reconcile',
   'reconcile/founders.c', 'reconcile/founding.c', 'reconcile/gate.c', 'reconcile/gate_next.c', 'reconcile/member.c', 'reconcile/membership.c',
-  'reconcile/membership_next.c', 'reconcile/moves.c', 'reconcile/reconciler.c',
+  'reconcile/membership_next.c', 'reconcile/moves.c', 'reconcile/reconciler.c', 'reconcile/tick.c',
   include_directories: top, dependencies: node_health_dep, c_args: '-DCRATON_VERSION="@0@"'.format(meson.project_version()))
 node_reconcile_dep = declare_dependency(link_with: node_reconcile_lib, include_directories: top, dependencies: node_health_dep)
 # The thread that writes backups.

@@ -1,28 +1,15 @@
 #include "cli/slot/slot_limits.h"
-#include <ctype.h>
+#include "base/quantity.h"
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-
-#define LIMIT_MAX (UINT64_C(1) << 50) /* exact as a JSON number */
-
-static const struct {
-	const char *name;
-	unsigned shift;
-} units[] = { { "", 0 }, { "K", 10 }, { "KiB", 10 }, { "M", 20 }, { "MiB", 20 }, { "G", 30 }, { "GiB", 30 } };
 
 /* "none" is 0. */
 static bool parse_limit(const char *text, bool takes_unit, uint64_t *out)
 {
-	char *end;
 	*out = 0;
-	if (!isdigit((unsigned char)*text))
+	if (!takes_unit && text[strspn(text, "0123456789")])
 		return strcmp(text, "none") == 0;
-	uint64_t number = strtoull(text, &end, 10);
-	for (size_t i = 0; i < (takes_unit ? sizeof units / sizeof *units : 1); i++)
-		if (strcmp(end, units[i].name) == 0 && number <= LIMIT_MAX >> units[i].shift)
-			*out = number << units[i].shift;
-	return *out > 0;
+	return quantity_parse(QUANTITY_SIZE, text, out) ? *out > 0 : strcmp(text, "none") == 0;
 }
 
 enum err slot_limits_parse(const struct options *options, Craton__SlotSet *out, struct complaint *complaint)

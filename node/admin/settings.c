@@ -5,6 +5,7 @@
 #include "node/admin/upgrade.h"
 #include "node/request/change.h"
 #include "store/old_tickets.h"
+#include "store/quantity_setting.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -74,12 +75,18 @@ void settings_learn(struct node *node)
 
 const char *settings_name(size_t i)
 {
-	return i < KNOWN_COUNT ? known[i].name : NULL;
+	if (i < KNOWN_COUNT)
+		return known[i].name;
+	return i - KNOWN_COUNT < QUANTITY_SETTING_COUNT ? quantity_settings[i - KNOWN_COUNT].name : NULL;
 }
 
-const char *settings_value(const struct settings *settings, size_t i)
+const char *settings_value(const struct node *node, size_t i, char text[SETTING_TEXT_SIZE])
 {
-	return known[i].values[atomic_load(place_of(settings, &known[i]))];
+	uint64_t value;
+	if (i < KNOWN_COUNT)
+		return known[i].values[atomic_load(place_of(&node->settings, &known[i]))];
+	enum quantity_setting_id id = (enum quantity_setting_id)(i - KNOWN_COUNT);
+	return directory_quantity(node->directory, id, &value) == ERR_OK ? quantity_setting_format(&quantity_settings[id], value, text) : "";
 }
 
 /* ---- what an administrator sets */
@@ -93,8 +100,8 @@ static CK_RV refuse_value(struct context *context, const struct setting *setting
 static CK_RV refuse_name(struct context *context, const char *name)
 {
 	char names[128] = "";
-	for (size_t i = 0; i < KNOWN_COUNT; i++)
-		snprintf(names + strlen(names), sizeof names - strlen(names), "%s%s", i ? ", " : "", known[i].name);
+	for (size_t i = 0; settings_name(i); i++)
+		snprintf(names + strlen(names), sizeof names - strlen(names), "%s%s", i ? ", " : "", settings_name(i));
 	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "no setting is called \"%.40s\"; there are: %s", name, names);
 }
 
@@ -108,6 +115,21 @@ static CK_RV end_old_tickets(struct context *context)
 	return rv == CKR_OK ? change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL) : rv;
 }
 
+static CK_RV set_quantity(struct context *context, const struct quantity_setting *setting, const char *given)
+{
+	struct complaint complaint;
+	struct setting_event event;
+	char text[QUANTITY_TEXT_SIZE];
+	uint64_t value;
+	if (quantity_setting_check(setting, given, &value, &complaint) != ERR_OK)
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s", complaint.text);
+	CK_RV rv = gate_require(context, QUANTITY_SETTINGS_LEVEL);
+	quantity_setting_format(setting, value, text);
+	setting_event_init(&event, setting->name, text, strlen(text));
+	event.event.level = QUANTITY_SETTINGS_LEVEL;
+	return rv == CKR_OK ? change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL) : rv;
+}
+
 CK_RV answer_cluster_set(struct context *context)
 {
 	const Craton__ClusterSetting *body = context->request->cluster_set;
@@ -118,6 +140,9 @@ CK_RV answer_cluster_set(struct context *context)
 		return end_old_tickets(context);
 	if (strncmp(body->name, CHOICE_PREFIX, strlen(CHOICE_PREFIX)) == 0)
 		return choice_answer(context, body->name + strlen(CHOICE_PREFIX), body->value);
+	for (size_t i = 0; i < QUANTITY_SETTING_COUNT; i++)
+		if (strcmp(quantity_settings[i].name, body->name) == 0)
+			return set_quantity(context, &quantity_settings[i], body->value);
 	for (size_t i = 0; i < KNOWN_COUNT; i++)
 		if (strcmp(known[i].name, body->name) == 0)
 			setting = &known[i];

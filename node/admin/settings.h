@@ -12,4 +12,4 @@ enum err setting_text(struct node *node, const char *name, char text[SETTING_TEX
 
 /* The settings that a ClusterSetting may name. NULL: there are no more. */
 const char *settings_name(size_t i);
-const char *settings_value(const struct settings *settings, size_t i); /* what holds */
+const char *settings_value(const struct node *node, size_t i, char text[SETTING_TEXT_SIZE]); /* may return `text` */

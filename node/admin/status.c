@@ -206,6 +206,7 @@ static bool add_level(struct node *node, Craton__Status *body)
 
 static bool add_settings(const struct node *node, Craton__Status *body)
 {
+	char text[SETTING_TEXT_SIZE];
 	size_t count = 0;
 	while (settings_name(count))
 		count++;
@@ -216,7 +217,7 @@ static bool add_settings(const struct node *node, Craton__Status *body)
 			return false;
 		craton__cluster_setting__init(setting);
 		setting->name = strdup(settings_name(i));
-		setting->value = strdup(settings_value(&node->settings, i));
+		setting->value = strdup(settings_value(node, i, text));
 		body->settings[body->n_settings++] = setting;
 		if (!setting->name || !setting->value)
 			return false;

@@ -4,6 +4,7 @@
 #include "node/reconcile/founding.h"
 #include "node/reconcile/gate.h"
 #include "node/reconcile/membership.h"
+#include "node/reconcile/tick.h"
 #include <stdlib.h>
 
 #define FOUNDING_RETRY_MS 100
@@ -27,6 +28,7 @@ static int64_t take_turn(void *context)
 		reconciler->is_founded = founding_take_turn(reconciler->node);
 	int64_t pause_ms = gate_take_turn(reconciler->node);
 	pause_ms = get_shorter(pause_ms, membership_take_turn(reconciler->node->membership));
+	pause_ms = get_shorter(pause_ms, tick_take_turn(reconciler->node));
 	return reconciler->is_founded ? pause_ms : get_shorter(pause_ms, FOUNDING_RETRY_MS);
 }
 

@@ -4,6 +4,7 @@
  * the node. */
 #include "base/log/log.h"
 #include "store/parts.h"
+#include "store/retention.h"
 #include <stdalign.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -48,6 +49,8 @@ static enum err apply_setting(struct directory *directory, const Craton__Setting
 static enum err apply_change(struct directory *directory, uint64_t index, const Craton__Event *event,
                              struct request_record *record)
 {
+	if (event->change_case == CRATON__EVENT__CHANGE_TICK) /* revokes nothing */
+		return apply_tick(directory, record);
 	if (event->change_case != CRATON__EVENT__CHANGE_OBJECT_CREATED && event->change_case != CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED)
 		directory->revoked = index;
 	switch (event->change_case) {
@@ -195,8 +198,8 @@ enum err directory_apply(void *machine, const struct committed *entry)
 		return ERR_OK;
 	enum err err = begin(directory);
 	directory->now_ms = entry->time_ms;
-	if (entry->time_ms > directory->state.time_ms || (directory->level >= TIME_LEVEL && entry->time_ms > 0))
-		directory->state.time_ms = entry->time_ms;
+	if (err == ERR_OK && (entry->time_ms > directory->state.time_ms || (directory->level >= TIME_LEVEL && entry->time_ms > 0)))
+		err = retention_advance(directory, entry->time_ms);
 	if (err == ERR_OK)
 		err = apply_once(directory, entry);
 	if (err == ERR_OK)

@@ -3,6 +3,7 @@
 #include "store/members.h"
 #include "store/old_tickets.h"
 #include "store/parts.h"
+#include "store/retention.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -114,9 +115,8 @@ static enum err end_logins(struct directory *directory, uint64_t era)
 static enum err write_times(struct directory *directory, const struct refounding *refounding)
 {
 	int64_t backup_ms = refounding->backup_ms < refounding->now_ms ? refounding->backup_ms : refounding->now_ms;
-	if (directory->state.time_ms > refounding->now_ms)
-		directory->state.time_ms = refounding->now_ms;
-	return backup_ms > 0 ? write_decimal(directory, SETTING_BACKUP, (uint64_t)backup_ms) : ERR_OK;
+	enum err err = directory->state.time_ms > refounding->now_ms ? retention_advance(directory, refounding->now_ms) : ERR_OK;
+	return err == ERR_OK && backup_ms > 0 ? write_decimal(directory, SETTING_BACKUP, (uint64_t)backup_ms) : err;
 }
 
 static enum err write_all(struct directory *directory, const struct members *members, const struct refounding *refounding, uint64_t *id)

@@ -1,0 +1,27 @@
+/* Cluster settings whose value is a duration or a size. The directory stores them as text (base/quantity.h), from QUANTITY_SETTINGS_LEVEL on. */
+#pragma once
+#include "base/err.h"
+#include "base/quantity.h"
+
+#define QUANTITY_SETTINGS_LEVEL 3
+#define QUANTITY_OFF "off" /* the value 0 */
+
+enum quantity_setting_id { SETTING_KEEP_DESTROYED, SETTING_AUDIT_RETENTION, SETTING_AUDIT_SIZE, QUANTITY_SETTING_COUNT };
+
+struct quantity_setting {
+	const char *name;
+	enum quantity_kind kind;
+	uint64_t preset, min, max; /* a setting whose preset is 0 can be switched off */
+};
+extern const struct quantity_setting quantity_settings[QUANTITY_SETTING_COUNT];
+
+/* False if the text is no value within the setting's limits. */
+bool quantity_setting_parse(const struct quantity_setting *setting, const char *text, uint64_t *out);
+const char *quantity_setting_format(const struct quantity_setting *setting, uint64_t value, char out[QUANTITY_TEXT_SIZE]);
+/* As quantity_setting_parse, with a complaint (ERR_CONFIG) that names the limits. */
+enum err quantity_setting_check(const struct quantity_setting *setting, const char *text, uint64_t *out, struct complaint *complaint);
+
+/* The value, or the preset if none or an invalid one is stored: for any thread, and as of the entry being applied. */
+struct directory;
+enum err directory_quantity(struct directory *directory, enum quantity_setting_id id, uint64_t *out);
+enum err table_quantity_read(struct directory *directory, enum quantity_setting_id id, uint64_t *out);

@@ -1,0 +1,101 @@
+#include "store/retention.h"
+#include "store/parts.h"
+
+#define SETTING_RETENTION_OFFSET "retention-offset" /* the clock of retention minus the log's time: u64, modulo 2^64 */
+#define OFFSET_SIZE 8
+#define CLOCK_MS_MAX (INT64_MAX / 4) /* leaves room for sums */
+
+static int64_t limit_time(uint64_t time_ms)
+{
+	return time_ms < CLOCK_MS_MAX ? (int64_t)time_ms : CLOCK_MS_MAX;
+}
+
+static enum err read_clock(struct database *database, int64_t log_ms, struct retention_time *out)
+{
+	uint8_t bytes[OFFSET_SIZE] = { 0 };
+	sqlite3_stmt *statement = database_statement(database, SETTING_READ);
+	if (!statement)
+		return ERR_IO;
+	sqlite3_bind_text(statement, 1, SETTING_RETENTION_OFFSET, -1, SQLITE_STATIC);
+	enum err err = database_step(database, statement);
+	if (err == ERR_OK)
+		column_exactly(statement, 0, bytes, sizeof bytes);
+	sqlite3_reset(statement);
+	struct cursor offset = cursor_over(bytes, sizeof bytes);
+	*out = (struct retention_time){ limit_time((uint64_t)log_ms + cursor_u64(&offset)), limit_time((uint64_t)log_ms) };
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+struct retention_time retention_step(struct retention_time last, int64_t wall_ms)
+{
+	int64_t log_ms = limit_time((uint64_t)wall_ms);
+	int64_t step_ms = log_ms > last.log_ms ? log_ms - last.log_ms : 0;
+	return (struct retention_time){ last.now_ms + (step_ms < RETENTION_STEP_MS ? step_ms : RETENTION_STEP_MS), log_ms };
+}
+
+int64_t retention_to_wall_ms(struct retention_time time, int64_t due_ms)
+{
+	return time.log_ms + (due_ms - time.now_ms);
+}
+
+/* ---- readers */
+
+enum err retention_read(struct database *database, struct retention_time *out)
+{
+	struct state_row state;
+	struct hash seal;
+	enum err err = state_read(database, &state, &seal);
+	return err == ERR_OK ? read_clock(database, state.time_ms, out) : err;
+}
+
+enum err directory_retention(struct directory *directory, struct retention_time *out, int64_t *due_ms)
+{
+	struct database *reader = NULL;
+	*due_ms = RETENTION_NEVER;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = database_do(reader, BEGIN_READ);
+	if (err == ERR_OK)
+		err = retention_read(reader, out);
+	readers_return(directory->readers, reader);
+	return err;
+}
+
+/* ---- the writer */
+
+static enum err write_offset(struct directory *directory, uint64_t offset_ms)
+{
+	struct buf value;
+	buf_init(&value, OFFSET_SIZE);
+	buf_add_u64(&value, offset_ms);
+	enum err err = value.failed ? ERR_NO_MEMORY : table_setting_write(directory, SETTING_RETENTION_OFFSET, &(struct bytes){ value.data, value.size });
+	buf_finish(&value);
+	return err;
+}
+
+enum err retention_advance(struct directory *directory, int64_t log_ms)
+{
+	struct retention_time last;
+	int64_t last_ms = directory->state.time_ms;
+	directory->state.time_ms = log_ms;
+	if (directory->level < RETENTION_LEVEL || (log_ms >= last_ms && log_ms - last_ms <= RETENTION_STEP_MS))
+		return ERR_OK;
+	enum err err = read_clock(&directory->writer, last_ms, &last);
+	return err == ERR_OK ? write_offset(directory, (uint64_t)retention_step(last, log_ms).now_ms - (uint64_t)log_ms) : err;
+}
+
+enum err retention_get_now(struct directory *directory, int64_t *now_ms)
+{
+	struct retention_time time = { 0, 0 };
+	enum err err = read_clock(&directory->writer, directory->state.time_ms, &time);
+	*now_ms = time.now_ms;
+	return err;
+}
+
+enum err apply_tick(struct directory *directory, struct request_record *record)
+{
+	if (directory->level < RETENTION_LEVEL)
+		return ERR_OK;
+	record->outcome = OUTCOME_DONE;
+	return ERR_OK;
+}
