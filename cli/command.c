@@ -10,6 +10,7 @@ static const struct program program = {
 	.settings_option = "conf",
 	.commands = commands,
 	.options = command_options,
+	.option_texts = command_option_texts,
 	.groups = command_groups,
 	.choices = command_choices,
 };
@@ -37,6 +38,8 @@ int command_main(int argc, char **argv)
 		return COMMAND_OK;
 	options.operand = line.operands[0];
 	options.value = line.operands[1];
+	options.operands = line.words + line.first_operand;
+	options.operand_count = (size_t)(line.word_count - line.first_operand);
 	admin_conf_set_authority(options.authority);
 	return line.command->run(&options);
 }

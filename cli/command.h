@@ -48,9 +48,12 @@ struct options {
 	bool help;               /* --help */
 	const char *operand;     /* NODE, SLOT or NAME; NULL if there was none */
 	const char *value;       /* the second operand: VALUE or DUTY */
+	char *const *operands;   /* all of them, for FILE... */
+	size_t operand_count;
 };
 
 extern const struct option command_options[];
+extern const struct option_text command_option_texts[];
 extern const struct command commands[];
 extern const struct command_group command_groups[];
 extern const struct command_choice command_choices[];

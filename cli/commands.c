@@ -48,6 +48,10 @@ const struct option command_options[] = {
 	{ NULL, NULL, 0, NULL, false },
 };
 
+const struct option_text command_option_texts[] = {
+	{ NULL, NULL, NULL, NULL },
+};
+
 #define TOKEN_PINS \
 	"\nThe token that hands over the domain keys needs its SO PIN: from --so-pin-file, $CRATON_TOKEN_SO_PIN or the terminal.\n" \
 	"If its protection level is not trusted, it needs its user PIN instead: from --pin-file or the terminal."

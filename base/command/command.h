@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #define COMMAND_OPTIONS_MAX 128 /* rows */
-#define COMMAND_WORDS_MAX 4     /* two of the name, and two operands */
+#define COMMAND_WORDS_MAX 4098  /* two of the name, and the operands */
 #define OPTION_LIST_MAX 64
 
 /* The values of a command line. Each program defines its own. */
@@ -28,7 +28,7 @@ struct option {
 
 struct command {
 	const char *name;    /* one or two words: "status", "slot create"; "" for a line without words, in the first row */
-	const char *operand; /* "NODE", "[NODE]", "NAME VALUE", or NULL */
+	const char *operand; /* "NODE", "[NODE]", "NAME VALUE", "FILE..." (one or more), or NULL */
 	const char *takes;   /* the names of its options besides help, separated by blanks */
 	const char *summary; /* one line */
 	const char *help;    /* further text for --help, or NULL */
@@ -36,7 +36,13 @@ struct command {
 	int (*run)(const struct options *options);
 };
 
-/* The first word of commands that have two. */
+/* Another placeholder and summary for an option, in one command or in all of a group. */
+struct option_text {
+	const char *command, *option;
+	const char *value, *summary;
+};
+
+/* The first word of commands that have two. It may also be a command. */
 struct command_group {
 	const char *name;
 	const char *summary;
@@ -57,6 +63,7 @@ struct program {
 	const struct option *options;
 	const struct command_group *groups;
 	const struct command_choice *choices;
+	const struct option_text *option_texts; /* or NULL */
 	/* For a program whose releases used getopt_long: the options of each such release, oldest first, as in `takes`, and then NULL. These may be
 	 * abbreviated, short options may be joined, and --help or --version ends the line. The program itself judges options of other commands. */
 	const char *const *getopt_releases;
@@ -68,6 +75,7 @@ struct command_line {
 	char *words[COMMAND_WORDS_MAX + 1];     /* the command's name and operands */
 	int word_count;
 	const char *operands[2];                /* NULL: absent */
+	int first_operand;                      /* in `words` */
 	const char *given[COMMAND_OPTIONS_MAX]; /* for each row of the options its last value, "" for a flag, or NULL */
 	bool wants_help, wants_version;
 };
@@ -82,6 +90,8 @@ bool command_lists(const char *list, const char *name);
 bool command_answer(const struct program *program, const struct command_line *line);
 /* Lists the commands, or those of `group` if there is one of that name. */
 void command_print_overview(const struct program *program, const char *group, FILE *out);
+/* The option with its texts for this command. */
+struct option command_describe_option(const struct program *program, const struct command *command, const struct option *option);
 bool command_is_group(const struct program *program, const char *word);
 
 enum completion_result { COMPLETION_PRINTED, COMPLETION_UNKNOWN_SHELL, COMPLETION_NOT_WRITTEN };

@@ -194,7 +194,7 @@ static void print_options(const struct program *program, const struct command *c
 {
 	for (const struct option *option = program->options; option->name; option++)
 		if (option->summary && command_takes(command, option->name))
-			print_candidate("--", option->name, option->summary);
+			print_candidate("--", option->name, command_describe_option(program, command, option).summary);
 }
 
 static void print_first_words(const struct program *program, const struct shell *shell)
@@ -203,7 +203,7 @@ static void print_first_words(const struct program *program, const struct shell 
 	for (const struct command_group *group = program->groups; group->name; group++)
 		print_candidate("", group->name, group->summary);
 	for (const struct command *command = program->commands; command->name; command++)
-		if (!command->hidden && *command->name && !strchr(command->name, ' '))
+		if (!command->hidden && *command->name && !strchr(command->name, ' ') && !command_is_group(program, command->name))
 			print_candidate("", command->name, command->summary);
 	fputs(shell->case_end, stdout);
 	begin_case(shell, "-:");
@@ -236,7 +236,7 @@ static const char *find_choices(const struct program *program, const char *after
 static void print_command(const struct program *program, const struct shell *shell, const struct command *command)
 {
 	char pattern[PATTERN_SIZE];
-	snprintf(pattern, sizeof pattern, "-:%s *", command->name);
+	snprintf(pattern, sizeof pattern, "-:%s %s", command->name, command_is_group(program, command->name) ? "" : "*");
 	begin_case(shell, pattern);
 	print_options(program, command);
 	fputs(shell->case_end, stdout);

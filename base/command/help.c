@@ -12,6 +12,19 @@ bool command_is_group(const struct program *program, const char *word)
 	return false;
 }
 
+struct option command_describe_option(const struct program *program, const struct command *command, const struct option *option)
+{
+	struct option described = *option;
+	for (const struct option_text *text = program->option_texts; text && text->command; text++) {
+		size_t size = strlen(text->command);
+		if (strcmp(text->option, option->name) != 0 || strncmp(command->name, text->command, size) != 0 || !strchr(" ", command->name[size]))
+			continue;
+		described.value = text->value;
+		described.summary = text->summary;
+	}
+	return described;
+}
+
 static void format_usage(const char *prefix, const char *name, const char *placeholder, char usage[USAGE_SIZE])
 {
 	snprintf(usage, USAGE_SIZE, "%s%s%s%s", prefix, name, placeholder ? " " : "", placeholder ? placeholder : "");
@@ -24,17 +37,16 @@ static void print_options(const struct program *program, const struct command *c
 	for (const struct option *option = program->options; option->name; option++) {
 		if (!option->summary || !command_takes(command, option->name))
 			continue;
-		format_usage("--", option->name, option->value, usage);
-		fprintf(out, "  %-24s %s\n", usage, option->summary);
+		struct option described = command_describe_option(program, command, option);
+		format_usage("--", option->name, described.value, usage);
+		fprintf(out, "  %-24s %s\n", usage, described.summary);
 	}
 }
 
-void command_print_overview(const struct program *program, const char *group, FILE *out)
+static void print_commands(const struct program *program, const char *prefix, FILE *out)
 {
-	const char *prefix = command_is_group(program, group) ? group : "";
 	const struct command *wordless = NULL;
 	char usage[USAGE_SIZE];
-	fprintf(out, "usage: %s %s\n\n", program->name, program->synopsis);
 	for (const struct command *command = program->commands; command->name; command++) {
 		if (command->hidden || strncmp(command->name, prefix, strlen(prefix)) != 0)
 			continue;
@@ -48,6 +60,12 @@ void command_print_overview(const struct program *program, const char *group, FI
 	fprintf(out, "\nFor details run `%s COMMAND --help` or `man %s`.\n", program->name, program->name);
 }
 
+void command_print_overview(const struct program *program, const char *group, FILE *out)
+{
+	fprintf(out, "usage: %s %s\n\n", program->name, program->synopsis);
+	print_commands(program, command_is_group(program, group) ? group : "", out);
+}
+
 static void print_help(const struct program *program, const struct command *command)
 {
 	char usage[USAGE_SIZE];
@@ -59,6 +77,10 @@ static void print_help(const struct program *program, const struct command *comm
 		printf("\n");
 	}
 	print_options(program, command, stdout);
+	if (command_is_group(program, command->name)) {
+		printf("\n");
+		print_commands(program, command->name, stdout);
+	}
 }
 
 bool command_answer(const struct program *program, const struct command_line *line)

@@ -171,14 +171,17 @@ static void take_operands(struct parser *parser, int first)
 {
 	struct command_line *line = parser->line;
 	const char *operand = line->command->operand;
-	int count = line->word_count - first, count_max = !operand ? 0 : strchr(operand, ' ') ? 2 : 1;
-	for (int i = 0; i < count && i < count_max; i++)
+	int count = line->word_count - first, named = !operand ? 0 : strchr(operand, ' ') ? 2 : 1;
+	bool is_list = operand && strstr(operand, "...");
+	int count_max = is_list ? COMMAND_WORDS_MAX - first : named;
+	line->first_operand = first;
+	for (int i = 0; i < count && i < named; i++)
 		line->operands[i] = line->words[first + i];
 	if (line->wants_version || (line->wants_help && parser->program->getopt_releases))
 		return;
 	if (count > count_max)
-		note_error(parser, "unexpected argument:", line->words[first + count_max]);
-	else if (operand && count < count_max && *operand != '[' && !line->wants_help)
+		note_error(parser, is_list ? "too many arguments, beginning with" : "unexpected argument:", line->words[first + count_max]);
+	else if (operand && count < named && *operand != '[' && !line->wants_help)
 		note_error(parser, "missing argument:", operand);
 }
 
@@ -186,7 +189,7 @@ static void find_command(struct parser *parser)
 {
 	for (const struct command *command = parser->program->commands; command->name; command++) {
 		int count = match_words(command, parser->line);
-		if (count < 0)
+		if (count < 0 || (count == 1 && parser->line->word_count > 1 && command_is_group(parser->program, command->name)))
 			continue;
 		parser->line->command = command;
 		take_operands(parser, count);
