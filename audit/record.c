@@ -1,6 +1,7 @@
 #include "audit/record.h"
 #include "base/escape.h"
 #include <assert.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -95,6 +96,30 @@ Craton__AuditRecord audit_bound_record(const Craton__AuditRecord *record, struct
 	if (out.object.len != ID_SIZE)
 		out.object = (ProtobufCBinaryData){ 0, NULL };
 	return out;
+}
+
+/* ------------------------------------------------------------------ details */
+
+void audit_detail_begin(struct audit_detail *detail)
+{
+	detail->size = 0;
+	detail->text[0] = '\0';
+}
+
+void audit_detail_add(struct audit_detail *detail, const char *format, ...)
+{
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(detail->text + detail->size, sizeof detail->text - detail->size, format, arguments);
+	va_end(arguments);
+	detail->size += strlen(detail->text + detail->size);
+}
+
+void audit_detail_add_hex(struct audit_detail *detail, const char *prefix, const uint8_t *data, size_t size)
+{
+	audit_detail_add(detail, "%s", prefix);
+	for (size_t i = 0; i < size; i++)
+		audit_detail_add(detail, "%02x", data[i]);
 }
 
 /* ------------------------------------------------------------------ the hash */

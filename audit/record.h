@@ -28,6 +28,15 @@ void audit_escape_text(char *out, size_t out_size, const void *data, size_t size
 /* A CKA_ID as a record has it; returns its size. The last 32 bytes of one that had to be cut are the SHA-256 of the whole. */
 size_t audit_bound_key_id(uint8_t out[AUDIT_KEY_ID_SIZE_MAX], const void *data, size_t size);
 
+/* A record's detail while it is put together: NAME=VALUE, separated by blanks. Text beyond its size is dropped. */
+struct audit_detail {
+	size_t size;
+	char text[2 * AUDIT_DETAIL_SIZE]; /* more than a record takes, so that a cut is marked */
+};
+void audit_detail_begin(struct audit_detail *detail);
+void audit_detail_add(struct audit_detail *detail, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void audit_detail_add_hex(struct audit_detail *detail, const char *prefix, const uint8_t *data, size_t size);
+
 /* The memory of a record's bounded fields. */
 struct audit_fields {
 	char client[AUDIT_NAME_SIZE], origin[AUDIT_NAME_SIZE], node[AUDIT_NAME_SIZE], label[AUDIT_NAME_SIZE];

@@ -47,7 +47,7 @@ rules_lib = static_library('node-rules',
 rules_dep = declare_dependency(link_with: rules_lib, include_directories: top, dependencies: [wire_dep, base_dep])
 # The context of a request, and what its handlers share.
 node_request_lib = static_library('node-request',
-  'request/budget.c', 'request/change.c', 'request/contact.c', 'request/context.c', 'request/credentials.c', 'request/seldom.c',
+  'request/budget.c', 'request/change.c', 'request/contact.c', 'request/context.c', 'request/credentials.c', 'request/seldom.c', 'request/source.c',
   'request/ticket.c', 'request/ticket_keys.c', 'request/token_failure.c',
   include_directories: top, dependencies: [node_health_dep, rules_dep])
 node_request_dep = declare_dependency(link_with: node_request_lib, include_directories: top, dependencies: [node_health_dep, rules_dep])

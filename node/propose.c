@@ -1,7 +1,9 @@
 #include "node/propose.h"
+#include "store/audit.h"
+#include "store/size.h"
 #include <stdlib.h>
 
-enum err node_propose(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline)
+static enum err propose_packed(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline)
 {
 	struct id id = request ? *request : id_random();
 	uint64_t index;
@@ -15,6 +17,18 @@ enum err node_propose(struct node *node, const struct id *request, const Craton_
 	enum err err = consensus_propose(node->consensus, &id, packed, size, deadline, &index);
 	free(packed);
 	return err;
+}
+
+enum err node_propose(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline)
+{
+	Craton__Event complete = *event;
+	Craton__DiskSpace disk = CRATON__DISK_SPACE__INIT;
+	if (directory_level(node->directory) >= AUDIT_LEVEL) {
+		disk.limit = space_get_recent_limit(node);
+		disk.used = directory_used(node->directory);
+		complete.disk = &disk;
+	}
+	return propose_packed(node, request, &complete, deadline);
 }
 
 void setting_event_init(struct setting_event *out, const char *name, const void *value, size_t size)

@@ -10,6 +10,7 @@
 #define WINDOW_PARTS 8                 /* entries of this part of the limit may be in flight: one commit writes them all to the logs */
 #define AMPLE_MARGIN (UINT64_C(64) << 20)
 #define AMPLE_MS 100
+#define RECENT_MS 1000
 
 void space_init(struct space *space)
 {
@@ -63,6 +64,16 @@ struct space_disk space_measure_least(struct node *node)
 	struct space_disk result = least ? *least : (struct space_disk){ .directory_max = UINT64_MAX };
 	pthread_mutex_unlock(&node->space.lock);
 	return result;
+}
+
+uint64_t space_get_recent_limit(struct node *node)
+{
+	struct space *space = &node->space;
+	if (deadline_passed(space->recent_until_ms)) {
+		space->recent_limit = space_measure_least(node).directory_max;
+		space->recent_until_ms = deadline_in(RECENT_MS);
+	}
+	return space->recent_limit;
 }
 
 /* ---- reservations */

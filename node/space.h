@@ -29,6 +29,8 @@ struct space {
 	uint64_t reserved; /* bytes */
 	uint64_t ample;    /* bytes: the limit as it was last measured, less a wide margin */
 	deadline_ms ample_until_ms;
+	_Atomic uint64_t recent_limit; /* bytes */
+	_Atomic deadline_ms recent_until_ms;
 };
 
 void space_init(struct space *space);
@@ -40,6 +42,8 @@ void space_set_view(struct space *space, const struct space_view *view);
 const struct space_disk *space_find_least(const struct space_view *view, const struct space_disk *own);
 /* The same of this node's disk now and the last view. Without a limit directory_max is UINT64_MAX. */
 struct space_disk space_measure_least(struct node *node);
+/* Its directory_max, measured at most a second ago. */
+uint64_t space_get_recent_limit(struct node *node);
 
 /* Reserves room for a log entry of `size` bytes; waits while too many others are reserved. An entry that replaces an object without growing it may
  * exceed the limit by an eighth, so that a key can still be restricted. ERR_TOO_BIG: no room; ERR_BUSY at the deadline. After ERR_OK call space_release,

@@ -2,9 +2,15 @@
  * Below AUDIT_LEVEL nothing is recorded, and both chains read as empty. */
 #pragma once
 #include "audit/filter.h"
+#include "base/quantity.h"
 #include "store/directory.h"
 
 #define AUDIT_LEVEL 3
+/* A lower audit-size or audit-retention that would prune records at once waits this long on the clock of retention, unless its source is local. */
+#define AUDIT_HOLD_MS (7 * QUANTITY_DAY_MS)
+
+/* Whether an event of a client leaves records with this outcome. A client without a login leaves none by being refused. `source` may be NULL. */
+bool audit_is_recorded(const Craton__EventSource *source, enum outcome outcome);
 
 /* ---- For apply functions. The records commit with the entry. An error is the disk's or the memory's. */
 

@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "base/log/log.h"
 #include "base/state/state_folder.h"
+#include "store/apply/audit_trail.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include "store/suspend.h"
@@ -64,6 +65,8 @@ static enum err open_file(struct directory *directory, bool fresh, struct compla
 		err = directory_take_era(directory);
 	if (err == ERR_OK)
 		err = directory_take_certificates(directory);
+	if (err == ERR_OK)
+		err = directory_take_audit(directory);
 	if (err == ERR_OK)
 		err = size_measure(directory);
 	directory->writer.is_trusted = err == ERR_OK;

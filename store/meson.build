@@ -9,6 +9,7 @@ events_pb_dep = declare_dependency(link_with: events_pb_lib, sources: events_pb[
 store_lib = static_library('store',
   'certificates.c', 'directory.c', 'era.c', 'guesses.c', 'level.c', 'members.c', 'old_tickets.c', 'size.c', 'slot_access.c', 'suspend.c',
   'quantity_setting.c', 'retention.c',
+  'apply/audit_event.c', 'apply/audit_objects.c', 'apply/audit_trail.c', 'read/audit_query.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'transfer/audit_heads.c',
   'apply/apply.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/slot_identity.c', 'apply/slots.c',
   'read/brief.c', 'read/find.c', 'read/find_keys.c', 'read/read.c', 'read/readers.c',
   'sql/carried.c', 'sql/check.c', 'sql/checkpoint.c', 'sql/database.c', 'sql/fingerprint.c', 'sql/history.c', 'sql/news.c', 'sql/requests.c', 'sql/rows.c', 'sql/schema.c', 'sql/search.c', 'sql/search_load.c', 'sql/slot_cache.c', 'sql/slot_row.c', 'sql/state.c', 'sql/tables.c',

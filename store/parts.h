@@ -1,5 +1,6 @@
 /* The directory's insides, for the files of this room. */
 #pragma once
+#include "store/sql/audit_rows.h"
 #include "store/sql/checkpoint.h"
 #include "store/sql/database.h"
 #include "store/directory.h"
@@ -37,6 +38,7 @@ struct directory {
 	int64_t now_ms;           /* when the entry being applied was proposed, by its leader's clock */
 	const Craton__EventSource *source; /* the source of the event being applied, or NULL */
 	struct news news;
+	struct audit_trail audit;
 	struct buf carried;       /* of the request being applied: what its asker keeps, packed */
 	struct directory_watch watch;
 	_Atomic uint64_t applied; /* as of the last commit */

@@ -1,4 +1,5 @@
 #include "store/retention.h"
+#include "store/apply/audit_trail.h"
 #include "store/parts.h"
 
 #define SETTING_RETENTION_OFFSET "retention-offset" /* the clock of retention minus the log's time: u64, modulo 2^64 */
@@ -57,6 +58,8 @@ enum err directory_retention(struct directory *directory, struct retention_time 
 		err = database_do(reader, BEGIN_READ);
 	if (err == ERR_OK)
 		err = retention_read(reader, out);
+	if (err == ERR_OK)
+		err = audit_lower_due_time(reader, out->now_ms, due_ms);
 	readers_return(directory->readers, reader);
 	return err;
 }

@@ -3,6 +3,7 @@
 #include "node/enrol/sponsor.h"
 #include "node/reconcile/member.h"
 #include "node/request/context.h"
+#include "node/request/source.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -135,8 +136,9 @@ static bool needs_nothing(const struct sponsor_call *call)
 static CK_RV record_admission(struct admission *admission)
 {
 	struct context *context = admission->context;
+	struct request_source source;
 	bool is_invited = admission->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
-	enum err err = is_invited ? member_admitted(context->node, admission->member->id, context->deadline) : ERR_OK;
+	enum err err = is_invited ? member_admitted(context->node, admission->member->id, source_describe(context, &source), context->deadline) : ERR_OK;
 	if (err == ERR_OK)
 		admission->member->stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	return context_fail_err(context, err, "recording that the member holds the domain's keys");

@@ -3,6 +3,7 @@
 #include "node/admin/members.h"
 #include "node/agreement/agreement.h"
 #include "node/agreement/meanings.h"
+#include "node/request/source.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -52,8 +53,9 @@ static CK_RV write_choice(struct context *context, struct agreement_view *view, 
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "nothing to choose: the token of %s answers none of these calls that %s; see craton status", member,
 		                    choice->is_forced ? "have another result" : "have two results, or that no member serves");
 	memcpy(view->meanings.chosen_by.bytes, context->request->request_id.data, ID_SIZE);
+	struct request_source source;
 	if (err == ERR_OK)
-		err = agreement_write_meanings(context->node, view, since, context->deadline);
+		err = agreement_write_meanings(context->node, view, since, source_describe_choice(context, &source), context->deadline);
 	return context_fail_err(context, err, "recording the choice");
 }
 

@@ -6,6 +6,7 @@
 #pragma once
 #include "node/agreement/judge.h"
 #include "node/node.h"
+#include "store/events.pb-c.h"
 
 struct agreement;
 
@@ -32,5 +33,5 @@ Craton__MechanismInfo *agreement_list_served(struct agreement *agreement, Craton
 enum err agreement_describe(struct agreement *agreement, Craton__Status *status);
 
 /* Writes view->meanings, unless the record has changed since the view was read. ERR_OK in both cases: the record is to be read again.
- * `since`: the applied index from before the view was read. */
-enum err agreement_write_meanings(struct node *node, struct agreement_view *view, uint64_t since, deadline_ms deadline);
+ * `since`: the applied index from before the view was read. `source`: NULL unless an administrator chooses. */
+enum err agreement_write_meanings(struct node *node, struct agreement_view *view, uint64_t since, Craton__EventSource *source, deadline_ms deadline);

@@ -17,17 +17,19 @@
 /* ---- writing */
 
 /* A cluster that never ran an older release writes these settings from its first day, also while a missing founder keeps the gate closed. */
-static enum err write_setting(struct node *node, const char *name, const struct buf *value, const struct id *request, uint64_t since, deadline_ms deadline)
+static enum err write_setting(struct node *node, const char *name, const struct buf *value, const struct id *request, uint64_t since,
+                              Craton__EventSource *source, deadline_ms deadline)
 {
 	struct setting_event setting;
 	setting_event_init(&setting, name, value->data, value->size);
 	setting.event.level = directory_level(node->directory) >= AGREEMENT_LEVEL ? AGREEMENT_LEVEL : 0;
 	setting.event.since = since;
+	setting.event.source = source;
 	return node_propose(node, request, &setting.event, deadline);
 }
 
 /* The request id follows from the version, so of all proposals that are based on one record only the first takes effect. */
-enum err agreement_write_meanings(struct node *node, struct agreement_view *view, uint64_t since, deadline_ms deadline)
+enum err agreement_write_meanings(struct node *node, struct agreement_view *view, uint64_t since, Craton__EventSource *source, deadline_ms deadline)
 {
 	char name[64];
 	uint8_t digest[SHA256_SIZE];
@@ -39,7 +41,7 @@ enum err agreement_write_meanings(struct node *node, struct agreement_view *view
 	buf_init(&packed, AGREEMENT_RECORD_SIZE_MAX);
 	enum err err = meanings_pack(&view->meanings, &packed);
 	if (err == ERR_OK)
-		err = write_setting(node, SETTING_MEANINGS, &packed, &request, since, deadline);
+		err = write_setting(node, SETTING_MEANINGS, &packed, &request, since, source, deadline);
 	buf_finish(&packed);
 	return err;
 }
@@ -58,7 +60,7 @@ static enum err write_answers(struct node *node, uint64_t member, const struct b
 	if (is_written || (err != ERR_OK && err != ERR_NOT_FOUND))
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	*has_written = true;
-	return write_setting(node, name, value, &request, 0, deadline_in(PROPOSAL_MS));
+	return write_setting(node, name, value, &request, 0, NULL, deadline_in(PROPOSAL_MS));
 }
 
 /* ---- one turn */
@@ -114,7 +116,7 @@ static enum err mark_full(struct turn *turn)
 	log_error("node", "meanings not recorded reason=\"the members' tokens answer too many questions\"");
 	view->meanings.is_full = true;
 	view->meanings.awaited.count = 0;
-	err = agreement_write_meanings(node, view, turn->since, deadline_in(PROPOSAL_MS));
+	err = agreement_write_meanings(node, view, turn->since, NULL, deadline_in(PROPOSAL_MS));
 	agreement_view_free(view);
 	return err;
 }
@@ -133,7 +135,7 @@ static enum err record_meanings(struct turn *turn)
 	if (err != ERR_OK || !step.has_changed)
 		return err;
 	turn->has_written = true;
-	err = agreement_write_meanings(agreement->node, turn->view, turn->since, deadline_in(PROPOSAL_MS));
+	err = agreement_write_meanings(agreement->node, turn->view, turn->since, NULL, deadline_in(PROPOSAL_MS));
 	return err == ERR_TOO_BIG ? mark_full(turn) : err;
 }
 

@@ -25,11 +25,13 @@ static bool prune_records(struct context *context)
 	struct request_record record;
 	Craton__ObjectDestroyed change = CRATON__OBJECT_DESTROYED__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__EventSource unrecorded = CRATON__EVENT_SOURCE__INIT;
 	if (!directory_has_expired_records(context->node->directory, clock_wall_ms() - CLOCK_SKEW_MS))
 		return false;
 	change.id = (ProtobufCBinaryData){ ID_SIZE, key.bytes };
 	event.change_case = CRATON__EVENT__CHANGE_OBJECT_DESTROYED;
 	event.object_destroyed = &change;
+	event.source = &unrecorded;
 	return change_commit(context, &key, &event, context->deadline, &record) == CKR_OK;
 }
 

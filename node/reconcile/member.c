@@ -17,16 +17,22 @@ static enum err outcome_err(struct node *node, const struct id *request)
 	return record.outcome == OUTCOME_DONE ? ERR_OK : record.outcome == OUTCOME_CONFLICT ? ERR_BUSY : ERR_MALFORMED;
 }
 
-enum err member_write(struct node *node, const Craton__Member *member, uint64_t version, deadline_ms deadline)
+static enum err propose_member(struct node *node, const Craton__Member *member, uint64_t version, Craton__EventSource *source, deadline_ms deadline)
 {
 	struct member_event event;
 	struct id request = id_random();
 	member_event_init(&event, member, version, 0);
+	event.event.source = source;
 	enum err err = node_propose(node, &request, &event.event, deadline);
 	return err == ERR_OK ? outcome_err(node, &request) : err;
 }
 
-static enum err admit(struct node *node, uint64_t id, deadline_ms deadline)
+enum err member_write(struct node *node, const Craton__Member *member, uint64_t version, deadline_ms deadline)
+{
+	return propose_member(node, member, version, NULL, deadline);
+}
+
+static enum err admit(struct node *node, uint64_t id, Craton__EventSource *source, deadline_ms deadline)
 {
 	struct members members;
 	enum err err = members_read(node->directory, &members);
@@ -38,19 +44,19 @@ static enum err admit(struct node *node, uint64_t id, deadline_ms deadline)
 	} else if (record->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED) {
 		Craton__Member member = *record->member;
 		member.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
-		err = member_write(node, &member, record->version, deadline);
+		err = propose_member(node, &member, record->version, source, deadline);
 	}
 	members_release(&members);
 	return err;
 }
 
-enum err member_admitted(struct node *node, uint64_t id, deadline_ms deadline)
+enum err member_admitted(struct node *node, uint64_t id, Craton__EventSource *source, deadline_ms deadline)
 {
 	uint64_t index;
 	enum err err = consensus_barrier(node->consensus, deadline, &index);
 	if (err != ERR_OK)
 		return err;
-	while ((err = admit(node, id, deadline)) == ERR_BUSY && !deadline_passed(deadline))
+	while ((err = admit(node, id, source, deadline)) == ERR_BUSY && !deadline_passed(deadline))
 		;
 	return err;
 }

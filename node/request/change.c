@@ -1,6 +1,8 @@
 #include "node/request/change.h"
 #include "base/digest.h"
 #include "node/propose.h"
+#include "node/request/source.h"
+#include "store/audit.h"
 #include "store/certificates.h"
 #include <stdlib.h>
 #include <string.h>
@@ -63,7 +65,12 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 	struct node *node = context->node;
 	Craton__Event dated = *event;
 	Craton__CertificateInfo actor;
+	struct request_source source;
 	dated.since = context->since;
+	if (!dated.source && (dated.level >= AUDIT_LEVEL || directory_level(node->directory) >= AUDIT_LEVEL)) {
+		dated.source = source_describe(context, &source);
+		dated.level = dated.level > AUDIT_LEVEL ? dated.level : AUDIT_LEVEL;
+	}
 	if (context->client->certificate && directory_level(node->directory) >= CERTIFICATES_LEVEL) {
 		actor = certificate_summary_message(&context->client->certificate->summary);
 		actor.serial.len = 0;
@@ -76,6 +83,8 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 		return err == ERR_TOO_BIG ? CKR_DEVICE_MEMORY : CKR_HOST_MEMORY;
 	if (err == ERR_OK)
 		err = directory_request(node->directory, key, out);
+	if (err == ERR_OK && audit_is_recorded(dated.source, out->outcome))
+		context->has_proposed = true;
 	return context_fail_err(context, err, "changing the directory");
 }
 

@@ -13,7 +13,8 @@ bool change_is_permitted(struct context *context);
 
 /* Has this been done already? */
 bool change_is_known(struct context *context, const struct id *key, struct request_record *out);
-/* Proposes the event, as of when its answer began (Event.since), and reads what became of the request (ours, or the same one through another node, if that was
+/* Proposes the event, as of when its answer began (Event.since) and with the request as its source unless it has one,
+ * and reads what became of the request (ours, or the same one through another node, if that was
  * first). CKR_OK with *out filled; else a fault is set: FAULT_NO_MAJORITY at the deadline, or before it where this node is out of contact
  * for longer than elections take. It may have been done, or be done yet, and then once: the same request has to be asked again to know. */
 CK_RV change_commit(struct context *context, const struct id *key, const Craton__Event *event,

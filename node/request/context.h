@@ -52,6 +52,7 @@ struct context {
 	struct ticket ticket;    /* valid unless asker.role is ROLE_NONE */
 	struct mechanism_row mechanism; /* the request's; set by a handler that has one */
 	struct token_failure failure;
+	bool has_proposed;       /* the audit trail's chain of changes has this request's outcome */
 };
 
 /* Makes the reply a fault of the node instead of a result. The first fault stays. Returns CKR_FUNCTION_FAILED, so that a handler may

@@ -3,6 +3,7 @@
  * sense is recorded as such and changes nothing. An error here is the disk's or memory's, or says that this software is too old, and stops
  * the node. */
 #include "base/log/log.h"
+#include "store/apply/audit_trail.h"
 #include "store/parts.h"
 #include "store/retention.h"
 #include <stdalign.h>
@@ -40,8 +41,10 @@ static enum err apply_setting(struct directory *directory, const Craton__Setting
 		return err;
 	struct bytes value = { event->value.data, event->value.len };
 	directory->news.has_setting = true;
-	if (strcmp(event->name, SETTING_LEVEL) != 0)
-		return table_setting_write(directory, event->name, &value);
+	if (strcmp(event->name, SETTING_LEVEL) != 0) {
+		err = table_setting_write(directory, event->name, &value);
+		return err == ERR_OK ? audit_take_setting(directory, event->name) : err;
+	}
 	record->outcome = OUTCOME_MALFORMED;
 	return apply_level(directory, &value, record);
 }
@@ -95,6 +98,20 @@ static enum err apply_change(struct directory *directory, uint64_t index, const 
 	}
 }
 
+/* The change and its audit records are in one transaction. */
+static enum err apply_and_record(struct directory *directory, uint64_t index, const Craton__Event *event, struct request_record *record)
+{
+	struct audit_before before;
+	audit_begin_entry(directory, index);
+	enum err err = audit_read_before(directory, event, &before);
+	if (err == ERR_OK)
+		err = apply_change(directory, index, event, record);
+	if (err == ERR_OK)
+		err = audit_record_event(directory, event, &before, record);
+	audit_before_finish(&before);
+	return err == ERR_OK ? audit_prune_chains(directory, event->disk) : err;
+}
+
 /* An event has two small blocks for each attribute. They come from the stack as long as it lasts. */
 struct event_memory {
 	size_t used;
@@ -139,7 +156,7 @@ static enum err apply_in_time(struct directory *directory, const struct committe
 		err = certificates_judge_actor(directory, event->actor, &is_too_late);
 	if (is_too_late)
 		record->outcome = OUTCOME_STALE;
-	return err == ERR_OK && !is_too_late ? apply_change(directory, entry->index, event, record) : err;
+	return err == ERR_OK && !is_too_late ? apply_and_record(directory, entry->index, event, record) : err;
 }
 
 static enum err apply_event(struct directory *directory, const struct committed *entry,

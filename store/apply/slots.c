@@ -1,4 +1,5 @@
 /* Slots and their PINs. */
+#include "store/apply/audit_trail.h"
 #include "store/parts.h"
 #include "wire/access_list.h"
 #include <string.h>
@@ -195,7 +196,9 @@ enum err apply_slot_removed(struct directory *directory, uint64_t index,
 	if (err != ERR_OK || !found)
 		return err;
 	record->outcome = OUTCOME_DONE;
-	err = table_objects_remove_all(directory, slot.slot);
+	err = audit_record_slot_objects(directory, slot.slot, "object.destroy", "with=slot.remove");
+	if (err == ERR_OK)
+		err = table_objects_remove_all(directory, slot.slot);
 	if (err == ERR_OK)
 		err = table_carried_remove_all(directory, slot.slot);
 	if (err == ERR_OK && directory->level >= LOGINS_LEVEL)
@@ -237,7 +240,9 @@ enum err apply_token_initialised(struct directory *directory, uint64_t index,
 	next_generation(directory, &slot);
 	slot.life = index;
 	slot.usage = (struct slot_usage){ 0, 0 };
-	err = table_objects_remove_all(directory, slot.slot);
+	err = audit_record_slot_objects(directory, slot.slot, "object.destroy", "with=slot.init");
+	if (err == ERR_OK)
+		err = table_objects_remove_all(directory, slot.slot);
 	if (err == ERR_OK)
 		err = table_carried_remove_all(directory, slot.slot);
 	if (err == ERR_OK)

@@ -180,7 +180,8 @@ static bool check_added_tables(struct check *check)
 {
 	if (!schema_has_added_tables(check->database))
 		return true;
-	bool good = true;
+	const char *wrong = audit_rows_check(check->database, &check->key, &check->sum);
+	bool good = !wrong || no(check, "%s", wrong);
 	good = good && check_table(check, "SELECT place, body, hash, EXISTS(SELECT 1 FROM objects WHERE rowid = place) FROM history", check_history);
 	return good;
 }

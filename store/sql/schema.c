@@ -31,6 +31,9 @@ static const char schema[] =
 
 /* Created when the gate opens, so that a node can go back to an older program until then. */
 static const char added_schema[] =
+	"CREATE TABLE IF NOT EXISTS audit_blocks(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag INTEGER NOT NULL) STRICT;"
+	"CREATE TABLE IF NOT EXISTS audit_changes(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag INTEGER NOT NULL) STRICT;"
+	"CREATE TABLE IF NOT EXISTS audit_uses(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag INTEGER NOT NULL) STRICT;"
 	"CREATE TABLE IF NOT EXISTS history(place INTEGER PRIMARY KEY, body BLOB NOT NULL, hash BLOB NOT NULL) STRICT;"
 	""
 	;

@@ -3,6 +3,7 @@
 #include "store/history.h"
 #include "store/members.h"
 #include "store/parts.h"
+#include "store/transfer/audit_heads.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
 #include <stdlib.h>
@@ -16,6 +17,7 @@ struct directory_export {
 	Craton__BackupHead head;
 	struct buf cluster, domain;
 	struct members members;
+	struct audit_heads audit_heads;
 	Craton__Member **member_list; /* of the head */
 	enum export_stage stage;
 	Craton__BackupRecord record;
@@ -122,6 +124,10 @@ static enum err read_head(struct directory_export *export)
 		err = read_ids(export);
 	if (err == ERR_OK)
 		err = read_members(export);
+	if (err == ERR_OK)
+		err = audit_heads_read(&export->reader, &export->audit_heads);
+	export->head.audit_heads = export->audit_heads.list;
+	export->head.n_audit_heads = export->audit_heads.count;
 	if (err == ERR_OK)
 		err = count_rows(export, SETTINGS_COUNT, &export->head.settings);
 	if (err == ERR_OK)

@@ -3,6 +3,7 @@
 #include "store/history.h"
 #include "store/members.h"
 #include "store/parts.h"
+#include "store/transfer/audit_heads.h"
 #include "store/transfer/refounding.h"
 #include "store/sql/schema.h"
 #include "store/transfer/transfer.h"
@@ -25,6 +26,7 @@ struct directory_import {
 	char *folder, *path;       /* directory.db, once it is complete */
 	struct directory directory; /* what tables.c needs: key, writer, state, level */
 	uint64_t index;            /* the backup's */
+	struct audit_heads audit_heads;
 	char last_setting[SETTING_NAME_MAX + 1];
 	uint64_t last_place;       /* of an object */
 	uint32_t last_slot;
@@ -259,6 +261,8 @@ enum err directory_import_begin(const char *folder, const struct secret *key, co
 	enum err err = import->folder && import->path && import->directory.path ? ERR_OK : ERR_NO_MEMORY;
 	if (err == ERR_OK && (head->index == 0 || head->index > INDEX_MAX || head->time_ms < 0 || head->time_ms > TIME_MS_MAX))
 		err = refuse(complaint, "an invalid log position");
+	if (err == ERR_OK && !audit_heads_copy(head, &import->audit_heads))
+		err = refuse(complaint, "an invalid head of the audit trail");
 	if (err == ERR_OK && head->level > LEVEL_KNOWN)
 		err = complain(complaint, ERR_REFUSED, "the backup is of level %u, and this program knows %u: use a newer version", head->level, LEVEL_KNOWN);
 	if (err == ERR_OK) {
@@ -313,7 +317,11 @@ enum err directory_import_finish(struct directory_import *import, struct complai
 {
 	struct directory *directory = &import->directory;
 	directory->state.applied = import->index;
-	enum err err = commit(import);
+	if (import->audit_heads.count && directory->level < AUDIT_LEVEL)
+		return refuse(complaint, "an audit trail in a cluster that cannot have one");
+	enum err err = audit_heads_write(directory, &import->audit_heads);
+	if (err == ERR_OK)
+		err = commit(import);
 	if (err != ERR_OK)
 		return complain_of_writing(import, err, complaint);
 	database_close(&directory->writer);

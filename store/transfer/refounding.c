@@ -4,6 +4,7 @@
 #include "store/old_tickets.h"
 #include "store/parts.h"
 #include "store/retention.h"
+#include "store/transfer/audit_heads.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -137,6 +138,8 @@ static enum err write_all(struct directory *directory, const struct members *mem
 		err = write_setting(directory, SETTING_COPY, refounding->cluster->bytes, ID_SIZE);
 	if (err == ERR_OK)
 		err = write_members(directory, members, refounding, id);
+	if (err == ERR_OK)
+		err = audit_record_era(directory, refounding);
 	return err == ERR_OK ? directory_flush(directory, refounding->era) : err;
 }
 

@@ -1,6 +1,7 @@
 /* The directory as a file of its own, and back. */
 #include "base/file.h"
 #include "base/log/log.h"
+#include "store/apply/audit_trail.h"
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
 #include "store/sql/schema.h"
@@ -151,6 +152,8 @@ enum err directory_take_state(struct directory *directory, const struct state_ro
 		err = directory_take_era(directory);
 	if (err == ERR_OK)
 		err = directory_take_certificates(directory);
+	if (err == ERR_OK)
+		err = directory_take_audit(directory);
 	if (err == ERR_OK)
 		err = size_measure(directory);
 	if (err == ERR_OK)

@@ -3,6 +3,7 @@
  * bytes, the event. It all happens in one transaction that is rolled back. */
 #include "base/buf.h"
 #include "base/log/log.h"
+#include "store/apply/audit_trail.h"
 #include "store/sql/check.h"
 #include "store/parts.h"
 #include "tests/fuzz/fuzz.h"
@@ -62,6 +63,8 @@ static void forget(const struct state_row *before)
 	directory->level = LEVEL_FIRST;
 	directory->members = directory->certificates = directory->revocations = 0;
 	directory->news.gone_count = directory->news.reset_count = 0;
+	if (directory_take_audit(directory) != ERR_OK)
+		abort();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

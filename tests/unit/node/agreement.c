@@ -14,7 +14,7 @@ static struct agreement_view *read_view(void)
 
 static void write_meanings(struct agreement_view *view)
 {
-	CHECK_EQUAL(agreement_write_meanings(house.node, view, 0, deadline_in(PATIENCE_MS)), ERR_OK);
+	CHECK_EQUAL(agreement_write_meanings(house.node, view, 0, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
 	agreement_view_free(view);
 }
 

@@ -1,0 +1,264 @@
+/* Appending to the audit trail, and keeping it within its bounds. */
+#include "store/apply/audit_trail.h"
+#include "store/parts.h"
+#include "store/quantity_setting.h"
+#include "store/retention.h"
+#include <string.h>
+
+#define SETTING_AUDIT_HELD "audit-held" /* u64 size ‖ u64 retention in ms ‖ u64 end on the clock of retention */
+#define HELD_SIZE (3 * sizeof(uint64_t))
+
+#define PRUNE_STEP (UINT64_C(64) << 10)  /* bytes that one entry prunes of a chain, beyond what it has appended */
+#define PRUNE_SLACK (UINT64_C(8) << 10)  /* bytes pruned below the size bound, so that most entries prune nothing */
+#define DUE_ROUNDING_MS (60 * QUANTITY_SECOND_MS) /* one Tick prunes the records of a minute */
+#define DISK_SHARE_MIN (UINT64_C(64) << 10)
+#define DISK_PRUNE_FACTOR 4              /* bytes pruned for each byte appended, while a chain exceeds its share of the disk */
+
+/* ------------------------------------------------------------------ appending */
+
+void audit_begin_entry(struct directory *directory, uint64_t index)
+{
+	directory->audit.index = index;
+	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
+		directory->audit.chains[i].appended = 0;
+}
+
+enum err audit_append(struct directory *directory, const Craton__AuditRecord *record)
+{
+	struct audit_fields fields;
+	int64_t clock_ms;
+	if (!audit_chain_name(record->chain))
+		return ERR_MALFORMED;
+	if (directory->level < AUDIT_LEVEL)
+		return ERR_OK;
+	Craton__AuditRecord bounded = audit_bound_record(record, &fields);
+	bounded.index = directory->audit.index;
+	bounded.time_ms = bounded.time_ms ? bounded.time_ms : directory->state.time_ms;
+	bounded.count = bounded.count ? bounded.count : 1;
+	if (!fields.outcome[0])
+		memcpy(fields.outcome, AUDIT_OUTCOME_OK, sizeof AUDIT_OUTCOME_OK);
+	enum err err = retention_get_now(directory, &clock_ms);
+	return err == ERR_OK ? table_audit_add(directory, &bounded, clock_ms) : err;
+}
+
+/* protobuf-c's strings are not const; appending only reads them. */
+static char *as_field(const char *text)
+{
+	return (char *)(uintptr_t)text;
+}
+
+static void name_object(Craton__AuditRecord *record, const Craton__Object *object, char label[AUDIT_NAME_SIZE])
+{
+	struct attribute_list attributes = object_attributes(object);
+	const Craton__Attribute *found = attribute_list_get(&attributes, CKA_LABEL);
+	audit_escape_text(label, AUDIT_NAME_SIZE, found ? found->value.data : NULL, found ? found->value.len : 0);
+	record->label = label;
+	found = attribute_list_get(&attributes, CKA_ID);
+	if (found)
+		record->key_id = found->value;
+	record->slot = object->slot;
+	record->object = object->id;
+}
+
+enum err audit_append_change(struct directory *directory, const struct audit_change *change)
+{
+	const Craton__EventSource *source = change->is_automatic ? NULL : directory->source;
+	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
+	char label[AUDIT_NAME_SIZE];
+	record.action = as_field(change->action);
+	record.slot = change->slot;
+	record.label = as_field(change->label);
+	record.detail = as_field(change->detail);
+	record.outcome = as_field(change->outcome);
+	if (change->object)
+		name_object(&record, change->object, label);
+	if (source) {
+		record.client = source->client;
+		record.origin = source->origin;
+		record.program = source->program;
+		record.node = source->node;
+	}
+	return audit_append(directory, &record);
+}
+
+/* ------------------------------------------------------------------ the bounds */
+
+static enum err read_bound(struct database *database, enum quantity_setting_id id, uint64_t *out)
+{
+	const struct quantity_setting *setting = &quantity_settings[id];
+	sqlite3_stmt *statement = database_statement(database, SETTING_READ);
+	if (!statement)
+		return ERR_IO;
+	sqlite3_bind_text(statement, 1, setting->name, -1, SQLITE_STATIC);
+	enum err err = database_step(database, statement);
+	const char *text = err == ERR_OK ? (const char *)sqlite3_column_text(statement, 0) : NULL;
+	if (!text || !quantity_setting_parse(setting, text, out))
+		*out = setting->preset;
+	sqlite3_reset(statement);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static uint64_t get_lower(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static uint64_t get_higher(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
+static enum err read_held(struct database *database, struct audit_trail *out)
+{
+	uint8_t value[HELD_SIZE] = { 0 };
+	sqlite3_stmt *statement = database_statement(database, SETTING_READ);
+	if (!statement)
+		return ERR_IO;
+	sqlite3_bind_text(statement, 1, SETTING_AUDIT_HELD, -1, SQLITE_STATIC);
+	enum err err = database_step(database, statement);
+	if (err == ERR_OK)
+		column_exactly(statement, 0, value, sizeof value);
+	sqlite3_reset(statement);
+	struct cursor cursor = cursor_over(value, sizeof value);
+	out->held.size = get_lower(cursor_u64(&cursor), QUANTITY_MAX);
+	out->held.retention_ms = get_lower(cursor_u64(&cursor), QUANTITY_MAX);
+	out->held_until_ms = (int64_t)get_lower(cursor_u64(&cursor), INT64_MAX);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err read_bounds(struct database *database, struct audit_trail *out)
+{
+	enum err err = read_bound(database, SETTING_AUDIT_SIZE, &out->bounds.size);
+	if (err == ERR_OK)
+		err = read_bound(database, SETTING_AUDIT_RETENTION, &out->bounds.retention_ms);
+	return err == ERR_OK ? read_held(database, out) : err;
+}
+
+static enum err read_trail(struct database *database, struct audit_trail *out)
+{
+	enum err err = read_bounds(database, out);
+	for (Craton__AuditChain chain = 0; err == ERR_OK && chain < AUDIT_CHAIN_COUNT; chain++)
+		err = audit_chain_read(database, chain, &out->chains[chain]);
+	return err;
+}
+
+enum err directory_take_audit(struct directory *directory)
+{
+	return read_trail(&directory->writer, &directory->audit);
+}
+
+static struct audit_bounds get_bounds_in_force(const struct audit_trail *trail, int64_t now_ms)
+{
+	if (now_ms >= trail->held_until_ms)
+		return trail->bounds;
+	return (struct audit_bounds){ get_higher(trail->bounds.size, trail->held.size), get_higher(trail->bounds.retention_ms, trail->held.retention_ms) };
+}
+
+/* The time at which these bounds prune the chain's oldest record. */
+static int64_t get_due_time(const struct audit_chain *chain, struct audit_bounds bounds, int64_t now_ms)
+{
+	if (chain->extent.size > bounds.size / AUDIT_CHAIN_COUNT)
+		return now_ms;
+	return chain->extent.size ? chain->first_clock_ms + (int64_t)bounds.retention_ms : RETENTION_NEVER;
+}
+
+static int64_t get_first_due_time(const struct audit_trail *trail, struct audit_bounds bounds, int64_t now_ms)
+{
+	int64_t changes_ms = get_due_time(&trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES], bounds, now_ms);
+	int64_t uses_ms = get_due_time(&trail->chains[CRATON__AUDIT_CHAIN__AUDIT_USES], bounds, now_ms);
+	return changes_ms < uses_ms ? changes_ms : uses_ms;
+}
+
+enum err audit_lower_due_time(struct database *database, int64_t now_ms, int64_t *due_ms)
+{
+	struct audit_trail trail;
+	enum err err = read_trail(database, &trail);
+	if (err != ERR_OK)
+		return err;
+	int64_t first_ms = get_first_due_time(&trail, get_bounds_in_force(&trail, now_ms), now_ms);
+	if (first_ms != now_ms && first_ms != RETENTION_NEVER)
+		first_ms += DUE_ROUNDING_MS - first_ms % DUE_ROUNDING_MS;
+	if (now_ms < trail.held_until_ms && trail.held_until_ms < first_ms)
+		first_ms = trail.held_until_ms;
+	*due_ms = first_ms < *due_ms ? first_ms : *due_ms;
+	return ERR_OK;
+}
+
+static enum err write_held(struct directory *directory, struct audit_bounds held, int64_t until_ms)
+{
+	struct buf value;
+	buf_init(&value, HELD_SIZE);
+	buf_add_u64(&value, held.size);
+	buf_add_u64(&value, held.retention_ms);
+	buf_add_u64(&value, (uint64_t)until_ms);
+	enum err err = value.failed ? ERR_NO_MEMORY : table_setting_write(directory, SETTING_AUDIT_HELD, &(struct bytes){ value.data, value.size });
+	buf_finish(&value);
+	return err;
+}
+
+/* A stolen administrator's certificate must not wipe the trail by a setting. So a lower bound that would prune records at once waits for AUDIT_HOLD_MS,
+ * unless it was set on a node itself. */
+enum err audit_take_setting(struct directory *directory, const char *name)
+{
+	struct audit_trail *trail = &directory->audit;
+	int64_t now_ms;
+	if (directory->level < AUDIT_LEVEL ||
+	    (strcmp(name, quantity_settings[SETTING_AUDIT_SIZE].name) != 0 && strcmp(name, quantity_settings[SETTING_AUDIT_RETENTION].name) != 0))
+		return ERR_OK;
+	enum err err = retention_get_now(directory, &now_ms);
+	struct audit_bounds before = get_bounds_in_force(trail, now_ms), set_before = trail->bounds;
+	if (err == ERR_OK)
+		err = read_bounds(&directory->writer, trail);
+	if (err != ERR_OK)
+		return err;
+	bool is_lower = trail->bounds.size < set_before.size || trail->bounds.retention_ms < set_before.retention_ms;
+	bool prunes = get_first_due_time(trail, trail->bounds, now_ms) <= now_ms;
+	if (!prunes || (directory->source && directory->source->is_local))
+		err = table_setting_remove(directory, SETTING_AUDIT_HELD);
+	else if (is_lower)
+		err = write_held(directory, before, now_ms + AUDIT_HOLD_MS);
+	return err == ERR_OK ? read_held(&directory->writer, trail) : err;
+}
+
+/* ------------------------------------------------------------------ pruning */
+
+/* Each chain may take a quarter of the room that all other rows leave, so the trail shrinks while objects fill the directory. */
+static uint64_t get_disk_share(const struct audit_trail *trail, const Craton__DiskSpace *disk)
+{
+	if (!disk)
+		return UINT64_MAX;
+	uint64_t own = trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES].extent.size + trail->chains[CRATON__AUDIT_CHAIN__AUDIT_USES].extent.size;
+	uint64_t others = disk->used - get_lower(own, disk->used), room = disk->limit - get_lower(others, disk->limit);
+	return get_higher(room / 4, get_higher(disk->limit / 32, DISK_SHARE_MIN));
+}
+
+/* A shortage of disk may pass, so it prunes only in proportion to new records. Uses never prune changes. */
+static uint64_t get_size_to_prune(const struct audit_trail *trail, Craton__AuditChain chain, uint64_t size_max, uint64_t disk_share)
+{
+	const struct audit_chain *state = &trail->chains[chain];
+	uint64_t size = state->extent.size, appended = state->appended;
+	if (chain != CRATON__AUDIT_CHAIN__AUDIT_CHANGES)
+		appended += trail->chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES].appended;
+	uint64_t for_disk = size > disk_share ? get_lower(size - disk_share, DISK_PRUNE_FACTOR * appended) : 0;
+	return get_higher(for_disk, size > size_max ? size - size_max + PRUNE_SLACK : 0);
+}
+
+enum err audit_prune_chains(struct directory *directory, const Craton__DiskSpace *disk)
+{
+	struct audit_trail *trail = &directory->audit;
+	int64_t now_ms = 0;
+	if (directory->level < AUDIT_LEVEL)
+		return ERR_OK;
+	enum err err = retention_get_now(directory, &now_ms);
+	struct audit_bounds bounds = get_bounds_in_force(trail, now_ms);
+	uint64_t disk_share = get_disk_share(trail, disk);
+	for (Craton__AuditChain chain = 0; err == ERR_OK && chain < AUDIT_CHAIN_COUNT; chain++) {
+		const struct audit_chain *state = &trail->chains[chain];
+		struct audit_pruning pruning = { .expired_ms = now_ms - (int64_t)bounds.retention_ms,
+		                                 .size_wanted = get_size_to_prune(trail, chain, bounds.size / AUDIT_CHAIN_COUNT, disk_share),
+		                                 .size_max = PRUNE_STEP + DISK_PRUNE_FACTOR * state->appended };
+		if (pruning.size_wanted || get_due_time(state, bounds, now_ms) <= now_ms)
+			err = table_audit_prune(directory, chain, &pruning);
+	}
+	return err;
+}
