@@ -6,6 +6,7 @@
 #	                              admin → enrol → health, config
 #	                  → config → state
 #	health → pin → state
+#	request → usage → state
 
 # What all parts know: the node and its state, the settings of cratond.conf and the secrets they name, and the process.
 node_state_deps = [raft_dep, store_dep, backend_dep, status_dep, pki_dep, wire_dep, base_dep, systemd, threads]
@@ -45,12 +46,16 @@ rules_lib = static_library('node-rules',
   'rules/input.c', 'rules/rules.c', 'rules/rules_change.c', 'rules/rules_make.c', 'rules/rules_tables.c', 'rules/rules_whole.c',
   include_directories: top, dependencies: [wire_dep, base_dep])
 rules_dep = declare_dependency(link_with: rules_lib, include_directories: top, dependencies: [wire_dep, base_dep])
+# The node's sums of uses for the audit trail.
+node_usage_lib = static_library('node-usage', 'usage/batch.c', 'usage/notes.c', 'usage/spool.c', 'usage/sums.c', 'usage/usage.c',
+  include_directories: top, dependencies: node_state_dep)
+node_usage_dep = declare_dependency(link_with: node_usage_lib, include_directories: top, dependencies: node_state_dep)
 # The context of a request, and what its handlers share.
 node_request_lib = static_library('node-request',
   'request/budget.c', 'request/change.c', 'request/contact.c', 'request/context.c', 'request/credentials.c', 'request/seldom.c', 'request/source.c',
   'request/ticket.c', 'request/ticket_keys.c', 'request/token_failure.c',
-  include_directories: top, dependencies: [node_health_dep, rules_dep])
-node_request_dep = declare_dependency(link_with: node_request_lib, include_directories: top, dependencies: [node_health_dep, rules_dep])
+  include_directories: top, dependencies: [node_health_dep, node_usage_dep, rules_dep])
+node_request_dep = declare_dependency(link_with: node_request_lib, include_directories: top, dependencies: [node_health_dep, node_usage_dep, rules_dep])
 # Handlers: objects; slots, PINs and logins; all that takes a mechanism; the cluster.
 node_object_lib = static_library('node-object',
   'object/create_object.c', 'object/creation.c', 'object/deferred_check.c', 'object/given_curve.c', 'object/growth.c', 'object/object.c', 'object/object_change.c', 'object/objects.c',
@@ -76,7 +81,7 @@ subdir('admin')
 subdir('monitor')
 # Connections, and the table of requests.
 node_server_lib = static_library('node-server',
-  'server/audit.c', 'server/audit_target.c', 'server/connection.c', 'server/dispatch.c', 'server/pace.c', 'server/server.c', 'server/server_places.c',
+  'server/audit.c', 'server/audit_target.c', 'server/connection.c', 'server/count.c', 'server/dispatch.c', 'server/pace.c', 'server/server.c', 'server/server_places.c',
   include_directories: top, dependencies: [node_crypt_dep, node_admin_dep])
 node_server_dep = declare_dependency(link_with: node_server_lib, include_directories: top, dependencies: [node_crypt_dep, node_admin_dep])
 

@@ -38,6 +38,7 @@ struct proofs;
 struct reconciler;
 struct routine;
 struct tls_watch;
+struct usage;
 
 /* What a call may touch. All of it outlives every connection. */
 struct node {
@@ -65,6 +66,7 @@ struct node {
 	struct agreement *agreement; /* node/agreement/agreement.h */
 	struct backups *backups; /* node/backup/backups.h */
 	struct client_table *clients; /* node/client_table.h */
+	struct usage *usage; /* node/usage/usage.h */
 	struct counters counters;
 	struct request_stats stats;
 	struct settings settings;

@@ -157,6 +157,8 @@ enum err apply_slot_logged_out(struct directory *directory, uint64_t index,
 /* quota.c: counts `stored` against the slot's quota, in place of the object `replaced` (or NULL), before the rows are written. Sets the outcome if it does not fit. */
 enum err quota_charge(struct directory *directory, uint32_t slot_id, const struct id *replaced, struct slot_usage stored, struct request_record *record);
 enum err apply_slot_set(struct directory *directory, const Craton__SlotSet *event, struct request_record *record);
+/* usage.c */
+enum err apply_usage_counted(struct directory *directory, const Craton__UsageCounted *event, struct request_record *record);
 /* level.c */
 enum err directory_take_level(struct directory *directory); /* from the file: at start, and after a snapshot */
 enum err apply_level(struct directory *directory, const struct bytes *text, struct request_record *record);

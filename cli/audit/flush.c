@@ -67,7 +67,7 @@ struct audit_flush audit_flush_members(const struct admin *admin)
 {
 	struct flush_job jobs[MEMBERS_MAX];
 	struct admin impatient = *admin;
-	size_t count = admin->config.member_count;
+	size_t count = admin->is_auditor ? 0 : admin->config.member_count;
 	if (impatient.config.connect_ms > CONNECT_MS_MAX)
 		impatient.config.connect_ms = CONNECT_MS_MAX;
 	for (size_t i = 0; i < count; i++) {

@@ -9,5 +9,5 @@ struct audit_flush {
 };
 
 /* Sends UsageFlush to all members of admin->config in parallel; admin_learn_members adds those that the file lacks. Never fails and prints nothing.
- * A member that is stopped or has no majority causes no delay, and a silent one a second or two. */
+ * An auditor may not ask for it, and gets zeros. A member that is stopped or has no majority causes no delay, and a silent one a second or two. */
 struct audit_flush audit_flush_members(const struct admin *admin);

@@ -56,6 +56,8 @@ static int run_with_settings(struct options *options)
 	int status = err == ERR_OK ? line->command->run(options) : refuse(err, &complaint);
 	options->config = NULL;
 	command_audit_log(line->words, line->word_count, config.file, caller, status);
+	if (status == EX_OK)
+		command_audit_record(line->words, line->word_count, config.state_folder, caller);
 	node_config_release(&config);
 	return status;
 }

@@ -90,6 +90,8 @@ CK_RV key_borrow(struct context *context, const Craton__ObjectRef *ref, struct l
 	}
 	if (!*out)
 		rv = ref->carried ? load_carried(context, ref, out) : load_stored(context, &id, out);
+	if (rv == CKR_OK)
+		usage_note_object(&context->client->usage, (*out)->object);
 	return rv;
 }
 

@@ -30,6 +30,7 @@
 #include "node/signals.h"
 #include "store/level.h"
 #include "node/trust.h"
+#include "node/usage/usage.h"
 #include "store/certificates.h"
 #include "store/transfer/refounding.h"
 #include <stdatomic.h>
@@ -191,6 +192,8 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 	settings_learn(node);
 	if (!(node->membership = membership_create(node)) || !(node->reconciler = reconciler_create(node)) ||
 	    !(node->backups = backups_create(node)) || !(node->proofs = proofs_create(node)) || !(node->agreement = agreement_create(node)))
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (!(node->usage = usage_create(node)))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	directory_set_watch(node->directory, &watch);
 	return ERR_OK;
@@ -416,7 +419,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	if ((err = await_recorded_cluster(node, complaint)) != ERR_OK)
 		return err;
 	if (!routine_start(node->housekeeping) || !client_table_start(node->clients) || !reconciler_start(node->reconciler) ||
-	    !backups_start(node->backups) || !proofs_start(node->proofs) || !agreement_start(node->agreement))
+	    !backups_start(node->backups) || !proofs_start(node->proofs) || !agreement_start(node->agreement) || !usage_start(node->usage))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (config->has_joined)
 		await_cluster(node);
@@ -438,6 +441,7 @@ void node_stop(struct node *node, deadline_ms deadline)
 	reconciler_stop(node->reconciler);
 	proofs_stop(node->proofs);
 	agreement_stop(node->agreement);
+	usage_stop(node->usage, deadline);
 	if (node->consensus)
 		consensus_stop(node->consensus, deadline);
 	node->consensus = NULL;
@@ -448,6 +452,7 @@ void node_stop(struct node *node, deadline_ms deadline)
 void node_hand_over(struct node *node, deadline_ms deadline)
 {
 	struct complaint why = { "" };
+	usage_stop(node->usage, deadline);
 	enum err err = consensus_transfer(node->consensus, 0, deadline, &why);
 	if (err != ERR_OK && err != ERR_NOT_LEADER)
 		log_warn("node", "leadership not handed over err=%s reason=\"%s\"", err_name(err), why.text);
@@ -497,6 +502,7 @@ bool node_close(struct node *node)
 	reconciler_destroy(node->reconciler);
 	membership_destroy(node->membership);
 	agreement_destroy(node->agreement);
+	usage_destroy(node->usage);
 	close_token(node);
 	pin_watch_destroy(node->pin_watch);
 	last_run_close(node->last_run);

@@ -3,6 +3,7 @@
 #include "node/backup/backups.h"
 #include "base/log/log.h"
 #include "node/monitor/monitor_private.h"
+#include "node/usage/usage.h"
 #include "wire/duty.h"
 #include <string.h>
 
@@ -198,6 +199,13 @@ static void write_resources(struct exposition *to, const struct overview *overvi
 		write_gauge(to, "backup_timestamp_seconds", overview->status->backup_ms / 1000, "When the cluster's last complete backup was taken; 0: never.");
 }
 
+static void write_usage(struct exposition *to, struct node *node)
+{
+	struct sums_totals totals = usage_get_totals(node->usage);
+	write_gauge(to, "audit_sums_waiting", (int64_t)totals.waiting, "Sums of uses in memory that are not in the audit trail yet.");
+	write_counter(to, "audit_calls_merged", totals.merged, "Calls that were counted without their minute, object or client, for lack of room.");
+}
+
 /* Every code has a sample, so that a series does not begin with its first finding. */
 static void write_findings(struct exposition *to, const struct cluster_view *view)
 {
@@ -224,6 +232,7 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
 	write_raft(&to, overview);
 	write_peers(&to, overview);
 	write_resources(&to, overview);
+	write_usage(&to, node);
 	write_findings(&to, &overview->view);
 	fputs("# EOF\n", out);
 }

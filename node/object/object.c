@@ -160,6 +160,7 @@ CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct 
 	if (rv != CKR_OK)
 		return rv;
 	struct attribute_list view = rules_view(out->object);
+	usage_note_object(&context->client->usage, out->object);
 	rv = rules_visible(&context->asker, &view) ? context_claim_memory(context, craton__object__get_packed_size(out->object)) : CKR_OBJECT_HANDLE_INVALID;
 	if (rv == CKR_OK)
 		return CKR_OK;

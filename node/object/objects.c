@@ -52,6 +52,8 @@ static CK_RV answer_value(struct context *context, const Craton__Object *object,
 	const Craton__Attribute *found = NULL;
 	struct buf value;
 	CK_RV rv = rules_read(&view, type, &found);
+	context->client->usage.was_denied_secret |= rv == CKR_ATTRIBUTE_SENSITIVE;
+	context->client->usage.has_read_secret |= rv == CKR_OK && !found;
 	if (rv != CKR_OK)
 		return rv;
 	buf_init(&value, ATTRIBUTE_SIZE_MAX);

@@ -4,8 +4,10 @@
 #include "base/log/log.h"
 #include "base/log/log_text.h"
 #include "node/server/audit_target.h"
+#include "node/usage/usage.h"
 #include "wire/duty.h"
 #include "wire/transport/peer_certificate.h"
+#include "wire/transport/pem.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -16,11 +18,13 @@ enum audit_result { AUDIT_OK, AUDIT_REFUSED, AUDIT_UNKNOWN };
 static const char *const result_names[] = { [AUDIT_OK] = "ok", [AUDIT_REFUSED] = "refused", [AUDIT_UNKNOWN] = "unknown" };
 
 struct audit {
+	struct node *node;
 	struct client *client;
 	const Craton__Request *request;
 	const Craton__Reply *reply;
 	const struct audit_target *target;
 	enum audit_result result;
+	bool may_be_done; /* the request failed after its change outside the log */
 	const char *reason;
 	char request_id[ID_TEXT_SIZE];
 	unsigned suppressed;
@@ -61,6 +65,16 @@ static bool claim_refusal_line(struct audit *audit)
 			         (audit)->reason, (audit)->suppressed);                                                         \
 	} while (0)
 
+/* For a change that does not go through the log, and so has no record in the audit trail yet. Refusals are counted instead (count.h). */
+static void record_change(const struct audit *audit, const char *action, const char *label, const char *detail)
+{
+	const struct client *client = audit->client;
+	struct usage_call call = { .client = client->name, .origin = client->origin, .program = client->program, .action = action, .detail = detail };
+	call.failure = audit->result == AUDIT_OK ? NULL : result_names[audit->result];
+	if (audit->result == AUDIT_OK || audit->may_be_done)
+		usage_record_change(audit->node->usage, &call, label);
+}
+
 /* A handler that failed for lack of a majority, a token or a peer may have made its change before. */
 static enum audit_result classify_reply(const Craton__Reply *reply)
 {
@@ -79,7 +93,7 @@ static void log_result(struct context *context, auditor *log_request, const stru
 {
 	const Craton__Reply *reply = context->reply;
 	struct answer_text rv = answer_name(reply->rv);
-	struct audit audit = { .client = context->client, .request = context->request, .reply = reply, .target = target, .result = result };
+	struct audit audit = { .node = context->node, .client = context->client, .request = context->request, .reply = reply, .target = target, .result = result };
 	audit.reason = reply->fault == CRATON__FAULT__FAULT_NONE ? rv.text : reply->complaint;
 	audit_format_hex(audit.request_id, sizeof audit.request_id, &context->request->request_id);
 	log_request(&audit);
@@ -223,11 +237,13 @@ void audit_slot_logout(struct audit *audit)
 void audit_snapshot(struct audit *audit)
 {
 	log_audit(audit, "take snapshot");
+	record_change(audit, "node.snapshot", audit->node->config->name, NULL);
 }
 
 void audit_transfer(struct audit *audit)
 {
 	log_audit(audit, "transfer leadership to=%s", audit->request->transfer->node);
+	record_change(audit, "leader.transfer", audit->request->transfer->node, NULL);
 }
 
 void audit_cluster_set(struct audit *audit)
@@ -274,12 +290,22 @@ void audit_member_meet(struct audit *audit)
 		log_audit(audit, "contact joining member name=%s", audit->request->member_meet->name);
 }
 
+static void record_admission(const struct audit *audit, const char *action, const char *name, const char *fingerprint)
+{
+	char detail[LOG_TEXT_SIZE];
+	snprintf(detail, sizeof detail, "fingerprint=%s", fingerprint);
+	record_change(audit, action, name, detail);
+}
+
+/* The token gets the domain keys before the cluster agrees on its member, so they are out even if the majority is missing. */
 void audit_member_admit(struct audit *audit)
 {
 	const Craton__MemberAdmit *body = audit->request->member_admit;
 	char fingerprint[2 * SHA256_SIZE + 1];
 	audit_format_hex(fingerprint, sizeof fingerprint, &body->transport_key);
 	log_audit(audit, "admit member token name=%s fingerprint=%s accept_level=%s", body->name, fingerprint, body->accept_level);
+	audit->may_be_done = audit->reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY;
+	record_admission(audit, "token.admit", body->name, fingerprint);
 }
 
 /* Without a PIN the request only asks for the fingerprint. */
@@ -291,8 +317,9 @@ void audit_spare_admit(struct audit *audit)
 		return;
 	if (spare)
 		audit_format_hex(fingerprint, sizeof fingerprint, &spare->transport_key);
-	log_audit(audit, "admit spare token name=%s fingerprint=%s accept_level=%s", spare && spare->token && spare->token->name ? spare->token->name : "",
-	          fingerprint, audit->request->spare_admit->accept_level);
+	const char *name = spare && spare->token && spare->token->name ? spare->token->name : "";
+	log_audit(audit, "admit spare token name=%s fingerprint=%s accept_level=%s", name, fingerprint, audit->request->spare_admit->accept_level);
+	record_admission(audit, "spare.admit", name, fingerprint);
 }
 
 void audit_spare_set(struct audit *audit)
@@ -334,19 +361,44 @@ void audit_certificate_revoke(struct audit *audit)
 	log_audit(audit, "revoke certificate identity=%s serial=%s key_hash=%s", body->identity, facts.serial, body->key.len ? facts.key : "all");
 }
 
+/* The first certificate of a text in PEM form. */
+static void record_certificate(const struct audit *audit, const char *action, const char *change, const char *pem)
+{
+	STACK_OF(X509) *certificates = NULL;
+	struct certificate_summary summary = { .serial_size = 0 };
+	struct complaint ignored;
+	char detail[LOG_TEXT_SIZE];
+	if (audit->result != AUDIT_OK)
+		return;
+	if (pem_read_certificates((struct bytes){ pem, strlen(pem) }, "", digest_tls_context(), &certificates, &ignored) == ERR_OK)
+		certificate_summarise(sk_X509_value(certificates, 0), &summary);
+	pem_free_certificates(certificates);
+	Craton__CertificateInfo info = certificate_summary_message(&summary);
+	struct certificate_facts facts = format_certificate(&info);
+	snprintf(detail, sizeof detail, "%sserial=%s key_hash=%s", change, facts.serial, facts.key);
+	record_change(audit, action, audit->node->config->name, detail);
+}
+
 void audit_tls_request(struct audit *audit)
 {
 	log_audit(audit, "request node certificate");
+	record_change(audit, "tls.request", audit->node->config->name, NULL);
 }
 
 void audit_tls_install(struct audit *audit)
 {
 	log_audit(audit, "install node certificate");
+	record_certificate(audit, "tls.install", "", audit->request->tls_install->chain);
 }
 
 void audit_tls_trust(struct audit *audit)
 {
-	log_audit(audit, "change authorities action=%s", *audit->request->tls_trust->added ? "add" : "remove");
+	const Craton__TlsTrust *body = audit->request->tls_trust;
+	log_audit(audit, "change authorities action=%s", *body->added ? "add" : "remove");
+	if (*body->added)
+		record_certificate(audit, "tls.trust", "add ", body->added);
+	if (*body->removed)
+		record_certificate(audit, "tls.trust", "remove ", body->removed);
 }
 
 /* ---- backups */
@@ -365,15 +417,19 @@ static bool claim_backup_line(const struct audit *audit, const ProtobufCBinaryDa
 void audit_backup_begin(struct audit *audit)
 {
 	char id[ID_TEXT_SIZE];
-	if (claim_backup_line(audit, &audit->request->backup_begin->id, id, audit->client->backup_begun))
-		log_audit(audit, "begin backup backup=%s", id);
+	if (!claim_backup_line(audit, &audit->request->backup_begin->id, id, audit->client->backup_begun))
+		return;
+	log_audit(audit, "begin backup backup=%s", id);
+	record_change(audit, "backup.begin", id, NULL);
 }
 
 void audit_backup_read(struct audit *audit)
 {
 	char id[ID_TEXT_SIZE];
-	if (claim_backup_line(audit, &audit->request->backup_read->id, id, audit->client->backup_read))
-		log_audit(audit, "download backup backup=%s", id);
+	if (!claim_backup_line(audit, &audit->request->backup_read->id, id, audit->client->backup_read))
+		return;
+	log_audit(audit, "download backup backup=%s", id);
+	record_change(audit, "backup.read", id, NULL);
 }
 
 void audit_backup_end(struct audit *audit)

@@ -1,5 +1,6 @@
 /* The log's record of who changed or exported what, and with which result (docs/log.md, "Who did it"). The table of requests names an
- * auditor, or NOT_AUDITED, for each kind. Auditors read no PIN and no key material. */
+ * auditor, or NOT_AUDITED, for each kind. Auditors read no PIN and no key material. For a change that does not go through the Raft log they also
+ * write the audit trail's record. */
 #pragma once
 #include "node/request/context.h"
 

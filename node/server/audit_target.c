@@ -55,7 +55,7 @@ static void read_object(struct directory *directory, const ProtobufCBinaryData *
 }
 
 /* Administrators' requests name their slot in the body. */
-static uint32_t find_slot(const Craton__Request *request)
+uint32_t audit_find_slot(const Craton__Request *request)
 {
 	switch (request->body_case) {
 	case CRATON__REQUEST__BODY_SLOT_ACCESS:
@@ -80,7 +80,7 @@ void audit_target_read(const struct context *context, struct audit_target *out)
 	const Craton__Request *request = context->request;
 	struct directory *directory = context->node->directory;
 	struct slot_record slot;
-	*out = (struct audit_target){ .slot = find_slot(request), .class = "" };
+	*out = (struct audit_target){ .slot = audit_find_slot(request), .class = "" };
 	if (request->body_case == CRATON__REQUEST__BODY_DESTROY_OBJECT)
 		read_object(directory, &request->destroy_object->id, out);
 	else if (request->body_case == CRATON__REQUEST__BODY_SET_ATTRIBUTES && request->set_attributes->object)

@@ -13,5 +13,6 @@ struct audit_target {
 
 /* To be called before the request's handler, which may destroy the target. */
 void audit_target_read(const struct context *context, struct audit_target *out);
+uint32_t audit_find_slot(const Craton__Request *request);
 /* `size` is at least 4. */
 void audit_format_hex(char *text, size_t size, const ProtobufCBinaryData *bytes);

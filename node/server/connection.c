@@ -8,6 +8,7 @@
 #include "node/left_behind.h"
 #include "node/access.h"
 #include "node/request/seldom.h"
+#include "node/server/count.h"
 #include "node/server/dispatch.h"
 #include "node/tls/client_chains.h"
 #include "node/server/server.h"
@@ -517,6 +518,7 @@ void connection_run(struct connection *connection)
 	struct client client = { .may_administer = false };
 	enum err err = serve(connection, &client);
 	client_table_disconnect(connection->node->clients, client.entry);
+	count_end_connection(connection->node, &client);
 	crypt_give_up(connection->node, &client);
 	release_memory(connection);
 	token_set_borrower(NULL);

@@ -3,6 +3,7 @@
 #include "node/request/contact.h"
 #include "node/request/credentials.h"
 #include "node/server/audit.h"
+#include "node/server/count.h"
 #include "store/members.h"
 #include <stdlib.h>
 
@@ -60,6 +61,7 @@ static const struct kind kinds[] = {
 	KIND(SLOT_CREATE, answer_slot_create, CHANGES_SLOTS, audit_slot_create),
 	KIND(SLOT_ACCESS, answer_slot_access, CHANGES_SLOTS, audit_slot_access),
 	KIND(SLOT_ACCESS_EDIT, answer_slot_access_edit, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_slot_access_edit),
+	KIND(USAGE_FLUSH, answer_usage_flush, NEEDS_ADMIN, NOT_AUDITED),
 	KIND(CLIENT_LIST, answer_client_list, NEEDS_ADMIN, NOT_AUDITED),
 	KIND(SLOT_REMOVE, answer_slot_remove, CHANGES_SLOTS, audit_slot_remove),
 	KIND(SLOT_PIN, answer_slot_pin, CHANGES_SLOTS | CATCHES_UP, audit_slot_pin),
@@ -189,9 +191,8 @@ static bool check_needs(struct context *context, unsigned needs)
 	return !(needs & MAY_NEED_LOGIN) || change_is_permitted(context);
 }
 
-static void answer_kind(struct context *context)
+static void answer_kind(struct context *context, const struct kind *kind)
 {
-	const struct kind *kind = find_kind(context->request);
 	if (!kind) {
 		context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this node does not know the request; upgrade it if the client is newer");
 		context->reply->is_unknown_request = true;
@@ -235,7 +236,10 @@ Craton__Reply *dispatch_request(struct node *node, struct client *client, const 
 	int64_t begun_us = clock_us();
 	context.deadline = begun_us / 1000 + context.patience_ms;
 	count_one(&node->counters, COUNTER_CALLS);
-	answer_kind(&context);
+	const struct kind *kind = find_kind(request);
+	count_begin_request(client);
+	answer_kind(&context, kind);
+	count_end_request(&context, kind && (kind->needs & (NEEDS_REQUEST | NEEDS_ADMIN)));
 	if (reply->fault == CRATON__FAULT__FAULT_MALFORMED)
 		credentials_refused(&context, reply->complaint);
 	if (reply->fault != CRATON__FAULT__FAULT_NONE && !reply->may_differ)

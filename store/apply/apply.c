@@ -54,6 +54,8 @@ static enum err apply_change(struct directory *directory, uint64_t index, const 
 {
 	if (event->change_case == CRATON__EVENT__CHANGE_TICK) /* revokes nothing */
 		return apply_tick(directory, record);
+	if (event->change_case == CRATON__EVENT__CHANGE_USAGE_COUNTED) /* revokes nothing */
+		return apply_usage_counted(directory, event->usage_counted, record);
 	if (event->change_case != CRATON__EVENT__CHANGE_OBJECT_CREATED && event->change_case != CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED)
 		directory->revoked = index;
 	switch (event->change_case) {

@@ -6,7 +6,8 @@ foreach name, part : {
   'pin': [node_pin_lib, node_state_dep],
   'health': [node_health_lib, [node_agreement_dep, node_pin_dep]],
   'rules': [rules_lib, [wire_dep, base_dep]],
-  'request': [node_request_lib, [node_health_dep, rules_dep]],
+  'usage': [node_usage_lib, node_state_dep],
+  'request': [node_request_lib, [node_health_dep, node_usage_dep, rules_dep]],
   'object': [node_object_lib, node_request_dep],
   'login': [node_login_lib, node_request_dep],
   'crypt': [node_crypt_lib, [node_object_dep, node_login_dep]],
@@ -83,6 +84,7 @@ foreach file, link_args : {
   'padded': [],
   'permissions': '-Wl,--wrap=audit_answer',
   'token_failure': [patches_token, '-Wl,--wrap=proofs_are_tokens_unlike,--wrap=domain_probe'],
+  'usage': [],
   'wrapping': [],
 }
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_helpers['asks'], node_helpers['key_asks']],

@@ -1,0 +1,128 @@
+#include "node/usage/batch.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define EVENT_SUMS_MAX 256 /* applying an event delays other changes for a few milliseconds */
+
+/* The message of one sum. It points into the sum. */
+struct sum_message {
+	Craton__UsageSum sum;
+	Craton__AuditRecord record;
+	char detail[AUDIT_DETAIL_SIZE];
+};
+
+static Craton__UsageCounted begin_batch(void)
+{
+	Craton__UsageCounted event = CRATON__USAGE_COUNTED__INIT;
+	random_bytes(&event.run, sizeof event.run);
+	return event;
+}
+
+static void add_event(struct buf *out, Craton__UsageCounted *event)
+{
+	event->number++;
+	size_t size = craton__usage_counted__get_packed_size(event);
+	buf_add_u32(out, (uint32_t)size);
+	uint8_t *packed = buf_extend(out, size);
+	if (packed)
+		craton__usage_counted__pack(event, packed);
+}
+
+static char *describe_sum(const struct sum *sum, char text[AUDIT_DETAIL_SIZE])
+{
+	char until[32] = "";
+	struct tm fields;
+	time_t last = (time_t)(sum->last_ms / 1000);
+	if (sum->is_use_only || sum->first_ms / MINUTE_MS == sum->last_ms / MINUTE_MS)
+		return sum->detail;
+	if (gmtime_r(&last, &fields))
+		strftime(until, sizeof until, "%Y-%m-%dT%H:%M:%SZ", &fields);
+	snprintf(text, AUDIT_DETAIL_SIZE, "%s%smerged: until %s", sum->detail, *sum->detail ? "; " : "", until);
+	return text;
+}
+
+static Craton__UsageSum *make_message(struct sum *sum, struct sum_message *out)
+{
+	Craton__AuditRecord *record = &out->record;
+	craton__usage_sum__init(&out->sum);
+	craton__audit_record__init(record);
+	record->chain = CRATON__AUDIT_CHAIN__AUDIT_USES;
+	record->time_ms = sum->first_ms - sum->first_ms % MINUTE_MS;
+	record->client = sum->client;
+	record->origin = sum->origin;
+	record->program = sum->program;
+	record->action = sum->action;
+	record->slot = sum->slot;
+	record->object = (ProtobufCBinaryData){ sum->has_object ? ID_SIZE : 0, sum->object.bytes };
+	record->label = sum->label;
+	record->key_id = (ProtobufCBinaryData){ sum->key_id_size, sum->key_id };
+	record->detail = describe_sum(sum, out->detail);
+	record->outcome = sum->failure;
+	record->count = sum->count;
+	out->sum.record = record;
+	out->sum.used_ms = sum->is_use ? sum->last_ms : 0;
+	out->sum.is_use_only = sum->is_use_only;
+	return &out->sum;
+}
+
+static void pack_sorted(struct buf *out, struct sum **sums, size_t count)
+{
+	struct sum_message *messages = malloc(EVENT_SUMS_MAX * sizeof *messages);
+	Craton__UsageSum *list[EVENT_SUMS_MAX];
+	Craton__UsageCounted event = begin_batch();
+	event.sums = list;
+	out->failed |= !messages;
+	for (size_t done = 0; messages && done < count; done += event.n_sums) {
+		event.n_sums = count - done < EVENT_SUMS_MAX ? count - done : EVENT_SUMS_MAX;
+		for (size_t i = 0; i < event.n_sums; i++)
+			list[i] = make_message(sums[done + i], &messages[i]);
+		add_event(out, &event);
+	}
+	free(messages);
+}
+
+static int compare_sums(const void *a, const void *b)
+{
+	int64_t a_ms = (*(struct sum *const *)a)->first_ms, b_ms = (*(struct sum *const *)b)->first_ms;
+	return (a_ms > b_ms) - (a_ms < b_ms);
+}
+
+static void pack_list(struct buf *out, struct sum *list, size_t count)
+{
+	struct sum **sums = calloc(count, sizeof(struct sum *));
+	if (!sums) {
+		out->failed = true;
+		return;
+	}
+	for (size_t i = 0; list; list = list->next)
+		sums[i++] = list;
+	qsort(sums, count, sizeof(struct sum *), compare_sums);
+	pack_sorted(out, sums, count);
+	free(sums);
+}
+
+size_t batch_pack_sums(struct buf *out, struct sum *list)
+{
+	size_t count = 0;
+	for (const struct sum *sum = list; sum; sum = sum->next)
+		count++;
+	if (count)
+		pack_list(out, list, count);
+	for (struct sum *next; list; list = next) {
+		next = list->next;
+		free(list);
+	}
+	return count;
+}
+
+void batch_pack_record(struct buf *out, Craton__AuditRecord *record)
+{
+	Craton__UsageSum sum = CRATON__USAGE_SUM__INIT;
+	Craton__UsageSum *list[] = { &sum };
+	Craton__UsageCounted event = begin_batch();
+	sum.record = record;
+	event.sums = list;
+	event.n_sums = 1;
+	add_event(out, &event);
+}

@@ -1,0 +1,27 @@
+/* The objects that a connection's current operation has looked up. Handlers note them, and the server counts the operation when it has ended
+ * (node/server/count.h). Owned by the connection's thread. */
+#pragma once
+#include "audit/record.h"
+#include "wire/encoding/attributes.h"
+#include "wire/encoding/mechanism.h"
+
+#define USAGE_OBJECTS_MAX (1 + MECHANISM_KEYS_MAX)
+
+struct usage_object {
+	struct id id;
+	bool is_token; /* a session object has no label and no CKA_ID here */
+	size_t label_size, key_id_size;
+	char label[AUDIT_NAME_SIZE]; /* any bytes */
+	uint8_t key_id[AUDIT_KEY_ID_SIZE_MAX];
+};
+
+struct usage_notes {
+	struct usage_object objects[USAGE_OBJECTS_MAX]; /* in the order of their lookup, each once */
+	size_t count;
+	bool has_read_secret, was_denied_secret; /* in C_GetAttributeValue */
+	const char *open_action;                 /* the action of the multi-part operation that is open, or NULL */
+	uint32_t open_slot;
+};
+
+void usage_object_init(struct usage_object *out, const ProtobufCBinaryData *id, const struct attribute_list *attributes);
+void usage_note_object(struct usage_notes *notes, const Craton__Object *object);

@@ -1,0 +1,113 @@
+#include "node/usage/spool.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "node/usage/batch.h"
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SPOOL_FOLDER "audit"
+#define NAME_LENGTH (16 + 1 + 16) /* order and a random number, in hexadecimal */
+
+struct spool_listing {
+	size_t count;
+	char first[NAME_LENGTH + 1];
+};
+
+/* A file that is being written has a suffix. */
+static enum err list_files(const char *folder, bool sweeps, struct spool_listing *out)
+{
+	*out = (struct spool_listing){ .count = 0 };
+	DIR *entries = opendir(folder);
+	if (!entries)
+		return errno == ENOENT ? ERR_OK : ERR_IO;
+	for (const struct dirent *entry; (entry = readdir(entries));) {
+		const char *name = entry->d_name;
+		if (strspn(name, "0123456789abcdef-") != NAME_LENGTH)
+			continue;
+		if (name[NAME_LENGTH] && sweeps)
+			unlinkat(dirfd(entries), name, 0);
+		if (!name[NAME_LENGTH] && (out->count++ == 0 || strcmp(name, out->first) < 0))
+			memcpy(out->first, name, sizeof out->first);
+	}
+	closedir(entries);
+	return ERR_OK;
+}
+
+static enum err write_file(const char *folder, int64_t order_us, const struct buf *batch)
+{
+	char name[NAME_LENGTH + 1];
+	uint64_t number;
+	random_bytes(&number, sizeof number);
+	snprintf(name, sizeof name, "%016" PRIx64 "-%016" PRIx64, (uint64_t)order_us, number);
+	char *path = file_path(folder, name);
+	enum err err = path ? file_write(path, batch->data, batch->size, 0600) : ERR_NO_MEMORY;
+	free(path);
+	return err;
+}
+
+enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch)
+{
+	struct spool_listing listing;
+	char *folder = batch->failed ? NULL : file_path(state_folder, SPOOL_FOLDER);
+	enum err err = folder ? list_files(folder, false, &listing) : ERR_NO_MEMORY;
+	if (err == ERR_OK && listing.count >= SPOOL_FILES_MAX)
+		err = ERR_TOO_BIG;
+	if (err == ERR_OK)
+		err = file_make_folder(folder, 0700);
+	if (err == ERR_OK)
+		err = write_file(folder, order_us, batch);
+	free(folder);
+	return err;
+}
+
+enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record)
+{
+	Craton__AuditRecord change = *record;
+	struct buf batch;
+	change.chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES;
+	change.time_ms = clock_wall_ms();
+	buf_init(&batch, BATCH_SIZE_MAX);
+	batch_pack_record(&batch, &change);
+	enum err err = spool_add(state_folder, clock_wall_us(), &batch);
+	buf_finish(&batch);
+	return err;
+}
+
+enum err spool_find_first(const char *state_folder, char **path)
+{
+	struct spool_listing listing;
+	char *folder = file_path(state_folder, SPOOL_FOLDER);
+	enum err err = folder ? list_files(folder, false, &listing) : ERR_NO_MEMORY;
+	if (err == ERR_OK && !listing.count)
+		err = ERR_NOT_FOUND;
+	*path = err == ERR_OK ? file_path(folder, listing.first) : NULL;
+	free(folder);
+	return err == ERR_OK && !*path ? ERR_NO_MEMORY : err;
+}
+
+enum err spool_remove(const char *path)
+{
+	char *copy = strdup(path);
+	int folder = copy ? open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	bool is_removed = folder >= 0 && (unlink(path) == 0 || errno == ENOENT) && fsync(folder) == 0;
+	if (folder >= 0)
+		close(folder);
+	free(copy);
+	return is_removed ? ERR_OK : ERR_IO;
+}
+
+void spool_sweep(const char *state_folder)
+{
+	struct spool_listing listing;
+	char *folder = file_path(state_folder, SPOOL_FOLDER);
+	if (folder)
+		list_files(folder, true, &listing);
+	free(folder);
+}

@@ -1,0 +1,19 @@
+/* Batches (batch.h) that wait in the folder `audit` of the state folder, one in each file: changes that were made outside the log, and the sums that a
+ * stopping node could not propose. Commands of cratond add files while the node runs; only the node removes them. */
+#pragma once
+#include "base/buf.h"
+#include "base/err.h"
+#include "wire/craton.pb-c.h"
+
+#define SPOOL_FILES_MAX 1024
+
+/* Durable when it returns. Files are proposed in the order of `order_us`. ERR_TOO_BIG: the spool is full. ERR_IO, ERR_NO_MEMORY. */
+enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch);
+/* The same for one record of the chain of changes, which gets the present time. */
+enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record);
+/* The path of the first file; free(). ERR_NOT_FOUND: there is none. ERR_IO, ERR_NO_MEMORY. */
+enum err spool_find_first(const char *state_folder, char **path);
+/* Durable when it returns. ERR_IO. */
+enum err spool_remove(const char *path);
+/* Removes the files of interrupted writes. */
+void spool_sweep(const char *state_folder);

@@ -1,0 +1,333 @@
+#include "node/usage/sums.h"
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define STRIPE_COUNT 64
+#define STRIPE_BUCKETS 128
+#define SHARE_COUNTERS 1024 /* in each row */
+#define SHARE_ROWS 4
+#define REFUSAL_WEIGHT 16 /* a sum of refusals takes so many times the share */
+
+enum sum_kind { SUM_FULL, SUM_NO_OBJECT, SUM_NO_SLOT, SUM_NO_CLIENT, SUM_LAST_USE };
+enum add_result { ADD_NO_ROOM, ADD_EXACT, ADD_TO_EARLIER_MINUTE };
+
+struct stripe {
+	pthread_mutex_t lock;
+	struct sum *buckets[STRIPE_BUCKETS]; /* the newest sum first */
+};
+
+struct sums {
+	uint64_t seed;
+	struct stripe stripes[STRIPE_COUNT];
+	atomic_size_t count, last_use_count;
+	atomic_uint shares[SHARE_ROWS][SHARE_COUNTERS]; /* the sums of each client, as a count-min sketch */
+	atomic_bool is_crowded;
+	_Atomic uint64_t merged;
+};
+
+/* A call without NULL texts, and without the fields that its kind of sum omits. */
+struct sum_key {
+	struct usage_call call;
+	enum sum_kind kind;
+	uint64_t hash;
+	uint64_t share;
+};
+
+struct sums *sums_create(void)
+{
+	struct sums *sums = calloc(1, sizeof *sums);
+	if (!sums)
+		return NULL;
+	random_bytes(&sums->seed, sizeof sums->seed);
+	for (size_t i = 0; i < STRIPE_COUNT; i++)
+		pthread_mutex_init(&sums->stripes[i].lock, NULL);
+	return sums;
+}
+
+void sums_destroy(struct sums *sums)
+{
+	if (!sums)
+		return;
+	for (struct sum *sum = sums_take(sums, 0), *next; sum; sum = next) {
+		next = sum->next;
+		free(sum);
+	}
+	for (size_t i = 0; i < STRIPE_COUNT; i++)
+		pthread_mutex_destroy(&sums->stripes[i].lock);
+	free(sums);
+}
+
+/* ---- keys */
+
+static uint64_t hash_number(uint64_t hash, uint64_t number)
+{
+	hash = (hash ^ number) * UINT64_C(0x9e3779b97f4a7c15);
+	return hash ^ hash >> 32;
+}
+
+static uint64_t hash_text(uint64_t hash, const char *text)
+{
+	for (; *text; text++)
+		hash = (hash ^ (uint8_t)*text) * UINT64_C(0x100000001b3);
+	return hash_number(hash, 0);
+}
+
+static void reduce_call(struct usage_call *call, enum sum_kind kind)
+{
+	const char **texts[] = { &call->client, &call->origin, &call->program, &call->action, &call->detail, &call->failure };
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		if (!*texts[i])
+			*texts[i] = "";
+	if (kind == SUM_LAST_USE)
+		call->origin = call->program = call->detail = "";
+	if (kind == SUM_FULL || kind == SUM_LAST_USE)
+		return;
+	call->object = NULL;
+	call->detail = kind == SUM_NO_OBJECT ? "merged: any object" : kind == SUM_NO_SLOT ? "merged: any slot" : "merged: any client";
+	if (kind == SUM_NO_OBJECT)
+		return;
+	call->slot = 0;
+	call->failure = *call->failure ? "failed" : "";
+	if (kind == SUM_NO_CLIENT)
+		call->client = call->origin = call->program = "";
+}
+
+static struct sum_key make_key(const struct sums *sums, const struct usage_call *call, enum sum_kind kind)
+{
+	struct sum_key key = { .call = *call, .kind = kind };
+	uint64_t object = 0;
+	reduce_call(&key.call, kind);
+	if (key.call.object)
+		memcpy(&object, key.call.object->id.bytes, sizeof object);
+	uint64_t hash = hash_text(sums->seed, key.call.client);
+	key.share = hash_number(hash, *key.call.failure != '\0');
+	hash = hash_text(hash_text(hash_text(hash, key.call.action), key.call.detail), key.call.failure);
+	key.hash = hash_number(hash_number(hash, object), key.call.slot);
+	return key;
+}
+
+static bool has_key(const struct sum *sum, const struct sum_key *key)
+{
+	const struct usage_call *call = &key->call;
+	if (sum->hash != key->hash || sum->slot != call->slot || sum->is_use_only != (key->kind == SUM_LAST_USE))
+		return false;
+	if (call->object ? !sum->has_object || !id_equal(&sum->object, &call->object->id) : sum->has_object)
+		return false;
+	return strcmp(sum->client, call->client) == 0 && strcmp(sum->action, call->action) == 0 && strcmp(sum->detail, call->detail) == 0 &&
+	       strcmp(sum->failure, call->failure) == 0;
+}
+
+/* ---- room. Threads that ask at the same moment may exceed a bound by one sum for each stripe. */
+
+static atomic_uint *find_counter(struct sums *sums, uint64_t share, unsigned row)
+{
+	return &sums->shares[row][(share >> 16 * row) % SHARE_COUNTERS];
+}
+
+static size_t count_share(struct sums *sums, uint64_t share)
+{
+	size_t least = SIZE_MAX;
+	for (unsigned row = 0; row < SHARE_ROWS; row++) {
+		size_t count = atomic_load(find_counter(sums, share, row));
+		least = count < least ? count : least;
+	}
+	return least;
+}
+
+static bool has_room(struct sums *sums, const struct sum_key *key, enum sum_kind kind)
+{
+	size_t count = atomic_load(&sums->count), room = count < SUMS_MAX ? SUMS_MAX - count : 0;
+	size_t taken = count_share(sums, key->share) * (*key->call.failure ? REFUSAL_WEIGHT : 1);
+	switch (kind) {
+	case SUM_FULL:
+		return taken < room;
+	case SUM_NO_OBJECT:
+		return taken < 2 * room;
+	case SUM_NO_SLOT: /* a client has at most two of these for each action */
+		return room > 0;
+	case SUM_NO_CLIENT:
+		return true;
+	case SUM_LAST_USE:
+		return atomic_load(&sums->last_use_count) < LAST_USES_MAX;
+	}
+	return false;
+}
+
+static void take_room(struct sums *sums, const struct sum *sum)
+{
+	atomic_fetch_add(sum->is_use_only ? &sums->last_use_count : &sums->count, 1);
+	for (unsigned row = 0; row < SHARE_ROWS && !sum->is_use_only; row++)
+		atomic_fetch_add(find_counter(sums, sum->share, row), 1);
+}
+
+static void release_room(struct sums *sums, const struct sum *sum)
+{
+	atomic_fetch_sub(sum->is_use_only ? &sums->last_use_count : &sums->count, 1);
+	for (unsigned row = 0; row < SHARE_ROWS && !sum->is_use_only; row++)
+		atomic_fetch_sub(find_counter(sums, sum->share, row), 1);
+}
+
+/* ---- one sum */
+
+static struct sum *allocate_sum(const struct usage_call *call, const char *label, struct bytes key_id)
+{
+	const char *texts[] = { call->client, call->action, call->detail, call->failure, label, call->origin, call->program };
+	size_t size = sizeof(struct sum) + key_id.size;
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		size += strlen(texts[i]) + 1;
+	struct sum *sum = calloc(1, size);
+	if (!sum)
+		return NULL;
+	char *end = sum->texts, **copies[] = { &sum->client, &sum->action, &sum->detail, &sum->failure, &sum->label, &sum->origin, &sum->program };
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+		*copies[i] = end;
+		end = stpcpy(end, texts[i]) + 1;
+	}
+	sum->key_id = memcpy(end, key_id.data, key_id.size);
+	sum->key_id_size = key_id.size;
+	return sum;
+}
+
+static struct sum *create_sum(const struct sum_key *key, int64_t now_ms)
+{
+	const struct usage_object *object = key->call.object;
+	char label[AUDIT_NAME_SIZE] = "";
+	struct bytes key_id = { "", 0 };
+	if (object && key->kind == SUM_FULL) {
+		audit_escape_text(label, sizeof label, object->label, object->label_size);
+		key_id = (struct bytes){ object->key_id, object->key_id_size };
+	}
+	struct sum *sum = allocate_sum(&key->call, label, key_id);
+	if (!sum)
+		return NULL;
+	sum->hash = key->hash;
+	sum->share = key->share;
+	sum->first_ms = sum->last_ms = now_ms;
+	sum->count = 1;
+	sum->slot = key->call.slot;
+	sum->has_object = object != NULL;
+	sum->is_use = object && key->call.is_use && !*key->call.failure;
+	sum->is_use_only = key->kind == SUM_LAST_USE;
+	if (object)
+		sum->object = object->id;
+	return sum;
+}
+
+/* Connections of one host have the host in common; processes on the Unix socket have nothing. */
+static void merge_origin(char *common, const char *origin)
+{
+	if (!*common || strcmp(common, origin) == 0)
+		return;
+	const char *port = strncmp(origin, "pid:", 4) == 0 ? NULL : strrchr(origin, ':');
+	size_t size = port ? (size_t)(port - origin) : 0;
+	bool is_same_host = strncmp(common, origin, size) == 0 && (common[size] == ':' || !common[size]);
+	common[is_same_host ? size : 0] = '\0';
+}
+
+static void extend_sum(struct sum *sum, const struct usage_call *call, int64_t now_ms)
+{
+	sum->count++;
+	if (now_ms > sum->last_ms)
+		sum->last_ms = now_ms;
+	merge_origin(sum->origin, call->origin);
+	if (strcmp(sum->program, call->program) != 0)
+		*sum->program = '\0';
+}
+
+static bool is_same_minute(int64_t a_ms, int64_t b_ms)
+{
+	return a_ms / MINUTE_MS == b_ms / MINUTE_MS;
+}
+
+/* ---- the table */
+
+/* A call that read the clock just before the minute ended may come after one of the next, so the search goes on behind the newest sum. */
+static struct sum *find_sum(struct sum *list, const struct sum_key *key, int64_t now_ms)
+{
+	struct sum *newest = NULL;
+	for (struct sum *sum = list; sum; sum = sum->next) {
+		if (!has_key(sum, key))
+			continue;
+		if (sum->first_ms / MINUTE_MS <= now_ms / MINUTE_MS)
+			return sum;
+		newest = newest ? newest : sum;
+	}
+	return newest;
+}
+
+static enum add_result add_locked(struct sums *sums, struct sum **bucket, const struct sum_key *key, int64_t now_ms)
+{
+	struct sum *found = find_sum(*bucket, key, now_ms);
+	bool is_exact = found && (found->is_use_only || is_same_minute(found->first_ms, now_ms));
+	struct sum *sum = !is_exact && has_room(sums, key, found ? SUM_FULL : key->kind) ? create_sum(key, now_ms) : NULL;
+	if (sum) {
+		sum->next = *bucket;
+		*bucket = sum;
+		take_room(sums, sum);
+		return ADD_EXACT;
+	}
+	if (!found)
+		return ADD_NO_ROOM;
+	extend_sum(found, &key->call, now_ms);
+	return is_exact ? ADD_EXACT : ADD_TO_EARLIER_MINUTE;
+}
+
+static enum add_result add_as(struct sums *sums, const struct usage_call *call, enum sum_kind kind, int64_t now_ms)
+{
+	struct sum_key key = make_key(sums, call, kind);
+	struct stripe *stripe = &sums->stripes[key.hash % STRIPE_COUNT];
+	pthread_mutex_lock(&stripe->lock);
+	enum add_result result = add_locked(sums, &stripe->buckets[key.hash / STRIPE_COUNT % STRIPE_BUCKETS], &key, now_ms);
+	pthread_mutex_unlock(&stripe->lock);
+	return result;
+}
+
+bool sums_add(struct sums *sums, const struct usage_call *call, int64_t now_ms)
+{
+	enum add_result result = add_as(sums, call, SUM_FULL, now_ms);
+	if (result != ADD_EXACT)
+		atomic_fetch_add_explicit(&sums->merged, 1, memory_order_relaxed);
+	if (result != ADD_NO_ROOM)
+		return false;
+	for (enum sum_kind kind = SUM_NO_OBJECT; result == ADD_NO_ROOM && kind <= SUM_NO_CLIENT; kind++)
+		result = add_as(sums, call, kind, now_ms);
+	if (!call->object || !call->is_use || (call->failure && *call->failure))
+		return false;
+	add_as(sums, call, SUM_LAST_USE, now_ms);
+	return atomic_load(&sums->last_use_count) >= LAST_USES_MAX / 2 && !atomic_exchange(&sums->is_crowded, true);
+}
+
+static void take_bucket_locked(struct sums *sums, struct sum **place, int64_t keep_ms, struct sum **taken)
+{
+	while (*place) {
+		struct sum *sum = *place;
+		if (keep_ms && !sum->is_use_only && is_same_minute(sum->first_ms, keep_ms)) {
+			place = &sum->next;
+			continue;
+		}
+		*place = sum->next;
+		sum->next = *taken;
+		*taken = sum;
+		release_room(sums, sum);
+	}
+}
+
+struct sum *sums_take(struct sums *sums, int64_t keep_ms)
+{
+	struct sum *taken = NULL;
+	for (struct stripe *stripe = sums->stripes; stripe < sums->stripes + STRIPE_COUNT; stripe++) {
+		pthread_mutex_lock(&stripe->lock);
+		for (size_t i = 0; i < STRIPE_BUCKETS; i++)
+			take_bucket_locked(sums, &stripe->buckets[i], keep_ms, &taken);
+		pthread_mutex_unlock(&stripe->lock);
+	}
+	atomic_store(&sums->is_crowded, false);
+	return taken;
+}
+
+struct sums_totals sums_get_totals(struct sums *sums)
+{
+	return (struct sums_totals){ atomic_load(&sums->count) + atomic_load(&sums->last_use_count), atomic_load(&sums->merged) };
+}

@@ -1,0 +1,303 @@
+/* One batch is under way at a time, and one event of it. The directory remembers each node's last event (store/apply/usage.c). So an event whose fate is
+ * unknown must be the next to be proposed, also after a restart. */
+#include "node/usage/usage.h"
+#include "base/file.h"
+#include "base/log/log.h"
+#include "base/routine.h"
+#include "base/wait.h"
+#include "node/propose.h"
+#include "node/usage/batch.h"
+#include "node/usage/spool.h"
+#include "store/audit.h"
+#include "store/level.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define TURN_MS 1000 /* the longest wait of the thread for a majority, which a stop may have to sit out */
+#define RETRY_MS 2000
+#define STOP_MS 200
+#define DISK_FREE_MIN (UINT64_C(2) << 20) /* bytes */
+
+struct usage {
+	struct node *node;
+	struct sums *sums;
+	struct routine *routine;
+	deadline_ms first_turn;
+	atomic_bool is_urgent;
+	atomic_size_t batch_sums; /* in the batch, unless it is a file's */
+	pthread_mutex_t lock;
+	pthread_cond_t released;
+	bool is_claimed; /* under the lock; the fields below belong to the thread that has set it */
+	struct buf batch;
+	size_t applied_size; /* the bytes of the batch whose events are applied */
+	char *file;          /* the batch's file in the spool, or NULL */
+};
+
+static bool is_gate_open(const struct usage *usage)
+{
+	return directory_level(usage->node->directory) >= AUDIT_LEVEL;
+}
+
+static bool claim_batch(struct usage *usage, deadline_ms deadline)
+{
+	pthread_mutex_lock(&usage->lock);
+	while (usage->is_claimed && wait_until(&usage->released, &usage->lock, deadline))
+		;
+	bool is_free = !usage->is_claimed;
+	usage->is_claimed = true;
+	pthread_mutex_unlock(&usage->lock);
+	return is_free;
+}
+
+static void release_batch(struct usage *usage)
+{
+	pthread_mutex_lock(&usage->lock);
+	usage->is_claimed = false;
+	pthread_cond_broadcast(&usage->released);
+	pthread_mutex_unlock(&usage->lock);
+}
+
+static void clear_batch(struct usage *usage)
+{
+	buf_finish(&usage->batch);
+	buf_init(&usage->batch, BATCH_SIZE_MAX);
+	free(usage->file);
+	usage->file = NULL;
+	usage->applied_size = 0;
+	atomic_store(&usage->batch_sums, 0);
+}
+
+/* ---- proposing */
+
+/* A failed write suspends consensus, and with it the leases. Counts are not worth that. */
+static enum err check_cluster(struct node *node)
+{
+	if (!node->consensus || !(consensus_has_majority(node->consensus) || node_has_leader(node)))
+		return ERR_TIMEOUT;
+	struct space_disk least = space_measure_least(node);
+	return *least.name && least.free < DISK_FREE_MIN ? ERR_BUSY : ERR_OK;
+}
+
+static enum err propose_event(struct node *node, const Craton__UsageCounted *counted, deadline_ms deadline)
+{
+	Craton__UsageCounted own = *counted;
+	Craton__Event event = CRATON__EVENT__INIT;
+	struct request_record record;
+	struct id request;
+	memcpy(request.bytes, &own.run, sizeof own.run);
+	memcpy(request.bytes + sizeof own.run, &own.number, sizeof own.number);
+	if (directory_request(node->directory, &request, &record) == ERR_OK)
+		return ERR_OK;
+	own.node = node->config->name;
+	own.node_id = (uint64_t)node->config->id;
+	event.level = AUDIT_LEVEL;
+	event.change_case = CRATON__EVENT__CHANGE_USAGE_COUNTED;
+	event.usage_counted = &own;
+	enum err err = deadline_passed(deadline) ? ERR_TIMEOUT : check_cluster(node);
+	return err == ERR_OK ? node_propose(node, &request, &event, deadline) : err;
+}
+
+static enum err propose_next_event(struct usage *usage, deadline_ms deadline)
+{
+	struct cursor cursor = cursor_over(usage->batch.data + usage->applied_size, usage->batch.size - usage->applied_size);
+	size_t size;
+	const uint8_t *packed = cursor_block(&cursor, &size);
+	Craton__UsageCounted *counted = packed ? craton__usage_counted__unpack(NULL, size, packed) : NULL;
+	if (!counted)
+		return usage->file ? ERR_DAMAGED : ERR_NO_MEMORY;
+	enum err err = propose_event(usage->node, counted, deadline);
+	craton__usage_counted__free_unpacked(counted, NULL);
+	if (err == ERR_OK)
+		usage->applied_size = usage->batch.size - cursor.size;
+	return err;
+}
+
+/* A damaged file must not hold up those behind it. */
+static enum err drop_file(struct usage *usage, enum err why)
+{
+	log_warn("node", "pending audit records dropped file=%s err=%s", usage->file, err_name(why));
+	return spool_remove(usage->file);
+}
+
+static enum err finish_batch(struct usage *usage, deadline_ms deadline)
+{
+	enum err err = ERR_OK;
+	while (err == ERR_OK && usage->applied_size < usage->batch.size)
+		err = propose_next_event(usage, deadline);
+	if (usage->file && (err == ERR_DAMAGED || err == ERR_TOO_BIG))
+		err = drop_file(usage, err);
+	else if (usage->file && err == ERR_OK)
+		err = spool_remove(usage->file);
+	if (err == ERR_OK)
+		clear_batch(usage);
+	return err;
+}
+
+/* ERR_NOT_FOUND: the spool is empty. */
+static enum err propose_first_file(struct usage *usage, deadline_ms deadline)
+{
+	enum err err = spool_find_first(usage->node->config->state_folder, &usage->file);
+	if (err != ERR_OK)
+		return err;
+	err = file_read(usage->file, &usage->batch);
+	if (err == ERR_OK)
+		return finish_batch(usage, deadline);
+	if (err != ERR_NO_MEMORY)
+		err = drop_file(usage, err);
+	clear_batch(usage);
+	return err;
+}
+
+static void pack_sums(struct usage *usage, int64_t keep_ms)
+{
+	size_t count = batch_pack_sums(&usage->batch, sums_take(usage->sums, keep_ms));
+	atomic_store(&usage->batch_sums, count);
+	if (!usage->batch.failed)
+		return;
+	log_warn("node", "audit sums lost sums=%zu err=%s", count, err_name(ERR_NO_MEMORY));
+	clear_batch(usage);
+}
+
+/* Sums stay in their table until they can be proposed, because only there can they be merged. */
+static enum err propose_waiting(struct usage *usage, int64_t keep_ms, deadline_ms deadline)
+{
+	enum err err = finish_batch(usage, deadline);
+	while (err == ERR_OK)
+		err = propose_first_file(usage, deadline);
+	if (err != ERR_NOT_FOUND)
+		return err;
+	if (!sums_get_totals(usage->sums).waiting)
+		return ERR_OK;
+	if ((err = check_cluster(usage->node)) != ERR_OK)
+		return err;
+	pack_sums(usage, keep_ms);
+	return finish_batch(usage, deadline);
+}
+
+static enum err claim_and_propose(struct usage *usage, int64_t keep_ms, deadline_ms deadline)
+{
+	if (!is_gate_open(usage))
+		return ERR_OK;
+	if (!claim_batch(usage, deadline))
+		return ERR_TIMEOUT;
+	enum err err = propose_waiting(usage, keep_ms, deadline);
+	release_batch(usage);
+	return err;
+}
+
+enum err usage_flush(struct usage *usage, deadline_ms deadline)
+{
+	return claim_and_propose(usage, 0, deadline);
+}
+
+/* The first turn comes a full minute after the start, when the node has caught up. */
+static int64_t run_turn(void *context)
+{
+	struct usage *usage = context;
+	if (!atomic_exchange(&usage->is_urgent, false) && !deadline_passed(usage->first_turn))
+		return deadline_left(usage->first_turn);
+	int64_t now_ms = clock_wall_ms();
+	if (claim_and_propose(usage, now_ms, deadline_in(TURN_MS)) != ERR_OK)
+		return RETRY_MS;
+	return MINUTE_MS - now_ms % MINUTE_MS;
+}
+
+/* ---- start and stop */
+
+struct usage *usage_create(struct node *node)
+{
+	struct usage *usage = calloc(1, sizeof *usage);
+	if (!usage)
+		return NULL;
+	usage->node = node;
+	usage->first_turn = deadline_in(MINUTE_MS);
+	pthread_mutex_init(&usage->lock, NULL);
+	pthread_cond_init(&usage->released, NULL);
+	buf_init(&usage->batch, BATCH_SIZE_MAX);
+	spool_sweep(node->config->state_folder);
+	usage->sums = sums_create();
+	usage->routine = routine_create("usage", run_turn, usage);
+	if (usage->sums && usage->routine)
+		return usage;
+	usage_destroy(usage);
+	return NULL;
+}
+
+bool usage_start(struct usage *usage)
+{
+	return routine_start(usage->routine);
+}
+
+static void save_batch(struct usage *usage, int64_t order_us)
+{
+	enum err err = usage->batch.size && !usage->file ? spool_add(usage->node->config->state_folder, order_us, &usage->batch) : ERR_OK;
+	if (err != ERR_OK)
+		log_warn("node", "audit sums lost sums=%zu err=%s", atomic_load(&usage->batch_sums), err_name(err));
+	clear_batch(usage);
+}
+
+void usage_stop(struct usage *usage, deadline_ms deadline)
+{
+	if (!usage)
+		return;
+	routine_stop(usage->routine);
+	deadline_ms soon = deadline_in(STOP_MS);
+	deadline = soon < deadline ? soon : deadline;
+	if (usage_flush(usage, deadline) == ERR_OK || !claim_batch(usage, deadline))
+		return;
+	save_batch(usage, 0); /* it may have been applied, so it comes first */
+	pack_sums(usage, 0);
+	save_batch(usage, clock_wall_us());
+	release_batch(usage);
+}
+
+void usage_destroy(struct usage *usage)
+{
+	if (!usage)
+		return;
+	routine_destroy(usage->routine);
+	sums_destroy(usage->sums);
+	clear_batch(usage);
+	pthread_cond_destroy(&usage->released);
+	pthread_mutex_destroy(&usage->lock);
+	free(usage);
+}
+
+/* ---- counting */
+
+void usage_count(struct usage *usage, const struct usage_call *call)
+{
+	if (!is_gate_open(usage) || !sums_add(usage->sums, call, clock_wall_ms()))
+		return;
+	atomic_store(&usage->is_urgent, true);
+	routine_wake(usage->routine);
+}
+
+/* protobuf-c's strings are not const; packing only reads them. */
+static char *view_text(const char *text)
+{
+	return (char *)(uintptr_t)(text ? text : "");
+}
+
+void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label)
+{
+	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
+	if (!is_gate_open(usage))
+		return;
+	record.client = view_text(call->client);
+	record.origin = view_text(call->origin);
+	record.program = view_text(call->program);
+	record.action = view_text(call->action);
+	record.detail = view_text(call->detail);
+	record.outcome = view_text(call->failure);
+	record.label = view_text(label);
+	if (spool_add_change(usage->node->config->state_folder, &record) != ERR_OK)
+		usage_count(usage, call);
+}
+
+struct sums_totals usage_get_totals(struct usage *usage)
+{
+	struct sums_totals totals = sums_get_totals(usage->sums);
+	totals.waiting += atomic_load(&usage->batch_sums);
+	return totals;
+}

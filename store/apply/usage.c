@@ -1,0 +1,76 @@
+/* A node's sums of uses, and its records of changes outside the log.
+ *
+ * A node that was cut off may propose an event again after the record of its request is gone. So a setting remembers each node's last event. */
+#include "store/audit.h"
+#include "store/history.h"
+#include "store/parts.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+#define SETTING_USAGE "usage.%" PRIu64 /* u64 run, u64 number */
+#define MARK_SIZE 16
+#define CLOCKS_APART_MS 60000
+
+static bool is_well_formed(const Craton__UsageCounted *event)
+{
+	for (size_t i = 0; i < event->n_sums; i++)
+		if (!event->sums[i]->record || !audit_chain_name(event->sums[i]->record->chain))
+			return false;
+	return true;
+}
+
+static enum err find_event(struct directory *directory, const char *setting, const Craton__UsageCounted *event, bool *is_applied)
+{
+	struct buf mark;
+	buf_init(&mark, SETTING_SIZE_MAX);
+	enum err err = table_setting_read(directory, setting, &mark);
+	struct cursor cursor = cursor_over(mark.data, mark.size);
+	*is_applied = err == ERR_OK && cursor_u64(&cursor) == event->run && cursor_u64(&cursor) >= event->number;
+	buf_finish(&mark);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err remember_event(struct directory *directory, const char *setting, const Craton__UsageCounted *event)
+{
+	struct buf mark;
+	buf_init(&mark, MARK_SIZE);
+	buf_add_u64(&mark, event->run);
+	buf_add_u64(&mark, event->number);
+	enum err err = mark.failed ? ERR_NO_MEMORY : table_setting_write(directory, setting, &(struct bytes){ mark.data, mark.size });
+	buf_finish(&mark);
+	return err;
+}
+
+/* A time from a clock that is ahead would hide all later uses. */
+static int64_t bound_time(const struct directory *directory, int64_t time_ms)
+{
+	return time_ms <= 0 || time_ms - CLOCKS_APART_MS <= directory->now_ms ? time_ms : directory->now_ms;
+}
+
+static enum err apply_sum(struct directory *directory, char *node, const Craton__UsageSum *sum)
+{
+	Craton__AuditRecord record = *sum->record;
+	struct id object;
+	record.node = node;
+	record.time_ms = bound_time(directory, record.time_ms);
+	enum err err = sum->is_use_only ? ERR_OK : audit_append(directory, &record);
+	if (err != ERR_OK || sum->used_ms <= 0 || !id_from_bytes(&object, record.object.data, record.object.len))
+		return err;
+	return history_note_use(directory, record.slot, &object, bound_time(directory, sum->used_ms), record.client, record.action);
+}
+
+enum err apply_usage_counted(struct directory *directory, const Craton__UsageCounted *event, struct request_record *record)
+{
+	char setting[SETTING_NAME_MAX + 1];
+	bool is_applied;
+	if (directory->level < AUDIT_LEVEL || !is_well_formed(event))
+		return ERR_OK;
+	record->outcome = OUTCOME_DONE;
+	snprintf(setting, sizeof setting, SETTING_USAGE, event->node_id);
+	enum err err = find_event(directory, setting, event, &is_applied);
+	if (err != ERR_OK || is_applied)
+		return err;
+	for (size_t i = 0; err == ERR_OK && i < event->n_sums; i++)
+		err = apply_sum(directory, event->node, event->sums[i]);
+	return err == ERR_OK ? remember_event(directory, setting, event) : err;
+}
