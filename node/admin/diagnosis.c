@@ -1,5 +1,6 @@
 #include "node/admin/diagnosis.h"
 #include "base/log/log_history.h"
+#include "node/admin/tokens.h"
 #include "status/view.h"
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +40,7 @@ bool diagnosis_add_health(struct node *node, const struct client *client, const 
 	health->in_contact = consensus_has_majority(node->consensus);
 	health->is_suspended = consensus_is_suspended(node->consensus, NULL);
 	health->wall_ms = clock_wall_ms();
-	return health->client && health->version && health->state && count_voters(node, health);
+	return health->client && health->version && health->state && count_voters(node, health) && tokens_add_own_kinds(node, health);
 }
 
 static bool add_event(Craton__Status *status, const struct log_event *from)

@@ -178,3 +178,19 @@ enum err tokens_describe(struct node *node, Craton__Status *status)
 	proof_view_free(view);
 	return ok ? agreement_describe(node->agreement, status) : ERR_NO_MEMORY;
 }
+
+bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health)
+{
+	struct proof_view *view;
+	bool ok = true;
+	health->tells_key_kinds = true;
+	if (node_state(node) != NODE_SERVING || directory_level(node->directory) < PROOF_LEVEL ||
+	    proof_view_read(node->directory, domain_id(node->domain), &view) != ERR_OK)
+		return true;
+	const struct proof_member *self = proof_view_find(view, (uint64_t)node->config->id);
+	for (size_t kind = 0; ok && self && kind < SAMPLE_KINDS_MAX; kind++)
+		if (proof_judge(view, kind).makers & 1u << (self - view->members))
+			ok = add_text(&health->key_kinds, &health->n_key_kinds, sample_kind_name(kind));
+	proof_view_free(view);
+	return ok;
+}

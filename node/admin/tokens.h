@@ -5,3 +5,5 @@
 
 /* Adds the protection level, and for each member the kinds of keys that it does not make. ERR_NO_MEMORY, ERR_IO. */
 enum err tokens_describe(struct node *node, Craton__Status *status);
+/* Adds the kinds of keys that this node's token shares with the members that make them. False without memory. */
+bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health);
