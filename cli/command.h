@@ -16,6 +16,7 @@ struct options {
 	const char *date;        /* --date YYYY-MM-DD */
 	const char *days;        /* --days N */
 	const char *dir;         /* --dir DIR */
+	const char *escrow;      /* --escrow FILE */
 	const char *fingerprint; /* --fingerprint TEXT */
 	const char *folder;      /* --folder DIR */
 	const char *install;     /* --install DIR */
@@ -30,6 +31,7 @@ struct options {
 	const char *output;      /* --output FILE */
 	const char *passphrase_file; /* --passphrase-file FILE */
 	const char *pin_file;    /* --pin-file FILE */
+	const char *require;     /* --require all */
 	const char *require_login; /* --require-login yes|no */
 	const char *serial;      /* --serial TEXT */
 	const char *slot;        /* --slot SLOT[,SLOT...] */
@@ -37,6 +39,7 @@ struct options {
 	const char *through;     /* --through NODE */
 	const char *token;       /* --token NAME[,NAME...] */
 	const char *transport;   /* --transport unix|tls */
+	const char *type;        /* --type TYPE */
 	const char *user;        /* --user USER */
 	bool force;              /* --force */
 	bool json;               /* --json */
@@ -80,6 +83,11 @@ int certificate_revoke_run(const struct options *options);
 int completion_run(const struct options *options);
 int debug_run(const struct options *options);
 int doctor_run(const struct options *options);
+int key_create_run(const struct options *options);
+int key_rewrap_run(const struct options *options);
+int key_rotate_run(const struct options *options);
+int key_unwrap_run(const struct options *options);
+int key_wrap_run(const struct options *options);
 int status_run(const struct options *options);
 int slot_create_run(const struct options *options);
 int slot_list_run(const struct options *options);

@@ -15,6 +15,8 @@ cli_sources = files(
   'key/public.c',
   'key/name.c',
   'key/module.c', 'key/module_settings.c', 'key/session.c',
+  'key/create.c', 'key/escrow.c', 'key/kind.c', 'key/require.c', 'key/version.c', 'key/version_search.c',
+  'key/rewrap.c', 'key/wrap.c', 'key/wrap_cipher.c', 'key/wrapped_file.c',
   'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c', 'member/member_removal.c',
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c', 'member/spare_admission.c',
   'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_limits.c', 'slot/slot_pin.c', 'slot/slots.c',

@@ -158,8 +158,9 @@ enum err module_settings_choose_slot(const struct admin *admin, const char *slot
 
 /* ---- a client in place of the administrator */
 
-static enum err replace_administrator(struct admin *admin, const Craton__SlotInfo *slot, struct complaint *complaint)
+static enum err replace_administrator(struct module_settings *settings, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
+	const struct admin *admin = &settings->client;
 	struct admin client;
 	bool is_found = open_application(&client) && sees_slot(&client, slot);
 	if (!is_found) {
@@ -172,8 +173,8 @@ static enum err replace_administrator(struct admin *admin, const Craton__SlotInf
 		                ". Run this as root on a node, or make this user a client once: `craton client add %s --slot %" PRIu32 " --output ~/.config/craton`",
 		                admin->config.file, slot->slot, shell_word_quote(tls_identity(admin->tls)->name).text, slot->slot);
 	}
-	admin_close(admin);
-	*admin = client;
+	settings->administrator = *admin;
+	settings->client = client;
 	return ERR_OK;
 }
 
@@ -193,7 +194,7 @@ enum err module_settings_find(const struct options *options, const char *slot_na
 		out->slot = slot->slot;
 		snprintf(out->serial, sizeof out->serial, "%s", slot->serial);
 	}
-	err = !slot ? ERR_NOT_FOUND : has_admin_certificate(&out->client) ? replace_administrator(&out->client, slot, complaint) : ERR_OK;
+	err = !slot ? ERR_NOT_FOUND : has_admin_certificate(&out->client) ? replace_administrator(out, slot, complaint) : ERR_OK;
 	reply_free(reply);
 	return err;
 }
@@ -201,6 +202,7 @@ enum err module_settings_find(const struct options *options, const char *slot_na
 void module_settings_close(struct module_settings *settings)
 {
 	admin_close(&settings->client);
+	admin_close(&settings->administrator);
 }
 
 /* ---- the library's file */

@@ -9,6 +9,7 @@
 
 struct module_settings {
 	struct admin client;          /* the members, and the identity by which the library reaches them; for a client's own requests */
+	struct admin administrator;   /* the settings that `client` stands in for; all zero if it is their own */
 	uint32_t slot;                /* 0: the one that the file names */
 	char serial[KEY_SERIAL_SIZE]; /* empty with slot 0 */
 };

@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "base/digest.h"
 #include "cli/key/module.h"
+#include "cli/key/name.h"
 
 #define KEY_LABEL_SIZE_MAX 255 /* bytes, of a label that these commands give to a key */
 
@@ -26,6 +27,11 @@ struct key_session {
 /* Uses --conf, --module and --pin-file; without the last, $CRATON_PIN or the terminal. `slot_name`: as in module_settings_find, usually
  * options->slot. Close the session after an error, too. */
 enum err key_session_open(const struct options *options, const char *slot_name, struct key_session *out, struct complaint *complaint);
+/* The same on options->slot, else on the slot that a URI names; ERR_CONFIG if the URI does not fit the slot. Its pin-source stands in for
+ * --pin-file. `name` may be NULL. */
+enum err key_session_open_named(const struct options *options, const struct key_name *name, struct key_session *out, struct complaint *complaint);
+/* The slot for module_settings_find: options->slot, else that of the URI, else NULL. A number is written to `text`. */
+const char *key_session_name_slot(const struct options *options, const struct key_name *name, char text[24]);
 void key_session_close(struct key_session *session);
 
 typedef enum err key_action(const struct key_session *session, const struct options *options, struct complaint *complaint);

@@ -111,6 +111,7 @@ system_tests = {
   'join-kills': { 'in': ['integration'] },
   'join-pki': { 'in': ['integration'] },
   'join-release': { 'run': ['join-release', '0.2.0'], 'in': ['integration'] },
+  'key-commands': {},
   'kinds-differ': {},
   'levels': {},
   # The slow token is asked for keys before it has made its samples.

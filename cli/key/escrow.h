@@ -1,0 +1,39 @@
+/* Escrow: a copy of a secret key, wrapped with RSA-OAEP for a key that is kept outside the cluster. The file holds the ciphertext alone, as
+ * `openssl pkeyutl -decrypt` takes it. */
+#pragma once
+#include "cli/key/session.h"
+#include "cli/key/version.h"
+#include <limits.h>
+
+#define ESCROW_BITS_MIN 2048
+#define ESCROW_BITS_MAX 16384
+
+struct escrow_recipient {
+	uint8_t modulus[ESCROW_BITS_MAX / 8], exponent[8];
+	size_t modulus_size, exponent_size;
+	uint8_t hash[SHA256_SIZE]; /* of the SubjectPublicKeyInfo */
+};
+
+/* An RSA public key or certificate, in PEM or DER. `source` names it in the complaint. ERR_CONFIG, also for a weak key. */
+enum err escrow_parse_recipient(struct bytes file, const char *source, struct escrow_recipient *out, struct complaint *complaint);
+
+struct escrow {
+	struct escrow_recipient recipient;
+	char folder[PATH_MAX]; /* absolute */
+};
+
+/* `folder` NULL: the current one. ERR_CONFIG. */
+enum err escrow_open(const char *recipient_file, const char *folder, struct escrow *out, struct complaint *complaint);
+
+struct escrow_file {
+	char path[PATH_MAX + 128]; /* FOLDER/LABEL-ID-RECIPIENT.HASH.escrow */
+	const char *hash;          /* of OAEP, as OpenSSL names it */
+};
+
+/* Whether the folder has a file of this version for this recipient. */
+bool escrow_find_file(const struct escrow *escrow, const char *label, const struct key_id *id, struct escrow_file *out);
+/* Wraps the extractable key. After ERR_OK the file survives a power failure. */
+enum err escrow_write_file(const struct escrow *escrow, const struct key_session *session, CK_OBJECT_HANDLE key, const char *label,
+                           const struct key_id *id, struct complaint *complaint);
+/* For a version that was never stored, or never switched on. */
+void escrow_remove_file(const struct escrow *escrow, const char *label, const struct key_id *id);

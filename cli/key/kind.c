@@ -1,0 +1,130 @@
+#include "cli/key/kind.h"
+#include "wire/encoding/key_types.h"
+#include <string.h>
+#include <time.h>
+
+static const struct key_kind kinds[] = {
+	{ "aes-128", CKK_AES, "AES-128", 16 },
+	{ "aes-192", CKK_AES, "AES-192", 24 },
+	{ "aes-256", CKK_AES, "AES-256", 32 },
+	{ "hmac-sha256", CKK_GENERIC_SECRET, "generic secret", 32 },
+	{ "hmac-sha384", CKK_GENERIC_SECRET, "generic secret", 48 },
+	{ "hmac-sha512", CKK_GENERIC_SECRET, "generic secret", 64 },
+	{ "rsa-2048", CKK_RSA, "RSA", 2048 },
+	{ "rsa-3072", CKK_RSA, "RSA", 3072 },
+	{ "rsa-4096", CKK_RSA, "RSA", 4096 },
+	{ "ec-p256", CKK_EC, "EC P-256", 0 },
+	{ "ec-p384", CKK_EC, "EC P-384", 0 },
+	{ "ec-p521", CKK_EC, "EC P-521", 0 },
+	{ "ec-secp256k1", CKK_EC, "EC secp256k1", 0 },
+	{ "ed25519", CKK_EC_EDWARDS, "Ed25519", 0 },
+	{ "ed448", CKK_EC_EDWARDS, "Ed448", 0 },
+	{ NULL, 0, NULL, 0 },
+};
+
+const struct key_kind *key_kind_find(const char *name, struct complaint *complaint)
+{
+	char names[512] = "";
+	for (const struct key_kind *kind = kinds; kind->name; kind++) {
+		if (strcasecmp(kind->name, name) == 0)
+			return kind;
+		size_t used = strlen(names);
+		snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "", kind->name);
+	}
+	complain(complaint, ERR_CONFIG, "--type %.64s: no such type; there are %s", name, names);
+	return NULL;
+}
+
+const struct key_kind *key_kind_continue(const struct key_version *version)
+{
+	for (const struct key_kind *kind = kinds; version->number && kind->name; kind++)
+		if (kind->type == CKK_AES && kind->size == version->size)
+			return kind;
+	return key_kind_find(KEY_KIND_DEFAULT, NULL);
+}
+
+bool key_kind_is_pair(const struct key_kind *kind)
+{
+	return key_type_is_pair(key_type_find(kind->type));
+}
+
+/* ---- generating */
+
+#define OFF(type) KEY_ATTRIBUTE_BOOL(type, false)
+#define ON(type) KEY_ATTRIBUTE_BOOL(type, true)
+#define NAME(label, id) KEY_ATTRIBUTE_TEXT(CKA_LABEL, label), { CKA_ID, (void *)(id)->bytes, (id)->size }
+
+/* A key that decrypts would reveal what it wraps, and any user can set CKA_WRAP again. So the wrap template, which cannot be changed, admits
+ * only keys that cannot be wrapped. */
+static CK_RV generate_secret(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id,
+                             CK_OBJECT_HANDLE *exportable)
+{
+	CK_MECHANISM mechanism = { key_type_find(kind->type)->generation, NULL, 0 };
+	CK_OBJECT_HANDLE key;
+	CK_ATTRIBUTE wrappable[] = { OFF(CKA_EXTRACTABLE) };
+	CK_ATTRIBUTE template[] = {
+		NAME(label, id), KEY_ATTRIBUTE(CKA_VALUE_LEN, kind->size), ON(CKA_PRIVATE), ON(CKA_SENSITIVE), KEY_ATTRIBUTE_BOOL(CKA_TOKEN, !exportable),
+		KEY_ATTRIBUTE_BOOL(CKA_EXTRACTABLE, exportable), KEY_ATTRIBUTE_BOOL(CKA_COPYABLE, exportable), KEY_ATTRIBUTE(CKA_WRAP_TEMPLATE, wrappable),
+		OFF(CKA_ENCRYPT), OFF(CKA_DECRYPT), OFF(CKA_SIGN), OFF(CKA_VERIFY), OFF(CKA_WRAP), OFF(CKA_UNWRAP), OFF(CKA_DERIVE),
+	};
+	return session->p11->C_GenerateKey(session->handle, &mechanism, KEY_TEMPLATE(template), exportable ? exportable : &key);
+}
+
+static CK_ATTRIBUTE describe_group(const struct key_kind *kind)
+{
+	const struct key_type *type = key_type_find(kind->type);
+	for (const struct key_example *example = type->examples; example < type->examples + KEY_EXAMPLES_MAX; example++)
+		if (example->curve.size && strcmp(example->name, kind->example) == 0)
+			return (CK_ATTRIBUTE){ CKA_EC_PARAMS, (void *)example->curve.data, example->curve.size };
+	return (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_MODULUS_BITS, kind->size);
+}
+
+static CK_RV generate_pair(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id)
+{
+	CK_MECHANISM mechanism = { key_type_find(kind->type)->generation, NULL, 0 };
+	CK_OBJECT_HANDLE public_key, private_key;
+	CK_ATTRIBUTE public_template[] = {
+		NAME(label, id), describe_group(kind), ON(CKA_TOKEN), ON(CKA_VERIFY), KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, kind->type == CKK_RSA),
+		OFF(CKA_VERIFY_RECOVER), OFF(CKA_WRAP),
+	};
+	CK_ATTRIBUTE private_template[] = {
+		NAME(label, id), ON(CKA_TOKEN), ON(CKA_PRIVATE), ON(CKA_SENSITIVE), OFF(CKA_EXTRACTABLE),
+		OFF(CKA_SIGN), OFF(CKA_SIGN_RECOVER), OFF(CKA_DECRYPT), OFF(CKA_UNWRAP), OFF(CKA_DERIVE),
+	};
+	return session->p11->C_GenerateKeyPair(session->handle, &mechanism, KEY_TEMPLATE(public_template), KEY_TEMPLATE(private_template), &public_key,
+	                                       &private_key);
+}
+
+CK_RV key_kind_generate(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id,
+                        CK_OBJECT_HANDLE *exportable)
+{
+	return key_kind_is_pair(kind) ? generate_pair(session, kind, label, id) : generate_secret(session, kind, label, id, exportable);
+}
+
+CK_RV key_kind_store(const struct key_session *session, CK_OBJECT_HANDLE exportable)
+{
+	CK_OBJECT_HANDLE key;
+	CK_ATTRIBUTE template[] = { ON(CKA_TOKEN), OFF(CKA_EXTRACTABLE), OFF(CKA_COPYABLE) };
+	return session->p11->C_CopyObject(session->handle, exportable, KEY_TEMPLATE(template), &key);
+}
+
+/* ---- switching */
+
+CK_RV key_kind_switch_on(const struct key_session *session, const struct key_version *version)
+{
+	char today[sizeof(CK_DATE) + 1];
+	struct tm fields;
+	strftime(today, sizeof today, "%Y%m%d", gmtime_r(&(time_t){ time(NULL) }, &fields));
+	bool is_master = version->type == CKK_AES;
+	CK_ATTRIBUTE template[] = {
+		{ CKA_START_DATE, today, sizeof(CK_DATE) }, ON(is_master ? CKA_ENCRYPT : CKA_SIGN),
+		KEY_ATTRIBUTE_BOOL(CKA_DECRYPT, is_master || version->type == CKK_RSA), ON(CKA_VERIFY),
+	};
+	return session->p11->C_SetAttributeValue(session->handle, version->handle, template, version->type == CKK_GENERIC_SECRET ? 4 : 3);
+}
+
+CK_RV key_kind_switch_off(const struct key_session *session, const struct key_version *version)
+{
+	CK_ATTRIBUTE template[] = { OFF(CKA_ENCRYPT), OFF(CKA_WRAP), OFF(CKA_SIGN) };
+	return session->p11->C_SetAttributeValue(session->handle, version->handle, KEY_TEMPLATE(template));
+}

@@ -1,0 +1,28 @@
+/* The kinds of keys that `craton key create` makes, and their attributes. */
+#pragma once
+#include "cli/key/session.h"
+#include "cli/key/version.h"
+
+#define KEY_KIND_DEFAULT "aes-256"
+
+struct key_kind {
+	const char *name;    /* the value of --type */
+	CK_KEY_TYPE type;
+	const char *example; /* of that type in wire/encoding/key_types.c: it has the curve, and members report their tokens by this name */
+	CK_ULONG size;       /* bytes of a secret key, bits of an RSA key */
+};
+
+/* NULL with a complaint that lists all names. */
+const struct key_kind *key_kind_find(const char *name, struct complaint *complaint);
+/* The kind of a further version of this master key. */
+const struct key_kind *key_kind_continue(const struct key_version *version);
+bool key_kind_is_pair(const struct key_kind *kind);
+
+/* Generates a pending version. With `exportable` it is an extractable session object, and *exportable is its handle; only for a secret key. */
+CK_RV key_kind_generate(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id,
+                        CK_OBJECT_HANDLE *exportable);
+/* Copies such a session object into the slot, as not extractable. */
+CK_RV key_kind_store(const struct key_session *session, CK_OBJECT_HANDLE exportable);
+CK_RV key_kind_switch_on(const struct key_session *session, const struct key_version *version);
+/* The version still decrypts. */
+CK_RV key_kind_switch_off(const struct key_session *session, const struct key_version *version);

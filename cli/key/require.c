@@ -1,0 +1,94 @@
+#include "cli/key/require.h"
+#include <string.h>
+
+static enum err list_members(const struct admin *client, Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	struct ask_cursor cursor = { .admin = client };
+	request.body_case = CRATON__REQUEST__BODY_MEMBER_LIST;
+	request.member_list = &body;
+	enum err err = ask_until_answered(&cursor, &request, out, complaint);
+	if (err == ERR_OK)
+		err = reply_check(out, CRATON__REPLY__BODY_MEMBER_LIST, complaint);
+	if (cursor.codes.is_unknown_request || (err == ERR_OK && !(*out)->member_list->n_members))
+		return complain(complaint, ERR_REFUSED, "--require all: the cluster has no list of its members yet; upgrade all nodes, and run `craton cluster upgrade`");
+	return err;
+}
+
+static bool find_address(const struct admin *client, const Craton__Member *listed, struct client_member *out)
+{
+	const struct client_member *configured = admin_member(client, listed->name, NULL);
+	if (configured)
+		*out = *configured;
+	return configured || (client->tls && client_member_from_list(listed, out));
+}
+
+/* NULL if there is no reply. */
+static Craton__Reply *fetch_health(const struct admin *client, const struct client_member *member)
+{
+	struct identity expected = { .kind = IDENTITY_NODE };
+	struct channel *channel = NULL;
+	Craton__Reply *reply = NULL;
+	snprintf(expected.name, sizeof expected.name, "%s", member->name);
+	if (channel_connect(&member->address, client->tls, &expected, deadline_in(client->config.connect_ms), &channel) == ERR_OK &&
+	    call_hello_for_health(channel, "craton", deadline_in(client->config.connect_ms), &reply) != ERR_OK)
+		reply = NULL;
+	channel_close(channel);
+	return reply;
+}
+
+static bool is_member_itself(const struct admin *client, const char *name, const Craton__HelloReply *hello)
+{
+	struct id cluster;
+	return strcmp(hello->node, name) == 0 && id_from_bytes(&cluster, hello->cluster.data, hello->cluster.len) && id_equal(&cluster, &client->cluster->id);
+}
+
+static const char *judge_health(const Craton__NodeHealth *health, const char *example)
+{
+	if (!health || !health->tells_key_kinds)
+		return "runs an earlier release, which cannot tell; upgrade it";
+	if (strcmp(health->state, "serving") != 0 || health->is_suspended)
+		return "is not serving";
+	if (!health->in_contact)
+		return "is not in contact with the majority";
+	for (size_t i = 0; i < health->n_key_kinds; i++)
+		if (strcmp(health->key_kinds[i], example) == 0)
+			return NULL;
+	return health->n_key_kinds ? "cannot open such keys" : "has not reported its token's keys yet";
+}
+
+/* NULL if the member is ready. */
+static const char *judge_member(const struct admin *client, const Craton__Member *listed, const char *example)
+{
+	struct client_member member;
+	if (listed->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+		return "has not finished joining";
+	if (!find_address(client, listed, &member))
+		return "has no address in these settings; add its [member] section and a certificate";
+	Craton__Reply *reply = fetch_health(client, &member);
+	const char *reason = !reply                                                  ? "does not answer"
+	                     : call_judge_hello(reply) != ERR_OK                     ? "refuses this client"
+	                     : !is_member_itself(client, listed->name, reply->hello) ? "has another node at its address"
+	                                                                             : judge_health(reply->hello->health, example);
+	reply_free(reply);
+	return reason;
+}
+
+enum err require_all_members(const struct admin *client, const char *example, struct complaint *complaint)
+{
+	char reasons[600] = "";
+	Craton__Reply *reply = NULL;
+	enum err err = list_members(client, &reply, complaint);
+	for (size_t i = 0; err == ERR_OK && i < reply->member_list->n_members; i++) {
+		const Craton__Member *member = reply->member_list->members[i];
+		const char *reason = member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED ? NULL : judge_member(client, member, example);
+		size_t used = strlen(reasons);
+		if (reason)
+			snprintf(reasons + used, sizeof reasons - used, "Member %s %s. ", member->name, reason);
+	}
+	reply_free(reply);
+	if (*reasons)
+		return complain(complaint, ERR_REFUSED, "--require all: no %s key was made. %s`craton status` has the details", example, reasons);
+	return err;
+}

@@ -1,0 +1,7 @@
+/* --require all: the check before a key is made that every member can use it. */
+#pragma once
+#include "cli/ask.h"
+
+/* ERR_REFUSED, naming each member and its reason, unless all members serve, are in contact, and open keys like `example`
+ * (wire/encoding/key_types.h). Any identity may ask, but it must reach every member. */
+enum err require_all_members(const struct admin *client, const char *example, struct complaint *complaint);
