@@ -7,9 +7,11 @@
 struct options {
 	const char *accept_level; /* --accept-level NAME */
 	const char *address;     /* --address HOST:PORT */
+	const char *after;       /* --after FILE */
 	const char *allow;       /* --allow WHO[,WHO...] */
 	const char *authority;   /* --authority DIR */
 	const char *certificate; /* --certificate FILE */
+	const char *client;      /* --client NAME */
 	const char *code_file;   /* --code-file FILE */
 	const char *conf;        /* --conf FILE, -c FILE */
 	const char *csr;         /* --csr FILE */
@@ -19,6 +21,8 @@ struct options {
 	const char *escrow;      /* --escrow FILE */
 	const char *fingerprint; /* --fingerprint TEXT */
 	const char *folder;      /* --folder DIR */
+	const char *format;      /* --format json|csv */
+	const char *head;        /* --head FILE */
 	const char *install;     /* --install DIR */
 	const char *keep;        /* --keep N */
 	const char *key;         /* --key FILE */
@@ -34,13 +38,17 @@ struct options {
 	const char *require;     /* --require all */
 	const char *require_login; /* --require-login yes|no */
 	const char *serial;      /* --serial TEXT */
+	const char *since;       /* --since TIME */
 	const char *slot;        /* --slot SLOT[,SLOT...] */
 	const char *so_pin_file; /* --so-pin-file FILE */
 	const char *through;     /* --through NODE */
 	const char *token;       /* --token NAME[,NAME...] */
 	const char *transport;   /* --transport unix|tls */
 	const char *type;        /* --type TYPE */
+	const char *until;       /* --until TIME */
 	const char *user;        /* --user USER */
+	bool allow_gaps;         /* --allow-gaps */
+	bool follow;             /* --follow */
 	bool force;              /* --force */
 	bool json;               /* --json */
 	bool learner;            /* --learner */
@@ -68,6 +76,10 @@ int command_main(int argc, char **argv);
 /* For a command that has failed: one line on stderr; COMMAND_FAILED. */
 int command_failed(const struct complaint *complaint);
 
+int audit_run(const struct options *options);
+int audit_export_run(const struct options *options);
+int audit_head_run(const struct options *options);
+int audit_verify_run(const struct options *options);
 int authority_add_run(const struct options *options);
 int authority_remove_run(const struct options *options);
 int backup_save_run(const struct options *options);

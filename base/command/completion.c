@@ -242,7 +242,12 @@ static void print_command(const struct program *program, const struct shell *she
 	fputs(shell->case_end, stdout);
 	if (!command->operand || find_choices(program, command->name))
 		return;
-	begin_case_after(shell, command->name);
+	if (strstr(command->operand, "...")) {
+		snprintf(pattern, sizeof pattern, "*:%s *", command->name);
+		begin_case(shell, pattern);
+	} else {
+		begin_case_after(shell, command->name);
+	}
 	print_values(shell, command->operand);
 }
 

@@ -90,6 +90,7 @@ request_handler answer_member_probe, answer_member_meet, answer_member_admit, an
 request_handler answer_slot_set, answer_slot_access_edit, answer_client_list, answer_usage_flush;
 request_handler answer_tls_show, answer_tls_request, answer_tls_install, answer_tls_trust;
 request_handler answer_certificate_record, answer_certificate_list, answer_certificate_revoke, answer_status_by_role;
+request_handler answer_audit_read, answer_audit_extents;
 request_handler answer_backup_begin, answer_backup_read, answer_backup_end;
 request_handler answer_status, answer_slot_create, answer_slot_access, answer_slot_remove, answer_slot_unlock, answer_slot_logout, answer_slot_list, answer_snapshot, answer_transfer;
 

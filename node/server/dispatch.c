@@ -88,6 +88,8 @@ static const struct kind kinds[] = {
 	KIND(CERTIFICATE_RECORD, answer_certificate_record, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_record),
 	KIND(CERTIFICATE_LIST, answer_certificate_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED),
 	KIND(CERTIFICATE_REVOKE, answer_certificate_revoke, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_revoke),
+	KIND(AUDIT_READ, answer_audit_read, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED),
+	KIND(AUDIT_EXTENTS, answer_audit_extents, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED),
 	KIND(TLS_SHOW, answer_tls_show, NEEDS_ADMIN, NOT_AUDITED),
 	KIND(TLS_REQUEST, answer_tls_request, NEEDS_ADMIN, audit_tls_request),
 	KIND(TLS_INSTALL, answer_tls_install, NEEDS_ADMIN, audit_tls_install),

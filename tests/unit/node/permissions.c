@@ -49,6 +49,8 @@ static const struct permission {
 	{ "set_attributes", WRITES_OBJECTS | AUDIT },
 	{ "status", ADMIN | BACKUP },
 	{ "snapshot", ADMIN | AUDIT },
+	{ "audit_read", ADMIN | AUDITOR },
+	{ "audit_extents", ADMIN | AUDITOR },
 	{ "tls_show", ADMIN },
 	{ "tls_request", ADMIN | AUDIT },
 	{ "tls_install", ADMIN | AUDIT },

@@ -1,0 +1,251 @@
+#include "cli/audit/reader.h"
+#include <string.h>
+
+#define PAGE_PATIENCE_MS 3000 /* a member that is silent for longer is given up */
+
+void audit_reader_init(struct audit_reader *reader, const struct admin *admin, uint64_t index_min)
+{
+	*reader = (struct audit_reader){ .cursor = { .admin = admin, .index = index_min } };
+	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
+		craton__audit_filter__init(&reader->chains[i].filter);
+}
+
+static void drop_page(struct reader_chain *chain)
+{
+	reply_free(chain->page);
+	chain->page = NULL;
+	chain->next = 0;
+}
+
+void audit_reader_finish(struct audit_reader *reader)
+{
+	ask_disconnect(&reader->connection);
+	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
+		drop_page(&reader->chains[i]);
+}
+
+void audit_reader_restart(struct audit_reader *reader, Craton__AuditChain chain, const Craton__AuditFilter *filter)
+{
+	drop_page(&reader->chains[chain]);
+	reader->chains[chain].after = 0;
+	reader->chains[chain].filter = *filter;
+}
+
+/* ---- requests */
+
+static void leave_member(struct audit_reader *reader)
+{
+	ask_disconnect(&reader->connection);
+	reader->cursor.first = (reader->cursor.first + 1) % reader->cursor.admin->config.member_count;
+}
+
+/* A listing has many pages, so the connection stays open. */
+static enum err ask_same_member(struct audit_reader *reader, const Craton__Request *request, Craton__Reply **out)
+{
+	const struct admin *admin = reader->cursor.admin;
+	struct complaint ignored;
+	enum err err = reader->connection.channel ? ERR_OK : ask_connect(admin, &admin->config.members[reader->cursor.first], &reader->connection, &ignored);
+	if (err == ERR_OK)
+		err = ask_through(&reader->connection, request, PAGE_PATIENCE_MS, out, &ignored);
+	if (err != ERR_OK)
+		leave_member(reader);
+	else if ((*out)->index > reader->cursor.index)
+		reader->cursor.index = (*out)->index;
+	return err;
+}
+
+/* A cluster that has never replied is not waited for. */
+static enum err send_request(struct audit_reader *reader, Craton__Request *request, Craton__Reply__BodyCase expected, Craton__Reply **out,
+                             struct complaint *complaint)
+{
+	enum err err = ERR_OK;
+	request->timeout_ms = PAGE_PATIENCE_MS;
+	request->index_min = reader->cursor.index;
+	if (!reader->has_replied)
+		err = ask_next(&reader->cursor, request, out, complaint);
+	else if (ask_same_member(reader, request, out) != ERR_OK)
+		err = ask_until_answered(&reader->cursor, request, out, complaint);
+	reader->has_replied |= err == ERR_OK;
+	return err == ERR_OK ? reply_check(out, expected, complaint) : err;
+}
+
+static enum err complain_of_reply(const struct audit_reader *reader, const char *what, struct complaint *complaint)
+{
+	return complain(complaint, ERR_DAMAGED, "%s: %s; `craton status` shows whether its directory differs from the others'",
+	                reader->cursor.admin->config.members[reader->cursor.first].name, what);
+}
+
+static bool is_intact(const Craton__AuditRecord *record)
+{
+	uint8_t hash[SHA256_SIZE];
+	return record->object.len <= ID_SIZE && record->key_id.len <= AUDIT_KEY_ID_SIZE_MAX && record->hash.len == SHA256_SIZE &&
+	       audit_hash_record(record, hash) && memcmp(hash, record->hash.data, SHA256_SIZE) == 0;
+}
+
+static bool is_page_valid(const Craton__AuditPage *page, const Craton__AuditRead *query)
+{
+	uint64_t number = query->after;
+	for (size_t i = 0; i < page->n_records; i++) {
+		const Craton__AuditRecord *record = page->records[i];
+		if (record->chain != query->chain || record->number <= number || !is_intact(record))
+			return false;
+		number = record->number;
+	}
+	return !page->n_records || page->after >= number;
+}
+
+static enum err fetch_page(struct audit_reader *reader, Craton__AuditRead *query, Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = CRATON__REQUEST__BODY_AUDIT_READ;
+	request.audit_read = query;
+	enum err err = send_request(reader, &request, CRATON__REPLY__BODY_AUDIT_PAGE, out, complaint);
+	if (err != ERR_OK || is_page_valid((*out)->audit_page, query))
+		return err;
+	reply_free(*out);
+	*out = NULL;
+	return complain_of_reply(reader, "it has sent a damaged audit record", complaint);
+}
+
+static bool are_extents_valid(const Craton__AuditExtents *extents)
+{
+	for (size_t i = 0; i < extents->n_chains; i++) {
+		const Craton__AuditExtent *extent = extents->chains[i];
+		if (extent->hash.len != SHA256_SIZE || extent->last >= INT64_MAX || extent->first < 1 || extent->first > extent->last + 1)
+			return false;
+	}
+	return extents->n_chains >= AUDIT_CHAIN_COUNT;
+}
+
+/* A member that is cut off is used only if no other one is in contact. */
+static enum err fetch_extents(struct audit_reader *reader, Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__AuditExtentsRequest body = CRATON__AUDIT_EXTENTS_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = CRATON__REQUEST__BODY_AUDIT_EXTENTS;
+	request.audit_extents = &body;
+	enum err err = send_request(reader, &request, CRATON__REPLY__BODY_AUDIT_EXTENTS, out, complaint);
+	size_t count = reader->cursor.admin->config.member_count, chosen = reader->cursor.first;
+	for (size_t i = 1, start = chosen; err == ERR_OK && (*out)->may_be_stale && i < count; i++) {
+		Craton__Reply *other = NULL;
+		ask_disconnect(&reader->connection);
+		reader->cursor.first = (start + i) % count;
+		request.index_min = reader->cursor.index;
+		if (ask_same_member(reader, &request, &other) == ERR_OK && reply_check(&other, CRATON__REPLY__BODY_AUDIT_EXTENTS, NULL) == ERR_OK) {
+			reply_free(*out);
+			*out = other;
+			chosen = reader->cursor.first;
+		}
+		reader->cursor.first = chosen;
+	}
+	return err != ERR_OK || are_extents_valid((*out)->audit_extents) ? err : complain_of_reply(reader, "its audit trail is damaged", complaint);
+}
+
+/* ---- passes */
+
+/* A new era's log begins above every earlier index (store/transfer/refounding.h), so the shared records are those up to reader->index. */
+static enum err rewind_to_fork(struct audit_reader *reader, Craton__AuditChain chain, struct complaint *complaint)
+{
+	struct reader_chain *state = &reader->chains[chain];
+	uint64_t low = state->first - 1, high = state->after < state->last ? state->after : state->last;
+	while (low < high) {
+		Craton__AuditRead query = CRATON__AUDIT_READ__INIT;
+		Craton__Reply *reply = NULL;
+		query.chain = chain;
+		query.after = low + (high - low) / 2;
+		query.count_max = 1;
+		enum err err = fetch_page(reader, &query, &reply, complaint);
+		if (err != ERR_OK)
+			return err;
+		if (reply->audit_page->n_records && reply->audit_page->records[0]->index <= reader->index)
+			low = query.after + 1;
+		else
+			high = query.after;
+		reply_free(reply);
+	}
+	state->after = high;
+	return ERR_OK;
+}
+
+static void take_extent(struct reader_chain *chain, const Craton__AuditExtent *extent)
+{
+	drop_page(chain);
+	chain->first = extent->first;
+	chain->last = extent->last;
+	chain->first_ms = extent->first_ms;
+	memcpy(chain->hash, extent->hash.data, SHA256_SIZE);
+}
+
+enum err audit_reader_begin_pass(struct audit_reader *reader, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = fetch_extents(reader, &reply, complaint);
+	for (size_t i = 0; err == ERR_OK && i < AUDIT_CHAIN_COUNT; i++) {
+		take_extent(&reader->chains[i], reply->audit_extents->chains[i]);
+		if (reader->index && reply->audit_extents->era > reader->index)
+			err = rewind_to_fork(reader, (Craton__AuditChain)i, complaint);
+	}
+	if (err == ERR_OK) {
+		reader->index = reply->audit_extents->index;
+		reader->era = reply->audit_extents->era;
+		reader->members = reply->members;
+		reader->may_be_stale = reply->may_be_stale;
+		if (reader->cursor.index < reader->index)
+			reader->cursor.index = reader->index;
+	}
+	reply_free(reply);
+	return err;
+}
+
+/* ---- records */
+
+static enum err complain_of_new_era(struct complaint *complaint)
+{
+	return complain(complaint, ERR_BUSY, "the cluster was restored or recovered while its audit trail was read; repeat the command");
+}
+
+static enum err load_page(struct audit_reader *reader, Craton__AuditChain chain, struct complaint *complaint)
+{
+	struct reader_chain *state = &reader->chains[chain];
+	Craton__AuditRead query = CRATON__AUDIT_READ__INIT;
+	query.chain = chain;
+	query.after = state->after;
+	query.filter = &state->filter;
+	enum err err = fetch_page(reader, &query, &state->page, complaint);
+	if (err != ERR_OK)
+		return err;
+	const Craton__AuditPage *page = state->page->audit_page;
+	if (page->after <= state->after)
+		return complain_of_new_era(complaint);
+	if (state->after && page->first > state->after + 1)
+		state->overtaken += page->first - state->after - 1;
+	return ERR_OK;
+}
+
+enum err audit_reader_peek(struct audit_reader *reader, Craton__AuditChain chain, const Craton__AuditRecord **out, struct complaint *complaint)
+{
+	struct reader_chain *state = &reader->chains[chain];
+	*out = NULL;
+	while (state->after < state->last) {
+		enum err err = state->page ? ERR_OK : load_page(reader, chain, complaint);
+		if (err != ERR_OK)
+			return err;
+		const Craton__AuditPage *page = state->page->audit_page;
+		if (state->next < page->n_records && page->records[state->next]->number <= state->last) {
+			*out = page->records[state->next];
+			return (*out)->index <= reader->index ? ERR_OK : complain_of_new_era(complaint);
+		}
+		state->after = page->after < state->last ? page->after : state->last;
+		drop_page(state);
+	}
+	return ERR_OK;
+}
+
+Craton__AuditRecord *audit_reader_take(struct audit_reader *reader, Craton__AuditChain chain)
+{
+	struct reader_chain *state = &reader->chains[chain];
+	Craton__AuditRecord **place = &state->page->audit_page->records[state->next++], *record = *place;
+	*place = NULL;
+	state->after = record->number;
+	return record;
+}

@@ -1,0 +1,42 @@
+/* Reads the audit trail from the members, page by page, and goes on at another member if one fails. It needs no majority.
+ *
+ * Reading is done in passes. A pass ends both chains at the same log entry, and the next pass continues after it. */
+#pragma once
+#include "audit/record.h"
+#include "cli/ask.h"
+
+struct reader_chain {
+	uint64_t after;             /* the number up to which records were taken, or did not match */
+	uint64_t first, last;       /* the chain's extent in this pass (AuditExtent) */
+	uint8_t hash[SHA256_SIZE];  /* of record `last` */
+	int64_t first_ms;
+	uint64_t overtaken;         /* records that were pruned before they could be read; the caller may reset it */
+	Craton__AuditFilter filter; /* its texts and lists are the caller's */
+	Craton__Reply *page;        /* or NULL */
+	size_t next;                /* in the page */
+};
+
+struct audit_reader {
+	struct ask_cursor cursor;
+	struct ask_connection connection; /* to the member that replied last */
+	struct reader_chain chains[AUDIT_CHAIN_COUNT];
+	uint64_t index;    /* the log entry at which the pass ends */
+	uint64_t era;      /* the index of the cluster's last restore or recovery; 0: there was none */
+	uint64_t members;  /* Reply.members */
+	bool has_replied;
+	bool may_be_stale; /* no member is in contact with a majority */
+};
+
+/* No member is asked before it has applied `index_min`. Both chains are read from their start, without a filter. */
+void audit_reader_init(struct audit_reader *reader, const struct admin *admin, uint64_t index_min);
+void audit_reader_finish(struct audit_reader *reader);
+/* Fetches the extents. If a new era has begun since `index`, `after` goes back to the last record that the old and the new chain share. */
+enum err audit_reader_begin_pass(struct audit_reader *reader, struct complaint *complaint);
+/* Reads the chain again from its start, in the same pass. */
+void audit_reader_restart(struct audit_reader *reader, Craton__AuditChain chain, const Craton__AuditFilter *filter);
+
+/* The chain's next record, whose hash has been checked; NULL at the end of the pass. After an error that ask_may_repeat accepts, a new pass goes on
+ * without a loss. */
+enum err audit_reader_peek(struct audit_reader *reader, Craton__AuditChain chain, const Craton__AuditRecord **out, struct complaint *complaint);
+/* Hands over the record that audit_reader_peek has shown: craton__audit_record__free_unpacked. */
+Craton__AuditRecord *audit_reader_take(struct audit_reader *reader, Craton__AuditChain chain);

@@ -1,0 +1,71 @@
+#include "cli/audit/session.h"
+#include "cli/audit/flush.h"
+#include <poll.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define FOLLOW_PAUSE_MS 500
+
+enum err audit_session_open(struct audit_session *session, const char *conf, struct complaint *complaint)
+{
+	struct audit_flush flush = { .index = 0 };
+	enum err err = admin_open_for_auditor(conf, &session->admin, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = admin_learn_members(&session->admin, NULL, complaint);
+	if (err != ERR_OK) {
+		admin_close(&session->admin);
+		return err;
+	}
+	if (!session->admin.is_auditor)
+		flush = audit_flush_members(&session->admin);
+	if (flush.missing)
+		fprintf(stderr, "craton: the latest uses on %s may be missing\n", flush.names);
+	audit_reader_init(&session->reader, &session->admin, flush.index);
+	return ERR_OK;
+}
+
+void audit_session_close(struct audit_session *session)
+{
+	audit_reader_finish(&session->reader);
+	admin_close(&session->admin);
+}
+
+/* While a command follows the trail, all members may be replaced. */
+static bool learn_members(struct audit_session *session)
+{
+	struct complaint ignored;
+	ask_disconnect(&session->reader.connection);
+	session->reader.cursor.first = 0;
+	return admin_learn_members(&session->admin, NULL, &ignored) == ERR_OK;
+}
+
+static enum err pause_unless_closed(struct complaint *complaint)
+{
+	struct pollfd output = { .fd = STDOUT_FILENO };
+	if (poll(&output, 1, FOLLOW_PAUSE_MS) > 0)
+		return complain(complaint, ERR_CONFIG, "stdout was closed");
+	return ERR_OK;
+}
+
+enum err audit_session_run(struct audit_session *session, bool follows, audit_pass *read_pass, void *data, struct complaint *complaint)
+{
+	struct audit_reader *reader = &session->reader;
+	uint64_t members = 0;
+	bool was_stale = false, was_failing = false;
+	for (;;) {
+		enum err err = read_pass(reader, data, complaint);
+		if (err == ERR_OK && reader->may_be_stale && !was_stale)
+			fprintf(stderr, "craton: no member is in contact with a majority; the latest records may be missing\n");
+		if (!follows || (err != ERR_OK && !(reader->has_replied && ask_may_repeat(err))))
+			return err;
+		if (err != ERR_OK && !was_failing)
+			fprintf(stderr, "craton: %s; still following\n", complaint->text);
+		was_stale = reader->may_be_stale;
+		was_failing = err != ERR_OK;
+		if (reader->members != members && learn_members(session))
+			members = reader->members;
+		if (pause_unless_closed(complaint) != ERR_OK)
+			return ERR_CONFIG;
+	}
+}
