@@ -22,6 +22,10 @@ struct options {
 	const char *fingerprint; /* --fingerprint TEXT */
 	const char *folder;      /* --folder DIR */
 	const char *format;      /* --format json|csv */
+	const char *from_module; /* --from-module FILE */
+	const char *from_pin_file; /* --from-pin-file FILE */
+	const char *from_token;  /* --from-token LABEL */
+	const char *id;          /* --id HEX */
 	const char *head;        /* --head FILE */
 	const char *install;     /* --install DIR */
 	const char *keep;        /* --keep N */
@@ -48,6 +52,7 @@ struct options {
 	const char *until;       /* --until TIME */
 	const char *user;        /* --user USER */
 	bool allow_gaps;         /* --allow-gaps */
+	bool extractable;        /* --extractable */
 	bool follow;             /* --follow */
 	bool force;              /* --force */
 	bool json;               /* --json */
@@ -100,6 +105,7 @@ int key_rewrap_run(const struct options *options);
 int key_rotate_run(const struct options *options);
 int key_unwrap_run(const struct options *options);
 int key_wrap_run(const struct options *options);
+int key_import_run(const struct options *options);
 int status_run(const struct options *options);
 int slot_create_run(const struct options *options);
 int slot_list_run(const struct options *options);

@@ -57,15 +57,6 @@ enum err pki_key_save(const EVP_PKEY *key, const char *path, struct complaint *c
 	return err;
 }
 
-static EVP_PKEY *decode_key(const struct secret *text, struct secret *passphrase)
-{
-	BIO *bio = BIO_new_mem_buf(text->data, (int)text->size);
-	EVP_PKEY *key = bio ? PEM_read_bio_PrivateKey_ex(bio, NULL, pki_give_passphrase, passphrase, digest_context(), NULL) : NULL;
-	BIO_free(bio);
-	ERR_clear_error();
-	return key;
-}
-
 static bool has_text(const struct secret *text, const char *wanted)
 {
 	return memmem(text->data, text->size, wanted, strlen(wanted)) != NULL;
@@ -83,19 +74,34 @@ static enum err obtain_passphrase(const char *path, const char *passphrase_file,
 	return complain(complaint, ERR_CONFIG, "%s: the key is encrypted; type its passphrase on a terminal, or give --passphrase-file FILE", path);
 }
 
-static enum err decrypt_key(const struct secret *text, const char *path, const char *passphrase_file, EVP_PKEY **out, struct complaint *complaint)
+enum err pki_passphrase_try(const char *path, const char *passphrase_file, pki_decrypter *decrypt, void *context, struct complaint *complaint)
 {
 	struct secret *passphrase = NULL;
 	enum err err = obtain_passphrase(path, passphrase_file, &passphrase, complaint);
 	if (err != ERR_OK)
 		return err;
-	*out = decode_key(text, passphrase);
-	struct secret *trimmed = *out ? NULL : secret_text_trim(passphrase); /* second, since `openssl -passout file:` keeps a carriage return */
+	bool is_right = decrypt(context, passphrase);
+	struct secret *trimmed = is_right ? NULL : secret_text_trim(passphrase); /* second, since `openssl -passout file:` keeps a carriage return */
 	if (trimmed)
-		*out = decode_key(text, trimmed);
+		is_right = decrypt(context, trimmed);
 	secret_destroy(trimmed);
 	secret_destroy(passphrase);
-	return *out ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: the passphrase is wrong", path);
+	ERR_clear_error();
+	return is_right ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: the passphrase is wrong", path);
+}
+
+struct encrypted_pem {
+	const struct secret *text;
+	EVP_PKEY **key;
+};
+
+static bool decrypt_pem(void *context, const struct secret *passphrase)
+{
+	const struct encrypted_pem *pem = context;
+	BIO *bio = BIO_new_mem_buf(pem->text->data, (int)pem->text->size);
+	*pem->key = bio ? PEM_read_bio_PrivateKey_ex(bio, NULL, pki_give_passphrase, (void *)passphrase, digest_context(), NULL) : NULL;
+	BIO_free(bio);
+	return *pem->key != NULL;
 }
 
 enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **out, struct complaint *complaint)
@@ -108,7 +114,7 @@ enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **
 	if (err != ERR_OK)
 		return err;
 	if (has_text(text, "BEGIN ENCRYPTED PRIVATE KEY") || has_text(text, "Proc-Type: 4,ENCRYPTED"))
-		err = decrypt_key(text, path, passphrase_file, out, complaint);
+		err = pki_passphrase_try(path, passphrase_file, decrypt_pem, &(struct encrypted_pem){ text, out }, complaint);
 	else
 		err = pem_read_key((struct bytes){ text->data, text->size }, path, NULL, digest_context(), out, complaint);
 	secret_destroy(text);

@@ -20,6 +20,12 @@ enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **
 /* The key at `path`, which is created if it does not exist: a repeated command keeps its key. */
 enum err pki_key_load_or_create(const char *path, EVP_PKEY **out, struct complaint *complaint);
 
+typedef bool pki_decrypter(void *context, const struct secret *passphrase);
+/* Calls `decrypt` with the passphrase of `path`, as pki_key_load obtains it, and again without an editor's additions. ERR_CONFIG if both fail. */
+enum err pki_passphrase_try(const char *path, const char *passphrase_file, pki_decrypter *decrypt, void *context, struct complaint *complaint);
+/* A pem_password_cb that gives the struct secret in `passphrase`, or fails if that is NULL. OpenSSL's default would read the terminal. */
+int pki_give_passphrase(char *out, int size, int is_writing, void *passphrase);
+
 /* ERR_CONFIG unless the key is on P-256, P-384 or P-521, is Ed25519 or Ed448, or is RSA of 2048 to 16384 bits. */
 enum err pki_key_check(const EVP_PKEY *key, const char *source, struct complaint *complaint);
 /* SHA-256 of the SubjectPublicKeyInfo in DER (RFC 5280, 4.1.2.7). False without memory. */

@@ -10,8 +10,6 @@ enum err pki_read_file(const char *path, struct buf *out, struct complaint *comp
 enum err pki_write_file(const char *path, const void *data, size_t size, unsigned mode, struct complaint *complaint);
 /* Appends the contents of a memory BIO. */
 bool pki_append_bio(struct buf *out, BIO *bio);
-/* A pem_password_cb that gives the struct secret in `passphrase`, or fails if that is NULL. OpenSSL's default would read the terminal. */
-int pki_give_passphrase(char *out, int size, int is_writing, void *passphrase);
 
 /* The hash that `key` signs with; NULL for EdDSA, which has its own. */
 const EVP_MD *pki_choose_digest(const EVP_PKEY *key);

@@ -14,6 +14,7 @@ fuzzers = {
   'identity': wire_dep,
   'join_code': base_dep,
   'key_name': cli_dep,
+  'key_file': cli_dep,
   'mechanism': wire_dep,
   'module_settings': node_setup_dep,
   'monitor': node_dep,

@@ -1,0 +1,105 @@
+#include "cli/key/import/chain.h"
+#include "cli/key/import/key_parts.h"
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <string.h>
+
+/* By names and key identifiers: the peers verify the signatures. */
+static bool has_issued(X509 *authority, X509 *certificate)
+{
+	return X509_NAME_cmp(X509_get_subject_name(authority), X509_get_issuer_name(certificate)) == 0 &&
+	       (!X509_get0_authority_key_id(certificate) || !X509_get0_subject_key_id(authority) ||
+	        ASN1_OCTET_STRING_cmp(X509_get0_authority_key_id(certificate), X509_get0_subject_key_id(authority)) == 0);
+}
+
+static bool has_same_key(const X509 *certificate, const EVP_PKEY *key)
+{
+	uint8_t own[SHA256_SIZE], wanted[SHA256_SIZE];
+	return key_parts_hash(X509_get0_pubkey(certificate), own) && key_parts_hash(key, wanted) && memcmp(own, wanted, sizeof own) == 0;
+}
+
+static bool is_above_another(const struct key_file *file, X509 *authority)
+{
+	for (size_t i = 0; i < file->certificate_count; i++)
+		if (has_issued(authority, file->certificates[i]) && !has_same_key(file->certificates[i], X509_get0_pubkey(authority)))
+			return true;
+	return false;
+}
+
+static X509 *find_only_leaf(const struct key_file *file, bool may_be_authority)
+{
+	X509 *leaf = NULL;
+	for (size_t i = 0; i < file->certificate_count; i++) {
+		X509 *certificate = file->certificates[i];
+		if (is_above_another(file, certificate) || (!may_be_authority && X509_check_ca(certificate)))
+			continue;
+		if (leaf && !has_same_key(certificate, X509_get0_pubkey(leaf)))
+			return NULL;
+		leaf = certificate;
+	}
+	return leaf;
+}
+
+X509 *chain_find_leaf(const struct key_file *file)
+{
+	X509 *leaf = find_only_leaf(file, true);
+	return leaf ? leaf : find_only_leaf(file, false);
+}
+
+static X509 *find_newest(const struct key_file *file, const EVP_PKEY *key)
+{
+	X509 *newest = NULL;
+	for (size_t i = 0; i < file->certificate_count; i++) {
+		X509 *certificate = file->certificates[i];
+		if (has_same_key(certificate, key) && (!newest || ASN1_TIME_compare(X509_get0_notBefore(certificate), X509_get0_notBefore(newest)) > 0))
+			newest = certificate;
+	}
+	return newest;
+}
+
+static bool is_in_chain(const struct chain *chain, const X509 *certificate)
+{
+	for (size_t i = 0; i < chain->count; i++)
+		if (X509_cmp(chain->certificates[i], certificate) == 0)
+			return true;
+	return false;
+}
+
+static void add_authorities(struct chain *chain, const struct key_file *file, X509 *certificate)
+{
+	for (size_t i = 0; i < file->certificate_count && chain->count < CHAIN_LENGTH_MAX; i++) {
+		X509 *authority = file->certificates[i];
+		if (has_issued(authority, certificate) && !is_in_chain(chain, authority) && !has_same_key(authority, X509_get0_pubkey(chain->certificates[0])))
+			chain->certificates[chain->count++] = authority;
+	}
+}
+
+static size_t count_left_out(const struct chain *chain, const struct key_file *file)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < file->certificate_count; i++)
+		count += !is_in_chain(chain, file->certificates[i]);
+	return count;
+}
+
+void chain_select(const EVP_PKEY *key, const struct key_file *file, const struct key_file *extra, struct chain *out)
+{
+	X509 *leaf = find_newest(extra, key);
+	*out = (struct chain){ .certificates = { leaf ? leaf : find_newest(file, key) } };
+	out->count = out->certificates[0] != NULL;
+	for (size_t i = 0; i < out->count; i++) {
+		add_authorities(out, extra, out->certificates[i]);
+		add_authorities(out, file, out->certificates[i]);
+	}
+	out->left_out = count_left_out(out, file) + count_left_out(out, extra);
+	ERR_clear_error();
+}
+
+bool chain_fits_file(const struct chain *chain, const struct key_file *file)
+{
+	X509 *leaf = chain_find_leaf(file);
+	for (size_t i = 0; leaf && i < chain->count; i++)
+		if (has_same_key(chain->certificates[i], X509_get0_pubkey(leaf)))
+			return true;
+	return !leaf && count_left_out(chain, file) < file->certificate_count;
+}

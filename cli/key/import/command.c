@@ -1,0 +1,231 @@
+/* craton key import: from a file, or with --from-module from another token. */
+#include "cli/key/import/source_token.h"
+#include "cli/key/name.h"
+#include "cli/key/public.h"
+#include "cli/print.h"
+#include <openssl/x509.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct import_command {
+	const struct options *options;
+	struct import import;
+	struct key_file file, extra; /* FILE and --certificate */
+	struct source_token token;
+	struct key_session session;
+	char label[KEY_LABEL_SIZE_MAX + 1];
+	uint8_t id[IMPORT_ID_SIZE_MAX];
+};
+
+/* ---- the name */
+
+static enum err parse_name(struct import_command *command, struct complaint *complaint)
+{
+	const struct options *options = command->options;
+	struct placement_request *name = &command->import.name;
+	name->is_label_given = options->label != NULL;
+	name->is_id_given = options->id != NULL;
+	name->label = (struct bytes){ options->label, options->label ? strlen(options->label) : 0 };
+	name->id.data = command->id;
+	const char *digits = options->id && strncasecmp(options->id, "0x", 2) == 0 ? options->id + 2 : options->id;
+	if (digits && (!*digits || !OPENSSL_hexstr2buf_ex(command->id, sizeof command->id, &name->id.size, digits, ':') || !name->id.size))
+		return complain(complaint, ERR_CONFIG, "--id %s: give 1 to %d bytes as pairs of hex digits, such as 01", options->id, IMPORT_ID_SIZE_MAX);
+	return options->label ? key_label_check(options->label, complaint) : ERR_OK;
+}
+
+/* The key's name in a PKCS #12 file, or else the file's name without its extension. */
+static enum err choose_label(struct import_command *command, struct complaint *complaint)
+{
+	const struct key_file *file = &command->file;
+	const char *slash = strrchr(file->path, '/'), *base = slash ? slash + 1 : file->path, *dot = strrchr(base, '.');
+	bool is_pipe = strcmp(file->path, "-") == 0 || strncmp(file->path, "/dev/fd/", strlen("/dev/fd/")) == 0 || strcmp(file->path, "/dev/stdin") == 0;
+	if (*file->alias)
+		snprintf(command->label, sizeof command->label, "%s", file->alias);
+	else if (is_pipe && file->key)
+		return complain(complaint, ERR_CONFIG, "a key from a pipe has no name; give one with --label");
+	else
+		snprintf(command->label, sizeof command->label, "%.*s", (int)(dot && dot > base ? (size_t)(dot - base) : strlen(base)), base);
+	command->import.name.label = (struct bytes){ command->label, strlen(command->label) };
+	if (key_label_check(command->label, NULL) != ERR_OK)
+		return complain(complaint, ERR_CONFIG, "%s: \"%s\" cannot be a label; give one with --label", file->path, command->label);
+	return ERR_OK;
+}
+
+static void choose_id(struct import_command *command)
+{
+	struct import *import = &command->import;
+	if (import->name.is_id_given || !import->public_key.count)
+		return;
+	key_parts_choose_id(&import->public_key, command->id);
+	import->name.id = (struct bytes){ command->id, KEY_DEFAULT_ID_SIZE };
+}
+
+/* ---- the sources */
+
+static enum err report_misfit(const struct key_file *file, struct complaint *complaint)
+{
+	X509 *leaf = chain_find_leaf(file);
+	return complain(complaint, ERR_CONFIG, "%s: the certificate of %s is for another key; give the key's own certificate, or none", file->path,
+	                import_format_subject(leaf ? leaf : file->certificates[0]).text);
+}
+
+static enum err select_chain(struct import_command *command, const struct key_file *file, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	EVP_PKEY *key = public_key_decode(&import->public_key);
+	chain_select(key, file, &command->extra, &import->chain);
+	EVP_PKEY_free(key);
+	if (!command->extra.path)
+		return ERR_OK;
+	if (!command->extra.certificate_count)
+		return complain(complaint, ERR_CONFIG, "%s: holds no certificate; --certificate names the file with the key's certificate", command->extra.path);
+	return chain_fits_file(&import->chain, &command->extra) ? ERR_OK : report_misfit(&command->extra, complaint);
+}
+
+static enum err prepare_file(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	struct key_file *file = &command->file;
+	X509 *leaf = file->key ? NULL : chain_find_leaf(file);
+	if (!file->key && command->extra.key)
+		return complain(complaint, ERR_CONFIG, "%s: holds no private key, but %s does; exchange the two files", file->path, command->extra.path);
+	if (!file->key && !leaf)
+		return complain(complaint, ERR_CONFIG, "%s: holds certificates of several keys, and no private key; keep one key's chain in it", file->path);
+	import->name.has_key = file->key != NULL;
+	enum err err = file->key ? key_parts_describe_private(file->key, file->path, &import->key, &import->secrets, complaint) : ERR_OK;
+	if (err == ERR_OK)
+		err = import_set_public_key(import, file->key ? file->key : X509_get0_pubkey(leaf), complaint);
+	if (err == ERR_OK)
+		err = select_chain(command, file, complaint);
+	if (err == ERR_OK && file->certificate_count && !import->chain.count)
+		err = report_misfit(file, complaint);
+	if (err == ERR_OK && !import->name.is_label_given)
+		err = choose_label(command, complaint);
+	choose_id(command);
+	return err;
+}
+
+/* A moved key keeps its label and id, by which its applications find it. */
+static enum err prepare_move(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	struct source_token *token = &command->token;
+	import->name.has_key = true;
+	enum err err = source_token_open(command->options, token, complaint);
+	if (err == ERR_OK)
+		err = source_token_export(token, import->source, &command->session, import, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (!import->name.is_label_given)
+		import->name.label = neighbours_get_value(&token->key, CKA_LABEL);
+	if (!import->name.label.size)
+		return complain(complaint, ERR_CONFIG, "%s has no label; give one with --label", import->source);
+	if (!import->name.is_id_given)
+		import->name.id = neighbours_get_value(&token->key, CKA_ID);
+	if (!import->name.id.size)
+		choose_id(command);
+	import->name.is_label_given = true;
+	import->name.is_id_given = import->name.id.size > 0;
+	return select_chain(command, &token->certificates, complaint);
+}
+
+/* ---- the result */
+
+static void print_json(const struct import_command *command, const char *label)
+{
+	const struct import *import = &command->import;
+	json_t *result = json_object();
+	char *uri = key_name_format_uri(command->session.slot_label, import->label.data, import->label.size, import->id.data, import->id.size, KEY_CLASS_ANY);
+	json_put_unsigned(result, "slot", command->session.slot);
+	json_put_text(result, "label", label);
+	json_put(result, "id", json_from_bytes(import->id.data, import->id.size));
+	json_put(result, "uri", uri ? json_from_text(uri) : NULL);
+	json_t *objects = json_put(result, "objects", json_array());
+	for (const struct import_step *step = import->steps; step < import->steps + import->step_count; step++) {
+		json_t *object = json_append(objects, json_object());
+		json_put_text(object, "object", step->object);
+		json_put_text(object, "outcome", step->outcome);
+		if (step->certificate)
+			json_put_text(object, "subject", import_format_subject(step->certificate).text);
+	}
+	json_print(result);
+	free(uri);
+}
+
+static void print_text(const struct import_command *command, const char *label)
+{
+	const struct import *import = &command->import;
+	printf("the key \"%s\" is in slot %lu%s", label, command->session.slot, import->id.size ? ", id " : "");
+	for (size_t i = 0; i < import->id.size; i++)
+		printf("%02x", import->id.data[i]);
+	printf("\n");
+	for (const struct import_step *step = import->steps; step < import->steps + import->step_count; step++) {
+		if (step->certificate)
+			printf("  %-11s  %-8s  %s\n", step->object, step->outcome, import_format_subject(step->certificate).text);
+		else
+			printf("  %-11s  %s\n", step->object, step->outcome);
+	}
+}
+
+static void print_result(const struct import_command *command)
+{
+	const struct import *import = &command->import;
+	char label[KEY_NAME_SIZE_MAX + 1];
+	snprintf(label, sizeof label, "%.*s", (int)import->label.size, (const char *)import->label.data);
+	if (command->options->json)
+		print_json(command, label);
+	else
+		print_text(command, label);
+	if (import->chain.left_out)
+		fprintf(stderr, "craton: certificates that are not in the key's chain were left out: %zu\n", import->chain.left_out);
+	if (import->has_other_protection)
+		fprintf(stderr, "craton: the key was in the slot before, and stays %s\n", import->is_extractable ? "not extractable" : "extractable");
+}
+
+/* ---- the command */
+
+/* A file is checked before the PIN is asked for. */
+static enum err run_import(struct import_command *command, struct complaint *complaint)
+{
+	const struct options *options = command->options;
+	enum err err = options->from_module ? ERR_OK : key_file_read(&command->file, complaint);
+	if (err == ERR_OK && options->certificate)
+		err = key_file_read(&command->extra, complaint);
+	if (err == ERR_OK && !options->from_module)
+		err = prepare_file(command, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = key_session_open(options, options->slot, &command->session, complaint);
+	if (err == ERR_OK && options->from_module)
+		err = prepare_move(command, complaint);
+	if (err == ERR_OK)
+		err = import_store(&command->import, &command->session, complaint);
+	if (err == ERR_OK)
+		print_result(command);
+	key_session_close(&command->session);
+	return err;
+}
+
+int key_import_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct import_command command = {
+		.options = options,
+		.import = { .source = options->operand, .is_extractable = options->extractable, .may_go_back = options->force },
+		.file = { .path = options->operand, .passphrase_file = options->passphrase_file, .wanted_alias = options->label },
+		.extra = { .path = options->certificate, .passphrase_file = options->passphrase_file, .wanted_alias = options->label },
+	};
+	enum err err = parse_name(&command, &complaint);
+	if (err == ERR_OK && !options->from_module && (options->from_token || options->from_pin_file))
+		err = complain(&complaint, ERR_CONFIG, "--from-token and --from-pin-file need --from-module FILE, the other token's PKCS#11 module");
+	if (err != ERR_OK) {
+		command_failed(&complaint);
+		return COMMAND_USAGE;
+	}
+	err = run_import(&command, &complaint);
+	import_finish(&command.import);
+	key_file_finish(&command.file);
+	key_file_finish(&command.extra);
+	source_token_close(&command.token);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}

@@ -1,0 +1,36 @@
+/* A file with a private key, certificates, or both: PEM, DER, PKCS #7, PKCS #12 or OpenSSH's own form. The content tells the form, not the name. */
+#pragma once
+#include "base/digest.h"
+#include "base/secret.h"
+
+#define KEY_FILE_SIZE_MAX (1 << 20) /* bytes */
+#define KEY_FILE_CERTIFICATES_MAX 256
+#define KEY_FILE_ALIAS_SIZE 256
+
+struct key_file {
+	/* The caller sets these, and zeroes the rest. */
+	const char *path;            /* "-": standard input */
+	const char *passphrase_file; /* NULL: the terminal */
+	const char *wanted_alias;    /* chooses among several keys of PKCS #12; may be NULL */
+
+	EVP_PKEY *key;                   /* NULL: certificates alone */
+	char alias[KEY_FILE_ALIAS_SIZE]; /* the key's friendlyName in PKCS #12, or empty */
+	X509 *certificates[KEY_FILE_CERTIFICATES_MAX]; /* each once */
+	size_t certificate_count;
+};
+
+/* ERR_CONFIG unless the file has one private key or a certificate, and nothing in it is damaged. Finish the file after an error, too. */
+enum err key_file_read(struct key_file *file, struct complaint *complaint);
+/* The same for the file's bytes. */
+enum err key_file_parse(struct key_file *file, struct bytes content, struct complaint *complaint);
+void key_file_finish(struct key_file *file);
+
+/* ---- for the decoders; a value belongs to the file from then on, also after an error */
+
+enum err key_file_add_key(struct key_file *file, EVP_PKEY *key, struct complaint *complaint);
+enum err key_file_add_certificate(struct key_file *file, X509 *certificate, struct complaint *complaint);
+
+/* RFC 7292. Sets *size to the bytes that it has taken. ERR_MALFORMED, without a complaint, if `der` does not begin with such a structure. */
+enum err pkcs12_decode(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint);
+/* The content of a block OPENSSH PRIVATE KEY (PROTOCOL.key in OpenSSH's sources). ERR_MALFORMED, without a complaint, if it is damaged. */
+enum err openssh_decode(struct key_file *file, struct bytes content, struct complaint *complaint);

@@ -1,0 +1,27 @@
+/* An OpenSSL key as PKCS#11 attributes (PKCS#11 3.1, chapter 6). `source` names the key in a complaint. */
+#pragma once
+#include "base/digest.h"
+#include "base/secret.h"
+#include "wire/encoding/attributes.h"
+
+#define KEY_SECRETS_MAX 6 /* of an RSA key */
+#define KEY_DEFAULT_ID_SIZE 20
+
+/* The secret attributes of a private key. Their values are in `memory`. */
+struct key_secrets {
+	CK_ATTRIBUTE list[KEY_SECRETS_MAX];
+	size_t count;
+	struct secret *memory;
+};
+
+/* Class, type and parts of the public key, the same for each encoding of the key. RSA-PSS counts as RSA. ERR_CONFIG for a type or curve that no slot has. */
+enum err key_parts_describe_public(const EVP_PKEY *key, const char *source, struct attribute_list *out, struct complaint *complaint);
+/* The same for the private key, with the uses that differ from the slot's defaults. ERR_CONFIG also if the parts do not fit each other. */
+enum err key_parts_describe_private(EVP_PKEY *key, const char *source, struct attribute_list *out, struct key_secrets *secrets, struct complaint *complaint);
+
+/* A hash that two keys share if they have the same public key. False for a key that key_parts_describe_public refuses. */
+bool key_parts_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE]);
+/* The part that tells a public key from others of its type: the modulus, the point or the value. */
+const Craton__Attribute *key_parts_find_distinct(const struct attribute_list *public_key);
+/* The SHA-1 of that part, without a DER header. NSS finds a certificate's key only by this CKA_ID. */
+void key_parts_choose_id(const struct attribute_list *public_key, uint8_t out[KEY_DEFAULT_ID_SIZE]);

@@ -1,0 +1,121 @@
+#include "cli/key/import/neighbours.h"
+#include "cli/key/import/key_parts.h"
+#include "cli/key/public.h"
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct bytes neighbours_get_value(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type)
+{
+	const Craton__Attribute *attribute = attribute_list_get(object, type);
+	return (struct bytes){ attribute ? attribute->value.data : NULL, attribute ? attribute->value.len : 0 };
+}
+
+static CK_RV add_native(struct attribute_list *out, CK_ATTRIBUTE_TYPE type, const struct buf *value)
+{
+	struct attribute_list one = { 0 };
+	CK_RV rv = attributes_from_template(&(CK_ATTRIBUTE){ type, value->data, value->size }, 1, &one);
+	if (rv == CKR_OK && attribute_list_set(out, type, one.items[0]->value.data, one.items[0]->value.len) != ERR_OK)
+		rv = CKR_HOST_MEMORY;
+	attribute_list_finish(&one);
+	return rv;
+}
+
+/* One at a time, since some modules stop at the first attribute that they lack. */
+CK_RV neighbours_read(const struct key_session *session, CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out)
+{
+	struct buf value;
+	CK_RV rv = CKR_OK;
+	buf_init(&value, ATTRIBUTE_SIZE_MAX);
+	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
+		rv = key_session_read(session, handle, types[i], &value);
+		if (rv == CKR_OK && value.size)
+			rv = add_native(out, types[i], &value);
+		else if (rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE)
+			rv = CKR_OK;
+	}
+	buf_finish(&value);
+	return rv;
+}
+
+CK_RV neighbours_read_object(const struct key_session *session, CK_OBJECT_HANDLE handle, struct attribute_list *out)
+{
+	static const CK_ATTRIBUTE_TYPE of_all[] = { CKA_CLASS, CKA_LABEL, CKA_ID, CKA_KEY_TYPE, CKA_EXTRACTABLE }, of_certificate[] = { CKA_VALUE };
+	static const CK_ATTRIBUTE_TYPE of_secret[] = { CKA_VALUE_LEN, CKA_CHECK_VALUE }, of_public[] = { PUBLIC_KEY_ATTRIBUTES };
+	static const CK_ATTRIBUTE_TYPE of_private[] = { CKA_PUBLIC_KEY_INFO, CKA_MODULUS, CKA_PUBLIC_EXPONENT };
+	CK_RV rv = neighbours_read(session, handle, KEY_TEMPLATE(of_all), out);
+	switch (rv == CKR_OK ? attribute_list_ulong(out, CKA_CLASS, CKO_DATA) : CKO_DATA) {
+	case CKO_CERTIFICATE:
+		return neighbours_read(session, handle, KEY_TEMPLATE(of_certificate), out);
+	case CKO_PUBLIC_KEY:
+		return neighbours_read(session, handle, KEY_TEMPLATE(of_public), out);
+	case CKO_PRIVATE_KEY:
+		return neighbours_read(session, handle, KEY_TEMPLATE(of_private), out);
+	case CKO_SECRET_KEY:
+		return neighbours_read(session, handle, KEY_TEMPLATE(of_secret), out);
+	default:
+		return rv;
+	}
+}
+
+struct key_mark neighbours_mark_key(const struct attribute_list *object)
+{
+	struct key_mark mark = { .is_known = false };
+	if (attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY) {
+		struct bytes parts[] = {
+			neighbours_get_value(object, CKA_CHECK_VALUE), neighbours_get_value(object, CKA_KEY_TYPE), neighbours_get_value(object, CKA_VALUE_LEN),
+		};
+		mark.is_known = parts[0].size > 0;
+		sha256(KEY_TEMPLATE(parts), mark.hash);
+		return mark;
+	}
+	EVP_PKEY *key = public_key_decode(object);
+	mark.is_known = key_parts_hash(key, mark.hash);
+	EVP_PKEY_free(key);
+	return mark;
+}
+
+static enum likeness compare_key(const struct attribute_list *object, const struct key_mark *mark)
+{
+	struct key_mark own = neighbours_mark_key(object);
+	if (!own.is_known || !mark->is_known)
+		return attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY ? LIKENESS_UNKNOWN : LIKENESS_OTHER;
+	return memcmp(own.hash, mark->hash, sizeof own.hash) == 0 ? LIKENESS_SAME : LIKENESS_OTHER;
+}
+
+static CK_RV add_neighbour(struct neighbours *neighbours, const struct key_session *session, CK_OBJECT_HANDLE handle, const struct key_mark *mark)
+{
+	for (size_t i = 0; i < neighbours->count; i++)
+		if (neighbours->handles[i] == handle)
+			return CKR_OK;
+	if (neighbours->count == NEIGHBOURS_MAX)
+		return CKR_BUFFER_TOO_SMALL;
+	struct attribute_list *object = &neighbours->attributes[neighbours->count];
+	CK_RV rv = neighbours_read_object(session, handle, object);
+	CK_OBJECT_CLASS class = attribute_list_ulong(object, CKA_CLASS, CKO_DATA);
+	if (rv != CKR_OK || class < CKO_CERTIFICATE || class > CKO_SECRET_KEY) {
+		attribute_list_finish(object);
+		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv; /* destroyed since the search */
+	}
+	neighbours->handles[neighbours->count] = handle;
+	neighbours->list[neighbours->count++] =
+	        (struct neighbour){ class, neighbours_get_value(object, CKA_LABEL), neighbours_get_value(object, CKA_ID), compare_key(object, mark) };
+	return CKR_OK;
+}
+
+CK_RV neighbours_search(struct neighbours *neighbours, const struct key_session *session, CK_ATTRIBUTE *template, size_t count, const struct key_mark *mark)
+{
+	struct key_handles found;
+	CK_RV rv = key_session_find(session, template, count, &found);
+	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
+		rv = add_neighbour(neighbours, session, found.list[i], mark);
+	free(found.list);
+	return rv;
+}
+
+void neighbours_destroy(struct neighbours *neighbours)
+{
+	for (size_t i = 0; neighbours && i < neighbours->count; i++)
+		attribute_list_finish(&neighbours->attributes[i]);
+	free(neighbours);
+}

@@ -1,0 +1,32 @@
+/* The objects of a token that an import has to know: their attributes, and whether they are of the imported key. */
+#pragma once
+#include "cli/key/import/placement.h"
+#include "cli/key/session.h"
+#include "wire/encoding/attributes.h"
+
+#define NEIGHBOURS_MAX 1024
+
+/* A hash of the public key, or of a secret key's type, length and check value. */
+struct key_mark {
+	bool is_known;
+	uint8_t hash[SHA256_SIZE];
+};
+
+struct neighbours {
+	size_t count;
+	struct neighbour list[NEIGHBOURS_MAX]; /* each points into its attributes */
+	struct attribute_list attributes[NEIGHBOURS_MAX];
+	CK_OBJECT_HANDLE handles[NEIGHBOURS_MAX];
+};
+
+/* Empty if the list does not have it. */
+struct bytes neighbours_get_value(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type);
+/* Adds those of `types` that the object has and shows. Works with any module. */
+CK_RV neighbours_read(const struct key_session *session, CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out);
+/* The same for its name and public parts. The value of a private or secret key is never read. */
+CK_RV neighbours_read_object(const struct key_session *session, CK_OBJECT_HANDLE handle, struct attribute_list *out);
+struct key_mark neighbours_mark_key(const struct attribute_list *object);
+
+/* Adds the keys and certificates that match, each once, and compares them with `mark`. CKR_BUFFER_TOO_SMALL beyond NEIGHBOURS_MAX. */
+CK_RV neighbours_search(struct neighbours *neighbours, const struct key_session *session, CK_ATTRIBUTE *template, size_t count, const struct key_mark *mark);
+void neighbours_destroy(struct neighbours *neighbours); /* from calloc; accepts NULL */

@@ -1,0 +1,143 @@
+/* PKCS12_parse would keep the first key of a Java key store and drop the others without a word, so the bags are read one by one. */
+#include "cli/key/import/key_file.h"
+#include "pki/key.h"
+#include <openssl/pkcs12.h>
+#include <string.h>
+#include <strings.h>
+
+#define NESTING_MAX 4
+
+typedef STACK_OF(PKCS12_SAFEBAG) bag_list;
+
+struct archive {
+	struct key_file *file;
+	PKCS12 *pkcs12;
+	const char *password; /* NULL and "" are different passwords (RFC 7292, B.1) */
+	int password_size;
+	size_t key_count;
+	char aliases[384];    /* of all keys, for a complaint */
+	bool has_wanted_key;
+	enum err err;
+	struct complaint *complaint;
+};
+
+static void keep_key(struct archive *archive, EVP_PKEY *key, const char *alias)
+{
+	struct key_file *file = archive->file;
+	size_t size = strlen(archive->aliases);
+	snprintf(archive->aliases + size, sizeof archive->aliases - size, "%s\"%s\"", size ? ", " : "", alias);
+	archive->key_count++;
+	if (archive->has_wanted_key) {
+		EVP_PKEY_free(key);
+		return;
+	}
+	archive->has_wanted_key = file->wanted_alias && strcasecmp(file->wanted_alias, alias) == 0; /* Java stores aliases in lower case */
+	EVP_PKEY_free(file->key);
+	file->key = key;
+	snprintf(file->alias, sizeof file->alias, "%s", alias);
+}
+
+static bool read_key(struct archive *archive, PKCS12_SAFEBAG *bag)
+{
+	bool is_plain = PKCS12_SAFEBAG_get_nid(bag) == NID_keyBag;
+	PKCS8_PRIV_KEY_INFO *decrypted = is_plain ? NULL : PKCS12_decrypt_skey(bag, archive->password, archive->password_size);
+	const PKCS8_PRIV_KEY_INFO *info = is_plain ? PKCS12_SAFEBAG_get0_p8inf(bag) : decrypted;
+	EVP_PKEY *key = info ? EVP_PKCS82PKEY(info) : NULL;
+	PKCS8_PRIV_KEY_INFO_free(decrypted);
+	if (!key)
+		return false;
+	char *alias = PKCS12_get_friendlyname(bag);
+	keep_key(archive, key, alias ? alias : "");
+	OPENSSL_free(alias);
+	return true;
+}
+
+static bool read_certificate(struct archive *archive, const PKCS12_SAFEBAG *bag)
+{
+	X509 *certificate = PKCS12_SAFEBAG_get1_cert(bag);
+	if (certificate && archive->err == ERR_OK)
+		archive->err = key_file_add_certificate(archive->file, certificate, archive->complaint);
+	else
+		X509_free(certificate);
+	return certificate != NULL;
+}
+
+static bool read_bags(struct archive *archive, const bag_list *bags, unsigned depth)
+{
+	bool is_read = bags && depth < NESTING_MAX;
+	for (int i = 0; is_read && i < sk_PKCS12_SAFEBAG_num(bags); i++) {
+		PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(bags, i);
+		int type = PKCS12_SAFEBAG_get_nid(bag);
+		if (type == NID_keyBag || type == NID_pkcs8ShroudedKeyBag)
+			is_read = read_key(archive, bag);
+		else if (type == NID_certBag && PKCS12_SAFEBAG_get_bag_nid(bag) == NID_x509Certificate)
+			is_read = read_certificate(archive, bag);
+		else if (type == NID_safeContentsBag)
+			is_read = read_bags(archive, PKCS12_SAFEBAG_get0_safes(bag), depth + 1);
+	}
+	return is_read;
+}
+
+static bool read_safes(struct archive *archive)
+{
+	STACK_OF(PKCS7) *safes = PKCS12_unpack_authsafes(archive->pkcs12);
+	bool is_read = safes != NULL;
+	for (int i = 0; is_read && i < sk_PKCS7_num(safes); i++) {
+		PKCS7 *safe = sk_PKCS7_value(safes, i);
+		bag_list *bags = PKCS7_type_is_data(safe) ? PKCS12_unpack_p7data(safe) : PKCS12_unpack_p7encdata(safe, archive->password, archive->password_size);
+		is_read = read_bags(archive, bags, 0);
+		sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
+	}
+	sk_PKCS7_pop_free(safes, PKCS7_free);
+	return is_read;
+}
+
+/* Whether the password is right. Without a MAC, only decrypting tells. */
+static bool open_archive(void *context, const struct secret *password)
+{
+	struct archive *archive = context;
+	bool has_mac = PKCS12_mac_present(archive->pkcs12);
+	archive->password = (const char *)password->data;
+	archive->password_size = (int)password->size;
+	archive->key_count = 0;
+	archive->aliases[0] = '\0';
+	if (has_mac && !PKCS12_verify_mac(archive->pkcs12, archive->password, archive->password_size))
+		return false;
+	if (read_safes(archive))
+		return true;
+	if (has_mac)
+		archive->err = complain(archive->complaint, ERR_CONFIG,
+		                        "%s: the passphrase is right, but a part cannot be decrypted: it has a passphrase of its own, or a cipher that this "
+		                        "host's OpenSSL lacks; export it again with one passphrase and AES", archive->file->path);
+	return has_mac;
+}
+
+static enum err read_archive(struct archive *archive)
+{
+	const struct key_file *file = archive->file;
+	bool is_open = open_archive(archive, &(struct secret){ (uint8_t[]){ 0 }, 0 }) || open_archive(archive, &(struct secret){ NULL, 0 });
+	enum err err = is_open ? ERR_OK : pki_passphrase_try(file->path, file->passphrase_file, open_archive, archive, archive->complaint);
+	if (err != ERR_OK || archive->err != ERR_OK)
+		return err != ERR_OK ? err : archive->err;
+	if (archive->key_count > 1 && !archive->has_wanted_key)
+		return complain(archive->complaint, ERR_CONFIG, "%s: holds %zu private keys; choose one with --label: %s", file->path, archive->key_count,
+		                archive->aliases);
+	return ERR_OK;
+}
+
+enum err pkcs12_decode(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+{
+	const unsigned char *at = der.data;
+	struct archive archive = { .file = file, .pkcs12 = d2i_PKCS12(NULL, &at, (long)der.size), .complaint = complaint };
+	if (!archive.pkcs12)
+		return ERR_MALFORMED;
+	*size = (size_t)(at - (const unsigned char *)der.data);
+	EVP_PKEY *earlier = file->key;
+	file->key = NULL;
+	enum err err = read_archive(&archive);
+	PKCS12_free(archive.pkcs12);
+	if (err == ERR_OK && earlier)
+		return key_file_add_key(file, earlier, complaint);
+	EVP_PKEY_free(earlier);
+	return err;
+}

@@ -1,0 +1,24 @@
+/* The bytes of a file for `craton key import`. */
+#include "cli/key/import/chain.h"
+#include "cli/key/import/key_parts.h"
+#include "tests/fuzz/fuzz.h"
+#include <assert.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct key_file file = { .path = "input", .passphrase_file = "" }; /* no passphrase, and no question on the terminal */
+	struct attribute_list public_key = { 0 };
+	struct complaint complaint = { "" };
+	struct chain chain;
+	uint8_t id[KEY_DEFAULT_ID_SIZE];
+	enum err err = key_file_parse(&file, (struct bytes){ data, size }, &complaint);
+	assert(err == ERR_OK ? file.key || file.certificate_count : complaint.text[0]);
+	if (err == ERR_OK && key_parts_describe_public(file.key, "input", &public_key, NULL) == ERR_OK) {
+		key_parts_choose_id(&public_key, id);
+		chain_select(file.key, &file, &file, &chain);
+	}
+	chain_find_leaf(&file);
+	attribute_list_finish(&public_key);
+	key_file_finish(&file);
+	return 0;
+}

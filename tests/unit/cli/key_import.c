@@ -1,0 +1,236 @@
+/* The parts of `craton key import` that need no slot, and public keys as text. It runs in the top of the source tree. */
+#include "base/file.h"
+#include "cli/key/import/chain.h"
+#include "cli/key/import/key_parts.h"
+#include "cli/key/import/placement.h"
+#include "cli/key/public.h"
+#include "tests/check.h"
+#include <openssl/pkcs12.h>
+#include <unistd.h>
+
+#define CORPUS "tests/fuzz/corpus/key_file/"
+#define TEXT(text) ((struct bytes){ (text), strlen(text) })
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+#define CHECK_COMPLAINT(part) CU_ASSERT_STRING_EQUAL(strstr(complaint.text, part) ? (part) : complaint.text, part)
+
+static char passphrase_file[] = "/tmp/craton-passphrase-XXXXXX";
+static struct key_file sample = { .path = CORPUS "pem" }, file;
+static struct buf pem;
+static struct complaint complaint;
+
+static void set_up(void)
+{
+	close(mkstemp(passphrase_file));
+	buf_init(&pem, KEY_FILE_SIZE_MAX);
+	CU_ASSERT_EQUAL_FATAL(file_read(sample.path, &pem), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(key_file_read(&sample, &complaint), ERR_OK);
+}
+
+static void tear_down(void)
+{
+	unlink(passphrase_file);
+	buf_finish(&pem);
+	key_file_finish(&sample);
+	key_file_finish(&file);
+}
+
+static enum err parse_bytes(const void *data, size_t size, const char *passphrase, const char *alias)
+{
+	key_file_finish(&file);
+	file = (struct key_file){ .path = "f", .passphrase_file = passphrase_file, .wanted_alias = alias };
+	FILE *out = fopen(passphrase_file, "w");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(out);
+	fputs(passphrase, out);
+	fclose(out);
+	return key_file_parse(&file, (struct bytes){ data, size }, &complaint);
+}
+
+static void check_sample(enum err err)
+{
+	CU_ASSERT_STRING_EQUAL_FATAL(err == ERR_OK ? "" : complaint.text, "");
+	CHECK_EQUAL(EVP_PKEY_eq(file.key, sample.key), 1);
+	CHECK_EQUAL(file.certificate_count, 1);
+}
+
+/* ---- files */
+
+static enum err parse_saved(const char *start, const char *line_end, bool is_wide)
+{
+	struct buf text;
+	buf_init(&text, KEY_FILE_SIZE_MAX);
+	buf_add(&text, start, strlen(start));
+	for (size_t i = 0; i < pem.size; i++) {
+		struct bytes piece = pem.data[i] == '\n' ? TEXT(line_end) : (struct bytes){ &pem.data[i], 1 };
+		buf_add(&text, piece.data, piece.size);
+		buf_add(&text, "", is_wide);
+	}
+	enum err err = parse_bytes(text.data, text.size, "", NULL);
+	buf_finish(&text);
+	return err;
+}
+
+static void pem_is_read_however_it_was_saved(void)
+{
+	static const char *const line_ends[] = { "\r\n", "\r", " ", "", "\n\n", "\n    ", "\\n" };
+	for (size_t i = 0; i < COUNT(line_ends); i++)
+		check_sample(parse_saved("\xef\xbb\xbf", line_ends[i], false));
+	check_sample(parse_saved("\xff\xfe", "\n", true));
+	CHECK_EQUAL(parse_saved("# ", "\n# ", false), ERR_CONFIG);
+}
+
+static void damaged_block_is_refused_with_its_line(void)
+{
+	static const char *const cases[][2] = {
+		{ "text\r\n-----BEGIN CERTIFICATE-----\nMIIB\n-----BEGIN PRIVATE KEY-----\n", "f:2: the block has no END line" },
+		{ "-----BEGIN CERTIFICATE-----\nMI?B\n-----END CERTIFICATE-----\n", "f:1: the block is not valid Base64" },
+		{ "\n\n-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n", "f:3: the CERTIFICATE is damaged" },
+		{ "ssh-ed25519 AAAA", "only a public key" },
+		{ "\xfe\xed\xfe\xed", "keytool -importkeystore" },
+		{ "", "is empty" },
+	};
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		CHECK_EQUAL(parse_bytes(cases[i][0], strlen(cases[i][0]), "", NULL), ERR_CONFIG);
+		CHECK_COMPLAINT(cases[i][1]);
+	}
+}
+
+static enum err parse_pkcs12(PKCS12 *pkcs12, const char *passphrase, const char *alias)
+{
+	unsigned char *der = NULL;
+	int size = i2d_PKCS12(pkcs12, &der);
+	CU_ASSERT_TRUE_FATAL(size > 0);
+	enum err err = parse_bytes(der, (size_t)size, passphrase, alias);
+	OPENSSL_free(der);
+	PKCS12_free(pkcs12);
+	return err;
+}
+
+/* As Windows exports it. */
+static PKCS12 *create_old_pkcs12(const char *password)
+{
+	OSSL_LIB_CTX *previous = OSSL_LIB_CTX_set0_default(digest_context());
+	PKCS12 *pkcs12 = PKCS12_create(password, "web", sample.key, sample.certificates[0], NULL, NID_pbe_WithSHA1And3_Key_TripleDES_CBC,
+	                               NID_pbe_WithSHA1And40BitRC2_CBC, 1, 1, 0);
+	OSSL_LIB_CTX_set0_default(previous);
+	return pkcs12;
+}
+
+static void pkcs12_opens_with_old_ciphers_and_any_password(void)
+{
+	check_sample(parse_pkcs12(create_old_pkcs12(""), "unused", NULL));
+	check_sample(parse_pkcs12(create_old_pkcs12(NULL), "unused", NULL));
+	check_sample(parse_pkcs12(create_old_pkcs12("p\xc3\xa4\xe2\x82\xac"), "\xef\xbb\xbfp\xc3\xa4\xe2\x82\xac\r\n", NULL));
+	CU_ASSERT_STRING_EQUAL(file.alias, "web");
+	CHECK_EQUAL(parse_pkcs12(create_old_pkcs12("right"), "wrong", NULL), ERR_CONFIG);
+	CHECK_COMPLAINT("the passphrase is wrong");
+}
+
+static PKCS12 *create_key_store(EVP_PKEY *second)
+{
+	STACK_OF(PKCS12_SAFEBAG) *bags = NULL;
+	STACK_OF(PKCS7) *safes = NULL;
+	PKCS12_add_friendlyname_utf8(PKCS12_add_key(&bags, sample.key, 0, 1, -1, NULL), "one", -1);
+	PKCS12_add_friendlyname_utf8(PKCS12_add_key(&bags, second, 0, 1, -1, NULL), "two", -1);
+	PKCS12_add_safe(&safes, bags, -1, 0, NULL);
+	PKCS12 *pkcs12 = PKCS12_add_safes(safes, 0);
+	sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
+	sk_PKCS7_pop_free(safes, PKCS7_free);
+	return pkcs12;
+}
+
+static void label_chooses_among_the_keys_of_pkcs12(void)
+{
+	EVP_PKEY *second = EVP_PKEY_Q_keygen(digest_context(), NULL, "ED25519");
+	CHECK_EQUAL(parse_pkcs12(create_key_store(second), "", NULL), ERR_CONFIG);
+	CHECK_COMPLAINT("--label: \"one\", \"two\"");
+	CHECK_EQUAL(parse_pkcs12(create_key_store(second), "", "one"), ERR_OK);
+	CHECK_EQUAL(EVP_PKEY_eq(file.key, sample.key), 1);
+	CHECK_EQUAL(parse_pkcs12(create_key_store(second), "", "Two"), ERR_OK);
+	CHECK_EQUAL(EVP_PKEY_eq(file.key, second), 1);
+	EVP_PKEY_free(second);
+}
+
+/* The lines are those of ssh-keygen -y. */
+static void openssh_key_gives_the_public_line_of_ssh_keygen(void)
+{
+	static const char *const cases[][2] = {
+		{ CORPUS "openssh-ecdsa",
+		  "ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBKBAhGoWmUaEN/jd/0PmdULNKvPz75IBNyHaz2"
+		  "oTXtb2AwBmpG7IjjPPTlbTjd4X4Y2+CBlSaooorUWu4qWYVGY=" },
+		{ CORPUS "openssh-ed25519",
+		  "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIE6F8QWSwJM7JNBOg4D7ycJ5oFTtEzPCYE0d0ZN+GmZa" },
+		{ CORPUS "openssh-rsa",
+		  "ssh-rsa AAAAB3NzaC1yc2EAAAADAQABAAAAgQC7oLkfr1rZSrkOfrUJvFyPTX1nsjWLagNvNb9YeO5ZWh28hIeoabRwvC2+7D08wlx65VQFk2"
+		  "8jYqmRnw3nVojeDTJtA0W/Z7ODUou61u0jFHBdSnb5bYb0O+Tqr+uxGOALfqa2gkaRhswMsR491PLFT0/4r/p12GvDvArzpLRWjw==" },
+	};
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		struct key_file key = { .path = cases[i][0] };
+		struct attribute_list object = { 0 };
+		struct buf line;
+		char expected[512];
+		buf_init(&line, PUBLIC_KEY_TEXT_SIZE_MAX);
+		CU_ASSERT_EQUAL_FATAL(key_file_read(&key, &complaint), ERR_OK);
+		CHECK_EQUAL(key_parts_describe_public(key.key, "f", &object, &complaint), ERR_OK);
+		attribute_list_set(&object, CKA_LABEL, "a\nb", 3);
+		CHECK_EQUAL(public_key_write_ssh(&object, &line, &complaint), ERR_OK);
+		buf_add_u8(&line, 0);
+		snprintf(expected, sizeof expected, "%s a\\x0ab\n", cases[i][1]);
+		CU_ASSERT_STRING_EQUAL(line.data, expected);
+		buf_finish(&line);
+		attribute_list_finish(&object);
+		key_file_finish(&key);
+	}
+}
+
+static void certificate_of_another_key_is_not_selected(void)
+{
+	struct key_file none = { .path = NULL };
+	struct chain chain;
+	EVP_PKEY *other = EVP_PKEY_Q_keygen(digest_context(), NULL, "EC", "P-256");
+	chain_select(other, &sample, &none, &chain);
+	CHECK_EQUAL(chain.count, 0);
+	CU_ASSERT_FALSE(chain_fits_file(&chain, &sample));
+	chain_select(sample.key, &none, &sample, &chain);
+	CHECK_EQUAL(chain.count, 1);
+	CU_ASSERT_TRUE(chain_fits_file(&chain, &sample));
+	EVP_PKEY_free(other);
+}
+
+/* ---- names */
+
+#define OBJECT(class, label, id, likeness) { CKO_##class, TEXT(label), TEXT(id), LIKENESS_##likeness }
+#define CHECK_PLACE(request, expected_verdict, expected_name, ...)                                                                      \
+	do {                                                                                                                            \
+		struct neighbour objects[] = { __VA_ARGS__ };                                                                           \
+		struct placement place = placement_decide(&(request), objects, COUNT(objects));                                         \
+		char name[64];                                                                                                          \
+		snprintf(name, sizeof name, "%.*s/%.*s", (int)place.label.size, (const char *)place.label.data, (int)place.id.size,     \
+		         (const char *)place.id.data);                                                                                  \
+		CHECK_EQUAL(place.verdict, PLACEMENT_##expected_verdict);                                                               \
+		CU_ASSERT_STRING_EQUAL(name, expected_name);                                                                            \
+	} while (0)
+
+static void new_key_takes_no_name_that_is_in_use(void)
+{
+	struct placement_request key = { TEXT("web"), TEXT("1"), .is_label_given = true, .has_key = true };
+	CHECK_PLACE(key, NEW, "web/1", OBJECT(PRIVATE_KEY, "old", "2", SAME));
+	CHECK_PLACE(key, LABEL_TAKEN, "web/1", OBJECT(SECRET_KEY, "web", "2", OTHER));
+	CHECK_PLACE(key, LABEL_TAKEN, "web/1", OBJECT(PRIVATE_KEY, "web", "1", UNKNOWN));
+	CHECK_PLACE(key, LABEL_TAKEN, "web/1", OBJECT(CERTIFICATE, "web", "1", SAME), OBJECT(PRIVATE_KEY, "web", "2", OTHER));
+	CHECK_PLACE(key, ID_TAKEN, "web/1", OBJECT(PRIVATE_KEY, "old", "1", SAME));
+}
+
+static void key_in_the_slot_keeps_its_name(void)
+{
+	struct placement_request key = { TEXT("file"), TEXT("1"), .has_key = true }, certificate = { TEXT("file"), TEXT("1"), .has_key = false };
+	CHECK_PLACE(key, KNOWN, "web/2", OBJECT(PUBLIC_KEY, "web", "2", SAME), OBJECT(PRIVATE_KEY, "web", "2", UNKNOWN));
+	CHECK_PLACE(key, LABEL_TAKEN, "web/2", OBJECT(PUBLIC_KEY, "web", "2", SAME), OBJECT(PRIVATE_KEY, "web", "2", OTHER));
+	CHECK_PLACE(certificate, KNOWN, "web/2", OBJECT(PRIVATE_KEY, "", "2", SAME), OBJECT(CERTIFICATE, "web", "2", SAME), OBJECT(PRIVATE_KEY, "web", "3", OTHER));
+	CHECK_PLACE(certificate, AMBIGUOUS, "a/2", OBJECT(PRIVATE_KEY, "a", "2", SAME), OBJECT(PRIVATE_KEY, "b", "3", SAME));
+	CHECK_PLACE(certificate, NO_KEY, "web/2", OBJECT(CERTIFICATE, "web", "2", SAME));
+}
+
+TESTS_WITH("cli key import", set_up, tear_down, SAY(pem_is_read_however_it_was_saved), SAY(damaged_block_is_refused_with_its_line),
+           SAY(pkcs12_opens_with_old_ciphers_and_any_password), SAY(label_chooses_among_the_keys_of_pkcs12),
+           SAY(openssh_key_gives_the_public_line_of_ssh_keygen), SAY(certificate_of_another_key_is_not_selected), SAY(new_key_takes_no_name_that_is_in_use),
+           SAY(key_in_the_slot_keeps_its_name))
