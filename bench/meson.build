@@ -6,3 +6,5 @@ craton_load = executable('craton-load', 'load.c', build_by_default: get_option('
   dependencies: [p11kit_header, crypto, threads, cc.find_library('dl')])
 # Directories of up to a million objects, for how cost grows with them.
 craton_objects = executable('craton-objects', 'objects.c', build_by_default: get_option('tests'), include_directories: top, dependencies: node_dep)
+# Queries of an audit trail of up to ten million records.
+executable('craton-audit-bench', 'audit.c', build_by_default: get_option('tests'), include_directories: top, dependencies: store_dep)

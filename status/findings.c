@@ -191,6 +191,9 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 	[FINDING_OLD_TICKETS] = { "old_tickets", NOTE, TRAIT_NOT_DEV,
 		"accepts login tickets of release 0.1.0, which can be forged with the cluster secret",
 		"$1`craton cluster end-old-logins` ends them" },
+	[FINDING_AUDIT_LOWERED] = { "audit_lowered", NOTE, 0,
+		"will prune audit records in $1 h, because audit-size or audit-retention was lowered",
+		"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that command as root on a node to prune now" },
 
 	/* Backups and spare tokens */
 	[FINDING_BACKUP_MISSING] = { "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,

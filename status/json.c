@@ -65,6 +65,25 @@ static void add_resources(json_t *object, const Craton__Status *status)
 	json_put_bool(object, "directory_nearly_full", status_is_nearly_full(status));
 }
 
+static void add_audit_chain(json_t *object, const Craton__AuditChainStatus *chain)
+{
+	json_put_unsigned(object, "first", chain->first);
+	json_put_signed(object, "first_ms", chain->first_ms);
+	json_put_unsigned(object, "head", chain->head);
+	json_put(object, "hash", json_from_bytes(chain->hash.data, chain->hash.len));
+	json_put_unsigned(object, "bytes", chain->bytes);
+}
+
+static void add_audit(json_t *object, const Craton__Status *status)
+{
+	if (status->n_audit_chains <= CRATON__AUDIT_CHAIN__AUDIT_USES)
+		return;
+	json_t *audit = json_put(object, "audit", json_object());
+	add_audit_chain(json_put(audit, "changes", json_object()), status->audit_chains[CRATON__AUDIT_CHAIN__AUDIT_CHANGES]);
+	add_audit_chain(json_put(audit, "uses", json_object()), status->audit_chains[CRATON__AUDIT_CHAIN__AUDIT_USES]);
+	json_put_unsigned(audit, "hold_seconds", status->audit_hold_seconds);
+}
+
 static void add_trouble(json_t *object, const struct cluster_view *view, const struct view_member *member)
 {
 	struct cluster_finding trouble;
@@ -88,6 +107,7 @@ void status_add_member_json(json_t *object, const struct cluster_view *view, con
 	add_log(object, status);
 	add_resources(object, status);
 	json_put(object, "digest", json_from_bytes(status->digest.data, status->digest.len));
+	add_audit(object, status);
 	json_t *peers = json_put(object, "peers", json_array()), *counters = json_put(object, "counters", json_object());
 	for (size_t i = 0; i < status->n_peers; i++)
 		add_peer(json_append(peers, json_object()), status->peers[i]);

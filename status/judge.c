@@ -111,6 +111,8 @@ static void judge_upgrade(const struct judging *judging, const Craton__Status *f
 	}
 	if (facts->accepts_old_tickets)
 		judge_report(judging, FINDING_OLD_TICKETS, CLUSTER, DETAILS(facts->level < STATUS_OLD_TICKETS_LEVEL ? "after the upgrade, " : ""));
+	if (facts->audit_hold_seconds)
+		judge_report(judging, FINDING_AUDIT_LOWERED, CLUSTER, DETAILS(NUMBER((facts->audit_hold_seconds + 3599) / 3600)));
 }
 
 static void judge_spares(const struct judging *judging, const Craton__Status *facts)

@@ -40,6 +40,8 @@ struct audit_extent {
 };
 /* Both chains as of one moment, by Craton__AuditChain. *index is the last applied entry; `index` may be NULL. */
 enum err directory_audit_extents(struct directory *directory, struct audit_extent out[AUDIT_CHAIN_COUNT], uint64_t *index);
+/* The time left until a lowered bound takes effect; 0 if none waits. */
+enum err directory_audit_hold(struct directory *directory, int64_t *left_ms);
 
 #define AUDIT_PAGE_RECORDS_MAX 1000
 

@@ -1,5 +1,6 @@
 /* What an operator wants to know of a node, and the few things an operator may tell it. */
 #include "node/admin/status.h"
+#include "node/admin/trail_status.h"
 #include "node/backup/backups.h"
 #include "base/log/log.h"
 #include "node/admin/certificate.h"
@@ -271,6 +272,7 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	craton__status__init(body);
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
 	    add_level(node, body) && add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
+	    trail_describe(node, body) == ERR_OK &&
 	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body) && add_due_certificates(node, body))
 		return body;
 	craton__status__free_unpacked(body, NULL);

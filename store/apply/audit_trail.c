@@ -122,7 +122,7 @@ static enum err read_held(struct database *database, struct audit_trail *out)
 	struct cursor cursor = cursor_over(value, sizeof value);
 	out->held.size = get_lower(cursor_u64(&cursor), QUANTITY_MAX);
 	out->held.retention_ms = get_lower(cursor_u64(&cursor), QUANTITY_MAX);
-	out->held_until_ms = (int64_t)get_lower(cursor_u64(&cursor), INT64_MAX);
+	out->held_until_ms = (int64_t)get_lower(cursor_u64(&cursor), INT64_MAX / 2);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -182,6 +182,21 @@ enum err audit_lower_due_time(struct database *database, int64_t now_ms, int64_t
 		first_ms = trail.held_until_ms;
 	*due_ms = first_ms < *due_ms ? first_ms : *due_ms;
 	return ERR_OK;
+}
+
+enum err directory_audit_hold(struct directory *directory, int64_t *left_ms)
+{
+	struct database *reader = NULL;
+	struct retention_time time = { 0, 0 };
+	struct audit_trail trail = { .held_until_ms = 0 };
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = read_held(reader, &trail);
+	if (err == ERR_OK)
+		err = retention_read(reader, &time);
+	readers_return(directory->readers, reader);
+	*left_ms = trail.held_until_ms > time.now_ms ? trail.held_until_ms - time.now_ms : 0;
+	return err;
 }
 
 static enum err write_held(struct directory *directory, struct audit_bounds held, int64_t until_ms)

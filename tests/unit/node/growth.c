@@ -3,6 +3,7 @@
 #include "node/monitor/peer_disks.h"
 #include "status/vitals.h"
 #include "node/object/creation.h"
+#include "store/audit.h"
 #include "store/size.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
@@ -286,6 +287,30 @@ static void retry_is_not_refused_while_its_first_attempt_may_be_committed(void)
 	CHECK_EQUAL(count_of("retried"), 1);
 }
 
+static struct audit_extent get_changes(void)
+{
+	struct audit_extent extents[AUDIT_CHAIN_COUNT];
+	CU_ASSERT_EQUAL_FATAL(directory_audit_extents(house.node->directory, extents, NULL), ERR_OK);
+	return extents[CRATON__AUDIT_CHAIN__AUDIT_CHANGES];
+}
+
+/* A line for each record: action, outcome, and "from" if it names another object. */
+static void check_changes(uint64_t after, const char *expected)
+{
+	struct audit_detail text;
+	Craton__AuditPage *page;
+	CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &(struct audit_query){ .after = after }, &page), ERR_OK);
+	audit_detail_begin(&text);
+	for (size_t i = 0; i < page->n_records; i++) {
+		const Craton__AuditRecord *record = page->records[i];
+		audit_detail_add(&text, "%s %s%s\n", record->action, record->outcome, strstr(record->detail, " from=") ? " from" : "");
+		CU_ASSERT_STRING_EQUAL(record->client, talk.client.name);
+		CU_ASSERT_STRING_EQUAL(record->node, house.config.name);
+	}
+	CU_ASSERT_STRING_EQUAL(text.text, expected);
+	craton__audit_page__free_unpacked(page, NULL);
+}
+
 /* A pair whose large session half stays in the record of its request. */
 static void store_large_record(void)
 {
@@ -318,7 +343,79 @@ static void expired_records_make_room_in_a_full_directory(void)
 	leave_room(0);
 	CHECK_EQUAL(store_data(10, NULL), CKR_DEVICE_MEMORY);
 	stepped_clock_advance(2 * CARRIED_AGE_MS);
+	uint64_t before = get_changes().last;
 	CHECK_EQUAL(store_data(10, NULL), CKR_OK);
+	check_changes(before, "object.import ok\n");
+}
+
+static void audit_records_tell_how_an_object_was_made(void)
+{
+	begin_alone();
+	strcpy(talk.client.name, "uid:0");
+	uint64_t before = get_changes().last;
+	struct key wrapper = wrapping_key(), loose = loose_key(true);
+	Craton__Reply *wrapped = wrap(&wrapper.ref, &loose.ref);
+	CHECK_EQUAL(rv_of(unwrap(&wrapper.ref, &wrapped->crypt->data, FLAGS({ CKA_TOKEN, true }))), CKR_OK);
+	CHECK_EQUAL(rv_of(copy(&loose.ref, FLAGS({ CKA_TOKEN, true }))), CKR_OK);
+	CHECK_EQUAL(store_data(10, NULL), CKR_OK);
+	check_changes(before, "object.generate ok\nobject.generate ok\nobject.unwrap ok from\nobject.copy ok from\nobject.import ok\n");
+	reply_free(wrapped);
+	reply_free(loose.reply);
+	reply_free(wrapper.reply);
+}
+
+static void refusal_is_recorded_only_with_a_login(void)
+{
+	for (int is_logged_in = 0; is_logged_in <= 1; is_logged_in++) {
+		begin_alone();
+		set_objects_max(1);
+		talk.client.may_administer = false;
+		talk.ticket_size = is_logged_in ? talk.ticket_size : 0;
+		uint64_t before = get_changes().last;
+		fake_before_next(store_through_another_node, NULL);
+		CHECK_EQUAL(store_data(10, NULL), CKR_DEVICE_MEMORY);
+		check_changes(before, is_logged_in ? "object.import ok\nobject.import over-quota\n" : "object.import ok\n");
+	}
+}
+
+static int64_t set_retention(char *value)
+{
+	int64_t left_ms;
+	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
+	body.name = (char[]){ "audit-retention" };
+	body.value = value;
+	REQUEST(CLUSTER_SET, cluster_set, body);
+	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
+	CHECK_EQUAL(directory_audit_hold(house.node->directory, &left_ms), ERR_OK);
+	return left_ms;
+}
+
+static void lower_retention_waits_unless_set_on_a_node(void)
+{
+	begin_alone();
+	stepped_clock_advance(120000);
+	talk.client.identity = (struct identity){ IDENTITY_ADMIN, "alice" };
+	CHECK_EQUAL(set_retention((char[]){ "1m" }), AUDIT_HOLD_MS);
+	talk.client.identity = (struct identity){ IDENTITY_LOCAL_USER, "uid:0" };
+	CHECK_EQUAL(set_retention((char[]){ "1m" }), 0);
+	CHECK_EQUAL(set_retention((char[]){ "400d" }), 0);
+}
+
+static void small_disk_bounds_the_audit_trail(void)
+{
+	char label[AUDIT_NAME_SIZE] = "";
+	begin_alone();
+	struct id id = generate_token_key("first");
+	memset(label, 'l', sizeof label - 1);
+	report_disk(100 * MIB, MIB);
+	stepped_clock_advance(1000);
+	uint64_t first = get_changes().first;
+	for (unsigned i = 0; i < 500 && get_changes().first == first; i++) {
+		label[0] = (char)('a' + i % 2);
+		CHECK_EQUAL(relabel(&id, label), CKR_OK);
+	}
+	CU_ASSERT(get_changes().first > first);
+	CU_ASSERT(get_changes().size < MIB / 4);
 }
 
 static void stop_node(void)
@@ -338,4 +435,8 @@ TESTS_WITH("node: growth", begin_alone, stop_node,
 	SAY(leader_is_quick_by_the_time_before_the_agreement),
 	SAY(creation_that_loses_the_last_place_of_the_quota_is_refused),
 	SAY(retry_is_not_refused_while_its_first_attempt_may_be_committed),
+	SAY(audit_records_tell_how_an_object_was_made),
+	SAY(refusal_is_recorded_only_with_a_login),
+	SAY(lower_retention_waits_unless_set_on_a_node),
+	SAY(small_disk_bounds_the_audit_trail),
 	SAY(expired_records_make_room_in_a_full_directory))

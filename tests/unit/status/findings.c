@@ -359,6 +359,9 @@ static void unfinished_upgrade_is_noted_without_reminders(void)
 	c->peer.version = TEXT("");
 	CHECK_BOTH("upgrade_unfinished c:member_outdated old_tickets");
 	cluster_reset(3);
+	a->status.audit_hold_seconds = 1;
+	CHECK_BOTH("audit_lowered");
+	cluster_reset(3);
 	a->status.level = 2;
 	a->status.gate_seconds = 1;
 	CHECK_BOTH("upgrade_ready");

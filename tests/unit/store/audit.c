@@ -365,6 +365,9 @@ static void a_remote_administrator_cannot_prune_at_once(void)
 	pass_time(RETENTION_STEP_MS);
 	apply_setting(TEXT("audit-retention"), TEXT("1m"), &source, NULL);
 	world_reopen(&world);
+	int64_t left_ms;
+	CHECK_EQUAL(directory_audit_hold(world.directory, &left_ms), ERR_OK);
+	CHECK_EQUAL(left_ms, AUDIT_HOLD_MS);
 	for (int64_t ms = RETENTION_STEP_MS; ms < AUDIT_HOLD_MS; ms += RETENTION_STEP_MS)
 		pass_time(RETENTION_STEP_MS - 1);
 	world_flush(&world);
