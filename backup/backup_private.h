@@ -20,8 +20,8 @@
 #define BACKUP_BLOCK_MAX (BACKUP_RECORD_MAX + 4)
 #define BACKUP_BLOCK_HEAD_SIZE 8
 
-/* Records that are still to come: settings, slots, objects. */
-#define BACKUP_KINDS 3
+/* Records that are still to come: settings, slots, destroyed, objects. */
+#define BACKUP_KINDS 4
 struct backup_count {
 	uint64_t left[BACKUP_KINDS];
 };

@@ -23,6 +23,12 @@ static inline int64_t backup_head_changed_ms(const Craton__BackupHead *head)
 	return head->time_ms < head->taken_ms ? head->time_ms : head->taken_ms;
 }
 
+/* Without the objects of destroyed slots. */
+static inline uint64_t backup_head_count_objects(const Craton__BackupHead *head)
+{
+	return head->objects > head->shelved ? head->objects - head->shelved : 0;
+}
+
 /* ---- writing */
 
 struct backup_writer;
@@ -47,6 +53,8 @@ const Craton__BackupHead *backup_reader_head(const struct backup_reader *reader)
 /* The next record, valid until the next call; NULL after the last one: then all of the file has been read, and hash, order and numbers were right.
  * ERR_REFUSED: a kind of record that this program does not know. Otherwise as backup_reader_open. */
 enum err backup_reader_next(struct backup_reader *reader, const Craton__BackupRecord **out, struct complaint *complaint);
+/* The content of a record of the kind `destroyed`: craton__destroyed__free_unpacked. ERR_MALFORMED, ERR_NO_MEMORY. */
+enum err backup_unpack_destroyed(const Craton__BackupRecord *record, Craton__Destroyed **out);
 /* After the last record: what a token of the domain has to confirm. */
 void backup_reader_seal(const struct backup_reader *reader, uint8_t hash[SHA256_SIZE], uint8_t mac[SHA256_SIZE]);
 uint64_t backup_reader_place(const struct backup_reader *reader, uint64_t *size); /* bytes read, of so many: for a progress line */

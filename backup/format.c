@@ -3,7 +3,7 @@
 
 struct backup_count backup_count_begin(const Craton__BackupHead *head)
 {
-	return (struct backup_count){ { head->settings, head->slots, head->objects } };
+	return (struct backup_count){ { head->settings, head->slots, head->destroyed, head->objects } };
 }
 
 static size_t kind_of(const Craton__BackupRecord *record)
@@ -13,8 +13,10 @@ static size_t kind_of(const Craton__BackupRecord *record)
 		return 0;
 	case CRATON__BACKUP_RECORD__CONTENT_SLOT:
 		return 1;
-	case CRATON__BACKUP_RECORD__CONTENT_OBJECT:
+	case CRATON__BACKUP_RECORD__CONTENT_DESTROYED:
 		return 2;
+	case CRATON__BACKUP_RECORD__CONTENT_OBJECT:
+		return 3;
 	default:
 		return BACKUP_KINDS;
 	}

@@ -132,6 +132,12 @@ bool access_administers(const struct identity *identity)
 	return identity->kind == IDENTITY_ADMIN || (uid_of(identity, &uid) && is_own(uid));
 }
 
+bool access_is_root(const struct identity *identity)
+{
+	uid_t uid;
+	return uid_of(identity, &uid) && uid == 0;
+}
+
 static bool user_name(const struct identity *identity, char name[ACCESS_NAME_SIZE])
 {
 	struct passwd entry, *user = NULL;

@@ -12,6 +12,8 @@ bool access_allowed(const struct node_config *config, const struct identity *ide
 enum err access_find_users(const struct node_config *config, struct complaint *complaint);
 /* Admin certificates; root and the daemon's own user on the Unix socket. */
 bool access_administers(const struct identity *identity);
+/* Root on the Unix socket. */
+bool access_is_root(const struct identity *identity);
 
 #define ACCESS_NAME_SIZE 80
 /* How slots' lists call it: "client:NAME", "user:bob"; "-" for one that no list can name. */

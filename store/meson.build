@@ -8,7 +8,7 @@ events_pb_dep = declare_dependency(link_with: events_pb_lib, sources: events_pb[
 
 store_lib = static_library('store',
   'certificates.c', 'directory.c', 'era.c', 'guesses.c', 'level.c', 'members.c', 'old_tickets.c', 'size.c', 'slot_access.c', 'suspend.c',
-  'quantity_setting.c', 'retention.c',
+  'grace.c', 'quantity_setting.c', 'retention.c', 'apply/destroyed.c', 'apply/destroyed_prune.c', 'read/destroyed.c', 'sql/destroyed.c', 'sql/shelf.c',
   'apply/audit_event.c', 'apply/audit_objects.c', 'apply/audit_trail.c', 'read/audit_query.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'transfer/audit_heads.c',
   'apply/apply.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c',
   'read/brief.c', 'read/find.c', 'read/find_keys.c', 'read/read.c', 'read/readers.c',

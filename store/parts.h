@@ -63,10 +63,11 @@ void news_finish(struct news *news);
 
 /* tables.c: rows in and out, with their search rows and the digest kept in step. Raft thread, inside a batch. */
 enum err table_object_find(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *version);
+enum err table_object_read(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out); /* *out is the caller's */
 /* An object with this slot and id must not be there (add) or must be (change, remove). */
 enum err table_object_add(struct directory *directory, const Craton__Object *object, uint64_t version);
-/* The same at a place of its own, above those of all others. */
-enum err table_object_put(struct directory *directory, const Craton__Object *object, uint64_t version, uint64_t place);
+/* The same at a place of its own, above those of all others, in its slot or on a shelf (destroyed.h). */
+enum err table_object_put(struct directory *directory, uint32_t slot, const Craton__Object *object, uint64_t version, uint64_t place);
 enum err table_object_change(struct directory *directory, const Craton__Object *object, uint64_t version);
 enum err table_object_remove(struct directory *directory, uint32_t slot, const struct id *id);
 /* Objects added between the two get their search rows with the second call, all at once: for a transaction that adds very many, or a directory that is
@@ -156,6 +157,9 @@ enum err apply_slot_logged_out(struct directory *directory, uint64_t index,
                                const Craton__SlotLoggedOut *event, struct request_record *record);
 /* quota.c: counts `stored` against the slot's quota, in place of the object `replaced` (or NULL), before the rows are written. Sets the outcome if it does not fit. */
 enum err quota_charge(struct directory *directory, uint32_t slot_id, const struct id *replaced, struct slot_usage stored, struct request_record *record);
+enum err quota_release(struct directory *directory, uint32_t slot_id, struct slot_usage freed);
+/* Sets slot->usage from the tables, with the destroyed objects that are kept. */
+enum err quota_recount(struct directory *directory, struct slot_record *slot);
 enum err apply_slot_set(struct directory *directory, const Craton__SlotSet *event, struct request_record *record);
 /* usage.c */
 enum err apply_usage_counted(struct directory *directory, const Craton__UsageCounted *event, struct request_record *record);

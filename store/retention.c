@@ -1,6 +1,6 @@
 #include "store/retention.h"
 #include "store/apply/audit_trail.h"
-#include "store/parts.h"
+#include "store/destroyed_private.h"
 
 #define SETTING_RETENTION_OFFSET "retention-offset" /* the clock of retention minus the log's time: u64, modulo 2^64 */
 #define OFFSET_SIZE 8
@@ -60,6 +60,8 @@ enum err directory_retention(struct directory *directory, struct retention_time 
 		err = retention_read(reader, out);
 	if (err == ERR_OK)
 		err = audit_lower_due_time(reader, out->now_ms, due_ms);
+	if (err == ERR_OK)
+		err = destroyed_read_due(reader, out->now_ms, due_ms);
 	readers_return(directory->readers, reader);
 	return err;
 }
@@ -100,5 +102,5 @@ enum err apply_tick(struct directory *directory, struct request_record *record)
 	if (directory->level < RETENTION_LEVEL)
 		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
-	return ERR_OK;
+	return destroyed_prune(directory);
 }

@@ -40,6 +40,10 @@ static enum err add_object(struct backup_contents *contents, const Craton__Backu
 {
 	struct backup_slot wanted = { .slot = object->slot };
 	struct backup_slot *slot = contents->slot_count ? bsearch(&wanted, contents->slots, contents->slot_count, sizeof wanted, compare) : NULL;
+	if (!slot && contents->shelved < contents->head->shelved) {
+		contents->shelved++;
+		return ERR_OK;
+	}
 	if (!slot)
 		return complain(complaint, ERR_DAMAGED, "the backup has an object of slot %" PRIu32 ", but not the slot itself; use another backup", wanted.slot);
 	slot->objects++;
@@ -47,8 +51,22 @@ static enum err add_object(struct backup_contents *contents, const Craton__Backu
 	return ERR_OK;
 }
 
+static enum err add_destroyed(struct backup_contents *contents, const Craton__BackupRecord *record, struct complaint *complaint)
+{
+	Craton__Destroyed *destroyed;
+	enum err err = backup_unpack_destroyed(record, &destroyed);
+	if (err != ERR_OK)
+		return complain(complaint, err, "a destroyed object in the backup can't be read; use another backup");
+	contents->destroyed_objects += destroyed->objects;
+	contents->destroyed_slots += !destroyed->object;
+	craton__destroyed__free_unpacked(destroyed, NULL);
+	return ERR_OK;
+}
+
 static enum err take(struct backup_contents *contents, const Craton__BackupRecord *record, struct complaint *complaint)
 {
+	if (record->content_case == CRATON__BACKUP_RECORD__CONTENT_DESTROYED)
+		return add_destroyed(contents, record, complaint);
 	if (record->content_case == CRATON__BACKUP_RECORD__CONTENT_SLOT)
 		return add_slot(contents, record->slot, complaint);
 	if (record->content_case == CRATON__BACKUP_RECORD__CONTENT_OBJECT)
@@ -206,6 +224,9 @@ void backup_contents_print(FILE *out, const char *name, const struct backup_cont
 	fprintf(out, "up to     index %" PRIu64 ", %s\n", head->index, time_text(backup_head_changed_ms(head), changed));
 	fprintf(out, "domain    %s\n", digits(&head->domain, text));
 	fprintf(out, "holds     %s, %s\n", counts_text(contents, text), size_text(contents->size, size));
+	if (head->destroyed)
+		fprintf(out, "destroyed %" PRIu64 " object%s and %" PRIu64 " slot%s that can be undeleted\n", contents->destroyed_objects,
+		        contents->destroyed_objects == 1 ? "" : "s", contents->destroyed_slots, contents->destroyed_slots == 1 ? "" : "s");
 	print_members(out, head);
 	print_slots(out, contents);
 }
@@ -228,6 +249,10 @@ json_t *backup_contents_to_json(const char *name, const struct backup_contents *
 	json_put_unsigned(document, "level", head->level);
 	json_put_text(document, "domain", digits(&head->domain, text));
 	json_put_unsigned(document, "objects", contents->objects);
+	if (head->destroyed) {
+		json_put_unsigned(document, "destroyed_objects", contents->destroyed_objects);
+		json_put_unsigned(document, "destroyed_slots", contents->destroyed_slots);
+	}
 	add_json_slots(json_put(document, "slots", json_array()), contents);
 	add_json_members(json_put(document, "members", json_array()), head);
 	json_put_unsigned(document, "unchecked_bytes", head->format > BACKUP_FORMAT_FIRST ? 0 : SHA256_SIZE);

@@ -16,6 +16,8 @@ struct backup_contents {
 	struct backup_slot *slots;    /* by id */
 	size_t slot_count;
 	uint64_t size, objects;
+	uint64_t destroyed_objects, destroyed_slots; /* in their grace period; not counted above */
+	uint64_t shelved;             /* objects of destroyed slots that have been read */
 };
 
 /* Reads all of it; errors as of backup_reader. Release it in any case. */

@@ -112,10 +112,22 @@ static enum err try_object(struct trial_report *report, struct domain *domain, c
 	return ERR_OK;
 }
 
+static enum err try_destroyed(struct trial_report *report, struct domain *domain, const Craton__BackupRecord *record)
+{
+	Craton__Destroyed *destroyed;
+	if (backup_unpack_destroyed(record, &destroyed) != ERR_OK)
+		return complain(&report->complaint, ERR_DAMAGED, "a destroyed object in it can't be read");
+	enum err err = destroyed->object && destroyed->object->sealed ? try_object(report, domain, destroyed->object) : ERR_OK;
+	craton__destroyed__free_unpacked(destroyed, NULL);
+	return err;
+}
+
 static enum err try_record(struct trial_report *report, struct domain *domain, const Craton__BackupRecord *record)
 {
 	if (report->records++ % RECORDS_PER_STEP == 0)
 		worker_send(TOKEN_WORK_LONG, NULL, 0);
+	if (record->content_case == CRATON__BACKUP_RECORD__CONTENT_DESTROYED)
+		return try_destroyed(report, domain, record);
 	if (record->content_case != CRATON__BACKUP_RECORD__CONTENT_OBJECT)
 		return ERR_OK;
 	Craton__Object *object = craton__object__unpack(NULL, record->object->object.len, record->object->object.data);

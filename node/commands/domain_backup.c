@@ -14,7 +14,7 @@ static void show_backup(const char *name, const Craton__BackupHead *head)
 	char text[32] = "";
 	if (gmtime_r(&taken, &date))
 		strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &date);
-	printf("opens:  %s, of %s, with %" PRIu64 " objects\n", name, text, head->objects);
+	printf("opens:  %s, of %s, with %" PRIu64 " objects\n", name, text, backup_head_count_objects(head));
 }
 
 enum err domain_check_backup(struct domain *domain, int fd, const char *name, struct complaint *complaint)

@@ -223,7 +223,7 @@ static void show_source(struct restoration *restoration)
 	refound_show("entry", "%" PRIu64 ": what was changed after it is not in the backup", head->index);
 	refound_show_time("time", backup_head_changed_ms(head));
 	refound_show("slots", "%" PRIu64, restoration->slots);
-	refound_show("objects", "%" PRIu64, head->objects);
+	refound_show("objects", "%" PRIu64, backup_head_count_objects(head));
 	refound_show("new node", "%s, %s", restoration->refound.config->name, restoration->address);
 }
 

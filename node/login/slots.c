@@ -2,11 +2,13 @@
 #include "node/access.h"
 #include "node/health/hardware.h"
 #include "node/login/guess.h"
+#include "store/destroyed.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define MANUFACTURER "Craton"
 #define MODEL "Craton HA"
+#define DESTROYED_PAGE_MAX 1000 /* slots in one reply */
 
 struct pin_flags {
 	CK_FLAGS count_low, final_try, locked;
@@ -153,6 +155,40 @@ static CK_RV list_slots(struct context *context, const struct slot_record *slots
 	return rv;
 }
 
+/* Without the slot's PINs. ERR_TOO_BIG: the page is full. */
+static enum err list_destroyed(void *context, const Craton__Destroyed *destroyed)
+{
+	Craton__SlotListReply *body = context;
+	body->has_more_destroyed = body->n_destroyed == DESTROYED_PAGE_MAX;
+	if (body->has_more_destroyed)
+		return ERR_TOO_BIG;
+	Craton__Destroyed *item = malloc(sizeof *item);
+	if (!item)
+		return ERR_NO_MEMORY;
+	craton__destroyed__init(item);
+	body->destroyed[body->n_destroyed++] = item;
+	item->number = destroyed->number;
+	item->slot = destroyed->slot;
+	item->destroyed_ms = destroyed->destroyed_ms;
+	item->expires_ms = destroyed->expires_ms;
+	item->objects = destroyed->objects;
+	item->is_removed = destroyed->is_removed;
+	item->label = strdup(destroyed->label);
+	return item->label ? ERR_OK : ERR_NO_MEMORY;
+}
+
+static CK_RV add_grace(struct context *context, Craton__SlotListReply *body)
+{
+	const Craton__SlotListRequest *request = context->request->slot_list;
+	struct directory *directory = context->node->directory;
+	enum err err = directory_grace_period(directory, &body->keep_destroyed_ms);
+	if (err == ERR_OK && request && request->wants_destroyed && context->client->may_administer) {
+		body->destroyed = calloc(DESTROYED_PAGE_MAX, sizeof(Craton__Destroyed *));
+		err = body->destroyed ? directory_destroyed_slots(directory, request->destroyed_after, list_destroyed, body) : ERR_NO_MEMORY;
+	}
+	return body->has_more_destroyed ? CKR_OK : context_fail_err(context, err, "reading the removed slots");
+}
+
 CK_RV answer_slot_list(struct context *context)
 {
 	struct slot_record *slots = NULL;
@@ -160,5 +196,5 @@ CK_RV answer_slot_list(struct context *context)
 	enum err err = directory_slots(context->node->directory, &slots, &count);
 	CK_RV rv = err == ERR_OK ? list_slots(context, slots, count) : context_fail_err(context, err, "reading the slots");
 	free(slots);
-	return rv;
+	return rv == CKR_OK ? add_grace(context, context->reply->slot_list) : rv;
 }

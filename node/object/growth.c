@@ -1,6 +1,7 @@
 #include "node/object/growth.h"
 #include "base/log/log.h"
 #include "node/request/seldom.h"
+#include "store/destroyed.h"
 #include "store/size.h"
 #include <inttypes.h>
 
@@ -60,6 +61,20 @@ static CK_RV reserve_space(struct context *context, uint64_t size, bool grows)
 	return context_fail_err(context, err, "waiting for other changes on a small disk");
 }
 
+/* Destroying objects makes no room while there is a grace period. */
+static void log_kept_objects(const struct context *context, bool is_over_quota)
+{
+	static struct seldom seldom;
+	Craton__GraceStatus grace;
+	unsigned untold;
+	if (!seldom_may_tell(&seldom, &untold) || directory_grace_status(context->node->directory, &grace) != ERR_OK || !grace.objects)
+		return;
+	log_warn("node", "destroyed objects take up room slot=%u client=%s limit=%s destroyed=%" PRIu64 " do=\"%s\" suppressed=%u", context->request->slot,
+	         context->client->name, is_over_quota ? "quota" : "disk", grace.objects,
+	         is_over_quota ? "raise the quota, or run `craton slot purge` as root on a node" : "add disk space, or run `craton cluster purge` as root on a node",
+	         untold);
+}
+
 /* A refusal tells the client that nothing was stored. An earlier attempt of its request may still be in a log, and only a majority decides about that. */
 static CK_RV confirm_refusal(struct context *context)
 {
@@ -73,10 +88,13 @@ CK_RV growth_commit(struct context *context, const struct id *key, const Craton_
 {
 	uint64_t size = craton__event__get_packed_size(event);
 	CK_RV rv = check_quota(context, added);
+	bool is_over_quota = rv == CKR_DEVICE_MEMORY;
 	if (rv == CKR_OK)
 		rv = reserve_space(context, size, added.bytes > 0);
-	if (rv == CKR_DEVICE_MEMORY)
+	if (rv == CKR_DEVICE_MEMORY) {
+		log_kept_objects(context, is_over_quota);
 		rv = confirm_refusal(context);
+	}
 	if (rv != CKR_OK)
 		return change_after_all(context, key, rv, out);
 	rv = change_commit(context, key, event, context->deadline, out);

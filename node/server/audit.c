@@ -222,6 +222,19 @@ void audit_slot_remove(struct audit *audit)
 	log_audit(audit, "remove slot slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);
 }
 
+void audit_undelete(struct audit *audit)
+{
+	const Craton__Undelete *body = audit->request->undelete;
+	log_audit(audit, "undelete slot=%u kind=%s number=%llu count=%zu", body->slot, body->is_slot ? "slot" : "objects",
+	          (unsigned long long)(body->n_numbers ? body->numbers[0] : 0), body->n_numbers);
+}
+
+void audit_purge(struct audit *audit)
+{
+	const Craton__Purge *body = audit->request->purge;
+	log_audit(audit, "purge destroyed slot=%u first=%llu last=%llu", body->slot, (unsigned long long)body->first, (unsigned long long)body->last);
+}
+
 void audit_slot_unlock(struct audit *audit)
 {
 	log_audit(audit, "unlock slot slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);

@@ -15,6 +15,7 @@ void audit_refusal(struct context *context, auditor *log_request);
 
 auditor audit_destroy_object, audit_set_attributes, audit_init_token, audit_init_pin, audit_set_pin, audit_slot_pin;
 auditor audit_slot_create, audit_slot_access, audit_slot_access_edit, audit_slot_remove, audit_slot_unlock, audit_slot_logout, audit_slot_set;
+auditor audit_undelete, audit_purge;
 auditor audit_snapshot, audit_transfer, audit_cluster_set, audit_cluster_upgrade;
 auditor audit_member_set, audit_member_add, audit_member_promote, audit_member_move, audit_member_remove, audit_member_meet, audit_member_admit;
 auditor audit_tls_request, audit_tls_install, audit_tls_trust;

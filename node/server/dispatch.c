@@ -64,6 +64,8 @@ static const struct kind kinds[] = {
 	KIND(USAGE_FLUSH, answer_usage_flush, NEEDS_ADMIN, NOT_AUDITED),
 	KIND(CLIENT_LIST, answer_client_list, NEEDS_ADMIN, NOT_AUDITED),
 	KIND(SLOT_REMOVE, answer_slot_remove, CHANGES_SLOTS, audit_slot_remove),
+	KIND(UNDELETE, answer_undelete, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_undelete),
+	KIND(PURGE, answer_purge, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_purge),
 	KIND(SLOT_PIN, answer_slot_pin, CHANGES_SLOTS | CATCHES_UP, audit_slot_pin),
 	KIND(SLOT_UNLOCK, answer_slot_unlock, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_unlock),
 	KIND(SLOT_LOGOUT, answer_slot_logout, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_logout),

@@ -4,6 +4,7 @@
  * the node. */
 #include "base/log/log.h"
 #include "store/apply/audit_trail.h"
+#include "store/destroyed_private.h"
 #include "store/parts.h"
 #include "store/retention.h"
 #include <stdalign.h>
@@ -41,6 +42,8 @@ static enum err apply_setting(struct directory *directory, const Craton__Setting
 		return err;
 	struct bytes value = { event->value.data, event->value.len };
 	directory->news.has_setting = true;
+	if ((err = grace_note_setting(directory, event->name, &value)) != ERR_OK)
+		return err;
 	if (strcmp(event->name, SETTING_LEVEL) != 0) {
 		err = table_setting_write(directory, event->name, &value);
 		return err == ERR_OK ? audit_take_setting(directory, event->name) : err;
@@ -87,6 +90,10 @@ static enum err apply_change(struct directory *directory, uint64_t index, const 
 		return apply_slot_logged_out(directory, index, event->slot_logged_out, record);
 	case CRATON__EVENT__CHANGE_SLOT_SET:
 		return apply_slot_set(directory, event->slot_set, record);
+	case CRATON__EVENT__CHANGE_UNDELETE:
+		return apply_undelete(directory, index, event->undelete, record);
+	case CRATON__EVENT__CHANGE_PURGE:
+		return apply_purge(directory, event->purge, record);
 	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
 		return apply_setting(directory, event->setting_changed, record);
 	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:

@@ -294,6 +294,8 @@ static enum err record_change(struct event_record *record, const Craton__Event *
 	/* Their apply functions append the records. */
 	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
 	case CRATON__EVENT__CHANGE_TICK:
+	case CRATON__EVENT__CHANGE_UNDELETE:
+	case CRATON__EVENT__CHANGE_PURGE:
 	/* Not events. */
 	case CRATON__EVENT__CHANGE__NOT_SET:
 	case INT_MAX: /* protobuf-c's last value of each enum */

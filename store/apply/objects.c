@@ -1,5 +1,5 @@
 /* Objects come, change and go. */
-#include "store/parts.h"
+#include "store/destroyed_private.h"
 #include <string.h>
 
 static bool attributes_make_sense(const Craton__Object *object)
@@ -104,6 +104,14 @@ enum err apply_object_created(struct directory *directory, uint64_t index,
 	return err == ERR_REFUSED ? ERR_OK : err;
 }
 
+/* The objects of a removed slot may still be in the table (destroyed.h). */
+static enum err find_object(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *version)
+{
+	struct slot_record record;
+	enum err err = table_slot_read(directory, slot, &record);
+	return err == ERR_OK ? table_object_find(directory, slot, id, version) : err;
+}
+
 enum err apply_object_updated(struct directory *directory, uint64_t index,
                               const Craton__ObjectUpdated *event, struct request_record *record)
 {
@@ -111,7 +119,7 @@ enum err apply_object_updated(struct directory *directory, uint64_t index,
 	uint64_t version;
 	if (!object_is_well_formed(event->object, &id))
 		return ERR_OK;
-	enum err err = table_object_find(directory, event->object->slot, &id, &version);
+	enum err err = find_object(directory, event->object->slot, &id, &version);
 	if (err == ERR_NOT_FOUND || (err == ERR_OK && version != event->version)) {
 		record->outcome = err == ERR_OK ? OUTCOME_CONFLICT : OUTCOME_NOT_FOUND;
 		return ERR_OK;
@@ -128,11 +136,16 @@ enum err apply_object_updated(struct directory *directory, uint64_t index,
 enum err apply_object_destroyed(struct directory *directory, uint64_t index,
                                 const Craton__ObjectDestroyed *event, struct request_record *record)
 {
-	(void)index;
 	struct id id;
+	uint64_t version;
+	bool is_kept = false;
 	if (!id_from_bytes(&id, event->id.data, event->id.len))
 		return ERR_OK;
-	enum err err = quota_charge(directory, event->slot, &id, (struct slot_usage){ 0, 0 }, record);
+	enum err err = find_object(directory, event->slot, &id, &version);
+	if (err == ERR_OK)
+		err = destroyed_keep_object(directory, index, event->slot, &id, &is_kept);
+	if (err == ERR_OK && !is_kept)
+		err = quota_charge(directory, event->slot, &id, (struct slot_usage){ 0, 0 }, record);
 	if (err == ERR_OK)
 		err = table_object_remove(directory, event->slot, &id);
 	record->outcome = err == ERR_NOT_FOUND ? OUTCOME_NOT_FOUND : OUTCOME_DONE;

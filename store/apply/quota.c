@@ -1,5 +1,5 @@
 /* A slot's limits, and the count of what it holds. */
-#include "store/parts.h"
+#include "store/destroyed_private.h"
 
 bool quota_is_set(const struct slot_limits *limits)
 {
@@ -69,6 +69,30 @@ enum err quota_charge(struct directory *directory, uint32_t slot_id, const struc
 	return table_slot_change(directory, &slot, NULL);
 }
 
+enum err quota_release(struct directory *directory, uint32_t slot_id, struct slot_usage freed)
+{
+	struct slot_record slot;
+	enum err err = table_slot_read(directory, slot_id, &slot);
+	if (err != ERR_OK || !quota_is_set(&slot.limits))
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	slot.usage = quota_subtract(slot.usage, freed);
+	return table_slot_change(directory, &slot, NULL);
+}
+
+enum err quota_recount(struct directory *directory, struct slot_record *slot)
+{
+	struct number_query kept = { .statement = DESTROYED_USAGE, .arguments = { slot->slot } };
+	slot->usage = (struct slot_usage){ 0, 0 };
+	if (!quota_is_set(&slot->limits))
+		return ERR_OK;
+	enum err err = read_usage(directory, slot->slot, NULL, &slot->usage);
+	if (err == ERR_OK && directory->level >= DESTROYED_LEVEL)
+		err = destroyed_query(&directory->writer, &kept);
+	slot->usage.objects += kept.results[0];
+	slot->usage.bytes += kept.results[1];
+	return err;
+}
+
 enum err apply_slot_set(struct directory *directory, const Craton__SlotSet *event, struct request_record *record)
 {
 	struct slot_record slot;
@@ -85,9 +109,7 @@ enum err apply_slot_set(struct directory *directory, const Craton__SlotSet *even
 		slot.limits.bytes_max = event->bytes_max;
 	if (event->sets_requires_login)
 		slot.limits.requires_login = event->requires_login;
-	if (!quota_is_set(&slot.limits))
-		slot.usage = (struct slot_usage){ 0, 0 };
-	else if (!was_counted)
-		err = read_usage(directory, slot.slot, NULL, &slot.usage);
+	if (!was_counted || !quota_is_set(&slot.limits))
+		err = quota_recount(directory, &slot);
 	return err == ERR_OK ? slot_store(directory, &slot, record) : err;
 }

@@ -1,6 +1,6 @@
 /* Slots and their PINs. */
 #include "store/apply/audit_trail.h"
-#include "store/parts.h"
+#include "store/destroyed_private.h"
 #include "wire/access_list.h"
 #include <string.h>
 
@@ -186,21 +186,28 @@ enum err apply_slot_access_edited(struct directory *directory, const Craton__Slo
 	return err == ERR_OK && found ? edit_access(directory, &slot, event, record) : err;
 }
 
+/* Before the slot's row is changed. */
+static enum err destroy_contents(struct directory *directory, uint64_t index, uint32_t slot, bool is_removed)
+{
+	bool is_kept = false;
+	enum err err = audit_record_slot_objects(directory, slot, "object.destroy", is_removed ? "with=slot.remove" : "with=slot.init");
+	if (err == ERR_OK)
+		err = destroyed_keep_slot(directory, index, slot, is_removed, &is_kept);
+	if (err == ERR_OK && !is_kept)
+		err = table_objects_remove_all(directory, slot);
+	return err == ERR_OK ? table_carried_remove_all(directory, slot) : err;
+}
+
 enum err apply_slot_removed(struct directory *directory, uint64_t index,
                             const Craton__SlotRemoved *event, struct request_record *record)
 {
-	(void)index;
 	struct slot_record slot;
 	bool found;
 	enum err err = slot_find(directory, event->slot, 0, &slot, &found, record);
 	if (err != ERR_OK || !found)
 		return err;
 	record->outcome = OUTCOME_DONE;
-	err = audit_record_slot_objects(directory, slot.slot, "object.destroy", "with=slot.remove");
-	if (err == ERR_OK)
-		err = table_objects_remove_all(directory, slot.slot);
-	if (err == ERR_OK)
-		err = table_carried_remove_all(directory, slot.slot);
+	err = destroy_contents(directory, index, slot.slot, true);
 	if (err == ERR_OK && directory->level >= LOGINS_LEVEL)
 		err = table_guesses_remove(directory, slot.slot);
 	if (err == ERR_OK)
@@ -239,12 +246,9 @@ enum err apply_token_initialised(struct directory *directory, uint64_t index,
 	slot_end_logins(directory, &slot);
 	next_generation(directory, &slot);
 	slot.life = index;
-	slot.usage = (struct slot_usage){ 0, 0 };
-	err = audit_record_slot_objects(directory, slot.slot, "object.destroy", "with=slot.init");
+	err = destroy_contents(directory, index, slot.slot, false);
 	if (err == ERR_OK)
-		err = table_objects_remove_all(directory, slot.slot);
-	if (err == ERR_OK)
-		err = table_carried_remove_all(directory, slot.slot);
+		err = quota_recount(directory, &slot);
 	if (err == ERR_OK)
 		err = news_reset(&directory->news, slot.slot);
 	return err == ERR_OK ? slot_store(directory, &slot, record) : err;

@@ -1,5 +1,5 @@
 /* Questions with one answer. */
-#include "store/parts.h"
+#include "store/destroyed_private.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,13 +19,17 @@ static enum err ask(struct directory *directory, enum statement which, struct da
 	return *statement ? ERR_OK : ERR_IO;
 }
 
+/* The objects of a removed slot may still be in the table (destroyed.h). */
 enum err directory_object(struct directory *directory, uint32_t slot, const struct id *id,
                           Craton__Object **out, uint64_t *version)
 {
 	struct database *reader = NULL;
+	struct slot_record record;
 	sqlite3_stmt *statement;
 	*out = NULL;
-	enum err err = ask(directory, OBJECT_READ, &reader, &statement);
+	enum err err = directory_slot(directory, slot, &record);
+	if (err == ERR_OK)
+		err = ask(directory, OBJECT_READ, &reader, &statement);
 	if (err == ERR_OK) {
 		bind_u64(statement, 1, slot);
 		bind_id(statement, 2, id);
@@ -218,13 +222,18 @@ enum err directory_digest(struct directory *directory, uint8_t digest[DIRECTORY_
 	struct database *reader = NULL;
 	struct state_row state;
 	struct hash seal;
+	uint64_t shelved;
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
+		err = database_do(reader, BEGIN_READ);
+	if (err == ERR_OK)
 		err = state_read(reader, &state, &seal);
+	if (err == ERR_OK)
+		err = destroyed_count_shelved(reader, &shelved);
 	if (err == ERR_OK) {
 		memcpy(digest, state.digest.bytes, DIRECTORY_DIGEST_SIZE);
 		*index = state.applied;
-		*object_count = state.objects;
+		*object_count = state.objects - shelved;
 	}
 	readers_return(directory->readers, reader);
 	return err;

@@ -2,6 +2,7 @@
 #include "base/log/log.h"
 #include "base/thread_name.h"
 #include "store/sql/fingerprint.h"
+#include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
@@ -138,6 +139,13 @@ static bool check_request(struct check *check, sqlite3_stmt *statement)
 	return hash_is(check, statement, 7, &hash) || no(check, "has a request that was altered");
 }
 
+static bool check_destroyed(struct check *check, sqlite3_stmt *statement)
+{
+	struct hash hash;
+	return (destroyed_check_row(statement, &check->key, &hash) && hash_is(check, statement, 1, &hash)) ||
+	       no(check, "has a destroyed object or slot that was altered");
+}
+
 static bool check_history(struct check *check, sqlite3_stmt *statement)
 {
 	struct bytes body = column_bytes(statement, 1);
@@ -182,6 +190,7 @@ static bool check_added_tables(struct check *check)
 		return true;
 	const char *wrong = audit_rows_check(check->database, &check->key, &check->sum);
 	bool good = !wrong || no(check, "%s", wrong);
+	good = good && check_table(check, DESTROYED_CHECK_SQL, check_destroyed);
 	good = good && check_table(check, "SELECT place, body, hash, EXISTS(SELECT 1 FROM objects WHERE rowid = place) FROM history", check_history);
 	return good;
 }

@@ -34,6 +34,11 @@ static const char added_schema[] =
 	"CREATE TABLE IF NOT EXISTS audit_blocks(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag INTEGER NOT NULL) STRICT;"
 	"CREATE TABLE IF NOT EXISTS audit_changes(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag INTEGER NOT NULL) STRICT;"
 	"CREATE TABLE IF NOT EXISTS audit_uses(number INTEGER PRIMARY KEY, body BLOB NOT NULL, tag INTEGER NOT NULL) STRICT;"
+	"CREATE TABLE IF NOT EXISTS destroyed(number INTEGER PRIMARY KEY, slot INTEGER NOT NULL, is_slot INTEGER NOT NULL, shelf INTEGER NOT NULL,"
+	" expires INTEGER NOT NULL, objects INTEGER NOT NULL, bytes INTEGER NOT NULL, hash BLOB NOT NULL, body BLOB NOT NULL) STRICT;"
+	"CREATE INDEX IF NOT EXISTS destroyed_by_slot ON destroyed(slot);"
+	"CREATE INDEX IF NOT EXISTS destroyed_by_expiry ON destroyed(expires);"
+	"CREATE INDEX IF NOT EXISTS destroyed_slots ON destroyed(is_slot) WHERE is_slot = 1;"
 	"CREATE TABLE IF NOT EXISTS history(place INTEGER PRIMARY KEY, body BLOB NOT NULL, hash BLOB NOT NULL) STRICT;"
 	""
 	;

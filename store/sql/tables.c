@@ -50,7 +50,7 @@ static enum err write_object(struct directory *directory, enum statement which, 
 }
 
 /* Adds or removes the rows that the object is found by. */
-static enum err write_search(struct directory *directory, enum statement which, const Craton__Object *object)
+static enum err write_search(struct directory *directory, enum statement which, uint32_t slot, const Craton__Object *object)
 {
 	struct attribute_list attributes = object_attributes(object);
 	struct search_key keys[SEARCH_KEYS_MAX];
@@ -60,7 +60,7 @@ static enum err write_search(struct directory *directory, enum statement which, 
 		sqlite3_stmt *statement = database_statement(&directory->writer, which);
 		if (!statement)
 			return ERR_IO;
-		bind_u64(statement, 1, object->slot);
+		bind_u64(statement, 1, slot);
 		bind_u64(statement, 2, keys[i].type);
 		bind_u64(statement, 3, keys[i].value);
 		bind_bytes(statement, 4, object->id.data, object->id.len);
@@ -99,19 +99,27 @@ enum err table_object_find(struct directory *directory, uint32_t slot, const str
 	return read_object(directory, slot, id, version, &hash, NULL);
 }
 
-static enum err add_object(struct directory *directory, enum statement which, const Craton__Object *object, uint64_t version, uint64_t place)
+enum err table_object_read(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out)
+{
+	struct hash hash;
+	uint64_t version;
+	return read_object(directory, slot, id, &version, &hash, out);
+}
+
+static enum err add_object(struct directory *directory, enum statement which, uint32_t slot, const Craton__Object *object, uint64_t version, uint64_t place)
 {
 	struct object_row row;
 	struct hash hash;
 	enum err err = object_to_row(object, version, &row);
 	if (err != ERR_OK)
 		return err;
+	row.slot = slot;
 	object_row_hash(&directory->key, &row, &hash);
 	err = write_object(directory, which, &row, &hash, place);
 	if (err == ERR_OK && which == OBJECT_ADD)
 		err = history_note_creation(directory, (uint64_t)sqlite3_last_insert_rowid(directory->writer.db));
 	if (err == ERR_OK)
-		err = write_search(directory, directory->defers_search ? SEARCH_DEFER : SEARCH_ADD, object);
+		err = write_search(directory, directory->defers_search ? SEARCH_DEFER : SEARCH_ADD, slot, object);
 	hash_add(&directory->state.digest, &hash);
 	directory->state.objects++;
 	free((void *)(uintptr_t)row.body.data);
@@ -120,12 +128,12 @@ static enum err add_object(struct directory *directory, enum statement which, co
 
 enum err table_object_add(struct directory *directory, const Craton__Object *object, uint64_t version)
 {
-	return add_object(directory, OBJECT_ADD, object, version, 0);
+	return add_object(directory, OBJECT_ADD, object->slot, object, version, 0);
 }
 
-enum err table_object_put(struct directory *directory, const Craton__Object *object, uint64_t version, uint64_t place)
+enum err table_object_put(struct directory *directory, uint32_t slot, const Craton__Object *object, uint64_t version, uint64_t place)
 {
-	return add_object(directory, OBJECT_PUT, object, version, place);
+	return add_object(directory, OBJECT_PUT, slot, object, version, place);
 }
 
 enum err table_object_change(struct directory *directory, const Craton__Object *object, uint64_t version)
@@ -140,11 +148,11 @@ enum err table_object_change(struct directory *directory, const Craton__Object *
 	object_row_hash(&directory->key, &row, &hash);
 	err = read_object(directory, row.slot, &row.id, &old_version, &old, &before);
 	if (err == ERR_OK)
-		err = write_search(directory, SEARCH_REMOVE, before);
+		err = write_search(directory, SEARCH_REMOVE, row.slot, before);
 	if (err == ERR_OK)
 		err = write_object(directory, OBJECT_CHANGE, &row, &hash, 0);
 	if (err == ERR_OK)
-		err = write_search(directory, SEARCH_ADD, object);
+		err = write_search(directory, SEARCH_ADD, row.slot, object);
 	if (err == ERR_OK)
 		err = history_note_change(directory, before, object);
 	if (err == ERR_OK) {
@@ -164,7 +172,7 @@ enum err table_object_remove(struct directory *directory, uint32_t slot, const s
 	Craton__Object *before = NULL;
 	enum err err = read_object(directory, slot, id, &version, &hash, &before);
 	if (err == ERR_OK)
-		err = write_search(directory, SEARCH_REMOVE, before);
+		err = write_search(directory, SEARCH_REMOVE, slot, before);
 	if (err == ERR_OK)
 		err = history_remove(directory, slot, id);
 	if (before)

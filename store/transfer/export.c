@@ -1,5 +1,6 @@
 /* The directory's contents, record by record, in one read transaction. Rows are read in the order in which they are stored, so nothing is sorted or
  * collected, and a record is a view of the row. */
+#include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/members.h"
 #include "store/parts.h"
@@ -9,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum export_stage { EXPORT_SETTINGS, EXPORT_SLOTS, EXPORT_OBJECTS, EXPORT_COMPLETE };
+enum export_stage { EXPORT_SETTINGS, EXPORT_SLOTS, EXPORT_DESTROYED, EXPORT_OBJECTS, EXPORT_COMPLETE };
 
 struct directory_export {
 	char *path;
@@ -132,6 +133,10 @@ static enum err read_head(struct directory_export *export)
 		err = count_rows(export, SETTINGS_COUNT, &export->head.settings);
 	if (err == ERR_OK)
 		err = count_rows(export, SLOTS_COUNT, &export->head.slots);
+	if (err == ERR_OK && export->head.level >= DESTROYED_LEVEL)
+		err = count_rows(export, DESTROYED_COUNT, &export->head.destroyed);
+	if (err == ERR_OK)
+		err = destroyed_count_shelved(&export->reader, &export->head.shelved);
 	return err;
 }
 
@@ -198,6 +203,13 @@ static enum err slot_from(struct directory_export *export, sqlite3_stmt *stateme
 	return ERR_OK;
 }
 
+static enum err destroyed_from(struct directory_export *export, sqlite3_stmt *statement)
+{
+	export->record.content_case = CRATON__BACKUP_RECORD__CONTENT_DESTROYED;
+	export->record.destroyed = column_view(statement, 0);
+	return ERR_OK;
+}
+
 static enum err object_from(struct directory_export *export, sqlite3_stmt *statement)
 {
 	craton__backup_object__init(&export->object);
@@ -218,6 +230,7 @@ static const struct {
 } stages[EXPORT_COMPLETE] = {
 	[EXPORT_SETTINGS] = { SETTINGS_ALL, setting_from },
 	[EXPORT_SLOTS] = { SLOTS_ALL, slot_from },
+	[EXPORT_DESTROYED] = { DESTROYED_ALL, destroyed_from },
 	[EXPORT_OBJECTS] = { OBJECTS_ALL, object_from },
 };
 
@@ -244,6 +257,8 @@ enum err directory_export_next(struct directory_export *export, const Craton__Ba
 		if (err != ERR_NOT_FOUND)
 			return complain_of_reading(export, err, complaint);
 		export->stage++;
+		if (export->stage == EXPORT_DESTROYED && !export->head.destroyed) /* the table may not exist yet */
+			export->stage++;
 	}
 	return ERR_OK;
 }

@@ -1,5 +1,6 @@
 /* A new directory out of records. They may come from a file whose MAC was not checked: what no cluster could have written is refused. */
 #include "base/file.h"
+#include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/members.h"
 #include "store/parts.h"
@@ -29,6 +30,7 @@ struct directory_import {
 	struct audit_heads audit_heads;
 	char last_setting[SETTING_NAME_MAX + 1];
 	uint64_t last_place;       /* of an object */
+	uint64_t last_number;      /* of a Destroyed */
 	uint32_t last_slot;
 	uint32_t *slots;           /* ids in ascending order, without removed slots */
 	size_t slot_count, slot_capacity;
@@ -169,6 +171,15 @@ static bool is_slot_there(const struct directory_import *import, uint32_t slot)
 	return import->slot_count && bsearch(&slot, import->slots, import->slot_count, sizeof slot, compare_ids);
 }
 
+/* Whether the object lies in its own slot, or on the shelf of a destroyed life of that slot. */
+static bool is_in_its_slot(struct directory_import *import, uint32_t number, const Craton__Object *object)
+{
+	struct number_query query = { .statement = DESTROYED_ON_SHELF, .arguments = { number } };
+	if (is_slot_there(import, number))
+		return object->slot == number;
+	return import->last_number && number && destroyed_query(&import->directory.writer, &query) == ERR_OK && query.results[1] == object->slot;
+}
+
 /* New objects need places after it. */
 static bool is_place_well_formed(const struct directory_import *import, const Craton__BackupObject *record)
 {
@@ -180,10 +191,10 @@ static enum err put_object(struct directory_import *import, const Craton__Backup
 	struct id id;
 	char text[ID_TEXT_SIZE];
 	struct bytes history = { record->history.data, record->history.len };
-	if (object->slot != record->slot || !is_slot_there(import, object->slot) || !object_is_well_formed(object, &id) ||
+	if (!is_in_its_slot(import, record->slot, object) || !object_is_well_formed(object, &id) ||
 	    !is_place_well_formed(import, record) || !history_is_well_formed(&history))
 		return refuse(complaint, "an invalid object");
-	enum err err = table_object_put(&import->directory, object, record->version, record->place);
+	enum err err = table_object_put(&import->directory, record->slot, object, record->version, record->place);
 	if (err == ERR_OK)
 		err = history_add_at(&import->directory, record->place, &history);
 	import->last_place = record->place;
@@ -207,6 +218,53 @@ static enum err add_object(struct directory_import *import, const Craton__Backup
 	enum err err = put_object(import, record, object, complaint);
 	craton__object__free_unpacked(object, NULL);
 	return err;
+}
+
+/* ------------------------------------------------------------------ destroyed objects and slots */
+
+static bool is_destroyed_object_well_formed(const Craton__Destroyed *destroyed)
+{
+	struct id id;
+	return object_is_well_formed(destroyed->object, &id) && destroyed->object->slot == destroyed->slot && destroyed->shelf == 0 && destroyed->objects == 1 &&
+	       history_is_well_formed(&(struct bytes){ destroyed->history.data, destroyed->history.len });
+}
+
+/* A shelf has one owner, and is no slot that exists. */
+static bool is_destroyed_slot_well_formed(struct directory_import *import, const Craton__Destroyed *destroyed)
+{
+	struct slot_record slot;
+	struct slot_access access;
+	struct number_query owner = { .statement = DESTROYED_ON_SHELF, .arguments = { destroyed->shelf } };
+	bool is_good = slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot, &access) && is_slot_well_formed(import, &slot, destroyed->slot);
+	slot_access_finish(&access);
+	if (!is_good || destroyed->shelf == 0)
+		return is_good;
+	return (destroyed->shelf >= SHELF_FIRST || destroyed->shelf == destroyed->slot) && !is_slot_there(import, destroyed->shelf) &&
+	       destroyed_query(&import->directory.writer, &owner) == ERR_NOT_FOUND;
+}
+
+/* They come by number, each once. The limits keep sums from overflowing. */
+static bool is_destroyed_well_formed(struct directory_import *import, const Craton__Destroyed *destroyed)
+{
+	struct number_query slot = { .statement = SLOT_READ, .arguments = { destroyed->slot } };
+	return import->directory.level >= DESTROYED_LEVEL && destroyed->number > import->last_number && destroyed->number <= import->index &&
+	       destroyed->expires_ms >= 0 && destroyed->expires_ms <= INDEX_MAX && destroyed->objects <= UINT32_MAX && destroyed->bytes <= SIZE_LIMITS.now &&
+	       destroyed_query(&import->directory.writer, &slot) == ERR_OK &&
+	       (destroyed->object ? is_destroyed_object_well_formed(destroyed) : is_destroyed_slot_well_formed(import, destroyed));
+}
+
+static enum err add_destroyed(struct directory_import *import, const Craton__BackupRecord *record, struct complaint *complaint)
+{
+	Craton__Destroyed *destroyed;
+	enum err err = backup_unpack_destroyed(record, &destroyed);
+	if (err == ERR_OK)
+		err = is_destroyed_well_formed(import, destroyed) ? table_destroyed_add(&import->directory, destroyed) : ERR_MALFORMED;
+	if (err == ERR_OK)
+		import->last_number = destroyed->number;
+	destroyed_free(destroyed);
+	if (err == ERR_MALFORMED)
+		return refuse(complaint, "an invalid destroyed object or slot");
+	return err == ERR_OK ? err : complain_of_writing(import, err, complaint);
 }
 
 /* ------------------------------------------------------------------ the file */
@@ -284,6 +342,8 @@ enum err directory_import_add(struct directory_import *import, const Craton__Bac
 		return add_setting(import, record->setting, complaint);
 	case CRATON__BACKUP_RECORD__CONTENT_SLOT:
 		return add_slot(import, record->slot, complaint);
+	case CRATON__BACKUP_RECORD__CONTENT_DESTROYED:
+		return add_destroyed(import, record, complaint);
 	case CRATON__BACKUP_RECORD__CONTENT_OBJECT:
 		return add_object(import, record->object, complaint);
 	default:

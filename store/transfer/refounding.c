@@ -1,5 +1,6 @@
 #include "store/transfer/refounding.h"
 #include "base/log/log.h"
+#include "store/destroyed_private.h"
 #include "store/members.h"
 #include "store/old_tickets.h"
 #include "store/parts.h"
@@ -130,6 +131,8 @@ static enum err write_all(struct directory *directory, const struct members *mem
 		err = write_decimal(directory, SETTING_ERA, refounding->era);
 	if (err == ERR_OK)
 		err = write_times(directory, refounding);
+	if (err == ERR_OK)
+		err = grace_restart(directory);
 	if (err == ERR_OK && refounding->ends_logins)
 		err = end_logins(directory, refounding->era);
 	if (err == ERR_OK && refounding->cluster)

@@ -9,7 +9,7 @@ enum err directory_export_begin(struct directory *directory, struct directory_ex
 /* What the directory knows of it: cluster, domain, era, index, time, level, members, numbers of records. The node sets the rest (version, node, taken_ms) in a
  * copy of the struct. Strings and bytes are the export's. */
 const Craton__BackupHead *directory_export_head(const struct directory_export *export);
-/* The next record: settings, slots, objects in the order of their creation; NULL after the last. Valid until the next call. Records of requests are left
+/* The next record: settings, slots, destroyed ones, objects in the order of their creation; NULL after the last. Valid until the next call. Records of requests are left
  * out: what a request has created is found by the object's id, which is made of the request's (node/object/creation.c). */
 enum err directory_export_next(struct directory_export *export, const Craton__BackupRecord **out, struct complaint *complaint);
 void directory_export_end(struct directory_export *export); /* accepts NULL */

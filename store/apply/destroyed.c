@@ -1,0 +1,266 @@
+/* Destroyed objects and slots are kept, and undeleted. Both count towards their slot's quota all the time. */
+#include "store/apply/audit_trail.h"
+#include "store/audit.h"
+#include "store/destroyed_private.h"
+#include "store/history.h"
+#include <stdio.h>
+#include <string.h>
+
+enum err destroyed_record(struct directory *directory, const Craton__Destroyed *destroyed, const char *verb, bool is_automatic)
+{
+	char action[32], detail[64];
+	struct audit_change change = { .action = action, .slot = destroyed->slot, .object = destroyed->object, .is_automatic = is_automatic };
+	snprintf(action, sizeof action, "%s.%s", destroyed->object ? "object" : "slot", verb);
+	if (!destroyed->object) {
+		snprintf(detail, sizeof detail, "objects=%" PRIu64, destroyed->objects);
+		change.label = destroyed->label;
+		change.detail = detail;
+	}
+	return audit_append_change(directory, &change);
+}
+
+/* ---- keeping */
+
+/* *is_kept: there is a period, and the slot exists. */
+static enum err begin_destroyed(struct directory *directory, uint64_t index, uint32_t slot_id, struct slot_record *slot, Craton__Destroyed *out, bool *is_kept)
+{
+	struct grace grace;
+	*is_kept = false;
+	enum err err = grace_get(directory, &grace);
+	if (err != ERR_OK || !grace_get_period_ms(&grace) || (err = table_slot_read(directory, slot_id, slot)) != ERR_OK)
+		return err;
+	craton__destroyed__init(out);
+	out->number = index;
+	out->slot = slot_id;
+	out->life = slot->life;
+	out->destroyed_ms = directory->state.time_ms;
+	out->expires_ms = grace.now_ms + (int64_t)grace_get_period_ms(&grace);
+	*is_kept = true;
+	return ERR_OK;
+}
+
+enum err destroyed_keep_object(struct directory *directory, uint64_t index, uint32_t slot_id, const struct id *id, bool *is_kept)
+{
+	Craton__Destroyed destroyed;
+	struct packed_history history;
+	struct slot_record slot;
+	enum err err = begin_destroyed(directory, index, slot_id, &slot, &destroyed, is_kept);
+	if (err != ERR_OK || !*is_kept || (err = table_object_read(directory, slot_id, id, &destroyed.object)) != ERR_OK)
+		return err;
+	err = history_read(directory, slot_id, id, &history);
+	destroyed.history = (ProtobufCBinaryData){ history.size, history.data };
+	destroyed.objects = 1;
+	destroyed.bytes = quota_measure(&destroyed.object, 1).bytes;
+	if (err == ERR_OK)
+		err = table_destroyed_add(directory, &destroyed);
+	craton__object__free_unpacked(destroyed.object, NULL);
+	return err;
+}
+
+static enum err add_slot_row(struct directory *directory, struct slot_record *slot, Craton__Destroyed *destroyed)
+{
+	struct slot_access access;
+	struct buf state;
+	buf_init(&state, SETTING_SIZE_MAX);
+	enum err err = table_slot_access(directory, slot->slot, &access);
+	if (err == ERR_OK)
+		err = slot_pack(slot, &access, &state);
+	destroyed->label = slot->label;
+	destroyed->slot_state = (ProtobufCBinaryData){ state.size, state.data };
+	if (err == ERR_OK)
+		err = table_destroyed_add(directory, destroyed);
+	slot_access_finish(&access);
+	buf_finish(&state);
+	return err;
+}
+
+/* A life that has no object, destroyed or not, is not kept at C_InitToken: an application could fill the table with such rows. */
+static enum err check_worth(struct directory *directory, const Craton__Destroyed *destroyed, bool *is_kept)
+{
+	struct number_query query = { .statement = DESTROYED_OBJECT_SINCE, .arguments = { destroyed->slot, destroyed->life } };
+	if (destroyed->is_removed || destroyed->objects)
+		return ERR_OK;
+	enum err err = destroyed_query(&directory->writer, &query);
+	*is_kept = err == ERR_OK;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err destroyed_keep_slot(struct directory *directory, uint64_t index, uint32_t slot_id, bool is_removed, bool *is_kept)
+{
+	Craton__Destroyed destroyed;
+	struct slot_record slot;
+	struct number_query usage = { .statement = OBJECTS_USAGE, .arguments = { slot_id } };
+	enum err err = begin_destroyed(directory, index, slot_id, &slot, &destroyed, is_kept);
+	if (err != ERR_OK || !*is_kept || (err = destroyed_query(&directory->writer, &usage)) != ERR_OK)
+		return err;
+	destroyed.is_removed = is_removed;
+	destroyed.shelf = slot_id;
+	destroyed.objects = usage.results[0];
+	destroyed.bytes = usage.results[1];
+	err = check_worth(directory, &destroyed, is_kept);
+	if (err == ERR_OK && !is_removed)
+		err = shelf_create(directory, slot_id, &destroyed.shelf);
+	return err == ERR_OK && *is_kept ? add_slot_row(directory, &slot, &destroyed) : err;
+}
+
+/* ---- undeleting objects */
+
+/* *out is NULL, and the outcome set, if the slot has no such row that can be undeleted. */
+static enum err find_kept(struct directory *directory, uint32_t slot, uint64_t number, Craton__Destroyed **out, struct request_record *record)
+{
+	struct grace grace;
+	*out = NULL;
+	enum err err = grace_get(directory, &grace);
+	if (err == ERR_OK)
+		err = destroyed_read(&directory->writer, number, out);
+	if (err == ERR_OK && (*out)->slot == slot && grace.now_ms < grace_get_end_ms(&grace, (*out)->expires_ms))
+		return ERR_OK;
+	destroyed_free(*out);
+	*out = NULL;
+	record->outcome = OUTCOME_NOT_FOUND;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* Sets ids[count], and compares it with the earlier ones. */
+static enum err check_object(struct directory *directory, const Craton__Destroyed *destroyed, struct id *ids, size_t count, struct request_record *record)
+{
+	struct slot_record slot;
+	uint64_t version;
+	enum err err = table_slot_read(directory, destroyed->slot, &slot);
+	if (err != ERR_OK || !destroyed->object || destroyed->life != slot.life) {
+		record->outcome = OUTCOME_STALE;
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	}
+	id_from_bytes(&ids[count], destroyed->object->id.data, destroyed->object->id.len);
+	for (size_t i = 0; i < count; i++)
+		if (id_equal(&ids[i], &ids[count]))
+			record->outcome = OUTCOME_CONFLICT;
+	err = table_object_find(directory, slot.slot, &ids[count], &version);
+	if (err == ERR_OK)
+		record->outcome = OUTCOME_CONFLICT;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err restore_object(struct directory *directory, uint64_t index, uint64_t number, const struct id *id)
+{
+	Craton__Destroyed *destroyed;
+	enum err err = destroyed_read(&directory->writer, number, &destroyed);
+	if (err == ERR_OK)
+		err = table_destroyed_remove(directory, number);
+	if (err == ERR_OK)
+		err = table_object_add(directory, destroyed->object, index);
+	if (err == ERR_OK)
+		err = history_put(directory, destroyed->slot, id, &(struct bytes){ destroyed->history.data, destroyed->history.len });
+	if (err == ERR_OK)
+		err = destroyed_record(directory, destroyed, "undelete", false);
+	destroyed_free(destroyed);
+	return err;
+}
+
+/* All or none. */
+static enum err undelete_objects(struct directory *directory, uint64_t index, const Craton__Undelete *event, struct request_record *record)
+{
+	struct id ids[UNDELETE_NUMBERS_MAX];
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers; i++) {
+		Craton__Destroyed *destroyed;
+		err = find_kept(directory, event->slot, event->numbers[i], &destroyed, record);
+		if (destroyed)
+			err = check_object(directory, destroyed, ids, i, record);
+		destroyed_free(destroyed);
+	}
+	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers; i++)
+		err = restore_object(directory, index, event->numbers[i], &ids[i]);
+	return err;
+}
+
+/* ---- undeleting a slot */
+
+/* The objects of a later life, which was removed, may lie under the slot's id. */
+static enum err vacate_slot_id(struct directory *directory, uint32_t slot)
+{
+	Craton__Destroyed *later;
+	struct number_query query = { .statement = DESTROYED_ON_SHELF, .arguments = { slot } };
+	enum err err = destroyed_query(&directory->writer, &query);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	err = destroyed_read(&directory->writer, query.results[0], &later);
+	if (err == ERR_OK)
+		err = shelf_create(directory, slot, &later->shelf);
+	if (err == ERR_OK)
+		err = table_destroyed_change(directory, later);
+	destroyed_free(later);
+	return err;
+}
+
+/* No counter of a slot exceeds the log index, so no earlier login or PIN of any of its lives fits these. */
+static enum err restore_slot(struct directory *directory, uint64_t index, const Craton__Destroyed *destroyed, struct slot_record *slot,
+                             const struct slot_access *access)
+{
+	Craton__Destroyed labelled = *destroyed;
+	labelled.label = slot->label;
+	slot->generation = slot->so_logins = slot->user_logins = index;
+	enum err err = destroyed->shelf == slot->slot ? ERR_OK : vacate_slot_id(directory, slot->slot);
+	if (err == ERR_OK)
+		err = table_destroyed_remove(directory, destroyed->number);
+	if (err == ERR_OK && destroyed->shelf >= SHELF_FIRST)
+		err = shelf_move(directory, destroyed->shelf, slot->slot);
+	if (err == ERR_OK)
+		err = quota_recount(directory, slot);
+	if (err == ERR_OK)
+		err = table_slot_change(directory, slot, access);
+	if (err == ERR_OK)
+		err = audit_record_slot_objects(directory, slot->slot, "object.undelete", "with=slot.undelete");
+	return err == ERR_OK ? destroyed_record(directory, &labelled, "undelete", false) : err;
+}
+
+/* The slot's id must be vacant. So no session of a later life can see the objects of an earlier one, not even for a moment. */
+static enum err undelete_slot(struct directory *directory, uint64_t index, const Craton__Destroyed *destroyed, const char *label, struct request_record *record)
+{
+	struct slot_record slot;
+	struct slot_access access = { NULL, 0 };
+	bool is_taken = false;
+	enum err err = table_slot_read(directory, destroyed->slot, &slot);
+	if (err != ERR_NOT_FOUND) {
+		record->outcome = OUTCOME_STALE;
+		return err;
+	}
+	err = slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot, &access) ? ERR_OK : ERR_NO_MEMORY;
+	if (*label)
+		snprintf(slot.label, sizeof slot.label, "%s", label);
+	if (err == ERR_OK)
+		err = slot_label_find(&directory->writer, slot.slot, slot.label, &is_taken);
+	if (is_taken)
+		record->outcome = OUTCOME_CONFLICT;
+	else if (err == ERR_OK)
+		err = restore_slot(directory, index, destroyed, &slot, &access);
+	slot_access_finish(&access);
+	return err;
+}
+
+static enum err record_refusal(struct directory *directory, const Craton__Undelete *event, enum outcome outcome)
+{
+	const char *word = outcome == OUTCOME_NOT_FOUND ? "not-found" : "conflict";
+	return audit_append_change(directory, &(struct audit_change){ .action = event->is_slot ? "slot.undelete" : "object.undelete", .slot = event->slot, .outcome = word });
+}
+
+enum err apply_undelete(struct directory *directory, uint64_t index, const Craton__Undelete *event, struct request_record *record)
+{
+	Craton__Destroyed *destroyed = NULL;
+	if (directory->level < DESTROYED_LEVEL || !undelete_is_well_formed(event))
+		return ERR_OK;
+	record->outcome = OUTCOME_DONE;
+	record->slot = event->slot;
+	enum err err = event->is_slot ? find_kept(directory, event->slot, event->numbers[0], &destroyed, record) : undelete_objects(directory, index, event, record);
+	if (destroyed && destroyed->object)
+		record->outcome = OUTCOME_NOT_FOUND;
+	else if (destroyed)
+		err = undelete_slot(directory, index, destroyed, event->label, record);
+	destroyed_free(destroyed);
+	return err == ERR_OK && record->outcome != OUTCOME_DONE ? record_refusal(directory, event, record->outcome) : err;
+}
+
+bool undelete_is_well_formed(const Craton__Undelete *undelete)
+{
+	return undelete->n_numbers > 0 && undelete->n_numbers <= (undelete->is_slot ? 1 : UNDELETE_NUMBERS_MAX) && slot_label_ok(undelete->label);
+}

@@ -1,0 +1,99 @@
+/* Destroyed objects and slots leave the directory: when their period has ended, or when root purges them. One entry removes a bounded number. */
+#include "store/audit.h"
+#include "store/destroyed_private.h"
+
+struct pruning {
+	struct directory *directory;
+	bool is_purge;
+	unsigned left; /* rows that this entry may still remove */
+};
+
+/* *is_empty: the shelf has no object left. */
+static enum err empty_shelf(struct pruning *pruning, const Craton__Destroyed *destroyed, struct slot_usage *freed, bool *is_empty)
+{
+	enum err err = ERR_OK;
+	for (uint64_t size; pruning->left && (err = shelf_remove_object(pruning->directory, destroyed->shelf, &size)) == ERR_OK; pruning->left--) {
+		freed->objects++;
+		freed->bytes += size;
+	}
+	*is_empty = err == ERR_NOT_FOUND;
+	return *is_empty ? ERR_OK : err;
+}
+
+/* A slot that has lost an object cannot be undeleted, even after a restore. */
+static enum err note_rest(struct directory *directory, Craton__Destroyed *destroyed, struct slot_usage freed)
+{
+	struct slot_usage rest = quota_subtract((struct slot_usage){ destroyed->objects, destroyed->bytes }, freed);
+	destroyed->objects = rest.objects;
+	destroyed->bytes = rest.bytes;
+	destroyed->expires_ms = DESTROYED_PURGED;
+	return table_destroyed_change(directory, destroyed);
+}
+
+static enum err remove_contents(struct pruning *pruning, Craton__Destroyed *destroyed)
+{
+	struct slot_usage freed = { 0, 0 };
+	bool is_empty = true;
+	enum err err = ERR_OK;
+	if (destroyed->object)
+		freed = (struct slot_usage){ destroyed->objects, destroyed->bytes };
+	else
+		err = empty_shelf(pruning, destroyed, &freed, &is_empty);
+	if (err == ERR_OK)
+		err = quota_release(pruning->directory, destroyed->slot, freed);
+	if (err != ERR_OK)
+		return err;
+	if (!is_empty)
+		return note_rest(pruning->directory, destroyed, freed);
+	pruning->left--;
+	return table_destroyed_remove(pruning->directory, destroyed->number);
+}
+
+static enum err prune_row(struct pruning *pruning, uint64_t number)
+{
+	Craton__Destroyed *destroyed;
+	enum err err = destroyed_read(&pruning->directory->writer, number, &destroyed);
+	if (err == ERR_OK && destroyed->expires_ms != DESTROYED_PURGED)
+		err = destroyed_record(pruning->directory, destroyed, pruning->is_purge ? "purge" : "expire", !pruning->is_purge);
+	if (err == ERR_OK)
+		err = remove_contents(pruning, destroyed);
+	destroyed_free(destroyed);
+	return err;
+}
+
+enum err destroyed_prune(struct directory *directory)
+{
+	struct pruning pruning = { directory, false, DESTROYED_PRUNE_MAX };
+	struct number_query first = { .statement = DESTROYED_FIRST_DUE };
+	struct grace grace;
+	enum err err = grace_get(directory, &grace);
+	if (err == ERR_OK && grace.now_ms >= grace.longer_end_ms)
+		err = grace_end_longer(directory, &grace);
+	while (err == ERR_OK && pruning.left && (err = destroyed_query(&directory->writer, &first)) == ERR_OK &&
+	       grace_get_end_ms(&grace, (int64_t)first.results[1]) <= grace.now_ms)
+		err = prune_row(&pruning, first.results[0]);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err end_longer_period(struct directory *directory)
+{
+	struct grace grace;
+	enum err err = grace_get(directory, &grace);
+	if (err != ERR_OK || grace_get_period_ms(&grace) == grace.setting_ms)
+		return err;
+	err = audit_append_change(directory, &(struct audit_change){ .action = "cluster.purge", .label = "keep-destroyed", .detail = "earlier period ended" });
+	return err == ERR_OK ? grace_end_longer(directory, &grace) : err;
+}
+
+enum err apply_purge(struct directory *directory, const Craton__Purge *event, struct request_record *record)
+{
+	struct pruning pruning = { directory, true, DESTROYED_PRUNE_MAX };
+	uint64_t number;
+	if (directory->level < DESTROYED_LEVEL)
+		return ERR_OK;
+	record->outcome = OUTCOME_DONE;
+	enum err err = event->ends_longer_period ? end_longer_period(directory) : ERR_OK;
+	while (err == ERR_OK && pruning.left && (err = destroyed_find_purged(&directory->writer, event, &number)) == ERR_OK)
+		err = prune_row(&pruning, number);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}

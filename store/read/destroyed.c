@@ -1,0 +1,168 @@
+/* Queries about destroyed objects and slots. A row whose period has ended by this node's clock is left out, although it may not be pruned yet. */
+#include "store/destroyed_private.h"
+
+/* One read transaction. */
+struct grace_reading {
+	struct database *reader;
+	struct retention_time time;
+	struct grace grace;
+};
+
+/* readers_return ends it, also after an error. */
+static enum err begin_reading(struct directory *directory, struct grace_reading *reading)
+{
+	*reading = (struct grace_reading){ .reader = NULL };
+	enum err err = readers_borrow(directory->readers, &reading->reader);
+	if (err == ERR_OK)
+		err = database_do(reading->reader, BEGIN_READ);
+	if (err == ERR_OK)
+		err = retention_read(reading->reader, &reading->time);
+	reading->time = retention_step(reading->time, clock_wall_ms());
+	return err == ERR_OK ? grace_read(reading->reader, reading->time.now_ms, &reading->grace) : err;
+}
+
+struct destroyed_visit {
+	enum statement statement;
+	uint64_t after;
+	uint32_t slot;
+	uint64_t life; /* 0: any */
+	destroyed_visitor *visitor;
+	void *context;
+};
+
+static enum err visit_row(const struct grace_reading *reading, const struct destroyed_visit *visit, sqlite3_stmt *statement)
+{
+	Craton__Destroyed *destroyed;
+	enum err err = destroyed_unpack(statement, &destroyed);
+	if (err != ERR_OK)
+		return err;
+	int64_t end_ms = grace_get_end_ms(&reading->grace, destroyed->expires_ms);
+	destroyed->expires_ms = retention_to_wall_ms(reading->time, end_ms);
+	if (end_ms > reading->time.now_ms && (!visit->life || visit->life == destroyed->life))
+		err = visit->visitor(visit->context, destroyed);
+	destroyed_free(destroyed);
+	return err;
+}
+
+static enum err visit_rows(const struct grace_reading *reading, const struct destroyed_visit *visit)
+{
+	sqlite3_stmt *statement = database_statement(reading->reader, visit->statement);
+	if (!statement)
+		return ERR_IO;
+	bind_u64(statement, 1, visit->after);
+	if (visit->slot)
+		bind_u64(statement, 2, visit->slot);
+	enum err err;
+	while ((err = database_step(reading->reader, statement)) == ERR_OK)
+		if ((err = visit_row(reading, visit, statement)) != ERR_OK)
+			return err;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err run_visit(struct directory *directory, const struct destroyed_visit *visit)
+{
+	struct grace_reading reading;
+	if (directory_level(directory) < DESTROYED_LEVEL)
+		return ERR_OK;
+	enum err err = begin_reading(directory, &reading);
+	if (err == ERR_OK)
+		err = visit_rows(&reading, visit);
+	readers_return(directory->readers, reading.reader);
+	return err;
+}
+
+enum err directory_destroyed_objects(struct directory *directory, uint32_t slot, uint64_t after, destroyed_visitor *visit, void *context)
+{
+	struct slot_record record;
+	enum err err = directory_slot(directory, slot, &record);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	return run_visit(directory, &(struct destroyed_visit){ DESTROYED_OBJECTS_FROM, after, slot, record.life, visit, context });
+}
+
+enum err directory_destroyed_slots(struct directory *directory, uint64_t after, destroyed_visitor *visit, void *context)
+{
+	return run_visit(directory, &(struct destroyed_visit){ DESTROYED_SLOTS_FROM, after, 0, 0, visit, context });
+}
+
+enum err directory_has_destroyed(struct directory *directory, const Craton__Purge *purge, bool *has_any)
+{
+	struct database *reader = NULL;
+	uint64_t number;
+	enum err err = directory_level(directory) < DESTROYED_LEVEL ? ERR_NOT_FOUND : readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = destroyed_find_purged(reader, purge, &number);
+	readers_return(directory->readers, reader);
+	*has_any = err == ERR_OK;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err directory_grace_period(struct directory *directory, uint64_t *period_ms)
+{
+	struct grace_reading reading;
+	enum err err = begin_reading(directory, &reading);
+	readers_return(directory->readers, reading.reader);
+	*period_ms = grace_get_period_ms(&reading.grace);
+	return err;
+}
+
+static enum err count_kept(struct database *reader, Craton__GraceStatus *out)
+{
+	struct number_query rows = { .statement = DESTROYED_COUNT }, slots = { .statement = DESTROYED_SLOTS_COUNT };
+	enum err err = destroyed_query(reader, &rows);
+	if (err == ERR_OK)
+		err = destroyed_query(reader, &slots);
+	out->slots = slots.results[0];
+	out->objects = rows.results[0] - slots.results[0] + slots.results[1];
+	return err;
+}
+
+enum err directory_grace_status(struct directory *directory, Craton__GraceStatus *out)
+{
+	struct grace_reading reading;
+	craton__grace_status__init(out);
+	if (directory_level(directory) < DESTROYED_LEVEL)
+		return ERR_OK;
+	enum err err = begin_reading(directory, &reading);
+	if (err == ERR_OK)
+		err = count_kept(reading.reader, out);
+	readers_return(directory->readers, reading.reader);
+	out->period_ms = grace_get_period_ms(&reading.grace);
+	out->next_period_ms = reading.grace.setting_ms;
+	if (out->next_period_ms != out->period_ms)
+		out->next_period_at_ms = retention_to_wall_ms(reading.time, reading.grace.longer_end_ms);
+	return err;
+}
+
+/* ERR_NOT_FOUND also where the table does not exist yet. */
+static enum err query_at_any_level(struct database *database, struct number_query *query)
+{
+	uint32_t level;
+	enum err err = level_read(database, &level);
+	if (err != ERR_OK)
+		return err;
+	return level < DESTROYED_LEVEL ? ERR_NOT_FOUND : destroyed_query(database, query);
+}
+
+enum err destroyed_read_due(struct database *database, int64_t now_ms, int64_t *due_ms)
+{
+	struct number_query first = { .statement = DESTROYED_FIRST_DUE };
+	struct grace grace;
+	enum err err = grace_read(database, now_ms, &grace);
+	if (err != ERR_OK)
+		return err;
+	if (grace.longer_end_ms && grace.longer_end_ms < *due_ms)
+		*due_ms = grace.longer_end_ms;
+	err = query_at_any_level(database, &first);
+	if (err == ERR_OK && grace_get_end_ms(&grace, (int64_t)first.results[1]) < *due_ms)
+		*due_ms = grace_get_end_ms(&grace, (int64_t)first.results[1]);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err destroyed_count_shelved(struct database *database, uint64_t *count)
+{
+	struct number_query slots = { .statement = DESTROYED_SLOTS_COUNT };
+	enum err err = query_at_any_level(database, &slots);
+	*count = slots.results[1];
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}

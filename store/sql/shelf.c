@@ -1,0 +1,95 @@
+/* The objects of a destroyed slot (store/destroyed.h). Only the rows' slot column names the shelf: the bodies keep the slot's id. */
+#include "store/destroyed_private.h"
+
+static enum err run_for_numbers(struct directory *directory, enum statement which, uint64_t first, uint64_t second)
+{
+	struct number_query query = { .statement = which, .arguments = { first, second } };
+	enum err err = destroyed_query(&directory->writer, &query);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* Replaces the row's hash in the digest by the one that it has in slot `to`. */
+static enum err rehash_object(struct directory *directory, uint64_t place, uint32_t to, struct hash *hash)
+{
+	struct object_row row = { .slot = to };
+	sqlite3_stmt *statement = database_statement(&directory->writer, SHELF_OBJECT_AT);
+	if (!statement)
+		return ERR_IO;
+	bind_u64(statement, 1, place);
+	enum err err = database_step(&directory->writer, statement);
+	if (err == ERR_NOT_FOUND || (err == ERR_OK && !(column_id(statement, 0, &row.id) && column_exactly(statement, 3, hash->bytes, SHA256_SIZE))))
+		err = ERR_DAMAGED;
+	if (err == ERR_OK) {
+		row.is_private = column_u64(statement, 1);
+		row.version = column_u64(statement, 2);
+		row.body.data = sqlite3_column_blob(statement, 4);
+		row.body.size = (size_t)sqlite3_column_bytes(statement, 4);
+		hash_subtract(&directory->state.digest, hash);
+		object_row_hash(&directory->key, &row, hash);
+		hash_add(&directory->state.digest, hash);
+	}
+	sqlite3_reset(statement);
+	return err;
+}
+
+static enum err move_object(struct directory *directory, uint64_t place, uint32_t to)
+{
+	struct hash hash;
+	enum err err = rehash_object(directory, place, to, &hash);
+	if (err != ERR_OK)
+		return err;
+	sqlite3_stmt *statement = database_statement(&directory->writer, SHELF_OBJECT_MOVE);
+	if (!statement)
+		return ERR_IO;
+	bind_u64(statement, 1, place);
+	bind_u64(statement, 2, to);
+	bind_bytes(statement, 3, hash.bytes, SHA256_SIZE);
+	return database_run(&directory->writer, statement);
+}
+
+/* In the order of places, so that each page is written once. SQLite has sorted them all before the first row changes. */
+enum err shelf_move(struct directory *directory, uint32_t from, uint32_t to)
+{
+	sqlite3_stmt *places = database_statement(&directory->writer, PLACES_OF_SLOT);
+	if (!places)
+		return ERR_IO;
+	bind_u64(places, 1, from);
+	bind_u64(places, 2, 0);
+	enum err err = ERR_OK;
+	while (err == ERR_OK && (err = database_step(&directory->writer, places)) == ERR_OK)
+		err = move_object(directory, column_u64(places, 0), to);
+	sqlite3_reset(places);
+	if (err == ERR_NOT_FOUND)
+		err = run_for_numbers(directory, SHELF_SEARCH_COPY, from, to);
+	return err == ERR_OK ? run_for_numbers(directory, SEARCH_REMOVE_OF_SLOT, from, 0) : err;
+}
+
+enum err shelf_create(struct directory *directory, uint32_t from, uint32_t *shelf)
+{
+	struct number_query count = { .statement = OBJECTS_COUNT, .arguments = { from, 1 } };
+	struct number_query vacant = { .statement = SHELF_VACANT, .arguments = { SHELF_FIRST } };
+	*shelf = 0;
+	enum err err = destroyed_query(&directory->writer, &count);
+	if (err != ERR_OK || count.results[0] == 0)
+		return err;
+	err = destroyed_query(&directory->writer, &vacant);
+	if (err != ERR_OK)
+		return err;
+	*shelf = (uint32_t)vacant.results[0];
+	return shelf_move(directory, from, *shelf);
+}
+
+enum err shelf_remove_object(struct directory *directory, uint32_t shelf, uint64_t *size)
+{
+	struct id id;
+	sqlite3_stmt *statement = database_statement(&directory->writer, SHELF_FIRST_OBJECT);
+	if (!statement)
+		return ERR_IO;
+	bind_u64(statement, 1, shelf);
+	enum err err = database_step(&directory->writer, statement);
+	if (err == ERR_OK && !column_id(statement, 0, &id))
+		err = ERR_DAMAGED;
+	*size = err == ERR_OK ? column_u64(statement, 1) : 0;
+	sqlite3_reset(statement);
+	return err == ERR_OK ? table_object_remove(directory, shelf, &id) : err;
+}
