@@ -47,6 +47,20 @@ static int do_deed(const struct options *options, Craton__Request *request)
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
+/* A shorter grace period is not in force yet. */
+static void print_delay(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct cluster_status status;
+	struct admin admin;
+	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+		return;
+	if (cluster_status_fetch(&admin, &status, &complaint) == ERR_OK && status.view.facts && status.view.facts->grace && status.view.facts->grace->next_period_at_ms)
+		printf("The present period runs out first: %s.\n", status_describe_grace(status.view.facts).text);
+	cluster_status_release(&status);
+	admin_close(&admin);
+}
+
 int cluster_set_run(const struct options *options)
 {
 	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
@@ -55,7 +69,10 @@ int cluster_set_run(const struct options *options)
 	body.value = (char *)(uintptr_t)options->value;
 	request.body_case = CRATON__REQUEST__BODY_CLUSTER_SET;
 	request.cluster_set = &body;
-	return do_deed(options, &request);
+	int status = do_deed(options, &request);
+	if (status == COMMAND_OK && strcmp(body.name, "keep-destroyed") == 0)
+		print_delay(options);
+	return status;
 }
 
 int cluster_end_old_logins_run(const struct options *options)

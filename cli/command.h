@@ -36,6 +36,7 @@ struct options {
 	const char *module;      /* --module FILE */
 	const char *new_pin_file; /* --new-pin-file FILE */
 	const char *nodes;       /* --nodes N */
+	const char *number;      /* --number N */
 	const char *output;      /* --output FILE */
 	const char *passphrase_file; /* --passphrase-file FILE */
 	const char *pin_file;    /* --pin-file FILE */
@@ -45,6 +46,7 @@ struct options {
 	const char *since;       /* --since TIME */
 	const char *slot;        /* --slot SLOT[,SLOT...] */
 	const char *so_pin_file; /* --so-pin-file FILE */
+	const char *socket;      /* --socket FILE */
 	const char *through;     /* --through NODE */
 	const char *token;       /* --token NAME[,NAME...] */
 	const char *transport;   /* --transport unix|tls */
@@ -113,6 +115,8 @@ int slot_pin_run(const struct options *options);
 int slot_access_run(const struct options *options);
 int slot_set_run(const struct options *options);
 int slot_remove_run(const struct options *options);
+int slot_undelete_run(const struct options *options);
+int slots_purge_run(const struct options *options); /* of one slot, or without an operand of all */
 int slot_unlock_run(const struct options *options);
 int slot_logout_run(const struct options *options);
 int snapshot_run(const struct options *options);

@@ -43,6 +43,7 @@ const struct option command_options[] = {
 	ROW(module, "module", "FILE", "the PKCS#11 module for the nodes' tokens; default: SoftHSM"),
 	ROW(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600"),
 	ROW(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3"),
+	ROW(number, "number", "N", "which one, if the slot is kept several times; `craton slot list` shows the numbers"),
 	ROW(output, "output", "FILE", "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone"),
 	ROW(passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key from this file; mode 0600, default: ask"),
 	ROW(pin_file, "pin-file", "FILE", "read the user PIN from this file; mode 0600"),
@@ -54,6 +55,7 @@ const struct option command_options[] = {
 	ROW(slot, "slot", "SLOT[,SLOT...]", "the slots that the client may use, by id or label; its craton.conf names the first"),
 	ROW(so, "so", NULL, "change the security officer's PIN"),
 	ROW(so_pin_file, "so-pin-file", "FILE", "read the security officer's PIN from this file; mode 0600"),
+	ROW(socket, "socket", "FILE", "the Unix socket of a node on this host; default: that of --conf or the environment's settings, or /run/craton/NAME/socket"),
 	ROW(through, "through", "NODE", "the node whose token hands over the domain keys; default: the first that answers"),
 	ROW(token, "token", "NAME[,NAME...]", "the nodes' token, or one for each node; softhsm (default), nss or nss-fips"),
 	ROW(transport, "transport", "unix|tls", "how applications reach the nodes; default: unix"),
@@ -112,7 +114,12 @@ const struct command commands[] = {
 	{ "slot logout", "SLOT", "conf json", "end all logins of SLOT (an id or a label)",
 	  "Applications that use its private keys must log in again.", false, slot_logout_run },
 	{ "slot remove", "SLOT", "conf yes", "remove SLOT (an id or a label) and destroy all its keys",
-	  "This cannot be undone. Asks for confirmation on the terminal.", false, slot_remove_run },
+	  "Asks for confirmation on the terminal. This can be undone only during the period of `craton cluster set keep-destroyed`.", false, slot_remove_run },
+	{ "slot undelete", "SLOT", "conf label number", "bring back a removed SLOT (an id or a label) with its keys, PINs and access list",
+	  "Works during the period of `craton cluster set keep-destroyed`, also for a slot as it was before C_InitToken.\n"
+	  "If another slot has taken its label, --label gives it a new one.", false, slot_undelete_run },
+	{ "slot purge", "SLOT", "conf socket yes", "erase the destroyed keys of SLOT (an id or a label) before their grace period ends",
+	  "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the terminal.", false, slots_purge_run },
 	{ "key create", "LABEL", KEY_OPTIONS " escrow folder json require type", "create a master key, or a key of another type",
 	  "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, rsa-3072, rsa-4096;\n"
 	  "ec-p256, ec-p384, ec-p521, ec-secp256k1; ed25519, ed448. The key is not extractable. A label that is in use is refused.", false, key_create_run },
@@ -151,7 +158,11 @@ const struct command commands[] = {
 	  "minority serve        a member that is cut off from the majority still uses the keys it knows (default)\n"
 	  "minority refuse       such a member uses no keys\n"
 	  "reads session         a reply reflects every change that the calling process has made or seen (default)\n"
-	  "reads linearizable    a reply reflects every completed change; each call costs a round trip between nodes", false, cluster_set_run },
+	  "reads linearizable    a reply reflects every completed change; each call costs a round trip between nodes\n"
+	  "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long (s, m, h, d, w), or off (default);\n"
+	  "                      a shorter period takes effect only after the present one", false, cluster_set_run },
+	{ "cluster purge", NULL, "conf socket yes", "erase all destroyed keys and removed slots before their grace period ends",
+	  "A shortened keep-destroyed takes effect at once. Only for root on a node. Asks for confirmation on the terminal.", false, slots_purge_run },
 	{ "cluster upgrade", NULL, "conf", "enable the new data formats after all nodes were upgraded",
 	  "Afterwards no node can be downgraded. Without this command the formats are enabled a day after the last\n"
 	  "node's upgrade. `craton status` shows each node's version.", false, cluster_upgrade_run },
@@ -260,7 +271,8 @@ const struct command_choice command_choices[] = {
 	{ "--max-objects", "none" },
 	{ "--token", "softhsm|nss|nss-fips" },
 	{ "--type", "aes-128|aes-192|aes-256|hmac-sha256|hmac-sha384|hmac-sha512|rsa-2048|rsa-3072|rsa-4096|ec-p256|ec-p384|ec-p521|ec-secp256k1|ed25519|ed448" },
-	{ "cluster set", "minority|reads" },
+	{ "cluster set", "keep-destroyed|minority|reads" },
+	{ "cluster set keep-destroyed", "7d|off" },
 	{ "cluster set minority", "serve|refuse" },
 	{ "cluster set reads", "session|linearizable" },
 	{ "member set *", "active|standby|draining" },

@@ -1,3 +1,4 @@
+#include "base/quantity.h"
 #include "status/render.h"
 #include "status/status_private.h"
 #include <inttypes.h>
@@ -35,6 +36,35 @@ struct status_date status_format_date(int64_t wall_ms)
 	struct tm date;
 	if (!gmtime_r(&seconds, &date) || !strftime(out.text, sizeof out.text, "%Y-%m-%d", &date))
 		snprintf(out.text, sizeof out.text, "-");
+	return out;
+}
+
+struct status_sentence status_format_time(int64_t wall_ms)
+{
+	struct status_sentence out;
+	time_t seconds = (time_t)(wall_ms / 1000);
+	struct tm date;
+	if (!gmtime_r(&seconds, &date) || !strftime(out.text, sizeof out.text, "%Y-%m-%d %H:%M UTC", &date))
+		snprintf(out.text, sizeof out.text, "-");
+	return out;
+}
+
+static const char *format_period(uint64_t period_ms, char out[QUANTITY_TEXT_SIZE])
+{
+	return period_ms ? quantity_format(QUANTITY_DURATION, period_ms, out) : "off";
+}
+
+struct status_sentence status_describe_grace(const Craton__Status *facts)
+{
+	const Craton__GraceStatus *grace = facts->grace;
+	struct status_sentence out = { "" };
+	char period[QUANTITY_TEXT_SIZE], next[64] = "";
+	if (!grace || !(grace->period_ms || grace->objects || grace->slots))
+		return out;
+	if (grace->next_period_at_ms)
+		snprintf(next, sizeof next, " until %.24s, then %s", status_format_time(grace->next_period_at_ms).text, format_period(grace->next_period_ms, period));
+	snprintf(out.text, sizeof out.text, "keep-destroyed is %s%s; %" PRIu64 " object%s and %" PRIu64 " slot%s can be undeleted", format_period(grace->period_ms, period),
+	         next, grace->objects, grace->objects == 1 ? "" : "s", grace->slots, grace->slots == 1 ? "" : "s");
 	return out;
 }
 

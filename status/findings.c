@@ -181,7 +181,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 	[FINDING_CALLS_ON_ONE_MEMBER] = { "calls_on_one_member", NOTE, 0, "$1", LIST_CALLS },
 	[FINDING_NEARLY_FULL] = { "directory_nearly_full", WARNING, TRAIT_CLAUSE,
 		"the directory holds $1 KiB, and the disk of $2 allows $3 KiB: at that size new objects are refused",
-		"destroy objects, or give that node more space. `craton slot set` limits a slot" },
+		"destroy objects (with keep-destroyed also purge them), or give that node more space. `craton slot set` limits a slot" },
 	[FINDING_UPGRADE_UNFINISHED] = { "upgrade_unfinished", NOTE, TRAIT_PAGE_ONLY,
 		"still uses the formats of 0.1.0, in which nodes do not report their state to each other",
 		"upgrade all nodes, then run `craton cluster upgrade`. Until then use `craton status`" },

@@ -167,6 +167,17 @@ static void add_backup(json_t *object, const struct cluster_view *view)
 	json_put_bool(object, "is_due", status_is_backup_due(view));
 }
 
+static void add_grace(json_t *object, const Craton__GraceStatus *grace)
+{
+	json_put_unsigned(object, "period_ms", grace->period_ms);
+	if (grace->next_period_at_ms) {
+		json_put_unsigned(object, "next_period_ms", grace->next_period_ms);
+		json_put_signed(object, "next_period_at_ms", grace->next_period_at_ms);
+	}
+	json_put_unsigned(object, "objects", grace->objects);
+	json_put_unsigned(object, "slots", grace->slots);
+}
+
 static void add_facts(json_t *document, const struct cluster_view *view, const Craton__Status *facts)
 {
 	if (facts->level_known >= STATUS_OLD_TICKETS_LEVEL) /* an older node accepts them in every cluster, and does not say so */
@@ -179,6 +190,8 @@ static void add_facts(json_t *document, const struct cluster_view *view, const C
 	json_put(document, "calls", call_notes_to_json(facts->call_notes, facts->n_call_notes));
 	if (facts->level >= STATUS_BACKUP_LEVEL)
 		add_backup(json_put(document, "backup", json_object()), view);
+	if (facts->grace)
+		add_grace(json_put(document, "keep_destroyed", json_object()), facts->grace);
 }
 
 json_t *status_settings_to_json(const Craton__Status *facts)

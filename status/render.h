@@ -8,6 +8,13 @@ struct status_date {
 };
 /* "2027-01-31", in UTC. */
 struct status_date status_format_date(int64_t wall_ms);
+struct status_sentence {
+	char text[200];
+};
+/* "2027-01-31 14:05 UTC". */
+struct status_sentence status_format_time(int64_t wall_ms);
+/* The grace period and what is kept. Empty if the node does not tell, or the period is off and nothing is kept. */
+struct status_sentence status_describe_grace(const Craton__Status *facts);
 
 #define STATUS_TITLES  "ROLE STATE DUTY CONTACT TERM APPLIED COMMITTED LAST OBJECTS VERSION"
 #define STATUS_COLUMNS 10

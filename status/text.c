@@ -114,6 +114,8 @@ void status_print_lines(FILE *out, const struct cluster_view *view, bool is_dev)
 	status_judge(view, print_finding, &printing);
 	if (view->facts)
 		print_tokens(out, view->facts);
+	if (view->facts && *status_describe_grace(view->facts).text)
+		fprintf(out, "cluster: %s\n", status_describe_grace(view->facts).text);
 	if (view->facts && !is_dev)
 		print_reserves(out, view);
 	printing.wants_notes = true;

@@ -1,5 +1,6 @@
 /* craton slot access | set | remove | unlock | logout. */
 #include "base/prompt.h"
+#include "base/quantity.h"
 #include "cli/print.h"
 #include "cli/slot/slot_limits.h"
 #include "cli/slot/slots.h"
@@ -77,9 +78,10 @@ static enum err remove_slot(const struct admin *admin, const struct options *opt
 {
 	Craton__SlotRemove body = CRATON__SLOT_REMOVE__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
-	char question[128];
-	snprintf(question, sizeof question, "Slot %" PRIu32 " \"%s\" and all keys in it will be destroyed permanently. Remove it? (yes/no)",
-	         slot->slot, slot->label);
+	char question[256], period[QUANTITY_TEXT_SIZE], outlook[96] = " permanently";
+	if (slot->keep_destroyed_ms)
+		snprintf(outlook, sizeof outlook, "; `craton slot undelete` can undo this for %s", quantity_format(QUANTITY_DURATION, slot->keep_destroyed_ms, period));
+	snprintf(question, sizeof question, "Slot %" PRIu32 " \"%s\" and all keys in it will be destroyed%s. Remove it? (yes/no)", slot->slot, slot->label, outlook);
 	enum err err = options->yes ? ERR_OK : prompt_yes(question, complaint);
 	body.slot = slot->slot;
 	request.body_case = CRATON__REQUEST__BODY_SLOT_REMOVE;

@@ -1,6 +1,7 @@
 /* craton slot list, and finding a slot by its name. */
 #include "cli/slot/slots.h"
 #include "cli/print.h"
+#include "cli/slot/removed.h"
 #include "cli/slot/slot_limits.h"
 #include "wire/access_list.h"
 #include "wire/cryptoki.h"
@@ -35,18 +36,18 @@ enum err slots_ask(const struct admin *admin, Craton__Reply **out, struct compla
 	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_LIST, complaint) : err;
 }
 
-static bool is_named(const Craton__SlotInfo *slot, const char *name)
+bool slot_is_named(uint32_t slot, const char *label, const char *name)
 {
 	char id[16];
-	snprintf(id, sizeof id, "%" PRIu32, slot->slot);
-	return strcmp(strspn(name, "0123456789") == strlen(name) ? id : slot->label, name) == 0;
+	snprintf(id, sizeof id, "%" PRIu32, slot);
+	return strcmp(strspn(name, "0123456789") == strlen(name) ? id : label, name) == 0;
 }
 
 const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name, struct complaint *complaint)
 {
 	const Craton__SlotInfo *found = NULL;
 	for (size_t i = 0; i < list->n_list; i++) {
-		if (!is_named(list->list[i], name))
+		if (!slot_is_named(list->list[i]->slot, list->list[i]->label, name))
 			continue;
 		if (found) {
 			complain(complaint, ERR_NOT_FOUND, "several slots have the label %s; use the id that `craton slot list` shows", name);
@@ -110,21 +111,34 @@ json_t *slots_to_json(const Craton__SlotListReply *list)
 	return document;
 }
 
+static void print_list(const struct removed_slots *slots, bool is_json)
+{
+	if (is_json) {
+		json_t *document = slots_to_json(slots->reply->slot_list);
+		if (slots->count)
+			json_put(document, "destroyed", removed_slots_to_json(slots));
+		json_print(document);
+		return;
+	}
+	print_slots(stdout, slots->reply->slot_list);
+	if (!slots->count)
+		return;
+	printf("\n`craton slot undelete` can bring these back:\n");
+	removed_slots_print(stdout, slots, NULL);
+}
+
 int slot_list_run(const struct options *options)
 {
 	struct complaint complaint = { "" };
-	Craton__Reply *reply = NULL;
+	struct removed_slots slots;
 	struct admin admin;
 	enum err err = admin_open(options->conf, &admin, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
-	err = slots_ask(&admin, &reply, &complaint);
-	if (err == ERR_OK && options->json)
-		json_print(slots_to_json(reply->slot_list));
-	else if (err == ERR_OK)
-		print_slots(stdout, reply->slot_list);
-	if (reply)
-		craton__reply__free_unpacked(reply, NULL);
+	err = removed_slots_ask(&admin, &slots, &complaint);
+	if (err == ERR_OK)
+		print_list(&slots, options->json);
+	removed_slots_release(&slots);
 	admin_close(&admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

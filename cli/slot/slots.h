@@ -30,6 +30,8 @@ enum err slot_create(const struct admin *admin, const struct new_slot *slot, Cra
 /* All slots, the caller's. */
 enum err slots_ask(const struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 json_t *slots_to_json(const Craton__SlotListReply *list);
+/* A name of digits alone is an id. */
+bool slot_is_named(uint32_t slot, const char *label, const char *name);
 /* The one with this id (all digits) or label. ERR_NOT_FOUND with a line, also where several have the label. */
 const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name, struct complaint *complaint);
 

@@ -15,6 +15,7 @@
 #include "node/request/context.h"
 #include "node/request/ticket_keys.h"
 #include "status/expiry.h"
+#include "store/destroyed.h"
 #include "store/certificates.h"
 #include "store/transfer/refounding.h"
 #include "store/size.h"
@@ -251,6 +252,12 @@ static bool add_space(struct node *node, Craton__Status *body)
 	return body->least_space;
 }
 
+static bool add_grace(struct node *node, Craton__Status *body)
+{
+	body->grace = malloc(sizeof *body->grace);
+	return body->grace && directory_grace_status(node->directory, body->grace) == ERR_OK;
+}
+
 static bool add_due_certificates(struct node *node, Craton__Status *body)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
@@ -273,7 +280,8 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
 	    add_level(node, body) && add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
 	    trail_describe(node, body) == ERR_OK &&
-	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body) && add_due_certificates(node, body))
+	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body) && add_due_certificates(node, body) &&
+	    add_grace(node, body))
 		return body;
 	craton__status__free_unpacked(body, NULL);
 	return NULL;

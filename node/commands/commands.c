@@ -135,6 +135,7 @@ static const struct option option_rows[] = {
 	ROW(setup.admin_certificate, "admin-certificate", "FILE", "an administrator's certificate from that PKI"),
 	ROW(setup.admin_key, "admin-key", "FILE", "the key of the administrator's certificate; default: that of the signing request"),
 	ROW(setup.passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key from this file; default: ask"),
+	ROW(setup.keep_destroyed, "keep-destroyed", "PERIOD", "how long destroyed keys can be undeleted; such as 7d, or off; default: ask, and off without a terminal"),
 	ROW(setup.is_settings_only, "settings-only", NULL, "write the node's files for a restore; create no domain and no cluster"),
 	ROW(setup.is_again, "again", NULL, "join as a new member; for a node that was stopped before it was removed"),
 	ROW(domain.from, "from", "FILE", "the settings of a token that this host reaches too, and that has the domain keys"),
@@ -164,7 +165,7 @@ static const struct option option_rows[] = {
 
 static const struct command command_rows[] = {
 	{ "", NULL, "config check background", "run the node of -c FILE", NULL, false, run_node },
-	{ "init", NULL, SETUP " authority admin admin-certificate admin-key settings-only", "set up the first node of a new cluster",
+	{ "init", NULL, SETUP " authority admin admin-certificate admin-key keep-destroyed settings-only", "set up the first node of a new cluster",
 	  "Writes /etc/craton/NAME and the authority's folder, creates the domain keys in the token, and starts the service.\n" REPEATABLE, false, run_init },
 	{ "join", NULL, SETUP " config so-pin-fd again", "set up a further node; it waits for `craton member add`",
 	  "Writes /etc/craton/NAME, shows a code for `craton member add`, and starts the service when the node is a member.\n" REPEATABLE "\n"

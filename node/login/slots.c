@@ -181,7 +181,10 @@ static CK_RV add_grace(struct context *context, Craton__SlotListReply *body)
 {
 	const Craton__SlotListRequest *request = context->request->slot_list;
 	struct directory *directory = context->node->directory;
-	enum err err = directory_grace_period(directory, &body->keep_destroyed_ms);
+	uint64_t period_ms;
+	enum err err = directory_grace_period(directory, &period_ms);
+	for (size_t i = 0; i < body->n_list; i++)
+		body->list[i]->keep_destroyed_ms = period_ms;
 	if (err == ERR_OK && request && request->wants_destroyed && context->client->may_administer) {
 		body->destroyed = calloc(DESTROYED_PAGE_MAX, sizeof(Craton__Destroyed *));
 		err = body->destroyed ? directory_destroyed_slots(directory, request->destroyed_after, list_destroyed, body) : ERR_NO_MEMORY;

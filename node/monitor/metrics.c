@@ -195,6 +195,8 @@ static void write_resources(struct exposition *to, const struct overview *overvi
 	write_gauge(to, "directory_size_bytes", (int64_t)overview->status->directory_file_bytes, "Size of the directory's file.");
 	write_counter(to, "log_lines_dropped", log_dropped(), "Log lines that could not be written.");
 	write_gauge(to, "objects", (int64_t)overview->status->objects, "Objects in all slots.");
+	write_gauge(to, "keep_destroyed_seconds", (int64_t)(overview->status->grace->period_ms / 1000), "The grace period in force; 0: off.");
+	write_gauge(to, "destroyed_objects", (int64_t)overview->status->grace->objects, "Destroyed objects that can be undeleted.");
 	if (overview->status->level >= BACKUP_LEVEL)
 		write_gauge(to, "backup_timestamp_seconds", overview->status->backup_ms / 1000, "When the cluster's last complete backup was taken; 0: never.");
 }

@@ -179,6 +179,7 @@ bool page_write_data(FILE *out, const struct sampler *sampler, const struct over
 	json_put_signed(document, "wall_ms", view->wall_ms);
 	json_put_signed(document, "backup_ms", overview->status->backup_ms);
 	json_put_unsigned(document, "objects", overview->status->objects);
+	json_put_text(document, "grace", status_describe_grace(overview->status).text);
 	json_put_unsigned(document, "term", overview->status->term);
 	status_judge(view, add_finding, &(struct finding_list){ json_put(document, "findings", json_array()), sampler, clock_ms() });
 	json_t *members = json_put(document, "members", json_array());

@@ -89,3 +89,23 @@ enum err setup_record_certificates(struct setup *setup)
 		return err;
 	return record_certificate(setup, (*admin == '/' ? path_format("%s", admin) : path_format("%s/%s", folder, admin)).text);
 }
+
+enum err setup_set_cluster(struct setup *setup, const char *name, const char *value)
+{
+	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	struct id id = id_random();
+	bool has_cluster;
+	enum err err = ERR_OK;
+	body.name = (char *)(uintptr_t)name;
+	body.value = (char *)(uintptr_t)value;
+	request.request_id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
+	request.body_case = CRATON__REQUEST__BODY_CLUSTER_SET;
+	request.cluster_set = &body;
+	if (send_request(setup, &request, MUTATION_MS, &has_cluster, &reply) != ERR_OK || reply->fault != CRATON__FAULT__FAULT_NONE)
+		err = complain(&setup->complaint, ERR_CLOSED, "the cluster has not taken the setting %s: %s; run this command again", name,
+		               reply ? reply->complaint : "the node did not reply");
+	reply_free(reply);
+	return err;
+}

@@ -158,8 +158,10 @@ static enum err prepare_node(struct setup *setup)
 		setup_choose_addresses, setup_choose_token, setup_check_settings, create_softhsm, setup_check_token, setup_begin, setup_write_settings, NULL,
 	};
 	static setup_step *const resume[] = { setup_adopt_settings, create_softhsm, setup_check_token, NULL };
-	static setup_step *const write[] = { setup_write_pin, setup_open_sandbox, setup_write_certificates, setup_note_empty_token, create_domain, NULL };
-	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings, setup_open_sandbox, NULL };
+	static setup_step *const write[] = {
+		setup_ask_grace, setup_write_pin, setup_open_sandbox, setup_write_certificates, setup_note_empty_token, create_domain, NULL,
+	};
+	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings, setup_ask_grace, setup_open_sandbox, NULL };
 	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
 	if (is_member(setup) && option)
 		return complain(&setup->complaint, ERR_CONFIG, "%s is a member already, with another %s; leave it out, or edit %s", setup->name, option, setup->file.text);
@@ -244,9 +246,11 @@ static int report_error(const struct setup *setup, enum err err)
 static int set_up_node(struct setup *setup, setup_enrol *enrol)
 {
 	static setup_step *const prepare[] = { stop_starting_node, prepare_node, NULL };
-	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_record_certificates, setup_finish, NULL };
+	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_record_certificates, setup_set_grace, setup_finish, NULL };
 	bool is_finished = false;
-	enum err err = setup_find_host(setup);
+	enum err err = setup_check_grace(setup);
+	if (err == ERR_OK)
+		err = setup_find_host(setup);
 	if (err == ERR_OK)
 		err = examine_host(setup, &is_finished);
 	if (err == ERR_OK && !is_finished)

@@ -13,7 +13,7 @@ struct setup_options {
 	const char *listen, *port, *client_port, *http_port;
 	const char *module, *token, *init_arguments, *pin_file;
 	struct option_list environment, allow;
-	const char *authority, *passphrase_file, *admin;
+	const char *authority, *passphrase_file, *admin, *keep_destroyed;
 	const char *authority_file, *certificate, *key, *admin_certificate, *admin_key;
 	bool is_softhsm, is_again, is_settings_only;
 };

@@ -58,6 +58,7 @@ struct setup {
 	pki_certificates *company; /* the authorities of a company's PKI; NULL: the cluster has its own */
 	struct given_certificate given_node, given_admin;
 	char admin[IDENTITY_NAME_MAX + 1];
+	uint64_t keep_destroyed_ms; /* init only; 0: off */
 
 	struct complaint complaint;
 };
@@ -200,6 +201,7 @@ enum node_progress { NODE_IS_SILENT, NODE_IS_STARTING, NODE_IS_SERVING };
 enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason);
 /* Tells the new cluster of the node's and the administrator's certificate, for `craton certificate list`. */
 enum err setup_record_certificates(struct setup *setup);
+enum err setup_set_cluster(struct setup *setup, const char *name, const char *value);
 
 /* ---- service.c: the running node */
 
@@ -209,3 +211,9 @@ void setup_stop_node(struct setup *setup);
 enum err setup_start_node(struct setup *setup);
 /* The command that starts the node. */
 struct path setup_format_start(const struct setup *setup);
+
+/* ---- grace.c: --keep-destroyed, or the answer on a terminal; off without either */
+
+enum err setup_check_grace(struct setup *setup);
+enum err setup_ask_grace(struct setup *setup);
+enum err setup_set_grace(struct setup *setup);

@@ -163,11 +163,12 @@ function showVerdict(tone, headline, ...details) {
 	document.title = `${headline} · Craton HA`;
 }
 
-function summarize({ members, objects, backup_ms, wall_ms }) {
+function summarize({ members, objects, backup_ms, wall_ms, grace }) {
 	const [serving, isolated, unknown] = ['serving', 'isolated', 'connected'].map(state => members.filter(member => member.state === state).length);
 	const leader = members.find(member => member.role === 'leader');
 	return [`${serving + isolated} of ${counted(members.length, 'member')} serving`, isolated && `${isolated} isolated`, unknown && `${unknown} not reporting`,
 		leader ? `leader ${leader.name}` : 'no leader', counted(objects, 'object'), backup_ms && `last backup ${formatSpan((wall_ms - backup_ms) / 1000)} ago`,
+		grace,
 	].filter(Boolean).join(' · ');
 }
 

@@ -1,0 +1,145 @@
+/* craton cluster purge, craton slot purge, and the parts that craton key purge shares with them. */
+#include "cli/purge.h"
+#include "base/prompt.h"
+#include "cli/slot/removed.h"
+#include <glob.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define NODE_SOCKETS "/run/craton/*/socket" /* where `cratond init` and `cratond join` put them */
+
+/* ---- the way to the node */
+
+static enum err run_on_socket(const struct options *options, const char *socket, purge_action *act, struct complaint *complaint)
+{
+	struct options local = *options;
+	char conf[32], *path = realpath(socket, NULL);
+	if (!path || strchr(path, '\n')) {
+		free(path);
+		return complain(complaint, ERR_CONFIG, "%s is not there, or this user may not reach it; name the socket of [listen] unix in cratond.conf", socket);
+	}
+	int fd = memfd_create("craton.conf", MFD_CLOEXEC);
+	bool is_written = fd >= 0 && dprintf(fd, "[member local]\naddress = \"unix:%s\"\n[members]\nlearn = no\n", path) > 0;
+	snprintf(conf, sizeof conf, "/proc/self/fd/%d", fd);
+	local.conf = conf;
+	enum err err = is_written ? act(&local, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	return err;
+}
+
+int purge_run(const struct options *options, purge_action *act)
+{
+	struct complaint complaint = { "" };
+	glob_t found = { 0 };
+	const char *socket = options->socket;
+	bool has_settings = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
+	if (!socket && !has_settings && glob(NODE_SOCKETS, 0, NULL, &found) == 0 && found.gl_pathc == 1)
+		socket = found.gl_pathv[0];
+	enum err err = socket ? run_on_socket(options, socket, act, &complaint) : act(options, &complaint);
+	globfree(&found);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
+
+static bool has_unix_member(const struct admin *admin, size_t *first)
+{
+	for (*first = 0; *first < admin->config.member_count; ++*first)
+		if (admin->config.members[*first].address.is_unix)
+			return true;
+	return false;
+}
+
+/* ---- the request */
+
+/* The node decides. This check only spares a question whose answer would not count. */
+enum err purge_confirm(const struct admin *admin, const struct options *options, const char *subject, struct complaint *complaint)
+{
+	char question[256];
+	size_t first;
+	if (geteuid() != 0 || !has_unix_member(admin, &first))
+		return complain(complaint, ERR_REFUSED, "only root on a node may purge before the grace period ends; run this as root there, with --socket "
+		                "and the path of [listen] unix in cratond.conf");
+	snprintf(question, sizeof question, "%s will be lost permanently. Purge? (yes/no)", subject);
+	return options->yes ? ERR_OK : prompt_yes(question, complaint);
+}
+
+enum err purge_send(const struct admin *admin, Craton__Purge *purge, struct complaint *complaint)
+{
+	Craton__Request request = CRATON__REQUEST__INIT;
+	struct ask_cursor cursor = { .admin = admin };
+	enum err err = ERR_OK;
+	has_unix_member(admin, &cursor.first);
+	request.body_case = CRATON__REQUEST__BODY_PURGE;
+	request.purge = purge;
+	for (bool has_more = true; has_more;) {
+		Craton__Reply *reply = NULL;
+		err = ask_until_answered(&cursor, &request, &reply, complaint);
+		if (err == ERR_OK)
+			err = reply_check(&reply, CRATON__REPLY__BODY_PURGE, complaint);
+		has_more = err == ERR_OK && reply->purge->more;
+		reply_free(reply);
+	}
+	return err;
+}
+
+/* ---- slots, and the whole cluster */
+
+static enum err note_candidate(uint32_t *slot, uint32_t candidate, const char *name, struct complaint *complaint)
+{
+	if (*slot && *slot != candidate)
+		return complain(complaint, ERR_CONFIG, "several slots have or had the label %s; use the id that `craton slot list` shows", name);
+	*slot = candidate;
+	return ERR_OK;
+}
+
+static enum err choose_slot(const struct removed_slots *slots, const char *name, uint32_t *slot, struct complaint *complaint)
+{
+	const Craton__SlotListReply *present = slots->reply->slot_list;
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < present->n_list; i++)
+		if (slot_is_named(present->list[i]->slot, present->list[i]->label, name))
+			err = note_candidate(slot, present->list[i]->slot, name, complaint);
+	for (size_t i = 0; err == ERR_OK && i < slots->count; i++)
+		if (removed_slot_is_named(slots->list[i], name))
+			err = note_candidate(slot, slots->list[i]->slot, name, complaint);
+	return *slot ? err : complain(complaint, ERR_NOT_FOUND, "there is no slot %s; `craton slot list` shows all", name);
+}
+
+/* Nothing that is destroyed after the question is purged. */
+static enum err purge_listed(const struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
+{
+	Craton__Purge purge = CRATON__PURGE__INIT;
+	char subject[128] = "All destroyed keys and removed slots of the cluster";
+	purge.last = slots->reply->index;
+	purge.ends_longer_period = !options->operand;
+	enum err err = options->operand ? choose_slot(slots, options->operand, &purge.slot, complaint) : ERR_OK;
+	if (purge.slot)
+		snprintf(subject, sizeof subject, "The destroyed keys of slot %" PRIu32 ", with those from before a removal or C_InitToken,", purge.slot);
+	if (err == ERR_OK)
+		err = purge_confirm(admin, options, subject, complaint);
+	return err == ERR_OK ? purge_send(admin, &purge, complaint) : err;
+}
+
+static enum err purge_slots(const struct options *options, struct complaint *complaint)
+{
+	struct removed_slots slots;
+	struct admin admin;
+	enum err err = admin_open(options->conf, &admin, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = removed_slots_ask(&admin, &slots, complaint);
+	if (err == ERR_OK)
+		err = purge_listed(&admin, options, &slots, complaint);
+	removed_slots_release(&slots);
+	admin_close(&admin);
+	return err;
+}
+
+int slots_purge_run(const struct options *options)
+{
+	return purge_run(options, purge_slots);
+}

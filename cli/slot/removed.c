@@ -1,0 +1,208 @@
+/* The list of removed slots, and craton slot undelete. */
+#include "cli/slot/removed.h"
+#include "cli/print.h"
+#include "status/render.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- the list */
+
+static enum err take_page(struct removed_slots *slots, Craton__SlotListReply *page, struct complaint *complaint)
+{
+	if (!page->n_destroyed)
+		return ERR_OK;
+	Craton__Destroyed **grown = reallocarray(slots->list, slots->count + page->n_destroyed, sizeof(Craton__Destroyed *));
+	if (!grown)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	slots->list = grown;
+	for (size_t i = 0; i < page->n_destroyed; i++)
+		slots->list[slots->count++] = page->destroyed[i];
+	page->n_destroyed = 0;
+	return ERR_OK;
+}
+
+enum err removed_slots_ask(const struct admin *admin, struct removed_slots *out, struct complaint *complaint)
+{
+	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	enum err err;
+	*out = (struct removed_slots){ .count = 0 };
+	body.wants_destroyed = true;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
+	request.slot_list = &body;
+	do {
+		body.destroyed_after = out->count ? out->list[out->count - 1]->number : 0;
+		reply_free(out->reply);
+		err = ask_any(admin, &request, &out->reply, complaint);
+		if (err == ERR_OK)
+			err = reply_check(&out->reply, CRATON__REPLY__BODY_SLOT_LIST, complaint);
+		if (err == ERR_OK)
+			err = take_page(out, out->reply->slot_list, complaint);
+	} while (err == ERR_OK && out->reply->slot_list->has_more_destroyed);
+	return err;
+}
+
+void removed_slots_release(struct removed_slots *slots)
+{
+	for (size_t i = 0; i < slots->count; i++)
+		craton__destroyed__free_unpacked(slots->list[i], NULL);
+	free(slots->list);
+	reply_free(slots->reply);
+	*slots = (struct removed_slots){ .count = 0 };
+}
+
+bool removed_slot_is_named(const Craton__Destroyed *slot, const char *name)
+{
+	return slot_is_named(slot->slot, slot->label, name);
+}
+
+static const char *name_cause(const Craton__Destroyed *slot)
+{
+	return slot->is_removed ? "removed" : "initialised";
+}
+
+/* The first column is no number, so that a script does not take a row for that of a slot that exists. */
+void removed_slots_print(FILE *out, const struct removed_slots *slots, const char *name)
+{
+	struct table table;
+	table_init(&table, "WAS SLOT LABEL OBJECTS AT KEPT-UNTIL NUMBER");
+	for (size_t i = 0; i < slots->count; i++) {
+		const Craton__Destroyed *slot = slots->list[i];
+		if (name && !removed_slot_is_named(slot, name))
+			continue;
+		table_add(&table, "%s", name_cause(slot));
+		table_add(&table, "%" PRIu32, slot->slot);
+		table_add(&table, "%s", slot->label);
+		table_add(&table, "%" PRIu64, slot->objects);
+		table_add(&table, "%s", status_format_time(slot->destroyed_ms).text);
+		table_add(&table, "%s", status_format_time(slot->expires_ms).text);
+		table_add(&table, "%" PRIu64, slot->number);
+	}
+	table_print(&table, out);
+}
+
+json_t *removed_slots_to_json(const struct removed_slots *slots)
+{
+	json_t *array = json_array();
+	for (size_t i = 0; i < slots->count; i++) {
+		const Craton__Destroyed *slot = slots->list[i];
+		json_t *object = json_append(array, json_object());
+		json_put_unsigned(object, "slot", slot->slot);
+		json_put_text(object, "label", slot->label);
+		json_put_text(object, "was", name_cause(slot));
+		json_put_unsigned(object, "objects", slot->objects);
+		json_put_signed(object, "destroyed_ms", slot->destroyed_ms);
+		json_put_signed(object, "expires_ms", slot->expires_ms);
+		json_put_unsigned(object, "number", slot->number);
+	}
+	return array;
+}
+
+/* ---- craton slot undelete */
+
+static bool has_number(const Craton__Destroyed *slot, const char *number)
+{
+	char text[24];
+	snprintf(text, sizeof text, "%" PRIu64, slot->number);
+	return strcmp(text, number) == 0;
+}
+
+static const Craton__Destroyed *choose_slot(const struct removed_slots *slots, const struct options *options, struct complaint *complaint)
+{
+	const Craton__Destroyed *found = NULL;
+	size_t count = 0;
+	for (size_t i = 0; i < slots->count; i++) {
+		if (removed_slot_is_named(slots->list[i], options->operand) && (!options->number || has_number(slots->list[i], options->number))) {
+			found = slots->list[i];
+			count++;
+		}
+	}
+	if (count == 1)
+		return found;
+	if (count) {
+		removed_slots_print(stderr, slots, options->operand);
+		complain(complaint, ERR_CONFIG, "%s names %zu slots that can be undeleted; choose one with --number", options->operand, count);
+	} else {
+		complain(complaint, ERR_NOT_FOUND, "no removed slot %s is kept%s; `craton slot list` shows those that are, `craton status` the grace period",
+		         options->operand, options->number ? " under that number" : "");
+	}
+	return NULL;
+}
+
+static const Craton__SlotInfo *find_slot(const Craton__SlotListReply *list, uint32_t id)
+{
+	for (size_t i = 0; i < list->n_list; i++)
+		if (list->list[i]->slot == id)
+			return list->list[i];
+	return NULL;
+}
+
+static enum err refuse_used_id(const Craton__Destroyed *slot, const Craton__SlotInfo *user, struct complaint *complaint)
+{
+	return complain(complaint, ERR_REFUSED, "slot %" PRIu32 " is in use as \"%s\", and its earlier keys can come back only in its place. Run `craton slot remove %"
+	                PRIu32 "` (%s), then `craton slot undelete %" PRIu32 " --number %" PRIu64 "`", slot->slot, user->label, slot->slot,
+	                user->keep_destroyed_ms ? "its present keys are then kept in their turn" : "its present keys are then lost, because keep-destroyed is off",
+	                slot->slot, slot->number);
+}
+
+static void print_result(const Craton__Destroyed *slot, struct ask_cursor *cursor)
+{
+	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	char who[4096];
+	printf("Slot %" PRIu32 " is back with %" PRIu64 " object%s and its PINs. Applications must log in again.\n", slot->slot, slot->objects, slot->objects == 1 ? "" : "s");
+	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
+	request.slot_list = &body;
+	bool has_list = ask_next(cursor, &request, &reply, NULL) == ERR_OK && reply_check(&reply, CRATON__REPLY__BODY_SLOT_LIST, NULL) == ERR_OK;
+	const Craton__SlotInfo *info = has_list ? find_slot(reply->slot_list, slot->slot) : NULL;
+	if (info) {
+		who_print(info, who, sizeof who);
+		printf("Label: %s\nAccess: %s\n", info->label, who);
+	}
+	reply_free(reply);
+}
+
+static enum err undelete_slot(const struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
+{
+	Craton__Undelete body = CRATON__UNDELETE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	struct ask_cursor cursor = { .admin = admin };
+	const Craton__Destroyed *slot = choose_slot(slots, options, complaint);
+	if (!slot)
+		return ERR_NOT_FOUND;
+	const Craton__SlotInfo *user = find_slot(slots->reply->slot_list, slot->slot);
+	if (user)
+		return refuse_used_id(slot, user, complaint);
+	uint64_t number = slot->number;
+	body.slot = slot->slot;
+	body.is_slot = true;
+	body.numbers = &number;
+	body.n_numbers = 1;
+	if (options->label)
+		body.label = (char *)(uintptr_t)options->label;
+	request.body_case = CRATON__REQUEST__BODY_UNDELETE;
+	request.undelete = &body;
+	enum err err = ask_until_answered(&cursor, &request, &reply, complaint);
+	reply_free(reply);
+	if (err == ERR_OK)
+		print_result(slot, &cursor);
+	return err;
+}
+
+int slot_undelete_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct removed_slots slots;
+	struct admin admin;
+	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	enum err err = removed_slots_ask(&admin, &slots, &complaint);
+	if (err == ERR_OK)
+		err = undelete_slot(&admin, options, &slots, &complaint);
+	removed_slots_release(&slots);
+	admin_close(&admin);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
