@@ -65,6 +65,8 @@ static const struct permission {
 	{ "slot_pin", ADMIN_MUTATION | TOKEN | CURRENT },
 	{ "slot_unlock", ADMIN_MUTATION },
 	{ "slot_logout", ADMIN_MUTATION },
+	{ "undelete", ADMIN_MUTATION | CURRENT },
+	{ "purge", ADMIN_MUTATION | CURRENT },
 	{ "slot_set", ADMIN_MUTATION },
 	{ "slot_access_edit", ADMIN_MUTATION | CURRENT },
 	{ "client_list", ADMIN },
