@@ -249,36 +249,13 @@ static void keep_gate_closed(void)
 	house_keep_gate_closed();
 }
 
-static Craton__Fault purge_as(struct identity identity)
+static void grace_period_waits_for_the_version_gate(void)
 {
-	Craton__Purge body = CRATON__PURGE__INIT;
 	Craton__Fault fault;
-	struct talk other = talk;
-	other.client = (struct client){ .identity = identity, .may_administer = true };
-	REQUEST(PURGE, purge, body);
-	talk_rv(&other, &request, &fault);
-	return fault;
-}
-
-static void grace_period_waits_for_the_gate_and_only_root_purges(void)
-{
-	const struct identity root = { IDENTITY_LOCAL_USER, "uid:0" };
-	Craton__Fault fault;
-	house_close(&house);
 	begin();
 	CU_ASSERT_NOT_EQUAL(set("keep-destroyed", "7d", &fault), CKR_OK);
-	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_REFUSED);
-	CHECK_EQUAL(purge_as(root), CRATON__FAULT__FAULT_REFUSED);
-	CU_ASSERT_STRING_EQUAL(setting("keep-destroyed"), "off");
-	agree(SETTING_LEVEL, "3");
-	CU_ASSERT_NOT_EQUAL(set("keep-destroyed", "7", &fault), CKR_OK);
 	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_MALFORMED);
-	CHECK_EQUAL(set("keep-destroyed", "1w", NULL), CKR_OK);
-	CU_ASSERT_STRING_EQUAL(setting("keep-destroyed"), "7d");
-	CHECK_EQUAL(purge_as((struct identity){ IDENTITY_ADMIN, "uid:0" }), CRATON__FAULT__FAULT_REFUSED);
-	CHECK_EQUAL(purge_as((struct identity){ IDENTITY_LOCAL_USER, "uid:999" }), CRATON__FAULT__FAULT_REFUSED);
-	CHECK_EQUAL(purge_as(root), CRATON__FAULT__FAULT_NONE);
-	house_close(&house);
+	CU_ASSERT_STRING_EQUAL(setting("keep-destroyed"), "off");
 }
 
 static void leader_ticks_only_while_something_waits_to_expire(void)
@@ -301,5 +278,5 @@ TESTS_WITH("node settings", keep_gate_closed, tear_down, SAY(what_was_set_holds_
       SAY(only_an_administrator_sets_anything), SAY(every_answer_tells_the_members_duty),
       SAY(the_last_member_that_serves_is_not_drained), SAY(of_two_that_are_drained_at_once_one_is_left), SAY(a_member_that_was_removed_is_nobody_to_count_on),
       SAY(members_are_not_changed_before_the_version_gate_is_open), SAY(a_name_that_no_node_has_is_refused),
-      SAY(a_removed_node_leaves_its_duty_to_nobody), SAY(grace_period_waits_for_the_gate_and_only_root_purges),
+      SAY(a_removed_node_leaves_its_duty_to_nobody), SAY(grace_period_waits_for_the_version_gate),
       SAY(leader_ticks_only_while_something_waits_to_expire))

@@ -274,6 +274,25 @@ static void the_same_creation_asked_again_is_the_same_slot(void)
 	talk.keep_request = false;
 }
 
+static Craton__Fault purge_as(enum identity_kind kind, const char *name)
+{
+	Craton__Purge body = CRATON__PURGE__INIT;
+	Craton__Fault fault;
+	struct talk other = as(kind, name);
+	other.client.may_administer = true; /* as the node's own user may */
+	REQUEST(PURGE, purge, body);
+	talk_rv(&other, &request, &fault);
+	return fault;
+}
+
+static void only_root_on_the_unix_socket_purges(void)
+{
+	begin();
+	CHECK_EQUAL(purge_as(IDENTITY_ADMIN, "uid:0"), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(purge_as(IDENTITY_LOCAL_USER, "uid:999"), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(purge_as(IDENTITY_LOCAL_USER, "uid:0"), CRATON__FAULT__FAULT_NONE);
+}
+
 static void tear_down(void)
 {
 	house_close(&house);
@@ -288,5 +307,6 @@ TESTS_WITH("node slots", NULL, tear_down, SAY(an_open_slot_is_every_clients),
       SAY(a_removed_slot_takes_its_keys_its_tickets_and_its_number_with_it),
       SAY(the_same_removal_asked_again_is_done_once),
       SAY(the_same_creation_asked_again_is_the_same_slot),
+      SAY(only_root_on_the_unix_socket_purges),
       SAY(only_administrators_open_close_and_remove),
       SAY(a_name_that_is_none_is_refused_in_words))
