@@ -87,7 +87,7 @@ request_handler answer_login, answer_init_token, answer_init_pin, answer_set_pin
 request_handler answer_cluster_set, answer_cluster_upgrade, answer_member_set;
 request_handler answer_member_list, answer_member_add, answer_member_promote, answer_member_move, answer_address_probe, answer_member_remove;
 request_handler answer_member_probe, answer_member_meet, answer_member_admit, answer_spare_set, answer_spare_admit;
-request_handler answer_undelete, answer_purge, answer_slot_set, answer_slot_access_edit, answer_client_list, answer_usage_flush;
+request_handler answer_undelete, answer_purge, answer_slot_set, answer_slot_access_edit, answer_client_list, answer_usage_flush, answer_inventory;
 request_handler answer_tls_show, answer_tls_request, answer_tls_install, answer_tls_trust;
 request_handler answer_certificate_record, answer_certificate_list, answer_certificate_revoke, answer_status_by_role;
 request_handler answer_audit_read, answer_audit_extents;

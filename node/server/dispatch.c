@@ -63,6 +63,7 @@ static const struct kind kinds[] = {
 	KIND(SLOT_ACCESS_EDIT, answer_slot_access_edit, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_slot_access_edit),
 	KIND(USAGE_FLUSH, answer_usage_flush, NEEDS_ADMIN, NOT_AUDITED),
 	KIND(CLIENT_LIST, answer_client_list, NEEDS_ADMIN, NOT_AUDITED),
+	KIND(INVENTORY, answer_inventory, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED),
 	KIND(SLOT_REMOVE, answer_slot_remove, CHANGES_SLOTS, audit_slot_remove),
 	KIND(UNDELETE, answer_undelete, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_undelete),
 	KIND(PURGE, answer_purge, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_purge),

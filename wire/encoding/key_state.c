@@ -8,3 +8,11 @@ bool key_is_producing(const struct attribute_list *key)
 			return true;
 	return false;
 }
+
+const Craton__Attribute *key_find_link(const struct attribute_list *key)
+{
+	const Craton__Attribute *link = attribute_list_get(key, CKA_ID);
+	if (!link || link->value.len == 0 || attribute_list_ulong(key, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY)
+		link = attribute_list_get(key, CKA_LABEL);
+	return link && link->value.len ? link : NULL;
+}

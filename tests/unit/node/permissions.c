@@ -71,6 +71,7 @@ static const struct permission {
 	{ "slot_access_edit", ADMIN_MUTATION | CURRENT },
 	{ "client_list", ADMIN },
 	{ "usage_flush", ADMIN },
+	{ "inventory", ADMIN | AUDITOR },
 	{ "cluster_set", ADMIN_MUTATION },
 	{ "cluster_upgrade", ADMIN_MUTATION },
 	{ "member_set", ADMIN_MUTATION },

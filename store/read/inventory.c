@@ -1,0 +1,288 @@
+#include "store/inventory.h"
+#include "store/destroyed.h"
+#include "store/history.h"
+#include "store/parts.h"
+#include "store/sql/search.h"
+#include "wire/encoding/attribute_match.h"
+#include "wire/encoding/bytes.h"
+#include "wire/encoding/key_state.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+#define PAGE_SIZE_MAX (3u << 19) /* bytes of entries, unless one alone has more */
+#define PAGE_WORK_MAX 32768      /* a row of another slot counts 1 */
+#define OBJECT_WORK 8
+
+static const CK_ATTRIBUTE_TYPE shown_types[] = { KEY_INVENTORY_ATTRIBUTES };
+
+struct inventory {
+	const Craton__InventoryRequest *request;
+	struct attribute_list match;
+	struct match_cache cache;
+	struct slot_record *slots; /* by id */
+	size_t slot_count;
+	struct database *reader;
+	size_t count_max, size, work;
+	Craton__InventoryPage *page;
+};
+
+/* ---- entries */
+
+static bool is_shown(CK_ATTRIBUTE_TYPE type)
+{
+	for (size_t i = 0; i < COUNT(shown_types); i++)
+		if (shown_types[i] == type)
+			return true;
+	return false;
+}
+
+static enum err copy_shown(const Craton__Object *object, Craton__InventoryEntry *entry)
+{
+	struct attribute_list shown = { 0 };
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < object->n_attributes; i++) {
+		const Craton__Attribute *attribute = object->attributes[i];
+		if (is_shown(attribute->type))
+			err = attribute_list_set(&shown, attribute->type, attribute->value.data, attribute->value.len);
+	}
+	entry->attributes = shown.items;
+	entry->n_attributes = shown.count;
+	return err;
+}
+
+/* The entry belongs to the page at once. ERR_BUSY: it does not fit, and begins the next page. */
+static enum err add_entry(struct inventory *inventory, const Craton__Object *object, const struct bytes *history, Craton__InventoryEntry **out)
+{
+	Craton__InventoryPage *page = inventory->page;
+	Craton__InventoryEntry *entry = *out = malloc(sizeof *entry);
+	if (!entry)
+		return ERR_NO_MEMORY;
+	craton__inventory_entry__init(entry);
+	entry->slot = object->slot;
+	entry->history = craton__object_history__unpack(NULL, history->size, history->data);
+	enum err err = entry->history && wire_set_bytes(&entry->id, object->id.data, object->id.len) ? copy_shown(object, entry) : ERR_NO_MEMORY;
+	inventory->size += craton__inventory_entry__get_packed_size(entry);
+	if (err == ERR_OK && page->n_entries && inventory->size > PAGE_SIZE_MAX)
+		err = ERR_BUSY;
+	if (err == ERR_OK)
+		page->entries[page->n_entries++] = entry;
+	else
+		craton__inventory_entry__free_unpacked(entry, NULL);
+	return err;
+}
+
+static bool is_full(const struct inventory *inventory)
+{
+	return inventory->page->n_entries == inventory->count_max || inventory->work >= PAGE_WORK_MAX;
+}
+
+static bool compare_object(struct inventory *inventory, const Craton__Object *object)
+{
+	struct attribute_list attributes = object_attributes(object);
+	inventory->work += OBJECT_WORK;
+	return attributes_match(&attributes, &inventory->match, &inventory->cache);
+}
+
+/* ---- objects */
+
+static sqlite3_stmt *bind_search(const struct inventory *inventory, enum statement which, uint32_t slot, const struct search_key *key, const struct id *after)
+{
+	sqlite3_stmt *statement = database_statement(inventory->reader, which);
+	if (!statement)
+		return NULL;
+	bind_u64(statement, 1, slot);
+	bind_u64(statement, 2, key->type);
+	bind_u64(statement, 3, key->value);
+	bind_id(statement, 4, after);
+	return statement;
+}
+
+/* Saves the client a search for the other half of a pair, or for other versions. */
+static enum err mark_if_alone(const struct inventory *inventory, Craton__InventoryEntry *entry)
+{
+	static const struct id first = { { 0 } };
+	struct attribute_list attributes = { entry->attributes, entry->n_attributes };
+	const Craton__Attribute *link = key_find_link(&attributes);
+	if (!link || (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY && key_is_producing(&attributes)))
+		return ERR_OK;
+	struct search_key key = { link->type, search_hash((struct bytes){ link->value.data, link->value.len }) };
+	sqlite3_stmt *statement = bind_search(inventory, SEARCH_COUNT, entry->slot, &key, &first);
+	if (!statement)
+		return ERR_IO;
+	bind_u64(statement, 5, 2);
+	enum err err = database_step(inventory->reader, statement);
+	entry->is_alone = err == ERR_OK && column_u64(statement, 0) == 1;
+	sqlite3_reset(statement);
+	return err;
+}
+
+static enum err add_object(struct inventory *inventory, const Craton__Object *object, uint64_t place)
+{
+	struct packed_history history;
+	Craton__InventoryEntry *entry = NULL;
+	history.size = 0;
+	enum err err = inventory->page->keeps_history ? history_read_at(inventory->reader, place, &history) : ERR_OK;
+	if (err == ERR_OK)
+		err = add_entry(inventory, object, &(struct bytes){ history.data, history.size }, &entry);
+	if (err != ERR_OK)
+		return err;
+	entry->place = place;
+	return mark_if_alone(inventory, entry);
+}
+
+static int compare_slot(const void *id, const void *record)
+{
+	uint64_t wanted = *(const uint64_t *)id, slot = ((const struct slot_record *)record)->slot;
+	return (wanted > slot) - (wanted < slot);
+}
+
+/* During a grace period the table also has the objects of removed slots. */
+static bool is_slot_listed(const struct inventory *inventory, uint64_t slot)
+{
+	if (inventory->request->slot && inventory->request->slot != slot)
+		return false;
+	return inventory->slot_count && bsearch(&slot, inventory->slots, inventory->slot_count, sizeof *inventory->slots, compare_slot);
+}
+
+/* The columns are place, id, slot and body. */
+static enum err visit_row(struct inventory *inventory, sqlite3_stmt *statement)
+{
+	inventory->work++;
+	if (!is_slot_listed(inventory, column_u64(statement, 2)))
+		return ERR_OK;
+	const void *body = sqlite3_column_blob(statement, 3);
+	Craton__Object *object = craton__object__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 3), body);
+	if (!object)
+		return ERR_NO_MEMORY;
+	enum err err = compare_object(inventory, object) ? add_object(inventory, object, column_u64(statement, 0)) : ERR_OK;
+	craton__object__free_unpacked(object, NULL);
+	return err;
+}
+
+/* A name leads through the search table, in the order of ids. Without one, all rows are walked in the order of creation. */
+static sqlite3_stmt *select_rows(const struct inventory *inventory, const struct id *after_id)
+{
+	const Craton__InventoryRequest *request = inventory->request;
+	struct search_key keys[SEARCH_KEYS_MAX];
+	if (request->slot && search_keys(&inventory->match, keys))
+		return bind_search(inventory, INVENTORY_SEARCH, request->slot, &keys[0], after_id);
+	sqlite3_stmt *statement = database_statement(inventory->reader, INVENTORY_FROM);
+	if (statement) {
+		bind_u64(statement, 1, request->after);
+		bind_u64(statement, 2, request->slot);
+	}
+	return statement;
+}
+
+static enum err walk_rows(struct inventory *inventory)
+{
+	struct id after_id = { { 0 } };
+	id_from_bytes(&after_id, inventory->request->after_id.data, inventory->request->after_id.len);
+	struct id last_id = after_id;
+	sqlite3_stmt *statement = select_rows(inventory, &after_id);
+	enum err err = statement ? ERR_OK : ERR_IO;
+	while (err == ERR_OK && (err = database_step(inventory->reader, statement)) == ERR_OK) {
+		err = is_full(inventory) ? ERR_BUSY : visit_row(inventory, statement);
+		if (err == ERR_OK && !column_id(statement, 1, &last_id))
+			err = ERR_DAMAGED;
+		if (err == ERR_OK)
+			inventory->page->after = column_u64(statement, 0);
+	}
+	sqlite3_reset(statement);
+	if (!wire_set_bytes(&inventory->page->after_id, last_id.bytes, ID_SIZE))
+		return ERR_NO_MEMORY;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err list_objects(struct inventory *inventory, struct directory *directory)
+{
+	enum err err = readers_borrow(directory->readers, &inventory->reader);
+	if (err == ERR_OK)
+		err = database_do(inventory->reader, BEGIN_READ);
+	if (err == ERR_OK)
+		err = walk_rows(inventory);
+	readers_return(directory->readers, inventory->reader);
+	return err;
+}
+
+/* ---- destroyed objects, and slots */
+
+static enum err list_slots(const struct inventory *inventory)
+{
+	Craton__SlotListReply *slots = malloc(sizeof *slots);
+	if (!slots)
+		return ERR_NO_MEMORY;
+	craton__slot_list_reply__init(slots);
+	inventory->page->slots = slots;
+	slots->list = calloc(inventory->slot_count + 1, sizeof(Craton__SlotInfo *));
+	for (size_t i = 0; slots->list && i < inventory->slot_count; i++) {
+		Craton__SlotInfo *slot = malloc(sizeof *slot);
+		if (!slot)
+			return ERR_NO_MEMORY;
+		craton__slot_info__init(slot);
+		slots->list[slots->n_list++] = slot;
+		slot->slot = inventory->slots[i].slot;
+		slot->label = strdup(inventory->slots[i].label);
+		slot->serial = strdup(inventory->slots[i].serial);
+		if (!slot->label || !slot->serial)
+			return ERR_NO_MEMORY;
+	}
+	return slots->list ? ERR_OK : ERR_NO_MEMORY;
+}
+
+/* ---- a page */
+
+/* A search by a hidden attribute would confirm guesses of its value. */
+static enum err take_match(struct inventory *inventory)
+{
+	const Craton__InventoryRequest *request = inventory->request;
+	for (size_t i = 0; i < request->n_match; i++)
+		if (!is_shown(request->match[i]->type))
+			return ERR_MALFORMED;
+	enum err err = attribute_list_copy(&inventory->match, request->match, request->n_match);
+	return err == ERR_OK || err == ERR_NO_MEMORY ? err : ERR_MALFORMED;
+}
+
+static enum err fill_page(struct inventory *inventory, struct directory *directory)
+{
+	const Craton__InventoryRequest *request = inventory->request;
+	switch (request->subject) {
+	case CRATON__INVENTORY_SUBJECT__INVENTORY_OBJECTS:
+		return list_objects(inventory, directory);
+	case CRATON__INVENTORY_SUBJECT__INVENTORY_DESTROYED:
+		return ERR_OK;
+	case CRATON__INVENTORY_SUBJECT__INVENTORY_SLOTS:
+		return list_slots(inventory);
+	default:
+		return ERR_MALFORMED;
+	}
+}
+
+enum err directory_inventory(struct directory *directory, const Craton__InventoryRequest *request, Craton__InventoryPage **out)
+{
+	struct inventory inventory = { .request = request, .count_max = INVENTORY_ENTRIES_MAX };
+	Craton__InventoryPage *page = inventory.page = malloc(sizeof *page);
+	*out = NULL;
+	if (!page)
+		return ERR_NO_MEMORY;
+	if (request->count_max && request->count_max < inventory.count_max)
+		inventory.count_max = request->count_max;
+	craton__inventory_page__init(page);
+	page->keeps_history = directory_level(directory) >= HISTORY_LEVEL;
+	page->entries = calloc(inventory.count_max, sizeof(Craton__InventoryEntry *));
+	enum err err = page->entries ? take_match(&inventory) : ERR_NO_MEMORY;
+	if (err == ERR_OK)
+		err = directory_slots(directory, &inventory.slots, &inventory.slot_count);
+	if (err == ERR_OK)
+		err = fill_page(&inventory, directory);
+	page->more = err == ERR_BUSY;
+	attribute_list_finish(&inventory.match);
+	free(inventory.slots);
+	if (err != ERR_OK && !page->more) {
+		craton__inventory_page__free_unpacked(page, NULL);
+		return err;
+	}
+	*out = page;
+	return ERR_OK;
+}
