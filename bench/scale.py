@@ -80,6 +80,15 @@ class Scale(Layers):
     def try_keys(self):
         self.run("many", "try-keys", TRIED, self.objects // 2)
 
+    def list_keys(self, *options):
+        """The peak memory of `craton key list`, which must print a line for each pair."""
+        peak = self.run_program(self.build + "/craton", "-c", self.path("many", "admin.conf"), "key", "list", *options)
+        with open(self.path("output"), encoding="utf-8") as output:
+            listed = sum("rsa-" in line for line in output)
+        if listed != self.objects // 2:
+            raise SystemExit(f"scale: craton key list shows {listed} of {self.objects // 2} pairs")
+        return peak
+
     def check_objects(self):
         status = json.loads(self.craton("-c", self.path("many", "admin.conf"), "status", "--json"))
         found = {(member["digest"], member["objects"]) for member in status["members"]}
@@ -117,6 +126,8 @@ class Scale(Layers):
         self.step("recover", self.recover, "a", "state")
         self.step("start", lambda: self.start("many", None))
         self.step(f"{TRIED} pairs sign and decrypt", self.try_keys)
+        self.step("key list", self.list_keys)
+        self.step("key list --json", lambda: self.list_keys("--json"))
         self.step("snapshot", lambda: self.craton(*admin[1:], "snapshot"), "a", "state", "snapshots")
         self.step("another node joins", lambda: self.craton("dev", "add", "--dir", self.path("many")), "b", "state")
         self.check_objects()

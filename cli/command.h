@@ -56,12 +56,15 @@ struct options {
 	bool allow_gaps;         /* --allow-gaps */
 	bool extractable;        /* --extractable */
 	bool follow;             /* --follow */
+	const char *version;     /* --version N|all */
 	bool force;              /* --force */
 	bool json;               /* --json */
 	bool learner;            /* --learner */
 	bool login;              /* --login */
+	bool public;             /* --public */
 	bool reset;              /* --reset */
 	bool so;                 /* --so */
+	bool ssh;                /* --ssh */
 	bool yes;                /* --yes */
 	bool help;               /* --help */
 	const char *operand;     /* NODE, SLOT or NAME; NULL if there was none */
@@ -108,6 +111,10 @@ int key_rotate_run(const struct options *options);
 int key_unwrap_run(const struct options *options);
 int key_wrap_run(const struct options *options);
 int key_import_run(const struct options *options);
+int key_destroy_run(const struct options *options);
+int key_list_run(const struct options *options);
+int key_retire_run(const struct options *options);
+int key_show_run(const struct options *options);
 int status_run(const struct options *options);
 int slot_create_run(const struct options *options);
 int slot_list_run(const struct options *options);

@@ -47,6 +47,7 @@ const struct option command_options[] = {
 	ROW(output, "output", "FILE", "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone"),
 	ROW(passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key from this file; mode 0600, default: ask"),
 	ROW(pin_file, "pin-file", "FILE", "read the user PIN from this file; mode 0600"),
+	ROW(public, "public", NULL, "print only the public key, as PEM"),
 	ROW(require, "require", "all", "refuse unless every member is in contact and can open such keys"),
 	ROW(require_login, "require-login", "yes|no", "whether creating, generating, changing and destroying any object needs a login"),
 	ROW(reset, "reset", NULL, "set a new user PIN with the security officer's PIN"),
@@ -56,12 +57,14 @@ const struct option command_options[] = {
 	ROW(so, "so", NULL, "change the security officer's PIN"),
 	ROW(so_pin_file, "so-pin-file", "FILE", "read the security officer's PIN from this file; mode 0600"),
 	ROW(socket, "socket", "FILE", "the Unix socket of a node on this host; default: that of --conf or the environment's settings, or /run/craton/NAME/socket"),
+	ROW(ssh, "ssh", NULL, "print only the public key, as a line for authorized_keys"),
 	ROW(through, "through", "NODE", "the node whose token hands over the domain keys; default: the first that answers"),
 	ROW(token, "token", "NAME[,NAME...]", "the nodes' token, or one for each node; softhsm (default), nss or nss-fips"),
 	ROW(transport, "transport", "unix|tls", "how applications reach the nodes; default: unix"),
 	ROW(type, "type", "TYPE", "the type of the key; default: aes-256, a master key"),
 	ROW(until, "until", "TIME", "only records before this time"),
 	ROW(user, "user", "USER", "the user who owns the key, on the host that gets the files"),
+	ROW(version, "version", "N|all", "one version of a master key, or all"),
 	ROW(yes, "yes", NULL, "do not ask for confirmation"),
 	{ NULL, NULL, 0, NULL, false },
 };
@@ -87,6 +90,7 @@ const struct option_text command_option_texts[] = {
 
 /* The options of every command that logs in to a slot (cli/key/session.h). */
 #define KEY_OPTIONS "conf module pin-file slot"
+#define KEY_NAMES "KEY is a label, an id in hex digits, or a PKCS#11 URI."
 
 const struct command commands[] = {
 	{ "status", NULL, "conf json", "show each member's role, state and log position",
@@ -135,6 +139,14 @@ const struct command commands[] = {
 	  "import a private key with its certificates, or move a key from another token",
 	  "FILE is PEM, DER, PKCS#12 or a key of OpenSSH; - is stdin. A certificate alone joins its key in the slot, and replaces an earlier one.\n"
 	  "The key is sensitive and not extractable. If the command is interrupted, run it again.", false, key_import_run },
+	{ "key list", NULL, KEY_OPTIONS " json", "list the keys with their state, creation and last use",
+	  "An administrator or auditor needs no PIN, and sees all slots. A client sees its slot, without creation and last use.", false, key_list_run },
+	{ "key show", "KEY", KEY_OPTIONS " json public ssh version", "show a key's attributes and history, or its public key", KEY_NAMES, false, key_show_run },
+	{ "key retire", "KEY", KEY_OPTIONS " version", "stop a key from encrypting, wrapping and signing",
+	  KEY_NAMES " It still decrypts, unwraps and verifies.\nThe label of a master key means all its versions.", false, key_retire_run },
+	{ "key destroy", "KEY", KEY_OPTIONS " version yes", "destroy a key, or a pair with its certificates",
+	  KEY_NAMES " A master key with several versions needs --version.\n"
+	  "Shows the last use and whether this can be undone, then asks. If the command is interrupted, run it again.", false, key_destroy_run },
 	{ "client add", "[NAME]", "authority certificate conf csr days force key output passphrase-file slot user",
 	  "make the settings, certificate and key for an application's host",
 	  "Adds the client to the access lists of the slots, and says what to do with the files. Run it again to renew the certificate.\n"

@@ -57,7 +57,7 @@ static int measure_width(const char *text)
 
 static int column_width(const struct table *table, size_t column)
 {
-	int width = 0;
+	int width = table->widths[column];
 	for (size_t row = 0; row < table->rows; row++)
 		if (measure_width(table->cells[row][column]) > width)
 			width = measure_width(table->cells[row][column]);
@@ -75,17 +75,22 @@ static void print_row(const struct table *table, size_t row, const int *widths, 
 	fputc('\n', out);
 }
 
-void table_print(struct table *table, FILE *out)
+void table_flush(struct table *table, FILE *out)
 {
 	locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0), before = uselocale(utf8);
-	int widths[TABLE_COLUMNS_MAX] = { 0 };
 	for (size_t column = 0; column < table->columns; column++)
-		widths[column] = column_width(table, column);
+		table->widths[column] = column_width(table, column);
 	for (size_t row = 0; row < table->rows; row++)
-		print_row(table, row, widths, out);
-	free(table->cells);
-	*table = (struct table){ 0 };
+		print_row(table, row, table->widths, out);
+	table->rows = 0;
 	uselocale(before);
 	if (utf8)
 		freelocale(utf8);
+}
+
+void table_print(struct table *table, FILE *out)
+{
+	table_flush(table, out);
+	free(table->cells);
+	*table = (struct table){ 0 };
 }

@@ -108,6 +108,20 @@ static void take_option(struct parser *parser, const struct option *option, cons
 		store_option(parser, option, joined ? joined : option->value ? *parser->next++ : "", argument);
 }
 
+static int match_words(const struct command *command, const struct command_line *line);
+
+/* After the name of a command that has a --version of its own, that one is meant. */
+static const struct option *choose_version_option(const struct parser *parser)
+{
+	const struct command *command = parser->program->commands;
+	while (command->name && !(command_takes(command, version_option.name) && match_words(command, parser->line) > 0))
+		command++;
+	for (const struct option *option = parser->program->options; command->name && option->name; option++)
+		if (strcmp(option->name, version_option.name) == 0)
+			return option;
+	return &version_option;
+}
+
 static void take_long_option(struct parser *parser, const char *argument)
 {
 	const char *name = argument + 2, *equals = strchr(name, '=');
@@ -115,7 +129,7 @@ static void take_long_option(struct parser *parser, const char *argument)
 	const struct option *option = find_option(parser->program, name, size);
 	if (!option && (name = expand_abbreviation(parser->program, name, &size)))
 		option = find_option(parser->program, name, size);
-	take_option(parser, option, equals ? equals + 1 : NULL, argument);
+	take_option(parser, option == &version_option ? choose_version_option(parser) : option, equals ? equals + 1 : NULL, argument);
 }
 
 static void take_short_option(struct parser *parser, const char *argument)

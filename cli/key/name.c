@@ -1,5 +1,4 @@
 #include "cli/key/name.h"
-#include "wire/cryptoki3.h"
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>

@@ -37,6 +37,22 @@ static void columns_are_as_wide_as_their_widest_cell(void)
 	free(text);
 }
 
+static void flushed_table_keeps_its_widths(void)
+{
+	static struct table table;
+	FILE *out = open_memstream(&text, &text_size);
+	table_init(&table, "A B");
+	table_add(&table, "%s", "long");
+	table_add(&table, "%d", 1);
+	table_flush(&table, out);
+	table_add(&table, "%s", "s");
+	table_add(&table, "%d", 2);
+	table_print(&table, out);
+	fclose(out);
+	CU_ASSERT_STRING_EQUAL(text, "A     B\nlong  1\ns     2\n");
+	free(text);
+}
+
 static void long_cell_is_cut_but_no_row_is_left_out(void)
 {
 	static struct table table;
@@ -51,6 +67,6 @@ static void long_cell_is_cut_but_no_row_is_left_out(void)
 }
 
 TESTS("cli print",
-      SAY(columns_are_measured_as_they_are_shown),
+      SAY(columns_are_measured_as_they_are_shown), SAY(flushed_table_keeps_its_widths),
       SAY(columns_are_as_wide_as_their_widest_cell),
       SAY(long_cell_is_cut_but_no_row_is_left_out))

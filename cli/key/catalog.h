@@ -1,0 +1,54 @@
+/* The token objects that a command can read: the cluster's inventory for an administrator or auditor, or one slot through the module. Only the
+ * inventory has histories and destroyed objects. */
+#pragma once
+#include "cli/audit/flush.h"
+#include "cli/key/name.h"
+#include "cli/key/object.h"
+#include "cli/key/session.h"
+
+struct catalog {
+	bool is_inventory;
+	/* the inventory */
+	struct admin admin;
+	struct ask_cursor cursor;
+	struct ask_connection connection; /* to the member that replied last */
+	Craton__Reply *slots;
+	struct audit_flush flush;
+	bool may_be_stale;                /* a member without a majority has replied */
+	/* the module */
+	struct key_session session;
+};
+
+/* Close the catalog after an error, too, and do not move it. `name` may be NULL; a URI's slot and pin-source count as options. */
+
+/* Has all members propose their counts of uses. ERR_REFUSED: the settings are a client's, or no node knows the request. */
+enum err catalog_open_inventory(const struct options *options, struct catalog *out, struct complaint *complaint);
+/* Logs in. */
+enum err catalog_open_module(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint);
+/* The inventory, or the module if that is refused. */
+enum err catalog_open(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint);
+void catalog_close(struct catalog *catalog);
+
+/* The slot of --slot or the URI. Without either: 0 for all slots if `name` is NULL, else the slot of the settings or the only one, else 0. */
+enum err catalog_choose_slot(struct catalog *catalog, const struct options *options, const struct key_name *name, uint32_t *slot, struct complaint *complaint);
+/* Empty for an unknown slot. */
+const char *catalog_get_slot_label(const struct catalog *catalog, uint32_t slot);
+/* Says on stderr if the histories that were read may lack something. */
+void catalog_print_doubts(const struct catalog *catalog);
+
+struct catalog_query {
+	uint32_t slot;                      /* 0: all */
+	const struct attribute_list *match; /* NULL: all objects, in the order of creation */
+	bool is_destroyed;                  /* the objects in their grace period instead */
+	size_t count_max;                   /* for each slot; 0: no limit */
+};
+/* May take the object with key_object_move, and may begin another walk. An error ends the walk. */
+typedef enum err catalog_visitor(void *context, struct key_object *object, struct complaint *complaint);
+/* The inventory is read page by page, and goes on at another member after a failure. */
+enum err catalog_walk(struct catalog *catalog, const struct catalog_query *query, catalog_visitor *visit, void *context, struct complaint *complaint);
+
+/* ---- for catalog.c */
+
+enum err catalog_walk_inventory(struct catalog *catalog, const struct catalog_query *query, catalog_visitor *visit, void *context, struct complaint *complaint);
+enum err catalog_walk_module(const struct key_session *session, const struct catalog_query *query, catalog_visitor *visit, void *context,
+                             struct complaint *complaint);

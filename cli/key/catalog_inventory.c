@@ -1,0 +1,143 @@
+/* The catalog of an administrator or auditor: pages of the inventory. */
+#include "cli/key/catalog.h"
+
+#define PAGE_PATIENCE_MS 3000 /* a member that is silent for longer is left */
+
+static void keep_connection(struct catalog *catalog)
+{
+	ask_connect(&catalog->admin, &catalog->admin.config.members[catalog->cursor.first], &catalog->connection, &(struct complaint){ "" });
+}
+
+static void leave_member(struct catalog *catalog)
+{
+	ask_disconnect(&catalog->connection);
+	catalog->cursor.first = (catalog->cursor.first + 1) % catalog->admin.config.member_count;
+}
+
+static bool ask_connected_member(struct catalog *catalog, Craton__Request *request, Craton__Reply **out)
+{
+	request->index_min = catalog->cursor.index;
+	if (ask_through(&catalog->connection, request, request->timeout_ms, out, &(struct complaint){ "" }) == ERR_OK) {
+		catalog->cursor.index = (*out)->index > catalog->cursor.index ? (*out)->index : catalog->cursor.index;
+		return true;
+	}
+	leave_member(catalog);
+	return false;
+}
+
+/* The first request fails at once if no member answers. Later ones wait, so that a long listing survives a restart. */
+static enum err ask_for_page(struct catalog *catalog, Craton__InventoryRequest *body, Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = CRATON__REQUEST__BODY_INVENTORY;
+	request.inventory = body;
+	request.timeout_ms = PAGE_PATIENCE_MS;
+	enum err err = ERR_OK;
+	if (!catalog->connection.channel || !ask_connected_member(catalog, &request, out)) {
+		err = (catalog->slots ? ask_until_answered : ask_next)(&catalog->cursor, &request, out, complaint);
+		if (err == ERR_OK)
+			keep_connection(catalog);
+	}
+	if (err == ERR_OK)
+		err = reply_check(out, CRATON__REPLY__BODY_INVENTORY, complaint);
+	catalog->may_be_stale |= err == ERR_OK && (*out)->may_be_stale;
+	return err;
+}
+
+static enum err ask_for_slots(struct catalog *catalog, struct complaint *complaint)
+{
+	Craton__InventoryRequest body = CRATON__INVENTORY_REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	body.subject = CRATON__INVENTORY_SUBJECT__INVENTORY_SLOTS;
+	enum err err = ask_for_page(catalog, &body, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	reply_free(catalog->slots);
+	catalog->slots = reply;
+	catalog->may_be_stale = reply->may_be_stale;
+	return reply->inventory->slots ? ERR_OK : complain(complaint, ERR_MALFORMED, "the node's reply has no slots; compare the versions of craton and cratond");
+}
+
+enum err catalog_open_inventory(const struct options *options, struct catalog *out, struct complaint *complaint)
+{
+	*out = (struct catalog){ .is_inventory = true, .cursor = { .admin = &out->admin } };
+	if (admin_open_for_auditor(options->conf, &out->admin, complaint) != ERR_OK)
+		return ERR_REFUSED;
+	enum err err = ask_for_slots(out, complaint);
+	if (err != ERR_OK)
+		return err;
+	admin_learn_members(&out->admin, NULL, &(struct complaint){ "" });
+	ask_disconnect(&out->connection);
+	out->flush = audit_flush_members(&out->admin);
+	out->cursor.first %= out->admin.config.member_count;
+	out->cursor.index = out->flush.index > out->cursor.index ? out->flush.index : out->cursor.index;
+	err = ask_for_slots(out, complaint); /* the first member may have been behind the others */
+	for (size_t i = 1; err == ERR_OK && out->may_be_stale && i + out->flush.missing < out->admin.config.member_count; i++) {
+		leave_member(out); /* another one may have a majority */
+		err = ask_for_slots(out, complaint);
+	}
+	return err;
+}
+
+struct walk {
+	struct catalog *catalog;
+	const struct catalog_query *query;
+	catalog_visitor *visit;
+	void *context;
+	struct complaint *complaint;
+};
+
+static enum err visit_entry(const struct walk *walk, Craton__InventoryEntry *entry)
+{
+	struct key_object object = { .slot = entry->slot, .place = entry->place, .attributes = { entry->attributes, entry->n_attributes }, .history = entry->history,
+		                     .is_destroyed = walk->query->is_destroyed, .destroyed_ms = entry->destroyed_ms, .expires_ms = entry->expires_ms,
+		                     .is_alone = entry->is_alone };
+	id_from_bytes(&object.id, entry->id.data, entry->id.len);
+	entry->attributes = NULL;
+	entry->n_attributes = 0;
+	entry->history = NULL;
+	enum err err = walk->visit(walk->context, &object, walk->complaint);
+	key_object_finish(&object);
+	return err;
+}
+
+static enum err walk_slot(const struct walk *walk, uint32_t slot)
+{
+	const struct catalog_query *query = walk->query;
+	Craton__InventoryRequest body = CRATON__INVENTORY_REQUEST__INIT;
+	struct id after_id = { { 0 } };
+	size_t left = query->count_max ? query->count_max : SIZE_MAX;
+	body.subject = query->is_destroyed ? CRATON__INVENTORY_SUBJECT__INVENTORY_DESTROYED : CRATON__INVENTORY_SUBJECT__INVENTORY_OBJECTS;
+	body.slot = slot;
+	body.match = query->match ? query->match->items : NULL;
+	body.n_match = query->match ? query->match->count : 0;
+	body.after_id = (ProtobufCBinaryData){ ID_SIZE, after_id.bytes };
+	enum err err = ERR_OK;
+	for (bool has_more = true; err == ERR_OK && has_more && left;) {
+		Craton__Reply *reply = NULL;
+		body.count_max = left < UINT32_MAX ? (uint32_t)left : 0;
+		err = ask_for_page(walk->catalog, &body, &reply, walk->complaint);
+		if (err != ERR_OK)
+			return err;
+		const Craton__InventoryPage *page = reply->inventory;
+		for (size_t i = 0; err == ERR_OK && left && i < page->n_entries; i++, left--)
+			err = visit_entry(walk, page->entries[i]);
+		has_more = page->more;
+		body.after = page->after;
+		id_from_bytes(&after_id, page->after_id.data, page->after_id.len);
+		reply_free(reply);
+	}
+	return err;
+}
+
+enum err catalog_walk_inventory(struct catalog *catalog, const struct catalog_query *query, catalog_visitor *visit, void *context, struct complaint *complaint)
+{
+	const struct walk walk = { catalog, query, visit, context, complaint };
+	const Craton__SlotListReply *slots = catalog->slots->inventory->slots;
+	if (query->slot || (!query->match && !query->is_destroyed))
+		return walk_slot(&walk, query->slot);
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < slots->n_list; i++)
+		err = walk_slot(&walk, slots->list[i]->slot);
+	return err;
+}

@@ -1,0 +1,34 @@
+/* A key in words, as a row of a table, and as JSON. */
+#pragma once
+#include "cli/key/lookup.h"
+#include "cli/print.h"
+
+struct key_text {
+	char text[TABLE_CELL_SIZE];
+};
+
+/* A name for the key in hex digits: its CKA_ID, or the object's id if that is empty or too long for a table, or `wants_object` is set. */
+struct key_text key_describe_id(const struct key_object *object, bool wants_object);
+/* Escaped, and cut if it is long. */
+struct key_text key_describe_label(const struct key_object *object);
+/* "aes-256", "rsa-3072", "ec-p256": the words of `craton key create --type`, where it has one. */
+struct key_text key_describe_type(const struct found_key *key);
+/* "secret key", "certificate". */
+const char *key_describe_class(const struct key_object *object);
+const char *key_describe_state(enum key_state state);
+/* In UTC, to the minute. */
+struct key_text key_describe_time(int64_t wall_ms);
+
+/* The latest use of any part; NULL if none is known. */
+const Craton__HistoryStep *key_find_last_use(const struct found_key *key);
+/* Whether the history of every part reaches back to its creation, so that a key without a last use was never used. */
+bool key_has_whole_history(const struct found_key *key);
+/* Prints time, client and action on stdout, without a line end. */
+void key_describe_print_step(const Craton__HistoryStep *step);
+void key_describe_print_last_use(const struct found_key *key);
+
+void key_describe_begin_table(struct table *table);
+void key_describe_add_row(struct table *table, const struct catalog *catalog, const struct found_key *key, bool wants_object);
+json_t *key_describe_json(const struct catalog *catalog, const struct found_key *key);
+/* A label as a JSON string. */
+json_t *key_describe_label_json(const struct key_object *object);

@@ -1,0 +1,51 @@
+/* From a name to keys. A pair with its certificates counts as one key; each version of a master key is a key of its own. */
+#pragma once
+#include "cli/key/catalog.h"
+
+#define KEY_PARTS_KEPT_MAX 256   /* objects of one key */
+#define KEY_MATCHES_MAX 10000    /* keys of one name */
+
+enum key_state { KEY_ACTIVE, KEY_OLD, KEY_PENDING, KEY_RETIRED, KEY_DESTROYED };
+
+struct key_member {
+	struct key_object object;
+	bool is_named;  /* the name that was looked up is this object's */
+	bool is_shared; /* it also belongs to another key, which has the same CKA_ID */
+};
+
+struct found_key {
+	struct key_member *parts; /* the secret or private key, if there is one; then public keys; then certificates */
+	size_t count;
+	enum key_state state;
+};
+/* Whether one of its own parts makes ciphertexts, wraps or signatures. */
+bool found_key_is_producing(const struct found_key *key);
+
+struct found_keys {
+	struct found_key *list; /* by slot, version and creation */
+	size_t count;
+};
+void found_keys_finish(struct found_keys *keys);
+
+struct key_search {
+	const struct key_name *name;
+	uint32_t slot;       /* 0: all */
+	const char *version; /* --version: a number or "all"; NULL: not given */
+	bool is_destroyed;   /* among the objects in their grace period; these may be of any class */
+	bool takes_versions; /* without --version, the label of a master key means all its versions */
+};
+
+/* One key, or versions of one master key. ERR_NOT_FOUND. ERR_CONFIG for an invalid --version, and for a name that means more: the candidates are then
+ * printed on stderr. Finish `out` after an error, too. */
+enum err key_lookup(struct catalog *catalog, const struct key_search *search, struct found_keys *out, struct complaint *complaint);
+
+/* Whether the label that was looked at last has versions of a master key. All zero at first. */
+struct version_cache {
+	struct key_object sample;
+	bool has_versions;
+};
+/* Sets key->state. Finish cache->sample afterwards. */
+enum err key_lookup_state(struct catalog *catalog, struct found_key *key, struct version_cache *cache, struct complaint *complaint);
+/* Visits the objects that may be parts of the same key as `object`, itself among them. */
+enum err key_lookup_relatives(struct catalog *catalog, const struct key_object *object, size_t count_max, catalog_visitor *visit, void *context,
+                              struct complaint *complaint);

@@ -1,0 +1,100 @@
+/* craton key retire: turns off the uses that make something new, and sets CKA_END_DATE, by which a retired key differs from one that never had them. */
+#include "cli/key/describe.h"
+
+static const CK_ATTRIBUTE_TYPE producing_uses[] = { KEY_PRODUCING_USES };
+#define USE_COUNT (sizeof producing_uses / sizeof *producing_uses)
+
+static bool is_modifiable(const struct key_object *object)
+{
+	return attribute_list_bool(&object->attributes, CKA_MODIFIABLE, true);
+}
+
+static bool needs_change(const struct found_key *key, size_t index)
+{
+	const struct key_member *part = &key->parts[index];
+	if (part->is_shared || !key_object_is_key(&part->object))
+		return false;
+	return key_is_producing(&part->object.attributes) || (index == 0 && is_modifiable(&part->object) && !key_object_has_ended(&part->object));
+}
+
+static enum err check_key(const struct found_key *key, struct complaint *complaint)
+{
+	for (size_t i = 0; i < key->count; i++) {
+		const struct key_object *object = &key->parts[i].object;
+		if (needs_change(key, i) && !is_modifiable(object))
+			return complain(complaint, ERR_REFUSED, "the %s %s (id %s) is not modifiable (CKA_MODIFIABLE is false), so it cannot be retired; nothing was changed",
+			                key_describe_class(object), key_describe_label(object).text, key_describe_id(object, false).text);
+	}
+	return ERR_OK;
+}
+
+static enum err retire_object(const struct key_session *session, const struct key_object *object, struct complaint *complaint)
+{
+	CK_BBOOL off = CK_FALSE;
+	CK_DATE today = key_object_format_today();
+	CK_ATTRIBUTE template[USE_COUNT + 1];
+	CK_ULONG count = 0;
+	for (size_t i = 0; i < USE_COUNT; i++)
+		if (attribute_list_bool(&object->attributes, producing_uses[i], false))
+			template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(producing_uses[i], off);
+	if (!key_object_has_ended(object))
+		template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_END_DATE, today);
+	CK_RV rv = session->p11->C_SetAttributeValue(session->handle, object->handle, template, count);
+	return key_explain(rv, complaint, "the %s %s cannot be retired", key_describe_class(object), key_describe_label(object).text);
+}
+
+static enum err retire_key(const struct key_session *session, const struct found_key *key, bool *has_changed, struct complaint *complaint)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < key->count; i++) {
+		if (!needs_change(key, i))
+			continue;
+		err = retire_object(session, &key->parts[i].object, complaint);
+		*has_changed = true;
+	}
+	return err;
+}
+
+static void print_result(const struct found_keys *keys, bool has_changed)
+{
+	const struct key_object *owner = &keys->list[0].parts[0].object;
+	printf("Key %s", key_describe_label(owner).text);
+	if (keys->count > 1)
+		printf(" (%zu versions)", keys->count);
+	else
+		printf(" (id %s)", key_describe_id(owner, false).text);
+	printf(" %s retired. It decrypts, unwraps and verifies as before.\n", has_changed ? "is" : "was already");
+}
+
+/* The oldest version comes first, so that none is the newest again after an interruption. */
+static enum err retire_keys(const struct key_session *session, const struct found_keys *keys, struct complaint *complaint)
+{
+	bool has_changed = false;
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
+		err = check_key(&keys->list[i], complaint);
+	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
+		err = retire_key(session, &keys->list[i], &has_changed, complaint);
+	if (err == ERR_OK)
+		print_result(keys, has_changed);
+	return err;
+}
+
+int key_retire_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct key_name name;
+	struct catalog catalog;
+	struct found_keys keys = { .count = 0 };
+	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	enum err err = catalog_open_module(options, &name, &catalog, &complaint);
+	const struct key_search search = { .name = &name, .slot = (uint32_t)catalog.session.slot, .version = options->version, .takes_versions = true };
+	if (err == ERR_OK)
+		err = key_lookup(&catalog, &search, &keys, &complaint);
+	if (err == ERR_OK)
+		err = retire_keys(&catalog.session, &keys, &complaint);
+	found_keys_finish(&keys);
+	catalog_close(&catalog);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
