@@ -63,6 +63,17 @@ static void read_histories(const struct options *options, struct found_keys *key
 
 /* ---- the question */
 
+static enum err read_grace_period(const struct key_session *session, int64_t *period_ms, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = slots_ask(&session->settings.client, &reply, complaint);
+	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++)
+		if (reply->slot_list->list[i]->slot == session->slot)
+			*period_ms = (int64_t)reply->slot_list->list[i]->keep_destroyed_ms;
+	reply_free(reply);
+	return err;
+}
+
 static void print_key(const struct found_key *key)
 {
 	const struct key_object *owner = &key->parts[0].object;
@@ -138,6 +149,8 @@ static enum err destroy_keys(const struct options *options, const struct key_ses
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = check_key(&keys->list[i], name, complaint);
+	if (err == ERR_OK)
+		err = read_grace_period(session, &period_ms, complaint);
 	if (err != ERR_OK)
 		return err;
 	read_histories(options, keys);

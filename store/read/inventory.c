@@ -208,6 +208,24 @@ static enum err list_objects(struct inventory *inventory, struct directory *dire
 
 /* ---- destroyed objects, and slots */
 
+static enum err visit_destroyed(void *context, const Craton__Destroyed *destroyed)
+{
+	struct inventory *inventory = context;
+	Craton__InventoryEntry *entry = NULL;
+	if (is_full(inventory))
+		return ERR_BUSY;
+	if (compare_object(inventory, destroyed->object)) {
+		enum err err = add_entry(inventory, destroyed->object, &(struct bytes){ destroyed->history.data, destroyed->history.len }, &entry);
+		if (err != ERR_OK)
+			return err;
+		entry->place = destroyed->number;
+		entry->destroyed_ms = destroyed->destroyed_ms;
+		entry->expires_ms = destroyed->expires_ms;
+	}
+	inventory->page->after = destroyed->number;
+	return ERR_OK;
+}
+
 static enum err list_slots(const struct inventory *inventory)
 {
 	Craton__SlotListReply *slots = malloc(sizeof *slots);
@@ -251,7 +269,8 @@ static enum err fill_page(struct inventory *inventory, struct directory *directo
 	case CRATON__INVENTORY_SUBJECT__INVENTORY_OBJECTS:
 		return list_objects(inventory, directory);
 	case CRATON__INVENTORY_SUBJECT__INVENTORY_DESTROYED:
-		return ERR_OK;
+		return is_slot_listed(inventory, request->slot) ? directory_destroyed_objects(directory, request->slot, request->after, visit_destroyed, inventory)
+		                                                : ERR_OK;
 	case CRATON__INVENTORY_SUBJECT__INVENTORY_SLOTS:
 		return list_slots(inventory);
 	default:
