@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import check_history  # noqa: E402
 import check_objects  # noqa: E402
 import check_rules  # noqa: E402
+import check_trail  # noqa: E402
 
 
 CALLS = {"create": "C_CreateObject", "destroy": "C_DestroyObject", "set": "C_SetAttributeValue", "get": "C_GetAttributeValue",
@@ -293,6 +294,50 @@ class Speed(Checks):
         violations, undecided = check_rules.judge(calls_of("1 5 p create ok\n" + sets + "\n 95 99 final-a get ok value=nobody's"), [],
                                             check_rules.Rules({}))
         self.assertEqual((violations, undecided), ([], ["k/secret"]))
+
+
+def trail_of(actions, first=1):
+    """The run's set-up, then a record on the key k for each word: ACTION or ACTION:OUTCOME."""
+    words = ["slot.create", "cluster.set", "cluster.set"] + ["object." + word for word in actions.split()]
+    return [{"chain": "changes", "number": number, "hash": word, "action": word.split(":")[0], "outcome": (word + ":ok").split(":")[1],
+             "client": "craton:client:dev", "label": "k", "object": "01"} for number, word in enumerate(words, first)]
+
+
+class Trail(unittest.TestCase):
+    LIFE = "1 5 p create ok\n 10 20 p set ok value=v1\n 30 40 p destroy ok\n 90 99 final-a find ok count=0"
+
+    def judge(self, story, actions, **others):
+        return "\n".join(check_trail.judge_trails({"a": trail_of(actions), **others}, calls_of(story)))
+
+    def test_one_record_for_each_change_is_accepted(self):
+        self.assertEqual(self.judge(self.LIFE, "import change destroy destroy:absent"), "")
+
+    def test_a_missing_record_is_found(self):
+        self.assertIn("a change without a record", self.judge(self.LIFE, "import destroy"))
+        self.assertIn("a change without a record", self.judge(self.LIFE, "import change:refused destroy"))
+        self.assertIn("0 records of slot.create", "".join(check_trail.judge_trails({"a": []}, [])))
+
+    def test_a_second_record_is_found(self):
+        self.assertIn("a record without a change", self.judge(self.LIFE, "import change change destroy"))
+        self.assertIn("2 records of create", self.judge("1 5 p C_GenerateKeyPair ok of=k/private+k/public", "generate generate"))
+
+    def test_a_record_of_a_refused_change_is_found(self):
+        self.assertIn("a record without a change", self.judge("1 5 p create ok\n 10 20 p set refused value=v1", "import change"))
+
+    def test_later_readings_settle_unknown_outcomes(self):
+        for count, right, wrong in (0, "", "import"), (1, "import", ""):
+            story = f"1 5 p create lost\n 90 99 final-a find ok count={count}"
+            self.assertEqual(self.judge(story, right), "")
+            self.assertIn("the records leave", self.judge(story, wrong))
+        self.assertIn("a change without a record", self.judge("1 5 p create ok\n 10 20 p set lost value=v1\n 30 40 p get ok value=v1", "import"))
+
+    def test_nodes_with_different_chains_are_found(self):
+        self.assertIn("nodes differ in record 5", self.judge(self.LIFE, "import change destroy", b=trail_of("import destroy change")))
+        self.assertIn("ends differently", self.judge(self.LIFE, "import change destroy", b=trail_of("import change")))
+
+    def test_a_pruned_chain_may_lack_records_but_have_no_more(self):
+        self.assertEqual(check_trail.judge_trails({"a": trail_of("destroy", first=9)}, calls_of(self.LIFE)), [])
+        self.assertNotEqual(check_trail.judge_trails({"a": trail_of("change change", first=9)}, calls_of(self.LIFE)), [])
 
 
 if __name__ == "__main__":

@@ -95,6 +95,7 @@ system_tests = {
   'bench': {},
   'big-data': { 'run': ['big-data', '1'] },
   'clients': {},
+  'counts': {},
   'damage': { 'waits': 30 },
   'dev': { 'waits': 25 },
   'domain-check': {},
