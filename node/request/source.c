@@ -11,7 +11,7 @@ static void set_action(struct request_source *out, const char *action, const Cra
 {
 	out->message.action = as_field(action);
 	if (from && !from->carried && from->id.len == ID_SIZE)
-		audit_detail_add_hex(&out->detail, "from=", from->id.data, ID_SIZE);
+		audit_detail_add_hex(&out->detail, "parent=", from->id.data, ID_SIZE);
 }
 
 static void describe_creation(const Craton__Request *request, struct request_source *out)

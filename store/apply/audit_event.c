@@ -105,10 +105,11 @@ void audit_before_finish(struct audit_before *before)
 
 static enum err append_record(struct event_record *record, const char *action, const char *label)
 {
-	record->change.action = action;
-	record->change.label = label;
-	record->change.detail = record->detail.text + (record->detail.text[0] == ' ');
-	return audit_append_change(record->directory, &record->change);
+	struct audit_change change = record->change;
+	change.action = action;
+	change.label = label;
+	change.detail = record->detail.text + (record->detail.text[0] == ' ');
+	return audit_append_change(record->directory, &change);
 }
 
 static enum err record_destruction(struct event_record *record, const Craton__ObjectDestroyed *event)

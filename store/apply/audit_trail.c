@@ -19,8 +19,16 @@
 void audit_begin_entry(struct directory *directory, uint64_t index)
 {
 	directory->audit.index = index;
+	directory->audit.clock_ms = -1;
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
 		directory->audit.chains[i].appended = 0;
+}
+
+static enum err read_entry_clock(struct directory *directory, int64_t *now_ms)
+{
+	enum err err = directory->audit.clock_ms < 0 ? retention_get_now(directory, &directory->audit.clock_ms) : ERR_OK;
+	*now_ms = directory->audit.clock_ms;
+	return err;
 }
 
 enum err audit_append(struct directory *directory, const Craton__AuditRecord *record)
@@ -37,7 +45,7 @@ enum err audit_append(struct directory *directory, const Craton__AuditRecord *re
 	bounded.count = bounded.count ? bounded.count : 1;
 	if (!fields.outcome[0])
 		memcpy(fields.outcome, AUDIT_OUTCOME_OK, sizeof AUDIT_OUTCOME_OK);
-	enum err err = retention_get_now(directory, &clock_ms);
+	enum err err = read_entry_clock(directory, &clock_ms);
 	return err == ERR_OK ? table_audit_add(directory, &bounded, clock_ms) : err;
 }
 
@@ -211,27 +219,34 @@ static enum err write_held(struct directory *directory, struct audit_bounds held
 	return err;
 }
 
-/* A stolen administrator's certificate must not wipe the trail by a setting. So a lower bound that would prune records at once waits for AUDIT_HOLD_MS,
- * unless it was set on a node itself. */
+/* A stolen administrator's certificate must not wipe the trail by a setting. So a lower bound that would prune records at once waits for AUDIT_HOLD_MS.
+ * A bound that is set on a node itself does not wait, and leaves the other one waiting. */
+static enum err update_hold(struct directory *directory, bool is_of_size, struct audit_bounds held, bool is_lower, int64_t now_ms)
+{
+	const struct audit_trail *trail = &directory->audit;
+	bool is_local = directory->source && directory->source->is_local;
+	if (is_local)
+		*(is_of_size ? &held.size : &held.retention_ms) = 0;
+	bool is_higher = held.size > trail->bounds.size || held.retention_ms > trail->bounds.retention_ms;
+	if (!is_higher || get_first_due_time(trail, trail->bounds, now_ms) > now_ms)
+		return table_setting_remove(directory, SETTING_AUDIT_HELD);
+	return write_held(directory, held, is_lower && !is_local ? now_ms + AUDIT_HOLD_MS : trail->held_until_ms);
+}
+
 enum err audit_take_setting(struct directory *directory, const char *name)
 {
 	struct audit_trail *trail = &directory->audit;
+	bool is_of_size = strcmp(name, quantity_settings[SETTING_AUDIT_SIZE].name) == 0;
 	int64_t now_ms;
-	if (directory->level < AUDIT_LEVEL ||
-	    (strcmp(name, quantity_settings[SETTING_AUDIT_SIZE].name) != 0 && strcmp(name, quantity_settings[SETTING_AUDIT_RETENTION].name) != 0))
+	if (directory->level < AUDIT_LEVEL || (!is_of_size && strcmp(name, quantity_settings[SETTING_AUDIT_RETENTION].name) != 0))
 		return ERR_OK;
-	enum err err = retention_get_now(directory, &now_ms);
-	struct audit_bounds before = get_bounds_in_force(trail, now_ms), set_before = trail->bounds;
+	enum err err = read_entry_clock(directory, &now_ms);
+	struct audit_bounds in_force = get_bounds_in_force(trail, now_ms), before = trail->bounds;
 	if (err == ERR_OK)
 		err = read_bounds(&directory->writer, trail);
-	if (err != ERR_OK)
-		return err;
-	bool is_lower = trail->bounds.size < set_before.size || trail->bounds.retention_ms < set_before.retention_ms;
-	bool prunes = get_first_due_time(trail, trail->bounds, now_ms) <= now_ms;
-	if (!prunes || (directory->source && directory->source->is_local))
-		err = table_setting_remove(directory, SETTING_AUDIT_HELD);
-	else if (is_lower)
-		err = write_held(directory, before, now_ms + AUDIT_HOLD_MS);
+	bool is_lower = trail->bounds.size < before.size || trail->bounds.retention_ms < before.retention_ms;
+	if (err == ERR_OK)
+		err = update_hold(directory, is_of_size, in_force, is_lower, now_ms);
 	return err == ERR_OK ? read_held(&directory->writer, trail) : err;
 }
 
@@ -264,7 +279,7 @@ enum err audit_prune_chains(struct directory *directory, const Craton__DiskSpace
 	int64_t now_ms = 0;
 	if (directory->level < AUDIT_LEVEL)
 		return ERR_OK;
-	enum err err = retention_get_now(directory, &now_ms);
+	enum err err = read_entry_clock(directory, &now_ms);
 	struct audit_bounds bounds = get_bounds_in_force(trail, now_ms);
 	uint64_t disk_share = get_disk_share(trail, disk);
 	for (Craton__AuditChain chain = 0; err == ERR_OK && chain < AUDIT_CHAIN_COUNT; chain++) {

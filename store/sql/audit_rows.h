@@ -34,6 +34,7 @@ struct audit_trail {
 	struct audit_bounds held;   /* higher bounds from before a lowering, which apply until held_until_ms on the clock of retention */
 	int64_t held_until_ms;
 	uint64_t index;             /* of the entry being applied */
+	int64_t clock_ms;           /* its time on the clock of retention; negative until it is read */
 };
 
 /* ---- any connection. A row is valid until its statement is stepped or reset. */

@@ -294,7 +294,7 @@ static struct audit_extent get_changes(void)
 	return extents[CRATON__AUDIT_CHAIN__AUDIT_CHANGES];
 }
 
-/* A line for each record: action, outcome, and "from" if it names another object. */
+/* A line for each record: action, outcome, and "parent" if it names another object. */
 static void check_changes(uint64_t after, const char *expected)
 {
 	struct audit_detail text;
@@ -303,7 +303,7 @@ static void check_changes(uint64_t after, const char *expected)
 	audit_detail_begin(&text);
 	for (size_t i = 0; i < page->n_records; i++) {
 		const Craton__AuditRecord *record = page->records[i];
-		audit_detail_add(&text, "%s %s%s\n", record->action, record->outcome, strstr(record->detail, " from=") ? " from" : "");
+		audit_detail_add(&text, "%s %s%s\n", record->action, record->outcome, strstr(record->detail, " parent=") ? " parent" : "");
 		CU_ASSERT_STRING_EQUAL(record->client, talk.client.name);
 		CU_ASSERT_STRING_EQUAL(record->node, house.config.name);
 	}
@@ -358,7 +358,7 @@ static void audit_records_tell_how_an_object_was_made(void)
 	CHECK_EQUAL(rv_of(unwrap(&wrapper.ref, &wrapped->crypt->data, FLAGS({ CKA_TOKEN, true }))), CKR_OK);
 	CHECK_EQUAL(rv_of(copy(&loose.ref, FLAGS({ CKA_TOKEN, true }))), CKR_OK);
 	CHECK_EQUAL(store_data(10, NULL), CKR_OK);
-	check_changes(before, "object.generate ok\nobject.generate ok\nobject.unwrap ok from\nobject.copy ok from\nobject.import ok\n");
+	check_changes(before, "object.generate ok\nobject.generate ok\nobject.unwrap ok parent\nobject.copy ok parent\nobject.import ok\n");
 	reply_free(wrapped);
 	reply_free(loose.reply);
 	reply_free(wrapper.reply);

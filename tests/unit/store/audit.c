@@ -167,8 +167,8 @@ static void hash_of_a_record_never_changes(void)
 static void texts_are_printable_bounded_and_distinct(void)
 {
 	char text[AUDIT_WORD_SIZE], again[AUDIT_WORD_SIZE], other[AUDIT_WORD_SIZE], long_text[200];
-	audit_escape_text(text, sizeof text, "a\0\n\xc3\xa4\xe2\x80\xae\xc3", 9);
-	CU_ASSERT_STRING_EQUAL(text, "a\\x00\\x0a\xc3\xa4\\xe2\\x80\\xae\\xc3");
+	audit_escape_text(text, sizeof text, "a\0\n\xc3\xa4\xe2\x80\xa8\xc3", 9);
+	CU_ASSERT_STRING_EQUAL(text, "a\\x00\\x0a\xc3\xa4\\xe2\\x80\\xa8\\xc3");
 	memset(long_text, 0xff, sizeof long_text);
 	audit_escape_text(text, sizeof text, long_text, sizeof long_text);
 	audit_escape_text(other, sizeof other, long_text, sizeof long_text - 1);
@@ -385,6 +385,8 @@ static void a_local_administrator_prunes_at_once(void)
 	pass_time(RETENTION_STEP_MS);
 	apply_setting(TEXT("audit-retention"), TEXT("1m"), &source, NULL);
 	source.is_local = true;
+	apply_setting(TEXT("audit-size"), TEXT("1GiB"), &source, NULL);
+	CHECK_EQUAL(get_extent(&world, CHANGES).first, 1);
 	apply_setting(TEXT("audit-retention"), TEXT("1m"), &source, NULL);
 	CHECK_EQUAL(get_extent(&world, CHANGES).first, 3);
 	end_world();
