@@ -2,6 +2,7 @@
  * command that was ended may be repeated. */
 #include "base/fingerprint.h"
 #include "base/prompt.h"
+#include "cli/audit/flush.h"
 #include "cli/member/member.h"
 #include "cli/member/member_removal.h"
 #include "cli/member/move_check.h"
@@ -276,6 +277,8 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	body.name = (char *)(uintptr_t)name;
 	request.body_case = CRATON__REQUEST__BODY_MEMBER_REMOVE;
 	request.member_remove = &body;
+	if (err == ERR_OK && is_present) /* a removed node can propose nothing more */
+		audit_flush_members(&task->admin);
 	if (err == ERR_OK && is_present)
 		err = change(task, &request, &id, complaint);
 	if (err == ERR_OK) {

@@ -197,9 +197,10 @@ static int64_t run_turn(void *context)
 	if (!atomic_exchange(&usage->is_urgent, false) && !deadline_passed(usage->first_turn))
 		return deadline_left(usage->first_turn);
 	int64_t now_ms = clock_wall_ms();
-	if (claim_and_propose(usage, now_ms, deadline_in(TURN_MS)) != ERR_OK)
-		return RETRY_MS;
-	return MINUTE_MS - now_ms % MINUTE_MS;
+	if (claim_and_propose(usage, now_ms, deadline_in(TURN_MS)) == ERR_OK)
+		return MINUTE_MS - now_ms % MINUTE_MS;
+	atomic_store(&usage->is_urgent, true);
+	return RETRY_MS;
 }
 
 /* ---- start and stop */
@@ -265,12 +266,16 @@ void usage_destroy(struct usage *usage)
 
 /* ---- counting */
 
-void usage_count(struct usage *usage, const struct usage_call *call)
+static void request_turn(struct usage *usage)
 {
-	if (!is_gate_open(usage) || !sums_add(usage->sums, call, clock_wall_ms()))
-		return;
 	atomic_store(&usage->is_urgent, true);
 	routine_wake(usage->routine);
+}
+
+void usage_count(struct usage *usage, const struct usage_call *call)
+{
+	if (is_gate_open(usage) && sums_add(usage->sums, call, clock_wall_ms()))
+		request_turn(usage);
 }
 
 /* protobuf-c's strings are not const; packing only reads them. */
@@ -291,7 +296,9 @@ void usage_record_change(struct usage *usage, const struct usage_call *call, con
 	record.detail = view_text(call->detail);
 	record.outcome = view_text(call->failure);
 	record.label = view_text(label);
-	if (spool_add_change(usage->node->config->state_folder, &record) != ERR_OK)
+	if (spool_add_change(usage->node->config->state_folder, &record) == ERR_OK)
+		request_turn(usage);
+	else
 		usage_count(usage, call);
 }
 

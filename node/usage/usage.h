@@ -1,5 +1,5 @@
-/* A node's own contributions to the audit trail: the sums of calls (sums.h), and changes that do not go through the log (spool.h). A thread proposes them
- * when a minute has ended. Each is applied once, however often it is proposed. Nothing is counted or proposed below AUDIT_LEVEL. */
+/* A node's own contributions to the audit trail: the sums of calls (sums.h), and changes that do not go through the log (spool.h). A thread proposes a sum
+ * when its minute has ended, and a change at once. Each is applied once, however often it is proposed. Nothing is counted or proposed below AUDIT_LEVEL. */
 #pragma once
 #include "base/clock.h"
 #include "base/err.h"
