@@ -3,6 +3,7 @@ fuzzers = {
   'address': wire_dep,
   'attribute_form': wire_dep,
   'attributes': wire_dep,
+  'audit_export': cli_dep,
   'backup': backup_forge_dep,
   'client_table': node_state_dep,
   'config': base_dep,

@@ -32,6 +32,7 @@ paced_env = pooled_env + ['LOAD_PAUSE_MS=5']
 # The programs that each script needs beside the products.
 system_needs = {
   'application': application_program,
+  'audit-trail': keys_program,
   'backup': [keys_program, hold_backup],
   'balance': [bench, beside_program, fault_token],
   'bench': bench,
@@ -91,6 +92,8 @@ system_tests = {
 
   'addresses': { 'waits': 20 },
   'application': { 'env': plain_env },
+  'audit-trail': {},
+  'audit-trail, through failures': { 'run': ['audit-trail', '--all'], 'in': ['integration'], 'waits': 30 },
   'backup': {},
   'bench': {},
   'big-data': { 'run': ['big-data', '1'] },

@@ -6,6 +6,8 @@ test('cli: ask', executable('test-cli-ask', 'ask.c', link_with: fake_node_lib, i
   suite: ['unit', 'cli'], timeout: 300)
 test('cli: key_lookup', executable('test-cli-key_lookup', 'key_lookup.c', link_with: [fake_node_lib, store_world], include_directories: top,
   dependencies: [cli_dep, store_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
+test('cli: audit', executable('test-cli-audit', 'audit.c', link_with: fake_node_lib, include_directories: top, dependencies: [cli_dep, cunit]),
+  suite: ['unit', 'cli'], timeout: 300)
 test('cli: member', executable('test-cli-member', 'member.c', link_with: fake_node_lib, include_directories: top, dependencies: [cli_dep, stepped_clock_dep, cunit]),
   suite: ['unit', 'cli'], timeout: 300)
 test('cli: member_code', executable('test-cli-member_code', 'member_code.c', link_with: fake_node_lib, include_directories: top,

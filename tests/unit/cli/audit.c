@@ -1,0 +1,510 @@
+/* `craton audit` and its commands, against two nodes that share a trail in memory. */
+#include "cli/audit/head.h"
+#include "cli/audit/times.h"
+#include "cli/command.h"
+#include "tests/check.h"
+#include "tests/support/fake_node.h"
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#define CHANGES CRATON__AUDIT_CHAIN__AUDIT_CHANGES
+#define USES CRATON__AUDIT_CHAIN__AUDIT_USES
+#define RECORDS_MAX 16
+#define PAGE_SIZE 2
+#define LINES_MAX 32
+#define TEXT_SIZE 16384
+#define START_MS INT64_C(1772442847512) /* 2026-03-02T09:14:07.512Z */
+
+/* Only one command runs at a time, and it waits for each reply. */
+static struct {
+	Craton__AuditRecord records[AUDIT_CHAIN_COUNT][RECORDS_MAX]; /* by number */
+	uint8_t hashes[AUDIT_CHAIN_COUNT][RECORDS_MAX][SHA256_SIZE];
+	uint64_t pruned[AUDIT_CHAIN_COUNT], last[AUDIT_CHAIN_COUNT], index, era;
+	unsigned pages_of_a_max; /* then a breaks every connection; 0: never */
+	unsigned pages[2];
+} trail;
+
+static struct fake_node *nodes[2];
+static char folder[32], printed[TEXT_SIZE];
+
+static void hash_record(Craton__AuditChain chain, uint64_t number)
+{
+	CU_ASSERT_TRUE_FATAL(audit_hash_record(&trail.records[chain][number], trail.hashes[chain][number]));
+}
+
+static Craton__AuditRecord *append_record(Craton__AuditChain chain, char *label)
+{
+	uint64_t number = ++trail.last[chain];
+	Craton__AuditRecord *record = &trail.records[chain][number];
+	craton__audit_record__init(record);
+	record->chain = chain;
+	record->number = number;
+	record->index = ++trail.index;
+	record->time_ms = START_MS + (int64_t)trail.index * 1000;
+	record->client = "craton:client:web";
+	record->action = chain == USES ? "sign" : "object.generate";
+	record->label = label;
+	record->outcome = "ok";
+	record->count = record->slot = 1;
+	record->previous = (ProtobufCBinaryData){ SHA256_SIZE, trail.hashes[chain][number - 1] };
+	record->hash = (ProtobufCBinaryData){ SHA256_SIZE, trail.hashes[chain][number] };
+	hash_record(chain, number);
+	return record;
+}
+
+static void append_pairs(unsigned count)
+{
+	while (count--) {
+		append_record(CHANGES, "tls");
+		append_record(USES, "tls");
+	}
+}
+
+/* ---- the nodes */
+
+static void reply_page(struct fake_call *call, const Craton__AuditRead *query, Craton__Reply *reply)
+{
+	Craton__AuditPage *page = reply->audit_page = fake_alloc(call, sizeof *page);
+	reply->body_case = CRATON__REPLY__BODY_AUDIT_PAGE;
+	craton__audit_page__init(page);
+	page->records = fake_alloc(call, PAGE_SIZE * sizeof(Craton__AuditRecord *));
+	page->first = trail.pruned[query->chain] + 1;
+	page->after = query->after < page->first ? page->first - 1 : query->after;
+	while (page->n_records < PAGE_SIZE && page->after < trail.last[query->chain])
+		page->records[page->n_records++] = &trail.records[query->chain][++page->after];
+}
+
+static void reply_extents(struct fake_call *call, Craton__Reply *reply)
+{
+	Craton__AuditExtents *extents = reply->audit_extents = fake_alloc(call, sizeof *extents);
+	reply->body_case = CRATON__REPLY__BODY_AUDIT_EXTENTS;
+	craton__audit_extents__init(extents);
+	extents->index = trail.index;
+	extents->era = trail.era;
+	extents->chains = fake_alloc(call, AUDIT_CHAIN_COUNT * sizeof(Craton__AuditExtent *));
+	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++) {
+		Craton__AuditExtent *extent = extents->chains[extents->n_chains++] = fake_alloc(call, sizeof *extent);
+		craton__audit_extent__init(extent);
+		extent->first = trail.pruned[i] + 1;
+		extent->last = trail.last[i];
+		extent->hash = (ProtobufCBinaryData){ SHA256_SIZE, trail.hashes[i][trail.last[i]] };
+	}
+}
+
+static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+{
+	unsigned *pages = context;
+	reply->index = trail.index;
+	if (pages == trail.pages && trail.pages_of_a_max && *pages == trail.pages_of_a_max) {
+		fake_connection_cut(call);
+	} else if (request->body_case == CRATON__REQUEST__BODY_AUDIT_READ) {
+		++*pages;
+		reply_page(call, request->audit_read, reply);
+	} else if (request->body_case == CRATON__REQUEST__BODY_AUDIT_EXTENTS) {
+		reply_extents(call, reply);
+	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
+		reply->body_case = CRATON__REPLY__BODY_MEMBER_LIST;
+		craton__member_list_reply__init(reply->member_list = fake_alloc(call, sizeof *reply->member_list));
+	} else {
+		reply->body_case = CRATON__REPLY__BODY_DONE;
+		craton__done__init(reply->done = fake_alloc(call, sizeof *reply->done));
+	}
+}
+
+/* ---- files and commands */
+
+static void write_file(const char *path, const char *text)
+{
+	FILE *out = fopen(path, "we");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(out);
+	fputs(text, out);
+	CHECK_EQUAL(fclose(out), 0);
+}
+
+static char *read_file(const char *path, char text[TEXT_SIZE])
+{
+	FILE *in = fopen(path, "re");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(in);
+	text[fread(text, 1, TEXT_SIZE - 1, in)] = '\0';
+	fclose(in);
+	return text;
+}
+
+static void copy_file(const char *from, const char *to)
+{
+	char text[TEXT_SIZE];
+	write_file(to, read_file(from, text));
+}
+
+/* Runs `craton audit WORDS`. Its stderr, and its stdout unless that is `out_fd`, are in `printed`. */
+static int run_into(int out_fd, const char *words)
+{
+	char copy[256], *rest = copy, *argv[16] = { "craton", "audit" };
+	int argc = 2, out = dup(STDOUT_FILENO), err = dup(STDERR_FILENO), fd = open("printed", O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
+	snprintf(copy, sizeof copy, "%s", words);
+	while (*words && rest)
+		argv[argc++] = strsep(&rest, " ");
+	fflush(NULL);
+	dup2(out_fd < 0 ? fd : out_fd, STDOUT_FILENO);
+	dup2(fd, STDERR_FILENO);
+	int status = command_main(argc, argv);
+	fflush(NULL);
+	dup2(out, STDOUT_FILENO);
+	dup2(err, STDERR_FILENO);
+	close(out);
+	close(err);
+	close(fd);
+	read_file("printed", printed);
+	return status;
+}
+
+static void check_printed(const char *words, const char *expected)
+{
+	if (!strstr(printed, expected))
+		fprintf(stderr, "\ncraton audit %s\nexpected: %s\nprinted: %s\n", words, expected, printed);
+	CU_ASSERT_PTR_NOT_NULL(strstr(printed, expected));
+}
+
+static void check_command(const char *words, int status, const char *expected)
+{
+	CHECK_EQUAL(run_into(-1, words), status);
+	check_printed(words, expected);
+}
+
+static void export_trail(void)
+{
+	check_command("export --head head --output trail", 0, "");
+}
+
+/* Writes these lines of the file "trail", each a digit or a letter from a (10), to "edited". */
+static void pick_lines(const char *picks)
+{
+	char text[TEXT_SIZE], edited[TEXT_SIZE] = "", *rest = read_file("trail", text), *lines[LINES_MAX] = { NULL };
+	size_t size = 0;
+	for (size_t i = 1; i < LINES_MAX && rest; i++)
+		lines[i] = strsep(&rest, "\n");
+	for (const char *at = picks; *at; at++)
+		size += (size_t)snprintf(edited + size, sizeof edited - size, "%s\n", lines[*at <= '9' ? *at - '0' : *at - 'a' + 10]);
+	write_file("edited", edited);
+}
+
+/* Writes the file, with `old` replaced everywhere, to "edited". */
+static void replace_text(const char *path, const char *old, const char *replacement)
+{
+	char text[TEXT_SIZE], edited[TEXT_SIZE];
+	const char *rest = read_file(path, text);
+	size_t size = 0;
+	CU_ASSERT_PTR_NOT_NULL_FATAL(strstr(rest, old));
+	for (const char *at; (at = strstr(rest, old)); rest = at + strlen(old))
+		size += (size_t)snprintf(edited + size, sizeof edited - size, "%.*s%s", (int)(at - rest), rest, replacement);
+	snprintf(edited + size, sizeof edited - size, "%s", rest);
+	write_file("edited", edited);
+}
+
+static void check_is_whole_export(const char *path)
+{
+	char text[TEXT_SIZE];
+	check_command("export", 0, "");
+	CU_ASSERT_STRING_EQUAL(read_file(path, text), printed);
+}
+
+static void remove_outputs(void)
+{
+	static const char *const names[] = { "printed", "trail", "trail.csv", "edited", "head", "head.lock", "old", "next" };
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		unlink(names[i]);
+}
+
+/* Three changes, each followed by a use. */
+static void begin_trail(void)
+{
+	remove_outputs();
+	memset(&trail, 0, sizeof trail);
+	append_pairs(3);
+}
+
+static void set_up(void)
+{
+	snprintf(folder, sizeof folder, "/tmp/craton-audit-XXXXXX");
+	CU_ASSERT_TRUE_FATAL(mkdtemp(folder) && chdir(folder) == 0);
+	char settings[256], paths[2][64];
+	for (size_t i = 0; i < 2; i++) {
+		snprintf(paths[i], sizeof paths[i], "%s/%s", folder, i ? "b" : "a");
+		nodes[i] = fake_node_start(i ? "b" : "a", paths[i], answer_request, &trail.pages[i]);
+	}
+	snprintf(settings, sizeof settings, "[member a]\naddress = unix:%s\n[member b]\naddress = unix:%s\n[members]\nlearn = no\n", paths[0], paths[1]);
+	write_file("conf", settings);
+	setenv("CRATON_ADMIN_CONF", "conf", 1);
+}
+
+static void tear_down(void)
+{
+	for (size_t i = 0; i < 2; i++)
+		fake_node_stop(nodes[i]);
+	remove_outputs();
+	unlink("a");
+	unlink("b");
+	unlink("conf");
+	CU_ASSERT_TRUE(chdir("/") == 0 && rmdir(folder) == 0);
+}
+
+/* ---- craton audit */
+
+static void times_are_read_as_ages_dates_and_rfc_3339(void)
+{
+	static const struct {
+		const char *text, *expected; /* NULL: refused */
+	} cases[] = {
+		{ "7d", "2026-02-23T09:14:07.512Z" }, { "90m", "2026-03-02T07:44:07.512Z" }, { "yesterday", "2026-03-01T00:00:00.000Z" },
+		{ "2024-02-29", "2024-02-29T00:00:00.000Z" }, { "2026-01-01 10:30", "2026-01-01T10:30:00.000Z" },
+		{ "2026-01-01T00:30:01.2509+01:30", "2025-12-31T23:00:01.250Z" }, { "1969-12-31t23:59:59.999z", "1969-12-31T23:59:59.999Z" },
+		{ "2026-02-29", NULL }, { "2026-01-01T24:00", NULL }, { "2026-01-01T10:30Zx", NULL }, { "7", NULL }, { "-7d", NULL }, { "7dd", NULL },
+		{ "99999999999d", NULL }, { "", NULL },
+	};
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		char text[TIME_TEXT_SIZE];
+		int64_t ms;
+		const char *result = time_parse_option(cases[i].text, START_MS, &ms) ? time_format_exact(ms, text) : cases[i].text;
+		CU_ASSERT_STRING_EQUAL(result, cases[i].expected ? cases[i].expected : cases[i].text);
+	}
+}
+
+static void listing_is_in_order_of_time_and_goes_on_at_another_member(void)
+{
+	begin_trail();
+	append_record(USES, "a \"b\"")->time_ms = START_MS;
+	hash_record(USES, 4);
+	trail.pages_of_a_max = 2;
+	check_command("", 0, "");
+	CU_ASSERT_STRING_EQUAL(printed, "TIME (UTC)           CLIENT      ACTION           SLOT  NAME       COUNT  OUTCOME  DETAIL\n"
+	                                "2026-03-02 09:14:07  client:web  sign             1     \"a \\\"b\\\"\"  1      ok\n"
+	                                "2026-03-02 09:14:08  client:web  object.generate  1     tls        1      ok\n"
+	                                "2026-03-02 09:14:09  client:web  sign             1     tls        1      ok\n"
+	                                "2026-03-02 09:14:10  client:web  object.generate  1     tls        1      ok\n"
+	                                "2026-03-02 09:14:11  client:web  sign             1     tls        1      ok\n"
+	                                "2026-03-02 09:14:12  client:web  object.generate  1     tls        1      ok\n"
+	                                "2026-03-02 09:14:13  client:web  sign             1     tls        1      ok\n");
+	CHECK_EQUAL(trail.pages[1], 2);
+}
+
+static void audit_is_a_command_and_a_group(void)
+{
+	check_command("--help", 0, "--key KEY ");
+	check_printed("--help", "audit verify FILE...");
+	check_command("exprot", 2, "there are export, head and verify");
+	check_command("verify", 2, "missing argument");
+}
+
+/* ---- craton audit export */
+
+static void export_adopts_the_lines_of_a_run_that_was_killed(void)
+{
+	char text[TEXT_SIZE];
+	begin_trail();
+	export_trail();
+	copy_file("head", "old");
+	append_pairs(2);
+	export_trail();
+	copy_file("old", "head");
+	CHECK_EQUAL(truncate("trail", (off_t)strlen(read_file("trail", text)) - 20), 0);
+	export_trail();
+	check_is_whole_export("trail");
+	unlink("head");
+	export_trail();
+	check_is_whole_export("trail");
+	check_command("export --output trail", 1, "trail exists");
+	check_command("export --head head --output conf", 1, "conf is no export");
+}
+
+static void export_keeps_its_head_when_the_disk_is_full(void)
+{
+	char text[TEXT_SIZE];
+	struct rlimit usual;
+	begin_trail();
+	export_trail();
+	append_pairs(2);
+	getrlimit(RLIMIT_FSIZE, &usual);
+	signal(SIGXFSZ, SIG_IGN);
+	size_t size = strlen(read_file("trail", text));
+	fflush(NULL);
+	setrlimit(RLIMIT_FSIZE, &(struct rlimit){ size + 500, usual.rlim_max });
+	int status = run_into(-1, "export --head head --output trail");
+	setrlimit(RLIMIT_FSIZE, &usual);
+	CHECK_EQUAL(status, 1);
+	CHECK_EQUAL(strlen(read_file("trail", text)), size);
+	check_command("verify trail --head head", 0, "changes: records 1 to 3 match");
+	export_trail();
+	check_is_whole_export("trail");
+}
+
+static void export_saves_no_head_when_the_pipe_is_closed(void)
+{
+	int ends[2];
+	begin_trail();
+	CHECK_EQUAL(pipe2(ends, O_CLOEXEC), 0);
+	close(ends[0]);
+	CHECK_EQUAL(run_into(ends[1], "export --head head"), 1);
+	close(ends[1]);
+	CHECK_EQUAL(access("head", F_OK), -1);
+}
+
+static void gap_counts_only_if_the_head_has_it(void)
+{
+	begin_trail();
+	export_trail();
+	append_pairs(3);
+	CHECK_EQUAL(run_into(-1, "head"), 0);
+	write_file("old", printed);
+	trail.pruned[USES] = 5;
+	check_command("export --head head --output trail", 0, "gap: records 4 to 5 of uses");
+	check_command("verify trail --head head", 0, "uses: records that were pruned before the export, as the head confirms: 2");
+	check_command("verify trail --head old", 1, "trail:7: records 4 to 5 of uses are missing");
+	check_command("verify trail --head old --allow-gaps", 0, "uses: records 6 to 6 match the head");
+	check_printed("", "uses: records before a gap or a fork, which are not proven: 3");
+	pick_lines("12345789ab");
+	check_command("verify edited --head head", 1, "edited:6: the notice does not fit after record 2 of uses");
+	copy_file("edited", "next");
+	replace_text("next", "\"count\":2", "\"count\":3");
+	check_command("verify edited --head head", 1, "edited:6: records 3 to 5 of uses are missing");
+}
+
+static void export_goes_on_at_the_fork_after_a_recovery(void)
+{
+	begin_trail();
+	export_trail();
+	trail.last[CHANGES] = 1;
+	trail.index = trail.era = 1000;
+	for (int i = 0; i < 4; i++)
+		append_record(CHANGES, "new");
+	check_command("export --head head --output trail", 0, "changes goes on after record 1; it had reached 3");
+	check_command("verify trail --head head", 0, "changes: records 1 to 5 match");
+	pick_lines("124689ab");
+	check_command("verify edited --head head", 1, "edited:6: record 3 of changes has another hash");
+}
+
+static void export_stops_at_a_chain_that_was_rewritten(void)
+{
+	begin_trail();
+	export_trail();
+	trail.records[CHANGES][3].label = "other";
+	check_command("export", 1, "a: it has sent a damaged audit record");
+	hash_record(CHANGES, 3);
+	check_command("export --head head --output trail", 1, "record 3 of changes in the cluster is not the one that was exported");
+}
+
+static void csv_keeps_formulas_as_text(void)
+{
+	static char *const labels[] = { "=1+1", "a;@b", "'x", " -\"y\",", "\uff0b1" };
+	char text[TEXT_SIZE];
+	begin_trail();
+	for (size_t i = 0; i < sizeof labels / sizeof *labels; i++)
+		append_record(CHANGES, labels[i]);
+	check_command("export --head head --output trail.csv", 0, "");
+	read_file("trail.csv", text);
+	CU_ASSERT_TRUE(strstr(text, ",'=1+1,") && strstr(text, ",\"a;'@b\",") && strstr(text, ",''x,") && strstr(text, ",\"' -\"\"y\"\",\",") &&
+	               strstr(text, ",'\uff0b1,"));
+	check_command("verify trail.csv --head head", 0, "changes: records 1 to 8 match");
+}
+
+/* ---- craton audit verify */
+
+static void verify_names_the_line_of_a_removed_repeated_or_moved_record(void)
+{
+	static const char *const cases[][2] = {
+		{ "12456", "edited:4: record 2 of changes is missing" },
+		{ "23456", "edited:2: changes begins with record 2" },
+		{ "12345", "edited:5: uses ends with record 2, but the head has 3" },
+		{ "135", "no record of uses has come" },
+		{ "", "no record of changes has come" },
+		{ "1233456", "edited:4: record 2 of changes comes after record 2" },
+		{ "125436", "edited:3: record 2 of changes is missing" },
+		{ "124356", "edited:4: record 2 of changes belongs before line 3" },
+	};
+	begin_trail();
+	export_trail();
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		pick_lines(cases[i][0]);
+		check_command("verify edited --head head", 1, cases[i][1]);
+	}
+}
+
+static void verify_names_the_line_of_a_changed_record(void)
+{
+	static const char *const cases[][3] = {
+		{ "\"sign\"", "\"verify\"", "edited:2: record 1 of uses was changed" },
+		{ "09:14:10.512Z", "09:14:10.513Z", "edited:3: record 2 of changes was changed" },
+		{ "09:14:10.512Z", "10:14:10.512+01:00", "edited:3: \"time\" has a value" },
+		{ "\"index\":4,", "\"index\":4,\"note\":1,", "edited:4: the member \"note\" was added" },
+		{ "\"index\":4,", "\"index\":4,\"label\":\"tls\",", "edited:4: the line was changed or cut off: duplicate" },
+		{ "\"index\":4,", "", "edited:4: the member \"index\" is missing" },
+		{ "\"tls\"", "\"tls\\u0000x\"", "edited:1: the line was changed" },
+		{ "{", "{\n", "jq -c ." },
+	};
+	begin_trail();
+	export_trail();
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		replace_text("trail", cases[i][0], cases[i][1]);
+		check_command("verify edited --head head", 1, cases[i][2]);
+	}
+}
+
+static void only_the_head_reveals_a_recomputed_chain(void)
+{
+	begin_trail();
+	export_trail();
+	trail.records[CHANGES][2].client = "craton:client:other";
+	hash_record(CHANGES, 2);
+	hash_record(CHANGES, 3);
+	check_command("export --output next", 0, "");
+	check_command("verify next", 0, "without --head");
+	check_command("verify next --head head --allow-gaps", 1, "next:5: record 3 of changes has another hash than the head");
+}
+
+static void verify_takes_several_files_and_says_what_follows_the_head(void)
+{
+	begin_trail();
+	export_trail();
+	copy_file("head", "old");
+	append_pairs(1);
+	check_command("export --head head --output next --format csv", 0, "");
+	check_command("verify trail next --head old", 0, "changes: records 1 to 3 match the head\nchanges: records 4 to 4 are consistent, but come after the head");
+	check_command("verify next --head head --after old", 0, "uses: records 4 to 4 match the head");
+	check_command("verify next trail --head head", 1, "next:2: changes begins with record 4");
+}
+
+static void verify_takes_files_that_were_saved_again(void)
+{
+	begin_trail();
+	export_trail();
+	check_command("export --output trail.csv", 0, "");
+	replace_text("trail", "}\n{", " }\r\n\r\n\xef\xbb\xbf{");
+	check_command("verify edited --head head", 0, "match");
+	replace_text("trail.csv", ",", ";");
+	check_command("verify edited --head head", 0, "match");
+	replace_text("trail.csv", "2026-03-02T", "03/02/2026 ");
+	check_command("verify edited --head head", 1, "spreadsheet");
+	replace_text("head", "{\"cluster\"", "\xef\xbb\xbf{\r\n \"cluster\"");
+	check_command("verify trail --head edited", 0, "match");
+	check_command("verify trail --head trail", 1, "trail: this is no head");
+}
+
+TESTS_WITH("cli: audit", set_up, tear_down,
+	SAY(times_are_read_as_ages_dates_and_rfc_3339),
+	SAY(listing_is_in_order_of_time_and_goes_on_at_another_member),
+	SAY(audit_is_a_command_and_a_group),
+	SAY(export_adopts_the_lines_of_a_run_that_was_killed),
+	SAY(export_keeps_its_head_when_the_disk_is_full),
+	SAY(export_saves_no_head_when_the_pipe_is_closed),
+	SAY(gap_counts_only_if_the_head_has_it),
+	SAY(export_goes_on_at_the_fork_after_a_recovery),
+	SAY(export_stops_at_a_chain_that_was_rewritten),
+	SAY(csv_keeps_formulas_as_text),
+	SAY(verify_names_the_line_of_a_removed_repeated_or_moved_record),
+	SAY(verify_names_the_line_of_a_changed_record),
+	SAY(only_the_head_reveals_a_recomputed_chain),
+	SAY(verify_takes_several_files_and_says_what_follows_the_head),
+	SAY(verify_takes_files_that_were_saved_again))
