@@ -4,6 +4,7 @@ host_tests = {
   'recovery': ['recovery', [], ['manual', 'integration']],
   'operations': ['operations', [], ['manual', 'integration']],
   'certificates': ['certificates', [], ['manual', 'integration']],
+  'audit': ['audit', [], ['manual', 'integration']],
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
   'setup': ['setup', [], ['package', 'integration']],
   'by hand': ['by-hand', [], ['package', 'integration']],
