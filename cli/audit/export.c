@@ -82,6 +82,8 @@ static enum err export_from_cluster(const struct options *options, struct export
 	if (!id_is_zero(&target->head.cluster) && !id_equal(&target->head.cluster, cluster))
 		err = complain(complaint, ERR_CONFIG, "%s is the head of another cluster; each cluster needs its own head and output", options->head);
 	target->head.cluster = target->saved.cluster = *cluster;
+	if (target->path)
+		session.output_fd = -1;
 	if (session.reader.cursor.index < target->head.index)
 		session.reader.cursor.index = target->head.index;
 	if (err == ERR_OK)

@@ -132,7 +132,7 @@ enum err head_load(const char *path, struct audit_head *out, struct complaint *c
 	struct complaint cause;
 	FILE *in = fopen(path, "re");
 	if (!in)
-		return complain(complaint, errno == ENOENT ? ERR_NOT_FOUND : ERR_CONFIG, "%s: %s", path, strerror(errno));
+		return complain(complaint, ERR_CONFIG, "%s: %s", path, strerror(errno));
 	size_t size = fread(text, 1, sizeof text, in);
 	enum err err = ferror(in) ? complain(&cause, ERR_CONFIG, "%s", strerror(errno)) : head_parse(text, size, out, &cause);
 	fclose(in);

@@ -35,7 +35,7 @@ void head_advance(struct audit_head *head, enum line_type type, const Craton__Au
 json_t *head_to_json(const struct audit_head *head);
 /* ERR_CONFIG. */
 enum err head_parse(const char *text, size_t size, struct audit_head *out, struct complaint *complaint);
-/* ERR_NOT_FOUND, ERR_CONFIG. The file may be a pipe. */
+/* ERR_CONFIG. The file may be a pipe. */
 enum err head_load(const char *path, struct audit_head *out, struct complaint *complaint);
 /* Replaces the file atomically and durably. ERR_CONFIG. */
 enum err head_save(const char *path, const struct audit_head *head, struct complaint *complaint);

@@ -32,9 +32,22 @@ const char *const line_type_names[LINE_NONE] = { [LINE_RECORD] = "record", [LINE
 
 #define FORMATTED_SIZE (2 * AUDIT_KEY_ID_SIZE_MAX + 1)
 
-const char *line_get_start(enum line_format format)
+static bool has_common_start(const char *start, const char *text, size_t size)
 {
-	return format == LINE_CSV ? "type,chain," : "{\"type\":";
+	return memcmp(start, text, size < strlen(start) ? size : strlen(start)) == 0;
+}
+
+bool line_can_begin_export(enum line_format format, const char *text, size_t size)
+{
+	if (format == LINE_CSV)
+		return has_common_start("type,chain,number,time,", text, size);
+	for (size_t type = 0; type < LINE_NONE; type++) {
+		char start[64];
+		snprintf(start, sizeof start, "{\"type\":\"%s\",\"chain\":", line_type_names[type]);
+		if (has_common_start(start, text, size))
+			return true;
+	}
+	return false;
 }
 
 static const void *locate_field(const struct line_field *field, const Craton__AuditRecord *record)

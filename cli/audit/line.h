@@ -26,8 +26,8 @@ json_t *line_to_json(enum line_type type, const Craton__AuditRecord *record);
 /* False without memory; the stream has its own errors. */
 bool line_write(FILE *out, enum line_format format, enum line_type type, const Craton__AuditRecord *record);
 void line_write_titles(FILE *out);
-/* The text with which every export in this format begins. */
-const char *line_get_start(enum line_format format);
+/* Whether an export in this format can begin with these bytes. */
+bool line_can_begin_export(enum line_format format, const char *text, size_t size);
 
 struct export_line {
 	enum line_type type;

@@ -21,6 +21,7 @@ enum err audit_session_open(struct audit_session *session, const char *conf, str
 		flush = audit_flush_members(&session->admin);
 	if (flush.missing)
 		fprintf(stderr, "craton: the latest uses on %s may be missing\n", flush.names);
+	session->output_fd = STDOUT_FILENO;
 	audit_reader_init(&session->reader, &session->admin, flush.index);
 	return ERR_OK;
 }
@@ -40,9 +41,9 @@ static bool learn_members(struct audit_session *session)
 	return admin_learn_members(&session->admin, NULL, &ignored) == ERR_OK;
 }
 
-static enum err pause_unless_closed(struct complaint *complaint)
+static enum err pause_unless_closed(int fd, struct complaint *complaint)
 {
-	struct pollfd output = { .fd = STDOUT_FILENO };
+	struct pollfd output = { .fd = fd };
 	if (poll(&output, 1, FOLLOW_PAUSE_MS) > 0)
 		return complain(complaint, ERR_CONFIG, "stdout was closed");
 	return ERR_OK;
@@ -65,7 +66,7 @@ enum err audit_session_run(struct audit_session *session, bool follows, audit_pa
 		was_failing = err != ERR_OK;
 		if (reader->members != members && learn_members(session))
 			members = reader->members;
-		if (pause_unless_closed(complaint) != ERR_OK)
+		if (pause_unless_closed(session->output_fd, complaint) != ERR_OK)
 			return ERR_CONFIG;
 	}
 }

@@ -42,11 +42,9 @@ static enum err lock_head(struct export_target *target, struct complaint *compla
 
 static bool has_format(FILE *in, enum line_format format)
 {
-	const char *start = line_get_start(format);
-	int byte = 0;
-	while (*start && (byte = fgetc(in)) == *start)
-		start++;
-	return !*start || byte == EOF;
+	char start[64];
+	size_t size = fread(start, 1, sizeof start, in);
+	return line_can_begin_export(format, start, size);
 }
 
 /* The cluster's chain confirms these lines when the export continues it. A last line without its end is removed. */
@@ -68,18 +66,25 @@ static enum err adopt_lines(struct export_target *target, FILE *in, struct compl
 	return ferror(in) ? complain_of_file(target->path, complaint) : ERR_OK;
 }
 
-static enum err inspect_output(struct export_target *target, struct complaint *complaint)
+/* True also after an error, which opening the file then reports. */
+static bool has_content(const char *path)
 {
 	struct stat status;
-	if (stat(target->path, &status) != 0 || !S_ISREG(status.st_mode) || status.st_size == 0)
-		return ERR_OK;
-	if (!target->head_path)
-		return complain(complaint, ERR_CONFIG, "%s exists; remove it, or continue it with --head FILE", target->path);
+	return stat(path, &status) == 0 ? S_ISREG(status.st_mode) && status.st_size > 0 : errno != ENOENT;
+}
+
+static enum err inspect_output(struct export_target *target, struct complaint *complaint)
+{
 	FILE *in = fopen(target->path, "re");
+	enum err err;
 	if (!in)
 		return complain_of_file(target->path, complaint);
-	enum err err = has_format(in, target->format) ? adopt_lines(target, in, complaint) :
-	               complain(complaint, ERR_CONFIG, "%s is no export in this format; export to a new file", target->path);
+	if (!target->head_path)
+		err = complain(complaint, ERR_CONFIG, "%s exists; remove it, or continue it with --head FILE", target->path);
+	else if (!has_format(in, target->format))
+		err = complain(complaint, ERR_CONFIG, "%s is no export in this format; export to a new file", target->path);
+	else
+		err = adopt_lines(target, in, complaint);
 	fclose(in);
 	return err;
 }
@@ -88,12 +93,10 @@ enum err target_open(struct export_target *target, const char *path, const char 
 {
 	*target = (struct export_target){ .path = path, .head_path = head_path, .format = format, .fd = path ? -1 : STDOUT_FILENO, .lock_fd = -1 };
 	head_init(&target->head);
-	if (path && head_path && strcmp(path, head_path) == 0)
-		return complain(complaint, ERR_CONFIG, "--output and --head must be different files");
 	enum err err = head_path ? lock_head(target, complaint) : ERR_OK;
-	if (err == ERR_OK && head_path && (err = head_load(head_path, &target->head, complaint)) == ERR_NOT_FOUND)
-		err = ERR_OK;
-	if (err == ERR_OK && path)
+	if (err == ERR_OK && head_path && has_content(head_path))
+		err = head_load(head_path, &target->head, complaint);
+	if (err == ERR_OK && path && has_content(path))
 		err = inspect_output(target, complaint);
 	target->saved = target->head;
 	return err;
@@ -192,11 +195,13 @@ static enum err save_start(struct export_target *target, const struct stat *befo
  * a head that could not be saved keeps its lines: the head may have been replaced after all, and target_open adopts them. */
 static enum err commit_batch(struct export_target *target, struct complaint *complaint)
 {
-	struct stat before;
+	struct stat before, head;
 	if (target->fd < 0)
 		target->fd = open(target->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, OUTPUT_MODE);
 	if (target->fd < 0 || fstat(target->fd, &before) != 0)
 		return complain_of_file(target->path ? target->path : "stdout", complaint);
+	if (target->head_path && stat(target->head_path, &head) == 0 && head.st_dev == before.st_dev && head.st_ino == before.st_ino)
+		return complain(complaint, ERR_CONFIG, "%s: the output and the head must be different files", target->head_path);
 	enum err err = save_start(target, &before, complaint);
 	if (err == ERR_OK)
 		err = write_batch(target, &before, complaint);

@@ -16,7 +16,8 @@ struct export_target {
 	size_t size;
 };
 
-/* Locks and loads the head, if it exists. Lines that an interrupted export has left in `path` after that head count as exported. */
+/* Locks and loads the head, unless its file is missing or empty.
+ * Lines that an interrupted export has left in `path` after that head count as exported. */
 enum err target_open(struct export_target *target, const char *path, const char *head_path, enum line_format format, struct complaint *complaint);
 void target_close(struct export_target *target);
 /* Commits when the batch is full. */

@@ -13,6 +13,7 @@ _Static_assert(CELL_DETAIL + 1 == AUDIT_TABLE_COLUMNS, "a width for each column"
 #define CELL_SIZE (AUDIT_DETAIL_SIZE + AUDIT_NAME_SIZE + 16)
 #define CLIENT_PREFIX "craton:"
 #define CUT_MARK "..."
+#define NAME_WIDTH_MIN 4
 #define DETAIL_WIDTH_MIN 10 /* with less room the column is left out */
 
 /* A longer text shifts the rest of its own row only. */
@@ -98,6 +99,16 @@ static size_t choose_gap(const struct audit_table *table)
 	return table->line_width && table->line_width < 100 ? 1 : 2;
 }
 
+/* One long name must not make every row wrap. */
+static void narrow_names(struct audit_table *table)
+{
+	size_t others = 0;
+	for (size_t i = 0; i < CELL_DETAIL; i++)
+		others += i == CELL_NAME ? 0 : table->widths[i] + choose_gap(table);
+	if (table->line_width && others + table->widths[CELL_NAME] > table->line_width)
+		table->widths[CELL_NAME] = others + NAME_WIDTH_MIN < table->line_width ? table->line_width - others : NAME_WIDTH_MIN;
+}
+
 static void print_row(const struct audit_table *table, struct audit_row *row)
 {
 	char line[sizeof *row + 256];
@@ -131,6 +142,7 @@ void audit_table_print(struct audit_table *table, Craton__AuditRecord *const *re
 		fill_row(records[i], &row);
 		widen_columns(table, &row);
 	}
+	narrow_names(table);
 	if (!table->has_titles)
 		print_row(table, &titles);
 	table->has_titles = true;

@@ -214,7 +214,7 @@ static void check_is_whole_export(const char *path)
 
 static void remove_outputs(void)
 {
-	static const char *const names[] = { "printed", "trail", "trail.csv", "edited", "head", "head.lock", "old", "next" };
+	static const char *const names[] = { "printed", "trail", "trail.csv", "edited", "head", "head.lock", "old", "next", "next.lock" };
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		unlink(names[i]);
 }
@@ -317,7 +317,9 @@ static void export_adopts_the_lines_of_a_run_that_was_killed(void)
 	export_trail();
 	check_is_whole_export("trail");
 	check_command("export --output trail", 1, "trail exists");
-	check_command("export --head head --output conf", 1, "conf is no export");
+	write_file("old", "{\"type\":\"other\"}");
+	check_command("export --head next --output old", 1, "old is no export");
+	check_command("export --head next --output ./next", 1, "must be different files");
 }
 
 static void export_keeps_its_head_when_the_disk_is_full(void)

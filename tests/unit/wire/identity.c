@@ -21,6 +21,17 @@ static void text_and_back(void)
 	}
 }
 
+static void longest_role_takes_the_longest_name(void)
+{
+	char given[2 * IDENTITY_TEXT_SIZE], text[IDENTITY_TEXT_SIZE];
+	struct identity identity;
+	snprintf(given, sizeof given, "auditor:%0*d", IDENTITY_NAME_MAX, 7);
+	CU_ASSERT_TRUE_FATAL(identity_parse_short(&identity, given));
+	CHECK_EQUAL(identity.kind, IDENTITY_AUDITOR);
+	identity_text(&identity, text);
+	CU_ASSERT_STRING_EQUAL(text + strlen("craton:"), given);
+}
+
 static void what_is_no_identity_is_refused(void)
 {
 	char longest[13 + IDENTITY_NAME_MAX + 2] = "craton:admin:";
@@ -51,5 +62,5 @@ static void a_local_user_is_a_number(void)
 	CU_ASSERT_STRING_EQUAL(text, "uid:1000");
 }
 
-TESTS("wire/identity", SAY(text_and_back), SAY(what_is_no_identity_is_refused),
+TESTS("wire/identity", SAY(text_and_back), SAY(longest_role_takes_the_longest_name), SAY(what_is_no_identity_is_refused),
       SAY(an_empty_name_expects_anybody_of_that_kind), SAY(a_local_user_is_a_number))
