@@ -93,6 +93,16 @@ static void add_samples(void)
 		add_sample(&samples[i]);
 }
 
+static void add_destroyed_pair(void)
+{
+	world_setting(&world, SETTING_LEVEL, "3");
+	world_setting(&world, "keep-destroyed", "1h");
+	add_sample(&(struct sample){ .label = "gone", .class = CKO_PUBLIC_KEY, .id = "\x03", .id_size = 1 });
+	add_sample(&(struct sample){ .label = "gone", .class = CKO_PRIVATE_KEY, .id = "\x03", .id_size = 1, .use = CKA_SIGN });
+	CHECK_EQUAL(world_destroy(&world, 1, object_count - 1), OUTCOME_DONE);
+	CHECK_EQUAL(world_destroy(&world, 1, object_count), OUTCOME_DONE);
+}
+
 static void set_up(void)
 {
 	static char names[][2] = { "a", "b" };
@@ -101,6 +111,7 @@ static void set_up(void)
 	world_slot(&world, "one");
 	world_slot(&world, "two");
 	add_samples();
+	add_destroyed_pair();
 	pages_left_on_a = -1;
 	signal(SIGPIPE, SIG_IGN);
 	FILE *file = fopen(world_path(&world, "admin.conf", conf), "we");
@@ -158,6 +169,7 @@ static void pair_is_found_whole_without_the_parts_of_another_key(void)
 	CU_ASSERT_STRING_EQUAL(look_up(object, NULL), "twin+twin~web:active ");
 	CU_ASSERT_STRING_EQUAL(look_up("pkcs11:id=%ca%FE", NULL), "peer:active ");
 	CU_ASSERT_STRING_EQUAL(look_up("note", NULL), err_name(ERR_NOT_FOUND));
+	CU_ASSERT_STRING_EQUAL(look_up("gone", NULL), err_name(ERR_NOT_FOUND));
 }
 
 static void name_of_several_keys_is_refused(void)
@@ -239,7 +251,7 @@ static void list_has_each_key_once_although_a_member_fails(void)
 		append_text(json_string_value(json_object_get(key, "label")), ":");
 		append_text(json_string_value(json_object_get(key, "state")), " ");
 	}
-	CU_ASSERT_STRING_EQUAL(text, "db:old db:old web:active db:active db:pending twin:active peer:active cafe:retired a\n\x1b[2J:active ");
+	CU_ASSERT_STRING_EQUAL(text, "db:old db:old web:active db:active db:pending twin:active peer:active cafe:retired a\n\x1b[2J:active gone:destroyed ");
 	CU_ASSERT_NOT_EQUAL(pages_of_b, 0);
 	json_decref(document);
 }
