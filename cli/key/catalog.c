@@ -41,7 +41,7 @@ static enum err find_slot_of_uri(const Craton__SlotListReply *slots, const struc
 	if (count > 1)
 		return complain(complaint, ERR_CONFIG, "the URI fits %zu slots; choose one with --slot", count);
 	if (count == 0)
-		return complain(complaint, ERR_CONFIG, "%s the token that the URI names; `craton slot list` shows all", given ? "--slot is not" : "no slot is");
+		return complain(complaint, ERR_CONFIG, "%s; `craton slot list` shows all slots", given ? "the URI does not fit --slot" : "the URI fits no slot");
 	return ERR_OK;
 }
 

@@ -160,11 +160,18 @@ bool key_has_whole_history(const struct found_key *key)
 	return true;
 }
 
+/* As `craton audit` shows it. */
+static const char *shorten_client(const char *client)
+{
+	static const char prefix[] = "craton:";
+	return strncmp(client, prefix, strlen(prefix)) == 0 ? client + strlen(prefix) : client;
+}
+
 void key_describe_print_step(const Craton__HistoryStep *step)
 {
 	printf("%s", key_describe_time(step->time_ms).text);
 	if (*step->client)
-		printf(" by %s", step->client);
+		printf(" by %s", shorten_client(step->client));
 	if (*step->action)
 		printf(" (%s)", step->action);
 }
@@ -175,7 +182,7 @@ void key_describe_print_last_use(const struct found_key *key)
 	if (last)
 		key_describe_print_step(last);
 	else if (!key->parts[0].object.history)
-		printf("unknown; only an administrator or an auditor can read it");
+		printf("unknown; only an administrator or auditor of an upgraded cluster can read it");
 	else if (key_has_whole_history(key))
 		printf("never");
 	else
@@ -212,7 +219,7 @@ void key_describe_add_row(struct table *table, const struct catalog *catalog, co
 		table_add(table, "-");
 	table_add(table, "%s", key_describe_state(key->state));
 	table_add(table, "%s", created ? key_describe_time(created->time_ms).text : "unknown");
-	table_add(table, "%s", created && *created->client ? created->client : "unknown");
+	table_add(table, "%s", created && *created->client ? shorten_client(created->client) : "unknown");
 	table_add(table, "%s", used ? key_describe_time(used->time_ms).text : key_has_whole_history(key) ? "never" : "unknown");
 }
 

@@ -127,7 +127,7 @@ static void print_history(const struct found_key *key)
 	key_describe_print_last_use(key);
 	printf("\n");
 	if (owner->history && owner->history->retired)
-		print_step(key->state == KEY_OLD ? "replaced:" : "retired:", owner->history->retired);
+		print_step("turned off:", owner->history->retired);
 	if (owner->is_destroyed)
 		printf("%-12s%s; `craton key undelete` brings it back until %s\n", "destroyed:", key_describe_time(owner->destroyed_ms).text,
 		       key_describe_time(owner->expires_ms).text);
