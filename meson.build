@@ -63,6 +63,7 @@ craton_pkcs11 = shared_library('craton-pkcs11', link_whole: pkcs11_lib, dependen
   link_args: pkcs11_link_args, link_depends: pkcs11_map, install: not get_option('portable'), install_dir: get_option('libdir') / 'pkcs11')
 
 # Everything below uses the programs.
+subdir('integrations/mariadb')
 subdir('packaging')
 subdir('bench')
 if get_option('tests')

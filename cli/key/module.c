@@ -88,7 +88,9 @@ static const char *find_library(const char *given, char path[PATH_MAX])
 	char *slash = size > 0 ? memrchr(path, '/', (size_t)size) : NULL;
 	if (slash)
 		memcpy(slash + 1, LIBRARY_NAME, sizeof LIBRARY_NAME);
-	return slash && access(path, R_OK) == 0 ? path : CRATON_LIBDIR "/" LIBRARY_NAME;
+	if (slash && access(path, R_OK) == 0)
+		return path;
+	return access(CRATON_LIBDIR "/" LIBRARY_NAME, F_OK) == 0 ? CRATON_LIBDIR "/" LIBRARY_NAME : "/usr/lib/craton/" LIBRARY_NAME; /* the package's */
 }
 
 enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, struct complaint *complaint)

@@ -16,6 +16,7 @@ fuzzers = {
   'join_code': base_dep,
   'key_name': cli_dep,
   'key_file': cli_dep,
+  'mariadb_keys': mariadb_keys_dep,
   'mechanism': wire_dep,
   'module_settings': node_setup_dep,
   'monitor': node_dep,

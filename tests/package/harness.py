@@ -20,7 +20,7 @@ from isolation import run_apart  # noqa: E402
 
 # Not the pages: the tests read those in the sources.
 PACKAGED = [BUILD / "craton", BUILD / "cratond", BUILD / "libcraton-pkcs11.so", SOURCES / "meson.build", SOURCES / "scripts/package",
-            *(path for folder in ("debian", "examples", "packaging") for path in sorted((SOURCES / folder).rglob("*")))]
+            *(path for folder in ("debian", "examples", "integrations", "packaging") for path in sorted((SOURCES / folder).rglob("*")))]
 
 
 def make_cached(name, inputs, make, key=None):
@@ -90,7 +90,7 @@ def run_on_hosts(page, test, release=None, source=None):
         print(f"skipped: {page} on hosts: booting them needs root and a writable cgroup2 hierarchy")
         return 77
     os.umask(0o022)
-    packages = find_packages(source or build_packages())
+    packages = [path for path in find_packages(source or build_packages()) if page == "databases.md" or not path.name.startswith("mariadb-")]
     wanted = [[name] for name in sorted(find_debian_packages("install.md") | find_debian_packages(page))] + read_dependencies(packages)
     with tempfile.TemporaryDirectory(prefix="craton-image-") as folder:
         image = Path(folder, "image") if release else make_image(page, wanted)

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+#include "integrations/mariadb/data_keys.h"
+#include "integrations/mariadb/locked.h"
+#include "integrations/mariadb/scan.h"
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+
+#define LINE_SIZE_MIN (sizeof "key 1 " + 32)
+#define LINE_SIZE_MAX (sizeof "version 4294967294  \n" + 2 * (size_t)(DATA_KEY_SIZE_MAX + ENVELOPE_ID_SIZE_MAX))
+#define DERIVATION_LABEL "craton-mariadb-keys-1"
+
+static const struct data_key *find_import(const struct data_keys *keys, uint32_t id)
+{
+	for (uint32_t i = 0; i < keys->import_count; i++)
+		if (keys->entries[i].id == id)
+			return &keys->entries[i];
+	return NULL;
+}
+
+static uint32_t get_index(const struct data_keys *keys, uint32_t version)
+{
+	return keys->import_count + version / DATA_KEY_VERSION_STEP;
+}
+
+static bool parse_import(struct scan *scan, struct data_keys *keys)
+{
+	struct data_key *key = &keys->entries[keys->import_count];
+	if (!scan_number(scan, &key->id) || find_import(keys, key->id) || !scan_literal(scan, " "))
+		return false;
+	key->size = (uint32_t)scan_hex(scan, key->bytes, DATA_KEY_SIZE_MAX);
+	keys->import_count++;
+	return (key->size == 16 || key->size == 24 || key->size == 32) && scan_literal(scan, "\n");
+}
+
+static bool parse_version(struct scan *scan, struct data_keys *keys)
+{
+	uint32_t expected = keys->latest_version ? keys->latest_version + DATA_KEY_VERSION_STEP : 1;
+	if (!scan_number(scan, &keys->latest_version) || keys->latest_version != expected || !scan_literal(scan, " "))
+		return false;
+	struct data_key *secret = &keys->entries[get_index(keys, expected)];
+	secret->size = (uint32_t)scan_hex(scan, secret->bytes, DATA_KEY_SIZE_MAX);
+	if (secret->size != DATA_KEY_SIZE_MAX || !scan_literal(scan, " "))
+		return false;
+	keys->master.size = scan_hex(scan, keys->master.bytes, ENVELOPE_ID_SIZE_MAX);
+	return keys->master.size && scan_literal(scan, "\n");
+}
+
+static bool parse_lines(struct data_keys *keys)
+{
+	struct scan scan = { keys->text, keys->text + keys->text_size };
+	if (!scan_literal(&scan, "craton-mariadb-keys-1 "))
+		return false;
+	keys->uses_cbc = scan_literal(&scan, "aes_cbc\n");
+	if (!keys->uses_cbc && !scan_literal(&scan, "aes_ctr\n"))
+		return false;
+	while (scan_literal(&scan, "key "))
+		if (!parse_import(&scan, keys))
+			return false;
+	while (scan_literal(&scan, "version "))
+		if (!parse_version(&scan, keys))
+			return false;
+	return keys->latest_version && scan.next == scan.end;
+}
+
+struct data_keys *data_keys_parse(const char *text, size_t size, struct failure *failure)
+{
+	if (size > ENVELOPE_CLEAR_SIZE_MAX) {
+		failure_set(failure, "the data keys would exceed %d bytes", ENVELOPE_CLEAR_SIZE_MAX);
+		return NULL;
+	}
+	size_t head_size = sizeof(struct data_keys) + (size / LINE_SIZE_MIN + 1) * sizeof(struct data_key);
+	struct data_keys *keys = locked_allocate(head_size + size, failure);
+	if (!keys)
+		return NULL;
+	keys->text = memcpy((char *)keys + head_size, text, size);
+	keys->text_size = size;
+	if (parse_lines(keys))
+		return keys;
+	locked_free(keys);
+	failure_set(failure, "it holds something other than the plugin's keys; see craton-mariadb-setup(8)");
+	return NULL;
+}
+
+static char *format_version(char *line, uint32_t version, const struct master_id *master)
+{
+	uint8_t secret[DATA_KEY_SIZE_MAX];
+	if (getrandom(secret, sizeof secret, 0) != sizeof secret)
+		return NULL;
+	char *end = scan_format_hex(line + sprintf(line, "version %u ", version), secret, sizeof secret);
+	explicit_bzero(secret, sizeof secret);
+	return stpcpy(scan_format_hex(stpcpy(end, " "), master->bytes, master->size), "\n");
+}
+
+struct data_keys *data_keys_add_version(const struct data_keys *keys, const struct master_id *master, struct failure *failure)
+{
+	char *text = locked_allocate(keys->text_size + LINE_SIZE_MAX, failure);
+	if (!text)
+		return NULL;
+	const char *end = format_version(mempcpy(text, keys->text, keys->text_size), keys->latest_version + DATA_KEY_VERSION_STEP, master);
+	if (!end)
+		failure_set(failure, "cannot get random bytes: %s", strerror(errno));
+	struct data_keys *extended = end ? data_keys_parse(text, (size_t)(end - text), failure) : NULL;
+	locked_free(text);
+	return extended;
+}
+
+bool data_keys_include(const struct data_keys *keys, const struct data_keys *other)
+{
+	if (keys->text_size < other->text_size)
+		return false;
+	unsigned difference = 0;
+	for (size_t i = 0; i < other->text_size; i++)
+		difference |= (uint8_t)(keys->text[i] ^ other->text[i]);
+	return difference == 0;
+}
+
+/* The one-step derivation of NIST SP 800-56C, section 4.1: SHA-256 of the counter 1, the secret, a label and the id. Numbers are big endian. */
+static bool derive_key(const struct data_keys *keys, uint32_t id, uint32_t version, uint8_t key[SERVER_HASH_SIZE])
+{
+	if (version % DATA_KEY_VERSION_STEP != 1 || version > keys->latest_version)
+		return false;
+	uint8_t input[4 + DATA_KEY_SIZE_MAX + sizeof DERIVATION_LABEL - 1 + 4] = { 0, 0, 0, 1 };
+	uint8_t *end = mempcpy(input + 4, keys->entries[get_index(keys, version)].bytes, DATA_KEY_SIZE_MAX);
+	end = mempcpy(end, DERIVATION_LABEL, sizeof DERIVATION_LABEL - 1);
+	for (int shift = 24; shift >= 0; shift -= 8)
+		*end++ = (uint8_t)(id >> shift);
+	server_hash(input, sizeof input, key);
+	explicit_bzero(input, sizeof input);
+	return true;
+}
+
+size_t data_keys_get(const struct data_keys *keys, uint32_t id, uint32_t version, uint8_t key[DATA_KEY_SIZE_MAX])
+{
+	const struct data_key *imported = version == 1 ? find_import(keys, id) : NULL;
+	if (imported) {
+		memcpy(key, imported->bytes, imported->size);
+		return imported->size;
+	}
+	return id != 0 && derive_key(keys, id, version, key) ? SERVER_HASH_SIZE : 0;
+}
+
+/* MariaDB has no key id 0, and data_keys_get never returns this value. */
+bool data_keys_get_fingerprint(const struct data_keys *keys, uint32_t version, uint8_t fingerprint[SERVER_HASH_SIZE])
+{
+	return derive_key(keys, 0, version, fingerprint);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The keys of a running server. One thread makes all calls to the slot and all writes; the server's threads only read memory. */
+#pragma once
+#include "integrations/mariadb/data_keys.h"
+#include "integrations/mariadb/master_key.h"
+
+struct key_service_settings {
+	struct master_settings master;
+	const char *key_file, *data_directory;
+	unsigned interval_s; /* between checks; 0 for none */
+	bool is_backup;      /* the process is mariadb-backup: it writes nothing, and does not wait for a slot that is not available */
+};
+
+struct key_service_status {
+	uint32_t master_version; /* that the key file is wrapped under */
+	uint32_t key_version;
+	uint64_t check_count;
+	struct failure failure; /* of the last check; its text is empty after a success */
+};
+
+/* Returns when the keys are there. False, with the reason in the log: a permanent failure, or the server was told to stop. */
+bool key_service_start(const struct key_service_settings *settings);
+/* Does not wait for the slot. */
+void key_service_stop(void);
+
+void key_service_set_interval(unsigned interval_s);
+/* Starts a check, and does not wait for it. */
+void key_service_request_check(void);
+void key_service_get_status(struct key_service_status *status);
+
+uint32_t key_service_get_latest_version(void);
+bool key_service_uses_cbc(void);
+/* As data_keys_get. */
+size_t key_service_get_key(uint32_t id, uint32_t version, uint8_t key[DATA_KEY_SIZE_MAX]);

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+#include "integrations/mariadb/login.h"
+#include "integrations/mariadb/disk.h"
+#include "integrations/mariadb/locked.h"
+#include "integrations/mariadb/scan.h"
+#include <dlfcn.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SLOTS_MAX 64
+#define PIN_FILE_SIZE_MAX 1024
+#define DOCTOR "run `craton doctor` as the server's user"
+
+static const struct known_result {
+	CK_RV rv;
+	const char *name;
+	bool is_transient;
+} known_results[] = {
+#define RESULT(rv, is_transient) { rv, #rv, is_transient }
+	RESULT(CKR_TOKEN_NOT_PRESENT, true),
+	RESULT(CKR_DEVICE_ERROR, true),
+	RESULT(CKR_DEVICE_MEMORY, true),
+	RESULT(CKR_DEVICE_REMOVED, true),
+	RESULT(CKR_FUNCTION_FAILED, true),
+	RESULT(CKR_SESSION_CLOSED, true),
+	RESULT(CKR_SESSION_HANDLE_INVALID, true),
+	RESULT(CKR_USER_NOT_LOGGED_IN, true),
+	RESULT(CKR_GENERAL_ERROR, false),
+	RESULT(CKR_KEY_FUNCTION_NOT_PERMITTED, false),
+	RESULT(CKR_MECHANISM_INVALID, false),
+	RESULT(CKR_TOKEN_NOT_RECOGNIZED, false),
+	RESULT(CKR_USER_PIN_NOT_INITIALIZED, false),
+};
+
+static void close_session(struct slot_login *login)
+{
+	if (login->session != CK_INVALID_HANDLE)
+		login->module->C_CloseSession(login->session);
+	login->session = CK_INVALID_HANDLE;
+}
+
+bool login_check_result(struct slot_login *login, const char *function, CK_RV rv, struct failure *failure)
+{
+	if (rv == CKR_OK)
+		return true;
+	for (const struct known_result *known = known_results; known < known_results + sizeof known_results / sizeof *known; known++) {
+		if (known->rv != rv)
+			continue;
+		failure_set(failure, "%s%s returned %s; " DOCTOR, known->is_transient ? "the slot is not available: " : "", function, known->name);
+		failure->is_transient = known->is_transient;
+		if (known->is_transient)
+			close_session(login);
+		return false;
+	}
+	return FAIL(failure, "%s returned 0x%lx; " DOCTOR, function, rv);
+}
+
+bool login_load_module(struct slot_login *login, struct failure *failure)
+{
+	const struct master_settings *settings = &login->settings;
+	if (*settings->conf && setenv("CRATON_CONF", settings->conf, 1) != 0)
+		return FAIL(failure, "out of memory");
+	void *library = dlopen(settings->module, RTLD_NOW | RTLD_LOCAL);
+	if (!library)
+		return FAIL(failure, "cannot load the module: %s; check craton_module", dlerror());
+	CK_C_GetFunctionList get_functions = (CK_C_GetFunctionList)dlsym(library, "C_GetFunctionList");
+	if (!get_functions || get_functions(&login->module) != CKR_OK)
+		return FAIL(failure, "%s is no PKCS#11 module; check craton_module", settings->module);
+	CK_RV rv = login->module->C_Initialize(&(CK_C_INITIALIZE_ARGS){ .flags = CKF_OS_LOCKING_OK });
+	if (rv == CKR_GENERAL_ERROR)
+		return FAIL(failure, "C_Initialize failed: craton.conf or one of its TLS files is missing, unreadable or wrong; " DOCTOR);
+	return login_check_result(login, "C_Initialize", rv, failure);
+}
+
+static bool has_label(const CK_TOKEN_INFO *token, const char *label)
+{
+	size_t size = sizeof token->label;
+	while (size > 0 && token->label[size - 1] == ' ')
+		size--;
+	return size == strlen(label) && memcmp(token->label, label, size) == 0;
+}
+
+static bool find_slot(struct slot_login *login, CK_SLOT_ID *slot, CK_TOKEN_INFO *token, struct failure *failure)
+{
+	const char *label = login->settings.slot;
+	CK_SLOT_ID slots[SLOTS_MAX];
+	CK_ULONG count = SLOTS_MAX;
+	if (!login_check_result(login, "C_GetSlotList", login->module->C_GetSlotList(CK_FALSE, slots, &count), failure))
+		return false;
+	if (count == 0)
+		return FAIL(failure, "this client has no slot with the label in craton.conf; " DOCTOR);
+	if (count > 1 && !*label)
+		return FAIL(failure, "the module has %lu slots; set craton_slot to the label of one", count);
+	CK_RV error = CKR_OK;
+	for (CK_ULONG i = 0; i < count; i++) {
+		*slot = slots[i];
+		CK_RV rv = login->module->C_GetTokenInfo(*slot, token);
+		if (rv == CKR_OK && (!*label || has_label(token, label)))
+			return true;
+		error = rv == CKR_OK ? error : rv;
+	}
+	return login_check_result(login, "C_GetTokenInfo", error, failure) &&
+	       FAIL(failure, "the module has no slot labelled '%s'; check craton_slot, and [slot] in craton.conf", label);
+}
+
+static bool is_same_file(const struct stat *a, const struct stat *b)
+{
+	return a->st_ino == b->st_ino && a->st_size == b->st_size && a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
+}
+
+static bool read_pin(const char *path, char *buffer, struct scan *pin, struct failure *failure)
+{
+	size_t size = 0;
+	int error = disk_read(path, buffer, PIN_FILE_SIZE_MAX, &size);
+	if (error)
+		return FAIL(failure, "cannot read the PIN file %s: %s; the server's user must be able to read it", path, strerror(error));
+	*pin = (struct scan){ buffer, buffer + size };
+	scan_trim(pin);
+	size = (size_t)(pin->end - pin->next);
+	if (size == 0 || memchr(pin->next, '\n', size) || memchr(pin->next, '\0', size))
+		return FAIL(failure, "%s is not one line of UTF-8; write the slot's user PIN into it", path);
+	return true;
+}
+
+static bool send_pin(struct slot_login *login, const struct scan *pin, struct failure *failure)
+{
+	const char *path = login->settings.pin_file;
+	struct stat file;
+	if (stat(path, &file) != 0)
+		return FAIL(failure, "cannot read the PIN file %s: %s", path, strerror(errno));
+	CK_RV rv = CKR_PIN_INCORRECT;
+	if (!is_same_file(&file, &login->rejected_pin))
+		rv = login->module->C_Login(login->session, CKU_USER, (CK_UTF8CHAR *)pin->next, (CK_ULONG)(pin->end - pin->next));
+	if (rv != CKR_PIN_INCORRECT && rv != CKR_PIN_LEN_RANGE && rv != CKR_PIN_INVALID)
+		return rv == CKR_USER_ALREADY_LOGGED_IN || login_check_result(login, "C_Login", rv, failure);
+	login->rejected_pin = file;
+	return FAIL(failure, "the slot rejects the PIN in %s; write its user PIN into that file", path);
+}
+
+static bool open_session(struct slot_login *login, const struct scan *pin, struct failure *failure)
+{
+	CK_SLOT_ID slot;
+	CK_TOKEN_INFO token;
+	CK_SESSION_HANDLE session;
+	if (!find_slot(login, &slot, &token, failure))
+		return false;
+	if (token.flags & (CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_LOCKED))
+		return FAIL(failure, "this client has tried too many wrong PINs; correct %s, then log in once with craton-mariadb-setup",
+		            login->settings.pin_file);
+	if (!login_check_result(login, "C_OpenSession", login->module->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &session), failure))
+		return false;
+	login->session = session;
+	return send_pin(login, pin, failure);
+}
+
+bool login_open(struct slot_login *login, struct failure *failure)
+{
+	/* A search without a login finds no key instead of failing, so a login that has ended must be noticed here. */
+	CK_SESSION_INFO info;
+	if (login->session != CK_INVALID_HANDLE && login->module->C_GetSessionInfo(login->session, &info) == CKR_OK && info.state == CKS_RO_USER_FUNCTIONS)
+		return true;
+	close_session(login);
+	struct scan pin;
+	char *buffer = locked_allocate(PIN_FILE_SIZE_MAX, failure);
+	bool is_open = buffer && read_pin(login->settings.pin_file, buffer, &pin, failure) && open_session(login, &pin, failure);
+	locked_free(buffer);
+	if (!is_open)
+		close_session(login);
+	return is_open;
+}

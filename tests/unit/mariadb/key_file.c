@@ -1,0 +1,368 @@
+/* The MariaDB plugin's key file, under a fake master key that leaves the text as it is and appends a hash. */
+#include "integrations/mariadb/key_file.h"
+#include "integrations/mariadb/disk.h"
+#include "integrations/mariadb/locked.h"
+#include "integrations/mariadb/master_key.h"
+#include "integrations/mariadb/scan.h"
+#include "tests/check.h"
+#include "tests/support/kill_at.h"
+#include <ftw.h>
+#include <openssl/sha.h>
+#include <signal.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define HEAD "craton-mariadb-keys-1 aes_ctr\n"
+#define SECRET "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
+#define OTHER_SECRET "ff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
+#define SHORT_KEY "00112233445566778899aabbccddeeff"
+#define MASTER_1 " 636b0000000100000000000000000000\n"
+#define FIRST_KEYS HEAD "version 1 " SECRET MASTER_1
+
+static char folder[256];
+static struct key_file file;
+static struct failure failure;
+static struct data_keys *published;
+static struct {
+	uint8_t oldest, newest; /* the versions that exist */
+	bool garbles;
+} token;
+
+void server_log(enum server_severity severity, const char *format, ...)
+{
+	(void)severity, (void)format;
+}
+
+void server_hash(const void *data, size_t size, uint8_t hash[SERVER_HASH_SIZE])
+{
+	SHA256(data, size, hash);
+}
+
+static struct master_id make_master_id(uint8_t version)
+{
+	return (struct master_id){ 16, { 'c', 'k', 0, 0, 0, version } };
+}
+
+bool master_key_find_newest(struct master_id *id, struct failure *why)
+{
+	*id = make_master_id(token.newest);
+	return token.newest || FAIL(why, "no master key");
+}
+
+bool master_key_wrap(const char *clear, size_t size, struct envelope *envelope, struct failure *why)
+{
+	(void)why;
+	uint8_t hash[SERVER_HASH_SIZE];
+	server_hash(clear, size, hash);
+	hash[0] ^= token.garbles;
+	memcpy(mempcpy(envelope->ciphertext, clear, size), hash, ENVELOPE_TAG_SIZE);
+	envelope->size = size + ENVELOPE_TAG_SIZE;
+	return true;
+}
+
+bool master_key_unwrap(const struct envelope *envelope, char *clear, size_t *size, struct failure *why)
+{
+	uint8_t hash[SERVER_HASH_SIZE];
+	*size = envelope->size - ENVELOPE_TAG_SIZE;
+	server_hash(memcpy(clear, envelope->ciphertext, *size), *size, hash);
+	if (master_id_get_version(&envelope->master) < token.oldest)
+		return FAIL(why, "destroyed");
+	return memcmp(hash, envelope->ciphertext + *size, ENVELOPE_TAG_SIZE) == 0 || FAIL(why, "damaged");
+}
+
+static void receive_keys(struct data_keys *keys)
+{
+	locked_free(published);
+	published = keys;
+}
+
+static bool refresh_file(void)
+{
+	failure = (struct failure){ 0 };
+	return key_file_refresh(&file, &failure);
+}
+
+static void stop_server(void)
+{
+	receive_keys(NULL);
+	memset(&file, 0, sizeof file);
+	file.publish = receive_keys;
+	snprintf(file.path, sizeof file.path, "%s/keys", folder);
+	snprintf(file.receipt, sizeof file.receipt, "%s/receipt", folder);
+}
+
+static bool restart_server(void)
+{
+	stop_server();
+	return refresh_file();
+}
+
+static void store_text(const char *text, uint8_t master_version)
+{
+	static struct envelope envelope;
+	static char line[ENVELOPE_LINE_SIZE_MAX];
+	envelope.master = make_master_id(master_version);
+	master_key_wrap(text, strlen(text), &envelope, &failure);
+	CHECK_EQUAL(disk_replace(file.path, line, envelope_format(&envelope, line)), 0);
+}
+
+static void start_with(const char *text)
+{
+	token.oldest = token.newest = 1;
+	token.garbles = false;
+	stop_server();
+	unlink(file.receipt);
+	store_text(text, 1);
+	CU_ASSERT_TRUE_FATAL(refresh_file());
+}
+
+struct key_text {
+	char hex[2 * DATA_KEY_SIZE_MAX + 1];
+};
+
+static struct key_text get_key(uint32_t id, uint32_t version)
+{
+	uint8_t key[DATA_KEY_SIZE_MAX];
+	struct key_text text;
+	scan_format_hex(text.hex, key, published ? data_keys_get(published, id, version, key) : 0);
+	return text;
+}
+
+static uint32_t get_latest_version(void)
+{
+	return published ? published->latest_version : 0;
+}
+
+static void check_refused(bool has_succeeded, const char *reason)
+{
+	CU_ASSERT_FALSE(has_succeeded);
+	CU_ASSERT_STRING_EQUAL(strstr(failure.text, reason) ? reason : failure.text, reason);
+}
+
+/* The values are from sha256sum. Stored data depends on them. */
+static void keys_are_derived_as_the_manual_says(void)
+{
+	start_with(FIRST_KEYS);
+	CU_ASSERT_STRING_EQUAL(get_key(1, 1).hex, "c53974cadbcadef23da643ba12d54491faa516b679f164b1584e738966af69e8");
+	CU_ASSERT_STRING_EQUAL(get_key(4294967294, 1).hex, "3a63d8a761ba84973e6fe74c55cd6dcf6936638299f6b16483f032f425c8573b");
+	CU_ASSERT_STRING_EQUAL(get_key(0, 1).hex, "");
+	CU_ASSERT_STRING_EQUAL(get_key(1, 0).hex, "");
+	CU_ASSERT_STRING_EQUAL(get_key(1, 3).hex, "");
+}
+
+static void imported_key_is_only_version_1_of_its_id(void)
+{
+	start_with("craton-mariadb-keys-1 aes_cbc\nkey 7 " SHORT_KEY "\nversion 1 " SECRET MASTER_1);
+	token.newest = 2;
+	CU_ASSERT_TRUE_FATAL(restart_server());
+	CU_ASSERT_TRUE(published->uses_cbc);
+	CU_ASSERT_STRING_EQUAL(get_key(7, 1).hex, SHORT_KEY);
+	CHECK_EQUAL(strlen(get_key(7, 3).hex), 64);
+	CHECK_EQUAL(strlen(get_key(8, 1).hex), 64);
+}
+
+static void malformed_keys_are_refused(void)
+{
+	static const char *const texts[] = {
+		"", HEAD, "1;" SECRET "\n", FIRST_KEYS "x", FIRST_KEYS "version 2 " SECRET MASTER_1, FIRST_KEYS "key 1 " SECRET "\n",
+		HEAD "version 1 " SHORT_KEY MASTER_1, HEAD "version 1 " SECRET "00" MASTER_1, HEAD "key 0 " SECRET "\nversion 1 " SECRET MASTER_1,
+		HEAD "key 1 " SECRET "\nkey 1 " SECRET "\nversion 1 " SECRET MASTER_1,
+	};
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		check_refused(data_keys_parse(texts[i], strlen(texts[i]), &failure) != NULL, "something other");
+}
+
+static void rotation_adds_one_version_and_frees_the_old_master(void)
+{
+	start_with(FIRST_KEYS);
+	struct key_text first = get_key(1, 1);
+	token.newest = 3;
+	CU_ASSERT_TRUE(refresh_file() && refresh_file());
+	struct key_text second = get_key(1, 3);
+	token.oldest = 3;
+	CU_ASSERT_TRUE(restart_server());
+	CHECK_EQUAL(get_latest_version(), 3);
+	CU_ASSERT_STRING_EQUAL(get_key(1, 1).hex, first.hex);
+	CU_ASSERT_STRING_EQUAL(get_key(1, 3).hex, second.hex);
+	CU_ASSERT_STRING_NOT_EQUAL(first.hex, second.hex);
+	CU_ASSERT_STRING_EQUAL(get_key(1, 2).hex, "");
+}
+
+static void file_rewrapped_by_the_command_still_gets_a_version(void)
+{
+	start_with(FIRST_KEYS);
+	store_text(FIRST_KEYS, token.newest = 2);
+	CU_ASSERT_TRUE(restart_server());
+	CHECK_EQUAL(get_latest_version(), 3);
+}
+
+static void running_server_outlives_a_master_destroyed_too_early(void)
+{
+	start_with(FIRST_KEYS);
+	token.oldest = token.newest = 2;
+	CU_ASSERT_TRUE(refresh_file());
+	CU_ASSERT_TRUE(restart_server());
+}
+
+static void missing_or_damaged_file_stops_the_start_and_stays(void)
+{
+	start_with(FIRST_KEYS);
+	CHECK_EQUAL(truncate(file.path, 100), 0);
+	check_refused(restart_server(), "damaged");
+	CHECK_EQUAL(truncate(file.path, 0), 0);
+	check_refused(restart_server(), "damaged");
+	unlink(file.path);
+	check_refused(restart_server(), "the data needs it");
+	unlink(file.receipt);
+	check_refused(restart_server(), "craton-mariadb-setup");
+	CHECK_EQUAL(access(file.path, F_OK), -1);
+	CHECK_EQUAL(get_latest_version(), 0);
+}
+
+static void older_or_foreign_file_stops_the_start(void)
+{
+	start_with(FIRST_KEYS);
+	store_text(HEAD "version 1 " OTHER_SECRET MASTER_1, 1);
+	check_refused(restart_server(), "another server");
+	start_with(FIRST_KEYS);
+	token.newest = 2;
+	CU_ASSERT_TRUE(refresh_file());
+	store_text(FIRST_KEYS, 1);
+	check_refused(restart_server(), "older than the data");
+	CHECK_EQUAL(get_latest_version(), 0);
+}
+
+static void running_server_repairs_a_removed_or_older_file(void)
+{
+	start_with(FIRST_KEYS);
+	token.newest = 2;
+	CU_ASSERT_TRUE(refresh_file());
+	struct key_text second = get_key(1, 3);
+	unlink(file.path);
+	CU_ASSERT_TRUE(refresh_file() && restart_server());
+	store_text(FIRST_KEYS, 2);
+	CU_ASSERT_TRUE(refresh_file() && restart_server());
+	CU_ASSERT_STRING_EQUAL(get_key(1, 3).hex, second.hex);
+}
+
+static void running_server_keeps_a_foreign_file(void)
+{
+	start_with(FIRST_KEYS);
+	store_text(HEAD "version 1 " OTHER_SECRET MASTER_1, 1);
+	token.newest = 2;
+	check_refused(refresh_file(), "other keys");
+	check_refused(refresh_file(), "other keys");
+	CHECK_EQUAL(get_latest_version(), 1);
+}
+
+static void version_of_a_server_that_shares_the_file_is_adopted(void)
+{
+	static const char newer[] = FIRST_KEYS "version 3 " OTHER_SECRET " 636b0000000200000000000000000000\n";
+	int lock;
+	start_with(FIRST_KEYS);
+	token.newest = 2;
+	CHECK_EQUAL(disk_lock_folder(file.path, &lock), 0);
+	check_refused(refresh_file(), "locked");
+	CU_ASSERT_TRUE(failure.is_transient);
+	store_text(newer, 2);
+	close(lock);
+	CU_ASSERT_TRUE_FATAL(refresh_file());
+	CHECK_EQUAL(published->text_size, strlen(newer));
+	CHECK_EQUAL(memcmp(published->text, newer, strlen(newer)), 0);
+}
+
+static void version_is_not_used_before_it_is_stored(void)
+{
+	struct rlimit usual;
+	start_with(FIRST_KEYS);
+	token.newest = 2;
+	signal(SIGXFSZ, SIG_IGN);
+	getrlimit(RLIMIT_FSIZE, &usual);
+	setrlimit(RLIMIT_FSIZE, &(struct rlimit){ 100, usual.rlim_max });
+	bool has_succeeded = restart_server();
+	setrlimit(RLIMIT_FSIZE, &usual);
+	check_refused(has_succeeded, "cannot write");
+	token.garbles = true;
+	check_refused(refresh_file(), "damaged");
+	CHECK_EQUAL(get_latest_version(), 1);
+	CHECK_EQUAL(master_id_get_version(&file.stored.master), 1);
+	token.garbles = false;
+	CU_ASSERT_TRUE(refresh_file());
+	CHECK_EQUAL(get_latest_version(), 3);
+}
+
+static void full_key_file_still_moves_to_the_new_master(void)
+{
+	static char text[ENVELOPE_CLEAR_SIZE_MAX + 1] = HEAD;
+	uint32_t count = 0;
+	for (size_t size = strlen(HEAD); size + sizeof "version 1001 " SECRET MASTER_1 <= sizeof text;)
+		size += (size_t)sprintf(text + size, "version %u " SECRET MASTER_1, 2 * count++ + 1);
+	start_with(text);
+	token.newest = 2;
+	check_refused(refresh_file(), "exceed");
+	token.oldest = 2;
+	check_refused(restart_server(), "exceed");
+	CHECK_EQUAL(get_latest_version(), 2 * count - 1);
+}
+
+static void backup_program_writes_nothing(void)
+{
+	start_with(FIRST_KEYS);
+	stop_server();
+	unlink(file.receipt);
+	file.is_read_only = true;
+	token.newest = 2;
+	CU_ASSERT_TRUE(refresh_file());
+	CHECK_EQUAL(get_latest_version(), 1);
+	CHECK_EQUAL(access(file.receipt, F_OK), -1);
+}
+
+static void refresh_in_child(void *unused)
+{
+	(void)unused;
+	refresh_file();
+}
+
+static void kill_at_any_step_of_a_rotation_loses_no_key(void)
+{
+	int status;
+	unsigned call = 0;
+	do {
+		start_with(FIRST_KEYS);
+		struct key_text first = get_key(1, 1);
+		token.newest = 2;
+		if (!kill_at(++call, refresh_in_child, NULL, &status))
+			CHECK_SKIP("processes cannot be traced here");
+		CU_ASSERT_TRUE(restart_server());
+		CHECK_EQUAL(get_latest_version(), 3);
+		CU_ASSERT_STRING_EQUAL(get_key(1, 1).hex, first.hex);
+	} while (WIFSIGNALED(status));
+	CU_ASSERT(call > 8);
+}
+
+static void make_folder(void)
+{
+	snprintf(folder, sizeof folder, "%s/craton-test-XXXXXX", getenv("TMPDIR") ?: "/tmp");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+}
+
+static int remove_entry(const char *path, const struct stat *about, int kind, struct FTW *place)
+{
+	(void)about, (void)kind, (void)place;
+	return remove(path);
+}
+
+static void remove_folder(void)
+{
+	stop_server();
+	CHECK_EQUAL(nftw(folder, remove_entry, 4, FTW_DEPTH | FTW_PHYS), 0);
+}
+
+TESTS_WITH("key_file", make_folder, remove_folder, SAY(keys_are_derived_as_the_manual_says), SAY(imported_key_is_only_version_1_of_its_id),
+           SAY(malformed_keys_are_refused), SAY(rotation_adds_one_version_and_frees_the_old_master), SAY(file_rewrapped_by_the_command_still_gets_a_version),
+           SAY(running_server_outlives_a_master_destroyed_too_early), SAY(missing_or_damaged_file_stops_the_start_and_stays),
+           SAY(older_or_foreign_file_stops_the_start), SAY(running_server_repairs_a_removed_or_older_file), SAY(running_server_keeps_a_foreign_file),
+           SAY(version_of_a_server_that_shares_the_file_is_adopted), SAY(version_is_not_used_before_it_is_stored),
+           SAY(full_key_file_still_moves_to_the_new_master), SAY(backup_program_writes_nothing), SAY(kill_at_any_step_of_a_rotation_loses_no_key))

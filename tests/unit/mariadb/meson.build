@@ -1,0 +1,2 @@
+test('mariadb: key_file', executable('mariadb-key-file', 'key_file.c', dependencies: [mariadb_keys_dep, kill_at_support_dep, crypto, cunit]),
+  suite: ['mariadb', 'unit'])
