@@ -171,6 +171,8 @@ const struct command commands[] = {
 	  "minority refuse       such a member uses no keys\n"
 	  "reads session         a reply reflects every change that the calling process has made or seen (default)\n"
 	  "reads linearizable    a reply reflects every completed change; each call costs a round trip between nodes\n"
+	  "audit-retention 400d  how long the audit trail keeps a record\n"
+	  "audit-size 256MiB     the most that the audit trail takes on each node\n"
 	  "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long (s, m, h, d, w), or off (default);\n"
 	  "                      a shorter period takes effect only after the present one", false, cluster_set_run },
 	{ "cluster purge", NULL, "conf socket yes", "erase all destroyed keys and removed slots before their grace period ends",
@@ -283,7 +285,7 @@ const struct command_choice command_choices[] = {
 	{ "--max-objects", "none" },
 	{ "--token", "softhsm|nss|nss-fips" },
 	{ "--type", "aes-128|aes-192|aes-256|hmac-sha256|hmac-sha384|hmac-sha512|rsa-2048|rsa-3072|rsa-4096|ec-p256|ec-p384|ec-p521|ec-secp256k1|ed25519|ed448" },
-	{ "cluster set", "keep-destroyed|minority|reads" },
+	{ "cluster set", "audit-retention|audit-size|keep-destroyed|minority|reads" },
 	{ "cluster set keep-destroyed", "7d|off" },
 	{ "cluster set minority", "serve|refuse" },
 	{ "cluster set reads", "session|linearizable" },

@@ -6,14 +6,14 @@
 #include <inttypes.h>
 #include <string.h>
 
-static enum err add_notice(struct export_target *target, Craton__AuditChain chain, uint64_t number, uint8_t *hash, struct complaint *complaint)
+static enum err add_notice(struct export_target *target, Craton__AuditChain chain, uint64_t number, ProtobufCBinaryData hash, struct complaint *complaint)
 {
 	uint64_t last = head_get_end(&target->head, chain)->last;
 	Craton__AuditRecord notice = CRATON__AUDIT_RECORD__INIT;
 	notice.chain = chain;
 	notice.number = number;
 	notice.count = number > last ? number - last : last - number;
-	notice.hash = (ProtobufCBinaryData){ SHA256_SIZE, hash };
+	notice.hash = hash;
 	if (number > last)
 		fprintf(stderr, "craton: gap: records %" PRIu64 " to %" PRIu64 " of %s were pruned, or lost in a restore, before this export\n", last + 1, number,
 		        audit_chain_name(chain));
@@ -33,8 +33,8 @@ static enum err peek_continuing(struct audit_reader *reader, struct export_targe
 	if (err != ERR_OK)
 		return err;
 	uint64_t number = *out ? (*out)->number - 1 : state->last;
-	uint8_t *hash = *out ? (*out)->previous.data : state->hash;
-	if (head_span_ends_at(end, number, hash))
+	ProtobufCBinaryData hash = *out ? (*out)->previous : (ProtobufCBinaryData){ SHA256_SIZE, state->hash };
+	if (head_span_ends_at(end, number, hash.data))
 		return ERR_OK;
 	if (number > end->last || reader->era > target->head.index)
 		return add_notice(target, chain, number, hash, complaint);

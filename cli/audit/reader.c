@@ -71,8 +71,9 @@ static enum err send_request(struct audit_reader *reader, Craton__Request *reque
 
 static enum err complain_of_reply(const struct audit_reader *reader, const char *what, struct complaint *complaint)
 {
-	return complain(complaint, ERR_DAMAGED, "%s: %s; `craton status` shows whether its directory differs from the others'",
-	                reader->cursor.admin->config.members[reader->cursor.first].name, what);
+	complain(complaint, ERR_DAMAGED, "%s: %s; `craton status` shows whether its directory differs from the others'",
+	         reader->cursor.admin->config.members[reader->cursor.first].name, what);
+	return ERR_DAMAGED;
 }
 
 static bool is_intact(const Craton__AuditRecord *record)
