@@ -17,7 +17,7 @@ struct creation {
 	struct version_run run;
 	struct escrow escrow;        /* with ESCROW_WANTED */
 	struct key_id own_id;        /* of the version that this run has made last; size 0: none */
-	bool are_members_checked;
+	bool are_members_checked, has_switched_on;
 };
 
 /* ---- steps */
@@ -80,6 +80,7 @@ static enum err perform_step(struct creation *creation, struct version_step step
 	enum err err = step.action == VERSION_DESTROY ? ERR_OK : check_members(creation, complaint);
 	if (err != ERR_OK)
 		return err;
+	creation->has_switched_on |= step.action == VERSION_SWITCH_ON;
 	return step.action == VERSION_MAKE ? make_version(creation, step.goal, complaint) : change_version(creation, step, complaint);
 }
 
@@ -128,13 +129,15 @@ static enum err print_result(const struct creation *creation, const struct key_v
 
 static enum err report_end(const struct creation *creation, struct version_step step, struct complaint *complaint)
 {
-	bool may_rotate = step.version && step.version->type == CKK_AES;
 	switch (step.action) {
 	case VERSION_DONE:
 		return print_result(creation, step.version, complaint);
 	case VERSION_LABEL_TAKEN:
+		if (creation->has_switched_on)
+			return complain(complaint, ERR_REFUSED, "slot %lu already has a key \"%s\": another command had begun it, and it is complete now; see `craton key show %s`",
+			                creation->session.slot, creation->label, shell_word_quote(creation->label).text);
 		return complain(complaint, ERR_REFUSED, "slot %lu already has a key \"%s\"; choose another label, or see `craton key %s %s`", creation->session.slot,
-		                creation->label, may_rotate ? "rotate" : "show", shell_word_quote(creation->label).text);
+		                creation->label, step.version && step.version->type == CKK_AES ? "rotate" : "show", shell_word_quote(creation->label).text);
 	case VERSION_NEEDS_ESCROW:
 		return complain(complaint, ERR_REFUSED, "\"%s\" is in escrow, and the new version would not be; add --escrow PUBLIC.pem, or end the escrow with --escrow none",
 		                creation->label);

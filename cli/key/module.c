@@ -134,8 +134,8 @@ enum err key_module_load(const char *given, const struct module_settings *settin
 	const char *path = find_library(given, beside);
 	CK_FUNCTION_LIST *functions = NULL;
 	enum err err = key_module_open(path, &functions, complaint);
-	if (err != ERR_OK)
-		return complain(complaint, err, "%s; install " LIBRARY_NAME ", or name it with --module", complaint->text);
+	if (err != ERR_OK || !functions)
+		return complain(complaint, ERR_CONFIG, "%s; install " LIBRARY_NAME ", or name it with --module", complaint->text);
 	err = initialise_library(functions, settings, complaint);
 	if (err != ERR_OK)
 		return err;

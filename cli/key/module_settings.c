@@ -1,6 +1,7 @@
 #include "cli/key/module_settings.h"
 #include "base/shell_word.h"
 #include "cli/admin_conf.h"
+#include "cli/learned_members.h"
 #include "cli/slot/slots.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -13,7 +14,12 @@
 
 /* ---- settings */
 
-/* Warnings are left to the file that is used in the end. */
+static bool has_admin_certificate(const struct admin *client)
+{
+	return client->tls && tls_identity(client->tls)->kind == IDENTITY_ADMIN;
+}
+
+/* Warnings are left to the library. */
 static enum err open_client(const char *file, struct admin *client, struct complaint *complaint)
 {
 	struct config_warnings warnings = { .count = 0 };
@@ -21,12 +27,11 @@ static enum err open_client(const char *file, struct admin *client, struct compl
 	if (!client->cluster)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	enum err err = client_config_read(file, &client->config, &warnings, complaint);
-	return err == ERR_OK ? client_config_tls(&client->config, &client->tls, complaint) : err;
-}
-
-static bool has_admin_certificate(const struct admin *client)
-{
-	return client->tls && tls_identity(client->tls)->kind == IDENTITY_ADMIN;
+	if (err == ERR_OK)
+		err = client_config_tls(&client->config, &client->tls, complaint);
+	if (err == ERR_OK && has_admin_certificate(client))
+		learned_members_load(client);
+	return err;
 }
 
 static bool open_application(struct admin *client)
@@ -70,6 +75,7 @@ static bool open_sockets(const struct admin *admin, struct admin *client)
 		}
 	}
 	config->member_count = kept;
+	client->learned_count = 0;
 	return kept > 0;
 }
 
@@ -184,6 +190,8 @@ enum err module_settings_find(const struct options *options, const char *slot_na
 	Craton__Reply *reply = NULL;
 	*out = (struct module_settings){ .slot = 0 };
 	enum err err = open_client(admin_conf_find(options->conf, path), &out->client, complaint);
+	if (err != ERR_OK && !out->client.config.file)
+		return complain(complaint, err, "%s. On a node, use `sudo craton`", complaint->text);
 	if (err != ERR_OK || (!slot_name && !has_admin_certificate(&out->client) && find_configured_slot(&out->client.config, id)))
 		return err;
 	err = list_slots(&out->client, &reply, complaint);

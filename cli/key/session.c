@@ -40,10 +40,7 @@ static enum err read_pin(const struct key_session *session, const char *file, st
 	if (file || getenv("CRATON_PIN"))
 		return secret_load(file, "CRATON_PIN", NULL, PIN_SIZE_MIN, PIN_FILE_SIZE_MAX, out, complaint);
 	snprintf(question, sizeof question, "User PIN of slot %lu", session->slot);
-	enum err err = prompt_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
-	if (err != ERR_OK)
-		complain(complaint, err, "%s; --pin-file or $CRATON_PIN can give the PIN", complaint->text);
-	return err;
+	return prompt_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
 }
 
 /* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's own bytes are the second attempt. */

@@ -4,9 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define EACH_VERSION(version, versions) \
-	for (const struct key_version *version = (versions)->list, *end = version ? version + (versions)->count : NULL; version != end; version++)
-
 /* ---- ids */
 
 struct key_id version_id_create(uint32_t number)
@@ -44,7 +41,7 @@ struct key_id_text key_id_format(const struct key_id *id)
 static const struct key_version *find_highest(const struct key_versions *versions, unsigned states)
 {
 	const struct key_version *highest = NULL;
-	EACH_VERSION(version, versions)
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		if (states & 1u << version->state && (!highest || version->number > highest->number))
 			highest = version;
 	return highest;
@@ -58,7 +55,7 @@ const struct key_version *version_find_newest(const struct key_versions *version
 /* A version that is not the first of its number never becomes the first, so no run can switch it on. */
 static const struct key_version *find_loser(const struct key_versions *versions, const struct key_version *winner)
 {
-	EACH_VERSION(version, versions)
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		if (version->state == VERSION_PENDING && version != winner)
 			return version;
 	return NULL;
@@ -67,7 +64,7 @@ static const struct key_version *find_loser(const struct key_versions *versions,
 static const struct key_version *find_superseded(const struct key_versions *versions)
 {
 	const struct key_version *newest = version_find_newest(versions);
-	EACH_VERSION(version, versions)
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		if (version->state == VERSION_ON && version != newest && !version->is_fixed)
 			return version;
 	return NULL;
@@ -77,7 +74,7 @@ static const struct key_version *find_superseded(const struct key_versions *vers
 static const struct key_version *find_result(const struct version_run *run, const struct key_versions *versions, uint32_t goal)
 {
 	const struct key_version *result = NULL;
-	EACH_VERSION(version, versions)
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		if (SETTLED & 1u << version->state && version->number >= goal && (run->escrow != ESCROW_WANTED || version->has_escrow_file))
 			result = version;
 	return result;

@@ -45,12 +45,13 @@ struct key_version {
 	/* The protocol does not read these. */
 	struct key_id id;
 	CK_OBJECT_HANDLE handle, public_handle; /* the second is 0 unless the key has a public half */
+	CK_OBJECT_CLASS class;
 	CK_KEY_TYPE type;
 	CK_ULONG size;                          /* bytes of a secret key */
 };
 
 struct key_versions {
-	struct key_version *list; /* in creation order; free() */
+	struct key_version *list; /* in creation order; not NULL after a search; free() */
 	size_t count;
 };
 

@@ -11,24 +11,24 @@ static CK_ULONG find_length(const CK_ATTRIBUTE *attribute)
 }
 
 /* The dates keep a key that a user has stripped of all its uses from passing for a pending one, which could be destroyed. */
-static CK_RV read_version(const struct key_session *session, CK_OBJECT_HANDLE handle, CK_OBJECT_CLASS *class, struct key_version *out)
+static CK_RV read_version(const struct key_session *session, CK_OBJECT_HANDLE handle, struct key_version *out)
 {
 	CK_BBOOL is_private = false, is_modifiable = true, is_local = false, was_never_extractable = false, encrypts = false, decrypts = false, signs = false;
 	CK_DATE start, end;
 	*out = (struct key_version){ .handle = handle };
 	CK_ATTRIBUTE wanted[] = {
-		KEY_ATTRIBUTE(CKA_ID, out->id.bytes), KEY_ATTRIBUTE(CKA_START_DATE, start), KEY_ATTRIBUTE(CKA_END_DATE, end), KEY_ATTRIBUTE(CKA_CLASS, *class),
+		KEY_ATTRIBUTE(CKA_ID, out->id.bytes), KEY_ATTRIBUTE(CKA_START_DATE, start), KEY_ATTRIBUTE(CKA_END_DATE, end), KEY_ATTRIBUTE(CKA_CLASS, out->class),
 		KEY_ATTRIBUTE(CKA_KEY_TYPE, out->type), KEY_ATTRIBUTE(CKA_VALUE_LEN, out->size), KEY_ATTRIBUTE(CKA_PRIVATE, is_private),
 		KEY_ATTRIBUTE(CKA_MODIFIABLE, is_modifiable), KEY_ATTRIBUTE(CKA_LOCAL, is_local), KEY_ATTRIBUTE(CKA_NEVER_EXTRACTABLE, was_never_extractable),
 		KEY_ATTRIBUTE(CKA_ENCRYPT, encrypts), KEY_ATTRIBUTE(CKA_DECRYPT, decrypts), KEY_ATTRIBUTE(CKA_SIGN, signs),
 	};
 	CK_RV rv = key_session_read_fixed(session, handle, KEY_TEMPLATE(wanted));
-	bool has_date = find_length(&wanted[1]) || find_length(&wanted[2]), is_master = *class == CKO_SECRET_KEY && out->type == CKK_AES;
+	bool has_date = find_length(&wanted[1]) || find_length(&wanted[2]), is_master = out->class == CKO_SECRET_KEY && out->type == CKK_AES;
 	out->id.size = find_length(&wanted[0]);
 	out->number = version_id_number(&out->id);
 	out->is_fixed = !is_modifiable;
 	out->is_escrowed = out->number && is_local && !was_never_extractable;
-	if (!is_private || (*class != CKO_SECRET_KEY && *class != CKO_PRIVATE_KEY))
+	if (!is_private || (out->class != CKO_SECRET_KEY && out->class != CKO_PRIVATE_KEY))
 		out->state = VERSION_FOREIGN;
 	else if (is_master ? encrypts : signs)
 		out->state = VERSION_ON;
@@ -37,27 +37,28 @@ static CK_RV read_version(const struct key_session *session, CK_OBJECT_HANDLE ha
 	return rv;
 }
 
-static void link_public_halves(struct key_versions *versions, const CK_OBJECT_CLASS *classes)
+static void link_public_half(const struct key_versions *versions, struct key_version *version)
 {
-	for (size_t i = 0; i < versions->count; i++)
-		for (size_t j = 0; classes[i] == CKO_PRIVATE_KEY && versions->list[i].state == VERSION_PENDING && j < versions->count; j++)
-			if (classes[j] == CKO_PUBLIC_KEY && key_id_equal(&versions->list[i].id, &versions->list[j].id))
-				versions->list[i].public_handle = versions->list[j].handle;
+	for (const struct key_version *other = versions->list; other < versions->list + versions->count; other++)
+		if (other->class == CKO_PUBLIC_KEY && key_id_equal(&other->id, &version->id))
+			version->public_handle = other->handle;
 }
 
 static CK_RV read_versions(const struct key_session *session, const struct key_handles *found, struct key_versions *out)
 {
-	CK_OBJECT_CLASS *classes = calloc(found->count + 1, sizeof *classes);
-	out->list = calloc(found->count + 1, sizeof *out->list);
-	CK_RV rv = classes && out->list ? CKR_OK : CKR_HOST_MEMORY;
-	for (size_t i = 0; rv == CKR_OK && i < found->count; i++) {
-		rv = read_version(session, found->list[i], &classes[out->count], &out->list[out->count]);
-		out->count += rv == CKR_OK && classes[out->count] != CKO_DATA && classes[out->count] != CKO_DOMAIN_PARAMETERS;
+	if (!(out->list = calloc(found->count + 1, sizeof *out->list)))
+		return CKR_HOST_MEMORY;
+	for (size_t i = 0; i < found->count; i++) {
+		struct key_version *version = &out->list[out->count];
+		CK_RV rv = read_version(session, found->list[i], version);
+		if (rv != CKR_OK)
+			return rv;
+		out->count += version->class != CKO_DATA && version->class != CKO_DOMAIN_PARAMETERS;
 	}
-	if (rv == CKR_OK)
-		link_public_halves(out, classes);
-	free(classes);
-	return rv;
+	for (size_t i = 0; i < out->count; i++)
+		if (out->list[i].class == CKO_PRIVATE_KEY && out->list[i].state == VERSION_PENDING)
+			link_public_half(out, &out->list[i]);
+	return CKR_OK;
 }
 
 enum err version_search(const struct key_session *session, const char *label, enum version_scope scope, struct key_versions *out,

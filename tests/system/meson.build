@@ -21,6 +21,7 @@ teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, i
 clock_ahead = shared_library('clock-ahead', 'clock_ahead.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 hold_backup = shared_library('hold-backup', 'hold_backup.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_rename = shared_library('kill-at-rename', 'kill_at_rename.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
+kill_at_send = shared_library('kill-at-send', 'kill_at_send.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 own_malloc = shared_library('own-malloc', 'own_malloc.c', override_options: ['b_sanitize=none'], c_args: ['-fno-sanitize=all', '-fno-builtin'])
 
 # Two savings of processor time. Tokens take their primes from a pool, unless the test is about the application's process. And where an application only
@@ -46,6 +47,8 @@ system_needs = {
   'full-disks': [teller_program, fault_relay],
   'join': [keys_program, fault_token],
   'join-kills': [fault_token, kill_at_rename],
+  'key-commands': standin_token,
+  'key-faults': [kill_at_program, kill_at_send],
   'kinds-differ': standin_token,
   'leader-killed': keys_program,
   'logins': application_program,
@@ -149,6 +152,7 @@ system_tests = {
   'unreachable': { 'in': ['asan'], 'env': plain_env },
 
   'clients-issue': { 'in': ['integration'] },
+  'key-faults': { 'in': ['integration'], 'waits': 30 },
   'new-authority': { 'in': ['integration'], 'waits': 30 },
   'join-repeated': { 'in': ['integration'], 'waits': 30 },
   'setup-cases': { 'in': ['integration', 'manual'], 'waits': 30 },
@@ -178,6 +182,10 @@ foreach profile : ['luna', 'luna-export', 'nshield', 'kryoptic', 'nss', 'opencry
   system_soak_runs += { 'life on ' + profile: ['../standin/life', profile] }
 endforeach
 system_soak_runs += { 'makers, all replayed': ['../standin/report', 'real-nss-fips', 'luna', 'luna-export', 'nshield', 'opencryptoki', 'wolfpkcs11', 'strictest'] }
+
+foreach token : ['nss-fips', 'luna-export', 'cloudhsm']
+  system_tests += { 'key-commands on ' + token: { 'run': ['key-commands', token], 'in': ['integration'] } }
+endforeach
 
 # Mixed versions; tests/support/build-released has the commit of each release.
 foreach release : ['0.1.0', '0.2.0']

@@ -1,4 +1,4 @@
-foreach name : ['clients', 'command', 'print', 'retry', 'revocation', 'dev', 'slots', 'status']
+foreach name : ['clients', 'command', 'master_key', 'print', 'retry', 'revocation', 'dev', 'slots', 'status']
   test('cli: ' + name, executable('test-cli-' + name, name + '.c', include_directories: top, dependencies: [cli_dep, cunit]),
     suite: ['unit', 'cli'], timeout: 300)
 endforeach
