@@ -112,6 +112,8 @@ int key_unwrap_run(const struct options *options);
 int key_wrap_run(const struct options *options);
 int key_import_run(const struct options *options);
 int key_destroy_run(const struct options *options);
+int key_undelete_run(const struct options *options);
+int key_purge_run(const struct options *options);
 int key_list_run(const struct options *options);
 int key_retire_run(const struct options *options);
 int key_show_run(const struct options *options);

@@ -147,6 +147,10 @@ const struct command commands[] = {
 	{ "key destroy", "KEY", KEY_OPTIONS " version yes", "destroy a key, or a pair with its certificates",
 	  KEY_NAMES " A master key with several versions needs --version.\n"
 	  "Shows the last use and whether this can be undone, then asks. If the command is interrupted, run it again.", false, key_destroy_run },
+	{ "key undelete", "KEY", "conf slot version", "bring back a destroyed key, or a pair with its certificates",
+	  KEY_NAMES " For administrators; it needs no PIN.\nWorks during the period of `craton cluster set keep-destroyed`.", false, key_undelete_run },
+	{ "key purge", "KEY", "conf slot socket version yes", "erase a destroyed key before its grace period ends",
+	  KEY_NAMES "\nOnly for root on a node. Asks for confirmation on the terminal.", false, key_purge_run },
 	{ "client add", "[NAME]", "authority certificate conf csr days force key output passphrase-file slot user",
 	  "make the settings, certificate and key for an application's host",
 	  "Adds the client to the access lists of the slots, and says what to do with the files. Run it again to renew the certificate.\n"

@@ -25,7 +25,7 @@ cli_sources = files(
   'key/retire.c', 'key/show.c', 'key/show_records.c',
   'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c', 'member/member_removal.c',
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c', 'member/spare_admission.c',
-  'purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_limits.c', 'slot/slot_pin.c', 'slot/slots.c',
+  'key/undelete.c', 'purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_limits.c', 'slot/slot_pin.c', 'slot/slots.c',
 )
 cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, status_dep, pki_dep, wire_dep, cc.find_library('dl')],
   c_args: escaped_output + [

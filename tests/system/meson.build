@@ -76,6 +76,7 @@ system_needs = {
   'revoked-node-replaced': keys_program,
   'slots': [keys_program, hostile_program],
   'status': fault_token,
+  'undelete': teller_program,
   'unreachable': unreachable_program,
   'upgrade': [keys_program, application_program],
   '../standin/alone': [standin_token, standin_kinds],
@@ -149,6 +150,9 @@ system_tests = {
   'spare-check': { 'waits': 10 },
   'state-volume': {},
   'status': { 'waits': 10 },
+  'undelete': {},
+  'undelete, with the library of 0.1.0': { 'run': ['undelete', '0.1.0'], 'in': ['integration'] },
+  'undelete, with the library of 0.2.0': { 'run': ['undelete', '0.2.0'], 'in': ['integration'] },
   'unreachable': { 'in': ['asan'], 'env': plain_env },
 
   'clients-issue': { 'in': ['integration'] },
