@@ -242,13 +242,24 @@ static enum err keep_version(struct found_keys *keys, const char *text, struct c
 	return ERR_OK;
 }
 
+/* A label that was created again after its key was destroyed. The keys are sorted. */
+static bool has_repeated_version(const struct found_keys *keys)
+{
+	for (size_t i = 1; i < keys->count; i++) {
+		const struct key_object *first = &keys->list[i - 1].parts[0].object, *second = &keys->list[i].parts[0].object;
+		if (second->is_destroyed && key_object_version(first) == key_object_version(second) && !key_object_is_pending(first) && !key_object_is_pending(second))
+			return true;
+	}
+	return false;
+}
+
 static bool is_one_master_key(const struct found_keys *keys)
 {
 	const struct key_object *last = &keys->list[keys->count - 1].parts[0].object;
 	for (size_t i = 0; i < keys->count; i++)
 		if (!key_object_shares_versions(last, &keys->list[i].parts[0].object))
 			return false;
-	return key_object_version(last) > 0;
+	return key_object_version(last) > 0 && !has_repeated_version(keys);
 }
 
 /* ---- the parts of one key */
