@@ -142,9 +142,9 @@ const struct command commands[] = {
 	{ "key list", NULL, KEY_OPTIONS " json", "list the keys with their state, creation and last use",
 	  "An administrator or auditor needs no PIN, and sees all slots. A client sees its slot, without creation and last use.", false, key_list_run },
 	{ "key show", "KEY", KEY_OPTIONS " json public ssh version", "show a key's attributes and history, or its public key", KEY_NAMES, false, key_show_run },
-	{ "key retire", "KEY", KEY_OPTIONS " version", "stop a key from encrypting, wrapping and signing",
+	{ "key retire", "KEY", KEY_OPTIONS " json version", "stop a key from encrypting, wrapping and signing",
 	  KEY_NAMES " It still decrypts, unwraps and verifies.\nThe label of a master key means all its versions.", false, key_retire_run },
-	{ "key destroy", "KEY", KEY_OPTIONS " version yes", "destroy a key, or a pair with its certificates",
+	{ "key destroy", "KEY", KEY_OPTIONS " json version yes", "destroy a key, or a pair with its certificates",
 	  KEY_NAMES " A master key with several versions needs --version.\n"
 	  "Shows the last use and whether this can be undone, then asks. If the command is interrupted, run it again.", false, key_destroy_run },
 	{ "key undelete", "KEY", "conf slot version", "bring back a destroyed key, or a pair with its certificates",

@@ -271,3 +271,11 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 	}
 	return object;
 }
+
+void key_describe_print_json(const struct catalog *catalog, const struct found_keys *keys, enum key_state state)
+{
+	json_t *document = json_object(), *list = json_put(document, "keys", json_array());
+	for (size_t i = 0; i < keys->count; i++)
+		json_append(list, key_describe_json(catalog, &(struct found_key){ keys->list[i].parts, keys->list[i].count, state }));
+	json_print(document);
+}

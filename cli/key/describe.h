@@ -30,5 +30,7 @@ void key_describe_print_last_use(const struct found_key *key);
 void key_describe_begin_table(struct table *table);
 void key_describe_add_row(struct table *table, const struct catalog *catalog, const struct found_key *key, bool wants_object);
 json_t *key_describe_json(const struct catalog *catalog, const struct found_key *key);
+/* The result of a command that has brought the keys into this state, in the form of `craton key list --json`. */
+void key_describe_print_json(const struct catalog *catalog, const struct found_keys *keys, enum key_state state);
 /* A label as a JSON string. */
 json_t *key_describe_label_json(const struct key_object *object);

@@ -129,7 +129,7 @@ static enum err destroy_object(const struct key_session *session, const struct k
 	return key_explain(rv, complaint, "the %s %s cannot be destroyed", key_describe_class(object), key_describe_label(object).text);
 }
 
-static enum err destroy_key(const struct key_session *session, const struct found_key *key, struct complaint *complaint)
+static enum err destroy_key(const struct key_session *session, const struct found_key *key, bool is_quiet, struct complaint *complaint)
 {
 	const struct key_object *owner = &key->parts[0].object;
 	enum err err = ERR_OK;
@@ -137,7 +137,7 @@ static enum err destroy_key(const struct key_session *session, const struct foun
 		for (size_t i = 0; err == ERR_OK && i < key->count; i++)
 			if (!key->parts[i].is_shared && find_turn(key, i) == turn)
 				err = destroy_object(session, &key->parts[i].object, complaint);
-	if (err == ERR_OK)
+	if (err == ERR_OK && !is_quiet)
 		printf("Key %s (id %s) is destroyed.\n", key_describe_label(owner).text, key_describe_id(owner, false).text);
 	return err;
 }
@@ -154,9 +154,9 @@ static enum err destroy_keys(const struct options *options, const struct key_ses
 	if (err != ERR_OK)
 		return err;
 	read_histories(options, keys);
-	err = confirm(options, session, keys, period_ms, complaint);
+	err = options->json ? ERR_OK : confirm(options, session, keys, period_ms, complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
-		err = destroy_key(session, &keys->list[i], complaint);
+		err = destroy_key(session, &keys->list[i], options->json, complaint);
 	return err;
 }
 
@@ -166,6 +166,10 @@ int key_destroy_run(const struct options *options)
 	struct key_name name;
 	struct catalog catalog;
 	struct found_keys keys = { .count = 0 };
+	if (options->json && !options->yes) {
+		fprintf(stderr, "craton: key destroy: --json asks no question, so it needs --yes\n");
+		return COMMAND_USAGE;
+	}
 	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = catalog_open_module(options, &name, &catalog, &complaint);
@@ -174,6 +178,8 @@ int key_destroy_run(const struct options *options)
 		err = key_lookup(&catalog, &search, &keys, &complaint);
 	if (err == ERR_OK)
 		err = destroy_keys(options, &catalog.session, &name, &keys, &complaint);
+	if (err == ERR_OK && options->json)
+		key_describe_print_json(&catalog, &keys, KEY_DESTROYED);
 	found_keys_finish(&keys);
 	catalog_close(&catalog);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);

@@ -67,16 +67,13 @@ static void print_result(const struct found_keys *keys, bool has_changed)
 }
 
 /* The oldest version comes first, so that none is the newest again after an interruption. */
-static enum err retire_keys(const struct key_session *session, const struct found_keys *keys, struct complaint *complaint)
+static enum err retire_keys(const struct key_session *session, const struct found_keys *keys, bool *has_changed, struct complaint *complaint)
 {
-	bool has_changed = false;
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = check_key(&keys->list[i], complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
-		err = retire_key(session, &keys->list[i], &has_changed, complaint);
-	if (err == ERR_OK)
-		print_result(keys, has_changed);
+		err = retire_key(session, &keys->list[i], has_changed, complaint);
 	return err;
 }
 
@@ -86,6 +83,7 @@ int key_retire_run(const struct options *options)
 	struct key_name name;
 	struct catalog catalog;
 	struct found_keys keys = { .count = 0 };
+	bool has_changed = false;
 	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = catalog_open_module(options, &name, &catalog, &complaint);
@@ -93,7 +91,11 @@ int key_retire_run(const struct options *options)
 	if (err == ERR_OK)
 		err = key_lookup(&catalog, &search, &keys, &complaint);
 	if (err == ERR_OK)
-		err = retire_keys(&catalog.session, &keys, &complaint);
+		err = retire_keys(&catalog.session, &keys, &has_changed, &complaint);
+	if (err == ERR_OK && options->json)
+		key_describe_print_json(&catalog, &keys, KEY_RETIRED);
+	else if (err == ERR_OK)
+		print_result(&keys, has_changed);
 	found_keys_finish(&keys);
 	catalog_close(&catalog);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);

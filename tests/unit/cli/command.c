@@ -55,6 +55,7 @@ static void help_is_an_answer(void)
 	CU_ASSERT_EQUAL(RUN("--version"), COMMAND_OK);
 	CU_ASSERT_EQUAL(RUN("key", "show", "--version", "2", "db", "--help"), COMMAND_OK);
 	CU_ASSERT_EQUAL(RUN("key", "list", "--version"), COMMAND_USAGE);
+	CU_ASSERT_EQUAL(RUN("key", "destroy", "db", "--json"), COMMAND_USAGE);
 	CU_ASSERT_EQUAL(RUN("dev", "--help"), COMMAND_OK);
 	for (const struct command *command = commands; command->name; command++) {
 		char words[64], *second;
