@@ -104,13 +104,13 @@ CK_RV import_try_key(const struct import *import, const struct key_session *sess
 
 enum err import_explain_key(const struct import *import, CK_RV rv, struct complaint *complaint)
 {
-	if (rv != CKR_ATTRIBUTE_VALUE_INVALID)
+	if (rv != CKR_ATTRIBUTE_VALUE_INVALID && rv != CKR_KEY_NOT_WRAPPABLE && rv != CKR_KEY_FUNCTION_NOT_PERMITTED)
 		return key_explain(rv, complaint, "%s: the key cannot be imported", import->source);
 	if (curve_algorithm(neighbours_get_value(&import->public_key, CKA_EC_PARAMS)))
 		return complain(complaint, ERR_REFUSED, "%s: the cluster's tokens cannot store keys on this curve; SoftHSM needs node_generated, see cratond.conf(5)",
 		                import->source);
-	return complain(complaint, ERR_REFUSED, "%s: the key is damaged, or the cluster's tokens lack its type or size; `craton status` shows what they lack",
-	                import->source);
+	return complain(complaint, ERR_REFUSED, "%s: the cluster's tokens cannot store a key of this type or size%s; `craton status` shows what they lack",
+	                import->source, rv == CKR_ATTRIBUTE_VALUE_INVALID ? ", or the key is damaged" : "");
 }
 
 CK_RV import_create_key(const struct import *import, const struct key_session *session, bool is_first, bool *is_beaten)
