@@ -115,7 +115,8 @@ static bool open_archive(void *context, const struct secret *password)
 static enum err read_archive(struct archive *archive)
 {
 	const struct key_file *file = archive->file;
-	bool is_open = open_archive(archive, &(struct secret){ (uint8_t[]){ 0 }, 0 }) || open_archive(archive, &(struct secret){ NULL, 0 });
+	static uint8_t empty[1];
+	bool is_open = open_archive(archive, &(struct secret){ empty, 0 }) || open_archive(archive, &(struct secret){ NULL, 0 });
 	enum err err = is_open ? ERR_OK : pki_passphrase_try(file->path, file->passphrase_file, open_archive, archive, archive->complaint);
 	if (err != ERR_OK || archive->err != ERR_OK)
 		return err != ERR_OK ? err : archive->err;

@@ -86,10 +86,10 @@ static enum err move_transport_key(const struct transport *transport, struct wra
 	return source_token_explain(token_rv, "cannot wrap a key with RSA-OAEP", complaint);
 }
 
-/* RFC 5649 has one number in PKCS#11 3.0, and another in older tokens. */
+/* RFC 5649 has one number in PKCS#11 3.0, another in older tokens, and their own in Luna and CloudHSM (docs/tokens.md). */
 static enum err move_key(const struct transport *transport, CK_OBJECT_HANDLE key, struct import *import, CK_OBJECT_HANDLE *trial, struct complaint *complaint)
 {
-	static const CK_MECHANISM_TYPE mechanisms[] = { CKM_AES_KEY_WRAP_KWP, CKM_AES_KEY_WRAP_PAD };
+	static const CK_MECHANISM_TYPE mechanisms[] = { CKM_AES_KEY_WRAP_KWP, CKM_AES_KEY_WRAP_PAD, 0x80000171, 0x8000216f };
 	CK_RV rv = CKR_MECHANISM_INVALID;
 	for (size_t i = 0; rv == CKR_MECHANISM_INVALID && i < COUNT(mechanisms); i++)
 		rv = wrap_key(transport->token, &(CK_MECHANISM){ mechanisms[i], NULL, 0 }, transport->secret_key, key, &import->wrapped.bytes);
