@@ -15,5 +15,5 @@ test('clients: opendnssec', find_program('with-slot'), args: ['3', files('opendn
   timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 test('clients: servers', find_program('with-slot'), args: ['3', '--tls', '--each', files('web-servers', 'name-servers')], suite: ['clients', 'integration', 'servers'],
   timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
-test('clients: key import', find_program('with-slot'), args: ['1', files('key-import')], suite: ['clients', 'integration', 'manual'],
+test('clients: key import', find_program('with-slot'), args: ['1', files('key-import')], suite: ['clients', 'integration', 'servers'],
   timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])

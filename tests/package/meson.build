@@ -5,6 +5,7 @@ host_tests = {
   'operations': ['operations', [], ['manual', 'integration']],
   'certificates': ['certificates', [], ['manual', 'integration']],
   'audit': ['audit', [], ['manual', 'integration']],
+  'keys': ['keys', [], ['manual', 'integration']],
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
   'setup': ['setup', [], ['package', 'integration']],
   'by hand': ['by-hand', [], ['package', 'integration']],
