@@ -15,8 +15,6 @@
 extern char mysql_real_data_home[];
 extern int mysqld_server_started;
 extern volatile bool abort_loop;
-my_bool my_thread_init(void);
-void my_thread_end(void);
 extern char xtrabackup_prepare __attribute__((weak));
 #pragma GCC visibility pop
 

@@ -7,6 +7,10 @@ foreach script : ['plugin', 'rotation']
   test('databases: ' + script, find_program('../clients/with-slot'), args: ['3', files(script)], suite: ['databases', 'integration'], timeout: 900,
     depends: [mariadb_plugin, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
+foreach token : ['cloudhsm', 'nss-fips']
+  test('databases: plugin on ' + token, find_program('plugin-on-token'), args: token, suite: ['databases', 'integration'], timeout: 900,
+    depends: [mariadb_plugin, craton, cratond, craton_pkcs11, standin_token], env: ['CRATON_BUILD=' + meson.project_build_root()])
+endforeach
 test('databases: manual', find_program('manual'), suite: ['databases', 'integration'], timeout: 900, priority: 60,
   depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 test('databases: 100 kills', find_program('../clients/with-slot'), args: ['3', files('tde'), '100', '10'], suite: ['databases', 'soak'],
