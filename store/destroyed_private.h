@@ -44,9 +44,10 @@ enum err table_destroyed_remove(struct directory *directory, uint64_t number);
 bool destroyed_check_row(sqlite3_stmt *statement, const struct row_key *key, struct hash *hash);
 
 /* Runs a query that takes up to three numbers and gives up to two. ERR_NOT_FOUND: no row. */
+#define QUERY_ARGUMENTS_MAX 3
 struct number_query {
 	enum statement statement;
-	uint64_t arguments[3];
+	uint64_t arguments[QUERY_ARGUMENTS_MAX];
 	uint64_t results[2];
 };
 enum err destroyed_query(struct database *database, struct number_query *query);

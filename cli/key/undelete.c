@@ -70,13 +70,52 @@ static void warn_of_namesakes(struct catalog *catalog, const struct key_object *
 	catalog_walk(catalog, &query, warn_of_namesake, &view, &(struct complaint){ "" });
 }
 
-static enum err undelete_key(struct catalog *catalog, const struct options *options, const struct found_key *key, struct complaint *complaint)
+struct certificate_search {
+	const struct key_object *owner;
+	bool is_found;
+};
+
+static enum err note_certificate(void *context, struct key_object *object, struct complaint *complaint)
+{
+	struct certificate_search *search = context;
+	(void)complaint;
+	search->is_found |= key_object_class(object) == CKO_CERTIFICATE && key_object_owns(search->owner, object);
+	return ERR_OK;
+}
+
+/* Whether `part` was destroyed nearer to the creation of a later certificate than to its destruction. */
+static bool is_replaced(const struct found_key *key, const struct key_object *part)
+{
+	for (size_t i = 1; i < key->count; i++) {
+		const struct key_object *later = &key->parts[i].object;
+		if (key_object_class(later) == CKO_CERTIFICATE && later->place > part->place && later->history && later->history->created &&
+		    part->destroyed_ms - later->history->created->time_ms < later->destroyed_ms - part->destroyed_ms)
+			return true;
+	}
+	return false;
+}
+
+/* A certificate that a renewal has replaced stays destroyed: Java refuses a slot with two certificates of one CKA_ID. out->parts are views. */
+static enum err choose_parts(struct catalog *catalog, const struct found_key *key, struct found_key *out, struct complaint *complaint)
+{
+	struct key_object live = key->parts[0].object;
+	struct certificate_search search = { .owner = &live };
+	live.is_destroyed = live.is_alone = false;
+	enum err err = key->count > 1 ? key_lookup_relatives(catalog, &live, 0, note_certificate, &search, complaint) : ERR_OK;
+	out->parts[0] = key->parts[0];
+	out->count = 1;
+	for (size_t i = 1; i < key->count; i++)
+		if (key_object_class(&key->parts[i].object) != CKO_CERTIFICATE || !(search.is_found || is_replaced(key, &key->parts[i].object)))
+			out->parts[out->count++] = key->parts[i];
+	return err;
+}
+
+static enum err undelete_parts(struct catalog *catalog, const struct found_key *key, struct complaint *complaint)
 {
 	Craton__Undelete body = CRATON__UNDELETE__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	uint64_t numbers[KEY_PARTS_KEPT_MAX];
-	(void)options;
 	for (; body.n_numbers < key->count && body.n_numbers < KEY_PARTS_KEPT_MAX; body.n_numbers++)
 		numbers[body.n_numbers] = key->parts[body.n_numbers].object.place;
 	body.slot = key->parts[0].object.slot;
@@ -90,6 +129,15 @@ static enum err undelete_key(struct catalog *catalog, const struct options *opti
 	print_result(key, "back");
 	warn_of_namesakes(catalog, &key->parts[0].object);
 	return ERR_OK;
+}
+
+static enum err undelete_key(struct catalog *catalog, const struct options *options, const struct found_key *key, struct complaint *complaint)
+{
+	struct key_member parts[KEY_PARTS_KEPT_MAX];
+	struct found_key chosen = { .parts = parts };
+	(void)options;
+	enum err err = choose_parts(catalog, key, &chosen, complaint);
+	return err == ERR_OK ? undelete_parts(catalog, &chosen, complaint) : err;
 }
 
 int key_undelete_run(const struct options *options)

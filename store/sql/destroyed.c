@@ -115,7 +115,7 @@ enum err destroyed_query(struct database *database, struct number_query *query)
 	sqlite3_stmt *statement = database_statement(database, query->statement);
 	if (!statement)
 		return ERR_IO;
-	for (int i = 0; i < sqlite3_bind_parameter_count(statement); i++)
+	for (int i = 0; i < QUERY_ARGUMENTS_MAX && i < sqlite3_bind_parameter_count(statement); i++)
 		bind_u64(statement, i + 1, query->arguments[i]);
 	enum err err = database_step(database, statement);
 	for (int i = 0; err == ERR_OK && i < sqlite3_column_count(statement); i++)
