@@ -298,9 +298,10 @@ class Speed(Checks):
 
 def trail_of(actions, first=1):
     """The run's set-up, then a record on the key k for each word: ACTION or ACTION:OUTCOME."""
-    words = ["slot.create", "cluster.set", "cluster.set"] + ["object." + word for word in actions.split()]
+    words = ["slot.create", "cluster.set"] + ["object." + word for word in actions.split()]
+    labels = dict(check_trail.SETUP)
     return [{"chain": "changes", "number": number, "hash": word, "action": word.split(":")[0], "outcome": (word + ":ok").split(":")[1],
-             "client": "craton:client:dev", "label": "k", "object": "01"} for number, word in enumerate(words, first)]
+             "client": "craton:client:dev", "label": labels.get(word, "k"), "object": "01"} for number, word in enumerate(words, first)]
 
 
 class Trail(unittest.TestCase):
@@ -332,7 +333,7 @@ class Trail(unittest.TestCase):
         self.assertIn("a change without a record", self.judge("1 5 p create ok\n 10 20 p set lost value=v1\n 30 40 p get ok value=v1", "import"))
 
     def test_nodes_with_different_chains_are_found(self):
-        self.assertIn("nodes differ in record 5", self.judge(self.LIFE, "import change destroy", b=trail_of("import destroy change")))
+        self.assertIn("nodes differ in record 4", self.judge(self.LIFE, "import change destroy", b=trail_of("import destroy change")))
         self.assertIn("ends differently", self.judge(self.LIFE, "import change destroy", b=trail_of("import change")))
 
     def test_a_pruned_chain_may_lack_records_but_have_no_more(self):

@@ -11,7 +11,7 @@ from check_history import PERHAPS_DONE, BadInput
 from check_rules import CHANGES, shown
 
 ACTIONS = {"object.generate": "create", "object.import": "create", "object.change": "write", "object.destroy": "destroy"}
-SETUP = {"slot.create": 1, "cluster.set": 2}  # the changes that tests/fault/run makes as the administrator
+SETUP = [("slot.create", "craton"), ("cluster.set", "reads")]  # administrator's changes that a run makes once; faults set `minority` again
 WITHOUT_HISTORY = "craton:client:greedy"
 
 
@@ -102,7 +102,6 @@ def judge_trails(trails, calls):
     is_pruned = bool(changes) and changes[0]["number"] > 1
     done = [record for record in changes if record["outcome"] == "ok" and record["client"] != WITHOUT_HISTORY]
     of_objects = [record for record in done if record["action"] in ACTIONS]
-    actions = Counter(record["action"] for record in done)
-    setup = [f"trail: {actions[action]} records of {action}, not {count}" for action, count in SETUP.items()
-             if actions[action] > count or (actions[action] < count and not is_pruned)]
+    counts = Counter((record["action"], record["label"]) for record in done)
+    setup = [f"trail: {counts[key]} records of {key[0]} {key[1]}, not 1" for key in SETUP if counts[key] > 1 or not (counts[key] or is_pruned)]
     return compare_nodes(trails) + setup + compare_calls(of_objects, calls, is_pruned) + find_repeats(of_objects)
