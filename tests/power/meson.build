@@ -14,7 +14,7 @@ endforeach
 power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'restore', 'recovery', 'founding']
 # Name: suites, arguments.
 power_runs = {
-  'daemons after success': [['quick'], power_procedures],
+  'daemons after success': [[], power_procedures],
   'three nodes': [[], ['--stride', '7', 'creation', 'installation']],
   'joining node': [[], ['--stride', '37', 'join']],
   'one node': [[], ['--stride', '19', 'snapshot', 'backup', 'restore', 'recovery', 'founding']],
