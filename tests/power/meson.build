@@ -8,13 +8,12 @@ power_programs = {
 }
 foreach name, modules : power_programs
   test('power: ' + name, executable('test-power-' + name, name + '.c', include_directories: top, link_whole: power_scenario,
-    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'], timeout: 300)
+    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name == 'directory' ? ['no-asan'] : []), timeout: 300)
 endforeach
 
 power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'restore', 'recovery', 'founding']
 # Name: suites, arguments.
 power_runs = {
-  'daemons after success': [[], power_procedures],
   'three nodes': [[], ['--stride', '7', 'creation', 'installation']],
   'joining node': [[], ['--stride', '37', 'join']],
   'one node': [[], ['--stride', '19', 'snapshot', 'backup', 'restore', 'recovery', 'founding']],

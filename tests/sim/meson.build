@@ -4,7 +4,7 @@ sim_sources = files('access.c', 'client.c', 'connection.c', 'copies.c', 'disk.c'
 sim = executable('sim', sim_sources, dependencies: [raft_dep, quick_link])
 # what a sanitizer finds ends the seed
 sim_environment = ['UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1']
-# Name, arguments, the number of seeds for scripts/test, and of further ones for .ci/run. Sanitizers are slow, and get a tenth of the first.
+# Name, arguments, the number of seeds for scripts/test, and of further ones for scripts/soak. Sanitizers are slow, and get a tenth of the first.
 foreach plan : [
   ['1 nodes', ['--nodes', '1'], 60, 240],
   ['2 nodes', ['--nodes', '2'], 60, 240],
@@ -22,7 +22,7 @@ foreach plan : [
 ]
   first_seeds = get_option('b_sanitize') == 'none' ? plan[2] : plan[2] / 10
   test('sim: ' + plan[0], sim, suite: ['sim', 'quick', 'asan'], timeout: 900, env: sim_environment, args: plan[1] + ['--seeds', first_seeds.to_string()])
-  test('sim: ' + plan[0] + ', further seeds', sim, suite: 'sim', timeout: 900, env: sim_environment, priority: -10,
+  test('sim: ' + plan[0] + ', further seeds', sim, suite: ['sim', 'soak'], timeout: 900, env: sim_environment, priority: -10,
     args: plan[1] + ['--seed', (plan[2] + 1).to_string(), '--seeds', plan[3].to_string()])
 endforeach
 # The same program but for one file of the driver's with a mistake in it, which is linked before the library that has it without. That

@@ -30,4 +30,4 @@ call_simulation = executable('test-ha-call_simulation', 'call_simulation.c', 'ca
 test('ha: call simulation', call_simulation, suite: ['unit', 'ha'], timeout: 300,
   args: ['--seeds', get_option('b_sanitize') == 'none' ? '20000' : '2000']) # sanitizers are slow
 test('ha: call simulation, many seeds', call_simulation, suite: 'soak', timeout: 300, args: ['--seeds', '100000'])
-test('ha: call simulation finds mistakes', call_simulation, suite: ['unit', 'ha'], timeout: 300, args: '--finds-mistakes')
+test('ha: call simulation finds mistakes', call_simulation, suite: ['unit', 'ha', 'no-asan', 'no-tsan'], timeout: 300, args: '--finds-mistakes')
