@@ -12,7 +12,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SPOOL_FOLDER "audit"
 #define NAME_LENGTH (16 + 1 + 16) /* order and a random number, in hexadecimal */
 
 struct spool_listing {

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "wire/craton.pb-c.h"
 
+#define SPOOL_FOLDER "audit"
 #define SPOOL_FILES_MAX 1024
 
 /* Durable when it returns. Files are proposed in the order of `order_us`. ERR_TOO_BIG: the spool is full. ERR_IO, ERR_NO_MEMORY. */

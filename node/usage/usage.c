@@ -133,12 +133,14 @@ static enum err finish_batch(struct usage *usage, deadline_ms deadline)
 	return err;
 }
 
-/* ERR_NOT_FOUND: the spool is empty. */
+/* ERR_NOT_FOUND: the spool is empty, or cannot be listed, which must not hold up the sums. */
 static enum err propose_first_file(struct usage *usage, deadline_ms deadline)
 {
 	enum err err = spool_find_first(usage->node->config->state_folder, &usage->file);
+	if (err == ERR_IO)
+		log_warn("node", "pending audit records unreadable folder=%s/" SPOOL_FOLDER, usage->node->config->state_folder);
 	if (err != ERR_OK)
-		return err;
+		return err == ERR_IO ? ERR_NOT_FOUND : err;
 	err = file_read(usage->file, &usage->batch);
 	if (err == ERR_OK)
 		return finish_batch(usage, deadline);
