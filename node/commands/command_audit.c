@@ -1,10 +1,10 @@
 #include "node/commands/command_audit.h"
 #include "base/log/report.h"
 #include "base/state/state_folder.h"
+#include "node/config/service_user.h"
 #include "node/usage/spool.h"
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -32,19 +32,12 @@ static bool changes_member(const char *command, const char *argument)
 	return !is_read_only(command, argument) && (strcmp(command, "domain") == 0 || strcmp(command, "certificate") == 0 || strcmp(command, "pin") == 0);
 }
 
-/* Commands that root runs for a service have become its user by now. */
-static bool is_own_state_folder(const char *path)
-{
-	struct stat about;
-	return path && stat(path, &about) == 0 && about.st_uid == geteuid() && state_folder_is_claimed(path);
-}
-
-void command_audit_record(char *const *words, int word_count, const char *state_folder, uid_t uid)
+void command_audit_record(char *const *words, int word_count, const struct node_config *config, uid_t uid)
 {
 	const char *argument = word_count > 1 ? words[1] : "";
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
 	char client[32], origin[32], detail[64], program[] = "cratond", action[] = "node.command";
-	if (word_count == 0 || !changes_member(words[0], argument) || !is_own_state_folder(state_folder))
+	if (word_count == 0 || !changes_member(words[0], argument) || !config->state_folder || !state_folder_is_claimed(config->state_folder))
 		return;
 	snprintf(client, sizeof client, "uid:%u", uid);
 	snprintf(origin, sizeof origin, "pid:%ld", (long)getpid());
@@ -54,7 +47,10 @@ void command_audit_record(char *const *words, int word_count, const char *state_
 	record.program = program;
 	record.action = action;
 	record.detail = detail;
-	enum err err = spool_add_change(state_folder, &record);
+	enum err err = service_user_assume(config, geteuid(), NULL);
+	if (err == ERR_OK)
+		err = spool_add_change(config->state_folder, &record);
 	if (err != ERR_OK)
-		fprintf(stderr, "cratond: the command has succeeded, but its record for the audit trail could not be written to %s (%s)\n", state_folder, err_name(err));
+		fprintf(stderr, "cratond: the command has succeeded, but its record for the audit trail could not be written to %s (%s)\n", config->state_folder,
+		        err_name(err));
 }

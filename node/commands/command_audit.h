@@ -2,8 +2,11 @@
 #pragma once
 #include <sys/types.h>
 
+struct node_config;
+
 /* `words`: the command line without options; other commands than those are ignored. `uid`: the caller's, from before the command switched to
  * the service's user. `status`: its exit status. */
 void command_audit_log(char *const *words, int word_count, const char *config_file, uid_t uid, int status);
-/* Leaves the record of a successful command in a member's state folder, from where the node adds it to the audit trail. `state_folder` may be NULL. */
-void command_audit_record(char *const *words, int word_count, const char *state_folder, uid_t uid);
+/* Leaves the record of a successful command in a member's state folder, from where the node adds it to the audit trail.
+ * A process of root first becomes the node's user, for good. */
+void command_audit_record(char *const *words, int word_count, const struct node_config *config, uid_t uid);

@@ -56,8 +56,8 @@ static int run_with_settings(struct options *options)
 	int status = err == ERR_OK ? line->command->run(options) : refuse(err, &complaint);
 	options->config = NULL;
 	command_audit_log(line->words, line->word_count, config.file, caller, status);
-	if (status == EX_OK)
-		command_audit_record(line->words, line->word_count, config.state_folder, caller);
+	if (status == EX_OK && !options->domain.from) /* with --from, the command's two processes have left their records */
+		command_audit_record(line->words, line->word_count, &config, caller);
 	node_config_release(&config);
 	return status;
 }

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #define CLOCKS_APART_MS 60000 /* of two hosts, without a remark */
 #define LARGE_SIZE (64 << 20) /* bytes of a directory that are not handled within a second */
@@ -22,7 +23,7 @@
 enum err refound_begin(struct refound *refound, struct node_config *config, struct so_pin_source *so_pin)
 {
 	struct complaint *complaint = &refound->complaint;
-	*refound = (struct refound){ .config = config };
+	*refound = (struct refound){ .config = config, .caller = getuid() };
 	enum err err = service_user_become(config, so_pin, complaint);
 	umask(0077);
 	if (err == ERR_OK)
@@ -143,6 +144,7 @@ enum err refound_finish(struct refound *refound, const struct refound_from *from
 	struct refounding refounding;
 	uint64_t id = 0;
 	refounding_begin(&refounding, &from->last, clock_wall_us());
+	refounding.caller = refound->caller;
 	refounding.cluster = from->cluster;
 	refounding.backup_ms = from->backup_ms;
 	refounding.ends_logins = from->ends_logins;

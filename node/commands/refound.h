@@ -11,6 +11,7 @@
 
 struct refound {
 	const struct node_config *config;
+	uid_t caller;                /* from before the switch to the service's user */
 	struct state_folder *folder; /* locked: no cratond runs on it */
 	struct secret *secret;       /* the cluster's */
 	char *next;                  /* the folder for the new contents */

@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #define NUMBER_MAX (INT64_MAX / 4) /* leaves room for the records to come */
 
@@ -59,7 +58,7 @@ enum err audit_record_era(struct directory *directory, const struct refounding *
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
 	struct audit_detail detail;
 	enum err err = ERR_OK;
-	snprintf(client, sizeof client, "uid:%u", (unsigned)getuid());
+	snprintf(client, sizeof client, "uid:%" PRIu32, refounding->caller);
 	record.client = client;
 	record.program = program;
 	record.node = refounding->self->name;

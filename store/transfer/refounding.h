@@ -22,6 +22,7 @@ struct directory_place {
 struct refounding {
 	uint64_t era;                /* and the index at which the log goes on */
 	int64_t now_ms;              /* wall clock; no time in the directory stays later than this */
+	uint32_t caller;             /* the user id for the audit trail */
 	bool ends_logins;            /* of all slots, and the tickets of release 0.1.0 (old_tickets.h) */
 	const struct id *cluster;    /* a new id for the cluster, which is to be a copy; NULL: it keeps its id */
 	int64_t backup_ms;           /* when the backup was taken that all this comes from; 0: it comes from none */

@@ -1,5 +1,6 @@
 /* Counts of uses, and changes outside the log, from the request to the record. A real token, consensus of one. */
 #include "node/usage/usage.h"
+#include "base/file.h"
 #include "node/commands/command_audit.h"
 #include "node/crypt/crypt.h"
 #include "node/propose.h"
@@ -11,7 +12,7 @@
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
 #include <string.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
 /* A field that is NULL or 0 matches all. */
 struct wanted {
@@ -290,14 +291,67 @@ static void changes_outside_the_log_need_no_majority_and_pass_a_damaged_file(voi
 	fake_majority(false);
 	REQUEST(SNAPSHOT, snapshot, body);
 	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
-	command_audit_record((char *[]){ "domain", "admit" }, 2, house.config.state_folder, 7);
-	command_audit_record((char *[]){ "domain", "show" }, 2, house.config.state_folder, 7);
+	command_audit_record((char *[]){ "domain", "admit" }, 2, &house.config, 7);
+	command_audit_record((char *[]){ "domain", "show" }, 2, &house.config, 7);
 	restart_node();
 	CHECK_EQUAL(flush_sums(), CRATON__FAULT__FAULT_NONE);
 	fake_commit_what_was_lost();
 	CHECK_EQUAL(RECORDS(.action = "node.snapshot", "ok", "uid:0", .is_change = true), 1);
 	CHECK_EQUAL(RECORDS(.action = "node.command", "ok", "uid:7", .detail = "domain admit", .is_change = true), 1);
 	CHECK_EQUAL(RECORDS(.is_change = true), 2);
+}
+
+static void sums_pass_a_spool_that_cannot_be_listed(void)
+{
+	begin_test();
+	char *spool = file_path(house.config.state_folder, SPOOL_FOLDER);
+	rmdir(spool);
+	CHECK_EQUAL(file_write(spool, "", 0, 0600), ERR_OK);
+	struct id id = generate_token_key("tls");
+	sign_times(&id, NULL, 1);
+	log_listen();
+	CHECK_EQUAL(flush_sums(), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(log_heard("pending audit records unreadable"), 1);
+	CHECK_EQUAL(CALLS(.action = "sign"), 1);
+	CHECK_EQUAL(unlink(spool), 0);
+	free(spool);
+}
+
+static void sums_wait_while_a_needed_disk_is_full(void)
+{
+	begin_test();
+	struct id id = generate_token_key("tls");
+	space_set_view(&house.node->space, &(struct space_view){ .peer_count = 1, .peer_voter_count = 1, .disks[0].name = "b", .disk_count = 1 });
+	unsigned proposals = fake_proposals();
+	sign_times(&id, NULL, 2);
+	CHECK_EQUAL(flush_sums(), CRATON__FAULT__FAULT_BUSY);
+	CHECK_EQUAL(fake_proposals(), proposals);
+	sign_times(&id, NULL, 1);
+	space_set_view(&house.node->space, &(struct space_view){ .peer_count = 0 });
+	CHECK_EQUAL(flush_sums(), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(RECORDS(.action = "sign"), 1);
+	CHECK_EQUAL(CALLS(.action = "sign"), 3);
+}
+
+/* The last test of this node: its gate stays closed. */
+static void nothing_is_counted_or_proposed_behind_a_closed_gate(void)
+{
+	struct usage_call call = { .action = "node.snapshot" };
+	char *file;
+	house_stop(&house);
+	fake_keep_gate_closed();
+	house_keep_gate_closed();
+	house_renew(&house);
+	unsigned proposals = fake_proposals();
+	usage_count(house.node->usage, &call);
+	usage_record_change(house.node->usage, &call, "a");
+	CHECK_EQUAL(usage_get_totals(house.node->usage).waiting, 0);
+	CHECK_EQUAL(spool_find_first(house.config.state_folder, &file), ERR_NOT_FOUND);
+	command_audit_record((char *[]){ "pin" }, 1, &house.config, 7);
+	CHECK_EQUAL(usage_flush(house.node->usage, DEADLINE_NEVER), ERR_OK);
+	CHECK_EQUAL(fake_proposals(), proposals);
+	CHECK_EQUAL(spool_find_first(house.config.state_folder, &file), ERR_OK);
+	free(file);
 }
 
 /* ---- the table alone */
@@ -403,7 +457,10 @@ TESTS_WITH("node/usage", begin, close_house,
 	SAY(sums_outlast_a_lost_majority_and_a_restart_exactly_once),
 	SAY(event_under_another_request_id_is_applied_once_and_revokes_nothing),
 	SAY(changes_outside_the_log_need_no_majority_and_pass_a_damaged_file),
+	SAY(sums_pass_a_spool_that_cannot_be_listed),
+	SAY(sums_wait_while_a_needed_disk_is_full),
 	SAY(greedy_client_loses_its_own_detail_but_no_count_or_last_use),
 	SAY(long_outage_merges_minutes_and_keeps_the_key),
 	SAY(any_number_of_clients_fits_into_bounded_memory),
-	SAY(sums_fill_several_events_and_keep_what_their_origins_share))
+	SAY(sums_fill_several_events_and_keep_what_their_origins_share),
+	SAY(nothing_is_counted_or_proposed_behind_a_closed_gate))
