@@ -1,6 +1,7 @@
 /* craton cluster show | set, and craton member set. */
 #include "cli/status.h"
 #include "wire/duty.h"
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -47,16 +48,29 @@ static int do_deed(const struct options *options, Craton__Request *request)
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
-/* A shorter grace period is not in force yet. */
-static void print_delay(const struct options *options)
+static void print_grace_delay(const Craton__Status *facts)
+{
+	if (facts->grace && facts->grace->next_period_at_ms)
+		printf("The present period runs out first: %s.\n", status_describe_grace(facts).text);
+}
+
+static void print_audit_delay(const Craton__Status *facts)
+{
+	if (facts->audit_hold_seconds)
+		printf("A lower bound would prune records at once, so it takes effect in %" PRIu64 " h. To prune now, set it as root on a node.\n",
+		       (facts->audit_hold_seconds + 3599) / 3600);
+}
+
+/* A lower value may not be in force yet. */
+static void print_delay(const struct options *options, void (*print)(const Craton__Status *facts))
 {
 	struct complaint complaint = { "" };
 	struct cluster_status status;
 	struct admin admin;
 	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
 		return;
-	if (cluster_status_fetch(&admin, &status, &complaint) == ERR_OK && status.view.facts && status.view.facts->grace && status.view.facts->grace->next_period_at_ms)
-		printf("The present period runs out first: %s.\n", status_describe_grace(status.view.facts).text);
+	if (cluster_status_fetch(&admin, &status, &complaint) == ERR_OK && status.view.facts)
+		print(status.view.facts);
 	cluster_status_release(&status);
 	admin_close(&admin);
 }
@@ -71,7 +85,9 @@ int cluster_set_run(const struct options *options)
 	request.cluster_set = &body;
 	int status = do_deed(options, &request);
 	if (status == COMMAND_OK && strcmp(body.name, "keep-destroyed") == 0)
-		print_delay(options);
+		print_delay(options, print_grace_delay);
+	if (status == COMMAND_OK && (strcmp(body.name, "audit-size") == 0 || strcmp(body.name, "audit-retention") == 0))
+		print_delay(options, print_audit_delay);
 	return status;
 }
 
