@@ -42,7 +42,7 @@ enum err file_read(const char *path, struct buf *out)
 	return err;
 }
 
-static bool write_all(int fd, const uint8_t *data, size_t size)
+bool file_write_all(int fd, const uint8_t *data, size_t size)
 {
 	while (size) {
 		ssize_t put = write(fd, data, size);
@@ -86,7 +86,7 @@ enum err file_write_owned(const char *path, const void *data, size_t size, unsig
 	if (asprintf(&beside, "%s." BESIDE, path) < 0)
 		return ERR_NO_MEMORY;
 	int fd = mkostemp(beside, O_CLOEXEC);
-	bool written = fd >= 0 && (keeps_owner || fchown(fd, user, group) == 0) && fchmod(fd, (mode_t)mode) == 0 && write_all(fd, data, size) && fsync(fd) == 0;
+	bool written = fd >= 0 && (keeps_owner || fchown(fd, user, group) == 0) && fchmod(fd, (mode_t)mode) == 0 && file_write_all(fd, data, size) && fsync(fd) == 0;
 	int saved = errno;
 	if (fd >= 0 && close(fd) < 0 && written) {
 		written = false;

@@ -10,6 +10,8 @@ enum err file_read(const char *path, struct buf *out);
 enum err file_write(const char *path, const void *data, size_t size, unsigned mode);
 /* The same for a file of this user and group; -1 leaves either to this process, as in chown(2). */
 enum err file_write_owned(const char *path, const void *data, size_t size, unsigned mode, uid_t user, gid_t group);
+/* Repeats write(2) until all is written. False with errno. */
+bool file_write_all(int fd, const uint8_t *data, size_t size);
 /* Renames within one folder, durably. ERR_IO. */
 enum err file_rename(const char *from, const char *to);
 /* Removes what a file_write of this path left beside it when its process was killed; nobody writes it at the moment. */

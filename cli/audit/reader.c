@@ -1,7 +1,6 @@
 #include "cli/audit/reader.h"
+#include "cli/ask_pages.h"
 #include <string.h>
-
-#define PAGE_PATIENCE_MS 3000 /* a member that is silent for longer is given up */
 
 void audit_reader_init(struct audit_reader *reader, const struct admin *admin, uint64_t index_min)
 {
@@ -33,38 +32,10 @@ void audit_reader_restart(struct audit_reader *reader, Craton__AuditChain chain,
 
 /* ---- requests */
 
-static void leave_member(struct audit_reader *reader)
-{
-	ask_disconnect(&reader->connection);
-	reader->cursor.first = (reader->cursor.first + 1) % reader->cursor.admin->config.member_count;
-}
-
-/* A listing has many pages, so the connection stays open. */
-static enum err ask_same_member(struct audit_reader *reader, const Craton__Request *request, Craton__Reply **out)
-{
-	const struct admin *admin = reader->cursor.admin;
-	struct complaint ignored;
-	enum err err = reader->connection.channel ? ERR_OK : ask_connect(admin, &admin->config.members[reader->cursor.first], &reader->connection, &ignored);
-	if (err == ERR_OK)
-		err = ask_through(&reader->connection, request, PAGE_PATIENCE_MS, out, &ignored);
-	if (err != ERR_OK)
-		leave_member(reader);
-	else if ((*out)->index > reader->cursor.index)
-		reader->cursor.index = (*out)->index;
-	return err;
-}
-
-/* A cluster that has never replied is not waited for. */
 static enum err send_request(struct audit_reader *reader, Craton__Request *request, Craton__Reply__BodyCase expected, Craton__Reply **out,
                              struct complaint *complaint)
 {
-	enum err err = ERR_OK;
-	request->timeout_ms = PAGE_PATIENCE_MS;
-	request->index_min = reader->cursor.index;
-	if (!reader->has_replied)
-		err = ask_next(&reader->cursor, request, out, complaint);
-	else if (ask_same_member(reader, request, out) != ERR_OK)
-		err = ask_until_answered(&reader->cursor, request, out, complaint);
+	enum err err = ask_page(&reader->cursor, &reader->connection, reader->has_replied, request, out, complaint);
 	reader->has_replied |= err == ERR_OK;
 	return err == ERR_OK ? reply_check(out, expected, complaint) : err;
 }
@@ -132,7 +103,8 @@ static enum err fetch_extents(struct audit_reader *reader, Craton__Reply **out, 
 		ask_disconnect(&reader->connection);
 		reader->cursor.first = (start + i) % count;
 		request.index_min = reader->cursor.index;
-		if (ask_same_member(reader, &request, &other) == ERR_OK && reply_check(&other, CRATON__REPLY__BODY_AUDIT_EXTENTS, NULL) == ERR_OK) {
+		if (ask_same_member(&reader->cursor, &reader->connection, &request, &other) == ERR_OK &&
+		    reply_check(&other, CRATON__REPLY__BODY_AUDIT_EXTENTS, NULL) == ERR_OK) {
 			reply_free(*out);
 			*out = other;
 			chosen = reader->cursor.first;

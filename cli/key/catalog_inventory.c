@@ -1,43 +1,13 @@
 /* The catalog of an administrator or auditor: pages of the inventory. */
+#include "cli/ask_pages.h"
 #include "cli/key/catalog.h"
 
-#define PAGE_PATIENCE_MS 3000 /* a member that is silent for longer is left */
-
-static void keep_connection(struct catalog *catalog)
-{
-	ask_connect(&catalog->admin, &catalog->admin.config.members[catalog->cursor.first], &catalog->connection, &(struct complaint){ "" });
-}
-
-static void leave_member(struct catalog *catalog)
-{
-	ask_disconnect(&catalog->connection);
-	catalog->cursor.first = (catalog->cursor.first + 1) % catalog->admin.config.member_count;
-}
-
-static bool ask_connected_member(struct catalog *catalog, Craton__Request *request, Craton__Reply **out)
-{
-	request->index_min = catalog->cursor.index;
-	if (ask_through(&catalog->connection, request, request->timeout_ms, out, &(struct complaint){ "" }) == ERR_OK) {
-		catalog->cursor.index = (*out)->index > catalog->cursor.index ? (*out)->index : catalog->cursor.index;
-		return true;
-	}
-	leave_member(catalog);
-	return false;
-}
-
-/* The first request fails at once if no member answers. Later ones wait, so that a long listing survives a restart. */
 static enum err ask_for_page(struct catalog *catalog, Craton__InventoryRequest *body, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;
 	request.body_case = CRATON__REQUEST__BODY_INVENTORY;
 	request.inventory = body;
-	request.timeout_ms = PAGE_PATIENCE_MS;
-	enum err err = ERR_OK;
-	if (!catalog->connection.channel || !ask_connected_member(catalog, &request, out)) {
-		err = (catalog->slots ? ask_until_answered : ask_next)(&catalog->cursor, &request, out, complaint);
-		if (err == ERR_OK)
-			keep_connection(catalog);
-	}
+	enum err err = ask_page(&catalog->cursor, &catalog->connection, catalog->slots != NULL, &request, out, complaint);
 	if (err == ERR_OK)
 		err = reply_check(out, CRATON__REPLY__BODY_INVENTORY, complaint);
 	catalog->may_be_stale |= err == ERR_OK && (*out)->may_be_stale;
@@ -73,7 +43,7 @@ enum err catalog_open_inventory(const struct options *options, struct catalog *o
 	out->cursor.index = out->flush.index > out->cursor.index ? out->flush.index : out->cursor.index;
 	err = ask_for_slots(out, complaint); /* the first member may have been behind the others */
 	for (size_t i = 1; err == ERR_OK && out->may_be_stale && i + out->flush.missing < out->admin.config.member_count; i++) {
-		leave_member(out); /* another one may have a majority */
+		ask_leave_member(&out->cursor, &out->connection); /* another one may have a majority */
 		err = ask_for_slots(out, complaint);
 	}
 	return err;

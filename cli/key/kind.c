@@ -1,7 +1,7 @@
 #include "cli/key/kind.h"
+#include "cli/key/object.h"
 #include "wire/encoding/key_types.h"
 #include <string.h>
-#include <time.h>
 
 static const struct key_kind kinds[] = {
 	{ "aes-128", CKK_AES, "AES-128", 16 },
@@ -112,12 +112,10 @@ CK_RV key_kind_store(const struct key_session *session, CK_OBJECT_HANDLE exporta
 
 CK_RV key_kind_switch_on(const struct key_session *session, const struct key_version *version)
 {
-	char today[sizeof(CK_DATE) + 1];
-	struct tm fields;
-	strftime(today, sizeof today, "%Y%m%d", gmtime_r(&(time_t){ time(NULL) }, &fields));
+	CK_DATE today = key_object_format_today();
 	bool is_master = version->type == CKK_AES;
 	CK_ATTRIBUTE template[] = {
-		{ CKA_START_DATE, today, sizeof(CK_DATE) }, ON(is_master ? CKA_ENCRYPT : CKA_SIGN),
+		KEY_ATTRIBUTE(CKA_START_DATE, today), ON(is_master ? CKA_ENCRYPT : CKA_SIGN),
 		KEY_ATTRIBUTE_BOOL(CKA_DECRYPT, is_master || version->type == CKK_RSA), ON(CKA_VERIFY),
 	};
 	return session->p11->C_SetAttributeValue(session->handle, version->handle, template, version->type == CKK_GENERIC_SECRET ? 4 : 3);

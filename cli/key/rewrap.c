@@ -1,4 +1,5 @@
 /* craton key rewrap. The folder of each file is locked (flock) from reading to renaming, as the MariaDB plugin locks it to add a key. */
+#include "base/file.h"
 #include "base/json_output.h"
 #include "cli/key/version_search.h"
 #include "cli/key/wrap_cipher.h"
@@ -69,23 +70,12 @@ static bool copy_extended_attributes(int from, int to)
 	return true;
 }
 
-static bool write_text(int fd, const struct buf *text)
-{
-	for (size_t done = 0; done < text->size;) {
-		ssize_t put = write(fd, text->data + done, text->size - done);
-		if (put < 0)
-			return false;
-		done += (size_t)put;
-	}
-	return true;
-}
-
 static enum err fill_draft(const struct locked_file *file, int draft, const struct buf *text, struct complaint *complaint)
 {
 	if (fchown(draft, file->status.st_uid, file->status.st_gid) != 0)
 		return complain(complaint, ERR_IO, "its owner and group cannot be kept: %s; run this as its owner or as root", strerror(errno));
-	if (!write_text(draft, text) || !copy_extended_attributes(file->fd, draft) || fchmod(draft, file->status.st_mode & ALLPERMS) != 0 || fsync(draft) != 0 ||
-	    renameat(file->folder, DRAFT_NAME, file->folder, file->name) != 0)
+	if (!file_write_all(draft, text->data, text->size) || !copy_extended_attributes(file->fd, draft) || fchmod(draft, file->status.st_mode & ALLPERMS) != 0 ||
+	    fsync(draft) != 0 || renameat(file->folder, DRAFT_NAME, file->folder, file->name) != 0)
 		return complain(complaint, ERR_IO, "it is unchanged, because the new file cannot be written: %s", strerror(errno));
 	return ERR_OK;
 }

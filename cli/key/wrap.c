@@ -1,4 +1,5 @@
 /* craton key wrap and unwrap. The input is read before the PIN is asked for, so that the commands of a pipeline take turns at the terminal. */
+#include "base/file.h"
 #include "cli/key/version_search.h"
 #include "cli/key/wrap_cipher.h"
 #include <errno.h>
@@ -46,11 +47,8 @@ static enum err read_input(size_t size_max, struct secret **out, struct complain
 static enum err write_output(const uint8_t *data, size_t size, struct complaint *complaint)
 {
 	struct stat status;
-	for (ssize_t put = 0; size; data += put, size -= (size_t)put) {
-		if ((put = write(STDOUT_FILENO, data, size)) < 0 && errno != EINTR)
-			return complain(complaint, ERR_IO, "standard output: %s; the output is incomplete", strerror(errno));
-		put = put < 0 ? 0 : put;
-	}
+	if (!file_write_all(STDOUT_FILENO, data, size))
+		return complain(complaint, ERR_IO, "standard output: %s; the output is incomplete", strerror(errno));
 	if (fstat(STDOUT_FILENO, &status) == 0 && S_ISREG(status.st_mode) && fsync(STDOUT_FILENO) != 0 && errno != EINVAL)
 		return complain(complaint, ERR_IO, "standard output: %s; the output may be incomplete", strerror(errno));
 	return ERR_OK;
