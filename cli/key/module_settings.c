@@ -3,6 +3,7 @@
 #include "cli/admin_conf.h"
 #include "cli/learned_members.h"
 #include "cli/slot/slots.h"
+#include "wire/client_config_search.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -34,9 +35,9 @@ static enum err open_client(const char *file, struct admin *client, struct compl
 	return err;
 }
 
-static bool open_application(struct admin *client)
+static bool open_application(const char *file, struct admin *client)
 {
-	return open_client(NULL, client, &(struct complaint){ "" }) == ERR_OK && !has_admin_certificate(client);
+	return open_client(file, client, &(struct complaint){ "" }) == ERR_OK && !has_admin_certificate(client);
 }
 
 static bool redirect_to_socket(struct client_member *member)
@@ -91,18 +92,18 @@ static enum err list_slots(const struct admin *client, Craton__Reply **out, stru
 	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_LIST, complaint) : err;
 }
 
-/* NULL if the file has no [slot]. The preset, slot 1, does not count. */
+/* NULL if the file has no [slot]; `id` is then the preset, slot 1. */
 static const char *find_configured_slot(const struct client_config *config, char id[24])
 {
 	snprintf(id, 24, "%" PRId64, config->slot);
 	return config->slot_label ? config->slot_label : config_find(config->file, "slot", "id", NULL, 0) ? id : NULL;
 }
 
-static const Craton__SlotInfo *find_configured_in_list(const struct client_config *config, const Craton__SlotListReply *list)
+static const Craton__SlotInfo *find_configured_in_list(const struct client_config *config, const Craton__SlotListReply *list, bool takes_preset)
 {
 	char id[24];
 	const char *name = find_configured_slot(config, id);
-	return name ? slot_named(list, name, NULL) : NULL;
+	return name || takes_preset ? slot_named(list, name ? name : id, NULL) : NULL;
 }
 
 /* The serial tells the slots of different clusters apart. */
@@ -118,17 +119,19 @@ static bool sees_slot(const struct admin *client, const Craton__SlotInfo *slot)
 	return is_seen;
 }
 
-static const Craton__SlotInfo *find_application_slot(const Craton__SlotListReply *list)
+static const Craton__SlotInfo *find_application_slot(const Craton__SlotListReply *list, bool takes_preset)
 {
 	struct admin application;
-	const Craton__SlotInfo *slot = open_application(&application) ? find_configured_in_list(&application.config, list) : NULL;
+	const Craton__SlotInfo *slot = open_application(NULL, &application) ? find_configured_in_list(&application.config, list, takes_preset) : NULL;
 	if (slot && !sees_slot(&application, slot))
 		slot = NULL;
 	admin_close(&application);
 	return slot;
 }
 
-static const Craton__SlotInfo *choose_slot(const struct admin *client, const Craton__SlotListReply *list, const char *name, struct complaint *complaint)
+/* A session takes the preset, as the library does: a second slot must not stop a script that unwraps a key at boot. */
+static const Craton__SlotInfo *choose_slot(const struct admin *client, const Craton__SlotListReply *list, const char *name, bool takes_preset,
+                                           struct complaint *complaint)
 {
 	char id[24];
 	const Craton__SlotInfo *slot = NULL;
@@ -140,7 +143,8 @@ static const Craton__SlotInfo *choose_slot(const struct admin *client, const Cra
 	}
 	if (list->n_list == 1)
 		return list->list[0];
-	if (has_admin_certificate(client) && (slot = find_application_slot(list)))
+	slot = has_admin_certificate(client) ? find_application_slot(list, takes_preset) : find_configured_in_list(&client->config, list, takes_preset);
+	if (slot)
 		return slot;
 	if (list->n_list)
 		complain(complaint, ERR_CONFIG, "there are %zu slots, and %s names none; choose one with --slot (`craton slot list`)", list->n_list, client->config.file);
@@ -156,7 +160,7 @@ enum err module_settings_choose_slot(const struct admin *admin, const char *slot
 	enum err err = list_slots(admin, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
-	const Craton__SlotInfo *chosen = choose_slot(admin, reply->slot_list, slot_name, complaint);
+	const Craton__SlotInfo *chosen = choose_slot(admin, reply->slot_list, slot_name, false, complaint);
 	*slot = chosen ? chosen->slot : 0;
 	reply_free(reply);
 	return *slot ? ERR_OK : ERR_NOT_FOUND;
@@ -164,11 +168,24 @@ enum err module_settings_choose_slot(const struct admin *admin, const char *slot
 
 /* ---- a client in place of the administrator */
 
+/* The user's own files count even if $CRATON_CONF names another file, so that the advice below holds in any shell. */
+static bool open_application_for(const Craton__SlotInfo *slot, struct admin *client)
+{
+	struct config_place place;
+	bool is_found = open_application(NULL, client) && sees_slot(client, slot);
+	for (size_t i = 0; !is_found && getenv("CRATON_CONF") && i < CONFIG_PLACES - 1; i++) {
+		admin_close(client);
+		is_found = config_place_look(i, &place, &(struct complaint){ "" }) == ERR_OK && !place.is_foreign && open_application(place.path, client) &&
+		           sees_slot(client, slot);
+	}
+	return is_found;
+}
+
 static enum err replace_administrator(struct module_settings *settings, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	const struct admin *admin = &settings->client;
 	struct admin client;
-	bool is_found = open_application(&client) && sees_slot(&client, slot);
+	bool is_found = open_application_for(slot, &client);
 	if (!is_found) {
 		admin_close(&client);
 		is_found = open_sockets(admin, &client) && sees_slot(&client, slot);
@@ -197,7 +214,7 @@ enum err module_settings_find(const struct options *options, const char *slot_na
 	err = list_slots(&out->client, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
-	const Craton__SlotInfo *slot = choose_slot(&out->client, reply->slot_list, slot_name, complaint);
+	const Craton__SlotInfo *slot = choose_slot(&out->client, reply->slot_list, slot_name, true, complaint);
 	if (slot) {
 		out->slot = slot->slot;
 		snprintf(out->serial, sizeof out->serial, "%s", slot->serial);

@@ -14,11 +14,11 @@ struct module_settings {
 	char serial[KEY_SERIAL_SIZE]; /* empty with slot 0 */
 };
 
-/* `slot_name` is an id or a label. NULL: the slot that the settings name, or the only one. Close `out` after an error, too. */
+/* `slot_name` is an id or a label. NULL: the slot that the settings name, the only one, or slot 1 as for any application. Close `out` after an error, too. */
 enum err module_settings_find(const struct options *options, const char *slot_name, struct module_settings *out, struct complaint *complaint);
 void module_settings_close(struct module_settings *settings);
 /* Points $CRATON_CONF at these settings. For a chosen slot, that is a file in memory, which stays open until the process ends. */
 enum err module_settings_export(const struct module_settings *settings, struct complaint *complaint);
 
-/* The same choice of a slot, for an administrator's request. */
+/* The same choice of a slot, for an administrator's request, but without the last resort of slot 1. */
 enum err module_settings_choose_slot(const struct admin *admin, const char *slot_name, uint32_t *slot, struct complaint *complaint);
