@@ -126,7 +126,7 @@ class Scale(Layers):
         self.step("recover", self.recover, "a", "state")
         self.step("start", lambda: self.start("many", None))
         self.step(f"{TRIED} pairs sign and decrypt", self.try_keys)
-        self.step("key list", self.list_keys)
+        self.step(f"key list, {self.objects // 2:,} pairs", self.list_keys)
         self.step("key list --json", lambda: self.list_keys("--json"))
         self.step("snapshot", lambda: self.craton(*admin[1:], "snapshot"), "a", "state", "snapshots")
         self.step("another node joins", lambda: self.craton("dev", "add", "--dir", self.path("many")), "b", "state")
