@@ -174,6 +174,8 @@ static enum err run_steps(struct creation *creation, struct complaint *complaint
 	for (bool has_ended = false; err == ERR_OK && !has_ended;) {
 		struct key_versions versions;
 		err = version_search(&creation->session, creation->label, creation->run.is_rotation ? VERSIONS_OF_MASTER : VERSIONS_OF_ANY_TYPE, &versions, complaint);
+		if (err == ERR_OK && creation->run.is_rotation)
+			err = version_check_origin(&versions, creation->label, complaint);
 		if (err == ERR_OK) {
 			annotate_versions(creation, &versions);
 			struct version_step step = version_next(&creation->run, &versions);

@@ -276,6 +276,6 @@ void key_describe_print_json(const struct catalog *catalog, const struct found_k
 {
 	json_t *document = json_object(), *list = json_put(document, "keys", json_array());
 	for (size_t i = 0; i < keys->count; i++)
-		json_append(list, key_describe_json(catalog, &(struct found_key){ keys->list[i].parts, keys->list[i].count, state }));
+		json_append(list, key_describe_json(catalog, &(struct found_key){ .parts = keys->list[i].parts, .count = keys->list[i].count, .state = state }));
 	json_print(document);
 }

@@ -7,10 +7,13 @@
 
 /* ---- checks */
 
-static enum err check_key(const struct found_key *key, const struct key_name *name, struct complaint *complaint)
+/* A public key needs no PIN to be made, with any label and id. So its name must not lead to the loss of a private key. */
+static enum err check_key(const struct found_key *key, struct complaint *complaint)
 {
-	if (name->class == CKO_PUBLIC_KEY && key_object_class(&key->parts[0].object) == CKO_PRIVATE_KEY)
-		return complain(complaint, ERR_REFUSED, "the URI names a public key, but a pair is destroyed whole; leave out type=public if you mean the private key, too");
+	const struct key_object *owner = &key->parts[0].object;
+	if (key->is_named_by_part)
+		return complain(complaint, ERR_REFUSED, "this is the name of a public key, but a pair is destroyed whole; to destroy the private key %s too, give its id %s",
+		                key_describe_label(owner).text, key_describe_id(owner, true).text);
 	for (size_t i = 0; i < key->count; i++) {
 		const struct key_object *object = &key->parts[i].object;
 		if (!key->parts[i].is_shared && !attribute_list_bool(&object->attributes, CKA_DESTROYABLE, true))
@@ -110,17 +113,6 @@ static enum err confirm(const struct options *options, const struct key_session 
 
 /* ---- destroying */
 
-/* The same name must find the rest after an interruption, so the parts that have it come last. The halves of a pair follow each other, by which
- * `key list` knows them as one. */
-enum turn { TURN_CERTIFICATES, TURN_OTHER_HALF, TURN_NAMED_HALF, TURN_NAMED_OWNER, TURN_COUNT };
-
-static enum turn find_turn(const struct found_key *key, size_t index)
-{
-	if (!key_object_is_key(&key->parts[index].object))
-		return TURN_CERTIFICATES;
-	return !key->parts[index].is_named ? TURN_OTHER_HALF : index ? TURN_NAMED_HALF : TURN_NAMED_OWNER;
-}
-
 static enum err destroy_object(const struct key_session *session, const struct key_object *object, struct complaint *complaint)
 {
 	CK_RV rv = session->p11->C_DestroyObject(session->handle, object->handle);
@@ -129,26 +121,26 @@ static enum err destroy_object(const struct key_session *session, const struct k
 	return key_explain(rv, complaint, "the %s %s cannot be destroyed", key_describe_class(object), key_describe_label(object).text);
 }
 
+/* The same name must find the rest after an interruption, so the first part comes last. The halves of a pair follow each other, by which `key list`
+ * knows them as one. */
 static enum err destroy_key(const struct key_session *session, const struct found_key *key, bool is_quiet, struct complaint *complaint)
 {
 	const struct key_object *owner = &key->parts[0].object;
 	enum err err = ERR_OK;
-	for (enum turn turn = 0; turn < TURN_COUNT; turn++)
-		for (size_t i = 0; err == ERR_OK && i < key->count; i++)
-			if (!key->parts[i].is_shared && find_turn(key, i) == turn)
-				err = destroy_object(session, &key->parts[i].object, complaint);
+	for (size_t i = key->count; err == ERR_OK && i-- > 0;)
+		if (!key->parts[i].is_shared)
+			err = destroy_object(session, &key->parts[i].object, complaint);
 	if (err == ERR_OK && !is_quiet)
 		printf("Key %s (id %s) is destroyed.\n", key_describe_label(owner).text, key_describe_id(owner, false).text);
 	return err;
 }
 
-static enum err destroy_keys(const struct options *options, const struct key_session *session, const struct key_name *name, struct found_keys *keys,
-                             struct complaint *complaint)
+static enum err destroy_keys(const struct options *options, const struct key_session *session, struct found_keys *keys, struct complaint *complaint)
 {
 	int64_t period_ms = 0;
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
-		err = check_key(&keys->list[i], name, complaint);
+		err = check_key(&keys->list[i], complaint);
 	if (err == ERR_OK)
 		err = read_grace_period(session, &period_ms, complaint);
 	if (err != ERR_OK)
@@ -177,7 +169,7 @@ int key_destroy_run(const struct options *options)
 	if (err == ERR_OK)
 		err = key_lookup(&catalog, &search, &keys, &complaint);
 	if (err == ERR_OK)
-		err = destroy_keys(options, &catalog.session, &name, &keys, &complaint);
+		err = destroy_keys(options, &catalog.session, &keys, &complaint);
 	if (err == ERR_OK && options->json)
 		key_describe_print_json(&catalog, &keys, KEY_DESTROYED);
 	found_keys_finish(&keys);

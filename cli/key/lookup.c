@@ -78,11 +78,21 @@ enum err key_lookup_relatives(struct catalog *catalog, const struct key_object *
 	return catalog_walk(catalog, &query, visit, context, complaint);
 }
 
+/* The newest version is the one that version_find_newest chooses. */
 static enum err note_version(void *context, struct key_object *object, struct complaint *complaint)
 {
 	struct version_cache *cache = context;
+	uint32_t version = key_object_version(object);
 	(void)complaint;
-	cache->has_versions |= key_object_shares_versions(&cache->sample, object) && key_object_version(object) && !key_object_is_pending(object);
+	if (!key_object_shares_versions(&cache->sample, object) || !version || key_object_is_pending(object))
+		return ERR_OK;
+	cache->has_versions = true;
+	bool is_newer = version > cache->newest.version || (version == cache->newest.version && object->place < cache->newest.place);
+	if (is_newer && attribute_list_bool(&object->attributes, CKA_ENCRYPT, false)) {
+		cache->newest.version = version;
+		cache->newest.place = object->place;
+		cache->newest.id = object->id;
+	}
 	return ERR_OK;
 }
 
@@ -114,14 +124,17 @@ static enum key_state judge_state(const struct found_key *key)
 	return owner->history && owner->history->retired ? KEY_RETIRED : KEY_ACTIVE;
 }
 
+/* Only the other versions show that a key is version 0, or that one which still encrypts has been superseded. An interrupted rotation and an undelete
+ * leave such a version. Other programs' keys that encrypt cost no search, since a slot may have millions. */
 enum err key_lookup_state(struct catalog *catalog, struct found_key *key, struct version_cache *cache, struct complaint *complaint)
 {
 	const struct key_object *owner = &key->parts[0].object;
+	uint32_t version = key_object_version(owner);
 	key->state = judge_state(key);
-	if (owner->is_destroyed || !key_object_is_master(owner) || key_object_version(owner) || found_key_is_producing(key) || key_object_has_ended(owner))
+	if (owner->is_destroyed || !key_object_is_master(owner) || (version ? key->state != KEY_ACTIVE : found_key_is_producing(key) || key_object_has_ended(owner)))
 		return ERR_OK;
-	enum err err = look_for_versions(catalog, owner, cache, complaint); /* only they show that it is version 0 */
-	if (cache->has_versions)
+	enum err err = look_for_versions(catalog, owner, cache, complaint);
+	if (version ? cache->newest.version >= version && !id_equal(&cache->newest.id, &owner->id) : cache->has_versions)
 		key->state = KEY_OLD;
 	return err;
 }
@@ -178,7 +191,11 @@ static enum err add_owner(void *context, struct key_object *object, struct compl
 	if (key_object_class(object) != CKO_PRIVATE_KEY || !key_object_owns(object, lookup->orphan))
 		return ERR_OK;
 	lookup->has_owner = true;
-	return lookup->keys->count < KEY_MATCHES_MAX ? add_key(lookup->keys, object, complaint) : ERR_OK;
+	size_t count = lookup->keys->count;
+	enum err err = count < KEY_MATCHES_MAX ? add_key(lookup->keys, object, complaint) : ERR_OK;
+	if (lookup->keys->count > count)
+		lookup->keys->list[count].is_named_by_part = true;
+	return err;
 }
 
 static bool is_owned(const struct found_keys *keys, const struct key_object *part)
@@ -242,6 +259,22 @@ static enum err keep_version(struct found_keys *keys, const char *text, struct c
 	return ERR_OK;
 }
 
+/* A client without the PIN may give a public object the same label. */
+static void drop_public_namesakes(struct found_keys *keys)
+{
+	size_t kept = 0;
+	bool has_versions = false;
+	for (size_t i = 0; i < keys->count; i++)
+		has_versions |= key_object_is_master(&keys->list[i].parts[0].object) && key_object_version(&keys->list[i].parts[0].object);
+	for (size_t i = 0; i < keys->count; i++) {
+		if (!has_versions || attribute_list_bool(&keys->list[i].parts[0].object.attributes, CKA_PRIVATE, false))
+			keys->list[kept++] = keys->list[i];
+		else
+			finish_key(&keys->list[i]);
+	}
+	keys->count = kept;
+}
+
 /* A label that was created again after its key was destroyed. The keys are sorted. */
 static bool has_repeated_version(const struct found_keys *keys)
 {
@@ -282,23 +315,6 @@ static enum err mark_shared_parts(void *context, struct key_object *object, stru
 	return ERR_OK;
 }
 
-static bool has_part(const struct key_object *object, CK_ATTRIBUTE_TYPE type, const struct name_part *part)
-{
-	struct bytes value = key_object_bytes(object, type);
-	return !part->is_set || (value.size == part->size && memcmp(value.data, part->data, part->size) == 0);
-}
-
-static bool has_name(const struct key_object *object, const struct key_name *name)
-{
-	if (!key_object_is_key(object) || (name->class != KEY_CLASS_ANY && name->class != key_object_class(object)))
-		return false;
-	for (const struct key_filter *filter = name->filters; filter < name->filters + name->filter_count; filter++)
-		if (has_part(object, CKA_LABEL, &filter->label) && has_part(object, CKA_ID, &filter->id) &&
-		    (id_is_zero(&filter->object) || id_equal(&filter->object, &object->id)))
-			return true;
-	return false;
-}
-
 static int compare_parts(const void *a, const void *b)
 {
 	const struct key_object *first = &((const struct key_member *)a)->object, *second = &((const struct key_member *)b)->object;
@@ -316,8 +332,6 @@ static enum err complete_key(const struct lookup *lookup, struct found_key *key,
 	qsort(key->parts + 1, key->count - 1, sizeof *key->parts, compare_parts);
 	if (err == ERR_OK && key->count > 1)
 		err = key_lookup_relatives(lookup->catalog, &owner, 0, mark_shared_parts, key, complaint);
-	for (size_t i = 0; i < key->count; i++)
-		key->parts[i].is_named = has_name(&key->parts[i].object, lookup->search->name);
 	return err;
 }
 
@@ -387,6 +401,8 @@ static enum err find_keys(struct lookup *lookup, struct complaint *complaint)
 		err = adopt_others(lookup, false, complaint);
 	if (err == ERR_OK && version && !wants_all_versions(lookup->search))
 		err = keep_version(lookup->keys, version, complaint);
+	else if (err == ERR_OK && wants_all_versions(lookup->search))
+		drop_public_namesakes(lookup->keys);
 	return err;
 }
 

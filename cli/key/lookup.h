@@ -9,7 +9,6 @@ enum key_state { KEY_ACTIVE, KEY_OLD, KEY_PENDING, KEY_RETIRED, KEY_DESTROYED };
 
 struct key_member {
 	struct key_object object;
-	bool is_named;  /* the name that was looked up is this object's */
 	bool is_shared; /* it also belongs to another key, which has the same CKA_ID */
 };
 
@@ -17,6 +16,7 @@ struct found_key {
 	struct key_member *parts; /* the secret or private key, if there is one; then public keys; then certificates */
 	size_t count;
 	enum key_state state;
+	bool is_named_by_part; /* the name that was looked up is not the private key's */
 };
 /* Whether one of its own parts makes ciphertexts, wraps or signatures. */
 bool found_key_is_producing(const struct found_key *key);
@@ -39,10 +39,15 @@ struct key_search {
  * printed on stderr. Finish `out` after an error, too. */
 enum err key_lookup(struct catalog *catalog, const struct key_search *search, struct found_keys *out, struct complaint *complaint);
 
-/* Whether the label that was looked at last has versions of a master key. All zero at first. */
+/* The versions of the master key whose label was looked at last. All zero at first. */
 struct version_cache {
 	struct key_object sample;
 	bool has_versions;
+	struct {
+		uint32_t version; /* 0: none encrypts */
+		uint64_t place;
+		struct id id;
+	} newest;
 };
 /* Sets key->state. Finish cache->sample afterwards. */
 enum err key_lookup_state(struct catalog *catalog, struct found_key *key, struct version_cache *cache, struct complaint *complaint);

@@ -47,7 +47,7 @@ bool key_name_fits_slot(const struct key_name *name, CK_SLOT_ID slot_id, const c
 
 /* A template for C_FindObjectsInit. It points into itself and into the name. */
 struct key_template {
-	CK_ATTRIBUTE attributes[4];
+	CK_ATTRIBUTE attributes[5]; /* one is left for the caller */
 	CK_ULONG count;
 	CK_OBJECT_CLASS class;
 	char unique_id[ID_TEXT_SIZE];

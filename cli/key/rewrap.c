@@ -25,6 +25,15 @@ struct locked_file {
 
 /* ---- the old file */
 
+static bool lock_folder(const struct locked_file *file)
+{
+	if (flock(file->folder, LOCK_EX | LOCK_NB) == 0)
+		return true;
+	if (errno == EWOULDBLOCK)
+		fprintf(stderr, "craton: waiting for another process, which has locked the folder %s/\n", file->folder_path);
+	return flock(file->folder, LOCK_EX) == 0;
+}
+
 static enum err lock_file(const char *path, struct locked_file *file, struct complaint *complaint)
 {
 	if (!realpath(path, file->folder_path))
@@ -33,7 +42,7 @@ static enum err lock_file(const char *path, struct locked_file *file, struct com
 	*slash = '\0';
 	file->name = slash + 1;
 	file->folder = open(*file->folder_path ? file->folder_path : "/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (file->folder < 0 || flock(file->folder, LOCK_EX) != 0)
+	if (file->folder < 0 || !lock_folder(file))
 		return complain(complaint, ERR_IO, "its folder cannot be locked: %s", strerror(errno));
 	file->fd = openat(file->folder, file->name, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
 	if (file->fd < 0 || fstat(file->fd, &file->status) != 0)

@@ -121,7 +121,7 @@ enum err key_label_check(const char *label, struct complaint *complaint)
 		if ((unsigned char)*at < ' ' || *at == 0x7f)
 			return complain(complaint, ERR_CONFIG, "the label \"%s\" has a control character; remove it", label);
 	if (strncasecmp(label, "pkcs11:", strlen("pkcs11:")) == 0)
-		return complain(complaint, ERR_CONFIG, "%s is a URI; give the new key a plain label, and choose the slot with --slot", label);
+		return complain(complaint, ERR_CONFIG, "the label is a URI; give the new key a plain label, and choose the slot with --slot");
 	return ERR_OK;
 }
 

@@ -86,6 +86,17 @@ enum err version_search(const struct key_session *session, const char *label, en
 	return key_explain(rv, complaint, "the keys with the label \"%s\" cannot be read", label);
 }
 
+enum err version_check_origin(const struct key_versions *versions, const char *label, struct complaint *complaint)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < versions->count; i++)
+		count += versions->list[i].state == VERSION_ON && !versions->list[i].number;
+	if (count < 2)
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG, "%zu keys from other programs encrypt under the label \"%s\", and a master key needs a label of its own; "
+	                "`craton key create` makes one, or retire all but one by their ids (`craton key list`)", count, label);
+}
+
 enum err version_explain_missing(const struct key_session *session, const char *label, struct complaint *complaint)
 {
 	struct key_versions masters = { .list = NULL }, all = { .list = NULL };
@@ -126,6 +137,7 @@ static enum err collect_label(const struct key_session *session, const struct ke
 	struct name_part next;
 	bool is_ambiguous = false;
 	key_name_fill_template(name, filter, &template);
+	template.attributes[template.count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true);
 	CK_RV rv = key_session_find(session, template.attributes, template.count, &found);
 	for (size_t i = 0; rv == CKR_OK && !is_ambiguous && i < found.count; i++) {
 		rv = version_read_label(session, found.list[i], &next);
@@ -153,7 +165,7 @@ static enum err resolve_label(const struct key_session *session, const struct ke
 	if (err == ERR_OK && !label->is_set && is_label)
 		*label = first->label;
 	if (err == ERR_OK && !label->is_set)
-		return complain(complaint, ERR_NOT_FOUND, "slot %lu \"%s\" has no key of this name; `craton key list` shows its keys", session->slot, session->slot_label);
+		return complain(complaint, ERR_NOT_FOUND, "slot %lu \"%s\" has no master key of this name; `craton key list` shows its keys", session->slot, session->slot_label);
 	if (err == ERR_OK && (!label->size || strlen(label->data) != label->size))
 		return complain(complaint, ERR_CONFIG, "this key has no label that is a text; the versions of a master key are known by their label");
 	return err;

@@ -14,6 +14,8 @@ enum version_scope {
 /* out->list is the caller's, also after an error. */
 enum err version_search(const struct key_session *session, const char *label, enum version_scope scope, struct key_versions *out,
                         struct complaint *complaint);
+/* ERR_CONFIG if several keys that other programs made encrypt under this label. They have no order, and may serve different applications. */
+enum err version_check_origin(const struct key_versions *versions, const char *label, struct complaint *complaint);
 /* Why the label has no master key, or none that wraps. ERR_NOT_FOUND, or the error of a search. */
 enum err version_explain_missing(const struct key_session *session, const char *label, struct complaint *complaint);
 

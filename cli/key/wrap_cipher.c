@@ -115,6 +115,8 @@ static enum err find_newest(const struct key_session *session, const char *label
 	enum err err = version_search(session, label, VERSIONS_THAT_WRAP, &versions, complaint);
 	const struct key_version *newest = err == ERR_OK ? version_find_newest(&versions) : NULL;
 	*out = newest ? *newest : (struct key_version){ .handle = 0 };
+	if (newest && !newest->number)
+		err = version_check_origin(&versions, label, complaint);
 	free(versions.list);
 	if (err != ERR_OK)
 		return err;

@@ -86,6 +86,9 @@ static void add_samples(void)
 		{ .label = "twin", .class = CKO_PRIVATE_KEY, .id = "\x01", 1, .use = CKA_SIGN, .modulus = "B" },
 		{ .label = "peer", .class = CKO_PUBLIC_KEY, .id = "\xca\xfe", 2, .use = CKA_VERIFY },
 		{ .label = "cafe", .class = CKO_SECRET_KEY, .id = "", .use = CKA_DECRYPT, .end_date = "20200101" },
+		{ .label = "twice", .class = CKO_SECRET_KEY, .id = VERSION_ID("\1"), .use = CKA_ENCRYPT },
+		{ .label = "twice", .class = CKO_SECRET_KEY, .id = VERSION_ID("\2"), .use = CKA_ENCRYPT },
+		{ .label = "twice", .class = CKO_SECRET_KEY, .id = VERSION_ID("\2"), .use = CKA_ENCRYPT },
 		{ .label = "note", .class = CKO_DATA, .id = "" },
 		{ .label = "a\n\x1b[2J", .class = CKO_SECRET_KEY, .id = "\x02", 1, .use = CKA_DERIVE, .slot = 2 },
 	};
@@ -193,6 +196,12 @@ static void versions_of_a_master_key_must_be_asked_for(void)
 	CU_ASSERT_STRING_EQUAL(look_up("web", "0"), err_name(ERR_NOT_FOUND));
 }
 
+static void only_the_newest_of_several_encrypting_versions_is_active(void)
+{
+	CU_ASSERT_STRING_EQUAL(look_up("twice", "all"), "twice:old twice:active twice:old ");
+	CU_ASSERT_STRING_EQUAL(look_up("twice", "1"), "twice:old ");
+}
+
 static void invalid_uri_is_refused_without_repeating_it(void)
 {
 	static const char *const uris[] = {
@@ -251,7 +260,8 @@ static void list_has_each_key_once_although_a_member_fails(void)
 		append_text(json_string_value(json_object_get(key, "label")), ":");
 		append_text(json_string_value(json_object_get(key, "state")), " ");
 	}
-	CU_ASSERT_STRING_EQUAL(text, "db:old db:old web:active db:active db:pending twin:active peer:active cafe:retired a\n\x1b[2J:active gone:destroyed ");
+	CU_ASSERT_STRING_EQUAL(text, "db:old db:old web:active db:active db:pending twin:active peer:active cafe:retired "
+	                             "twice:old twice:active twice:old a\n\x1b[2J:active gone:destroyed ");
 	CU_ASSERT_NOT_EQUAL(pages_of_b, 0);
 	json_decref(document);
 }
@@ -272,5 +282,6 @@ static void closed_pipe_ends_the_list_but_a_full_disk_fails_it(void)
 }
 
 TESTS_WITH("key lookup", set_up, tear_down, SAY(pair_is_found_whole_without_the_parts_of_another_key), SAY(name_of_several_keys_is_refused),
-           SAY(versions_of_a_master_key_must_be_asked_for), SAY(invalid_uri_is_refused_without_repeating_it),
+           SAY(versions_of_a_master_key_must_be_asked_for), SAY(only_the_newest_of_several_encrypting_versions_is_active),
+           SAY(invalid_uri_is_refused_without_repeating_it),
            SAY(list_has_each_key_once_although_a_member_fails), SAY(label_stays_text_in_the_table), SAY(closed_pipe_ends_the_list_but_a_full_disk_fails_it))

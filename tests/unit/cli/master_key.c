@@ -2,6 +2,8 @@
 #include "cli/key/escrow.h"
 #include "cli/key/wrapped_file.h"
 #include "tests/check.h"
+#include <stdlib.h>
+#include <unistd.h>
 
 /* ---- a model of a slot and of the runs that work on it. A run that is never scheduled again has crashed. */
 
@@ -319,7 +321,50 @@ static void weak_escrow_key_is_refused(void)
 	CHECK_EQUAL(parse_rsa(ESCROW_BITS_MAX + 8, 1, &recipient), ERR_CONFIG);
 }
 
+static CK_RV accept_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *out)
+{
+	(void)template;
+	*out = session + count;
+	return CKR_OK;
+}
+
+static CK_RV accept_destruction(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
+{
+	(void)session;
+	(void)object;
+	return CKR_OK;
+}
+
+static CK_RV wrap_only_with_sha256(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE recipient, CK_OBJECT_HANDLE key, CK_BYTE *out,
+                                   CK_ULONG *size)
+{
+	const CK_RSA_PKCS_OAEP_PARAMS *oaep = mechanism->pParameter;
+	(void)session;
+	(void)recipient;
+	(void)key;
+	memset(out, 1, *size = 256);
+	return oaep->hashAlg == CKM_SHA256 && oaep->mgf == CKG_MGF1_SHA256 ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
+}
+
+static void escrow_file_names_sha256_if_the_token_refuses_sha1(void)
+{
+	static CK_FUNCTION_LIST token = { .C_CreateObject = accept_object, .C_DestroyObject = accept_destruction, .C_WrapKey = wrap_only_with_sha256 };
+	static struct escrow escrow = { .folder = "/tmp/craton-escrow-XXXXXX" };
+	static const struct key_session session = { .p11 = &token };
+	struct escrow_file file = { .hash = "" };
+	struct key_id id = version_id_create(1);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(escrow.folder));
+	CHECK_EQUAL(parse_rsa(2048, 1, &escrow.recipient), ERR_OK);
+	CHECK_EQUAL(escrow_write_file(&escrow, &session, 1, "../master", &id, NULL), ERR_OK);
+	CU_ASSERT_TRUE(escrow_find_file(&escrow, "../master", &id, &file));
+	CU_ASSERT_STRING_EQUAL(file.hash, "sha256");
+	CU_ASSERT_PTR_NOT_NULL(strstr(file.path, "/___master-636b00000001"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(file.path, ".sha256.escrow"));
+	escrow_remove_file(&escrow, "../master", &id);
+	CHECK_EQUAL(rmdir(escrow.folder), 0);
+}
+
 TESTS("cli master key", SAY(three_rotations_leave_one_newest_version), SAY(rotations_are_safe_when_versions_change_during_a_search),
       SAY(rotation_with_escrow_ends_with_its_own_file), SAY(one_of_several_creations_succeeds), SAY(rotation_keeps_the_escrow_unless_told),
       SAY(rotation_destroys_no_version_that_had_a_use), SAY(wrapped_file_survives_an_editor), SAY(damaged_file_is_refused_with_its_reason),
-      SAY(weak_escrow_key_is_refused))
+      SAY(weak_escrow_key_is_refused), SAY(escrow_file_names_sha256_if_the_token_refuses_sha1))
