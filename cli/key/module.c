@@ -22,7 +22,7 @@ static const struct reason {
 	REASON(CKR_DEVICE_ERROR, NO_SERVICE),
 	REASON(CKR_DEVICE_REMOVED, NO_SERVICE),
 	REASON(CKR_TOKEN_NOT_PRESENT, NO_SERVICE),
-	REASON(CKR_FUNCTION_FAILED, "the library or the token gave no reason", "`craton doctor` may find the cause"),
+	REASON(CKR_FUNCTION_FAILED, "a change found no majority, or a token failed", "see `craton status` or `craton doctor`, then repeat the command"),
 	REASON(CKR_GENERAL_ERROR, "the library or the token gave no reason", "CRATON_DEBUG=stderr shows the library's log"),
 	REASON(CKR_HOST_MEMORY, "out of memory", NULL),
 	REASON(CKR_SLOT_ID_INVALID, "the slot does not exist, or its access list does not admit this client", "`craton doctor` shows the slots that it sees"),
