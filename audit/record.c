@@ -1,5 +1,6 @@
 #include "audit/record.h"
 #include "base/escape.h"
+#include "wire/cryptoki.h"
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -80,12 +81,26 @@ static char *bound_text(char *out, size_t out_size, const char *text)
 	return out;
 }
 
+/* A socket that takes both families reports an IPv4 client as [::ffff:192.0.2.7]. */
+static char *bound_origin(char out[AUDIT_NAME_SIZE], const char *origin)
+{
+	static const char prefix[] = "[::ffff:";
+	bound_text(out, AUDIT_NAME_SIZE, origin);
+	char *address = out + strlen(prefix);
+	char *end = strncmp(out, prefix, strlen(prefix)) == 0 ? address + strspn(address, "0123456789.") : NULL;
+	if (end && *end == ']') {
+		memmove(end, end + 1, strlen(end));
+		memmove(out, address, strlen(address) + 1);
+	}
+	return out;
+}
+
 Craton__AuditRecord audit_bound_record(const Craton__AuditRecord *record, struct audit_fields *fields)
 {
 	Craton__AuditRecord out = *record;
 	out.base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&craton__audit_record__descriptor);
 	out.client = bound_text(fields->client, sizeof fields->client, record->client);
-	out.origin = bound_text(fields->origin, sizeof fields->origin, record->origin);
+	out.origin = bound_origin(fields->origin, record->origin);
 	out.program = bound_text(fields->program, sizeof fields->program, record->program);
 	out.node = bound_text(fields->node, sizeof fields->node, record->node);
 	out.action = bound_text(fields->action, sizeof fields->action, record->action);
@@ -120,6 +135,15 @@ void audit_detail_add_hex(struct audit_detail *detail, const char *prefix, const
 	audit_detail_add(detail, "%s", prefix);
 	for (size_t i = 0; i < size; i++)
 		audit_detail_add(detail, "%02x", data[i]);
+}
+
+const char *audit_describe_class(uint64_t class)
+{
+	static const char *const texts[] = {
+		[CKO_DATA] = "class=data", [CKO_CERTIFICATE] = "class=certificate", [CKO_PUBLIC_KEY] = "class=public-key",
+		[CKO_PRIVATE_KEY] = "class=private-key", [CKO_SECRET_KEY] = "class=secret-key",
+	};
+	return class < sizeof texts / sizeof *texts ? texts[class] : "class=other";
 }
 
 /* ------------------------------------------------------------------ the hash */

@@ -36,6 +36,8 @@ struct audit_detail {
 void audit_detail_begin(struct audit_detail *detail);
 void audit_detail_add(struct audit_detail *detail, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void audit_detail_add_hex(struct audit_detail *detail, const char *prefix, const uint8_t *data, size_t size);
+/* The first word in the detail of a creation, by CKA_CLASS: "class=private-key". */
+const char *audit_describe_class(uint64_t class);
 
 /* The memory of a record's bounded fields. */
 struct audit_fields {

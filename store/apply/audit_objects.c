@@ -25,16 +25,6 @@ static uint64_t get_class(const Craton__Object *object)
 	return attribute_list_ulong(&attributes, CKA_CLASS, CKO_VENDOR_DEFINED);
 }
 
-static const char *describe_class(const Craton__Object *object)
-{
-	static const char *const texts[] = {
-		[CKO_DATA] = "class=data", [CKO_CERTIFICATE] = "class=certificate", [CKO_PUBLIC_KEY] = "class=public-key",
-		[CKO_PRIVATE_KEY] = "class=private-key", [CKO_SECRET_KEY] = "class=secret-key",
-	};
-	uint64_t class = get_class(object);
-	return class < sizeof texts / sizeof *texts ? texts[class] : "class=other";
-}
-
 enum err audit_record_creation(struct directory *directory, const Craton__ObjectCreated *event, const char *outcome)
 {
 	const Craton__EventSource *source = directory->source;
@@ -43,7 +33,7 @@ enum err audit_record_creation(struct directory *directory, const Craton__Object
 	for (size_t i = 0; err == ERR_OK && i < event->n_objects; i++) {
 		struct audit_detail detail;
 		change.object = event->objects[i];
-		change.detail = describe_class(change.object);
+		change.detail = audit_describe_class(get_class(change.object));
 		if (source && source->detail[0]) {
 			audit_detail_begin(&detail);
 			audit_detail_add(&detail, "%s %s", change.detail, source->detail);

@@ -177,6 +177,19 @@ static void texts_are_printable_bounded_and_distinct(void)
 	CU_ASSERT_STRING_EQUAL(again, text);
 }
 
+static void an_ipv4_origin_is_recorded_without_its_ipv6_form(void)
+{
+	static const char *const cases[][2] = {
+		{ "[::ffff:192.0.2.7]:39674", "192.0.2.7:39674" }, { "[::ffff:192.0.2.7]", "192.0.2.7" }, { "[::ffff:0:1]:5", "[::ffff:0:1]:5" }, { "[::1]:5", "[::1]:5" },
+	};
+	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
+	struct audit_fields fields;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		record.origin = (char *)(uintptr_t)cases[i][0];
+		CU_ASSERT_STRING_EQUAL(audit_bound_record(&record, &fields).origin, cases[i][1]);
+	}
+}
+
 static void nothing_is_recorded_before_the_gate_opens(void)
 {
 	world_begin_with_slot(&world);
@@ -496,7 +509,8 @@ static void a_restored_chain_goes_on_from_the_backups_head(void)
 	end_world();
 }
 
-TESTS("audit", SAY(hash_of_a_record_never_changes), SAY(texts_are_printable_bounded_and_distinct), SAY(nothing_is_recorded_before_the_gate_opens),
+TESTS("audit", SAY(hash_of_a_record_never_changes), SAY(texts_are_printable_bounded_and_distinct), SAY(an_ipv4_origin_is_recorded_without_its_ipv6_form),
+	SAY(nothing_is_recorded_before_the_gate_opens),
       SAY(each_change_of_an_object_has_one_record), SAY(objects_are_recorded_when_they_go_with_their_slot),
       SAY(a_client_without_a_login_adds_no_record_by_failing), SAY(administration_is_recorded_and_bookkeeping_is_not),
       SAY(queries_find_a_key_in_complete_and_open_blocks), SAY(queries_select_by_client_action_and_slot), SAY(uses_never_push_out_changes),
