@@ -312,7 +312,7 @@ static enum err send_mutation(struct ask_cursor *cursor, Craton__Request *reques
 enum err ask_any(const struct admin *admin, const Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__Request copy = *request;
-	return send_request(&(struct ask_cursor){ .admin = admin }, &copy, 0, out, complaint);
+	return send_request(&(struct ask_cursor){ .admin = admin, .first = admin->first_member }, &copy, 0, out, complaint);
 }
 
 enum err ask_mutation(const struct admin *admin, Craton__Request *request, struct complaint *complaint)
@@ -343,11 +343,13 @@ enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct co
 	Craton__MemberListRequest body;
 	Craton__Request request = make_list_request(&body);
 	Craton__Reply *reply = NULL;
-	enum err err = ask_any(admin, &request, &reply, complaint);
+	struct ask_cursor cursor = { .admin = admin, .first = admin->first_member };
+	enum err err = ask_next(&cursor, &request, &reply, complaint);
 	if (err == ERR_OK)
 		err = reply_check(&reply, CRATON__REPLY__BODY_MEMBER_LIST, complaint);
 	if (err == ERR_OK && learned_members_are_wanted(admin))
 		learned_members_replace(admin, reply->member_list);
+	admin->first_member = cursor.first < admin->config.member_count ? cursor.first : 0;
 	if (out)
 		*out = reply;
 	else

@@ -19,6 +19,7 @@ struct admin_cluster {
 struct admin {
 	struct client_config config; /* its members are those of the file, then the learned ones */
 	size_t learned_count;
+	size_t first_member;     /* in config.members: it has answered admin_learn_members, so ask_any begins there */
 	struct tls *tls;         /* NULL if every member is on a Unix socket */
 	struct admin_cluster *cluster;
 	bool is_auditor;         /* the certificate is of the role `auditor` */

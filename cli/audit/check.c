@@ -70,16 +70,23 @@ void check_begin(struct export_check *check, const struct audit_head *head, cons
 	}
 }
 
-/* Whether the head goes on after record `number` from where the chain stands. */
-static bool is_jump_in_head(const struct export_check *check, size_t chain, uint64_t number)
+static bool is_before_head(const struct export_check *check, size_t chain, uint64_t number)
 {
 	const struct head_chain *head = get_spans(check, chain);
-	const struct chain_check *state = &check->chains[chain];
-	if (!state->has_begun && head->count && number < head->spans[0].first)
-		return true;
-	for (size_t i = 0; i + 1 < head->count; i++)
-		if (head_span_ends_at(&head->spans[i], state->end.last, state->end.hash) && head->spans[i + 1].first == number + 1)
+	return !check->chains[chain].has_begun && head->count && number < head->spans[0].first;
+}
+
+/* True if the head goes on after record `number` from where the chain stands. Each of its gaps and forks confirms one notice. */
+static bool enter_next_span(struct export_check *check, size_t chain, uint64_t number)
+{
+	const struct head_chain *head = get_spans(check, chain);
+	struct chain_check *state = &check->chains[chain];
+	for (size_t i = state->span; i + 1 < head->count; i++) {
+		if (head_span_ends_at(&head->spans[i], state->end.last, state->end.hash) && head->spans[i + 1].first == number + 1) {
+			state->span = i + 1;
 			return true;
+		}
+	}
 	return false;
 }
 
@@ -98,7 +105,8 @@ static enum err check_notice(struct export_check *check, const struct export_lin
 {
 	const Craton__AuditRecord *notice = &line->record;
 	struct chain_check *state = &check->chains[notice->chain];
-	bool is_gap = line->type == LINE_GAP, is_confirmed = is_jump_in_head(check, notice->chain, notice->number);
+	bool is_gap = line->type == LINE_GAP;
+	bool is_confirmed = enter_next_span(check, notice->chain, notice->number) || (is_gap && is_before_head(check, notice->chain, notice->number));
 	bool fits = is_gap ? notice->count && state->end.last + notice->count == notice->number : notice->number + notice->count == state->end.last;
 	if (!fits && (state->has_begun || !check->allows_gaps))
 		return complain_at(complaint, place, "the notice does not fit after record %" PRIu64 " of %s: it was changed or added, or records before it are missing",
@@ -122,12 +130,12 @@ static enum err check_notice(struct export_check *check, const struct export_lin
 /* The first record of a chain in the files, if it is not number 1 and no notice comes before it. */
 static enum err check_start(struct export_check *check, const Craton__AuditRecord *record, struct line_place place, struct complaint *complaint)
 {
-	if (!is_jump_in_head(check, record->chain, record->number - 1)) {
-		if (!check->allows_gaps)
-			return complain_at(complaint, place, "%s begins with record %" PRIu64 ": earlier ones were removed or moved. If they are in other files, name "
-			                   "those first, or give the head from before this file with --after", audit_chain_name(record->chain), record->number);
-		check->chains[record->chain].missing += record->number - 1;
-	}
+	struct chain_check *state = &check->chains[record->chain];
+	bool is_confirmed = is_before_head(check, record->chain, record->number - 1);
+	if (!is_confirmed && !check->allows_gaps)
+		return complain_at(complaint, place, "%s begins with record %" PRIu64 ": earlier ones were removed or moved. If they are in other files, name "
+		                   "those first, or give the head from before this file with --after", audit_chain_name(record->chain), record->number);
+	*(is_confirmed ? &state->pruned : &state->missing) += record->number - 1;
 	move_end(check, record->chain, record->number - 1, record->previous.data, place);
 	return ERR_OK;
 }

@@ -14,6 +14,7 @@ struct chain_check {
 	struct head_span end;                         /* `last` and `hash`: the next record continues here */
 	struct line_place place;                      /* of the chain's last line; file NULL: there was none */
 	bool has_begun;                               /* a record or the starting head has fixed `end` */
+	size_t span;                                  /* the head's span that the last notice has begun */
 	bool is_reached[HEAD_SPANS_MAX];              /* for each span of the head */
 	struct line_place mismatches[HEAD_SPANS_MAX]; /* the line that has a span's last number, with another hash */
 	uint64_t first;                               /* the number of the first pending record */

@@ -110,7 +110,7 @@ json_t *line_to_json(enum line_type type, const Craton__AuditRecord *record)
 }
 
 /* Spreadsheets skip blanks and quotes before a formula, and some take the full-width signs too. */
-static bool needs_guard(const char *text)
+bool line_needs_guard(const char *text)
 {
 	static const char *const wide_signs[] = { "\uff1d", "\uff0b", "\uff0d", "\uff20" };
 	for (size_t i = 0; i < sizeof wide_signs / sizeof *wide_signs; i++)
@@ -125,7 +125,7 @@ static void write_cell(FILE *out, const char *text)
 	if (is_quoted)
 		fputc('"', out);
 	for (const char *at = text; *at; at++) {
-		if ((at == text || at[-1] == ';') && needs_guard(at))
+		if ((at == text || at[-1] == ';') && line_needs_guard(at))
 			fputc(CSV_GUARD, out);
 		if (*at == '"')
 			fputc('"', out);

@@ -150,26 +150,40 @@ static bool is_line_end(const char *at)
 	return !at[strspn(at, "\r\n")];
 }
 
+/* The hash does not cover the guards, so they must be exactly those that an export writes. */
+static bool remove_guards(const char *text, char cell[CELL_SIZE])
+{
+	size_t size = 0;
+	for (bool is_start = true; *text; is_start = *text++ == ';') {
+		bool is_guarded = is_start && *text == CSV_GUARD;
+		text += is_guarded;
+		if (size + 1 == CELL_SIZE || (is_start && is_guarded != line_needs_guard(text)))
+			return false;
+		cell[size++] = *text;
+	}
+	cell[size] = '\0';
+	return true;
+}
+
 /* Moves *at to the separator or the end of the line. */
 static bool read_cell(const char **at, const char *separators, char cell[CELL_SIZE])
 {
 	const char *next = *at;
-	bool is_quoted = *next == '"', may_be_guard = true;
+	char text[2 * CELL_SIZE];
+	bool is_quoted = *next == '"';
 	size_t size = 0;
 	for (next += is_quoted; !is_line_end(next) && (is_quoted || !strchr(separators, *next)); next++) {
 		if (is_quoted && *next == '"' && *++next != '"') {
 			is_quoted = false;
 			break;
 		}
-		if (size + 1 == CELL_SIZE)
+		if (size + 1 == sizeof text)
 			return false;
-		if (!may_be_guard || *next != CSV_GUARD)
-			cell[size++] = *next;
-		may_be_guard = *next == ';';
+		text[size++] = *next;
 	}
-	cell[size] = '\0';
+	text[size] = '\0';
 	*at = next;
-	return !is_quoted;
+	return !is_quoted && remove_guards(text, cell);
 }
 
 static bool has_titles(const struct export_line *line)
@@ -192,7 +206,7 @@ static enum err parse_csv(const char *at, struct export_line *line, struct compl
 	while (count < LINE_FIELD_COUNT && *at == *separator && (at++, read_cell(&at, separator, line->cells[count])))
 		count++;
 	if (count < LINE_FIELD_COUNT || !is_line_end(at))
-		return complain(complaint, ERR_MALFORMED, "the row does not have the %d cells of an export: it was changed or cut off", LINE_FIELD_COUNT);
+		return complain(complaint, ERR_MALFORMED, "the row does not have the %d cells that an export writes: it was changed or cut off", LINE_FIELD_COUNT);
 	if (is_title)
 		return has_titles(line) ? ERR_OK : complain(complaint, ERR_MALFORMED, "the columns were renamed or moved; verify the file as it was exported");
 	return parse_cells(line, advice, complaint);

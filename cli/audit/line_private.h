@@ -15,3 +15,6 @@ struct line_field {
 
 extern const struct line_field line_fields[LINE_FIELD_COUNT];
 extern const char *const line_type_names[LINE_NONE];
+
+/* Whether CSV_GUARD comes before this text, at the start of a cell or after a semicolon. */
+bool line_needs_guard(const char *text);

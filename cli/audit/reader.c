@@ -4,7 +4,7 @@
 
 void audit_reader_init(struct audit_reader *reader, const struct admin *admin, uint64_t index_min)
 {
-	*reader = (struct audit_reader){ .cursor = { .admin = admin, .index = index_min } };
+	*reader = (struct audit_reader){ .cursor = { .admin = admin, .first = admin->first_member, .index = index_min } };
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
 		craton__audit_filter__init(&reader->chains[i].filter);
 }

@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MINUTE_MS 60000
-
 static const Craton__AuditChain changes = CRATON__AUDIT_CHAIN__AUDIT_CHANGES;
 
 /* ---- options */
@@ -159,12 +157,38 @@ static enum err find_slots(struct audit_selection *selection, struct audit_reade
 
 /* ---- keys */
 
-static bool has_object(const struct audit_selection *selection, const Craton__AuditRecord *record)
+/* The generated pairs of which only one half has the name. */
+struct lone_halves {
+	size_t count;
+	uint64_t indexes[SELECTION_OBJECTS_MAX]; /* one log entry creates both halves */
+	ProtobufCBinaryData key_ids[SELECTION_OBJECTS_MAX];
+	uint8_t bytes[SELECTION_OBJECTS_MAX][AUDIT_KEY_ID_SIZE_MAX];
+};
+
+static bool is_among(const struct id *ids, size_t count, const Craton__AuditRecord *record)
 {
-	for (size_t i = 0; record->object.len == ID_SIZE && i < selection->filter.n_objects; i++)
-		if (memcmp(selection->object_ids[i].bytes, record->object.data, ID_SIZE) == 0)
+	for (size_t i = 0; record->object.len == ID_SIZE && i < count; i++)
+		if (memcmp(ids[i].bytes, record->object.data, ID_SIZE) == 0)
 			return true;
 	return false;
+}
+
+static bool has_object(const struct audit_selection *selection, const Craton__AuditRecord *record)
+{
+	return is_among(selection->object_ids, selection->filter.n_objects, record);
+}
+
+static bool creates_class(const Craton__AuditRecord *record, CK_OBJECT_CLASS class)
+{
+	const char *word = audit_describe_class(class);
+	return strncmp(record->detail, word, strlen(word)) == 0;
+}
+
+/* Only the record of its creation has an object's class. Without that record the object is not left out. */
+static bool creates_other_class(const struct audit_selection *selection, const Craton__AuditRecord *record)
+{
+	bool has_type = selection->options->key && selection->key.class != KEY_CLASS_ANY;
+	return has_type && strncmp(record->detail, "class=", strlen("class=")) == 0 && !creates_class(record, selection->key.class);
 }
 
 bool selection_accepts(const struct audit_selection *selection, const Craton__AuditRecord *record)
@@ -172,29 +196,75 @@ bool selection_accepts(const struct audit_selection *selection, const Craton__Au
 	size_t size = selection->required_id_size;
 	if (selection->slot_count && !has_slot(selection, record->slot))
 		return false;
+	if (creates_other_class(selection, record) || is_among(selection->other_class, selection->other_class_count, record))
+		return false;
 	return !size || has_object(selection, record) || (record->key_id.len == size && memcmp(record->key_id.data, selection->required_id, size) == 0);
 }
 
-/* The objects that have had the name at any time, so that their records under other names are selected too. */
-static enum err find_objects(struct audit_selection *selection, struct audit_reader *reader, struct complaint *complaint)
+static void note_half(struct lone_halves *halves, const Craton__AuditRecord *record)
 {
-	Craton__AuditFilter filter = CRATON__AUDIT_FILTER__INIT;
+	size_t i = halves->count;
+	if (strcmp(record->action, "object.generate") != 0 || !record->key_id.len || creates_class(record, CKO_SECRET_KEY))
+		return;
+	if (i && halves->indexes[i - 1] == record->index) {
+		halves->count--;
+	} else if (i < SELECTION_OBJECTS_MAX) {
+		halves->indexes[i] = record->index;
+		halves->key_ids[i] = (ProtobufCBinaryData){ record->key_id.len, memcpy(halves->bytes[i], record->key_id.data, record->key_id.len) };
+		halves->count++;
+	}
+}
+
+static void note_named_object(struct audit_selection *selection, struct lone_halves *halves, const Craton__AuditRecord *record)
+{
+	if (creates_other_class(selection, record) && selection->other_class_count < SELECTION_OBJECTS_MAX)
+		memcpy(selection->other_class[selection->other_class_count++].bytes, record->object.data, ID_SIZE);
+	if (!selection_accepts(selection, record))
+		return;
+	if (selection->key.class == KEY_CLASS_ANY)
+		note_half(halves, record);
+	if (!has_object(selection, record))
+		add_object(selection, record->object.data);
+}
+
+static void note_other_half(struct audit_selection *selection, struct lone_halves *halves, const Craton__AuditRecord *record)
+{
+	for (size_t i = 0; i < halves->count; i++)
+		if (halves->indexes[i] == record->index && !has_object(selection, record))
+			add_object(selection, record->object.data);
+}
+
+typedef void object_note(struct audit_selection *selection, struct lone_halves *halves, const Craton__AuditRecord *record);
+
+static enum err scan_objects(struct audit_selection *selection, struct audit_reader *reader, const Craton__AuditFilter *filter, object_note *note,
+                             struct lone_halves *halves, struct complaint *complaint)
+{
 	const Craton__AuditRecord *record;
 	enum err err = ERR_OK;
-	filter.action = "object";
-	filter.slot = selection->filter.slot;
-	filter.labels = &selection->label;
-	filter.n_labels = selection->filter.n_labels;
-	filter.key_ids = &selection->key_id;
-	filter.n_key_ids = selection->filter.n_key_ids;
-	if (!filter.n_labels && !filter.n_key_ids)
-		return ERR_OK;
-	audit_reader_restart(reader, changes, &filter);
+	audit_reader_restart(reader, changes, filter);
 	while (selection->filter.n_objects <= SELECTION_OBJECTS_MAX && (err = audit_reader_peek(reader, changes, &record, complaint)) == ERR_OK && record) {
-		if (record->object.len == ID_SIZE && !has_object(selection, record) && selection_accepts(selection, record))
-			add_object(selection, record->object.data);
+		if (record->object.len == ID_SIZE)
+			note(selection, halves, record);
 		craton__audit_record__free_unpacked(audit_reader_take(reader, changes), NULL);
 	}
+	audit_reader_restart(reader, changes, &selection->filter);
+	return err;
+}
+
+/* The objects that have had the name at any time, and the other halves of their pairs, so that their records under other names are selected too. */
+static enum err find_objects(struct audit_selection *selection, struct audit_reader *reader, struct complaint *complaint)
+{
+	struct lone_halves halves = { .count = 0 };
+	Craton__AuditFilter filter = selection->filter;
+	filter.since_ms = filter.until_ms = 0;
+	filter.client = "";
+	filter.action = "object";
+	enum err err = scan_objects(selection, reader, &filter, note_named_object, &halves, complaint);
+	filter.n_objects = filter.n_labels = 0;
+	filter.key_ids = halves.key_ids;
+	filter.n_key_ids = halves.count;
+	if (err == ERR_OK && halves.count)
+		err = scan_objects(selection, reader, &filter, note_other_half, &halves, complaint);
 	if (selection->filter.n_objects > SELECTION_OBJECTS_MAX)
 		fprintf(stderr, "craton: more than %d objects have had this name; their records under other names may be missing\n", SELECTION_OBJECTS_MAX);
 	return err;
@@ -209,7 +279,7 @@ enum err selection_resolve(struct audit_selection *selection, struct audit_reade
 	Craton__AuditFilter of_changes = selection->filter, of_uses = selection->filter;
 	if (options->key) /* slots, members and settings have labels too */
 		of_changes.action = "object";
-	of_uses.since_ms -= of_uses.since_ms % MINUTE_MS; /* a sum has the time at which its minute began */
+	of_uses.since_ms -= of_uses.since_ms % TIME_MINUTE_MS; /* a sum has the time at which its minute began */
 	audit_reader_restart(reader, changes, &of_changes);
 	audit_reader_restart(reader, CRATON__AUDIT_CHAIN__AUDIT_USES, &of_uses);
 	return err;

@@ -13,6 +13,8 @@ struct audit_selection {
 	struct key_name key;
 	ProtobufCBinaryData label, key_id, objects[SELECTION_OBJECTS_MAX + 1];
 	struct id object_ids[SELECTION_OBJECTS_MAX + 1];
+	struct id other_class[SELECTION_OBJECTS_MAX]; /* objects that have the name of a URI, but not its type */
+	size_t other_class_count;
 	uint8_t required_id[AUDIT_KEY_ID_SIZE_MAX]; /* of a URI that has a label too */
 	size_t required_id_size;
 	uint32_t slots[SELECTION_SLOTS_MAX];

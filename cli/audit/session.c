@@ -37,8 +37,10 @@ static bool learn_members(struct audit_session *session)
 {
 	struct complaint ignored;
 	ask_disconnect(&session->reader.connection);
-	session->reader.cursor.first = 0;
-	return admin_learn_members(&session->admin, NULL, &ignored) == ERR_OK;
+	session->admin.first_member = session->reader.cursor.first;
+	enum err err = admin_learn_members(&session->admin, NULL, &ignored);
+	session->reader.cursor.first = session->admin.first_member;
+	return err == ERR_OK;
 }
 
 static enum err pause_unless_closed(int fd, struct complaint *complaint)

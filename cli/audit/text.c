@@ -62,6 +62,8 @@ static void fill_row(const Craton__AuditRecord *record, struct audit_row *row)
 {
 	const char *client = record->client + (strncmp(record->client, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) == 0 ? strlen(CLIENT_PREFIX) : 0);
 	time_format_short(record->time_ms, row->cells[CELL_TIME]);
+	if (record->chain == CRATON__AUDIT_CHAIN__AUDIT_USES) /* a sum is of a whole minute */
+		row->cells[CELL_TIME][strlen(row->cells[CELL_TIME]) - strlen(":00")] = '\0';
 	snprintf(row->cells[CELL_CLIENT], CELL_SIZE, "%s", *client ? client : "-");
 	snprintf(row->cells[CELL_ACTION], CELL_SIZE, "%s", record->action);
 	if (record->slot)

@@ -1,14 +1,16 @@
 #include "cli/audit/timeline.h"
+#include "cli/audit/times.h"
 #include <string.h>
 
 struct timeline_window {
-	Craton__AuditRecord *records[TIMELINE_WINDOW]; /* sorted by time */
+	Craton__AuditRecord *records[TIMELINE_WINDOW]; /* sorted */
 	size_t count;
 };
 
 static bool is_earlier(const Craton__AuditRecord *a, const Craton__AuditRecord *b)
 {
-	return a->time_ms != b->time_ms ? a->time_ms < b->time_ms : a->index < b->index;
+	int64_t a_minute = a->time_ms / TIME_MINUTE_MS, b_minute = b->time_ms / TIME_MINUTE_MS;
+	return a_minute != b_minute ? a_minute < b_minute : a->index < b->index;
 }
 
 /* *out is NULL at the end of the pass. */

@@ -1,4 +1,4 @@
-/* The records of both chains in order of time, in bounded memory.
+/* The records of both chains by minute, in bounded memory. A use has no exact time, so within a minute they are in the order of the log.
  *
  * A chain is in the order of the log, which is nearly that of time. A record that is more than TIMELINE_WINDOW / 2 places from its time, such as
  * the sum of a node that was cut off for long, comes late. */

@@ -4,8 +4,7 @@
 #include <string.h>
 #include <time.h>
 
-#define MINUTE_MS INT64_C(60000)
-#define HOUR_MS (60 * MINUTE_MS)
+#define HOUR_MS (60 * TIME_MINUTE_MS)
 #define DAY_MS (24 * HOUR_MS)
 #define DIGITS_MAX 9 /* of a year or an age */
 
@@ -81,7 +80,7 @@ static bool read_clock(const char **at, int64_t *ms)
 	int hour, minute;
 	if (!read_digits(at, 2, 2, &hour) || !skip_one_of(at, ":") || !read_digits(at, 2, 2, &minute) || hour > 23 || minute > 59)
 		return false;
-	*ms += hour * HOUR_MS + minute * MINUTE_MS;
+	*ms += hour * HOUR_MS + minute * TIME_MINUTE_MS;
 	return !skip_one_of(at, ":") || read_seconds(at, ms);
 }
 
@@ -95,7 +94,7 @@ static bool read_zone(const char **at, int64_t *ms)
 	skip_one_of(at, ":");
 	if (!read_digits(at, 2, 2, &minutes) || hours > 23 || minutes > 59)
 		return false;
-	*ms -= sign * (hours * HOUR_MS + minutes * MINUTE_MS);
+	*ms -= sign * (hours * HOUR_MS + minutes * TIME_MINUTE_MS);
 	return true;
 }
 
@@ -115,7 +114,7 @@ bool time_parse_exact(const char *text, int64_t *wall_ms)
 static bool parse_age(const char *at, int64_t *age_ms)
 {
 	static const char units[] = "smhdw";
-	static const int64_t unit_ms[] = { 1000, MINUTE_MS, HOUR_MS, DAY_MS, 7 * DAY_MS };
+	static const int64_t unit_ms[] = { 1000, TIME_MINUTE_MS, HOUR_MS, DAY_MS, 7 * DAY_MS };
 	int count;
 	const char *unit = read_digits(&at, 1, DIGITS_MAX, &count) && *at && !at[1] ? strchr(units, *at) : NULL;
 	if (unit)

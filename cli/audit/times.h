@@ -4,6 +4,7 @@
 #include <stdint.h>
 
 #define TIME_TEXT_SIZE 40
+#define TIME_MINUTE_MS INT64_C(60000)
 
 /* RFC 3339 with milliseconds: 2026-03-02T09:14:07.512Z. */
 const char *time_format_exact(int64_t wall_ms, char text[TIME_TEXT_SIZE]);

@@ -60,14 +60,16 @@ static void print_count(const char *chain, uint64_t count, const char *what)
 
 static void print_chain(const struct chain_check *state, const char *chain, bool has_head)
 {
-	if (state->proven)
+	if (state->proven && state->proven == state->proven_last - state->proven_first + 1 && !state->forked && !state->unconfirmed_forks)
 		printf("%s: records %" PRIu64 " to %" PRIu64 " match the head\n", chain, state->proven_first, state->proven_last);
+	else if (state->proven)
+		printf("%s: records that match the head: %" PRIu64 ", the last is number %" PRIu64 "\n", chain, state->proven, state->proven_last);
 	else if (has_head)
 		printf("%s: no record is proven\n", chain);
 	if (state->pending)
 		printf("%s: records %" PRIu64 " to %" PRIu64 " are consistent, but %s\n", chain, state->first, state->end.last,
 		       has_head ? "come after the head and are not proven" : "not proven");
-	print_count(chain, state->pruned, "records that were pruned before the export, as the head confirms");
+	print_count(chain, state->pruned, "records that are missing, and that the cluster had pruned when the head was taken");
 	print_count(chain, state->forked, "records that the cluster has lost in a restore, as the head confirms");
 	print_count(chain, state->missing, "records that are missing, for a reason that is not proven");
 	print_count(chain, state->unconfirmed_forks, "forks that the head does not confirm");

@@ -1,4 +1,5 @@
 /* `craton audit` and its commands, against two nodes that share a trail in memory. */
+#include "audit/filter.h"
 #include "cli/audit/head.h"
 #include "cli/audit/times.h"
 #include "cli/command.h"
@@ -18,6 +19,7 @@
 #define LINES_MAX 32
 #define TEXT_SIZE 16384
 #define START_MS INT64_C(1772442847512) /* 2026-03-02T09:14:07.512Z */
+#define MINUTE_START_MS (START_MS - START_MS % TIME_MINUTE_MS)
 
 /* Only one command runs at a time, and it waits for each reply. */
 static struct {
@@ -25,7 +27,7 @@ static struct {
 	uint8_t hashes[AUDIT_CHAIN_COUNT][RECORDS_MAX][SHA256_SIZE];
 	uint64_t pruned[AUDIT_CHAIN_COUNT], last[AUDIT_CHAIN_COUNT], index, era;
 	unsigned pages_of_a_max; /* then a breaks every connection; 0: never */
-	unsigned pages[2];
+	unsigned pages[2], cuts;
 } trail;
 
 static struct fake_node *nodes[2];
@@ -68,14 +70,18 @@ static void append_pairs(unsigned count)
 
 static void reply_page(struct fake_call *call, const Craton__AuditRead *query, Craton__Reply *reply)
 {
+	struct audit_filter filter;
 	Craton__AuditPage *page = reply->audit_page = fake_alloc(call, sizeof *page);
 	reply->body_case = CRATON__REPLY__BODY_AUDIT_PAGE;
 	craton__audit_page__init(page);
 	page->records = fake_alloc(call, PAGE_SIZE * sizeof(Craton__AuditRecord *));
 	page->first = trail.pruned[query->chain] + 1;
 	page->after = query->after < page->first ? page->first - 1 : query->after;
-	while (page->n_records < PAGE_SIZE && page->after < trail.last[query->chain])
-		page->records[page->n_records++] = &trail.records[query->chain][++page->after];
+	audit_filter_init(&filter, query->filter);
+	while (page->n_records < PAGE_SIZE && page->after < trail.last[query->chain]) {
+		page->records[page->n_records] = &trail.records[query->chain][++page->after];
+		page->n_records += audit_filter_matches(&filter, page->records[page->n_records]);
+	}
 }
 
 static void reply_extents(struct fake_call *call, Craton__Reply *reply)
@@ -100,6 +106,7 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 	unsigned *pages = context;
 	reply->index = trail.index;
 	if (pages == trail.pages && trail.pages_of_a_max && *pages == trail.pages_of_a_max) {
+		trail.cuts++;
 		fake_connection_cut(call);
 	} else if (request->body_case == CRATON__REQUEST__BODY_AUDIT_READ) {
 		++*pages;
@@ -276,19 +283,73 @@ static void times_are_read_as_ages_dates_and_rfc_3339(void)
 static void listing_is_in_order_of_time_and_goes_on_at_another_member(void)
 {
 	begin_trail();
-	append_record(USES, "a \"b\"")->time_ms = START_MS;
+	append_record(USES, "a \"b\"")->time_ms = MINUTE_START_MS - 1;
 	hash_record(USES, 4);
 	trail.pages_of_a_max = 2;
 	check_command("", 0, "");
 	CU_ASSERT_STRING_EQUAL(printed, "TIME (UTC)           CLIENT      ACTION           SLOT  NAME       COUNT  OUTCOME  DETAIL\n"
-	                                "2026-03-02 09:14:07  client:web  sign             1     \"a \\\"b\\\"\"  1      ok\n"
+	                                "2026-03-02 09:13     client:web  sign             1     \"a \\\"b\\\"\"  1      ok\n"
 	                                "2026-03-02 09:14:08  client:web  object.generate  1     tls        1      ok\n"
-	                                "2026-03-02 09:14:09  client:web  sign             1     tls        1      ok\n"
+	                                "2026-03-02 09:14     client:web  sign             1     tls        1      ok\n"
 	                                "2026-03-02 09:14:10  client:web  object.generate  1     tls        1      ok\n"
-	                                "2026-03-02 09:14:11  client:web  sign             1     tls        1      ok\n"
+	                                "2026-03-02 09:14     client:web  sign             1     tls        1      ok\n"
 	                                "2026-03-02 09:14:12  client:web  object.generate  1     tls        1      ok\n"
-	                                "2026-03-02 09:14:13  client:web  sign             1     tls        1      ok\n");
+	                                "2026-03-02 09:14     client:web  sign             1     tls        1      ok\n");
 	CHECK_EQUAL(trail.pages[1], 2);
+}
+
+static void member_that_has_failed_is_not_asked_for_pages(void)
+{
+	begin_trail();
+	trail.pages[0] = trail.pages_of_a_max = 1;
+	check_command("", 0, "sign");
+	CHECK_EQUAL(trail.cuts, 2); /* the list of members, and the flush */
+}
+
+/* All objects have the same CKA_ID. A `detail` makes it a creation by this log entry; otherwise it is a use. */
+static void append_for_object(uint8_t object, char *label, char *detail, uint64_t index)
+{
+	static uint8_t ids[RECORDS_MAX][ID_SIZE], key_id[] = { 1 };
+	Craton__AuditRecord *record = append_record(detail ? CHANGES : USES, label);
+	memset(ids[object], object, ID_SIZE);
+	record->object = (ProtobufCBinaryData){ ID_SIZE, ids[object] };
+	record->key_id = (ProtobufCBinaryData){ sizeof key_id, key_id };
+	record->count = object;
+	if (detail) {
+		record->detail = detail;
+		record->index = index;
+	} else {
+		record->time_ms = MINUTE_START_MS;
+	}
+	hash_record(record->chain, record->number);
+}
+
+/* `expected` has a letter for the chain and the object's number for each record. */
+static void check_listed(const char *words, const char *expected)
+{
+	char listed[2 * LINES_MAX + 1] = "", *end = listed;
+	CHECK_EQUAL(run_into(-1, words), 0);
+	for (const char *at = printed; (at = strstr(at, "\"chain\":\"")); at++) {
+		*end++ = at[strlen("\"chain\":\"")];
+		*end++ = strstr(at, "\"count\":")[strlen("\"count\":")];
+	}
+	CU_ASSERT_STRING_EQUAL(listed, expected);
+}
+
+static void key_selects_both_halves_of_its_pair_or_the_type_of_its_uri(void)
+{
+	memset(&trail, 0, sizeof trail);
+	append_for_object(1, "tls-public", "class=public-key", 1);
+	append_for_object(2, "tls", "class=private-key", 1);
+	append_for_object(3, "other", "class=private-key", 3);
+	append_for_object(1, "tls-public", NULL, 0);
+	append_for_object(2, "tls", NULL, 0);
+	append_for_object(3, "other", NULL, 0);
+	check_listed("--json --key tls-public", "c1c2u1u2");
+	check_listed("--json --key 02020202020202020202020202020202", "c1c2u1u2");
+	check_listed("--json --key pkcs11:id=%01;type=private", "c2c3u2u3");
+	check_listed("--json --key pkcs11:object=tls;type=secret-key", "");
+	check_listed("--json --key tls --since 2026-03-02T09:14:59", "u1u2");
 }
 
 static void audit_is_a_command_and_a_group(void)
@@ -363,7 +424,8 @@ static void gap_counts_only_if_the_head_has_it(void)
 	write_file("old", printed);
 	trail.pruned[USES] = 5;
 	check_command("export --head head --output trail", 0, "gap: records 4 to 5 of uses");
-	check_command("verify trail --head head", 0, "uses: records that were pruned before the export, as the head confirms: 2");
+	check_command("verify trail --head head", 0, "uses: records that match the head: 4, the last is number 6");
+	check_printed("", "uses: records that are missing, and that the cluster had pruned when the head was taken: 2");
 	check_command("verify trail --head old", 1, "trail:7: records 4 to 5 of uses are missing");
 	check_command("verify trail --head old --allow-gaps", 0, "uses: records 6 to 6 match the head");
 	check_printed("", "uses: records before a gap or a fork, which are not proven: 3");
@@ -372,6 +434,20 @@ static void gap_counts_only_if_the_head_has_it(void)
 	copy_file("edited", "next");
 	replace_text("next", "\"count\":2", "\"count\":3");
 	check_command("verify edited --head head", 1, "edited:6: records 3 to 5 of uses are missing");
+}
+
+static void start_that_the_head_lacks_is_reported(void)
+{
+	begin_trail();
+	export_trail();
+	trail.pruned[CHANGES] = 1;
+	CHECK_EQUAL(run_into(-1, "head"), 0);
+	write_file("old", printed);
+	pick_lines("23456");
+	check_command("verify edited --head old", 0, "changes: records that are missing, and that the cluster had pruned when the head was taken: 1");
+	check_command("export --output next", 0, "gap");
+	replace_text("next", "\"gap\",\"chain\":\"changes\",\"number\":1,\"count\":1", "\"fork\",\"chain\":\"changes\",\"number\":0,\"count\":0");
+	check_command("verify edited --head old", 1, "edited:1: the file says that a restore forked changes");
 }
 
 static void export_goes_on_at_the_fork_after_a_recovery(void)
@@ -383,7 +459,9 @@ static void export_goes_on_at_the_fork_after_a_recovery(void)
 	for (int i = 0; i < 4; i++)
 		append_record(CHANGES, "new");
 	check_command("export --head head --output trail", 0, "changes goes on after record 1; it had reached 3");
-	check_command("verify trail --head head", 0, "changes: records 1 to 5 match");
+	check_command("verify trail --head head", 0, "changes: records that match the head: 7, the last is number 5");
+	pick_lines("123456735789ab");
+	check_command("verify edited --head head", 1, "edited:10: the file says that a restore forked changes");
 	pick_lines("124689ab");
 	check_command("verify edited --head head", 1, "edited:6: record 3 of changes has another hash");
 }
@@ -410,6 +488,10 @@ static void csv_keeps_formulas_as_text(void)
 	CU_ASSERT_TRUE(strstr(text, ",'=1+1,") && strstr(text, ",\"a;'@b\",") && strstr(text, ",''x,") && strstr(text, ",\"' -\"\"y\"\",\",") &&
 	               strstr(text, ",'\uff0b1,"));
 	check_command("verify trail.csv --head head", 0, "changes: records 1 to 8 match");
+	replace_text("trail.csv", "'=1+1", "=1+1");
+	check_command("verify edited --head head", 1, "edited:8: the row does not have");
+	replace_text("trail.csv", ",craton:client:web", ",'craton:client:web");
+	check_command("verify edited --head head", 1, "edited:2: the row does not have");
 }
 
 /* ---- craton audit verify */
@@ -497,11 +579,14 @@ static void verify_takes_files_that_were_saved_again(void)
 TESTS_WITH("cli: audit", set_up, tear_down,
 	SAY(times_are_read_as_ages_dates_and_rfc_3339),
 	SAY(listing_is_in_order_of_time_and_goes_on_at_another_member),
+	SAY(member_that_has_failed_is_not_asked_for_pages),
+	SAY(key_selects_both_halves_of_its_pair_or_the_type_of_its_uri),
 	SAY(audit_is_a_command_and_a_group),
 	SAY(export_adopts_the_lines_of_a_run_that_was_killed),
 	SAY(export_keeps_its_head_when_the_disk_is_full),
 	SAY(export_saves_no_head_when_the_pipe_is_closed),
 	SAY(gap_counts_only_if_the_head_has_it),
+	SAY(start_that_the_head_lacks_is_reported),
 	SAY(export_goes_on_at_the_fork_after_a_recovery),
 	SAY(export_stops_at_a_chain_that_was_rewritten),
 	SAY(csv_keeps_formulas_as_text),
