@@ -67,7 +67,7 @@ static bool parse_lines(struct data_keys *keys)
 struct data_keys *data_keys_parse(const char *text, size_t size, struct failure *failure)
 {
 	if (size > ENVELOPE_CLEAR_SIZE_MAX) {
-		failure_set(failure, "the data keys would exceed %d bytes", ENVELOPE_CLEAR_SIZE_MAX);
+		failure_set(failure, "it is full: it holds at most %d bytes; see FILES in craton-mariadb-setup(8)", ENVELOPE_CLEAR_SIZE_MAX);
 		return NULL;
 	}
 	size_t head_size = sizeof(struct data_keys) + (size / LINE_SIZE_MIN + 1) * sizeof(struct data_key);

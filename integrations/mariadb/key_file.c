@@ -40,10 +40,10 @@ static bool check_keys(const struct key_file *file, const struct data_keys *keys
 {
 	if (file->keys && !data_keys_include(keys, file->keys) && !data_keys_include(file->keys, keys))
 		return FAIL(failure, "it has other keys than the running server; move it away, and the server writes its own again");
-	if (file->is_read_only)
-		return true;
 	if (!file->keys && !receipt_check(file->receipt, keys, failure))
 		return false;
+	if (file->is_read_only)
+		return true;
 	/* Its writer may have died before the sync. */
 	int error = disk_sync_file(file->path);
 	return !error || FAIL(failure, "cannot sync it: %s", strerror(error));
@@ -101,19 +101,25 @@ static bool write_keys(struct key_file *file, const struct data_keys *keys, cons
 	return true;
 }
 
+static bool add_version(struct key_file *file, const struct master_id *master, struct failure *failure)
+{
+	struct data_keys *extended = data_keys_add_version(file->keys, master, failure);
+	bool is_added = extended && write_keys(file, extended, master, failure);
+	locked_free(extended);
+	return is_added;
+}
+
 static bool follow_master(struct key_file *file, struct failure *failure)
 {
 	struct master_id newest;
 	if (!master_key_find_newest(&newest, failure))
 		return false;
-	bool needs_version = !master_id_equal(&newest, &file->keys->master);
-	struct data_keys *extended = needs_version ? data_keys_add_version(file->keys, &newest, failure) : NULL;
-	/* Without a further version, the old ones still move to the newest master key. */
-	bool is_current = !extended && file->is_complete && master_id_equal(&newest, &file->stored.master);
-	bool is_stored = is_current || write_keys(file, extended ? extended : file->keys, &newest, failure);
-	bool has_version = extended || !needs_version;
-	locked_free(extended);
-	return is_stored && has_version;
+	bool has_version = master_id_equal(&newest, &file->keys->master) || add_version(file, &newest, failure);
+	if (!has_version && failure->is_transient)
+		return false;
+	/* If the file or the token has no room for a further version, the old ones still move to the newest master key. */
+	bool is_current = file->is_complete && master_id_equal(&newest, &file->stored.master);
+	return (is_current || write_keys(file, file->keys, &newest, failure)) && has_version;
 }
 
 static bool refresh_locked(struct key_file *file, struct failure *failure)

@@ -8,8 +8,9 @@
 #include <limits.h>
 
 struct key_file {
-	char path[PATH_MAX], receipt[PATH_MAX];
-	bool is_read_only; /* nothing is locked or written, and the receipt is ignored */
+	char path[PATH_MAX];
+	char receipt[PATH_MAX]; /* may be empty if is_read_only */
+	bool is_read_only;      /* nothing is locked or written */
 	/* Receives each new set of keys, with its ownership. It must stay valid until the next one. */
 	void (*publish)(struct data_keys *keys);
 

@@ -22,6 +22,7 @@ static struct key_file file; /* the thread's own */
 static struct {
 	pthread_t thread;
 	atomic_uint latest_version; /* MariaDB reads it for each page that it writes */
+	uint32_t noticed_version;   /* by InnoDB, which starts after the first keys are there; the thread's own */
 	bool has_thread, uses_cbc;
 
 	pthread_mutex_t lock; /* guards the rest */
@@ -54,8 +55,10 @@ static void publish_keys(struct data_keys *keys)
 {
 	pthread_mutex_lock(&service.lock);
 	struct data_keys *old = service.keys;
-	if (!old)
+	if (!old) {
 		service.uses_cbc = keys->uses_cbc;
+		service.noticed_version = keys->latest_version;
+	}
 	service.keys = keys;
 	service.latest_version = keys->latest_version;
 	wake_and_unlock();
@@ -104,12 +107,11 @@ static void *run_checks(void *unused)
 {
 	(void)unused;
 	pthread_setname_np(pthread_self(), "craton-keys");
-	uint32_t noticed_version = 0; /* by InnoDB, which starts after the first keys are there */
 	while (await_turn()) {
 		struct failure failure = { 0 };
 		key_file_refresh(&file, &failure);
-		if (noticed_version == 0 || (noticed_version != service.latest_version && server_wake_encryption()))
-			noticed_version = service.latest_version;
+		if (service.noticed_version != service.latest_version && server_wake_encryption())
+			service.noticed_version = service.latest_version;
 		record_check(&failure);
 	}
 	return NULL;
@@ -169,10 +171,12 @@ static bool set_paths(const struct key_service_settings *settings, struct failur
 		return FAIL(failure, "craton_key_file is '%s'; give an absolute path", settings->key_file);
 	if (!realpath(settings->key_file, file.path)) /* a link stays a link */
 		snprintf(file.path, sizeof file.path, "%s", settings->key_file);
+	if (!settings->data_directory)
+		return true;
 	char folder[PATH_MAX];
-	if (!settings->is_backup && !realpath(settings->data_directory, folder))
+	if (!realpath(settings->data_directory, folder))
 		return FAIL(failure, "cannot find the data directory %s: %s", settings->data_directory, strerror(errno));
-	if (!settings->is_backup && snprintf(file.receipt, sizeof file.receipt, "%s/" RECEIPT_NAME, folder) >= PATH_MAX)
+	if (snprintf(file.receipt, sizeof file.receipt, "%s/" RECEIPT_NAME, folder) >= PATH_MAX)
 		return FAIL(failure, "the path of the data directory is too long");
 	return true;
 }

@@ -6,9 +6,10 @@
 
 struct key_service_settings {
 	struct master_settings master;
-	const char *key_file, *data_directory;
-	unsigned interval_s; /* between checks; 0 for none */
-	bool is_backup;      /* the process is mariadb-backup: it writes nothing, and does not wait for a slot that is not available */
+	const char *key_file;
+	const char *data_directory; /* with the receipt; may be NULL if is_backup */
+	unsigned interval_s;        /* between checks; 0 for none */
+	bool is_backup;             /* the process is mariadb-backup: it writes nothing, and does not wait for a slot that is not available */
 };
 
 struct key_service_status {

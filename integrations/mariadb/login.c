@@ -44,6 +44,8 @@ bool login_check_result(struct slot_login *login, const char *function, CK_RV rv
 {
 	if (rv == CKR_OK)
 		return true;
+	if (rv == CKR_DATA_LEN_RANGE)
+		return FAIL(failure, "it is full: the token takes no more in one %s; see FILES in craton-mariadb-setup(8)", function);
 	for (const struct known_result *known = known_results; known < known_results + sizeof known_results / sizeof *known; known++) {
 		if (known->rv != rv)
 			continue;

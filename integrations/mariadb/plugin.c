@@ -24,6 +24,11 @@ static char *module, *conf, *slot, *master_key, *pin_file, *key_file;
 static unsigned check_interval_s;
 static char check_now;
 
+static bool is_backup_program(void)
+{
+	return &xtrabackup_prepare != NULL;
+}
+
 void server_log(enum server_severity severity, const char *format, ...)
 {
 	char text[512];
@@ -31,7 +36,10 @@ void server_log(enum server_severity severity, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
-	my_printf_error(ER_UNKNOWN_ERROR, "craton: %s", ME_ERROR_LOG_ONLY | (severity == SERVER_NOTE ? ME_NOTE : 0), text);
+	if (is_backup_program()) /* it drops the messages of plugins */
+		fprintf(stderr, "craton: %s\n", text);
+	else
+		my_printf_error(ER_UNKNOWN_ERROR, "craton: %s", ME_ERROR_LOG_ONLY | (severity == SERVER_NOTE ? ME_NOTE : 0), text);
 }
 
 void server_hash(const void *data, size_t size, uint8_t hash[SERVER_HASH_SIZE])
@@ -164,6 +172,14 @@ static struct st_mariadb_encryption functions = {
 	.encrypted_length = get_encrypted_size,
 };
 
+/* mariadb-backup prepares a backup in its current folder. While it makes one, the running server has checked the key file. */
+static const char *find_data_directory(void)
+{
+	if (!is_backup_program())
+		return mysql_real_data_home;
+	return xtrabackup_prepare ? "." : NULL;
+}
+
 static int start_plugin(void *plugin)
 {
 	(void)plugin;
@@ -175,9 +191,9 @@ static int start_plugin(void *plugin)
 	return !key_service_start(&(struct key_service_settings){
 		.master = { .module = module, .label = master_key, .pin_file = pin_file, .conf = conf, .slot = slot },
 		.key_file = key_file,
-		.data_directory = mysql_real_data_home,
+		.data_directory = find_data_directory(),
 		.interval_s = check_interval_s,
-		.is_backup = &xtrabackup_prepare != NULL,
+		.is_backup = is_backup_program(),
 	});
 }
 

@@ -28,6 +28,7 @@ static struct data_keys *published;
 static struct {
 	uint8_t oldest, newest; /* the versions that exist */
 	bool garbles;
+	size_t size_max; /* of the text that it wraps */
 } token;
 
 void server_log(enum server_severity severity, const char *format, ...)
@@ -53,7 +54,8 @@ bool master_key_find_newest(struct master_id *id, struct failure *why)
 
 bool master_key_wrap(const char *clear, size_t size, struct envelope *envelope, struct failure *why)
 {
-	(void)why;
+	if (size > token.size_max)
+		return FAIL(why, "too long for the token");
 	uint8_t hash[SERVER_HASH_SIZE];
 	server_hash(clear, size, hash);
 	hash[0] ^= token.garbles;
@@ -112,6 +114,7 @@ static void start_with(const char *text)
 {
 	token.oldest = token.newest = 1;
 	token.garbles = false;
+	token.size_max = SIZE_MAX;
 	stop_server();
 	unlink(file.receipt);
 	store_text(text, 1);
@@ -301,10 +304,31 @@ static void full_key_file_still_moves_to_the_new_master(void)
 		size += (size_t)sprintf(text + size, "version %u " SECRET MASTER_1, 2 * count++ + 1);
 	start_with(text);
 	token.newest = 2;
-	check_refused(refresh_file(), "exceed");
+	check_refused(refresh_file(), "full");
 	token.oldest = 2;
-	check_refused(restart_server(), "exceed");
+	check_refused(restart_server(), "full");
 	CHECK_EQUAL(get_latest_version(), 2 * count - 1);
+}
+
+static void key_file_at_the_limit_of_the_token_still_moves_to_the_new_master(void)
+{
+	start_with(FIRST_KEYS);
+	token.size_max = strlen(FIRST_KEYS);
+	token.newest = 2;
+	check_refused(refresh_file(), "too long");
+	token.oldest = 2;
+	check_refused(restart_server(), "too long");
+	CHECK_EQUAL(get_latest_version(), 1);
+}
+
+static void backup_program_refuses_the_keys_of_another_server(void)
+{
+	start_with(FIRST_KEYS);
+	store_text(HEAD "version 1 " OTHER_SECRET MASTER_1, 1);
+	stop_server();
+	file.is_read_only = true;
+	check_refused(refresh_file(), "another server");
+	CHECK_EQUAL(get_latest_version(), 0);
 }
 
 static void backup_program_writes_nothing(void)
@@ -365,4 +389,5 @@ TESTS_WITH("key_file", make_folder, remove_folder, SAY(keys_are_derived_as_the_m
            SAY(running_server_outlives_a_master_destroyed_too_early), SAY(missing_or_damaged_file_stops_the_start_and_stays),
            SAY(older_or_foreign_file_stops_the_start), SAY(running_server_repairs_a_removed_or_older_file), SAY(running_server_keeps_a_foreign_file),
            SAY(version_of_a_server_that_shares_the_file_is_adopted), SAY(version_is_not_used_before_it_is_stored),
-           SAY(full_key_file_still_moves_to_the_new_master), SAY(backup_program_writes_nothing), SAY(kill_at_any_step_of_a_rotation_loses_no_key))
+           SAY(full_key_file_still_moves_to_the_new_master), SAY(key_file_at_the_limit_of_the_token_still_moves_to_the_new_master),
+           SAY(backup_program_refuses_the_keys_of_another_server), SAY(backup_program_writes_nothing), SAY(kill_at_any_step_of_a_rotation_loses_no_key))
