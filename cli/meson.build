@@ -20,7 +20,7 @@ cli_sources = files(
   'key/rewrap.c', 'key/wrap.c', 'key/wrap_cipher.c', 'key/wrapped_file.c',
   'key/import/chain.c', 'key/import/command.c', 'key/import/import.c', 'key/import/key_file.c', 'key/import/key_parts.c', 'key/import/neighbours.c',
   'key/import/objects.c', 'key/import/openssh.c', 'key/import/pem_block.c', 'key/import/pkcs12.c', 'key/import/placement.c', 'key/import/source_token.c',
-  'key/import/transport.c',
+  'key/import/derivation.c', 'key/import/transport.c',
   'key/catalog.c', 'key/catalog_inventory.c', 'key/catalog_module.c', 'key/describe.c', 'key/destroy.c', 'key/list.c', 'key/lookup.c', 'key/object.c',
   'key/retire.c', 'key/show.c', 'key/show_records.c',
   'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c', 'member/member_removal.c',

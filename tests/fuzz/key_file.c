@@ -4,6 +4,8 @@
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 
+#define ITERATIONS_LEFT 10000 /* keeps each input quick */
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct key_file file = { .path = "input", .passphrase_file = "" }; /* no passphrase, and no question on the terminal */
@@ -11,6 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct complaint complaint = { "" };
 	struct chain chain;
 	uint8_t id[KEY_DEFAULT_ID_SIZE];
+	file.iterations = KEY_FILE_ITERATIONS_MAX - ITERATIONS_LEFT;
 	enum err err = key_file_parse(&file, (struct bytes){ data, size }, &complaint);
 	assert(err == ERR_OK ? file.key || file.certificate_count : complaint.text[0]);
 	if (err == ERR_OK && key_parts_describe_public(file.key, "input", &public_key, NULL) == ERR_OK) {

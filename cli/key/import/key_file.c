@@ -114,8 +114,11 @@ static enum err decode_encrypted_key(struct key_file *file, struct bytes der, si
 		return ERR_MALFORMED;
 	*size = measure_taken(der, at);
 	struct encrypted_key encrypted = { .pkcs8 = pkcs8 };
-	bool is_open = decrypt_pkcs8(&encrypted, &(struct secret){ (uint8_t[]){ 0 }, 0 });
-	enum err err = is_open ? ERR_OK : pki_passphrase_try(file->path, file->passphrase_file, decrypt_pkcs8, &encrypted, complaint);
+	const X509_ALGOR *scheme;
+	X509_SIG_get0(pkcs8, &scheme, NULL);
+	enum err err = derivation_charge(file, scheme, NULL, complaint);
+	if (err == ERR_OK && !decrypt_pkcs8(&encrypted, &(struct secret){ (uint8_t[]){ 0 }, 0 }))
+		err = pki_passphrase_try(file->path, file->passphrase_file, decrypt_pkcs8, &encrypted, complaint);
 	X509_SIG_free(pkcs8);
 	if (err != ERR_OK)
 		return err;

@@ -6,6 +6,7 @@
 #define KEY_FILE_SIZE_MAX (1 << 20) /* bytes */
 #define KEY_FILE_CERTIFICATES_MAX 256
 #define KEY_FILE_ALIAS_SIZE 256
+#define KEY_FILE_ITERATIONS_MAX 10000000 /* of all derivations from a passphrase together */
 
 struct key_file {
 	/* The caller sets these, and zeroes the rest. */
@@ -17,6 +18,7 @@ struct key_file {
 	char alias[KEY_FILE_ALIAS_SIZE]; /* the key's friendlyName in PKCS #12, or empty */
 	X509 *certificates[KEY_FILE_CERTIFICATES_MAX]; /* each once */
 	size_t certificate_count;
+	uint64_t iterations;
 };
 
 /* ERR_CONFIG unless the file has one private key or a certificate, and nothing in it is damaged. Finish the file after an error, too. */
@@ -29,6 +31,8 @@ void key_file_finish(struct key_file *file);
 
 enum err key_file_add_key(struct key_file *file, EVP_PKEY *key, struct complaint *complaint);
 enum err key_file_add_certificate(struct key_file *file, X509 *certificate, struct complaint *complaint);
+/* Call it before a key is derived by `scheme`. `iterations` may be NULL; the MAC of PKCS #12 has them beside its scheme. ERR_CONFIG beyond the limit. */
+enum err derivation_charge(struct key_file *file, const X509_ALGOR *scheme, const ASN1_INTEGER *iterations, struct complaint *complaint);
 
 /* RFC 7292. Sets *size to the bytes that it has taken. ERR_MALFORMED, without a complaint, if `der` does not begin with such a structure. */
 enum err pkcs12_decode(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint);

@@ -14,6 +14,7 @@ struct archive {
 	PKCS12 *pkcs12;
 	const char *password; /* NULL and "" are different passwords (RFC 7292, B.1) */
 	int password_size;
+	uint64_t iterations;  /* the file's count before the archive: each password that is tried counts from there */
 	size_t key_count;
 	char aliases[384];    /* of all keys, for a complaint */
 	bool has_wanted_key;
@@ -37,10 +38,25 @@ static void keep_key(struct archive *archive, EVP_PKEY *key, const char *alias)
 	snprintf(file->alias, sizeof file->alias, "%s", alias);
 }
 
+/* False if nothing more may be derived. */
+static bool charge_scheme(struct archive *archive, const X509_ALGOR *scheme, const ASN1_INTEGER *iterations)
+{
+	if (archive->err == ERR_OK)
+		archive->err = derivation_charge(archive->file, scheme, iterations, archive->complaint);
+	return archive->err == ERR_OK;
+}
+
+static PKCS8_PRIV_KEY_INFO *decrypt_key(struct archive *archive, const PKCS12_SAFEBAG *bag)
+{
+	const X509_ALGOR *scheme;
+	X509_SIG_get0(PKCS12_SAFEBAG_get0_pkcs8(bag), &scheme, NULL);
+	return charge_scheme(archive, scheme, NULL) ? PKCS12_decrypt_skey(bag, archive->password, archive->password_size) : NULL;
+}
+
 static bool read_key(struct archive *archive, PKCS12_SAFEBAG *bag)
 {
 	bool is_plain = PKCS12_SAFEBAG_get_nid(bag) == NID_keyBag;
-	PKCS8_PRIV_KEY_INFO *decrypted = is_plain ? NULL : PKCS12_decrypt_skey(bag, archive->password, archive->password_size);
+	PKCS8_PRIV_KEY_INFO *decrypted = is_plain ? NULL : decrypt_key(archive, bag);
 	const PKCS8_PRIV_KEY_INFO *info = is_plain ? PKCS12_SAFEBAG_get0_p8inf(bag) : decrypted;
 	EVP_PKEY *key = info ? EVP_PKCS82PKEY(info) : NULL;
 	PKCS8_PRIV_KEY_INFO_free(decrypted);
@@ -78,13 +94,20 @@ static bool read_bags(struct archive *archive, const bag_list *bags, unsigned de
 	return is_read;
 }
 
+static bag_list *decrypt_safe(struct archive *archive, PKCS7 *safe)
+{
+	if (!PKCS7_type_is_encrypted(safe) || !safe->d.encrypted || !charge_scheme(archive, safe->d.encrypted->enc_data->algorithm, NULL))
+		return NULL;
+	return PKCS12_unpack_p7encdata(safe, archive->password, archive->password_size);
+}
+
 static bool read_safes(struct archive *archive)
 {
 	STACK_OF(PKCS7) *safes = PKCS12_unpack_authsafes(archive->pkcs12);
 	bool is_read = safes != NULL;
 	for (int i = 0; is_read && i < sk_PKCS7_num(safes); i++) {
 		PKCS7 *safe = sk_PKCS7_value(safes, i);
-		bag_list *bags = PKCS7_type_is_data(safe) ? PKCS12_unpack_p7data(safe) : PKCS12_unpack_p7encdata(safe, archive->password, archive->password_size);
+		bag_list *bags = PKCS7_type_is_data(safe) ? PKCS12_unpack_p7data(safe) : decrypt_safe(archive, safe);
 		is_read = read_bags(archive, bags, 0);
 		sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
 	}
@@ -92,7 +115,15 @@ static bool read_safes(struct archive *archive)
 	return is_read;
 }
 
-/* Whether the password is right. Without a MAC, only decrypting tells. */
+static bool verify_mac(struct archive *archive)
+{
+	const X509_ALGOR *scheme;
+	const ASN1_INTEGER *iterations;
+	PKCS12_get0_mac(NULL, &scheme, NULL, &iterations, archive->pkcs12);
+	return charge_scheme(archive, scheme, iterations) && PKCS12_verify_mac(archive->pkcs12, archive->password, archive->password_size);
+}
+
+/* Whether the password is right, or archive->err is set. Without a MAC, only decrypting tells. */
 static bool open_archive(void *context, const struct secret *password)
 {
 	struct archive *archive = context;
@@ -101,9 +132,10 @@ static bool open_archive(void *context, const struct secret *password)
 	archive->password_size = (int)password->size;
 	archive->key_count = 0;
 	archive->aliases[0] = '\0';
-	if (has_mac && !PKCS12_verify_mac(archive->pkcs12, archive->password, archive->password_size))
-		return false;
-	if (read_safes(archive))
+	archive->file->iterations = archive->iterations;
+	if (has_mac && !verify_mac(archive))
+		return archive->err != ERR_OK;
+	if (read_safes(archive) || archive->err != ERR_OK)
 		return true;
 	if (has_mac)
 		archive->err = complain(archive->complaint, ERR_CONFIG,
@@ -129,7 +161,7 @@ static enum err read_archive(struct archive *archive)
 enum err pkcs12_decode(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
 {
 	const unsigned char *at = der.data;
-	struct archive archive = { .file = file, .pkcs12 = d2i_PKCS12(NULL, &at, (long)der.size), .complaint = complaint };
+	struct archive archive = { .file = file, .pkcs12 = d2i_PKCS12(NULL, &at, (long)der.size), .iterations = file->iterations, .complaint = complaint };
 	if (!archive.pkcs12)
 		return ERR_MALFORMED;
 	*size = (size_t)(at - (const unsigned char *)der.data);

@@ -150,6 +150,74 @@ static void label_chooses_among_the_keys_of_pkcs12(void)
 	EVP_PKEY_free(second);
 }
 
+/* Only its scheme is meaningful: nothing can be decrypted. */
+static X509_SIG *create_encrypted_key(X509_ALGOR *scheme)
+{
+	X509_SIG *key = X509_SIG_new();
+	X509_ALGOR *own;
+	X509_SIG_getm(key, &own, NULL);
+	CU_ASSERT_TRUE_FATAL(scheme && X509_ALGOR_copy(own, scheme));
+	X509_ALGOR_free(scheme);
+	return key;
+}
+
+static void check_too_costly(enum err err)
+{
+	CHECK_EQUAL(err, ERR_CONFIG);
+	CHECK_COMPLAINT("more than 10000000 iterations");
+}
+
+static void costly_derivation_is_refused_in_pkcs8(void)
+{
+	unsigned char salt[8] = { 0 }, iv[16] = { 0 };
+	OSSL_LIB_CTX *previous = OSSL_LIB_CTX_set0_default(digest_context());
+	X509_ALGOR *schemes[] = {
+		PKCS5_pbe_set(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, KEY_FILE_ITERATIONS_MAX + 1, salt, sizeof salt),
+		PKCS5_pbe2_set_iv(EVP_aes_128_cbc(), KEY_FILE_ITERATIONS_MAX + 1, salt, sizeof salt, iv, -1),
+		PKCS5_pbe2_set_scrypt(EVP_aes_128_cbc(), salt, sizeof salt, iv, 16384, 8, 100),
+		NULL,
+	};
+	OSSL_LIB_CTX_set0_default(previous);
+	for (size_t i = 0; schemes[i]; i++) {
+		X509_SIG *key = create_encrypted_key(schemes[i]);
+		unsigned char *der = NULL;
+		int size = i2d_X509_SIG(key, &der);
+		check_too_costly(parse_bytes(der, (size_t)size, "", NULL));
+		OPENSSL_free(der);
+		X509_SIG_free(key);
+	}
+}
+
+static PKCS12 *create_archive(PKCS7 *safe)
+{
+	STACK_OF(PKCS7) *safes = sk_PKCS7_new_null();
+	sk_PKCS7_push(safes, safe);
+	PKCS12 *pkcs12 = PKCS12_add_safes(safes, 0);
+	sk_PKCS7_pop_free(safes, PKCS7_free);
+	return pkcs12;
+}
+
+/* The MAC's iterations take the sum beyond the limit. */
+static void costly_derivation_is_refused_in_each_part_of_pkcs12(void)
+{
+	unsigned char salt[8] = { 0 };
+	OSSL_LIB_CTX *previous = OSSL_LIB_CTX_set0_default(digest_context());
+	X509_ALGOR *scheme = PKCS5_pbe_set(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, KEY_FILE_ITERATIONS_MAX, salt, sizeof salt);
+	STACK_OF(PKCS12_SAFEBAG) *bags = sk_PKCS12_SAFEBAG_new_null();
+	PKCS7 *encrypted = PKCS12_pack_p7encdata(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, "", 0, salt, sizeof salt, 1, bags);
+	X509_ALGOR_copy(encrypted->d.encrypted->enc_data->algorithm, scheme);
+	sk_PKCS12_SAFEBAG_push(bags, PKCS12_SAFEBAG_create0_pkcs8(create_encrypted_key(scheme)));
+	PKCS12 *archives[] = { create_archive(encrypted), create_archive(PKCS12_pack_p7data(bags)), NULL }, *mac_only = create_key_store(sample.key);
+	for (size_t i = 0; archives[i]; i++)
+		CHECK_EQUAL(PKCS12_set_mac(archives[i], "", 0, salt, sizeof salt, 2, NULL), 1);
+	CHECK_EQUAL(PKCS12_setup_mac(mac_only, KEY_FILE_ITERATIONS_MAX + 1, salt, sizeof salt, EVP_sha256()), 1);
+	OSSL_LIB_CTX_set0_default(previous);
+	for (size_t i = 0; archives[i]; i++)
+		check_too_costly(parse_pkcs12(archives[i], "", NULL));
+	check_too_costly(parse_pkcs12(mac_only, "", NULL));
+	sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
+}
+
 /* The lines are those of ssh-keygen -y. */
 static void openssh_key_gives_the_public_line_of_ssh_keygen(void)
 {
@@ -232,5 +300,6 @@ static void key_in_the_slot_keeps_its_name(void)
 
 TESTS_WITH("cli key import", set_up, tear_down, SAY(pem_is_read_however_it_was_saved), SAY(damaged_block_is_refused_with_its_line),
            SAY(pkcs12_opens_with_old_ciphers_and_any_password), SAY(label_chooses_among_the_keys_of_pkcs12),
+           SAY(costly_derivation_is_refused_in_pkcs8), SAY(costly_derivation_is_refused_in_each_part_of_pkcs12),
            SAY(openssh_key_gives_the_public_line_of_ssh_keygen), SAY(certificate_of_another_key_is_not_selected), SAY(new_key_takes_no_name_that_is_in_use),
            SAY(key_in_the_slot_keeps_its_name))
