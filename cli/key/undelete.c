@@ -83,13 +83,24 @@ static enum err note_certificate(void *context, struct key_object *object, struc
 	return ERR_OK;
 }
 
+static bool is_created_after(const struct key_object *object, const struct key_object *destroyed)
+{
+	return object->history && object->history->created && object->history->created->time_ms > destroyed->destroyed_ms;
+}
+
+/* A key that was imported or generated again has the CKA_ID of the earlier one, but the parts of the two never existed together. */
+static bool has_coexisted(const struct found_key *key, const struct key_object *part)
+{
+	return !is_created_after(part, &key->parts[0].object) && !is_created_after(&key->parts[0].object, part);
+}
+
 /* Whether `part` was destroyed nearer to the creation of a later certificate than to its destruction. */
 static bool is_replaced(const struct found_key *key, const struct key_object *part)
 {
 	for (size_t i = 1; i < key->count; i++) {
 		const struct key_object *later = &key->parts[i].object;
-		if (key_object_class(later) == CKO_CERTIFICATE && later->place > part->place && later->history && later->history->created &&
-		    part->destroyed_ms - later->history->created->time_ms < later->destroyed_ms - part->destroyed_ms)
+		if (key_object_class(later) == CKO_CERTIFICATE && later->place > part->place && has_coexisted(key, later) && later->history &&
+		    later->history->created && part->destroyed_ms - later->history->created->time_ms < later->destroyed_ms - part->destroyed_ms)
 			return true;
 	}
 	return false;
@@ -104,9 +115,11 @@ static enum err choose_parts(struct catalog *catalog, const struct found_key *ke
 	enum err err = key->count > 1 ? key_lookup_relatives(catalog, &live, 0, note_certificate, &search, complaint) : ERR_OK;
 	out->parts[0] = key->parts[0];
 	out->count = 1;
-	for (size_t i = 1; i < key->count; i++)
-		if (key_object_class(&key->parts[i].object) != CKO_CERTIFICATE || !(search.is_found || is_replaced(key, &key->parts[i].object)))
+	for (size_t i = 1; i < key->count; i++) {
+		const struct key_object *part = &key->parts[i].object;
+		if (has_coexisted(key, part) && (key_object_class(part) != CKO_CERTIFICATE || !(search.is_found || is_replaced(key, part))))
 			out->parts[out->count++] = key->parts[i];
+	}
 	return err;
 }
 
