@@ -95,6 +95,8 @@ static enum err report_finished(struct setup *setup)
 		return complain(&setup->complaint, ERR_CONFIG, "%s is set up already, with another %s; nothing was changed. Edit %s, or choose another --name",
 		                setup->name, option, setup->file.text);
 	printf("%s is set up already, in %s; nothing was changed.\n", setup->name, setup->folder.text);
+	if (setup->options->keep_destroyed)
+		printf("--keep-destroyed was not applied; use `craton cluster set keep-destroyed %s`.\n", setup->options->keep_destroyed);
 	if (!is_member(setup) || setup_is_running(setup))
 		return ERR_OK;
 	printf("It does not run. Start it with: %s\n", setup_format_start(setup).text);
