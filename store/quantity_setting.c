@@ -38,13 +38,12 @@ enum err quantity_setting_check(const struct quantity_setting *setting, const ch
 	                quantity_format(setting->kind, setting->max, max), is_duration ? "s, m, h, d or w" : "KiB, MiB or GiB", text);
 }
 
-typedef enum err setting_reader(struct directory *directory, const char *name, struct buf *out);
-
-static enum err read_quantity(struct directory *directory, setting_reader *read_setting, const struct quantity_setting *setting, uint64_t *out)
+enum err directory_quantity(struct directory *directory, enum quantity_setting_id id, uint64_t *out)
 {
+	const struct quantity_setting *setting = &quantity_settings[id];
 	struct buf text;
 	buf_init(&text, SETTING_SIZE_MAX + 1);
-	enum err err = read_setting(directory, setting->name, &text);
+	enum err err = directory_setting(directory, setting->name, &text);
 	buf_add_u8(&text, 0);
 	if (err == ERR_OK && text.failed)
 		err = ERR_NO_MEMORY;
@@ -52,14 +51,4 @@ static enum err read_quantity(struct directory *directory, setting_reader *read_
 		*out = setting->preset;
 	buf_finish(&text);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-enum err directory_quantity(struct directory *directory, enum quantity_setting_id id, uint64_t *out)
-{
-	return read_quantity(directory, directory_setting, &quantity_settings[id], out);
-}
-
-enum err table_quantity_read(struct directory *directory, enum quantity_setting_id id, uint64_t *out)
-{
-	return read_quantity(directory, table_setting_read, &quantity_settings[id], out);
 }

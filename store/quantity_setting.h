@@ -21,7 +21,6 @@ const char *quantity_setting_format(const struct quantity_setting *setting, uint
 /* As quantity_setting_parse, with a complaint (ERR_CONFIG) that names the limits. */
 enum err quantity_setting_check(const struct quantity_setting *setting, const char *text, uint64_t *out, struct complaint *complaint);
 
-/* The value, or the preset if none or an invalid one is stored: for any thread, and as of the entry being applied. */
+/* The value, or the preset if none or an invalid one is stored. Any thread. */
 struct directory;
 enum err directory_quantity(struct directory *directory, enum quantity_setting_id id, uint64_t *out);
-enum err table_quantity_read(struct directory *directory, enum quantity_setting_id id, uint64_t *out);
