@@ -2,6 +2,7 @@
 #include "base/file.h"
 #include "cli/key/version_search.h"
 #include "cli/key/wrap_cipher.h"
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -61,6 +62,7 @@ static enum err wrap_input(const struct options *options, const struct secret *p
 	struct key_session session;
 	struct name_part label;
 	struct buf text;
+	assert(plain);
 	buf_init(&text, WRAPPED_TEXT_SIZE_MAX);
 	enum err err = version_open_named(options, options->operand, &session, &label, complaint);
 	if (err == ERR_OK)
