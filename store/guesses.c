@@ -1,5 +1,7 @@
 #include "store/guesses.h"
 #include "store/events.pb-c.h"
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -205,4 +207,9 @@ enum err guesses_unpack(const struct bytes *packed, struct guesses *out)
 	}
 	craton__guesses__free_unpacked(message, NULL);
 	return is_good ? ERR_OK : ERR_DAMAGED;
+}
+
+void guesses_name(uint32_t slot, Craton__Role role, char name[GUESSES_NAME_SIZE])
+{
+	snprintf(name, GUESSES_NAME_SIZE, "guesses.%" PRIu32 ".%s", slot, role == CRATON__ROLE__ROLE_SO ? "so" : "user");
 }

@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/digest.h"
 #include "base/err.h"
+#include "wire/craton.pb-c.h"
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -61,3 +62,7 @@ struct guess_state guesses_worst(const struct guesses *guesses, int64_t now_ms);
 /* As bytes, both ways. ERR_NO_MEMORY; ERR_DAMAGED. */
 enum err guesses_pack(const struct guesses *guesses, struct buf *out);
 enum err guesses_unpack(const struct bytes *packed, struct guesses *out);
+
+/* The name of the setting that holds the wrong PINs of a role. */
+#define GUESSES_NAME_SIZE 32
+void guesses_name(uint32_t slot, Craton__Role role, char name[GUESSES_NAME_SIZE]);

@@ -5,7 +5,7 @@
 #include "store/sql/database.h"
 #include "store/directory.h"
 #include "store/level.h"
-#include "store/read/readers.h"
+#include "store/sql/readers.h"
 #include "store/sql/rows.h"
 #include "store/size.h"
 #include "store/sql/slot_cache.h"
@@ -126,8 +126,6 @@ uint64_t era_next_number(const struct directory *directory, uint64_t last);
 /* logins.c: the rows of wrong PINs. */
 enum err table_guesses_unlock(struct directory *directory, uint32_t slot, Craton__Role role);
 enum err table_guesses_remove(struct directory *directory, uint32_t slot); /* of all roles */
-#define GUESSES_NAME_SIZE 32
-void guesses_name(uint32_t slot, Craton__Role role, char name[GUESSES_NAME_SIZE]); /* of the setting that holds them */
 
 /* events.c, objects.c, slots.c, logins.c: what an entry does. ERR_OK whatever the outcome. */
 enum err apply_object_created(struct directory *directory, uint64_t index,

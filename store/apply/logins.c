@@ -1,12 +1,6 @@
 /* Logins as the log has them: wrong PINs and right ones, locks undone, logins ended. */
 #include "store/parts.h"
 #include <inttypes.h>
-#include <stdio.h>
-
-void guesses_name(uint32_t slot, Craton__Role role, char name[GUESSES_NAME_SIZE])
-{
-	snprintf(name, GUESSES_NAME_SIZE, "guesses.%" PRIu32 ".%s", slot, role == CRATON__ROLE__ROLE_SO ? "so" : "user");
-}
 
 /* ERR_NOT_FOUND: there were none yet, and *out is empty. */
 static enum err read_guesses(struct directory *directory, uint32_t slot, Craton__Role role, struct guesses *out)

@@ -1,4 +1,4 @@
-#include "store/read/readers.h"
+#include "store/sql/readers.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
