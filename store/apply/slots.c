@@ -2,6 +2,7 @@
 #include "store/apply/audit_trail.h"
 #include "store/destroyed_private.h"
 #include "wire/access_list.h"
+#include <stdio.h>
 #include <string.h>
 
 /* ISO 6429's: below a space, DEL, and the second row, which UTF-8 writes 0xc2 0x80 to 0xc2 0x9f. */
@@ -100,8 +101,8 @@ enum err apply_slot_created(struct directory *directory, uint64_t index,
 	enum err err = table_slot_next(directory, &slot.slot);
 	if (err != ERR_OK || slot.slot == 0)
 		return err;
-	strcpy(slot.label, event->label);
-	strcpy(slot.serial, event->serial);
+	snprintf(slot.label, sizeof slot.label, "%s", event->label);
+	snprintf(slot.serial, sizeof slot.serial, "%s", event->serial);
 	set_pin(&slot.so, event->so_pin);
 	if (event->user_pin)
 		set_pin(&slot.user, event->user_pin);
@@ -222,7 +223,7 @@ static enum err set_label(struct directory *directory, struct slot_record *slot,
 	enum err err = directory->level >= LABELS_LEVEL ? slot_label_find(&directory->writer, slot->slot, label, &is_taken) : ERR_OK;
 	*is_refused = is_taken && !slot_label_equal(slot->label, label);
 	if (!is_taken)
-		strcpy(slot->label, label);
+		snprintf(slot->label, sizeof slot->label, "%s", label);
 	return err;
 }
 
