@@ -125,7 +125,7 @@ int slot_access_run(const struct options *options);
 int slot_set_run(const struct options *options);
 int slot_remove_run(const struct options *options);
 int slot_undelete_run(const struct options *options);
-int slots_purge_run(const struct options *options); /* of one slot, or without an operand of all */
+int slots_purge_run(const struct options *options); /* Purges one slot, or all without an operand. */
 int slot_unlock_run(const struct options *options);
 int slot_logout_run(const struct options *options);
 int snapshot_run(const struct options *options);

@@ -12,7 +12,7 @@ struct line_place {
 
 struct chain_check {
 	struct head_span end;                         /* `last` and `hash`: the next record continues here */
-	struct line_place place;                      /* of the chain's last line; file NULL: there was none */
+	struct line_place place;                      /* the chain's last line; its file is NULL if there was none */
 	bool has_begun;                               /* a record or the starting head has fixed `end` */
 	size_t span;                                  /* the head's span that the last notice has begun */
 	bool is_reached[HEAD_SPANS_MAX];              /* for each span of the head */
@@ -30,8 +30,8 @@ struct export_check {
 	const struct audit_head *head; /* NULL: nothing is proven */
 	bool allows_gaps;              /* gaps, forks and a start that the head does not have are counted, and are no error */
 	struct chain_check chains[AUDIT_CHAIN_COUNT];
-	struct line_place place;       /* of the last record */
-	uint64_t index;                /* of that record */
+	struct line_place place;       /* the last record's line */
+	uint64_t index;                /* the last record's log index */
 	Craton__AuditChain chain;
 };
 

@@ -9,7 +9,7 @@
 /* Records without a gap or a fork between them. */
 struct head_span {
 	uint64_t first, last;      /* first = last + 1: none */
-	uint8_t hash[SHA256_SIZE]; /* of record `last` */
+	uint8_t hash[SHA256_SIZE]; /* the hash of record `last` */
 };
 
 struct head_chain {

@@ -8,7 +8,7 @@
 struct reader_chain {
 	uint64_t after;             /* the number up to which records were taken, or did not match */
 	uint64_t first, last;       /* the chain's extent in this pass (AuditExtent) */
-	uint8_t hash[SHA256_SIZE];  /* of record `last` */
+	uint8_t hash[SHA256_SIZE];  /* the hash of record `last` */
 	int64_t first_ms;
 	uint64_t overtaken;         /* records that were pruned before they could be read; the caller may reset it */
 	Craton__AuditFilter filter; /* its texts and lists are the caller's */
@@ -18,7 +18,7 @@ struct reader_chain {
 
 struct audit_reader {
 	struct ask_cursor cursor;
-	struct ask_connection connection; /* to the member that replied last */
+	struct ask_connection connection; /* the connection to the member that replied last */
 	struct reader_chain chains[AUDIT_CHAIN_COUNT];
 	uint64_t index;    /* the log entry at which the pass ends */
 	uint64_t era;      /* the index of the cluster's last restore or recovery; 0: there was none */

@@ -15,7 +15,7 @@ struct audit_selection {
 	struct id object_ids[SELECTION_OBJECTS_MAX + 1];
 	struct id other_class[SELECTION_OBJECTS_MAX]; /* objects that have the name of a URI, but not its type */
 	size_t other_class_count;
-	uint8_t required_id[AUDIT_KEY_ID_SIZE_MAX]; /* of a URI that has a label too */
+	uint8_t required_id[AUDIT_KEY_ID_SIZE_MAX]; /* the id in a URI that also has a label */
 	size_t required_id_size;
 	uint32_t slots[SELECTION_SLOTS_MAX];
 	size_t slot_count; /* 0: all */

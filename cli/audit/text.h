@@ -7,7 +7,7 @@
 /* Begins as zeros. */
 struct audit_table {
 	bool has_titles;
-	size_t line_width; /* of the terminal; 0: stdout is none */
+	size_t line_width; /* the terminal's columns; 0 if stdout is no terminal */
 	size_t widths[AUDIT_TABLE_COLUMNS];
 };
 

@@ -6,7 +6,7 @@
 
 #define HOUR_MS (60 * TIME_MINUTE_MS)
 #define DAY_MS (24 * HOUR_MS)
-#define DIGITS_MAX 9 /* of a year or an age */
+#define DIGITS_MAX 9 /* the most digits in a year or an age */
 
 static int split_time(int64_t wall_ms, struct tm *parts)
 {

@@ -94,8 +94,8 @@ static void print_key(const struct found_key *key)
 	printf("\n");
 }
 
-static enum err confirm(const struct options *options, const struct key_session *session, const struct found_keys *keys, int64_t period_ms,
-                        struct complaint *complaint)
+static enum err confirm_destruction(const struct options *options, const struct key_session *session, const struct found_keys *keys, int64_t period_ms,
+                                    struct complaint *complaint)
 {
 	char question[128], subject[48] = "this key";
 	for (size_t i = 0; i < keys->count; i++)
@@ -146,7 +146,7 @@ static enum err destroy_keys(const struct options *options, const struct key_ses
 	if (err != ERR_OK)
 		return err;
 	read_histories(options, keys);
-	err = options->json ? ERR_OK : confirm(options, session, keys, period_ms, complaint);
+	err = options->json ? ERR_OK : confirm_destruction(options, session, keys, period_ms, complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = destroy_key(session, &keys->list[i], options->json, complaint);
 	return err;
