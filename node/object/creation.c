@@ -22,30 +22,13 @@ static Craton__Created *set_body(struct context *context)
 	return created;
 }
 
-/* The id alone, for an object that was destroyed between its creation and this reply. */
-static CK_RV bare_brief(const struct id *id, Craton__ObjectBrief **out)
-{
-	Craton__ObjectBrief *brief = malloc(sizeof *brief);
-	uint8_t *bytes = malloc(ID_SIZE);
-	if (!brief || !bytes) {
-		free(brief);
-		free(bytes);
-		return CKR_HOST_MEMORY;
-	}
-	craton__object_brief__init(brief);
-	memcpy(bytes, id->bytes, ID_SIZE);
-	brief->id = (ProtobufCBinaryData){ ID_SIZE, bytes };
-	*out = brief;
-	return CKR_OK;
-}
-
 static CK_RV stored_brief(struct context *context, const struct id *id, Craton__ObjectBrief **out)
 {
 	Craton__Object *object;
 	uint64_t version;
 	enum err err = directory_object(context->node->directory, context->request->slot, id, &object, &version);
 	if (err == ERR_NOT_FOUND)
-		return bare_brief(id, out);
+		return object_bare_brief(id, out);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading an object");
 	object_brief(object, out);
@@ -252,6 +235,12 @@ static bool find_objects(const struct context *context, size_t count, struct req
 	return true;
 }
 
+static CK_RV reply_earlier(struct creation *creation, const struct request_record *record)
+{
+	Craton__Created *created = set_body(creation->context);
+	return created ? reply_stored(creation->context, created, &creation->key, record) : CKR_HOST_MEMORY;
+}
+
 /* Looks for an earlier attempt of the same request, which makes `count` objects; its result becomes the reply. */
 static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done)
 {
@@ -261,10 +250,8 @@ static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done
 	uint32_t slot_id = context->request->slot;
 	creation->key = change_key(slot_id, &context->request->request_id, 0);
 	*is_done = change_is_known(context, &creation->key, &record) || find_objects(context, count, &record);
-	if (*is_done) {
-		Craton__Created *created = set_body(context);
-		return created ? reply_stored(context, created, &creation->key, &record) : CKR_HOST_MEMORY;
-	}
+	if (*is_done)
+		return reply_earlier(creation, &record);
 	enum err err = directory_slot(context->node->directory, slot_id, &slot);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID : context_fail_err(context, err, "reading the slot");
@@ -289,16 +276,26 @@ static CK_RV make(struct creation *creation, creation_step *make_objects)
 	return make_usable(creation, make_objects);
 }
 
+/* While this attempt fails, another one may have succeeded: before the key that both need was destroyed or changed. */
+static CK_RV make_and_commit(struct creation *creation, creation_step *make_objects, bool may_be_stored)
+{
+	struct request_record record;
+	CK_RV rv = make(creation, make_objects);
+	if (rv == CKR_OK)
+		rv = creation_keep_given_curve(creation);
+	if (rv == CKR_OK)
+		return commit(creation);
+	if (may_be_stored)
+		rv = change_after_all(creation->context, &creation->key, rv, &record);
+	return rv == CKR_OK ? reply_earlier(creation, &record) : rv;
+}
+
 static CK_RV run(struct creation *creation, const struct creation_kind *kind, size_t count)
 {
-	bool is_done = false;
-	CK_RV rv = creation->has_token_objects || kind->is_token_implied ? find_earlier(creation, count, &is_done) : CKR_OK;
+	bool is_done = false, may_be_stored = creation->has_token_objects || kind->is_token_implied;
+	CK_RV rv = may_be_stored ? find_earlier(creation, count, &is_done) : CKR_OK;
 	if (rv == CKR_OK && !is_done)
-		rv = make(creation, kind->make);
-	if (rv == CKR_OK && !is_done)
-		rv = creation_keep_given_curve(creation);
-	if (rv == CKR_OK && !is_done)
-		rv = commit(creation);
+		rv = make_and_commit(creation, kind->make, may_be_stored);
 	if (rv == CKR_OK)
 		count_one(&creation->context->node->counters, kind->counter);
 	return rv;

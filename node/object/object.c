@@ -168,3 +168,19 @@ CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct 
 	out->object = NULL;
 	return rv;
 }
+
+CK_RV object_bare_brief(const struct id *id, Craton__ObjectBrief **out)
+{
+	Craton__ObjectBrief *brief = malloc(sizeof *brief);
+	uint8_t *bytes = malloc(ID_SIZE);
+	if (!brief || !bytes) {
+		free(brief);
+		free(bytes);
+		return CKR_HOST_MEMORY;
+	}
+	craton__object_brief__init(brief);
+	memcpy(bytes, id->bytes, ID_SIZE);
+	brief->id = (ProtobufCBinaryData){ ID_SIZE, bytes };
+	*out = brief;
+	return CKR_OK;
+}

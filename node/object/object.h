@@ -18,6 +18,8 @@ struct found_object {
 };
 /* CKR_OBJECT_HANDLE_INVALID: not one this asker can see. FAULT_UNKNOWN_OBJECT: neither known nor carried. */
 CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct found_object *out);
+/* The id alone, for an object that was destroyed between a request's success and its reply. CKR_HOST_MEMORY. */
+CK_RV object_bare_brief(const struct id *id, Craton__ObjectBrief **out);
 
 /* The library keeps session objects, and shows one to each node that needs it. So the object must come back as it left: keys have their seal, and
  * here all other objects get a MAC of the domain. */

@@ -56,7 +56,26 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 	return rv;
 }
 
-static CK_RV answer_brief(struct context *context, const Craton__Object *object)
+/* The change is committed, so the request has succeeded even if another one has destroyed the object since. */
+static CK_RV read_brief(struct context *context, Craton__ObjectBrief **out)
+{
+	const Craton__ObjectRef *ref = context->request->set_attributes->object;
+	struct found_object found;
+	struct id id;
+	CK_RV rv = object_find(context, ref, &found);
+	if (context->reply->fault == CRATON__FAULT__FAULT_UNKNOWN_OBJECT) {
+		context_clear_fault(context);
+		id_from_bytes(&id, ref->id.data, ref->id.len);
+		return object_bare_brief(&id, out);
+	}
+	if (rv != CKR_OK)
+		return rv;
+	object_brief(found.object, out);
+	object_destroy(found.object);
+	return *out ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+static CK_RV answer_brief(struct context *context)
 {
 	Craton__Created *body = malloc(sizeof *body);
 	if (!body)
@@ -65,12 +84,9 @@ static CK_RV answer_brief(struct context *context, const Craton__Object *object)
 	context->reply->body_case = CRATON__REPLY__BODY_CREATED;
 	context->reply->created = body;
 	body->list = calloc(1, sizeof(Craton__ObjectBrief *));
-	if (body->list)
-		object_brief(object, &body->list[0]);
-	if (!body->list || !body->list[0])
-		return CKR_HOST_MEMORY;
-	body->n_list = 1;
-	return CKR_OK;
+	CK_RV rv = body->list ? read_brief(context, &body->list[0]) : CKR_HOST_MEMORY;
+	body->n_list = rv == CKR_OK;
+	return rv;
 }
 
 static CK_RV store_change(struct context *context, const struct id *key, Craton__Object *object, const struct found_object *before,
@@ -125,16 +141,6 @@ static CK_RV change_stored(struct context *context, const struct attribute_list 
 	return change_after_all(context, &key, change_found(context, changes, &key, record), record);
 }
 
-static CK_RV answer_now(struct context *context)
-{
-	struct found_object found;
-	CK_RV rv = object_find(context, context->request->set_attributes->object, &found);
-	if (rv == CKR_OK)
-		rv = answer_brief(context, found.object);
-	object_destroy(found.object);
-	return rv;
-}
-
 /* Whoever loses has lost to somebody whose change was made, so all come to their turn, however many they are. */
 static CK_RV change_until_it_fits(struct context *context, const struct attribute_list *changes)
 {
@@ -149,7 +155,7 @@ static CK_RV change_until_it_fits(struct context *context, const struct attribut
 		rv = change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
 	if (rv == CKR_OK)
 		rv = change_settle(context, &record); /* it may have forbidden a use */
-	return rv == CKR_OK ? answer_now(context) : rv;
+	return rv == CKR_OK ? answer_brief(context) : rv;
 }
 
 CK_RV answer_set_attributes(struct context *context)

@@ -109,6 +109,96 @@ static void what_was_set_for_good_meanwhile_is_set(void)
 	talk.keep_request = false;
 }
 
+/* As another application does it: under a request id of its own. */
+static void destroy_by_other_request(void)
+{
+	struct id request = talk.request;
+	talk.request = id_random();
+	destroy_it();
+	talk.request = request;
+}
+
+static void destroy_at_next_read(void *unused)
+{
+	(void)unused;
+	meanwhile = destroy_by_other_request;
+}
+
+/* The reply has the id alone, and the index of the destruction: the library must not use the key's old attributes, nor a member that is behind. */
+static void relabel_destroyed_key(void)
+{
+	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
+	struct template template_ = { .count = 0 };
+	Craton__Reply *reply;
+	ref.id = (ProtobufCBinaryData){ ID_SIZE, doomed.bytes };
+	template_bytes(&template_, CKA_LABEL, "changed", strlen("changed"));
+	CU_ASSERT_EQUAL(change(&ref, &template_, &reply), CKR_OK);
+	CU_ASSERT_FATAL(reply->body_case == CRATON__REPLY__BODY_CREATED && reply->created->n_list == 1);
+	const Craton__ObjectBrief *brief = reply->created->list[0];
+	CU_ASSERT(brief->id.len == ID_SIZE && memcmp(brief->id.data, doomed.bytes, ID_SIZE) == 0);
+	CU_ASSERT_EQUAL(brief->n_attributes, 0);
+	CU_ASSERT_EQUAL(reply->index, directory_applied(house.node->directory));
+	reply_free(reply);
+}
+
+static void change_succeeds_if_object_is_destroyed_after_it(void)
+{
+	begin_one_request();
+	talk.request = id_random();
+	doomed = generate_token_key("doomed");
+	talk.request = id_random();
+	unsigned before = fake_proposals();
+	fake_before_next(destroy_at_next_read, NULL);
+	relabel_destroyed_key();
+	relabel_destroyed_key(); /* a retry */
+	CU_ASSERT_EQUAL(fake_proposals(), before + 2);
+	talk.keep_request = false;
+}
+
+static CK_RV copy_doomed(Craton__Fault *fault)
+{
+	Craton__CopyObject body = CRATON__COPY_OBJECT__INIT;
+	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
+	struct template template_ = { .count = 0 };
+	ref.id = (ProtobufCBinaryData){ ID_SIZE, doomed.bytes };
+	template_bytes(&template_, CKA_LABEL, "copy", strlen("copy"));
+	body.object = &ref;
+	body.attributes = template_.list;
+	body.n_attributes = template_.count;
+	REQUEST(COPY_OBJECT, copy_object, body);
+	return talk_rv(&talk, &request, fault);
+}
+
+static void copy_and_destroy(void)
+{
+	CU_ASSERT_EQUAL(copy_doomed(NULL), CKR_OK);
+	destroy_by_other_request();
+}
+
+/* The handler's first read looks for the copy; its second one is that of the original. */
+static void copy_and_destroy_at_next_read(void)
+{
+	meanwhile = copy_and_destroy;
+}
+
+static void copy_succeeds_if_original_is_destroyed_after_another_attempt(void)
+{
+	Craton__Fault fault;
+	begin_one_request();
+	talk.request = id_random();
+	doomed = generate_token_key("doomed");
+	talk.request = id_random();
+	meanwhile = copy_and_destroy_at_next_read;
+	CU_ASSERT_EQUAL(copy_doomed(&fault), CKR_OK);
+	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_EQUAL(count_of("doomed"), 0);
+	CU_ASSERT_EQUAL(count_of("copy"), 1);
+	talk.request = id_random(); /* a new request finds no original */
+	copy_doomed(&fault);
+	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_UNKNOWN_OBJECT);
+	talk.keep_request = false;
+}
+
 static void another_is_made(void)
 {
 	struct id request = talk.request;
@@ -169,4 +259,5 @@ static void tear_down(void)
 }
 
 TESTS_WITH("node meanwhile", NULL, tear_down, SAY(what_was_destroyed_meanwhile_is_destroyed), SAY(what_was_set_for_good_meanwhile_is_set), SAY(a_change_says_as_of_when_it_was_asked_for),
+      SAY(change_succeeds_if_object_is_destroyed_after_it), SAY(copy_succeeds_if_original_is_destroyed_after_another_attempt),
       SAY(a_pin_that_was_changed_meanwhile_is_changed_and_no_guess_was_wrong))
