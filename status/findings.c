@@ -192,8 +192,8 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		"accepts login tickets of release 0.1.0, which can be forged with the cluster secret",
 		"$1`craton cluster end-old-logins` ends them" },
 	[FINDING_AUDIT_LOWERED] = { "audit_lowered", NOTE, 0,
-		"will prune audit records in $1 h, because audit-size or audit-retention was lowered",
-		"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that command as root on a node to prune now" },
+		"will apply a lower audit-size or audit-retention in $1 h, which may prune audit records",
+		"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that command as root on a node to apply it now" },
 
 	/* Backups and spare tokens */
 	[FINDING_BACKUP_MISSING] = { "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,

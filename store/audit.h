@@ -6,7 +6,7 @@
 #include "store/directory.h"
 
 #define AUDIT_LEVEL 3
-/* A lower audit-size or audit-retention that would prune records at once waits this long on the clock of retention, unless its source is local. */
+/* A lower audit-size or audit-retention waits this long on the clock of retention, unless its source is local. */
 #define AUDIT_HOLD_MS (7 * QUANTITY_DAY_MS)
 
 /* Whether an event of a client leaves records with this outcome. A client without a login leaves none by being refused. `source` may be NULL. */

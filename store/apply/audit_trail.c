@@ -219,8 +219,8 @@ static enum err write_held(struct directory *directory, struct audit_bounds held
 	return err;
 }
 
-/* A stolen administrator's certificate must not wipe the trail by a setting. So a lower bound that would prune records at once waits for AUDIT_HOLD_MS.
- * A bound that is set on a node itself does not wait, and leaves the other one waiting. */
+/* A stolen administrator's certificate must not wipe the trail by a setting. So every lower bound waits for AUDIT_HOLD_MS, also one that prunes nothing
+ * yet: many such steps would prune everything. A bound that is set on a node itself does not wait, and leaves the other one waiting. */
 static enum err update_hold(struct directory *directory, bool is_of_size, struct audit_bounds held, bool is_lower, int64_t now_ms)
 {
 	const struct audit_trail *trail = &directory->audit;
@@ -228,7 +228,7 @@ static enum err update_hold(struct directory *directory, bool is_of_size, struct
 	if (is_local)
 		*(is_of_size ? &held.size : &held.retention_ms) = 0;
 	bool is_higher = held.size > trail->bounds.size || held.retention_ms > trail->bounds.retention_ms;
-	if (!is_higher || get_first_due_time(trail, trail->bounds, now_ms) > now_ms)
+	if (!is_higher)
 		return table_setting_remove(directory, SETTING_AUDIT_HELD);
 	return write_held(directory, held, is_lower && !is_local ? now_ms + AUDIT_HOLD_MS : trail->held_until_ms);
 }

@@ -330,10 +330,17 @@ static void queries_select_by_client_action_and_slot(void)
 
 /* ---- bounds */
 
+static void set_on_node(char *name, char *value)
+{
+	Craton__EventSource source = make_source(true);
+	source.is_local = true;
+	apply_setting(name, value, &source, NULL);
+}
+
 static void uses_never_push_out_changes(void)
 {
 	begin_world();
-	world_setting(&world, "audit-size", "1MiB");
+	set_on_node(TEXT("audit-size"), TEXT("1MiB"));
 	fill_chain(USES, 1300, 800);
 	for (int i = 0; i < 12; i++)
 		pass_time(0);
@@ -350,7 +357,7 @@ static void expired_records_go_and_the_chain_goes_on(void)
 	struct retention_time time;
 	int64_t due_ms;
 	begin_world();
-	world_setting(&world, "audit-retention", "15m");
+	set_on_node(TEXT("audit-retention"), TEXT("15m"));
 	pass_time(1000 * QUANTITY_DAY_MS); /* a leader with a wrong clock */
 	world_flush(&world);
 	struct audit_extent before = get_extent(&world, CHANGES);
@@ -391,16 +398,28 @@ static void a_remote_administrator_cannot_prune_at_once(void)
 	end_world();
 }
 
+/* The oldest record is ten minutes old, so this retention prunes nothing when it is set. */
+static void a_remote_administrator_cannot_prune_in_small_steps(void)
+{
+	Craton__EventSource source = make_source(true);
+	begin_world();
+	pass_time(RETENTION_STEP_MS);
+	apply_setting(TEXT("audit-retention"), TEXT("11m"), &source, NULL);
+	pass_time(RETENTION_STEP_MS);
+	world_flush(&world);
+	CHECK_EQUAL(get_extent(&world, CHANGES).first, 1);
+	end_world();
+}
+
 static void a_local_administrator_prunes_at_once(void)
 {
 	Craton__EventSource source = make_source(true);
 	begin_world();
 	pass_time(RETENTION_STEP_MS);
 	apply_setting(TEXT("audit-retention"), TEXT("1m"), &source, NULL);
-	source.is_local = true;
-	apply_setting(TEXT("audit-size"), TEXT("1GiB"), &source, NULL);
+	set_on_node(TEXT("audit-size"), TEXT("1GiB"));
 	CHECK_EQUAL(get_extent(&world, CHANGES).first, 1);
-	apply_setting(TEXT("audit-retention"), TEXT("1m"), &source, NULL);
+	set_on_node(TEXT("audit-retention"), TEXT("1m"));
 	CHECK_EQUAL(get_extent(&world, CHANGES).first, 3);
 	end_world();
 }
@@ -515,5 +534,6 @@ TESTS("audit", SAY(hash_of_a_record_never_changes), SAY(texts_are_printable_boun
       SAY(a_client_without_a_login_adds_no_record_by_failing), SAY(administration_is_recorded_and_bookkeeping_is_not),
       SAY(queries_find_a_key_in_complete_and_open_blocks), SAY(queries_select_by_client_action_and_slot), SAY(uses_never_push_out_changes),
       SAY(expired_records_go_and_the_chain_goes_on), SAY(a_remote_administrator_cannot_prune_at_once), SAY(a_local_administrator_prunes_at_once),
+      SAY(a_remote_administrator_cannot_prune_in_small_steps),
       SAY(a_small_disk_prunes_in_proportion_to_new_records), SAY(an_altered_trail_is_found_at_start), SAY(a_snapshot_continues_the_same_chain),
       SAY(a_restored_chain_goes_on_from_the_backups_head))
