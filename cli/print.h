@@ -12,7 +12,7 @@
 /* Cells are gathered, then printed in columns as wide as they need. */
 struct table {
 	size_t columns, rows, filled;
-	int widths[TABLE_COLUMNS_MAX]; /* of the rows that were printed */
+	int widths[TABLE_COLUMNS_MAX]; /* column widths of the rows that were printed */
 	char (*cells)[TABLE_COLUMNS_MAX][TABLE_CELL_SIZE];
 };
 /* The column titles, separated by blanks. */

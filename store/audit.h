@@ -34,7 +34,7 @@ enum err audit_append_change(struct directory *directory, const struct audit_cha
 
 struct audit_extent {
 	uint64_t first, last;      /* the numbers of the oldest and the newest record; first = last + 1 if none is kept */
-	uint8_t hash[SHA256_SIZE]; /* of record `last`, also after it was pruned; zeros if last is 0 */
+	uint8_t hash[SHA256_SIZE]; /* the hash of record `last`, also after it was pruned; zeros if last is 0 */
 	uint64_t size;             /* bytes, as they count towards the size bound */
 	int64_t first_ms;          /* the time of record `first`; 0 if none is kept */
 };

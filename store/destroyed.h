@@ -10,7 +10,7 @@
 
 #define DESTROYED_LEVEL 3
 #define SHELF_FIRST ((uint32_t)INT32_MAX + 1)
-#define UNDELETE_NUMBERS_MAX 256 /* of one event */
+#define UNDELETE_NUMBERS_MAX 256 /* per event */
 #define DESTROYED_PRUNE_MAX 256 /* objects that one entry prunes or purges */
 
 bool undelete_is_well_formed(const Craton__Undelete *undelete);

@@ -11,7 +11,7 @@ struct catalog {
 	/* the inventory */
 	struct admin admin;
 	struct ask_cursor cursor;
-	struct ask_connection connection; /* to the member that replied last */
+	struct ask_connection connection; /* stays with the member that replied last */
 	Craton__Reply *slots;
 	struct audit_flush flush;
 	bool may_be_stale;                /* a member without a majority has replied */

@@ -16,7 +16,7 @@ struct creation {
 	const struct key_kind *kind; /* for a rotation, known after the first search */
 	struct version_run run;
 	struct escrow escrow;        /* with ESCROW_WANTED */
-	struct key_id own_id;        /* of the version that this run has made last; size 0: none */
+	struct key_id own_id;        /* identifies the version that this run has made last; size 0: none */
 	bool are_members_checked, has_switched_on;
 };
 

@@ -11,7 +11,7 @@
 struct escrow_recipient {
 	uint8_t modulus[ESCROW_BITS_MAX / 8], exponent[8];
 	size_t modulus_size, exponent_size;
-	uint8_t hash[SHA256_SIZE]; /* of the SubjectPublicKeyInfo */
+	uint8_t hash[SHA256_SIZE]; /* SHA-256 of the SubjectPublicKeyInfo */
 };
 
 /* An RSA public key or certificate, in PEM or DER. `source` names it in the complaint. ERR_CONFIG, also for a weak key. */
@@ -27,7 +27,7 @@ enum err escrow_open(const char *recipient_file, const char *folder, struct escr
 
 struct escrow_file {
 	char path[PATH_MAX + 128]; /* FOLDER/LABEL-ID-RECIPIENT.HASH.escrow */
-	const char *hash;          /* of OAEP, as OpenSSL names it */
+	const char *hash;          /* OAEP's hash, as OpenSSL names it */
 };
 
 /* Whether the folder has a file of this version for this recipient. */

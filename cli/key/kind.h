@@ -8,7 +8,7 @@
 struct key_kind {
 	const char *name;    /* the value of --type */
 	CK_KEY_TYPE type;
-	const char *example; /* of that type in wire/encoding/key_types.c: it has the curve, and members report their tokens by this name */
+	const char *example; /* an example of that type in wire/encoding/key_types.c: it has the curve, and members report their tokens by this name */
 	CK_ULONG size;       /* bytes of a secret key, bits of an RSA key */
 };
 

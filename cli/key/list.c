@@ -14,7 +14,7 @@ struct listing {
 	FILE *entry;            /* one key's JSON */
 	char *entry_text;
 	size_t entry_size, count;
-	int write_errno;        /* of the first failed write */
+	int write_errno;        /* errno of the first failed write */
 	struct key_member parts[2]; /* the half of a pair that waits for the next object, and its other half */
 	struct version_cache cache;
 };

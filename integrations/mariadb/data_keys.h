@@ -25,7 +25,7 @@ struct data_key {
 struct data_keys {
 	bool uses_cbc;
 	uint32_t import_count, latest_version;
-	struct master_id master; /* of the latest version */
+	struct master_id master; /* the master key of the latest version */
 	const char *text;
 	size_t text_size;
 	struct data_key entries[]; /* the imported keys, then the secrets */

@@ -21,7 +21,7 @@ struct master_id {
 struct envelope {
 	struct master_id master;
 	uint8_t iv[ENVELOPE_IV_SIZE];
-	size_t size; /* of the ciphertext with its tag */
+	size_t size; /* bytes of the ciphertext with its tag */
 	uint8_t ciphertext[ENVELOPE_CLEAR_SIZE_MAX + ENVELOPE_TAG_SIZE];
 };
 

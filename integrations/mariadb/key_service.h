@@ -13,10 +13,10 @@ struct key_service_settings {
 };
 
 struct key_service_status {
-	uint32_t master_version; /* that the key file is wrapped under */
+	uint32_t master_version; /* the key file is wrapped under this version */
 	uint32_t key_version;
 	uint64_t check_count;
-	struct failure failure; /* of the last check; its text is empty after a success */
+	struct failure failure; /* why the last check failed; its text is empty after a success */
 };
 
 /* Returns when the keys are there. False, with the reason in the log: a permanent failure, or the server was told to stop. */

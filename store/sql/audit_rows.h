@@ -18,8 +18,8 @@ struct audit_row {
 
 struct audit_chain {
 	struct audit_extent extent;
-	uint64_t end;           /* of the last row */
-	int64_t first_clock_ms; /* of record extent.first, if it is kept */
+	uint64_t end;           /* the last row's `end` */
+	int64_t first_clock_ms; /* when record extent.first was appended, if it is kept */
 	uint64_t appended;      /* bytes, by the entry being applied */
 };
 
@@ -33,7 +33,7 @@ struct audit_trail {
 	struct audit_bounds bounds; /* the settings */
 	struct audit_bounds held;   /* higher bounds from before a lowering, which apply until held_until_ms on the clock of retention */
 	int64_t held_until_ms;
-	uint64_t index;             /* of the entry being applied */
+	uint64_t index;             /* the entry being applied */
 	int64_t clock_ms;           /* its time on the clock of retention; negative until it is read */
 };
 

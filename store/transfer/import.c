@@ -30,7 +30,7 @@ struct directory_import {
 	struct audit_heads audit_heads;
 	char last_setting[SETTING_NAME_MAX + 1];
 	uint64_t last_place;       /* of an object */
-	uint64_t last_number;      /* of a Destroyed */
+	uint64_t last_number;      /* the number of the last Destroyed */
 	uint32_t last_slot;
 	uint32_t *slots;           /* ids in ascending order, without removed slots */
 	size_t slot_count, slot_capacity;

@@ -20,7 +20,7 @@ struct wrapped_key {
 struct import_step {
 	const char *object;  /* "private key", "secret key", "public key", "certificate" or "authority" */
 	const char *outcome; /* "created", "present" or "replaced" */
-	X509 *certificate;   /* of the last two objects; the chain's */
+	X509 *certificate;   /* set for the last two objects; the chain owns it */
 };
 
 struct import {

@@ -6,7 +6,7 @@
 #define KEY_FILE_SIZE_MAX (1 << 20) /* bytes */
 #define KEY_FILE_CERTIFICATES_MAX 256
 #define KEY_FILE_ALIAS_SIZE 256
-#define KEY_FILE_ITERATIONS_MAX 10000000 /* of all derivations from a passphrase together */
+#define KEY_FILE_ITERATIONS_MAX 10000000 /* summed over all derivations from a passphrase */
 
 struct key_file {
 	/* The caller sets these, and zeroes the rest. */

@@ -4,7 +4,7 @@
 #include "base/secret.h"
 #include "wire/encoding/attributes.h"
 
-#define KEY_SECRETS_MAX 6 /* of an RSA key */
+#define KEY_SECRETS_MAX 6 /* an RSA key has the most */
 #define KEY_DEFAULT_ID_SIZE 20
 
 /* The secret attributes of a private key. Their values are in `memory`. */

@@ -16,7 +16,7 @@ struct archive {
 	int password_size;
 	uint64_t iterations;  /* the file's count before the archive: each password that is tried counts from there */
 	size_t key_count;
-	char aliases[384];    /* of all keys, for a complaint */
+	char aliases[384];    /* the aliases of all keys, for a complaint */
 	bool has_wanted_key;
 	enum err err;
 	struct complaint *complaint;

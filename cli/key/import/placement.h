@@ -31,7 +31,7 @@ enum placement_verdict {
 struct placement {
 	enum placement_verdict verdict;
 	struct bytes label, id;           /* point into the request or a neighbour */
-	const struct neighbour *obstacle; /* of the last three verdicts */
+	const struct neighbour *obstacle; /* set with the last three verdicts */
 };
 
 struct placement placement_decide(const struct placement_request *request, const struct neighbour *neighbours, size_t count);

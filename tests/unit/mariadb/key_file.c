@@ -28,7 +28,7 @@ static struct data_keys *published;
 static struct {
 	uint8_t oldest, newest; /* the versions that exist */
 	bool garbles;
-	size_t size_max; /* of the text that it wraps */
+	size_t size_max; /* the longest text that it wraps */
 } token;
 
 void server_log(enum server_severity severity, const char *format, ...)
