@@ -368,7 +368,7 @@ static void expired_records_go_and_the_chain_goes_on(void)
 	world_flush(&world);
 	world_reopen(&world);
 	struct audit_extent after = get_extent(&world, CHANGES);
-	CHECK_EQUAL(after.first, 3);
+	CHECK_EQUAL(after.first, 4);
 	CHECK_EQUAL(after.size, 0);
 	CHECK_EQUAL(memcmp(after.hash, before.hash, SHA256_SIZE), 0);
 	CHECK_EQUAL(directory_retention(world.directory, &time, &due_ms), ERR_OK);
