@@ -67,6 +67,12 @@ static enum err seal(struct greeted *with, enum link_kind kind, const uint8_t *d
 	return link_seal(&with->out, kind, &part, 1, clock_wall_ms(), out);
 }
 
+/* The node may have gone back to an older release while the packet was queued, so the level of this connection decides. */
+static enum err seal_packet(struct greeted *with, const struct packet *packet, struct buf *out)
+{
+	return with->level >= packet->level ? seal(with, LINK_MESSAGE, packet->bytes.data, packet->bytes.size, out) : ERR_OK;
+}
+
 /* Takes the packets, all of them small. */
 static enum err seal_urgent(struct peer *peer, struct greeted *with, struct buf *out)
 {
@@ -75,7 +81,7 @@ static enum err seal_urgent(struct peer *peer, struct greeted *with, struct buf 
 	struct packet *urgent = peer_take_urgent_locked(peer);
 	pthread_mutex_unlock(&peer->lock);
 	for (const struct packet *packet = urgent; packet && err == ERR_OK; packet = packet->next)
-		err = seal(with, LINK_MESSAGE, packet->bytes.data, packet->bytes.size, out);
+		err = seal_packet(with, packet, out);
 	packets_drop(urgent);
 	return err;
 }
@@ -103,7 +109,7 @@ static enum err send_packets(struct peer *peer, struct greeted *with, struct pac
 		struct packet *packet = packets;
 		packets = packet->next;
 		if (packet->bytes.size <= PART_SIZE)
-			err = seal(with, LINK_MESSAGE, packet->bytes.data, packet->bytes.size, out);
+			err = seal_packet(with, packet, out);
 		else
 			err = send_in_parts(peer, with, &packet->bytes, out);
 		packet_drop(packet);
@@ -120,7 +126,7 @@ static void send_directly_locked(struct peer *peer)
 	struct packet *packets = peer_take_all_locked(peer);
 	size_t done;
 	for (const struct packet *packet = packets; packet; packet = packet->next)
-		seal(peer->idle, LINK_MESSAGE, packet->bytes.data, packet->bytes.size, peer->out); /* an error stays in `out` */
+		seal_packet(peer->idle, packet, peer->out); /* an error stays in `out` */
 	packets_drop(packets);
 	stream_write_some(&peer->idle->stream, peer->out->data, peer->out->size, &done);
 	buf_consume(peer->out, done);

@@ -22,6 +22,7 @@
 struct packet {
 	struct packet *next;
 	struct buf bytes;        /* an encoded message */
+	uint32_t level;          /* the level that a program needs to know its kind */
 };
 
 /* Where the next connection to a node goes. Those that fail take turns. */

@@ -56,11 +56,25 @@ void peer_wake_locked(struct peer *peer)
 
 /* ------------------------------------------------------------------ from the raft thread */
 
+/* 0 for the first release's kinds, which are also queued for a node whose level is not known yet. */
+static uint32_t get_level(enum message_kind kind)
+{
+	if (kind >= MESSAGE_SUSPENDED)
+		return kind >= MESSAGE_LEASE_RETURN ? LEASE_RETURN_LEVEL : SUSPENDED_LEVEL;
+	return kind >= MESSAGE_ABSTAINS ? 2 : 0;
+}
+
+static bool knows_kind(const struct peer *peer, enum message_kind kind)
+{
+	return peer->level >= get_level(kind);
+}
+
 static struct packet *packet_of(const struct message *message)
 {
 	struct packet *packet = calloc(1, sizeof *packet);
 	if (!packet)
 		return NULL;
+	packet->level = get_level(message->kind);
 	buf_init(&packet->bytes, MESSAGE_SIZE_MAX);
 	if (message_encode(message, &packet->bytes) == ERR_OK)
 		return packet;
@@ -89,13 +103,6 @@ static void put_in_locked(struct packet ***last, struct packet *packet)
 {
 	**last = packet;
 	*last = &packet->next;
-}
-
-static bool knows_kind(const struct peer *peer, enum message_kind kind)
-{
-	if (kind >= MESSAGE_LEASE_RETURN)
-		return peer->level >= LEASE_RETURN_LEVEL;
-	return kind < MESSAGE_ABSTAINS || peer->level >= 2;
 }
 
 void peers_send(struct peers *peers, uint64_t to, const struct message *message)

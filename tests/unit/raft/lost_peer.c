@@ -1,5 +1,6 @@
-/* How real nodes find that the leader's process has ended (raft/peer/connect.c), and to which leaders they return a lease. */
+/* How real nodes find that the leader's process has ended (raft/peer/connect.c), and which leaders are sent a returned lease. */
 #include "raft/consensus_private.h"
+#include "raft/peer/peers_private.h"
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
 #include "wire/transport/socket.h"
@@ -8,6 +9,7 @@
 
 static struct cluster cluster;
 static pthread_mutex_t reconnect_lock = PTHREAD_MUTEX_INITIALIZER, resolve_lock = PTHREAD_MUTEX_INITIALIZER;
+static atomic_uint ended_connections, sent_returns;
 
 static void pass_lock(pthread_mutex_t *lock)
 {
@@ -19,6 +21,7 @@ bool __real_socket_get_peer(int fd, struct place *out);
 bool __wrap_socket_get_peer(int fd, struct place *out);
 bool __wrap_socket_get_peer(int fd, struct place *out)
 {
+	ended_connections++;
 	pass_lock(&reconnect_lock);
 	return __real_socket_get_peer(fd, out);
 }
@@ -29,6 +32,16 @@ enum err __wrap_address_connect(const struct address *address, deadline_ms deadl
 {
 	pass_lock(&resolve_lock);
 	return __real_address_connect(address, deadline, fd);
+}
+
+/* A message's second byte is its kind. */
+enum err __real_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts, size_t count, int64_t now_ms, struct buf *out);
+enum err __wrap_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts, size_t count, int64_t now_ms, struct buf *out);
+enum err __wrap_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts, size_t count, int64_t now_ms, struct buf *out)
+{
+	if (kind == LINK_MESSAGE && ((const uint8_t *)parts[0].data)[1] == MESSAGE_LEASE_RETURN)
+		sent_returns++;
+	return __real_link_seal(link, kind, parts, count, now_ms, out);
 }
 
 /* Returns the leader. Every node has applied an entry, and has reported that over its own connection. */
@@ -94,5 +107,35 @@ static void lease_is_returned_only_to_a_leader_that_knows_the_message(void)
 	}
 }
 
+static bool is_queue_empty(struct peer *peer)
+{
+	pthread_mutex_lock(&peer->lock);
+	bool is_empty = peer->queued == 0;
+	pthread_mutex_unlock(&peer->lock);
+	return is_empty;
+}
+
+/* The message is queued while the leader is down. The leader then starts again, with the same program or an older one. */
+static void queued_message_is_not_sent_to_a_node_that_went_back(void)
+{
+	for (uint32_t level = LEASE_RETURN_LEVEL - 1; level <= LEASE_RETURN_LEVEL; level++) {
+		struct complaint complaint;
+		struct node *leader = start_cluster(LEASE_RETURN_LEVEL);
+		struct consensus *follower = cluster_follower(&cluster)->consensus;
+		struct peer *peer = peers_find(follower->peers, node_status(leader).self.id);
+		ended_connections = sent_returns = 0;
+		pthread_mutex_lock(&reconnect_lock);
+		kill_node(leader);
+		AWAIT("both connections to the leader to end", ended_connections >= 2);
+		CHECK_EQUAL(consensus_return_lease(follower, deadline_in(PATIENCE_MS), &complaint), ERR_TIMEOUT);
+		cluster.level = level;
+		node_must_start(leader);
+		pthread_mutex_unlock(&reconnect_lock);
+		AWAIT_EXPIRING("the queue to be sent", is_queue_empty(peer));
+		cluster_finish(&cluster);
+		CHECK_EQUAL(sent_returns > 0, level == LEASE_RETURN_LEVEL);
+	}
+}
+
 TESTS("lost peers", SAY(reconnect_waits_for_no_name_server_and_no_other_address), SAY(leader_is_lost_when_a_new_process_accepts_the_reconnect),
-      SAY(lease_is_returned_only_to_a_leader_that_knows_the_message))
+      SAY(lease_is_returned_only_to_a_leader_that_knows_the_message), SAY(queued_message_is_not_sent_to_a_node_that_went_back))

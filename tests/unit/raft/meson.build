@@ -36,7 +36,7 @@ cluster_dep = declare_dependency(link_with: cluster_support, dependencies: [raft
 foreach name : ['consensus', 'coming_and_going', 'snapshots', 'membership', 'strangers', 'introduction', 'hostile', 'era', 'killed', 'refounding', 'snapshot_killed',
     'suspension', 'lost_peer']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [cluster_dep, stepped_clock_dep],
-    link_args: {'snapshots': '-Wl,--wrap=snapshot_source_next', 'lost_peer': '-Wl,--wrap=socket_get_peer,--wrap=address_connect'}.get(name, [])),
+    link_args: {'snapshots': '-Wl,--wrap=snapshot_source_next', 'lost_peer': '-Wl,--wrap=socket_get_peer,--wrap=address_connect,--wrap=link_seal'}.get(name, [])),
     suite: ['unit', 'raft'], timeout: 300)
 endforeach
 executable('bench-raft', 'bench.c', dependencies: cluster_dep, build_by_default: false)
