@@ -1,5 +1,6 @@
 /* Reading the lines of an export (line.h). */
 #include "cli/audit/line_private.h"
+#include "base/escape.h"
 #include "cli/audit/times.h"
 #include <errno.h>
 #include <jansson.h>
@@ -197,7 +198,7 @@ static bool has_titles(const struct export_line *line)
 static enum err parse_csv(const char *at, struct export_line *line, struct complaint *complaint)
 {
 	static const char advice[] = "; a spreadsheet changes times and numbers when it saves a file, so verify the file as it was exported";
-	bool is_ours = read_cell(&at, ",;\t", line->cells[0]) && *at && strchr(",;\t", *at);
+	bool is_utf8 = escape_is_utf8(at), is_ours = read_cell(&at, ",;\t", line->cells[0]) && *at && strchr(",;\t", *at);
 	bool is_title = is_ours && strcmp(line->cells[0], line_fields[0].name) == 0;
 	if (!is_ours || (!is_title && parse_type(line->cells[0]) == LINE_NONE))
 		return complain(complaint, ERR_MALFORMED, "this is no line of `craton audit export`");
@@ -207,6 +208,8 @@ static enum err parse_csv(const char *at, struct export_line *line, struct compl
 		count++;
 	if (count < LINE_FIELD_COUNT || !is_line_end(at))
 		return complain(complaint, ERR_MALFORMED, "the row does not have the %d cells that an export writes: it was changed or cut off", LINE_FIELD_COUNT);
+	if (!is_utf8)
+		return complain(complaint, ERR_MALFORMED, "the row is not in UTF-8; convert the file back with `iconv -f LATIN1 -t UTF-8`, or export again");
 	if (is_title)
 		return has_titles(line) ? ERR_OK : complain(complaint, ERR_MALFORMED, "the columns were renamed or moved; verify the file as it was exported");
 	return parse_cells(line, advice, complaint);

@@ -571,6 +571,8 @@ static void verify_takes_files_that_were_saved_again(void)
 	check_command("verify edited --head head", 0, "match");
 	replace_text("trail.csv", "2026-03-02T", "03/02/2026 ");
 	check_command("verify edited --head head", 1, "spreadsheet");
+	replace_text("trail.csv", ",ok,", ",ok,caf\xe9");
+	check_command("verify edited --head head", 1, "edited:2: the row is not in UTF-8");
 	replace_text("head", "{\"cluster\"", "\xef\xbb\xbf{\r\n \"cluster\"");
 	check_command("verify trail --head edited", 0, "match");
 	check_command("verify trail --head trail", 1, "trail: this is no head");
