@@ -57,7 +57,7 @@ static void print_grace_delay(const Craton__Status *facts)
 static void print_audit_delay(const Craton__Status *facts)
 {
 	if (facts->audit_hold_seconds)
-		printf("A lower bound takes effect in %" PRIu64 " h. To apply it now, set it as root on a node.\n",
+		printf("The lower value takes effect in %" PRIu64 " h. To apply it now, set it as root on a node.\n",
 		       (facts->audit_hold_seconds + 3599) / 3600);
 }
 
