@@ -290,7 +290,7 @@ static CK_RV make_and_commit(struct creation *creation, creation_step *make_obje
 	return rv == CKR_OK ? reply_earlier(creation, &record) : rv;
 }
 
-static CK_RV run(struct creation *creation, const struct creation_kind *kind, size_t count)
+static CK_RV find_or_make(struct creation *creation, const struct creation_kind *kind, size_t count)
 {
 	bool is_done = false, may_be_stored = creation->has_token_objects || kind->is_token_implied;
 	CK_RV rv = may_be_stored ? find_earlier(creation, count, &is_done) : CKR_OK;
@@ -310,7 +310,7 @@ CK_RV creation_run(struct context *context, const struct creation_kind *kind, co
 		creation.has_token_objects |= attribute_list_bool(&creation.templates[i], CKA_TOKEN, false);
 	}
 	if (rv == CKR_OK)
-		rv = run(&creation, kind, count);
+		rv = find_or_make(&creation, kind, count);
 	destroy_objects(&creation);
 	for (size_t i = 0; i < count; i++)
 		rules_wipe(&creation.templates[i]);

@@ -155,7 +155,7 @@ static void change_succeeds_if_object_is_destroyed_after_it(void)
 	talk.keep_request = false;
 }
 
-static CK_RV copy_doomed(Craton__Fault *fault)
+static CK_RV copy_original(Craton__Fault *fault)
 {
 	Craton__CopyObject body = CRATON__COPY_OBJECT__INIT;
 	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
@@ -171,7 +171,7 @@ static CK_RV copy_doomed(Craton__Fault *fault)
 
 static void copy_and_destroy(void)
 {
-	CU_ASSERT_EQUAL(copy_doomed(NULL), CKR_OK);
+	CU_ASSERT_EQUAL(copy_original(NULL), CKR_OK);
 	destroy_by_other_request();
 }
 
@@ -189,12 +189,12 @@ static void copy_succeeds_if_original_is_destroyed_after_another_attempt(void)
 	doomed = generate_token_key("doomed");
 	talk.request = id_random();
 	meanwhile = copy_and_destroy_at_next_read;
-	CU_ASSERT_EQUAL(copy_doomed(&fault), CKR_OK);
+	CU_ASSERT_EQUAL(copy_original(&fault), CKR_OK);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_EQUAL(count_of("doomed"), 0);
 	CU_ASSERT_EQUAL(count_of("copy"), 1);
 	talk.request = id_random(); /* a new request finds no original */
-	copy_doomed(&fault);
+	copy_original(&fault);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_UNKNOWN_OBJECT);
 	talk.keep_request = false;
 }
