@@ -24,3 +24,4 @@
 #undef tag_bits
 
 #include "wire/cryptoki3.h"
+#include "wire/cryptoki32.h"

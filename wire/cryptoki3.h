@@ -333,7 +333,7 @@ typedef struct {
 #define CKM_XMSS (0x4036UL)
 #define CKM_XMSSMT (0x4037UL)
 
-/* Attributes of 3.1 and 3.2 whose values are more than bytes */
+/* Attributes of 3.1 whose values are more than bytes */
 #define CKA_X2RATCHET_BAGSIZE (0x603UL)
 #define CKA_X2RATCHET_ISALICE (0x60cUL)
 #define CKA_X2RATCHET_NR (0x60fUL)
@@ -345,13 +345,3 @@ typedef struct {
 #define CKA_HSS_LMS_TYPES (0x61aUL)
 #define CKA_HSS_LMOTS_TYPES (0x61bUL)
 #define CKA_HSS_KEYS_REMAINING (0x61cUL)
-#define CKA_PARAMETER_SET (0x61dUL)
-#define CKA_OBJECT_VALIDATION_FLAGS (0x61eUL)
-#define CKA_VALIDATION_TYPE (0x61fUL)
-#define CKA_VALIDATION_LEVEL (0x621UL)
-#define CKA_VALIDATION_FLAG (0x623UL)
-#define CKA_VALIDATION_AUTHORITY_TYPE (0x624UL)
-#define CKA_ENCAPSULATE_TEMPLATE (0x62aUL)
-#define CKA_DECAPSULATE_TEMPLATE (0x62bUL)
-#define CKA_ENCAPSULATE (0x633UL)
-#define CKA_DECAPSULATE (0x634UL)
