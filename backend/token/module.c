@@ -12,6 +12,7 @@
 #include <string.h>
 
 #define NAMES_SIZE 320
+#define GET_LIST "GetFunctionList"
 
 /* Token fields are padded with blanks and not terminated. */
 static int width(const unsigned char *text, size_t size_max)
@@ -37,17 +38,61 @@ static void identify_files(struct module *module, const uint8_t before[SHA256_SI
 	free(path);
 }
 
+/* A function of the loaded module or of a library that it links; NULL if there is none. */
+static void *find_symbol(const struct module *module, const char *name)
+{
+	char *path = p11_kit_module_get_filename(module->standard ? module->standard : module->p11);
+	void *file = dlopen(path ? path : module->path, RTLD_NOW | RTLD_NOLOAD);
+	void *symbol = file ? dlsym(file, name) : NULL;
+	free(path);
+	if (file)
+		dlclose(file);
+	return symbol;
+}
+
+static bool are_in_one_file(const void *symbol, const void *other)
+{
+	Dl_info first, second;
+	return symbol && other && dladdr(symbol, &first) && dladdr(other, &second) && first.dli_fbase == second.dli_fbase;
+}
+
+/* The C_GetInterface that belongs to the module's function list: FC_GetInterface for FC_GetFunctionList. A module that wraps another may link one,
+ * which would bypass the wrapper. */
+static CK_C_GetInterface find_get_interface(const struct module *module)
+{
+	const char *entry_point = module->standard ? module->entry_point : "C_" GET_LIST;
+	const char *ending = strstr(entry_point, GET_LIST);
+	char name[NAMES_SIZE];
+	CK_C_GetInterface get_interface = NULL;
+	if (!ending)
+		return NULL;
+	snprintf(name, sizeof name, "%.*sGetInterface%s", (int)(ending - entry_point), entry_point, ending + strlen(GET_LIST));
+	void *symbol = find_symbol(module, name);
+	if (are_in_one_file(symbol, find_symbol(module, entry_point)))
+		memcpy((void *)&get_interface, (const void *)&symbol, sizeof get_interface);
+	return get_interface;
+}
+
+/* Some modules ignore the version that is asked for. */
+static const CK_FUNCTION_LIST_3_2 *find_3_2_functions(const struct module *module)
+{
+	CK_C_GetInterface get_interface = find_get_interface(module);
+	CK_UTF8CHAR name[] = "PKCS 11";
+	CK_VERSION version = { 3, 2 };
+	CK_INTERFACE *found = NULL;
+	if (!get_interface || get_interface(name, &version, &found, 0) != CKR_OK || !found || !found->pFunctionList)
+		return NULL;
+	const CK_VERSION *given = found->pFunctionList;
+	const CK_FUNCTION_LIST_3_2 *list = given->major == 3 && given->minor >= 2 ? found->pFunctionList : NULL;
+	return list && list->C_GetInfo && list->C_EncapsulateKey && list->C_DecapsulateKey ? list : NULL;
+}
+
 /* p11-kit knows C_GetFunctionList only. Another list of the same file is not managed by it, so one process can start that only once at a time. */
 static enum err use_entry_point(struct module *module, struct complaint *complaint)
 {
 	CK_FUNCTION_LIST *list = NULL;
 	CK_C_GetFunctionList get_list = NULL;
-	char *path = p11_kit_module_get_filename(module->p11);
-	void *file = dlopen(path ? path : module->path, RTLD_NOW | RTLD_NOLOAD);
-	void *symbol = file ? dlsym(file, module->entry_point) : NULL;
-	free(path);
-	if (file)
-		dlclose(file);
+	void *symbol = find_symbol(module, module->entry_point);
 	memcpy((void *)&get_list, (const void *)&symbol, sizeof get_list);
 	if (get_list && get_list(&list) == CKR_OK && list) {
 		module->standard = module->p11;
@@ -76,7 +121,10 @@ static enum err load(struct module *module, struct complaint *complaint)
 		                module->path, why ? why : "it is not a PKCS#11 module");
 	}
 	identify_files(module, before);
-	return module->entry_point && *module->entry_point ? use_entry_point(module, complaint) : ERR_OK;
+	enum err err = module->entry_point && *module->entry_point ? use_entry_point(module, complaint) : ERR_OK;
+	if (err == ERR_OK)
+		module->p11_3_2 = find_3_2_functions(module);
+	return err;
 }
 
 /* A module may find out here already that its device is away; if it never started, all else is how it was set up. */
@@ -101,10 +149,19 @@ static CK_RV initialize(const struct module *module)
 	return arguments.standard.pReserved || module->standard ? module->p11->C_Initialize(&arguments) : p11_kit_module_initialize(module->p11);
 }
 
+/* A proxy may give each function list a state of its own. Sessions of the started list mean nothing to the other then. */
+static bool has_separate_3_2_state(const struct module *module)
+{
+	CK_INFO info;
+	return module->p11_3_2 && module->p11_3_2->C_GetInfo(&info) == CKR_CRYPTOKI_NOT_INITIALIZED;
+}
+
 static enum err start(struct module *module, struct complaint *complaint)
 {
 	CK_RV rv = initialize(module);
 	module->is_started = rv == CKR_OK;
+	if (module->is_started && has_separate_3_2_state(module))
+		module->p11_3_2 = NULL;
 	if (module->is_started)
 		return ERR_OK;
 	return complain(complaint, is_device(rv) || module->is_known || module->has_worked ? ERR_TOKEN : ERR_CONFIG,
@@ -298,6 +355,7 @@ void module_close(struct module *module)
 	end(module);
 	p11_kit_module_release(module->standard ? module->standard : module->p11);
 	module->p11 = module->standard = NULL;
+	module->p11_3_2 = NULL;
 }
 
 enum err module_complain(const struct module *module, struct complaint *complaint, const char *what, CK_RV rv)

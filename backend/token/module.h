@@ -8,6 +8,7 @@
 struct module {
 	/* As it was loaded, from then on. */
 	CK_FUNCTION_LIST *p11;
+	const CK_FUNCTION_LIST_3_2 *p11_3_2; /* for C_EncapsulateKey and C_DecapsulateKey; NULL if the module has no such interface */
 	const char *path; /* the caller's, for messages */
 	const char *entry_point;
 	CK_FUNCTION_LIST *standard; /* with an entry point: p11-kit's list, which only keeps the module loaded */

@@ -256,6 +256,7 @@ static void take_over(struct token *token, const struct module *now)
 	if (token->module.p11 != now->p11) /* set once: token_functions takes no lock */
 		token->module.p11 = now->p11;
 	token->module.standard = now->standard;
+	token->module.p11_3_2 = now->p11_3_2;
 	memcpy(token->module.files, now->files, sizeof now->files);
 	token->module.slot = now->slot;
 	token->module.info = now->info;
