@@ -1,8 +1,8 @@
 #include "backend/key/operate.h"
 #include "backend/key/operate_private.h"
 
-/* More than any signature (RSA-16384: 2 KiB) or anything a cipher adds. */
-#define RESULT_ROOM 4096
+/* More than anything a cipher adds, and than any signature (ML-DSA-87: 4627 bytes) but those of SLH-DSA, for which the token is called again. */
+#define RESULT_ROOM 5120
 #define SHORT_ROOM (2 * RESULT_ROOM)
 
 /* What the token wrote and did not count is as secret as what it did. */
