@@ -316,6 +316,7 @@ static bool hello_body(struct node *node, Craton__Reply *reply)
 	body->protocol = PROTOCOL;
 	body->node = strdup(node->config->name);
 	body->era = directory_era(node->directory);
+	body->knows_pkcs11_3_2 = true;
 	if (founding_cluster_id(node, &cluster) && (body->cluster.data = malloc(ID_SIZE))) {
 		memcpy(body->cluster.data, cluster.bytes, ID_SIZE);
 		body->cluster.len = ID_SIZE;
