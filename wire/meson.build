@@ -14,6 +14,7 @@ wire_sources = files(
   'encoding/attribute_form.c', 'encoding/attribute_match.c', 'encoding/attributes.c', 'encoding/attributes_native.c', 'encoding/bytes.c',
   'encoding/canonical.c', 'encoding/curve.c', 'encoding/key_state.c', 'encoding/key_types.c', 'encoding/mechanism.c', 'encoding/mechanism_field.c', 'encoding/mechanism_form.c',
   'encoding/mechanism_kdf.c', 'encoding/mechanism_layout.c', 'encoding/mechanism_row.c', 'encoding/mechanism_table.c', 'encoding/openssl_key.c',
+  'encoding/attribute_implied.c', 'encoding/parameter_set.c',
   'client_config.c', 'client_config_search.c', 'duty.c',
 )
 wire_lib = static_library('wire', wire_sources, include_directories: top, c_args: '-DCRATON_VERSION="@0@"'.format(meson.project_version()),

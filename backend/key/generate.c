@@ -16,6 +16,7 @@ static void add_parts(struct physical *physical, const Craton__Object *object)
 	};
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		physical_from(physical, object, parts[i]);
+	plan_parameter_set(physical, object);
 	plan_public_exponent(physical, object);
 }
 
@@ -117,6 +118,14 @@ static CK_RV end_long_work(struct made_key *key)
 	return rv;
 }
 
+/* Lattice keys take no longer than keys on a curve. */
+static bool is_quickly_generated(const Craton__Object *public_object)
+{
+	struct attribute_list wanted = object_list(public_object);
+	CK_KEY_TYPE type = object_key_type(public_object);
+	return attribute_list_get(&wanted, CKA_EC_PARAMS) || type == CKK_ML_DSA || type == CKK_ML_KEM;
+}
+
 CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
                         Craton__Object *public_object, Craton__Object *private_object)
 {
@@ -133,8 +142,7 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	add_parts(&public_half, public_object);
 	plan_new_key(&private_half, &plan, private_object);
 	physical_from(&private_half, private_object, CKA_VALUE_BITS);
-	struct attribute_list wanted = object_list(public_object);
-	enum token_hold hold = attribute_list_get(&wanted, CKA_EC_PARAMS) ? TOKEN_HOLD_CURVE_PAIR : TOKEN_HOLD_GENERATION;
+	enum token_hold hold = is_quickly_generated(public_object) ? TOKEN_HOLD_CURVE_PAIR : TOKEN_HOLD_GENERATION;
 	made_key_begin(&pair.key, domain, private_object, KEEP_COPY);
 	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG, .hold = hold }, &pair.key.session);
 	if (rv != CKR_OK)

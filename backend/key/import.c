@@ -17,6 +17,7 @@ static void import_parts(const struct plan_token *token, struct physical *physic
 	plan_new_key(physical, token, object);
 	for (size_t i = 0; i < sizeof shared / sizeof *shared; i++)
 		physical_from(physical, object, shared[i]);
+	plan_parameter_set(physical, object);
 	for (size_t i = 0; i < secret->count; i++)
 		physical_bytes(physical, secret->items[i]->type, secret->items[i]->value.data, secret->items[i]->value.len);
 }

@@ -3,6 +3,7 @@
 #include "wire/encoding/attribute_form.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
+#include "wire/encoding/parameter_set.h"
 #include <string.h>
 
 #define VALUE_SIZE_MAX (5u << 20)
@@ -41,7 +42,7 @@ struct fact {
 	enum part_need need;
 };
 
-#define FACT_SIZE 1024 /* bytes: the modulus of RSA-8192 */
+#define FACT_SIZE PARAMETER_SET_PUBLIC_SIZE_MAX /* bytes; more than the modulus of RSA-16384 */
 
 bool has_fixed_length(CK_KEY_TYPE type)
 {

@@ -2,6 +2,7 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/key/key_info.h"
 #include "backend/key/learn.h"
+#include "wire/encoding/attribute_implied.h"
 #include "wire/encoding/key_types.h"
 #include <stddef.h>
 
@@ -16,12 +17,12 @@ static CK_FLAGS type_uses(const struct plan_token *token, const Craton__Object *
 	return type->uses | (type->type == CKK_EC && token->traits.wraps_by_ec ? CKF_WRAP | CKF_UNWRAP : 0);
 }
 
-/* PKCS#11 3.1, 4.7 to 4.10. */
+/* PKCS#11 3.2, 4.7 to 4.10. */
 static CK_FLAGS class_uses(CK_OBJECT_CLASS class)
 {
 	switch (class) {
-	case CKO_PUBLIC_KEY: return CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_WRAP;
-	case CKO_PRIVATE_KEY: return CKF_SIGN | CKF_SIGN_RECOVER | CKF_DECRYPT | CKF_UNWRAP | CKF_DERIVE;
+	case CKO_PUBLIC_KEY: return CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_ENCAPSULATE;
+	case CKO_PRIVATE_KEY: return CKF_SIGN | CKF_SIGN_RECOVER | CKF_DECRYPT | CKF_UNWRAP | CKF_DERIVE | CKF_DECAPSULATE;
 	case CKO_SECRET_KEY: return CKF_SIGN | CKF_VERIFY | CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE;
 	default: return 0;
 	}
@@ -37,6 +38,7 @@ static const struct {
 	{ CKF_WRAP, CKA_WRAP, false }, { CKF_UNWRAP, CKA_UNWRAP, false },
 	{ CKF_SIGN_RECOVER, CKA_SIGN_RECOVER, true }, { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER, true },
 	{ CKF_DERIVE, CKA_DERIVE, false },
+	{ CKF_ENCAPSULATE, CKA_ENCAPSULATE, false }, { CKF_DECAPSULATE, CKA_DECAPSULATE, false },
 };
 
 void plan_identity(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
@@ -44,11 +46,12 @@ void plan_identity(struct physical *template_, const struct plan_token *token, c
 	CK_OBJECT_CLASS class = object_class(object);
 	CK_KEY_TYPE type = object_key_type(object);
 	CK_FLAGS possible = class_uses(class) & type_uses(token, object);
+	struct attribute_list list = object_list(object);
 	physical_number(template_, CKA_CLASS, class);
 	physical_number(template_, CKA_KEY_TYPE, type);
 	physical_flag(template_, CKA_TOKEN, false);
 	for (size_t i = 0; i < COUNT(uses); i++) {
-		bool is_allowed = object_flag(object, uses[i].type, false);
+		bool is_allowed = attribute_is_true(&list, uses[i].type);
 		if ((possible & uses[i].use) && (is_allowed || !uses[i].is_told_if_true))
 			physical_flag(template_, uses[i].type, is_allowed);
 	}
@@ -63,6 +66,13 @@ void plan_public_exponent(struct physical *template_, const Craton__Object *obje
 	bool is_rsa = object_class(object) == CKO_PUBLIC_KEY && object_key_type(object) == CKK_RSA;
 	if (is_rsa && !attribute_list_get(&list, CKA_PUBLIC_EXPONENT))
 		physical_bytes(template_, CKA_PUBLIC_EXPONENT, f4, sizeof f4);
+}
+
+void plan_parameter_set(struct physical *template_, const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	if (key_type_of(&list)->layout == KEY_LAYOUT_PARAMETER_SET)
+		physical_from(template_, object, CKA_PARAMETER_SET);
 }
 
 /* Wrapping changes the length of a secret that is no multiple of eight bytes; unknown lengths count as such. */

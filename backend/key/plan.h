@@ -18,6 +18,8 @@ struct plan_token {
 void plan_identity(struct physical *template_, const struct plan_token *token, const Craton__Object *object);
 /* Of an RSA pair whose template has none: 65537, which most tokens take by themselves, and some want to be told. */
 void plan_public_exponent(struct physical *template_, const Craton__Object *object);
+/* CKA_PARAMETER_SET, of the types that have one. Not for C_UnwrapKey: the wrapped key names its set, and tokens refuse it in the template. */
+void plan_parameter_set(struct physical *template_, const Craton__Object *object);
 /* A private or secret key that is about to be sealed: it can leave under the domain key. */
 void plan_new_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object);
 /* Whether that template asks for a key whose value can be read. */

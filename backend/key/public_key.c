@@ -25,8 +25,10 @@ static CK_RV create_public(const struct module *module, CK_SESSION_HANDLE sessio
 	struct physical physical = { .count = 0 };
 	plan_identity(&physical, &(struct plan_token){ .traits = module->traits }, object);
 	physical_flag(&physical, CKA_PRIVATE, false);
+	plan_parameter_set(&physical, object);
 	for (size_t i = 0; i < parts->count; i++)
-		physical_bytes(&physical, (CK_ATTRIBUTE_TYPE)parts->items[i]->type, parts->items[i]->value.data, parts->items[i]->value.len);
+		if (parts->items[i]->type != CKA_PARAMETER_SET)
+			physical_bytes(&physical, (CK_ATTRIBUTE_TYPE)parts->items[i]->type, parts->items[i]->value.data, parts->items[i]->value.len);
 	return module_create_object(module, session, physical.list, physical.count, out);
 }
 

@@ -15,7 +15,7 @@
 #include <string.h>
 
 /* A wrapped key is a few KiB at most; a private data object's value may be as long as any attribute. */
-#define WRAPPED_FIRST_TRY 4096
+#define WRAPPED_FIRST_TRY 8192
 
 enum seal_kind seal_kind_for(const Craton__Object *object)
 {

@@ -20,7 +20,7 @@ static void add_examples(const struct key_type *type)
 		const struct key_example *example = &type->examples[i];
 		assert(key_count < TRIAL_KEYS_MAX && example->curve.size <= sizeof keys->curve);
 		struct trial_key *key = &keys[key_count++];
-		*key = (struct trial_key){ example->name, type->generation, type->type, key_type_is_pair(type), example->size, { 0 }, example->curve.size };
+		*key = (struct trial_key){ example->name, type->generation, type->type, key_type_is_pair(type), example->size, { 0 }, example->curve.size, example->parameter_set };
 		if (example->curve.size)
 			memcpy(key->curve, example->curve.data, example->curve.size);
 	}
@@ -106,6 +106,8 @@ static enum err fill_public(struct attribute_list *list, const struct trial_key 
 	switch (key_type_find(key->key_type)->layout) {
 	case KEY_LAYOUT_CURVE:
 		return attribute_list_set(list, CKA_EC_PARAMS, key->curve, key->curve_size);
+	case KEY_LAYOUT_PARAMETER_SET:
+		return attribute_list_set_ulong(list, CKA_PARAMETER_SET, key->parameter_set);
 	case KEY_LAYOUT_DSA:
 		return fill_group(list, true, size);
 	case KEY_LAYOUT_DH:
@@ -135,6 +137,7 @@ static enum err fill(struct attribute_list *list, const struct trial_key *key, C
 		{ CKF_SIGN, CKA_SIGN }, { CKF_VERIFY, CKA_VERIFY }, { CKF_ENCRYPT, CKA_ENCRYPT }, { CKF_DECRYPT, CKA_DECRYPT },
 		{ CKF_WRAP, CKA_WRAP }, { CKF_UNWRAP, CKA_UNWRAP }, { CKF_DERIVE, CKA_DERIVE },
 		{ CKF_SIGN_RECOVER, CKA_SIGN_RECOVER }, { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER },
+		{ CKF_ENCAPSULATE, CKA_ENCAPSULATE }, { CKF_DECAPSULATE, CKA_DECAPSULATE },
 	};
 	enum err err = attribute_list_set_ulong(list, CKA_CLASS, class);
 	if (err == ERR_OK)

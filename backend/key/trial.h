@@ -12,6 +12,7 @@ struct trial_key {
 	CK_ULONG size;                  /* bits of pairs, bytes of secrets */
 	CK_BYTE curve[16];              /* CKA_EC_PARAMS */
 	size_t curve_size;
+	CK_ULONG parameter_set;         /* CKA_PARAMETER_SET; 0: the type has none */
 };
 #define TRIAL_KEYS_MAX 64
 /* The examples of all key types (wire/encoding/key_types.h). */

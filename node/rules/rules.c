@@ -2,7 +2,9 @@
 #include "node/rules/rules.h"
 #include "base/secret.h"
 #include "node/rules/rules_private.h"
+#include "wire/encoding/attribute_implied.h"
 #include "wire/encoding/attribute_match.h"
+#include "wire/encoding/key_types.h"
 #include <string.h>
 
 struct attribute_list rules_view(const Craton__Object *object)
@@ -142,13 +144,19 @@ static CK_RV read_absent(CK_ATTRIBUTE_TYPE type, const Craton__Attribute **out)
 	return CKR_OK;
 }
 
+/* Earlier releases stored keys with a parameter set as opaque ones. */
+static bool has_unlisted_attributes(const struct family *family)
+{
+	return family->open || (family->class != CKO_CERTIFICATE && family->kind == KEY_LAYOUT_PARAMETER_SET);
+}
+
 CK_RV rules_read(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type, const Craton__Attribute **out)
 {
 	const struct family *family = family_of_object(object);
 	const struct attribute_rule *rule = family ? family_rule(family, type) : NULL;
-	*out = attribute_list_get(object, type);
+	*out = attribute_get_or_implied(object, type);
 	if (!rule)
-		return *out && (!family || family->open) ? CKR_OK : CKR_ATTRIBUTE_TYPE_INVALID;
+		return *out && (!family || has_unlisted_attributes(family)) ? CKR_OK : CKR_ATTRIBUTE_TYPE_INVALID;
 	if (is_secret_part(object, rule) && !is_revealed(object)) {
 		*out = NULL;
 		return CKR_ATTRIBUTE_SENSITIVE;
@@ -165,13 +173,14 @@ static const struct {
 	{ CKF_SIGN, CKA_SIGN }, { CKF_VERIFY, CKA_VERIFY }, { CKF_ENCRYPT, CKA_ENCRYPT }, { CKF_DECRYPT, CKA_DECRYPT },
 	{ CKF_WRAP, CKA_WRAP }, { CKF_UNWRAP, CKA_UNWRAP }, { CKF_DERIVE, CKA_DERIVE },
 	{ CKF_SIGN_RECOVER, CKA_SIGN_RECOVER }, { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER },
+	{ CKF_ENCAPSULATE, CKA_ENCAPSULATE }, { CKF_DECAPSULATE, CKA_DECAPSULATE },
 };
 
 static bool is_for(const struct attribute_list *key, CK_FLAGS use)
 {
 	for (size_t i = 0; i < sizeof uses / sizeof *uses; i++)
 		if (uses[i].use == use)
-			return attribute_list_bool(key, uses[i].type, false);
+			return attribute_is_true(key, uses[i].type);
 	return false;
 }
 

@@ -1,6 +1,9 @@
 /* From an application's template to a new object's attributes. */
 #include "node/rules/rules_private.h"
+#include "wire/encoding/attribute_implied.h"
+#include "wire/encoding/attribute_match.h"
 #include "wire/encoding/key_types.h"
+#include "wire/encoding/parameter_set.h"
 #include <string.h>
 
 static const struct origin created = { .must = N1, .must_not = N2, .generated_by = CK_UNAVAILABLE_INFORMATION };
@@ -39,6 +42,8 @@ static CK_RV set_preset(const struct attribute_rule *rule, struct attribute_list
 		return rules_rv(attribute_list_set_bool(out, rule->type, rule->preset == PRESET_TRUE));
 	case PRESET_NUMBER:
 		return rules_rv(attribute_list_set_ulong(out, rule->type, rule->number));
+	case PRESET_IMPLIED:
+		return attribute_is_true(out, rule->type) ? rules_rv(attribute_list_set_bool(out, rule->type, true)) : CKR_OK;
 	case PRESET_NOTHING:
 		break;
 	}
@@ -140,6 +145,11 @@ static CK_RV imply(struct attribute_list *out, CK_ATTRIBUTE_TYPE type, uint64_t 
 	return rules_rv(attribute_list_set_ulong(out, type, value));
 }
 
+static bool lacks_seed_and_value(const struct attribute_list *object)
+{
+	return rules_has_secret(object) && parameter_set_of(object) && !attribute_list_get(object, CKA_SEED) && !attribute_list_get(object, CKA_VALUE);
+}
+
 CK_RV rules_create(const struct asker *asker, const struct attribute_list *wanted,
                    const struct id *id, struct attribute_list *out)
 {
@@ -149,6 +159,8 @@ CK_RV rules_create(const struct asker *asker, const struct attribute_list *wante
 		rv = rules_add_all(out, wanted);
 	if (rv == CKR_OK)
 		rv = make(asker, &created, id, out);
+	if (rv == CKR_OK && lacks_seed_and_value(out))
+		rv = CKR_TEMPLATE_INCOMPLETE;
 	return made(rv, out);
 }
 
@@ -222,6 +234,9 @@ static CK_RV share_parameters(struct attribute_list *public_, struct attribute_l
 	const struct key_type *key_type = key_type_of(public_);
 	const struct family *family = family_of_object(private_);
 	enum err err = ERR_OK;
+	const Craton__Attribute *set = attribute_list_get(private_, CKA_PARAMETER_SET);
+	if (set && family->kind == KEY_LAYOUT_PARAMETER_SET && !attribute_matches(public_, set))
+		return CKR_TEMPLATE_INCONSISTENT;
 	if (attribute_list_ulong(public_, CKA_KEY_TYPE, KEY_TYPE_NONE) == CKK_RSA
 	    && !attribute_list_get(public_, CKA_PUBLIC_EXPONENT))
 		err = attribute_list_set(public_, CKA_PUBLIC_EXPONENT, "\x01\x00\x01", 3);

@@ -119,6 +119,20 @@ CHAPTER(secret_key,
 	{ CKA_UNWRAP_TEMPLATE, 0, PRESET_EMPTY, 0 },
 	{ CKA_DERIVE_TEMPLATE, 0, PRESET_EMPTY, 0 });
 
+/* The additions of 3.2 to these three tables. Keys of opaque types store them unchecked, as they always have. The slot has no validation of its own, so
+ * no key has a validation flag. */
+CHAPTER(public_key_3_2,
+	{ CKA_OBJECT_VALIDATION_FLAGS, N2 | N4 | N6, PRESET_IMPLIED, 0 },
+	{ CKA_PUBLIC_CRC64_VALUE, N2 | N4, PRESET_NOTHING, 0 },
+	{ CKA_ENCAPSULATE, N8, PRESET_IMPLIED, 0 },
+	{ CKA_ENCAPSULATE_TEMPLATE, 0, PRESET_NOTHING, 0 });
+CHAPTER(private_key_3_2,
+	{ CKA_OBJECT_VALIDATION_FLAGS, N2 | N4 | N6, PRESET_IMPLIED, 0 },
+	{ CKA_PUBLIC_CRC64_VALUE, N2 | N4 | N6, PRESET_NOTHING, 0 },
+	{ CKA_DECAPSULATE, N8, PRESET_IMPLIED, 0 },
+	{ CKA_DECAPSULATE_TEMPLATE, 0, PRESET_NOTHING, 0 });
+CHAPTER(secret_key_3_2, { CKA_OBJECT_VALIDATION_FLAGS, N2 | N4 | N6, PRESET_IMPLIED, 0 });
+
 /* Current Mechanisms 2.40: 2.1.2, 2.1.3 RSA. The exponent's default is F4, as tokens have it. */
 CHAPTER(rsa_public,
 	{ CKA_MODULUS, N1 | N4, PRESET_NOTHING, 0 },
@@ -172,6 +186,15 @@ CHAPTER(x9_42_private,
 	{ CKA_BASE, N1 | N4 | N6, PRESET_NOTHING, 0 },
 	{ CKA_SUBPRIME, N1 | N4 | N6, PRESET_NOTHING, 0 },
 	{ CKA_VALUE, N1 | N4 | N6 | N7, PRESET_NOTHING, 0 });
+/* 3.2: ML-DSA, ML-KEM, SLH-DSA. The standard has footnotes 4 and 6 at the private key's CKA_PARAMETER_SET. Programs name it there, so it is compared
+ * instead. rules_create demands CKA_SEED or CKA_VALUE. */
+CHAPTER(set_public,
+	{ CKA_PARAMETER_SET, N1 | N3, PRESET_NOTHING, 0 },
+	{ CKA_VALUE, N1 | N4, PRESET_NOTHING, 0 });
+CHAPTER(set_private,
+	{ CKA_PARAMETER_SET, N1, PRESET_NOTHING, 0 },
+	{ CKA_SEED, N4 | N6 | N7, PRESET_NOTHING, 0 },
+	{ CKA_VALUE, N4 | N6 | N7, PRESET_NOTHING, 0 });
 /* 2.7.2 Generic secrets and HMAC keys, 2.8.2 AES, and other ciphers whose keys have several lengths. 2.40 has footnote 6 at the length of
  * AES keys, later versions have not: "The template for the new key MAY specify CKA_VALUE_LEN" (C_UnwrapKey). */
 CHAPTER(sized_secret,
@@ -215,9 +238,9 @@ CHAPTER(x9_42_parameters,
 	{ CKA_SUB_PRIME_BITS, N2 | N3, PRESET_NOTHING, 0 });
 
 #define PARAMETERS(kind, own) { CKO_DOMAIN_PARAMETERS, kind, false, { &storage, &shown, &parameters, own, NULL } }
-#define PUBLIC(kind, own) { CKO_PUBLIC_KEY, kind, false, { &storage, &shown, &key, &public_key, own } }
-#define PRIVATE(kind, own) { CKO_PRIVATE_KEY, kind, false, { &storage, &hidden, &key, &private_key, own } }
-#define SECRET(kind, own) { CKO_SECRET_KEY, kind, false, { &storage, &hidden, &key, &secret_key, own } }
+#define PUBLIC(kind, own) { CKO_PUBLIC_KEY, kind, false, { &storage, &shown, &key, &public_key, &public_key_3_2, own } }
+#define PRIVATE(kind, own) { CKO_PRIVATE_KEY, kind, false, { &storage, &hidden, &key, &private_key, &private_key_3_2, own } }
+#define SECRET(kind, own) { CKO_SECRET_KEY, kind, false, { &storage, &hidden, &key, &secret_key, &secret_key_3_2, own } }
 
 /* A kind of any comes after the kinds of its class that we know. */
 static const struct family families[] = {
@@ -230,6 +253,7 @@ static const struct family families[] = {
 	PUBLIC(KEY_LAYOUT_DSA, &dsa_public), PRIVATE(KEY_LAYOUT_DSA, &dsa_private), PARAMETERS(KEY_LAYOUT_DSA, &dsa_parameters),
 	PUBLIC(KEY_LAYOUT_DH, &dh_public), PRIVATE(KEY_LAYOUT_DH, &dh_private), PARAMETERS(KEY_LAYOUT_DH, &dh_parameters),
 	PUBLIC(KEY_LAYOUT_X9_42, &x9_42_public), PRIVATE(KEY_LAYOUT_X9_42, &x9_42_private), PARAMETERS(KEY_LAYOUT_X9_42, &x9_42_parameters),
+	PUBLIC(KEY_LAYOUT_PARAMETER_SET, &set_public), PRIVATE(KEY_LAYOUT_PARAMETER_SET, &set_private),
 	SECRET(KEY_LAYOUT_SIZED_SECRET, &sized_secret), SECRET(KEY_LAYOUT_FIXED_SECRET, &fixed_secret),
 	{ CKO_PUBLIC_KEY, KIND_ANY, true, { &storage, &shown, &key, &public_key, NULL } },
 	{ CKO_PRIVATE_KEY, KIND_ANY, true, { &storage, &hidden, &key, &private_key, &other_private } },

@@ -29,7 +29,8 @@ enum preset {
 	PRESET_EMPTY,
 	PRESET_FALSE,
 	PRESET_TRUE,
-	PRESET_NUMBER    /* rule.number */
+	PRESET_NUMBER,   /* rule.number */
+	PRESET_IMPLIED   /* as wire/encoding/attribute_implied.h says; stored only if that is true */
 };
 
 struct attribute_rule {
@@ -45,7 +46,7 @@ struct chapter {
 	size_t count;
 };
 
-#define CHAPTERS_MAX 5
+#define CHAPTERS_MAX 6
 #define KIND_ANY UINT64_MAX
 /* What objects of one class and kind (the certificate type, or the key type's enum key_layout) have: the chapters put together. */
 struct family {

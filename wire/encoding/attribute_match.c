@@ -1,5 +1,6 @@
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/attribute_form.h"
+#include "wire/encoding/attribute_implied.h"
 #include <openssl/err.h>
 #include <string.h>
 
@@ -73,7 +74,7 @@ static bool match_points(struct bytes params, struct bytes a, struct bytes b)
 static bool match_attribute(const struct attribute_list *object, const Craton__Attribute *wanted, struct match_cache *cache)
 {
 	CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)wanted->type;
-	const Craton__Attribute *stored = attribute_list_get(object, type);
+	const Craton__Attribute *stored = attribute_get_or_implied(object, type);
 	struct bytes has = get_bytes(stored), wants = get_bytes(wanted);
 	if (!stored || is_equal(has, wants))
 		return stored != NULL;

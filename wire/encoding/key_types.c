@@ -6,6 +6,7 @@
 #define SIGNATURES (CKF_SIGN | CKF_VERIFY)
 #define ENCRYPTION (CKF_ENCRYPT | CKF_DECRYPT)
 #define WRAPPING (CKF_WRAP | CKF_UNWRAP)
+#define ENCAPSULATION (CKF_ENCAPSULATE | CKF_DECAPSULATE)
 #define RECOVERY (CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER)
 #define CIPHER_USES (ENCRYPTION | WRAPPING | SIGNATURES | CKF_DERIVE) /* block ciphers also compute MACs, and derive by encrypting */
 
@@ -34,6 +35,10 @@ static const struct key_part dh_parts[KEY_PARTS_MAX] = {
 	{ .type = CKA_VALUE, .number = OSSL_PKEY_PARAM_PUB_KEY, .in_public = PART_REQUIRED },
 	{ .type = CKA_VALUE_BITS, .in_private = PART_OPTIONAL },
 };
+static const struct key_part set_parts[KEY_PARTS_MAX] = {
+	{ .type = CKA_PARAMETER_SET, .in_public = PART_REQUIRED, .in_private = PART_REQUIRED },
+	{ .type = CKA_VALUE, .in_public = PART_REQUIRED },
+};
 static const struct key_part secret_parts[KEY_PARTS_MAX] = {
 	{ .type = CKA_VALUE_LEN, .in_secret = PART_OPTIONAL },
 	{ .type = CKA_CHECK_VALUE, .in_secret = PART_OPTIONAL },
@@ -46,6 +51,7 @@ static const struct key_part des_parts[KEY_PARTS_MAX] = {
 
 #define ON_CURVE(name_, bits, oid) { .name = (name_), .size = (bits), .curve = { (oid), sizeof(oid) - 1 } }
 #define SIZED(name_, size_) { .name = (name_), .size = (size_) }
+#define OF_SET(name_, set) { .name = (name_), .parameter_set = (set) }
 #define X25519 ON_CURVE("X25519", 256, "\x06\x03\x2b\x65\x6e")
 #define X448 ON_CURVE("X448", 448, "\x06\x03\x2b\x65\x6f")
 
@@ -96,6 +102,14 @@ static const struct key_type types[] = {
 	{ SECRET(CKK_POLY1305, FIXED), .uses = SIGNATURES | CKF_DERIVE, .sizes = { 32 } },
 	HMAC(CKK_MD5_HMAC), HMAC(CKK_SHA_1_HMAC), HMAC(CKK_SHA224_HMAC), HMAC(CKK_SHA256_HMAC), HMAC(CKK_SHA384_HMAC), HMAC(CKK_SHA512_HMAC),
 	HMAC(CKK_SHA512_224_HMAC), HMAC(CKK_SHA512_256_HMAC), HMAC(CKK_SHA3_224_HMAC), HMAC(CKK_SHA3_256_HMAC), HMAC(CKK_SHA3_384_HMAC), HMAC(CKK_SHA3_512_HMAC),
+
+	{ PAIR(CKK_ML_DSA, PARAMETER_SET, set_parts), .uses = SIGNATURES, .generation = CKM_ML_DSA_KEY_PAIR_GEN, .main_uses = SIGNATURES,
+	  .examples = { OF_SET("ML-DSA-44", CKP_ML_DSA_44), OF_SET("ML-DSA-65", CKP_ML_DSA_65), OF_SET("ML-DSA-87", CKP_ML_DSA_87) } },
+	{ PAIR(CKK_ML_KEM, PARAMETER_SET, set_parts), .uses = ENCAPSULATION, .generation = CKM_ML_KEM_KEY_PAIR_GEN, .main_uses = ENCAPSULATION,
+	  .examples = { OF_SET("ML-KEM-512", CKP_ML_KEM_512), OF_SET("ML-KEM-768", CKP_ML_KEM_768), OF_SET("ML-KEM-1024", CKP_ML_KEM_1024) } },
+	/* One fast set for each hash: the others take up to seconds for a signature. */
+	{ PAIR(CKK_SLH_DSA, PARAMETER_SET, set_parts), .uses = SIGNATURES, .generation = CKM_SLH_DSA_KEY_PAIR_GEN, .main_uses = SIGNATURES,
+	  .examples = { OF_SET("SLH-DSA-SHA2-128f", CKP_SLH_DSA_SHA2_128F), OF_SET("SLH-DSA-SHAKE-128f", CKP_SLH_DSA_SHAKE_128F) } },
 
 	/* The standard's other types whose only secret is CKA_VALUE. They can be imported and wrapped where a token knows them. */
 	OPAQUE(CKK_KEA), OPAQUE(CKK_RC2), OPAQUE(CKK_RC4), OPAQUE(CKK_RC5), OPAQUE(CKK_CAST), OPAQUE(CKK_CAST3), OPAQUE(CKK_CAST128), OPAQUE(CKK_IDEA),
@@ -164,7 +178,7 @@ static const struct key_part *find_own_part(const struct key_type *type, CK_OBJE
 const struct key_part *key_type_find_part(const struct key_type *type, CK_OBJECT_CLASS class, CK_ATTRIBUTE_TYPE attribute)
 {
 	const struct key_part *part = find_own_part(type, class, attribute);
-	for (size_t i = 0; !part && type->layout == KEY_LAYOUT_OPAQUE && i < COUNT(types); i++)
+	for (size_t i = 0; !part && type->layout == KEY_LAYOUT_OPAQUE && attribute != CKA_PARAMETER_SET && i < COUNT(types); i++)
 		part = find_own_part(&types[i], class, attribute);
 	return part;
 }

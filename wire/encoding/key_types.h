@@ -1,4 +1,4 @@
-/* Key types: one row for each, with all that library and node know of it (PKCS#11 3.1, chapter 6). No private or secret key of a type without a row is created:
+/* Key types: one row for each, with all that library and node know of it (PKCS#11 3.2, chapter 6). No private or secret key of a type without a row is created:
  * nothing would say which of its attributes are secret.
  *
  * A new type needs its row, its mechanisms (mechanism_table.c), and attribute rules for its layout (node/rules/rules_tables.c). */
@@ -17,6 +17,7 @@ enum key_layout {
 	KEY_LAYOUT_DSA,
 	KEY_LAYOUT_DH,
 	KEY_LAYOUT_X9_42,
+	KEY_LAYOUT_PARAMETER_SET, /* ML-DSA, ML-KEM, SLH-DSA (parameter_set.h) */
 	KEY_LAYOUT_SIZED_SECRET, /* the template says its length */
 	KEY_LAYOUT_FIXED_SECRET, /* the type does */
 	KEY_LAYOUT_OPAQUE,       /* only the token knows its attributes */
@@ -35,8 +36,9 @@ struct key_part {
 /* A key with which the survey tries the type. */
 struct key_example {
 	const char *name;           /* for operators, and in `craton status --json`: "EC P-256" */
-	CK_ULONG size;              /* bits of a pair, bytes of a secret; 0: the type has one length */
+	CK_ULONG size;              /* bits of a pair, bytes of a secret; 0: the type or the parameter set has one length */
 	struct bytes curve;         /* CKA_EC_PARAMS */
+	CK_ULONG parameter_set;     /* CKA_PARAMETER_SET; 0: the type has none */
 };
 #define KEY_EXAMPLES_MAX 4
 
@@ -66,6 +68,6 @@ const struct key_type *key_types_all(size_t *count);
 /* False for secret keys, and for the opaque layout, whose keys may be of any class. */
 bool key_type_is_pair(const struct key_type *type);
 bool key_type_takes_size(const struct key_type *type, uint64_t size);
-/* NULL if objects of this type and class have no such part. Opaque types may have those of any other. */
+/* NULL if objects of this type and class have no such part. Opaque types may have those of any other, except for CKA_PARAMETER_SET. */
 const struct key_part *key_type_find_part(const struct key_type *type, CK_OBJECT_CLASS class, CK_ATTRIBUTE_TYPE attribute);
 enum part_need key_part_need(const struct key_part *part, CK_OBJECT_CLASS class);

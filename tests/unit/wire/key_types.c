@@ -3,6 +3,7 @@
 #include "tests/check.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/mechanism_table.h"
+#include "wire/encoding/parameter_set.h"
 
 #define CKK_UNASSIGNED 0x7777UL
 
@@ -51,6 +52,9 @@ static void check_examples(const struct key_type *type)
 	CU_ASSERT(!type->repeatable || mechanism_takes_key_type(type->repeatable, type->type));
 	for (const struct key_example *example = type->examples; example < type->examples + KEY_EXAMPLES_MAX && example->name; example++) {
 		CHECK_EQUAL(example->curve.size > 0, type->layout == KEY_LAYOUT_CURVE);
+		const struct parameter_set *set = parameter_set_find(type->type, example->parameter_set);
+		CU_ASSERT_PTR_EQUAL(parameter_set_find_name(example->name), set);
+		CHECK_EQUAL(set != NULL, type->layout == KEY_LAYOUT_PARAMETER_SET);
 		CU_ASSERT(!example->curve.size || curve_find_oid(example->curve).size == example->curve.size);
 		CU_ASSERT(type->layout != KEY_LAYOUT_SIZED_SECRET || key_type_takes_size(type, example->size));
 	}

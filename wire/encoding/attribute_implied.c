@@ -1,0 +1,39 @@
+#include "wire/encoding/attribute_implied.h"
+#include "wire/encoding/canonical.h"
+#include "wire/encoding/key_types.h"
+
+#define IMPLIED(type_, bytes, size) { .base = PROTOBUF_C_MESSAGE_INIT(&craton__attribute__descriptor), .type = (type_), .value = { (size), (bytes) } }
+
+static uint8_t zeros[CANONICAL_ULONG_SIZE], one[] = { 1 };
+
+static const Craton__Attribute no_validation = IMPLIED(CKA_OBJECT_VALIDATION_FLAGS, zeros, sizeof zeros);
+/* Indexed by the flag's value. */
+static const Craton__Attribute encapsulate[] = { IMPLIED(CKA_ENCAPSULATE, zeros, 1), IMPLIED(CKA_ENCAPSULATE, one, 1) };
+static const Craton__Attribute decapsulate[] = { IMPLIED(CKA_DECAPSULATE, zeros, 1), IMPLIED(CKA_DECAPSULATE, one, 1) };
+
+static const Craton__Attribute *find_implied(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type)
+{
+	CK_OBJECT_CLASS class = attribute_list_ulong(object, CKA_CLASS, CKO_DATA);
+	const struct key_type *key_type = key_type_of(object);
+	bool is_key = class == CKO_PUBLIC_KEY || class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY;
+	if (!is_key || key_type->layout == KEY_LAYOUT_OPAQUE || key_type_is_pair(key_type) == (class == CKO_SECRET_KEY))
+		return NULL;
+	if (type == CKA_ENCAPSULATE)
+		return class == CKO_PUBLIC_KEY ? &encapsulate[(key_type->uses & CKF_ENCAPSULATE) != 0] : NULL;
+	if (type == CKA_DECAPSULATE)
+		return class == CKO_PRIVATE_KEY ? &decapsulate[(key_type->uses & CKF_DECAPSULATE) != 0] : NULL;
+	return &no_validation;
+}
+
+const Craton__Attribute *attribute_get_or_implied(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type)
+{
+	const Craton__Attribute *stored = attribute_list_get(object, type);
+	bool may_be_implied = type == CKA_ENCAPSULATE || type == CKA_DECAPSULATE || type == CKA_OBJECT_VALIDATION_FLAGS;
+	return stored || !may_be_implied ? stored : find_implied(object, type);
+}
+
+bool attribute_is_true(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type)
+{
+	const Craton__Attribute *flag = attribute_get_or_implied(object, type);
+	return flag && flag->value.len && flag->value.data[0];
+}
