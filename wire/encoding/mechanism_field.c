@@ -80,6 +80,7 @@ static CK_RV field_to_wire(const struct field *field, const void *from, void *me
 	switch (field->kind) {
 	case FIELD_NUMBER:
 	case FIELD_HASH:
+	case FIELD_PREHASH:
 	case FIELD_MGF:
 		*number_in(message, field->wire) = ulong_at(from, field->native);
 		return CKR_OK;
@@ -141,6 +142,8 @@ static bool field_is_sane(const struct field *field, const void *message)
 		return *number_in(message, field->wire) >= field->min && *number_in(message, field->wire) <= field->max;
 	case FIELD_HASH:
 		return is_hash(*number_in(message, field->wire));
+	case FIELD_PREHASH:
+		return prehash_facts(*number_in(message, field->wire)) != NULL;
 	case FIELD_MGF:
 		return is_mgf(*number_in(message, field->wire));
 	case FIELD_BYTES:
@@ -205,6 +208,7 @@ static void field_to_native(const struct field *field, const void *message, cons
 	switch (field->kind) {
 	case FIELD_NUMBER:
 	case FIELD_HASH:
+	case FIELD_PREHASH:
 	case FIELD_MGF:
 		set_ulong(structure, field->native, (CK_ULONG)*number_in(message, field->wire));
 		break;

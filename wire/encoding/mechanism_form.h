@@ -16,6 +16,7 @@ enum form_kind {
 	FORM_KEY,    /* one CK_OBJECT_HANDLE */
 	FORM_PSS, FORM_OAEP, FORM_GCM, FORM_CTR, FORM_CCM, FORM_ECDH, FORM_STRING, FORM_ENCRYPT_DATA_8, FORM_ENCRYPT_DATA_16,
 	FORM_HKDF, FORM_RSA_AES, FORM_ECDH_AES, FORM_CHACHA, FORM_SALSA, FORM_CHACHA_POLY, FORM_EDDSA, FORM_KDF, FORM_KDF_FEEDBACK,
+	FORM_SIGN_CONTEXT, FORM_HASH_SIGN_CONTEXT,
 	FORM_COUNT
 };
 
@@ -35,6 +36,7 @@ struct field {
 	enum {
 		FIELD_NUMBER,   /* CK_ULONG and types made of it */
 		FIELD_HASH,     /* CK_MECHANISM_TYPE of a hash */
+		FIELD_PREHASH,  /* the same, of prehash_facts */
 		FIELD_MGF,      /* CK_RSA_PKCS_MGF_TYPE: one of CKG_*, or a vendor's */
 		FIELD_FLAG,     /* CK_BBOOL */
 		FIELD_BYTES,    /* a pointer, and a length in bytes */

@@ -114,6 +114,17 @@ static const struct field eddsa[] = {
 	{ FIELD_BYTES, COUNTED(CK_EDDSA_PARAMS, pContextData, ulContextDataLen, Craton__EddsaParameter, context), .max = 255 },
 };
 
+static const struct field sign_context[] = {
+	{ FIELD_NUMBER, AT(CK_SIGN_ADDITIONAL_CONTEXT, hedgeVariant, Craton__SignContextParameter, hedge), .max = CKH_DETERMINISTIC_REQUIRED },
+	{ FIELD_BYTES, COUNTED(CK_SIGN_ADDITIONAL_CONTEXT, pContext, ulContextLen, Craton__SignContextParameter, context), .max = 255 },
+};
+
+static const struct field hash_sign_context[] = {
+	{ FIELD_NUMBER, AT(CK_HASH_SIGN_ADDITIONAL_CONTEXT, hedgeVariant, Craton__SignContextParameter, hedge), .max = CKH_DETERMINISTIC_REQUIRED },
+	{ FIELD_BYTES, COUNTED(CK_HASH_SIGN_ADDITIONAL_CONTEXT, pContext, ulContextLen, Craton__SignContextParameter, context), .max = 255 },
+	{ FIELD_PREHASH, AT(CK_HASH_SIGN_ADDITIONAL_CONTEXT, hash, Craton__SignContextParameter, hash) },
+};
+
 static const struct field kdf[] = {
 	{ FIELD_NUMBER, AT(CK_SP800_108_KDF_PARAMS, prfType, Craton__KdfParameter, prf), .max = ANY },
 	{ FIELD_PARTS, COUNTED(CK_SP800_108_KDF_PARAMS, pDataParams, ulNumberOfDataParams, Craton__KdfParameter, parts) },
@@ -219,6 +230,8 @@ const struct layout *layout_of(enum form_kind kind)
 		[FORM_EDDSA] = LAYOUT(CK_EDDSA_PARAMS, EDDSA, eddsa, eddsa),
 		[FORM_KDF] = LAYOUT_READ(CK_SP800_108_KDF_PARAMS, KDF, kdf, kdf, read_kdf),
 		[FORM_KDF_FEEDBACK] = LAYOUT_READ(CK_SP800_108_FEEDBACK_KDF_PARAMS, KDF, kdf, kdf_feedback, read_kdf_feedback),
+		[FORM_SIGN_CONTEXT] = LAYOUT(CK_SIGN_ADDITIONAL_CONTEXT, SIGN_CONTEXT, sign_context, sign_context),
+		[FORM_HASH_SIGN_CONTEXT] = LAYOUT(CK_HASH_SIGN_ADDITIONAL_CONTEXT, SIGN_CONTEXT, sign_context, hash_sign_context),
 	};
 	return &layouts[kind];
 }

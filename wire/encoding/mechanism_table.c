@@ -1,5 +1,6 @@
 #include "wire/encoding/mechanism_table.h"
 #include "wire/encoding/curve.h"
+#include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,6 +32,21 @@ const struct hash_facts *hash_facts(CK_MECHANISM_TYPE type)
 	for (size_t i = 0; i < COUNT(hashes); i++)
 		if (hashes[i].type == type)
 			return &hashes[i];
+	return NULL;
+}
+
+static const struct prehash_facts prehashes[] = {
+	{ CKM_SHA224, "SHA224", 28, 0x04 }, { CKM_SHA256, "SHA256", 32, 0x01 }, { CKM_SHA384, "SHA384", 48, 0x02 }, { CKM_SHA512, "SHA512", 64, 0x03 },
+	{ CKM_SHA3_224, "SHA3-224", 28, 0x07 }, { CKM_SHA3_256, "SHA3-256", 32, 0x08 }, { CKM_SHA3_384, "SHA3-384", 48, 0x09 },
+	{ CKM_SHA3_512, "SHA3-512", 64, 0x0a }, { CKM_SHA512_224, "SHA512-224", 28, 0x05 }, { CKM_SHA512_256, "SHA512-256", 32, 0x06 },
+	{ CKM_SHAKE_128_KEY_DERIVATION, "SHAKE128", 32, 0x0b }, { CKM_SHAKE_256_KEY_DERIVATION, "SHAKE256", 64, 0x0c },
+};
+
+const struct prehash_facts *prehash_facts(uint64_t type)
+{
+	for (size_t i = 0; i < COUNT(prehashes); i++)
+		if (prehashes[i].type == type)
+			return &prehashes[i];
 	return NULL;
 }
 
@@ -81,6 +97,8 @@ const struct hash_facts *hash_facts(CK_MECHANISM_TYPE type)
 #define MAC_GENERAL(mechanism, kind, other, mac_size) \
 	{ .type = mechanism, .name = #mechanism, KEY2(kind, other), .uses = SIGNING, .result = RESULT_GENERAL, .result_size = mac_size }
 #define DERIVES(mechanism, kind, other) { .type = mechanism, .name = #mechanism, KEY2(kind, other), .uses = CKF_DERIVE }
+#define SIGNS_MESSAGE(mechanism, kind, digest) \
+	{ .type = mechanism, .name = #mechanism, KEY(kind), .uses = SIGNING, .prehash = digest, .takes_parts = true, .result = RESULT_PARAMETER_SET }
 #define NONE KEY_TYPE_NONE
 #define DERIVES_OF_ANY(mechanism) { .type = mechanism, .name = #mechanism, ANY_KEY, .uses = CKF_DERIVE }
 
@@ -266,6 +284,35 @@ static const struct mechanism_facts mechanisms[] = {
 	DERIVES_OF_ANY(CKM_SHA3_256_KEY_DERIVATION),
 	DERIVES_OF_ANY(CKM_SHA3_384_KEY_DERIVATION),
 	DERIVES_OF_ANY(CKM_SHA3_512_KEY_DERIVATION),
+	/* post-quantum (PKCS#11 3.2) */
+	GENERATES_PAIR(CKM_ML_KEM_KEY_PAIR_GEN, CKK_ML_KEM),
+	{ NAMED(CKM_ML_KEM), KEY(CKK_ML_KEM), .uses = CKF_ENCAPSULATE | CKF_DECAPSULATE, .result = RESULT_PARAMETER_SET },
+	GENERATES_PAIR(CKM_ML_DSA_KEY_PAIR_GEN, CKK_ML_DSA),
+	SIGNS_MESSAGE(CKM_ML_DSA, CKK_ML_DSA, 0),
+	{ NAMED(CKM_HASH_ML_DSA), KEY(CKK_ML_DSA), .uses = SIGNING, .result = RESULT_PARAMETER_SET },
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHA224, CKK_ML_DSA, CKM_SHA224),
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHA256, CKK_ML_DSA, CKM_SHA256),
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHA384, CKK_ML_DSA, CKM_SHA384),
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHA512, CKK_ML_DSA, CKM_SHA512),
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHA3_224, CKK_ML_DSA, CKM_SHA3_224),
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHA3_256, CKK_ML_DSA, CKM_SHA3_256),
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHA3_384, CKK_ML_DSA, CKM_SHA3_384),
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHA3_512, CKK_ML_DSA, CKM_SHA3_512),
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHAKE128, CKK_ML_DSA, CKM_SHAKE_128_KEY_DERIVATION),
+	SIGNS_MESSAGE(CKM_HASH_ML_DSA_SHAKE256, CKK_ML_DSA, CKM_SHAKE_256_KEY_DERIVATION),
+	GENERATES_PAIR(CKM_SLH_DSA_KEY_PAIR_GEN, CKK_SLH_DSA),
+	SIGNS_MESSAGE(CKM_SLH_DSA, CKK_SLH_DSA, 0),
+	{ NAMED(CKM_HASH_SLH_DSA), KEY(CKK_SLH_DSA), .uses = SIGNING, .result = RESULT_PARAMETER_SET },
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHA224, CKK_SLH_DSA, CKM_SHA224),
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHA256, CKK_SLH_DSA, CKM_SHA256),
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHA384, CKK_SLH_DSA, CKM_SHA384),
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHA512, CKK_SLH_DSA, CKM_SHA512),
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHA3_224, CKK_SLH_DSA, CKM_SHA3_224),
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHA3_256, CKK_SLH_DSA, CKM_SHA3_256),
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHA3_384, CKK_SLH_DSA, CKM_SHA3_384),
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHA3_512, CKK_SLH_DSA, CKM_SHA3_512),
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHAKE128, CKK_SLH_DSA, CKM_SHAKE_128_KEY_DERIVATION),
+	SIGNS_MESSAGE(CKM_HASH_SLH_DSA_SHAKE256, CKK_SLH_DSA, CKM_SHAKE_256_KEY_DERIVATION),
 	/* digests */
 	DIGEST(CKM_MD5, 16),
 	DIGEST(CKM_SHA_1, 20),
@@ -404,6 +451,14 @@ static size_t modulus_size(const Craton__Mechanism *mechanism, bool opens, const
 	return or_unknown(key_modulus_size(key));
 }
 
+static size_t measure_set_result(const struct mechanism_facts *facts, CK_FLAGS use, const struct attribute_list *key)
+{
+	const struct parameter_set *set = parameter_set_find(facts->key_type, attribute_list_ulong(key, CKA_PARAMETER_SET, 0));
+	if (!set)
+		return SIZE_MAX;
+	return use == CKF_DECAPSULATE ? ML_KEM_SECRET_SIZE : or_unknown(use == CKF_ENCAPSULATE ? set->ciphertext_size : set->signature_size);
+}
+
 size_t mechanism_result_size(const Craton__Mechanism *mechanism, CK_FLAGS use,
                              const struct attribute_list *key, size_t input_size, bool *exact)
 {
@@ -434,6 +489,8 @@ size_t mechanism_result_size(const Craton__Mechanism *mechanism, CK_FLAGS use,
 	case RESULT_PADDED_WRAPPED:
 		*exact = !opens;
 		return opens ? input_size : (input_size / 8 + 1) * 8 + 8;
+	case RESULT_PARAMETER_SET:
+		return measure_set_result(facts, use, key);
 	case RESULT_UNKNOWN:
 		break;
 	}

@@ -19,6 +19,16 @@ struct hash_facts {
 /* NULL if it is not a hash. */
 const struct hash_facts *hash_facts(CK_MECHANISM_TYPE type);
 
+/* The hashes of HashML-DSA and HashSLH-DSA (FIPS 204, 5.4). PKCS#11 has no digest mechanism for SHAKE, so tokens take its key derivation's number. */
+struct prehash_facts {
+	CK_MECHANISM_TYPE type;
+	const char *name;            /* OpenSSL's */
+	size_t size;                 /* bytes */
+	uint8_t arc;                 /* the last number of its object identifier, under 2.16.840.1.101.3.4.2 */
+};
+/* NULL for any other mechanism. */
+const struct prehash_facts *prehash_facts(uint64_t type);
+
 /* How many bytes come out. */
 enum result_rule {
 	RESULT_UNKNOWN,      /* ask the token */
@@ -31,6 +41,7 @@ enum result_rule {
 	RESULT_TAGGED,       /* input and a tag, as long as the parameter says; decryption: less the tag */
 	RESULT_WRAPPED,      /* RFC 3394, 5649: the next 8 bytes and 8 */
 	RESULT_PADDED_WRAPPED, /* the next whole 8 bytes, padded as PKCS#7 has it, and 8 */
+	RESULT_PARAMETER_SET, /* the signature or, for CKF_ENCAPSULATE, the ciphertext of the key's parameter set */
 };
 
 #define KEY_TYPE_NONE ((CK_KEY_TYPE)-1)
@@ -45,6 +56,8 @@ struct mechanism_facts {
 	CK_MECHANISM_TYPE raw;       /* what signs the hash: CKM_RSA_PKCS; same parameter; only if is_split */
 	bool is_split;               /* may be done as `hash` here and `raw` in a token */
 	bool info;                   /* `raw` is given DigestInfo, not the bare digest */
+	CK_MECHANISM_TYPE prehash;   /* CKM_HASH_ML_DSA_SHA256 and the like: the token computes this hash, and `hash` is 0 */
+	bool takes_parts;            /* a signature of a key pair that has no `hash`, and is multi-part all the same */
 	size_t block_size;           /* ciphers: input comes in whole blocks unless padded; 0: any length */
 	enum result_rule result;
 	size_t result_size;
