@@ -4,6 +4,7 @@
 #include "cli/learned_members.h"
 #include "cli/retry.h"
 #include "wire/transport/revoked_keys.h"
+#include "wire/transport/tls_group.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -278,6 +279,7 @@ static struct retry_result attempt_request(void *data, size_t index, struct comp
 	const Craton__Reply *reply = *pending->reply;
 	if (reply) {
 		cursor->first = (size_t)(member - cursor->admin->config.members);
+		cursor->is_classical = channel_is_classical(connection.channel);
 		cursor->index = reply->index > cursor->index ? reply->index : cursor->index;
 		save_members_if_changed(&connection, reply);
 	}

@@ -89,6 +89,7 @@ struct ask_cursor {
 	size_t first;      /* the member that is asked first: the one that answered last */
 	uint64_t index;    /* highest log index seen; a reply must not be older */
 	struct ask_codes codes; /* the codes of the last reply, after ERR_OK or ERR_REFUSED */
+	bool is_classical;      /* the last reply came over TLS without ML-KEM */
 };
 /* As ask_any, but from the cursor's member and index on. */
 enum err ask_next(struct ask_cursor *cursor, Craton__Request *request, Craton__Reply **out, struct complaint *complaint);

@@ -59,8 +59,9 @@ struct sponsor_token {
 	const char *level;       /* empty: trusted */
 	const char *applicant;
 	const char *lower_level; /* the applicant's, if it protects the keys less; else empty */
+	const char *classical_peer; /* the host to which the node sends the keys, if that is over TLS without ML-KEM; else NULL */
 };
-/* Gets the operator's consent to a lower level, and the token's PIN: the SO's, or the user's if its level is not trusted. The PIN comes
+/* Warns of a classical connection. Gets the operator's consent to a lower level, and the token's PIN: the SO's, or the user's if its level is not trusted. The PIN comes
  * from an option's file, CRATON_TOKEN_SO_PIN, token-NODE.so-pin beside the settings, or the terminal. */
 enum err sponsor_token_prepare(const struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint);

@@ -52,6 +52,9 @@ enum err sponsor_token_prepare(const struct admin *admin, const struct options *
 	enum err err = *token->lower_level ? accept_level_confirm(options->accept_level, &lower, complaint) : ERR_OK;
 	if (err != ERR_OK)
 		return err;
+	if (token->classical_peer)
+		fprintf(stderr, "craton: warning: node %s sends the domain keys to %s over TLS without ML-KEM, so a future quantum computer could read them from a "
+		        "recording. ML-KEM needs OpenSSL 3.5 and a release after 0.2.0 at both ends\n", token->node, token->classical_peer);
 	if (!file && !getenv(SO_PIN_VARIABLE) && is_of_so && find_stored_pin(admin, token->node, stored))
 		file = stored;
 	if (file || getenv(SO_PIN_VARIABLE))
@@ -171,7 +174,8 @@ static enum err request_admission(struct admission *admission, const Craton__Mem
 {
 	struct member_task *task = admission->task;
 	const struct client_member *sponsor = &task->admin.config.members[task->cursor.first];
-	const struct sponsor_token token = { sponsor->name, met->token_label, met->token_level, admission->name, met->lower_level };
+	const char *classical_peer = met->is_enrolled || met->is_post_quantum ? NULL : admission->name;
+	const struct sponsor_token token = { sponsor->name, met->token_label, met->token_level, admission->name, met->lower_level, classical_peer };
 	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;

@@ -32,7 +32,8 @@ static enum err take_keys(struct ask_cursor *cursor, const struct options *optio
 	Craton__Reply *reply = NULL;
 	struct secret *pin = NULL;
 	cursor->only = &cursor->admin->config.members[cursor->first];
-	const struct sponsor_token token = { cursor->only->name, met->token_label, met->token_level, met->token->name, met->lower_level };
+	const char *classical_peer = cursor->is_classical ? "this host" : NULL;
+	const struct sponsor_token token = { cursor->only->name, met->token_label, met->token_level, met->token->name, met->lower_level, classical_peer };
 	enum err err = sponsor_token_prepare(cursor->admin, options, &token, &pin, complaint);
 	if (err == ERR_OK)
 		err = ask(cursor, text, pin, met->lower_level, &reply, complaint);

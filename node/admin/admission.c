@@ -4,6 +4,7 @@
 #include "node/reconcile/member.h"
 #include "node/request/context.h"
 #include "node/request/source.h"
+#include "wire/transport/tls_group.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -177,6 +178,7 @@ static CK_RV set_meet_reply(struct admission *admission)
 	reply->member = admission->member;
 	admission->member = NULL;
 	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
+	reply->is_post_quantum = !tls_is_classical(call->introduction.stream.ssl);
 	reply->token_label = copy_token_label(context->node);
 	reply->token_level = strdup(domain_level_name(domain_level(context->node->domain)));
 	bool is_complete = reply->token_label && reply->token_level && (reply->is_enrolled || describe_request(context->node, call, reply)) &&

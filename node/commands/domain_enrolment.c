@@ -57,6 +57,8 @@ static void show_advice(const struct applicant *applicant)
 	else
 		fprintf(stderr, "cratond: on the administrator's machine run: craton member admit %s. Or give the request to: cratond -c FILE "
 		        "domain admit, on a node of the domain; then its answer to this command\n", applicant->config->name);
+	fprintf(stderr, "cratond: a future quantum computer could read the domain keys from an answer: keep no copy of one, and carry it only over "
+	        "a post-quantum connection or by hand\n");
 	show_fingerprint(&applicant->request);
 }
 

@@ -1,7 +1,9 @@
 #include "base/join_code.h"
+#include "base/log/log.h"
 #include "node/enrol/enrol_private.h"
 #include "node/enrol/sponsor.h"
 #include "store/certificates.h"
+#include "wire/transport/tls_group.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -185,6 +187,8 @@ enum err sponsor_call_admit(struct sponsor_call *call, const struct sponsor_term
 		buf_finish(&message);
 		return err;
 	}
+	if (!call->reply.is_enrolled)
+		log_info("node", "sending domain keys name=%s group=%s", call->member->name, tls_group_name(call->introduction.stream.ssl));
 	err = exchange_message(call, &message, terms->deadline, complaint);
 	if (err == ERR_OK && !call->reply.is_enrolled)
 		err = complain(complaint, ERR_REFUSED, "%s did not import the keys; see the output of cratond on that host", call->member->name);

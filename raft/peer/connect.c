@@ -4,6 +4,7 @@
 #include "base/log/log.h"
 #include "wire/transport/channel.h"
 #include "wire/transport/dial.h"
+#include "wire/transport/tls_group.h"
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -204,7 +205,7 @@ static void serve_connection(struct peer *peer, struct greeted *with, struct bro
 	buf_init(&out, OUT_MAX);
 	peer->level = with->level;
 	peer_note_certificate(peer, with);
-	log_info("raft", "peer connected id=%llu name=%s", (unsigned long long)peer->id, with->name);
+	log_info("raft", "peer connected id=%llu name=%s group=%s", (unsigned long long)peer->id, with->name, tls_group_name(with->stream.ssl));
 	peer->peers->config.connected(peer->peers->config.context, peer->id, true);
 	enum err err = peer_serve(peer, with, &out);
 	broken->instance = with->instance;

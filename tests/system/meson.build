@@ -122,6 +122,7 @@ system_tests = {
   'key-commands': {},
   'kinds-differ': {},
   'levels': {},
+  'tls-groups': { 'in': ['integration'] },
   # The slow token is asked for keys before it has made its samples.
   'makers': { 'run': ['../standin/cluster', 'kryoptic', 'opencryptoki,slow-pairs=300'], 'waits': 20 },
   'makers, keys that never open': { 'run': ['../standin/alone'] },

@@ -1,6 +1,7 @@
 /* Two sides that talk: who each is, and who is not let in. */
 #include "wire/transport/socket.h"
 #include "wire/transport/tls.h"
+#include "wire/transport/tls_group.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <fcntl.h>
@@ -158,7 +159,7 @@ static void a_client_of_another_authority_hears_that_it_is_not_welcome(void)
 /* A client with OpenSSL alone, which checks nothing. This process's OPENSSL_CONF may be odd: it says everything itself. */
 static SSL_CTX *plain_client(const char *certificate, int version)
 {
-	SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+	SSL_CTX *context = SSL_CTX_new(TLS_method());
 	SSL_CTX_set_max_proto_version(context, version);
 	SSL_CTX_set1_sigalgs_list(context, "ECDSA+SHA256");
 	SSL_CTX_set1_client_sigalgs_list(context, "ECDSA+SHA256");
@@ -226,6 +227,72 @@ static void nothing_below_1_3_and_nobody_without_a_certificate(void)
 	CU_ASSERT_EQUAL(greeted_by(TLS1_3_VERSION, false), ERR_REFUSED);
 	CU_ASSERT_EQUAL(greeted_by(TLS1_3_VERSION, true), ERR_OK);
 	signal(SIGPIPE, SIG_DFL);
+}
+
+static bool has_ml_kem(void)
+{
+	return OpenSSL_version_num() >= 0x30500000;
+}
+
+static void own_sides_agree_on_ml_kem_where_openssl_has_it(void)
+{
+	struct side client = { .tls = test_authority_tls(authority, IDENTITY_CLIENT, "web") };
+	struct side server = { .tls = test_authority_tls(authority, IDENTITY_NODE, "a") };
+	meet(&client, &server);
+	CU_ASSERT_FATAL(client.err == ERR_OK && server.err == ERR_OK);
+	CU_ASSERT_STRING_EQUAL(tls_group_name(client.ssl), has_ml_kem() ? "X25519MLKEM768" : "x25519");
+	CU_ASSERT_STRING_EQUAL(tls_group_name(server.ssl), tls_group_name(client.ssl));
+	CHECK_EQUAL(tls_is_classical(client.ssl), !has_ml_kem());
+	part(&client, &server);
+	tls_destroy(client.tls);
+	tls_destroy(server.tls);
+}
+
+static void count_client_hello(int is_sent, int version, int type, const void *message, size_t size, SSL *ssl, void *count)
+{
+	(void)is_sent, (void)version, (void)ssl;
+	*(int *)count += type == SSL3_RT_HANDSHAKE && size && *(const uint8_t *)message == SSL3_MT_CLIENT_HELLO;
+}
+
+/* Our side, in the given role, meets plain OpenSSL with `groups`. A second ClientHello is a second round trip. */
+static void check_group(bool is_server, const char *groups, const char *expected_group, int expected_hellos)
+{
+	struct side own = { .tls = test_authority_tls(authority, IDENTITY_NODE, "a"), .is_server = is_server };
+	SSL_CTX *context = plain_client("a", TLS1_3_VERSION);
+	int fds[2], hellos = 0;
+	pthread_t thread;
+	CHECK_EQUAL(SSL_CTX_set1_groups_list(context, groups), 1);
+	SSL_CTX_set_msg_callback(context, count_client_hello);
+	SSL_CTX_set_msg_callback_arg(context, &hellos);
+	CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+	fcntl(fds[1], F_SETFL, O_NONBLOCK);
+	own.fd = fds[1];
+	pthread_create(&thread, NULL, shake, &own);
+	SSL *ssl = SSL_new(context);
+	SSL_set_fd(ssl, fds[0]);
+	CHECK_EQUAL(is_server ? SSL_connect(ssl) : SSL_accept(ssl), 1);
+	AWAIT_THREAD(thread, NULL);
+	CU_ASSERT_EQUAL_FATAL(own.err, ERR_OK);
+	CU_ASSERT_STRING_EQUAL(tls_group_name(own.ssl), expected_group);
+	CHECK_EQUAL(hellos, expected_hellos);
+	SSL_free(ssl);
+	SSL_CTX_free(context);
+	tls_close(own.ssl);
+	close(fds[0]);
+	close(fds[1]);
+	tls_destroy(own.tls);
+}
+
+static void groups_of_earlier_releases_need_one_round_trip(void)
+{
+	check_group(true, "X25519:P-256:P-384:P-521", "x25519", 1);
+	check_group(false, "X25519:P-256:P-384:P-521", "x25519", 1);
+	check_group(true, "P-256:P-384:P-521", "secp256r1", 1);
+}
+
+static void server_chooses_ml_kem_even_if_client_lists_it_last(void)
+{
+	check_group(true, has_ml_kem() ? "X25519:X25519MLKEM768" : "X25519", has_ml_kem() ? "X25519MLKEM768" : "x25519", has_ml_kem() ? 2 : 1);
 }
 
 static void garbage_is_refused_and_silence_times_out(void)
@@ -327,5 +394,7 @@ static void what_was_read_anew_holds_for_the_next_connection(void)
 TESTS_WITH("wire/tls", create_authority, destroy_authority, SAY(both_learn_who_the_other_is), SAY(a_node_of_another_name_is_not_the_one_we_meant),
       SAY(strangers_are_refused_by_both_sides), SAY(a_client_of_another_authority_hears_that_it_is_not_welcome),
       SAY(a_certificate_that_says_two_names_is_nobody), SAY(nothing_below_1_3_and_nobody_without_a_certificate),
+      SAY(own_sides_agree_on_ml_kem_where_openssl_has_it), SAY(groups_of_earlier_releases_need_one_round_trip),
+      SAY(server_chooses_ml_kem_even_if_client_lists_it_last),
       SAY(garbage_is_refused_and_silence_times_out), SAY(the_threads_error_queue_is_left_alone),
       SAY(reader_waits_for_the_rest_of_a_record), SAY(what_was_read_anew_holds_for_the_next_connection))
