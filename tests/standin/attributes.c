@@ -2,6 +2,7 @@
 #include "tests/standin/attributes.h"
 #include "tests/standin/module.h"
 #include "tests/standin/objects.h"
+#include "tests/standin/pq_keys.h"
 #include "tests/standin/rules.h"
 #include <string.h>
 
@@ -41,8 +42,8 @@ static bool is_use_of_secret(CK_ATTRIBUTE_TYPE use, CK_KEY_TYPE type)
 
 static bool is_use_of_half(CK_ATTRIBUTE_TYPE use, struct kind kind)
 {
-	bool is_public = kind.class == CKO_PUBLIC_KEY, derives = kind.type != CKK_RSA && kind.type != CKK_DSA; /* SoftHSM's X25519 is of type CKK_EC_EDWARDS */
-	bool signs = kind.type != CKK_DH && kind.type != CKK_EC_MONTGOMERY;
+	bool is_public = kind.class == CKO_PUBLIC_KEY, derives = kind.type != CKK_RSA && kind.type != CKK_DSA && !pq_is_kind(kind); /* SoftHSM's X25519 is of type CKK_EC_EDWARDS */
+	bool signs = kind.type != CKK_DH && kind.type != CKK_EC_MONTGOMERY && kind.type != CKK_ML_KEM;
 	switch (use) {
 	case CKA_SIGN: return !is_public && signs;
 	case CKA_VERIFY: return is_public && signs;
@@ -171,7 +172,7 @@ CK_RV template_take(struct template *out, const CK_ATTRIBUTE *list, CK_ULONG cou
 
 /* ---- what the token tells */
 
-static CK_RV put(CK_ATTRIBUTE *attribute, const void *value, size_t size)
+CK_RV attribute_put(CK_ATTRIBUTE *attribute, const void *value, size_t size)
 {
 	CK_RV rv = attribute->pValue && attribute->ulValueLen < size ? CKR_BUFFER_TOO_SMALL : CKR_OK;
 	if (rv == CKR_OK && attribute->pValue)
@@ -184,7 +185,7 @@ static bool tell_marked(CK_ATTRIBUTE *attribute, const CK_BYTE marks[MARKS], CK_
 {
 	for (size_t i = 0; i < MARKED; i++)
 		if (marked[i] == attribute->type && marks[sizeof marks_begin + i]) {
-			*rv = put(attribute, &(CK_BBOOL){ marks[sizeof marks_begin + i] == 'y' }, sizeof(CK_BBOOL));
+			*rv = attribute_put(attribute, &(CK_BBOOL){ marks[sizeof marks_begin + i] == 'y' }, sizeof(CK_BBOOL));
 			return true;
 		}
 	return false;
@@ -197,7 +198,7 @@ static bool tell_readable(CK_ATTRIBUTE *attribute, CK_OBJECT_HANDLE handle, CK_R
 	bool is_asked = is_value || attribute->type == CKA_SENSITIVE || attribute->type == CKA_ALWAYS_SENSITIVE;
 	if (!switch_on(READABLE_KEYS) || !is_asked || !object_find(handle, &object) || !object.is_readable)
 		return false;
-	*rv = is_value ? put(attribute, object.value, object.size) : put(attribute, &(CK_BBOOL){ CK_FALSE }, sizeof(CK_BBOOL));
+	*rv = is_value ? attribute_put(attribute, object.value, object.size) : attribute_put(attribute, &(CK_BBOOL){ CK_FALSE }, sizeof(CK_BBOOL));
 	return true;
 }
 
@@ -207,7 +208,7 @@ static bool tell_length(CK_ATTRIBUTE *attribute, CK_OBJECT_HANDLE handle, CK_RV 
 	struct object object;
 	if (attribute->type != CKA_VALUE_LEN || !values_are_needed() || !object_find(handle, &object) || !object.size || object.is_private)
 		return false;
-	*rv = put(attribute, &(CK_ULONG){ object.size }, sizeof(CK_ULONG));
+	*rv = attribute_put(attribute, &(CK_ULONG){ object.size }, sizeof(CK_ULONG));
 	return true;
 }
 

@@ -28,3 +28,5 @@ CK_RV template_take(struct template *out, const CK_ATTRIBUTE *list, CK_ULONG cou
 void template_set(struct template *template_, CK_ATTRIBUTE_TYPE type, void *value, CK_ULONG size);
 void template_drop(struct template *template_, CK_ATTRIBUTE_TYPE type);
 CK_RV attributes_tell(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_PTR list, CK_ULONG count);
+/* Answers one attribute of C_GetAttributeValue. */
+CK_RV attribute_put(CK_ATTRIBUTE *attribute, const void *value, size_t size);

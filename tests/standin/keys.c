@@ -81,23 +81,27 @@ bool key_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, void *out, si
 
 /* ---- making */
 
-/* A value that the stand-in knows is imported, instead of one that SoftHSM makes. */
-static CK_RV make_known(CK_SESSION_HANDLE session, struct template *template_, CK_KEY_TYPE type, CK_ULONG size, CK_OBJECT_HANDLE_PTR out)
+CK_RV key_import_secret(CK_SESSION_HANDLE session, struct template *template_, CK_KEY_TYPE type, void *value, CK_ULONG size, CK_OBJECT_HANDLE_PTR out)
 {
-	CK_BYTE value[VALUE_MAX];
-	CK_RV rv = real->C_GenerateRandom(session, value, size);
 	template_drop(template_, CKA_VALUE_LEN);
 	template_set(template_, CKA_CLASS, &secret_class, sizeof secret_class);
 	template_set(template_, CKA_KEY_TYPE, &type, sizeof type);
 	template_set(template_, CKA_VALUE, value, size);
-	if (rv == CKR_OK)
-		rv = real->C_CreateObject(session, template_->list, template_->count, out);
+	CK_RV rv = real->C_CreateObject(session, template_->list, template_->count, out);
 	if (rv != CKR_OK)
 		return rv;
 	if (type == CKK_AES)
 		known_add(value, size);
 	key_note(session, *out, value, size, false);
 	return CKR_OK;
+}
+
+/* A value that the stand-in knows is imported, instead of one that SoftHSM makes. */
+static CK_RV make_known(CK_SESSION_HANDLE session, struct template *template_, CK_KEY_TYPE type, CK_ULONG size, CK_OBJECT_HANDLE_PTR out)
+{
+	CK_BYTE value[VALUE_MAX];
+	CK_RV rv = real->C_GenerateRandom(session, value, size);
+	return rv == CKR_OK ? key_import_secret(session, template_, type, value, size, out) : rv;
 }
 
 static void wait_ms(CK_ULONG ms)

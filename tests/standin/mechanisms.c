@@ -38,7 +38,7 @@ bool mechanism_is_there(CK_MECHANISM_TYPE type)
 bool values_are_needed(void)
 {
 	return switch_on(PKCS7_PAD) || switch_on(EXACT_LENGTH) || switch_on(LAX_COPY) || switch_on(READABLE_KEYS) || switch_on(DEAF_CURVE) ||
-	       switch_on(UNWRAP_WANTS_LENGTH) || switch_on(TELLS_LENGTH);
+	       switch_on(UNWRAP_WANTS_LENGTH) || switch_on(TELLS_LENGTH) || switch_on(POST_QUANTUM);
 }
 
 /* ---- the list */
@@ -66,6 +66,9 @@ static CK_RV get_mechanism_list(CK_SLOT_ID slot, CK_MECHANISM_TYPE_PTR list, CK_
 	add_numbers(RFC5649, all, &kept);
 	add_numbers(PKCS7_PAD, all, &kept);
 	add_numbers(CRASHES, all, &kept);
+	for (size_t i = 0; i < PQ_MECHANISM_COUNT && kept < MECHANISMS_MAX; i++)
+		if (pq_find_mechanism(pq_mechanisms[i].type, 0))
+			all[kept++] = pq_mechanisms[i].type;
 	rv = list && *count < kept ? CKR_BUFFER_TOO_SMALL : CKR_OK;
 	for (CK_ULONG i = 0; rv == CKR_OK && list && i < kept; i++)
 		list[i] = all[i];
@@ -76,6 +79,11 @@ static CK_RV get_mechanism_list(CK_SLOT_ID slot, CK_MECHANISM_TYPE_PTR list, CK_
 static CK_RV get_mechanism_info(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_INFO_PTR info)
 {
 	CK_MECHANISM_TYPE inside = mechanism_inside(type);
+	const struct pq_mechanism *post_quantum = pq_find_mechanism(type, 0);
+	if (post_quantum && info) {
+		*info = post_quantum->info;
+		return CKR_OK;
+	}
 	if (!mechanism_is_there(type))
 		return CKR_MECHANISM_INVALID;
 	if (switch_lists(CRASHES, type) && info) {

@@ -1,6 +1,6 @@
 /* The parts of the stand-in. Each takes its functions' place in SoftHSM's list. */
 #pragma once
-#include "tests/standin/switches.h"
+#include "tests/standin/attributes.h"
 
 extern CK_FUNCTION_LIST *real; /* SoftHSM */
 
@@ -18,6 +18,8 @@ void wrapping_takes_place(CK_FUNCTION_LIST *list);  /* wrap.c */
 void sessions_take_place(CK_FUNCTION_LIST *list);   /* sessions.c: start, logins, sessions */
 void mechanisms_take_place(CK_FUNCTION_LIST *list); /* mechanisms.c: the list, and operations' beginnings */
 void operations_take_place(CK_FUNCTION_LIST *list); /* operations.c */
+void pq_keys_take_place(CK_FUNCTION_LIST *list);
+void pq_operations_take_place(CK_FUNCTION_LIST *list);
 void replay_takes_place(CK_FUNCTION_LIST *list);    /* replay.c, in replay-token.so only */
 
 /* CKR_OK, or what the security officer is told who may not make keys. */
@@ -28,3 +30,23 @@ void key_note(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, const void *va
 void key_note_private(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, const void *pkcs8, size_t size);
 /* The value of a secret: noted, or found by a sample that the key wraps. */
 bool key_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, void *out, size_t *size);
+/* Creates a secret key with this value, which the stand-in then knows. */
+CK_RV key_import_secret(CK_SESSION_HANDLE session, struct template *template_, CK_KEY_TYPE type, void *value, CK_ULONG size, CK_OBJECT_HANDLE_PTR out);
+
+/* ---- pq_operations.c */
+
+#define PQ_MECHANISM_COUNT 6
+struct pq_mechanism {
+	CK_MECHANISM_TYPE type;
+	CK_KEY_TYPE key_type;
+	CK_MECHANISM_INFO info;
+};
+extern const struct pq_mechanism pq_mechanisms[PQ_MECHANISM_COUNT];
+/* NULL unless the token has the mechanism with all these uses (CKF_SIGN …). */
+const struct pq_mechanism *pq_find_mechanism(CK_MECHANISM_TYPE type, CK_FLAGS uses);
+/* Ends the signature or verification of `session`; 0: all. */
+void pq_end_signings(CK_SESSION_HANDLE session);
+CK_RV pq_encapsulate_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_PTR list, CK_ULONG count,
+                         CK_BYTE_PTR ciphertext, CK_ULONG_PTR ciphertext_size, CK_OBJECT_HANDLE_PTR out);
+CK_RV pq_decapsulate_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_PTR list, CK_ULONG count,
+                         CK_BYTE_PTR ciphertext, CK_ULONG ciphertext_size, CK_OBJECT_HANDLE_PTR out);

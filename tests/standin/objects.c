@@ -1,12 +1,14 @@
 #include "tests/standin/objects.h"
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define CHAINS 1024
 
 struct entry {
 	struct entry *next;
 	struct object object;
+	void *attachment;
 };
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct entry *chains[CHAINS];
@@ -23,6 +25,7 @@ static void remove_locked(struct entry **at)
 {
 	struct entry *entry = *at;
 	*at = entry->next;
+	free(entry->attachment);
 	free(entry);
 }
 
@@ -44,6 +47,27 @@ bool object_find(CK_OBJECT_HANDLE handle, struct object *out)
 		*out = entry->object;
 	pthread_mutex_unlock(&lock);
 	return entry != NULL;
+}
+
+void object_attach(CK_OBJECT_HANDLE handle, const void *data, size_t size)
+{
+	pthread_mutex_lock(&lock);
+	struct entry *entry = *find_locked(handle);
+	if (!entry || !(entry->attachment = malloc(size)))
+		abort();
+	memcpy(entry->attachment, data, size);
+	pthread_mutex_unlock(&lock);
+}
+
+bool object_read_attachment(CK_OBJECT_HANDLE handle, void *out, size_t size)
+{
+	pthread_mutex_lock(&lock);
+	const struct entry *entry = *find_locked(handle);
+	bool is_there = entry && entry->attachment;
+	if (is_there)
+		memcpy(out, entry->attachment, size);
+	pthread_mutex_unlock(&lock);
+	return is_there;
 }
 
 void object_close(CK_OBJECT_HANDLE handle)

@@ -16,6 +16,9 @@ struct object {
 
 void object_note(const struct object *object);
 bool object_find(CK_OBJECT_HANDLE handle, struct object *out);
+/* Keeps a copy of `data` until the object, which has just been noted, is forgotten. */
+void object_attach(CK_OBJECT_HANDLE handle, const void *data, size_t size);
+bool object_read_attachment(CK_OBJECT_HANDLE handle, void *out, size_t size);
 /* Is sensitive from now on. */
 void object_close(CK_OBJECT_HANDLE handle);
 void object_forget(CK_OBJECT_HANDLE handle);

@@ -44,6 +44,7 @@ static struct operation find_operation(CK_SESSION_HANDLE session)
 
 void operations_forget(CK_SESSION_HANDLE session)
 {
+	pq_end_signings(session);
 	pthread_mutex_lock(&lock);
 	size_t i = find_locked(session);
 	if (!session)

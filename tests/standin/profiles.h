@@ -75,6 +75,11 @@ static const struct profile {
 	{ .name = "opencryptoki", "rfc5649=0x210B,pkcs7=0x210A,pkcs7-block=16,exact-length,lax-copy,readable-keys,unwrap-refuses=extractable,"
 	                          "unwrap-refuses-false=wrap-with-trusted" },
 
+	/* The post-quantum habits of three tokens, for use alone or after a profile above: NSS 3.132, openCryptoki 3.27 and Kryoptic */
+	{ .name = "pq-nss", "post-quantum,wraps-form=seed" },
+	{ .name = "pq-opencryptoki", "post-quantum,kem-wants-length,unwrap-refuses=extractable+parameter-set" },
+	{ .name = "pq-kryoptic", "post-quantum,no-wrap=ml-dsa+ml-kem+slh-dsa" },
+
 	/* wolfPKCS11, as tried */
 	{ .name = "wolfpkcs11", "refuses=wrap-template+unwrap-template,refuses-with=0x13,no-wrap=ec,no-oaep-wrap,own-objects,lax-copy,exact-length" },
 };

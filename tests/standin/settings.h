@@ -10,7 +10,7 @@ SETTING(PKCS7_PAD, "pkcs7")                           /* =0x210A: the number of 
 SETTING(PKCS7_BLOCK, "pkcs7-block")                   /* =16: padded to a multiple of that; preset: 8 */
 SETTING(EXACT_LENGTH, "exact-length")                 /* RFC 5649 keeps a secret's length; SoftHSM 2.6.1 fills it up to eight bytes */
 SETTING(NO_OAEP_WRAP, "no-oaep-wrap")                 /* RSA-OAEP encrypts, but neither wraps nor unwraps */
-SETTING(NO_WRAP, "no-wrap")                           /* =rsa+dsa+dh+ec: private keys of these types can't be wrapped */
+SETTING(NO_WRAP, "no-wrap")                           /* =rsa+dsa+dh+ec+ml-dsa+ml-kem+slh-dsa: private keys of these types can't be wrapped */
 SETTING(DEAF_CURVE, "deaf-curve")                     /* =p256, p384, p521 or k256: keys of this curve are wrapped, but not unwrapped */
 SETTING(EC_UNWRAP_WANTS, "ec-unwrap-wants")           /* =ATTRIBUTE that must be named to unwrap an EC private key */
 SETTING(UNWRAP_REFUSES, "unwrap-refuses")             /* =ATTRIBUTES that C_UnwrapKey does not take, unless they are false; extractable: keys are so by themselves */
@@ -61,3 +61,11 @@ SETTING(SINGLE_PART, "single-part")                   /* =MECHANISMS without mul
 SETTING(SHORT_DATA, "short-data")                     /* =MECHANISMS that take at most 16 KB in one call */
 SETTING(OWN_IV, "own-iv")                             /* AES-GCM encrypts only with an IV of 12 zeros, which the token overwrites with its own */
 SETTING(CRASHES, "crashes")                           /* =MECHANISM in its list that ends the process when it is called without a parameter */
+
+/* ---- PKCS#11 3.2 */
+SETTING(POST_QUANTUM, "post-quantum")                 /* the 3.2 interface, ML-DSA, ML-KEM and SLH-DSA (pq_scheme.h), without pre-hash variants */
+SETTING(TOY_SCHEME, "toy-scheme")                     /* these use the toy scheme also where OpenSSL has the algorithm */
+SETTING(WRAPS_FORM, "wraps-form")                     /* =seed, expanded or both: the PKCS#8 form of a wrapped key; preset: both */
+SETTING(LACKS_SETS, "lacks-sets")                     /* =NUMBERS of parameter sets that it has for none of the three types */
+SETTING(KEM_WANTS_LENGTH, "kem-wants-length")         /* encapsulation and decapsulation need CKA_VALUE_LEN */
+SETTING(IGNORES_CONTEXT, "ignores-context")           /* signatures are made and verified as if the context were empty */

@@ -1,4 +1,5 @@
 #include "tests/standin/switches.h"
+#include "tests/standin/pq_scheme.h"
 #include "tests/standin/profiles.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@ struct values {
 };
 static struct values settings[SETTINGS];
 static const char *base = "";
+static bool is_read;
 
 static const char *const names[SETTINGS] = {
 #define SETTING(symbol, name) [symbol] = (name),
@@ -30,6 +32,8 @@ static const struct {
 	{ "value-len", CKA_VALUE_LEN }, { "destroyable", CKA_DESTROYABLE }, { "sensitive", CKA_SENSITIVE }, { "private", CKA_PRIVATE },
 	{ "sign-recover", CKA_SIGN_RECOVER }, { "verify-recover", CKA_VERIFY_RECOVER }, { "ec-params", CKA_EC_PARAMS },
 	{ "rsa", CKK_RSA }, { "dsa", CKK_DSA }, { "dh", CKK_DH }, { "ec", CKK_EC },
+	{ "ml-dsa", CKK_ML_DSA }, { "ml-kem", CKK_ML_KEM }, { "slh-dsa", CKK_SLH_DSA }, { "parameter-set", CKA_PARAMETER_SET },
+	{ "seed", PQ_FORM_SEED }, { "expanded", PQ_FORM_EXPANDED }, { "both", PQ_FORM_BOTH },
 	{ "p256", 256 }, { "p384", 384 }, { "p521", 521 }, { "k256", 257 },
 };
 
@@ -101,8 +105,14 @@ void switches_set_base(const char *text)
 
 bool switches_read(const char *text)
 {
+	is_read = true;
 	memset(settings, 0, sizeof settings);
 	return read_items(base, false) && (!text || read_items(text, true));
+}
+
+bool switches_read_first(const char *text)
+{
+	return is_read || switches_read(text);
 }
 
 bool switch_on(enum setting setting)

@@ -13,6 +13,8 @@ enum setting {
 
 /* From `text`, which may be NULL. False, with a line on stderr, if it is not understood. No other thread is in the module. */
 bool switches_read(const char *text);
+/* The same, unless they have been read: for calls that may come before C_Initialize. */
+bool switches_read_first(const char *text);
 /* Settings that switches_read takes before its own. `text` stays the caller's. */
 void switches_set_base(const char *text);
 bool switch_on(enum setting setting);

@@ -4,6 +4,7 @@
 #include "tests/standin/known.h"
 #include "tests/standin/module.h"
 #include "tests/standin/objects.h"
+#include "tests/standin/pq_keys.h"
 #include <string.h>
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
@@ -174,7 +175,7 @@ static void learn_value(struct unwrapping *it, struct kind kind)
 	bool is_known = it->mechanism.mechanism == CKM_AES_KEY_WRAP_PAD && known_open(it->wrapped, it->wrapped_size, true, &key, it->value, &it->value_size);
 	if (!is_known)
 		it->value_size = 0;
-	if (!is_known && kind.class == CKO_SECRET_KEY)
+	if (!is_known && (kind.class == CKO_SECRET_KEY || pq_is_kind(kind)))
 		look_into(it);
 	if (kind.class == CKO_SECRET_KEY && kind.type == CKK_AES)
 		known_add(it->value, it->value_size);
@@ -238,6 +239,19 @@ static CK_RV take_length(struct unwrapping *it, struct template *template_, stru
 	return CKR_OK;
 }
 
+/* SoftHSM first unwraps a carrier, to apply its rules for the unwrapping key. */
+static CK_RV unwrap_post_quantum(struct unwrapping *it, const struct template *template_, CK_KEY_TYPE type, CK_OBJECT_HANDLE_PTR out)
+{
+	struct template converted = *template_;
+	CK_OBJECT_HANDLE carrier;
+	pq_convert_template(&converted);
+	CK_RV rv = real->C_UnwrapKey(it->session, &it->mechanism, it->key, it->wrapped, it->wrapped_size, converted.list, converted.count, &carrier);
+	if (rv != CKR_OK)
+		return rv;
+	real->C_DestroyObject(it->session, carrier);
+	return pq_import_pkcs8(it->session, type, it->value, it->value_size, template_, out);
+}
+
 static CK_RV unwrap_real(struct unwrapping *it, struct template *template_, struct kind kind, CK_OBJECT_HANDLE_PTR out)
 {
 	preset_open(template_);
@@ -245,6 +259,8 @@ static CK_RV unwrap_real(struct unwrapping *it, struct template *template_, stru
 	if (rv != CKR_OK)
 		return rv;
 	learn_value(it, kind);
+	if (pq_is_kind(kind))
+		return unwrap_post_quantum(it, template_, kind.type, out);
 	if (kind.class == CKO_SECRET_KEY && it->value_size > switch_number(SECRET_MAX_SIZE, SECRET_MAX))
 		return switch_refuse(SECRET_MAX_SIZE, it->value_size, CKR_WRAPPED_KEY_LEN_RANGE);
 	rv = take_length(it, template_, kind);
