@@ -20,6 +20,7 @@ backend_key_lib = static_library('backend-key',
   'key/generate.c', 'key/held.c', 'key/import.c', 'key/key_cache.c', 'key/key_info.c', 'key/key_table.c', 'key/learn.c', 'key/operate.c', 'key/parts.c',
   'key/parity.c', 'key/peer_value.c', 'key/physical.c', 'key/plan.c', 'key/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/value.c', 'key/wrap.c',
   'key/check_value.c', 'key/data.c', 'key/encapsulate.c', 'key/length.c', 'key/made_key.c', 'key/pkcs8.c', 'key/public_point.c', 'key/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
+  'key/expansion.c', 'key/post_quantum.c',
   include_directories: top, dependencies: backend_domain_dep)
 backend_key_dep = declare_dependency(link_with: backend_key_lib, include_directories: top, dependencies: backend_domain_dep)
 # A child process that runs a vendor's module.

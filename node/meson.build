@@ -43,7 +43,7 @@ node_backup_lib = static_library('node-backup', 'backup/backup_write.c', 'backup
 node_backup_dep = declare_dependency(link_with: node_backup_lib, include_directories: top, dependencies: node_reconcile_dep)
 # The rules of attributes: pure, and tested by themselves.
 rules_lib = static_library('node-rules',
-  'rules/input.c', 'rules/rules.c', 'rules/rules_change.c', 'rules/rules_make.c', 'rules/rules_tables.c', 'rules/rules_whole.c',
+  'rules/input.c', 'rules/rules.c', 'rules/rules_change.c', 'rules/rules_lattice.c', 'rules/rules_make.c', 'rules/rules_tables.c', 'rules/rules_whole.c',
   include_directories: top, dependencies: [wire_dep, base_dep])
 rules_dep = declare_dependency(link_with: rules_lib, include_directories: top, dependencies: [wire_dep, base_dep])
 # The node's sums of uses for the audit trail.

@@ -4,6 +4,7 @@
 #include "backend/key/key_info.h"
 #include "backend/key/learn.h"
 #include "backend/key/made_key.h"
+#include "backend/key/post_quantum.h"
 #include "backend/key/rsa_parts.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
@@ -94,12 +95,27 @@ static CK_RV import_rsa(struct domain *domain, const struct attribute_list *secr
 	return rv;
 }
 
+static CK_RV check_post_quantum(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+{
+	struct token *token = domain_token(domain);
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow(token, &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = post_quantum_check_import(token_module(token), session, secret, object);
+	token_return(token, session, rv);
+	return rv;
+}
+
 CK_RV seal_import(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
 {
 	if (secret->count > SECRET_PARTS_MAX)
 		return CKR_TEMPLATE_INCONSISTENT;
 	if (object_class(object) == CKO_DATA)
 		return import_data(domain, secret, object);
+	CK_RV rv = post_quantum_is_private_key(object) ? check_post_quantum(domain, secret, object) : CKR_OK;
+	if (rv != CKR_OK)
+		return rv;
 	if (held_kind(object) & domain_held_made(domain))
 		return held_import(domain, secret, object);
 	bool is_rsa = object_class(object) == CKO_PRIVATE_KEY && object_key_type(object) == CKK_RSA;
@@ -143,10 +159,12 @@ static CK_RV add_value(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, con
 static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
                       CK_OBJECT_HANDLE *key, struct buf *out)
 {
+	const struct module *module = token_module(domain_token(domain));
 	struct secret *value = NULL;
 	CK_RV rv = unseal_checked(domain, session, object, key);
 	if (rv == CKR_OK)
-		rv = transfer_read_value(token_module(domain_token(domain)), session, *key, type, &value);
+		rv = post_quantum_is_private_key(object) ? post_quantum_read_value(module, session, *key, object, type, &value)
+		                                         : transfer_read_value(module, session, *key, type, &value);
 	if (rv == CKR_OK)
 		rv = add_value(object, type, value, out);
 	secret_destroy(value);

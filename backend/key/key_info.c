@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/objects.h>
 #include <openssl/x509.h>
+#include <string.h>
 
 #define POINT_SIZE_MAX 160 /* bytes: 1 and twice those of a field of 636 bits */
 
@@ -33,8 +34,69 @@ static CK_RV set(struct attribute_list *list, const EVP_PKEY *key)
 	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
 }
 
+/* ---- keys with a parameter set, which OpenSSL need not know */
+
+#define PREFIX_SIZE_MAX 22
+
+static size_t der_size(size_t content)
+{
+	return content + (content >= 0x100 ? 4 : content >= 0x80 ? 3 : 2);
+}
+
+/* For less than 64 KiB of content. Returns the place behind the header. */
+static uint8_t *put_header(uint8_t *at, uint8_t tag, size_t size)
+{
+	*at++ = tag;
+	if (size >= 0x80)
+		*at++ = size >= 0x100 ? 0x82 : 0x81;
+	if (size >= 0x100)
+		*at++ = (uint8_t)(size >> 8);
+	*at++ = (uint8_t)size;
+	return at;
+}
+
+/* The bytes before the public value in SEQUENCE { SEQUENCE { the set's identifier }, BIT STRING } (RFC 9881). Returns their number. */
+static size_t put_prefix(const struct parameter_set *set, uint8_t out[PREFIX_SIZE_MAX])
+{
+	uint8_t *at = put_header(out, 0x30, der_size(sizeof set->oid) + der_size(1 + set->public_size));
+	at = put_header(at, 0x30, sizeof set->oid);
+	memcpy(at, set->oid, sizeof set->oid);
+	at = put_header(at + sizeof set->oid, 0x03, 1 + set->public_size);
+	*at++ = 0; /* unused bits */
+	return (size_t)(at - out);
+}
+
+struct bytes key_info_find_public_value(const struct parameter_set *set, struct bytes info)
+{
+	uint8_t prefix[PREFIX_SIZE_MAX];
+	size_t size = put_prefix(set, prefix);
+	if (info.size != size + set->public_size || memcmp(info.data, prefix, size) != 0)
+		return (struct bytes){ NULL, 0 };
+	return (struct bytes){ (const uint8_t *)info.data + size, set->public_size };
+}
+
+CK_RV key_info_set_public_value(struct attribute_list *list, const struct parameter_set *set, struct bytes value)
+{
+	const Craton__Attribute *said = attribute_list_get(list, CKA_PUBLIC_KEY_INFO);
+	uint8_t info[PREFIX_SIZE_MAX + PARAMETER_SET_PUBLIC_SIZE_MAX];
+	if (said && !said->value.len)
+		return CKR_OK;
+	if (value.size != set->public_size)
+		return said ? CKR_ATTRIBUTE_TYPE_INVALID : CKR_OK;
+	size_t size = put_prefix(set, info) + value.size;
+	memcpy(info + size - value.size, value.data, value.size);
+	if (said)
+		return said->value.len == size && memcmp(said->value.data, info, size) == 0 ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
+	return attribute_list_set(list, CKA_PUBLIC_KEY_INFO, info, size) == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+/* ---- any key */
+
 CK_RV key_info_set(struct attribute_list *list)
 {
+	const struct parameter_set *parameter_set = parameter_set_of(list);
+	if (parameter_set && attribute_list_ulong(list, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY)
+		return key_info_set_public_value(list, parameter_set, bytes_of(list, CKA_VALUE));
 	const Craton__Attribute *said = attribute_list_get(list, CKA_PUBLIC_KEY_INFO);
 	if (said && said->value.len == 0)
 		return CKR_OK;
@@ -52,15 +114,8 @@ CK_RV key_info_set(struct attribute_list *list)
 
 static void add_header(struct buf *out, uint8_t tag, size_t size)
 {
-	buf_add_u8(out, tag);
-	if (size >= 0x80)
-		buf_add_u8(out, 0x81);
-	buf_add_u8(out, (uint8_t)size);
-}
-
-static size_t der_size(size_t content)
-{
-	return content + (content >= 0x80 ? 3 : 2);
+	uint8_t header[4];
+	buf_add(out, header, (size_t)(put_header(header, tag, size) - header));
 }
 
 /* The point in CKA_EC_POINT as the directory has it: an OCTET STRING of less than 256 bytes. */
@@ -91,8 +146,16 @@ static CK_RV set_point(struct attribute_list *list, struct bytes curve, struct b
 	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
 }
 
+/* An imported or unwrapped private key with a parameter set has been through key_info_set_public_value (post_quantum.h). */
+static bool is_checked_already(const struct attribute_list *key)
+{
+	return attribute_list_ulong(key, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY && parameter_set_of(key) && !attribute_list_bool(key, CKA_LOCAL, false);
+}
+
 CK_RV key_info_set_learned(struct attribute_list *list)
 {
+	if (is_checked_already(list))
+		return CKR_OK;
 	bool is_ec = attribute_list_ulong(list, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY &&
 	             attribute_list_ulong(list, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION) == CKK_EC;
 	struct bytes curve = bytes_of(list, CKA_EC_PARAMS), point = point_of(list);

@@ -1,12 +1,13 @@
 #include "backend/key/pkcs8.h"
 #include "base/buf.h"
 #include "wire/encoding/curve.h"
+#include "wire/encoding/parameter_set.h"
 #include <string.h>
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define OVERHEAD_MAX 256 /* bytes of all headers and identifiers */
 
-enum { TAG_INTEGER = 0x02, TAG_BITS = 0x03, TAG_OCTETS = 0x04, TAG_SEQUENCE = 0x30, TAG_PUBLIC_KEY = 0xa1 };
+enum { TAG_INTEGER = 0x02, TAG_BITS = 0x03, TAG_OCTETS = 0x04, TAG_SEQUENCE = 0x30, TAG_SEED = 0x80, TAG_PUBLIC_KEY = 0xa1 };
 
 /* RFC 8017, A.1.2. */
 static const CK_ATTRIBUTE_TYPE rsa_numbers[] = {
@@ -26,7 +27,8 @@ bool pkcs8_holds(CK_ATTRIBUTE_TYPE type)
 	for (size_t i = 0; i < COUNT(rsa_numbers); i++)
 		if (rsa_numbers[i] == type)
 			return true;
-	return type == CKA_VALUE || type == CKA_EC_PARAMS || type == CKA_PRIME || type == CKA_SUBPRIME || type == CKA_BASE;
+	return type == CKA_VALUE || type == CKA_EC_PARAMS || type == CKA_PRIME || type == CKA_SUBPRIME || type == CKA_BASE || type == CKA_SEED ||
+	       type == CKA_PARAMETER_SET;
 }
 
 /* ---- writing: from the end to the start, so that each header knows its length, and the key is in locked memory only */
@@ -177,13 +179,49 @@ static size_t prepend_curve_key(struct der_writer *writer, struct bytes params, 
 	return curve_algorithm(params) ? prepend_raw_key(writer, curve) : prepend_ec_key(writer, curve, point);
 }
 
+/* ML-DSA and ML-KEM have a choice of seed, value or both (RFC 9881, 6). The privateKey of SLH-DSA is its bare value. */
+static size_t prepend_set_key(struct der_writer *writer, const struct parameter_set *set)
+{
+	struct bytes seed = find_given(writer, CKA_SEED), value = find_given(writer, CKA_VALUE);
+	size_t end = writer->at;
+	if (!set->seed_size) {
+		prepend_bytes(writer, value.data, value.size);
+	} else if (!value.size) {
+		prepend_bytes(writer, seed.data, seed.size);
+		prepend_header(writer, TAG_SEED, end);
+	} else {
+		prepend_octets(writer, value);
+	}
+	if (seed.size && value.size) {
+		prepend_octets(writer, seed);
+		prepend_header(writer, TAG_SEQUENCE, end);
+	}
+	prepend_header(writer, TAG_OCTETS, end);
+	end = writer->at;
+	prepend_bytes(writer, set->oid, sizeof set->oid);
+	return end;
+}
+
+static CK_ULONG find_given_number(const struct der_writer *writer, CK_ATTRIBUTE_TYPE type)
+{
+	struct bytes given = find_given(writer, type);
+	CK_ULONG number = CK_UNAVAILABLE_INFORMATION;
+	if (given.size == sizeof number)
+		memcpy(&number, given.data, sizeof number);
+	return number;
+}
+
 static size_t prepend_key(struct der_writer *writer, struct bytes point)
 {
-	struct bytes type = find_given(writer, CKA_KEY_TYPE), params = find_given(writer, CKA_EC_PARAMS);
+	CK_KEY_TYPE type = find_given_number(writer, CKA_KEY_TYPE);
+	const struct parameter_set *set = parameter_set_find(type, find_given_number(writer, CKA_PARAMETER_SET));
+	struct bytes params = find_given(writer, CKA_EC_PARAMS);
+	if (set)
+		return prepend_set_key(writer, set);
 	if (params.size)
 		return prepend_curve_key(writer, params, point);
-	for (size_t i = 0; type.size == sizeof(CK_KEY_TYPE) && i < COUNT(group_forms); i++)
-		if (memcmp(type.data, &group_forms[i].type, type.size) == 0)
+	for (size_t i = 0; i < COUNT(group_forms); i++)
+		if (group_forms[i].type == type)
 			return prepend_group_key(writer, &group_forms[i]);
 	return prepend_rsa_key(writer); /* fails without its numbers */
 }
@@ -251,13 +289,33 @@ static struct cursor find_in_key(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 	return take_contents(&fields, is_next(&fields, TAG_INTEGER) ? TAG_INTEGER : TAG_OCTETS);
 }
 
+static struct cursor find_in_set_key(struct cursor *key, const struct parameter_set *set, CK_ATTRIBUTE_TYPE type)
+{
+	struct cursor seed = { .failed = true }, value = { .failed = true };
+	if (!set->seed_size) {
+		value = *key;
+	} else if (is_next(key, TAG_SEED)) {
+		seed = take_contents(key, TAG_SEED);
+	} else if (is_next(key, TAG_OCTETS)) {
+		value = take_contents(key, TAG_OCTETS);
+	} else {
+		struct cursor both = take_contents(key, TAG_SEQUENCE);
+		seed = take_contents(&both, TAG_OCTETS);
+		value = take_contents(&both, TAG_OCTETS);
+	}
+	if (type == CKA_SEED && seed.size == set->seed_size)
+		return seed;
+	return type == CKA_VALUE && value.size == set->private_size ? value : (struct cursor){ .failed = true };
+}
+
 struct bytes pkcs8_find(struct bytes encoded, CK_ATTRIBUTE_TYPE type)
 {
 	struct cursor all = cursor_over(encoded.data, encoded.size);
 	struct cursor info = take_contents(&all, TAG_SEQUENCE);
 	take_contents(&info, TAG_INTEGER);
-	take_contents(&info, TAG_SEQUENCE);
+	struct cursor algorithm = take_contents(&info, TAG_SEQUENCE);
 	struct cursor key = take_contents(&info, TAG_OCTETS);
-	struct cursor found = find_in_key(&key, type);
+	const struct parameter_set *set = parameter_set_find_oid(algorithm.data, algorithm.size);
+	struct cursor found = set ? find_in_set_key(&key, set, type) : find_in_key(&key, type);
 	return (struct bytes){ found.data, found.size };
 }

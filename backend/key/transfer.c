@@ -285,8 +285,8 @@ static CK_RV read_private_key(struct transfer *transfer, CK_OBJECT_HANDLE key, C
 	CK_RV rv = read_by_key_wrap(transfer, key, &encoded);
 	if (rv != CKR_OK)
 		return rv;
-	struct bytes part = pkcs8_find((struct bytes){ encoded->data, encoded->size }, type);
-	if (!part.size)
+	struct bytes info = { encoded->data, encoded->size }, part = pkcs8_find(info, type);
+	if (!part.size && !pkcs8_find(info, CKA_SEED).size && type != CKA_SEED)
 		rv = CKR_FUNCTION_NOT_SUPPORTED;
 	else if (!(*out = secret_create(part.data, part.size)))
 		rv = CKR_HOST_MEMORY;

@@ -11,5 +11,5 @@ CK_RV transfer_create_key(const struct module *module, CK_SESSION_HANDLE session
 
 /* A secret attribute (CKA_VALUE, CKA_PRIME_1 …) of a key with CKA_EXTRACTABLE true and CKA_WRAP_WITH_TRUSTED false, sensitive or not. The caller has decided that
  * the node may see it, and destroys `*out`. A token without traits.keeps_length may add zeros to a sensitive secret of more than 214 bytes.
- * CKR_FUNCTION_NOT_SUPPORTED: the token gives it in neither way. */
+ * Of CKA_SEED and CKA_VALUE, one may be empty. CKR_FUNCTION_NOT_SUPPORTED: the token gives it in neither way. */
 CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out);

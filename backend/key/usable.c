@@ -2,10 +2,13 @@
 #include "backend/domain/domain_private.h"
 #include "backend/key/operate_private.h"
 #include "backend/key/seal_private.h"
+#include "backend/token/adapt.h"
 #include "backend/token/answer.h"
+#include "wire/encoding/attribute_implied.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/mechanism_table.h"
+#include "wire/encoding/parameter_set.h"
 
 #define USUAL_SECRET_SIZE_MIN 16
 #define USUAL_SECRET_SIZE_MAX 64
@@ -74,6 +77,30 @@ static CK_RV try_signature(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, con
 	return rv;
 }
 
+/* Every ciphertext of the right length gives a secret (FIPS 203, 6.3). The caller destroys `*secret`. */
+static CK_RV try_decapsulation(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE key, CK_OBJECT_HANDLE *secret)
+{
+	const struct module *module = token_module(domain_token(domain));
+	struct attribute_list list = object_list(object);
+	const struct parameter_set *set = parameter_set_of(&list);
+	CK_BYTE ciphertext[PARAMETER_SET_CIPHERTEXT_SIZE_MAX] = { 0 };
+	struct physical physical = { .count = 0 };
+	struct adapted template_;
+	CK_OBJECT_HANDLE made = 0;
+	if (!set || !module->p11_3_2 || !attribute_is_true(&list, CKA_DECAPSULATE))
+		return CKR_OK;
+	physical_number(&physical, CKA_CLASS, CKO_SECRET_KEY);
+	physical_number(&physical, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
+	physical_number(&physical, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
+	physical_flag(&physical, CKA_TOKEN, false);
+	physical_flag(&physical, CKA_SENSITIVE, true);
+	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, physical.list, physical.count);
+	CK_RV rv = module->p11_3_2->C_DecapsulateKey(session, &(CK_MECHANISM){ CKM_ML_KEM, NULL, 0 }, key, template_.list, template_.count, ciphertext,
+	                                             set->ciphertext_size, &made);
+	*secret = rv == CKR_OK ? made : 0;
+	return rv;
+}
+
 CK_RV usable_check_type(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE key)
 {
 	CK_KEY_TYPE type = object_key_type(object);
@@ -88,17 +115,18 @@ CK_RV usable_check(struct domain *domain, const Craton__Object *object, enum key
 {
 	struct token *token = domain_token(domain);
 	CK_SESSION_HANDLE session;
-	CK_OBJECT_HANDLE key = 0;
+	CK_OBJECT_HANDLE key = 0, secret = 0;
 	if (origin == ORIGIN_UNWRAPPED && has_wrong_size(object))
 		return CKR_KEY_SIZE_RANGE;
 	if (!needs_trial(object, origin))
 		return CKR_OK;
-	CK_RV rv = token_borrow(token, &session), signed_rv = CKR_OK;
+	CK_RV rv = token_borrow(token, &session), used_rv = CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
 	rv = unseal_checked(domain, session, object, &key);
 	if (rv == CKR_OK && origin == ORIGIN_UNWRAPPED && object_class(object) == CKO_PRIVATE_KEY)
-		signed_rv = try_signature(token_functions(token), session, object, key);
-	seal_session_return(domain, session, rv == CKR_OK ? signed_rv : rv, &key, 1);
-	return rv == CKR_OK && is_about_key(signed_rv) ? signed_rv : rv;
+		used_rv = object_key_type(object) == CKK_ML_KEM ? try_decapsulation(domain, session, object, key, &secret)
+		                                                : try_signature(token_functions(token), session, object, key);
+	seal_session_return(domain, session, rv == CKR_OK ? used_rv : rv, (const CK_OBJECT_HANDLE[]){ key, secret }, 2);
+	return rv == CKR_OK && is_about_key(used_rv) ? used_rv : rv;
 }

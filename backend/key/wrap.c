@@ -5,6 +5,7 @@
 #include "backend/key/length.h"
 #include "backend/key/made_key.h"
 #include "backend/key/peer_value.h"
+#include "backend/key/post_quantum.h"
 #include "backend/key/public_point.h"
 #include "backend/key/rfc5649.h"
 #include "backend/key/seal_private.h"
@@ -348,6 +349,8 @@ static CK_RV make_and_learn(struct domain *domain, struct making *making, struct
 	CK_RV rv = make_guarded(domain, making, object, &making->key.handle);
 	if (rv == CKR_OK && object_class(object) == CKO_PRIVATE_KEY)
 		rv = usable_check_type(making->p11, making->session, object, making->key.handle);
+	if (rv == CKR_OK && post_quantum_is_private_key(object))
+		rv = post_quantum_learn_unwrapped(making->module, making->session, making->key.handle, object);
 	if (rv == CKR_OK && may_be_padded(making))
 		rv = cut_padding(domain, making, object, &making->key.handle);
 	if (rv == CKR_OK)

@@ -109,6 +109,7 @@ static const struct code {
 	CODE(CKR_FUNCTION_REJECTED, ANSWER_CALL, "the request was refused by the token's user"),
 	CODE(CKR_OPERATION_CANCEL_FAILED, ANSWER_SESSION, "an operation could not be cancelled"),
 	CODE(CKR_KEY_EXHAUSTED, ANSWER_CALL, "the key's usage limit is reached"),
+	CODE(CKR_PARAMETER_SET_NOT_SUPPORTED, ANSWER_CALL, "the token does not have this parameter set"),
 };
 
 /* NULL for a code that is not in the standard. */

@@ -53,14 +53,15 @@ static uint64_t classify_size(const Craton__Object *object, const struct attribu
 static void digest_kind(const Craton__Object *object, uint8_t digest[SHA256_SIZE])
 {
 	static const CK_ATTRIBUTE_TYPE flags[] = { CKA_SENSITIVE, CKA_EXTRACTABLE, CKA_ENCRYPT, CKA_DECRYPT, CKA_SIGN, CKA_VERIFY, CKA_SIGN_RECOVER,
-		                                   CKA_WRAP, CKA_UNWRAP, CKA_DERIVE };
+		                                   CKA_WRAP, CKA_UNWRAP, CKA_DERIVE, CKA_DECAPSULATE };
 	struct attribute_list list = object_list(object);
 	const Craton__Sealed *sealed = object->sealed;
 	const Craton__Attribute *curve = attribute_list_get(&list, CKA_EC_PARAMS), *info = attribute_list_get(&list, CKA_PUBLIC_KEY_INFO);
 	uint64_t bits = info && info->value.len; /* some tokens need the public value */
 	for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
 		bits = bits << 1 | object_flag(object, flags[i], false);
-	const uint64_t facts[] = { sealed->kind, sealed->format, sealed->generation, object_class(object), object_key_type(object), classify_size(object, &list), bits };
+	const uint64_t facts[] = { sealed->kind, sealed->format, sealed->generation, object_class(object), object_key_type(object), classify_size(object, &list), bits,
+		                   attribute_list_ulong(&list, CKA_PARAMETER_SET, 0) };
 	const struct bytes parts[] = { { facts, sizeof facts }, { curve ? curve->value.data : NULL, curve ? curve->value.len : 0 } };
 	sha256(parts, curve ? 2 : 1, digest);
 }

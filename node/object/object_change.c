@@ -12,7 +12,7 @@ CK_RV object_seal_anew(struct context *context, const Craton__Object *before, co
 	struct attribute_list view = rules_view(after);
 	if (!rules_is_sealed(&view))
 		return CKR_OK;
-	if (secret->count)
+	if (secret->count && attribute_list_ulong(&view, CKA_CLASS, CKO_DATA) == CKO_DATA) /* a key only sheds a CKA_SEED that an earlier release stored unsealed */
 		return context_check_sealed(context, seal_import(domain, secret, after));
 	CK_RV rv = reseal_key(domain, before, after);
 	bool is_about_change = rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_ATTRIBUTE_VALUE_INVALID;

@@ -1,8 +1,10 @@
 /* What the files of the rules share. */
 #pragma once
+#include "base/digest.h"
 #include "node/rules/rules.h"
 #include "node/rules/rules_tables.h"
 #include "wire/encoding/attribute_form.h"
+#include "wire/encoding/parameter_set.h"
 
 /* Into a session of that kind, by that role: an object that is a token object, or private. */
 CK_RV rules_may_write(const struct asker *asker, const struct attribute_list *object);
@@ -30,5 +32,7 @@ CK_RV rules_set_computed(const struct origin *origin, const struct family *famil
                          struct attribute_list *out);
 /* Values that can be judged by themselves, whatever object they are of: CKR_ATTRIBUTE_VALUE_INVALID. */
 CK_RV rules_check_values(const struct attribute_list *said);
+/* Whether CKA_VALUE of a public or private key has the length and structure of this set. */
+bool rules_is_value_of_set(const struct parameter_set *set, CK_OBJECT_CLASS class, struct bytes value);
 /* CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, CKR_TEMPLATE_INCOMPLETE; a certificate gets its check value. */
 CK_RV rules_check_whole(const struct family *family, struct attribute_list *out);

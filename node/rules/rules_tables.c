@@ -120,18 +120,18 @@ CHAPTER(secret_key,
 	{ CKA_DERIVE_TEMPLATE, 0, PRESET_EMPTY, 0 });
 
 /* The additions of 3.2 to these three tables. Keys of opaque types store them unchecked, as they always have. The slot has no validation of its own, so
- * no key has a validation flag. */
+ * no key has a validation flag. CKA_PUBLIC_CRC64_VALUE is not computed: the standard names no byte order for it. */
 CHAPTER(public_key_3_2,
-	{ CKA_OBJECT_VALIDATION_FLAGS, N2 | N4 | N6, PRESET_IMPLIED, 0 },
-	{ CKA_PUBLIC_CRC64_VALUE, N2 | N4, PRESET_NOTHING, 0 },
+	{ CKA_OBJECT_VALIDATION_FLAGS, N4 | N6, PRESET_IMPLIED, 0 },
+	{ CKA_PUBLIC_CRC64_VALUE, N4, PRESET_NOTHING, 0 },
 	{ CKA_ENCAPSULATE, N8, PRESET_IMPLIED, 0 },
 	{ CKA_ENCAPSULATE_TEMPLATE, 0, PRESET_NOTHING, 0 });
 CHAPTER(private_key_3_2,
-	{ CKA_OBJECT_VALIDATION_FLAGS, N2 | N4 | N6, PRESET_IMPLIED, 0 },
-	{ CKA_PUBLIC_CRC64_VALUE, N2 | N4 | N6, PRESET_NOTHING, 0 },
+	{ CKA_OBJECT_VALIDATION_FLAGS, N4 | N6, PRESET_IMPLIED, 0 },
+	{ CKA_PUBLIC_CRC64_VALUE, N4, PRESET_NOTHING, 0 },
 	{ CKA_DECAPSULATE, N8, PRESET_IMPLIED, 0 },
 	{ CKA_DECAPSULATE_TEMPLATE, 0, PRESET_NOTHING, 0 });
-CHAPTER(secret_key_3_2, { CKA_OBJECT_VALIDATION_FLAGS, N2 | N4 | N6, PRESET_IMPLIED, 0 });
+CHAPTER(secret_key_3_2, { CKA_OBJECT_VALIDATION_FLAGS, N4 | N6, PRESET_IMPLIED, 0 });
 
 /* Current Mechanisms 2.40: 2.1.2, 2.1.3 RSA. The exponent's default is F4, as tokens have it. */
 CHAPTER(rsa_public,

@@ -110,27 +110,25 @@ static bool secret_fits(const struct attribute_list *out)
 	return !attribute_list_get(out, CKA_VALUE_LEN) || (key_type_takes_size(type, size) && (value || size <= SECRET_SIZE_MAX));
 }
 
-static bool has_other_size(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, size_t size)
-{
-	const Craton__Attribute *attribute = attribute_list_get(key, type);
-	return attribute && attribute->value.len != size;
-}
-
 /* A private key that is being generated or unwrapped may have no set yet. */
 static CK_RV check_parameter_set(CK_OBJECT_CLASS class, const struct attribute_list *key)
 {
 	const struct parameter_set *set = parameter_set_of(key);
+	const Craton__Attribute *seed = attribute_list_get(key, CKA_SEED), *value = attribute_list_get(key, CKA_VALUE);
 	if (!set)
 		return attribute_list_get(key, CKA_PARAMETER_SET) ? CKR_PARAMETER_SET_NOT_SUPPORTED : CKR_OK;
-	if (!set->seed_size && attribute_list_get(key, CKA_SEED))
+	if (seed && !set->seed_size)
 		return CKR_ATTRIBUTE_TYPE_INVALID;
-	size_t value_size = class == CKO_PUBLIC_KEY ? set->public_size : set->private_size;
-	return has_other_size(key, CKA_VALUE, value_size) || has_other_size(key, CKA_SEED, set->seed_size) ? CKR_ATTRIBUTE_VALUE_INVALID : CKR_OK;
+	if (seed && seed->value.len != set->seed_size)
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return !value || rules_is_value_of_set(set, class, (struct bytes){ value->value.data, value->value.len }) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
 static CK_RV check_key(const struct family *family, const struct attribute_list *out)
 {
 	if (family->class == CKO_SECRET_KEY && !secret_fits(out))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	if (!family->open && attribute_list_ulong(out, CKA_OBJECT_VALIDATION_FLAGS, 0))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
 	/* "This attribute may be set to CK_TRUE only when CKA_PRIVATE is also CK_TRUE." (4.9) */
 	if (attribute_list_bool(out, CKA_ALWAYS_AUTHENTICATE, false) && !attribute_list_bool(out, CKA_PRIVATE, false))

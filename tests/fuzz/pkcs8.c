@@ -5,7 +5,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const CK_ATTRIBUTE_TYPE types[] = { CKA_VALUE, CKA_PRIVATE_EXPONENT, CKA_COEFFICIENT, CKA_LABEL };
+	static const CK_ATTRIBUTE_TYPE types[] = { CKA_VALUE, CKA_SEED, CKA_PRIVATE_EXPONENT, CKA_COEFFICIENT, CKA_LABEL };
 	for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
 		struct bytes part = pkcs8_find((struct bytes){ data, size }, types[i]);
 		const uint8_t *start = part.data;
