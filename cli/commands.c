@@ -40,7 +40,7 @@ const struct option command_options[] = {
 	ROW(login, "login", NULL, "try the user PIN once; from --pin-file, $CRATON_PIN or the terminal"),
 	ROW(max_bytes, "max-bytes", "SIZE", "the most bytes that the slot's objects may take; such as 50000, 64KiB, 10MiB, or none"),
 	ROW(max_objects, "max-objects", "N", "the most objects that the slot may hold; a number or none"),
-	ROW(module, "module", "FILE", "the PKCS#11 module for the nodes' tokens; default: SoftHSM"),
+	ROW(module, "module", "FILE", "the PKCS#11 module for the nodes' tokens; default: SoftHSM; with --token nss, another libsoftokn3.so"),
 	ROW(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600"),
 	ROW(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3"),
 	ROW(number, "number", "N", "which one, if the slot is kept several times; `craton slot list` shows the numbers"),
@@ -126,7 +126,9 @@ const struct command commands[] = {
 	  "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the terminal.", false, slots_purge_run },
 	{ "key create", "LABEL", KEY_OPTIONS " escrow folder json require type", "create a master key, or a key of another type",
 	  "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, rsa-3072, rsa-4096;\n"
-	  "ec-p256, ec-p384, ec-p521, ec-secp256k1; ed25519, ed448. The key is not extractable. A label that is in use is refused.", false, key_create_run },
+	  "ec-p256, ec-p384, ec-p521, ec-secp256k1; ed25519, ed448; ml-dsa-44, ml-dsa-65, ml-dsa-87; ml-kem-512, ml-kem-768, ml-kem-1024;\n"
+	  "slh-dsa-sha2-SIZE and slh-dsa-shake-SIZE, where SIZE is 128s, 128f, 192s, 192f, 256s or 256f.\n"
+	  "The key is not extractable. A label that is in use is refused.", false, key_create_run },
 	{ "key rotate", "LABEL", KEY_OPTIONS " escrow folder json require", "give a master key a new version; the old ones go on decrypting",
 	  "If the command is interrupted, run it again. A key in escrow needs --escrow.", false, key_rotate_run },
 	{ "key wrap", "LABEL", KEY_OPTIONS, "encrypt standard input with a master key",
@@ -246,7 +248,7 @@ const struct command commands[] = {
 	  "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, so\n"
 	  "`cratond -c DIR/NODE/cratond.conf` also runs a node. Source DIR/env to use the cluster from a shell.\n"
 	  "One of the nodes serves a status page at http://localhost:9740/, if that port is free.", false, dev_start_run },
-	{ "dev add", NULL, "dir token", "add a node to the running cluster",
+	{ "dev add", NULL, "dir module token", "add a node to the running cluster",
 	  "Uses `cratond join` and `craton member add`, as for a real host. Without --token the node gets the same kind of token as the last one.", false, dev_add_run },
 	{ "dev status", NULL, "dir json", "show each node's process, role, state and log position",
 	  "Exits with 1 unless every node is serving.", false, dev_status_run },
@@ -288,7 +290,10 @@ const struct command_choice command_choices[] = {
 	{ "--max-bytes", "none" },
 	{ "--max-objects", "none" },
 	{ "--token", "softhsm|nss|nss-fips" },
-	{ "--type", "aes-128|aes-192|aes-256|hmac-sha256|hmac-sha384|hmac-sha512|rsa-2048|rsa-3072|rsa-4096|ec-p256|ec-p384|ec-p521|ec-secp256k1|ed25519|ed448" },
+	{ "--type", "aes-128|aes-192|aes-256|hmac-sha256|hmac-sha384|hmac-sha512|rsa-2048|rsa-3072|rsa-4096|ec-p256|ec-p384|ec-p521|ec-secp256k1|ed25519|ed448|"
+	            "ml-dsa-44|ml-dsa-65|ml-dsa-87|ml-kem-512|ml-kem-768|ml-kem-1024|"
+	            "slh-dsa-sha2-128s|slh-dsa-sha2-128f|slh-dsa-sha2-192s|slh-dsa-sha2-192f|slh-dsa-sha2-256s|slh-dsa-sha2-256f|"
+	            "slh-dsa-shake-128s|slh-dsa-shake-128f|slh-dsa-shake-192s|slh-dsa-shake-192f|slh-dsa-shake-256s|slh-dsa-shake-256f" },
 	{ "cluster set", "audit-retention|audit-size|keep-destroyed|minority|reads" },
 	{ "cluster set keep-destroyed", "7d|off" },
 	{ "cluster set minority", "serve|refuse" },

@@ -185,7 +185,7 @@ int dev_add_run(const struct options *options)
 	if (err == ERR_OK)
 		err = held_open(options, &held, &complaint);
 	if (err == ERR_OK)
-		err = dev_add(&held.dev, options->token, &programs, &node, &complaint);
+		err = dev_add(&held.dev, options, &programs, &node, &complaint);
 	if (err == ERR_OK)
 		err = dev_wait(&held.dev, node, &complaint);
 	if (err == ERR_OK)

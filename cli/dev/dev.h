@@ -62,8 +62,8 @@ enum err dev_load(const char *dir, struct dev *dev, struct complaint *complaint)
 enum err dev_save(const struct dev *dev, struct complaint *complaint);
 /* A new one from the options: names, free ports, module. Nothing is written. */
 enum err dev_plan(const struct options *options, const char *dir, struct dev *dev, struct complaint *complaint);
-/* One more node at the end, with a name and free ports. `token` is the value of --token; NULL: as the last node. */
-enum err dev_plan_node(struct dev *dev, const char *token, struct complaint *complaint);
+/* One more node at the end, with a name and free ports. `token` is the value of --token; NULL: as the last node. `module` is as for dev_plan_nss. */
+enum err dev_plan_node(struct dev *dev, const char *token, const char *module, struct complaint *complaint);
 /* Keeps other dev clusters from choosing the node's ports while it is down, until this process ends. */
 void dev_reserve_ports(const struct dev_node *node);
 void dev_release(struct dev *dev);
@@ -98,8 +98,10 @@ static inline bool dev_has_nss(const struct dev_node *node)
 }
 /* NSS derives a key from the PIN at each use of a stored key, with 10000 iterations. That protects nothing here: the PIN is beside the database. */
 #define DEV_NSS_ENVIRONMENT "NSS_MAX_MP_PBE_ITERATION_COUNT=1"
-/* Sets dev->nss_module, or says what to install. */
-enum err dev_plan_nss(struct dev *dev, struct complaint *complaint);
+/* Sets dev->nss_module, or says what to install. `module` is the value of --module; NULL: the cluster's NSS, or else the system's. */
+enum err dev_plan_nss(struct dev *dev, const char *module, struct complaint *complaint);
+/* Lets the programs that this process starts find the libraries beside dev->nss_module, if it is not the system's. */
+void dev_export_nss_folder(const struct dev *dev);
 enum err dev_make_nss_token(const struct dev *dev, const struct dev_node *node, struct complaint *complaint);
 /* The lines of [token] that only NSS needs. */
 void dev_print_nss_settings(FILE *file, const struct dev *dev, const struct dev_node *node);

@@ -18,12 +18,12 @@
 #define LOOK_EVERY_MS 50
 
 /* A `dev add` that was ended is gone on with. */
-static enum err prepare(struct dev *dev, const char *token, struct complaint *complaint)
+static enum err prepare(struct dev *dev, const struct options *options, struct complaint *complaint)
 {
 	struct dev_node *last = &dev->nodes[dev->node_count - 1];
 	if (last->origin == DEV_JOINING)
 		return ERR_OK;
-	enum err err = dev_plan_node(dev, token, complaint);
+	enum err err = dev_plan_node(dev, options->token, options->module, complaint);
 	if (err != ERR_OK)
 		return err;
 	last = &dev->nodes[dev->node_count - 1];
@@ -148,11 +148,11 @@ static enum err hand_over(struct dev *dev, struct dev_node *node, struct complai
 	return err == ERR_OK ? await_successor(dev, node, since_ms, complaint) : err;
 }
 
-enum err dev_add(struct dev *dev, const char *token, const struct dev_programs *programs, const struct dev_node **out, struct complaint *complaint)
+enum err dev_add(struct dev *dev, const struct options *options, const struct dev_programs *programs, const struct dev_node **out, struct complaint *complaint)
 {
 	if (!control_is_answered(dev))
 		return complain(complaint, ERR_CLOSED, "the cluster in %s is not running; `craton dev start --dir %s` starts it", dev->dir, shell_word_quote(dev->dir).text);
-	enum err err = prepare(dev, token, complaint);
+	enum err err = prepare(dev, options, complaint);
 	struct dev_node *node = &dev->nodes[dev->node_count - 1];
 	if (err == ERR_OK)
 		err = join(dev, programs, node, complaint);

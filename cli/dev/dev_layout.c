@@ -94,6 +94,7 @@ enum err dev_load(const char *dir, struct dev *dev, struct complaint *complaint)
 		free(dev->dir);
 		*dev = (struct dev){ 0 };
 	}
+	dev_export_nss_folder(dev);
 	return err;
 }
 

@@ -120,10 +120,10 @@ static enum err plan_module(const char *text, struct dev *dev, struct complaint 
 }
 
 /* Finds the module of the node's token, unless an earlier node has. */
-static enum err plan_token(struct dev *dev, int token, struct complaint *complaint)
+static enum err plan_token(struct dev *dev, int token, const char *nss_module, struct complaint *complaint)
 {
 	if (token != DEV_SOFTHSM)
-		return dev_plan_nss(dev, complaint);
+		return dev_plan_nss(dev, nss_module, complaint);
 	return dev->module ? ERR_OK : plan_module(NULL, dev, complaint);
 }
 
@@ -150,15 +150,23 @@ static enum err parse_tokens(const char *text, int *tokens, size_t count_max, si
 	return ERR_OK;
 }
 
+static bool has_nss(const int *tokens, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (tokens[i] != DEV_SOFTHSM)
+			return true;
+	return false;
+}
+
 /* One name stands for all nodes. A list has one for each node, and gives their number. */
 static enum err plan_token_list(const struct options *options, int tokens[DEV_NODES_MAX], size_t *node_count, struct complaint *complaint)
 {
 	size_t count = 0;
-	if (options->token && options->module)
-		return complain(complaint, ERR_CONFIG, "--token and --module both choose the nodes' tokens; leave out one");
 	enum err err = parse_tokens(options->token ? options->token : dev_token_names[DEV_SOFTHSM], tokens, DEV_NODES_MAX, &count, complaint);
 	if (err != ERR_OK)
 		return err;
+	if (options->token && options->module && !has_nss(tokens, count))
+		return complain(complaint, ERR_CONFIG, "--token and --module both choose the nodes' tokens; leave out one");
 	if (count > 1 && options->nodes && count != *node_count)
 		return complain(complaint, ERR_CONFIG, "--token names %zu tokens for %zu nodes; name one for all, or one for each", count, *node_count);
 	if (count > 1)
@@ -197,7 +205,7 @@ static bool find_new_ports(const struct dev *dev, uint16_t ports[2])
 	return true;
 }
 
-enum err dev_plan_node(struct dev *dev, const char *token_name, struct complaint *complaint)
+enum err dev_plan_node(struct dev *dev, const char *token_name, const char *module, struct complaint *complaint)
 {
 	uint16_t ports[2];
 	size_t count;
@@ -205,8 +213,10 @@ enum err dev_plan_node(struct dev *dev, const char *token_name, struct complaint
 	if (dev->node_count == DEV_NODES_MAX)
 		return complain(complaint, ERR_TOO_BIG, "%s has %d nodes already; it can't have more", dev->dir, DEV_NODES_MAX);
 	enum err err = token_name ? parse_tokens(token_name, &token, 1, &count, complaint) : ERR_OK;
+	if (err == ERR_OK && module && token == DEV_SOFTHSM)
+		err = complain(complaint, ERR_CONFIG, "--module can name only an NSS for a further node; add --token nss, or leave it out");
 	if (err == ERR_OK)
-		err = plan_token(dev, token, complaint);
+		err = plan_token(dev, token, module, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (!find_new_ports(dev, ports))
@@ -242,16 +252,17 @@ enum err dev_plan(const struct options *options, const char *dir, struct dev *de
 {
 	size_t count = 0;
 	int tokens[DEV_NODES_MAX] = { 0 };
-	*dev = (struct dev){ .dir = strdup(dir), .is_softhsm = !options->module };
+	const char *module = options->token ? NULL : options->module; /* beside --token, --module names NSS */
+	*dev = (struct dev){ .dir = strdup(dir), .is_softhsm = !module };
 	enum err err = dev->dir ? plan_count(options->nodes, &count, complaint) : ERR_NO_MEMORY;
 	if (err == ERR_OK)
 		err = plan_transport(options->transport, &dev->transport, complaint);
 	if (err == ERR_OK)
 		err = plan_token_list(options, tokens, &count, complaint);
-	if (err == ERR_OK && options->module)
-		err = plan_module(options->module, dev, complaint);
+	if (err == ERR_OK && module)
+		err = plan_module(module, dev, complaint);
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
-		err = plan_token(dev, tokens[i], complaint);
+		err = plan_token(dev, tokens[i], options->module, complaint);
 	if (err == ERR_OK)
 		err = plan_nodes(dev, tokens, count, complaint);
 	if (err != ERR_OK)

@@ -20,4 +20,4 @@ enum err dev_wait(const struct dev *dev, const struct dev_node *only, struct com
 enum err dev_halt(const struct dev *dev, struct complaint *complaint);
 
 /* Has one more node join the running cluster; `dev` has it at the end. A run that was ended is gone on with. */
-enum err dev_add(struct dev *dev, const char *token, const struct dev_programs *programs, const struct dev_node **out, struct complaint *complaint);
+enum err dev_add(struct dev *dev, const struct options *options, const struct dev_programs *programs, const struct dev_node **out, struct complaint *complaint);
