@@ -13,7 +13,7 @@ struct creation {
 	const struct options *options;
 	struct key_session session;
 	const char *label;
-	const struct key_kind *kind; /* for a rotation, known after the first search */
+	struct key_kind kind;        /* for a rotation, known after the first search */
 	struct version_run run;
 	struct escrow escrow;        /* with ESCROW_WANTED */
 	struct key_id own_id;        /* identifies the version that this run has made last; size 0: none */
@@ -26,9 +26,9 @@ static enum err make_escrowed(struct creation *creation, struct complaint *compl
 {
 	const struct key_session *session = &creation->session;
 	CK_OBJECT_HANDLE key;
-	CK_RV rv = key_kind_generate(session, creation->kind, creation->label, &creation->own_id, &key);
+	CK_RV rv = key_kind_generate(session, &creation->kind, creation->label, &creation->own_id, &key);
 	if (rv != CKR_OK)
-		return key_explain(rv, complaint, "an extractable %s key, which escrow needs, cannot be generated", creation->kind->name);
+		return key_explain(rv, complaint, "an extractable %s key, which escrow needs, cannot be generated", creation->kind.name);
 	enum err err = escrow_write_file(&creation->escrow, session, key, creation->label, &creation->own_id, complaint);
 	if (err == ERR_OK)
 		err = key_explain(key_kind_store(session, key), complaint, "the key cannot be stored");
@@ -41,10 +41,13 @@ static enum err make_version(struct creation *creation, uint32_t number, struct 
 	creation->own_id = version_id_create(number);
 	if (creation->run.escrow == ESCROW_WANTED)
 		return make_escrowed(creation, complaint);
-	CK_RV rv = key_kind_generate(&creation->session, creation->kind, creation->label, &creation->own_id, NULL);
-	if (rv != CKR_OK && creation->kind->type == CKK_EC_EDWARDS)
-		return key_explain(rv, complaint, "the %s key cannot be generated (SoftHSM needs node_generated in cratond.conf)", creation->kind->name);
-	return key_explain(rv, complaint, "the %s key cannot be generated", creation->kind->name);
+	CK_RV rv = key_kind_generate(&creation->session, &creation->kind, creation->label, &creation->own_id, NULL);
+	if (key_kind_is_post_quantum(&creation->kind) && (rv == CKR_MECHANISM_INVALID || rv == CKR_PARAMETER_SET_NOT_SUPPORTED))
+		return complain(complaint, ERR_REFUSED, "the %s key cannot be generated: no member that serves has this algorithm; " KEY_POST_QUANTUM_REMEDY,
+		                creation->kind.name);
+	if (rv != CKR_OK && creation->kind.type == CKK_EC_EDWARDS)
+		return key_explain(rv, complaint, "the %s key cannot be generated (SoftHSM needs node_generated in cratond.conf)", creation->kind.name);
+	return key_explain(rv, complaint, "the %s key cannot be generated", creation->kind.name);
 }
 
 /* The public half goes first: without its private half, no later run would know that it is unused. */
@@ -66,13 +69,18 @@ static enum err change_version(const struct creation *creation, struct version_s
 	                   creation->label);
 }
 
-static enum err check_members(struct creation *creation, struct complaint *complaint)
+static const struct admin *choose_identity(const struct creation *creation)
 {
 	const struct module_settings *settings = &creation->session.settings;
+	return settings->administrator.cluster ? &settings->administrator : &settings->client;
+}
+
+static enum err check_members(struct creation *creation, struct complaint *complaint)
+{
 	if (!creation->options->require || creation->are_members_checked)
 		return ERR_OK;
 	creation->are_members_checked = true;
-	return require_all_members(settings->administrator.cluster ? &settings->administrator : &settings->client, creation->kind->example, complaint);
+	return require_all_members(choose_identity(creation), creation->kind.example, complaint);
 }
 
 static enum err perform_step(struct creation *creation, struct version_step step, struct complaint *complaint)
@@ -91,7 +99,7 @@ static void print_json(const struct creation *creation, const struct key_version
 	json_t *document = json_object();
 	json_put_unsigned(document, "slot", creation->session.slot);
 	json_put_text(document, "label", creation->label);
-	json_put_text(document, "type", creation->kind->name);
+	json_put_text(document, "type", creation->kind.name);
 	json_put_unsigned(document, "version", version->number);
 	json_put_text(document, "id", key_id_format(&version->id).text);
 	json_put_text(document, "uri", uri);
@@ -105,7 +113,7 @@ static void print_text(const struct creation *creation, const struct key_version
 		printf("\"%s\" has the new version %" PRIu32 ", id %s\nEarlier versions go on decrypting. `craton key rewrap %s FILE...` moves files to the new one.\n",
 		       creation->label, version->number, key_id_format(&version->id).text, shell_word_quote(creation->label).text);
 	else
-		printf("created the %s key \"%s\" in slot %lu, id %s\n%s\n", creation->kind->name, creation->label, creation->session.slot,
+		printf("created the %s key \"%s\" in slot %lu, id %s\n%s\n", creation->kind.name, creation->label, creation->session.slot,
 		       key_id_format(&version->id).text, uri);
 	if (file)
 		printf("Keep the escrow file outside the cluster. With the private key, this prints the key's bytes:\n"
@@ -119,11 +127,13 @@ static enum err print_result(const struct creation *creation, const struct key_v
 	struct escrow_file file;
 	bool has_file = creation->run.escrow == ESCROW_WANTED && escrow_find_file(&creation->escrow, creation->label, &version->id, &file);
 	char *uri = key_name_format_uri(creation->session.slot_label, creation->label, strlen(creation->label), version->id.bytes,
-	                                version->type == CKK_AES ? 0 : version->id.size, key_kind_is_pair(creation->kind) ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
+	                                version->type == CKK_AES ? 0 : version->id.size, key_kind_is_pair(&creation->kind) ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
 	if (!uri)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	(creation->options->json ? print_json : print_text)(creation, version, uri, has_file ? &file : NULL);
 	free(uri);
+	if (key_kind_is_post_quantum(&creation->kind) && !creation->are_members_checked)
+		require_warn_of_members(choose_identity(creation), creation->kind.example);
 	return ERR_OK;
 }
 
@@ -192,13 +202,13 @@ static enum err read_options(struct creation *creation, struct complaint *compla
 {
 	const struct options *options = creation->options;
 	creation->run.escrow = !options->escrow ? ESCROW_UNSAID : strcmp(options->escrow, "none") == 0 ? ESCROW_DROPPED : ESCROW_WANTED;
-	if (!(creation->kind = key_kind_find(options->type ? options->type : KEY_KIND_DEFAULT, complaint)))
+	if (key_kind_find(options->type ? options->type : KEY_KIND_DEFAULT, &creation->kind, complaint) != ERR_OK)
 		return ERR_CONFIG;
 	if (options->require && strcmp(options->require, "all") != 0)
 		return complain(complaint, ERR_CONFIG, "--require %s: the only value is all", options->require);
 	if (creation->run.escrow != ESCROW_WANTED)
 		return options->folder ? complain(complaint, ERR_CONFIG, "--folder is the place of the escrow file; add --escrow PUBLIC.pem") : ERR_OK;
-	if (key_kind_is_pair(creation->kind))
+	if (key_kind_is_pair(&creation->kind))
 		return complain(complaint, ERR_CONFIG, "--escrow is for AES and HMAC keys; to keep a copy of a pair, make it with OpenSSL and use `craton key import`");
 	return escrow_open(options->escrow, options->folder, &creation->escrow, complaint);
 }

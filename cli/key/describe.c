@@ -1,5 +1,7 @@
 #include "cli/key/describe.h"
 #include "audit/record.h"
+#include "cli/key/kind.h"
+#include "cli/key/public_value.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/mechanism_table.h"
@@ -48,6 +50,7 @@ static const struct {
 	{ CKK_DES3, "des3", false },                 { CKK_CHACHA20, "chacha20", false },         { CKK_POLY1305, "poly1305", false },
 	{ CKK_SHA_1_HMAC, "hmac-sha1", false },      { CKK_SHA224_HMAC, "hmac-sha224", false },   { CKK_SHA256_HMAC, "hmac-sha256", false },
 	{ CKK_SHA384_HMAC, "hmac-sha384", false },   { CKK_SHA512_HMAC, "hmac-sha512", false },   { CKK_SEED, "seed", false },
+	{ CKK_ML_DSA, "ml-dsa", false },             { CKK_ML_KEM, "ml-kem", false },             { CKK_SLH_DSA, "slh-dsa", false },
 };
 
 static int find_curve(struct bytes params)
@@ -77,13 +80,23 @@ static bool name_curve(const struct found_key *key, struct key_text *out)
 	return true;
 }
 
+/* The inventory of a node of 0.2.0 has CKA_PUBLIC_KEY_INFO, but no CKA_PARAMETER_SET. */
+static bool name_parameter_set(const struct attribute_list *key, struct key_text *out)
+{
+	struct public_value value = { .set = parameter_set_of(key) };
+	if (!value.set && (key_type_of(key)->layout != KEY_LAYOUT_PARAMETER_SET || !public_value_read_object(key, &value)))
+		return false;
+	snprintf(out->text, sizeof out->text, "%s", key_kind_from_set(value.set).name);
+	return true;
+}
+
 static struct key_text name_key_type(const struct found_key *key)
 {
 	const struct attribute_list *attributes = &key->parts[0].object.attributes;
 	uint64_t type = attribute_list_ulong(attributes, CKA_KEY_TYPE, 0);
 	uint64_t size = type == CKK_RSA ? key_modulus_size(attributes) : attribute_list_ulong(attributes, CKA_VALUE_LEN, 0);
 	struct key_text out;
-	if (name_curve(key, &out))
+	if (name_curve(key, &out) || name_parameter_set(attributes, &out))
 		return out;
 	snprintf(out.text, sizeof out.text, "0x%" PRIx64, type);
 	if (type == CKK_GENERIC_SECRET && key_object_version(&key->parts[0].object)) { /* from `craton key create --type hmac-…` */

@@ -1,6 +1,7 @@
 #include "cli/key/kind.h"
 #include "cli/key/object.h"
 #include "wire/encoding/key_types.h"
+#include <ctype.h>
 #include <string.h>
 
 static const struct key_kind kinds[] = {
@@ -19,28 +20,50 @@ static const struct key_kind kinds[] = {
 	{ "ec-secp256k1", CKK_EC, "EC secp256k1", 0 },
 	{ "ed25519", CKK_EC_EDWARDS, "Ed25519", 0 },
 	{ "ed448", CKK_EC_EDWARDS, "Ed448", 0 },
-	{ NULL, 0, NULL, 0 },
 };
+#define KIND_COUNT (sizeof kinds / sizeof *kinds)
 
-const struct key_kind *key_kind_find(const char *name, struct complaint *complaint)
+/* The survey does not try each set of every type. The type's first example then stands for it. */
+struct key_kind key_kind_from_set(const struct parameter_set *set)
 {
-	char names[512] = "";
-	for (const struct key_kind *kind = kinds; kind->name; kind++) {
-		if (strcasecmp(kind->name, name) == 0)
-			return kind;
-		size_t used = strlen(names);
-		snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "", kind->name);
-	}
-	complain(complaint, ERR_CONFIG, "--type %.64s: no such type; there are %s", name, names);
-	return NULL;
+	const struct key_example *examples = key_type_find(set->key_type)->examples;
+	struct key_kind kind = { .type = set->key_type, .example = examples[0].name, .size = set->value };
+	for (size_t i = 0; set->name[i] && i + 1 < sizeof kind.name; i++)
+		kind.name[i] = (char)tolower((unsigned char)set->name[i]);
+	for (size_t i = 0; i < KEY_EXAMPLES_MAX; i++)
+		if (examples[i].name && strcmp(examples[i].name, set->name) == 0)
+			kind.example = examples[i].name;
+	return kind;
 }
 
-const struct key_kind *key_kind_continue(const struct key_version *version)
+enum err key_kind_find(const char *name, struct key_kind *out, struct complaint *complaint)
 {
-	for (const struct key_kind *kind = kinds; version->number && kind->name; kind++)
-		if (kind->type == CKK_AES && kind->size == version->size)
-			return kind;
-	return key_kind_find(KEY_KIND_DEFAULT, NULL);
+	char names[640] = "";
+	size_t set_count;
+	const struct parameter_set *sets = parameter_sets_all(&set_count);
+	for (size_t i = 0; i < KIND_COUNT + set_count; i++) {
+		*out = i < KIND_COUNT ? kinds[i] : key_kind_from_set(&sets[i - KIND_COUNT]);
+		if (strcasecmp(out->name, name) == 0)
+			return ERR_OK;
+		size_t used = strlen(names);
+		snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "", out->name);
+	}
+	return complain(complaint, ERR_CONFIG, "--type %.64s: no such type; there are %s", name, names);
+}
+
+struct key_kind key_kind_continue(const struct key_version *version)
+{
+	struct key_kind kind;
+	for (size_t i = 0; version->number && i < KIND_COUNT; i++)
+		if (kinds[i].type == CKK_AES && kinds[i].size == version->size)
+			return kinds[i];
+	key_kind_find(KEY_KIND_DEFAULT, &kind, NULL);
+	return kind;
+}
+
+bool key_kind_is_post_quantum(const struct key_kind *kind)
+{
+	return parameter_set_find(kind->type, kind->size) != NULL;
 }
 
 bool key_kind_is_pair(const struct key_kind *kind)
@@ -76,20 +99,26 @@ static CK_ATTRIBUTE describe_group(const struct key_kind *kind)
 	for (const struct key_example *example = type->examples; example < type->examples + KEY_EXAMPLES_MAX; example++)
 		if (example->curve.size && strcmp(example->name, kind->example) == 0)
 			return (CK_ATTRIBUTE){ CKA_EC_PARAMS, (void *)example->curve.data, example->curve.size };
-	return (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_MODULUS_BITS, kind->size);
+	return (CK_ATTRIBUTE)KEY_ATTRIBUTE(key_kind_is_post_quantum(kind) ? CKA_PARAMETER_SET : CKA_MODULUS_BITS, kind->size);
+}
+
+static CK_ATTRIBUTE_TYPE choose_private_use(CK_KEY_TYPE type)
+{
+	return type == CKK_ML_KEM ? CKA_DECAPSULATE : CKA_SIGN;
 }
 
 static CK_RV generate_pair(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id)
 {
 	CK_MECHANISM mechanism = { key_type_find(kind->type)->generation, NULL, 0 };
 	CK_OBJECT_HANDLE public_key, private_key;
+	bool is_kem = kind->type == CKK_ML_KEM;
 	CK_ATTRIBUTE public_template[] = {
-		NAME(label, id), describe_group(kind), ON(CKA_TOKEN), ON(CKA_VERIFY), KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, kind->type == CKK_RSA),
-		OFF(CKA_VERIFY_RECOVER), OFF(CKA_WRAP),
+		NAME(label, id), describe_group(kind), ON(CKA_TOKEN), KEY_ATTRIBUTE_BOOL(is_kem ? CKA_ENCAPSULATE : CKA_VERIFY, true),
+		KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, kind->type == CKK_RSA), OFF(CKA_VERIFY_RECOVER), OFF(CKA_WRAP),
 	};
 	CK_ATTRIBUTE private_template[] = {
 		NAME(label, id), ON(CKA_TOKEN), ON(CKA_PRIVATE), ON(CKA_SENSITIVE), OFF(CKA_EXTRACTABLE),
-		OFF(CKA_SIGN), OFF(CKA_SIGN_RECOVER), OFF(CKA_DECRYPT), OFF(CKA_UNWRAP), OFF(CKA_DERIVE),
+		OFF(choose_private_use(kind->type)), OFF(CKA_SIGN_RECOVER), OFF(CKA_DECRYPT), OFF(CKA_UNWRAP), OFF(CKA_DERIVE),
 	};
 	return session->p11->C_GenerateKeyPair(session->handle, &mechanism, KEY_TEMPLATE(public_template), KEY_TEMPLATE(private_template), &public_key,
 	                                       &private_key);
@@ -115,7 +144,7 @@ CK_RV key_kind_switch_on(const struct key_session *session, const struct key_ver
 	CK_DATE today = key_object_format_today();
 	bool is_master = version->type == CKK_AES;
 	CK_ATTRIBUTE template[] = {
-		KEY_ATTRIBUTE(CKA_START_DATE, today), ON(is_master ? CKA_ENCRYPT : CKA_SIGN),
+		KEY_ATTRIBUTE(CKA_START_DATE, today), ON(is_master ? CKA_ENCRYPT : choose_private_use(version->type)),
 		KEY_ATTRIBUTE_BOOL(CKA_DECRYPT, is_master || version->type == CKK_RSA), ON(CKA_VERIFY),
 	};
 	return session->p11->C_SetAttributeValue(session->handle, version->handle, template, version->type == CKK_GENERIC_SECRET ? 4 : 3);

@@ -1,5 +1,6 @@
 #include "cli/key/public.h"
 #include "base/escape.h"
+#include "cli/key/public_value.h"
 #include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
@@ -45,19 +46,37 @@ static enum err check_memory(const struct buf *out, struct complaint *complaint)
 	return out->failed ? complain(complaint, ERR_NO_MEMORY, "out of memory") : ERR_OK;
 }
 
+static bool encode_key_info(const struct attribute_list *object, struct buf *out)
+{
+	struct public_value value;
+	if (public_value_read_object(object, &value)) {
+		public_value_write_info(&value, out);
+		return true;
+	}
+	EVP_PKEY *key = public_key_decode(object);
+	unsigned char *info = NULL;
+	int size = key ? i2d_PUBKEY(key, &info) : 0;
+	if (size > 0)
+		buf_add(out, info, (size_t)size);
+	OPENSSL_free(info);
+	EVP_PKEY_free(key);
+	return size > 0;
+}
+
 enum err public_key_write_pem(const struct attribute_list *object, struct buf *out, struct complaint *complaint)
 {
-	EVP_PKEY *key = public_key_decode(object);
-	if (!key)
+	struct buf info;
+	buf_init(&info, PUBLIC_KEY_TEXT_SIZE_MAX);
+	if (!encode_key_info(object, &info))
 		return report_missing_key(complaint);
 	BIO *bio = BIO_new(BIO_s_mem());
 	char *text = NULL;
-	long size = bio && PEM_write_bio_PUBKEY_ex(bio, key, digest_context(), NULL) ? BIO_get_mem_data(bio, &text) : 0;
+	long size = bio && !info.failed && PEM_write_bio(bio, PEM_STRING_PUBLIC, "", info.data, (long)info.size) ? BIO_get_mem_data(bio, &text) : 0;
 	if (size > 0)
 		buf_add(out, text, (size_t)size);
 	out->failed |= size <= 0;
 	BIO_free(bio);
-	EVP_PKEY_free(key);
+	buf_finish(&info);
 	return check_memory(out, complaint);
 }
 
@@ -156,9 +175,9 @@ static void add_ssh_line(struct buf *out, EVP_PKEY *key, const char *type, const
 enum err public_key_write_ssh(const struct attribute_list *object, struct buf *out, struct complaint *complaint)
 {
 	EVP_PKEY *key = public_key_decode(object);
-	if (!key)
+	if (!key && !public_value_read_object(object, &(struct public_value){ .set = NULL }))
 		return report_missing_key(complaint);
-	const char *type = name_ssh_type(key);
+	const char *type = key ? name_ssh_type(key) : NULL;
 	if (type)
 		add_ssh_line(out, key, type, attribute_list_get(object, CKA_LABEL));
 	EVP_PKEY_free(key);

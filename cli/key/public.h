@@ -9,9 +9,11 @@
 
 /* The attributes that these functions read. CKA_VALUE is used only of public keys and certificates. */
 #define PUBLIC_KEY_ATTRIBUTES \
-	CKA_CLASS, CKA_KEY_TYPE, CKA_PUBLIC_KEY_INFO, CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_EC_POINT, CKA_PRIME, CKA_SUBPRIME, CKA_BASE, CKA_VALUE
+	CKA_CLASS, CKA_KEY_TYPE, CKA_PUBLIC_KEY_INFO, CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_EC_POINT, CKA_PRIME, CKA_SUBPRIME, CKA_BASE, \
+	CKA_PARAMETER_SET, CKA_VALUE
 
-/* NULL if the attributes do not tell it, as those of a private Edwards key may not. The caller frees it with EVP_PKEY_free. */
+/* NULL if the attributes do not tell it, as those of a private Edwards key may not, or OpenSSL lacks the algorithm (public_value.h).
+ * The caller frees it with EVP_PKEY_free. */
 EVP_PKEY *public_key_decode(const struct attribute_list *object);
 /* Appends a SubjectPublicKeyInfo in PEM form (RFC 7468, 13). ERR_NOT_FOUND if the attributes do not tell it; ERR_NO_MEMORY. */
 enum err public_key_write_pem(const struct attribute_list *object, struct buf *out, struct complaint *complaint);

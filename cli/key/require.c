@@ -1,5 +1,8 @@
 #include "cli/key/require.h"
+#include <stdio.h>
 #include <string.h>
+
+static const char earlier_release[] = "runs an earlier release, which cannot tell; upgrade it", lacks_keys[] = "cannot open such keys";
 
 static enum err list_members(const struct admin *client, Craton__Reply **out, struct complaint *complaint)
 {
@@ -47,7 +50,7 @@ static bool is_member_itself(const struct admin *client, const char *name, const
 static const char *judge_health(const Craton__NodeHealth *health, const char *example)
 {
 	if (!health || !health->tells_key_kinds)
-		return "runs an earlier release, which cannot tell; upgrade it";
+		return earlier_release;
 	if (strcmp(health->state, "serving") != 0 || health->is_suspended)
 		return "is not serving";
 	if (!health->in_contact)
@@ -55,7 +58,7 @@ static const char *judge_health(const Craton__NodeHealth *health, const char *ex
 	for (size_t i = 0; i < health->n_key_kinds; i++)
 		if (strcmp(health->key_kinds[i], example) == 0)
 			return NULL;
-	return health->n_key_kinds ? "cannot open such keys" : "has not reported its token's keys yet";
+	return health->n_key_kinds ? lacks_keys : "has not reported its token's keys yet";
 }
 
 /* NULL if the member is ready. */
@@ -91,4 +94,24 @@ enum err require_all_members(const struct admin *client, const char *example, st
 	if (*reasons)
 		return complain(complaint, ERR_REFUSED, "--require all: no %s key was made. %s`craton status` has the details", example, reasons);
 	return err;
+}
+
+void require_warn_of_members(const struct admin *client, const char *example)
+{
+	char names[400] = "";
+	Craton__Reply *reply = NULL;
+	struct complaint ignored = { "" };
+	enum err err = list_members(client, &reply, &ignored);
+	for (size_t i = 0; err == ERR_OK && i < reply->member_list->n_members; i++) {
+		const Craton__Member *member = reply->member_list->members[i];
+		const char *reason = judge_member(client, member, example);
+		size_t used = strlen(names);
+		if (reason == earlier_release || reason == lacks_keys)
+			snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "", member->name);
+	}
+	reply_free(reply);
+	fflush(stdout);
+	if (*names)
+		fprintf(stderr, "craton: these members cannot use the key: %s. It works only while another member serves; docs/post-quantum.md shows how to "
+		        "replace their tokens\n", names);
 }

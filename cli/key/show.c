@@ -17,7 +17,7 @@ struct flag {
 static const struct flag use_flags[] = {
 	{ CKA_ENCRYPT, "encrypt" }, { CKA_DECRYPT, "decrypt" },           { CKA_WRAP, "wrap" },     { CKA_UNWRAP, "unwrap" },
 	{ CKA_SIGN, "sign" },       { CKA_SIGN_RECOVER, "sign-recover" }, { CKA_VERIFY, "verify" }, { CKA_VERIFY_RECOVER, "verify-recover" },
-	{ CKA_DERIVE, "derive" },
+	{ CKA_DERIVE, "derive" },   { CKA_ENCAPSULATE, "encapsulate" },   { CKA_DECAPSULATE, "decapsulate" },
 };
 
 static const struct flag other_flags[] = {

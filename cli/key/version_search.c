@@ -14,13 +14,14 @@ static CK_ULONG find_length(const CK_ATTRIBUTE *attribute)
 static CK_RV read_version(const struct key_session *session, CK_OBJECT_HANDLE handle, struct key_version *out)
 {
 	CK_BBOOL is_private = false, is_modifiable = true, is_local = false, was_never_extractable = false, encrypts = false, decrypts = false, signs = false;
+	CK_BBOOL decapsulates = false;
 	CK_DATE start, end;
 	*out = (struct key_version){ .handle = handle };
 	CK_ATTRIBUTE wanted[] = {
 		KEY_ATTRIBUTE(CKA_ID, out->id.bytes), KEY_ATTRIBUTE(CKA_START_DATE, start), KEY_ATTRIBUTE(CKA_END_DATE, end), KEY_ATTRIBUTE(CKA_CLASS, out->class),
 		KEY_ATTRIBUTE(CKA_KEY_TYPE, out->type), KEY_ATTRIBUTE(CKA_VALUE_LEN, out->size), KEY_ATTRIBUTE(CKA_PRIVATE, is_private),
 		KEY_ATTRIBUTE(CKA_MODIFIABLE, is_modifiable), KEY_ATTRIBUTE(CKA_LOCAL, is_local), KEY_ATTRIBUTE(CKA_NEVER_EXTRACTABLE, was_never_extractable),
-		KEY_ATTRIBUTE(CKA_ENCRYPT, encrypts), KEY_ATTRIBUTE(CKA_DECRYPT, decrypts), KEY_ATTRIBUTE(CKA_SIGN, signs),
+		KEY_ATTRIBUTE(CKA_ENCRYPT, encrypts), KEY_ATTRIBUTE(CKA_DECRYPT, decrypts), KEY_ATTRIBUTE(CKA_SIGN, signs), KEY_ATTRIBUTE(CKA_DECAPSULATE, decapsulates),
 	};
 	CK_RV rv = key_session_read_fixed(session, handle, KEY_TEMPLATE(wanted));
 	bool has_date = find_length(&wanted[1]) || find_length(&wanted[2]), is_master = out->class == CKO_SECRET_KEY && out->type == CKK_AES;
@@ -30,7 +31,7 @@ static CK_RV read_version(const struct key_session *session, CK_OBJECT_HANDLE ha
 	out->is_escrowed = out->number && is_local && !was_never_extractable;
 	if (!is_private || (out->class != CKO_SECRET_KEY && out->class != CKO_PRIVATE_KEY))
 		out->state = VERSION_FOREIGN;
-	else if (is_master ? encrypts : signs)
+	else if (is_master ? encrypts : signs || decapsulates)
 		out->state = VERSION_ON;
 	else
 		out->state = out->number && !has_date && !encrypts && !decrypts && !signs ? VERSION_PENDING : VERSION_OFF;

@@ -15,10 +15,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	uint8_t id[KEY_DEFAULT_ID_SIZE];
 	file.iterations = KEY_FILE_ITERATIONS_MAX - ITERATIONS_LEFT;
 	enum err err = key_file_parse(&file, (struct bytes){ data, size }, &complaint);
-	assert(err == ERR_OK ? file.key || file.certificate_count : complaint.text[0]);
+	assert(err == ERR_OK ? key_file_has_key(&file) || file.certificate_count : complaint.text[0]);
 	if (err == ERR_OK && key_parts_describe_public(file.key, "input", &public_key, NULL) == ERR_OK) {
 		key_parts_choose_id(&public_key, id);
-		chain_select(file.key, &file, &file, &chain);
+		chain_select(&public_key, &file, &file, &chain);
 	}
 	chain_find_leaf(&file);
 	attribute_list_finish(&public_key);

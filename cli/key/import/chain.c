@@ -12,16 +12,27 @@ static bool has_issued(X509 *authority, X509 *certificate)
 	        ASN1_OCTET_STRING_cmp(X509_get0_authority_key_id(certificate), X509_get0_subject_key_id(authority)) == 0);
 }
 
-static bool has_same_key(const X509 *certificate, const EVP_PKEY *key)
+static bool has_key(const X509 *certificate, const struct attribute_list *key)
 {
 	uint8_t own[SHA256_SIZE], wanted[SHA256_SIZE];
-	return key_parts_hash(X509_get0_pubkey(certificate), own) && key_parts_hash(key, wanted) && memcmp(own, wanted, sizeof own) == 0;
+	struct attribute_list own_key = { 0 };
+	bool is_known = key_parts_describe_certificate(certificate, "", &own_key, NULL) == ERR_OK && key_parts_hash(&own_key, own);
+	attribute_list_finish(&own_key);
+	return is_known && key_parts_hash(key, wanted) && memcmp(own, wanted, sizeof own) == 0;
+}
+
+static bool has_same_key(const X509 *certificate, const X509 *other)
+{
+	struct attribute_list key = { 0 };
+	bool is_same = key_parts_describe_certificate(other, "", &key, NULL) == ERR_OK && has_key(certificate, &key);
+	attribute_list_finish(&key);
+	return is_same;
 }
 
 static bool is_above_another(const struct key_file *file, X509 *authority)
 {
 	for (size_t i = 0; i < file->certificate_count; i++)
-		if (has_issued(authority, file->certificates[i]) && !has_same_key(file->certificates[i], X509_get0_pubkey(authority)))
+		if (has_issued(authority, file->certificates[i]) && !has_same_key(file->certificates[i], authority))
 			return true;
 	return false;
 }
@@ -33,7 +44,7 @@ static X509 *find_only_leaf(const struct key_file *file, bool may_be_authority)
 		X509 *certificate = file->certificates[i];
 		if (is_above_another(file, certificate) || (!may_be_authority && X509_check_ca(certificate)))
 			continue;
-		if (leaf && !has_same_key(certificate, X509_get0_pubkey(leaf)))
+		if (leaf && !has_same_key(certificate, leaf))
 			return NULL;
 		leaf = certificate;
 	}
@@ -46,12 +57,12 @@ X509 *chain_find_leaf(const struct key_file *file)
 	return leaf ? leaf : find_only_leaf(file, false);
 }
 
-static X509 *find_newest(const struct key_file *file, const EVP_PKEY *key)
+static X509 *find_newest(const struct key_file *file, const struct attribute_list *key)
 {
 	X509 *newest = NULL;
 	for (size_t i = 0; i < file->certificate_count; i++) {
 		X509 *certificate = file->certificates[i];
-		if (has_same_key(certificate, key) && (!newest || ASN1_TIME_compare(X509_get0_notBefore(certificate), X509_get0_notBefore(newest)) > 0))
+		if (has_key(certificate, key) && (!newest || ASN1_TIME_compare(X509_get0_notBefore(certificate), X509_get0_notBefore(newest)) > 0))
 			newest = certificate;
 	}
 	return newest;
@@ -69,7 +80,7 @@ static void add_authorities(struct chain *chain, const struct key_file *file, X5
 {
 	for (size_t i = 0; i < file->certificate_count && chain->count < CHAIN_LENGTH_MAX; i++) {
 		X509 *authority = file->certificates[i];
-		if (has_issued(authority, certificate) && !is_in_chain(chain, authority) && !has_same_key(authority, X509_get0_pubkey(chain->certificates[0])))
+		if (has_issued(authority, certificate) && !is_in_chain(chain, authority) && !has_same_key(authority, chain->certificates[0]))
 			chain->certificates[chain->count++] = authority;
 	}
 }
@@ -82,7 +93,7 @@ static size_t count_left_out(const struct chain *chain, const struct key_file *f
 	return count;
 }
 
-void chain_select(const EVP_PKEY *key, const struct key_file *file, const struct key_file *extra, struct chain *out)
+void chain_select(const struct attribute_list *key, const struct key_file *file, const struct key_file *extra, struct chain *out)
 {
 	X509 *leaf = find_newest(extra, key);
 	*out = (struct chain){ .certificates = { leaf ? leaf : find_newest(file, key) } };
@@ -99,7 +110,7 @@ bool chain_fits_file(const struct chain *chain, const struct key_file *file)
 {
 	X509 *leaf = chain_find_leaf(file);
 	for (size_t i = 0; leaf && i < chain->count; i++)
-		if (has_same_key(chain->certificates[i], X509_get0_pubkey(leaf)))
+		if (has_same_key(chain->certificates[i], leaf))
 			return true;
 	return !leaf && count_left_out(chain, file) < file->certificate_count;
 }

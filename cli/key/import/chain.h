@@ -13,7 +13,7 @@ struct chain {
 
 /* The certificate that no other one in the file is below. NULL if there are several, and not exactly one of them is an end entity's. */
 X509 *chain_find_leaf(const struct key_file *file);
-/* The newest certificate of `key` from `extra`, or else from `file`, and its authorities from both. `extra` may be empty. */
-void chain_select(const EVP_PKEY *key, const struct key_file *file, const struct key_file *extra, struct chain *out);
+/* The newest certificate of the public key (key_parts.h) from `extra`, or else from `file`, and its authorities from both. `extra` may be empty. */
+void chain_select(const struct attribute_list *key, const struct key_file *file, const struct key_file *extra, struct chain *out);
 /* Whether the file has a part of the chain, and is not the chain of another key. */
 bool chain_fits_file(const struct chain *chain, const struct key_file *file);

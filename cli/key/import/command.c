@@ -1,7 +1,6 @@
 /* craton key import: from a file, or with --from-module from another token. */
 #include "cli/key/import/source_token.h"
 #include "cli/key/name.h"
-#include "cli/key/public.h"
 #include "cli/print.h"
 #include <openssl/x509.h>
 #include <stdlib.h>
@@ -41,7 +40,7 @@ static enum err choose_label(struct import_command *command, struct complaint *c
 	bool is_pipe = strcmp(file->path, "-") == 0 || strncmp(file->path, "/dev/fd/", strlen("/dev/fd/")) == 0 || strcmp(file->path, "/dev/stdin") == 0;
 	if (*file->alias)
 		snprintf(command->label, sizeof command->label, "%s", file->alias);
-	else if (is_pipe && file->key)
+	else if (is_pipe && key_file_has_key(file))
 		return complain(complaint, ERR_CONFIG, "a key from a pipe has no name; give one with --label");
 	else
 		snprintf(command->label, sizeof command->label, "%.*s", (int)(dot && dot > base ? (size_t)(dot - base) : strlen(base)), base);
@@ -72,9 +71,7 @@ static enum err report_misfit(const struct key_file *file, struct complaint *com
 static enum err select_chain(struct import_command *command, const struct key_file *file, struct complaint *complaint)
 {
 	struct import *import = &command->import;
-	EVP_PKEY *key = public_key_decode(&import->public_key);
-	chain_select(key, file, &command->extra, &import->chain);
-	EVP_PKEY_free(key);
+	chain_select(&import->public_key, file, &command->extra, &import->chain);
 	if (!command->extra.path)
 		return ERR_OK;
 	if (!command->extra.certificate_count)
@@ -82,27 +79,59 @@ static enum err select_chain(struct import_command *command, const struct key_fi
 	return chain_fits_file(&import->chain, &command->extra) ? ERR_OK : report_misfit(&command->extra, complaint);
 }
 
-static enum err prepare_file(struct import_command *command, struct complaint *complaint)
+/* The steps that need the public key. */
+static enum err complete_file(struct import_command *command, struct complaint *complaint)
 {
 	struct import *import = &command->import;
-	struct key_file *file = &command->file;
-	X509 *leaf = file->key ? NULL : chain_find_leaf(file);
-	if (!file->key && command->extra.key)
-		return complain(complaint, ERR_CONFIG, "%s: holds no private key, but %s does; exchange the two files", file->path, command->extra.path);
-	if (!file->key && !leaf)
-		return complain(complaint, ERR_CONFIG, "%s: holds certificates of several keys, and no private key; keep one key's chain in it", file->path);
-	import->name.has_key = file->key != NULL;
-	enum err err = file->key ? key_parts_describe_private(file->key, file->path, &import->key, &import->secrets, complaint) : ERR_OK;
-	if (err == ERR_OK)
-		err = import_set_public_key(import, file->key ? file->key : X509_get0_pubkey(leaf), complaint);
-	if (err == ERR_OK)
-		err = select_chain(command, file, complaint);
-	if (err == ERR_OK && file->certificate_count && !import->chain.count)
-		err = report_misfit(file, complaint);
+	import->mark.is_known = key_parts_hash(&import->public_key, import->mark.hash);
+	enum err err = select_chain(command, &command->file, complaint);
+	if (err == ERR_OK && command->file.certificate_count && !import->chain.count)
+		err = report_misfit(&command->file, complaint);
 	if (err == ERR_OK && !import->name.is_label_given)
 		err = choose_label(command, complaint);
 	choose_id(command);
 	return err;
+}
+
+static enum err prepare_key(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	struct key_file *file = &command->file;
+	import->name.has_key = true;
+	if (!file->key)
+		return key_parts_describe_value(&file->value, &import->key, &import->secrets, complaint);
+	enum err err = key_parts_describe_private(file->key, file->path, &import->key, &import->secrets, complaint);
+	if (err == ERR_OK)
+		err = key_parts_describe_public(file->key, file->path, &import->public_key, complaint);
+	return err == ERR_OK ? complete_file(command, complaint) : err;
+}
+
+static enum err prepare_certificate(struct import_command *command, struct complaint *complaint)
+{
+	const struct key_file *file = &command->file;
+	X509 *leaf = chain_find_leaf(file);
+	if (key_file_has_key(&command->extra))
+		return complain(complaint, ERR_CONFIG, "%s: holds no private key, but %s does; exchange the two files", file->path, command->extra.path);
+	if (!leaf)
+		return complain(complaint, ERR_CONFIG, "%s: holds certificates of several keys, and no private key; keep one key's chain in it", file->path);
+	enum err err = key_parts_describe_certificate(leaf, file->path, &command->import.public_key, complaint);
+	return err == ERR_OK ? complete_file(command, complaint) : err;
+}
+
+/* The slot computes the public key where this host's OpenSSL lacks the algorithm. */
+static enum err fetch_public_key(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	struct attribute_list trial = { 0 };
+	CK_OBJECT_HANDLE key = 0;
+	enum err err = import_explain_key(import, import_try_key(import, &command->session, &key), complaint);
+	if (err == ERR_OK)
+		err = key_explain(neighbours_read_object(&command->session, key, &trial), complaint, "%s: the imported key cannot be read", import->source);
+	if (err == ERR_OK && key_parts_describe_object(&trial, import->source, &import->public_key, NULL) != ERR_OK)
+		err = complain(complaint, ERR_REFUSED, "%s: neither the slot nor this host's OpenSSL can compute the public key of this %s key; run the command on "
+		               "a host with OpenSSL 3.5 or later, such as Debian 13", import->source, command->file.value.set->name);
+	attribute_list_finish(&trial);
+	return err == ERR_OK ? complete_file(command, complaint) : err;
 }
 
 /* A moved key keeps its label and id, by which its applications find it. */
@@ -192,12 +221,14 @@ static enum err run_import(struct import_command *command, struct complaint *com
 	if (err == ERR_OK && options->certificate)
 		err = key_file_read(&command->extra, complaint);
 	if (err == ERR_OK && !options->from_module)
-		err = prepare_file(command, complaint);
+		err = key_file_has_key(&command->file) ? prepare_key(command, complaint) : prepare_certificate(command, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = key_session_open(options, options->slot, &command->session, complaint);
 	if (err == ERR_OK && options->from_module)
 		err = prepare_move(command, complaint);
+	if (err == ERR_OK && command->file.value.set)
+		err = fetch_public_key(command, complaint);
 	if (err == ERR_OK)
 		err = import_store(&command->import, &command->session, complaint);
 	if (err == ERR_OK)

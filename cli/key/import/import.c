@@ -15,12 +15,6 @@ struct import_round {
 	bool is_beaten; /* another run has created an object first */
 };
 
-enum err import_set_public_key(struct import *import, const EVP_PKEY *key, struct complaint *complaint)
-{
-	import->mark.is_known = key_parts_hash(key, import->mark.hash);
-	return key_parts_describe_public(key, import->source, &import->public_key, complaint);
-}
-
 void import_finish(struct import *import)
 {
 	attribute_list_finish(&import->key);
@@ -43,7 +37,9 @@ static CK_RV search_by(struct import_round *round, CK_ATTRIBUTE_TYPE type, struc
 static CK_RV search_by_key_info(struct import_round *round)
 {
 	unsigned char *info = NULL;
-	int size = i2d_PUBKEY(X509_get0_pubkey(round->import->chain.certificates[0]), &info);
+	const X509 *certificate = round->import->chain.certificates[0];
+	const EVP_PKEY *key = X509_get0_pubkey(certificate);
+	int size = key ? i2d_PUBKEY(key, &info) : i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &info);
 	CK_RV rv = size > 0 ? search_by(round, CKA_PUBLIC_KEY_INFO, (struct bytes){ info, (size_t)size }, CKO_PRIVATE_KEY) : CKR_HOST_MEMORY;
 	OPENSSL_free(info);
 	return rv;

@@ -43,8 +43,6 @@ struct import {
 	bool has_other_protection; /* the key was present, and its CKA_EXTRACTABLE is not the one asked for */
 };
 
-/* Sets `public_key` and `mark`. */
-enum err import_set_public_key(struct import *import, const EVP_PKEY *key, struct complaint *complaint);
 /* Makes the private or secret key as a session object. */
 CK_RV import_try_key(const struct import *import, const struct key_session *session, CK_OBJECT_HANDLE *out);
 /* The complaint for a failure of import_try_key. */

@@ -15,15 +15,56 @@
 
 #define DER_SEQUENCE 0x30
 
+bool key_file_has_key(const struct key_file *file)
+{
+	return file->key || file->value.set;
+}
+
+static enum err report_several_keys(const struct key_file *file, struct complaint *complaint)
+{
+	return complain(complaint, ERR_CONFIG, "%s: holds several private keys; put each into a file of its own", file->path);
+}
+
 enum err key_file_add_key(struct key_file *file, EVP_PKEY *key, struct complaint *complaint)
 {
-	if (!file->key) {
+	if (!key_file_has_key(file)) {
 		file->key = key;
 		return ERR_OK;
 	}
-	bool is_same = EVP_PKEY_eq(file->key, key) == 1;
+	bool is_same = file->key && EVP_PKEY_eq(file->key, key) == 1;
 	EVP_PKEY_free(key);
-	return is_same ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: holds several private keys; put each into a file of its own", file->path);
+	return is_same ? ERR_OK : report_several_keys(file, complaint);
+}
+
+const struct parameter_set *key_file_find_unknown_set(const PKCS8_PRIV_KEY_INFO *info)
+{
+	const X509_ALGOR *algorithm = NULL;
+	const struct parameter_set *set = info && PKCS8_pkey_get0(NULL, NULL, NULL, &algorithm, info) ? public_value_find_set(algorithm) : NULL;
+	EVP_KEYMGMT *manager = set ? EVP_KEYMGMT_fetch(digest_context(), set->name, NULL) : NULL;
+	if (!manager)
+		return set;
+	EVP_KEYMGMT_free(manager);
+	return NULL;
+}
+
+/* For a key that OpenSSL has not decoded. ERR_MALFORMED if it is damaged, or of another algorithm. */
+static enum err add_value(struct key_file *file, const PKCS8_PRIV_KEY_INFO *info, struct complaint *complaint)
+{
+	struct private_value value = { .set = NULL };
+	const unsigned char *content = NULL;
+	int size = 0;
+	const struct parameter_set *set = key_file_find_unknown_set(info);
+	enum err err = ERR_OK;
+	if (!set || !PKCS8_pkey_get0(NULL, &content, &size, NULL, info) || !private_value_parse(set, (struct bytes){ content, (size_t)size }, &value)) {
+		err = ERR_MALFORMED;
+	} else if (!key_file_has_key(file)) {
+		file->value = value;
+		return ERR_OK;
+	} else if (!private_value_is_equal(&file->value, &value)) {
+		err = report_several_keys(file, complaint);
+	}
+	private_value_finish(&value);
+	return err;
 }
 
 enum err key_file_add_certificate(struct key_file *file, X509 *certificate, struct complaint *complaint)
@@ -45,6 +86,7 @@ void key_file_finish(struct key_file *file)
 {
 	EVP_PKEY_free(file->key);
 	file->key = NULL;
+	private_value_finish(&file->value);
 	while (file->certificate_count)
 		X509_free(file->certificates[--file->certificate_count]);
 }
@@ -89,21 +131,28 @@ static enum err decode_plain_key(struct key_file *file, struct bytes der, size_t
 	return key ? key_file_add_key(file, key, complaint) : ERR_MALFORMED;
 }
 
+static enum err decode_plain_value(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+{
+	const unsigned char *at = der.data;
+	PKCS8_PRIV_KEY_INFO *info = d2i_PKCS8_PRIV_KEY_INFO(NULL, &at, (long)der.size);
+	enum err err = add_value(file, info, complaint);
+	PKCS8_PRIV_KEY_INFO_free(info);
+	*size = measure_taken(der, at);
+	return err;
+}
+
 struct encrypted_key {
 	const X509_SIG *pkcs8;         /* either this */
 	const struct pem_block *block; /* or this */
-	EVP_PKEY *key;
+	PKCS8_PRIV_KEY_INFO *info;     /* the result for `pkcs8` */
+	EVP_PKEY *key;                 /* the result for `block` */
 };
 
 static bool decrypt_pkcs8(void *context, const struct secret *passphrase)
 {
 	struct encrypted_key *encrypted = context;
-	PKCS8_PRIV_KEY_INFO *info = PKCS8_decrypt_ex(encrypted->pkcs8, (const char *)passphrase->data, (int)passphrase->size, digest_context(), NULL);
-	if (!info)
-		return false;
-	encrypted->key = EVP_PKCS82PKEY_ex(info, digest_context(), NULL);
-	PKCS8_PRIV_KEY_INFO_free(info);
-	return true;
+	encrypted->info = PKCS8_decrypt_ex(encrypted->pkcs8, (const char *)passphrase->data, (int)passphrase->size, digest_context(), NULL);
+	return encrypted->info != NULL;
 }
 
 static enum err decode_encrypted_key(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
@@ -122,7 +171,10 @@ static enum err decode_encrypted_key(struct key_file *file, struct bytes der, si
 	X509_SIG_free(pkcs8);
 	if (err != ERR_OK)
 		return err;
-	return encrypted.key ? key_file_add_key(file, encrypted.key, complaint) : ERR_MALFORMED;
+	EVP_PKEY *key = EVP_PKCS82PKEY_ex(encrypted.info, digest_context(), NULL);
+	err = key ? key_file_add_key(file, key, complaint) : add_value(file, encrypted.info, complaint);
+	PKCS8_PRIV_KEY_INFO_free(encrypted.info);
+	return err;
 }
 
 static bool is_padding(struct bytes rest)
@@ -137,7 +189,7 @@ static bool is_padding(struct bytes rest)
 static enum err decode_der(struct key_file *file, struct bytes der, struct complaint *complaint)
 {
 	static enum err (*const decoders[])(struct key_file *, struct bytes, size_t *, struct complaint *) = {
-		decode_certificate, pkcs12_decode, decode_pkcs7, decode_encrypted_key, decode_plain_key,
+		decode_certificate, pkcs12_decode, decode_pkcs7, decode_encrypted_key, decode_plain_key, decode_plain_value,
 	};
 	do {
 		enum err err = ERR_MALFORMED;
@@ -264,7 +316,7 @@ enum err key_file_parse(struct key_file *file, struct bytes content, struct comp
 	enum err err = decode_content(file, content, complaint);
 	OSSL_LIB_CTX_set0_default(previous);
 	ERR_clear_error();
-	bool is_empty = err == ERR_OK && !file->key && !file->certificate_count;
+	bool is_empty = err == ERR_OK && !key_file_has_key(file) && !file->certificate_count;
 	return err == ERR_MALFORMED || is_empty ? explain_other_form(file, content, complaint) : err;
 }
 

@@ -1,7 +1,7 @@
 /* A file with a private key, certificates, or both: PEM, DER, PKCS #7, PKCS #12 or OpenSSH's own form. The content tells the form, not the name. */
 #pragma once
 #include "base/digest.h"
-#include "base/secret.h"
+#include "cli/key/import/private_value.h"
 
 #define KEY_FILE_SIZE_MAX (1 << 20) /* bytes */
 #define KEY_FILE_CERTIFICATES_MAX 256
@@ -14,7 +14,8 @@ struct key_file {
 	const char *passphrase_file; /* NULL: the terminal */
 	const char *wanted_alias;    /* chooses among several keys of PKCS #12; may be NULL */
 
-	EVP_PKEY *key;                   /* NULL: certificates alone */
+	EVP_PKEY *key;                   /* NULL: certificates alone, or `value` */
+	struct private_value value;      /* a post-quantum key of an algorithm that this OpenSSL lacks */
 	char alias[KEY_FILE_ALIAS_SIZE]; /* the key's friendlyName in PKCS #12, or empty */
 	X509 *certificates[KEY_FILE_CERTIFICATES_MAX]; /* each once */
 	size_t certificate_count;
@@ -25,12 +26,15 @@ struct key_file {
 enum err key_file_read(struct key_file *file, struct complaint *complaint);
 /* The same for the file's bytes. */
 enum err key_file_parse(struct key_file *file, struct bytes content, struct complaint *complaint);
+bool key_file_has_key(const struct key_file *file);
 void key_file_finish(struct key_file *file);
 
 /* ---- for the decoders; a value belongs to the file from then on, also after an error */
 
 enum err key_file_add_key(struct key_file *file, EVP_PKEY *key, struct complaint *complaint);
 enum err key_file_add_certificate(struct key_file *file, X509 *certificate, struct complaint *complaint);
+/* The parameter set of a post-quantum key, if this OpenSSL lacks its algorithm; else NULL. `info` may be NULL. */
+const struct parameter_set *key_file_find_unknown_set(const PKCS8_PRIV_KEY_INFO *info);
 /* Call it before a key is derived by `scheme`. `iterations` may be NULL; the MAC of PKCS #12 has them beside its scheme. ERR_CONFIG beyond the limit. */
 enum err derivation_charge(struct key_file *file, const X509_ALGOR *scheme, const ASN1_INTEGER *iterations, struct complaint *complaint);
 

@@ -1,10 +1,12 @@
 #include "cli/key/import/key_parts.h"
+#include "cli/key/public.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/objects.h>
+#include <openssl/x509.h>
 #include <string.h>
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -114,9 +116,41 @@ static enum err describe_key(const EVP_PKEY *key, CK_OBJECT_CLASS class, const c
 	return is_set ? ERR_OK : report_damage(source, complaint);
 }
 
+static bool set_parameter_set(const struct parameter_set *set, CK_OBJECT_CLASS class, struct attribute_list *out)
+{
+	return attribute_list_set_ulong(out, CKA_CLASS, class) == ERR_OK && attribute_list_set_ulong(out, CKA_KEY_TYPE, set->key_type) == ERR_OK &&
+	       attribute_list_set_ulong(out, CKA_PARAMETER_SET, set->value) == ERR_OK;
+}
+
+static enum err describe_public_value(const struct public_value *value, struct attribute_list *out, struct complaint *complaint)
+{
+	bool is_set = set_parameter_set(value->set, CKO_PUBLIC_KEY, out) && attribute_list_set(out, CKA_VALUE, value->bytes, value->set->public_size) == ERR_OK;
+	return is_set ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+}
+
 enum err key_parts_describe_public(const EVP_PKEY *key, const char *source, struct attribute_list *out, struct complaint *complaint)
 {
-	return describe_key(key, CKO_PUBLIC_KEY, source, out, complaint);
+	struct public_value value;
+	return public_value_read_key(key, &value) ? describe_public_value(&value, out, complaint) : describe_key(key, CKO_PUBLIC_KEY, source, out, complaint);
+}
+
+enum err key_parts_describe_certificate(const X509 *certificate, const char *source, struct attribute_list *out, struct complaint *complaint)
+{
+	struct public_value value;
+	if (public_value_read_certificate(certificate, &value))
+		return describe_public_value(&value, out, complaint);
+	return describe_key(X509_get0_pubkey(certificate), CKO_PUBLIC_KEY, source, out, complaint);
+}
+
+enum err key_parts_describe_object(const struct attribute_list *object, const char *source, struct attribute_list *out, struct complaint *complaint)
+{
+	struct public_value value;
+	if (public_value_read_object(object, &value))
+		return describe_public_value(&value, out, complaint);
+	EVP_PKEY *key = public_key_decode(object);
+	enum err err = describe_key(key, CKO_PUBLIC_KEY, source, out, complaint);
+	EVP_PKEY_free(key);
+	return err;
 }
 
 /* ---- the private key */
@@ -183,7 +217,25 @@ static bool set_uses(const EVP_PKEY *key, struct attribute_list *out)
 	       (!EVP_PKEY_is_a(key, "RSA-PSS") || restrict_to_pss(out));
 }
 
-enum err key_parts_describe_private(EVP_PKEY *key, const char *source, struct attribute_list *out, struct key_secrets *secrets, struct complaint *complaint)
+static void add_copy(struct key_secrets *secrets, CK_ATTRIBUTE_TYPE type, const struct secret *value, size_t offset)
+{
+	if (value)
+		secrets->list[secrets->count++] = (CK_ATTRIBUTE){ type, memcpy(secrets->memory->data + offset, value->data, value->size), value->size };
+}
+
+enum err key_parts_describe_value(const struct private_value *value, struct attribute_list *out, struct key_secrets *secrets, struct complaint *complaint)
+{
+	const struct parameter_set *set = value->set;
+	*secrets = (struct key_secrets){ .memory = secret_create(NULL, set->seed_size + set->private_size) };
+	if (!secrets->memory || !set_parameter_set(set, CKO_PRIVATE_KEY, out) || attribute_list_set_bool(out, CKA_SIGN, set->signature_size > 0) != ERR_OK ||
+	    attribute_list_set_bool(out, CKA_DECAPSULATE, set->ciphertext_size > 0) != ERR_OK)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	add_copy(secrets, CKA_SEED, value->seed, 0);
+	add_copy(secrets, CKA_VALUE, value->expanded, set->seed_size);
+	return ERR_OK;
+}
+
+static enum err describe_classical_key(EVP_PKEY *key, const char *source, struct attribute_list *out, struct key_secrets *secrets, struct complaint *complaint)
 {
 	enum err err = describe_key(key, CKO_PRIVATE_KEY, source, out, complaint);
 	if (err != ERR_OK)
@@ -196,18 +248,25 @@ enum err key_parts_describe_private(EVP_PKEY *key, const char *source, struct at
 	return add_secrets(secrets, key) && has_fitting_parts(key) ? ERR_OK : report_damage(source, complaint);
 }
 
+enum err key_parts_describe_private(EVP_PKEY *key, const char *source, struct attribute_list *out, struct key_secrets *secrets, struct complaint *complaint)
+{
+	struct private_value value = { .set = NULL };
+	bool is_value = private_value_read_key(key, &value);
+	enum err err = is_value ? key_parts_describe_value(&value, out, secrets, complaint) : describe_classical_key(key, source, out, secrets, complaint);
+	private_value_finish(&value);
+	return err;
+}
+
 /* ---- telling keys apart */
 
-bool key_parts_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE])
+bool key_parts_hash(const struct attribute_list *public_key, uint8_t out[SHA256_SIZE])
 {
-	struct attribute_list list = { 0 };
 	struct bytes parts[2 + KEY_PARTS_MAX];
-	bool is_known = key_parts_describe_public(key, "", &list, NULL) == ERR_OK && list.count <= COUNT(parts);
-	for (size_t i = 0; is_known && i < list.count; i++)
-		parts[i] = (struct bytes){ list.items[i]->value.data, list.items[i]->value.len };
+	bool is_known = public_key->count > 0 && public_key->count <= COUNT(parts);
+	for (size_t i = 0; is_known && i < public_key->count; i++)
+		parts[i] = (struct bytes){ public_key->items[i]->value.data, public_key->items[i]->value.len };
 	if (is_known)
-		sha256(parts, list.count, out);
-	attribute_list_finish(&list);
+		sha256(parts, public_key->count, out);
 	return is_known;
 }
 

@@ -1,7 +1,7 @@
 /* An OpenSSL key as PKCS#11 attributes (PKCS#11 3.1, chapter 6). `source` names the key in a complaint. */
 #pragma once
 #include "base/digest.h"
-#include "base/secret.h"
+#include "cli/key/import/private_value.h"
 #include "wire/encoding/attributes.h"
 
 #define KEY_SECRETS_MAX 6 /* an RSA key has the most */
@@ -18,9 +18,14 @@ struct key_secrets {
 enum err key_parts_describe_public(const EVP_PKEY *key, const char *source, struct attribute_list *out, struct complaint *complaint);
 /* The same for the private key, with the uses that differ from the slot's defaults. ERR_CONFIG also if the parts do not fit each other. */
 enum err key_parts_describe_private(EVP_PKEY *key, const char *source, struct attribute_list *out, struct key_secrets *secrets, struct complaint *complaint);
+/* The same for a post-quantum key, whose parts the token checks. */
+enum err key_parts_describe_value(const struct private_value *value, struct attribute_list *out, struct key_secrets *secrets, struct complaint *complaint);
+/* As key_parts_describe_public, for the key of a certificate, and for that of an object (cli/key/public.h). */
+enum err key_parts_describe_certificate(const X509 *certificate, const char *source, struct attribute_list *out, struct complaint *complaint);
+enum err key_parts_describe_object(const struct attribute_list *object, const char *source, struct attribute_list *out, struct complaint *complaint);
 
-/* A hash that two keys share if they have the same public key. False for a key that key_parts_describe_public refuses. */
-bool key_parts_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE]);
+/* A hash of such a description, which two keys share if they have the same public key. False for an empty one. */
+bool key_parts_hash(const struct attribute_list *public_key, uint8_t out[SHA256_SIZE]);
 /* The part that tells a public key from others of its type: the modulus, the point or the value. */
 const Craton__Attribute *key_parts_find_distinct(const struct attribute_list *public_key);
 /* The SHA-1 of that part, without a DER header. NSS finds a certificate's key only by this CKA_ID. */

@@ -1,7 +1,6 @@
 #include "cli/key/import/neighbours.h"
 #include "cli/key/import/key_parts.h"
 #include "cli/key/public.h"
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -69,9 +68,9 @@ struct key_mark neighbours_mark_key(const struct attribute_list *object)
 		sha256(KEY_TEMPLATE(parts), mark.hash);
 		return mark;
 	}
-	EVP_PKEY *key = public_key_decode(object);
-	mark.is_known = key_parts_hash(key, mark.hash);
-	EVP_PKEY_free(key);
+	struct attribute_list key = { 0 };
+	mark.is_known = key_parts_describe_object(object, "", &key, NULL) == ERR_OK && key_parts_hash(&key, mark.hash);
+	attribute_list_finish(&key);
 	return mark;
 }
 

@@ -104,6 +104,9 @@ CK_RV import_try_key(const struct import *import, const struct key_session *sess
 
 enum err import_explain_key(const struct import *import, CK_RV rv, struct complaint *complaint)
 {
+	const struct parameter_set *set = parameter_set_of(&import->key);
+	if (set && (rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_PARAMETER_SET_NOT_SUPPORTED))
+		return complain(complaint, ERR_REFUSED, "%s: the key is damaged, or no member that serves has %s; " KEY_POST_QUANTUM_REMEDY, import->source, set->name);
 	if (rv != CKR_ATTRIBUTE_VALUE_INVALID && rv != CKR_KEY_NOT_WRAPPABLE && rv != CKR_KEY_FUNCTION_NOT_PERMITTED)
 		return key_explain(rv, complaint, "%s: the key cannot be imported", import->source);
 	if (curve_algorithm(neighbours_get_value(&import->public_key, CKA_EC_PARAMS)))
@@ -133,7 +136,10 @@ CK_RV import_create_public_key(const struct import *import, const struct key_ses
 		KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, attribute_list_bool(&import->key, CKA_DECRYPT, false)),
 		KEY_ATTRIBUTE_BOOL(CKA_WRAP, attribute_list_bool(&import->key, CKA_UNWRAP, false)),
 	};
+	CK_ATTRIBUTE encapsulates = KEY_ATTRIBUTE_BOOL(CKA_ENCAPSULATE, attribute_list_bool(&import->key, CKA_DECAPSULATE, false));
 	add_attributes(&template, KEY_TEMPLATE(flags));
+	if (parameter_set_of(&import->public_key)) /* earlier releases refuse the attribute */
+		add_attributes(&template, &encapsulates, 1);
 	CK_RV rv = make_key(import, session, &import->public_key, &template, &key);
 	return rv == CKR_OK ? yield_key(import, session, key, &import->public_key, is_first, is_beaten) : rv;
 }

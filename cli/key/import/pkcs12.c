@@ -59,7 +59,11 @@ static bool read_key(struct archive *archive, PKCS12_SAFEBAG *bag)
 	PKCS8_PRIV_KEY_INFO *decrypted = is_plain ? NULL : decrypt_key(archive, bag);
 	const PKCS8_PRIV_KEY_INFO *info = is_plain ? PKCS12_SAFEBAG_get0_p8inf(bag) : decrypted;
 	EVP_PKEY *key = info ? EVP_PKCS82PKEY(info) : NULL;
+	const struct parameter_set *unknown = key_file_find_unknown_set(info);
 	PKCS8_PRIV_KEY_INFO_free(decrypted);
+	if (unknown)
+		archive->err = complain(archive->complaint, ERR_CONFIG, "%s: holds an %s key, which only OpenSSL 3.5 or later takes from PKCS#12; convert the "
+		                        "file to PEM with such a version: openssl pkcs12 -in FILE -out FILE.pem", archive->file->path, unknown->name);
 	if (!key)
 		return false;
 	char *alias = PKCS12_get_friendlyname(bag);

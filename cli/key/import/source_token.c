@@ -2,7 +2,6 @@
 #include "base/prompt.h"
 #include "base/secret_text.h"
 #include "cli/key/name.h"
-#include "cli/key/public.h"
 #include "wire/encoding/key_types.h"
 #include <openssl/x509.h>
 #include <stdlib.h>
@@ -149,10 +148,13 @@ static CK_RV read_template(const struct source_token *token, CK_OBJECT_HANDLE ke
 {
 	static const CK_ATTRIBUTE_TYPE of_both[] = { CKA_CLASS, CKA_KEY_TYPE, CKA_SIGN, CKA_DECRYPT, CKA_UNWRAP, CKA_DERIVE, CKA_ALLOWED_MECHANISMS };
 	static const CK_ATTRIBUTE_TYPE of_private[] = { CKA_SIGN_RECOVER, CKA_ALWAYS_AUTHENTICATE }, of_secret[] = { CKA_VERIFY, CKA_ENCRYPT, CKA_WRAP };
+	static const CK_ATTRIBUTE_TYPE of_post_quantum[] = { CKA_PARAMETER_SET, CKA_DECAPSULATE, CKA_ALWAYS_AUTHENTICATE };
 	uint64_t size = attribute_list_ulong(&token->key, CKA_VALUE_LEN, 0);
 	CK_RV rv = neighbours_read(&token->session, key, KEY_TEMPLATE(of_both), out);
 	if (rv != CKR_OK)
 		return rv;
+	if (key_type_of(out)->layout == KEY_LAYOUT_PARAMETER_SET)
+		return neighbours_read(&token->session, key, KEY_TEMPLATE(of_post_quantum), out);
 	if (attribute_list_ulong(out, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY)
 		return neighbours_read(&token->session, key, KEY_TEMPLATE(of_private), out);
 	if (size && key_type_of(out)->layout == KEY_LAYOUT_SIZED_SECRET && attribute_list_set_ulong(out, CKA_VALUE_LEN, size) != ERR_OK)
@@ -162,27 +164,29 @@ static CK_RV read_template(const struct source_token *token, CK_OBJECT_HANDLE ke
 
 /* ---- the key's public key and certificates */
 
-/* The public key or certificate that shares the key's id, or without one its label. *out stays NULL unless they all agree. */
-static CK_RV find_partner(const struct source_token *token, EVP_PKEY **out)
+/* Describes the public key or certificate that shares the key's id, or without one its label. `out` stays empty unless they all agree. */
+static CK_RV find_partner(const struct source_token *token, struct attribute_list *out)
 {
 	CK_ATTRIBUTE_TYPE link = attribute_list_get(&token->key, CKA_ID) ? CKA_ID : CKA_LABEL;
 	struct bytes value = neighbours_get_value(&token->key, link);
 	struct neighbours *found = calloc(1, sizeof *found);
 	CK_RV rv = found ? neighbours_search(found, &token->session, &(CK_ATTRIBUTE){ link, (void *)value.data, value.size }, 1, &(struct key_mark){ .is_known = false })
 	                 : CKR_HOST_MEMORY;
+	struct key_mark first = { .is_known = false };
 	bool agree = true;
 	for (size_t i = 0; rv == CKR_OK && i < found->count; i++) {
-		EVP_PKEY *key = public_key_decode(&found->attributes[i]);
-		agree &= !key || !*out || EVP_PKEY_eq(*out, key) == 1;
-		if (*out)
-			EVP_PKEY_free(key);
-		else
-			*out = key;
+		struct key_mark mark = neighbours_mark_key(&found->attributes[i]);
+		if (!mark.is_known || found->list[i].class == CKO_SECRET_KEY)
+			continue;
+		if (first.is_known) {
+			agree &= memcmp(first.hash, mark.hash, sizeof mark.hash) == 0;
+		} else {
+			first = mark;
+			agree = key_parts_describe_object(&found->attributes[i], "", out, NULL) == ERR_OK;
+		}
 	}
-	if (!agree) {
-		EVP_PKEY_free(*out);
-		*out = NULL;
-	}
+	if (!agree)
+		attribute_list_finish(out);
 	neighbours_destroy(found);
 	return rv;
 }
@@ -225,14 +229,13 @@ static enum err describe_key(struct source_token *token, const struct attribute_
 	import->mark = neighbours_mark_key(trial);
 	if (attribute_list_ulong(trial, CKA_CLASS, CKO_DATA) != CKO_PRIVATE_KEY)
 		return ERR_OK;
-	EVP_PKEY *key = public_key_decode(trial);
-	CK_RV rv = key ? CKR_OK : find_partner(token, &key);
+	CK_RV rv = import->mark.is_known ? CKR_OK : find_partner(token, &import->public_key);
 	if (rv == CKR_OK)
 		rv = read_chains(token);
 	enum err err = source_token_explain(rv, "does not show the key's public key or certificates", complaint);
-	if (err == ERR_OK && key)
-		err = import_set_public_key(import, key, complaint);
-	EVP_PKEY_free(key);
+	if (err == ERR_OK && import->mark.is_known)
+		err = key_parts_describe_object(trial, import->source, &import->public_key, complaint);
+	import->mark.is_known = key_parts_hash(&import->public_key, import->mark.hash);
 	return err;
 }
 

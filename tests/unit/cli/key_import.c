@@ -3,6 +3,7 @@
 #include "cli/key/import/chain.h"
 #include "cli/key/import/key_parts.h"
 #include "cli/key/import/placement.h"
+#include "cli/key/kind.h"
 #include "cli/key/public.h"
 #include "tests/check.h"
 #include <openssl/pkcs12.h>
@@ -255,13 +256,111 @@ static void certificate_of_another_key_is_not_selected(void)
 	struct key_file none = { .path = NULL };
 	struct chain chain;
 	EVP_PKEY *other = EVP_PKEY_Q_keygen(digest_context(), NULL, "EC", "P-256");
-	chain_select(other, &sample, &none, &chain);
+	struct attribute_list other_key = { 0 }, own_key = { 0 };
+	CHECK_EQUAL(key_parts_describe_public(other, "f", &other_key, &complaint), ERR_OK);
+	CHECK_EQUAL(key_parts_describe_public(sample.key, "f", &own_key, &complaint), ERR_OK);
+	chain_select(&other_key, &sample, &none, &chain);
 	CHECK_EQUAL(chain.count, 0);
 	CU_ASSERT_FALSE(chain_fits_file(&chain, &sample));
-	chain_select(sample.key, &none, &sample, &chain);
+	chain_select(&own_key, &none, &sample, &chain);
 	CHECK_EQUAL(chain.count, 1);
 	CU_ASSERT_TRUE(chain_fits_file(&chain, &sample));
+	attribute_list_finish(&other_key);
+	attribute_list_finish(&own_key);
 	EVP_PKEY_free(other);
+}
+
+/* ---- post-quantum keys; these cases pass with and without the algorithms in OpenSSL */
+
+static void read_post_quantum_key(const char *path, struct attribute_list *key, struct key_secrets *secrets)
+{
+	key_file_finish(&file);
+	file = (struct key_file){ .path = path };
+	enum err err = key_file_read(&file, &complaint);
+	CU_ASSERT_STRING_EQUAL_FATAL(err == ERR_OK ? "" : complaint.text, "");
+	err = file.key ? key_parts_describe_private(file.key, "f", key, secrets, &complaint) : key_parts_describe_value(&file.value, key, secrets, &complaint);
+	CU_ASSERT_EQUAL_FATAL(err, ERR_OK);
+}
+
+/* OpenSSL made the files from the seed 00 01 02 and so on. `end` is the last two bytes of the first secret. */
+static void each_pkcs8_form_gives_its_secrets(void)
+{
+	static const struct {
+		const char *path, *name;
+		CK_ATTRIBUTE_TYPE use, type;
+		size_t size;
+		unsigned end;
+	} cases[] = {
+		{ CORPUS "ml-dsa-seed", "ML-DSA-44", CKA_SIGN, CKA_SEED, 32, 0x1e1f },
+		{ CORPUS "ml-kem-expanded", "ML-KEM-512", CKA_DECAPSULATE, CKA_VALUE, 1632, 0x3e3f },
+		{ CORPUS "ml-kem-both", "ML-KEM-512", CKA_DECAPSULATE, CKA_SEED, 64, 0x3e3f },
+		{ CORPUS "slh-dsa", "SLH-DSA-SHA2-128f", CKA_SIGN, CKA_VALUE, 64, 0xe1b5 },
+	};
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		struct attribute_list key = { 0 };
+		struct key_secrets secrets;
+		read_post_quantum_key(cases[i].path, &key, &secrets);
+		const uint8_t *value = secrets.list[0].pValue;
+		CU_ASSERT_STRING_EQUAL(parameter_set_of(&key)->name, cases[i].name);
+		CU_ASSERT_TRUE(attribute_list_bool(&key, cases[i].use, false));
+		CHECK_EQUAL(secrets.list[0].type, cases[i].type);
+		CHECK_EQUAL(secrets.list[0].ulValueLen, cases[i].size);
+		CHECK_EQUAL(value[cases[i].size - 2] << 8 | value[cases[i].size - 1], cases[i].end);
+		attribute_list_finish(&key);
+		secret_destroy(secrets.memory);
+	}
+}
+
+static void private_value_of_another_size_is_refused(void)
+{
+	const uint8_t seed[2 + 32 + 1] = { 0x80, 32 };
+	for (size_t size = 0; size <= sizeof seed; size++) {
+		struct private_value value;
+		CHECK_EQUAL(private_value_parse(parameter_set_find_name("ML-DSA-44"), (struct bytes){ seed, size }, &value), size == 2 + 32);
+		private_value_finish(&value);
+	}
+}
+
+/* The file has a certificate, then its public key as OpenSSL 3.5 prints it. */
+static void ml_dsa_certificate_gives_the_public_key_of_openssl(void)
+{
+	struct key_file certificate = { .path = CORPUS "ml-dsa-certificate" }, none = { .path = NULL };
+	struct attribute_list key = { 0 };
+	struct buf expected, text;
+	struct chain chain;
+	buf_init(&expected, KEY_FILE_SIZE_MAX);
+	buf_init(&text, PUBLIC_KEY_TEXT_SIZE_MAX);
+	CU_ASSERT_EQUAL_FATAL(file_read(certificate.path, &expected), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(key_file_read(&certificate, &complaint), ERR_OK);
+	CHECK_EQUAL(key_parts_describe_certificate(certificate.certificates[0], "f", &key, &complaint), ERR_OK);
+	CHECK_EQUAL(public_key_write_pem(&key, &text, &complaint), ERR_OK);
+	buf_add_u8(&expected, 0);
+	buf_add_u8(&text, 0);
+	CU_ASSERT_STRING_EQUAL(text.data, strstr((const char *)expected.data, "-----BEGIN PUBLIC KEY"));
+	CHECK_EQUAL(public_key_write_ssh(&key, &text, &complaint), ERR_CONFIG);
+	chain_select(&key, &certificate, &none, &chain);
+	CHECK_EQUAL(chain.count, 1);
+	chain_select(&key, &sample, &none, &chain);
+	CHECK_EQUAL(chain.count, 0);
+	buf_finish(&expected);
+	buf_finish(&text);
+	attribute_list_finish(&key);
+	key_file_finish(&certificate);
+}
+
+static void each_parameter_set_is_a_type_to_create(void)
+{
+	size_t count;
+	struct key_kind kind;
+	const struct parameter_set *sets = parameter_sets_all(&count);
+	for (size_t i = 0; i < count; i++) {
+		CHECK_EQUAL(key_kind_find(sets[i].name, &kind, &complaint), ERR_OK);
+		CHECK_EQUAL(kind.type, sets[i].key_type);
+		CHECK_EQUAL(kind.size, sets[i].value);
+	}
+	CHECK_EQUAL(key_kind_find("ml-dsa", &kind, &complaint), ERR_CONFIG);
+	CHECK_COMPLAINT("ed448, ml-dsa-44, ");
+	CHECK_COMPLAINT(", slh-dsa-shake-256f");
 }
 
 /* ---- names */
@@ -302,4 +401,5 @@ TESTS_WITH("cli key import", set_up, tear_down, SAY(pem_is_read_however_it_was_s
            SAY(pkcs12_opens_with_old_ciphers_and_any_password), SAY(label_chooses_among_the_keys_of_pkcs12),
            SAY(costly_derivation_is_refused_in_pkcs8), SAY(costly_derivation_is_refused_in_each_part_of_pkcs12),
            SAY(openssh_key_gives_the_public_line_of_ssh_keygen), SAY(certificate_of_another_key_is_not_selected), SAY(new_key_takes_no_name_that_is_in_use),
-           SAY(key_in_the_slot_keeps_its_name))
+           SAY(key_in_the_slot_keeps_its_name), SAY(each_pkcs8_form_gives_its_secrets), SAY(private_value_of_another_size_is_refused),
+           SAY(ml_dsa_certificate_gives_the_public_key_of_openssl), SAY(each_parameter_set_is_a_type_to_create))
