@@ -21,6 +21,10 @@ uint64_t leader_route_classify(const Craton__Request *request)
 		return combine_kind(request, request->unwrap_key->mechanism);
 	case BODY(DERIVE_KEY):
 		return combine_kind(request, request->derive_key->mechanism);
+	case BODY(ENCAPSULATE_KEY):
+		return combine_kind(request, request->encapsulate_key->mechanism);
+	case BODY(DECAPSULATE_KEY):
+		return combine_kind(request, request->decapsulate_key->mechanism);
 	default:
 		return 0;
 	}

@@ -1,15 +1,15 @@
-/* General-purpose functions (PKCS#11 2.40, 5.4; 3.0, 5.4), function lists and interfaces. The lists of both versions point to
+/* General-purpose functions (PKCS#11 2.40, 5.4; 3.0, 5.4), function lists and interfaces. The lists of all versions point to
  * the same functions. */
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/gate.h"
 #include "pkcs11/session/text.h"
 #include <string.h>
 
-/* All functions except C_GetInfo, which differs between the lists: it returns the version of its list. */
+/* All functions except C_GetInfo and C_OpenSession, which differ between the lists. */
 #define FUNCTIONS_OF_2_40(EACH) \
 	EACH(C_Initialize) EACH(C_Finalize) EACH(C_GetFunctionList) EACH(C_GetSlotList) EACH(C_GetSlotInfo) \
 	EACH(C_GetTokenInfo) EACH(C_GetMechanismList) EACH(C_GetMechanismInfo) EACH(C_InitToken) \
-	EACH(C_InitPIN) EACH(C_SetPIN) EACH(C_OpenSession) EACH(C_CloseSession) EACH(C_CloseAllSessions) \
+	EACH(C_InitPIN) EACH(C_SetPIN) EACH(C_CloseSession) EACH(C_CloseAllSessions) \
 	EACH(C_GetSessionInfo) EACH(C_GetOperationState) EACH(C_SetOperationState) EACH(C_Login) EACH(C_Logout) \
 	EACH(C_CreateObject) EACH(C_CopyObject) EACH(C_DestroyObject) EACH(C_GetObjectSize) \
 	EACH(C_GetAttributeValue) EACH(C_SetAttributeValue) EACH(C_FindObjectsInit) EACH(C_FindObjects) \
@@ -30,6 +30,11 @@
 	EACH(C_MessageDecryptFinal) EACH(C_MessageSignInit) EACH(C_SignMessage) EACH(C_SignMessageBegin) \
 	EACH(C_SignMessageNext) EACH(C_MessageSignFinal) EACH(C_MessageVerifyInit) EACH(C_VerifyMessage) \
 	EACH(C_VerifyMessageBegin) EACH(C_VerifyMessageNext) EACH(C_MessageVerifyFinal)
+#define FUNCTIONS_OF_3_2(EACH) \
+	EACH(C_EncapsulateKey) EACH(C_DecapsulateKey) EACH(C_VerifySignatureInit) EACH(C_VerifySignature) \
+	EACH(C_VerifySignatureUpdate) EACH(C_VerifySignatureFinal) EACH(C_GetSessionValidationFlags) \
+	EACH(C_AsyncComplete) EACH(C_AsyncGetID) EACH(C_AsyncJoin) EACH(C_WrapKeyAuthenticated) \
+	EACH(C_UnwrapKeyAuthenticated)
 #define ENTRY(name) .name = name,
 
 static CK_RV get_info(CK_INFO *info, CK_VERSION version)
@@ -57,11 +62,33 @@ static CK_RV get_info_3_0(CK_INFO_PTR info)
 	return get_info(info, (CK_VERSION){ 3, 0 });
 }
 
+static CK_RV get_info_3_2(CK_INFO_PTR info)
+{
+	return get_info(info, (CK_VERSION){ 3, 2 });
+}
+
+/* The earlier versions do not define CKF_ASYNC_SESSION, so their C_OpenSession ignores that bit. */
+static CK_RV open_session_3_2(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify, CK_SESSION_HANDLE_PTR session)
+{
+	struct library *library;
+	if (!(flags & CKF_ASYNC_SESSION))
+		return C_OpenSession(slot, flags, application, notify, session);
+	CK_RV rv = gate_enter(&library);
+	if (rv != CKR_OK)
+		return rv;
+	gate_leave();
+	return CKR_SESSION_ASYNC_NOT_SUPPORTED;
+}
+
 static CK_FUNCTION_LIST functions = {
-	.version = { 2, 40 }, .C_GetInfo = C_GetInfo, FUNCTIONS_OF_2_40(ENTRY)
+	.version = { 2, 40 }, .C_GetInfo = C_GetInfo, .C_OpenSession = C_OpenSession, FUNCTIONS_OF_2_40(ENTRY)
 };
 static CK_FUNCTION_LIST_3_0 functions_3_0 = {
-	.version = { 3, 0 }, .C_GetInfo = get_info_3_0, FUNCTIONS_OF_2_40(ENTRY) FUNCTIONS_OF_3_0(ENTRY)
+	.version = { 3, 0 }, .C_GetInfo = get_info_3_0, .C_OpenSession = C_OpenSession, FUNCTIONS_OF_2_40(ENTRY) FUNCTIONS_OF_3_0(ENTRY)
+};
+static CK_FUNCTION_LIST_3_2 functions_3_2 = {
+	.version = { 3, 2 }, .C_GetInfo = get_info_3_2, .C_OpenSession = open_session_3_2,
+	FUNCTIONS_OF_2_40(ENTRY) FUNCTIONS_OF_3_0(ENTRY) FUNCTIONS_OF_3_2(ENTRY)
 };
 
 CK_RV C_GetFunctionList(CK_FUNCTION_LIST_PTR_PTR list)
@@ -72,11 +99,12 @@ CK_RV C_GetFunctionList(CK_FUNCTION_LIST_PTR_PTR list)
 	return CKR_OK;
 }
 
-/* The first interface is the default. Neither has CKF_INTERFACE_FORK_SAFE, which means that "when the application forks, each
+/* The first interface is the default. None has CKF_INTERFACE_FORK_SAFE, which means that "when the application forks, each
  * process will get its own copy of all session objects, session states, login states": here a child process has to call
  * C_Initialize, and starts without sessions and logged out. */
 static char interface_name[] = "PKCS 11";
 static CK_INTERFACE interfaces[] = {
+	{ interface_name, &functions_3_2, 0 },
 	{ interface_name, &functions_3_0, 0 },
 	{ interface_name, &functions, 0 },
 };

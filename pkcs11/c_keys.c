@@ -1,9 +1,11 @@
-/* Key management (PKCS#11 2.40, 5.14). One round trip generates a key or key pair on a member; token objects
+/* Key management (PKCS#11 2.40, 5.14; 3.2, 5.18), except wrapping (c_wrap.c). One round trip generates a key or key pair on a member; token objects
  * are then stored for all members. */
+#include "pkcs11/operation/operation.h"
+#include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/objects.h"
-#include "base/secret.h"
-#include <stdlib.h>
+#include "wire/encoding/canonical.h"
+#include "wire/encoding/parameter_set.h"
 #include <string.h>
 
 static CK_RV send_generate_key(struct session *session, Craton__Mechanism *mechanism, const struct attribute_list *wanted,
@@ -104,112 +106,10 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK
 	return session_leave(session, rv);
 }
 
-/* ---- wrapping. Only a token can tell how long the wrapped key is. So a length query wraps the key, and the session keeps the
- * reply for the next call. */
-
-struct wrap_request {
-	struct mechanism_argument mechanism;
-	struct object *wrapping_key, *key;
-	uint8_t digest[SHA256_SIZE];      /* of mechanism and keys: tells whether the next call is the same */
-};
-
-static CK_RV digest_wrap_request(struct wrap_request *wrapping)
-{
-	size_t size = craton__mechanism__get_packed_size(wrapping->mechanism.wire);
-	uint8_t *packed = malloc(size + 1);
-	if (!packed)
-		return CKR_HOST_MEMORY;
-	craton__mechanism__pack(wrapping->mechanism.wire, packed);
-	struct bytes parts[] = { { wrapping->wrapping_key->id.bytes, ID_SIZE }, { wrapping->key->id.bytes, ID_SIZE }, { packed, size } };
-	sha256(parts, sizeof parts / sizeof *parts, wrapping->digest);
-	free(packed);
-	return CKR_OK;
-}
-
-static CK_RV read_wrap_request(struct session *session, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping_key,
-                               CK_OBJECT_HANDLE key, struct wrap_request *out)
-{
-	CK_RV rv = mechanism_argument_read(session, mechanism, CKF_WRAP, &out->mechanism);
-	if (rv == CKR_OK && !(out->wrapping_key = session_object(session, wrapping_key)))
-		rv = CKR_WRAPPING_KEY_HANDLE_INVALID;
-	if (rv == CKR_OK && !(out->key = session_object(session, key)))
-		rv = CKR_KEY_HANDLE_INVALID;
-	return rv == CKR_OK ? digest_wrap_request(out) : rv;
-}
-
-static CK_RV send_wrap_key(struct session *session, const struct wrap_request *wrapping, Craton__Reply **reply)
-{
-	struct request request = REQUEST_INIT;
-	Craton__WrapKey body = CRATON__WRAP_KEY__INIT;
-	Craton__ObjectRef wrapping_ref, key_ref;
-	object_ref_init(wrapping->wrapping_key, &wrapping_ref);
-	request_set_object(&request, wrapping->key, &key_ref);
-	body.wrapping_key = &wrapping_ref;
-	body.mechanism = wrapping->mechanism.wire;
-	body.key = &key_ref;
-	request.message.body_case = CRATON__REQUEST__BODY_WRAP_KEY;
-	request.message.wrap_key = &body;
-	return rv_for_key(request_send(session->library, &request, CRATON__REPLY__BODY_CRYPT, reply));
-}
-
-static Craton__Reply *take_kept_reply(struct session *session, const struct wrap_request *wrapping)
-{
-	const Craton__Reply *kept = session->kept.reply;
-	bool is_good = session_has_reply(session) && kept->body_case == CRATON__REPLY__BODY_CRYPT &&
-	               memcmp(session->kept.request_digest, wrapping->digest, sizeof wrapping->digest) == 0;
-	return session_take_reply(session, is_good);
-}
-
-static void keep_reply(struct session *session, const struct wrap_request *wrapping, Craton__Reply *reply)
-{
-	memcpy(session->kept.request_digest, wrapping->digest, sizeof session->kept.request_digest);
-	session_keep_reply(session, NULL, reply);
-}
-
-/* PKCS#11 5.2: a NULL output buffer is a length query; one that is too small gives CKR_BUFFER_TOO_SMALL and the length. */
-static CK_RV wrap_key(struct session *session, const CK_MECHANISM *mechanism, const struct wrap_request *wrapping, CK_BYTE_PTR out,
-                      CK_ULONG_PTR size)
-{
-	Craton__Reply *reply = take_kept_reply(session, wrapping);
-	CK_RV rv = reply ? CKR_OK : send_wrap_key(session, wrapping, &reply);
-	if (rv != CKR_OK)
-		return rv;
-	const Craton__CryptReply *wrapped = reply->crypt;
-	bool fits = out && *size >= wrapped->data.len;
-	*size = wrapped->data.len;
-	if (!fits) {
-		keep_reply(session, wrapping, reply);
-		return out ? CKR_BUFFER_TOO_SMALL : CKR_OK;
-	}
-	struct iv_place iv = mechanism_iv(mechanism);
-	rv = iv_place_fill(&iv, &wrapped->iv);
-	if (rv == CKR_OK && wrapped->data.len)
-		memcpy(out, wrapped->data.data, wrapped->data.len);
-	reply_free(reply);
-	return rv;
-}
-
-CK_RV C_WrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key,
-                CK_BYTE_PTR wrapped, CK_ULONG_PTR size)
-{
-	struct session *session;
-	struct wrap_request wrapping = { .key = NULL };
-	CK_RV rv = session_enter_with_reply(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	rv = size ? read_wrap_request(session, mechanism, wrapping_key, key, &wrapping) : CKR_ARGUMENTS_BAD;
-	if (rv == CKR_OK)
-		rv = wrap_key(session, mechanism, &wrapping, wrapped, size);
-	mechanism_argument_finish(&wrapping.mechanism);
-	object_release(wrapping.wrapping_key);
-	object_release(wrapping.key);
-	return session_leave(session, rv);
-}
-
 /* ---- deriving and unwrapping. One round trip makes the new key on a member, and stores it for all members unless it is a
  * session object. */
 
-/* A key to be made, and its source: the base key or the unwrapping key. */
+/* A key to be made, and its source: the base key, the unwrapping key, or a key of a KEM. */
 struct new_key_request {
 	struct mechanism_argument mechanism;
 	struct attribute_list wanted;
@@ -314,6 +214,125 @@ CK_RV C_UnwrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJEC
 	rv = read_new_key_request(session, mechanism, CKF_UNWRAP, unwrapping_key, template_, count, &new_key);
 	if (rv == CKR_OK)
 		rv = unwrap_key(session, &new_key, (struct bytes){ wrapped, size }, key);
+	finish_new_key_request(&new_key);
+	return session_leave(session, rv_for_unwrapping_key(rv));
+}
+
+/* ---- encapsulating and decapsulating */
+
+/* The brief from a node of 0.2.0 or earlier lacks CKA_PARAMETER_SET. */
+static CK_RV request_parameter_set(struct session *session, struct object *key, const struct parameter_set **set)
+{
+	Craton__Reply *reply;
+	uint64_t types[] = { CKA_PARAMETER_SET };
+	CK_RV rv = session_read_attributes(session, key, types, 1, &reply);
+	if (rv != CKR_OK)
+		return rv_for_key(rv);
+	const Craton__AttributeAnswer *answer = reply->attributes->n_list == 1 ? reply->attributes->list[0] : NULL;
+	bool is_read = answer && answer->rv == CKR_OK && answer->value.len == CANONICAL_ULONG_SIZE;
+	*set = is_read ? parameter_set_find(CKK_ML_KEM, canonical_get(answer->value.data)) : NULL;
+	reply_free(reply);
+	return CKR_OK;
+}
+
+static CK_RV find_ciphertext_size(struct session *session, struct object *public_key, size_t *size)
+{
+	const struct parameter_set *set = parameter_set_of(&public_key->attributes);
+	CK_RV rv = set ? CKR_OK : request_parameter_set(session, public_key, &set);
+	if (rv != CKR_OK)
+		return rv;
+	*size = set ? set->ciphertext_size : 0;
+	return set ? CKR_OK : CKR_PARAMETER_SET_NOT_SUPPORTED;
+}
+
+static CK_RV send_encapsulate_key(struct session *session, const struct new_key_request *new_key, CK_BYTE_PTR ciphertext, size_t size,
+                                  CK_OBJECT_HANDLE *key)
+{
+	struct request request = REQUEST_INIT;
+	Craton__EncapsulateKey body = CRATON__ENCAPSULATE_KEY__INIT;
+	Craton__ObjectRef ref;
+	Craton__Reply *reply;
+	request_set_object(&request, new_key->source, &ref);
+	body.public_key = &ref;
+	body.mechanism = new_key->mechanism.wire;
+	body.attributes = new_key->wanted.items;
+	body.n_attributes = new_key->wanted.count;
+	request.message.body_case = CRATON__REQUEST__BODY_ENCAPSULATE_KEY;
+	request.message.encapsulate_key = &body;
+	CK_RV rv = session_create_objects(session, &request, &reply);
+	if (rv == CKR_OK)
+		rv = reply->created->ciphertext.len == size ? session_take_object(session, reply, ANY_CLASS, key) : failure_reject_length();
+	if (rv == CKR_OK)
+		memcpy(ciphertext, reply->created->ciphertext.data, size);
+	reply_free(reply);
+	return rv_for_key(rv);
+}
+
+/* The length follows from the public key, so a length query and CKR_BUFFER_TOO_SMALL create no key. */
+static CK_RV encapsulate_key(struct session *session, const struct new_key_request *new_key, CK_BYTE_PTR ciphertext, CK_ULONG_PTR size,
+                             CK_OBJECT_HANDLE *key)
+{
+	size_t needed = 0;
+	CK_RV rv = operation_check_key(session, CKA_ENCAPSULATE, (CK_MECHANISM_TYPE)new_key->mechanism.wire->type, new_key->source);
+	if (rv == CKR_OK)
+		rv = find_ciphertext_size(session, new_key->source, &needed);
+	if (rv != CKR_OK)
+		return rv;
+	bool fits = ciphertext && *size >= needed;
+	*size = needed;
+	if (!fits)
+		return ciphertext ? CKR_BUFFER_TOO_SMALL : CKR_OK;
+	return send_encapsulate_key(session, new_key, ciphertext, needed, key);
+}
+
+CK_RV C_EncapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE public_key, CK_ATTRIBUTE_PTR template_, CK_ULONG count,
+                       CK_BYTE_PTR ciphertext, CK_ULONG_PTR size, CK_OBJECT_HANDLE_PTR key)
+{
+	struct session *session;
+	struct new_key_request new_key;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	if (!size || (ciphertext && !key))
+		return session_leave(session, CKR_ARGUMENTS_BAD);
+	rv = read_new_key_request(session, mechanism, CKF_ENCAPSULATE, public_key, template_, count, &new_key);
+	if (rv == CKR_OK)
+		rv = encapsulate_key(session, &new_key, ciphertext, size, key);
+	finish_new_key_request(&new_key);
+	return session_leave(session, rv);
+}
+
+static CK_RV decapsulate_key(struct session *session, const struct new_key_request *new_key, struct bytes ciphertext, CK_OBJECT_HANDLE *key)
+{
+	struct request request = REQUEST_INIT;
+	Craton__DecapsulateKey body = CRATON__DECAPSULATE_KEY__INIT;
+	Craton__ObjectRef ref;
+	if (ciphertext.size > PARAMETER_SET_CIPHERTEXT_SIZE_MAX)
+		return CKR_WRAPPED_KEY_LEN_RANGE;
+	body.private_key = request.object = &ref;
+	body.mechanism = new_key->mechanism.wire;
+	body.ciphertext = (ProtobufCBinaryData){ ciphertext.size, (uint8_t *)(uintptr_t)ciphertext.data }; /* read only */
+	body.attributes = new_key->wanted.items;
+	body.n_attributes = new_key->wanted.count;
+	request.message.body_case = CRATON__REQUEST__BODY_DECAPSULATE_KEY;
+	request.message.decapsulate_key = &body;
+	return send_new_key_request(session, &request, new_key, key);
+}
+
+/* The standard gives this function the return codes of C_UnwrapKey. */
+CK_RV C_DecapsulateKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE private_key, CK_ATTRIBUTE_PTR template_, CK_ULONG count,
+                       CK_BYTE_PTR ciphertext, CK_ULONG size, CK_OBJECT_HANDLE_PTR key)
+{
+	struct session *session;
+	struct new_key_request new_key;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	if (!key || !ciphertext || check_bytes(ciphertext, size) != CKR_OK)
+		return session_leave(session, CKR_ARGUMENTS_BAD);
+	rv = read_new_key_request(session, mechanism, CKF_DECAPSULATE, private_key, template_, count, &new_key);
+	if (rv == CKR_OK)
+		rv = decapsulate_key(session, &new_key, (struct bytes){ ciphertext, size }, key);
 	finish_new_key_request(&new_key);
 	return session_leave(session, rv_for_unwrapping_key(rv));
 }

@@ -96,6 +96,47 @@ CK_RV C_SessionCancel(CK_SESSION_HANDLE handle, CK_FLAGS flags)
 	return session_leave(session, CKR_OK);
 }
 
+/* ---- added by 3.2: validation flags and asynchronous calls */
+
+/* The slot has no validation object (CKO_VALIDATION), so no flag is ever set. */
+CK_RV C_GetSessionValidationFlags(CK_SESSION_HANDLE handle, CK_SESSION_VALIDATION_FLAGS_TYPE type, CK_FLAGS *flags)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	if (!flags || type != CKS_LAST_VALIDATION_OK)
+		return session_leave(session, CKR_ARGUMENTS_BAD);
+	*flags = 0;
+	return session_leave(session, CKR_OK);
+}
+
+/* The token lacks CKF_ASYNC_SESSION_SUPPORTED: no call returns CKR_PENDING. */
+static CK_RV refuse_async(CK_SESSION_HANDLE handle)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	return rv == CKR_OK ? session_leave(session, CKR_FUNCTION_NOT_SUPPORTED) : rv;
+}
+
+CK_RV C_AsyncComplete(CK_SESSION_HANDLE handle, CK_UTF8CHAR_PTR function, CK_ASYNC_DATA_PTR result)
+{
+	(void)function, (void)result;
+	return refuse_async(handle);
+}
+
+CK_RV C_AsyncGetID(CK_SESSION_HANDLE handle, CK_UTF8CHAR_PTR function, CK_ULONG_PTR id)
+{
+	(void)function, (void)id;
+	return refuse_async(handle);
+}
+
+CK_RV C_AsyncJoin(CK_SESSION_HANDLE handle, CK_UTF8CHAR_PTR function, CK_ULONG id, CK_BYTE_PTR data, CK_ULONG data_size)
+{
+	(void)function, (void)id, (void)data, (void)data_size;
+	return refuse_async(handle);
+}
+
 /* ---- saved operations */
 
 CK_RV C_GetOperationState(CK_SESSION_HANDLE handle, CK_BYTE_PTR state, CK_ULONG_PTR size)

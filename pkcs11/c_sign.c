@@ -1,4 +1,4 @@
-/* Signing and verifying signatures and MACs (PKCS#11 2.40, 5.11 and 5.13). */
+/* Signing and verifying signatures and MACs (PKCS#11 2.40, 5.11 and 5.13; 3.2, 5.15). */
 #include "pkcs11/operation/operation.h"
 #include "pkcs11/session/request.h"
 
@@ -97,13 +97,36 @@ CK_RV C_VerifyInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJE
 	return session_leave(session, operation_begin(session, CRATON__CRYPT_KIND__VERIFY, mechanism, key));
 }
 
-/* "A call to C_Verify always terminates the active verification operation." */
-static CK_RV verify_signature(struct session *session, struct bytes data, struct bytes signature, bool is_final)
+/* A session has one verification. The functions of C_VerifyInit and of C_VerifySignatureInit leave each other's operation as it is. */
+static CK_RV enter_verification(struct session *session, bool has_signature, struct operation **operation)
 {
-	struct operation *operation;
-	CK_RV rv = operation_enter(session, CRATON__CRYPT_KIND__VERIFY, false, &operation);
+	const struct operation *active = operation_find(session, CRATON__CRYPT_KIND__VERIFY);
+	if (active && (active->signature != NULL) != has_signature)
+		return CKR_OPERATION_NOT_INITIALIZED;
+	return operation_enter(session, CRATON__CRYPT_KIND__VERIFY, false, operation);
+}
+
+static CK_RV update_verification(CK_SESSION_HANDLE handle, bool has_signature, struct bytes part)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
+	struct operation *operation;
+	rv = enter_verification(session, has_signature, &operation);
+	if (rv == CKR_OK)
+		rv = operation_add_part(session, operation, part);
+	return session_leave(session, rv);
+}
+
+/* "A call to C_Verify always terminates the active verification operation." `given` NULL: the operation has the signature. */
+static CK_RV verify_signature(struct session *session, struct bytes data, const struct bytes *given, bool is_final)
+{
+	struct operation *operation;
+	CK_RV rv = enter_verification(session, !given, &operation);
+	if (rv != CKR_OK)
+		return rv;
+	struct bytes signature = given ? *given : (struct bytes){ operation->signature, operation->signature_size };
 	if (operation->has_parts && !is_final)
 		return operation_end_with(operation, CKR_OPERATION_NOT_INITIALIZED);
 	if (check_bytes(data.data, data.size) != CKR_OK || check_bytes(signature.data, signature.size) != CKR_OK)
@@ -119,21 +142,13 @@ CK_RV C_Verify(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, C
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = verify_signature(session, (struct bytes){ data, data_size }, (struct bytes){ signature, signature_size }, false);
+	rv = verify_signature(session, (struct bytes){ data, data_size }, &(struct bytes){ signature, signature_size }, false);
 	return session_leave(session, rv);
 }
 
 CK_RV C_VerifyUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	struct operation *operation;
-	rv = operation_enter(session, CRATON__CRYPT_KIND__VERIFY, false, &operation);
-	if (rv == CKR_OK)
-		rv = operation_add_part(session, operation, (struct bytes){ part, part_size });
-	return session_leave(session, rv);
+	return update_verification(handle, false, (struct bytes){ part, part_size });
 }
 
 CK_RV C_VerifyFinal(CK_SESSION_HANDLE handle, CK_BYTE_PTR signature, CK_ULONG signature_size)
@@ -142,8 +157,52 @@ CK_RV C_VerifyFinal(CK_SESSION_HANDLE handle, CK_BYTE_PTR signature, CK_ULONG si
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = verify_signature(session, (struct bytes){ NULL, 0 }, (struct bytes){ signature, signature_size }, true);
+	rv = verify_signature(session, (struct bytes){ NULL, 0 }, &(struct bytes){ signature, signature_size }, true);
 	return session_leave(session, rv);
+}
+
+/* ---- verifying with the signature before the data. The library keeps the signature, so members and tokens need not know these functions. */
+
+static CK_RV begin_with_signature(struct session *session, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key, struct bytes signature)
+{
+	CK_RV rv = operation_begin(session, CRATON__CRYPT_KIND__VERIFY, mechanism, key);
+	if (rv != CKR_OK || !mechanism)
+		return rv;
+	struct operation *operation = operation_find(session, CRATON__CRYPT_KIND__VERIFY);
+	rv = operation_keep_signature(operation, signature);
+	return rv == CKR_OK ? CKR_OK : operation_end_with(operation, rv);
+}
+
+CK_RV C_VerifySignatureInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key, CK_BYTE_PTR signature, CK_ULONG signature_size)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	return session_leave(session, begin_with_signature(session, mechanism, key, (struct bytes){ signature, signature_size }));
+}
+
+CK_RV C_VerifySignature(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	return session_leave(session, verify_signature(session, (struct bytes){ data, data_size }, NULL, false));
+}
+
+CK_RV C_VerifySignatureUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size)
+{
+	return update_verification(handle, true, (struct bytes){ part, part_size });
+}
+
+CK_RV C_VerifySignatureFinal(CK_SESSION_HANDLE handle)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	return session_leave(session, verify_signature(session, (struct bytes){ NULL, 0 }, NULL, true));
 }
 
 /* ---- verifying with data recovery: the output is the signed data */

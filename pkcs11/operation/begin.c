@@ -57,15 +57,15 @@ static bool is_allowed(const struct object *key, CK_MECHANISM_TYPE mechanism)
 	return false;
 }
 
-static CK_RV check_key(struct session *session, Craton__CryptKind kind, CK_MECHANISM_TYPE mechanism, struct object *key)
+CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission, CK_MECHANISM_TYPE mechanism, struct object *key)
 {
 	CK_KEY_TYPE type = (CK_KEY_TYPE)attribute_list_ulong(&key->attributes, CKA_KEY_TYPE, KEY_TYPE_NONE);
 	if (!is_key(key))
 		return CKR_KEY_HANDLE_INVALID;
 	if (!mechanism_takes_key_type(mechanism, type))
 		return CKR_KEY_TYPE_INCONSISTENT;
-	bool is_permitted = attribute_list_bool(&key->attributes, uses[kind].permission, false);
-	CK_RV rv = is_permitted ? CKR_OK : request_permission(session, key, uses[kind].permission);
+	bool is_permitted = attribute_list_bool(&key->attributes, permission, false);
+	CK_RV rv = is_permitted ? CKR_OK : request_permission(session, key, permission);
 	return rv == CKR_OK && !is_allowed(key, mechanism) ? CKR_MECHANISM_INVALID : rv;
 }
 
@@ -95,7 +95,7 @@ CK_RV operation_find_key(struct session *session, Craton__CryptKind kind, CK_MEC
 	if (rv == CKR_OK)
 		rv = find_key(session, handle, key);
 	if (rv == CKR_OK)
-		rv = check_key(session, kind, mechanism, *key);
+		rv = operation_check_key(session, uses[kind].permission, mechanism, *key);
 	if (rv != CKR_OK) {
 		object_release(*key);
 		*key = NULL;
@@ -104,11 +104,13 @@ CK_RV operation_find_key(struct session *session, Craton__CryptKind kind, CK_MEC
 }
 
 /* Mechanisms that sign, encrypt or wrap their input directly, without a hash. The standard defines them for single-part operations only, and no
- * token accepts parts. */
+ * token accepts parts. ML-DSA and SLH-DSA hash the message themselves, unless they are given its digest. */
 static bool is_one_part(const struct mechanism_facts *facts)
 {
 	if (!facts || facts->hash)
 		return false;
+	if (facts->key_type == CKK_ML_DSA || facts->key_type == CKK_SLH_DSA)
+		return facts->type == CKM_HASH_ML_DSA || facts->type == CKM_HASH_SLH_DSA;
 	const struct key_type *type = key_type_find(facts->key_type);
 	return facts->result == RESULT_WRAPPED || (type && key_type_is_pair(type));
 }

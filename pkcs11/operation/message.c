@@ -272,8 +272,8 @@ CK_RV message_make_iv(struct session *session, struct message_process *message, 
 	switch (parameter->generator) {
 	case CKG_NO_GENERATE: return CKR_OK;
 	case CKG_GENERATE: case CKG_GENERATE_RANDOM: rv = make_random_iv(session, parameter, made); break;
-	case CKG_GENERATE_COUNTER: rv = make_counter_iv(message, parameter, made); break;
-	case CKG_GENERATE_COUNTER_XOR: rv = make_counter_xor_iv(message, parameter, made); break;
+	case CKG_GENERATE_COUNTER: rv = message ? make_counter_iv(message, parameter, made) : rv; break;
+	case CKG_GENERATE_COUNTER_XOR: rv = message ? make_counter_xor_iv(message, parameter, made) : rv; break;
 	default: break;
 	}
 	for (size_t i = 0; rv == CKR_OK && i < parameter->iv_size; i++) {
@@ -285,12 +285,17 @@ CK_RV message_make_iv(struct session *session, struct message_process *message, 
 
 /* ---- a message as one operation */
 
+CK_GCM_PARAMS message_gcm_parameter(const struct message_parameter *parameter, struct bytes aad)
+{
+	return (CK_GCM_PARAMS){ .pIv = parameter->iv, .ulIvLen = parameter->iv_size, .ulIvBits = 8 * parameter->iv_size,
+		.pAAD = (CK_BYTE_PTR)(uintptr_t)aad.data /* read only */, .ulAADLen = aad.size, .ulTagBits = 8 * parameter->tag_size };
+}
+
 CK_RV message_mechanism(const struct message_process *message, const struct message_parameter *parameter, struct bytes aad,
                         size_t data_size, Craton__Mechanism **out)
 {
 	CK_BYTE_PTR aad_data = (CK_BYTE_PTR)(uintptr_t)aad.data; /* read only */
-	CK_GCM_PARAMS gcm = { .pIv = parameter->iv, .ulIvLen = parameter->iv_size, .ulIvBits = 8 * parameter->iv_size, .pAAD = aad_data,
-		.ulAADLen = aad.size, .ulTagBits = 8 * parameter->tag_size };
+	CK_GCM_PARAMS gcm = message_gcm_parameter(parameter, aad);
 	CK_CCM_PARAMS ccm = { .ulDataLen = data_size, .pNonce = parameter->iv, .ulNonceLen = parameter->iv_size, .pAAD = aad_data,
 		.ulAADLen = aad.size, .ulMACLen = parameter->tag_size };
 	CK_SALSA20_CHACHA20_POLY1305_PARAMS chacha = { .pNonce = parameter->iv, .ulNonceBits = parameter->iv_size, .pAAD = aad_data,

@@ -67,8 +67,11 @@ CK_RV message_parameter_read(CK_MECHANISM_TYPE type, const void *parameter, CK_U
 CK_RV message_parameter_check(const CK_MECHANISM *mechanism);
 
 /* Generates the IV as parameter->generator says and writes it to the application's IV buffer. CKR_MECHANISM_PARAM_INVALID: unknown generator, or
- * too few bits for a random IV. CKR_TOKEN_RESOURCE_EXCEEDED: the counter has no value left. */
+ * too few bits for a random IV. CKR_TOKEN_RESOURCE_EXCEEDED: the counter has no value left. Without a process (`message` NULL) a counter
+ * would repeat, and counts as unknown. */
 CK_RV message_make_iv(struct session *session, struct message_process *message, const struct message_parameter *parameter);
+/* The parameter of single-part AES-GCM for the message. It points to the same IV buffer. */
+CK_GCM_PARAMS message_gcm_parameter(const struct message_parameter *parameter, struct bytes aad);
 /* Creates the mechanism that processes the message as one ordinary operation. `data_size`: length of the plaintext. */
 CK_RV message_mechanism(const struct message_process *message, const struct message_parameter *parameter, struct bytes aad,
                         size_t data_size, Craton__Mechanism **out);

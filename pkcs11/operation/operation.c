@@ -22,6 +22,7 @@ void operation_end(struct operation *operation)
 	if (operation->uses_parts)
 		parts_finish(&operation->parts);
 	secret_destroy(operation->pin);
+	free(operation->signature);
 	forget_result(operation);
 	secret_wipe(operation, sizeof *operation);
 }
@@ -194,6 +195,23 @@ CK_RV operation_finish(struct session *session, struct operation *operation, str
 		return deliver_result(operation, data, out, out_size);
 	operation_end(operation);
 	return rv;
+}
+
+#define SIGNATURE_SIZE_MAX (1u << 20) /* bytes */
+
+CK_RV operation_keep_signature(struct operation *operation, struct bytes signature)
+{
+	if (check_bytes(signature.data, signature.size) != CKR_OK)
+		return CKR_ARGUMENTS_BAD;
+	if (signature.size > SIGNATURE_SIZE_MAX)
+		return CKR_SIGNATURE_LEN_RANGE;
+	operation->signature = malloc(signature.size + 1); /* not NULL for an empty one either */
+	if (!operation->signature)
+		return CKR_HOST_MEMORY;
+	if (signature.size)
+		memcpy(operation->signature, signature.data, signature.size);
+	operation->signature_size = signature.size;
+	return CKR_OK;
 }
 
 #define ORDER_SIZE_MAX 66 /* bytes, for P-521 */

@@ -38,6 +38,8 @@ struct operation {
 	bool has_fixed_size;          /* the length of the result does not depend on the data */
 	struct result_size fixed_size;
 	struct iv_place iv;           /* the application's IV buffer, for tokens that generate the IV */
+	uint8_t *signature;           /* of C_VerifySignatureInit; NULL: another function began the operation */
+	size_t signature_size;
 	/* A result that did not fit into the output buffer, and the hash of the data that it belongs to. */
 	bool has_result;
 	struct buf result;
@@ -52,6 +54,8 @@ CK_RV operation_begin(struct session *session, Craton__CryptKind kind, const CK_
  * mechanism, and checks that the key permits the use. */
 CK_RV operation_find_key(struct session *session, Craton__CryptKind kind, CK_MECHANISM_TYPE mechanism, CK_OBJECT_HANDLE handle,
                          struct offered *offered, struct object **key);
+/* The checks of the key in step 1, also for a use that is no operation. `permission`: CKA_SIGN … */
+CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission, CK_MECHANISM_TYPE mechanism, struct object *key);
 /* Step 2: starts the operation and takes mechanism and key over. `operation` is zero. */
 void operation_start(struct session *session, struct operation *operation, Craton__CryptKind kind, Craton__Mechanism *mechanism, struct object *key);
 /* Frees and wipes the operation. Does nothing if it is not active. */
@@ -91,6 +95,8 @@ CK_RV operation_enter_whole(struct session *session, Craton__CryptKind kind, str
  * after CKR_BUFFER_TOO_SMALL. */
 CK_RV operation_finish(struct session *session, struct operation *operation, struct bytes data,
                        CK_BYTE_PTR out, CK_ULONG_PTR out_size);
+/* Keeps a copy of the signature that VERIFY is to check. CKR_ARGUMENTS_BAD, CKR_HOST_MEMORY; CKR_SIGNATURE_LEN_RANGE: no mechanism has one so long. */
+CK_RV operation_keep_signature(struct operation *operation, struct bytes signature);
 /* Completes VERIFY and ends the operation. */
 CK_RV operation_verify(struct session *session, struct operation *operation, struct bytes data, struct bytes signature);
 

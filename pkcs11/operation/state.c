@@ -65,6 +65,8 @@ static CK_RV copy_operation(struct session *session, const struct operation *fro
 	if (from->parts.kept.size)
 		buf_add(&to->parts.kept, from->parts.kept.data, from->parts.kept.size);
 	CK_RV rv = to->parts.kept.failed ? CKR_HOST_MEMORY : copy_hash(from->prehash.context, &to->prehash.context);
+	if (rv == CKR_OK && from->signature)
+		rv = operation_keep_signature(to, (struct bytes){ from->signature, from->signature_size });
 	if (rv != CKR_OK)
 		operation_end(to);
 	return rv;

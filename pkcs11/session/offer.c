@@ -10,8 +10,9 @@
 /* Operations that a member can do for this library. USES_KNOWN has all operations that the library has functions for. */
 #define USES_REMOTE (CKF_ENCRYPT | CKF_DECRYPT | CKF_SIGN | CKF_SIGN_RECOVER | CKF_VERIFY | CKF_VERIFY_RECOVER | \
 	CKF_GENERATE | CKF_GENERATE_KEY_PAIR | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE)
+#define USES_KEM (CKF_ENCAPSULATE | CKF_DECAPSULATE) /* only of ML-KEM: the library must know the length of the ciphertext */
 #define USES_MESSAGES (CKF_MESSAGE_ENCRYPT | CKF_MESSAGE_DECRYPT | CKF_MESSAGE_SIGN | CKF_MESSAGE_VERIFY | CKF_MULTI_MESSAGE)
-#define USES_KNOWN (USES_MESSAGES | CKF_ENCRYPT | CKF_DECRYPT | CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER | CKF_VERIFY | \
+#define USES_KNOWN (USES_MESSAGES | USES_KEM | CKF_ENCRYPT | CKF_DECRYPT | CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER | CKF_VERIFY | \
 	CKF_VERIFY_RECOVER | CKF_GENERATE | CKF_GENERATE_KEY_PAIR | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE)
 
 void offer_init(struct offer *offer)
@@ -36,7 +37,7 @@ static struct offered *find_mechanism(struct offered *list, size_t count, CK_MEC
 
 static size_t add_remote_mechanism(struct offered *list, size_t count, const Craton__MechanismInfo *item)
 {
-	CK_FLAGS uses = (CK_FLAGS)item->flags & USES_REMOTE;
+	CK_FLAGS uses = (CK_FLAGS)item->flags & (USES_REMOTE | (item->type == CKM_ML_KEM ? USES_KEM : 0));
 	if (!uses || find_mechanism(list, count, (CK_MECHANISM_TYPE)item->type))
 		return count;
 	list[count] = (struct offered){ .type = (CK_MECHANISM_TYPE)item->type, .remote = uses, .takes_bytes = item->takes_bytes, .info = {

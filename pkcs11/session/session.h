@@ -40,9 +40,9 @@ bool session_is_open_locked(const struct session *session);
 void sessions_count(struct library *library, size_t *count, size_t *read_only);
 
 /* Begins a call of a function that takes a session: passes the gate and locks the session. Frees the reply that an earlier call has stored
- * (session_keep_reply), except in the two functions that use it. CKR_SESSION_HANDLE_INVALID, and the errors of gate_enter. */
+ * (session_keep_reply), except in the functions that use it. CKR_SESSION_HANDLE_INVALID, and the errors of gate_enter. */
 CK_RV session_enter(CK_SESSION_HANDLE handle, struct session **out);
-CK_RV session_enter_with_reply(CK_SESSION_HANDLE handle, struct session **out); /* C_GetAttributeValue, C_WrapKey */
+CK_RV session_enter_with_reply(CK_SESSION_HANDLE handle, struct session **out); /* C_GetAttributeValue, C_WrapKey* */
 /* Ends the call. Returns `rv`, so that a function can end with `return session_leave(…)`. */
 CK_RV session_leave(struct session *session, CK_RV rv);
 /* Stores a reply for the next call in the session, which must follow within a second. Takes over `reply`. `object` may be NULL. */

@@ -1,30 +1,30 @@
 /* Versions of the standard, and what 3.0 adds besides messages. */
 #include "tests/unit/pkcs11/module.h"
 
-static CK_VERSION old = { 2, 40 }, new = { 3, 0 }, unknown = { 3, 1 };
+static CK_VERSION old = { 2, 40 }, new = { 3, 0 }, newest = { 3, 2 }, unknown = { 3, 1 };
 
 static CK_FUNCTION_LIST_3_0 *functions_3_0(void)
 {
 	CK_INTERFACE *interface = NULL;
-	EXPECT(C_GetInterface(NULL, NULL, &interface, 0), CKR_OK);
+	EXPECT(C_GetInterface(NULL, &new, &interface, 0), CKR_OK);
 	return interface->pFunctionList;
 }
 
-static void both_versions_are_on_offer_and_3_0_is_the_default(void)
+static void three_versions_are_on_offer_and_3_2_is_the_default(void)
 {
-	CK_INTERFACE list[2], *found = NULL;
-	CK_ULONG count = 1;
+	CK_INTERFACE list[3], *found = NULL;
+	CK_ULONG count = 2;
 	EXPECT(C_GetInterfaceList(NULL, NULL), CKR_ARGUMENTS_BAD);
 	EXPECT(C_GetInterfaceList(list, &count), CKR_BUFFER_TOO_SMALL);
-	CU_ASSERT_EQUAL(count, 2);
+	CHECK_EQUAL(count, 3);
 	EXPECT(C_GetInterfaceList(list, &count), CKR_OK);
-	for (size_t i = 0; i < 2; i++)
+	for (size_t i = 0; i < 3; i++)
 		CU_ASSERT_STRING_EQUAL(list[i].pInterfaceName, "PKCS 11");
-	CU_ASSERT(memcmp(list[0].pFunctionList, &new, 2) == 0 && memcmp(list[1].pFunctionList, &old, 2) == 0);
+	CU_ASSERT(memcmp(list[0].pFunctionList, &newest, 2) == 0 && memcmp(list[1].pFunctionList, &new, 2) == 0 && memcmp(list[2].pFunctionList, &old, 2) == 0);
 	EXPECT(C_GetInterface(NULL, NULL, &found, 0), CKR_OK);
 	CU_ASSERT_PTR_EQUAL(found->pFunctionList, list[0].pFunctionList);
 	EXPECT(C_GetInterface(BYTES("PKCS 11"), &old, &found, 0), CKR_OK);
-	CU_ASSERT_PTR_EQUAL(found->pFunctionList, list[1].pFunctionList);
+	CU_ASSERT_PTR_EQUAL(found->pFunctionList, list[2].pFunctionList);
 	EXPECT(C_GetInterface(BYTES("PKCS 11"), &unknown, &found, 0), CKR_FUNCTION_FAILED);
 	EXPECT(C_GetInterface(BYTES("Vendor"), NULL, &found, 0), CKR_FUNCTION_FAILED);
 	EXPECT(C_GetInterface(NULL, NULL, NULL, 0), CKR_ARGUMENTS_BAD);
@@ -160,6 +160,6 @@ static void what_is_cancelled_is_over_and_the_rest_goes_on(void)
 	module_stop();
 }
 
-TESTS("pkcs11 interfaces", SAY(both_versions_are_on_offer_and_3_0_is_the_default), SAY(no_interface_claims_to_survive_a_fork),
+TESTS("pkcs11 interfaces", SAY(three_versions_are_on_offer_and_3_2_is_the_default), SAY(no_interface_claims_to_survive_a_fork),
 	SAY(every_function_of_3_0_is_in_its_list), SAY(each_list_says_its_own_version), SAY(a_user_without_a_name_logs_in_as_ever),
 	SAY(nothing_works_without_a_session), SAY(what_is_cancelled_is_over_and_the_rest_goes_on))
