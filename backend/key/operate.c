@@ -1,8 +1,9 @@
 #include "backend/key/operate.h"
 #include "backend/key/operate_private.h"
+#include "wire/encoding/parameter_set.h"
 
-/* More than anything a cipher adds, and than any signature (ML-DSA-87: 4627 bytes) but those of SLH-DSA, for which the token is called again. */
-#define RESULT_ROOM 5120
+/* More than anything a cipher adds, and than any signature of a key without a parameter set (RSA-16384: 2 KiB). */
+#define RESULT_ROOM 4096
 #define SHORT_ROOM (2 * RESULT_ROOM)
 
 /* What the token wrote and did not count is as secret as what it did. */
@@ -70,9 +71,10 @@ CK_RV operate_run(run_function function, CK_SESSION_HANDLE session, const struct
 	return rv;
 }
 
+/* Any signature fits at once, within the limit of `out`: NSS ends the operation if the buffer is too small. */
 CK_RV operate_sign_begun(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const struct bytes *data, struct buf *out)
 {
-	return operate_run(p11->C_Sign, session, data, 0, out);
+	return operate_run(p11->C_Sign, session, data, PARAMETER_SET_SIGNATURE_SIZE_MAX, out);
 }
 
 /* A token that does not check the padding may give a length that has wrapped around, or none. */

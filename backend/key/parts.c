@@ -2,6 +2,7 @@
 #include "backend/key/gcm_stream.h"
 #include "backend/key/operate_private.h"
 #include "wire/encoding/mechanism_table.h"
+#include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -216,7 +217,7 @@ static CK_RV final_on(struct parts *parts, CK_SESSION_HANDLE session, const stru
 		call.function = p11->C_EncryptFinal;
 	else if (parts->kind == CRATON__CRYPT_KIND__DECRYPT)
 		call.function = p11->C_DecryptFinal;
-	return finish(&call, operate_room(out, parts->owed), out);
+	return finish(&call, operate_room(out, parts->kind == CRATON__CRYPT_KIND__SIGN ? PARAMETER_SET_SIGNATURE_SIZE_MAX : parts->owed), out);
 }
 
 static CK_RV update_with_all(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data, struct buf *out)

@@ -7,11 +7,11 @@
 #include "node/health/proof.h"
 #include "node/object/object.h"
 #include "wire/encoding/mechanism.h"
+#include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define RESULT_MARGIN 4096 /* bytes a result may be longer than its input: padding, tags */
-#define SIGNATURE_SIZE_MAX (64u << 10) /* bytes; SLH-DSA has up to 49856 */
+#define RESULT_MARGIN 4096 /* bytes a result may be longer than its input: padding, tags, signatures of keys without a parameter set */
 #define MODULUS_SIZE_MAX 2048 /* bytes, of RSA-16384 */
 
 static bool is_key(const Craton__Object *object)
@@ -210,7 +210,8 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 	struct buf out;
 	call.data = (struct bytes){ crypt->data.data, crypt->data.len };
 	call.signature = (struct bytes){ crypt->signature.data, crypt->signature.len };
-	buf_init(&out, crypt->data.len + (call.use == CKF_SIGN ? SIGNATURE_SIZE_MAX : RESULT_MARGIN));
+	const struct parameter_set *set = parameter_set_of(&call.key);
+	buf_init(&out, crypt->data.len + RESULT_MARGIN + (set ? set->signature_size : 0));
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);

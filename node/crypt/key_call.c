@@ -5,6 +5,7 @@
 #include "backend/survey/question_answers.h"
 #include "backend/token/answer.h"
 #include "node/health/proof.h"
+#include "wire/encoding/parameter_set.h"
 
 struct key_call key_call_make(const struct context *context, CK_FLAGS use, const Craton__Mechanism *wire, const struct loaded_key *key, const Craton__Object *other)
 {
@@ -21,7 +22,8 @@ static bool verifies_mac(const struct key_call *call)
 	return call->use == CKF_VERIFY && attribute_list_ulong(&call->key, CKA_CLASS, CKO_PUBLIC_KEY) == CKO_SECRET_KEY;
 }
 
-/* A MAC of the wrong length crashes some modules, and more data than RSA can take ends SoftHSM's process and disables NSS's FIPS token. */
+/* A MAC of the wrong length crashes some modules, and more data than RSA can take ends SoftHSM's process and disables NSS's FIPS token. Keys with a
+ * parameter set have fixed lengths, which not every token checks. */
 CK_RV key_call_admit(const struct context *context, const struct key_call *call)
 {
 	bool are_unlike = proofs_are_tokens_unlike(context->node);
@@ -29,7 +31,7 @@ CK_RV key_call_admit(const struct context *context, const struct key_call *call)
 	if (undefined != CKR_OK)
 		return undefined;
 	bool takes_rsa_block = (call->row.type == CKM_RSA_X_509 || call->row.type == CKM_RSA_PKCS) && (call->use & (CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT));
-	return are_unlike || verifies_mac(call) || takes_rsa_block ? input_check(call) : CKR_OK;
+	return are_unlike || verifies_mac(call) || takes_rsa_block || parameter_set_of(&call->key) ? input_check(call) : CKR_OK;
 }
 
 /* ---- the survey's answers */

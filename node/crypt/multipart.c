@@ -4,6 +4,7 @@
 #include "node/crypt/key_call.h"
 #include "node/crypt/routing.h"
 #include "node/object/object.h"
+#include "wire/encoding/parameter_set.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -361,6 +362,8 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv != CKR_OK || (rv = prepare_part(context, multipart)) != CKR_OK)
 		return rv;
+	if (!call.is_unfinished && !call.data.size && parameter_set_of(&call.key)) /* openCryptoki refuses a C_SignFinal or C_VerifyFinal without a part */
+		parts_keep_whole(&multipart->parts, false);
 	rv = feed_token(multipart, crypt, out);
 	if (rv != CKR_OK && may_work_whole(context, multipart, &call, rv)) {
 		context->failure.is_explained = true;

@@ -1,6 +1,7 @@
 #include "node/rules/input.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
+#include "wire/encoding/parameter_set.h"
 #include <string.h>
 
 #define PKCS1_PADDING_SIZE 11 /* RFC 8017, 7.2.1 and 9.2 */
@@ -206,6 +207,29 @@ static CK_RV check_derivation(const struct key_call *call)
 	return size && get_wanted_size(&call->other) > size ? CKR_TEMPLATE_INCONSISTENT : CKR_OK;
 }
 
+/* ---- keys with a parameter set */
+
+/* CKM_HASH_ML_DSA and CKM_HASH_SLH_DSA sign a digest of the hash that their parameter names. */
+static bool is_prehash_wrong(const struct key_call *call)
+{
+	bool has_context = call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT;
+	const struct hash_facts *hash = has_context ? hash_facts((CK_MECHANISM_TYPE)call->wire->sign_context->hash) : NULL;
+	return hash && call->data.size != hash->size;
+}
+
+static CK_RV check_parameter_set(const struct key_call *call, const struct parameter_set *set)
+{
+	if (call->use == CKF_DECAPSULATE)
+		return call->data.size == set->ciphertext_size ? CKR_OK : CKR_WRAPPED_KEY_LEN_RANGE;
+	if (call->is_unfinished)
+		return CKR_OK;
+	if (call->use == CKF_VERIFY && call->signature.size != set->signature_size)
+		return CKR_SIGNATURE_LEN_RANGE;
+	return is_prehash_wrong(call) ? CKR_DATA_LEN_RANGE : CKR_OK;
+}
+
+/* ---- any call */
+
 static bool is_cbc_mac(CK_MECHANISM_TYPE type)
 {
 	static const CK_MECHANISM_TYPE macs[] = {
@@ -234,6 +258,9 @@ CK_RV input_check(const struct key_call *call)
 	const struct mechanism_facts *facts = input_get_facts(call);
 	if (!facts)
 		return CKR_OK;
+	const struct parameter_set *set = parameter_set_of(&call->key);
+	if (set)
+		return check_parameter_set(call, set);
 	if (call->use == CKF_DERIVE)
 		return check_derivation(call);
 	if (facts->result == RESULT_MODULUS && !facts->hash) {
