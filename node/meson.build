@@ -43,7 +43,7 @@ node_backup_lib = static_library('node-backup', 'backup/backup_write.c', 'backup
 node_backup_dep = declare_dependency(link_with: node_backup_lib, include_directories: top, dependencies: node_reconcile_dep)
 # The rules of attributes: pure, and tested by themselves.
 rules_lib = static_library('node-rules',
-  'rules/input.c', 'rules/rules.c', 'rules/rules_change.c', 'rules/rules_lattice.c', 'rules/rules_make.c', 'rules/rules_tables.c', 'rules/rules_whole.c',
+  'rules/input.c', 'rules/rules.c', 'rules/rules_change.c', 'rules/rules_kem.c', 'rules/rules_lattice.c', 'rules/rules_make.c', 'rules/rules_tables.c', 'rules/rules_whole.c',
   include_directories: top, dependencies: [wire_dep, base_dep])
 rules_dep = declare_dependency(link_with: rules_lib, include_directories: top, dependencies: [wire_dep, base_dep])
 # The node's sums of uses for the audit trail.
@@ -66,7 +66,7 @@ node_login_lib = static_library('node-login',
   include_directories: top, dependencies: node_request_dep)
 node_login_dep = declare_dependency(link_with: node_login_lib, include_directories: top, dependencies: node_request_dep)
 node_crypt_lib = static_library('node-crypt',
-  'crypt/create_key.c', 'crypt/crypt.c', 'crypt/key_call.c', 'crypt/key_use.c', 'crypt/mechanisms.c', 'crypt/multipart.c', 'crypt/routing.c', 'crypt/wrapping.c',
+  'crypt/create_key.c', 'crypt/crypt.c', 'crypt/encapsulation.c', 'crypt/key_call.c', 'crypt/key_use.c', 'crypt/mechanisms.c', 'crypt/multipart.c', 'crypt/routing.c', 'crypt/wrapping.c',
   include_directories: top, dependencies: [node_object_dep, node_login_dep])
 node_crypt_dep = declare_dependency(link_with: node_crypt_lib, include_directories: top, dependencies: [node_object_dep, node_login_dep])
 # Checks of all that the settings name, and the user that the node's files belong to.

@@ -7,7 +7,8 @@
 #define REQUEST_KINDS(X)                                                                                                  \
 	X(SIGN, "sign") X(VERIFY, "verify") X(ENCRYPT, "encrypt") X(DECRYPT, "decrypt") X(GENERATE, "generate") X(WRAP, "wrap") \
 	X(UNWRAP, "unwrap") X(DERIVE, "derive") X(RANDOM, "random") X(CREATE, "create") X(COPY, "copy") X(CHANGE, "change")     \
-	X(DESTROY, "destroy") X(FIND, "find") X(READ, "read") X(LOGIN, "login") X(PIN, "pin") X(INFO, "info") X(ADMIN, "admin")
+	X(DESTROY, "destroy") X(FIND, "find") X(READ, "read") X(LOGIN, "login") X(PIN, "pin") X(INFO, "info") X(ADMIN, "admin") \
+	X(ENCAPSULATE, "encapsulate") X(DECAPSULATE, "decapsulate")
 
 enum stats_kind {
 #define X(name, text) STATS_##name,

@@ -4,6 +4,7 @@
 #include "backend/key/made_key.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/adapt.h"
+#include "wire/encoding/parameter_set.h"
 
 /* A call of either function. */
 struct kem_call {
@@ -15,7 +16,7 @@ struct kem_call {
 
 static CK_RV run_encapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem_call *call, struct adapted *template_, struct made_key *made)
 {
-	CK_BYTE ciphertext[CIPHERTEXT_SIZE_MAX];
+	CK_BYTE ciphertext[PARAMETER_SET_CIPHERTEXT_SIZE_MAX];
 	CK_ULONG size = sizeof ciphertext;
 	CK_OBJECT_HANDLE secret = 0;
 	CK_RV rv = p11->C_EncapsulateKey(made->session, call->mechanism, call->key->handle, template_->list, template_->count, ciphertext, &size, &secret);
@@ -56,7 +57,7 @@ static CK_RV make_secret(const struct kem_call *call, struct made_key *made)
 static CK_RV set_length(Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
-	enum err err = has_fixed_length(object_key_type(object)) ? ERR_OK : attribute_list_set_ulong(&list, CKA_VALUE_LEN, SHARED_SECRET_SIZE);
+	enum err err = has_fixed_length(object_key_type(object)) ? ERR_OK : attribute_list_set_ulong(&list, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
 	object_take_list(object, &list);
 	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
 }

@@ -6,9 +6,6 @@
 #pragma once
 #include "backend/key/key_cache.h"
 
-#define SHARED_SECRET_SIZE 32    /* bytes, for every parameter set of ML-KEM (FIPS 203, 8) */
-#define CIPHERTEXT_SIZE_MAX 1568 /* bytes, of ML-KEM-1024 */
-
 /* Adds the ciphertext to `ciphertext`. */
 CK_RV encapsulate_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *public_key, Craton__Object *object, struct buf *ciphertext);
 CK_RV decapsulate_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *private_key, struct bytes ciphertext, Craton__Object *object);

@@ -23,6 +23,8 @@ CK_RV mechanism_rv_of_size(struct context *context, CK_MECHANISM_TYPE type, cons
 CK_RV key_borrow(struct context *context, const Craton__ObjectRef *ref, struct loaded_key **out);
 /* FAULT_UNABLE if the token holds the key with padding that would change the result of the request's mechanism. */
 CK_RV key_check_length(struct context *context, const struct loaded_key *key);
+/* The CKR_UNWRAPPING_KEY_ code for an error about a key; other codes are unchanged. */
+CK_RV key_name_unwrapping_error(CK_RV rv);
 void keys_return(struct context *context, struct loaded_key *const *keys, size_t count); /* accepts NULL among them */
 /* The answer of every use of a key; the buffer's bytes become the reply's, without a copy. With the IV, if the token has replaced the one
  * in `used`, which is mechanism_take's. */

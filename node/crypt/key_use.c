@@ -40,6 +40,18 @@ CK_RV key_may(struct context *context, const struct loaded_key *key, const Crato
 	return rv == CKR_OK && is_use ? check_pin(context, &view, crypt->kind, &crypt->pin) : rv;
 }
 
+CK_RV key_name_unwrapping_error(CK_RV rv)
+{
+	switch (rv) {
+	case CKR_KEY_HANDLE_INVALID:
+		return CKR_UNWRAPPING_KEY_HANDLE_INVALID;
+	case CKR_KEY_TYPE_INCONSISTENT:
+		return CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT;
+	default:
+		return rv;
+	}
+}
+
 void keys_return(struct context *context, struct loaded_key *const *keys, size_t count)
 {
 	for (size_t i = 0; i < count; i++)

@@ -24,18 +24,6 @@ static CK_RV of_wrapping_key(CK_RV rv)
 	}
 }
 
-static CK_RV of_unwrapping_key(CK_RV rv)
-{
-	switch (rv) {
-	case CKR_KEY_HANDLE_INVALID:
-		return CKR_UNWRAPPING_KEY_HANDLE_INVALID;
-	case CKR_KEY_TYPE_INCONSISTENT:
-		return CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT;
-	default:
-		return rv;
-	}
-}
-
 /* Tokens that wrap a node-generated key encode it differently, or as a key of another curve. The survey does not ask about these. */
 static bool has_no_common_format(const struct context *context, const Craton__Object *object)
 {
@@ -125,7 +113,7 @@ static CK_RV unwrap(struct creation *creation, struct loaded_key *key)
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;
 	Craton__Object *object;
-	CK_RV rv = of_unwrapping_key(rules_use(&context->asker, &view, CKF_UNWRAP, context->mechanism));
+	CK_RV rv = key_name_unwrapping_error(rules_use(&context->asker, &view, CKF_UNWRAP, context->mechanism));
 	if (rv == CKR_OK)
 		rv = rules_unwrap(&context->asker, &view, &creation->templates[0], &id, &attributes);
 	if (rv == CKR_OK)
@@ -142,7 +130,7 @@ static CK_RV make_unwrapped(struct creation *creation)
 {
 	struct context *context = creation->context;
 	struct loaded_key *key = NULL;
-	CK_RV rv = of_unwrapping_key(key_borrow(context, context->request->unwrap_key->unwrapping_key, &key));
+	CK_RV rv = key_name_unwrapping_error(key_borrow(context, context->request->unwrap_key->unwrapping_key, &key));
 	if (rv == CKR_OK)
 		rv = unwrap(creation, key);
 	keys_return(context, &key, 1);

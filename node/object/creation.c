@@ -4,6 +4,7 @@
 #include "node/health/proof.h"
 #include "node/object/deferred_check.h"
 #include "node/object/growth.h"
+#include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,13 +37,36 @@ static CK_RV stored_brief(struct context *context, const struct id *id, Craton__
 	return *out ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* The session half of a pair whose other half is stored. It went into the log with it, so that every attempt gets halves of the same pair. */
-static CK_RV add_session_half(struct context *context, const struct id *key, Craton__Created *created)
+static CK_RV add_ciphertext(Craton__Created *created, const uint8_t *ciphertext, size_t size)
+{
+	uint8_t *copy = size ? malloc(size) : NULL;
+	if (!copy)
+		return size ? CKR_HOST_MEMORY : CKR_OK;
+	memcpy(copy, ciphertext, size);
+	created->ciphertext = (ProtobufCBinaryData){ size, copy };
+	return CKR_OK;
+}
+
+/* Takes `object`, which store_with_ciphertext has made. */
+static CK_RV add_stored_ciphertext(Craton__Created *created, Craton__Object *object)
+{
+	struct attribute_list view = rules_view(object);
+	const Craton__Attribute *value = attribute_list_get(&view, CKA_VALUE);
+	CK_RV rv = value ? add_ciphertext(created, value->value.data, value->value.len) : CKR_OK;
+	object_destroy(object);
+	return rv;
+}
+
+/* The session half of a pair, or the ciphertext of an encapsulation. It went into the log with the stored key, so that every attempt gets the one that
+ * belongs to that key. */
+static CK_RV add_carried(struct context *context, const struct id *key, Craton__Created *created)
 {
 	Craton__Object *object;
 	enum err err = directory_carried(context->node->directory, key, &object);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? CKR_OK : context_fail_err(context, err, "reading a session object");
+	if (!object->sealed)
+		return add_stored_ciphertext(created, object);
 	created->carried = calloc(1, sizeof(Craton__Object *));
 	if (!created->carried) {
 		object_destroy(object);
@@ -68,7 +92,7 @@ static CK_RV reply_stored(struct context *context, Craton__Created *created, con
 			created->n_list = i + 1;
 	}
 	if (rv == CKR_OK)
-		rv = add_session_half(context, key, created);
+		rv = add_carried(context, key, created);
 	return rv == CKR_OK ? change_spread(context, record) : rv;
 }
 
@@ -119,6 +143,8 @@ static enum key_origin get_origin(const Craton__Request *request)
 	switch (request->body_case) {
 	case CRATON__REQUEST__BODY_CREATE_OBJECT: return ORIGIN_IMPORTED;
 	case CRATON__REQUEST__BODY_UNWRAP_KEY: return ORIGIN_UNWRAPPED;
+	case CRATON__REQUEST__BODY_ENCAPSULATE_KEY:
+	case CRATON__REQUEST__BODY_DECAPSULATE_KEY:
 	case CRATON__REQUEST__BODY_DERIVE_KEY: return ORIGIN_DERIVED;
 	default: return ORIGIN_GENERATED;
 	}
@@ -175,6 +201,19 @@ static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *cha
 	return rv == CKR_OK ? reply_stored(context, created, &creation->key, &record) : rv;
 }
 
+/* The ciphertext is the CKA_VALUE of a carried object without a seal, which nodes of every release keep with the request's record. */
+static CK_RV store_with_ciphertext(struct creation *creation, Craton__ObjectCreated change, Craton__Created *created)
+{
+	struct attribute_list attributes = { NULL, 0 };
+	struct id id = id_random();
+	if (attribute_list_set(&attributes, CKA_VALUE, creation->ciphertext.data, creation->ciphertext.size) != ERR_OK)
+		return CKR_HOST_MEMORY;
+	change.carried = object_create(creation->context->request->slot, &id, &attributes);
+	CK_RV rv = change.carried ? propose(creation, &change, created) : CKR_HOST_MEMORY;
+	object_destroy(change.carried);
+	return rv;
+}
+
 static CK_RV store(struct creation *creation, Craton__Created *created)
 {
 	Craton__Object *stored[CREATION_OBJECTS_MAX];
@@ -189,7 +228,7 @@ static CK_RV store(struct creation *creation, Craton__Created *created)
 	}
 	if (change.carried && craton__object__get_packed_size(change.carried) > CARRIED_SIZE_MAX)
 		return CKR_DEVICE_MEMORY;
-	return propose(creation, &change, created);
+	return creation->ciphertext.size ? store_with_ciphertext(creation, change, created) : propose(creation, &change, created);
 }
 
 /* Session objects alone: they are the reply's from here on, and their keys stay loaded for their first use. */
@@ -203,7 +242,7 @@ static CK_RV hand_out(struct creation *creation, Craton__Created *created)
 		created->carried[created->n_carried++] = creation->objects[i];
 	}
 	creation->count = 0;
-	return CKR_OK;
+	return add_ciphertext(created, creation->ciphertext.data, creation->ciphertext.size);
 }
 
 static CK_RV commit(struct creation *creation)
@@ -305,6 +344,7 @@ CK_RV creation_run(struct context *context, const struct creation_kind *kind, co
 {
 	struct creation creation = { .context = context, .begun_us = clock_us() };
 	CK_RV rv = CKR_OK;
+	buf_init(&creation.ciphertext, PARAMETER_SET_CIPHERTEXT_SIZE_MAX);
 	for (size_t i = 0; i < count && rv == CKR_OK; i++) {
 		rv = object_template(&creation.templates[i], templates[i].items, templates[i].count);
 		creation.has_token_objects |= attribute_list_bool(&creation.templates[i], CKA_TOKEN, false);
@@ -312,6 +352,7 @@ CK_RV creation_run(struct context *context, const struct creation_kind *kind, co
 	if (rv == CKR_OK)
 		rv = find_or_make(&creation, kind, count);
 	destroy_objects(&creation);
+	buf_finish(&creation.ciphertext);
 	for (size_t i = 0; i < count; i++)
 		rules_wipe(&creation.templates[i]);
 	return rv;

@@ -81,6 +81,7 @@ bool context_has_role(const struct context *context, Craton__Role role);
 typedef CK_RV request_handler(struct context *context);
 request_handler answer_crypt, answer_random, answer_mechanism_list;
 request_handler answer_generate_key, answer_generate_key_pair;
+request_handler answer_encapsulate_key, answer_decapsulate_key;
 request_handler answer_wrap_key, answer_unwrap_key, answer_derive_key, answer_copy_object, answer_object_size;
 request_handler answer_create_object, answer_destroy_object, answer_set_attributes, answer_get_attributes, answer_find;
 request_handler answer_login, answer_init_token, answer_init_pin, answer_set_pin, answer_slot_pin, answer_slot_info;

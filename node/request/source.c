@@ -30,6 +30,12 @@ static void describe_creation(const Craton__Request *request, struct request_sou
 	case CRATON__REQUEST__BODY_DERIVE_KEY:
 		set_action(out, "object.derive", request->derive_key->base_key);
 		break;
+	case CRATON__REQUEST__BODY_ENCAPSULATE_KEY:
+		set_action(out, "object.encapsulate", request->encapsulate_key->public_key);
+		break;
+	case CRATON__REQUEST__BODY_DECAPSULATE_KEY:
+		set_action(out, "object.decapsulate", request->decapsulate_key->private_key);
+		break;
 	case CRATON__REQUEST__BODY_COPY_OBJECT:
 		set_action(out, "object.copy", request->copy_object->object);
 		break;

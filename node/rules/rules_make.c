@@ -263,8 +263,7 @@ CK_RV rules_generate_pair(const struct asker *asker, CK_MECHANISM_TYPE mechanism
 	return made(rv, private_out);
 }
 
-/* Adds what a key's CKA_UNWRAP_TEMPLATE or CKA_DERIVE_TEMPLATE says of keys made by it. */
-static CK_RV obey_template(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct attribute_list *out)
+CK_RV rules_obey_template(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct attribute_list *out)
 {
 	Craton__Attributes *template_;
 	CK_RV rv = rules_template(key, type, &template_);
@@ -311,7 +310,7 @@ CK_RV rules_unwrap(const struct asker *asker, const struct attribute_list *key,
 	memset(out, 0, sizeof *out);
 	CK_RV rv = rules_add_all(out, wanted);
 	if (rv == CKR_OK)
-		rv = obey_template(key, CKA_UNWRAP_TEMPLATE, out);
+		rv = rules_obey_template(key, CKA_UNWRAP_TEMPLATE, out);
 	if (rv == CKR_OK)
 		rv = check_kind_said(out);
 	if (rv == CKR_OK && !rules_has_secret(out))
@@ -347,7 +346,7 @@ static CK_RV imply_bool(struct attribute_list *out, CK_ATTRIBUTE_TYPE type, bool
 
 static CK_RV inherit(CK_MECHANISM_TYPE mechanism, const struct attribute_list *key, struct attribute_list *out)
 {
-	CK_RV rv = obey_template(key, CKA_DERIVE_TEMPLATE, out);
+	CK_RV rv = rules_obey_template(key, CKA_DERIVE_TEMPLATE, out);
 	if (rv != CKR_OK || !passes_on_sensitivity(mechanism))
 		return rv;
 	if (attribute_list_bool(key, CKA_SENSITIVE, true))

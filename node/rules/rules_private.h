@@ -17,6 +17,8 @@ CK_RV rules_add_all(struct attribute_list *to, const struct attribute_list *from
 CK_RV rules_set_unique_id(struct attribute_list *object, const struct id *id);
 /* An attribute that is itself a template; *out is craton__attributes__free_unpacked's, NULL if absent or empty. */
 CK_RV rules_template(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type, Craton__Attributes **out);
+/* Adds the attributes of a key's template, such as CKA_UNWRAP_TEMPLATE, to `out`. CKR_TEMPLATE_INCONSISTENT if `out` has another value. */
+CK_RV rules_obey_template(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct attribute_list *out);
 
 /* In which way an object comes to be. */
 struct origin {

@@ -236,6 +236,10 @@ static void count_result(const struct context *context, const struct usage_call 
 		count_unwrap(context, *call);
 	else if (request->body_case == BODY(DERIVE_KEY))
 		count_objects(context->node, &context->client->usage, *call, "derive");
+	else if (request->body_case == BODY(ENCAPSULATE_KEY))
+		count_objects(context->node, &context->client->usage, *call, "encapsulate");
+	else if (request->body_case == BODY(DECAPSULATE_KEY))
+		count_objects(context->node, &context->client->usage, *call, "decapsulate");
 	else if (request->body_case == BODY(COPY_OBJECT))
 		count_objects(context->node, &context->client->usage, *call, "copy");
 	else if (request->body_case == BODY(GET_ATTRIBUTES))

@@ -53,6 +53,8 @@ static const struct kind kinds[] = {
 	KIND(WRAP_KEY, answer_wrap_key, USES_OBJECTS, NOT_AUDITED),
 	KIND(UNWRAP_KEY, answer_unwrap_key, CHANGES_OBJECTS, NOT_AUDITED),
 	KIND(DERIVE_KEY, answer_derive_key, CHANGES_OBJECTS, NOT_AUDITED),
+	KIND(ENCAPSULATE_KEY, answer_encapsulate_key, CHANGES_OBJECTS, NOT_AUDITED),
+	KIND(DECAPSULATE_KEY, answer_decapsulate_key, CHANGES_OBJECTS, NOT_AUDITED),
 	KIND(COPY_OBJECT, answer_copy_object, CHANGES_OBJECTS, NOT_AUDITED),
 	KIND(OBJECT_SIZE, answer_object_size, USES_OBJECTS, NOT_AUDITED),
 	KIND(CRYPT, answer_crypt, USES_OBJECTS, NOT_AUDITED),

@@ -45,6 +45,8 @@ static const struct permission {
 	{ "generate_key_pair", WRITES_OBJECTS },
 	{ "unwrap_key", WRITES_OBJECTS },
 	{ "derive_key", WRITES_OBJECTS },
+	{ "encapsulate_key", WRITES_OBJECTS },
+	{ "decapsulate_key", WRITES_OBJECTS },
 	{ "destroy_object", WRITES_OBJECTS | AUDIT },
 	{ "set_attributes", WRITES_OBJECTS | AUDIT },
 	{ "status", ADMIN | BACKUP },
