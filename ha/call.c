@@ -56,6 +56,7 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->index_min = find_index_min(group, request);
 	call->preferred = request->about ? object_take_preference(request->about) : 0;
 	call->creation = leader_route_classify(&request->message);
+	call->demand = demand_of(request);
 	call->next_at_ms = now_ms;
 	call->pause_ms = PAUSE_FIRST_MS;
 	call->end_ms = now_ms + (request->most_ms ? request->most_ms : command_ms * COMMANDS_MAX);
@@ -147,6 +148,57 @@ static void extend_deadline_for_outage(struct call *call)
 	call->outage_ms = 0;
 }
 
+/* ---- outdated members (ha/demand.h) */
+
+static bool is_at_work(const struct call *call, const struct member *member, int64_t now_ms)
+{
+	for (size_t i = 0; i < call->count; i++)
+		if (call->attempts[i].member == member && now_ms < call->attempts[i].heard_ms + silence_ms(call, &call->attempts[i]))
+			return true;
+	return false;
+}
+
+/* Whether the call waits for this member instead of turning to an outdated one. */
+static bool is_worth_waiting(const struct call *call, const struct member *member, int64_t now_ms)
+{
+	if (member->release == MEMBER_OUTDATED)
+		return false;
+	if (call->demand.level == DEMAND_REQUIRED)
+		return member->release == MEMBER_CURRENT || !member->is_lost;
+	return !member->is_lost && !member->is_suspect && (!(call->tried & member->bit) || is_at_work(call, member, now_ms));
+}
+
+static bool has_current_member(const struct call *call, int64_t now_ms)
+{
+	for (size_t i = 0; i < call->group->count; i++)
+		if (is_worth_waiting(call, call->group->members[i], now_ms))
+			return true;
+	return false;
+}
+
+static void bar_outdated(struct call *call, int64_t now_ms)
+{
+	const struct group *group = call->group;
+	call->outdated = call->barred = 0;
+	if (call->demand.level == DEMAND_NONE || (call->demand.refusal == CKR_OK && !has_current_member(call, now_ms)))
+		return;
+	for (size_t i = 0; i < group->count; i++) {
+		const struct member *member = group->members[i];
+		call->outdated |= member->release == MEMBER_OUTDATED ? member->bit : 0;
+		call->barred |= member->release == MEMBER_OUTDATED && now_ms < member->release_check_at_ms ? member->bit : 0;
+	}
+}
+
+/* Some member can be reached, all that can are outdated, and no lost one is known to be current. */
+static bool is_all_outdated(const struct call *call, int64_t now_ms)
+{
+	const struct group *group = call->group;
+	for (size_t i = 0; i < group->count; i++)
+		if (!group->members[i]->is_lost && !(call->barred & group->members[i]->bit))
+			return false;
+	return group->lost_count < group->count && !has_current_member(call, now_ms);
+}
+
 /* ---- the next member */
 
 /* Without a thread for it, a call now and then is the probe of a lost member. */
@@ -156,7 +208,7 @@ static struct member *pick_probe(const struct call *call, int64_t now_ms)
 	for (size_t i = 0; i < group->count && !group->has_thread; i++) {
 		struct member *member = group->members[i];
 		bool is_due = (member->is_lost || member->is_suspect) && !member->is_probed && member->probe_at_ms <= now_ms;
-		if (is_due && !(call->tried & member->bit))
+		if (is_due && !((call->tried | call->barred) & member->bit))
 			return member;
 	}
 	return NULL;
@@ -170,20 +222,35 @@ static uint32_t members_at_it(const struct call *call)
 	return members;
 }
 
+static struct member *pick_best(const struct call *call, const struct picking *picking)
+{
+	const struct group *group = call->group;
+	if (call->creation)
+		return leader_route_pick(group->members, group->count, picking, call->creation);
+	return cluster_choice_pick_member(group, picking, call->kind);
+}
+
+/* A member that was lately unable comes last, and gets no hedge. */
+static struct member *pick_able(const struct call *call, const struct picking *picking, bool is_hedge)
+{
+	struct picking able = *picking;
+	able.tried |= demand_find_unable(call->group->members, call->group->count, &call->demand, picking->now_us / 1000);
+	struct member *member = pick_best(call, &able);
+	return member || is_hedge || able.tried == picking->tried ? member : pick_best(call, picking);
+}
+
 static struct member *pick_member(const struct call *call, const struct alive *alive, int64_t now_us)
 {
 	const struct group *group = call->group;
 	bool is_hedge = alive->until_ms && !call->is_replacement;
-	struct picking picking = { call->index_min, call->tried | members_at_it(call), alive->rank_end, group->turn, now_us, call->preferred };
+	struct picking picking = { call->index_min, call->tried | call->barred | members_at_it(call), alive->rank_end, group->turn, now_us, call->preferred };
 	if (call->bound)
 		return call->has_sent ? NULL : call->bound;
 	if (is_hedge && (!call->is_hedged || group->hedge_credit < HEDGE_PRICE))
 		return NULL;
 	struct member *member = call->count ? NULL : pick_probe(call, now_us / 1000);
-	if (!member && call->creation)
-		member = leader_route_pick(group->members, group->count, &picking, call->creation);
-	else if (!member)
-		member = cluster_choice_pick_member(group, &picking, call->kind);
+	if (!member)
+		member = pick_able(call, &picking, is_hedge);
 	return member || is_hedge ? member : pick_probe(call, now_us / 1000);
 }
 
@@ -191,7 +258,7 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 static uint32_t share_ms(const struct call *call, const struct member *member, int64_t now_us)
 {
 	const struct group *group = call->group;
-	struct picking others = { 0, call->tried | member->bit, RANK_ANY, 0, now_us, 0 };
+	struct picking others = { 0, call->tried | call->outdated | member->bit, RANK_ANY, 0, now_us, 0 };
 	int64_t all = group->settings.command_ms, left = call->deadline_ms - now_us / 1000;
 	int64_t share = max_of(all / max_of((int64_t)group->count, 4), min_of(all / 2, HEARTBEAT_MISSED_MS));
 	bool has_others = call->bound ? call->is_repeatable : members_pick(group->members, group->count, &others) != NULL;
@@ -200,12 +267,13 @@ static uint32_t share_ms(const struct call *call, const struct member *member, i
 
 static struct call_step send_step(const struct call *call, struct member *member, const struct alive *alive, int64_t now_us)
 {
+	bool needs_hello = call->has_forgotten || call->outdated & member->bit;
 	return (struct call_step){
 		.action = CALL_SEND,
 		.member = member,
 		.timeout_ms = share_ms(call, member, now_us),
 		.is_hedge = alive->until_ms && !call->is_replacement,
-		.reuse = call->has_forgotten ? REUSE_NONE : call->has_sent || call->kind == REQUEST_ONCE ? REUSE_FRESH : REUSE_ANY,
+		.reuse = needs_hello ? REUSE_NONE : call->has_sent || call->kind == REQUEST_ONCE ? REUSE_FRESH : REUSE_ANY,
 	};
 }
 
@@ -264,23 +332,27 @@ static struct call_step wait_for_member(struct call *call, const struct alive *a
 
 /* ---- what to do now */
 
-static bool is_over(const struct call *call, const struct alive *alive, int64_t now_ms)
-{
-	if (call->is_done || call->group->is_stopping || now_ms >= call->end_ms)
-		return true;
-	if (call->bound && call->has_sent)
-		return !call->count || (call->is_repeatable ? !alive->until_ms : now_ms >= call->deadline_ms && !alive->is_working);
-	return now_ms >= call->deadline_ms && !alive->is_working;
-}
-
 /* No member of the group is left that might be able. */
 static bool is_beyond_all(const struct call *call)
 {
 	const struct group *group = call->group;
-	for (size_t i = 0; i < group->count; i++)
-		if (!(call->unable & group->members[i]->bit))
+	for (size_t i = 0; i < group->count; i++) {
+		const struct member *member = group->members[i];
+		if (!((call->unable | (member->is_lost ? call->outdated : call->barred)) & member->bit))
 			return false;
+	}
 	return true;
+}
+
+static bool is_over(const struct call *call, const struct alive *alive, int64_t now_ms)
+{
+	if (call->is_done || call->group->is_stopping || now_ms >= call->end_ms)
+		return true;
+	if (call->outdated && !call->count && ((call->unable && is_beyond_all(call)) || is_all_outdated(call, now_ms)))
+		return true;
+	if (call->bound && call->has_sent)
+		return !call->count || (call->is_repeatable ? !alive->until_ms : now_ms >= call->deadline_ms && !alive->is_working);
+	return now_ms >= call->deadline_ms && !alive->is_working;
 }
 
 static void fall_back_on_stale(struct call *call)
@@ -306,7 +378,7 @@ static void fall_back_on_refusal(struct call *call)
 	call->refusal = NULL;
 }
 
-static struct call_step end_step(struct call *call)
+static struct call_step end_step(struct call *call, int64_t now_ms)
 {
 	if (call->refusal)
 		fall_back_on_refusal(call);
@@ -318,6 +390,8 @@ static struct call_step end_step(struct call *call)
 	}
 	if (call->group->is_stopping)
 		call->err = ERR_CLOSED;
+	else if (call->outdated && !call->is_done && !call->reply && call->group->lost_count < call->group->count)
+		call->rv = is_all_outdated(call, now_ms) ? call->demand.refusal : CKR_DEVICE_ERROR;
 	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE && call->reply->may_differ && is_beyond_all(call))
 		call->reply->fault = CRATON__FAULT__FAULT_NONE; /* each member has tried its format of a wrapped key */
 	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE && !is_beyond_all(call))
@@ -330,15 +404,16 @@ struct call_step call_next(struct call *call, int64_t now_us)
 	int64_t now_ms = now_us / 1000;
 	renew_deadline_for_silent(call, now_ms);
 	extend_deadline_for_outage(call);
+	bar_outdated(call, now_ms);
 	struct alive alive = find_alive(call, now_ms);
 	if (is_over(call, &alive, now_ms))
-		return end_step(call);
+		return end_step(call, now_ms);
 	if (now_ms < call->next_at_ms || now_ms >= call->deadline_ms)
 		return wait_step(call, &alive, now_ms);
 	forget_silent_connections(call, now_ms);
 	struct member *member = pick_member(call, &alive, now_us);
 	if (!member && (call->stale || call->refusal) && !alive.until_ms)
-		return end_step(call);
+		return end_step(call, now_ms);
 	return member ? send_step(call, member, &alive, now_us) : wait_for_member(call, &alive, now_ms);
 }
 
@@ -358,6 +433,8 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 	group->turn++;
 	group->hedge_credit -= step->is_hedge ? HEDGE_PRICE : 0;
 	member->outstanding++;
+	if (call->outdated & member->bit)
+		member->release_check_at_ms = now_us / 1000 + RELEASE_CHECK_MS; /* one call checks, not all of them */
 	member->outstanding_since_us += now_us;
 	if (member->rest_ms)
 		member->rests_until_ms = now_us / 1000 + member->rest_ms; /* one call tries whether it can serve again, not all of them */
@@ -409,10 +486,11 @@ bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 	const struct group *group = call->group;
 	struct member *member = attempt->member;
 	unsigned rank = member_rank(member, call->index_min, now_ms);
-	struct picking picking = { call->index_min, call->tried, rank / RANKS_PER_DUTY * RANKS_PER_DUTY, 0, now_ms * 1000, 0 };
+	bar_outdated(call, now_ms);
+	struct picking picking = { call->index_min, call->tried | call->outdated, rank / RANKS_PER_DUTY * RANKS_PER_DUTY, 0, now_ms * 1000, 0 };
 	bool is_as_known = member->duty <= attempt->duty;
 	bool is_wanted = is_as_known || member->is_lost || member->is_suspect || call->bound || !members_pick(group->members, group->count, &picking);
-	if (is_wanted)
+	if (is_wanted && !(call->outdated & member->bit))
 		return true;
 	end_attempt(call, attempt);
 	call->tried &= ~member->bit;
@@ -442,6 +520,7 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 		member_told(group, member, reply, now_us / 1000);
 	if (call->creation)
 		leader_route_learn(member, call->creation, reply, now_us / 1000);
+	demand_learn(member, &call->demand, reply, now_us / 1000);
 	if (rest_ms)
 		rest_member(group, member, reply->fault, rest_ms, now_us / 1000);
 	else if (reply->fault == CRATON__FAULT__FAULT_NONE)

@@ -3,6 +3,7 @@
  * call_next decides what to do now; ha/call_run.c does it and reports what came of it. Nothing here reads a clock, waits or touches a connection. The
  * group's lock is held, for the members' state is read and kept up to date. */
 #pragma once
+#include "ha/demand.h"
 #include "ha/group_private.h"
 
 #define HEARTBEAT_FIRST_MS 200   /* a node sends its first heartbeat so long after a request has come, */
@@ -47,6 +48,9 @@ struct call {
 	uint64_t index_min;      /* that a member must have applied */
 	uint64_t creation;       /* leader_route_classify */
 	uint32_t preferred;      /* members that have the request's new session key loaded */
+	struct demand demand;
+	uint32_t outdated;       /* members that must not get the request now, because of their release */
+	uint32_t barred;         /* those of them whose release is not due for a check */
 
 	int64_t next_at_ms;      /* the next attempt begins then */
 	int64_t pause_ms;        /* before members that could not serve are asked again */
@@ -66,6 +70,7 @@ struct call {
 	Craton__Reply *stale;    /* of a search: the newest reply from a member out of contact; the result if no other member has one */
 	Craton__Reply *refusal;  /* the most telling one; the result if no other member has one */
 	bool is_ambiguous;       /* REQUEST_ONCE may have been done, and its reply is lost */
+	CK_RV rv;                /* the result without a reply, if only outdated members could be reached; else CKR_OK */
 	enum err err;            /* the last failure */
 
 	size_t count;
@@ -77,7 +82,7 @@ struct call_step {
 		CALL_SEND,           /* to `member`: call_take, then call_sent or call_lost */
 		CALL_WAIT,           /* until a connection has an event, or `until` */
 		CALL_RECOVER,        /* every member is lost: wait for one to recover, then call_recovered */
-		CALL_END,            /* call->reply, or call->err */
+		CALL_END,            /* call->reply, call->rv or call->err */
 	} action;
 	struct member *member;
 	uint32_t timeout_ms;     /* that the member is told */
@@ -96,7 +101,7 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 /* Needs no lock. */
 void call_sent(struct call *call, struct attempt *attempt, enum connection_state state, int64_t now_us);
 void call_heartbeat(struct attempt *attempt, int64_t now_ms);
-/* The connection is made. False: the member has told that others should serve before it, so the attempt has ended and nothing is to be sent. */
+/* The connection is made. False: the member has told that others should serve before it, or is outdated, so the attempt has ended and nothing is to be sent. */
 bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms);
 /* The end of an attempt: gone from the call, whose others move up. The reply becomes the call's. is_refused: by the node's limit of connections. */
 struct member_change call_replied(struct call *call, struct attempt *attempt, Craton__Reply *reply, bool is_refused, int64_t now_us);

@@ -331,26 +331,27 @@ static void fill_message(const struct group *group, struct request *request)
 	request->message.knows_deferred_check = is_mutation;
 }
 
-/* For the application the token has failed: the request may have been done, and must not be done twice. */
-static Craton__Reply *ambiguous_reply(void)
+static Craton__Reply *make_reply(CK_RV rv)
 {
 	Craton__Reply *reply = malloc(sizeof *reply);
 	if (reply) {
 		craton__reply__init(reply);
-		reply->rv = CKR_DEVICE_ERROR;
+		reply->rv = rv;
 	}
 	return reply;
 }
 
 static enum err take_result(struct call *call, Craton__Reply **out)
 {
-	if (call->is_ambiguous) {
+	/* For the application the token has failed: the request may have been done, and must not be done twice. */
+	CK_RV rv = call->is_ambiguous ? CKR_DEVICE_ERROR : call->rv;
+	if (rv != CKR_OK) {
 		reply_free(call->reply);
-		call->reply = ambiguous_reply();
+		call->reply = make_reply(rv);
 	}
 	*out = call->reply;
 	if (!*out)
-		return call->is_ambiguous ? ERR_NO_MEMORY : call->err;
+		return rv != CKR_OK ? ERR_NO_MEMORY : call->err;
 	return ERR_OK;
 }
 

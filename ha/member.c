@@ -1,4 +1,5 @@
 #include "ha/group_private.h"
+#include "ha/demand.h"
 #include "base/log/report.h"
 #include <stdio.h>
 #include <string.h>
@@ -273,6 +274,8 @@ enum err member_welcome(struct group *group, struct member *member, const Craton
 		*change = (struct member_change){ .what = CHANGE_LEFT_BEHIND, .member = member };
 	if (member->is_foreign || member->is_left_behind)
 		return ERR_REFUSED;
+	member->release = hello->knows_pkcs11_3_2 ? MEMBER_CURRENT : MEMBER_OUTDATED;
+	member->release_check_at_ms = now_ms + RELEASE_CHECK_MS;
 	member_told(group, member, reply, now_ms);
 	return ERR_OK;
 }

@@ -69,6 +69,14 @@ struct member_ops {
 	void (*destroy)(struct member *member);
 };
 
+/* A node's release, as its last reply to Hello told. An outdated one does not know PKCS#11 3.2. */
+enum member_release { MEMBER_UNKNOWN, MEMBER_OUTDATED, MEMBER_CURRENT };
+#define INABILITIES_MAX 16
+struct inability {
+	uint64_t subject; /* as in struct demand */
+	int64_t until_ms;
+};
+
 /* All but the first four are the group's, under its lock. */
 struct member {
 	const struct member_ops *ops;
@@ -94,6 +102,11 @@ struct member {
 	/* leader_route.h */
 	uint64_t quick_creation;      /* the kind of creation that it last made quickly, as the leader */
 	int64_t quick_until_ms;
+
+	/* demand.h */
+	enum member_release release;
+	int64_t release_check_at_ms;
+	struct inability inabilities[INABILITIES_MAX];
 
 	/* whether it can serve */
 	bool is_lost;                 /* it can't be reached */

@@ -4,6 +4,7 @@
 #include "pkcs11/session/objects.h"
 #include "pkcs11/session/request.h"
 #include "ha/request.h"
+#include "wire/encoding/attribute_implied.h"
 #include "wire/encoding/canonical.h"
 #include "wire/encoding/key_types.h"
 #include <string.h>
@@ -64,7 +65,7 @@ CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission,
 		return CKR_KEY_HANDLE_INVALID;
 	if (!mechanism_takes_key_type(mechanism, type))
 		return CKR_KEY_TYPE_INCONSISTENT;
-	bool is_permitted = attribute_list_bool(&key->attributes, permission, false);
+	bool is_permitted = attribute_is_true(&key->attributes, permission);
 	CK_RV rv = is_permitted ? CKR_OK : request_permission(session, key, permission);
 	return rv == CKR_OK && !is_allowed(key, mechanism) ? CKR_MECHANISM_INVALID : rv;
 }
@@ -104,13 +105,11 @@ CK_RV operation_find_key(struct session *session, Craton__CryptKind kind, CK_MEC
 }
 
 /* Mechanisms that sign, encrypt or wrap their input directly, without a hash. The standard defines them for single-part operations only, and no
- * token accepts parts. ML-DSA and SLH-DSA hash the message themselves, unless they are given its digest. */
+ * token accepts parts. */
 static bool is_one_part(const struct mechanism_facts *facts)
 {
-	if (!facts || facts->hash)
+	if (!facts || facts->hash || facts->takes_parts)
 		return false;
-	if (facts->key_type == CKK_ML_DSA || facts->key_type == CKK_SLH_DSA)
-		return facts->type == CKM_HASH_ML_DSA || facts->type == CKM_HASH_SLH_DSA;
 	const struct key_type *type = key_type_find(facts->key_type);
 	return facts->result == RESULT_WRAPPED || (type && key_type_is_pair(type));
 }
@@ -120,7 +119,8 @@ static void set_fixed_size(struct operation *operation)
 {
 	enum result_rule rule = operation->facts ? operation->facts->result : RESULT_UNKNOWN;
 	struct result_size *fixed = &operation->fixed_size;
-	operation->has_fixed_size = rule == RESULT_FIXED || rule == RESULT_GENERAL || rule == RESULT_MODULUS || rule == RESULT_ORDER_TWICE;
+	operation->has_fixed_size = rule == RESULT_FIXED || rule == RESULT_GENERAL || rule == RESULT_MODULUS || rule == RESULT_ORDER_TWICE ||
+	                            rule == RESULT_PARAMETER_SET;
 	if (operation->has_fixed_size)
 		fixed->size = mechanism_result_size(operation->mechanism, uses[operation->kind].use, &operation->key->attributes, 0, &fixed->is_exact);
 }

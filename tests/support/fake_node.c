@@ -31,6 +31,7 @@ struct fake_node {
 	bool stopping;
 	atomic_uint requests;
 	_Atomic uint64_t era, era_heard;
+	atomic_bool is_outdated;
 };
 
 struct block {
@@ -95,6 +96,7 @@ static void greet(struct fake_node *node, Craton__Reply *reply, Craton__HelloRep
 	hello->node = (char *)(uintptr_t)node->name;
 	hello->cluster = (ProtobufCBinaryData){ sizeof cluster, cluster };
 	hello->era = atomic_load(&node->era);
+	hello->knows_pkcs11_3_2 = !atomic_load(&node->is_outdated);
 	reply->body_case = CRATON__REPLY__BODY_HELLO;
 	reply->hello = hello;
 }
@@ -219,4 +221,9 @@ unsigned fake_node_connections(struct fake_node *node)
 unsigned fake_node_requests(struct fake_node *node)
 {
 	return atomic_load(&node->requests);
+}
+
+void fake_node_set_outdated(struct fake_node *node)
+{
+	atomic_store(&node->is_outdated, true);
 }

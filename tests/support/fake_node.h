@@ -32,3 +32,5 @@ unsigned fake_node_requests(struct fake_node *node);    /* answered so far, with
 /* The era of its cluster, as it tells each new connection; 0 at first. */
 void fake_node_enter_era(struct fake_node *node, uint64_t era);
 uint64_t fake_node_era_heard(struct fake_node *node); /* of the last application that connected */
+/* It greets new connections like a node of 0.2.0, which does not know PKCS#11 3.2. */
+void fake_node_set_outdated(struct fake_node *node);

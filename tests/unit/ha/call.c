@@ -373,8 +373,10 @@ static void stale_connection_is_no_probe_of_a_lost_member(void)
 
 static void begin_search(size_t member_count)
 {
+	static Craton__Find body = CRATON__FIND__INIT;
 	struct request request = REQUEST_INIT;
 	request.message.body_case = CRATON__REQUEST__BODY_FIND;
+	request.message.find = &body;
 	start(member_count);
 	begin(request);
 }

@@ -1,7 +1,7 @@
 pkcs11_support = static_library('pkcs11-support', 'lost_kinds.c', 'module.c', 'parts_shared.c', '../../support/inventory.c', '../../support/toy_parts.c', '../../support/toy_token.c', '../../support/toy_objects.c',
   '../../support/toy_crypt.c', '../../support/toy_keys.c', link_with: fake_node_lib, include_directories: top, dependencies: [pkcs11_dep, cunit, threads])
 foreach file : ['arguments', 'beside', 'cipher', 'digest', 'door', 'dual', 'events', 'failover', 'failure', 'finalize', 'fitness', 'general', 'initialize', 'interfaces', 'long', 'lost', 'lost_calls',
-  'messages', 'objects', 'once', 'parts', 'parts_cipher', 'replaced', 'seed', 'sessions', 'sign', 'state', 'total_loss', 'wary', 'wrap']
+  'messages', 'objects', 'once', 'parts', 'parts_cipher', 'replaced', 'seed', 'sessions', 'sign', 'state', 'total_loss', 'version_3_2', 'wary', 'wrap']
   test('pkcs11: ' + file, executable('test-pkcs11-' + file, file + '.c', include_directories: top,
     link_with: pkcs11_support, dependencies: [pkcs11_dep, cunit, stepped_clock_dep]), suite: ['unit', 'pkcs11'], timeout: 300)
 endforeach
