@@ -29,9 +29,9 @@ backend_worker_dep = declare_dependency(link_with: backend_worker_lib, include_d
 # What a token can do, found out by trying.
 backend_lib = static_library('backend',
   'survey/cache.c', 'survey/capabilities.c', 'survey/description.c', 'survey/requirements.c', 'survey/requirements_gaps.c', 'survey/requirements_try.c', 'survey/sample.c', 'survey/survey.c',
-  'survey/survey_key.c', 'survey/survey_worker.c',
+  'survey/sample_use.c', 'survey/survey_key.c', 'survey/survey_worker.c',
   'survey/question.c', 'survey/question_answers.c', 'survey/question_cases.c', 'survey/question_classify.c',
   'survey/question_calls.c', 'survey/question_exchange.c', 'survey/question_fixed.c', 'survey/question_input.c', 'survey/question_judge.c', 'survey/question_keys.c',
-  'survey/question_reference.c', 'survey/question_run.c',
+  'survey/question_reference.c', 'survey/question_run.c', 'survey/question_set_keys.c',
   include_directories: top, dependencies: [backend_key_dep, backend_worker_dep])
 backend_dep = declare_dependency(link_with: backend_lib, include_directories: top, dependencies: [backend_key_dep, backend_worker_dep])

@@ -1,5 +1,6 @@
 /* The ids and names of questions, and their variants and keys. */
 #include "backend/survey/question_private.h"
+#include "wire/encoding/parameter_set.h"
 #include <stdio.h>
 
 #define COUNT(table) (sizeof(table) / sizeof *(table))
@@ -13,6 +14,7 @@ static const struct use {
 	{ 0, NULL },
 	{ CKF_SIGN, "sign" }, { CKF_VERIFY, "verify" }, { CKF_SIGN_RECOVER, "sign-recover" }, { CKF_VERIFY_RECOVER, "verify-recover" },
 	{ CKF_ENCRYPT, "encrypt" }, { CKF_DECRYPT, "decrypt" }, { CKF_WRAP, "wrap" }, { CKF_UNWRAP, "unwrap" }, { CKF_DERIVE, "derive" },
+	{ CKF_ENCAPSULATE, "encapsulate" }, { CKF_DECAPSULATE, "decapsulate" },
 };
 
 static uint64_t find_use(CK_FLAGS flag)
@@ -59,6 +61,14 @@ static const struct question_variant hashes[] = { HASHES(AS_HASH) };
 static const struct question_variant functions[] = { HASHES(AS_HMAC), { 10, "CMAC-AES", CKM_AES_CMAC, 0, 0 } };
 static const struct question_variant kdfs[] = { { 1, NULL, CKD_NULL, 0, 0 }, HASHES(AS_X963), HASHES(AS_SP800) };
 
+#define PREHASH(number, name, hash) { number, name, CKM_##hash, CKM_##hash, 0 }
+static const struct question_variant prehashes[] = { /* the first is strong enough for every parameter set */
+	PREHASH(5, "SHA512", SHA512), PREHASH(2, "SHA224", SHA224), PREHASH(3, "SHA256", SHA256), PREHASH(4, "SHA384", SHA384),
+	PREHASH(6, "SHA3-224", SHA3_224), PREHASH(7, "SHA3-256", SHA3_256), PREHASH(8, "SHA3-384", SHA3_384), PREHASH(9, "SHA3-512", SHA3_512),
+	PREHASH(10, "SHAKE128", SHAKE_128_KEY_DERIVATION), PREHASH(11, "SHAKE256", SHAKE_256_KEY_DERIVATION),
+	PREHASH(12, "SHA512-224", SHA512_224), PREHASH(13, "SHA512-256", SHA512_256),
+};
+
 const struct question_variant *question_variants(struct mechanism_row row, size_t *count)
 {
 	enum form_kind form = question_form(row);
@@ -66,6 +76,10 @@ const struct question_variant *question_variants(struct mechanism_row row, size_
 	if (names_hash) {
 		*count = COUNT(hashes);
 		return hashes;
+	}
+	if (form == FORM_HASH_SIGN_CONTEXT) {
+		*count = COUNT(prehashes);
+		return prehashes;
 	}
 	if (form == FORM_ECDH || form == FORM_ECDH_AES) {
 		*count = COUNT(kdfs);
@@ -81,7 +95,7 @@ uint8_t question_usual_variant(struct mechanism_row row)
 	size_t count;
 	const struct question_variant *variants = question_variants(row, &count);
 	enum form_kind form = question_form(row);
-	bool takes_first = form == FORM_OAEP || form == FORM_RSA_AES || form == FORM_ECDH;
+	bool takes_first = form == FORM_OAEP || form == FORM_RSA_AES || form == FORM_ECDH || form == FORM_HASH_SIGN_CONTEXT;
 	for (size_t i = 0; i < count && !takes_first; i++)
 		if (variants[i].hash == CKM_SHA256)
 			return variants[i].number;
@@ -124,7 +138,16 @@ CK_KEY_TYPE question_key_type(struct mechanism_row row, CK_KEY_TYPE type)
 
 uint8_t question_curve_of(const struct key_example *key)
 {
-	return key->curve.size ? ((const uint8_t *)key->curve.data)[key->curve.size - 1] : 0;
+	return key->curve.size ? ((const uint8_t *)key->curve.data)[key->curve.size - 1] : (uint8_t)key->parameter_set;
+}
+
+/* The sets of SLH-DSA alternate between SHA-2 and SHAKE. */
+uint8_t question_find_set(const struct attribute_list *key)
+{
+	const struct parameter_set *set = parameter_set_of(key);
+	if (set && set->key_type == CKK_SLH_DSA)
+		return set->value % 2 ? CKP_SLH_DSA_SHA2_128F : CKP_SLH_DSA_SHAKE_128F;
+	return set ? (uint8_t)set->value : 0;
 }
 
 const struct key_example *question_find_key(CK_KEY_TYPE type, uint8_t curve)
@@ -149,6 +172,7 @@ static const char *const case_names[CASE_COUNT] = {
 	[CASE_ZERO_IV] = "zero-iv", [CASE_SHORT_TAG] = "short-tag", [CASE_TINY_TAG] = "tiny-tag", [CASE_ODD_TAG] = "odd-tag", [CASE_AAD] = "aad",
 	[CASE_NARROW_COUNTER] = "narrow-counter", [CASE_ZERO_COUNTER] = "zero-counter", [CASE_COUNTER_OVERFLOW] = "counter-overflow",
 	[CASE_PARAMETER] = "parameter", [CASE_CONTEXT] = "context", [CASE_PREHASH] = "prehash",
+	[CASE_DETERMINISTIC] = "deterministic", [CASE_HEDGED] = "hedged",
 	[CASE_SHARED_DATA] = "shared-data", [CASE_DER_POINT] = "der-point",
 	[CASE_SALT] = "salt", [CASE_SALT_KEY] = "salt-key", [CASE_EXTRACT_ONLY] = "extract-only", [CASE_EXPAND_ONLY] = "expand-only",
 	[CASE_LENGTH_FIELD] = "length-field", [CASE_LITTLE_ENDIAN] = "little-endian", [CASE_BIT_OFFSET] = "bit-offset",

@@ -1,6 +1,6 @@
 /* The questions of the survey, and the questions that a real call depends on. Pure: no token, no allocation, no lock.
  *
- * A question is a mechanism, a use, a key type (with its curve), a variant (the hash or KDF in the parameter) and a case. The plain case is the
+ * A question is a mechanism, a use, a key type (with its curve or parameter set), a variant (the hash or KDF in the parameter) and a case. The plain case is the
  * usual call. Every other case differs from it in one respect, so a call that differs in several depends on several questions.
  * The list follows from the mechanism's row and the form of its parameter (wire/encoding/mechanism_table.h).
  *
@@ -37,7 +37,7 @@ enum question_case {
 	CASE_AAD = 22,
 	CASE_NARROW_COUNTER = 23,
 	CASE_COUNTER_OVERFLOW = 24,
-	CASE_PARAMETER = 25,       /* EdDSA: a parameter without context and prehash */
+	CASE_PARAMETER = 25,       /* where it is optional: a parameter that asks for nothing */
 	CASE_CONTEXT = 26,
 	CASE_PREHASH = 27,
 	CASE_SHARED_DATA = 28,     /* also HKDF's info */
@@ -68,6 +68,9 @@ enum question_case {
 	CASE_ZERO_IV = 51,         /* of GCM: some tokens take no other, and replace it */
 	CASE_ODD_TAG = 52,         /* of GCM: a length that SP 800-38D does not have */
 	CASE_ZERO_COUNTER = 53,
+	/* the hedging of ML-DSA and SLH-DSA; plain leaves it to the token */
+	CASE_DETERMINISTIC = 54,
+	CASE_HEDGED = 55,
 	/* wrong inputs */
 	CASE_WRONG_LENGTH = 56,    /* of data, a ciphertext or a wrapped key */
 	CASE_WRONG_SIGNATURE = 57, /* of other data */
@@ -86,12 +89,13 @@ struct question {
 	uint32_t mechanism;
 	CK_FLAGS use;             /* one of QUESTION_USES */
 	uint8_t key_type;         /* CKK_* */
-	uint8_t curve;            /* the last byte of its object identifier; 0: none */
+	uint8_t curve;            /* the last byte of its object identifier, or the parameter set; 0: none */
 	uint8_t variant;          /* 0: the parameter names no hash or KDF */
 	enum question_case kind;
 };
 #define QUESTION_USES \
-	(CKF_SIGN | CKF_VERIFY | CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE)
+	(CKF_SIGN | CKF_VERIFY | CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE | \
+	 CKF_ENCAPSULATE | CKF_DECAPSULATE)
 
 /* Ids sort by mechanism first. None is 0. */
 uint64_t question_id(const struct question *question);
@@ -134,7 +138,7 @@ struct question_set {
 	size_t count;
 };
 /* The questions on whose answers the call's result depends; at least one for a use in QUESTION_USES. CASE_WRONG_LENGTH is among them if the length
- * shows it. A curve that the survey does not try counts as the first one of its key type. */
+ * shows it. A curve that the survey does not try counts as the first one of its key type, an SLH-DSA set as the example with its hash. */
 void question_classify(const struct question_call *call, struct question_set *out);
 /* The wrong inputs that the call may turn out to have. */
 void question_list_wrong_inputs(const struct question_call *call, struct question_set *out);

@@ -1,4 +1,5 @@
 /* The calls to the token of which an exchange consists. */
+#include "backend/key/encapsulate.h"
 #include "backend/key/parts.h"
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
@@ -39,11 +40,18 @@ static const struct blob *find_input(const struct question_request *call)
 	return call->use == CKF_VERIFY ? &call->exchange->input.data : call->data;
 }
 
+static struct bytes find_signature(const struct question_request *call)
+{
+	const struct buf *signature = call->exchange->signature;
+	return signature ? (struct bytes){ signature->data, signature->size } : (struct bytes){ call->data->data, call->data->size };
+}
+
 static CK_RV call_whole(struct question_request *call)
 {
 	const struct blob *input = find_input(call);
-	return operate(domain_token(call->domain), find_crypt_kind(call->use), call->mechanism, call->key, input->data, input->size, call->data->data,
-	               call->use == CKF_VERIFY ? call->data->size : 0, &call->output);
+	struct bytes signature = find_signature(call);
+	return operate(domain_token(call->domain), find_crypt_kind(call->use), call->mechanism, call->key, input->data, input->size, signature.data,
+	               call->use == CKF_VERIFY ? signature.size : 0, &call->output);
 }
 
 /* Uneven parts that cross the boundaries of blocks, and an empty one. */
@@ -51,6 +59,7 @@ static CK_RV call_in_parts(struct question_request *call)
 {
 	static const size_t sizes[] = { 5, 0, 16, 1, 53, 19, SIZE_MAX };
 	const struct blob *input = find_input(call);
+	struct bytes signature = find_signature(call);
 	struct parts parts = { .token = NULL };
 	CK_RV rv = parts_begin(&parts, domain_token(call->domain), find_crypt_kind(call->use), call->mechanism, call->key);
 	for (size_t i = 0, at = 0; rv == CKR_OK && i < sizeof sizes / sizeof *sizes; i++) {
@@ -59,7 +68,7 @@ static CK_RV call_in_parts(struct question_request *call)
 		at += size;
 	}
 	if (rv == CKR_OK)
-		rv = parts_final(&parts, &(struct bytes){ call->data->data, call->data->size }, &call->output);
+		rv = parts_final(&parts, &signature, &call->output);
 	parts_end(&parts, rv == CKR_OK ? rv : CKR_OPERATION_ACTIVE);
 	return rv;
 }
@@ -121,6 +130,52 @@ static CK_RV call_for_key(struct question_request *call)
 	return rv;
 }
 
+/* The secret becomes the input's data, which the second direction must give back as a plaintext. */
+static CK_RV encapsulate_secret(struct question_request *call, Craton__Object *object)
+{
+	struct blob *secret = &call->exchange->input.data;
+	struct buf ciphertext;
+	buf_init(&ciphertext, OUTPUT_SIZE_MAX);
+	CK_RV rv = encapsulate_key(call->domain, call->mechanism, call->key, object, &ciphertext);
+	if (rv == CKR_OK)
+		rv = read_secret(call, object);
+	secret->size = 0;
+	if (rv == CKR_OK && !blob_add(secret, call->output.data, call->output.size))
+		rv = CKR_BUFFER_TOO_SMALL;
+	buf_finish(&call->output);
+	call->output = ciphertext;
+	return rv;
+}
+
+static CK_RV decapsulate_secret(struct question_request *call, Craton__Object *object)
+{
+	CK_RV rv = decapsulate_key(call->domain, call->mechanism, call->key, (struct bytes){ call->data->data, call->data->size }, object);
+	return rv == CKR_OK ? read_secret(call, object) : rv;
+}
+
+static CK_RV call_kem(struct question_request *call)
+{
+	Craton__Object *object = question_create_template(CKK_GENERIC_SECRET, 0);
+	if (!object)
+		return CKR_HOST_MEMORY;
+	CK_RV rv = call->use == CKF_ENCAPSULATE ? encapsulate_secret(call, object) : decapsulate_secret(call, object);
+	question_keys_discard(call->keys, object);
+	return rv;
+}
+
+/* The output becomes the signature's digest. */
+static CK_RV keep_signature(struct question_request *call)
+{
+	struct buf *signature = call->exchange->signature;
+	uint8_t digest[SHA256_SIZE];
+	buf_reset(signature);
+	buf_add(signature, call->output.data, call->output.size);
+	sha256(&(struct bytes){ call->output.data, call->output.size }, 1, digest);
+	buf_reset(&call->output);
+	buf_add(&call->output, digest, sizeof digest);
+	return signature->failed || call->output.failed ? CKR_HOST_MEMORY : CKR_OK;
+}
+
 /* The second direction, and OpenSSL, need the IV that the token has used. */
 static void keep_new_iv(struct exchange *exchange, const CK_MECHANISM *mechanism)
 {
@@ -136,13 +191,15 @@ static void run_call(struct exchange *exchange, CK_FLAGS use, const struct blob 
 	const struct question_key *key = exchange->key;
 	const Craton__Mechanism *wire = &exchange->input.mechanism;
 	struct question_request call = { .exchange = exchange, .keys = exchange->keys, .domain = exchange->keys->survey->domain, .use = use, .data = data };
-	bool is_public = key->public_object && (use & (CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_WRAP));
+	bool is_public = key->public_object && (use & (CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_ENCAPSULATE));
 	buf_init(&call.output, OUTPUT_SIZE_MAX);
 	CK_RV rv = question_keys_borrow(call.keys, is_public ? key->public_object : key->object, &call.key);
 	if (rv == CKR_OK)
 		rv = mechanism_from_wire(mechanism_find(wire->type), wire, false, &call.key->handle, &call.mechanism);
 	if (rv == CKR_OK)
 		rv = function(&call);
+	if (rv == CKR_OK && use == CKF_SIGN && exchange->signature)
+		rv = keep_signature(&call);
 	if (rv == CKR_OK)
 		keep_new_iv(exchange, call.mechanism);
 	*out = (struct token_reply){ .rv = rv, .is_sealed = call.is_sealed };
@@ -168,7 +225,10 @@ static void confirm_call(struct exchange *exchange, CK_FLAGS use, const struct b
 
 void exchange_call(struct exchange *exchange, CK_FLAGS use, const struct blob *data, struct token_reply *out)
 {
-	confirm_call(exchange, use, data, use == CKF_WRAP ? call_wrap : use == CKF_UNWRAP || use == CKF_DERIVE ? call_for_key : call_whole, out);
+	if (use == CKF_ENCAPSULATE || use == CKF_DECAPSULATE)
+		confirm_call(exchange, use, data, call_kem, out);
+	else
+		confirm_call(exchange, use, data, use == CKF_WRAP ? call_wrap : use == CKF_UNWRAP || use == CKF_DERIVE ? call_for_key : call_whole, out);
 }
 
 void exchange_call_parts(struct exchange *exchange, CK_FLAGS use, const struct blob *data, struct token_reply *out)

@@ -156,7 +156,22 @@ struct question question_find_general(struct mechanism_row row, const struct que
 		general.curve = question_curve_of(key_type_find(CKK_EC)->examples);
 	if (general.curve == question->curve && question->variant && (question->use & (CKF_WRAP | CKF_UNWRAP)))
 		general.variant = question_usual_variant(row);
+	if (form == FORM_HASH_SIGN_CONTEXT)
+		general.variant = question_usual_variant(row);
 	return general;
+}
+
+/* The pre-hash variants have fewer cases, because there are eleven of them for each parameter set. The node itself checks the length of a ciphertext, and
+ * ML-KEM refuses no other. */
+static uint64_t list_set_cases(struct mechanism_row row, const struct question *question)
+{
+	bool takes_digest = question_form(row) == FORM_HASH_SIGN_CONTEXT, is_pure = !takes_digest && !row.facts->prehash;
+	if (!(question->use & (CKF_SIGN | CKF_VERIFY)) || question->variant != question_usual_variant(row))
+		return BIT(PLAIN);
+	uint64_t cases = BIT(PLAIN) | BIT(CONTEXT) | BIT(DETERMINISTIC) | (takes_digest ? 0 : BIT(EMPTY)) | (is_pure ? BIT(PARAMETER) | BIT(HEDGED) : 0);
+	if (question->use == CKF_SIGN)
+		return cases;
+	return cases | BIT(WRONG_SIGNATURE) | (is_pure ? BIT(DAMAGED_SIGNATURE) | BIT(WRONG_SIGNATURE_LENGTH) : 0);
 }
 
 /* A mechanism that hashes and signs has few cases, because the library hashes and sends the raw mechanism wherever the slot has that. */
@@ -164,6 +179,8 @@ uint64_t question_cases(struct mechanism_row row, const struct question *questio
 {
 	if (!row.form)
 		return BIT(PLAIN);
+	if (question_has_set(row))
+		return list_set_cases(row, question);
 	if (row.facts && row.facts->is_split)
 		return BIT(PLAIN) | (question->use == CKF_VERIFY ? BIT(WRONG_SIGNATURE) : 0);
 	struct question general = question_find_general(row, question);
@@ -183,7 +200,7 @@ static size_t measure_attribute(const struct attribute_list *key, CK_ATTRIBUTE_T
 
 bool question_signs_randomly(struct mechanism_row row)
 {
-	return question_form(row) == FORM_PSS || (row.facts && (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA));
+	return question_form(row) == FORM_PSS || question_has_set(row) || (row.facts && (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA));
 }
 
 /* At most 64 bytes, the longest hash: P-521's order is no whole number of bytes. */

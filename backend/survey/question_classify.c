@@ -14,7 +14,7 @@ static uint8_t classify_curve(const struct attribute_list *key)
 {
 	const Craton__Attribute *params = attribute_list_get(key, CKA_EC_PARAMS);
 	if (!params)
-		return 0;
+		return question_find_set(key);
 	struct bytes oid = { params->value.data, params->value.len }, named = curve_named(oid);
 	if (named.size)
 		oid = named;
@@ -35,6 +35,7 @@ static uint64_t read_variant(const Craton__Mechanism *mechanism)
 	case CRATON__MECHANISM__PARAMETER_ECDH_AES: return mechanism->ecdh_aes->kdf;
 	case CRATON__MECHANISM__PARAMETER_HKDF: return mechanism->hkdf->prf;
 	case CRATON__MECHANISM__PARAMETER_KDF: return mechanism->kdf->prf;
+	case CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT: return mechanism->sign_context->hash;
 	default: return 0;
 	}
 }
@@ -130,6 +131,13 @@ static uint64_t classify_eddsa(const Craton__EddsaParameter *eddsa)
 	return cases ? cases : BIT(PARAMETER);
 }
 
+static uint64_t classify_sign_context(const Craton__SignContextParameter *parameter)
+{
+	uint64_t cases = WHEN(parameter->context.len, CONTEXT) | WHEN(parameter->hedge == CKH_DETERMINISTIC_REQUIRED, DETERMINISTIC) |
+	                 WHEN(parameter->hedge == CKH_HEDGE_REQUIRED, HEDGED);
+	return cases ? cases : BIT(PARAMETER);
+}
+
 /* A raw point is the field's size, or a byte and one or two such numbers. An OCTET STRING adds two or three bytes. */
 static uint64_t classify_ecdh(const struct question_call *call, const struct question *question)
 {
@@ -174,6 +182,7 @@ static uint64_t classify_parameter(const struct question_call *call, const struc
 	case CRATON__MECHANISM__PARAMETER_CHACHA_POLY:
 		return classify_iv(wire->chacha_poly->nonce.len) | WHEN(wire->chacha_poly->counts_bits, IV_BITS) | WHEN(wire->chacha_poly->aad.len, AAD);
 	case CRATON__MECHANISM__PARAMETER_EDDSA: return classify_eddsa(wire->eddsa);
+	case CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT: return classify_sign_context(wire->sign_context);
 	case CRATON__MECHANISM__PARAMETER_ECDH: return classify_ecdh(call, question);
 	case CRATON__MECHANISM__PARAMETER_ECDH_AES: return WHEN(wire->ecdh_aes->shared_data.len, SHARED_DATA);
 	case CRATON__MECHANISM__PARAMETER_HKDF: return classify_hkdf(wire->hkdf);

@@ -88,7 +88,7 @@ static struct blob pad_plaintext(const struct exchange *exchange)
 static bool make_standard_ciphertext(const struct exchange *exchange, struct blob *out)
 {
 	struct blob plaintext = pad_plaintext(exchange);
-	return is_judged(exchange) && !is_signature(exchange) && (plaintext.size || !exchange->target) &&
+	return is_judged(exchange) && !is_signature(exchange) && !question_has_set(exchange->row) && (plaintext.size || !exchange->target) &&
 	       reference_encrypt(&exchange->input, &exchange->key->fixed, &plaintext, out);
 }
 
@@ -128,6 +128,10 @@ static struct question_answer judge_forth(const struct exchange *exchange)
 		return make_answer(OUTCOME_OWN_KEY, MEANING_UNKNOWN);
 	if (exchange->question.use == CKF_DERIVE)
 		return judge_derived_key(exchange, &reply->output);
+	if (exchange->question.use == CKF_ENCAPSULATE)
+		return judge_result(exchange, reference_check_encapsulation(&exchange->key->fixed, &reply->output, &exchange->input.data), &reply->output);
+	if (exchange->signature)
+		return judge_result(exchange, reference_check_set_signature(&exchange->input, &exchange->key->fixed, exchange->signature), &reply->output);
 	if (is_signature(exchange))
 		return judge_result(exchange, reference_check_signature(&exchange->input, &exchange->key->fixed, &reply->output), &reply->output);
 	enum verdict verdict = check_ciphertext(exchange, &reply->output);
@@ -141,6 +145,12 @@ static bool is_repeated(struct exchange *exchange, enum direction direction, con
 	struct token_reply again;
 	exchange_call(exchange, direction == FORTH ? exchange->question.use : exchange->back_use, data, &again);
 	return again.rv == CKR_OK && blob_equal(&again.output, &exchange->replies[direction].output);
+}
+
+static bool ignores_hedging(struct exchange *exchange)
+{
+	enum question_case kind = exchange->question.kind;
+	return (kind == CASE_DETERMINISTIC || kind == CASE_HEDGED) && is_repeated(exchange, FORTH, &exchange->input.data) == (kind == CASE_HEDGED);
 }
 
 /* A meaning must be the same in each survey of a token. A derived key that is not is of no use. */
@@ -274,6 +284,17 @@ static void unwrap_long_damage(struct exchange *exchange)
 		exchange->answers[BACK] = make_refusal(reply);
 }
 
+/* As question_input_spoil does to a blob. */
+static void spoil_signature(struct exchange *exchange)
+{
+	const struct buf *right = exchange->plain->signature;
+	struct buf *wrong = exchange->signature;
+	buf_reset(wrong);
+	buf_add(wrong, right->data, right->size - (right->size && exchange->question.kind == CASE_WRONG_SIGNATURE_LENGTH));
+	if (wrong->size && exchange->question.kind == CASE_DAMAGED_SIGNATURE)
+		wrong->data[0] ^= 0x01;
+}
+
 /* The second direction gets a damaged copy of what it has accepted in the plain case. */
 static void ask_wrong_inputs(struct exchange *exchange)
 {
@@ -288,6 +309,8 @@ static void ask_wrong_inputs(struct exchange *exchange)
 	memcpy(exchange->input.iv, plain->input.iv, sizeof exchange->input.iv);
 	exchange->given = plain->given;
 	question_input_spoil(&exchange->input, &exchange->given);
+	if (exchange->signature)
+		spoil_signature(exchange);
 	ask_wrong_input(exchange, BACK, &exchange->given);
 	unwrap_long_damage(exchange);
 }
@@ -326,6 +349,8 @@ void exchange_run(struct exchange *exchange)
 	exchange->works = question_is_answered(&exchange->answers[FORTH]) && (!size || forth->is_sealed || forth->output.size == size);
 	if (exchange->back_use)
 		ask_back(exchange);
+	if (forth->rv == CKR_OK && ignores_hedging(exchange))
+		exchange->answers[FORTH] = make_answer(OUTCOME_OTHER, MEANING_UNKNOWN);
 	if (exchange->has_own_iv && forth->rv == CKR_OK)
 		exchange->answers[FORTH] = make_answer(OUTCOME_OTHER, MEANING_OWN_IV);
 }

@@ -1,5 +1,5 @@
-/* One case of a mechanism in both directions: sign and verify, encrypt and decrypt, wrap and unwrap. A derivation has only the first. The calls take the
- * paths that applications' calls take, so an answer includes what the node does to make up for a token's habits. */
+/* One case of a mechanism in both directions: sign and verify, encrypt and decrypt, wrap and unwrap, encapsulate and decapsulate. A derivation has only the
+ * first. The calls take the paths that applications' calls take, so an answer includes what the node does to make up for a token's habits. */
 #pragma once
 #include "backend/survey/question_answers.h"
 #include "backend/survey/question_keys.h"
@@ -23,6 +23,7 @@ struct exchange {
 	struct question question;                 /* its use is the first direction's */
 	CK_FLAGS back_use;                        /* 0: there is none */
 	bool is_asked[DIRECTION_COUNT];
+	struct buf *signature;                    /* of a key with a parameter set, the last one; else NULL. It does not fit a blob, so replies have its digest */
 
 	struct question_input input;
 	struct blob given;                        /* to the second direction */

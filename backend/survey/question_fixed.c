@@ -316,6 +316,8 @@ bool fixed_key_init(struct fixed_key *key, const struct key_type *type, const st
 	*key = (struct fixed_key){ .type = type->type };
 	if (!key_type_is_pair(type))
 		return make_secret(key, size, label);
+	if (example->parameter_set)
+		return fixed_key_init_set(key, parameter_set_find(type->type, example->parameter_set));
 	struct builder builder = { key, BN_CTX_new_ex(digest_context()), OSSL_PARAM_BLD_new() };
 	bool is_good = builder.numbers && builder.parameters;
 	if (is_good) {

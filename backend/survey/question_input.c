@@ -68,6 +68,8 @@ static size_t choose_plain_size(const struct question_input *input, const struct
 		return key_modulus_size(key);
 	if (question_form(input->row) == FORM_PSS && input->variant->hash)
 		return find_pss_hash(input)->size;
+	if (question_form(input->row) == FORM_HASH_SIGN_CONTEXT)
+		return prehash_facts(input->variant->value)->size;
 	return digest_size ? digest_size : DATA_SIZE;
 }
 
@@ -254,6 +256,17 @@ static void set_eddsa(struct question_input *input)
 	eddsa->context = choose_text(input, CASE_CONTEXT);
 }
 
+static void set_sign_context(struct question_input *input)
+{
+	CK_HEDGE_TYPE hedge = is_case(input, CASE_DETERMINISTIC) ? CKH_DETERMINISTIC_REQUIRED : is_case(input, CASE_HEDGED) ? CKH_HEDGE_REQUIRED : CKH_HEDGE_PREFERRED;
+	if (question_form(input->row) == FORM_SIGN_CONTEXT && hedge == CKH_HEDGE_PREFERRED && !is_case(input, CASE_PARAMETER) && !is_case(input, CASE_CONTEXT))
+		return;
+	Craton__SignContextParameter *parameter = BEGIN(input, sign_context, SIGN_CONTEXT, sign_context);
+	parameter->hedge = hedge;
+	parameter->context = choose_text(input, CASE_CONTEXT);
+	parameter->hash = input->variant->value;
+}
+
 static void set_ecdh(struct question_input *input)
 {
 	Craton__EcdhParameter *ecdh = BEGIN(input, ecdh, ECDH, ecdh);
@@ -341,7 +354,7 @@ static void (*const setters[FORM_COUNT])(struct question_input *input) = {
 	[FORM_CTR] = set_ctr, [FORM_CCM] = set_ccm, [FORM_ECDH] = set_ecdh, [FORM_STRING] = set_string, [FORM_ENCRYPT_DATA_8] = set_encrypt_data,
 	[FORM_ENCRYPT_DATA_16] = set_encrypt_data, [FORM_HKDF] = set_hkdf, [FORM_RSA_AES] = set_rsa_aes, [FORM_ECDH_AES] = set_ecdh_aes,
 	[FORM_CHACHA] = set_chacha, [FORM_SALSA] = set_chacha, [FORM_CHACHA_POLY] = set_chacha_poly, [FORM_EDDSA] = set_eddsa, [FORM_KDF] = set_kdf,
-	[FORM_KDF_FEEDBACK] = set_kdf,
+	[FORM_KDF_FEEDBACK] = set_kdf, [FORM_SIGN_CONTEXT] = set_sign_context, [FORM_HASH_SIGN_CONTEXT] = set_sign_context,
 };
 
 void question_input_init(struct question_input *input, struct mechanism_row row, const struct question *question, const struct attribute_list *key,

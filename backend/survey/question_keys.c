@@ -235,8 +235,10 @@ bool question_restore_token(struct question_keys *keys, CK_RV rv)
 CK_RV question_keys_init(struct question_keys *keys, struct survey *survey, const struct trial_key *kind, CK_FLAGS uses, const Craton__Object *object,
                          const Craton__Object *public_object)
 {
-	struct key_request request = { kind->key_type, kind->curve_size ? kind->curve[kind->curve_size - 1] : 0, 0 };
+	struct key_request request = { kind->key_type, kind->curve_size ? kind->curve[kind->curve_size - 1] : (uint8_t)kind->parameter_set, 0 };
 	*keys = (struct question_keys){ .survey = survey, .cache = key_cache_create(survey->domain, LOADED_KEYS_MAX), .kind = kind };
+	buf_init(&keys->plain_signature, PARAMETER_SET_SIGNATURE_SIZE_MAX);
+	buf_init(&keys->other_signature, PARAMETER_SET_SIGNATURE_SIZE_MAX);
 	struct question_key *sample = keys->sample = add_key(keys, request, uses);
 	if (!keys->cache || !sample || !(sample->object = object_copy(object)) || (public_object && !(sample->public_object = object_copy(public_object))))
 		return CKR_HOST_MEMORY;
@@ -247,6 +249,8 @@ CK_RV question_keys_init(struct question_keys *keys, struct survey *survey, cons
 void question_keys_finish(struct question_keys *keys)
 {
 	key_cache_destroy(keys->cache);
+	buf_finish(&keys->plain_signature);
+	buf_finish(&keys->other_signature);
 	while (keys->list) {
 		struct question_key *key = keys->list;
 		keys->list = key->next;

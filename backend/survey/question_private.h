@@ -31,6 +31,8 @@ CK_MECHANISM_TYPE question_hash_of_mgf(CK_ULONG mgf);
 /* The key type by which the mechanism is asked for a key of this type: a generic secret where any secret will do. */
 CK_KEY_TYPE question_key_type(struct mechanism_row row, CK_KEY_TYPE type);
 uint8_t question_curve_of(const struct key_example *key);
+/* The parameter set of the example that stands for this key; 0 if it has none. */
+uint8_t question_find_set(const struct attribute_list *key);
 /* The example of this type and curve, the largest of a secret; NULL if there is none. */
 const struct key_example *question_find_key(CK_KEY_TYPE type, uint8_t curve);
 
@@ -46,6 +48,10 @@ static inline bool question_has_parity(CK_KEY_TYPE type)
 static inline enum form_kind question_form(struct mechanism_row row)
 {
 	return row.form ? row.form->kind : FORM_NOTHING;
+}
+static inline bool question_has_set(struct mechanism_row row)
+{
+	return row.facts && row.facts->result == RESULT_PARAMETER_SET;
 }
 /* The question whose further cases also stand for this one's, or this one. A KDF does not depend on the curve, nor a wrapped key on the parameter's hash. */
 struct question question_find_general(struct mechanism_row row, const struct question *question);

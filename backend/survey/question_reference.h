@@ -2,6 +2,7 @@
  * VERDICT_NONE, if OpenSSL lacks the algorithm, its policy forbids it, or the standard leaves the result open. */
 #pragma once
 #include "backend/survey/question_input.h"
+#include "base/buf.h"
 
 enum verdict { VERDICT_NONE, VERDICT_RIGHT, VERDICT_WRONG };
 
@@ -26,3 +27,8 @@ bool reference_decrypt(const struct question_input *input, const struct fixed_ke
 bool reference_encode_private_key(const struct fixed_key *key, struct blob *out);
 /* Whether `encoded` begins with any PKCS#8 form of the key. */
 bool reference_holds_private_key(const struct fixed_key *key, const struct blob *encoded);
+
+/* ---- question_set_keys.c: keys with a parameter set */
+
+enum verdict reference_check_set_signature(const struct question_input *input, const struct fixed_key *key, const struct buf *signature);
+enum verdict reference_check_encapsulation(const struct fixed_key *key, const struct blob *ciphertext, const struct blob *secret);

@@ -21,6 +21,7 @@ static const struct use_pair {
 	CK_FLAGS forth, back;
 } use_pairs[] = {
 	{ CKF_SIGN, CKF_VERIFY }, { CKF_SIGN_RECOVER, CKF_VERIFY_RECOVER }, { CKF_ENCRYPT, CKF_DECRYPT }, { CKF_WRAP, CKF_UNWRAP }, { CKF_DERIVE, 0 },
+	{ CKF_ENCAPSULATE, CKF_DECAPSULATE },
 };
 
 /* A mechanism with one pair of uses and one kind of key. */
@@ -92,7 +93,7 @@ static void set_answers(struct exchange *exchange, enum question_outcome outcome
 static bool may_have_parts(const struct topic *topic)
 {
 	const struct mechanism_facts *facts = topic->row.facts;
-	bool is_raw = facts && !facts->hash && (topic->keys->kind->is_pair || facts->result == RESULT_WRAPPED);
+	bool is_raw = facts && !facts->hash && !facts->takes_parts && (topic->keys->kind->is_pair || facts->result == RESULT_WRAPPED);
 	return (topic->question.use == CKF_SIGN || topic->question.use == CKF_ENCRYPT) && !is_raw;
 }
 
@@ -134,6 +135,8 @@ static void ask_case(struct topic *topic, enum question_case kind, struct exchan
 		.is_asked = { list_cases(topic, FORTH) & CASE_BIT(kind), list_cases(topic, BACK) & CASE_BIT(kind) },
 	};
 	exchange->question.kind = kind;
+	if (question_has_set(topic->row) && topic->question.use == CKF_SIGN)
+		exchange->signature = kind == CASE_PLAIN ? &topic->keys->plain_signature : &topic->keys->other_signature;
 	CK_RV rv = find_keys(topic, exchange);
 	if (rv != CKR_OK) {
 		set_answers(exchange, OUTCOME_REFUSED, rv);

@@ -1,9 +1,9 @@
 #include "backend/survey/sample.h"
 #include "backend/domain/domain_private.h"
 #include "backend/key/held.h"
-#include "backend/key/operate_private.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/trial.h"
+#include "backend/survey/question_private.h"
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
 #include "wire/encoding/curve.h"
@@ -12,7 +12,6 @@
 #include <string.h>
 
 #define RESULT_SIZE_MAX 2048
-#define DATA_SIZE 32
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* ---- kinds */
@@ -36,6 +35,12 @@ CK_MECHANISM_TYPE sample_kind_generation(size_t kind)
 	return key ? key->generation : CK_UNAVAILABLE_INFORMATION;
 }
 
+bool sample_kind_is_post_quantum(size_t kind)
+{
+	const struct trial_key *key = find_kind(kind);
+	return key && key->parameter_set;
+}
+
 unsigned sample_kind_held(size_t kind)
 {
 	return held_named(sample_kind_name(kind));
@@ -57,6 +62,8 @@ static bool is_like(const struct trial_key *key, const Craton__Object *object)
 	struct attribute_list list = object_list(object);
 	if (key->key_type != object_key_type(object) || key->is_pair != (object_class(object) != CKO_SECRET_KEY))
 		return false;
+	if (key->parameter_set)
+		return question_find_set(&list) == key->parameter_set;
 	if (key->curve_size)
 		return has_curve(key, object, &list);
 	/* Of a type with several examples and no curve, the length tells. */
@@ -87,7 +94,7 @@ enum sample_way sample_way(const Craton__Object *sealed)
 	return sealed->sealed->kind == SEAL_VALUE ? SAMPLE_HELD : sealed->sealed->kind == SEAL_OPEN ? SAMPLE_OPEN : SAMPLE_CLOSED;
 }
 
-/* ---- one use of a key, where its result is the same each time */
+/* ---- steps */
 
 /* The token generates no key that the node holds. */
 struct survey_step sample_make_step(size_t kind, enum sample_way way)
@@ -104,23 +111,21 @@ struct survey_step sample_unseal_step(size_t kind, enum sample_way way)
 	return step;
 }
 
+static CK_MECHANISM_TYPE find_repeatable(const struct key_type *type)
+{
+	switch (type->type) {
+	case CKK_ML_KEM: return CKM_ML_KEM;
+	case CKK_ML_DSA: return CKM_ML_DSA;
+	case CKK_SLH_DSA: return CKM_SLH_DSA;
+	default: return type->repeatable;
+	}
+}
+
 struct survey_step sample_use_step(size_t kind)
 {
 	const struct trial_key *key = find_kind(kind);
 	const struct key_type *type = key_type_find(key ? key->key_type : CKK_VENDOR_DEFINED);
-	return (struct survey_step){ type->repeatable, type->main_uses, kind, 0 };
-}
-
-static CK_RV use_key(struct domain *domain, const struct capabilities *capabilities, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE key, struct buf *result)
-{
-	const struct survey_step step = sample_use_step(sample_kind(object));
-	CK_MECHANISM mechanism = { step.mechanism, NULL, 0 };
-	Craton__CryptKind crypt = step.uses & CKF_SIGN ? CRATON__CRYPT_KIND__SIGN : CRATON__CRYPT_KIND__ENCRYPT;
-	const uint8_t data[DATA_SIZE] = { 0x5a };
-	const struct bytes in = { data, sizeof data }, none = { NULL, 0 };
-	return step.mechanism && capabilities_find(capabilities, step.mechanism) && !capabilities_exclude(capabilities, &step)
-	               ? operate_on(token_functions(domain_token(domain)), session, crypt, &mechanism, key, &in, &none, result)
-	               : CKR_MECHANISM_INVALID;
+	return (struct survey_step){ find_repeatable(type), type->main_uses, kind, 0 };
 }
 
 /* ---- making */
@@ -140,7 +145,7 @@ Craton__KeySample *sample_create(struct domain *domain, const struct capabilitie
 	struct buf result;
 	buf_init(&result, RESULT_SIZE_MAX);
 	sample.object = (Craton__Object *)(uintptr_t)object; /* packing only reads it */
-	if (use_key(domain, capabilities, session, object, key, &result) == CKR_OK)
+	if (sample_use_key(&(struct sample_use){ domain, capabilities, session, object, key }, &result) == CKR_OK)
 		sample.result = (ProtobufCBinaryData){ result.size, result.data };
 	Craton__KeySample *copy = copy_sample(&sample);
 	buf_finish(&result);
@@ -184,7 +189,7 @@ static CK_RV open_and_use(struct domain *domain, const struct capabilities *capa
 	if (rv != CKR_OK)
 		return rv;
 	rv = unseal_key(domain, session, object, &key);
-	*used = rv == CKR_OK ? use_key(domain, capabilities, session, object, key, result) : rv;
+	*used = rv == CKR_OK ? sample_use_key(&(struct sample_use){ domain, capabilities, session, object, key }, result) : rv;
 	seal_session_return(domain, session, *used, &key, 1);
 	return rv;
 }
@@ -205,9 +210,18 @@ static CK_RV open_once(struct domain *domain, const struct capabilities *capabil
 	return rv;
 }
 
+/* Most tokens have no post-quantum keys, and their modules are not given a key type that they may not survive. */
+static bool is_unknown_to_token(const struct capabilities *capabilities, size_t kind)
+{
+	return sample_kind_is_post_quantum(kind) && !capabilities_find(capabilities, sample_kind_generation(kind)) && capabilities->shortfalls[kind].why == CKR_OK;
+}
+
 CK_RV sample_open(struct domain *domain, const struct capabilities *capabilities, const Craton__KeySample *sample, bool *is_final)
 {
 	const struct survey_step step = sample_unseal_step(sample_kind(sample->object), sample_way(sample->object));
+	*is_final = is_unknown_to_token(capabilities, step.key);
+	if (*is_final)
+		return CKR_MECHANISM_INVALID;
 	CK_RV rv = capabilities_exclude(capabilities, &step) ? CKR_FUNCTION_NOT_SUPPORTED : open_once(domain, capabilities, sample);
 	if (answer_classify(rv) == ANSWER_AMBIGUOUS)
 		rv = open_once(domain, capabilities, sample);

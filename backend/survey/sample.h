@@ -15,12 +15,13 @@ enum sample_way {
 enum sample_way sample_way(const Craton__Object *sealed);
 
 /* The row of trial_keys() that a key is like, a public key like its private half. SAMPLE_KIND_NONE: no row, as for a curve that is not tried, or one that the
- * attributes do not name. */
+ * attributes do not name. An SLH-DSA key is like the example with its hash. */
 size_t sample_kind(const Craton__Object *object);
 /* "EC P-256". */
 const char *sample_kind_name(size_t kind);
 /* The generation mechanism of a kind. */
 CK_MECHANISM_TYPE sample_kind_generation(size_t kind);
+bool sample_kind_is_post_quantum(size_t kind);
 /* The node can make and hold keys of this kind where the token can't seal them: an enum held, or 0. */
 unsigned sample_kind_held(size_t kind);
 /* This kind has a sample under each of the domain's wrapping keys. */
@@ -30,6 +31,16 @@ bool sample_proves_domain_keys(size_t kind);
 struct survey_step sample_make_step(size_t kind, enum sample_way way);
 struct survey_step sample_unseal_step(size_t kind, enum sample_way way);
 struct survey_step sample_use_step(size_t kind);
+
+struct sample_use {
+	struct domain *domain;
+	const struct capabilities *capabilities;
+	CK_SESSION_HANDLE session;
+	const Craton__Object *object;
+	CK_OBJECT_HANDLE key; /* `object`, unsealed */
+};
+/* Adds the result of sample_use_step to `result`. CKR_MECHANISM_INVALID: this token has no result that can be compared. */
+CK_RV sample_use_key(const struct sample_use *use, struct buf *result);
 
 /* A copy of a sealed key, which is loaded as `key`, with the result of its use. NULL without memory. */
 Craton__KeySample *sample_create(struct domain *domain, const struct capabilities *capabilities, CK_SESSION_HANDLE session, const Craton__Object *object,

@@ -48,13 +48,15 @@ static bool can_be_tried(const struct survey *survey, CK_MECHANISM_TYPE type)
 	return !is_declared(survey, type) && (known.facts || known.form || type >= CKM_VENDOR_DEFINED);
 }
 
-/* A mechanism that takes any key takes secrets only. */
+/* A mechanism that takes any key takes secrets only. One without a row is not tried with post-quantum keys. */
 CK_FLAGS survey_uses(const struct survey *survey, CK_MECHANISM_TYPE type, const struct trial_key *key)
 {
 	const struct mechanism_facts *facts = mechanism_facts(type);
 	if (!can_be_tried(survey, type) || !facts_take_key_type(facts, key->key_type) || (facts && facts->key_type == KEY_TYPE_NONE && key->is_pair))
 		return 0;
-	return survey_listed(survey, type).flags & SURVEY_USES & (facts ? facts->uses : SURVEY_USES);
+	if (!facts && key->parameter_set)
+		return 0;
+	return survey_listed(survey, type).flags & (facts ? facts->uses & QUESTION_USES : SURVEY_USES);
 }
 
 /* ---- the findings */

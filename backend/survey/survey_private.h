@@ -3,7 +3,7 @@
 #include "backend/key/trial.h"
 #include "backend/survey/survey.h"
 
-/* The uses of a key that a slot offers. */
+/* The uses of a key that a slot offers for any mechanism. Others need the mechanism's row. */
 #define SURVEY_USES (CKF_SIGN | CKF_VERIFY | CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE)
 
 struct survey {
