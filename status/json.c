@@ -158,6 +158,15 @@ static void add_token(json_t *object, const Craton__MemberToken *token)
 	}
 }
 
+static void add_openers(json_t *object, const Craton__KeyOpeners *openers)
+{
+	json_put_text(object, "kind", openers->kind);
+	json_put_unsigned(object, "can_open", openers->n_nodes);
+	json_put_unsigned(object, "members", openers->members);
+	json_put(object, "nodes", json_from_texts(openers->nodes, openers->n_nodes));
+	json_put_bool(object, "is_made", openers->is_made);
+}
+
 static void add_backup(json_t *object, const struct cluster_view *view)
 {
 	if (view->facts->backup_ms) {
@@ -188,6 +197,9 @@ static void add_facts(json_t *document, const struct cluster_view *view, const C
 	for (size_t i = 0; i < facts->n_tokens; i++)
 		add_token(json_append(tokens, json_object()), facts->tokens[i]);
 	json_put(document, "calls", call_notes_to_json(facts->call_notes, facts->n_call_notes));
+	json_t *kinds = json_put(document, "post_quantum_keys", json_array());
+	for (size_t i = 0; i < facts->n_post_quantum_keys; i++)
+		add_openers(json_append(kinds, json_object()), facts->post_quantum_keys[i]);
 	if (facts->level >= STATUS_BACKUP_LEVEL)
 		add_backup(json_put(document, "backup", json_object()), view);
 	if (facts->grace)

@@ -51,6 +51,27 @@ static void print_keys_not_made(FILE *out, const Craton__MemberToken *token)
 	}
 }
 
+static bool have_same_nodes(const Craton__KeyOpeners *a, const Craton__KeyOpeners *b)
+{
+	bool have = a->n_nodes == b->n_nodes;
+	for (size_t i = 0; have && i < a->n_nodes; i++)
+		have = strcmp(a->nodes[i], b->nodes[i]) == 0;
+	return have;
+}
+
+/* Consecutive kinds with the same members share a line. */
+static void print_openers(FILE *out, Craton__KeyOpeners *const *kinds, size_t count)
+{
+	for (size_t first = 0, next = 0; first < count; first = next) {
+		const Craton__KeyOpeners *openers = kinds[first];
+		fprintf(out, "cluster: %zu of %u member%s (%s) can open keys of type ", openers->n_nodes, openers->members, openers->members == 1 ? "" : "s",
+		        status_join_texts(openers->nodes, openers->n_nodes, ", ").text);
+		for (; next < count && have_same_nodes(openers, kinds[next]); next++)
+			fprintf(out, "%s%s", next > first ? ", " : "", kinds[next]->kind);
+		fprintf(out, "%s\n", openers->is_made ? "" : "; no new ones are made until a second member can, because they would be lost with that token");
+	}
+}
+
 static void print_protection(FILE *out, const Craton__Status *facts)
 {
 	bool has_one_level = true;
@@ -72,6 +93,7 @@ static void print_tokens(FILE *out, const Craton__Status *facts)
 		if (!status_find_call_finding(note, &id))
 			fprintf(out, "%s: %s\n", note->n_nodes ? status_join_texts(note->nodes, note->n_nodes, ",").text : "cluster", call_note_describe(note).text);
 	}
+	print_openers(out, facts->post_quantum_keys, facts->n_post_quantum_keys);
 	if (*facts->protection_level)
 		print_protection(out, facts);
 }

@@ -39,7 +39,7 @@ struct finding {
 	enum err err;             /* of FINDING_UNKNOWN, if the token failed */
 };
 
-#define REPORT_KINDS_MAX 32
+#define REPORT_KINDS_MAX 64
 
 /* Without pointers to allocated memory: a child process fills it for its parent, in shared memory. */
 struct requirements_report {

@@ -41,6 +41,18 @@ static bool is_forbidden(const struct proof_view *view, const struct proof_membe
 	return is;
 }
 
+/* A token without the mechanisms of a post-quantum kind refuses its samples with CKR_MECHANISM_INVALID. An older release ignores them. */
+static bool may_hold(const struct proof_view *view, const struct proof_member *member, size_t kind)
+{
+	bool may = !sample_kind_is_post_quantum(kind) || member->samples[kind][SAMPLE_CLOSED] || member->samples[kind][SAMPLE_HELD];
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__KeySample *sample = view->members[i].samples[kind][SAMPLE_CLOSED];
+		CK_RV rv = sample ? proof_refusal(member, sample) : CKR_OK;
+		may = may || (rv != CKR_OK && rv != CKR_MECHANISM_INVALID);
+	}
+	return may && sample_kind_held(kind);
+}
+
 /* "": it makes them. */
 static void explain(const struct proof_view *view, size_t index, size_t kind, const struct proof_kind *judged, char *out, size_t size)
 {
@@ -49,8 +61,10 @@ static void explain(const struct proof_view *view, size_t index, size_t kind, co
 	name_members(view, judged->makers & ~bit, makers);
 	bool is_lacking = judged->lacking & bit, has_kind = (judged->makers | judged->others) & bit;
 	*out = '\0';
-	if ((is_lacking || judged->others & bit) && judged->makers && (sample_kind_held(kind) || is_forbidden(view, &view->members[index], kind)))
+	if ((is_lacking || judged->others & bit) && judged->makers && (may_hold(view, &view->members[index], kind) || is_forbidden(view, &view->members[index], kind)))
 		snprintf(out, size, "its token does not seal them as the others' do; if it can use them, set node_generated under [token] alike in every node's cratond.conf, and all members make them");
+	else if (is_lacking && judged->is_made && sample_kind_is_post_quantum(kind))
+		snprintf(out, size, "its token or its release of cratond has no such keys; calls go to %s", makers);
 	else if (is_lacking && judged->is_made)
 		snprintf(out, size, "its token has no such keys; the tokens of %s have", makers);
 	else if (judged->others & bit)
@@ -101,13 +115,15 @@ static bool add_troubles(const struct proof_view *view, const struct proof_kind 
 	return ok;
 }
 
-/* A member that has no record yet is not known to open anything. */
+/* A member that has no record yet is not known to open anything. Nor is one whose release ignores the sample: it lacks that kind itself. */
 static bool is_opened_by_other(const struct proof_view *view, size_t index, const Craton__KeySample *sample)
 {
+	size_t kind = sample ? sample_kind(sample->object) : SAMPLE_KIND_NONE;
 	bool is = false;
 	for (size_t i = 0; i < view->count; i++) {
 		const struct proof_member *other = &view->members[i];
-		is = is || (i != index && other->record && (sample ? proof_refusal(other, sample) == CKR_OK : other->record->has_pair));
+		bool knows_kind = !sample_kind_is_post_quantum(kind) || other->samples[kind][SAMPLE_CLOSED] || other->samples[kind][SAMPLE_HELD];
+		is = is || (i != index && other->record && knows_kind && (sample ? proof_refusal(other, sample) == CKR_OK : other->record->has_pair));
 	}
 	return is;
 }
@@ -145,6 +161,24 @@ static bool add_token(const struct proof_view *view, const struct proof_kind jud
 	return token->node && token->level && add_troubles(view, judged, index, token) && add_sole_kinds(view, index, token);
 }
 
+static bool add_openers(const struct proof_view *view, size_t kind, const struct proof_kind *judged, Craton__Status *status)
+{
+	Craton__KeyOpeners **grown = reallocarray(status->post_quantum_keys, status->n_post_quantum_keys + 1, sizeof(Craton__KeyOpeners *));
+	Craton__KeyOpeners *openers = grown ? malloc(sizeof *openers) : NULL;
+	status->post_quantum_keys = grown ? grown : status->post_quantum_keys;
+	if (!openers)
+		return false;
+	craton__key_openers__init(openers);
+	grown[status->n_post_quantum_keys++] = openers;
+	openers->kind = strdup(sample_kind_name(kind));
+	openers->members = (uint32_t)view->count;
+	openers->is_made = judged->is_made;
+	bool ok = openers->kind;
+	for (size_t i = 0; ok && i < view->count; i++)
+		ok = !(judged->makers & 1u << i) || add_text(&openers->nodes, &openers->n_nodes, view->members[i].name);
+	return ok;
+}
+
 static bool set_level(const struct proof_view *view, Craton__Status *status)
 {
 	enum domain_level lowest = DOMAIN_LEVEL_COUNT, level;
@@ -165,6 +199,9 @@ static bool describe(const struct proof_view *view, Craton__Status *status)
 	for (size_t i = 0; ok && i < view->count; i++)
 		if (view->members[i].record)
 			ok = add_token(view, judged, i, status);
+	for (size_t kind = 0; ok && kind < SAMPLE_KINDS_MAX; kind++)
+		if (judged[kind].makers && sample_kind_is_post_quantum(kind))
+			ok = add_openers(view, kind, &judged[kind], status);
 	return ok;
 }
 

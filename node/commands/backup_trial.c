@@ -4,6 +4,7 @@
 #include "backend/token/answer.h"
 #include "backend/worker/worker.h"
 #include "backup/file.h"
+#include "wire/encoding/parameter_set.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -68,12 +69,14 @@ static void digest_kind(const Craton__Object *object, uint8_t digest[SHA256_SIZE
 
 static void name_kind(const Craton__Object *object, char *out, size_t size)
 {
+	struct attribute_list list = object_list(object);
+	const struct parameter_set *set = parameter_set_of(&list);
 	size_t row = sample_kind(object);
 	const char *seal = object->sealed->format == SEAL_OAEP ? ", sealed under the domain's RSA pair" : object->sealed->kind == SEAL_VALUE ? ", sealed as a value" : "";
 	if (object_class(object) == CKO_DATA)
 		snprintf(out, size, "private data");
 	else if (row != SAMPLE_KIND_NONE)
-		snprintf(out, size, "%s%s", sample_kind_name(row), seal);
+		snprintf(out, size, "%s%s", set ? set->name : sample_kind_name(row), seal);
 	else
 		snprintf(out, size, "key type 0x%lx%s", object_key_type(object), seal);
 }

@@ -139,6 +139,21 @@ static void tokens_levels_and_missing_kinds_are_shown(void)
 	                              "\"needs_attention\":false}]}],\"calls\":[]");
 }
 
+static void members_that_open_post_quantum_keys_are_counted(void)
+{
+	char *nodes[] = { TEXT("a"), TEXT("b") };
+	Craton__KeyOpeners small = { .kind = TEXT("ML-DSA-44"), .nodes = nodes, .n_nodes = 2, .members = 3, .is_made = true }, medium = small;
+	Craton__KeyOpeners large = { .kind = TEXT("ML-DSA-87"), .nodes = nodes + 1, .n_nodes = 1, .members = 3 }, *kinds[] = { &small, &medium, &large };
+	medium.kind = TEXT("ML-DSA-65");
+	cluster_reset(3);
+	a->status.post_quantum_keys = kinds;
+	a->status.n_post_quantum_keys = 3;
+	CU_ASSERT_STRING_EQUAL(print_lines(true), "cluster: 2 of 3 members (a, b) can open keys of type ML-DSA-44, ML-DSA-65\n"
+	                                          "cluster: 1 of 3 members (b) can open keys of type ML-DSA-87; no new ones are made until a second member can, "
+	                                          "because they would be lost with that token\n");
+	check_contains(print_json(3), "{\"kind\":\"ML-DSA-87\",\"can_open\":1,\"members\":3,\"nodes\":[\"b\"],\"is_made\":false}]");
+}
+
 static void calls_left_to_others_are_shown(void)
 {
 	char *nodes[] = { TEXT("a"), TEXT("b") }, *calls[] = { TEXT("CKM_AES_CTR/encrypt"), TEXT("CKM_AES_CTR/decrypt") };
@@ -189,6 +204,7 @@ TESTS("status render",
       SAY(age_of_the_backup_is_shown_once),
       SAY(spare_token_has_a_check_only_from_level_3),
       SAY(tokens_levels_and_missing_kinds_are_shown),
+      SAY(members_that_open_post_quantum_keys_are_counted),
       SAY(calls_left_to_others_are_shown),
       SAY(member_keeps_its_released_fields_in_their_order),
       SAY(trouble_names_the_token_before_the_lost_contact))
