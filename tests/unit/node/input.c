@@ -163,5 +163,24 @@ static void inputs_that_tokens_cannot_undo_are_named(void)
 	CHECK_EQUAL(input_check_undefined(&call), CKR_OK);
 }
 
-TESTS("node input", SAY(lengths_that_no_cipher_gives_are_out_of_range), SAY(key_is_no_longer_than_the_shared_secret), SAY(counter_must_not_wrap_around), SAY(rsa_input_must_fit_the_modulus),
+static void parameter_set_fixes_the_lengths(void)
+{
+	Craton__SignContextParameter parameter = CRATON__SIGN_CONTEXT_PARAMETER__INIT;
+	struct key_call call = make_call(CKF_VERIFY, CKM_ML_DSA, 0);
+	CHECK_EQUAL(attribute_list_set_ulong(&call.key, CKA_KEY_TYPE, CKK_ML_DSA), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&call.key, CKA_PARAMETER_SET, CKP_ML_DSA_65), ERR_OK);
+	for (call.signature.size = 3308; call.signature.size <= 3310; call.signature.size++)
+		CHECK_EQUAL(input_check(&call), call.signature.size == 3309 ? CKR_OK : CKR_SIGNATURE_LEN_RANGE);
+	call.use = CKF_SIGN;
+	call.row = mechanism_find(wire.type = CKM_HASH_ML_DSA);
+	parameter.hash = CKM_SHA256;
+	wire.parameter_case = CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT;
+	wire.sign_context = &parameter;
+	for (call.data.size = 31; call.data.size <= 33; call.data.size++)
+		CHECK_EQUAL(input_check(&call), call.data.size == 32 ? CKR_OK : CKR_DATA_LEN_RANGE);
+	attribute_list_finish(&call.key);
+}
+
+TESTS("node input", SAY(parameter_set_fixes_the_lengths),
+      SAY(lengths_that_no_cipher_gives_are_out_of_range), SAY(key_is_no_longer_than_the_shared_secret), SAY(counter_must_not_wrap_around), SAY(rsa_input_must_fit_the_modulus),
       SAY(failures_of_unwrapping_have_one_code), SAY(cipher_without_redundancy_has_no_verdict), SAY(inputs_that_tokens_cannot_undo_are_named))

@@ -90,6 +90,9 @@ foreach file, link_args : {
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_helpers['asks'], node_helpers['key_asks']],
     link_args: link_args), suite: ['unit', 'node'], timeout: 300)
 endforeach
+test('node: encapsulation', executable('test-node-encapsulation', 'encapsulation.c', include_directories: top,
+  dependencies: [node_helpers['asks'], node_helpers['key_asks']]), suite: ['unit', 'node'], timeout: 300, depends: standin_token,
+  env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=post-quantum,kem-wants-length'])
 # With the real library in the same process.
 foreach file, link_args : {
   'deferred_check': ['-Wl,--wrap=proofs_are_tokens_unlike,--wrap=domain_cluster_level'],
