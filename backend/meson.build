@@ -17,7 +17,7 @@ backend_domain_dep = declare_dependency(link_with: backend_domain_lib, include_d
 # The applications' keys: made, sealed, loaded and used.
 backend_key_lib = static_library('backend-key',
   'key/control.c', 'key/gcm_stream.c', 'key/rsa_signature.c', 'key/unpad.c', 'key/usable.c',
-  'key/generate.c', 'key/held.c', 'key/import.c', 'key/key_cache.c', 'key/key_info.c', 'key/key_table.c', 'key/learn.c', 'key/operate.c', 'key/parts.c',
+  'key/generate.c', 'key/held.c', 'key/held_set.c', 'key/import.c', 'key/key_cache.c', 'key/key_info.c', 'key/key_table.c', 'key/learn.c', 'key/operate.c', 'key/parts.c',
   'key/parity.c', 'key/peer_value.c', 'key/physical.c', 'key/plan.c', 'key/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/value.c', 'key/wrap.c',
   'key/check_value.c', 'key/data.c', 'key/encapsulate.c', 'key/length.c', 'key/made_key.c', 'key/pkcs8.c', 'key/public_point.c', 'key/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
   'key/expansion.c', 'key/post_quantum.c',

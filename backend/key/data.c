@@ -31,13 +31,18 @@ static CK_RV encrypt_data(struct domain *domain, CK_SESSION_HANDLE session, cons
 	return rv;
 }
 
+static enum seal_kind choose_kind(const Craton__Object *object)
+{
+	return object_class(object) == CKO_DATA ? SEAL_OPEN : SEAL_VALUE;
+}
+
 static CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value, Craton__Object *object)
 {
 	struct buf encrypted;
 	buf_init(&encrypted, ENCRYPTED_SIZE_MAX);
 	CK_RV rv = encrypt_data(domain, session, value, &encrypted);
 	if (rv == CKR_OK)
-		rv = seal_set_wrapped(domain, session, (struct seal_way){ SEAL_OPEN, SEAL_ENCRYPTED }, (struct bytes){ encrypted.data, encrypted.size }, object);
+		rv = seal_set_wrapped(domain, session, (struct seal_way){ choose_kind(object), SEAL_ENCRYPTED }, (struct bytes){ encrypted.data, encrypted.size }, object);
 	buf_finish(&encrypted);
 	return rv;
 }
@@ -46,7 +51,7 @@ static CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, co
 static CK_RV seal_as_secret(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value, Craton__Object *object)
 {
 	struct secret *again = NULL;
-	CK_RV rv = seal_value(domain, session, SEAL_OPEN, value, object);
+	CK_RV rv = seal_value(domain, session, choose_kind(object), value, object);
 	if (rv == CKR_OK && value->size > SURE_SIZE_MAX)
 		rv = unseal_bare(domain, session, object->sealed, &again);
 	secret_destroy(again);

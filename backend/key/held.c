@@ -1,9 +1,11 @@
 #include "backend/key/held.h"
 #include "backend/domain/domain_private.h"
+#include "backend/key/held_set.h"
 #include "backend/key/key_info.h"
 #include "backend/key/learn.h"
 #include "backend/key/seal_private.h"
 #include "wire/encoding/curve.h"
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 #include <string.h>
@@ -24,12 +26,53 @@ static const struct curve {
 	{ HELD_X448, "X448", { 0x06, 0x03, 0x2b, 0x65, 0x6f }, 56 },
 };
 
+/* One kind covers all parameter sets of its key type. */
+static const struct set_family {
+	enum held kind;
+	const char *name;
+	CK_KEY_TYPE key_type;
+} families[] = {
+	{ HELD_ML_DSA, "ML-DSA", CKK_ML_DSA },
+	{ HELD_ML_KEM, "ML-KEM", CKK_ML_KEM },
+	{ HELD_SLH_DSA, "SLH-DSA", CKK_SLH_DSA },
+};
+
 unsigned held_named(const char *name)
 {
+	const struct parameter_set *set = parameter_set_find_name(name);
 	for (size_t i = 0; i < sizeof curves / sizeof *curves; i++)
 		if (strcasecmp(curves[i].name, name) == 0)
 			return curves[i].kind;
+	for (size_t i = 0; i < sizeof families / sizeof *families; i++)
+		if (set ? set->key_type == families[i].key_type : strcasecmp(families[i].name, name) == 0)
+			return families[i].kind;
 	return 0;
+}
+
+const char *held_name(unsigned kind)
+{
+	for (size_t i = 0; i < sizeof curves / sizeof *curves; i++)
+		if (curves[i].kind == kind)
+			return curves[i].name;
+	for (size_t i = 0; i < sizeof families / sizeof *families; i++)
+		if (families[i].kind == kind)
+			return families[i].name;
+	return NULL;
+}
+
+unsigned held_find_lacking(unsigned kinds)
+{
+	unsigned lacking = 0;
+	ERR_set_mark();
+	for (size_t i = 0; i < sizeof families / sizeof *families; i++) {
+		if (!(kinds & families[i].kind))
+			continue;
+		EVP_KEYMGMT *algorithm = EVP_KEYMGMT_fetch(digest_context(), parameter_set_find(families[i].key_type, 1)->name, NULL);
+		lacking |= algorithm ? 0 : families[i].kind;
+		EVP_KEYMGMT_free(algorithm);
+	}
+	ERR_pop_to_mark();
+	return lacking;
 }
 
 static bool is_curve(const struct curve *curve, const ProtobufCBinaryData *parameters)
@@ -52,10 +95,18 @@ static const struct curve *curve_of(const Craton__Object *object)
 	return NULL;
 }
 
+static const struct parameter_set *find_set(const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	CK_OBJECT_CLASS class = object_class(object);
+	return class == CKO_PRIVATE_KEY || class == CKO_PUBLIC_KEY ? parameter_set_of(&list) : NULL;
+}
+
 unsigned held_kind(const Craton__Object *object)
 {
 	const struct curve *curve = curve_of(object);
-	return curve ? curve->kind : 0;
+	const struct parameter_set *set = find_set(object);
+	return curve ? curve->kind : set ? held_named(set->name) : 0;
 }
 
 /* A private value of these curves is any string of its length. OpenSSL copies it to compute the public half, and wipes the copy; its
@@ -71,14 +122,6 @@ static CK_RV make_values(const struct curve *curve, struct secret *private, uint
 	return done ? CKR_OK : CKR_CURVE_NOT_SUPPORTED; /* by the host's policy */
 }
 
-/* "CKA_EC_POINT: the DER-encoding of the public value", an OCTET STRING. */
-static enum err set_point(const struct curve *curve, const uint8_t *public, struct attribute_list *list)
-{
-	uint8_t der[2 + POINT_SIZE_MAX] = { 0x04, (uint8_t)curve->size };
-	memcpy(der + 2, public, curve->size);
-	return attribute_list_set(list, CKA_EC_POINT, der, 2 + curve->size);
-}
-
 static enum err mark(struct attribute_list *list, bool private)
 {
 	enum err err = attribute_list_set_bool(list, CKA_LOCAL, false);
@@ -91,10 +134,10 @@ static enum err mark(struct attribute_list *list, bool private)
 	return err;
 }
 
-static CK_RV describe(const struct curve *curve, const uint8_t *public, Craton__Object *public_object, Craton__Object *private_object)
+static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Object *public_object, Craton__Object *private_object)
 {
 	struct attribute_list public_list = object_list(public_object), private_list = object_list(private_object);
-	enum err err = set_point(curve, public, &public_list);
+	enum err err = attribute_list_set(&public_list, type, public.data, public.size);
 	if (err == ERR_OK)
 		err = mark(&public_list, false);
 	if (err == ERR_OK)
@@ -116,32 +159,72 @@ static CK_RV seal_held(struct domain *domain, const struct bytes *value, Craton_
 	return rv;
 }
 
-CK_RV held_generate(struct domain *domain, Craton__Object *public_object, Craton__Object *private_object)
+static CK_RV generate_on_curve(struct domain *domain, const struct curve *curve, Craton__Object *public_object, Craton__Object *private_object)
 {
-	const struct curve *curve = curve_of(public_object);
-	uint8_t public[POINT_SIZE_MAX];
-	if (!curve || object_key_type(private_object) != object_key_type(public_object))
-		return CKR_TEMPLATE_INCONSISTENT;
+	uint8_t point[2 + POINT_SIZE_MAX] = { 0x04, (uint8_t)curve->size }; /* "CKA_EC_POINT: the DER-encoding of the public value", an OCTET STRING */
 	struct secret *private = secret_create(NULL, curve->size);
-	CK_RV rv = private ? make_values(curve, private, public) : CKR_HOST_MEMORY;
+	CK_RV rv = private ? make_values(curve, private, point + 2) : CKR_HOST_MEMORY;
 	if (rv == CKR_OK)
-		rv = describe(curve, public, public_object, private_object);
+		rv = describe(CKA_EC_POINT, (struct bytes){ point, 2 + curve->size }, public_object, private_object);
 	if (rv == CKR_OK)
 		rv = seal_held(domain, &(struct bytes){ private->data, private->size }, private_object);
 	secret_destroy(private);
 	return rv;
 }
 
+static CK_RV generate_of_set(struct domain *domain, const struct parameter_set *set, Craton__Object *public_object, Craton__Object *private_object)
+{
+	uint8_t public[PARAMETER_SET_PUBLIC_SIZE_MAX];
+	struct secret *private = NULL;
+	CK_RV rv = held_set_generate(set, &private, public);
+	if (rv == CKR_OK)
+		rv = describe(CKA_VALUE, (struct bytes){ public, set->public_size }, public_object, private_object);
+	if (rv == CKR_OK)
+		rv = held_set_seal(domain, (struct bytes){ private->data, private->size }, private_object);
+	secret_destroy(private);
+	return rv;
+}
+
+CK_RV held_generate(struct domain *domain, Craton__Object *public_object, Craton__Object *private_object)
+{
+	const struct curve *curve = curve_of(public_object);
+	const struct parameter_set *set = find_set(public_object);
+	if ((!curve && !set) || object_key_type(private_object) != object_key_type(public_object))
+		return CKR_TEMPLATE_INCONSISTENT;
+	return curve ? generate_on_curve(domain, curve, public_object, private_object) : generate_of_set(domain, set, public_object, private_object);
+}
+
+static CK_RV mark_imported(Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	enum err err = mark(&list, true);
+	object_take_list(object, &list);
+	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+static CK_RV import_of_set(struct domain *domain, const struct parameter_set *set, const struct attribute_list *secret, Craton__Object *object)
+{
+	const Craton__Attribute *seed = set->seed_size ? attribute_list_get(secret, CKA_SEED) : NULL;
+	const Craton__Attribute *part = seed ? seed : attribute_list_get(secret, CKA_VALUE);
+	if (!part)
+		return CKR_TEMPLATE_INCOMPLETE;
+	if (part->value.len != (seed ? set->seed_size : set->private_size))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	CK_RV rv = mark_imported(object);
+	return rv == CKR_OK ? held_set_seal(domain, (struct bytes){ part->value.data, part->value.len }, object) : rv;
+}
+
 CK_RV held_import(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
 {
+	const struct parameter_set *set = find_set(object);
+	if (set)
+		return import_of_set(domain, set, secret, object);
 	const struct curve *curve = curve_of(object);
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
 	if (!value || secret->count != 1)
 		return value ? CKR_TEMPLATE_INCONSISTENT : CKR_TEMPLATE_INCOMPLETE;
 	if (!curve || value->value.len != curve->size)
 		return CKR_ATTRIBUTE_VALUE_INVALID;
-	struct attribute_list list = object_list(object);
-	enum err err = mark(&list, true);
-	object_take_list(object, &list);
-	return err == ERR_OK ? seal_held(domain, &(struct bytes){ value->value.data, value->value.len }, object) : CKR_HOST_MEMORY;
+	CK_RV rv = mark_imported(object);
+	return rv == CKR_OK ? seal_held(domain, &(struct bytes){ value->value.data, value->value.len }, object) : rv;
 }

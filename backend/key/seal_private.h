@@ -49,7 +49,7 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 struct secret *value_frame(const struct bytes *value);
 CK_RV value_unframe(const struct secret *framed, struct secret **out);
 
-/* data.c: the value of a private data object. The caller of unseal_data has checked the seal, and destroys the secret. */
+/* data.c: the value of a private data object, or of a held key (held_set.h). The caller of unseal_data has checked the seal, and destroys the secret. */
 CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value, Craton__Object *object);
 CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed, struct secret **out);
 

@@ -2,6 +2,7 @@
  * token gives back the length it was given (traits.keeps_length). */
 #include "backend/domain/domain_private.h"
 #include "backend/key/held.h"
+#include "backend/key/held_set.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include "backend/token/answer.h"
@@ -120,18 +121,26 @@ static void add_curve(struct physical *physical, const Craton__Object *object)
 		physical_bytes(physical, CKA_EC_PARAMS, oid.data, oid.size);
 }
 
+static CK_RV create_from_value(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, const struct secret *value,
+                               struct physical *physical, CK_OBJECT_HANDLE *out)
+{
+	struct attribute_list list = object_list(object);
+	if (parameter_set_of(&list))
+		return held_set_load(domain, session, object, value, physical, out);
+	add_curve(physical, object);
+	physical_bytes(physical, CKA_VALUE, value->data, value->size);
+	return transfer_create_key(token_module(domain_token(domain)), session, physical->list, physical->count, out);
+}
+
 CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical,
                    CK_OBJECT_HANDLE *out)
 {
 	struct secret *value = NULL;
 	if (object_class(object) == CKO_PRIVATE_KEY && !(held_kind(object) & domain_held_allowed(domain)))
 		return CKR_KEY_FUNCTION_NOT_PERMITTED; /* this node's operator does not want to see it */
-	CK_RV rv = unseal_bare(domain, session, object->sealed, &value);
-	if (rv != CKR_OK)
-		return rv;
-	add_curve(physical, object);
-	physical_bytes(physical, CKA_VALUE, value->data, value->size);
-	rv = transfer_create_key(token_module(domain_token(domain)), session, physical->list, physical->count, out);
+	CK_RV rv = unseal_data(domain, session, object->sealed, &value);
+	if (rv == CKR_OK)
+		rv = create_from_value(domain, session, object, value, physical, out);
 	secret_destroy(value);
 	return rv;
 }

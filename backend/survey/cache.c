@@ -1,5 +1,6 @@
 #include "backend/survey/cache.h"
 #include "backend/domain/domain_private.h"
+#include "backend/key/held.h"
 #include "backend/token/identity.h"
 #include "backend/token/module.h"
 #include "backend/worker/worker.h"
@@ -41,6 +42,7 @@ static void digest_subject(struct domain *domain, const uint8_t identity[SHA256_
 	const struct module *module = token_module(domain_token(domain));
 	const char *arguments = module->init_arguments ? module->init_arguments : "";
 	bool follows_host = digest_host_policy(); /* OpenSSL judges fewer answers then */
+	unsigned lacking = held_find_lacking(settings->node_generated); /* changes when OpenSSL is upgraded */
 	file_identify(PROGRAM_FILE, program);
 	buf_init(&boot, 64);
 	file_read(BOOT_FILE, &boot);
@@ -49,6 +51,7 @@ static void digest_subject(struct domain *domain, const uint8_t identity[SHA256_
 		{ program, sizeof program },
 		{ boot.data, boot.size },
 		{ &settings->node_generated, sizeof settings->node_generated },
+		{ &lacking, sizeof lacking },
 		{ settings->bytes, settings->bytes_count * sizeof *settings->bytes },
 		{ settings->limits_ms, sizeof settings->limits_ms },
 		{ &module->wrap_mechanism, sizeof module->wrap_mechanism },

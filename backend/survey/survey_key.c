@@ -186,6 +186,7 @@ static void note_shortfall(struct survey *survey, const struct key_trial *trial,
 void survey_key(struct survey *survey, const struct trial_key *key)
 {
 	unsigned held = held_named(key->name) & survey->settings->node_generated;
+	held &= ~held_find_lacking(held);
 	struct key_trial trial = { .key = key, .way = held & survey->out->held ? SAMPLE_HELD : SAMPLE_CLOSED, .tries_mechanisms = true };
 	CK_RV rv = try_key(survey, &trial);
 	if (rv != CKR_OK && held && trial.way != SAMPLE_HELD)

@@ -10,6 +10,7 @@
 #include "node/commands/domain_private.h"
 #include "node/commands/domain_report.h"
 #include "status/call_note.h"
+#include "wire/encoding/parameter_set.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -196,17 +197,28 @@ static void show_unserved(const struct requirements_report *report)
 	puts(report->unserved_count ? "" : "none");
 }
 
+static void show_held_kinds(const char *title, unsigned kinds)
+{
+	const char *names[REPORT_KINDS_MAX];
+	size_t count = 0;
+	for (unsigned kind = 1; kind <= kinds; kind <<= 1)
+		if (kinds & kind)
+			names[count++] = held_name(kind);
+	if (count)
+		show_names(title, names, count);
+}
+
 static void show_kinds(const struct requirements_report *report)
 {
-	const char *held[REPORT_KINDS_MAX];
-	size_t held_count = 0;
+	unsigned held = 0;
 	show_names("keys:     ", report->served, report->served_count);
 	show_unserved(report);
 	for (size_t i = 0; i < report->unserved_count; i++)
-		if (held_named(report->unserved[i]))
-			held[held_count++] = report->unserved[i];
-	if (held_count)
-		show_names("          If the token can use them, the node makes these itself with node_generated in [token]: ", held, held_count);
+		if (report->why[i] != CKR_OK || !parameter_set_find_name(report->unserved[i])) /* most tokens have no post-quantum keys at all */
+			held |= held_named(report->unserved[i]);
+	unsigned lacking = held_find_lacking(held);
+	show_held_kinds("          If the token can use them, the node makes these itself with node_generated in [token]: ", held & ~lacking);
+	show_held_kinds("          For these, node_generated in [token] needs OpenSSL 3.5 or later, and this one lacks them: ", lacking);
 }
 
 static void show_skipped(const struct requirements_report *report)

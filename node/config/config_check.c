@@ -237,8 +237,8 @@ static enum err check_node_generated(struct judge *judge)
 	enum err err = copy ? ERR_OK : ERR_NO_MEMORY;
 	for (char *word; err == ERR_OK && (word = strsep(&rest, ", \t"));) {
 		unsigned kind = held_named(word);
-		if (*word && !kind)
-			err = WRONG(judge, "%s: \"%s\" is not a supported key type; write some of ed25519, ed448, x25519, x448",
+		if (*word && (!kind || strcasecmp(word, held_name(kind)) != 0))
+			err = WRONG(judge, "%s: \"%s\" is not a supported key type; write some of ed25519, ed448, x25519, x448, ml-dsa, ml-kem, slh-dsa",
 			            node_config_locate(judge->config, "[token] node_generated").text, word);
 		judge->config->wishes.node_generated |= kind;
 	}

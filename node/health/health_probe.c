@@ -1,5 +1,6 @@
 /* The token's survey: from the cache, or by a worker. The node closes the token for the worker, because some tokens serve one process at a time. */
 #include "backend/survey/cache.h"
+#include "backend/key/held.h"
 #include "backend/survey/sample.h"
 #include "backend/survey/survey_worker.h"
 #include "base/log/log.h"
@@ -89,12 +90,22 @@ static enum err load_or_survey(struct health *health, const struct survey_settin
 	return err == ERR_OK ? judge(health, found, why) : err;
 }
 
+static void log_lacking_algorithms(unsigned node_generated)
+{
+	unsigned lacking = held_find_lacking(node_generated);
+	for (unsigned kind = 1; kind <= lacking; kind <<= 1)
+		if (lacking & kind)
+			log_warn("node", "OpenSSL lacks node-generated key type key=%s do=\"install OpenSSL 3.5 or later, or remove the type from [token] node_generated\"",
+			         held_name(kind));
+}
+
 static enum err find_capabilities(struct health *health, struct capabilities *found, struct complaint *why)
 {
 	struct node *node = health->node;
 	struct survey_settings settings = node->config->wishes;
 	settings.limits_ms[TOKEN_WORK_SHORT] = node->config->answer_limit_ms;
 	settings.limits_ms[TOKEN_WORK_LONG] = node->config->generate_limit_ms;
+	log_lacking_algorithms(settings.node_generated);
 	survey_cache_destroy(node->survey_cache);
 	node->survey_cache = survey_cache_create(node->domain, health->identity, &settings, node->config->state_folder);
 	enum err err = node->survey_cache ? load_or_survey(health, &settings, found, why) : complain(why, ERR_NO_MEMORY, "out of memory");

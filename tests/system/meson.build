@@ -53,6 +53,7 @@ system_needs = {
   'leader-killed': keys_program,
   'logins': application_program,
   'member-changes': keys_program,
+  'node-generated': standin_token,
   'members-differ': [bench, craton_load, fault_token],
   'minority': [teller_program, fault_relay],
   'new-authority': keys_program,
@@ -122,6 +123,7 @@ system_tests = {
   'key-commands': {},
   'kinds-differ': {},
   'levels': {},
+  'node-generated': { 'in': ['integration'] },
   'tls-groups': { 'in': ['integration'] },
   # The slow token is asked for keys before it has made its samples.
   'makers': { 'run': ['../standin/cluster', 'kryoptic', 'opencryptoki,slow-pairs=300'], 'waits': 20 },

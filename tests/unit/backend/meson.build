@@ -34,7 +34,7 @@ foreach profile, names : {
     suite: profile in ['cloudhsm', 'nss', 'wolfpkcs11'] ? ['standin'] : ['standin', 'soak'], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 # With the stand-in for other makers' tokens.
-foreach name : ['level', 'question_run', 'strict', 'single']
+foreach name : ['held_set', 'level', 'question_run', 'strict', 'single']
   test('backend: ' + name, executable('test-backend-' + name, name + '.c', include_directories: top, link_with: backend_house,
     dependencies: [backend_dep, softhsm_support_dep, crypto, cunit]), suite: ['unit', 'backend'], timeout: 600, depends: standin_token,
     env: ['SOFTHSM_MODULE=' + standin_token.full_path()])

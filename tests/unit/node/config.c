@@ -154,6 +154,7 @@ static void each_mistake_says_what_to_write(void)
 	refused("[listen]\n", "[log]\nlevel = loud\n[listen]\n", "level");
 	refused("[listen]\n", "[listening]\n", "listening");
 	refused("[token]\n", "[token]\nnode_generated = ed25519, rsa\n", "ed25519, ed448, x25519, x448");
+	refused("[token]\n", "[token]\nnode_generated = ml-dsa-65\n", "ml-dsa, ml-kem, slh-dsa");
 	refused("[token]\n", "[token]\nwrap_mechanism = CKM_AES_KEY_WRAP_KWP\n", "[token] wrap_mechanism");
 	refused("[token]\n", "[token]\nwrap_mechanism = 0\n", "[token] wrap_mechanism");
 	refused("[listen]\n", "[mechanism 0x250]\nparameter = bytes\n[listen]\n", "vendor-defined mechanism");
@@ -177,9 +178,9 @@ static void what_is_declared_of_the_token_reaches_the_probe(void)
 	CU_ASSERT_EQUAL(config.wishes.node_generated, 0);
 	node_config_release(&config);
 	free(text);
-	text = with("[token]\n", "[token]\nnode_generated = ed25519, X448\n");
+	text = with("[token]\n", "[token]\nnode_generated = ed25519, X448 ml-dsa,ML-KEM, slh-dsa\n");
 	CU_ASSERT_EQUAL_FATAL(parse(text, &config, &complaint), ERR_OK);
-	CU_ASSERT_EQUAL(config.wishes.node_generated, HELD_ED25519 | HELD_X448);
+	CU_ASSERT_EQUAL(config.wishes.node_generated, HELD_ED25519 | HELD_X448 | HELD_ML_DSA | HELD_ML_KEM | HELD_SLH_DSA);
 	node_config_release(&config);
 	free(text);
 }
