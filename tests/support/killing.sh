@@ -1,12 +1,13 @@
 # One node after the other dies and comes back, beside whatever is tested; sourced after shell.sh. Needs $craton and $cluster.
 # Between two deaths all nodes are there for a moment: what is tried is life without one of them, not how fast they start.
 killing_rest=0.5 # seconds
+killing_victims=(a b c)
 
 # Until killing_ends says that it is enough.
 keep_killing() {
 	local kills=0 victim
 	while [ ! -e "$dir/enough" ]; do
-		for victim in a b c; do
+		for victim in "${killing_victims[@]}"; do
 			[ -e "$dir/enough" ] && break
 			"$craton" dev kill $victim --dir "$cluster" && "$craton" dev start $victim --dir "$cluster" || return 1
 			echo $((kills += 1)) >"$dir/kills"

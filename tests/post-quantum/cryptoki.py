@@ -1,0 +1,191 @@
+"""A PKCS#11 3.2 application's view of a module. Numbers and layouts are the standard's, and independent of the product's headers.
+CRATON_MODULE, CRATON_SLOT_LABEL and CRATON_PIN name the module, the token and the PIN."""
+import ctypes
+import os
+from ctypes import POINTER, byref, c_char_p, c_ulong, c_void_p, create_string_buffer
+
+# The position of each function in CK_FUNCTION_LIST_3_2.
+FUNCTIONS = {"Initialize": 0, "Finalize": 1, "GetSlotList": 4, "GetTokenInfo": 6, "OpenSession": 12, "Login": 18, "CreateObject": 20, "DestroyObject": 22,
+             "GetAttributeValue": 24, "FindObjectsInit": 26, "FindObjects": 27, "FindObjectsFinal": 28, "EncryptInit": 29, "Encrypt": 30,
+             "SignInit": 42, "Sign": 43, "SignUpdate": 44, "SignFinal": 45, "VerifyInit": 48, "Verify": 49, "VerifyUpdate": 50, "VerifyFinal": 51,
+             "GenerateKeyPair": 59, "WrapKey": 60, "UnwrapKey": 61, "EncapsulateKey": 92, "DecapsulateKey": 93,
+             "VerifySignatureInit": 94, "VerifySignature": 95, "VerifySignatureUpdate": 96, "VerifySignatureFinal": 97}
+# A template is a dictionary with these names.
+ATTRIBUTES = {"object_class": 0x0, "token": 0x1, "private": 0x2, "label": 0x3, "value": 0x11, "key_type": 0x100, "sensitive": 0x103, "encrypt": 0x104,
+              "wrap": 0x106, "unwrap": 0x107, "sign": 0x108, "verify": 0x10a, "public_key_info": 0x129, "value_len": 0x161, "extractable": 0x162,
+              "parameter_set": 0x61d, "encapsulate": 0x633, "decapsulate": 0x634, "seed": 0x637}
+CKO_PUBLIC_KEY, CKO_PRIVATE_KEY, CKO_SECRET_KEY = 2, 3, 4
+CKK_GENERIC_SECRET, CKK_AES, CKK_ML_KEM, CKK_ML_DSA = 0x10, 0x1f, 0x49, 0x4a
+CKM_ML_KEM_KEY_PAIR_GEN, CKM_ML_KEM, CKM_ML_DSA_KEY_PAIR_GEN, CKM_ML_DSA, CKM_HASH_ML_DSA = 0xf, 0x17, 0x1c, 0x1d, 0x1f
+CKM_AES_ECB, CKM_AES_KEY_WRAP_KWP = 0x1081, 0x210b
+CKH_HEDGE_PREFERRED, CKH_HEDGE_REQUIRED, CKH_DETERMINISTIC_REQUIRED = 0, 1, 2
+CKR_ARGUMENTS_BAD, CKR_ATTRIBUTE_SENSITIVE, CKR_ATTRIBUTE_VALUE_INVALID, CKR_MECHANISM_PARAM_INVALID = 0x7, 0x11, 0x13, 0x71
+CKR_SIGNATURE_INVALID, CKR_SIGNATURE_LEN_RANGE, CKR_WRAPPED_KEY_INVALID, CKR_WRAPPED_KEY_LEN_RANGE = 0xc0, 0xc1, 0x110, 0x112
+CKF_OS_LOCKING_OK, CKF_RW_SESSION, CKF_SERIAL_SESSION, CKU_USER = 0x2, 0x2, 0x4, 1
+
+
+class Refusal(Exception):
+    def __init__(self, function, code):
+        super().__init__(f"C_{function} returned 0x{code:x}")
+        self.code = code
+
+
+class Triple(ctypes.Structure):
+    """CK_ATTRIBUTE and CK_MECHANISM."""
+    _fields_ = [("type", c_ulong), ("value", c_void_p), ("size", c_ulong)]
+
+
+class SignContext(ctypes.Structure):
+    _fields_ = [("hedge", c_ulong), ("context", c_char_p), ("size", c_ulong)]
+
+
+class HashSignContext(SignContext):
+    _fields_ = [("hash", c_ulong)]
+
+
+def make_mechanism(number, parameter=None):
+    mechanism = Triple(number) if parameter is None else Triple(number, ctypes.addressof(parameter), ctypes.sizeof(parameter))
+    mechanism.parameter = parameter    # keeps it alive
+    return byref(mechanism)
+
+
+def make_signing(number=CKM_ML_DSA, hedge=CKH_HEDGE_PREFERRED, context=b"", digest=None):
+    fields = (hedge, context or None, len(context))
+    return make_mechanism(number, SignContext(*fields) if digest is None else HashSignContext(*fields, digest))
+
+
+def encode_template(template):
+    """The two arguments for a template."""
+    values = [bytes([value]) if isinstance(value, bool) else bytes(c_ulong(value)) if isinstance(value, int) else value for value in template.values()]
+    array = (Triple * len(values))(*(Triple(ATTRIBUTES[name], ctypes.cast(value, c_void_p), len(value)) for name, value in zip(template, values)))
+    array.values = values    # keeps them alive
+    return array, len(values)
+
+
+class Module:
+    def __enter__(self):
+        interface = POINTER(c_void_p * 3)()
+        get_interface = ctypes.CDLL(os.environ["CRATON_MODULE"]).C_GetInterface
+        if code := get_interface(b"PKCS 11", bytes([3, 2]), byref(interface), c_ulong(0)):
+            raise Refusal("GetInterface", code)
+        table = ctypes.cast(interface.contents[1], POINTER(c_void_p))
+        self.functions = {name: ctypes.CFUNCTYPE(c_ulong)(table[1 + position]) for name, position in FUNCTIONS.items()}
+        self.call("Initialize", (c_ulong * 6)(0, 0, 0, 0, CKF_OS_LOCKING_OK, 0))
+        self.slot = self.find_slot(os.environ["CRATON_SLOT_LABEL"].encode())
+        pin = os.environ["CRATON_PIN"].encode()
+        Session(self).call("Login", CKU_USER, pin, len(pin))
+        return self
+
+    def __exit__(self, *_):
+        self.call("Finalize", None)
+
+    def call(self, function, *arguments):
+        if code := self.functions[function](*(c_ulong(each) if isinstance(each, int) else each for each in arguments)):
+            raise Refusal(function, code)
+
+    def find_slot(self, label):
+        slots, count, info = (c_ulong * 16)(), c_ulong(16), create_string_buffer(256)
+        self.call("GetSlotList", 1, slots, byref(count))
+        for slot in slots[:count.value]:
+            self.call("GetTokenInfo", slot, info)
+            if info.raw[:32].rstrip() == label:
+                return slot
+        raise SystemExit(f"no token has the label {label.decode()}")
+
+
+class Session:
+    def __init__(self, module):
+        self.module, self.handle = module, c_ulong()
+        module.call("OpenSession", module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, None, None, byref(self.handle))
+
+    def call(self, function, *arguments):
+        self.module.call(function, self.handle, *arguments)
+
+    def call_for_key(self, function, *arguments):
+        key = c_ulong()
+        self.call(function, *arguments, byref(key))
+        return key.value
+
+    def call_for_bytes(self, function, *arguments, after=()):
+        """Asks for the length first."""
+        size = c_ulong()
+        self.call(function, *arguments, None, byref(size), *after)
+        output = create_string_buffer(size.value)
+        self.call(function, *arguments, output, byref(size), *after)
+        return output.raw[:size.value]
+
+    def create(self, template):
+        return self.call_for_key("CreateObject", *encode_template(template))
+
+    def generate_pair(self, mechanism, public_template, private_template):
+        public = c_ulong()
+        private = self.call_for_key("GenerateKeyPair", make_mechanism(mechanism), *encode_template(public_template), *encode_template(private_template),
+                                    byref(public))
+        return public.value, private
+
+    def destroy(self, *keys):
+        for key in keys:
+            self.call("DestroyObject", key)
+
+    def read(self, key, name):
+        attribute = Triple(ATTRIBUTES[name])
+        self.call("GetAttributeValue", key, byref(attribute), 1)
+        value = create_string_buffer(attribute.size)
+        attribute.value = ctypes.addressof(value)
+        self.call("GetAttributeValue", key, byref(attribute), 1)
+        return value.raw[:attribute.size]
+
+    def find(self, template):
+        found, batch, count = [], (c_ulong * 64)(), c_ulong(1)
+        self.call("FindObjectsInit", *encode_template(template))
+        while count.value:
+            self.call("FindObjects", batch, len(batch), byref(count))
+            found += batch[:count.value]
+        self.call("FindObjectsFinal")
+        return found
+
+    def wrap(self, wrapping_key, key):
+        return self.call_for_bytes("WrapKey", make_mechanism(CKM_AES_KEY_WRAP_KWP), wrapping_key, key)
+
+    def unwrap(self, wrapping_key, wrapped, template):
+        return self.call_for_key("UnwrapKey", make_mechanism(CKM_AES_KEY_WRAP_KWP), wrapping_key, wrapped, len(wrapped), *encode_template(template))
+
+    def encrypt_block(self, key, block):
+        self.call("EncryptInit", make_mechanism(CKM_AES_ECB), key)
+        return self.call_for_bytes("Encrypt", block, len(block))
+
+    def sign(self, mechanism, key, data):
+        """Here and below, data that is a list goes in several parts."""
+        self.call("SignInit", mechanism, key)
+        if isinstance(data, bytes):
+            return self.call_for_bytes("Sign", data, len(data))
+        self.send_parts("SignUpdate", data)
+        return self.call_for_bytes("SignFinal")
+
+    def verify(self, mechanism, key, data, signature):
+        self.call("VerifyInit", mechanism, key)
+        self.finish_verification("Verify", data, signature, len(signature))
+
+    def verify_signature(self, mechanism, key, data, signature):
+        self.call("VerifySignatureInit", mechanism, key, signature, len(signature))
+        self.finish_verification("VerifySignature", data)
+
+    def finish_verification(self, function, data, *signature):
+        if isinstance(data, bytes):
+            self.call(function, data, len(data), *signature)
+        else:
+            self.send_parts(function + "Update", data)
+            self.call(function + "Final", *signature)
+
+    def send_parts(self, function, parts):
+        for part in parts:
+            self.call(function, part, len(part))
+
+    def encapsulate(self, public, template):
+        """The ciphertext and the new key."""
+        key = c_ulong()
+        ciphertext = self.call_for_bytes("EncapsulateKey", make_mechanism(CKM_ML_KEM), public, *encode_template(template), after=[byref(key)])
+        return ciphertext, key.value
+
+    def decapsulate(self, private, ciphertext, template):
+        return self.call_for_key("DecapsulateKey", make_mechanism(CKM_ML_KEM), private, *encode_template(template), ciphertext, len(ciphertext))
