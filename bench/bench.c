@@ -30,7 +30,8 @@ static const char help[] =
 	"WHAT: random (32 bytes), hmac (64 bytes), gcm (1 KiB), ecdsa (P-256), session-key (an AES key made, used once, destroyed),\n"
 	"      unwrapped-key (the same, but unwrapped), unused-key (an AES key made and destroyed),\n"
 	"      create (an EC pair), create-aes (an AES key), seal (an EC pair made, wrapped and\n"
-	"      authenticated), cbc, parts (HMAC in three parts), find (an object by its label)\n"
+	"      authenticated), cbc, parts (HMAC in three parts), find (an object by its label),\n"
+	"      ml-dsa (ML-DSA-65), ml-kem (an AES key decapsulated with ML-KEM-768 and destroyed)\n"
 	"options: --session: session keys instead of persistent ones; --size BYTES of data a call\n"
 	"CRATON_MODULE, CRATON_SLOT_LABEL and CRATON_PIN name module, token and PIN, as after `. ~/.local/share/craton-dev/env`.\n";
 

@@ -55,6 +55,7 @@ class Layers:
         """The bench's own programs come from `build`, the product from there or from another build."""
         self.product = product or build
         self.build, self.server, self.environments, self.clusters, self.filled = build, None, {}, [], set()
+        self.token = None    # its name and version, if it is not SoftHSM
         self.shim = build + "/tests/fault/fault-token.so"
         self.softhsm = find_module("/usr/lib/softhsm/libsofthsm2.so", "/usr/lib/*/softhsm/libsofthsm2.so")
 
@@ -76,24 +77,25 @@ class Layers:
         with open("/proc/cpuinfo", encoding="utf-8") as file:
             model = next((line.partition(":")[2].strip() for line in file if line.startswith("model name")), os.uname().machine)
         softhsm = subprocess.run(["softhsm2-util", "--version"], stdout=subprocess.PIPE, check=True, text=True).stdout.strip()
-        return f"{os.cpu_count()} processors ({model}) with Linux {os.uname().release.partition('-')[0]} and SoftHSM {softhsm}"
+        return f"{os.cpu_count()} processors ({model}) with Linux {os.uname().release.partition('-')[0]} and {self.token or 'SoftHSM ' + softhsm}"
 
     def path(self, *names):
         return os.path.join(self.folder, *names)
 
-    def craton(self, *words, check=True):
-        done = subprocess.run([self.product + "/craton", *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    def craton(self, *words, check=True, environment=None):
+        done = subprocess.run([self.product + "/craton", *words], env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True)
         if check and done.returncode:
             raise SystemExit(f"bench: craton {' '.join(words)}: {done.stdout}")
         return done.stdout
 
     # ---- clusters
 
-    def start(self, name, nodes, *options):
+    def start(self, name, nodes, *options, environment=None):
         """Also one that is there and was stopped."""
         if name not in self.clusters:
             self.clusters.append(name)
-        self.craton("dev", "start", "--dir", self.path(name), *(["--nodes", str(nodes)] if nodes else []), *options)
+        self.craton("dev", "start", "--dir", self.path(name), *(["--nodes", str(nodes)] if nodes else []), *options, environment=environment)
 
     def stop(self, name):
         self.craton("dev", "stop", "--dir", self.path(name))

@@ -46,6 +46,13 @@ static void choose_slot(struct module *module, const char *label)
 	exit(1);
 }
 
+static CK_FUNCTION_LIST_3_2 *find_interface_3_2(void *library)
+{
+	CK_C_GetInterface get = (CK_C_GetInterface)dlsym(library, "C_GetInterface");
+	CK_INTERFACE *interface;
+	return get && get((CK_UTF8CHAR[]){ "PKCS 11" }, &(CK_VERSION){ 3, 2 }, &interface, 0) == CKR_OK ? interface->pFunctionList : NULL;
+}
+
 void module_load(struct module *module)
 {
 	const char *path = needed("CRATON_MODULE");
@@ -57,6 +64,7 @@ void module_load(struct module *module)
 		exit(2);
 	}
 	module_must(get(&module->p11), "C_GetFunctionList");
+	module->p11_3_2 = find_interface_3_2(library);
 	module_must(module->p11->C_Initialize(&arguments), "C_Initialize");
 }
 

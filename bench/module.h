@@ -5,6 +5,7 @@
 
 struct module {
 	CK_FUNCTION_LIST *p11;
+	CK_FUNCTION_LIST_3_2 *p11_3_2; /* NULL if the module lacks it */
 	CK_SLOT_ID slot;
 	CK_SESSION_HANDLE session; /* R/W, logged in as user */
 };

@@ -6,6 +6,7 @@
 
 #define TAG_SIZE 16
 #define KEY_SIZE 32
+#define SIGNATURE_SIZE_MAX 3309 /* of ML-DSA-65 */
 
 static CK_OBJECT_HANDLE make_secret(struct task_context *context, CK_MECHANISM_TYPE type, CK_ATTRIBUTE_TYPE usage,
                                     CK_BBOOL persistent, const char *label)
@@ -78,6 +79,36 @@ static void prepare_unwrap(struct task_context *context)
 	destroy_key(context);
 }
 
+/* The private key becomes the context's key. Returns the public key. */
+static CK_OBJECT_HANDLE make_post_quantum_pair(struct task_context *context, CK_MECHANISM_TYPE type, CK_ULONG parameter_set)
+{
+	CK_MECHANISM mechanism = { type, NULL, 0 };
+	CK_BBOOL yes = CK_TRUE, persistent = context->options->persistent, is_kem = type == CKM_ML_KEM_KEY_PAIR_GEN;
+	CK_ATTRIBUTE public_template[] = { { CKA_PARAMETER_SET, &parameter_set, sizeof parameter_set }, { is_kem ? CKA_ENCAPSULATE : CKA_VERIFY, &yes, 1 } };
+	CK_ATTRIBUTE private_template[] = { { CKA_TOKEN, &persistent, 1 }, { CKA_SENSITIVE, &yes, 1 }, { is_kem ? CKA_DECAPSULATE : CKA_SIGN, &yes, 1 } };
+	CK_OBJECT_HANDLE public_key;
+	module_must(context->module->p11->C_GenerateKeyPair(context->session, &mechanism, public_template, 2, private_template, 3, &public_key, &context->key),
+		"C_GenerateKeyPair");
+	return public_key;
+}
+
+static void prepare_ml_dsa(struct task_context *context) { make_post_quantum_pair(context, CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_65); }
+
+#define SHARED_KEY_TEMPLATE                                                                                                         \
+	{ { CKA_CLASS, &(CK_OBJECT_CLASS){ CKO_SECRET_KEY }, sizeof(CK_ULONG) }, { CKA_KEY_TYPE, &(CK_KEY_TYPE){ CKK_AES }, sizeof(CK_ULONG) }, \
+		{ CKA_VALUE_LEN, &(CK_ULONG){ KEY_SIZE }, sizeof(CK_ULONG) }, { CKA_SENSITIVE, &(CK_BBOOL){ CK_TRUE }, 1 } }
+
+static void prepare_ml_kem(struct task_context *context)
+{
+	CK_MECHANISM mechanism = { CKM_ML_KEM, NULL, 0 };
+	CK_ATTRIBUTE template_[] = SHARED_KEY_TEMPLATE;
+	CK_OBJECT_HANDLE public_key = make_post_quantum_pair(context, CKM_ML_KEM_KEY_PAIR_GEN, CKP_ML_KEM_768), shared_key;
+	module_must(context->module->p11_3_2 ? CKR_OK : CKR_FUNCTION_NOT_SUPPORTED, "the interface 3.2");
+	context->wrapped_size = sizeof context->wrapped;
+	module_must(context->module->p11_3_2->C_EncapsulateKey(context->session, &mechanism, public_key, template_, 4, context->wrapped, &context->wrapped_size,
+		&shared_key), "C_EncapsulateKey");
+}
+
 static void prepare_nothing(struct task_context *context) { (void)context; }
 
 static void run_random(struct task_context *context)
@@ -89,13 +120,26 @@ static void run_sign(struct task_context *context, CK_MECHANISM_TYPE type)
 {
 	CK_FUNCTION_LIST *p11 = context->module->p11;
 	CK_MECHANISM mechanism = { type, NULL, 0 };
-	CK_BYTE signature[64];
+	CK_BYTE signature[SIGNATURE_SIZE_MAX];
 	CK_ULONG size = sizeof signature;
 	module_must(p11->C_SignInit(context->session, &mechanism, context->key), "C_SignInit");
 	module_must(p11->C_Sign(context->session, context->data, context->options->size, signature, &size), "C_Sign");
 }
 
 static void run_ecdsa(struct task_context *context) { run_sign(context, CKM_ECDSA); }
+
+static void run_ml_dsa(struct task_context *context) { run_sign(context, CKM_ML_DSA); }
+
+static void run_ml_kem(struct task_context *context)
+{
+	CK_FUNCTION_LIST_3_2 *p11 = context->module->p11_3_2;
+	CK_MECHANISM mechanism = { CKM_ML_KEM, NULL, 0 };
+	CK_ATTRIBUTE template_[] = SHARED_KEY_TEMPLATE;
+	CK_OBJECT_HANDLE shared_key;
+	module_must(p11->C_DecapsulateKey(context->session, &mechanism, context->key, template_, 4, context->wrapped, context->wrapped_size, &shared_key),
+		"C_DecapsulateKey");
+	module_must(p11->C_DestroyObject(context->session, shared_key), "C_DestroyObject");
+}
 
 static void run_hmac(struct task_context *context) { run_sign(context, CKM_SHA256_HMAC); }
 
@@ -200,6 +244,8 @@ static const struct task tasks[] = {
 	{ "hmac", 64, prepare_hmac, run_hmac },
 	{ "gcm", 1024, prepare_aes, run_gcm },
 	{ "ecdsa", 32, prepare_ecdsa, run_ecdsa },
+	{ "ml-dsa", 32, prepare_ml_dsa, run_ml_dsa },
+	{ "ml-kem", 0, prepare_ml_kem, run_ml_kem },
 	{ "session-key", 1024, prepare_nothing, run_session_key },
 	{ "unwrapped-key", 1024, prepare_unwrap, run_unwrapped_key },
 	{ "unused-key", 0, prepare_nothing, run_unused_key },

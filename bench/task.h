@@ -15,7 +15,7 @@ struct task_context {
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE key, wrapping_key;
 	CK_BYTE *data, *output; /* options->size bytes, and as many and a tag */
-	CK_BYTE wrapped[64];    /* a data key under wrapping_key */
+	CK_BYTE wrapped[1088];  /* a data key under wrapping_key, or a ciphertext of ML-KEM-768 */
 	CK_ULONG wrapped_size;
 	unsigned seed;
 };
