@@ -10,7 +10,7 @@
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define KEY_INFO_SIZE_MAX (PARAMETER_SET_PUBLIC_SIZE_MAX + 32)
 
-/* Each derives the public key from a private key: CKM_PUB_KEY_FROM_PRIV_KEY, and NSS's earlier CKM_NSS_PUB_FROM_PRIV. */
+/* Each derives the public key from a private key: CKM_PUB_KEY_FROM_PRIV_KEY, and NSS's earlier CKM_NSS_PUB_FROM_PRIV, which it serves but does not list. */
 static const CK_MECHANISM_TYPE public_key_derivations[] = { 0x403aUL, 0xce534378UL };
 
 /* A private key in the token, and its public key once that is known. */
@@ -94,13 +94,9 @@ static CK_RV read_key_info(struct key_inquiry *it)
 static CK_RV derive_public_key(struct key_inquiry *it, CK_MECHANISM_TYPE type)
 {
 	CK_FUNCTION_LIST *p11 = it->module->p11;
-	CK_MECHANISM_INFO info;
 	CK_OBJECT_CLASS class = CKO_PUBLIC_KEY;
 	CK_OBJECT_HANDLE public_key;
-	CK_RV rv = p11->C_GetMechanismInfo(it->module->slot, type, &info);
-	if (rv != CKR_OK || !(info.flags & CKF_DERIVE))
-		return ignore_refusal(rv);
-	rv = p11->C_DeriveKey(it->session, &(CK_MECHANISM){ type, NULL, 0 }, it->key, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1, &public_key);
+	CK_RV rv = p11->C_DeriveKey(it->session, &(CK_MECHANISM){ type, NULL, 0 }, it->key, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1, &public_key);
 	if (rv != CKR_OK)
 		return rv == CKR_DEVICE_ERROR ? CKR_OK : ignore_refusal(rv); /* NSS's code for an ML-DSA key without a seed */
 	CK_ATTRIBUTE value = { CKA_VALUE, it->public_value, sizeof it->public_value };
