@@ -43,8 +43,8 @@ static enum err make_version(struct creation *creation, uint32_t number, struct 
 		return make_escrowed(creation, complaint);
 	CK_RV rv = key_kind_generate(&creation->session, &creation->kind, creation->label, &creation->own_id, NULL);
 	if (key_kind_is_post_quantum(&creation->kind) && (rv == CKR_MECHANISM_INVALID || rv == CKR_PARAMETER_SET_NOT_SUPPORTED))
-		return complain(complaint, ERR_REFUSED, "the %s key cannot be generated: no member that serves has this algorithm; " KEY_POST_QUANTUM_REMEDY,
-		                creation->kind.name);
+		return complain(complaint, ERR_REFUSED, "the %s key cannot be generated: too few members have this algorithm (a cluster of several nodes needs two); "
+		                KEY_POST_QUANTUM_REMEDY, creation->kind.name);
 	if (rv != CKR_OK && creation->kind.type == CKK_EC_EDWARDS)
 		return key_explain(rv, complaint, "the %s key cannot be generated (SoftHSM needs node_generated in cratond.conf)", creation->kind.name);
 	return key_explain(rv, complaint, "the %s key cannot be generated", creation->kind.name);

@@ -10,7 +10,7 @@ enum err key_module_load(const char *given, const struct module_settings *settin
 enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, struct complaint *complaint);
 
 #define KEY_POST_QUANTUM_REMEDY \
-	"it needs a token that has it, on a node of a release after 0.2.0. `craton status` shows the members, and docs/post-quantum.md how to add one"
+	"`craton status` shows the members, and docs/post-quantum.md how to add tokens and upgrade nodes for it"
 
 /* "WHAT: reason (CKR_…); remedy", where the format gives WHAT: "the key cannot be created". ERR_OK for CKR_OK, ERR_CLOSED if the
  * cluster did not answer, so that a change may still have happened, else ERR_REFUSED. */

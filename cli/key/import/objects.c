@@ -106,7 +106,7 @@ enum err import_explain_key(const struct import *import, CK_RV rv, struct compla
 {
 	const struct parameter_set *set = parameter_set_of(&import->key);
 	if (set && (rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_PARAMETER_SET_NOT_SUPPORTED))
-		return complain(complaint, ERR_REFUSED, "%s: the key is damaged, or no member that serves has %s; " KEY_POST_QUANTUM_REMEDY, import->source, set->name);
+		return complain(complaint, ERR_REFUSED, "%s: the key is damaged, or too few members have %s; " KEY_POST_QUANTUM_REMEDY, import->source, set->name);
 	if (rv != CKR_ATTRIBUTE_VALUE_INVALID && rv != CKR_KEY_NOT_WRAPPABLE && rv != CKR_KEY_FUNCTION_NOT_PERMITTED)
 		return key_explain(rv, complaint, "%s: the key cannot be imported", import->source);
 	if (curve_algorithm(neighbours_get_value(&import->public_key, CKA_EC_PARAMS)))
