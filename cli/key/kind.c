@@ -4,6 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+
 static const struct key_kind kinds[] = {
 	{ "aes-128", CKK_AES, "AES-128", 16 },
 	{ "aes-192", CKK_AES, "AES-192", 24 },
@@ -21,7 +23,6 @@ static const struct key_kind kinds[] = {
 	{ "ed25519", CKK_EC_EDWARDS, "Ed25519", 0 },
 	{ "ed448", CKK_EC_EDWARDS, "Ed448", 0 },
 };
-#define KIND_COUNT (sizeof kinds / sizeof *kinds)
 
 /* The survey does not try each set of every type. The type's first example then stands for it. */
 struct key_kind key_kind_from_set(const struct parameter_set *set)
@@ -41,8 +42,8 @@ enum err key_kind_find(const char *name, struct key_kind *out, struct complaint 
 	char names[640] = "";
 	size_t set_count;
 	const struct parameter_set *sets = parameter_sets_all(&set_count);
-	for (size_t i = 0; i < KIND_COUNT + set_count; i++) {
-		*out = i < KIND_COUNT ? kinds[i] : key_kind_from_set(&sets[i - KIND_COUNT]);
+	for (size_t i = 0; i < COUNT(kinds) + set_count; i++) {
+		*out = i < COUNT(kinds) ? kinds[i] : key_kind_from_set(&sets[i - COUNT(kinds)]);
 		if (strcasecmp(out->name, name) == 0)
 			return ERR_OK;
 		size_t used = strlen(names);
@@ -54,7 +55,7 @@ enum err key_kind_find(const char *name, struct key_kind *out, struct complaint 
 struct key_kind key_kind_continue(const struct key_version *version)
 {
 	struct key_kind kind;
-	for (size_t i = 0; version->number && i < KIND_COUNT; i++)
+	for (size_t i = 0; version->number && i < COUNT(kinds); i++)
 		if (kinds[i].type == CKK_AES && kinds[i].size == version->size)
 			return kinds[i];
 	key_kind_find(KEY_KIND_DEFAULT, &kind, NULL);
@@ -102,26 +103,23 @@ static CK_ATTRIBUTE describe_group(const struct key_kind *kind)
 	return (CK_ATTRIBUTE)KEY_ATTRIBUTE(key_kind_is_post_quantum(kind) ? CKA_PARAMETER_SET : CKA_MODULUS_BITS, kind->size);
 }
 
-static CK_ATTRIBUTE_TYPE choose_private_use(CK_KEY_TYPE type)
-{
-	return type == CKK_ML_KEM ? CKA_DECAPSULATE : CKA_SIGN;
-}
-
+/* The last attribute of each template is for ML-KEM alone, since earlier releases refuse it. */
 static CK_RV generate_pair(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id)
 {
 	CK_MECHANISM mechanism = { key_type_find(kind->type)->generation, NULL, 0 };
 	CK_OBJECT_HANDLE public_key, private_key;
 	bool is_kem = kind->type == CKK_ML_KEM;
 	CK_ATTRIBUTE public_template[] = {
-		NAME(label, id), describe_group(kind), ON(CKA_TOKEN), KEY_ATTRIBUTE_BOOL(is_kem ? CKA_ENCAPSULATE : CKA_VERIFY, true),
-		KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, kind->type == CKK_RSA), OFF(CKA_VERIFY_RECOVER), OFF(CKA_WRAP),
+		NAME(label, id), describe_group(kind), ON(CKA_TOKEN), KEY_ATTRIBUTE_BOOL(CKA_VERIFY, !is_kem), KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, kind->type == CKK_RSA),
+		OFF(CKA_VERIFY_RECOVER), OFF(CKA_WRAP), ON(CKA_ENCAPSULATE),
 	};
 	CK_ATTRIBUTE private_template[] = {
 		NAME(label, id), ON(CKA_TOKEN), ON(CKA_PRIVATE), ON(CKA_SENSITIVE), OFF(CKA_EXTRACTABLE),
-		OFF(choose_private_use(kind->type)), OFF(CKA_SIGN_RECOVER), OFF(CKA_DECRYPT), OFF(CKA_UNWRAP), OFF(CKA_DERIVE),
+		OFF(CKA_SIGN), OFF(CKA_SIGN_RECOVER), OFF(CKA_DECRYPT), OFF(CKA_UNWRAP), OFF(CKA_DERIVE), OFF(CKA_DECAPSULATE),
 	};
-	return session->p11->C_GenerateKeyPair(session->handle, &mechanism, KEY_TEMPLATE(public_template), KEY_TEMPLATE(private_template), &public_key,
-	                                       &private_key);
+	CK_ULONG left_out = is_kem ? 0 : 1;
+	return session->p11->C_GenerateKeyPair(session->handle, &mechanism, public_template, COUNT(public_template) - left_out, private_template,
+	                                       COUNT(private_template) - left_out, &public_key, &private_key);
 }
 
 CK_RV key_kind_generate(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id,
@@ -144,7 +142,7 @@ CK_RV key_kind_switch_on(const struct key_session *session, const struct key_ver
 	CK_DATE today = key_object_format_today();
 	bool is_master = version->type == CKK_AES;
 	CK_ATTRIBUTE template[] = {
-		KEY_ATTRIBUTE(CKA_START_DATE, today), ON(is_master ? CKA_ENCRYPT : choose_private_use(version->type)),
+		KEY_ATTRIBUTE(CKA_START_DATE, today), ON(is_master ? CKA_ENCRYPT : version->type == CKK_ML_KEM ? CKA_DECAPSULATE : CKA_SIGN),
 		KEY_ATTRIBUTE_BOOL(CKA_DECRYPT, is_master || version->type == CKK_RSA), ON(CKA_VERIFY),
 	};
 	return session->p11->C_SetAttributeValue(session->handle, version->handle, template, version->type == CKK_GENERIC_SECRET ? 4 : 3);

@@ -208,13 +208,18 @@ static bool restrict_to_pss(struct attribute_list *out)
 	return is_set;
 }
 
-static bool set_uses(const EVP_PKEY *key, struct attribute_list *out)
+static bool set_flags(CK_FLAGS uses, struct attribute_list *out)
 {
-	CK_FLAGS uses = EVP_PKEY_is_a(key, "RSA-PSS") || is_edwards(key) ? CKF_SIGN : key_type_of(out)->uses;
 	return attribute_list_set_bool(out, CKA_SIGN, uses & CKF_SIGN) == ERR_OK && attribute_list_set_bool(out, CKA_DECRYPT, uses & CKF_DECRYPT) == ERR_OK &&
 	       attribute_list_set_bool(out, CKA_SIGN_RECOVER, uses & CKF_SIGN_RECOVER) == ERR_OK &&
 	       attribute_list_set_bool(out, CKA_UNWRAP, uses & CKF_UNWRAP) == ERR_OK && attribute_list_set_bool(out, CKA_DERIVE, uses & CKF_DERIVE) == ERR_OK &&
-	       (!EVP_PKEY_is_a(key, "RSA-PSS") || restrict_to_pss(out));
+	       (!(uses & CKF_DECAPSULATE) || attribute_list_set_bool(out, CKA_DECAPSULATE, true) == ERR_OK);
+}
+
+static bool set_uses(const EVP_PKEY *key, struct attribute_list *out)
+{
+	CK_FLAGS uses = EVP_PKEY_is_a(key, "RSA-PSS") || is_edwards(key) ? CKF_SIGN : key_type_of(out)->uses;
+	return set_flags(uses, out) && (!EVP_PKEY_is_a(key, "RSA-PSS") || restrict_to_pss(out));
 }
 
 static void add_copy(struct key_secrets *secrets, CK_ATTRIBUTE_TYPE type, const struct secret *value, size_t offset)
@@ -227,8 +232,7 @@ enum err key_parts_describe_value(const struct private_value *value, struct attr
 {
 	const struct parameter_set *set = value->set;
 	*secrets = (struct key_secrets){ .memory = secret_create(NULL, set->seed_size + set->private_size) };
-	if (!secrets->memory || !set_parameter_set(set, CKO_PRIVATE_KEY, out) || attribute_list_set_bool(out, CKA_SIGN, set->signature_size > 0) != ERR_OK ||
-	    attribute_list_set_bool(out, CKA_DECAPSULATE, set->ciphertext_size > 0) != ERR_OK)
+	if (!secrets->memory || !set_parameter_set(set, CKO_PRIVATE_KEY, out) || !set_flags(key_type_of(out)->uses, out))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	add_copy(secrets, CKA_SEED, value->seed, 0);
 	add_copy(secrets, CKA_VALUE, value->expanded, set->seed_size);

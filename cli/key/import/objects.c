@@ -136,9 +136,9 @@ CK_RV import_create_public_key(const struct import *import, const struct key_ses
 		KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, attribute_list_bool(&import->key, CKA_DECRYPT, false)),
 		KEY_ATTRIBUTE_BOOL(CKA_WRAP, attribute_list_bool(&import->key, CKA_UNWRAP, false)),
 	};
-	CK_ATTRIBUTE encapsulates = KEY_ATTRIBUTE_BOOL(CKA_ENCAPSULATE, attribute_list_bool(&import->key, CKA_DECAPSULATE, false));
+	CK_ATTRIBUTE encapsulates = KEY_ATTRIBUTE_BOOL(CKA_ENCAPSULATE, true);
 	add_attributes(&template, KEY_TEMPLATE(flags));
-	if (parameter_set_of(&import->public_key)) /* earlier releases refuse the attribute */
+	if (attribute_list_bool(&import->key, CKA_DECAPSULATE, false)) /* earlier releases refuse the attribute */
 		add_attributes(&template, &encapsulates, 1);
 	CK_RV rv = make_key(import, session, &import->public_key, &template, &key);
 	return rv == CKR_OK ? yield_key(import, session, key, &import->public_key, is_first, is_beaten) : rv;
