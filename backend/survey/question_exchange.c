@@ -153,6 +153,18 @@ static bool ignores_hedging(struct exchange *exchange)
 	return (kind == CASE_DETERMINISTIC || kind == CASE_HEDGED) && is_repeated(exchange, FORTH, &exchange->input.data) == (kind == CASE_HEDGED);
 }
 
+/* This needs no OpenSSL: the signature must not verify with another context. */
+static bool ignores_context(struct exchange *exchange)
+{
+	struct token_reply reply;
+	if (!exchange->signature || exchange->question.kind != CASE_CONTEXT || !exchange->works)
+		return false;
+	exchange->input.text[0] ^= 0x01;
+	exchange_call(exchange, CKF_VERIFY, &exchange->given, &reply);
+	exchange->input.text[0] ^= 0x01;
+	return reply.rv == CKR_OK;
+}
+
 /* A meaning must be the same in each survey of a token. A derived key that is not is of no use. */
 static void ask_forth(struct exchange *exchange)
 {
@@ -349,6 +361,8 @@ void exchange_run(struct exchange *exchange)
 	exchange->works = question_is_answered(&exchange->answers[FORTH]) && (!size || forth->is_sealed || forth->output.size == size);
 	if (exchange->back_use)
 		ask_back(exchange);
+	if (ignores_context(exchange))
+		exchange->answers[FORTH] = exchange->answers[BACK] = make_answer(OUTCOME_OTHER, MEANING_UNKNOWN);
 	if (forth->rv == CKR_OK && ignores_hedging(exchange))
 		exchange->answers[FORTH] = make_answer(OUTCOME_OTHER, MEANING_UNKNOWN);
 	if (exchange->has_own_iv && forth->rv == CKR_OK)

@@ -83,6 +83,18 @@ size_t sample_kind(const Craton__Object *object)
 	return SAMPLE_KIND_NONE;
 }
 
+uint64_t sample_possible_kinds(const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	size_t kind = sample_kind(object), count;
+	const struct trial_key *keys = trial_keys(&count);
+	uint64_t kinds = kind == SAMPLE_KIND_NONE ? 0 : UINT64_C(1) << kind;
+	for (size_t i = 0; object_class(object) == CKO_PRIVATE_KEY && !question_find_set(&list) && i < count; i++)
+		if (keys[i].parameter_set && keys[i].key_type == object_key_type(object))
+			kinds |= UINT64_C(1) << i;
+	return kinds;
+}
+
 bool sample_proves_domain_keys(size_t kind)
 {
 	const struct trial_key *key = find_kind(kind);

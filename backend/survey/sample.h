@@ -17,6 +17,8 @@ enum sample_way sample_way(const Craton__Object *sealed);
 /* The row of trial_keys() that a key is like, a public key like its private half. SAMPLE_KIND_NONE: no row, as for a curve that is not tried, or one that the
  * attributes do not name. An SLH-DSA key is like the example with its hash. */
 size_t sample_kind(const Craton__Object *object);
+/* The same as a set: bit k is kind k. A key that is still to be unwrapped may have any parameter set of its type. */
+uint64_t sample_possible_kinds(const Craton__Object *object);
 /* "EC P-256". */
 const char *sample_kind_name(size_t kind);
 /* The generation mechanism of a kind. */

@@ -123,7 +123,7 @@ static bool are_tokens_unlike(const struct proof_view *view, const struct proof_
 static void take_judgement(struct proofs *proofs, const struct proof_view *view, const struct proof_member *self)
 {
 	uint32_t ours = 1u << (self - view->members);
-	uint64_t elsewhere = 0, nowhere = 0;
+	uint64_t here = 0, elsewhere = 0, nowhere = 0;
 	unsigned held = 0;
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++) {
 		struct proof_kind judged = proof_judge(view, kind);
@@ -132,6 +132,8 @@ static void take_judgement(struct proofs *proofs, const struct proof_view *view,
 			nowhere |= 1ull << kind;
 		else if (is_known && !is_ours)
 			elsewhere |= 1ull << kind;
+		else if (is_ours)
+			here |= 1ull << kind;
 		if (self->samples[kind][SAMPLE_HELD] && (!self->samples[kind][SAMPLE_CLOSED] || (is_ours && judged.way == SAMPLE_HELD)))
 			held |= sample_kind_held(kind);
 	}
@@ -139,6 +141,7 @@ static void take_judgement(struct proofs *proofs, const struct proof_view *view,
 	domain_allow_pair(proofs->node->domain, is_pair_shared(view, self));
 	note_foreign(proofs, view, self);
 	atomic_store(&proofs->are_unlike, are_tokens_unlike(view, self));
+	atomic_store(&proofs->here, here);
 	log_kinds(atomic_exchange(&proofs->elsewhere, elsewhere), elsewhere, "the other members' tokens do not open them, or this one does not open theirs");
 	log_kinds(atomic_exchange(&proofs->nowhere, nowhere), nowhere, "too few members could open them");
 	atomic_store(&proofs->has_judged, true);
@@ -284,14 +287,16 @@ enum proof proofs_look(struct node *node, const Craton__Object *object)
 	const struct proofs *proofs = node->proofs;
 	struct attribute_list list = { object->attributes, object->n_attributes };
 	bool is_sealed = attribute_list_ulong(&list, CKA_CLASS, CKO_DATA) != CKO_PUBLIC_KEY;
-	size_t kind = proofs && is_sealed ? sample_kind(object) : SAMPLE_KIND_NONE;
-	if (kind == SAMPLE_KIND_NONE)
+	uint64_t kinds = proofs && is_sealed ? sample_possible_kinds(object) : 0;
+	if (!kinds)
 		return PROOF_MADE_HERE;
 	if (!atomic_load(&proofs->has_judged))
 		return has_samples_to_test(node) ? PROOF_PENDING : PROOF_MADE_HERE;
-	if (atomic_load(&proofs->nowhere) & 1ull << kind)
-		return PROOF_NOT_MADE;
-	return atomic_load(&proofs->elsewhere) & 1ull << kind ? PROOF_MADE_ELSEWHERE : PROOF_MADE_HERE;
+	if (atomic_load(&proofs->here) & kinds)
+		return PROOF_MADE_HERE;
+	if (atomic_load(&proofs->elsewhere) & kinds)
+		return PROOF_MADE_ELSEWHERE;
+	return atomic_load(&proofs->nowhere) & kinds ? PROOF_NOT_MADE : PROOF_MADE_HERE;
 }
 
 bool proofs_are_tokens_unlike(const struct node *node)

@@ -11,7 +11,7 @@ struct proofs {
 	atomic_bool has_judged;              /* the sets below are valid */
 	atomic_bool are_unlike;              /* the members' tokens */
 	/* Sets of kinds: bit k is row k of trial_keys() */
-	_Atomic uint64_t elsewhere, nowhere;      /* new keys are made by others, by none */
+	_Atomic uint64_t here, elsewhere, nowhere; /* new keys are made by this node, by others, by none */
 	_Atomic uint64_t foreign[SAMPLE_WAY_COUNT]; /* keys sealed in this way open on others only */
 	/* The thread's own */
 	uint8_t seen[SHA256_SIZE];           /* the records as of the last turn that was completed */

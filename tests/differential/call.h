@@ -7,6 +7,7 @@
 
 #define USE_IMPORT CKF_EXTENSION /* C_CreateObject, beside the CKF_ flags of the other functions */
 #define PARTS_MAX 5
+#define KEM_SECRET_SIZE 32
 
 struct call;
 
@@ -55,6 +56,8 @@ union parameter {
 	CK_RSA_AES_KEY_WRAP_PARAMS rsa_aes;
 	CK_ECDH_AES_KEY_WRAP_PARAMS ecdh_aes;
 	CK_EDDSA_PARAMS eddsa;
+	CK_SIGN_ADDITIONAL_CONTEXT context;
+	CK_HASH_SIGN_ADDITIONAL_CONTEXT hash_context;
 	CK_AES_CTR_PARAMS ctr;
 	CK_GCM_PARAMS gcm;
 	CK_CCM_PARAMS ccm;
@@ -118,7 +121,7 @@ struct result {
 	CK_RV rv;
 	bool is_left;         /* the node replied that it leaves the call to others */
 	bool may_differ;      /* the node replied that `rv` is only its own token's refusal */
-	struct blob output;   /* also the value of a readable secret key */
+	struct blob output;   /* also the value of a readable secret key; after an encapsulation, the ciphertext follows it */
 	char attributes[512]; /* of a key that was made */
 	char label[64];       /* of such a key, if it is a token object */
 };
@@ -158,6 +161,9 @@ extern const struct family block_family, gcm_family, ccm_family, chacha_family, 
 extern const struct family rsa_family, oaep_family, rsa_aes_family, ecdh_aes_family;
 extern const struct family ecdh_family, dh_family, encrypt_data_family, joining_family, hash_derivation_family, hkdf_family, sp800_108_family;
 extern const struct family secret_generation_family, pair_generation_family, domain_generation_family, import_family, vendor_family;
+extern const struct family ml_dsa_family, hashed_ml_dsa_family, ml_dsa_digest_family, ml_kem_family;
+/* C_EncapsulateKey, whose ciphertext becomes the call's input, or C_DecapsulateKey. */
+CK_RV kem_make_key(struct call *call, size_t route, struct template *template, CK_OBJECT_HANDLE *handle);
 
 /* Shared by the families. */
 struct key *draw_cipher_key(CK_KEY_TYPE type);

@@ -54,6 +54,10 @@ static enum pair_name draw_pair_name(CK_KEY_TYPE type)
 		return (enum pair_name)DRAW(ED25519, ED448, X25519, X448);
 	case CKK_EC_MONTGOMERY:
 		return (enum pair_name)DRAW(X25519_MONTGOMERY, X448_MONTGOMERY);
+	case CKK_ML_DSA:
+		return (enum pair_name)DRAW(ML_DSA_65, ML_DSA_44, ML_DSA_87);
+	case CKK_ML_KEM:
+		return (enum pair_name)DRAW(ML_KEM_768, ML_KEM_512, ML_KEM_1024);
 	case CKK_DSA:
 		return (enum pair_name)DRAW(DSA_1024, DSA_2048);
 	default:

@@ -2,7 +2,7 @@
 #pragma once
 #include "tests/conformance/reference.h"
 
-#define BLOB_SIZE_MAX 4096
+#define BLOB_SIZE_MAX 4736 /* a signature of ML-DSA-87 has 4627 bytes */
 
 struct blob {
 	size_t size;

@@ -51,7 +51,9 @@ static void use_secret_key(struct key *key)
 
 static void use_private_key(struct key *key)
 {
-	if (key->type == CKK_DH)
+	if (key->kind->parameter_set)
+		use_key(key, NULL, key->type == CKK_ML_KEM ? CKM_ML_KEM : CKM_ML_DSA, key->type == CKK_ML_KEM ? CKF_DECAPSULATE : CKF_SIGN);
+	else if (key->type == CKK_DH)
 		use_key(key, NULL, CKM_DH_PKCS_DERIVE, CKF_DERIVE);
 	else if (key->kind->algorithm[0] == 'X')
 		use_key(key, NULL, CKM_ECDH1_DERIVE, CKF_DERIVE);
@@ -63,7 +65,7 @@ static void use_private_key(struct key *key)
 
 static void use_made_key(const struct call *call, const char *label)
 {
-	bool is_generated = call->use == CKF_GENERATE_KEY_PAIR;
+	bool is_generated = call->use == CKF_GENERATE_KEY_PAIR && !call->made.kind->parameter_set;
 	struct key key = call->made;
 	snprintf(key.label, sizeof key.label, "%s", label);
 	key.exists = true;
@@ -73,7 +75,7 @@ static void use_made_key(const struct call *call, const char *label)
 		key.pair = pair_read_public(&key, member_count);
 	if (!key.kind)
 		use_secret_key(&key);
-	else if (key.pair)
+	else if (key.pair || key.kind->parameter_set)
 		use_private_key(&key);
 	else
 		call_report(call, "OpenSSL refuses the public key", NULL);
@@ -365,6 +367,33 @@ static CK_FLAGS run_wrapping(struct call *call, CK_FLAGS offered)
 	return CKF_WRAP | CKF_UNWRAP;
 }
 
+/* ---- encapsulation */
+
+/* A damaged ciphertext of the right length gives another secret, the same on every member. */
+static CK_FLAGS run_encapsulation(struct call *call, CK_FLAGS offered)
+{
+	struct result results[ROUTES_MAX];
+	call->subject->family->draw(call);
+	const struct result *result = call_judge(call, results);
+	if (!result || !(offered & CKF_DECAPSULATE))
+		return result ? call->use : 0;
+	CU_ASSERT_FATAL(result->output.size > KEM_SECRET_SIZE);
+	size_t size = result->output.size - KEM_SECRET_SIZE;
+	blob_set(&call->expected, result->output.data, KEM_SECRET_SIZE);
+	blob_set(&call->input, result->output.data + KEM_SECRET_SIZE, size);
+	call->use = CKF_DECAPSULATE;
+	call->verdict = VERDICT_BYTES;
+	call->is_randomised = false;
+	call->must_work = true;
+	if (!call_judge(call, results))
+		return CKF_ENCAPSULATE;
+	damage_bytes(call, &call->input);
+	call->must_work = call->input.size == size;
+	call->verdict = call->must_work ? VERDICT_OPEN : VERDICT_WRONG;
+	call_judge(call, results);
+	return CKF_ENCAPSULATE | CKF_DECAPSULATE;
+}
+
 /* ---- rounds */
 
 static void use_key(struct key *key, struct key *second_key, CK_MECHANISM_TYPE type, CK_FLAGS use)
@@ -403,6 +432,8 @@ CK_FLAGS flow_run(const struct subject *subject, CK_FLAGS use, CK_FLAGS offered)
 		return run_encryption(&call, offered);
 	case CKF_WRAP:
 		return run_wrapping(&call, offered);
+	case CKF_ENCAPSULATE:
+		return run_encapsulation(&call, offered);
 	default:
 		subject->family->draw(&call);
 		return judge_making(&call) ? use : 0;

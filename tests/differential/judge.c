@@ -22,7 +22,7 @@ static const char *name_use(CK_FLAGS use)
 	} names[] = {
 		{ CKF_ENCRYPT, "encrypt" }, { CKF_DECRYPT, "decrypt" }, { CKF_DIGEST, "digest" }, { CKF_SIGN, "sign" }, { CKF_SIGN_RECOVER, "sign-recover" },
 		{ CKF_VERIFY, "verify" }, { CKF_VERIFY_RECOVER, "verify-recover" }, { CKF_GENERATE, "generate" }, { CKF_GENERATE_KEY_PAIR, "generate" },
-		{ CKF_WRAP, "wrap" }, { CKF_UNWRAP, "unwrap" }, { CKF_DERIVE, "derive" },
+		{ CKF_WRAP, "wrap" }, { CKF_UNWRAP, "unwrap" }, { CKF_DERIVE, "derive" }, { CKF_ENCAPSULATE, "encapsulate" }, { CKF_DECAPSULATE, "decapsulate" },
 	};
 	for (size_t i = 0; i < COUNT(names); i++)
 		if (names[i].use == use)

@@ -6,26 +6,32 @@
 
 /* DSA uses the groups of RFC 5114. */
 const struct pair_kind pair_kinds[PAIR_KINDS] = {
-	[RSA_2048] = { "RSA-2048", CKK_RSA, "RSA", NULL, 2048, NULL },
-	[RSA_1024] = { "RSA-1024", CKK_RSA, "RSA", NULL, 1024, NULL },
-	[RSA_2056] = { "RSA-2056", CKK_RSA, "RSA", NULL, 2056, NULL },
-	[RSA_3072] = { "RSA-3072", CKK_RSA, "RSA", NULL, 3072, NULL },
-	[P_256] = { "P-256", CKK_EC, "EC", "P-256", 256, "1.2.840.10045.3.1.7" },
-	[P_384] = { "P-384", CKK_EC, "EC", "P-384", 384, "1.3.132.0.34" },
-	[P_521] = { "P-521", CKK_EC, "EC", "P-521", 521, "1.3.132.0.35" },
-	[SECP256K1] = { "secp256k1", CKK_EC, "EC", "secp256k1", 256, "1.3.132.0.10" },
-	[P_224] = { "P-224", CKK_EC, "EC", "P-224", 224, "1.3.132.0.33" },
-	[BRAINPOOL_256] = { "brainpoolP256r1", CKK_EC, "EC", "brainpoolP256r1", 256, "1.3.36.3.3.2.8.1.1.7" },
-	[ED25519] = { "Ed25519", CKK_EC_EDWARDS, "ED25519", NULL, 256, "1.3.101.112" },
-	[ED448] = { "Ed448", CKK_EC_EDWARDS, "ED448", NULL, 456, "1.3.101.113" },
-	[X25519] = { "X25519", CKK_EC_EDWARDS, "X25519", NULL, 256, "1.3.101.110" },
-	[X448] = { "X448", CKK_EC_EDWARDS, "X448", NULL, 448, "1.3.101.111" },
-	[X25519_MONTGOMERY] = { "X25519-Montgomery", CKK_EC_MONTGOMERY, "X25519", NULL, 256, "1.3.101.110" },
-	[X448_MONTGOMERY] = { "X448-Montgomery", CKK_EC_MONTGOMERY, "X448", NULL, 448, "1.3.101.111" },
-	[DSA_1024] = { "DSA-1024", CKK_DSA, "DSA", "dh_1024_160", 160, NULL },
-	[DSA_2048] = { "DSA-2048", CKK_DSA, "DSA", "dh_2048_256", 256, NULL },
-	[DH_2048] = { "DH-2048", CKK_DH, "DH", "modp_2048", 2048, NULL },
-	[DH_1024] = { "DH-1024", CKK_DH, "DH", "dh_1024_160", 1024, NULL },
+	[RSA_2048] = { "RSA-2048", CKK_RSA, "RSA", NULL, 2048, NULL, 0 },
+	[RSA_1024] = { "RSA-1024", CKK_RSA, "RSA", NULL, 1024, NULL, 0 },
+	[RSA_2056] = { "RSA-2056", CKK_RSA, "RSA", NULL, 2056, NULL, 0 },
+	[RSA_3072] = { "RSA-3072", CKK_RSA, "RSA", NULL, 3072, NULL, 0 },
+	[P_256] = { "P-256", CKK_EC, "EC", "P-256", 256, "1.2.840.10045.3.1.7", 0 },
+	[P_384] = { "P-384", CKK_EC, "EC", "P-384", 384, "1.3.132.0.34", 0 },
+	[P_521] = { "P-521", CKK_EC, "EC", "P-521", 521, "1.3.132.0.35", 0 },
+	[SECP256K1] = { "secp256k1", CKK_EC, "EC", "secp256k1", 256, "1.3.132.0.10", 0 },
+	[P_224] = { "P-224", CKK_EC, "EC", "P-224", 224, "1.3.132.0.33", 0 },
+	[BRAINPOOL_256] = { "brainpoolP256r1", CKK_EC, "EC", "brainpoolP256r1", 256, "1.3.36.3.3.2.8.1.1.7", 0 },
+	[ED25519] = { "Ed25519", CKK_EC_EDWARDS, "ED25519", NULL, 256, "1.3.101.112", 0 },
+	[ED448] = { "Ed448", CKK_EC_EDWARDS, "ED448", NULL, 456, "1.3.101.113", 0 },
+	[X25519] = { "X25519", CKK_EC_EDWARDS, "X25519", NULL, 256, "1.3.101.110", 0 },
+	[X448] = { "X448", CKK_EC_EDWARDS, "X448", NULL, 448, "1.3.101.111", 0 },
+	[X25519_MONTGOMERY] = { "X25519-Montgomery", CKK_EC_MONTGOMERY, "X25519", NULL, 256, "1.3.101.110", 0 },
+	[X448_MONTGOMERY] = { "X448-Montgomery", CKK_EC_MONTGOMERY, "X448", NULL, 448, "1.3.101.111", 0 },
+	[DSA_1024] = { "DSA-1024", CKK_DSA, "DSA", "dh_1024_160", 160, NULL, 0 },
+	[DSA_2048] = { "DSA-2048", CKK_DSA, "DSA", "dh_2048_256", 256, NULL, 0 },
+	[DH_2048] = { "DH-2048", CKK_DH, "DH", "modp_2048", 2048, NULL, 0 },
+	[DH_1024] = { "DH-1024", CKK_DH, "DH", "dh_1024_160", 1024, NULL, 0 },
+	[ML_DSA_44] = { "ML-DSA-44", CKK_ML_DSA, "ML-DSA-44", .parameter_set = CKP_ML_DSA_44 },
+	[ML_DSA_65] = { "ML-DSA-65", CKK_ML_DSA, "ML-DSA-65", .parameter_set = CKP_ML_DSA_65 },
+	[ML_DSA_87] = { "ML-DSA-87", CKK_ML_DSA, "ML-DSA-87", .parameter_set = CKP_ML_DSA_87 },
+	[ML_KEM_512] = { "ML-KEM-512", CKK_ML_KEM, "ML-KEM-512", .parameter_set = CKP_ML_KEM_512 },
+	[ML_KEM_768] = { "ML-KEM-768", CKK_ML_KEM, "ML-KEM-768", .parameter_set = CKP_ML_KEM_768 },
+	[ML_KEM_1024] = { "ML-KEM-1024", CKK_ML_KEM, "ML-KEM-1024", .parameter_set = CKP_ML_KEM_1024 },
 };
 
 static struct key *keys;
@@ -184,12 +190,14 @@ void template_begin(struct template *template, const struct key *key, bool is_pu
 		return;
 	template_add_flag(template, CKA_SENSITIVE, key->is_closed);
 	template_add_flag(template, CKA_EXTRACTABLE, true);
-	template_add_flag(template, CKA_DERIVE, key->type != CKK_RSA && key->type != CKK_DSA);
+	template_add_flag(template, CKA_DERIVE, key->type != CKK_RSA && key->type != CKK_DSA && !(key->kind && key->kind->parameter_set));
 }
 
 void template_add_domain(struct template *template, const struct key *key)
 {
-	if (key->kind->oid) {
+	if (key->kind->parameter_set) {
+		template_add_number(template, CKA_PARAMETER_SET, key->kind->parameter_set);
+	} else if (key->kind->oid) {
 		uint8_t der[16], *end = der;
 		ASN1_OBJECT *oid = OBJ_txt2obj(key->kind->oid, 1);
 		template_add(template, CKA_EC_PARAMS, der, (size_t)i2d_ASN1_OBJECT(oid, &end));
@@ -284,6 +292,25 @@ static void draw_value(struct key *key, const char *name, size_t size)
 	draw_state = outer;
 }
 
+static CK_RV import_key(struct key *key, const char *name, size_t size)
+{
+	draw_value(key, name, size);
+	CK_RV rv = import_half(key, false);
+	return rv == CKR_OK && key->kind ? import_half(key, true) : rv;
+}
+
+static CK_RV generate_in_slot(struct key *key)
+{
+	const struct module *module = &routes[member_count].module;
+	CK_MECHANISM mechanism = { key->type == CKK_ML_KEM ? CKM_ML_KEM_KEY_PAIR_GEN : CKM_ML_DSA_KEY_PAIR_GEN, NULL, 0 };
+	CK_OBJECT_HANDLE *handles = key->handles[member_count];
+	struct template public, private;
+	template_begin(&public, key, true, true);
+	template_add_domain(&public, key);
+	template_begin(&private, key, false, true);
+	return module->p11->C_GenerateKeyPair(module->session, &mechanism, public.list, public.count, private.list, private.count, &handles[1], &handles[0]);
+}
+
 static struct key *get_key(const char *name, CK_KEY_TYPE type, size_t size, const struct pair_kind *kind)
 {
 	struct key wanted = { .type = type, .is_closed = draw_once_in(2), .kind = kind, .next = keys };
@@ -295,10 +322,7 @@ static struct key *get_key(const char *name, CK_KEY_TYPE type, size_t size, cons
 	CU_ASSERT_PTR_NOT_NULL_FATAL(key);
 	*key = wanted;
 	keys = key;
-	draw_value(key, name, size);
-	CK_RV rv = import_half(key, false);
-	if (rv == CKR_OK && kind)
-		rv = import_half(key, true);
+	CK_RV rv = kind && kind->parameter_set ? generate_in_slot(key) : import_key(key, name, size);
 	key->exists = rv == CKR_OK;
 	if (!key->exists)
 		printf("the slot does not import this key: %s: %s\n", strchr(key->label, ' ') + 1, rv_text(rv));

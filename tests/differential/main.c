@@ -6,8 +6,8 @@
 #include <openssl/err.h>
 #include <openssl/provider.h>
 
-#define FIRST_USES (CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_DERIVE | CKF_GENERATE | CKF_GENERATE_KEY_PAIR)
-#define INVERSE_USES (CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_DECRYPT | CKF_UNWRAP)
+#define FIRST_USES (CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_DERIVE | CKF_GENERATE | CKF_GENERATE_KEY_PAIR | CKF_ENCAPSULATE)
+#define INVERSE_USES (CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_DECRYPT | CKF_UNWRAP | CKF_DECAPSULATE)
 /* A use that has not worked in its rounds gets further ones, up to this number. */
 #define ROUNDS_MAX 200
 
@@ -53,6 +53,8 @@ static void tear_down(void)
 
 static CK_FLAGS find_inverse(CK_FLAGS use)
 {
+	if (use == CKF_ENCAPSULATE)
+		return CKF_DECAPSULATE;
 	return use == CKF_SIGN ? CKF_VERIFY : use == CKF_SIGN_RECOVER ? CKF_VERIFY_RECOVER : use == CKF_ENCRYPT ? CKF_DECRYPT : use == CKF_WRAP ? CKF_UNWRAP : 0;
 }
 

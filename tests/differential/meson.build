@@ -1,5 +1,5 @@
 differential = executable('differential',
-  files('ciphers.c', 'creations.c', 'derivations.c', 'draw.c', 'flows.c', 'judge.c', 'keys.c', 'main.c', 'perform.c', 'public_ciphers.c', 'relay.c', 'route.c',
+  files('ciphers.c', 'creations.c', 'derivations.c', 'draw.c', 'flows.c', 'judge.c', 'keys.c', 'main.c', 'perform.c', 'post_quantum.c', 'public_ciphers.c', 'relay.c', 'route.c',
     'signatures.c', 'subjects.c', '../conformance/names.c', '../conformance/reference.c'),
   link_with: bench_module_lib, include_directories: top, dependencies: [wire_dep, cunit, crypto, threads, cc.find_library('dl')])
 

@@ -29,7 +29,7 @@ void call_draw_iv(struct call *call, size_t size)
 
 bool call_makes_key(const struct call *call)
 {
-	return call->use & (CKF_UNWRAP | CKF_DERIVE | CKF_GENERATE | CKF_GENERATE_KEY_PAIR | USE_IMPORT);
+	return call->use & (CKF_UNWRAP | CKF_DERIVE | CKF_GENERATE | CKF_GENERATE_KEY_PAIR | CKF_ENCAPSULATE | CKF_DECAPSULATE | USE_IMPORT);
 }
 
 /* ---- operations on data */
@@ -136,7 +136,8 @@ static void describe_key(const struct call *call, const struct module *module, C
 {
 	static const CK_ATTRIBUTE_TYPE fixed[] = { CKA_KEY_TYPE, CKA_VALUE_LEN, CKA_LOCAL, CKA_SENSITIVE, CKA_ALWAYS_SENSITIVE, CKA_EC_PARAMS, CKA_PUBLIC_EXPONENT };
 	static const CK_ATTRIBUTE_TYPE of_value[] = { CKA_CHECK_VALUE, CKA_MODULUS, CKA_PUBLIC_KEY_INFO, CKA_PRIME };
-	bool is_random = call->use & (CKF_GENERATE | CKF_GENERATE_KEY_PAIR), has_varying_size = is_random && call->made.kind && !call->made.kind->oid;
+	bool is_random = call->use & (CKF_GENERATE | CKF_GENERATE_KEY_PAIR | CKF_ENCAPSULATE);
+	bool has_varying_size = is_random && call->made.kind && !call->made.kind->oid;
 	for (size_t i = 0; i < COUNT(fixed); i++)
 		describe_attribute(module, handle, fixed[i], false, result);
 	for (size_t i = 0; i < COUNT(of_value); i++)
@@ -181,6 +182,9 @@ static CK_RV make_key(struct call *call, size_t route, struct template *template
 		return module->p11->C_GenerateKey(module->session, &call->mechanism, template->list, template->count, handle);
 	case CKF_GENERATE_KEY_PAIR:
 		return generate_pair(call, module, template, handle);
+	case CKF_ENCAPSULATE:
+	case CKF_DECAPSULATE:
+		return kem_make_key(call, route, template, handle);
 	default:
 		template_add_value(template, &call->made, false);
 		return module->p11->C_CreateObject(module->session, template->list, template->count, handle);
@@ -207,6 +211,8 @@ static CK_RV perform_making(struct call *call, size_t route, struct result *resu
 		return CKR_OK;
 	}
 	rv = read_value(module, handle, &result->output);
+	if (rv == CKR_OK && call->use == CKF_ENCAPSULATE)
+		blob_add(&result->output, call->input.data, call->input.size);
 	module->p11->C_DestroyObject(module->session, handle);
 	return rv;
 }

@@ -40,6 +40,7 @@ const struct hash *hash_draw(const char *usual)
 	ROW(stem##_RSA_PKCS_PSS, hashed_rsa, name, CKK_RSA, RSA_PKCS1_PSS_PADDING), ROW(ECDSA_##stem, hashed_dsa, name, CKK_EC, 0), \
 	ROW(DSA_##stem, hashed_dsa, name, CKK_DSA, 0)
 #define FULL_HASH(stem, name) HASH(stem, name), HASH_KEY(stem), DERIVATION(stem, name), SIGNATURES(stem, name)
+#define PREHASH(stem) ROW(HASH_ML_DSA_##stem, hashed_ml_dsa, NULL, CKK_ML_DSA, 0)
 #define CIPHER(stem)                                                                                                                \
 	ROW(stem##_KEY_GEN, secret_generation, NULL, CKK_##stem, 0), ROW(stem##_ECB, block, NULL, CKK_##stem, MODE_ECB),            \
 	ROW(stem##_CBC, block, NULL, CKK_##stem, MODE_CBC), ROW(stem##_CBC_PAD, block, NULL, CKK_##stem, MODE_CBC_PAD),             \
@@ -78,6 +79,14 @@ static const struct subject subjects[] = {
 	ROW(DH_PKCS_KEY_PAIR_GEN, pair_generation, NULL, CKK_DH, 0),
 	ROW(DH_PKCS_PARAMETER_GEN, domain_generation, NULL, CKK_DH, 0),
 	ROW(DH_PKCS_DERIVE, dh, NULL, CKK_DH, 0),
+
+	ROW(ML_DSA_KEY_PAIR_GEN, pair_generation, NULL, CKK_ML_DSA, 0),
+	ROW(ML_DSA, ml_dsa, NULL, CKK_ML_DSA, 0),
+	ROW(HASH_ML_DSA, ml_dsa_digest, NULL, CKK_ML_DSA, 0),
+	PREHASH(SHA224), PREHASH(SHA256), PREHASH(SHA384), PREHASH(SHA512), PREHASH(SHA3_224), PREHASH(SHA3_256), PREHASH(SHA3_384), PREHASH(SHA3_512),
+	PREHASH(SHAKE128), PREHASH(SHAKE256),
+	ROW(ML_KEM_KEY_PAIR_GEN, pair_generation, NULL, CKK_ML_KEM, 0),
+	ROW(ML_KEM, ml_kem, NULL, CKK_ML_KEM, 0),
 
 	CIPHER(AES), CIPHER(DES), CIPHER(DES3), CIPHER(CAMELLIA), CIPHER(ARIA), CIPHER(SEED),
 	ROW(DES2_KEY_GEN, secret_generation, NULL, CKK_DES2, 0),

@@ -10,7 +10,7 @@ static uint8_t zeros[128];
 
 struct key {
 	CK_KEY_TYPE type;
-	size_t size; /* bytes of a secret or a modulus */
+	size_t size; /* bytes of a secret or a modulus, or the parameter set */
 	struct bytes curve;
 };
 static const struct key aes = { CKK_AES, 32, { NULL, 0 } }, aes128 = { CKK_AES, 16, { NULL, 0 } }, rsa = { CKK_RSA, 256, { NULL, 0 } };
@@ -20,11 +20,13 @@ static const struct key ec = { CKK_EC, 0, { p256, sizeof p256 } };
 static struct attribute_list describe_key(const struct key *key)
 {
 	struct attribute_list list = { 0 };
-	bool is_pair = key->type == CKK_RSA || key->curve.size;
+	bool has_set = key_type_find(key->type)->layout == KEY_LAYOUT_PARAMETER_SET, is_pair = has_set || key->type == CKK_RSA || key->curve.size;
 	attribute_list_set_ulong(&list, CKA_CLASS, is_pair ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
 	attribute_list_set_ulong(&list, CKA_KEY_TYPE, key->type);
 	if (key->curve.size)
 		attribute_list_set(&list, CKA_EC_PARAMS, key->curve.data, key->curve.size);
+	else if (has_set)
+		attribute_list_set_ulong(&list, CKA_PARAMETER_SET, key->size);
 	else if (key->size)
 		attribute_list_set_ulong(&list, is_pair ? CKA_MODULUS_BITS : CKA_VALUE_LEN, is_pair ? 8 * key->size : key->size);
 	return list;
@@ -96,12 +98,24 @@ static void untried_curve_counts_as_the_first_of_its_type(void)
 	                       "CKM_ECDSA/sign/EC-P-256");
 }
 
+static void parameter_set_context_and_hedging_select_the_question(void)
+{
+	const struct key ml_dsa = { CKK_ML_DSA, CKP_ML_DSA_87, { NULL, 0 } }, slh_dsa = { CKK_SLH_DSA, CKP_SLH_DSA_SHAKE_256S, { NULL, 0 } };
+	CK_SIGN_ADDITIONAL_CONTEXT context = { CKH_DETERMINISTIC_REQUIRED, zeros, 1 };
+	CK_HASH_SIGN_ADDITIONAL_CONTEXT hashed = { CKH_HEDGE_PREFERRED, zeros, 1, CKM_SHA256 };
+	CU_ASSERT_STRING_EQUAL(classify(WITH(CKM_ML_DSA, context), CKF_SIGN, ml_dsa, aes, 0),
+	                       "CKM_ML_DSA/sign/ML-DSA-87/empty CKM_ML_DSA/sign/ML-DSA-87/context CKM_ML_DSA/sign/ML-DSA-87/deterministic");
+	CU_ASSERT_STRING_EQUAL(classify(WITH(CKM_HASH_ML_DSA, hashed), CKF_VERIFY, ml_dsa, aes, 32),
+	                       "CKM_HASH_ML_DSA/verify/ML-DSA-87/SHA256 CKM_HASH_ML_DSA/verify/ML-DSA-87/SHA512/context");
+	CU_ASSERT_STRING_EQUAL(classify(BARE(CKM_SLH_DSA), CKF_SIGN, slh_dsa, aes, QUESTION_SIZE_UNKNOWN), "CKM_SLH_DSA/sign/SLH-DSA-SHAKE-128f");
+}
+
 /* ---- the whole list */
 
 static struct attribute_list describe_request(struct key_request request, bool states_size)
 {
 	const struct key_example *example = question_find_key(request.type, request.curve);
-	size_t size = request.size ? request.size : example->size;
+	size_t size = request.size ? request.size : example->parameter_set ? example->parameter_set : example->size;
 	struct key key = { request.type, !states_size ? 0 : request.type == CKK_RSA ? size / 8 : size, example->curve };
 	struct attribute_list list = describe_key(&key);
 	if (request.type == CKK_DSA || request.type == CKK_DH) {
@@ -159,13 +173,13 @@ static void check_questions(struct mechanism_row row, CK_FLAGS use, CK_KEY_TYPE 
 
 static void every_question_is_the_question_of_its_own_call(void)
 {
-	static const CK_FLAGS uses[] = { CKF_SIGN, CKF_ENCRYPT, CKF_WRAP, CKF_DERIVE };
+	static const CK_FLAGS uses[] = { CKF_SIGN, CKF_ENCRYPT, CKF_WRAP, CKF_DERIVE, CKF_ENCAPSULATE };
 	size_t count;
 	const struct mechanism_facts *all = mechanism_facts_all(&count);
 	for (size_t i = 0; i < count; i++) {
 		struct mechanism_row row = mechanism_find(all[i].type);
 		const struct key_type *type = key_type_find(question_key_type(row, all[i].key_type));
-		for (size_t use = 0; use < 4; use++)
+		for (size_t use = 0; use < sizeof uses / sizeof *uses; use++)
 			for (size_t j = 0; (all[i].uses & uses[use]) && j < KEY_EXAMPLES_MAX && type->examples[j].name; j++)
 				check_questions(row, uses[use], type->type, &type->examples[j]);
 	}
@@ -176,6 +190,8 @@ static void ids_are_stable(void)
 {
 	CU_ASSERT_STRING_EQUAL(question_name(UINT64_C(0x00001050030790a6)).text, "CKM_ECDH1_DERIVE/derive/EC-P-256/truncated-aes");
 	CU_ASSERT_STRING_EQUAL(question_name(UINT64_C(0x000000090000618a)).text, "CKM_RSA_PKCS_OAEP/decrypt/SHA256/label");
+	CU_ASSERT_STRING_EQUAL(question_name(UINT64_C(0x0000001d4a021036)).text, "CKM_ML_DSA/sign/ML-DSA-65/deterministic");
+	CU_ASSERT_STRING_EQUAL(question_name(UINT64_C(0x000000174903b000)).text, "CKM_ML_KEM/decapsulate/ML-KEM-1024");
 }
 
 static void packed_answers_lose_only_later_questions(void)
@@ -205,4 +221,5 @@ static void packed_answers_lose_only_later_questions(void)
 
 TESTS("question", SAY(usual_call_depends_on_the_plain_question), SAY(call_depends_on_each_respect_in_which_it_differs),
       SAY(input_length_selects_the_case), SAY(second_key_selects_the_case), SAY(untried_curve_counts_as_the_first_of_its_type), SAY(ids_are_stable),
-      SAY(every_question_is_the_question_of_its_own_call), SAY(packed_answers_lose_only_later_questions))
+      SAY(every_question_is_the_question_of_its_own_call), SAY(packed_answers_lose_only_later_questions),
+      SAY(parameter_set_context_and_hedging_select_the_question))

@@ -2,8 +2,10 @@
 #include "backend/key/held.h"
 #include "backend/key/trial.h"
 #include "backend/survey/question_private.h"
+#include "backend/survey/sample.h"
 #include "tests/unit/backend/house.h"
 #include <openssl/crypto.h>
+#include <openssl/evp.h>
 
 /* Few mechanisms keep the surveys short. */
 #define LACKS_PAIRS "lacks=0x0+0x10+0x20+0x2000+0x2001+0x1055"
@@ -259,6 +261,62 @@ static void crash_in_one_case_leaves_the_mechanism_offered(void)
 	CHECK_EQUAL(find_answer("CKM_AES_CTR/encrypt/short-input").outcome, OUTCOME_STANDARD);
 }
 
+/* ---- post-quantum keys */
+
+#define ML_DSA_AND_KEM "post-quantum," LACKS_PAIRS "+0x1040+0x2d"
+
+static Craton__KeySample *find_sample(const char *name)
+{
+	size_t i = 0;
+	while (i < found.sample_count && strcmp(sample_kind_name(sample_kind(found.samples[i]->object)), name) != 0)
+		i++;
+	CU_ASSERT_FATAL(i < found.sample_count);
+	return found.samples[i];
+}
+
+static void check_sample_is_compared(const char *name)
+{
+	static const struct capabilities none;
+	Craton__KeySample *sample = find_sample(name);
+	bool is_final;
+	CU_ASSERT_FATAL(sample->result.len > 0);
+	CHECK_EQUAL(sample_open(house.domains[0], &found, sample, &is_final), CKR_OK);
+	CHECK_EQUAL(sample_open(house.domains[0], &none, sample, &is_final), CKR_MECHANISM_INVALID);
+	sample->result.data[0] ^= 1;
+	CHECK_EQUAL(sample_open(house.domains[0], &found, sample, &is_final), CKR_WRAPPED_KEY_INVALID);
+}
+
+static void each_parameter_set_has_its_answers_and_its_sample(void)
+{
+	EVP_KEYMGMT *algorithm = EVP_KEYMGMT_fetch(digest_context(), "ML-DSA-65", NULL);
+	enum question_outcome right = algorithm ? OUTCOME_STANDARD : OUTCOME_OWN_KEY;
+	EVP_KEYMGMT_free(algorithm);
+	open_token(ML_DSA_AND_KEM ",lacks-sets=3");
+	capabilities_finish(&found);
+	CHECK_EQUAL(survey_token(house.domains[0], NULL, &found), ERR_OK);
+	check_sample_is_compared("ML-DSA-65");
+	check_sample_is_compared("ML-KEM-512");
+	house_close(&house);
+	CHECK_EQUAL(found.is_doubtful, false);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(capabilities_find(&found, CKM_ML_KEM));
+	CHECK_EQUAL(capabilities_find(&found, CKM_ML_KEM)->flags, CKF_ENCAPSULATE | CKF_DECAPSULATE);
+	CHECK_EQUAL(find_answer("CKM_ML_KEM/decapsulate/ML-KEM-768").outcome, right);
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/verify/ML-DSA-44/context").outcome, right);
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-65/deterministic").outcome, right);
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-65/hedged").outcome, right);
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-65").parts, PARTS_SAME);
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/verify/ML-DSA-65/damaged-signature").rv, CKR_SIGNATURE_INVALID);
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-87").outcome, OUTCOME_COUNT);
+}
+
+static void ignored_context_is_another_result(void)
+{
+	survey_with(ML_DSA_AND_KEM "+0xf,lacks-sets=2+3,ignores-context,single-part=0x1d");
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-44/context").outcome, OUTCOME_OTHER);
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/verify/ML-DSA-44/context").outcome, OUTCOME_OTHER);
+	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-44").parts, PARTS_REFUSED);
+}
+
 static void tear_down(void)
 {
 	capabilities_finish(&found);
@@ -267,4 +325,5 @@ static void tear_down(void)
 TESTS_WITH("backend: question_run", NULL, tear_down, SAY(softhsm_gives_the_standards_results), SAY(key_wrap_has_its_meaning_under_any_number),
            SAY(strict_token_gives_the_same_meanings), SAY(wrapping_is_offered_if_it_works_on_the_nodes_path), SAY(own_iv_and_missing_parts_are_answers),
            SAY(token_without_fixed_keys_agrees_with_itself), SAY(truncation_at_the_wrong_end_is_another_meaning), SAY(unusable_key_is_a_lasting_refusal),
-           SAY(question_that_disables_the_token_costs_no_other_answer), SAY(crash_in_one_case_leaves_the_mechanism_offered))
+           SAY(question_that_disables_the_token_costs_no_other_answer), SAY(crash_in_one_case_leaves_the_mechanism_offered),
+           SAY(each_parameter_set_has_its_answers_and_its_sample), SAY(ignored_context_is_another_result))

@@ -179,6 +179,41 @@ static void eddsa_may_do_without(void)
 	REFUSED(CKM_EDDSA, eddsa);
 }
 
+/* openCryptoki frees a pContext whose length is 0. */
+static void sign_context_is_optional_and_bounded(void)
+{
+	CK_SIGN_ADDITIONAL_CONTEXT context = { CKH_DETERMINISTIC_REQUIRED, odd + 1, 7 };
+	CK_MECHANISM *back = around(CKM_ML_DSA, NULL, 0);
+	CU_ASSERT(!back->pParameter && !back->ulParameterLen);
+	free(back);
+	back = around_unaligned(CKM_HASH_SLH_DSA_SHAKE128, &context, sizeof context);
+	CK_SIGN_ADDITIONAL_CONTEXT *got = back->pParameter;
+	CU_ASSERT(got->hedgeVariant == CKH_DETERMINISTIC_REQUIRED && got->ulContextLen == 7 && !memcmp(got->pContext, odd + 1, 7));
+	free(back);
+	context.ulContextLen = 0;
+	back = around(CKM_ML_DSA, &context, sizeof context);
+	CU_ASSERT_PTR_NULL(((CK_SIGN_ADDITIONAL_CONTEXT *)back->pParameter)->pContext);
+	free(back);
+	REFUSED(CKM_HASH_ML_DSA, context);
+	context.ulContextLen = 256;
+	REFUSED(CKM_ML_DSA, context);
+	context = (CK_SIGN_ADDITIONAL_CONTEXT){ CKH_DETERMINISTIC_REQUIRED + 1, NULL, 0 };
+	REFUSED(CKM_SLH_DSA, context);
+}
+
+static void signed_digest_names_an_approved_hash(void)
+{
+	CK_HASH_SIGN_ADDITIONAL_CONTEXT context = { CKH_HEDGE_REQUIRED, odd + 1, 3, CKM_SHAKE_256_KEY_DERIVATION };
+	Craton__Mechanism *wire;
+	CK_MECHANISM *back = around_unaligned(CKM_HASH_ML_DSA, &context, sizeof context);
+	CHECK_EQUAL(((CK_HASH_SIGN_ADDITIONAL_CONTEXT *)back->pParameter)->hash, CKM_SHAKE_256_KEY_DERIVATION);
+	free(back);
+	REFUSED(CKM_HASH_ML_DSA_SHA256, context);
+	context.hash = CKM_SHA_1;
+	REFUSED(CKM_HASH_ML_DSA, context);
+	CHECK_EQUAL(mechanism_to_wire(&(CK_MECHANISM){ CKM_HASH_ML_DSA, NULL, 0 }, false, &wire), CKR_MECHANISM_PARAM_INVALID);
+}
+
 /* GMAC's is the IV itself. */
 static void gmacs_parameter_is_its_iv(void)
 {
@@ -191,4 +226,5 @@ static void gmacs_parameter_is_its_iv(void)
 
 TESTS("wire/mechanism_cipher", SAY(ccm_arrives), SAY(ccm_has_bounds), SAY(chacha_counts_in_bits), SAY(salsas_counter_is_always_as_long),
       SAY(a_poly1305_nonce_is_counted_in_bytes_or_in_bits), SAY(camellias_counter_is_aess), SAY(rsa_aes_key_wrap_brings_its_oaep),
-      SAY(ecdh_aes_key_wrap_arrives), SAY(eddsa_may_do_without), SAY(gmacs_parameter_is_its_iv))
+      SAY(ecdh_aes_key_wrap_arrives), SAY(eddsa_may_do_without), SAY(gmacs_parameter_is_its_iv), SAY(sign_context_is_optional_and_bounded),
+      SAY(signed_digest_names_an_approved_hash))

@@ -56,6 +56,17 @@ static void an_edwards_signature_is_as_long_as_rfc_8032_says(void)
 	attribute_list_finish(&key);
 }
 
+static void parameter_set_gives_signature_and_ciphertext(void)
+{
+	struct attribute_list key = { 0 };
+	CHECK_EQUAL(plain(CKM_ML_DSA, CKF_SIGN, &key, 100), SIZE_MAX);
+	attribute_list_set_ulong(&key, CKA_PARAMETER_SET, 2);
+	CHECK_EQUAL(plain(CKM_HASH_ML_DSA_SHA512, CKF_SIGN, &key, 100), 3309);
+	CHECK_EQUAL(plain(CKM_SLH_DSA, CKF_SIGN, &key, 100), 7856);
+	CHECK_EQUAL(plain(CKM_ML_KEM, CKF_ENCAPSULATE, &key, 0), 1088);
+	attribute_list_finish(&key);
+}
+
 static void what_is_recovered_is_at_most_the_modulus(void)
 {
 	struct attribute_list key = { 0 };
@@ -174,4 +185,5 @@ TESTS("wire: result size",
 	SAY(gcm_adds_its_tag_and_takes_it_off),
 	SAY(ccm_and_poly1305_have_tags_too),
 	SAY(an_edwards_signature_is_as_long_as_rfc_8032_says),
+	SAY(parameter_set_gives_signature_and_ciphertext),
 	SAY(what_is_recovered_is_at_most_the_modulus))
