@@ -178,6 +178,15 @@ static void remove_other_uses(Craton__Object *object)
 	object_take_list(object, &list);
 }
 
+/* A member's samples must fit into one setting, and these public keys would take a third of it. No token needs them to unseal. */
+static void remove_long_public_key(Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	if (question_find_set(&list))
+		attribute_list_remove(&list, CKA_PUBLIC_KEY_INFO);
+	object_take_list(object, &list);
+}
+
 CK_RV sample_restrict(struct domain *domain, Craton__KeySample *sample)
 {
 	CK_SESSION_HANDLE session;
@@ -185,6 +194,7 @@ CK_RV sample_restrict(struct domain *domain, Craton__KeySample *sample)
 	if (rv != CKR_OK)
 		return rv;
 	remove_other_uses(sample->object);
+	remove_long_public_key(sample->object);
 	rv = seal_set_mac(domain, session, sample->object);
 	token_return(domain_token(domain), session, rv);
 	return rv;
