@@ -198,8 +198,9 @@ static void add_facts(json_t *document, const struct cluster_view *view, const C
 		add_token(json_append(tokens, json_object()), facts->tokens[i]);
 	json_put(document, "calls", call_notes_to_json(facts->call_notes, facts->n_call_notes));
 	json_t *kinds = json_put(document, "post_quantum_keys", json_array());
-	for (size_t i = 0; i < facts->n_post_quantum_keys; i++)
-		add_openers(json_append(kinds, json_object()), facts->post_quantum_keys[i]);
+	const Craton__Status *openers = view_find_key_openers(view);
+	for (size_t i = 0; i < openers->n_post_quantum_keys; i++)
+		add_openers(json_append(kinds, json_object()), openers->post_quantum_keys[i]);
 	if (facts->level >= STATUS_BACKUP_LEVEL)
 		add_backup(json_put(document, "backup", json_object()), view);
 	if (facts->grace)

@@ -83,8 +83,9 @@ static void print_protection(FILE *out, const Craton__Status *facts)
 	fprintf(out, "%s\n", has_one_level ? "" : ")");
 }
 
-static void print_tokens(FILE *out, const Craton__Status *facts)
+static void print_tokens(FILE *out, const struct cluster_view *view)
 {
+	const Craton__Status *facts = view->facts, *openers = view_find_key_openers(view);
 	enum finding_id id;
 	for (size_t i = 0; i < facts->n_tokens; i++)
 		print_keys_not_made(out, facts->tokens[i]);
@@ -93,7 +94,7 @@ static void print_tokens(FILE *out, const Craton__Status *facts)
 		if (!status_find_call_finding(note, &id))
 			fprintf(out, "%s: %s\n", note->n_nodes ? status_join_texts(note->nodes, note->n_nodes, ",").text : "cluster", call_note_describe(note).text);
 	}
-	print_openers(out, facts->post_quantum_keys, facts->n_post_quantum_keys);
+	print_openers(out, openers->post_quantum_keys, openers->n_post_quantum_keys);
 	if (*facts->protection_level)
 		print_protection(out, facts);
 }
@@ -135,7 +136,7 @@ void status_print_lines(FILE *out, const struct cluster_view *view, bool is_dev)
 	struct printing printing = { out, TRAIT_PAGE_ONLY | (is_dev ? TRAIT_NOT_DEV : 0), false };
 	status_judge(view, print_finding, &printing);
 	if (view->facts)
-		print_tokens(out, view->facts);
+		print_tokens(out, view);
 	if (view->facts && *status_describe_grace(view->facts).text)
 		fprintf(out, "cluster: %s\n", status_describe_grace(view->facts).text);
 	if (view->facts && !is_dev)

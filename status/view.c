@@ -248,6 +248,15 @@ void view_finish(struct cluster_view *view)
 	*view = (struct cluster_view){ 0 };
 }
 
+const Craton__Status *view_find_key_openers(const struct cluster_view *view)
+{
+	const Craton__Status *found = view->facts;
+	for (size_t i = 0; i < view->count && !found->n_post_quantum_keys; i++)
+		if (view_belongs(&view->members[i]) && view->members[i].answer.status)
+			found = view->members[i].answer.status;
+	return found;
+}
+
 /* ---- words */
 
 const char *view_name_state(const struct view_member *member)

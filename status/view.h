@@ -50,6 +50,8 @@ struct cluster_view {
 /* `list` may be NULL: nodes since release 0.2.0 send it within their Status. False without memory. Finish the view in any case. */
 bool view_init(struct cluster_view *view, const struct view_answer *answers, size_t count, const Craton__MemberListReply *list, const char *file, int64_t wall_ms);
 void view_finish(struct cluster_view *view);
+/* The answer to take post_quantum_keys from: a leader of 0.2.0 has none. The view has facts. */
+const Craton__Status *view_find_key_openers(const struct cluster_view *view);
 
 /* Whether a peer counts as running. The connections of a frozen node stay open. */
 bool view_is_heard(bool is_connected, int64_t heard_ms_ago);
