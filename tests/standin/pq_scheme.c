@@ -54,20 +54,29 @@ static void expand_bytes(const void *first, size_t first_size, const void *secon
 	hash_parts(EVP_shake256(), first, first_size, second, second_size, out, size);
 }
 
-/* The public key depends on the first 32 bytes of the private key, which contains it, or its hash, at the standard's place. */
+/* Makes each 12-bit coefficient of ML-KEM smaller than the modulus. */
+static void reduce_coefficients(uint8_t *data, size_t size)
+{
+	for (size_t i = 0; i < size; i++)
+		data[i] &= 0x77;
+}
+
+/* The public key depends on the first 32 bytes of the private key, which contains it, or its hash, at the standard's place. Coefficients are in range. */
 static void complete_toy_key(struct pq_key *key)
 {
 	const struct pq_set *set = key->set;
 	uint8_t *private_end = key->private + set->private_size;
 	if (key->has_seed)
 		expand_bytes(set->name, strlen(set->name), key->seed, set->seed_size, key->private, set->private_size);
+	if (set->type == CKK_ML_KEM)
+		reduce_coefficients(key->private, set->public_size - 32);
 	expand_bytes(set->name, strlen(set->name), key->private, 32, key->public, set->public_size);
 	if (set->type == CKK_ML_DSA) {
 		memcpy(key->public, key->private, 32);
 		expand_bytes(key->public, set->public_size, "", 0, key->private + 64, 64);
+		memset(key->private + 128, 0, set->private_size - 128);
 	} else if (set->type == CKK_ML_KEM) {
-		for (size_t i = 0; i < set->public_size; i++)
-			key->public[i] &= 0x77; /* each coefficient is below the modulus */
+		reduce_coefficients(key->public, set->public_size);
 		memcpy(private_end - 64 - set->public_size, key->public, set->public_size);
 		hash_parts(EVP_sha3_256(), key->public, set->public_size, "", 0, private_end - 64, 32);
 	} else {
