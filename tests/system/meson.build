@@ -16,6 +16,8 @@ big_data_program = executable('big_data', 'big_data.c', link_with: bench_module_
   dependencies: [p11kit_header, crypto, cc.find_library('dl')])
 one_answer_program = executable('one-answer-program', 'one_answer.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, cc.find_library('dl')])
+post_quantum_program = executable('post-quantum-program', 'post_quantum.c', link_with: bench_module_lib, include_directories: top,
+  dependencies: [p11kit_header, cc.find_library('dl')], export_dynamic: true)
 teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, cc.find_library('dl')])
 clock_ahead = shared_library('clock-ahead', 'clock_ahead.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
@@ -62,6 +64,8 @@ system_needs = {
   'own-malloc': [own_malloc, application_program, conformance_suite],
   'p11-kit': application_program,
   'pins': keys_program,
+  'post-quantum': [post_quantum_program, standin_token],
+  'post-quantum-release': [post_quantum_program, standin_token],
   'process': application_program,
   'quota': [keys_program, fault_greedy],
   'recertified': application_program,
@@ -137,6 +141,7 @@ system_tests = {
   'nss-member': { 'waits': 20 },
   'one-answer': { 'waits': 15 },
   'p11-kit': { 'env': plain_env },
+  'post-quantum': { 'waits': 10 },
   'process': { 'env': plain_env, 'waits': 20 },
   'quota': {},
   'recertified': {},
@@ -198,6 +203,7 @@ endforeach
 # Mixed versions; tests/support/build-released has the commit of each release.
 foreach release : ['0.1.0', '0.2.0']
   system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'waits': 30 } }
+  system_tests += { 'post-quantum beside ' + release: { 'run': ['post-quantum-release', release], 'waits': 10 } }
   system_soak_runs += {
     'upgrade from @0@, at full load'.format(release): ['upgrade', release],
     'full disk beside ' + release: ['full-disks', release],
