@@ -36,7 +36,7 @@ def prepare_layers(layers):
 def measure_round(layers, what):
     """In process the key is a session object, as in a node's key cache: NSS would read a token object from its database for each call."""
     def measure_both():
-        return layers.run("nss-slot", what, 1, SECONDS)["p50_us"], layers.run("nss", "--session", what, 1, SECONDS)["p50_us"]
+        return [1e6 / layers.run(*words, what, 1, SECONDS)["per_second"] for words in (["nss-slot"], ["nss", "--session"])]
     slot, token = measure_both()
     with layers.one_processor("nss-slot"):
         pinned_slot, pinned_token = measure_both()
@@ -48,4 +48,4 @@ def measure(layers, rounds):
         found = tables.medians([measure_round(layers, what) for _ in range(rounds)])
         return [title, tables.duration(found["slot"]), tables.duration(found["token"]), tables.ratio(found["ratio"]), tables.ratio(found["pinned"])]
     prepare_layers(layers)
-    return tables.table(["p50 of one thread, one local member", "slot", "NSS in process", "slot / NSS", "the same, pinned"], [measure_row(*row) for row in ROWS])
+    return tables.table(["mean of one thread, one local member", "slot", "NSS in process", "slot / NSS", "the same, pinned"], [measure_row(*row) for row in ROWS])

@@ -6,6 +6,7 @@
 
 #define TAG_SIZE 16
 #define KEY_SIZE 32
+#define ML_DSA_MESSAGES 32
 #define SIGNATURE_SIZE_MAX 3309 /* of ML-DSA-65 */
 
 static CK_OBJECT_HANDLE make_secret(struct task_context *context, CK_MECHANISM_TYPE type, CK_ATTRIBUTE_TYPE usage,
@@ -79,20 +80,33 @@ static void prepare_unwrap(struct task_context *context)
 	destroy_key(context);
 }
 
-/* The private key becomes the context's key. Returns the public key. */
-static CK_OBJECT_HANDLE make_post_quantum_pair(struct task_context *context, CK_MECHANISM_TYPE type, CK_ULONG parameter_set)
+/* A signature takes a number of attempts that depends on the key and the message. A fixed key, deterministic signatures and a short cycle of
+ * messages give every module the same work. */
+static void prepare_ml_dsa(struct task_context *context)
 {
-	CK_MECHANISM mechanism = { type, NULL, 0 };
-	CK_BBOOL yes = CK_TRUE, persistent = context->options->persistent, is_kem = type == CKM_ML_KEM_KEY_PAIR_GEN;
-	CK_ATTRIBUTE public_template[] = { { CKA_PARAMETER_SET, &parameter_set, sizeof parameter_set }, { is_kem ? CKA_ENCAPSULATE : CKA_VERIFY, &yes, 1 } };
-	CK_ATTRIBUTE private_template[] = { { CKA_TOKEN, &persistent, 1 }, { CKA_SENSITIVE, &yes, 1 }, { is_kem ? CKA_DECAPSULATE : CKA_SIGN, &yes, 1 } };
+	CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
+	CK_KEY_TYPE type = CKK_ML_DSA;
+	CK_ULONG set = CKP_ML_DSA_65;
+	CK_BBOOL yes = CK_TRUE, persistent = context->options->persistent;
+	CK_BYTE seed[32] = { 0 };
+	CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class }, { CKA_KEY_TYPE, &type, sizeof type }, { CKA_PARAMETER_SET, &set, sizeof set },
+		{ CKA_SEED, seed, sizeof seed }, { CKA_TOKEN, &persistent, 1 }, { CKA_SIGN, &yes, 1 }, { CKA_SENSITIVE, &yes, 1 } };
+	module_must(context->module->p11->C_CreateObject(context->session, template_, 7, &context->key), "C_CreateObject");
+}
+
+/* The private key becomes the context's key. Returns the public key. */
+static CK_OBJECT_HANDLE make_ml_kem_pair(struct task_context *context)
+{
+	CK_MECHANISM mechanism = { CKM_ML_KEM_KEY_PAIR_GEN, NULL, 0 };
+	CK_ULONG set = CKP_ML_KEM_768;
+	CK_BBOOL yes = CK_TRUE, persistent = context->options->persistent;
+	CK_ATTRIBUTE public_template[] = { { CKA_PARAMETER_SET, &set, sizeof set }, { CKA_ENCAPSULATE, &yes, 1 } };
+	CK_ATTRIBUTE private_template[] = { { CKA_TOKEN, &persistent, 1 }, { CKA_DECAPSULATE, &yes, 1 }, { CKA_SENSITIVE, &yes, 1 } };
 	CK_OBJECT_HANDLE public_key;
 	module_must(context->module->p11->C_GenerateKeyPair(context->session, &mechanism, public_template, 2, private_template, 3, &public_key, &context->key),
 		"C_GenerateKeyPair");
 	return public_key;
 }
-
-static void prepare_ml_dsa(struct task_context *context) { make_post_quantum_pair(context, CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_65); }
 
 #define SHARED_KEY_TEMPLATE                                                                                                         \
 	{ { CKA_CLASS, &(CK_OBJECT_CLASS){ CKO_SECRET_KEY }, sizeof(CK_ULONG) }, { CKA_KEY_TYPE, &(CK_KEY_TYPE){ CKK_AES }, sizeof(CK_ULONG) }, \
@@ -102,7 +116,7 @@ static void prepare_ml_kem(struct task_context *context)
 {
 	CK_MECHANISM mechanism = { CKM_ML_KEM, NULL, 0 };
 	CK_ATTRIBUTE template_[] = SHARED_KEY_TEMPLATE;
-	CK_OBJECT_HANDLE public_key = make_post_quantum_pair(context, CKM_ML_KEM_KEY_PAIR_GEN, CKP_ML_KEM_768), shared_key;
+	CK_OBJECT_HANDLE public_key = make_ml_kem_pair(context), shared_key;
 	module_must(context->module->p11_3_2 ? CKR_OK : CKR_FUNCTION_NOT_SUPPORTED, "the interface 3.2");
 	context->wrapped_size = sizeof context->wrapped;
 	module_must(context->module->p11_3_2->C_EncapsulateKey(context->session, &mechanism, public_key, template_, 4, context->wrapped, &context->wrapped_size,
@@ -116,19 +130,23 @@ static void run_random(struct task_context *context)
 	module_must(context->module->p11->C_GenerateRandom(context->session, context->output, context->options->size), "C_GenerateRandom");
 }
 
-static void run_sign(struct task_context *context, CK_MECHANISM_TYPE type)
+static void run_sign(struct task_context *context, CK_MECHANISM *mechanism)
 {
 	CK_FUNCTION_LIST *p11 = context->module->p11;
-	CK_MECHANISM mechanism = { type, NULL, 0 };
 	CK_BYTE signature[SIGNATURE_SIZE_MAX];
 	CK_ULONG size = sizeof signature;
-	module_must(p11->C_SignInit(context->session, &mechanism, context->key), "C_SignInit");
+	module_must(p11->C_SignInit(context->session, mechanism, context->key), "C_SignInit");
 	module_must(p11->C_Sign(context->session, context->data, context->options->size, signature, &size), "C_Sign");
 }
 
-static void run_ecdsa(struct task_context *context) { run_sign(context, CKM_ECDSA); }
+static void run_ecdsa(struct task_context *context) { run_sign(context, &(CK_MECHANISM){ CKM_ECDSA, NULL, 0 }); }
 
-static void run_ml_dsa(struct task_context *context) { run_sign(context, CKM_ML_DSA); }
+static void run_ml_dsa(struct task_context *context)
+{
+	CK_SIGN_ADDITIONAL_CONTEXT parameters = { .hedgeVariant = CKH_DETERMINISTIC_REQUIRED };
+	context->data[0] = (CK_BYTE)(++context->seed % ML_DSA_MESSAGES);
+	run_sign(context, &(CK_MECHANISM){ CKM_ML_DSA, &parameters, sizeof parameters });
+}
 
 static void run_ml_kem(struct task_context *context)
 {
@@ -141,7 +159,7 @@ static void run_ml_kem(struct task_context *context)
 	module_must(p11->C_DestroyObject(context->session, shared_key), "C_DestroyObject");
 }
 
-static void run_hmac(struct task_context *context) { run_sign(context, CKM_SHA256_HMAC); }
+static void run_hmac(struct task_context *context) { run_sign(context, &(CK_MECHANISM){ CKM_SHA256_HMAC, NULL, 0 }); }
 
 static void run_hmac_parts(struct task_context *context)
 {
