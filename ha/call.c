@@ -338,7 +338,8 @@ static bool is_beyond_all(const struct call *call)
 	const struct group *group = call->group;
 	for (size_t i = 0; i < group->count; i++) {
 		const struct member *member = group->members[i];
-		if (!((call->unable | (member->is_lost ? call->outdated : call->barred)) & member->bit))
+		bool is_excluded = call->demand.level == DEMAND_REQUIRED && (member->is_lost ? call->outdated : call->barred) & member->bit;
+		if (!is_excluded && !(call->unable & member->bit))
 			return false;
 	}
 	return true;

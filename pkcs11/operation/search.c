@@ -3,6 +3,7 @@
 #include "pkcs11/session/objects.h"
 #include "wire/encoding/attribute_form.h"
 #include "wire/encoding/attribute_match.h"
+#include "wire/encoding/key_types.h"
 #include "base/secret.h"
 #include <stdlib.h>
 #include <string.h>
@@ -176,7 +177,7 @@ static bool is_sealed_type(uint64_t type)
 {
 	switch (type) {
 	case CKA_VALUE: case CKA_PRIVATE_EXPONENT: case CKA_PRIME_1: case CKA_PRIME_2:
-	case CKA_EXPONENT_1: case CKA_EXPONENT_2: case CKA_COEFFICIENT:
+	case CKA_EXPONENT_1: case CKA_EXPONENT_2: case CKA_COEFFICIENT: case CKA_SEED:
 		return true;
 	default:
 		return false;
@@ -203,7 +204,8 @@ static CK_RV compare_sealed(struct session *session, struct object *object, cons
 {
 	uint64_t types[ATTRIBUTES_MAX];
 	Craton__Reply *reply;
-	bool is_number = attribute_list_ulong(&object->attributes, CKA_CLASS, CLASS_ANY) == CKO_PRIVATE_KEY;
+	bool is_number = attribute_list_ulong(&object->attributes, CKA_CLASS, CLASS_ANY) == CKO_PRIVATE_KEY &&
+	                 key_type_of(&object->attributes)->layout != KEY_LAYOUT_PARAMETER_SET;
 	for (size_t i = 0; i < sealed->count; i++)
 		types[i] = sealed->items[i]->type;
 	CK_RV rv = session_read_attributes(session, object, types, sealed->count, &reply);

@@ -119,7 +119,7 @@ struct pair {
 static struct pair make_pair(CK_SESSION_HANDLE s, CK_MECHANISM_TYPE generation)
 {
 	struct pair pair = { 0, 0 };
-	CK_ULONG set = generation == CKM_ML_KEM_KEY_PAIR_GEN ? CKP_ML_KEM_768 : CKP_ML_DSA_65;
+	CK_ULONG set = CKP_ML_KEM_768; /* CKP_ML_DSA_65 has the same value */
 	CK_ATTRIBUTE wanted[] = { { CKA_PARAMETER_SET, &set, sizeof set }, { CKA_TOKEN, &yes, 1 } };
 	EXPECT(C_GenerateKeyPair(s, &(CK_MECHANISM){ generation, NULL, 0 }, wanted, 2, wanted, 2, &pair.public_key, &pair.private_key), CKR_OK);
 	return pair;
@@ -321,6 +321,22 @@ static void ml_dsa_tells_its_length_at_once_and_takes_long_messages(void)
 	module_stop();
 }
 
+static void search_compares_a_seed_with_its_leading_zeros(void)
+{
+	CK_SESSION_HANDLE s = module_start();
+	CK_ULONG class = CKO_PRIVATE_KEY, type = CKK_ML_DSA, count = 1;
+	CK_BYTE seed[32] = { 0, 1 };
+	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class }, { CKA_KEY_TYPE, &type, sizeof type }, { CKA_SEED, seed, sizeof seed },
+		{ CKA_EXTRACTABLE, &yes, 1 }, { CKA_SENSITIVE, &no, 1 } };
+	CK_OBJECT_HANDLE key;
+	EXPECT(C_CreateObject(s, wanted, COUNT(wanted), &key), CKR_OK);
+	EXPECT(C_FindObjectsInit(s, &(CK_ATTRIBUTE){ CKA_SEED, seed + 1, sizeof seed - 1 }, 1), CKR_OK);
+	EXPECT(C_FindObjects(s, &key, 1, &count), CKR_OK);
+	CHECK_EQUAL(module.toy.reads, 1);
+	CHECK_EQUAL(count, 0);
+	module_stop();
+}
+
 /* ---- members that cannot serve */
 
 static void outdated_members_get_no_post_quantum_request(void)
@@ -389,6 +405,7 @@ static void unable_member_is_tried_last_for_a_while(void)
 TESTS("pkcs11 version_3_2", SAY(list_of_3_2_is_complete_and_has_no_asynchronous_calls), SAY(verification_keeps_a_copy_of_its_signature),
 	SAY(both_kinds_of_verification_share_one_operation), SAY(wrong_arguments_end_a_verification), SAY(authenticated_wrapping_keeps_the_tag_apart),
 	SAY(length_of_a_ciphertext_costs_no_request_and_no_key), SAY(encapsulation_checks_key_mechanism_and_session),
-	SAY(ml_dsa_tells_its_length_at_once_and_takes_long_messages), SAY(outdated_members_get_no_post_quantum_request),
+	SAY(ml_dsa_tells_its_length_at_once_and_takes_long_messages), SAY(search_compares_a_seed_with_its_leading_zeros),
+	SAY(outdated_members_get_no_post_quantum_request),
 	SAY(outdated_member_serves_reads_at_once_and_keys_after_its_upgrade), SAY(outdated_cluster_refuses_at_once_and_gets_no_seed),
 	SAY(unable_member_is_tried_last_for_a_while))
