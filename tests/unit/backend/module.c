@@ -104,7 +104,29 @@ static void init_arguments_stand_in_place_of_the_reserved_field(void)
 	CU_ASSERT_PTR_NULL(given.behind);
 }
 
+static CK_RV info_rv;
+
+static CK_RV get_info(CK_INFO *info)
+{
+	(void)info;
+	return info_rv;
+}
+
+static void interface_with_a_separate_state_is_not_used(void)
+{
+	CK_FUNCTION_LIST functions = { .C_Initialize = initialize };
+	const CK_FUNCTION_LIST_3_2 newer = { .C_GetInfo = get_info };
+	struct module module = { .p11 = &functions, .p11_3_2 = &newer, .path = "module.so", .init_arguments = "x" };
+	CHECK_EQUAL(module_restart(&module, NULL), ERR_OK);
+	CU_ASSERT_PTR_NOT_NULL(module.p11_3_2);
+	info_rv = CKR_CRYPTOKI_NOT_INITIALIZED;
+	module.is_started = false;
+	CHECK_EQUAL(module_restart(&module, NULL), ERR_OK);
+	CU_ASSERT_PTR_NULL(module.p11_3_2);
+}
+
 TESTS("backend: module",
+      SAY(interface_with_a_separate_state_is_not_used),
       SAY(the_last_try_is_the_operators),
       SAY(a_locked_pin_is_not_tried),
       SAY(token_without_pin_flag_is_asked), SAY(a_pin_is_tried_once_whatever_the_answer),

@@ -1,3 +1,4 @@
+#include "backend/key/operate_private.h"
 #include "backend/key/parts.h"
 #include "tests/unit/backend/house.h"
 #include <stdlib.h>
@@ -278,7 +279,27 @@ static void an_operation_in_parts_ends_with_its_tokens_life(void)
 	desk_close(&desk);
 }
 
+/* As NSS, it has no second try. The size is that of SLH-DSA-SHA2-256f. */
+static CK_RV sign_at_once(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *signature, CK_ULONG *signature_size)
+{
+	(void)session, (void)data, (void)size;
+	if (*signature_size < 49856)
+		return CKR_OPERATION_NOT_INITIALIZED;
+	memset(signature, 1, *signature_size = 49856);
+	return CKR_OK;
+}
+
+static void longest_signature_fits_the_first_buffer(void)
+{
+	struct buf out;
+	buf_init(&out, 1 << 20);
+	CHECK_EQUAL(operate_sign_begun(&(CK_FUNCTION_LIST){ .C_Sign = sign_at_once }, 1, &(struct bytes){ "x", 1 }, &out), CKR_OK);
+	CHECK_EQUAL(out.size, 49856);
+	buf_finish(&out);
+}
+
 TESTS("backend: operate",
+      SAY(longest_signature_fits_the_first_buffer),
       SAY(what_is_encrypted_is_decrypted),
       SAY(a_forged_gcm_text_fails_and_leaves_nothing_behind),
       SAY(empty_data_is_empty_data),
