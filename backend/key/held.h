@@ -7,7 +7,7 @@ enum held { HELD_ED25519 = 1, HELD_ED448 = 2, HELD_X25519 = 4, HELD_X448 = 8, HE
 
 /* As the operator writes them, "ed25519" or "ml-dsa", or by the name of a parameter set; 0: no such kind. */
 unsigned held_named(const char *name);
-/* The name of one kind in the setting, in upper case; NULL: no such kind. */
+/* The name of one kind, such as "ML-DSA"; NULL: no such kind. */
 const char *held_name(unsigned kind);
 /* The kinds among `kinds` that have parameter sets and that this process's OpenSSL lacks. The node cannot make them. */
 unsigned held_find_lacking(unsigned kinds);
