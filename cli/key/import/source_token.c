@@ -143,18 +143,27 @@ static enum err find_key(struct source_token *token, const char *text, CK_OBJECT
 	return source_token_explain(rv, "cannot be searched", complaint);
 }
 
+/* Tokens leave out the attributes of the uses that these types lack, and the slot's defaults would turn them on. */
+static CK_RV read_post_quantum(const struct source_token *token, CK_OBJECT_HANDLE key, struct attribute_list *out)
+{
+	static const CK_ATTRIBUTE_TYPE types[] = { CKA_PARAMETER_SET, CKA_DECAPSULATE, CKA_ALWAYS_AUTHENTICATE };
+	bool signs = key_type_of(out)->uses & CKF_SIGN;
+	bool is_set = attribute_list_set_bool(out, CKA_DECRYPT, false) == ERR_OK && attribute_list_set_bool(out, CKA_UNWRAP, false) == ERR_OK &&
+	              attribute_list_set_bool(out, CKA_SIGN_RECOVER, false) == ERR_OK && (signs || attribute_list_set_bool(out, CKA_SIGN, false) == ERR_OK);
+	return is_set ? neighbours_read(&token->session, key, KEY_TEMPLATE(types), out) : CKR_HOST_MEMORY;
+}
+
 /* The key keeps its uses. A stated length removes the zeros with which SoftHSM pads a secret. */
 static CK_RV read_template(const struct source_token *token, CK_OBJECT_HANDLE key, struct attribute_list *out)
 {
 	static const CK_ATTRIBUTE_TYPE of_both[] = { CKA_CLASS, CKA_KEY_TYPE, CKA_SIGN, CKA_DECRYPT, CKA_UNWRAP, CKA_DERIVE, CKA_ALLOWED_MECHANISMS };
 	static const CK_ATTRIBUTE_TYPE of_private[] = { CKA_SIGN_RECOVER, CKA_ALWAYS_AUTHENTICATE }, of_secret[] = { CKA_VERIFY, CKA_ENCRYPT, CKA_WRAP };
-	static const CK_ATTRIBUTE_TYPE of_post_quantum[] = { CKA_PARAMETER_SET, CKA_DECAPSULATE, CKA_ALWAYS_AUTHENTICATE };
 	uint64_t size = attribute_list_ulong(&token->key, CKA_VALUE_LEN, 0);
 	CK_RV rv = neighbours_read(&token->session, key, KEY_TEMPLATE(of_both), out);
 	if (rv != CKR_OK)
 		return rv;
 	if (key_type_of(out)->layout == KEY_LAYOUT_PARAMETER_SET)
-		return neighbours_read(&token->session, key, KEY_TEMPLATE(of_post_quantum), out);
+		return read_post_quantum(token, key, out);
 	if (attribute_list_ulong(out, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY)
 		return neighbours_read(&token->session, key, KEY_TEMPLATE(of_private), out);
 	if (size && key_type_of(out)->layout == KEY_LAYOUT_SIZED_SECRET && attribute_list_set_ulong(out, CKA_VALUE_LEN, size) != ERR_OK)
