@@ -5,7 +5,7 @@
 
 enum key_origin { ORIGIN_GENERATED, ORIGIN_IMPORTED, ORIGIN_UNWRAPPED, ORIGIN_DERIVED };
 
-/* Unseals the new object's key unless it is like a sample, and signs once with an unwrapped private key, which the node has not seen. Returns the token's
+/* Unseals the new object's key unless it is like a sample, and signs or decapsulates once with an unwrapped private key, which the node has not seen. Returns the token's
  * code, or CKR_KEY_SIZE_RANGE for an unwrapped secret that is no key of its type. CKR_OK for objects without a sealed key. */
 CK_RV usable_check(struct domain *domain, const Craton__Object *object, enum key_origin origin);
 /* CKR_WRAPPED_KEY_INVALID if the unwrapped private key is not of the object's type: some tokens take the type from the wrapped key, whatever the template says. */

@@ -28,7 +28,7 @@ foreach file : ['access', 'arguments', 'client_table', 'command_audit', 'config'
     suite: ['unit', 'node'], timeout: 300)
 endforeach
 # Pure: links the rules and what is below them.
-foreach file : ['input', 'rules_keys', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_use']
+foreach file : ['input', 'rules_keys', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_post_quantum', 'rules_use']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [rules_dep, cunit]), suite: ['unit', 'node'], timeout: 300)
 endforeach
 test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [node_dep, manual_support_dep, cunit]),

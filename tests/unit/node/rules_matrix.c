@@ -5,7 +5,8 @@
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define VENDOR_KEY (CKK_VENDOR_DEFINED | 1)
 
-static const CK_KEY_TYPE private_types[] = { CKK_RSA, CKK_EC, CKK_EC_EDWARDS, CKK_EC_MONTGOMERY, CKK_DSA, CKK_DH, CKK_X9_42_DH, VENDOR_KEY };
+static const CK_KEY_TYPE private_types[] = { CKK_RSA, CKK_EC, CKK_EC_EDWARDS, CKK_EC_MONTGOMERY, CKK_DSA, CKK_DH, CKK_X9_42_DH,
+	                                     CKK_ML_DSA, CKK_ML_KEM, CKK_SLH_DSA, VENDOR_KEY };
 static const CK_KEY_TYPE secret_types[] = { CKK_AES, CKK_GENERIC_SECRET, CKK_SHA256_HMAC, CKK_DES3, CKK_CHACHA20, VENDOR_KEY };
 static const CK_ATTRIBUTE_TYPE rsa_secrets[] = { CKA_PRIVATE_EXPONENT, CKA_PRIME_1, CKA_PRIME_2, CKA_EXPONENT_1, CKA_EXPONENT_2, CKA_COEFFICIENT };
 static const CK_ATTRIBUTE_TYPE computed_flags[] = { CKA_LOCAL, CKA_ALWAYS_SENSITIVE, CKA_NEVER_EXTRACTABLE };
@@ -46,7 +47,10 @@ static void check_secret_part(struct attribute_list *key, CK_ATTRIBUTE_TYPE type
 
 static void check_secret_parts(struct attribute_list *key)
 {
-	if (attribute_list_ulong(key, CKA_KEY_TYPE, 0) != CKK_RSA)
+	CK_KEY_TYPE type = attribute_list_ulong(key, CKA_KEY_TYPE, 0);
+	if (type == CKK_ML_DSA || type == CKK_ML_KEM)
+		check_secret_part(key, CKA_SEED);
+	if (type != CKK_RSA)
 		check_secret_part(key, CKA_VALUE);
 	else
 		for (size_t i = 0; i < COUNT(rsa_secrets); i++)
