@@ -10,8 +10,13 @@
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define KEY_INFO_SIZE_MAX (PARAMETER_SET_PUBLIC_SIZE_MAX + 32)
 
-/* Each derives the public key from a private key: CKM_PUB_KEY_FROM_PRIV_KEY, and NSS's earlier CKM_NSS_PUB_FROM_PRIV, which it serves but does not list. */
-static const CK_MECHANISM_TYPE public_key_derivations[] = { 0x403aUL, 0xce534378UL };
+/* Mechanisms that derive the public key from a private key. Each is tried only on a token that lists `listed`. */
+static const struct public_derivation {
+	CK_MECHANISM_TYPE type, listed;
+} public_derivations[] = {
+	{ 0x403aUL, 0x403aUL },         /* CKM_PUB_KEY_FROM_PRIV_KEY */
+	{ 0xce534378UL, 0xce534351UL }, /* CKM_NSS_PUB_FROM_PRIV, which NSS does not list, and CKM_NSS_AES_KEY_WRAP */
+};
 
 /* A private key in the token, and its public key once that is known. */
 struct key_inquiry {
@@ -91,12 +96,16 @@ static CK_RV read_key_info(struct key_inquiry *it)
 	return CKR_OK;
 }
 
-static CK_RV derive_public_key(struct key_inquiry *it, CK_MECHANISM_TYPE type)
+static CK_RV derive_public_key(struct key_inquiry *it, const struct public_derivation *derivation)
 {
 	CK_FUNCTION_LIST *p11 = it->module->p11;
+	CK_MECHANISM_INFO info;
 	CK_OBJECT_CLASS class = CKO_PUBLIC_KEY;
 	CK_OBJECT_HANDLE public_key;
-	CK_RV rv = p11->C_DeriveKey(it->session, &(CK_MECHANISM){ type, NULL, 0 }, it->key, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1, &public_key);
+	CK_RV rv = p11->C_GetMechanismInfo(it->module->slot, derivation->listed, &info);
+	if (rv != CKR_OK)
+		return ignore_refusal(rv);
+	rv = p11->C_DeriveKey(it->session, &(CK_MECHANISM){ derivation->type, NULL, 0 }, it->key, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1, &public_key);
 	if (rv != CKR_OK)
 		return rv == CKR_DEVICE_ERROR ? CKR_OK : ignore_refusal(rv); /* NSS's code for an ML-DSA key without a seed */
 	CK_ATTRIBUTE value = { CKA_VALUE, it->public_value, sizeof it->public_value };
@@ -107,8 +116,8 @@ static CK_RV derive_public_key(struct key_inquiry *it, CK_MECHANISM_TYPE type)
 static CK_RV ask_public_value(struct key_inquiry *it)
 {
 	CK_RV rv = read_key_info(it);
-	for (size_t i = 0; rv == CKR_OK && !it->has_public && i < COUNT(public_key_derivations); i++)
-		rv = derive_public_key(it, public_key_derivations[i]);
+	for (size_t i = 0; rv == CKR_OK && !it->has_public && i < COUNT(public_derivations); i++)
+		rv = derive_public_key(it, &public_derivations[i]);
 	return rv;
 }
 
@@ -142,14 +151,14 @@ static CK_RV create_twin(struct key_inquiry *it, const Craton__Object *object, c
 	return transfer_create_key(it->module, it->session, physical.list, physical.count, &it->key);
 }
 
-/* Asks the token for the public key, and, if `part` is the seed, for the private value. `*expanded` stays NULL if the token does not give it. */
+/* Asks the token for the public key, and for the private value unless `expanded` is NULL. `*expanded` stays NULL if the token does not give it. */
 static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object, const Craton__Attribute *part, struct secret **expanded)
 {
 	CK_RV rv = create_twin(it, object, part);
 	if (rv != CKR_OK)
 		return ignore_refusal(rv);
 	rv = ask_public_value(it);
-	if (rv == CKR_OK && part->type == CKA_SEED)
+	if (rv == CKR_OK && expanded)
 		rv = ignore_refusal(read_private_value(it, expanded));
 	CK_RV destroyed = it->module->p11->C_DestroyObject(it->session, it->key);
 	return rv == CKR_OK ? destroyed : rv;
@@ -194,7 +203,7 @@ static CK_RV learn_parameter_set(struct key_inquiry *it, Craton__Object *object)
 	const struct parameter_set *named = parameter_set_of(&list);
 	CK_ULONG value = 0;
 	CK_RV rv = it->module->p11->C_GetAttributeValue(it->session, it->key, &(CK_ATTRIBUTE){ CKA_PARAMETER_SET, &value, sizeof value }, 1);
-	if (answer_is_transient(rv))
+	if (rv != CKR_OK && answer_is_transient(rv))
 		return rv;
 	it->set = rv == CKR_OK ? parameter_set_find(object_key_type(object), value) : named;
 	if (!it->set)
