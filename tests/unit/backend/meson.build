@@ -39,6 +39,9 @@ foreach name : ['held_set', 'level', 'question_run', 'strict', 'single']
     dependencies: [backend_dep, softhsm_support_dep, crypto, cunit]), suite: ['unit', 'backend'], timeout: 600, depends: standin_token,
     env: ['SOFTHSM_MODULE=' + standin_token.full_path()])
 endforeach
+test('standin: post-quantum keys', executable('test-backend-post_quantum', 'post_quantum.c', include_directories: top, link_with: backend_house,
+  dependencies: [backend_dep, softhsm_support_dep, crypto, cunit]), suite: 'standin', timeout: 600, depends: standin_token,
+  env: ['SOFTHSM_MODULE=' + standin_token.full_path()])
 values_test = executable('test-backend-values', 'values.c', include_directories: top, link_with: backend_house,
   dependencies: [backend_dep, softhsm_support_dep, crypto, cunit])
 test('backend: values', values_test, suite: ['unit', 'backend'], timeout: 600, depends: standin_token, env: ['SOFTHSM_MODULE=' + standin_token.full_path()])

@@ -182,11 +182,12 @@ static void check_arrived(const struct known_pair *it, enum key_form form, const
 	check_secret(private, CKA_SEED, (struct bytes){ it->seed.data, form & FORM_SEED ? it->seed.size : 0 });
 }
 
+/* The second member is slow, so it gets one set. */
 static void check_each_form(void (*check)(const struct known_pair *it, enum key_form form))
 {
 	for (size_t member = 0; member < MEMBER_COUNT; member++) {
 		use_member(member);
-		for (size_t i = 0; i < COUNT(known); i++)
+		for (size_t i = 0; i < (member ? 1 : COUNT(known)); i++)
 			for (enum key_form form = FORM_SEED; form <= FORM_BOTH; form++) {
 				unsigned failures = CU_get_number_of_failures();
 				if (known[i].set->seed_size || form == FORM_VALUE)
