@@ -1,5 +1,6 @@
 /* Post-quantum keys. Each is a generic secret in SoftHSM, its carrier, whose value is the public value or the PKCS#8 form. So SoftHSM keeps the
- * flags and does the wrapping. The rest is attached to the handle (objects.h) and ends with the process, also for a token object. */
+ * flags and does the wrapping. The rest is attached to the handle (objects.h) and ends with the process, also for a token object.
+ * Unwrapping needs a wrapping key whose value the stand-in knows (known.h), or that may unwrap a readable secret. */
 #pragma once
 #include "tests/standin/attributes.h"
 #include "tests/standin/pq_scheme.h"
