@@ -1,7 +1,7 @@
 /* post-quantum-program STEP [LABEL]: an application of the 3.2 interface. The module, slot and PIN come from the environment (bench/module.h).
  *
  *	rules                 attribute rules, import and wrapping
- *	make LABEL            a token pair of each algorithm
+ *	make [LABEL]          a token pair of each algorithm; without a label, a session pair
  *	use LABEL             signs, verifies, encapsulates and decapsulates with these pairs
  *	lose-reply LABEL      encapsulates a token key; the first reply is lost
  *	lose-member LABEL     the same; all replies of the first member are lost */
