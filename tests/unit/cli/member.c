@@ -22,6 +22,7 @@ static struct {
 	unsigned busy_for;   /* requests of any kind without a majority */
 	unsigned admissions, removals;
 	bool is_enrolled;
+	bool is_classical;
 	bool loses_admission; /* the reply to it; the host runs its node from then on */
 } cluster;
 
@@ -85,6 +86,7 @@ static void meet(struct fake_call *call, const char *node, Craton__Reply *reply)
 	craton__member_meet_reply__init(reply->member_meet);
 	reply->member_meet->member = member(call);
 	reply->member_meet->is_enrolled = cluster.is_enrolled;
+	reply->member_meet->is_post_quantum = !cluster.is_classical;
 	reply->member_meet->transport_key = fake_bytes(call, transport_key, sizeof transport_key);
 	reply->member_meet->token_label = text(call, node);
 }
@@ -232,6 +234,16 @@ static void a_token_with_the_keys_is_not_admitted(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "craton: x is not a member of the cluster"));
 }
 
+static void admission_warns_of_a_classical_connection(void)
+{
+	reset();
+	cluster.exists = cluster.is_configured = cluster.is_classical = true;
+	cluster.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+	CU_ASSERT_EQUAL(RUN("admit", "d", "--through", "b", "--fingerprint", FINGERPRINT), COMMAND_OK);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "warning: node b sends the domain keys to d over TLS without ML-KEM"));
+	CU_ASSERT_EQUAL(cluster.admissions, 1);
+}
+
 static void a_member_is_removed_once(void)
 {
 	reset();
@@ -334,6 +346,7 @@ TESTS_WITH("cli member", start_nodes, stop_nodes,
 	SAY(no_key_is_given_for_another_fingerprint),
 	SAY(a_wrong_so_pin_is_tried_once),
 	SAY(a_token_with_the_keys_is_not_admitted),
+	SAY(admission_warns_of_a_classical_connection),
 	SAY(a_member_is_removed_once),
 	SAY(an_address_is_checked_before_any_node_is_asked),
 	SAY(commands_go_on_with_the_member_that_is_left))
