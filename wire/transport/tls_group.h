@@ -3,10 +3,10 @@
 #include <openssl/types.h>
 #include <stdbool.h>
 
-/* OpenSSL's name of the group, such as "X25519MLKEM768" or "x25519". Valid as long as `ssl`. */
+/* OpenSSL's name of the group, such as "X25519MLKEM768" or "x25519". Valid as long as `ssl`.
+ * `ssl` is NULL for a Unix socket, which no network carries: its group is "none", and it is not classical. */
 const char *tls_group_name(SSL *ssl);
 bool tls_is_classical(SSL *ssl);
 
 struct channel;
-/* False over a Unix socket, which no network carries. */
 bool channel_is_classical(const struct channel *channel);
