@@ -30,7 +30,7 @@ void found_keys_finish(struct found_keys *keys)
 bool found_key_is_producing(const struct found_key *key)
 {
 	for (size_t i = 0; i < key->count; i++)
-		if (!key->parts[i].is_shared && key_object_is_producing(&key->parts[i].object))
+		if (!key->parts[i].is_shared && key_is_producing(&key->parts[i].object.attributes))
 			return true;
 	return false;
 }

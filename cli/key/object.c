@@ -92,11 +92,6 @@ uint32_t key_object_version(const struct key_object *object)
 	return version_id_number(&id);
 }
 
-bool key_object_is_producing(const struct key_object *object)
-{
-	return key_is_producing(&object->attributes) || attribute_list_bool(&object->attributes, CKA_ENCAPSULATE, false);
-}
-
 bool key_object_is_pending(const struct key_object *object)
 {
 	return key_object_version(object) && key_object_class(object) != CKO_PUBLIC_KEY && !key_is_producing(&object->attributes) &&

@@ -31,9 +31,7 @@ bool key_object_is_master(const struct key_object *object);
 bool key_object_shares_versions(const struct key_object *a, const struct key_object *b);
 /* The version in the CKA_ID of a key from `craton key create` or `rotate`; 0 for any other key, and for one that needs no PIN to be made. */
 uint32_t key_object_version(const struct key_object *object);
-/* Whether it has a use that `craton key retire` turns off. */
-bool key_object_is_producing(const struct key_object *object);
-/* A key with a version that has not been switched on yet. */
+/* Such a key that has not been switched on yet. */
 bool key_object_is_pending(const struct key_object *object);
 /* Whether its CKA_END_DATE has come, which `craton key retire` sets. */
 bool key_object_has_ended(const struct key_object *object);

@@ -1,7 +1,7 @@
 /* craton key retire: turns off the uses that make something new, and sets CKA_END_DATE, by which a retired key differs from one that never had them. */
 #include "cli/key/describe.h"
 
-static const CK_ATTRIBUTE_TYPE producing_uses[] = { KEY_PRODUCING_USES, CKA_ENCAPSULATE };
+static const CK_ATTRIBUTE_TYPE producing_uses[] = { KEY_PRODUCING_USES };
 #define USE_COUNT (sizeof producing_uses / sizeof *producing_uses)
 
 static bool is_modifiable(const struct key_object *object)
@@ -14,7 +14,7 @@ static bool needs_change(const struct found_key *key, size_t index)
 	const struct key_member *part = &key->parts[index];
 	if (part->is_shared || !key_object_is_key(&part->object))
 		return false;
-	return key_object_is_producing(&part->object) || (index == 0 && is_modifiable(&part->object) && !key_object_has_ended(&part->object));
+	return key_is_producing(&part->object.attributes) || (index == 0 && is_modifiable(&part->object) && !key_object_has_ended(&part->object));
 }
 
 static enum err check_key(const struct found_key *key, struct complaint *complaint)

@@ -2,9 +2,8 @@
 #pragma once
 #include "wire/encoding/attributes.h"
 
-/* The attributes that allow new ciphertexts, wraps and signatures. Retiring a key turns them off, and CKA_ENCAPSULATE too. That one is not listed:
- * the keys' histories depend on this list, and must be the same on nodes of earlier releases. */
-#define KEY_PRODUCING_USES CKA_ENCRYPT, CKA_WRAP, CKA_SIGN, CKA_SIGN_RECOVER
+/* The attributes that allow new ciphertexts, wraps and signatures. Retiring a key turns them off. */
+#define KEY_PRODUCING_USES CKA_ENCRYPT, CKA_WRAP, CKA_SIGN, CKA_SIGN_RECOVER, CKA_ENCAPSULATE
 
 /* The attributes that an inventory shows, and by which it may be searched. None has a secret or the contents of an object, or depends on one in a way that
  * allows guessing, as CKA_CHECK_VALUE does. */
@@ -12,7 +11,7 @@
 	KEY_PRODUCING_USES, CKA_DECRYPT, CKA_UNWRAP, CKA_VERIFY, CKA_VERIFY_RECOVER, CKA_DERIVE, CKA_CLASS, CKA_UNIQUE_ID, CKA_LABEL, CKA_ID, CKA_KEY_TYPE, \
 	CKA_VALUE_LEN, CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_EC_POINT, CKA_PUBLIC_KEY_INFO, CKA_START_DATE, CKA_END_DATE, CKA_PRIVATE, \
 	CKA_MODIFIABLE, CKA_DESTROYABLE, CKA_COPYABLE, CKA_SENSITIVE, CKA_ALWAYS_SENSITIVE, CKA_EXTRACTABLE, CKA_NEVER_EXTRACTABLE, CKA_LOCAL, CKA_TRUSTED, \
-	CKA_WRAP_WITH_TRUSTED, CKA_ALWAYS_AUTHENTICATE, CKA_PARAMETER_SET, CKA_ENCAPSULATE, CKA_DECAPSULATE
+	CKA_WRAP_WITH_TRUSTED, CKA_ALWAYS_AUTHENTICATE, CKA_PARAMETER_SET, CKA_DECAPSULATE
 
 bool key_is_producing(const struct attribute_list *key);
 /* The attribute that a key shares with the other half of its pair: CKA_ID, or else CKA_LABEL. For a secret key it is CKA_LABEL, which its versions share.
