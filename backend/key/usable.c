@@ -53,9 +53,13 @@ static const struct mechanism_facts *find_signature(const Craton__Object *object
 	return NULL;
 }
 
-/* A token may also refuse by its policy, or lack the mechanism. The key may have other uses then. */
-static bool is_about_key(CK_RV rv)
+/* A token may also refuse by its policy, or lack the mechanism. The key may have other uses then. The survey has accepted the size of a parameter set, and
+ * NSS calls any malformed ML-DSA key one of the wrong size. */
+static bool is_about_key(const Craton__Object *object, CK_RV rv)
 {
+	struct attribute_list list = object_list(object);
+	if (rv == CKR_KEY_SIZE_RANGE)
+		return parameter_set_of(&list) != NULL;
 	return answer_classify(rv) != ANSWER_CALL || rv == CKR_ARGUMENTS_BAD || rv == CKR_KEY_TYPE_INCONSISTENT || rv == CKR_TEMPLATE_INCOMPLETE;
 }
 
@@ -128,5 +132,5 @@ CK_RV usable_check(struct domain *domain, const Craton__Object *object, enum key
 		used_rv = object_key_type(object) == CKK_ML_KEM ? try_decapsulation(domain, session, object, key, &secret)
 		                                                : try_signature(token_functions(token), session, object, key);
 	seal_session_return(domain, session, rv == CKR_OK ? used_rv : rv, (const CK_OBJECT_HANDLE[]){ key, secret }, 2);
-	return rv == CKR_OK && is_about_key(used_rv) ? used_rv : rv;
+	return rv == CKR_OK && is_about_key(object, used_rv) ? used_rv : rv;
 }

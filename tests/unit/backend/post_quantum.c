@@ -292,6 +292,27 @@ static void key_is_unwrapped_from_each_form(void)
 	check_each_form(check_unwrap);
 }
 
+static CK_C_SignInit sign_init;
+
+static CK_RV refuse_ml_dsa_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
+{
+	return mechanism->mechanism == CKM_ML_DSA ? CKR_KEY_SIZE_RANGE : sign_init(session, mechanism, key);
+}
+
+/* NSS unwraps a truncated ML-DSA key, and answers so to each use. */
+static void unwrapped_key_that_cannot_sign_is_refused(void)
+{
+	use_member(0);
+	Craton__Object *object = object_new(PRIVATE_KEY(known[0].set, CLOSED_KEY));
+	CK_FUNCTION_LIST *p11 = token_functions(token);
+	sign_init = p11->C_SignInit;
+	CHECK_EQUAL(unwrap_form(&known[0], FORM_VALUE, object), CKR_OK);
+	p11->C_SignInit = refuse_ml_dsa_key;
+	CHECK_EQUAL(usable_check(shop.domain, object, ORIGIN_UNWRAPPED), CKR_KEY_SIZE_RANGE);
+	p11->C_SignInit = sign_init;
+	object_free(object);
+}
+
 static void check_contradictions(const struct known_pair *it, struct bytes other_info)
 {
 	Craton__Object *object = object_new(PRIVATE_KEY(it->set, CLOSED_KEY));
@@ -340,5 +361,6 @@ TESTS_WITH("backend: post_quantum", create_domain, remove_domain,
            SAY(closed_key_of_one_token_works_on_the_other),
            SAY(key_is_imported_from_seed_value_or_both),
            SAY(key_is_unwrapped_from_each_form),
+           SAY(unwrapped_key_that_cannot_sign_is_refused),
            SAY(set_seed_or_key_info_of_another_key_is_refused),
            SAY(encodings_have_the_standard_headers))
