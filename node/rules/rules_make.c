@@ -97,6 +97,14 @@ static void remove_zero_parts(struct attribute_list *key)
 	}
 }
 
+/* A key without a seed reads as having an empty one, so a program that copies its attributes passes that back. */
+static void remove_empty_seed(struct attribute_list *key)
+{
+	const Craton__Attribute *seed = attribute_list_get(key, CKA_SEED);
+	if (seed && !seed->value.len && attribute_list_get(key, CKA_VALUE))
+		attribute_list_remove(key, CKA_SEED);
+}
+
 /* `out` has the wanted attributes and the class and kind by now. */
 static CK_RV make(const struct asker *asker, const struct origin *origin, const struct id *id, struct attribute_list *out)
 {
@@ -112,6 +120,8 @@ static CK_RV make(const struct asker *asker, const struct origin *origin, const 
 		rv = complete(origin, family, out);
 	if (rv == CKR_OK && family->class == CKO_PRIVATE_KEY && family->kind == KEY_LAYOUT_RSA)
 		remove_zero_parts(out);
+	if (rv == CKR_OK && family->class == CKO_PRIVATE_KEY && family->kind == KEY_LAYOUT_PARAMETER_SET)
+		remove_empty_seed(out);
 	if (rv == CKR_OK)
 		rv = attributes_set_forms(out, out);
 	if (rv == CKR_OK)

@@ -68,6 +68,16 @@ static void import_needs_a_known_set(void)
 	CHECK_EQUAL(create_with(CKO_PRIVATE_KEY, &(struct parameter_set){ .key_type = CKK_ML_DSA, .value = 4 }, CKA_SEED, 32), CKR_PARAMETER_SET_NOT_SUPPORTED);
 }
 
+static void empty_seed_beside_a_value_counts_as_absent(void)
+{
+	const struct parameter_set *of = parameter_set_find_name("ml-kem-768");
+	struct attribute_list key = describe_key(CKO_PRIVATE_KEY, of);
+	clear_value(of);
+	set(&key, CKA_SEED, value, 0);
+	set(&key, CKA_VALUE, value, of->private_size);
+	CHECK_EQUAL(creating(&user, key), CKR_OK);
+}
+
 static void ml_kem_key_needs_reduced_coefficients_and_its_hash(void)
 {
 	const struct parameter_set *of = parameter_set_find_name("ml-kem-768");
@@ -167,7 +177,7 @@ static void key_that_was_stored_as_opaque_is_usable_and_hides_its_seed(void)
 	attribute_list_finish(&key);
 }
 
-TESTS("node: rules_post_quantum", SAY(values_of_each_set_have_one_length), SAY(import_needs_a_known_set),
+TESTS("node: rules_post_quantum", SAY(values_of_each_set_have_one_length), SAY(import_needs_a_known_set), SAY(empty_seed_beside_a_value_counts_as_absent),
       SAY(ml_kem_key_needs_reduced_coefficients_and_its_hash), SAY(ml_dsa_key_needs_short_secret_vectors),
       SAY(generation_takes_the_set_of_the_public_template), SAY(other_keys_read_and_match_the_new_attributes_without_storing_them),
       SAY(key_that_was_stored_as_opaque_is_usable_and_hides_its_seed))
