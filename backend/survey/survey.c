@@ -5,6 +5,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
 #include "base/log/log.h"
+#include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
 
 /* The token's flags that also hold for the slot. */
@@ -71,17 +72,20 @@ static Craton__MechanismInfo make_info(CK_MECHANISM_TYPE type, uint64_t size_min
 	return info;
 }
 
-/* A token's range of sizes says little about curves, so their range is that of the keys that worked. */
+/* A token's range of sizes says little about curves, so their range is that of the keys that worked. A range of parameter sets is widened to
+ * those that worked: NSS leaves out ML-KEM-512. */
 void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags, const struct trial_key *key)
 {
 	CK_MECHANISM_INFO listed = survey_listed(survey, type);
 	const Craton__MechanismInfo *before = capabilities_find(survey->out, type);
 	bool is_curve = key && key->curve_size > 0;
 	Craton__MechanismInfo info = before ? *before : make_info(type, is_curve ? key->size : listed.ulMinKeySize, is_curve ? key->size : listed.ulMaxKeySize, 0);
-	if (is_curve && key->size < info.key_size_min)
-		info.key_size_min = key->size;
-	if (is_curve && key->size > info.key_size_max)
-		info.key_size_max = key->size;
+	const struct parameter_set *set = key ? parameter_set_find(key->key_type, key->parameter_set) : NULL;
+	CK_ULONG size = is_curve ? key->size : set ? set->public_size : 0;
+	if (size && size < info.key_size_min)
+		info.key_size_min = size;
+	if (size > info.key_size_max)
+		info.key_size_max = size;
 	info.flags |= flags | (listed.flags & PASSED_ON);
 	info.takes_bytes = is_declared(survey, type);
 	capabilities_set(survey->out, &info);

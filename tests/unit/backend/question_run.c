@@ -300,6 +300,7 @@ static void each_parameter_set_has_its_answers_and_its_sample(void)
 	CHECK_EQUAL(found.is_doubtful, false);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(capabilities_find(&found, CKM_ML_KEM));
 	CHECK_EQUAL(capabilities_find(&found, CKM_ML_KEM)->flags, CKF_ENCAPSULATE | CKF_DECAPSULATE);
+	CHECK_EQUAL(capabilities_find(&found, CKM_ML_KEM)->key_size_min, 800);
 	CHECK_EQUAL(find_answer("CKM_ML_KEM/decapsulate/ML-KEM-768").outcome, right);
 	CHECK_EQUAL(find_answer("CKM_ML_DSA/verify/ML-DSA-44/context").outcome, right);
 	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-65/deterministic").outcome, right);
