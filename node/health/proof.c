@@ -147,16 +147,11 @@ static void take_judgement(struct proofs *proofs, const struct proof_view *view,
 	atomic_store(&proofs->has_judged, true);
 }
 
-static Craton__MechanismInfo *list_offers(const struct proofs *proofs, const struct proof_view *view, size_t *count)
-{
-	const struct node *node = proofs->node;
-	return proof_list_mechanisms(view, (uint64_t)node->config->id, &node->capabilities, atomic_load(&proofs->nowhere), count);
-}
-
 static void take_offers(struct proofs *proofs, const struct proof_view *view)
 {
+	const struct node *node = proofs->node;
 	size_t count;
-	Craton__MechanismInfo *list = list_offers(proofs, view, &count);
+	Craton__MechanismInfo *list = proof_list_mechanisms(view, (uint64_t)node->config->id, &node->capabilities, atomic_load(&proofs->nowhere), &count);
 	if (!list)
 		return;
 	pthread_mutex_lock(&proofs->lock);
@@ -282,6 +277,25 @@ static bool has_samples_to_test(const struct node *node)
 	return has;
 }
 
+/* The kinds that the thread has judged to be made nowhere, without those that later records show to be made. */
+static uint64_t find_unmade(const struct proofs *proofs, const struct proof_view *view)
+{
+	uint64_t unmade = atomic_load(&proofs->nowhere);
+	for (size_t kind = 0; view && kind < SAMPLE_KINDS_MAX; kind++)
+		if (unmade & 1ull << kind && proof_judge(view, kind).is_made)
+			unmade &= ~(1ull << kind);
+	return unmade;
+}
+
+/* A refusal is final for the application, so it must not come from records that are out of date. */
+static enum proof confirm_refusal(const struct node *node, uint64_t kinds)
+{
+	struct proof_view *view;
+	bool is_confirmed = read_records(node, &view) == ERR_OK && find_unmade(node->proofs, view) & kinds;
+	proof_view_free(view);
+	return is_confirmed ? PROOF_NOT_MADE : PROOF_PENDING;
+}
+
 enum proof proofs_look(struct node *node, const Craton__Object *object)
 {
 	const struct proofs *proofs = node->proofs;
@@ -296,7 +310,7 @@ enum proof proofs_look(struct node *node, const Craton__Object *object)
 		return PROOF_MADE_HERE;
 	if (atomic_load(&proofs->elsewhere) & kinds)
 		return PROOF_MADE_ELSEWHERE;
-	return atomic_load(&proofs->nowhere) & kinds ? PROOF_NOT_MADE : PROOF_MADE_HERE;
+	return atomic_load(&proofs->nowhere) & kinds ? confirm_refusal(node, kinds) : PROOF_MADE_HERE;
 }
 
 bool proofs_are_tokens_unlike(const struct node *node)
@@ -324,24 +338,37 @@ static Craton__MechanismInfo *copy_offers(struct proofs *proofs, size_t *count)
 	return list;
 }
 
-Craton__MechanismInfo *proofs_list_offered(struct node *node, size_t *count)
+static Craton__MechanismInfo *read_offers(struct node *node, size_t *count)
 {
 	struct proof_view *view;
-	Craton__MechanismInfo *list = copy_offers(node->proofs, count);
-	if (list || read_records(node, &view) != ERR_OK)
-		return list;
-	list = list_offers(node->proofs, view, count);
+	if (read_records(node, &view) != ERR_OK)
+		return NULL;
+	Craton__MechanismInfo *list = proof_list_mechanisms(view, (uint64_t)node->config->id, &node->capabilities, find_unmade(node->proofs, view), count);
 	proof_view_free(view);
 	return list;
 }
 
-bool proofs_offers(struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
+Craton__MechanismInfo *proofs_list_offered(struct node *node, size_t *count)
+{
+	Craton__MechanismInfo *list = copy_offers(node->proofs, count);
+	return list ? list : read_offers(node, count);
+}
+
+typedef Craton__MechanismInfo *offer_source(struct node *node, size_t *count);
+
+static bool is_offered_by(offer_source *source, struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
 {
 	size_t count;
 	bool offers = false;
-	Craton__MechanismInfo *list = proofs_list_offered(node, &count);
+	Craton__MechanismInfo *list = source(node, &count);
 	for (size_t i = 0; list && i < count && !offers; i++)
 		offers = list[i].type == type && (list[i].flags & uses);
 	free(list);
 	return offers;
+}
+
+/* The thread's list may be older than that of the member from which the application has learned the mechanism. */
+bool proofs_offers(struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
+{
+	return is_offered_by(proofs_list_offered, node, type, uses) || is_offered_by(read_offers, node, type, uses);
 }

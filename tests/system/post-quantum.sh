@@ -8,7 +8,7 @@ run_step_on() { only "$1" && run_step "${@:2}" && all; }                       #
 await_openers() { until_true "craton status says that $2 can open post-quantum keys" has_openers "$@"; }
 has_openers() { status | grep -q "^cluster: $1 of 3 members ($2) can open keys of type .*ML-DSA-65.*ML-KEM-768.*SLH-DSA-SHA2-128f"; }
 
-# await_makers NODE...: each node decides for itself that enough members can open the keys, which may be after `craton status` says so.
+# await_makers NODE...: a node may apply the last record later than the one that `craton status` has asked.
 await_makers() {
 	local node
 	for node; do until_true "$node offers to generate post-quantum keys" makes_session_pairs "$node"; done

@@ -128,6 +128,20 @@ static Craton__Fault generate_fault(void)
 	return fault;
 }
 
+static void a_later_record_ends_refusals_before_its_samples_are_tested(void)
+{
+	begin_with_other_member();
+	write_record_without_secrets();
+	test_samples();
+	CU_ASSERT_EQUAL(generate_rv(), CKR_MECHANISM_INVALID);
+	CU_ASSERT_FALSE(proofs_offers(house.node, CKM_SEED_KEY_GEN, CKF_GENERATE));
+	write_record_with(CKM_SEED_KEY_GEN);
+	CHECK_EQUAL(generate_fault(), CRATON__FAULT__FAULT_BUSY);
+	CU_ASSERT_TRUE(proofs_offers(house.node, CKM_SEED_KEY_GEN, CKF_GENERATE));
+	test_samples();
+	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
+}
+
 static void restart_node(void)
 {
 	house_stop(&house);
@@ -254,6 +268,7 @@ static void tear_down(void)
 
 TESTS_WITH("node: proofs", NULL, tear_down,
       SAY(keys_that_no_other_member_could_open_are_refused),
+      SAY(a_later_record_ends_refusals_before_its_samples_are_tested),
       SAY(node_publishes_samples_without_generating_keys),
       SAY(later_survey_adds_missing_samples_and_keeps_the_others),
       SAY(slot_is_hardware_only_if_all_records_say_so),
