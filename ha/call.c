@@ -161,8 +161,8 @@ static bool is_at_work(const struct call *call, const struct member *member, int
 /* Whether the call waits for this member instead of turning to an outdated one. */
 static bool is_worth_waiting(const struct call *call, const struct member *member, int64_t now_ms)
 {
-	if (member->release == MEMBER_OUTDATED)
-		return false;
+	if (member->release == MEMBER_OUTDATED) /* it may have been upgraded */
+		return !member->is_lost && !member->is_suspect && !(call->checked & member->bit) && now_ms >= member->release_check_at_ms;
 	if (call->demand.level == DEMAND_REQUIRED)
 		return member->release == MEMBER_CURRENT || !member->is_lost;
 	return !member->is_lost && !member->is_suspect && (!(call->tried & member->bit) || is_at_work(call, member, now_ms));
@@ -434,6 +434,7 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 	group->turn++;
 	group->hedge_credit -= step->is_hedge ? HEDGE_PRICE : 0;
 	member->outstanding++;
+	call->checked |= member->bit;
 	if (call->outdated & member->bit)
 		member->release_check_at_ms = now_us / 1000 + RELEASE_CHECK_MS; /* one call checks, not all of them */
 	member->outstanding_since_us += now_us;

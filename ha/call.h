@@ -51,6 +51,7 @@ struct call {
 	struct demand demand;
 	uint32_t outdated;       /* members that must not get the request now, because of their release */
 	uint32_t barred;         /* those of them whose release is not due for a check */
+	uint32_t checked;        /* members that this call has turned to, in any round */
 
 	int64_t next_at_ms;      /* the next attempt begins then */
 	int64_t pause_ms;        /* before members that could not serve are asked again */

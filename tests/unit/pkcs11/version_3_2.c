@@ -365,6 +365,17 @@ static void outdated_member_serves_reads_at_once_and_keys_after_its_upgrade(void
 	module_stop();
 }
 
+static void idle_application_finds_the_mechanisms_of_upgraded_members(void)
+{
+	start_cluster("ooo");
+	EXPECT(C_GetMechanismInfo(SLOT, CKM_ML_DSA, &(CK_MECHANISM_INFO){ 0 }), CKR_MECHANISM_INVALID);
+	restart_node(0, 'n');
+	restart_node(1, 'n');
+	stepped_clock_advance(10000); /* the library's mechanism list expires */
+	EXPECT(C_GetMechanismInfo(SLOT, CKM_ML_DSA, &(CK_MECHANISM_INFO){ 0 }), CKR_OK);
+	module_stop();
+}
+
 static void outdated_cluster_refuses_at_once_and_gets_no_seed(void)
 {
 	CK_SESSION_HANDLE s = start_cluster("ooo");
@@ -408,4 +419,4 @@ TESTS("pkcs11 version_3_2", SAY(list_of_3_2_is_complete_and_has_no_asynchronous_
 	SAY(ml_dsa_tells_its_length_at_once_and_takes_long_messages), SAY(search_compares_a_seed_with_its_leading_zeros),
 	SAY(outdated_members_get_no_post_quantum_request),
 	SAY(outdated_member_serves_reads_at_once_and_keys_after_its_upgrade), SAY(outdated_cluster_refuses_at_once_and_gets_no_seed),
-	SAY(unable_member_is_tried_last_for_a_while))
+	SAY(idle_application_finds_the_mechanisms_of_upgraded_members), SAY(unable_member_is_tried_last_for_a_while))
