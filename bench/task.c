@@ -7,7 +7,7 @@
 #define TAG_SIZE 16
 #define KEY_SIZE 32
 #define ML_DSA_MESSAGES 32
-#define SIGNATURE_SIZE_MAX 3309 /* of ML-DSA-65 */
+#define SIGNATURE_SIZE_MAX 3309 /* ML-DSA-65 */
 
 static CK_OBJECT_HANDLE make_secret(struct task_context *context, CK_MECHANISM_TYPE type, CK_ATTRIBUTE_TYPE usage,
                                     CK_BBOOL persistent, const char *label)

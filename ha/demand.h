@@ -12,9 +12,9 @@ struct demand {
 	enum {
 		DEMAND_NONE,
 		DEMAND_PREFERRED, /* an outdated member gets the request after each of the others has had its turn */
-		DEMAND_REQUIRED,  /* it gets the request only if no member is known to be current, */
+		DEMAND_REQUIRED,  /* an outdated member gets it only if no member is known to be current */
 	} level;
-	CK_RV refusal;        /* and not even then if this is set: it is the call's result instead */
+	CK_RV refusal;        /* if set, an outdated member never gets the request, and this is the call's result instead */
 	uint64_t subject;     /* hash of request type, mechanism and parameter set; 0: the request uses no post-quantum key */
 };
 struct demand demand_of(const struct request *request);

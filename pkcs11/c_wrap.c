@@ -17,7 +17,7 @@ struct wrap_output {
 struct wrap_request {
 	struct mechanism_argument mechanism;
 	struct object *wrapping_key, *key;
-	uint8_t digest[SHA256_SIZE];      /* of mechanism and keys: tells whether the next call is the same */
+	uint8_t digest[SHA256_SIZE];      /* covers mechanism and keys, and tells whether the next call is the same */
 };
 
 static CK_RV digest_wrap_request(struct wrap_request *wrapping)

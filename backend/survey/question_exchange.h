@@ -23,7 +23,7 @@ struct exchange {
 	struct question question;                 /* its use is the first direction's */
 	CK_FLAGS back_use;                        /* 0: there is none */
 	bool is_asked[DIRECTION_COUNT];
-	struct buf *signature;                    /* of a key with a parameter set, the last one; else NULL. It does not fit a blob, so replies have its digest */
+	struct buf *signature;                    /* The last signature of a key with a parameter set; else NULL. It does not fit a blob, so replies have its digest */
 
 	struct question_input input;
 	struct blob given;                        /* to the second direction */

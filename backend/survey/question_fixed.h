@@ -26,7 +26,7 @@ struct fixed_peer {
 
 struct fixed_key {
 	CK_KEY_TYPE type;
-	struct blob value;                  /* of a secret or private key; of RSA, the first prime; with a parameter set, the seed */
+	struct blob value;                  /* a secret or private key's value; RSA's first prime; with a parameter set, the seed */
 	struct attribute_list secret_parts; /* as seal_import takes them */
 	struct attribute_list shared_parts; /* of both keys of a pair */
 	struct attribute_list public_parts; /* of the public key alone */

@@ -15,7 +15,7 @@ struct question_input {
 	struct mechanism_row row;
 	const struct question_variant *variant;
 	Craton__Mechanism mechanism;
-	struct blob data;                /* to sign or encrypt; for wrapping, the caller puts the key's value here; an encapsulation, its secret */
+	struct blob data;                /* the input for signing or encrypting; for wrapping, the caller puts the key's value here; an encapsulation, its secret */
 	const struct fixed_peer *peer;   /* of a key agreement */
 	CK_KEY_TYPE new_type;            /* of the derived key */
 	size_t new_size;                 /* CKA_VALUE_LEN of the derived or unwrapped key; 0: not stated */

@@ -13,7 +13,7 @@ struct kem_request {
 	const Craton__ObjectRef *key;
 	const Craton__Mechanism *mechanism;
 	struct creation_template wanted;
-	struct bytes ciphertext; /* of a decapsulation */
+	struct bytes ciphertext; /* empty for an encapsulation */
 };
 
 static struct kem_request read_request(const Craton__Request *request)

@@ -17,7 +17,7 @@ struct creation {
 	int64_t begun_us;        /* the request's start, by clock_us */
 	Craton__Object *objects[CREATION_OBJECTS_MAX]; /* made so far, owned */
 	size_t count;
-	struct buf ciphertext;   /* of an encapsulation */
+	struct buf ciphertext;   /* empty unless the key is encapsulated */
 };
 
 /* Makes the objects on the token and adds them. Called a second time, from the beginning, if the token was out of memory and keys were evicted. */

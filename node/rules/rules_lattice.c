@@ -11,10 +11,10 @@
 #define ML_KEM_HASH_SIZE 32
 
 #define ML_DSA_HEAD_SIZE 128 /* rho, K and tr */
-#define ML_DSA_T1_SIZE 320   /* of one polynomial */
+#define ML_DSA_T1_SIZE 320   /* bytes for each polynomial */
 #define ML_DSA_T0_SIZE 416
 
-/* Of little-endian fields of so many bits. The time does not depend on the bytes. */
+/* The fields are little-endian and have so many bits. The time does not depend on the bytes. */
 static bool are_fields_within(struct bytes packed, unsigned bits, uint32_t max)
 {
 	const uint8_t *bytes = packed.data;

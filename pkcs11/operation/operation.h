@@ -38,7 +38,7 @@ struct operation {
 	bool has_fixed_size;          /* the length of the result does not depend on the data */
 	struct result_size fixed_size;
 	struct iv_place iv;           /* the application's IV buffer, for tokens that generate the IV */
-	uint8_t *signature;           /* of C_VerifySignatureInit; NULL: another function began the operation */
+	uint8_t *signature;           /* C_VerifySignatureInit's argument; NULL: another function began the operation */
 	size_t signature_size;
 	/* A result that did not fit into the output buffer, and the hash of the data that it belongs to. */
 	bool has_result;

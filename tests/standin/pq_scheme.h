@@ -15,9 +15,9 @@ struct pq_set {
 	const char *name; /* OpenSSL's */
 	CK_KEY_TYPE type;
 	CK_ULONG number; /* CKA_PARAMETER_SET */
-	uint8_t last_arc; /* of the OID */
+	uint8_t last_arc; /* the OID's last number */
 	size_t seed_size, public_size, private_size;
-	size_t output_size; /* of a signature or ciphertext */
+	size_t output_size; /* bytes of a signature or ciphertext */
 };
 struct pq_key {
 	const struct pq_set *set;

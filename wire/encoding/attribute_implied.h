@@ -5,5 +5,5 @@
 
 /* The stored attribute, or else the implied one, which is static. NULL if there is neither. */
 const Craton__Attribute *attribute_get_or_implied(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type);
-/* Of a flag, stored or implied. */
+/* A flag's value, stored or implied. */
 bool attribute_is_true(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type);

@@ -4,7 +4,7 @@
 #include "tests/unit/node/key_asks.h"
 #include <string.h>
 
-#define CIPHERTEXT_SIZE 1088 /* of ML-KEM-768 */
+#define CIPHERTEXT_SIZE 1088 /* ML-KEM-768 */
 
 struct kem_pair {
 	Craton__Reply *reply;

@@ -20,7 +20,7 @@ static CK_RV create_with(CK_OBJECT_CLASS class, const struct parameter_set *of, 
 	return creating(&user, key);
 }
 
-/* Of an ML-KEM private key in `value`. */
+/* For an ML-KEM private key in `value`. */
 static void set_hash(const struct parameter_set *of)
 {
 	uint8_t *hash = value + of->private_size - 64;
@@ -98,7 +98,7 @@ static void ml_dsa_key_needs_short_secret_vectors(void)
 {
 	static const struct {
 		const char *name;
-		size_t end;               /* of s2 */
+		size_t end;               /* where s2 ends */
 		uint8_t largest, too_large; /* its last byte */
 	} cases[] = { { "ML-DSA-44", 896, 4 << 5, 5 << 5 }, { "ML-DSA-65", 1536, 8 << 4, 9 << 4 }, { "ML-DSA-87", 1568, 4 << 5, 5 << 5 } };
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

@@ -15,10 +15,10 @@ static CK_BYTE data[] = "two parts", out[4096];
 
 static struct node {
 	atomic_bool is_outdated, is_unable;
-	atomic_uint requests; /* that need a token with these mechanisms */
+	atomic_uint requests; /* only those that need a token with these mechanisms */
 } nodes[NODES_MAX];
 static atomic_bool omits_parameter_set; /* in the briefs of new keys */
-static struct { size_t size; uint8_t last; uint8_t aad; } unwrapped; /* of the last UnwrapKey */
+static struct { size_t size; uint8_t last; uint8_t aad; } unwrapped; /* from the last UnwrapKey */
 
 static void add_mechanisms(struct fake_call *call, Craton__MechanismListReply *body)
 {
