@@ -117,10 +117,10 @@ static void prepare_ml_kem(struct task_context *context)
 	CK_MECHANISM mechanism = { CKM_ML_KEM, NULL, 0 };
 	CK_ATTRIBUTE template_[] = SHARED_KEY_TEMPLATE;
 	CK_OBJECT_HANDLE public_key = make_ml_kem_pair(context), shared_key;
-	module_must(context->module->p11_3_2 ? CKR_OK : CKR_FUNCTION_NOT_SUPPORTED, "the interface 3.2");
+	const CK_FUNCTION_LIST_3_2 *p11 = context->module->p11_3_2;
 	context->wrapped_size = sizeof context->wrapped;
-	module_must(context->module->p11_3_2->C_EncapsulateKey(context->session, &mechanism, public_key, template_, 4, context->wrapped, &context->wrapped_size,
-		&shared_key), "C_EncapsulateKey");
+	module_must(p11 ? p11->C_EncapsulateKey(context->session, &mechanism, public_key, template_, 4, context->wrapped, &context->wrapped_size, &shared_key)
+	                : CKR_FUNCTION_NOT_SUPPORTED, "C_EncapsulateKey");
 }
 
 static void prepare_nothing(struct task_context *context) { (void)context; }

@@ -81,7 +81,7 @@ CK_RV key_info_set_public_value(struct attribute_list *list, const struct parame
 	uint8_t info[PREFIX_SIZE_MAX + PARAMETER_SET_PUBLIC_SIZE_MAX];
 	if (said && !said->value.len)
 		return CKR_OK;
-	if (value.size != set->public_size)
+	if (!value.data || value.size != set->public_size)
 		return said ? CKR_ATTRIBUTE_TYPE_INVALID : CKR_OK;
 	size_t size = put_prefix(set, info) + value.size;
 	memcpy(info + size - value.size, value.data, value.size);

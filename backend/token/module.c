@@ -60,7 +60,7 @@ static bool are_in_one_file(const void *symbol, const void *other)
  * which would bypass the wrapper. */
 static CK_C_GetInterface find_get_interface(const struct module *module)
 {
-	const char *entry_point = module->standard ? module->entry_point : "C_" GET_LIST;
+	const char *entry_point = module->standard && module->entry_point ? module->entry_point : "C_" GET_LIST;
 	const char *ending = strstr(entry_point, GET_LIST);
 	char name[NAMES_SIZE];
 	CK_C_GetInterface get_interface = NULL;
@@ -205,7 +205,7 @@ static enum err parse_uri(const struct module *module, P11KitUri **out, struct c
 enum err token_check_uri(const char *text, struct complaint *complaint)
 {
 	struct module module = { .uri = text };
-	P11KitUri *uri;
+	P11KitUri *uri = NULL;
 	enum err err = parse_uri(&module, &uri, complaint);
 	if (err == ERR_OK)
 		p11_kit_uri_free(uri);

@@ -37,8 +37,8 @@ enum err token_open(const struct token_config *config, struct token **out, struc
  * loads the module, and ERR_TOKEN says that it can't be loaded or started at the moment. */
 enum err token_load(const struct token_config *config, struct token **out, struct complaint *complaint);
 /* The same judged by themselves, calling neither token nor module (but that a module may do as it likes when it is loaded). ERR_CONFIG. */
-enum err token_check_uri(const char *uri, struct complaint *complaint);
-enum err token_check_module(const char *module, struct complaint *complaint);
+enum err token_check_uri(const char *text, struct complaint *complaint);
+enum err token_check_module(const char *path, struct complaint *complaint);
 /* The user PIN, where it was not known when the module was loaded, or has changed. The token is shut. ERR_NO_MEMORY. */
 enum err token_set_pin(struct token *token, const struct secret *pin);
 /* Whether token_reopen has stopped trying the PIN. For the thread that reopens. */
