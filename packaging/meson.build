@@ -29,7 +29,7 @@ if is_system_prefix
 endif
 
 foreach manual : ['craton.1', 'craton.conf.5', 'cratond.8', 'cratond.conf.5']
-  install_man('../docs' / manual)
+  install_man('../man' / manual)
 endforeach
 # The same layout as in the sources, so that the links between the pages work.
 doc_folder = get_option('datadir') / 'doc/craton'

@@ -1,4 +1,4 @@
-/* A view of the cluster as text for people (text.c), and as JSON for programs (json.c). The JSON fields are a released interface: docs/craton.1. */
+/* A view of the cluster as text for people (text.c), and as JSON for programs (json.c). The JSON fields are a released interface: man/craton.1. */
 #pragma once
 #include "base/json_output.h"
 #include "status/findings.h"

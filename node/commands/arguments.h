@@ -1,4 +1,4 @@
-/* The command line of cratond (base/command/command.h, docs/cratond.8). commands.c has the tables. */
+/* The command line of cratond (base/command/command.h, man/cratond.8). commands.c has the tables. */
 #pragma once
 #include "base/command/command.h"
 #include "node/commands/domain_command.h"

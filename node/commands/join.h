@@ -1,4 +1,4 @@
-/* cratond join: makes this host a member of a running cluster. docs/cratond.8 */
+/* cratond join: makes this host a member of a running cluster. man/cratond.8 */
 #pragma once
 #include "backend/domain/level.h"
 #include "node/config/so_pin.h"

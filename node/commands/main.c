@@ -1,4 +1,4 @@
-/* cratond: one node of a Craton cluster. docs/cratond.8 */
+/* cratond: one node of a Craton cluster. man/cratond.8 */
 #include "backend/survey/survey_worker.h"
 #include "base/digest.h"
 #include "base/log/log.h"

@@ -1,4 +1,4 @@
-/* `cratond restore`: founds a cluster from a backup, with one node that has a token of its domain. docs/cratond.8 */
+/* `cratond restore`: founds a cluster from a backup, with one node that has a token of its domain. man/cratond.8 */
 #pragma once
 #include "node/config/config.h"
 #include "node/config/so_pin.h"

@@ -1,4 +1,4 @@
-/* cratond's settings: one table for the parser, its messages and the manual (docs/cratond.conf.5). */
+/* cratond's settings: one table for the parser, its messages and the manual (man/cratond.conf.5). */
 #pragma once
 #include "backend/survey/survey.h"
 #include "backend/token/token.h"

@@ -1,4 +1,4 @@
-/* cratond init, and cratond join without -c: from an initialised token to a node that serves (docs/cratond.8).
+/* cratond init, and cratond join without -c: from an initialised token to a node that serves (man/cratond.8).
  *
  * Both check all that they can before they write. They never replace the files of another node or cluster, and can be repeated after a kill
  * at any step. */

@@ -27,9 +27,9 @@ const char *rv_text(CK_RV rv);
 const char *rv_short(CK_RV rv);
 const char *attribute_text(CK_ATTRIBUTE_TYPE type);
 const char *mechanism_text(CK_MECHANISM_TYPE type);
-/* A cell of a table of docs/conformance.md, as it was seen; to the file that SUITE_OBSERVED names, if it names one. */
+/* A cell of a table of docs/results/conformance.md, as it was seen; to the file that SUITE_OBSERVED names, if it names one. */
 void observe(const char *table, const char *row, const char *column, const char *seen);
-/* Bare SoftHSM does otherwise: said, and listed in docs/conformance.md. */
+/* Bare SoftHSM does otherwise: said, and listed in docs/results/conformance.md. */
 void observe_deviation(const char *call, const char *got, const char *why);
 /* The call returns what the standard says. Prints what it returned if not. */
 bool expect_rv(CK_RV got, CK_RV want, const char *call, const char *file, int line);

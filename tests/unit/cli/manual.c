@@ -8,8 +8,8 @@
 
 static void every_setting_is_in_the_page(void)
 {
-	manual_check_page("docs/craton.conf.5", client_config_keys);
-	manual_check_page_presets("docs/craton.conf.5", client_config_keys);
+	manual_check_page("man/craton.conf.5", client_config_keys);
+	manual_check_page_presets("man/craton.conf.5", client_config_keys);
 }
 
 static void every_setting_and_preset_is_in_the_example(void)
@@ -19,7 +19,7 @@ static void every_setting_and_preset_is_in_the_example(void)
 
 static void every_command_and_option_is_in_the_page(void)
 {
-	char *page = manual_load("docs/craton.1"), line[128];
+	char *page = manual_load("man/craton.1"), line[128];
 	for (const struct command *command = commands; command->name; command++) {
 		snprintf(line, sizeof line, "\n.It Cm %s ", command->name);
 		CU_ASSERT_TRUE(command->hidden || strstr(page, line) != NULL);

@@ -21,7 +21,7 @@ test('cli: key_import', executable('test-cli-key_import', 'key_import.c', includ
 test('cli: manual', executable('test-cli-manual', 'manual.c', include_directories: top, dependencies: [cli_dep, manual_support_dep, cunit]),
   workdir: meson.project_source_root(), suite: ['unit', 'cli'], timeout: 300)
 foreach page : ['craton.1', 'craton.conf.5', 'cratond.8', 'cratond.conf.5']
-  test('man page: ' + page, find_program('lint-page'), args: meson.project_source_root() / 'docs' / page, suite: ['unit', 'cli'], timeout: 300)
+  test('man page: ' + page, find_program('lint-page'), args: meson.project_source_root() / 'man' / page, suite: ['unit', 'cli'], timeout: 300)
 endforeach
 test('cli: make-certificates', find_program('make-certificates'),
   args: [meson.project_source_root() / 'examples/make-certificates'], suite: ['unit', 'cli'], timeout: 300)

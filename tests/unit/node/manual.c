@@ -8,12 +8,12 @@
 
 static void every_setting_is_in_the_page(void)
 {
-	manual_check_page("docs/cratond.conf.5", node_config_keys);
+	manual_check_page("man/cratond.conf.5", node_config_keys);
 }
 
 static void every_preset_is_said_in_the_page(void)
 {
-	manual_check_page_presets("docs/cratond.conf.5", node_config_keys);
+	manual_check_page_presets("man/cratond.conf.5", node_config_keys);
 }
 
 static void every_setting_and_preset_is_in_the_example(void)
@@ -23,7 +23,7 @@ static void every_setting_and_preset_is_in_the_example(void)
 
 static void every_option_is_in_the_page(void)
 {
-	char *page = manual_load("docs/cratond.8"), name[64];
+	char *page = manual_load("man/cratond.8"), name[64];
 	for (const struct option *option = cratond_program.options; option->name; option++) {
 		snprintf(name, sizeof name, "Fl -%s", option->name);
 		if (option->summary)

@@ -1,4 +1,4 @@
-/* The table "Token calls" of docs/performance.md, which PERFORMANCE_PAGE names. The clock stands still, so no job counts as slow: every call is made on the
+/* The table "Token calls" of docs/results/performance.md, which PERFORMANCE_PAGE names. The clock stands still, so no job counts as slow: every call is made on the
  * connection's thread in a fixed order, and is put into the column of the function from which a slow token's job would be handed over. */
 #include "tests/unit/node/through_library.h"
 
