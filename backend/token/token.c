@@ -197,6 +197,41 @@ bool token_is_left(struct token *token, deadline_ms deadline)
 	return is_left;
 }
 
+CK_RV token_recognize(struct token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	bool may_read = !token->has_outside_login;
+	token->info_readers += may_read;
+	pthread_mutex_unlock(&token->lock);
+	if (!may_read)
+		return CKR_OK;
+	CK_TOKEN_INFO now;
+	CK_RV rv = module_recognize(&token->module, &now);
+	pthread_mutex_lock(&token->lock);
+	if (--token->info_readers == 0)
+		pthread_cond_broadcast(&token->left);
+	pthread_mutex_unlock(&token->lock);
+	return rv;
+}
+
+bool token_begin_outside_login(struct token *token, deadline_ms deadline)
+{
+	pthread_mutex_lock(&token->lock);
+	token->has_outside_login = true;
+	while (token->info_readers && wait_until(&token->left, &token->lock, deadline))
+		continue;
+	bool has_begun = token->has_outside_login = token->info_readers == 0;
+	pthread_mutex_unlock(&token->lock);
+	return has_begun;
+}
+
+void token_end_outside_login(struct token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	token->has_outside_login = false;
+	pthread_mutex_unlock(&token->lock);
+}
+
 /* Whatever is laid aside is void: its ticket is known to nobody any more. */
 static bool forget_sessions(struct token *token)
 {
