@@ -12,6 +12,7 @@ LOGGER = ("log", "report")  # files of base/log/
 LEVELS = ("error", "warn", "info", "debug")
 FORMAT_POSITION = {"log_line": 2, "log_formatted": 2, "report_line": 3, "log_audit": 1, **{"log_" + level: 1 for level in LEVELS}}
 AUDIT_FACTS = {"client", "origin", "program", "request", "result", "reason", "suppressed"}  # that log_audit adds
+AUDIT_LEVELS = {"info", "warn"}  # docs/log.md writes "audit" for these
 
 STRING = r'"(?:\\.|[^"\\\n])*"'
 TOKEN = re.compile(rf"/\*.*?\*/|//[^\n]*|#define log_audit(?:\\\n|[^\n])*|{STRING}|'(?:\\.|[^'\\])+'|\w+|\S", re.S)
@@ -19,6 +20,10 @@ WORD = r"[A-Za-z][\w'-]*"
 FACT = rf' ([a-z][a-z0-9_]*)=(?:{STRING}|[^ "=\\]+)'
 TEXT = re.compile(rf"({WORD}(?:,? {WORD}){{0,5}})((?:{FACT})*)")
 FORM = "is not an event of at most six words followed by key=value facts, each key once"
+
+# An item of docs/log.md, on one line: * `event` (levels: facts), `event` (levels): Meaning. *Remedy.*
+ENTRY = r"`([^`]+)` \(([a-z, ]+)(?:: ([\w, ]+))?\)"
+ITEM = re.compile(rf"\* (?P<events>(?:{ENTRY}(?:, )?)+):(?P<meaning> [^*]+?)?(?P<remedy> \*[^*]+\*)?")
 
 Event = collections.namedtuple("Event", "levels facts place")
 
@@ -58,7 +63,7 @@ def find_calls():
             levels = {level for level in LEVELS if match[0] == "log_" + level or f"LOG_{level.upper()}_LINE" in arguments[0]}
             text = "".join(token[1:-1].replace('\\"', '"') if token[0] == '"' else "%" for token in arguments[FORMAT_POSITION[match[0]]])
             line = source.count("\n", 0, match.start()) + 1
-            yield f"{path.relative_to(ROOT)}:{line}", {"info", "warn"} if match[0] == "log_audit" else levels, text
+            yield f"{path.relative_to(ROOT)}:{line}", AUDIT_LEVELS if match[0] == "log_audit" else levels, text
 
 
 def read_sources(errors):
@@ -77,20 +82,21 @@ def read_sources(errors):
 def read_manual(errors):
     events = {}
     for number, line in enumerate((ROOT / "docs/log.md").read_text(encoding="utf-8").splitlines(), 1):
-        cells = [cell.strip() for cell in line.split("|")[1:-1]]
-        if len(cells) < 4 or not cells[0].startswith("`"):
-            continue
-        name, event = cells[0].strip("`"), Event(set(cells[1].split(", ")), re.findall(r"`(\w+)`", cells[2]), f"docs/log.md:{number}")
-        if name in events:
-            errors.append(f"{event.place}: `{name}` is listed twice")
-        if not cells[3] or (event.levels & {"error", "warn"} and not cells[-1]):
-            errors.append(f"{event.place}: `{name}` lacks its meaning or remedy")
-        events[name] = event
+        item = ITEM.fullmatch(line)
+        for name, level, facts in re.findall(ENTRY, item["events"]) if item else []:
+            levels = AUDIT_LEVELS if level == "audit" else set(level.split(", "))
+            event = Event(levels, re.findall(r"\w+", facts), f"docs/log.md:{number}")
+            if name in events:
+                errors.append(f"{event.place}: `{name}` is listed twice")
+            if not item["meaning"] or (level != "audit" and levels & {"error", "warn"} and not item["remedy"]):
+                errors.append(f"{event.place}: `{name}` lacks its meaning or remedy")
+            events[name] = event
     return events
 
 
-def format_row(name, event):
-    return f"| `{name}` | {', '.join(level for level in LEVELS if level in event.levels)} | {' '.join(f'`{key}`' for key in event.facts)} |"
+def format_entry(name, event):
+    levels = ", ".join(level for level in LEVELS if level in event.levels)
+    return f"`{name}` ({levels}: {', '.join(event.facts)})" if event.facts else f"`{name}` ({levels})"
 
 
 def check_sources(manual, errors):
@@ -99,7 +105,7 @@ def check_sources(manual, errors):
     for name, event in sources.items():
         listed = manual.get(name)
         if not listed or listed.levels != event.levels or set(listed.facts) != set(event.facts):
-            errors.append(f"{event.place}: docs/log.md needs the row {format_row(name, event)} meaning | remedy |")
+            errors.append(f"{event.place}: docs/log.md needs the item * {format_entry(name, event)}: Meaning. *Remedy.*")
 
 
 def check_log(path, manual, errors):
