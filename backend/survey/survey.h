@@ -1,5 +1,17 @@
 /* The survey finds out what a token can do in a domain. For each kind of key it makes one, seals it, unseals it and uses it with each mechanism. The sealed
- * keys are the token's samples (sample.h). */
+ * keys are the token's samples (sample.h).
+ *
+ * A use of a mechanism is offered if:
+ *	generate         the key can be sealed as a closed key, unsealed, and used with at least one mechanism
+ *	sign, verify     the public or secret key verifies the signature; the same with recovery
+ *	encrypt, decrypt decryption returns the plaintext
+ *	wrap, unwrap     an AES key can be wrapped; if the token lists CKF_UNWRAP, unwrapping returns the same key
+ *	derive           two derivations give the same key, of the requested length
+ *	encapsulate      decapsulation gives the encapsulated secret
+ *	parameters       generating DSA or DH domain parameters works for a small size
+ *
+ * The protocol must be able to carry the mechanism's parameter. A code that gives no reason or may be transient is retried once, and then counts as
+ * "not supported": SoftHSM uses CKR_GENERAL_ERROR that way, and NSS CKR_DEVICE_ERROR. */
 #pragma once
 #include "backend/key/seal.h"
 #include "backend/survey/capabilities.h"
