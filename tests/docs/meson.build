@@ -1,0 +1,2 @@
+test('docs: manual', find_program('check.py'), suite: ['docs', 'quick'], timeout: 300)
+test('docs: checks', find_program('check_test.py'), suite: ['docs', 'quick'], timeout: 300)
