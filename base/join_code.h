@@ -3,7 +3,10 @@
  *
  *	version (1 byte) ‖ secret (16) ‖ commitment (20) ‖ checksum (3)
  *
- * The text is these 40 bytes in Crockford's base 32, in 8 groups of 8 digits. In memory and in requests a code is secret ‖ commitment. */
+ * The text is these 40 bytes in Crockford's base 32, in 8 groups of 8 digits. In memory and in requests a code is secret ‖ commitment.
+ *
+ * The commitment is the start of an HMAC-SHA256 under the secret, of "craton join code 1\0" and the SHA-256 of each of: name, level, hash of the TLS key,
+ * hash of the transport key. The checksum is the start of the SHA-256 of the bytes before it. */
 #pragma once
 #include "base/digest.h"
 #include "base/secret.h"

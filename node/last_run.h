@@ -15,7 +15,17 @@
  * its last write with the power, leaves the folder's number above the token's, which condemns no node.
  *
  * A folder of a program that did not count has no such file. It goes on, unless the token has a number: then it is a copy made before. A
- * program that does not count, and runs in between, leaves file and number alone, and both fit when the next one comes that does. */
+ * program that does not count, and runs in between, leaves file and number alone, and both fit when the next one comes that does.
+ *
+ * The file:
+ *
+ *	craton 1
+ *	folder <random id>
+ *	run <number of this run>
+ *	log <inode of log.db> <its birth time, seconds> <nanoseconds>
+ *	ended <1 after a clean stop>
+ *	votes <0 while the node abstains>
+ *	seal <the first 16 bytes of an HMAC-SHA256 under the cluster secret, in hex> */
 #pragma once
 #include "backend/token/run_count.h"
 #include "base/err.h"

@@ -1,5 +1,7 @@
 /* A change of the authorities that a node trusts. An administrator's certificate alone must not install an authority, so the change is signed with the
- * key of one that the node trusts already. The signature is for one node and one challenge of that node, and cannot be replayed. */
+ * key of one that the node trusts already. The signature is for one node and one challenge of that node, and cannot be replayed.
+ *
+ * The signed bytes are "craton authority change 1\0", then the node's name, the challenge and both lists, each after its u32 size. */
 #pragma once
 #include "pki/certificate.h"
 

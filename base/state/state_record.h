@@ -1,4 +1,13 @@
-/* The file `state` of a state folder: which node of which cluster the folder belongs to, and how far its first start came. */
+/* The file `state` of a state folder: which node of which cluster the folder belongs to, and how far its first start came.
+ *
+ *	craton 1
+ *	phase <"making" until the log has been created, then "ready">
+ *	node <id>
+ *	cluster <16 bytes derived from the cluster secret, in hex; not the cluster id>
+ *	incarnation <16 random bytes, in hex>
+ *	seal <the first 16 bytes of an HMAC-SHA256 under the cluster secret, in hex>
+ *
+ * The files `node` and `member` beside it have one line each: "craton node id=ID name=NAME" and "craton member id=ID name=NAME". */
 #pragma once
 #include "base/buf.h"
 #include "base/err.h"

@@ -1,4 +1,7 @@
-/* Leaves a call to other members, or gives the token another mechanism for it, as the cluster's meanings demand (node/agreement/agreement.h). */
+/* Leaves a call to other members, or gives the token another mechanism for it, as the cluster's meanings demand (node/agreement/agreement.h).
+ *
+ * The check follows that of the key's attributes. The fault is FAULT_UNABLE if other members serve the call, and FAULT_BUSY while its meaning is not
+ * recorded yet. The request id of a change of the meanings is derived from their version, so of several changes to one version only the first takes effect. */
 #pragma once
 #include "node/agreement/judge.h"
 #include "node/request/context.h"

@@ -7,6 +7,12 @@
  *	applicant   reply   its request; or that its token holds the keys; or a complaint
  *	sponsor     the answer, or with a join code a grant. It may also hang up, and call again when the administrator has confirmed
  *	applicant   reply   it has the keys, or a complaint
+ *
+ *	call  = u64 member id ‖ u8 is a member ‖ domain id (32)
+ *	reply = u8 has the keys ‖ block complaint ‖ block request ‖ block certificate ‖ block CSR; the last two are absent up to release 0.2.0
+ *	grant = block answer ‖ block authorities ‖ block certificate ‖ block cluster secret ‖ block host
+ *
+ * A block is a u32 length, big endian, and that many bytes. The request of a host with a join code, or of a spare token, is unsigned.
  */
 #pragma once
 #include "backend/domain/domain.h"

@@ -1,5 +1,8 @@
 /* The keys under which a node issues and accepts tickets: the domain's, and the old one that release 0.1.0 derived from the cluster secret
- * (store/old_tickets.h). Any thread. */
+ * (store/old_tickets.h). Any thread.
+ *
+ * A cluster that 0.1.0 founded issues old tickets until the version gate opens, and accepts them until old-tickets is set to refuse. A later cluster uses
+ * them only before its gate first opens, and only if a founder runs an older release. */
 #pragma once
 #include "node/node.h"
 #include "node/request/ticket.h"

@@ -2,7 +2,11 @@
  *
  * A code that may be about the token (backend/token/answer.h) is followed by a health check. If that fails, the reply is FAULT_NOT_SERVING. If it passes,
  * the handler runs again, on new sessions and with lost keys loaded again. A code that comes again belongs to the operation: it is the reply's result,
- * and the library may try each other member once. Running a handler again is safe because the library does the same after FAULT_NOT_SERVING. */
+ * and the library may try each other member once. Running a handler again is safe because the library does the same after FAULT_NOT_SERVING.
+ *
+ * The libraries 0.1.0 and 0.2.0 ignore Reply.may_differ. In place of CKR_DEVICE_ERROR, and of any refusal among unlike tokens, they first get
+ * FAULT_NOT_SERVING, so that they try the other members. They get the code when they repeat the request on the same connection: a mutation at any time,
+ * another request within 200 ms. A code other than CKR_DEVICE_ERROR is held back at most six times in a row. */
 #pragma once
 #include "base/digest.h"
 #include "wire/cryptoki.h"

@@ -2,7 +2,9 @@
  * authorities, are kept in the folder `tls` of the state folder (docs/disk-format.md).
  *
  * Each of the two records which configured certificates it replaces, and is in force only as long as the configured file holds these, expired or not.
- * So other certificates that the operator puts there later win. */
+ * So other certificates that the operator puts there later win.
+ *
+ * That record is a line "replaces HASH" before the PEM text: the SHA-256 of the configured certificates, encoded as PEM again. */
 #pragma once
 #include "node/config/config.h"
 #include "wire/transport/tls.h"

@@ -1,5 +1,7 @@
 /* Batches (batch.h) that wait in the folder `audit` of the state folder, one in each file: changes that were made outside the log, and the sums that a
- * stopping node could not propose. Commands of cratond add files while the node runs; only the node removes them. */
+ * stopping node could not propose. Commands of cratond add files while the node runs; only the node removes them.
+ *
+ * A file is a sequence of u32 size ‖ UsageCounted. */
 #pragma once
 #include "base/buf.h"
 #include "base/err.h"

@@ -1,7 +1,9 @@
 /* A keyed hash over each row of the log that takes in the row before it, so that a row
  * changed, dropped, inserted or moved on disk breaks every hash after it. Pure: no disk, no clock.
  *
- *	hash(row) = HMAC-SHA256(key, "row" ‖ hash(row before) ‖ index ‖ term ‖ type ‖ size ‖ data)
+ *	hash(row) = HMAC-SHA256(key, "row\0" ‖ hash(row before) ‖ u64 index ‖ u64 term ‖ u8 type ‖ u64 size ‖ data)
+ *	anchor    = HMAC-SHA256(key, "anchor\0" ‖ u64 index ‖ u64 term)
+ *	seal      = HMAC-SHA256(key, kind ‖ "\0" ‖ data)
  *
  * The first row hangs on an anchor, which is the place (index, term) after which it comes:
  * (0, 0) for a new log, the snapshot's after one was installed. The key belongs to one node, so

@@ -1,5 +1,11 @@
 /* The two tables of log.db, and the sealed record that says what they have to hold. Used by the log's writer
- * and by what opens it; one thread at a time. */
+ * and by what opens it; one thread at a time.
+ *
+ *	log(idx, term, type, hash, data)  a row for each entry (chain.h); type 1 is a command, 2 a Raft barrier, 3 a configuration
+ *	record(name, body, seal)          "log": struct log_record, written in every transaction;
+ *	                                  "snapshot": the index, term and Raft configuration of the newest snapshot
+ *
+ * The WAL may end in up to 256 KiB of zeros, written ahead to make the next syncs cheaper. */
 #pragma once
 #include "raft/log/chain.h"
 #include "raft/types/configuration.h"

@@ -5,7 +5,11 @@
  * Two slots are written in turn, each under a seal (chain.h), so a write that is cut short costs a slot and
  * never the file. Written after each commit and not fsynced: it survives the death of the process, and after
  * a power cut it is at worst older than the log, which is no accusation against the log. A conflict
- * truncation is a commit like any other with a higher generation, so it is never taken for damage. */
+ * truncation is a commit like any other with a higher generation, so it is never taken for damage.
+ *
+ * The slots are at offsets 0 and 4096:
+ *
+ *	"CRNWAMK1" ‖ u64 generation ‖ u64 term ‖ u64 vote ‖ u64 last index ‖ hash at that index (32) ‖ seal of the kind "watermark" */
 #pragma once
 #include "base/err.h"
 #include "raft/log/chain.h"

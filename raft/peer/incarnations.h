@@ -1,5 +1,7 @@
 /* The incarnation of each node that this one has been connected to, on disk. A state folder gets a random incarnation when it is created. So a
- * node that returns with a new folder is recognised and refused: it has lost its votes, and entries that it said it had. */
+ * node that returns with a new folder is recognised and refused: it has lost its votes, and entries that it said it had.
+ *
+ * The file has u64 node id ‖ incarnation (16) for each node, then an HMAC-SHA256 under the cluster secret. */
 #pragma once
 #include "base/err.h"
 #include "base/id.h"

@@ -7,7 +7,9 @@
  *
  * A host that waits with a join code has a self-signed certificate and no cluster secret. Neither side verifies a certificate then. The frames are
  * authenticated with a key from the code and the TLS exporter (RFC 8446, 7.5), so a proof is valid on one connection only. The caller must compare
- * `key_hash` with the code's commitment. */
+ * `key_hash` with the code's commitment.
+ *
+ * That key is HKDF-SHA256 of the code, salted with the exporter "EXPORTER-craton-join". All frames are of the kind LINK_INTRODUCTION. */
 #pragma once
 #include "base/buf.h"
 #include "base/clock.h"

@@ -8,7 +8,10 @@
  *	‖ HMAC-SHA256 over all that is before it
  *
  * What doesn't verify, has a sequence not above the last one, or is too old (or too far ahead) is refused without an
- * answer; then the connection is of no use any more. */
+ * answer; then the connection is of no use any more.
+ *
+ * A hello is "CRAN" ‖ u32 version (1) ‖ u64 from ‖ u64 to ‖ nonce (32), and the keys come from HKDF-SHA256. Integers are big endian. A message above
+ * 128 KiB is sent in parts, and a snapshot in chunks of 64 KiB. Reports (status/vitals.h) are sent every 2 s once the version gate is open. */
 #pragma once
 #include "base/buf.h"
 #include "base/digest.h"

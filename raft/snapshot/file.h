@@ -3,7 +3,7 @@
  * cluster has and nobody else. Nothing of a file is used before all of it has verified.
  *
  *	"CRATSNP1" ‖ u32 head size ‖ head ‖ zstd frame ‖ HMAC-SHA256 over all that is before it
- *	head: u64 plain size ‖ snapshot_meta
+ *	head: u64 plain size ‖ u64 index ‖ u64 term ‖ u64 index of the configuration ‖ u32 size ‖ Raft configuration
  *
  * A finished one's name says index and term; a name that ends in .tmp is under way and is removed at start. */
 #pragma once

@@ -1,5 +1,12 @@
 /* What one driver says to another, and its bytes. Who said it is the carrier's word (the link has verified
- * it), never the message's own. */
+ * it), never the message's own.
+ *
+ * Messages about leases and apply barriers are valid only in the sender's term. CONTACT and CONTACT_RESULT also count as Raft heartbeats, so a large entry
+ * that occupies a connection causes no election. The leader does not answer a CONTACT that reports progress within a quarter of a heartbeat of its last
+ * grant to that node.
+ *
+ * A follower resends FORWARD when the leader changes, after a reconnect, and after a timeout: one election timeout plus 1 ms for each 4 KiB, doubled up to
+ * four times. The request id makes duplicates harmless. */
 #pragma once
 #include "base/buf.h"
 #include "base/err.h"

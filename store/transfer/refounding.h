@@ -4,7 +4,11 @@
  * members of an older era are behind for every program, old ones included, and programs that know eras refuse them. Where a backup is restored on several
  * hosts at once, by mistake, applications use the latest of them alone.
  *
- * Applications never go back to a lower era. So an era that a wrong clock has put into the future stays, and the next one begins above it. */
+ * Applications never go back to a lower era. So an era that a wrong clock has put into the future stays, and the next one begins above it.
+ *
+ * Applications keep numbers from the lost history, so a new era does not give them out again. A slot's next count of logins is above the era. Slot ids count
+ * from 100000000 + era mod 1999999973: two eras with 10 new slots each overlap with a chance of 1 in 100 million. The id of a lost member may be given again,
+ * because nodes refuse that member by its era, and the library knows members only by name. */
 #pragma once
 #include "store/directory.h"
 
