@@ -78,7 +78,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 	[FINDING_NO_MAJORITY] = { "no_majority", CRITICAL, OUT,
 		"waits for a majority: it reaches $1 of $2 voters$3",
 		"start the missing nodes. If they run, check their clocks and that they reach each other's `[raft] listen`. If they are lost for good, "
-		"see `cratond recover` in cratond(8)" },
+		"see `cratond recover` in recovery.md" },
 	[FINDING_NO_MAJORITY_OF_DISKS] = { "no_majority", CRITICAL, OUT,
 		"waits for a majority: $1 of $2 voters cannot write to disk",
 		"free space on these nodes, or repair their disks" },
@@ -204,7 +204,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		SAVE_BACKUP ", and `craton-backup.timer` one each night" },
 	[FINDING_SPARE_MISSING] = { "spare_missing", NOTE, TRAIT_NOT_DEV,
 		"has no spare token: if the tokens of all nodes are lost, so is every key, backups included",
-		"see A SPARE TOKEN in cratond(8)" },
+		"see \"A spare token\" in recovery.md" },
 	[FINDING_SPARE_IN_USE] = { "spare_in_use", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 		"token $1 is spare no longer, node $2 uses it",
 		"run `craton spare remove $1`" },

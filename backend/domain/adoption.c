@@ -30,7 +30,7 @@ static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack, stru
 		return err;
 	err = domain_keys_judge(&ceremony->module, ceremony->session, &keys, true, lack, &why);
 	return err != ERR_CONFIG ? (err == ERR_OK ? ERR_OK : complain(complaint, err, "%s", why.text))
-	                         : complain(complaint, err, "%s. Create the key again as described under PROTECTION LEVELS in cratond(8)", why.text);
+	                         : complain(complaint, err, "%s. Create the key again as described under \"Adopting keys\" in security.md", why.text);
 }
 
 enum err domain_adopt(const struct token_config *config, struct complaint *lack, struct complaint *complaint)

@@ -61,7 +61,7 @@ static const struct requirement requirements[REQUIREMENT_COUNT] = {
 		.name = "level-trusted", .needs = REQUIREMENT_KEY_WRAP,
 		.text = "The SO makes trusted domain keys, and the token enforces their limits (level trusted)",
 		.consequence = "Level trusted is not available.",
-		.advice = "Take another level: see PROTECTION LEVELS in cratond(8).",
+		.advice = "Take another level: see \"Protection levels\" in security.md.",
 	},
 	[REQUIREMENT_KEYS] = {
 		.name = "keys", .needs = REQUIREMENT_KEY_WRAP, .is_needed = true,

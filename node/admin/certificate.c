@@ -34,7 +34,7 @@ static void log_change(const struct node *node, enum tls_file file, enum certifi
 	char path[PATH_MAX];
 	tls_files_find_current(node->config, file, path);
 	if (now == CERTIFICATE_HAS_ENDED)
-		log_error("node", "certificate has expired of=%s file=%s do=\"%s\"", whose, path, "see CERTIFICATES in cratond(8)");
+		log_error("node", "certificate has expired of=%s file=%s do=\"%s\"", whose, path, "see certificates.md#expired-certificates");
 	else if (now == CERTIFICATE_ENDS_SOON)
 		log_warn("node", "certificate expires soon of=%s days=%lld file=%s do=\"%s\"", whose, (long long)left_s / DAY_S, path, remedy);
 	else
