@@ -11,7 +11,7 @@ from certificates import issue
 from cluster import QUICK, Node, Trouble, write
 
 FINGERPRINT = re.compile(r"(?m)^ +([0-9a-f]{8}(?: [0-9a-f]{8}){7})$")
-KEPT_ID = "state/member"    # cratond(8), FILES
+KEPT_ID = "state/member"    # docs/disk-format.md, "Files"
 
 
 class Command:
