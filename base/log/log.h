@@ -1,6 +1,6 @@
 /* The log: `level module: event key=value ...`, one line per change of state. Never a key, a PIN or plaintext.
  *
- * A format is a literal: a constant event name of at most six words, then facts with constant keys. docs/log.md has a row for each event.
+ * A format is a literal: a constant event name of at most six words, then facts with constant keys. docs/log.md lists each event.
  *
  *     log_warn("ha", "member lost name=%s reason=\"%s\" in_flight=%u", name, why.text, count);
  *
