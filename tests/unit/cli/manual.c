@@ -19,10 +19,11 @@ static void every_setting_and_preset_is_in_the_example(void)
 
 static void every_command_and_option_is_in_the_page(void)
 {
-	char *page = manual_load("man/craton.1"), line[128];
+	char *page = manual_load("man/craton.1"), line[128], bare_line[128];
 	for (const struct command *command = commands; command->name; command++) {
 		snprintf(line, sizeof line, "\n.It Cm %s ", command->name);
-		CU_ASSERT_TRUE(command->hidden || strstr(page, line) != NULL);
+		snprintf(bare_line, sizeof bare_line, "\n.It Cm %s\n", command->name);
+		CU_ASSERT_TRUE(command->hidden || strstr(page, line) != NULL || strstr(page, bare_line) != NULL);
 	}
 	for (const struct option *option = command_options; option->name; option++) {
 		snprintf(line, sizeof line, "\n.It Fl Fl %s", option->name);
