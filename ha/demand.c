@@ -1,7 +1,6 @@
 #include "ha/demand.h"
 #include "wire/encoding/mechanism_table.h"
-
-#define BODY(name) CRATON__REQUEST__BODY_##name
+#include "wire/request_groups.h"
 
 static const struct demand no_demand = { .level = DEMAND_NONE };
 
@@ -133,9 +132,15 @@ struct demand demand_of(const struct request *request)
 		return demand_of_read(is_about_post_quantum(request) || has_attribute_of_3_2(message->get_attributes));
 	case BODY(FIND):
 		return demand_of_read(is_template_of_3_2(&(struct attribute_list){ message->find->attributes, message->find->n_attributes }));
-	default:
-		return demand_of_read(message->body_case == BODY(MECHANISM_LIST));
+	case BODY(OBJECT_SIZE):
+	case BODY(DESTROY_OBJECT):
+	case TOKEN_REQUESTS:
+	case SLOT_ADMIN_REQUESTS:
+	case CLUSTER_ADMIN_REQUESTS:
+	case UNDISPATCHED_REQUESTS:
+		break;
 	}
+	return demand_of_read(message->body_case == BODY(MECHANISM_LIST));
 }
 
 /* ---- members whose tokens are unable */

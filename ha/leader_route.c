@@ -1,6 +1,5 @@
 #include "ha/leader_route.h"
-
-#define BODY(name) CRATON__REQUEST__BODY_##name
+#include "wire/request_groups.h"
 
 static uint64_t combine_kind(const Craton__Request *request, const Craton__Mechanism *mechanism)
 {
@@ -25,9 +24,14 @@ uint64_t leader_route_classify(const Craton__Request *request)
 		return combine_kind(request, request->encapsulate_key->mechanism);
 	case BODY(DECAPSULATE_KEY):
 		return combine_kind(request, request->decapsulate_key->mechanism);
-	default:
-		return 0;
+	case OBJECT_REQUESTS:
+	case TOKEN_REQUESTS:
+	case SLOT_ADMIN_REQUESTS:
+	case CLUSTER_ADMIN_REQUESTS:
+	case UNDISPATCHED_REQUESTS:
+		break;
 	}
+	return 0;
 }
 
 void leader_route_learn(struct member *member, uint64_t creation, const Craton__Reply *reply, int64_t now_ms)

@@ -1,42 +1,43 @@
 #include "ha/request.h"
 #include "wire/cryptoki.h"
+#include "wire/request_groups.h"
 #include <assert.h>
 #include <stddef.h>
-
-#define BODY(name) CRATON__REQUEST__BODY_##name
 
 /* Why a read may be sent twice: a search goes on after an object's place or id, which are the same everywhere; a signature made twice harms
  * nothing; where the token makes the IV each reply has its own, and that of an unused reply is as good as never made. Why a mutation may: the
  * directory does it once under its request id, and a key whose reply was lost is never stored. */
-static const struct {
-	Craton__Request__BodyCase body;
-	enum request_kind kind;
-} kinds[] = {
-	{ BODY(CRYPT), REQUEST_READ },
-	{ BODY(RANDOM), REQUEST_READ },
-	{ BODY(SLOT_INFO), REQUEST_READ },
-	{ BODY(SLOT_LIST), REQUEST_READ },
-	{ BODY(MECHANISM_LIST), REQUEST_READ },
-	{ BODY(GET_ATTRIBUTES), REQUEST_READ },
-	{ BODY(FIND), REQUEST_READ },
-	{ BODY(OBJECT_SIZE), REQUEST_READ },
-	{ BODY(WRAP_KEY), REQUEST_READ },
-	{ BODY(MEMBER_LIST), REQUEST_READ },
-	{ BODY(LOGIN), REQUEST_SHORT_MUTATION }, /* a wrong PIN is counted */
-	{ BODY(DESTROY_OBJECT), REQUEST_SHORT_MUTATION },
-	{ BODY(SET_ATTRIBUTES), REQUEST_SHORT_MUTATION },
-	{ BODY(INIT_TOKEN), REQUEST_LONG_MUTATION },
-	{ BODY(INIT_PIN), REQUEST_LONG_MUTATION },
-	{ BODY(SET_PIN), REQUEST_LONG_MUTATION },
-	{ BODY(CREATE_OBJECT), REQUEST_LONG_MUTATION },
-	{ BODY(GENERATE_KEY), REQUEST_LONG_MUTATION },
-	{ BODY(GENERATE_KEY_PAIR), REQUEST_LONG_MUTATION },
-	{ BODY(UNWRAP_KEY), REQUEST_LONG_MUTATION },
-	{ BODY(DERIVE_KEY), REQUEST_LONG_MUTATION },
-	{ BODY(ENCAPSULATE_KEY), REQUEST_LONG_MUTATION }, /* the record of the request id has the ciphertext */
-	{ BODY(DECAPSULATE_KEY), REQUEST_LONG_MUTATION },
-	{ BODY(COPY_OBJECT), REQUEST_LONG_MUTATION },
-};
+static enum request_kind classify_body(Craton__Request__BodyCase body)
+{
+	switch (body) {
+	case BODY(CRYPT):
+	case BODY(RANDOM):
+	case BODY(SLOT_INFO):
+	case BODY(SLOT_LIST):
+	case BODY(MECHANISM_LIST):
+	case BODY(GET_ATTRIBUTES):
+	case BODY(FIND):
+	case BODY(OBJECT_SIZE):
+	case BODY(WRAP_KEY):
+	case BODY(MEMBER_LIST):
+		return REQUEST_READ;
+	case BODY(LOGIN): /* a wrong PIN is counted */
+	case BODY(DESTROY_OBJECT):
+	case BODY(SET_ATTRIBUTES):
+		return REQUEST_SHORT_MUTATION;
+	case BODY(INIT_TOKEN):
+	case BODY(INIT_PIN):
+	case BODY(SET_PIN):
+	case CREATION_REQUESTS: /* for an encapsulation, the record of the request id has the ciphertext */
+		return REQUEST_LONG_MUTATION;
+	case SLOT_ADMIN_REQUESTS:
+	case CLUSTER_ADMIN_REQUESTS:
+	case UNDISPATCHED_REQUESTS:
+		break;
+	}
+	assert(false && "the library does not send this request");
+	return REQUEST_ONCE;
+}
 
 bool request_is_mutation(enum request_kind kind)
 {
@@ -61,11 +62,7 @@ enum request_kind request_kind(const Craton__Request *request)
 	const Craton__Crypt *crypt = request->body_case == BODY(CRYPT) ? request->crypt : NULL;
 	if (crypt && crypt->mechanism && crypt_is_once(crypt->kind, crypt->mechanism->type))
 		return REQUEST_ONCE;
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-		if (kinds[i].body == request->body_case)
-			return kinds[i].kind;
-	assert(false && "the table of request kinds lacks this request");
-	return REQUEST_ONCE;
+	return classify_body(request->body_case);
 }
 
 static const struct fault_rule rules[] = {

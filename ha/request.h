@@ -46,7 +46,7 @@ enum request_kind {
 	REQUEST_LONG_MUTATION,  /* the same, where the token may have to work for long: making keys */
 	REQUEST_ONCE,           /* uses up its key: never sent again once a member may have it */
 };
-/* Asserts that the table has it. */
+/* Asserts that it is an application's request. */
 enum request_kind request_kind(const Craton__Request *request);
 bool request_is_mutation(enum request_kind kind);
 /* It looks for objects or slots that the process may not know yet, so index_min cannot tell that a member lacks them. */

@@ -1,6 +1,7 @@
 #include "node/request_stats.h"
 #include "backend/token/answer.h"
 #include "base/clock.h"
+#include "wire/request_groups.h"
 #include <stdio.h>
 
 /* An error's key: the CK_RV in the low 32 bits, then the fault, then the kind. */
@@ -65,8 +66,11 @@ static enum stats_kind classify_request(const Craton__Request *request)
 	case CRATON__REQUEST__BODY_SLOT_LIST:
 	case CRATON__REQUEST__BODY_MECHANISM_LIST:
 	case CRATON__REQUEST__BODY_MEMBER_LIST: return STATS_INFO;
-	default: return STATS_ADMIN;
+	case SLOT_ADMIN_REQUESTS:
+	case CLUSTER_ADMIN_REQUESTS:
+	case UNDISPATCHED_REQUESTS: break;
 	}
+	return STATS_ADMIN;
 }
 
 static enum stats_result classify_rv(CK_RV rv)

@@ -5,6 +5,7 @@
 #include "node/object/deferred_check.h"
 #include "node/object/growth.h"
 #include "wire/encoding/parameter_set.h"
+#include "wire/request_groups.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -146,8 +147,16 @@ static enum key_origin get_origin(const Craton__Request *request)
 	case CRATON__REQUEST__BODY_ENCAPSULATE_KEY:
 	case CRATON__REQUEST__BODY_DECAPSULATE_KEY:
 	case CRATON__REQUEST__BODY_DERIVE_KEY: return ORIGIN_DERIVED;
-	default: return ORIGIN_GENERATED;
+	case CRATON__REQUEST__BODY_GENERATE_KEY:
+	case CRATON__REQUEST__BODY_GENERATE_KEY_PAIR:
+	case CRATON__REQUEST__BODY_COPY_OBJECT:
+	case OBJECT_REQUESTS:
+	case TOKEN_REQUESTS:
+	case SLOT_ADMIN_REQUESTS:
+	case CLUSTER_ADMIN_REQUESTS:
+	case UNDISPATCHED_REQUESTS: break;
 	}
+	return ORIGIN_GENERATED;
 }
 
 /* The curve of an unwrapped key is known only now. */

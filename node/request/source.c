@@ -1,4 +1,5 @@
 #include "node/request/source.h"
+#include "wire/request_groups.h"
 
 /* protobuf-c's strings are not const; packing only reads them. */
 static char *as_field(const char *text)
@@ -39,7 +40,11 @@ static void describe_creation(const Craton__Request *request, struct request_sou
 	case CRATON__REQUEST__BODY_COPY_OBJECT:
 		set_action(out, "object.copy", request->copy_object->object);
 		break;
-	default:
+	case OBJECT_REQUESTS:
+	case TOKEN_REQUESTS:
+	case SLOT_ADMIN_REQUESTS:
+	case CLUSTER_ADMIN_REQUESTS:
+	case UNDISPATCHED_REQUESTS:
 		break;
 	}
 }

@@ -1,4 +1,5 @@
 #include "node/server/audit_target.h"
+#include "wire/request_groups.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -70,9 +71,19 @@ uint32_t audit_find_slot(const Craton__Request *request)
 		return request->slot_unlock->slot;
 	case CRATON__REQUEST__BODY_SLOT_LOGOUT:
 		return request->slot_logout->slot;
-	default:
-		return request->slot;
+	case CRATON__REQUEST__BODY_UNDELETE:
+		return request->undelete->slot;
+	case CRATON__REQUEST__BODY_PURGE:
+		return request->purge->slot;
+	case CRATON__REQUEST__BODY_SLOT_PIN:
+	case CREATION_REQUESTS:
+	case OBJECT_REQUESTS:
+	case TOKEN_REQUESTS:
+	case CLUSTER_ADMIN_REQUESTS:
+	case UNDISPATCHED_REQUESTS:
+		break;
 	}
+	return request->slot;
 }
 
 void audit_target_read(const struct context *context, struct audit_target *out)

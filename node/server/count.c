@@ -2,10 +2,10 @@
 #include "backend/token/answer.h"
 #include "node/server/audit_target.h"
 #include "node/usage/usage.h"
+#include "wire/request_groups.h"
 #include <stdio.h>
 #include <string.h>
 
-#define BODY(name) CRATON__REQUEST__BODY_##name
 #define UNFINISHED "unfinished" /* a multi-part operation that may have given output */
 
 static struct usage_call begin_call(const struct client *client, uint32_t slot)
@@ -176,9 +176,24 @@ static bool is_about_session_object(const Craton__Request *request)
 		       !names_token_object(request->generate_key_pair->private_attributes, request->generate_key_pair->n_private_attributes);
 	case BODY(SET_ATTRIBUTES):
 		return request->set_attributes->object && request->set_attributes->object->carried;
-	default:
-		return false;
+	case BODY(UNWRAP_KEY):
+	case BODY(DERIVE_KEY):
+	case BODY(ENCAPSULATE_KEY):
+	case BODY(DECAPSULATE_KEY):
+	case BODY(COPY_OBJECT):
+	case BODY(CRYPT):
+	case BODY(WRAP_KEY):
+	case BODY(GET_ATTRIBUTES):
+	case BODY(FIND):
+	case BODY(OBJECT_SIZE):
+	case BODY(DESTROY_OBJECT):
+	case TOKEN_REQUESTS:
+	case SLOT_ADMIN_REQUESTS:
+	case CLUSTER_ADMIN_REQUESTS:
+	case UNDISPATCHED_REQUESTS:
+		break;
 	}
+	return false;
 }
 
 /* The action that the chain of changes would have. For most requests that is the name in the protocol, with dots. */
@@ -230,21 +245,43 @@ void count_begin_request(struct client *client)
 static void count_result(const struct context *context, const struct usage_call *call, bool is_guarded)
 {
 	const Craton__Request *request = context->request;
-	if (request->body_case == BODY(WRAP_KEY))
+	switch (request->body_case) {
+	case BODY(WRAP_KEY):
 		count_wrap(context, *call);
-	else if (request->body_case == BODY(UNWRAP_KEY))
+		return;
+	case BODY(UNWRAP_KEY):
 		count_unwrap(context, *call);
-	else if (request->body_case == BODY(DERIVE_KEY))
+		return;
+	case BODY(DERIVE_KEY):
 		count_objects(context->node, &context->client->usage, *call, "derive");
-	else if (request->body_case == BODY(ENCAPSULATE_KEY))
+		return;
+	case BODY(ENCAPSULATE_KEY):
 		count_objects(context->node, &context->client->usage, *call, "encapsulate");
-	else if (request->body_case == BODY(DECAPSULATE_KEY))
+		return;
+	case BODY(DECAPSULATE_KEY):
 		count_objects(context->node, &context->client->usage, *call, "decapsulate");
-	else if (request->body_case == BODY(COPY_OBJECT))
+		return;
+	case BODY(COPY_OBJECT):
 		count_objects(context->node, &context->client->usage, *call, "copy");
-	else if (request->body_case == BODY(GET_ATTRIBUTES))
+		return;
+	case BODY(GET_ATTRIBUTES):
 		count_read(context, *call);
-	else if (request->body_case == BODY(LOGIN))
+		return;
+	case BODY(CRYPT):
+	case BODY(CREATE_OBJECT):
+	case BODY(GENERATE_KEY):
+	case BODY(GENERATE_KEY_PAIR):
+	case BODY(FIND):
+	case BODY(OBJECT_SIZE):
+	case BODY(SET_ATTRIBUTES):
+	case BODY(DESTROY_OBJECT):
+	case TOKEN_REQUESTS:
+	case SLOT_ADMIN_REQUESTS:
+	case CLUSTER_ADMIN_REQUESTS:
+	case UNDISPATCHED_REQUESTS:
+		break;
+	}
+	if (request->body_case == BODY(LOGIN))
 		count_login(context, *call, request->login->role);
 	else if (request->body_case == BODY(SLOT_PIN) && !request->slot_pin->new_pin.len)
 		count_login(context, *call, request->slot_pin->shown_role);

@@ -19,6 +19,7 @@ struct wanted {
 	const char *action, *outcome, *client, *label, *detail, *origin;
 	const uint8_t *object;
 	int64_t time_ms;
+	uint32_t slot;
 	bool is_change;
 };
 
@@ -37,7 +38,7 @@ static bool is_wanted(const Craton__AuditRecord *record, const struct wanted *wa
 {
 	return is_text(record->action, wanted->action) && is_text(record->outcome, wanted->outcome) && is_text(record->client, wanted->client) &&
 	       is_text(record->label, wanted->label) && is_text(record->detail, wanted->detail) && is_text(record->origin, wanted->origin) &&
-	       (!wanted->time_ms || record->time_ms == wanted->time_ms) &&
+	       (!wanted->time_ms || record->time_ms == wanted->time_ms) && (!wanted->slot || record->slot == wanted->slot) &&
 	       (!wanted->object || (record->object.len == ID_SIZE && memcmp(record->object.data, wanted->object, ID_SIZE) == 0));
 }
 
@@ -235,6 +236,34 @@ static void logins_and_refused_changes_are_counted_among_the_uses(void)
 	CHECK_EQUAL(CALLS(.action = "object.destroy", "CKR_OBJECT_HANDLE_INVALID", .label = "kept"), 1);
 	CHECK_EQUAL(CALLS(.action = "slot.remove", "refused"), 1);
 	CHECK_EQUAL(RECORDS(.is_change = true), 1);
+}
+
+static void send_as_client(Craton__Request *request)
+{
+	talk.client.may_administer = false;
+	reply_free(talk_ask(&talk, request));
+	talk.client.may_administer = true;
+	flush_sums();
+}
+
+static void refused_undelete_is_recorded_for_the_slot_that_it_names(void)
+{
+	Craton__Undelete body = CRATON__UNDELETE__INIT;
+	begin_test();
+	body.slot = talk.slot + 1;
+	REQUEST(UNDELETE, undelete, body);
+	send_as_client(&request);
+	CHECK_EQUAL(CALLS(.action = "undelete", "refused", .slot = body.slot), 1);
+}
+
+static void refused_purge_is_recorded_for_the_slot_that_it_names(void)
+{
+	Craton__Purge body = CRATON__PURGE__INIT;
+	begin_test();
+	body.slot = talk.slot + 1;
+	REQUEST(PURGE, purge, body);
+	send_as_client(&request);
+	CHECK_EQUAL(CALLS(.action = "purge", "refused", .slot = body.slot), 1);
 }
 
 static void sums_outlast_a_lost_majority_and_a_restart_exactly_once(void)
@@ -454,6 +483,8 @@ TESTS_WITH("node/usage", begin, close_house,
 	SAY(multi_part_operation_counts_once_even_if_it_is_abandoned),
 	SAY(wraps_copies_and_reads_of_secrets_name_their_keys),
 	SAY(logins_and_refused_changes_are_counted_among_the_uses),
+	SAY(refused_undelete_is_recorded_for_the_slot_that_it_names),
+	SAY(refused_purge_is_recorded_for_the_slot_that_it_names),
 	SAY(sums_outlast_a_lost_majority_and_a_restart_exactly_once),
 	SAY(event_under_another_request_id_is_applied_once_and_revokes_nothing),
 	SAY(changes_outside_the_log_need_no_majority_and_pass_a_damaged_file),
