@@ -1,4 +1,5 @@
 #include "backup/backup_private.h"
+#include <limits.h>
 #include <openssl/evp.h>
 
 struct backup_count backup_count_begin(const Craton__BackupHead *head)
@@ -17,9 +18,11 @@ static size_t kind_of(const Craton__BackupRecord *record)
 		return 2;
 	case CRATON__BACKUP_RECORD__CONTENT_OBJECT:
 		return 3;
-	default:
-		return BACKUP_KINDS;
+	case CRATON__BACKUP_RECORD__CONTENT__NOT_SET:
+	case INT_MAX: /* protobuf-c's last value of each enum */
+		break;
 	}
+	return BACKUP_KINDS;
 }
 
 bool backup_count_record(struct backup_count *count, const Craton__BackupRecord *record)

@@ -7,6 +7,7 @@
 #include "store/destroyed_private.h"
 #include "store/parts.h"
 #include "store/retention.h"
+#include <limits.h>
 #include <stdalign.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -52,14 +53,18 @@ static enum err apply_setting(struct directory *directory, const Craton__Setting
 	return apply_level(directory, &value, record);
 }
 
+/* For machine_ops.revoked. True is the safe answer, so a new kind of event gets it. */
+static bool may_revoke(Craton__Event__ChangeCase kind)
+{
+	return kind != CRATON__EVENT__CHANGE_TICK && kind != CRATON__EVENT__CHANGE_USAGE_COUNTED &&
+	       kind != CRATON__EVENT__CHANGE_OBJECT_CREATED && kind != CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED;
+}
+
+/* The switch has no default, so that a new kind of event does not compile without a case. */
 static enum err apply_change(struct directory *directory, uint64_t index, const Craton__Event *event,
                              struct request_record *record)
 {
-	if (event->change_case == CRATON__EVENT__CHANGE_TICK) /* revokes nothing */
-		return apply_tick(directory, record);
-	if (event->change_case == CRATON__EVENT__CHANGE_USAGE_COUNTED) /* revokes nothing */
-		return apply_usage_counted(directory, event->usage_counted, record);
-	if (event->change_case != CRATON__EVENT__CHANGE_OBJECT_CREATED && event->change_case != CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED)
+	if (may_revoke(event->change_case))
 		directory->revoked = index;
 	switch (event->change_case) {
 	case CRATON__EVENT__CHANGE_OBJECT_CREATED:
@@ -102,9 +107,15 @@ static enum err apply_change(struct directory *directory, uint64_t index, const 
 		return apply_certificate_recorded(directory, index, event->certificate_recorded, record);
 	case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED:
 		return apply_certificates_revoked(directory, index, event->certificates_revoked, record);
-	default: /* nothing at all, or nothing that matters (EVENT_LEVEL) */
-		return ERR_OK;
+	case CRATON__EVENT__CHANGE_TICK:
+		return apply_tick(directory, record);
+	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
+		return apply_usage_counted(directory, event->usage_counted, record);
+	case CRATON__EVENT__CHANGE__NOT_SET: /* no change, or one of a later release that this node may ignore (EVENT_LEVEL) */
+	case INT_MAX: /* protobuf-c's last value of each enum */
+		break;
 	}
+	return ERR_OK;
 }
 
 /* The change and its audit records are in one transaction. */

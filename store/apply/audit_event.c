@@ -90,9 +90,28 @@ enum err audit_read_before(struct directory *directory, const Craton__Event *eve
 	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
 		duty = skip_prefix(event->setting_changed->name, SETTING_DUTY_PREFIX);
 		return duty ? read_member(directory, strtoull(duty, NULL, 10), &out->member) : ERR_OK;
-	default:
-		return ERR_OK;
+	/* Their records need nothing of the earlier state. */
+	case CRATON__EVENT__CHANGE_OBJECT_CREATED:
+	case CRATON__EVENT__CHANGE_SLOT_CREATED:
+	case CRATON__EVENT__CHANGE_SLOT_ACCESS_SET:
+	case CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED:
+	case CRATON__EVENT__CHANGE_SLOT_UNLOCKED:
+	case CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT:
+	case CRATON__EVENT__CHANGE_SLOT_SET:
+	case CRATON__EVENT__CHANGE_PIN_SET:
+	case CRATON__EVENT__CHANGE_LOGIN_FAILED:
+	case CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED:
+	case CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED:
+	case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED:
+	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
+	case CRATON__EVENT__CHANGE_TICK:
+	case CRATON__EVENT__CHANGE_UNDELETE:
+	case CRATON__EVENT__CHANGE_PURGE:
+	case CRATON__EVENT__CHANGE__NOT_SET:
+	case INT_MAX:
+		break;
 	}
+	return ERR_OK;
 }
 
 void audit_before_finish(struct audit_before *before)

@@ -11,6 +11,7 @@
 #include "wire/transport/unpacking.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -346,9 +347,11 @@ enum err directory_import_add(struct directory_import *import, const Craton__Bac
 		return add_destroyed(import, record, complaint);
 	case CRATON__BACKUP_RECORD__CONTENT_OBJECT:
 		return add_object(import, record->object, complaint);
-	default:
-		return refuse(complaint, "a record without content");
+	case CRATON__BACKUP_RECORD__CONTENT__NOT_SET:
+	case INT_MAX: /* protobuf-c's last value of each enum */
+		break;
 	}
+	return refuse(complaint, "a record without content");
 }
 
 static bool force_to_disk(const char *path)
