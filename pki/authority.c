@@ -58,8 +58,10 @@ static bool sign_root(X509 *certificate, EVP_PKEY *key)
 	uint32_t suffix;
 	random_bytes(&suffix, sizeof suffix);
 	snprintf(name, sizeof name, "Craton cluster authority %08x", suffix);
-	return pki_add_common_name(X509_get_subject_name(certificate), name) && X509_set_issuer_name(certificate, X509_get_subject_name(certificate)) &&
-	       add_extension(certificate, certificate, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
+	X509_NAME *subject = pki_name_create(name);
+	bool is_named = subject && X509_set_subject_name(certificate, subject) && X509_set_issuer_name(certificate, subject);
+	X509_NAME_free(subject);
+	return is_named && add_extension(certificate, certificate, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
 	       add_extension(certificate, certificate, NID_key_usage, "critical,keyCertSign,cRLSign") &&
 	       X509_sign(certificate, key, pki_choose_digest(key)) > 0;
 }
@@ -67,7 +69,9 @@ static bool sign_root(X509 *certificate, EVP_PKEY *key)
 static bool add_identity(X509 *certificate, const struct identity *identity)
 {
 	X509_EXTENSIONS *extensions = pki_extensions_create(identity);
-	bool is_added = extensions && pki_set_subject(X509_get_subject_name(certificate), identity);
+	X509_NAME *subject = pki_subject_create(identity);
+	bool is_added = extensions && subject && X509_set_subject_name(certificate, subject);
+	X509_NAME_free(subject);
 	for (int i = 0; is_added && i < sk_X509_EXTENSION_num(extensions); i++)
 		is_added = X509_add_ext(certificate, sk_X509_EXTENSION_value(extensions, i), -1);
 	pki_extensions_free(extensions);

@@ -2,6 +2,7 @@
 #include "pki/pki_private.h"
 #include <openssl/err.h>
 #include <string.h>
+#include <time.h>
 
 /* No certificate or revocation list begins like this, so the signature means nothing elsewhere. */
 #define CONTEXT "craton authority change 1"
@@ -43,7 +44,7 @@ enum err authority_change_sign(const struct authority_change *change, EVP_PKEY *
 
 static bool may_issue(X509 *authority)
 {
-	return X509_check_ca(authority) && X509_cmp_current_time(X509_get0_notAfter(authority)) > 0;
+	return X509_check_ca(authority) && ASN1_TIME_cmp_time_t(X509_get0_notAfter(authority), time(NULL)) > 0;
 }
 
 static bool verify_signature(const struct buf *message, struct bytes signature, EVP_PKEY *key)

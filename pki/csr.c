@@ -7,11 +7,13 @@ enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct b
 {
 	X509_REQ *request = X509_REQ_new_ex(digest_context(), NULL);
 	X509_EXTENSIONS *extensions = pki_extensions_create(identity);
+	X509_NAME *subject = pki_subject_create(identity);
 	BIO *bio = BIO_new(BIO_s_mem());
-	bool is_made = request && extensions && bio && pki_set_subject(X509_REQ_get_subject_name(request), identity) &&
+	bool is_made = request && extensions && subject && bio && X509_REQ_set_subject_name(request, subject) &&
 	               X509_REQ_set_pubkey(request, key) && X509_REQ_add_extensions(request, extensions) &&
 	               X509_REQ_sign(request, key, pki_choose_digest(key)) > 0 && PEM_write_bio_X509_REQ(bio, request) && pki_append_bio(out, bio);
 	BIO_free(bio);
+	X509_NAME_free(subject);
 	pki_extensions_free(extensions);
 	X509_REQ_free(request);
 	return is_made ? ERR_OK : pki_report_openssl(complaint, "making a certificate request");
@@ -69,8 +71,8 @@ bool pki_csr_is_for(const void *data, size_t size, const struct identity *identi
 {
 	X509_REQ *request = size && size <= PKI_CSR_SIZE_MAX ? decode_request(data, size) : NULL;
 	X509_EXTENSIONS *asked = request ? X509_REQ_get_extensions(request) : NULL, *allowed = pki_extensions_create(identity);
-	X509_NAME *subject = X509_NAME_new();
-	bool is_for = asked && allowed && subject && X509_REQ_get_attr_count(request) == 1 && pki_set_subject(subject, identity) &&
+	X509_NAME *subject = pki_subject_create(identity);
+	bool is_for = asked && allowed && subject && X509_REQ_get_attr_count(request) == 1 &&
 	              X509_NAME_cmp(subject, X509_REQ_get_subject_name(request)) == 0;
 	for (int i = 0; is_for && i < sk_X509_EXTENSION_num(asked); i++)
 		is_for = has_extension(allowed, sk_X509_EXTENSION_value(asked, i));

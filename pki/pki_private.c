@@ -54,17 +54,21 @@ const EVP_MD *pki_choose_digest(const EVP_PKEY *key)
 	return digest_algorithm(EVP_PKEY_get_security_bits(key) >= 192 ? "SHA384" : "SHA256");
 }
 
-bool pki_add_common_name(X509_NAME *subject, const char *text)
+X509_NAME *pki_name_create(const char *common_name)
 {
-	return X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const unsigned char *)text, -1, -1, 0);
+	X509_NAME *name = X509_NAME_new();
+	if (name && X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, (const unsigned char *)common_name, -1, -1, 0))
+		return name;
+	X509_NAME_free(name);
+	return NULL;
 }
 
 /* The subject is only for display. A common name has at most 64 characters (RFC 5280, A.1), which a name without its kind never exceeds. */
-bool pki_set_subject(X509_NAME *subject, const struct identity *identity)
+X509_NAME *pki_subject_create(const struct identity *identity)
 {
 	char text[IDENTITY_TEXT_SIZE];
 	identity_text(identity, text);
-	return pki_add_common_name(subject, strlen(text) <= ub_common_name ? text : identity->name);
+	return pki_name_create(strlen(text) <= ub_common_name ? text : identity->name);
 }
 
 static bool push_extension(X509_EXTENSIONS *extensions, int nid, const char *value)

@@ -13,8 +13,9 @@ bool pki_append_bio(struct buf *out, BIO *bio);
 
 /* The hash that `key` signs with; NULL for EdDSA, which has its own. */
 const EVP_MD *pki_choose_digest(const EVP_PKEY *key);
-bool pki_add_common_name(X509_NAME *subject, const char *text);
-bool pki_set_subject(X509_NAME *subject, const struct identity *identity);
+/* A name of one common name, and the subject of `identity`'s certificates; or NULL. Freed with X509_NAME_free. */
+X509_NAME *pki_name_create(const char *common_name);
+X509_NAME *pki_subject_create(const struct identity *identity);
 /* The extensions that every certificate of `identity` has, or NULL. Freed with pki_extensions_free. */
 X509_EXTENSIONS *pki_extensions_create(const struct identity *identity);
 void pki_extensions_free(X509_EXTENSIONS *extensions);

@@ -7,6 +7,7 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 static bool is_present(const char *path)
@@ -68,7 +69,7 @@ static enum err check_authorities(const pki_certificates *authorities, const cha
 		X509 *authority = sk_X509_value(authorities, i);
 		if (!X509_check_ca(authority))
 			return complain(complaint, ERR_CONFIG, "%s: holds a certificate that is not an authority's; give the root, and any intermediates", file);
-		if (X509_cmp_current_time(X509_get0_notAfter(authority)) < 0)
+		if (ASN1_TIME_cmp_time_t(X509_get0_notAfter(authority), time(NULL)) <= 0)
 			return complain(complaint, ERR_CONFIG, "%s: holds an authority that has expired; take it out of the file", file);
 	}
 	return ERR_OK;

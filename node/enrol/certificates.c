@@ -130,15 +130,17 @@ static bool fill_provisional(X509 *certificate, const char *name, EVP_PKEY *key)
 {
 	char uri[IDENTITY_TEXT_SIZE + 8];
 	const char *digest = choose_digest(key);
-	X509_NAME *subject = X509_get_subject_name(certificate);
+	X509_NAME *subject = X509_NAME_new();
 	snprintf(uri, sizeof uri, "URI:craton:node:%s", name);
 	X509_EXTENSION *identity = X509V3_EXT_nconf_nid(NULL, NULL, NID_subject_alt_name, uri);
-	bool is_filled = identity && X509_set_version(certificate, X509_VERSION_3) && ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1) &&
+	bool is_filled = subject && identity && X509_set_version(certificate, X509_VERSION_3) && ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1) &&
 	                 X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_ASC, (const unsigned char *)INTRODUCTION_CODE_SUBJECT, -1, -1, 0) &&
-	                 X509_set_issuer_name(certificate, subject) && X509_gmtime_adj(X509_getm_notBefore(certificate), -DAY_S) &&
+	                 X509_set_subject_name(certificate, subject) && X509_set_issuer_name(certificate, subject) &&
+	                 X509_gmtime_adj(X509_getm_notBefore(certificate), -DAY_S) &&
 	                 X509_gmtime_adj(X509_getm_notAfter(certificate), PROVISIONAL_DAYS * DAY_S) && X509_set_pubkey(certificate, key) &&
 	                 X509_add_ext(certificate, identity, -1) && X509_sign(certificate, key, digest ? digest_algorithm(digest) : NULL) > 0;
 	X509_EXTENSION_free(identity);
+	X509_NAME_free(subject);
 	return is_filled;
 }
 

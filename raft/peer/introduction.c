@@ -105,10 +105,14 @@ static enum err shake_unverified(struct tls *tls, bool is_server, struct stream 
 
 static bool waits_with_code(const SSL *ssl)
 {
-	char name[sizeof INTRODUCTION_CODE_SUBJECT + 1];
 	const X509 *certificate = SSL_get0_peer_certificate(ssl);
-	return certificate && X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name, sizeof name) > 0 &&
-	       strcmp(name, INTRODUCTION_CODE_SUBJECT) == 0;
+	const X509_NAME *subject = certificate ? X509_get_subject_name(certificate) : NULL;
+	int index = subject ? X509_NAME_get_index_by_NID(subject, NID_commonName, -1) : -1;
+	if (index < 0)
+		return false;
+	const ASN1_STRING *name = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index));
+	size_t size = strlen(INTRODUCTION_CODE_SUBJECT);
+	return (size_t)ASN1_STRING_length(name) == size && memcmp(ASN1_STRING_get0_data(name), INTRODUCTION_CODE_SUBJECT, size) == 0;
 }
 
 static enum err begin_tls_with_code(struct tls *tls, const char *name, const char *whom, deadline_ms deadline, struct stream *stream, struct complaint *complaint)

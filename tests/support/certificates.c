@@ -53,7 +53,10 @@ static X509 *blank(struct test_authority *authority, const char *name, EVP_PKEY 
 	ASN1_INTEGER_set(X509_get_serialNumber(certificate), ++authority->serial);
 	X509_gmtime_adj(X509_getm_notBefore(certificate), from_s);
 	X509_gmtime_adj(X509_getm_notAfter(certificate), until_s);
-	X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0);
+	X509_NAME *subject = X509_NAME_new();
+	X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0);
+	X509_set_subject_name(certificate, subject);
+	X509_NAME_free(subject);
 	X509_set_pubkey(certificate, key);
 	return certificate;
 }

@@ -13,6 +13,7 @@
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 /* What tls_create is about. */
@@ -109,9 +110,9 @@ static void separate_own_certificate(struct loading *l)
 
 static enum err check_dates(struct loading *l)
 {
-	if (X509_cmp_current_time(X509_get0_notAfter(l->certificate)) < 0)
+	if (ASN1_TIME_cmp_time_t(X509_get0_notAfter(l->certificate), time(NULL)) <= 0)
 		return NOT_YET(l, "%s: the certificate has expired; issue a new one, if this machine's clock is right", l->certificate_file);
-	if (X509_cmp_current_time(X509_get0_notBefore(l->certificate)) > 0)
+	if (ASN1_TIME_cmp_time_t(X509_get0_notBefore(l->certificate), time(NULL)) > 0)
 		return NOT_YET(l, "%s: the certificate is not valid yet; is this machine's clock right?", l->certificate_file);
 	return ERR_OK;
 }

@@ -157,13 +157,15 @@ static bool is_request_for_node_a(const char *alternative_names)
 {
 	X509_REQ *request = X509_REQ_new();
 	X509_EXTENSIONS *extensions = sk_X509_EXTENSION_new_null();
+	X509_NAME *subject = X509_NAME_new();
 	unsigned char *der = NULL;
 	sk_X509_EXTENSION_push(extensions, X509V3_EXT_conf_nid(NULL, NULL, NID_subject_alt_name, alternative_names));
-	CU_ASSERT(X509_NAME_add_entry_by_txt(X509_REQ_get_subject_name(request), "CN", MBSTRING_ASC, (const unsigned char *)"craton:node:a", -1, -1, 0) &&
+	CU_ASSERT(X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)"craton:node:a", -1, -1, 0) && X509_REQ_set_subject_name(request, subject) &&
 	          X509_REQ_set_pubkey(request, old.key) && X509_REQ_add_extensions(request, extensions) && X509_REQ_sign(request, old.key, EVP_sha256()));
 	size_t size = (size_t)i2d_X509_REQ(request, &der);
 	bool is_for = pki_csr_is_for(der, size, &node_a);
 	OPENSSL_free(der);
+	X509_NAME_free(subject);
 	sk_X509_EXTENSION_pop_free(extensions, X509_EXTENSION_free);
 	X509_REQ_free(request);
 	return is_for;

@@ -26,7 +26,10 @@ static struct holder issue_certificate(EVP_PKEY *key, const char *name, const st
 	X509_set_version(certificate, X509_VERSION_3);
 	X509_gmtime_adj(X509_getm_notBefore(certificate), -HOUR_S);
 	X509_gmtime_adj(X509_getm_notAfter(certificate), HOUR_S);
-	X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0);
+	X509_NAME *subject = X509_NAME_new();
+	X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0);
+	X509_set_subject_name(certificate, subject);
+	X509_NAME_free(subject);
 	X509_set_issuer_name(certificate, X509_get_subject_name(issuer ? issuer->certificate : certificate));
 	X509_set_pubkey(certificate, key);
 	X509_add_ext(certificate, added, -1);
