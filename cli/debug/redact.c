@@ -23,14 +23,15 @@ enum redact_form {
 	FORM_COUNT,
 };
 
+/* The node's table of settings is not linked into this program. tests/unit/cli/redact.c compares these keys with both tables. */
 static const struct {
 	const char *keys; /* with a blank before and after each */
 	const char *pattern;
 } forms[FORM_COUNT] = {
 	[FORM_NUMBER] = { " id connect command least most retries interval wait replay election heartbeat contact message_age snapshot_entries "
 	                  "trailing_entries sessions keys answer_limit generate_limit restart_after wrap_mechanism unix_mode connections hello frame "
-	                  "catch_up stop rsa_bits dsa_bits dh_bits frame_memory ", "^(-?[0-9]{1,7} ?(ms|s|m|h)?|0x[0-9a-fA-F]{1,8}|auto)$" },
-	[FORM_CHOICE] = { " mode syslog learn level parameter ", "^(yes|no|true|false|auto|off|enhanced|basic|error|warn|info|debug|none|bytes)$" },
+	                  "catch_up stop pin_check rsa_bits dsa_bits dh_bits frame_memory ", "^(-?[0-9]{1,7} ?(ms|s|m|h)?|0x[0-9a-fA-F]{1,8}|auto)$" },
+	[FORM_CHOICE] = { " mode syslog learn level parameter policy ", "^(yes|no|true|false|auto|off|enhanced|basic|error|warn|info|debug|none|bytes|own|host)$" },
 	[FORM_NAMES] = { " name label users node_generated entry_point ", "^[A-Za-z_][A-Za-z0-9._-]{0,30}([, ]+[A-Za-z0-9._-]{1,31})*$" },
 	[FORM_ADDRESS] = { " address listen tls advertise ", "^(unix:/[^ ]*|([][A-Za-z0-9._:%-]*:)?[0-9]{1,5}|off)$" },
 	[FORM_URI] = { " uri ", "^pkcs11:((token|serial|model|manufacturer|slot-id)=[^;?&=]*;?)*$" },
@@ -108,6 +109,11 @@ void redactor_add_file(struct redactor *redactor, const char *folder, const char
 }
 
 /* ---- rule 1 */
+
+const char *redact_list_keys(size_t form)
+{
+	return form <= FORM_FREE_TEXT ? forms[form].keys : NULL;
+}
 
 static bool has_form(const struct redactor *redactor, enum redact_form form, const char *text)
 {

@@ -22,6 +22,8 @@ void redactor_add_file(struct redactor *redactor, const char *folder, const char
 
 /* Rule 1. Line numbers stay. Relative paths begin in `folder`. Also notes the contents of the PIN and secret files that the text names. */
 void redact_settings(struct redactor *redactor, const char *folder, const char *text, size_t size, FILE *out);
+/* For tests: the keys that rule 1 knows for each form of value from 0 on, with a blank before and after each. NULL after the last form. */
+const char *redact_list_keys(size_t form);
 /* Rule 1 for one path: returns it, or notes it and returns REDACTED. */
 const char *redact_path(struct redactor *redactor, const char *path);
 /* Rule 2. Numbers and booleans in JSON stay. */

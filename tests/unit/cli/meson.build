@@ -18,6 +18,8 @@ test('cli: changeover', executable('test-cli-changeover', 'changeover.c', includ
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 test('cli: key_import', executable('test-cli-key_import', 'key_import.c', include_directories: top, dependencies: [cli_dep, cunit]),
   workdir: meson.project_source_root(), suite: ['unit', 'cli'], timeout: 300)
+test('cli: redact', executable('test-cli-redact', 'redact.c', include_directories: top, dependencies: [cli_dep, node_state_dep, cunit]),
+  suite: ['unit', 'cli'], timeout: 300)
 test('cli: manual', executable('test-cli-manual', 'manual.c', include_directories: top, dependencies: [cli_dep, manual_support_dep, cunit]),
   workdir: meson.project_source_root(), suite: ['unit', 'cli'], timeout: 300)
 foreach page : ['craton.1', 'craton.conf.5', 'cratond.8', 'cratond.conf.5']
