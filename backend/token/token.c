@@ -197,10 +197,12 @@ bool token_is_left(struct token *token, deadline_ms deadline)
 	return is_left;
 }
 
+#define INFO_READER_WAIT_MS 1000 /* a token that takes longer is slow or hangs, which must not stop the login */
+
 CK_RV token_recognize(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
-	bool may_read = !token->has_outside_login;
+	bool may_read = token->outside_logins == 0;
 	token->info_readers += may_read;
 	pthread_mutex_unlock(&token->lock);
 	if (!may_read)
@@ -214,21 +216,20 @@ CK_RV token_recognize(struct token *token)
 	return rv;
 }
 
-bool token_begin_outside_login(struct token *token, deadline_ms deadline)
+void token_begin_outside_login(struct token *token)
 {
+	deadline_ms deadline = deadline_in(INFO_READER_WAIT_MS);
 	pthread_mutex_lock(&token->lock);
-	token->has_outside_login = true;
+	token->outside_logins++;
 	while (token->info_readers && wait_until(&token->left, &token->lock, deadline))
 		continue;
-	bool has_begun = token->has_outside_login = token->info_readers == 0;
 	pthread_mutex_unlock(&token->lock);
-	return has_begun;
 }
 
 void token_end_outside_login(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
-	token->has_outside_login = false;
+	token->outside_logins--;
 	pthread_mutex_unlock(&token->lock);
 }
 

@@ -136,8 +136,8 @@ bool token_is_left(struct token *token, deadline_ms deadline);
 /* CKR_TOKEN_NOT_RECOGNIZED if another token is in the slot. Does not ask the token during an outside login. */
 CK_RV token_recognize(struct token *token);
 /* Announces that another process logs in to the token. SoftHSM rewrites the token's file at each login, and a C_GetTokenInfo at that moment leaves
- * the caller's process with a blank serial number. False if a token_recognize has not returned by the deadline. One thread at a time. */
-bool token_begin_outside_login(struct token *token, deadline_ms deadline);
+ * the caller's process with a blank serial number. Waits up to a second for a token_recognize that has begun. Logins may overlap. */
+void token_begin_outside_login(struct token *token);
 void token_end_outside_login(struct token *token);
 /* Starts afresh a token that is shut: every session and every loaded key of before is gone. The PIN is tried
  * once, and never again once it was refused. `anew`: the module, too, is initialised anew, and finds the token again wherever it is by now;

@@ -70,7 +70,7 @@ struct token {
 	size_t short_waiters;   /* with TOKEN_HOLD_NONE */
 	bool has_unlike_waiters; /* waiters have differed in client or hold since the queue was last empty */
 	unsigned info_readers;     /* threads in token_recognize; `left` is signalled when the last has returned */
-	bool has_outside_login;    /* token_begin_outside_login */
+	unsigned outside_logins;   /* between token_begin_outside_login and token_end_outside_login */
 	uint64_t last_client;   /* that got a session */
 	uint64_t last_ticket;
 	uint64_t busy_us;     /* of all stays that have ended */

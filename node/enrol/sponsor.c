@@ -166,7 +166,9 @@ static enum err run_worker(struct wrap_job *job, deadline_ms deadline, struct co
 
 static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms deadline, struct complaint *complaint)
 {
+	token_begin_outside_login(node->token);
 	enum err err = run_worker(job, deadline, complaint);
+	token_end_outside_login(node->token);
 	if (err != ERR_BUSY || health_lend(node->health, deadline) != ERR_OK)
 		return err;
 	err = run_worker(job, deadline, complaint);

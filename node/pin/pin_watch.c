@@ -12,7 +12,6 @@
 #define REST_MS 10000 /* at least, on average, between two checks for `craton status` */
 #define REST_FACTOR 20 /* a slow token rests for this multiple of the time of its check */
 #define BURST 6       /* checks in a row, after as many rests */
-#define HEALTH_CHECK_WAIT_MS 1000 /* for a health check that is reading the token's serial number */
 
 struct pin_watch {
 	struct node *node;
@@ -159,8 +158,7 @@ static enum pin_verdict check_pin(struct pin_watch *watch, const struct secret *
 {
 	const struct pin_check check = { watch->node->config, watch->node->cluster_secret, pin, .has_logged_in = has_logged_in };
 	struct complaint why = { "" };
-	if (!token_begin_outside_login(watch->node->token, deadline_in(HEALTH_CHECK_WAIT_MS)))
-		return PIN_UNCHECKED;
+	token_begin_outside_login(watch->node->token);
 	enum pin_verdict verdict = pin_check_run_in_node(&check, is_running, watch, &why);
 	token_end_outside_login(watch->node->token);
 	if (verdict == PIN_UNCHECKED)

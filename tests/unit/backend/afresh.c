@@ -152,8 +152,11 @@ static void health_check_reads_no_token_info_during_outside_login(void)
 	struct token *token = house.tokens[0];
 	CK_FUNCTION_LIST *p11 = token_functions(token);
 	CK_C_GetTokenInfo get_token_info = p11->C_GetTokenInfo;
-	CU_ASSERT_FATAL(token_begin_outside_login(token, deadline_in(PATIENCE_MS)));
+	token_begin_outside_login(token);
+	token_begin_outside_login(token);
 	p11->C_GetTokenInfo = get_blank_token_info;
+	CHECK_EQUAL(domain_probe(house.domains[0]), CKR_OK);
+	token_end_outside_login(token);
 	CHECK_EQUAL(domain_probe(house.domains[0]), CKR_OK);
 	token_end_outside_login(token);
 	CHECK_EQUAL(domain_probe(house.domains[0]), CKR_TOKEN_NOT_RECOGNIZED);
