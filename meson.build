@@ -28,7 +28,14 @@ protobuf_c = dependency('libprotobuf-c', version: '>= 1.4')
 sqlite = dependency('sqlite3', version: '>= 3.40')
 zstd = dependency('libzstd')
 jansson = dependency('jansson', version: '>= 2.14')
-libraft = dependency('raft', version: '>= 0.22', static: get_option('static_raft'))
+# The only version with which the simulator has passed; scripts/install-dependencies reads this line. 0.22.0 frees a batch of entries twice.
+raft_version = '0.22.1'
+libraft = dependency('raft', version: '== ' + raft_version, static: get_option('static_raft'), required: false)
+if not libraft.found()
+  error('libraft @0@ is needed, and no other version. On Debian 12 and 13, scripts/install-dependencies installs it. '.format(raft_version) +
+    'Elsewhere, as on Ubuntu 24.04, install that version from its sources and add the folder of its raft.pc to PKG_CONFIG_PATH, ' +
+    'or use the tar archive (docs/platforms.md).')
+endif
 systemd = dependency('libsystemd')
 microhttpd = dependency('libmicrohttpd', version: '>= 0.9.75')
 threads = dependency('threads')

@@ -2,9 +2,11 @@
 #
 #	consensus* → driver, peer, log → snapshot → types
 
+raft_parts = raft_version.split('.')
 # What the parts exchange, as structs and as bytes.
 raft_types_lib = static_library('raft-types',
   'types/configuration.c', 'types/engine.c', 'types/entry.c', 'types/message.c',
+  c_args: '-DLIBRAFT_VERSION_NUMBER=@0@'.format(raft_parts[0].to_int() * 10000 + raft_parts[1].to_int() * 100 + raft_parts[2].to_int()),
   include_directories: top, dependencies: [wire_dep, libraft])
 raft_types_dep = declare_dependency(link_with: raft_types_lib, include_directories: top, dependencies: [wire_dep, libraft])
 # Files that stand for the beginning of a log.

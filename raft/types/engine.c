@@ -2,6 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* meson does not look at the version again when libraft is replaced under a configured build folder. */
+_Static_assert(RAFT_VERSION_NUMBER == LIBRAFT_VERSION_NUMBER, "this raft.h is not of the raft_version in meson.build; install that version of libraft");
+
 #define CANARY_SIZE 1024
 #define CANARY 0xa5
 
@@ -93,6 +96,7 @@ enum err engine_check(struct complaint *complaint)
 	free(probe);
 	return ok ? ERR_OK
 	          : complain(complaint, ERR_CONFIG,
-	                     "the installed libraft.so.0 is not 0.22.1, the version this program was tested with: install libraft0 0.22.1 (Debian 13 "
-	                     "or bookworm-backports), or build and run the simulator with yours");
+	                     "the installed libraft.so.0 is not %d.%d.%d, the version this program was tested with: install that version of libraft0 "
+	                     "(Debian 13 or bookworm-backports), or build with -Dstatic_raft=true",
+	                     RAFT_VERSION_MAJOR, RAFT_VERSION_MINOR, RAFT_VERSION_RELEASE);
 }

@@ -7,8 +7,6 @@
 
 /* The build with the old API, which is what Debian ships. With RAFT__LEGACY_no the structs differ from the library's. */
 _Static_assert(sizeof(struct raft) == 992, "this libraft's struct raft is not the one the driver knows");
-_Static_assert(RAFT_VERSION_NUMBER == 2201,
-               "the simulator has not run on this libraft; build against 0.22.1 (libraft-dev of Debian 13 or bookworm-backports)");
 
 /* A throw-away sole voter is asked to take an entry: who owns what afterwards, and whether its fields are where our
  * header has them, tells the library from others with the same soname. ERR_CONFIG with what to do. */
