@@ -1,4 +1,4 @@
-# docs/databases.md describes these tests.
+# The databases of docs/databases.md on three nodes with SoftHSM. These tests kill processes; they do not cut a disk's power.
 tde_load_program = executable('tde-load', 'tde_load.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, threads, cc.find_library('dl')])
 test('databases', find_program('../clients/with-slot'), args: ['3', '--each', files('secret', 'tde')], suite: ['databases', 'integration'],
