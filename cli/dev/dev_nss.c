@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #define MODULE_NAME "libsoftokn3.so"
-#define INSTALL_ADVICE "install libnss3-tools (Debian) or nss-tools (Fedora)"
+#define INSTALL_ADVICE "install libnss3-tools (Debian) or nss-tools (RHEL, Fedora)"
 
 /* The dynamic linker knows where the distribution keeps it. NULL if it is missing. */
 static char *find_module(void)

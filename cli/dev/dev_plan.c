@@ -1,6 +1,7 @@
 /* What a new dev cluster will be: how many nodes, which ports, which module. */
 #include "base/id.h"
 #include "cli/dev/dev.h"
+#include "cli/installation.h"
 #include <arpa/inet.h>
 #include <errno.h>
 #include <limits.h>
@@ -13,38 +14,18 @@
 
 #define NODES_PRESET 3
 #define PORT_FIRST 10240
-
-#ifndef CRATON_SBINDIR
-#define CRATON_SBINDIR "/usr/local/sbin"
-#endif
-#ifndef CRATON_LIBDIR
-#define CRATON_LIBDIR "/usr/local/lib"
-#endif
-#ifndef CRATON_SOFTHSM
-#define CRATON_SOFTHSM "libsofthsm2.so"
-#endif
-
-/* Beside us as after a build, otherwise in the folder it was installed to. */
-static bool find_beside(const char *folder, const char *installed, const char *name, char path[DEV_PATH_MAX])
-{
-	if (snprintf(path, DEV_PATH_MAX, "%s/%s", folder, name) < DEV_PATH_MAX && access(path, R_OK) == 0)
-		return true;
-	return snprintf(path, DEV_PATH_MAX, "%s/%s", installed, name) < DEV_PATH_MAX && access(path, R_OK) == 0;
-}
+#define RHEL_SOFTHSM "/usr/lib64/pkcs11/libsofthsm2.so"
 
 enum err dev_find_programs(struct dev_programs *programs, struct complaint *complaint)
 {
-	char folder[DEV_PATH_MAX];
-	ssize_t size = readlink("/proc/self/exe", folder, sizeof folder - 1);
+	ssize_t size = readlink("/proc/self/exe", programs->craton, DEV_PATH_MAX - 1);
 	if (size < 0)
 		return complain(complaint, ERR_IO, "/proc/self/exe: %s", strerror(errno));
-	folder[size] = '\0';
-	memcpy(programs->craton, folder, (size_t)size + 1);
-	*strrchr(folder, '/') = '\0';
-	if (!find_beside(folder, CRATON_SBINDIR, "cratond", programs->cratond))
-		return complain(complaint, ERR_CONFIG, "cratond is neither in %s nor in %s", folder, CRATON_SBINDIR);
-	if (!find_beside(folder, CRATON_LIBDIR, "libcraton-pkcs11.so", programs->module))
-		return complain(complaint, ERR_CONFIG, "libcraton-pkcs11.so is neither in %s nor in %s", folder, CRATON_LIBDIR);
+	programs->craton[size] = '\0';
+	if (!installation_find_cratond(programs->cratond, DEV_PATH_MAX))
+		return complain(complaint, ERR_CONFIG, "cratond is neither beside %s nor at %s; install it", programs->craton, programs->cratond);
+	if (!installation_find_library(programs->module, DEV_PATH_MAX))
+		return complain(complaint, ERR_CONFIG, "libcraton-pkcs11.so is neither beside %s nor at %s; install it", programs->craton, programs->module);
 	return ERR_OK;
 }
 
@@ -111,11 +92,12 @@ static bool is_taken(const struct dev *dev, uint16_t port)
 
 static enum err plan_module(const char *text, struct dev *dev, struct complaint *complaint)
 {
-	const char *module = text ? text : CRATON_SOFTHSM;
+	const char *softhsm = access(CRATON_SOFTHSM, F_OK) != 0 && access(RHEL_SOFTHSM, F_OK) == 0 ? RHEL_SOFTHSM : CRATON_SOFTHSM;
+	const char *module = text ? text : softhsm;
 	dev->module = realpath(module, NULL);
 	if (!dev->module)
 		return complain(complaint, ERR_CONFIG, "%s: %s; %s", module, strerror(errno),
-		                text ? "--module needs the path of a PKCS#11 module" : "install softhsm2, or use --module FILE");
+		                text ? "--module needs the path of a PKCS#11 module" : "install softhsm2 (on RHEL: softhsm), or use --module FILE");
 	return ERR_OK;
 }
 

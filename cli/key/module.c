@@ -1,4 +1,5 @@
 #include "cli/key/module.h"
+#include "cli/installation.h"
 #include <dlfcn.h>
 #include <limits.h>
 #include <stdarg.h>
@@ -86,13 +87,7 @@ static const char *find_library(const char *given, char path[PATH_MAX])
 	const char *variable = getenv("CRATON_MODULE");
 	if (given || (variable && *variable))
 		return given ? given : variable;
-	ssize_t size = readlink("/proc/self/exe", path, PATH_MAX - sizeof LIBRARY_NAME);
-	char *slash = size > 0 ? memrchr(path, '/', (size_t)size) : NULL;
-	if (slash)
-		memcpy(slash + 1, LIBRARY_NAME, sizeof LIBRARY_NAME);
-	if (slash && access(path, R_OK) == 0)
-		return path;
-	return access(CRATON_LIBDIR "/" LIBRARY_NAME, F_OK) == 0 ? CRATON_LIBDIR "/" LIBRARY_NAME : "/usr/lib/craton/" LIBRARY_NAME; /* the package's */
+	return installation_find_library(path, PATH_MAX) ? path : "/usr/lib/craton/" LIBRARY_NAME; /* the package's */
 }
 
 enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, struct complaint *complaint)

@@ -17,6 +17,7 @@ static const char *const usual_paths[] = {
 	"/opt/utimaco/lib/libcs_pkcs11_R*.so",
 	"/usr/local/primus/lib/libprimusP11.so",
 	"/usr/lib/*/pkcs11/yubihsm_pkcs11.so",
+	"/usr/lib64/pkcs11/yubihsm_pkcs11.so",
 	"/usr/lib/*/pkcs11/libtpm2_pkcs11.so",
 	"/usr/lib/*/pkcs11/libopencryptoki.so",
 	"/usr/lib*/opencryptoki/libopencryptoki.so",
@@ -49,9 +50,11 @@ static void add_module(struct module_list *list, const char *path)
 	list->paths[list->count++] = path_format("%s", path);
 }
 
+/* The programs of the RPMs are built on Debian, whose folder RHEL does not have. */
 static struct path complete_path(const char *name)
 {
-	return *name == '/' ? path_format("%s", name) : path_format(P11_MODULE_PATH "/%s", name);
+	const char *folder = path_exists(path_format(P11_MODULE_PATH)) ? P11_MODULE_PATH : "/usr/lib64/pkcs11";
+	return *name == '/' ? path_format("%s", name) : path_format("%s/%s", folder, name);
 }
 
 /* pkcs11.conf(5). p11-kit's own functions would load every module. */

@@ -31,7 +31,8 @@ enum err setup_choose_softhsm(struct setup *setup)
 	setup->module = module_list_resolve(module ? module : "libsofthsm2.so");
 	setup_format_uri(label.text, setup->uri);
 	if (!path_exists(setup->module) || !setup_uses_softhsm(setup))
-		return complain(&setup->complaint, ERR_CONFIG, "--softhsm needs libsofthsm2.so; install the package softhsm2, or name that file with --module");
+		return complain(&setup->complaint, ERR_CONFIG, "--softhsm needs libsofthsm2.so; install the package softhsm2 (on RHEL: softhsm), or name that "
+		                "file with --module");
 	if (strncmp(label.text, "pkcs11:", 7) == 0 || setup_find_variable(setup, VARIABLE))
 		return complain(&setup->complaint, ERR_CONFIG, "--softhsm creates its own token, and takes neither a URI nor " VARIABLE "; for an existing token "
 		                "use --module libsofthsm2.so instead");
