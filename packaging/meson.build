@@ -1,5 +1,6 @@
 # The pause between restarts grows to half a minute. systemd can do that itself from version 254 on; before, the number of restarts is asked for.
-growing_pause = systemd.version().version_compare('>=254') ? 'RestartSteps=6\nRestartMaxDelaySec=30' : \
+systemd_version = get_option('systemd_version') != '' ? get_option('systemd_version') : systemd.version()
+growing_pause = systemd_version.version_compare('>=254') ? 'RestartSteps=6\nRestartMaxDelaySec=30' : \
   'ExecStartPre=-/bin/sh -c \'n=$$(systemctl show -P NRestarts %n) && sleep $$((n > 4 ? 30 : (1 << n) - 1))\''
 paths = configuration_data({
   'bindir': get_option('prefix') / get_option('bindir'),
@@ -50,6 +51,8 @@ foreach shell, file : {
   meson.add_install_script('install-completion', craton.full_path(), shell, get_option('prefix') / get_option('datadir') / file)
 endforeach
 meson.add_install_script('install-completion', cratond.full_path(), 'bash', get_option('prefix') / get_option('datadir') / 'bash-completion/completions/cratond')
+
+subdir('bundle')
 
 has_portable = host_machine.cpu_family() in ['x86_64', 'aarch64'] and get_option('b_sanitize') == 'none'
 if has_portable

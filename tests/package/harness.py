@@ -39,8 +39,12 @@ def make_cached(name, inputs, make, key=None):
     return folder
 
 
-def build_packages():
-    return make_cached("packages", PACKAGED, lambda folder: read_output(SOURCES / "scripts/package", "--output", folder, "--prebuilt", BUILD))
+def build_packages(name="packages", formats="deb"):
+    return make_cached(name, PACKAGED, lambda folder: read_output(SOURCES / "scripts/package", "--output", folder, "--prebuilt", BUILD, "--only", formats))
+
+
+def build_bundles():
+    return build_packages("bundles", "rpm,tar")
 
 
 def find_packages(folder):
@@ -75,8 +79,8 @@ def run_test(test, reader):
     return 1 if reader.differences else 0
 
 
-def run_on_hosts(page, test, release=None, source=None):
-    """The exit status for test(reader). The mirror has what install.md and this page install.
+def run_on_hosts(page, test, release=None, source=None, more=()):
+    """The exit status for test(reader). The mirror has what install.md and this page install, and `more`.
 
     With a release, the hosts are a bootstrapped Debian of that name, and the packages are those in the folder `source`."""
     def run_isolated(why_not):
@@ -91,7 +95,7 @@ def run_on_hosts(page, test, release=None, source=None):
         return 77
     os.umask(0o022)
     packages = [path for path in find_packages(source or build_packages()) if page == "databases.md" or not path.name.startswith("mariadb-")]
-    wanted = [[name] for name in sorted(find_debian_packages("install.md") | find_debian_packages(page))] + read_dependencies(packages)
+    wanted = [[name] for name in sorted(find_debian_packages("install.md") | find_debian_packages(page) | set(more))] + read_dependencies(packages)
     with tempfile.TemporaryDirectory(prefix="craton-image-") as folder:
         image = Path(folder, "image") if release else make_image(page, wanted)
         if release:

@@ -90,7 +90,8 @@ class Reader:
     def prepare_host(self, host, step):
         """For a new host of a node the pages refer to the first command of install.md."""
         machine = self.hosts[host]
-        if host.startswith("hsm-") and "apt-get" not in step.command and not machine.get_path("/usr/sbin/cratond").exists():
+        has_daemon = any(machine.get_path(prefix + "/sbin/cratond").exists() for prefix in ("/usr", "/usr/local"))
+        if host.startswith("hsm-") and "apt-get" not in step.command and not has_daemon:
             machine.run(next(iter(read_sections("install.md").values()))[0].command)
             if host in self.tokens:
                 subprocess.run(["cp", "-aT", self.tokens.pop(host), machine.get_path("/var/lib/craton-tokens")], check=True)

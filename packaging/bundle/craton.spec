@@ -1,0 +1,92 @@
+# The RPMs, split like debian/control. They are made on Debian, from files that packaging/bundle/pack has prepared.
+# The MariaDB plugin is left out: it must be compiled with the headers of the server that loads it.
+%global __os_install_post %{nil}
+# The module and the private libraries are not for other packages, and the host need not have the latter.
+%global __provides_exclude_from ^/usr/(lib64/pkcs11|lib/cratond)/
+%global __requires_exclude ^lib(ffi|p11-kit)[.]so
+%global _build_id_links none
+%global debug_package %{nil}
+# RHEL in FIPS mode refuses MD5 digests.
+%global _binary_filedigest_algorithm 8
+%global _binary_payload w6.gzdio
+%global _buildhost localhost
+
+Name: cratond
+Version: %{craton_version}
+Release: 1
+Summary: High-availability PKCS#11 provider - node
+License: Apache-2.0 AND BSD-2-Clause AND BSD-3-Clause AND MIT AND LGPL-2.1-or-later AND LGPL-3.0-only WITH LGPL-3.0-linking-exception
+Requires: libcraton-pkcs11 = %{version}-%{release}
+Requires: openssl
+Requires: systemd
+Requires(post): systemd
+Requires(preun): systemd
+Suggests: nss-tools
+Suggests: softhsm
+
+%description
+Craton HA makes several PKCS#11 tokens look like one slot. When a node, its
+token or its network fails, calls go to another node.
+
+This package has the daemon of a node, its systemd units and the manual.
+It starts no node by itself.
+
+%package -n libcraton-pkcs11
+Summary: High-availability PKCS#11 provider - module and admin command
+License: Apache-2.0 AND BSD-2-Clause AND BSD-3-Clause AND MIT
+Suggests: opensc
+Suggests: p11-kit
+
+%description -n libcraton-pkcs11
+Craton HA makes several PKCS#11 tokens look like one slot. When a node, its
+token or its network fails, calls go to another node.
+
+This package has the module that applications load, and registers it with
+p11-kit. It also has the command craton, which checks an application's host
+and administers a cluster.
+
+%install
+cp -a '%{craton_root}/.' '%{buildroot}'
+cd '%{buildroot}'
+gzip -9n usr/share/man/man?/*
+mkdir -p etc/craton usr/share/doc/libcraton-pkcs11/examples
+cp -a usr/share/doc/craton/docs usr/share/doc/libcraton-pkcs11
+cp -a usr/share/doc/craton/examples/craton.conf usr/share/doc/craton/examples/databases usr/share/doc/libcraton-pkcs11/examples
+
+%post
+%include %{_sourcedir}/packaging/set-up-system
+
+%preun
+# The argument is 0 for a removal, and 1 for an upgrade.
+[ "$1" = 0 ] || exit 0
+%include %{_sourcedir}/packaging/tear-down-system
+
+%postun
+[ "$1" != 0 ] || [ ! -d /run/systemd/system ] || systemctl daemon-reload || true
+
+%files
+%config(noreplace) /etc/default/craton-backup
+/usr/lib/cratond
+/usr/lib/systemd/system/*
+/usr/lib/sysusers.d/craton.conf
+/usr/lib/tmpfiles.d/craton.conf
+/usr/sbin/cratond
+/usr/share/bash-completion/completions/cratond
+/usr/share/craton
+%doc /usr/share/doc/craton
+%doc /usr/share/man/man5/cratond.conf.5.gz
+%doc /usr/share/man/man8/cratond.8.gz
+
+%files -n libcraton-pkcs11
+%dir /etc/craton
+/usr/bin/craton
+/usr/lib/craton
+/usr/lib64/pkcs11/libcraton-pkcs11.so
+/usr/share/bash-completion/completions/craton
+/usr/share/fish/vendor_completions.d/craton.fish
+/usr/share/p11-kit/modules/craton.module
+/usr/share/zsh/site-functions/_craton
+%doc /usr/share/doc/libcraton-pkcs11
+%doc /usr/share/man/man1/craton.1.gz
+%doc /usr/share/man/man5/craton.conf.5.gz
+%license /usr/share/licenses/craton
