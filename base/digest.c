@@ -34,6 +34,7 @@ struct library {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static _Atomic(struct library *) library;
 static struct library *parents; /* and those that were replaced */
+static atomic_bool has_hmac_without_restart; /* in any library so far: its contexts may still be in use */
 
 static void must(bool done)
 {
@@ -58,11 +59,40 @@ static void library_destroy(struct library *lib)
 	free(lib);
 }
 
+static EVP_MAC_CTX *start_hmac(EVP_MAC *hmac, const void *key, size_t key_size)
+{
+	char digest[] = "SHA256";
+	OSSL_PARAM params[] = {
+		OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
+		OSSL_PARAM_construct_end(),
+	};
+	EVP_MAC_CTX *mac = EVP_MAC_CTX_new(hmac);
+	/* A NULL key would mean "the key of before"; an empty one is a key. */
+	if (mac && EVP_MAC_init(mac, key_size ? key : "", key_size, params))
+		return mac;
+	EVP_MAC_CTX_free(mac);
+	return NULL;
+}
+
+/* Before OpenSSL 3.0.3, as in Ubuntu 22.04, EVP_MAC_init without a key reports success and does nothing. The provider's version decides, so it is tried. */
+static bool can_restart_hmac(EVP_MAC *hmac)
+{
+	uint8_t key[SHA256_SIZE] = { 0 }, first[SHA256_SIZE], second[SHA256_SIZE];
+	size_t size = 0;
+	EVP_MAC_CTX *mac = start_hmac(hmac, key, sizeof key);
+	bool is_same = mac && EVP_MAC_final(mac, first, &size, sizeof first) && EVP_MAC_init(mac, NULL, 0, NULL) &&
+	               EVP_MAC_final(mac, second, &size, sizeof second) && memcmp(first, second, sizeof first) == 0;
+	EVP_MAC_CTX_free(mac);
+	return is_same;
+}
+
 static bool fetch_essentials(struct library *lib)
 {
 	ERR_set_mark();
 	lib->sha256 = EVP_MD_fetch(lib->context, "SHA256", NULL);
 	lib->hmac = EVP_MAC_fetch(lib->context, "HMAC", NULL);
+	if (lib->hmac && !can_restart_hmac(lib->hmac))
+		has_hmac_without_restart = true;
 	ERR_pop_to_mark();
 	return lib->sha256 && lib->hmac;
 }
@@ -265,14 +295,8 @@ static EVP_MAC_CTX *context_of(const struct hmac *hmac)
 
 struct hmac *hmac_create(const void *key, size_t key_size)
 {
-	char digest[] = "SHA256";
-	OSSL_PARAM params[] = {
-		OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
-		OSSL_PARAM_construct_end(),
-	};
-	EVP_MAC_CTX *mac = EVP_MAC_CTX_new(library_get()->hmac);
-	/* A NULL key would mean "the key of before"; an empty one is a key. */
-	must(mac && EVP_MAC_init(mac, key_size ? key : "", key_size, params));
+	EVP_MAC_CTX *mac = start_hmac(library_get()->hmac, key, key_size);
+	must(mac);
 	return (struct hmac *)mac;
 }
 
@@ -298,9 +322,11 @@ static void finish(EVP_MAC_CTX *mac, const struct bytes *parts, size_t count, ui
 
 void hmac_make(struct hmac *hmac, const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE])
 {
-	EVP_MAC_CTX *mac = context_of(hmac);
+	struct hmac *copy = has_hmac_without_restart ? hmac_copy(hmac) : NULL;
+	EVP_MAC_CTX *mac = context_of(copy ? copy : hmac);
 	must(EVP_MAC_init(mac, NULL, 0, NULL));
 	finish(mac, parts, count, out);
+	hmac_destroy(copy);
 }
 
 void hmac_sha256(const void *key, size_t key_size, const struct bytes *parts, size_t count,
