@@ -57,11 +57,13 @@ void spawn_last_line(const char *path, char line[SPAWN_LAST_LINE_SIZE])
 {
 	FILE *file = fopen(path, "re");
 	line[0] = '\0';
-	for (char next[SPAWN_LAST_LINE_SIZE]; file && fgets(next, sizeof next, file);) {
+	char *next = NULL;
+	for (size_t capacity = 0; file && getline(&next, &capacity, file) > 0;) {
 		next[strcspn(next, "\n")] = '\0';
 		if (next[0])
-			strcpy(line, next);
+			snprintf(line, SPAWN_LAST_LINE_SIZE, "%s", next);
 	}
+	free(next);
 	if (file)
 		fclose(file);
 }
