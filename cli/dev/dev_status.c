@@ -1,8 +1,25 @@
 /* craton dev status. */
 #include "cli/dev/dev_run.h"
 #include "cli/status.h"
+#include <string.h>
 
 _Static_assert(STATUS_COLUMNS + 3 <= TABLE_COLUMNS_MAX, "the table is too narrow");
+
+/* The operator may have deleted a node's section from admin.conf, for example after its removal. */
+static const struct view_member *find_member(const struct cluster_view *view, const struct dev_node *node)
+{
+	static const struct view_member unlisted = { .answer.complaint = "admin.conf has no [member] section for this node" };
+	for (size_t i = 0; i < view->count; i++)
+		if (view->members[i].answer.is_listed && strcmp(view_get_node(&view->members[i]), node->name) == 0)
+			return &view->members[i];
+	return &unlisted;
+}
+
+static bool is_serving(const struct cluster_status *status, const struct dev_node *node)
+{
+	const struct view_member *member = find_member(&status->view, node);
+	return member->answer.is_listed && member_is_serving(&status->replies[member - status->view.members]);
+}
 
 static void print_table(const struct dev *dev, const struct process_status *processes, const struct cluster_view *view)
 {
@@ -15,7 +32,7 @@ static void print_table(const struct dev *dev, const struct process_status *proc
 		else
 			table_add(&table, "-");
 		table_add(&table, "%s", process_state_names[processes[i].state]);
-		cluster_status_add_cells(&table, view, &view->members[i]);
+		cluster_status_add_cells(&table, view, find_member(view, &dev->nodes[i]));
 	}
 	table_print(&table, stdout);
 	status_print_lines(stdout, view, true);
@@ -33,7 +50,7 @@ static void print_json(const struct dev *dev, const struct process_status *proce
 		json_put_text(object, "process", process_state_names[processes[i].state]);
 		json_put_unsigned(object, "restarts", processes[i].restarts);
 		json_put_text(object, "ending", processes[i].ending);
-		status_add_member_json(object, view, &view->members[i]);
+		status_add_member_json(object, view, find_member(view, &dev->nodes[i]));
 	}
 	json_print(document);
 }
@@ -66,10 +83,8 @@ int dev_status_run(const struct options *options)
 	if (control_status(&dev, processes, &complaint) != ERR_OK)
 		status_of_stopped(&dev, processes);
 	err = cluster_status_fetch(&admin, &status, &complaint);
-	if (err == ERR_OK && status.count < dev.node_count)
-		err = complain(&complaint, ERR_CONFIG, "%s lacks a [member] section; it needs one for each node", admin.config.file);
 	for (size_t i = 0; err == ERR_OK && i < dev.node_count; i++)
-		if (!member_is_serving(&status.replies[i]) && !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
+		if (!is_serving(&status, &dev.nodes[i]) && !dev_has_left(&dev, &dev.nodes[i], &processes[i]))
 			exit_status = COMMAND_FAILED;
 	if (err == ERR_OK)
 		(options->json ? print_json : print_table)(&dev, processes, &status.view);
