@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <openssl/crypto.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -11,6 +12,8 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define FIRST_READ_SIZE 4000 /* bytes; most files fit into one page, and locking each further one takes time */
@@ -127,6 +130,13 @@ static enum err keep_file(const struct source *source, int fd, struct secret **o
 	return err;
 }
 
+/* Kubernetes keeps a secret on a read-only tmpfs, where chmod fails. */
+static bool is_in_secret_volume(int fd)
+{
+	struct statfs volume;
+	return fstatfs(fd, &volume) == 0 && volume.f_type == TMPFS_MAGIC && (volume.f_flags & ST_RDONLY);
+}
+
 /* Who else could read it, or could have put it there? Root may use a service's file, and share its own with one group. No advice changes the owner:
  * this process does not know which service depends on it. */
 static enum err judge_file(const struct source *source, int fd, const char *path)
@@ -142,6 +152,9 @@ static enum err judge_file(const struct source *source, int fd, const char *path
 	mode_t forbidden = st.st_uid == 0 ? S_IWGRP | S_IXGRP | S_IRWXO : S_IRWXG | S_IRWXO;
 	if (!(st.st_mode & forbidden))
 		return ERR_OK;
+	if (st.st_uid == 0 && is_in_secret_volume(fd))
+		return complain(source->complaint, ERR_CONFIG, "%s: others have access to it (mode %04o); mount it with mode 0440 and the service's group, "
+		                "in Kubernetes with defaultMode: 0440 and an fsGroup", source->what, (unsigned)st.st_mode & 07777);
 	return complain(source->complaint, ERR_CONFIG, "%s: others may %s it (mode %04o); %s: chmod 600 %s", source->what,
 	                st.st_mode & forbidden & (S_IRGRP | S_IROTH) ? "read" : "access", (unsigned)st.st_mode & 07777,
 	                st.st_uid == 0 ? "if a service reads it, give it the service's group and mode 0640, else run" : "run",
