@@ -47,6 +47,7 @@ system_needs = {
   'duty': [bench, craton_load, fault_token],
   'fips-host': approved_provider,
   'full-disks': [teller_program, fault_relay],
+  'going-back': keys_program,
   'join': [keys_program, fault_token],
   'join-kills': [fault_token, kill_at_rename],
   'key-commands': standin_token,
@@ -203,9 +204,11 @@ endforeach
 # Mixed versions; tests/support/build-released has the commit of each release.
 foreach release : ['0.1.0', '0.2.0']
   system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'waits': 30 } }
+  system_tests += { 'going back to ' + release: { 'run': ['going-back', release], 'in': ['upgrade', 'integration'], 'waits': 30 } }
   system_tests += { 'post-quantum beside ' + release: { 'run': ['post-quantum-release', release], 'waits': 10 } }
   system_soak_runs += {
     'upgrade from @0@, at full load'.format(release): ['upgrade', release],
+    'going back to @0@, at full load'.format(release): ['going-back', release],
     'full disk beside ' + release: ['full-disks', release],
     'recover a cluster of ' + release: ['recover', '--release', release],
   }
