@@ -1,0 +1,70 @@
+"""The interfaces that a release declares, read from its programs, man pages and sources. Each is an item such as "craton slot list --json"."""
+import glob
+import os
+import re
+import subprocess
+
+
+def read_file(*parts):
+    with open(os.path.join(*parts)) as file:
+        return file.read()
+
+
+def read_section(page, title):
+    return re.search(rf"^\.Sh {title}\n(.*?)^\.Sh ", page, re.M | re.S)[1]
+
+
+class Release:
+    def __init__(self, version, sources):
+        self.version, self.sources, self.build = version, sources, sources + "/build"
+        self.commands = {"craton": self.list_craton_commands(), "cratond": self.list_cratond_commands()}
+
+    def read_help(self, program, *words):
+        return subprocess.run([f"{self.build}/{program}", *words, "--help"], check=True, capture_output=True, text=True).stdout
+
+    def read_manual(self, name):
+        return read_file(self.sources, "man" if os.path.isdir(self.sources + "/man") else "docs", name)
+
+    def list_craton_commands(self):
+        """Each command with its options."""
+        names = [re.match(r"[a-z-]+( [a-z-]+)?", line[2:24])[0] for line in self.read_help("craton").splitlines() if re.match(r"  [a-z]", line)]
+        return {name: set(re.findall(r"^  (--[a-z-]+)", self.read_help("craton", *name.split()), re.M)) for name in names}
+
+    def list_cratond_commands(self):
+        """The same from the man page, since --help does not assign all options. The command "" runs the node."""
+        commands = {}
+        for form in read_section(self.read_manual("cratond.8"), "SYNOPSIS").split(".Nm\n")[1:]:
+            words = re.search(r"^\.Cm (domain |)([a-z |]+?)( Ar .*)?$", form, re.M)
+            options = re.findall(r"(?:Fl|\|) (-[a-z-]+)", form)
+            for name in [words[1] + verb for verb in words[2].split(" | ")] if words else [""]:
+                commands.setdefault(name, set()).update("-" + option for option in options)
+        commands[""] |= {"-c", "--config"}
+        unassigned = set(re.findall(r"--[a-z-]+", self.read_help("cratond"))) - set().union(*commands.values())
+        assert not unassigned, f"cratond --help has options that the man page lacks: {unassigned}"
+        return commands
+
+    def list_exit_codes(self):
+        return ({"craton exits with " + code for code in re.findall(r"\b\d+\b", read_section(self.read_manual("craton.1"), "EXIT STATUS"))} |
+                {"cratond exits with " + code for code in re.findall(r"^\.It (\d+)$", read_section(self.read_manual("cratond.8"), "EXIT STATUS"), re.M)})
+
+    def list_json_fields(self):
+        """The status page's own data is left out: its format may change."""
+        files = glob.glob(self.sources + "/cli/**/*.c", recursive=True) + glob.glob(self.sources + "/node/**/domain_check.c", recursive=True)
+        pattern = r'json_(?:member|number)\(\w+, (?:"[{,]*"|\w+|\w+ \? "[{,]*" : "[{,]*"), "(\w+)"|\\"(\w+)\\":|(?:print_text\(out, |write_names\()"(\w+)"'
+        return {"JSON field " + "".join(found) for file in files for found in re.findall(pattern, read_file(file))}
+
+    def list_metrics(self):
+        if self.version == "0.1.0":
+            return set()
+        rows = re.findall(r"^\| (`craton_.*?) \|", read_file(self.sources, "docs/monitoring.md"), re.M)
+        return {"metric " + name for row in rows for name in re.findall(r"`(craton_\w+)", row)}
+
+    def list_settings(self):
+        """The man pages are a second source, beside the tables from which setting_cases.py takes its cases."""
+        return {f"{file} {key}" for file in ("craton.conf", "cratond.conf")
+                for key in re.findall(r"^\.It Cm (\w+)", self.read_manual(file + ".5"), re.M)}
+
+    def list_items(self):
+        commands = {" ".join(filter(None, (program, name, option))) for program, table in self.commands.items()
+                    for name, options in table.items() for option in options | {""}}
+        return commands | self.list_exit_codes() | self.list_json_fields() | self.list_metrics() | self.list_settings()

@@ -1,0 +1,190 @@
+"""A folder in which one set of programs runs the cases, and the record of what a script could have seen of them."""
+import contextlib
+import http.client
+import json
+import os
+import re
+import shlex
+import signal
+import socket
+import subprocess
+import time
+
+PATIENCE_SECONDS = 120 * int(os.environ.get("PATIENCE_FACTOR", 1))
+# Scripts compare the values of these fields and labels, so the values count as well. They do not depend on timing.
+FIXED_FIELDS = re.compile(r"(member|ok|usable|levels\.\w+|keys\[\]|requirements\[\]\.(name|result)|findings\[\]\.check|.*\.(duty|process|protection_level))$")
+FIXED_LABELS = {"state", "duty", "reason", "certificate", "le"}
+
+
+class Failure(Exception):
+    pass
+
+
+def describe_json(value, path=""):
+    kinds = {dict: "an object", list: "an array", str: "a string", int: "an integer", float: "a fraction", bool: "a boolean", type(None): "null"}
+    facts = {f"field {path or '.'} is {kinds[type(value)]}"}
+    if isinstance(value, dict):
+        return facts.union(*(describe_json(inner, f"{path}.{name}".lstrip(".")) for name, inner in value.items()))
+    if isinstance(value, list):
+        return facts.union(*(describe_json(inner, path + "[]") for inner in value))
+    return facts | {f"field {path} has the value {json.dumps(value)}"} if FIXED_FIELDS.match(path) else facts
+
+
+def describe_metrics(text):
+    facts = {f"metric {name} is a {kind}" for name, kind in re.findall(r"^# TYPE (\w+) (\w+)", text, re.M)}
+    for name, labels in re.findall(r"^(\w+)(\{.*\}|) ", text, re.M):
+        labels = dict(re.findall(r'(\w+)="((?:[^"\\]|\\.)*)"', labels))
+        facts.add(f"metric {name} has the labels ({', '.join(sorted(labels))})")
+        facts |= {f"metric {name} has {label}={value}" for label, value in labels.items() if label in FIXED_LABELS}
+    return facts
+
+
+class Invocation:
+    """A command line that runs. Its stderr, and its stdout unless that is a pipe, go to files."""
+
+    def __init__(self, world, line, stdin=subprocess.DEVNULL, stdout=None, env=(), wrapper=()):
+        if world.is_closed:
+            raise Failure("the test was stopped")
+        self.world, self.line = world, line
+        self.words = [word.format(**world.names) for word in shlex.split(line)]
+        self.base = f"{world.folder}/output/{len(world.invocations)}"
+        with open(self.base + ".out", "w") as out, open(self.base + ".err", "w") as err:
+            self.process = subprocess.Popen([*wrapper, world.find_program(self.words), *self.words[1:]], stdin=stdin, stdout=stdout or out, stderr=err,
+                                            cwd=world.folder, env={**world.env, **dict(env)}, start_new_session=True, umask=0o077)
+        world.invocations.append(self)
+
+    def read(self, suffix):
+        with open(self.base + suffix, errors="replace") as file:
+            return file.read()
+
+    def await_text(self, pattern):
+        def find_text():
+            has_ended = self.process.poll() is not None
+            found = re.search(pattern, self.read(".err"))
+            if has_ended and not found:
+                raise Failure(f"{self.line} has ended without saying {pattern}: {self.read('.err')}")
+            return found
+        return self.world.await_true(f"{self.line} says {pattern}", find_text)
+
+    def wait(self):
+        try:
+            return self.process.wait(PATIENCE_SECONDS)
+        except subprocess.TimeoutExpired:
+            raise Failure(f"{self.line} does not end: {self.read('.err')}") from None
+
+    def record(self, is_success=True, when=""):
+        """`is_success` is checked for the release only. It keeps a case from failing in both worlds for a mistake of its own."""
+        code, world = self.wait(), self.world
+        case = self.line + (when and f" ({when})")
+        if world.is_reference and is_success != (code == 0):
+            world.mistakes.append(f"{case}: the release exits with {code}: {self.read('.err')[-400:]}")
+        facts = {f"exits with {code}"}
+        if "--json" in self.words and self.read(".out"):
+            facts |= describe_json(json.loads(self.read(".out")))
+        world.record(case, facts)
+        world.errors[case] = self.read(".err")[-400:]
+        world.covered.add(f"{self.words[0]} exits with {code}")
+        if code == 0:
+            world.covered |= self.list_items()
+        return self.read(".out")
+
+    def list_items(self):
+        program, line = self.words[0], " ".join(self.words) + " "
+        command = max((name for name in self.world.release.commands[program] if f" {name} " in line), key=len, default="")
+        options = ["--help"] if "--help" in self.words and program == "craton" else [""] + [word for word in self.words if word.startswith("-")]
+        return {" ".join(filter(None, (program, command, option))) for option in options}
+
+
+class World:
+    """`build` has the programs that run. `release` is the one whose cases they run."""
+
+    def __init__(self, title, release, folder, build):
+        self.title, self.release, self.folder, self.build = title, release, folder, build
+        self.is_reference, self.is_closed = build == release.build, False
+        self.facts, self.errors, self.covered, self.mistakes = {}, {}, set(), []
+        self.invocations, self.holders, self.detached = [], [], []
+        self.names = {"here": folder, "softhsm": os.environ["CRATON_SOFTHSM"], "library": build + "/libcraton-pkcs11.so"}
+        self.env = {"HOME": folder, "LC_ALL": "C", **{name: os.environ[name] for name in ("PATH", "LD_PRELOAD", "TMPDIR") if name in os.environ}}
+        os.makedirs(folder + "/output", 0o700)
+
+    def find_program(self, words):
+        return f"{self.build}/{words[0]}" if words[0] in ("craton", "cratond") else words[0]
+
+    def record(self, case, facts):
+        if case in self.facts:
+            raise Failure(f"two cases are called {case}")
+        self.facts[case] = facts
+        self.covered |= {"JSON field " + found[1] for fact in facts if (found := re.match(r"field (?:.*\.)?(\w+) is", fact))}
+        self.covered |= {"metric " + fact.split()[1] for fact in facts if fact.startswith("metric ")}
+
+    def start(self, line, **how):
+        return Invocation(self, line, **how)
+
+    def succeed(self, line, when="", **how):
+        return self.start(line, **how).record(True, when)
+
+    def fail(self, line, when="", **how):
+        return self.start(line, **how).record(False, when)
+
+    def prepare(self, line, **how):
+        """Runs a command that is no case."""
+        invocation = self.start(line, **how)
+        if invocation.wait():
+            raise Failure(f"{line}: {invocation.read('.err')}")
+        return invocation.read(".out")
+
+    def await_true(self, what, condition):
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while not (result := condition()):
+            if time.monotonic() > deadline:
+                raise Failure(f"waited {PATIENCE_SECONDS} s for this: {what}")
+            time.sleep(0.1)
+        return result
+
+    def await_output(self, line, pattern="", code=0):
+        """Repeats a command until the cluster has reached a state. Returns that invocation, which can be recorded."""
+        def run_once():
+            invocation = self.start(line)
+            return code in (invocation.wait(), None) and re.search(pattern, invocation.read(".out")) and invocation
+        try:
+            return self.await_true(f"{line} exits with {code} and says {pattern}", run_once)
+        except Failure as failure:
+            raise Failure(f"{failure}; it says: {self.invocations[-1].read('.out')}{self.invocations[-1].read('.err')}") from None
+
+    def fetch(self, port, path, accept="*/*"):
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_SECONDS)
+        try:
+            connection.request("GET", path, headers={"Accept": accept})
+            reply = connection.getresponse()
+            return reply.status, reply.getheader("Content-Type"), reply.read().decode()
+        except ConnectionRefusedError:
+            return None, None, ""
+        finally:
+            connection.close()
+
+    def reserve_port(self):
+        """tests/support/reserved_port.h has the method."""
+        holder = socket.socket()
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        self.holders.append(holder)
+        return holder.getsockname()[1]
+
+    def read(self, name):
+        with open(f"{self.folder}/{name}") as file:
+            return file.read()
+
+    def write(self, name, text):
+        with open(os.open(f"{self.folder}/{name}", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
+            file.write(text)
+
+    def close(self):
+        self.is_closed = True
+        for invocation in self.invocations:
+            if invocation.process.poll() is None:
+                os.killpg(invocation.process.pid, signal.SIGKILL)
+                invocation.process.wait()
+        for pid in self.detached:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        subprocess.run([self.build + "/craton", "dev", "destroy", "--dir", self.folder + "/dev"], env=self.env, capture_output=True, check=False)
