@@ -261,7 +261,7 @@ static EVP_MD *algorithm_fetch_locked(struct library *lib, const char *name)
 	ERR_pop_to_mark();
 	if (!md)
 		return NULL;
-	strcpy(lib->algorithms[lib->algorithm_count].name, name);
+	memcpy(lib->algorithms[lib->algorithm_count].name, name, strlen(name) + 1);
 	lib->algorithms[lib->algorithm_count++].md = md;
 	return md;
 }
