@@ -3,6 +3,7 @@
 #include "cli/dev/dev.h"
 #include "cli/installation.h"
 #include <arpa/inet.h>
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <netinet/in.h>
@@ -161,6 +162,7 @@ static enum err plan_token_list(const struct options *options, int tokens[DEV_NO
 static enum err plan_nodes(struct dev *dev, const int *tokens, size_t count, struct complaint *complaint)
 {
 	uint16_t ports[2 * DEV_NODES_MAX];
+	assert(count > 0);
 	dev->nodes = calloc(count, sizeof *dev->nodes);
 	if (!dev->nodes)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
