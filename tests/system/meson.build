@@ -205,7 +205,8 @@ endforeach
 foreach release : ['0.1.0', '0.2.0']
   system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'waits': 30 } }
   system_tests += { 'going back to ' + release: { 'run': ['going-back', release], 'in': ['upgrade', 'integration'], 'waits': 30 } }
-  system_tests += { 'post-quantum beside ' + release: { 'run': ['post-quantum-release', release], 'waits': 10 } }
+  system_tests += { 'post-quantum beside ' + release: { 'run': ['post-quantum-release', release], 'waits': 10,
+    'in': release == '0.1.0' ? ['upgrade', 'integration'] : [] } }
   system_soak_runs += {
     'upgrade from @0@, at full load'.format(release): ['upgrade', release],
     'going back to @0@, at full load'.format(release): ['going-back', release],

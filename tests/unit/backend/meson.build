@@ -46,8 +46,8 @@ values_test = executable('test-backend-values', 'values.c', include_directories:
   dependencies: [backend_dep, softhsm_support_dep, crypto, cunit])
 test('backend: values', values_test, suite: ['unit', 'backend'], timeout: 600, depends: standin_token, env: ['SOFTHSM_MODULE=' + standin_token.full_path()])
 foreach name, entry_point : {'NSS': 'C_GetFunctionList', 'NSS FIPS': 'FC_GetFunctionList'}
-  test('standin: values beside ' + name, find_program('../../support/with-token'), args: ['nss', values_test], suite: 'standin', timeout: 600,
-    env: ['ENTRY_POINT=' + entry_point, 'CRATON_BUILD=' + meson.project_build_root()])
+  test('standin: values beside ' + name, find_program('../../support/with-token'), args: ['nss', values_test], timeout: 600,
+    suite: ['standin'] + (name == 'NSS' ? [] : ['integration']), env: ['ENTRY_POINT=' + entry_point, 'CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 test('backend: import_keys without plaintext keys', backend_programs['import_keys'], suite: ['unit', 'backend'], timeout: 600, depends: standin_token,
   env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=no-clear-secrets,only-true=sensitive', 'TOKEN_LEVEL=user'])
