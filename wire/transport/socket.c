@@ -239,8 +239,11 @@ static enum err connect_any_tcp(const struct address *address, deadline_ms deadl
 {
 	struct resolved resolved;
 	struct dial dial;
+	int64_t begun_ms = clock_ms();
 	if (socket_resolve(address, &resolved) != ERR_OK)
 		return ERR_CLOSED;
+	if (deadline != DEADLINE_NEVER)
+		deadline += clock_ms() - begun_ms;
 	dial_init(&dial, &resolved);
 	enum err err = dial_wait(&dial, deadline);
 	if (err == ERR_OK)

@@ -8,17 +8,29 @@
 #include <fcntl.h>
 #include <netdb.h>
 #include <string.h>
+#include <time.h>
 
 static struct silent_port silent;
 static int listening;
 static uint16_t working_port;
 static struct resolved host; /* the addresses of every name */
+static time_t lookup_seconds, skipped_seconds;
+
+int __real_clock_gettime(clockid_t clock, struct timespec *now);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
+{
+	int result = __real_clock_gettime(clock, now);
+	now->tv_sec += skipped_seconds;
+	return result;
+}
 
 int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo *hints, struct addrinfo **out);
 int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo *hints, struct addrinfo **out)
 {
 	static struct addrinfo list[PLACES_MAX];
 	(void)name, (void)port, (void)hints;
+	skipped_seconds += lookup_seconds;
 	for (size_t i = 0; i < host.count; i++)
 		list[i] = (struct addrinfo){ .ai_addr = (struct sockaddr *)&host.places[i].name, .ai_addrlen = host.places[i].size,
 			                     .ai_next = i + 1 < host.count ? &list[i + 1] : NULL };
@@ -75,6 +87,22 @@ static void connection_passes_silent_and_refusing_addresses(void)
 	close(fd);
 }
 
+/* If the first server of resolv.conf is down, every lookup takes longer than a node allows for a connection. */
+static void slow_lookup_does_not_use_up_the_deadline(void)
+{
+	struct address address = { .host = "slow.test" };
+	int fd = -1;
+	host.count = 0;
+	add_place(ntohs(silent.name.sin_port));
+	add_place(working_port);
+	lookup_seconds = 2 * PATIENCE_MS / 1000;
+	enum err err = address_connect(&address, deadline_in(PATIENCE_MS), &fd);
+	lookup_seconds = 0;
+	CU_ASSERT_EQUAL_FATAL(err, ERR_OK);
+	CHECK_EQUAL(read_peer_port(fd), working_port);
+	close(fd);
+}
+
 static void slow_first_address_wins_over_a_silent_second(void)
 {
 	struct silent_port first = silent_port_open();
@@ -122,4 +150,4 @@ static void preferred_address_moves_to_the_front(void)
 }
 
 TESTS_WITH("wire/dial", set_up, tear_down, SAY(connection_passes_silent_and_refusing_addresses), SAY(slow_first_address_wins_over_a_silent_second),
-           SAY(silent_addresses_time_out_and_refusing_ones_fail), SAY(preferred_address_moves_to_the_front))
+           SAY(silent_addresses_time_out_and_refusing_ones_fail), SAY(preferred_address_moves_to_the_front), SAY(slow_lookup_does_not_use_up_the_deadline))

@@ -1,7 +1,7 @@
 wire_wraps = {
   'channel': '-Wl,--wrap=geteuid',
   'client_config': '-Wl,--wrap=secure_getenv,--wrap=getauxval,--wrap=geteuid',
-  'dial': '-Wl,--wrap=getaddrinfo,--wrap=freeaddrinfo',
+  'dial': '-Wl,--wrap=getaddrinfo,--wrap=freeaddrinfo,--wrap=clock_gettime',
   'socket': '-Wl,--wrap=getaddrinfo',
   'tls_calls': '-Wl,--wrap=send,--wrap=recv,--wrap=poll,--wrap=setsockopt,--wrap=getsockopt',
   'wiping': '-Wl,--wrap=free,--wrap=munmap,--wrap=mlock,--wrap=madvise',
