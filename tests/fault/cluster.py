@@ -290,17 +290,19 @@ class Cluster:
         return len({(status.get("applied"), status.get("digest")) for status in said}) == 1 and said[0].get("digest")
 
     def export_trails(self, folder):
-        """NAME.trail for each node, from that node alone. The first export has all nodes propose what they still hold."""
+        """NAME.trail for each node, from that node alone. The first export has all nodes propose what they still hold.
+        A greedy client can make the nodes prune the trail, which only the export's head confirms."""
         run([self.craton, "-c", self.conf_of_all(), "audit", "export"])
         self.until("all nodes are in step", self.is_in_step)
         for node in self.nodes:
-            path = "%s/%s.trail" % (folder, node.name)
+            path, head = "%s/%s.trail" % (folder, node.name), node.path("trail.head")
             write(node.path("alone.conf"), self.members(node.name) + "[members]\nlearn = no\n")
             with open(path, "w") as file:
-                done = subprocess.run([self.craton, "-c", node.path("alone.conf"), "audit", "export"], stdout=file, stderr=subprocess.PIPE, text=True)
+                done = subprocess.run([self.craton, "-c", node.path("alone.conf"), "audit", "export", "--head", head], stdout=file,
+                                      stderr=subprocess.PIPE, text=True)
             if done.returncode:
                 raise Trouble("audit export from node %s: status %d: %s" % (node.name, done.returncode, done.stderr.strip()))
-            run([self.craton, "audit", "verify", path])
+            run([self.craton, "audit", "verify", path, "--head", head])
 
     def stop(self):
         for node in self.nodes:
