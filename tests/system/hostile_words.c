@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include <errno.h>
 #include <poll.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -248,6 +249,10 @@ static void a_crowd(struct stage *stage, const ProtobufCBinaryData *known)
 {
 	enum { CROWD = 1200 };
 	static int fds[CROWD];
+	struct rlimit files; /* a login shell allows 1024 */
+	EXPECT(getrlimit(RLIMIT_NOFILE, &files) == 0);
+	files.rlim_cur = files.rlim_max;
+	EXPECT(setrlimit(RLIMIT_NOFILE, &files) == 0);
 	for (int i = 0; i < CROWD; i++) {
 		fds[i] = dial(&stage->b);
 		if (i % 3 == 0)
