@@ -10,6 +10,7 @@ from world import fault
 
 # DEVICE_ERROR, DEVICE_REMOVED, TOKEN_NOT_PRESENT, SESSION_HANDLE_INVALID, SESSION_CLOSED, USER_NOT_LOGGED_IN
 TOKEN_ERRORS = (0x30, 0x32, 0xE0, 0xB3, 0xB0, 0x101)
+CHANGES_ON_FULL_DISK = 20
 
 
 @contextlib.contextmanager
@@ -125,12 +126,20 @@ def token_crash(world, dice):
     end_by(world, dice, lambda node: token_is(node, "crash = yes\n"), -signal.SIGABRT)
 
 
-def await_suspension(cluster, nodes, count=1):
-    """Until so many of these nodes have failed to write. Applications may be refused before they write, so a setting is set to the value that it has."""
+def await_suspension(cluster, nodes, count=1, may_have_room=False):
+    """Until so many of these nodes have failed to write. Applications may be refused before they write, so a setting is set to the value that it has.
+
+    `may_have_room`: a node that has run for a while has free pages in its files, and can cut its write-ahead logs back. On a full disk it may then
+    never fail, so the wait also ends when enough changes have succeeded."""
+    changes = 0
+
     def is_suspended():
-        if sum(bool(node.status().get("suspended")) for node in nodes) >= count:
+        nonlocal changes
+        if sum(bool(node.status().get("suspended")) for node in nodes) >= count or (may_have_room and changes >= CHANGES_ON_FULL_DISK):
             return True
-        ask(cluster.craton, cluster.folder + "/status.conf", "cluster", "set", "minority", read_settings(nodes[0])["minority"]).communicate()
+        change = ask(cluster.craton, cluster.folder + "/status.conf", "cluster", "set", "minority", read_settings(nodes[0])["minority"])
+        change.communicate()
+        changes += change.returncode == 0
         return False
     cluster.until("%d of the nodes %s are suspended" % (count, ",".join(node.name for node in nodes)), is_suspended)
 
@@ -140,13 +149,13 @@ def read_settings(node):
     return json.loads(node.ask("cluster", "show", "--json").communicate()[0])
 
 
-def suspend_by(world, dice, harm):
+def suspend_by(world, dice, harm, may_have_room=False):
     """What harm(node) does makes a write of the node fail. Its process goes on, and resumes by itself."""
     choose, seconds = world.pick("any", dice), dice.uniform(0.5, 2)
     node = choose()
     world.begins(node, "seconds=%.1f" % seconds)
     with harm(node):
-        await_suspension(world.cluster, [node])
+        await_suspension(world.cluster, [node], may_have_room=may_have_room)
         world.hold(seconds)
 
 
@@ -179,7 +188,7 @@ def full(path):
 
 @fault("disk-full", "space")
 def disk_full(world, dice):
-    suspend_by(world, dice, lambda node: full(node.path("state/filler")))
+    suspend_by(world, dice, lambda node: full(node.path("state/filler")), may_have_room=any(world.injected.values()))
 
 
 def await_success(world, name, *calls):
@@ -203,7 +212,7 @@ def disk_full_all(world, dice):
     with contextlib.ExitStack() as disks:
         for node in nodes:
             disks.enter_context(full(node.path("state/filler")))
-        await_suspension(world.cluster, nodes, (len(nodes) + 1) // 2)
+        await_suspension(world.cluster, nodes, (len(nodes) + 1) // 2, may_have_room=any(world.injected.values()))
         world.hold(seconds)
         if settings["minority"] == "serve" and settings["reads"] == "session":
             late = world.clients.start("late", "sign=1")
