@@ -11,7 +11,7 @@ import tempfile
 import urllib.parse
 
 WORDS_MAX = 50000
-SKIPPED_FOLDERS = re.compile(r"\.git|\.cache|build[^/]*|debian/[^/]+/usr|tests/docs|tests/fuzz/corpus|(.*/)?__pycache__")
+SKIPPED_FOLDERS = re.compile(r"\.git|\.cache|build[^/]*|debian/[^/]+/usr|tests/docs|tests/fuzz/corpus|(.*/)?(__pycache__|node_modules)")
 MADE_BY_TESTS = {"page.md"}
 
 CODE = re.compile(r"^ *(```+).*?^ *\1|<!--.*?-->", re.M | re.S)
