@@ -1,9 +1,7 @@
 # Optimising the tests' own code would take longer than running it.
 unoptimised = declare_dependency(compile_args: ['-O0', '-U_FORTIFY_SOURCE'])
 # GNU ld takes more than twice as long for the hundreds of test programs. Builds with clang name their own linker.
-# mold 1.10 may begin the RELRO segment in an unmapped page, if .tbss falls just before a page's end. Such a program does not load.
-has_mold = cc.get_id() == 'gcc' and cc.has_link_argument('-fuse-ld=mold')
-quick_link = declare_dependency(link_args: has_mold ? ['-fuse-ld=mold', '-Wl,-z,norelro'] : [])
+quick_link = declare_dependency(link_args: cc.get_id() == 'gcc' ? cc.get_supported_link_arguments('-fuse-ld=mold') : [])
 cunit = declare_dependency(dependencies: [dependency('cunit'), unoptimised, quick_link])
 inih = dependency('inih')
 

@@ -1,5 +1,6 @@
+# mold 1.10 begins master_key's RELRO segment in an unmapped page, so that it does not load. With norelro it hangs on some other programs.
 foreach name : ['clients', 'command', 'master_key', 'print', 'retry', 'revocation', 'dev', 'slots', 'status']
-  test('cli: ' + name, executable('test-cli-' + name, name + '.c', include_directories: top, dependencies: [cli_dep, cunit]),
+  test('cli: ' + name, executable('test-cli-' + name, name + '.c', link_args: name == 'master_key' ? ['-Wl,-z,norelro'] : [], include_directories: top, dependencies: [cli_dep, cunit]),
     suite: ['unit', 'cli'], timeout: 300)
 endforeach
 test('cli: ask', executable('test-cli-ask', 'ask.c', link_with: fake_node_lib, include_directories: top, dependencies: [cli_dep, cunit]),
