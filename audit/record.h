@@ -5,7 +5,7 @@
  *
  * Integers are big endian. Each field from `client` on is u32 size ‖ bytes. The first record of a chain has 32 zeros as `previous`. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/id.h"
 #include "wire/craton.pb-c.h"
 

@@ -16,11 +16,11 @@ backend_domain_lib = static_library('backend-domain',
 backend_domain_dep = declare_dependency(link_with: backend_domain_lib, include_directories: top, dependencies: backend_token_dep)
 # The applications' keys: made, sealed, loaded and used.
 backend_key_lib = static_library('backend-key',
-  'key/control.c', 'key/gcm_stream.c', 'key/rsa_signature.c', 'key/unpad.c', 'key/usable.c',
-  'key/generate.c', 'key/held.c', 'key/held_set.c', 'key/import.c', 'key/key_cache.c', 'key/key_info.c', 'key/key_table.c', 'key/learn.c', 'key/operate.c', 'key/parts.c',
-  'key/parity.c', 'key/peer_value.c', 'key/physical.c', 'key/plan.c', 'key/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/value.c', 'key/wrap.c',
-  'key/check_value.c', 'key/data.c', 'key/encapsulate.c', 'key/length.c', 'key/made_key.c', 'key/pkcs8.c', 'key/public_point.c', 'key/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
-  'key/expansion.c', 'key/post_quantum.c',
+  'key/use/control.c', 'key/use/gcm_stream.c', 'key/use/rsa_signature.c', 'key/use/unpad.c', 'key/use/usable.c',
+  'key/make/generate.c', 'key/held.c', 'key/held_set.c', 'key/make/import.c', 'key/use/key_cache.c', 'key/format/key_info.c', 'key/use/key_table.c', 'key/make/learn.c', 'key/use/operate.c', 'key/use/parts.c',
+  'key/parity.c', 'key/make/peer_value.c', 'key/physical.c', 'key/make/plan.c', 'key/use/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/format/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/value.c', 'key/wrap.c',
+  'key/check_value.c', 'key/data.c', 'key/make/encapsulate.c', 'key/length.c', 'key/make/made_key.c', 'key/format/pkcs8.c', 'key/format/public_point.c', 'key/format/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
+  'key/format/expansion.c', 'key/make/post_quantum.c',
   include_directories: top, dependencies: backend_domain_dep)
 backend_key_dep = declare_dependency(link_with: backend_key_lib, include_directories: top, dependencies: backend_domain_dep)
 # A child process that runs a vendor's module.
@@ -30,8 +30,8 @@ backend_worker_dep = declare_dependency(link_with: backend_worker_lib, include_d
 backend_lib = static_library('backend',
   'survey/cache.c', 'survey/capabilities.c', 'survey/description.c', 'survey/requirements.c', 'survey/requirements_gaps.c', 'survey/requirements_try.c', 'survey/sample.c', 'survey/survey.c',
   'survey/sample_use.c', 'survey/survey_key.c', 'survey/survey_worker.c',
-  'survey/question.c', 'survey/question_answers.c', 'survey/question_cases.c', 'survey/question_classify.c',
-  'survey/question_calls.c', 'survey/question_exchange.c', 'survey/question_fixed.c', 'survey/question_input.c', 'survey/question_judge.c', 'survey/question_keys.c',
-  'survey/question_reference.c', 'survey/question_run.c', 'survey/question_set_keys.c',
+  'survey/question/question.c', 'survey/question/question_answers.c', 'survey/question/question_cases.c', 'survey/question/question_classify.c',
+  'survey/question/question_calls.c', 'survey/question/question_exchange.c', 'survey/question/question_fixed.c', 'survey/question/question_input.c', 'survey/question/question_judge.c', 'survey/question/question_keys.c',
+  'survey/question/question_reference.c', 'survey/question/question_run.c', 'survey/question/question_set_keys.c',
   include_directories: top, dependencies: [backend_key_dep, backend_worker_dep])
 backend_dep = declare_dependency(link_with: backend_lib, include_directories: top, dependencies: [backend_key_dep, backend_worker_dep])

@@ -7,7 +7,7 @@
  * Complaints name the file and say what to do. */
 #pragma once
 #include "backup/backup.pb-c.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/err.h"
 #include <stdint.h>
 

@@ -1,13 +1,13 @@
 base_lib = static_library('base',
-  'accept_level.c', 'armour.c', 'buf.c', 'clock.c', 'crypto_policy.c', 'digest.c', 'err.c', 'escape.c', 'file.c', 'file_stamp.c', 'fingerprint.c', 'id.c',
-  'join_code.c', 'lean_provider.c', 'output.c', 'process_id.c', 'progress.c', 'prompt.c', 'quantity.c', 'routine.c', 'secret.c', 'secret_text.c', 'shell_word.c', 'wait.c',
+  'terminal/accept_level.c', 'text/armour.c', 'buf.c', 'clock.c', 'crypto/crypto_policy.c', 'crypto/digest.c', 'err.c', 'escape.c', 'file.c', 'file_stamp.c', 'crypto/fingerprint.c', 'id.c',
+  'crypto/join_code.c', 'crypto/lean_provider.c', 'terminal/output.c', 'process_id.c', 'terminal/progress.c', 'terminal/prompt.c', 'text/quantity.c', 'routine.c', 'secret.c', 'secret_text.c', 'text/shell_word.c', 'wait.c',
   'config/config.c', 'config/config_edit.c', 'config/config_line.c', 'config/config_section.c', 'config/config_trim.c', 'config/config_value.c',
   'log/log.c', 'log/log_history.c', 'log/log_text.c', 'log/log_write.c', 'log/reminder.c', 'log/report.c',
   'state/disk_budget.c', 'state/state_access.c', 'state/state_folder.c', 'state/state_next.c', 'state/state_record.c',
   include_directories: top, dependencies: [crypto, threads], pic: true)
 base_dep = declare_dependency(link_with: base_lib, include_directories: top, dependencies: [crypto, threads])
 # For the sources that print to a terminal.
-escaped_output = ['-include', 'base/output_stdio.h']
+escaped_output = ['-include', 'base/terminal/output_stdio.h']
 # The command lines of both programs.
 command_lib = static_library('command', 'command/completion.c', 'command/help.c', 'command/parse.c', include_directories: top, dependencies: base_dep,
   c_args: escaped_output)
@@ -16,5 +16,5 @@ command_dep = declare_dependency(link_with: command_lib, include_directories: to
 sqlite_wal_lib = static_library('sqlite-wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite, threads])
 sqlite_wal_dep = declare_dependency(link_with: sqlite_wal_lib, include_directories: top, dependencies: [sqlite, threads])
 # For the programs that write JSON.
-json_output_lib = static_library('json-output', 'json_output.c', include_directories: top, dependencies: [base_dep, jansson])
+json_output_lib = static_library('json-output', 'text/json_output.c', include_directories: top, dependencies: [base_dep, jansson])
 json_output_dep = declare_dependency(link_with: json_output_lib, include_directories: top, dependencies: [base_dep, jansson])

@@ -1,6 +1,6 @@
 #include "base/secret.h"
 #include "base/log/log.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

@@ -88,7 +88,7 @@ const struct option_text command_option_texts[] = {
 	"\nThe token that hands over the domain keys needs its SO PIN: from --so-pin-file, $CRATON_TOKEN_SO_PIN or the terminal.\n" \
 	"If its protection level is not trusted, it needs its user PIN instead: from --pin-file or the terminal."
 
-/* The options of every command that logs in to a slot (cli/key/session.h). */
+/* The options of every command that logs in to a slot (cli/key/module/session.h). */
 #define KEY_OPTIONS "conf module pin-file slot"
 #define KEY_NAMES "KEY is a label, an id in hex digits, or a PKCS#11 URI."
 

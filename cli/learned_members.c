@@ -1,6 +1,6 @@
 /* FILE.members: the SHA-256 of the file's own members, the cluster's id, and a packed MemberListReply. */
 #include "cli/learned_members.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/file.h"
 #include <libgen.h>
 #include <limits.h>

@@ -1,6 +1,6 @@
 /* Answers for people (a table) and for programs (JSON). */
 #pragma once
-#include "base/json_output.h"
+#include "base/text/json_output.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

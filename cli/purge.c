@@ -1,6 +1,6 @@
 /* craton cluster purge, craton slot purge, and the parts that craton key purge shares with them. */
 #include "cli/purge.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "cli/slot/removed.h"
 #include <glob.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* Regular files in a tar archive: pax(1), "ustar Interchange Format". */
 #pragma once
 #include "base/buf.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 
 #define TAR_USER_SIZE_MAX 31
 #define TAR_UID_MAX 07777777

@@ -1,7 +1,7 @@
 /* One call as it runs: sends, waits and receives as call_next decides. */
 #include "ha/call.h"
 #include "base/log/log.h"
-#include "ha/settings_file.h"
+#include "ha/settings/settings_file.h"
 #include "wire/transport/call.h"
 #include "wire/cryptoki.h"
 #include <poll.h>

@@ -2,7 +2,7 @@
  * They differ where a node has moved, and where an application reaches it through a load balancer or NAT. So neither is given up: the address that
  * worked last is used, and one connection in ADDRESS_TRIES after failures is tried at the other. Safe from many threads. */
 #pragma once
-#include "ha/names.h"
+#include "ha/settings/names.h"
 #include <pthread.h>
 
 #define ADDRESS_TRIES 4

@@ -1,5 +1,5 @@
 #include "ha/group_private.h"
-#include "ha/settings_file.h"
+#include "ha/settings/settings_file.h"
 #include "base/wait.h"
 #include <assert.h>
 #include <stdlib.h>

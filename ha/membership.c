@@ -3,7 +3,7 @@
 #include "ha/connection.h"
 #include "ha/group_private.h"
 #include "ha/quiet_thread.h"
-#include "ha/settings_file.h"
+#include "ha/settings/settings_file.h"
 #include "base/log/log.h"
 #include "wire/transport/call.h"
 #include <string.h>

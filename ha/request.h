@@ -1,6 +1,6 @@
 /* What is sent to the cluster, and the two tables that failover rests on: what kind of request it is, and what a node's refusal means. */
 #pragma once
-#include "ha/objects.h"
+#include "ha/cache/objects.h"
 #include "wire/craton.pb-c.h"
 #include "wire/transport/tls.h"
 #include <stdbool.h>

@@ -3,7 +3,7 @@
  * Connections change it only in memory. A thread writes it to the file `clients` in the state folder: a new client, library or certificate within
  * seconds, other times within a minute. A lost or damaged file costs only the history. All functions are for any thread, and accept NULL for the table. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/transport/peer_certificate.h"
 
 #define CLIENT_TABLE_MAX 4096 /* clients; a further one replaces the client that has been disconnected longest */

@@ -1,5 +1,5 @@
 #include "node/last_run.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/file.h"
 #include "base/log/log.h"
 #include <errno.h>

@@ -1,5 +1,5 @@
 #include "node/left_behind.h"
-#include "base/advice.h"
+#include "base/terminal/advice.h"
 #include "base/file.h"
 #include "base/log/log.h"
 #include "store/transfer/refounding.h"

@@ -1,6 +1,6 @@
 /* One node, as all its parts know it: its token, its directory, its part in consensus, and how they are. */
 #pragma once
-#include "backend/key/preinit.h"
+#include "backend/key/use/preinit.h"
 #include "backend/survey/cache.h"
 #include "base/log/reminder.h"
 #include "base/state/state_folder.h"
@@ -62,7 +62,7 @@ struct node {
 	struct attempts *attempts;
 	struct reconciler *reconciler; /* node/reconcile/reconciler.h */
 	struct membership *membership;
-	struct proofs *proofs;   /* node/health/proof.h */
+	struct proofs *proofs;   /* node/proof/proof.h */
 	struct agreement *agreement; /* node/agreement/agreement.h */
 	struct backups *backups; /* node/backup/backups.h */
 	struct client_table *clients; /* node/client_table.h */

@@ -1,5 +1,5 @@
 #include "pki/key.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include "pki/pki_private.h"
 #include "wire/transport/pem.h"

@@ -1,7 +1,7 @@
 /* The keys of TLS identities and of the authority. They belong to digest_context(), and the caller frees them with EVP_PKEY_free.
  * In all of pki/, a failure writes a complaint, and `source` names the input in it. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/err.h"
 #include "base/secret.h"
 #include <openssl/evp.h>

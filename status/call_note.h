@@ -1,6 +1,6 @@
 /* A CallNote for people and for programs: the same in `craton status`, `cratond domain check` and the status page. */
 #pragma once
-#include "base/json_output.h"
+#include "base/text/json_output.h"
 #include "wire/craton.pb-c.h"
 
 /* A sentence without its subject, which is the note's nodes or the cluster: "leaves 2 kinds of calls to other members (CKM_AES_CTR): …".

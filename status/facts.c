@@ -1,4 +1,4 @@
-#include "base/quantity.h"
+#include "base/text/quantity.h"
 #include "status/render.h"
 #include "status/status_private.h"
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* The table of findings. */
 #include "status/findings.h"
-#include "base/advice.h"
+#include "base/terminal/advice.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* A view of the cluster as text for people (text.c), and as JSON for programs (json.c). The JSON fields are a released interface: man/craton.1. */
 #pragma once
-#include "base/json_output.h"
+#include "base/text/json_output.h"
 #include "status/findings.h"
 
 struct status_date {

@@ -2,7 +2,7 @@
  * Below AUDIT_LEVEL nothing is recorded, and both chains read as empty. */
 #pragma once
 #include "audit/filter.h"
-#include "base/quantity.h"
+#include "base/text/quantity.h"
 #include "store/directory.h"
 
 #define AUDIT_LEVEL 3

@@ -1,6 +1,6 @@
 /* Opening and closing. */
 #include "store/directory.h"
-#include "base/advice.h"
+#include "base/terminal/advice.h"
 #include "base/file.h"
 #include "base/log/log.h"
 #include "base/state/state_folder.h"

@@ -10,7 +10,7 @@
  * not affected by it. */
 #pragma once
 #include "base/buf.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/err.h"
 #include "wire/craton.pb-c.h"
 #include <stdbool.h>

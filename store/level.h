@@ -11,7 +11,7 @@
  *     Event.level, so that a node that went back to an older program stops there instead of misreading it;
  *   - in apply functions `directory->level` is the cluster's level as of the entry being applied: the same on every node. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "store/sql/database.h"
 #include <inttypes.h>
 

@@ -1,7 +1,7 @@
-/* Cluster settings whose value is a duration or a size. The directory stores them as text (base/quantity.h), from QUANTITY_SETTINGS_LEVEL on. */
+/* Cluster settings whose value is a duration or a size. The directory stores them as text (base/text/quantity.h), from QUANTITY_SETTINGS_LEVEL on. */
 #pragma once
 #include "base/err.h"
-#include "base/quantity.h"
+#include "base/text/quantity.h"
 
 #define QUANTITY_SETTINGS_LEVEL 3
 #define QUANTITY_OFF "off" /* the value 0 */

@@ -1,4 +1,4 @@
-#include "base/advice.h"
+#include "base/terminal/advice.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include "store/suspend.h"

@@ -1,5 +1,5 @@
 #include "wire/client_config.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/log/report.h"
 #include "wire/client_config_search.h"
 #include <stdio.h>

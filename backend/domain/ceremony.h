@@ -1,7 +1,7 @@
 /* A token in the hands of its SO and its user in turn, in one session: how domain keys are made and moved. At level user there is no SO. Inside backend/ only. */
 #pragma once
 #include "backend/domain/domain_keys.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 
 struct ceremony {
 	struct module module;

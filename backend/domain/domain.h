@@ -4,7 +4,7 @@
 #include "backend/domain/level.h"
 #include "backend/token/token.h"
 #include "base/buf.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 
 #define DOMAIN_ID_SIZE 32
 

@@ -1,7 +1,7 @@
 /* The value of a private data object. Tokens limit a secret key to a few hundred bytes, and some show none, so the node encrypts the value itself, under a key
  * for this value alone: the domain's HMAC of a random salt. Like the open domain key, that takes a token and its user PIN, and it opens no closed key. */
 #include "backend/domain/domain_private.h"
-#include "backend/key/rfc5649.h"
+#include "backend/key/format/rfc5649.h"
 #include "backend/key/seal_private.h"
 #include <openssl/rand.h>
 

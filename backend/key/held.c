@@ -1,8 +1,8 @@
 #include "backend/key/held.h"
 #include "backend/domain/domain_private.h"
 #include "backend/key/held_set.h"
-#include "backend/key/key_info.h"
-#include "backend/key/learn.h"
+#include "backend/key/format/key_info.h"
+#include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
 #include "wire/encoding/curve.h"
 #include <openssl/err.h>

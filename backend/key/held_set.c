@@ -1,6 +1,6 @@
 #include "backend/key/held_set.h"
 #include "backend/domain/domain_private.h"
-#include "backend/key/expansion.h"
+#include "backend/key/format/expansion.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include <openssl/err.h>

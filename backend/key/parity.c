@@ -1,5 +1,5 @@
 #include "backend/key/parity.h"
-#include "backend/key/learn.h"
+#include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 

@@ -3,7 +3,7 @@
 #include "backend/token/answer.h"
 #include "backend/key/check_value.h"
 #include "backend/key/length.h"
-#include "backend/key/rfc5649.h"
+#include "backend/key/format/rfc5649.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/trial.h"
 #include "backend/token/unwrap.h"

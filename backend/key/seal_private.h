@@ -1,7 +1,7 @@
 /* Sealing on a session that is already in hand. Inside backend/ only. */
 #pragma once
-#include "backend/key/key_cache.h"
-#include "backend/key/plan.h"
+#include "backend/key/use/key_cache.h"
+#include "backend/key/make/plan.h"
 #include "base/secret.h"
 
 #define SEALED_SIZE_MAX (32u << 20) /* bytes of a wrapped key, or of all attributes */

@@ -1,7 +1,7 @@
 /* Keys that leave under another key, come back under one, or come out of another one. What the virtual attributes allow has been
  * judged by the caller; the token's own view of it is a second line of defence. */
 #pragma once
-#include "backend/key/key_cache.h"
+#include "backend/key/use/key_cache.h"
 
 /* C_WrapKey with two borrowed keys, added to `out`. A closed key does not leave (it is virtually neither extractable nor readable, so
  * the node has refused it before). CKR_SESSION_CLOSED, here and below, if the token was started afresh since a key was loaded. CKR_KEY_NOT_WRAPPABLE, CKR_KEY_UNEXTRACTABLE, CKR_WRAPPING_KEY_*: the token's own. */

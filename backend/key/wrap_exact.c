@@ -1,7 +1,7 @@
 /* RFC 5649 for an application's secret that the token would wrap with zeros behind it, so that it would come back longer. The node computes the wrapping, and the
  * token encrypts the blocks. The secret is open; the wrapping key stays in the token. */
 #include "backend/domain/domain_private.h"
-#include "backend/key/rfc5649.h"
+#include "backend/key/format/rfc5649.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include "backend/token/answer.h"

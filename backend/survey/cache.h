@@ -7,7 +7,7 @@
  * The HMAC is the domain's, made in the token. A file that does not verify, or has another subject, is ignored. One thread at a time uses a cache. */
 #pragma once
 #include "backend/survey/survey.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 
 struct survey_cache;
 

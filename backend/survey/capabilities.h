@@ -1,7 +1,7 @@
 /* The findings of a survey: the mechanisms that a slot may offer through a token, its answers, its samples, and the steps that its module did not survive.
  * All zero is a survey that has not begun. */
 #pragma once
-#include "backend/survey/question_answers.h"
+#include "backend/survey/question/question_answers.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "wire/craton.pb-c.h"

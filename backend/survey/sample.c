@@ -3,7 +3,7 @@
 #include "backend/key/held.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/trial.h"
-#include "backend/survey/question_private.h"
+#include "backend/survey/question/question_private.h"
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
 #include "wire/encoding/curve.h"

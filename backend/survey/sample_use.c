@@ -1,6 +1,6 @@
 /* One use of a sample key whose result is the same each time, and on every token that has unsealed the key correctly. */
 #include "backend/domain/domain_private.h"
-#include "backend/key/operate_private.h"
+#include "backend/key/use/operate_private.h"
 #include "backend/key/physical.h"
 #include "backend/survey/sample.h"
 #include "backend/token/adapt.h"

@@ -3,7 +3,7 @@
 #include "backend/key/held.h"
 #include "backend/key/physical.h"
 #include "backend/key/public_key.h"
-#include "backend/survey/question_run.h"
+#include "backend/survey/question/question_run.h"
 #include "backend/survey/sample.h"
 #include "backend/survey/survey_private.h"
 #include "backend/token/answer.h"

@@ -2,7 +2,7 @@
 #include "backend/survey/sample.h"
 #include "backend/survey/survey_private.h"
 #include "backend/worker/worker.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/log/log.h"
 #include <stdio.h>
 #include <string.h>

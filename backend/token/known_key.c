@@ -1,5 +1,5 @@
 #include "backend/token/known_key.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -13,7 +13,7 @@ struct module;
 /* The values of CKA_PRIVATE that a public key may have. */
 enum public_keys { PUBLIC_KEYS_EITHER, PUBLIC_KEYS_PRIVATE, PUBLIC_KEYS_PUBLIC };
 
-/* A new trait also needs its line in node/commands/domain_report.c, and a habit in tests/standin/replay_report.c. */
+/* A new trait also needs its line in node/commands/domain/domain_report.c, and a habit in tests/standin/replay_report.c. */
 struct traits {
 	CK_MECHANISM_TYPE key_wrap; /* its number for AES key wrap with padding (RFC 5649), by which all members seal keys */
 	bool keeps_length;          /* a secret comes back from its wrapping as long as it was; otherwise with zeros up to a multiple of eight bytes */

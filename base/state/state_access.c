@@ -1,5 +1,5 @@
 #include "base/state/state_access.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 #include "base/state/state_folder.h"
-#include "base/advice.h"
+#include "base/terminal/advice.h"
 #include "base/file.h"
 #include "base/state/state_access.h"
 #include "base/state/state_next.h"

@@ -1,5 +1,5 @@
 #include "base/state/state_record.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

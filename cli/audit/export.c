@@ -1,5 +1,5 @@
 /* craton audit export | head. */
-#include "base/json_output.h"
+#include "base/text/json_output.h"
 #include "cli/audit/session.h"
 #include "cli/audit/target.h"
 #include <errno.h>

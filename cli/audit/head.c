@@ -1,6 +1,6 @@
 #include "cli/audit/head.h"
 #include "base/file.h"
-#include "base/json_output.h"
+#include "base/text/json_output.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

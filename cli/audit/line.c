@@ -1,4 +1,4 @@
-#include "base/json_output.h"
+#include "base/text/json_output.h"
 #include "cli/audit/line_private.h"
 #include "cli/audit/times.h"
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 /* What a backup's file holds. Reading it needs no node, no secret and no token. */
 #pragma once
 #include "backup/file.h"
-#include "base/json_output.h"
-#include "base/progress.h"
+#include "base/text/json_output.h"
+#include "base/terminal/progress.h"
 #include <stdio.h>
 
 struct backup_slot {

@@ -1,7 +1,7 @@
 /* Brings a backup from a node to this disk. Goes on while members fail: where it was if its node still has the backup, otherwise from the start with
  * another node. */
 #pragma once
-#include "base/progress.h"
+#include "base/terminal/progress.h"
 #include "cli/ask.h"
 #include "cli/backup/backup_file.h"
 

@@ -1,6 +1,6 @@
 #include "cli/certificate/changeover.h"
 #include "base/file.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "pki/authority_change.h"
 #include <errno.h>
 #include <libgen.h>

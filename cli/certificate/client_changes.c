@@ -1,6 +1,6 @@
 /* craton client add | remove. */
-#include "base/prompt.h"
-#include "base/shell_word.h"
+#include "base/terminal/prompt.h"
+#include "base/text/shell_word.h"
 #include "cli/certificate/client.h"
 #include "cli/certificate/issue.h"
 #include "cli/certificate/records.h"

@@ -1,6 +1,6 @@
 #include "cli/certificate/issue.h"
 #include "base/file.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "cli/admin_conf.h"
 #include "cli/certificate/records.h"
 #include "pki/csr.h"

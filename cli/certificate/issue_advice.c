@@ -1,5 +1,5 @@
 /* The report after a certificate was issued, and the commands that put its files to use. */
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "cli/certificate/issue.h"
 #include "wire/transport/identity.h"
 #include <stdlib.h>

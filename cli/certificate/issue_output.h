@@ -1,6 +1,6 @@
 /* The place that --output names, and the files of one identity that go there. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/transport/tls.h"
 #include <limits.h>
 

@@ -1,5 +1,5 @@
 /* craton certificate revoke, and craton certificate record, which admits a new key under a name that was revoked. */
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "cli/certificate/revocation.h"
 #include "pki/certificate.h"
 #include "wire/transport/identity.h"

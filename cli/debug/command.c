@@ -1,5 +1,5 @@
 /* craton debug. */
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "cli/command.h"
 #include "base/escape.h"
 #include "cli/debug/debug_private.h"

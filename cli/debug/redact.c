@@ -3,7 +3,7 @@
 #include "base/escape.h"
 #include "base/file.h"
 #include "base/secret.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include <ctype.h>
 #include <regex.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "cli/dev/control.h"
 #include "base/file.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -1,7 +1,7 @@
 /* craton dev start | add | kill | stop | destroy. */
 #include "cli/dev/dev.h"
 #include "base/file.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "cli/dev/dev_run.h"
 #include "cli/slot/slots.h"
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* craton dev add: one more node, by the same commands as on hosts of their own: `cratond join` and `craton member add`. */
 #include "base/clock.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "cli/ask.h"
 #include "cli/dev/control.h"
 #include "cli/dev/dev_run.h"

@@ -2,7 +2,7 @@
 #include "base/file.h"
 #include "base/id.h"
 #include "base/secret.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "cli/dev/dev.h"
 #include "pki/authority.h"
 #include "wire/transport/tls.h"

@@ -1,5 +1,5 @@
 /* Where things are in a dev cluster's folder, and its dev.conf. */
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "cli/dev/dev.h"
 #include "base/config/config.h"
 #include "base/file.h"

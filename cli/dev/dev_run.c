@@ -1,6 +1,6 @@
 #include "cli/dev/dev_run.h"
 #include "base/clock.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "base/state/state_folder.h"
 #include "cli/dev/spawn.h"
 #include <errno.h>

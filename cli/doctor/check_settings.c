@@ -1,5 +1,5 @@
 /* The checks of C_Initialize, by the same functions: craton.conf and the TLS files that it names. */
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "cli/doctor/doctor_private.h"
 #include "wire/client_config_search.h"
 #include <errno.h>

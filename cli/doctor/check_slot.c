@@ -1,5 +1,5 @@
 /* Findings about the slot and its user PIN. */
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "cli/doctor/doctor_private.h"
 #include "wire/cryptoki.h"
 #include <inttypes.h>

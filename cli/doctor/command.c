@@ -1,7 +1,7 @@
 /* craton doctor: the command and its output. */
 #include "cli/command.h"
 #include "base/escape.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "cli/doctor/doctor.h"
 #include <limits.h>
 #include <stdlib.h>

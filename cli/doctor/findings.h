@@ -1,6 +1,6 @@
 /* The results of `craton doctor`: one finding for each check, with a remedy where something is wrong. */
 #pragma once
-#include "base/json_output.h"
+#include "base/text/json_output.h"
 #include <stddef.h>
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 #include "cli/doctor/reach.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "wire/transport/dial.h"
 #include <errno.h>
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 #include "cli/audit/flush.h"
 #include "cli/key/name.h"
 #include "cli/key/object.h"
-#include "cli/key/session.h"
+#include "cli/key/module/session.h"
 
 struct catalog {
 	bool is_inventory;

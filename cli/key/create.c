@@ -1,6 +1,6 @@
 /* craton key create and rotate: they perform the steps of cli/key/version.h. */
-#include "base/json_output.h"
-#include "base/shell_word.h"
+#include "base/text/json_output.h"
+#include "base/text/shell_word.h"
 #include "cli/key/escrow.h"
 #include "cli/key/kind.h"
 #include "cli/key/require.h"

@@ -1,7 +1,7 @@
 /* Escrow: a copy of a secret key, wrapped with RSA-OAEP for a key that is kept outside the cluster. The file holds the ciphertext alone, as
  * `openssl pkeyutl -decrypt` takes it. */
 #pragma once
-#include "cli/key/session.h"
+#include "cli/key/module/session.h"
 #include "cli/key/version.h"
 #include <limits.h>
 

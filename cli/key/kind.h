@@ -1,6 +1,6 @@
 /* The kinds of keys that `craton key create` makes, and their attributes. */
 #pragma once
-#include "cli/key/session.h"
+#include "cli/key/module/session.h"
 #include "cli/key/version.h"
 #include "wire/encoding/parameter_set.h"
 

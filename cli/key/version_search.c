@@ -1,5 +1,5 @@
 #include "cli/key/version_search.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,7 +2,7 @@
  *
  * Only private objects count as versions: a client needs no PIN to create a public one with any label, id and value. */
 #pragma once
-#include "cli/key/session.h"
+#include "cli/key/module/session.h"
 #include "cli/key/version.h"
 
 enum version_scope {

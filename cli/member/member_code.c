@@ -1,6 +1,6 @@
-/* The administrator's side of joining by a code (base/join_code.h): reading the code, and the certificate for the host that showed it. */
-#include "base/join_code.h"
-#include "base/prompt.h"
+/* The administrator's side of joining by a code (base/crypto/join_code.h): reading the code, and the certificate for the host that showed it. */
+#include "base/crypto/join_code.h"
+#include "base/terminal/prompt.h"
 #include "cli/certificate/records.h"
 #include "cli/member/member.h"
 #include "pki/authority.h"

@@ -1,7 +1,7 @@
 /* craton member add | admit | promote | move | remove | list. Each change is a record that the cluster keeps and then follows by itself, so a
  * command that was ended may be repeated. */
-#include "base/fingerprint.h"
-#include "base/prompt.h"
+#include "base/crypto/fingerprint.h"
+#include "base/terminal/prompt.h"
 #include "cli/audit/flush.h"
 #include "cli/member/member.h"
 #include "cli/member/member_removal.h"

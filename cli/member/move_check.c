@@ -1,5 +1,5 @@
 #include "cli/member/move_check.h"
-#include "base/advice.h"
+#include "base/terminal/advice.h"
 #include "cli/status.h"
 #include "wire/transport/socket.h"
 #include <string.h>

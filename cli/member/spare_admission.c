@@ -1,7 +1,7 @@
 /* craton spare admit: carries the request of a spare token to a node, and the domain's keys back, wrapped for that token. */
-#include "base/armour.h"
-#include "base/fingerprint.h"
-#include "base/shell_word.h"
+#include "base/text/armour.h"
+#include "base/crypto/fingerprint.h"
+#include "base/text/shell_word.h"
 #include "cli/member/member.h"
 #include "cli/member/spare.h"
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* craton slot access | set | remove | unlock | logout. */
-#include "base/prompt.h"
-#include "base/quantity.h"
+#include "base/terminal/prompt.h"
+#include "base/text/quantity.h"
 #include "cli/print.h"
 #include "cli/slot/slot_limits.h"
 #include "cli/slot/slots.h"

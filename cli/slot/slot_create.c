@@ -1,6 +1,6 @@
 /* craton slot create. A command that is repeated finds its slot again. Labels need not be unique, so a script that runs it twice to its end gets two. */
-#include "base/digest.h"
-#include "base/prompt.h"
+#include "base/crypto/digest.h"
+#include "base/terminal/prompt.h"
 #include "cli/slot/slot_pin.h"
 #include "cli/slot/slots.h"
 #include "wire/cryptoki.h"

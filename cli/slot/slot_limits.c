@@ -1,5 +1,5 @@
 #include "cli/slot/slot_limits.h"
-#include "base/quantity.h"
+#include "base/text/quantity.h"
 #include <inttypes.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* craton slot pin. */
 #include "cli/slot/slot_pin.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include "cli/slot/slots.h"
 #include "wire/cryptoki.h"

@@ -1,6 +1,6 @@
 /* Virtual slots, for `craton slot` and `craton dev start`. */
 #pragma once
-#include "base/json_output.h"
+#include "base/text/json_output.h"
 #include "cli/ask.h"
 #include <stdio.h>
 

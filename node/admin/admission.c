@@ -1,5 +1,5 @@
 /* Handlers for craton member add | admit and craton spare admit. The node that gets the request is the sponsor (node/enrol/sponsor.h). */
-#include "base/join_code.h"
+#include "base/crypto/join_code.h"
 #include "node/enrol/sponsor.h"
 #include "node/reconcile/member.h"
 #include "node/request/context.h"

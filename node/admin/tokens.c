@@ -1,6 +1,6 @@
 #include "node/admin/tokens.h"
 #include "node/agreement/agreement.h"
-#include "node/health/proof_view.h"
+#include "node/proof/proof_view.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* The members' answers to the survey's questions, and the meanings that the cluster has recorded: the input of all decisions in this part, and its
  * form in the directory's settings. */
 #pragma once
-#include "backend/survey/question_answers.h"
+#include "backend/survey/question/question_answers.h"
 #include "raft/consensus.h"
 #include "store/directory.h"
 

@@ -1,7 +1,7 @@
 /* The command line of cratond (base/command/command.h, man/cratond.8). commands.c has the tables. */
 #pragma once
 #include "base/command/command.h"
-#include "node/commands/domain_command.h"
+#include "node/commands/domain/domain_command.h"
 #include "node/commands/restore.h"
 #include "node/setup/setup.h"
 

@@ -1,6 +1,6 @@
 #include "node/commands/backup_check.h"
 #include "backend/token/answer.h"
-#include "base/progress.h"
+#include "base/terminal/progress.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

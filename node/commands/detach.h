@@ -1,7 +1,7 @@
 /* A command whose work continues in the background once it has succeeded. The process that the operator started is the parent: it keeps
  * the operator's rights, waits, and shows the child's progress. Until the child has detached, it ends with the parent. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/err.h"
 
 #define DETACH_LOG_FILE "cratond.log"

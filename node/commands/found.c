@@ -1,6 +1,6 @@
 #include "node/commands/found.h"
 #include "backend/token/cluster_record.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "base/state/state_folder.h"
 #include "node/daemon/daemon.h"
 #include "node/config/service_user.h"

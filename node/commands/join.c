@@ -1,7 +1,7 @@
 /* Two processes (detach.h). The child runs as the service's user: it enrols the token, and then is the node. The parent stores the
  * files that the host gets for a join code, because their folder may be root's. */
 #include "node/commands/join.h"
-#include "base/join_code.h"
+#include "base/crypto/join_code.h"
 #include "base/log/log.h"
 #include "node/commands/detach.h"
 #include "node/config/service_user.h"

@@ -1,6 +1,6 @@
 /* cratond: one node of a Craton cluster. man/cratond.8 */
 #include "backend/survey/survey_worker.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/log/log.h"
 #include "node/commands/arguments.h"
 #include "node/commands/command_audit.h"

@@ -1,5 +1,5 @@
 #include "node/commands/recover.h"
-#include "base/advice.h"
+#include "base/terminal/advice.h"
 #include "base/state/state_folder.h"
 #include "base/state/state_next.h"
 #include "node/reconcile/founders.h"

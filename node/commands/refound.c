@@ -1,7 +1,7 @@
 #include "node/commands/refound.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "base/state/state_next.h"
 #include "node/daemon/daemon.h"
 #include "node/config/service_user.h"

@@ -1,5 +1,5 @@
 #include "node/commands/running_member.h"
-#include "base/progress.h"
+#include "base/terminal/progress.h"
 #include "node/node_secrets.h"
 #include "raft/peer/introduction.h"
 #include "store/members.h"

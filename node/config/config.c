@@ -1,5 +1,5 @@
 #include "node/config/config.h"
-#include "base/crypto_policy.h"
+#include "base/crypto/crypto_policy.h"
 #include "base/log/log.h"
 #include <stdlib.h>
 #include <string.h>

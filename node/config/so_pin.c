@@ -1,5 +1,5 @@
 #include "node/config/so_pin.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include <errno.h>
 #include <libgen.h>
 #include <limits.h>

@@ -4,7 +4,7 @@
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/routing.h"
-#include "node/health/proof.h"
+#include "node/proof/proof.h"
 #include "node/object/creation.h"
 #include <stdlib.h>
 

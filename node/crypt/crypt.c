@@ -1,10 +1,10 @@
 /* The walk of a signature: key, rules, token session, answer. */
 #include "node/crypt/crypt.h"
-#include "backend/key/unpad.h"
+#include "backend/key/use/unpad.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/multipart.h"
 #include "node/crypt/routing.h"
-#include "node/health/proof.h"
+#include "node/proof/proof.h"
 #include "node/object/object.h"
 #include "wire/encoding/mechanism.h"
 #include "wire/encoding/parameter_set.h"

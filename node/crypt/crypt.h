@@ -1,6 +1,6 @@
 /* What the handlers of requests with a mechanism share: the mechanism, keys in use, results, operations in parts. */
 #pragma once
-#include "backend/key/key_cache.h"
+#include "backend/key/use/key_cache.h"
 #include "node/request/context.h"
 
 /* May this mechanism be used so (one CKF_ flag) on this node's token? A fault if only other members' tokens have it;

@@ -1,10 +1,10 @@
 #include "node/crypt/key_call.h"
-#include "backend/key/control.h"
-#include "backend/key/parts.h"
-#include "backend/key/rsa_signature.h"
-#include "backend/survey/question_answers.h"
+#include "backend/key/use/control.h"
+#include "backend/key/use/parts.h"
+#include "backend/key/use/rsa_signature.h"
+#include "backend/survey/question/question_answers.h"
 #include "backend/token/answer.h"
-#include "node/health/proof.h"
+#include "node/proof/proof.h"
 #include "wire/encoding/parameter_set.h"
 
 struct key_call key_call_make(const struct context *context, CK_FLAGS use, const Craton__Mechanism *wire, const struct loaded_key *key, const Craton__Object *other)

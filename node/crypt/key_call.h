@@ -1,6 +1,6 @@
 /* Before and after the token's part in a call with keys: the same input gets the same code on every member (docs/architecture.md, "When a token fails"). */
 #pragma once
-#include "backend/key/key_cache.h"
+#include "backend/key/use/key_cache.h"
 #include "node/request/context.h"
 #include "node/rules/input.h"
 

@@ -1,7 +1,7 @@
 /* What this node's token can do, and mechanisms off the wire. */
 #include "node/crypt/crypt.h"
 #include "node/agreement/agreement.h"
-#include "node/health/proof.h"
+#include "node/proof/proof.h"
 #include <stdlib.h>
 
 CK_RV mechanism_offered(struct context *context, const Craton__Mechanism *wire, CK_FLAGS use)

@@ -118,7 +118,7 @@ static struct multipart *find_silent_locked(struct multiparts *multiparts)
 }
 
 /* Would half of the token's sessions still be left to others with one more operation? They are opened to know it. A single one is not taken at all
- * (backend/key/parts.h). Releases the lock for that time. */
+ * (backend/key/use/parts.h). Releases the lock for that time. */
 static bool has_room_locked(struct multiparts *multiparts)
 {
 	size_t open = 0, wanted = 0;

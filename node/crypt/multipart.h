@@ -5,8 +5,8 @@
  * has been silent for long is ended for a newcomer's sake, and its owner is told so if it comes back. A client that has none open may
  * still begin one, within the share of backend/token/share.h. */
 #pragma once
-#include "backend/key/key_cache.h"
-#include "backend/key/parts.h"
+#include "backend/key/use/key_cache.h"
+#include "backend/key/use/parts.h"
 #include "base/id.h"
 
 #define MULTIPART_SILENCE_MS 5000

@@ -1,7 +1,7 @@
 #include "node/daemon/node_id.h"
 #include "base/file.h"
 #include "base/log/log.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "base/state/state_folder.h"
 #include <fcntl.h>
 #include <stdlib.h>

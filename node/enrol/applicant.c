@@ -1,6 +1,6 @@
 #include "node/enrol/applicant.h"
-#include "base/advice.h"
-#include "base/join_code.h"
+#include "base/terminal/advice.h"
+#include "base/crypto/join_code.h"
 #include "node/enrol/enrol_private.h"
 #include "node/node_secrets.h"
 #include "pki/csr.h"

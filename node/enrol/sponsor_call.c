@@ -1,4 +1,4 @@
-#include "base/join_code.h"
+#include "base/crypto/join_code.h"
 #include "base/log/log.h"
 #include "node/enrol/enrol_private.h"
 #include "node/enrol/sponsor.h"

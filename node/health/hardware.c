@@ -1,5 +1,5 @@
 #include "node/health/hardware.h"
-#include "node/health/proof_view.h"
+#include "node/proof/proof_view.h"
 
 /* node->hardware_verdict is one of these plus VERDICT_COUNT times the directory's index at which it was found. */
 enum hardware_verdict { VERDICT_UNKNOWN, VERDICT_NO_RECORD, VERDICT_HARDWARE, VERDICT_SOFTWARE, VERDICT_COUNT };

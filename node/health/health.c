@@ -3,7 +3,7 @@
 #include "node/health/health_private.h"
 #include "base/log/log.h"
 #include "base/wait.h"
-#include "node/health/proof.h"
+#include "node/proof/proof.h"
 #include "node/restart.h"
 #include "node/signals.h"
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* What the watch (health.c) and the care (health_care.c) share. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "node/health/health.h"
 #include <pthread.h>
 

@@ -4,7 +4,7 @@
 #include "backend/survey/sample.h"
 #include "backend/survey/survey_worker.h"
 #include "base/log/log.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "node/health/health_private.h"
 #include <stdio.h>
 #include <string.h>

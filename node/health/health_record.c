@@ -1,8 +1,8 @@
 /* The token's record of its cluster (backend/token/cluster_record.h): read at the start, written once the node knows the cluster's id. */
 #include "backend/token/cluster_record.h"
-#include "base/advice.h"
+#include "base/terminal/advice.h"
 #include "base/log/log.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "node/health/health_private.h"
 #include "store/transfer/refounding.h"
 

@@ -1,5 +1,5 @@
 #include "node/login/guess.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/log/log.h"
 #include "node/login/attempts.h"
 #include "node/propose.h"

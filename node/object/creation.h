@@ -43,7 +43,7 @@ void creation_obey(struct creation *creation, const struct attribute_list *key, 
  * a session object. */
 struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_token);
 /* Adds an object of these attributes (taken in any case); it is the creation's. CKR_HOST_MEMORY; a fault, or a refusal, where this node makes
- * no such keys (node/health/proof.h). */
+ * no such keys (node/proof/proof.h). */
 CK_RV creation_add(struct creation *creation, const struct id *id, struct attribute_list *attributes, Craton__Object **out);
 
 /* Gives the complete objects CKA_EC_PARAMS in the form of the first template, and seals them again. */

@@ -1,6 +1,6 @@
 #include "node/object/deferred_check.h"
 #include "backend/key/physical.h"
-#include "node/health/proof.h"
+#include "node/proof/proof.h"
 
 #define DEFERRED_CHECK_LEVEL 3 /* from this level on, every node computes a deferred check value */
 

@@ -1,6 +1,6 @@
 /* Objects on their way in and out: from the directory or from the asker, into the token or into an answer. */
 #pragma once
-#include "backend/key/key_info.h"
+#include "backend/key/format/key_info.h"
 #include "backend/key/wrap.h"
 #include "node/request/change.h"
 

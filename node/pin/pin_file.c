@@ -1,5 +1,5 @@
 #include "node/pin/pin_file.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "node/node_secrets.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 #include "node/reconcile/founding.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/log/log.h"
 #include "node/health/cluster_domain.h"
 #include "node/health/health.h"

@@ -1,5 +1,5 @@
 #include "node/request/change.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "node/propose.h"
 #include "node/request/source.h"
 #include "store/audit.h"

@@ -1,6 +1,6 @@
 #include "node/request/ticket.h"
 #include "base/buf.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/id.h"
 #include <assert.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "node/request/token_failure.h"
 #include "backend/token/answer.h"
 #include "node/health/health.h"
-#include "node/health/proof.h"
+#include "node/proof/proof.h"
 #include "node/request/context.h"
 #include <string.h>
 

@@ -8,7 +8,7 @@
  * FAULT_NOT_SERVING, so that they try the other members. They get the code when they repeat the request on the same connection: a mutation at any time,
  * another request within 200 ms. A code other than CKR_DEVICE_ERROR is held back at most six times in a row. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/cryptoki.h"
 #include <stdbool.h>
 #include <stdint.h>

@@ -7,7 +7,7 @@
  *
  * Lists given out are the caller's (attribute_list_finish); on an error they are empty. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/id.h"
 #include "wire/encoding/attributes.h"
 #include "wire/encoding/mechanism_table.h"

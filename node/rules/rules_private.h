@@ -1,6 +1,6 @@
 /* What the files of the rules share. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "node/rules/rules.h"
 #include "node/rules/rules_tables.h"
 #include "wire/encoding/attribute_form.h"

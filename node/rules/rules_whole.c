@@ -1,5 +1,5 @@
 /* What a new object's attributes say together: what we compute of them, and whether they fit each other. */
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "node/rules/rules_private.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/parameter_set.h"

@@ -1,6 +1,6 @@
 #include "node/server/audit.h"
 #include "backend/token/answer.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/log/log.h"
 #include "base/log/log_text.h"
 #include "node/server/audit_target.h"

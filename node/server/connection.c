@@ -1,5 +1,5 @@
 #include "node/server/connection.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/log/log.h"
 #include "node/admin/diagnosis.h"
 #include "node/reconcile/founding.h"

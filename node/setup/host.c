@@ -1,6 +1,6 @@
 /* The node's name, its user, and its folders and files on this host. */
 #include "base/file.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "node/setup/setup_private.h"
 #include <ctype.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* The state and the steps of one set-up. A step that fails writes setup->complaint. */
 #pragma once
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "node/setup/setup.h"
 #include "pki/authority.h"
 

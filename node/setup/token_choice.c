@@ -1,5 +1,5 @@
 /* The choice of the node's module and token, and the token's PINs. */
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include "node/setup/setup_private.h"
 #include <ctype.h>

@@ -1,6 +1,6 @@
 /* Digests: the session's digest operation, and the hash that is sent to a member for mechanisms that hash and sign. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/cryptoki.h"
 #include "wire/encoding/mechanism_table.h"
 #include <openssl/types.h>

@@ -7,7 +7,7 @@
 #include "pkcs11/session/offer.h"
 #include "base/buf.h"
 #include "base/secret.h"
-#include "ha/objects.h"
+#include "ha/cache/objects.h"
 #include "wire/encoding/mechanism_table.h"
 
 struct session;

@@ -7,7 +7,7 @@
  * the loss of the member is CKR_DEVICE_ERROR. */
 #pragma once
 #include "base/buf.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "ha/group.h"
 #include "wire/cryptoki.h"
 

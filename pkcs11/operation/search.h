@@ -1,6 +1,6 @@
 /* A search (C_FindObjectsInit): the handles found so far, and where the next request continues. */
 #pragma once
-#include "ha/objects.h"
+#include "ha/cache/objects.h"
 
 struct session;
 

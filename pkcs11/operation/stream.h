@@ -4,7 +4,7 @@
  * This works for modes whose state between blocks is known outside the token: ECB has none, CBC and CFB have the last ciphertext block, OFB has
  * the last block of key stream, CTR has a counter. Pure: the caller sends the requests. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/err.h"
 #include "wire/craton.pb-c.h"
 #include "wire/cryptoki.h"

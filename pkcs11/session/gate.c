@@ -1,5 +1,5 @@
 #include "pkcs11/session/gate.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/process_id.h"
 #include "base/log/report.h"
 #include "base/wait.h"

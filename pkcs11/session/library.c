@@ -2,7 +2,7 @@
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/session.h"
 #include "base/secret.h"
-#include "ha/inheritance.h"
+#include "ha/settings/inheritance.h"
 #include "ha/membership.h"
 #include "wire/transport/call.h"
 #include <stdlib.h>

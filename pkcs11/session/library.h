@@ -5,7 +5,7 @@
 #include "pkcs11/session/operation_functions.h"
 #include "pkcs11/session/random.h"
 #include "ha/group.h"
-#include "ha/objects.h"
+#include "ha/cache/objects.h"
 #include "ha/table.h"
 #include "wire/transport/call.h"
 #include "wire/client_config.h"
@@ -13,7 +13,7 @@
 #include <stdatomic.h>
 
 struct library {
-	struct client_config config; /* borrowed (ha/inheritance.h) */
+	struct client_config config; /* borrowed (ha/settings/inheritance.h) */
 	struct tls *tls;
 	struct group *group;
 	struct objects *objects;

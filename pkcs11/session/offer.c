@@ -1,4 +1,4 @@
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "pkcs11/session/library.h"
 #include "pkcs11/session/request.h"
 #include "wire/encoding/mechanism_table.h"

@@ -2,7 +2,7 @@
  * would have no effect when another member serves. So the library mixes the seed into the random bytes of every member, which cannot make them
  * weaker. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/cryptoki.h"
 #include <pthread.h>
 #include <stdbool.h>

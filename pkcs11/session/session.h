@@ -2,7 +2,7 @@
  * recovery.mode = basic does the loss of all members at once end all sessions and the login. */
 #pragma once
 #include "pkcs11/session/library.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include <stdalign.h>
 #include <stdatomic.h>
 

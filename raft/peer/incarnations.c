@@ -1,6 +1,6 @@
 #include "raft/peer/incarnations.h"
 #include "base/buf.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/file.h"
 #include "base/log/log.h"
 #include "base/state/state_folder.h"

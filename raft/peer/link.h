@@ -14,7 +14,7 @@
  * 128 KiB is sent in parts, and a snapshot in chunks of 64 KiB. Reports (status/vitals.h) are sent every 2 s once the version gate is open. */
 #pragma once
 #include "base/buf.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/err.h"
 #include "base/secret.h"
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 #include "raft/peer/peers_private.h"
-#include "base/advice.h"
+#include "base/terminal/advice.h"
 #include "base/log/log.h"
 #include "wire/transport/channel.h"
 #include "wire/transport/socket.h"

@@ -1,5 +1,5 @@
 #include "raft/snapshot/io.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/file.h"
 #include "base/id.h"
 #include <dirent.h>

@@ -1,5 +1,5 @@
 #include "store/sql/search.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 
 static const CK_ATTRIBUTE_TYPE searchable[] = {
 	CKA_UNIQUE_ID, CKA_ID, CKA_LABEL, CKA_MODULUS, CKA_EC_POINT, CKA_SERIAL_NUMBER, CKA_SUBJECT,

@@ -1,6 +1,6 @@
 /* What objects are found by: for each searchable attribute a row (slot, type, hash of the value, id). */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/encoding/attributes.h"
 
 struct search_key {

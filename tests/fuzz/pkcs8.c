@@ -1,6 +1,6 @@
 /* A private key as a token has wrapped it, or its CKA_PUBLIC_KEY_INFO: each part that is found lies within the input. */
-#include "backend/key/key_info.h"
-#include "backend/key/pkcs8.h"
+#include "backend/key/format/key_info.h"
+#include "backend/key/format/pkcs8.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* Another member's answers to the survey. */
-#include "backend/survey/question_answers.h"
+#include "backend/survey/question/question_answers.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 

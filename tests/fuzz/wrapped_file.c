@@ -1,6 +1,6 @@
 /* A wrapped file, and the public key of --escrow. An accepted line must survive formatting and parsing again. */
 #include "cli/key/escrow.h"
-#include "cli/key/wrapped_file.h"
+#include "cli/key/wrapped/wrapped_file.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
  *	--far-learners      nothing goes wrong, and nothing is slower for learners that are far away
  *	--broken-link       one link to the leader at a time is closed and refused, and the leader stays
  *	--rolling-restart   nodes stop in order while leadership moves, and no apply barrier waits for a lease */
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "tests/sim/sim.h"
 #include <getopt.h>
 #include <stdio.h>

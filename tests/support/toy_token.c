@@ -1,5 +1,5 @@
 #include "tests/support/toy_inside.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/encoding/mechanism_table.h"
 #include <assert.h>
 #include <stdlib.h>

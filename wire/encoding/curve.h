@@ -2,7 +2,7 @@
  * of the standard write them differently; these functions take each form and give one. Results are added to `out`. */
 #pragma once
 #include "base/buf.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/cryptoki.h"
 
 #define CURVE_PARAMS_SIZE_MAX 4096 /* bytes; parameters in full have a few hundred */

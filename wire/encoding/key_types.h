@@ -3,7 +3,7 @@
  *
  * A new type needs its row, its mechanisms (mechanism_table.c), and attribute rules for its layout (node/rules/rules_tables.c). */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/cryptoki.h"
 #include "wire/encoding/attributes.h"
 #include <stdbool.h>

@@ -2,7 +2,7 @@
  * what is one table (wire/encoding/mechanism_form.c), and each field of each parameter has its bounds in one more
  * (wire/encoding/mechanism_layout.c), for both directions. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/craton.pb-c.h"
 #include "wire/cryptoki.h"
 #include <stdbool.h>

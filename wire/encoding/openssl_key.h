@@ -1,6 +1,6 @@
 /* A public key as OpenSSL has it, from its attributes. The keys belong to digest_context(), and the caller frees them with EVP_PKEY_free. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/encoding/attributes.h"
 
 /* From the numbers or the point of a public key, or of a private key that has them too (RSA). NULL if one is missing or invalid. */

@@ -1,7 +1,7 @@
 /* The certificate at the other end of a TLS connection. It is kept so that the connection can be judged again while it is open: after a revocation,
  * after the authority's file has changed, and when it expires. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/craton.pb-c.h"
 #include "wire/transport/tls.h"
 

@@ -1,5 +1,5 @@
 #include "wire/transport/pem.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include <limits.h>
 #include <openssl/decoder.h>
 #include <openssl/err.h>

@@ -2,7 +2,7 @@
  * were joined without a line end. `name` is the file's, for the complaint, which gives the command that converts another format. */
 #pragma once
 #include "base/buf.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include <openssl/x509.h>
 
 /* All certificates of `text` in their order; a block that does not decode is left out. *out: pem_free_certificates. ERR_CONFIG: there is none;

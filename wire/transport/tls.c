@@ -1,5 +1,5 @@
 #include "wire/transport/tls.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/file.h"
 #include "base/secret.h"
 #include "wire/transport/identity.h"

@@ -1,6 +1,6 @@
 /* The algorithms of a TLS context. OpenSSL applies the system_default section of the process's openssl.cnf to every new context, so each list is set in
  * full: ours, or with [crypto] policy = host the one that the host's file has. */
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/transport/tls_private.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -10,7 +10,7 @@
 
 #define HYBRID_GROUP "X25519MLKEM768"
 
-/* Their ciphers are also listed in base/lean_provider.c. */
+/* Their ciphers are also listed in base/crypto/lean_provider.c. */
 static const char own_suites[] = "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256";
 static const char own_signatures[] = "ECDSA+SHA256:ECDSA+SHA384:ECDSA+SHA512:ed25519:ed448:"
                                      "RSA-PSS+SHA256:RSA-PSS+SHA384:RSA-PSS+SHA512:"

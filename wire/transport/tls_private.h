@@ -1,6 +1,6 @@
 /* What tls.c (files and checks) and tls_stream.c (bytes) share. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/transport/tls.h"
 #include <openssl/bio.h>
 #include <openssl/ssl.h>

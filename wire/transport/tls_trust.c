@@ -1,5 +1,5 @@
 #include "wire/transport/tls_trust.h"
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 

@@ -1,5 +1,5 @@
 #include "cli/key/import/key_file.h"
-#include "base/shell_word.h"
+#include "base/text/shell_word.h"
 #include "cli/key/import/pem_block.h"
 #include "pki/key.h"
 #include <ctype.h>

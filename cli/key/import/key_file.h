@@ -1,6 +1,6 @@
 /* A file with a private key, certificates, or both: PEM, DER, PKCS #7, PKCS #12 or OpenSSH's own form. The content tells the form, not the name. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "cli/key/import/private_value.h"
 
 #define KEY_FILE_SIZE_MAX (1 << 20) /* bytes */

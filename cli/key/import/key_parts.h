@@ -1,6 +1,6 @@
 /* An OpenSSL key as PKCS#11 attributes (PKCS#11 3.1, chapter 6). `source` names the key in a complaint. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "cli/key/import/private_value.h"
 #include "wire/encoding/attributes.h"
 

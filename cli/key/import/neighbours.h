@@ -1,7 +1,7 @@
 /* The objects of a token that an import has to know: their attributes, and whether they are of the imported key. */
 #pragma once
 #include "cli/key/import/placement.h"
-#include "cli/key/session.h"
+#include "cli/key/module/session.h"
 #include "wire/encoding/attributes.h"
 
 #define NEIGHBOURS_MAX 1024

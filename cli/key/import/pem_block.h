@@ -1,7 +1,7 @@
 /* The blocks of a PEM text (RFC 7468), however it was saved or pasted: with any line ends or none, indented, with text between the blocks, or with the
  * escapes of a JSON string. A block behind `#` is a comment. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/secret.h"
 
 struct pem_text {

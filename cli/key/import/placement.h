@@ -1,6 +1,6 @@
 /* The label and CKA_ID that an import uses, given the objects that the slot has already. Pure: no session, no clock. */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "wire/cryptoki.h"
 
 /* Some private keys do not tell their public key. One that shares label and id with the public key counts as its partner. */

@@ -1,6 +1,6 @@
 /* A private key of ML-DSA, ML-KEM or SLH-DSA from a file: its seed, its expanded form, or both (RFC 9881, 6). */
 #pragma once
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "base/secret.h"
 #include "cli/key/public_value.h"
 

@@ -1,5 +1,5 @@
 #include "cli/key/import/source_token.h"
-#include "base/prompt.h"
+#include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include "cli/key/name.h"
 #include "wire/encoding/key_types.h"

@@ -1,6 +1,6 @@
 /* For the tests of backend/: SoftHSM tokens in one domain, and objects as the node would make them. */
 #pragma once
-#include "backend/key/operate_private.h"
+#include "backend/key/use/operate_private.h"
 #include "backend/key/physical.h"
 #include "backend/survey/survey.h"
 #include "tests/check.h"

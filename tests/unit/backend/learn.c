@@ -1,5 +1,5 @@
 /* Attributes read from a new key. The token is a few lines of this file. */
-#include "backend/key/learn.h"
+#include "backend/key/make/learn.h"
 #include "tests/check.h"
 #include <string.h>
 

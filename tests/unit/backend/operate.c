@@ -1,5 +1,5 @@
-#include "backend/key/operate_private.h"
-#include "backend/key/parts.h"
+#include "backend/key/use/operate_private.h"
+#include "backend/key/use/parts.h"
 #include "tests/unit/backend/house.h"
 #include <stdlib.h>
 #include <string.h>

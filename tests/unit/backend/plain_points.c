@@ -1,5 +1,5 @@
 /* A token of PKCS#11 3.1: points on Edwards' curves are plain bytes there, and OCTET STRINGS in the directory and on tokens of 3.0. */
-#include "backend/key/learn.h"
+#include "backend/key/make/learn.h"
 #include "backend/key/public_key.h"
 #include "tests/check.h"
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* What keys are told to tokens that differ. No token is asked. */
-#include "backend/key/plan.h"
+#include "backend/key/make/plan.h"
 #include "tests/unit/backend/house.h"
 
 static const struct traits softhsm = { .copies = true, .takes_clear_keys = true, .unwraps_named_open = true, .unwraps_sensitive = true };

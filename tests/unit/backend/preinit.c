@@ -1,4 +1,4 @@
-#include "backend/key/preinit.h"
+#include "backend/key/use/preinit.h"
 #include "tests/unit/backend/house.h"
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* The survey's questions without a token: names, the questions of real calls, and packed answers. */
-#include "backend/survey/question_answers.h"
-#include "backend/survey/question_input.h"
+#include "backend/survey/question/question_answers.h"
+#include "backend/survey/question/question_input.h"
 #include "tests/check.h"
 
 static const uint8_t p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };

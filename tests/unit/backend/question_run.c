@@ -1,7 +1,7 @@
 /* The survey's answers on the stand-in, with the habits of other tokens. */
 #include "backend/key/held.h"
 #include "backend/key/trial.h"
-#include "backend/survey/question_private.h"
+#include "backend/survey/question/question_private.h"
 #include "backend/survey/sample.h"
 #include "tests/unit/backend/house.h"
 #include <openssl/crypto.h>

@@ -1,7 +1,7 @@
 /* Tokens that have one session, or show a session object only to the session that made it: the stand-in for other makers' tokens is one of each. */
 #include "backend/domain/domain_private.h"
-#include "backend/key/key_cache.h"
-#include "backend/key/parts.h"
+#include "backend/key/use/key_cache.h"
+#include "backend/key/use/parts.h"
 #include "backend/token/token_private.h"
 #include "tests/unit/backend/house.h"
 #include <pthread.h>

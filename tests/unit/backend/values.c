@@ -2,8 +2,8 @@
  * rules of strict HSMs, or the token that tests/support/with-token names. */
 #include "backend/key/length.h"
 #include "backend/key/parity.h"
-#include "backend/key/plan.h"
-#include "backend/key/rfc5649.h"
+#include "backend/key/make/plan.h"
+#include "backend/key/format/rfc5649.h"
 #include "backend/key/transfer.h"
 #include "tests/unit/backend/workshop.h"
 #include <openssl/core_names.h>

@@ -1,4 +1,4 @@
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "tests/check.h"
 #include "tests/support/sanitizer.h"
 #include <openssl/err.h>

@@ -1,5 +1,5 @@
 /* Fingerprints that an operator types. */
-#include "base/fingerprint.h"
+#include "base/crypto/fingerprint.h"
 #include "tests/check.h"
 #include <string.h>
 

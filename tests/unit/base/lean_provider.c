@@ -1,5 +1,5 @@
-#include "base/lean_provider.h"
-#include "base/digest.h"
+#include "base/crypto/lean_provider.h"
+#include "base/crypto/digest.h"
 #include "tests/check.h"
 #include <openssl/decoder.h>
 #include <openssl/err.h>

@@ -1,5 +1,5 @@
 /* The merging of access lists, certificate records and the members' tables into the rows of `craton client list`. */
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "cli/certificate/client.h"
 #include "tests/check.h"
 #include "wire/access_list.h"

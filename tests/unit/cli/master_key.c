@@ -1,6 +1,6 @@
 /* Master keys without a cluster: the protocol of versions in every interleaving, the text of wrapped files, and escrow keys. */
 #include "cli/key/escrow.h"
-#include "cli/key/wrapped_file.h"
+#include "cli/key/wrapped/wrapped_file.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 /* `craton member add` with a join code, against a node that may be compromised. */
 #include "base/file.h"
-#include "base/join_code.h"
+#include "base/crypto/join_code.h"
 #include "cli/member/member.h"
 #include "pki/authority.h"
 #include "pki/csr.h"

@@ -1,4 +1,4 @@
-#include "ha/brief.h"
+#include "ha/cache/brief.h"
 #include "tests/check.h"
 
 static struct attribute_list key_attributes(uint64_t type)

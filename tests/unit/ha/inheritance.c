@@ -1,7 +1,7 @@
 /* Settings and credentials in forked children, and renewed certificates. A removed file stands for one that a worker may not read. */
-#include "ha/inheritance.h"
+#include "ha/settings/inheritance.h"
 #include "base/file.h"
-#include "ha/renewal.h"
+#include "ha/settings/renewal.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include "wire/client_config_search.h"

@@ -13,11 +13,11 @@ test('ha: inheritance', executable('test-ha-inheritance', 'inheritance.c', inclu
   dependencies: [ha_dep, certificates_support_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
 
 # What was looked up is old at once.
-test('ha: names', executable('test-ha-names', 'names.c', '../../../ha/names.c', link_with: fake_node_lib, include_directories: top,
+test('ha: names', executable('test-ha-names', 'names.c', '../../../ha/settings/names.c', link_with: fake_node_lib, include_directories: top,
   c_args: '-DNAMES_FRESH_MS=0', dependencies: [ha_dep, cunit, stepped_clock_dep]), suite: ['unit', 'ha'], timeout: 300)
 
 # Whoever lets go of the lock is disturbed at once.
-test('ha: objects', executable('test-ha-objects', 'objects.c', '../../../ha/objects.c', include_directories: top,
+test('ha: objects', executable('test-ha-objects', 'objects.c', '../../../ha/cache/objects.c', include_directories: top,
   c_args: '-Dpthread_mutex_unlock=unlock_and_be_disturbed', dependencies: [ha_dep, cunit, threads]), suite: ['unit', 'ha'], timeout: 300)
 
 # Every kind of request, through whatever can go wrong; a seed that fails is named, and fails again.

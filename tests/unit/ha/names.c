@@ -1,5 +1,5 @@
 /* Look-ups at a slow name server, and calls meanwhile. */
-#include "ha/names.h"
+#include "ha/settings/names.h"
 #include "ha/connection.h"
 #include "tests/support/fake_node.h"
 #include "tests/unit/ha/two.h"

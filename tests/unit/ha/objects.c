@@ -1,4 +1,4 @@
-#include "ha/objects.h"
+#include "ha/cache/objects.h"
 #include "tests/check.h"
 #include "wire/transport/call.h"
 #include <malloc.h>
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #undef pthread_mutex_unlock
-int pthread_mutex_unlock(pthread_mutex_t *lock); /* ha/objects.c calls the one below */
+int pthread_mutex_unlock(pthread_mutex_t *lock); /* ha/cache/objects.c calls the one below */
 
 static struct id number(uint8_t n)
 {
@@ -232,7 +232,7 @@ static void session_objects_must_have_every_attribute_searched_for(void)
 	objects_destroy(objects);
 }
 
-/* Adds an object as another thread would, as soon as the lock is free: ha/objects.c is built to call this for pthread_mutex_unlock. */
+/* Adds an object as another thread would, as soon as the lock is free: ha/cache/objects.c is built to call this for pthread_mutex_unlock. */
 static struct objects *disturbed;
 static CK_OBJECT_HANDLE others;
 

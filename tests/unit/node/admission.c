@@ -1,6 +1,6 @@
 /* A sponsor gives the domain keys only to the host that the operator has confirmed, and the cluster secret only after the certificate and
  * the PIN have passed. The test plays the member's host and the worker that wraps the keys. */
-#include "base/join_code.h"
+#include "base/crypto/join_code.h"
 #include "node/enrol/sponsor.h"
 #include "store/certificates.h"
 #include "tests/unit/node/asks.h"

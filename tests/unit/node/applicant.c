@@ -1,6 +1,6 @@
 /* A host that waits with a join code, on real connections. Its token counts as enrolled, so that no token is needed. */
 #include "node/enrol/applicant.h"
-#include "base/join_code.h"
+#include "base/crypto/join_code.h"
 #include "tests/check.h"
 #include "tests/support/await.h"
 #include "tests/support/certificates.h"

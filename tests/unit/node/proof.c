@@ -1,5 +1,5 @@
 /* Which members make new keys of a kind, from what they have told of their tokens. */
-#include "node/health/proof_view.h"
+#include "node/proof/proof_view.h"
 #include "tests/check.h"
 #include <string.h>
 

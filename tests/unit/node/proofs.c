@@ -2,8 +2,8 @@
 #include "node/reconcile/member.h"
 #include "node/admin/settings.h"
 #include "node/health/hardware.h"
-#include "node/health/proof.h"
-#include "node/health/proof_view.h"
+#include "node/proof/proof.h"
+#include "node/proof/proof_view.h"
 #include "tests/unit/node/asks.h"
 #include <stdlib.h>
 #include <string.h>

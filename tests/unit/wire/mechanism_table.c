@@ -1,5 +1,5 @@
 /* The table of mechanisms agrees with itself and with OpenSSL. */
-#include "base/digest.h"
+#include "base/crypto/digest.h"
 #include "tests/check.h"
 #include "wire/encoding/mechanism_form.h"
 #include "wire/encoding/mechanism_table.h"

@@ -1,0 +1,218 @@
+#include "backend/key/format/rsa_parts.h"
+#include "base/secret.h"
+#include <openssl/bn.h>
+
+#define MODULUS_SIZE_MAX 2048 /* bytes; RSA-16384 */
+
+/* All of them in `context`, which wipes them at its end. */
+struct rsa {
+	BN_CTX *context;
+	BIGNUM *n, *e, *d, *p, *q;
+};
+
+/* 0 if it is not there. */
+static bool read_number(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type, BIGNUM *out)
+{
+	const Craton__Attribute *attribute = attribute_list_get(list, type);
+	if (!attribute) {
+		BN_zero(out);
+		return true;
+	}
+	return attribute->value.len <= MODULUS_SIZE_MAX && BN_bin2bn(attribute->value.data, (int)attribute->value.len, out) && !BN_is_zero(out);
+}
+
+enum outcome { FOUND, NEXT_BASE, NO_KEY };
+
+static enum outcome split(struct rsa *rsa, BIGNUM *root)
+{
+	bool done = BN_sub_word(root, 1) && BN_gcd(rsa->p, root, rsa->n, rsa->context) && BN_div(rsa->q, NULL, rsa->n, rsa->p, rsa->context);
+	if (done && BN_cmp(rsa->p, rsa->q) < 0) /* as nearly all keys have them */
+		BN_swap(rsa->p, rsa->q);
+	return done ? FOUND : NO_KEY;
+}
+
+/* SP 800-56B, appendix C.2: "while … x is a square root of 1 other than ±1, gcd(x − 1, n) is a prime factor". One base: x^(2^i)
+ * for i from 0, where k = d·e − 1 = 2^s · t and x = g^t. If it does not end at 1 these are no exponents of this modulus. */
+static enum outcome try_base(struct rsa *rsa, BIGNUM *x, BIGNUM *square, const BIGNUM *n_less_1, int doublings)
+{
+	for (int i = 0; i < doublings; i++) {
+		if (BN_is_one(x) || BN_cmp(x, n_less_1) == 0)
+			return NEXT_BASE;
+		if (!BN_mod_sqr(square, x, rsa->n, rsa->context))
+			return NO_KEY;
+		if (BN_is_one(square))
+			return split(rsa, x);
+		if (!BN_copy(x, square))
+			return NO_KEY;
+	}
+	return NO_KEY;
+}
+
+static bool factor(struct rsa *rsa)
+{
+	static const BN_ULONG bases[] = { 2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41, 43, 47, 53, 59, 61, 67, 71, 73, 79, 83, 89, 97 };
+	BIGNUM *k = BN_CTX_get(rsa->context), *n_less_1 = BN_CTX_get(rsa->context), *x = BN_CTX_get(rsa->context);
+	BIGNUM *base = BN_CTX_get(rsa->context), *square = BN_CTX_get(rsa->context);
+	if (!square || !BN_mul(k, rsa->d, rsa->e, rsa->context) || !BN_sub_word(k, 1) || !BN_copy(n_less_1, rsa->n) ||
+	    !BN_sub_word(n_less_1, 1) || BN_is_zero(k) || !BN_is_odd(rsa->n))
+		return false;
+	int doublings = 0;
+	while (!BN_is_bit_set(k, doublings))
+		doublings++;
+	if (!BN_rshift(k, k, doublings))
+		return false;
+	BN_set_flags(k, BN_FLG_CONSTTIME);
+	for (size_t i = 0; i < sizeof bases / sizeof *bases; i++) {
+		if (!BN_set_word(base, bases[i]) || !BN_mod_exp(x, base, k, rsa->n, rsa->context))
+			return false;
+		enum outcome outcome = try_base(rsa, x, square, n_less_1, doublings);
+		if (outcome != NEXT_BASE)
+			return outcome == FOUND;
+	}
+	return false;
+}
+
+/* "e … typically 3 or 65537": 2^(e·d) = 2 tells it, and trying an e costs one multiplication. */
+#define EXPONENT_MAX 65537
+
+static bool find_exponent(struct rsa *rsa)
+{
+	BIGNUM *root = BN_CTX_get(rsa->context), *square = BN_CTX_get(rsa->context), *power = BN_CTX_get(rsa->context);
+	if (!power || !BN_is_odd(rsa->n) || !BN_set_word(power, 2))
+		return false;
+	BN_set_flags(rsa->d, BN_FLG_CONSTTIME);
+	if (!BN_mod_exp(root, power, rsa->d, rsa->n, rsa->context) || !BN_mod_sqr(square, root, rsa->n, rsa->context) ||
+	    !BN_set_word(rsa->e, EXPONENT_MAX) || !BN_mod_exp(power, root, rsa->e, rsa->n, rsa->context))
+		return false;
+	if (BN_is_word(power, 2)) /* nearly always */
+		return true;
+	if (!BN_copy(power, root))
+		return false;
+	for (BN_ULONG e = 3; e < EXPONENT_MAX; e += 2) {
+		if (!BN_mod_mul(power, power, square, rsa->n, rsa->context))
+			return false;
+		if (BN_is_word(power, 2))
+			return BN_set_word(rsa->e, e) == 1;
+	}
+	return false;
+}
+
+/* "λ(n) = LCM(p − 1, q − 1)", "e · d ≡ 1 (mod λ(n))": RFC 8017, 3.1 and 3.2. */
+static bool exponent_of_primes(struct rsa *rsa)
+{
+	BIGNUM *p_less_1 = BN_CTX_get(rsa->context), *q_less_1 = BN_CTX_get(rsa->context), *common = BN_CTX_get(rsa->context);
+	BIGNUM *all = BN_CTX_get(rsa->context);
+	return all && BN_copy(p_less_1, rsa->p) && BN_sub_word(p_less_1, 1) && BN_copy(q_less_1, rsa->q) && BN_sub_word(q_less_1, 1) &&
+	       !BN_is_zero(p_less_1) && !BN_is_zero(q_less_1) && BN_gcd(common, p_less_1, q_less_1, rsa->context) &&
+	       BN_mul(all, p_less_1, q_less_1, rsa->context) && BN_div(all, NULL, all, common, rsa->context) &&
+	       BN_mod_inverse(rsa->e, rsa->d, all, rsa->context);
+}
+
+/* One prime tells the other. */
+static bool take_primes(struct rsa *rsa)
+{
+	BIGNUM *rest = BN_CTX_get(rsa->context), *quotient = BN_CTX_get(rsa->context);
+	BIGNUM *known = BN_is_zero(rsa->p) ? rsa->q : rsa->p, *other = known == rsa->p ? rsa->q : rsa->p;
+	return quotient && BN_div(quotient, rest, rsa->n, known, rsa->context) && BN_is_zero(rest) && !BN_is_one(known) && !BN_is_one(quotient) &&
+	       (BN_is_zero(other) || BN_cmp(other, quotient) == 0) && BN_copy(other, quotient);
+}
+
+/* Replaces a number that was given. */
+static enum err set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *number)
+{
+	struct secret *bytes = secret_create(NULL, (size_t)BN_num_bytes(number));
+	if (!bytes)
+		return ERR_NO_MEMORY;
+	BN_bn2bin(number, bytes->data);
+	enum err err = attribute_list_set(list, type, bytes->data, bytes->size);
+	secret_destroy(bytes);
+	return err;
+}
+
+/* "dP = d mod (p − 1)", and e · dP = 1 there, if the exponents belong to the modulus: RFC 8017, 3.2. */
+static enum err set_exponent(struct rsa *rsa, struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *prime)
+{
+	BIGNUM *less_1 = BN_CTX_get(rsa->context), *exponent = BN_CTX_get(rsa->context), *product = BN_CTX_get(rsa->context);
+	if (!product || !BN_copy(less_1, prime) || !BN_sub_word(less_1, 1) || !BN_mod(exponent, rsa->d, less_1, rsa->context) ||
+	    !BN_mod_mul(product, exponent, rsa->e, less_1, rsa->context))
+		return ERR_NO_MEMORY;
+	return BN_is_one(product) ? set_number(list, type, exponent) : ERR_MALFORMED;
+}
+
+static enum err set_parts(struct rsa *rsa, struct attribute_list *list)
+{
+	BIGNUM *coefficient = BN_CTX_get(rsa->context);
+	if (!coefficient)
+		return ERR_NO_MEMORY;
+	if (!BN_mod_inverse(coefficient, rsa->q, rsa->p, rsa->context))
+		return ERR_MALFORMED;
+	enum err err = set_number(list, CKA_PRIME_1, rsa->p);
+	if (err == ERR_OK)
+		err = set_number(list, CKA_PRIME_2, rsa->q);
+	if (err == ERR_OK)
+		err = set_exponent(rsa, list, CKA_EXPONENT_1, rsa->p);
+	if (err == ERR_OK)
+		err = set_exponent(rsa, list, CKA_EXPONENT_2, rsa->q);
+	return err == ERR_OK ? set_number(list, CKA_COEFFICIENT, coefficient) : err;
+}
+
+static bool read_parts(struct rsa *rsa, const struct attribute_list *shown, const struct attribute_list *secret)
+{
+	return read_number(shown, CKA_MODULUS, rsa->n) && read_number(shown, CKA_PUBLIC_EXPONENT, rsa->e) &&
+	       read_number(secret, CKA_PRIVATE_EXPONENT, rsa->d) && read_number(secret, CKA_PRIME_1, rsa->p) &&
+	       read_number(secret, CKA_PRIME_2, rsa->q) && !BN_is_zero(rsa->n) && !BN_is_zero(rsa->d) && BN_cmp(rsa->e, rsa->n) < 0 &&
+	       BN_cmp(rsa->d, rsa->n) < 0;
+}
+
+/* ERR_NOT_FOUND: the public exponent can't be computed. */
+static enum err find_missing(struct rsa *rsa)
+{
+	bool has_primes = !BN_is_zero(rsa->p) || !BN_is_zero(rsa->q), has_exponent = !BN_is_zero(rsa->e);
+	if (has_primes && !take_primes(rsa))
+		return ERR_MALFORMED;
+	if (!has_exponent && !(has_primes ? exponent_of_primes(rsa) : find_exponent(rsa)))
+		return ERR_NOT_FOUND;
+	return has_primes || factor(rsa) ? ERR_OK : ERR_MALFORMED;
+}
+
+static enum err complete(struct rsa *rsa, struct attribute_list *shown, struct attribute_list *secret)
+{
+	rsa->n = BN_CTX_get(rsa->context);
+	rsa->e = BN_CTX_get(rsa->context);
+	rsa->d = BN_CTX_get(rsa->context);
+	rsa->p = BN_CTX_get(rsa->context);
+	rsa->q = BN_CTX_get(rsa->context);
+	if (!rsa->q)
+		return ERR_NO_MEMORY;
+	enum err err = read_parts(rsa, shown, secret) ? find_missing(rsa) : ERR_MALFORMED;
+	if (err == ERR_OK)
+		err = set_parts(rsa, secret);
+	return err == ERR_OK ? set_number(shown, CKA_PUBLIC_EXPONENT, rsa->e) : err;
+}
+
+static CK_RV rv_of(enum err err)
+{
+	switch (err) {
+	case ERR_OK: return CKR_OK;
+	case ERR_NO_MEMORY: return CKR_HOST_MEMORY;
+	case ERR_NOT_FOUND: return CKR_TEMPLATE_INCOMPLETE;
+	default: return CKR_ATTRIBUTE_VALUE_INVALID;
+	}
+}
+
+CK_RV rsa_parts_complete(Craton__Object *object, const struct attribute_list *secret, struct attribute_list *out)
+{
+	struct attribute_list shown = object_list(object);
+	*out = (struct attribute_list){ 0 };
+	if (attribute_list_copy(out, secret->items, secret->count) != ERR_OK)
+		return CKR_HOST_MEMORY;
+	struct rsa rsa = { .context = BN_CTX_secure_new() };
+	if (!rsa.context)
+		return CKR_HOST_MEMORY;
+	BN_CTX_start(rsa.context);
+	enum err err = complete(&rsa, &shown, out);
+	BN_CTX_end(rsa.context);
+	BN_CTX_free(rsa.context);
+	object_take_list(object, &shown);
+	return rv_of(err);
+}

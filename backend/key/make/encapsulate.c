@@ -1,0 +1,89 @@
+#include "backend/key/make/encapsulate.h"
+#include "backend/domain/domain_private.h"
+#include "backend/key/make/learn.h"
+#include "backend/key/make/made_key.h"
+#include "backend/key/seal_private.h"
+#include "backend/token/adapt.h"
+#include "wire/encoding/parameter_set.h"
+
+/* A call of either function. */
+struct kem_call {
+	CK_MECHANISM *mechanism;
+	const struct loaded_key *key;
+	struct bytes input; /* the ciphertext of a decapsulation */
+	struct buf *output; /* for the ciphertext of an encapsulation; NULL for a decapsulation */
+};
+
+static CK_RV run_encapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem_call *call, struct adapted *template_, struct made_key *made)
+{
+	CK_BYTE ciphertext[PARAMETER_SET_CIPHERTEXT_SIZE_MAX];
+	CK_ULONG size = sizeof ciphertext;
+	CK_OBJECT_HANDLE secret = 0;
+	CK_RV rv = p11->C_EncapsulateKey(made->session, call->mechanism, call->key->handle, template_->list, template_->count, ciphertext, &size, &secret);
+	if (rv != CKR_OK)
+		return rv;
+	made->handle = secret;
+	if (!size || size > sizeof ciphertext)
+		return CKR_DEVICE_ERROR;
+	buf_add(call->output, ciphertext, size);
+	return call->output->failed ? CKR_HOST_MEMORY : CKR_OK;
+}
+
+static CK_RV run_decapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem_call *call, struct adapted *template_, struct made_key *made)
+{
+	CK_BYTE *ciphertext = (CK_BYTE *)call->input.data; /* PKCS#11 has no const */
+	CK_OBJECT_HANDLE secret = 0;
+	CK_RV rv = p11->C_DecapsulateKey(made->session, call->mechanism, call->key->handle, template_->list, template_->count, ciphertext, call->input.size, &secret);
+	if (rv == CKR_OK)
+		made->handle = secret;
+	return rv;
+}
+
+/* The template always has the length: openCryptoki requires it. */
+static CK_RV make_secret(const struct kem_call *call, struct made_key *made)
+{
+	const struct module *module = token_module(domain_token(made->domain));
+	struct plan_token token = seal_token(made->domain);
+	struct physical physical = { .count = 0 };
+	struct adapted template_;
+	if (!module->p11_3_2)
+		return CKR_FUNCTION_NOT_SUPPORTED;
+	plan_new_key(&physical, &token, made->object);
+	physical_from(&physical, made->object, CKA_VALUE_LEN);
+	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, physical.list, physical.count);
+	return call->output ? run_encapsulation(module->p11_3_2, call, &template_, made) : run_decapsulation(module->p11_3_2, call, &template_, made);
+}
+
+static CK_RV set_length(Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	enum err err = has_fixed_length(object_key_type(object)) ? ERR_OK : attribute_list_set_ulong(&list, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
+	object_take_list(object, &list);
+	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+static CK_RV make_sealed_secret(struct domain *domain, const struct kem_call *call, Craton__Object *object)
+{
+	struct made_key made;
+	CK_RV rv = set_length(object);
+	if (rv != CKR_OK)
+		return rv;
+	made_key_begin(&made, domain, object, KEEP_COPY);
+	rv = token_borrow_for(domain_token(domain), &(struct token_need){ .generation = call->key->generation }, &made.session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = make_secret(call, &made);
+	if (rv == CKR_OK)
+		rv = made_key_learn(&made);
+	return made_key_end(&made, rv);
+}
+
+CK_RV encapsulate_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *public_key, Craton__Object *object, struct buf *ciphertext)
+{
+	return make_sealed_secret(domain, &(struct kem_call){ .mechanism = mechanism, .key = public_key, .output = ciphertext }, object);
+}
+
+CK_RV decapsulate_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *private_key, struct bytes ciphertext, Craton__Object *object)
+{
+	return make_sealed_secret(domain, &(struct kem_call){ .mechanism = mechanism, .key = private_key, .input = ciphertext }, object);
+}

@@ -1,0 +1,204 @@
+/* Key material that comes from outside the token, and what may be read back. */
+#include "backend/domain/domain_private.h"
+#include "backend/key/held.h"
+#include "backend/key/format/key_info.h"
+#include "backend/key/make/learn.h"
+#include "backend/key/make/made_key.h"
+#include "backend/key/make/post_quantum.h"
+#include "backend/key/format/rsa_parts.h"
+#include "backend/key/seal_private.h"
+#include "backend/key/transfer.h"
+#include "wire/encoding/attribute_form.h"
+
+static void import_parts(const struct plan_token *token, struct physical *physical, const struct attribute_list *secret, const Craton__Object *object)
+{
+	static const CK_ATTRIBUTE_TYPE shared[] = {
+		CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_PRIME, CKA_SUBPRIME, CKA_BASE,
+	};
+	plan_new_key(physical, token, object);
+	for (size_t i = 0; i < sizeof shared / sizeof *shared; i++)
+		physical_from(physical, object, shared[i]);
+	plan_parameter_set(physical, object);
+	for (size_t i = 0; i < secret->count; i++)
+		physical_bytes(physical, secret->items[i]->type, secret->items[i]->value.data, secret->items[i]->value.len);
+}
+
+/* Some tokens want to be told an EC key's point whenever it is opened (plan_opened_key). */
+static CK_RV set_point(const struct attribute_list *secret, Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
+	if (object_class(object) != CKO_PRIVATE_KEY || object_key_type(object) != CKK_EC || !value)
+		return CKR_OK;
+	CK_RV rv = key_info_set_private(&list, (struct bytes){ value->value.data, value->value.len });
+	object_take_list(object, &list);
+	return rv;
+}
+
+/* A token may not tell the length of a secret that came in wrapped. */
+static CK_RV set_length(const struct attribute_list *secret, Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
+	bool has_length = object_class(object) == CKO_SECRET_KEY && !has_fixed_length(object_key_type(object));
+	if (!has_length || !value || !value->value.len || attribute_list_get(&list, CKA_VALUE_LEN))
+		return CKR_OK;
+	enum err err = attribute_list_set_ulong(&list, CKA_VALUE_LEN, value->value.len);
+	object_take_list(object, &list);
+	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+#define SECRET_PARTS_MAX 10 /* of an RSA private key there are eight */
+
+static CK_RV import_key(struct domain *domain, const struct attribute_list *secret, enum key_keeping keeping, Craton__Object *object)
+{
+	struct token *token = domain_token(domain);
+	struct made_key key;
+	struct physical physical = { .count = 0 };
+	struct plan_token plan = seal_token(domain);
+	CK_RV rv = set_length(secret, object);
+	if (rv != CKR_OK)
+		return rv;
+	made_key_begin(&key, domain, object, keeping);
+	import_parts(&plan, &physical, secret, object);
+	rv = token_borrow(token, &key.session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = transfer_create_key(token_module(token), key.session, physical.list, physical.count, &key.handle);
+	if (rv == CKR_OK)
+		rv = made_key_learn(&key);
+	if (rv == CKR_OK)
+		rv = set_point(secret, object);
+	return made_key_end(&key, rv);
+}
+
+static CK_RV import_data(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+{
+	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
+	struct bytes bytes = { value ? value->value.data : NULL, value ? value->value.len : 0 };
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow(domain_token(domain), &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = seal_data(domain, session, &bytes, object);
+	token_return(domain_token(domain), session, rv);
+	return rv;
+}
+
+static CK_RV import_rsa(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+{
+	struct attribute_list all;
+	CK_RV rv = rsa_parts_complete(object, secret, &all);
+	if (rv == CKR_OK)
+		rv = import_key(domain, &all, KEEP_NOTHING, object);
+	attribute_list_finish(&all);
+	return rv;
+}
+
+static CK_RV check_post_quantum(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+{
+	struct token *token = domain_token(domain);
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow(token, &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = post_quantum_check_import(token_module(token), session, secret, object);
+	token_return(token, session, rv);
+	return rv;
+}
+
+CK_RV seal_import(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+{
+	if (secret->count > SECRET_PARTS_MAX)
+		return CKR_TEMPLATE_INCONSISTENT;
+	if (object_class(object) == CKO_DATA)
+		return import_data(domain, secret, object);
+	CK_RV rv = post_quantum_is_private_key(object) ? check_post_quantum(domain, secret, object) : CKR_OK;
+	if (rv != CKR_OK)
+		return rv;
+	if (held_kind(object) & domain_held_made(domain))
+		return held_import(domain, secret, object);
+	bool is_rsa = object_class(object) == CKO_PRIVATE_KEY && object_key_type(object) == CKK_RSA;
+	return is_rsa ? import_rsa(domain, secret, object) : import_key(domain, secret, KEEP_NOTHING, object);
+}
+
+CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
+{
+	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
+	bool is_kept = object_class(object) == CKO_SECRET_KEY && secret->count == 1 && value && value->value.len % 8 == 0;
+	return is_kept ? import_key(domain, secret, KEEP_COPY, object) : seal_import(domain, secret, object);
+}
+
+/* The bytes of a secret key as they were sealed; a token may have left zeros behind them. */
+static void add_secret(const struct attribute_list *key, const struct secret *value, struct buf *out)
+{
+	uint64_t size = attribute_list_ulong(key, CKA_VALUE_LEN, value->size);
+	buf_add(out, value->data, size < value->size ? (size_t)size : value->size);
+}
+
+/* A number as it was sealed: a token drops the zeros before an EC key's private value. */
+static CK_RV add_number(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, const struct secret *value, struct buf *out)
+{
+	struct attribute_list number = { 0 };
+	CK_RV rv = attribute_list_set(&number, type, value->data, value->size) == ERR_OK ? attributes_set_forms(key, &number) : CKR_HOST_MEMORY;
+	if (rv == CKR_OK)
+		buf_add(out, number.items[0]->value.data, number.items[0]->value.len);
+	attribute_list_finish(&number);
+	return rv == CKR_OK || rv == CKR_HOST_MEMORY ? rv : CKR_DEVICE_ERROR;
+}
+
+static CK_RV add_value(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, const struct secret *value, struct buf *out)
+{
+	struct attribute_list list = object_list(object);
+	if (object_class(object) != CKO_SECRET_KEY)
+		return add_number(&list, type, value, out);
+	add_secret(&list, value, out);
+	return CKR_OK;
+}
+
+static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
+                      CK_OBJECT_HANDLE *key, struct buf *out)
+{
+	const struct module *module = token_module(domain_token(domain));
+	struct secret *value = NULL;
+	CK_RV rv = unseal_checked(domain, session, object, key);
+	if (rv == CKR_OK)
+		rv = post_quantum_is_private_key(object) ? post_quantum_read_value(module, session, *key, object, type, &value)
+		                                         : transfer_read_value(module, session, *key, type, &value);
+	if (rv == CKR_OK)
+		rv = add_value(object, type, value, out);
+	secret_destroy(value);
+	return rv;
+}
+
+static CK_RV read_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct buf *out)
+{
+	struct secret *value = NULL;
+	CK_RV rv = unseal_data(domain, session, object->sealed, &value);
+	if (rv == CKR_OK)
+		buf_add(out, value->data, value->size);
+	secret_destroy(value);
+	return rv;
+}
+
+CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRIBUTE_TYPE type, struct buf *out)
+{
+	struct token *token = domain_token(domain);
+	CK_SESSION_HANDLE session;
+	CK_OBJECT_HANDLE key = 0;
+	bool data = object_class(object) == CKO_DATA;
+	if (!data && (object_flag(object, CKA_SENSITIVE, true) || !object_flag(object, CKA_EXTRACTABLE, false)))
+		return CKR_ATTRIBUTE_SENSITIVE;
+	if (data && type != CKA_VALUE)
+		return CKR_ATTRIBUTE_TYPE_INVALID;
+	CK_RV rv = token_borrow(token, &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = seal_check_on(domain, session, object);
+	if (rv == CKR_OK)
+		rv = data ? read_data(domain, session, object, out) : read_key(domain, session, object, type, &key, out);
+	if (rv == CKR_OK && out->failed)
+		rv = CKR_HOST_MEMORY;
+	seal_session_return(domain, session, rv, &key, 1);
+	return rv;
+}

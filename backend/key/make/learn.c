@@ -1,0 +1,205 @@
+#include "backend/key/make/learn.h"
+#include "backend/key/format/key_info.h"
+#include "wire/encoding/attribute_form.h"
+#include "wire/encoding/curve.h"
+#include "wire/encoding/key_types.h"
+#include "wire/encoding/parameter_set.h"
+#include <string.h>
+
+#define VALUE_SIZE_MAX (5u << 20)
+
+CK_RV read_attribute(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type,
+                     struct buf *out)
+{
+	size_t before = out->size;
+	CK_ATTRIBUTE attribute = { type, NULL, 0 };
+	CK_RV rv = p11->C_GetAttributeValue(session, key, &attribute, 1);
+	if (rv != CKR_OK)
+		return rv;
+	if (attribute.ulValueLen > VALUE_SIZE_MAX)
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	if (attribute.ulValueLen == 0)
+		return CKR_OK;
+	if (!(attribute.pValue = buf_extend(out, attribute.ulValueLen)))
+		return CKR_HOST_MEMORY;
+	rv = p11->C_GetAttributeValue(session, key, &attribute, 1);
+	size_t read = rv == CKR_OK && attribute.ulValueLen <= out->size - before ? attribute.ulValueLen : 0;
+	secret_wipe(out->data + before + read, out->size - before - read);
+	out->size = before + read;
+	return rv;
+}
+
+/* A key in the token. */
+struct learning {
+	CK_FUNCTION_LIST *p11;
+	CK_SESSION_HANDLE session;
+	CK_OBJECT_HANDLE key;
+};
+
+/* An attribute to be read. */
+struct fact {
+	CK_ATTRIBUTE_TYPE type;
+	enum part_need need;
+};
+
+#define FACT_SIZE PARAMETER_SET_PUBLIC_SIZE_MAX /* bytes; more than the modulus of RSA-16384 */
+
+bool has_fixed_length(CK_KEY_TYPE type)
+{
+	const struct key_type *row = key_type_find(type);
+	return row && row->layout == KEY_LAYOUT_FIXED_SECRET && !key_type_find_part(row, CKO_SECRET_KEY, CKA_VALUE_LEN);
+}
+
+/* A token's CK_ULONG is as long as ours; the directory's is eight bytes. */
+static enum err set_learned(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const struct bytes *value)
+{
+	if (attribute_shape(type) != SHAPE_ULONG)
+		return attribute_list_set(list, type, value->data, value->size);
+	CK_ULONG number;
+	if (value->size != sizeof number)
+		return ERR_MALFORMED;
+	memcpy(&number, value->data, sizeof number);
+	if (type == CKA_VALUE_LEN && number == 0)
+		return ERR_OK; /* there is no such secret: SoftHSM 2.6.1 does not know */
+	return attribute_list_set_ulong(list, type, number);
+}
+
+/* What the token says of one attribute; size 0: nothing. */
+static CK_RV take_fact(enum part_need need, CK_ATTRIBUTE_TYPE type, const struct bytes *value, struct attribute_list *list)
+{
+	if (value->size == 0)
+		return need == PART_OPTIONAL ? CKR_OK : CKR_DEVICE_ERROR; /* it does not say what every such key has */
+	enum err err = set_learned(list, type, value);
+	return err == ERR_OK ? CKR_OK : err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_DEVICE_ERROR;
+}
+
+/* "If a value is supplied in the application template (allowed but never necessary) then, if supported, it MUST match what the library
+ * calculates it to be or the library returns a CKR_ATTRIBUTE_VALUE_INVALID." */
+static CK_RV compare_check(const Craton__Attribute *said, const struct bytes *value)
+{
+	bool differs = value->size > 0 && (value->size != said->value.len || memcmp(value->data, said->value.data, value->size) != 0);
+	return differs ? CKR_ATTRIBUTE_VALUE_INVALID : CKR_OK;
+}
+
+static CK_RV take_value(struct fact fact, const struct bytes *value, struct attribute_list *list)
+{
+	const Craton__Attribute *said = attribute_list_get(list, fact.type);
+	return said && fact.type == CKA_CHECK_VALUE ? compare_check(said, value) : take_fact(fact.need, fact.type, value, list);
+}
+
+/* A value that the call for all of them did not give: one that is longer, or that the token does not have. */
+static CK_RV read_fact(const struct learning *learning, struct fact fact, struct attribute_list *list)
+{
+	struct buf value;
+	buf_init(&value, VALUE_SIZE_MAX);
+	CK_RV rv = read_attribute(learning->p11, learning->session, learning->key, fact.type, &value);
+	if (rv == CKR_OK || (fact.need == PART_OPTIONAL && rv != CKR_HOST_MEMORY))
+		rv = take_value(fact, &(struct bytes){ value.data, value.size }, list);
+	buf_finish(&value);
+	return rv;
+}
+
+/* Attributes of the template need not be read, with two exceptions: a check value is compared, unless it is empty, and a token may have chosen
+ * another public exponent than the template's. */
+static bool is_known(struct fact fact, CK_OBJECT_CLASS class, const struct attribute_list *list)
+{
+	const Craton__Attribute *said = attribute_list_get(list, fact.type);
+	if (!said || (fact.type == CKA_PUBLIC_EXPONENT && class == CKO_PUBLIC_KEY))
+		return false;
+	return fact.type != CKA_CHECK_VALUE || said->value.len == 0;
+}
+
+static size_t choose_facts(const Craton__Object *object, struct fact out[KEY_PARTS_MAX])
+{
+	struct attribute_list list = object_list(object);
+	CK_OBJECT_CLASS class = object_class(object);
+	const struct key_part *parts = key_type_of(&list)->parts;
+	size_t count = 0;
+	for (size_t i = 0; i < KEY_PARTS_MAX; i++) {
+		struct fact fact = { parts[i].type, key_part_need(&parts[i], class) };
+		bool is_deferred = fact.type == CKA_CHECK_VALUE && object->defers_check_value;
+		if (fact.need != PART_ABSENT && !is_deferred && !is_known(fact, class, &list))
+			out[count++] = fact;
+	}
+	return count;
+}
+
+/* One call for all. */
+static CK_RV learn_facts(const struct learning *learning, const struct fact *wanted, size_t count, struct attribute_list *list)
+{
+	CK_BYTE values[KEY_PARTS_MAX][FACT_SIZE];
+	CK_ATTRIBUTE attributes[KEY_PARTS_MAX];
+	for (size_t i = 0; i < count; i++)
+		attributes[i] = (CK_ATTRIBUTE){ wanted[i].type, values[i], sizeof values[i] };
+	CK_RV rv = count ? learning->p11->C_GetAttributeValue(learning->session, learning->key, attributes, count) : CKR_OK;
+	bool has_all = rv == CKR_OK;
+	rv = CKR_OK;
+	for (size_t i = 0; rv == CKR_OK && i < count; i++)
+		rv = has_all && attributes[i].ulValueLen <= FACT_SIZE
+		     ? take_value(wanted[i], &(struct bytes){ values[i], attributes[i].ulValueLen }, list)
+		     : read_fact(learning, wanted[i], list);
+	return rv;
+}
+
+/* Tokens of 3.1 give Edwards' points as plain bytes, others give numbers with zeros before them. Explicit parameters stay: the token has them
+ * from the key that it unwrapped. */
+static CK_RV set_forms(struct attribute_list *list)
+{
+	const Craton__Attribute *params = attribute_list_get(list, CKA_EC_PARAMS);
+	struct buf explicit;
+	buf_init(&explicit, CURVE_PARAMS_SIZE_MAX);
+	if (params && curve_explicit_order_size((struct bytes){ params->value.data, params->value.len }))
+		buf_add(&explicit, params->value.data, params->value.len);
+	CK_RV rv = explicit.failed ? CKR_HOST_MEMORY : attributes_set_forms(list, list);
+	if (rv == CKR_OK && explicit.size && attribute_list_set(list, CKA_EC_PARAMS, explicit.data, explicit.size) != ERR_OK)
+		rv = CKR_HOST_MEMORY;
+	buf_finish(&explicit);
+	return rv == CKR_OK || rv == CKR_HOST_MEMORY ? rv : CKR_DEVICE_ERROR;
+}
+
+bool learn_calls_token(const Craton__Object *object)
+{
+	struct fact wanted[KEY_PARTS_MAX];
+	return choose_facts(object, wanted) > 0;
+}
+
+CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
+{
+	CK_OBJECT_CLASS class = object_class(object);
+	struct attribute_list list = object_list(object);
+	struct fact wanted[KEY_PARTS_MAX];
+	size_t count = choose_facts(object, wanted);
+	CK_RV rv = learn_facts(&(struct learning){ p11, session, key }, wanted, count, &list);
+	if (rv == CKR_OK && count)
+		rv = set_forms(&list);
+	if (rv == CKR_OK && (class == CKO_PUBLIC_KEY || class == CKO_PRIVATE_KEY))
+		rv = key_info_set_learned(&list);
+	object_take_list(object, &list);
+	return rv;
+}
+
+static CK_RV copy_public_parts(const Craton__Object *public_object, Craton__Object *private_object, bool with_key_info)
+{
+	struct attribute_list from = object_list(public_object);
+	struct attribute_list to = object_list(private_object);
+	const struct key_type *key_type = key_type_of(&from);
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < from.count; i++) {
+		const Craton__Attribute *attribute = from.items[i];
+		CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)attribute->type;
+		if (type == CKA_PUBLIC_KEY_INFO ? with_key_info && !attribute_list_get(&to, type) : key_type_find_part(key_type, CKO_PRIVATE_KEY, type) != NULL)
+			err = attribute_list_set(&to, type, attribute->value.data, attribute->value.len);
+	}
+	object_take_list(private_object, &to);
+	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+CK_RV learn_parts_from_public(const Craton__Object *public_object, Craton__Object *private_object)
+{
+	return copy_public_parts(public_object, private_object, false);
+}
+
+CK_RV learn_from_public(const Craton__Object *public_object, Craton__Object *private_object)
+{
+	return copy_public_parts(public_object, private_object, true);
+}

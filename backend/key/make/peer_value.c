@@ -1,0 +1,78 @@
+#include "backend/key/make/peer_value.h"
+#include "wire/encoding/curve.h"
+#include <openssl/bn.h>
+
+/* "verify that 2 ≤ y ≤ p − 2" (SP 800-56A, 5.6.2.3.1): with any other value the secret is known in advance. */
+static bool is_public_value(const BIGNUM *value, const BIGNUM *prime)
+{
+	BIGNUM *last = BN_dup(prime);
+	bool good = last && BN_sub_word(last, 2) && !BN_is_zero(value) && !BN_is_one(value) && BN_cmp(value, last) <= 0;
+	BN_free(last);
+	return good;
+}
+
+static CK_RV add_number(struct bytes value, const Craton__Object *base, struct buf *out)
+{
+	struct attribute_list list = object_list(base);
+	const Craton__Attribute *prime = attribute_list_get(&list, CKA_PRIME);
+	BIGNUM *y = BN_bin2bn(value.data, (int)value.size, NULL), *p = prime ? BN_bin2bn(prime->value.data, (int)prime->value.len, NULL) : NULL;
+	bool good = y && !BN_is_zero(y) && (!prime || (p && is_public_value(y, p)));
+	uint8_t *number = good ? buf_extend(out, (size_t)BN_num_bytes(y)) : NULL;
+	if (number)
+		BN_bn2bin(y, number);
+	BN_free(y);
+	BN_free(p);
+	return good ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
+}
+
+static CK_RV add_point(struct bytes value, const Craton__Object *base, struct buf *out)
+{
+	struct attribute_list list = object_list(base);
+	const Craton__Attribute *params = attribute_list_get(&list, CKA_EC_PARAMS);
+	if (!params) {
+		buf_add(out, value.data, value.size);
+		return CKR_OK;
+	}
+	CK_RV rv = curve_point((struct bytes){ params->value.data, params->value.len }, value, out);
+	return rv == CKR_ATTRIBUTE_VALUE_INVALID ? CKR_MECHANISM_PARAM_INVALID : rv;
+}
+
+/* X9.42's structure has the same five fields by other names. */
+static CK_RV set_structure(struct peer_value *peer, const Craton__Object *base)
+{
+	peer->parameter = *(const CK_ECDH1_DERIVE_PARAMS *)peer->mechanism.pParameter;
+	struct bytes value = { peer->parameter.pPublicData, peer->parameter.ulPublicDataLen };
+	bool is_number = peer->mechanism.mechanism == CKM_X9_42_DH_DERIVE;
+	CK_RV rv = is_number ? add_number(value, base, &peer->value) : add_point(value, base, &peer->value);
+	peer->parameter.pPublicData = peer->value.data;
+	peer->parameter.ulPublicDataLen = peer->value.size;
+	peer->mechanism.pParameter = &peer->parameter;
+	return rv;
+}
+
+CK_RV peer_value_init(struct peer_value *peer, const CK_MECHANISM *mechanism, const Craton__Object *base)
+{
+	CK_RV rv = CKR_OK;
+	*peer = (struct peer_value){ .mechanism = *mechanism };
+	buf_init(&peer->value, ATTRIBUTE_SIZE_MAX);
+	switch (mechanism->mechanism) {
+	case CKM_ECDH1_DERIVE:
+	case CKM_ECDH1_COFACTOR_DERIVE:
+	case CKM_X9_42_DH_DERIVE:
+		rv = set_structure(peer, base);
+		break;
+	case CKM_DH_PKCS_DERIVE:
+		rv = add_number((struct bytes){ mechanism->pParameter, mechanism->ulParameterLen }, base, &peer->value);
+		peer->mechanism.pParameter = peer->value.data;
+		peer->mechanism.ulParameterLen = peer->value.size;
+		break;
+	default:
+		break;
+	}
+	return rv == CKR_OK && peer->value.failed ? CKR_HOST_MEMORY : rv;
+}
+
+void peer_value_finish(struct peer_value *peer)
+{
+	buf_finish(&peer->value);
+}

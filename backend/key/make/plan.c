@@ -1,0 +1,221 @@
+#include "backend/key/make/plan.h"
+#include "backend/domain/domain_pair.h"
+#include "backend/key/format/key_info.h"
+#include "backend/key/make/learn.h"
+#include "wire/encoding/attribute_implied.h"
+#include "wire/encoding/key_types.h"
+#include <stddef.h>
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+
+/* ---- uses */
+
+static CK_FLAGS type_uses(const struct plan_token *token, const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	const struct key_type *type = key_type_of(&list);
+	return type->uses | (type->type == CKK_EC && token->traits.wraps_by_ec ? CKF_WRAP | CKF_UNWRAP : 0);
+}
+
+/* PKCS#11 3.2, 4.7 to 4.10. */
+static CK_FLAGS class_uses(CK_OBJECT_CLASS class)
+{
+	switch (class) {
+	case CKO_PUBLIC_KEY: return CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_ENCAPSULATE;
+	case CKO_PRIVATE_KEY: return CKF_SIGN | CKF_SIGN_RECOVER | CKF_DECRYPT | CKF_UNWRAP | CKF_DERIVE | CKF_DECAPSULATE;
+	case CKO_SECRET_KEY: return CKF_SIGN | CKF_VERIFY | CKF_ENCRYPT | CKF_DECRYPT | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE;
+	default: return 0;
+	}
+}
+
+static const struct {
+	CK_FLAGS use;
+	CK_ATTRIBUTE_TYPE type;
+	bool is_told_if_true; /* not every token knows it */
+} uses[] = {
+	{ CKF_ENCRYPT, CKA_ENCRYPT, false }, { CKF_DECRYPT, CKA_DECRYPT, false },
+	{ CKF_SIGN, CKA_SIGN, false }, { CKF_VERIFY, CKA_VERIFY, false },
+	{ CKF_WRAP, CKA_WRAP, false }, { CKF_UNWRAP, CKA_UNWRAP, false },
+	{ CKF_SIGN_RECOVER, CKA_SIGN_RECOVER, true }, { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER, true },
+	{ CKF_DERIVE, CKA_DERIVE, false },
+	{ CKF_ENCAPSULATE, CKA_ENCAPSULATE, false }, { CKF_DECAPSULATE, CKA_DECAPSULATE, false },
+};
+
+void plan_identity(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+{
+	CK_OBJECT_CLASS class = object_class(object);
+	CK_KEY_TYPE type = object_key_type(object);
+	CK_FLAGS possible = class_uses(class) & type_uses(token, object);
+	struct attribute_list list = object_list(object);
+	physical_number(template_, CKA_CLASS, class);
+	physical_number(template_, CKA_KEY_TYPE, type);
+	physical_flag(template_, CKA_TOKEN, false);
+	for (size_t i = 0; i < COUNT(uses); i++) {
+		bool is_allowed = attribute_is_true(&list, uses[i].type);
+		if ((possible & uses[i].use) && (is_allowed || !uses[i].is_told_if_true))
+			physical_flag(template_, uses[i].type, is_allowed);
+	}
+}
+
+/* ---- templates */
+
+void plan_public_exponent(struct physical *template_, const Craton__Object *object)
+{
+	static const CK_BYTE f4[] = { 1, 0, 1 };
+	struct attribute_list list = object_list(object);
+	bool is_rsa = object_class(object) == CKO_PUBLIC_KEY && object_key_type(object) == CKK_RSA;
+	if (is_rsa && !attribute_list_get(&list, CKA_PUBLIC_EXPONENT))
+		physical_bytes(template_, CKA_PUBLIC_EXPONENT, f4, sizeof f4);
+}
+
+void plan_parameter_set(struct physical *template_, const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	if (key_type_of(&list)->layout == KEY_LAYOUT_PARAMETER_SET)
+		physical_from(template_, object, CKA_PARAMETER_SET);
+}
+
+/* Wrapping changes the length of a secret that is no multiple of eight bytes; unknown lengths count as such. */
+static bool may_change_length(const struct plan_token *token, const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	uint64_t size = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
+	bool is_whole = has_fixed_length(object_key_type(object)) || (size && size % 8 == 0);
+	return !token->traits.keeps_length && object_class(object) == CKO_SECRET_KEY && !is_whole;
+}
+
+/* What the closed domain key demands of the keys that it wraps and unwraps. */
+static void guard_closed(struct physical *template_, const struct plan_token *token)
+{
+	physical_flag(template_, CKA_PRIVATE, true);
+	physical_flag(template_, CKA_SENSITIVE, true);
+	physical_flag(template_, CKA_EXTRACTABLE, true);
+	if (token->is_trusted)
+		physical_flag(template_, CKA_WRAP_WITH_TRUSTED, true);
+}
+
+static void guard_open(struct physical *template_, bool is_sensitive, bool is_extractable)
+{
+	physical_flag(template_, CKA_PRIVATE, true);
+	physical_flag(template_, CKA_SENSITIVE, is_sensitive);
+	physical_flag(template_, CKA_EXTRACTABLE, is_extractable);
+}
+
+/* The value of an open secret may have to be read to be sealed. */
+bool plan_is_made_readable(const struct plan_token *token, const Craton__Object *object)
+{
+	return seal_kind_for(object) == SEAL_OPEN && (may_change_length(token, object) || !object_flag(object, CKA_SENSITIVE, true));
+}
+
+void plan_new_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+{
+	plan_identity(template_, token, object);
+	if (seal_kind_for(object) == SEAL_CLOSED)
+		guard_closed(template_, token);
+	else
+		guard_open(template_, !plan_is_made_readable(token, object), true);
+}
+
+/* Some tokens refuse to set a flag to the value that it has. */
+void plan_kept_copy(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+{
+	physical_flag(template_, CKA_TOKEN, false);
+	if (plan_is_made_readable(token, object) && !token->traits.hides_secrets && object_flag(object, CKA_SENSITIVE, true))
+		physical_flag(template_, CKA_SENSITIVE, true);
+	if (seal_kind_for(object) == SEAL_OPEN && !object_flag(object, CKA_EXTRACTABLE, false))
+		physical_flag(template_, CKA_EXTRACTABLE, false);
+}
+
+static void plan_used_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object, bool is_closed)
+{
+	plan_identity(template_, token, object);
+	if (is_closed)
+		guard_closed(template_, token);
+	else
+		guard_open(template_, object_flag(object, CKA_SENSITIVE, true), object_flag(object, CKA_EXTRACTABLE, false));
+}
+
+void plan_kept_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+{
+	plan_used_key(template_, token, object, seal_kind_for(object) == SEAL_CLOSED);
+}
+
+static CK_RV add_public_value(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	CK_ATTRIBUTE_TYPE type = token->traits.ec_public_value;
+	if (!type || object_class(object) != CKO_PRIVATE_KEY || object_key_type(object) != CKK_EC)
+		return CKR_OK;
+	struct bytes point = key_info_point(&list);
+	if (!point.size)
+		return CKR_TEMPLATE_INCOMPLETE;
+	physical_bytes(template_, type, point.data, point.size);
+	return CKR_OK;
+}
+
+CK_RV plan_opened_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+{
+	plan_used_key(template_, token, object, object->sealed->kind == SEAL_CLOSED);
+	return add_public_value(template_, token, object);
+}
+
+CK_RV plan_closed_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
+{
+	plan_used_key(template_, token, object, true);
+	return add_public_value(template_, token, object);
+}
+
+/* ---- sealing */
+
+/* Where wrapping leaves zeros at the end, an HMAC key no longer than the shortest block is none the worse ("if the length of K
+ * is less than B: append zeros to the end of K", RFC 2104); a longer one is hashed first and would be another key. */
+#define CLOSED_SIZE_ODD_MAX 64
+
+/* The cluster's level (store/level.h) from which on all nodes know the format. */
+#define LEVEL_OAEP 2
+#define LEVEL_ENCRYPTED 3
+#define LEVEL_KEY_WRAP_AND_OAEP 3
+
+enum seal_format plan_data_format(const struct plan_token *token)
+{
+	return token->cluster_level >= LEVEL_ENCRYPTED ? SEAL_ENCRYPTED : SEAL_KEY_WRAP;
+}
+
+/* CKA_DERIVE may be set later, when the key can't be sealed again. Without an exact seal, the token that loads the key cuts it, or leaves the uses that
+ * depend on the length to other members. */
+static enum seal_format choose_short_format(const struct plan_token *token, const Craton__Object *object)
+{
+	if (token->has_pair && token->cluster_level >= LEVEL_KEY_WRAP_AND_OAEP)
+		return SEAL_KEY_WRAP_AND_OAEP;
+	return token->has_pair && token->cluster_level >= LEVEL_OAEP && object_flag(object, CKA_DERIVE, false) ? SEAL_OAEP : SEAL_KEY_WRAP;
+}
+
+CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, struct seal_way *way)
+{
+	struct attribute_list list = object_list(object);
+	uint64_t size = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
+	*way = (struct seal_way){ .kind = seal_kind_for(object) };
+	if (size % 8 == 0 || !may_change_length(token, object))
+		return CKR_OK;
+	if (way->kind == SEAL_OPEN)
+		way->kind = SEAL_VALUE;
+	else if (size <= CLOSED_SIZE_ODD_MAX)
+		way->format = choose_short_format(token, object);
+	else if (token->has_pair && token->cluster_level >= LEVEL_OAEP && size <= DOMAIN_PAIR_SECRET_MAX)
+		way->format = SEAL_OAEP;
+	else
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return CKR_OK;
+}
+
+bool plan_may_be_padded(const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	uint64_t size = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
+	return object->sealed->kind == SEAL_CLOSED && size % 8 != 0 && size <= CLOSED_SIZE_ODD_MAX;
+}
+
+bool plan_is_sealed_as_used(const struct plan_token *token, const Craton__Object *object)
+{
+	return seal_kind_for(object) == SEAL_CLOSED || (object_flag(object, CKA_EXTRACTABLE, false) && !may_change_length(token, object));
+}

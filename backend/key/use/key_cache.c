@@ -1,0 +1,477 @@
+#include "backend/key/use/key_cache.h"
+#include "backend/domain/domain_private.h"
+#include "backend/key/use/key_table.h"
+#include "backend/key/public_key.h"
+#include "backend/key/seal_private.h"
+#include "backend/token/answer.h"
+#include "base/log/log.h"
+#include <assert.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+#define USUAL_KEY_SIZE (32u << 10) /* bytes, packed; RSA-16384 has less than half */
+#define EXCESS_MAX (32u << 20)     /* bytes by which all keys together may be larger */
+#define RELEASES_MAX 64            /* ids that one request can release */
+
+struct key_cache {
+	struct domain *domain;
+	size_t capacity;
+	pthread_mutex_t lock;   /* guards all below */
+	pthread_cond_t loaded;  /* an entry is not ENTRY_LOADING any more */
+	struct key_table table;
+	struct entry *removed;  /* from the table, and still in the token until key_cache_clean */
+	uint64_t epoch;         /* changes with every removal */
+	uint64_t last_serial;
+	struct key_cache_counts counts;
+	void (*gone)(void *context, uint64_t serial);
+	void *gone_context;
+	_Atomic bool is_clean;  /* nothing has been removed since the last cleaning; read without the lock */
+};
+
+struct key_cache *key_cache_create(struct domain *domain, size_t capacity)
+{
+	struct key_cache *cache = calloc(1, sizeof *cache);
+	if (!cache)
+		return NULL;
+	cache->domain = domain;
+	cache->capacity = capacity ? capacity : 1;
+	cache->epoch = 1;
+	if (!key_table_init(&cache->table, cache->capacity)) {
+		free(cache);
+		return NULL;
+	}
+	pthread_mutex_init(&cache->lock, NULL);
+	pthread_cond_init(&cache->loaded, NULL);
+	return cache;
+}
+
+void key_cache_destroy(struct key_cache *cache)
+{
+	if (!cache)
+		return;
+	key_cache_remove_all(cache);
+	key_cache_clean(cache);
+	pthread_cond_destroy(&cache->loaded);
+	pthread_mutex_destroy(&cache->lock);
+	key_table_finish(&cache->table);
+	free(cache);
+}
+
+/* ---- entries that leave */
+
+static void discard_locked(struct key_cache *cache, struct entry *entry)
+{
+	entry->next = cache->removed;
+	cache->removed = entry;
+	cache->is_clean = false;
+}
+
+static void remove_locked(struct key_cache *cache, struct entry *entry)
+{
+	key_table_remove(&cache->table, entry);
+	if (entry->borrowers == 0)
+		discard_locked(cache, entry); /* else its last borrower does */
+}
+
+static void drop_borrower_locked(struct key_cache *cache, struct entry *entry)
+{
+	if (--entry->borrowers == 0 && !entry->in_table)
+		discard_locked(cache, entry);
+}
+
+/* Evicts the least recently used keys until no more than count_max are left, or all that are left are borrowed. */
+static void evict_locked(struct key_cache *cache, size_t count_max)
+{
+	struct entry *entry = cache->table.oldest;
+	while (entry && (cache->table.count > count_max || cache->table.excess > EXCESS_MAX)) {
+		struct entry *newer = entry->newer;
+		if (entry->borrowers == 0 && (cache->table.count > count_max || entry->excess)) {
+			remove_locked(cache, entry);
+			cache->counts.evictions++;
+		}
+		entry = newer;
+	}
+}
+
+static void tell_watcher(struct key_cache *cache, uint64_t serial)
+{
+	pthread_mutex_lock(&cache->lock);
+	void (*gone)(void *, uint64_t) = cache->gone;
+	void *context = cache->gone_context;
+	pthread_mutex_unlock(&cache->lock);
+	if (gone)
+		gone(context, serial);
+}
+
+static void destroy_entry(struct key_cache *cache, struct entry *entry)
+{
+	struct token_key key = { entry->key.handle, entry->key.generation };
+	tell_watcher(cache, entry->key.serial);
+	CK_RV rv = entry->state == ENTRY_READY ? token_key_destroy(domain_token(cache->domain), &key) : CKR_OK;
+	if (rv != CKR_OK)
+		log_warn("backend", "key eviction failed rv=%s", answer_name(rv).text);
+	craton__object__free_unpacked(entry->key.object, NULL);
+	free(entry);
+}
+
+void key_cache_clean(struct key_cache *cache)
+{
+	new_keys_clean(domain_new_keys(cache->domain));
+	if (cache->is_clean)
+		return;
+	pthread_mutex_lock(&cache->lock);
+	struct entry *removed = cache->removed;
+	cache->removed = NULL;
+	cache->is_clean = true;
+	pthread_mutex_unlock(&cache->lock);
+	while (removed) {
+		struct entry *next = removed->next;
+		destroy_entry(cache, removed);
+		removed = next;
+	}
+}
+
+static void run_cleaning(void *argument)
+{
+	key_cache_clean(*(struct key_cache **)argument);
+}
+
+void key_cache_tidy(struct key_cache *cache)
+{
+	static struct job_timer timer;
+	domain_prepare_macs(cache->domain);
+	if (!cache->is_clean || new_keys_have_removed(domain_new_keys(cache->domain)))
+		background_run(domain_background(cache->domain), &timer, run_cleaning, &cache, sizeof(struct key_cache *));
+}
+
+bool key_cache_make_room(struct key_cache *cache)
+{
+	new_keys_remove(domain_new_keys(cache->domain), NULL, NULL);
+	bool is_room = new_keys_clean(domain_new_keys(cache->domain));
+	pthread_mutex_lock(&cache->lock);
+	size_t count = cache->table.count;
+	evict_locked(cache, count - (count + 3) / 4);
+	is_room |= cache->removed != NULL;
+	pthread_mutex_unlock(&cache->lock);
+	key_cache_clean(cache);
+	return is_room;
+}
+
+bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv)
+{
+	bool is_single = !token_traits(domain_token(cache->domain)).shares_objects;
+	bool is_full = rv == CKR_DEVICE_MEMORY || (rv == CKR_FUNCTION_FAILED && is_single);
+	return is_full && key_cache_make_room(cache);
+}
+
+/* ---- borrowing */
+
+/* A handle of an earlier generation of the token means nothing: such an entry is as good as not there. */
+static struct entry *find_locked(struct key_cache *cache, const struct id *id)
+{
+	struct entry *entry = key_table_find(&cache->table, id);
+	bool is_stale = entry && entry->state == ENTRY_READY && entry->key.generation != token_generation(domain_token(cache->domain));
+	if (!is_stale)
+		return entry;
+	remove_locked(cache, entry);
+	return NULL;
+}
+
+struct loaded_key *key_cache_borrow(struct key_cache *cache, const struct id *id)
+{
+	pthread_mutex_lock(&cache->lock);
+	struct entry *entry = find_locked(cache, id);
+	if (entry && entry->state != ENTRY_READY)
+		entry = NULL;
+	if (entry) {
+		entry->borrowers++;
+		cache->counts.hits++;
+		key_table_touch(&cache->table, entry);
+	}
+	pthread_mutex_unlock(&cache->lock);
+	return entry ? &entry->key : NULL;
+}
+
+void key_cache_return(struct key_cache *cache, struct loaded_key *key)
+{
+	struct entry *entry = (struct entry *)key;
+	if (!key)
+		return;
+	pthread_mutex_lock(&cache->lock);
+	assert(entry->borrowers > 0);
+	drop_borrower_locked(cache, entry);
+	evict_locked(cache, cache->capacity); /* more keys than the capacity may have been borrowed */
+	pthread_mutex_unlock(&cache->lock);
+}
+
+/* ---- loading */
+
+static bool is_sealed_class(CK_OBJECT_CLASS class)
+{
+	return class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY;
+}
+
+/* The seal is checked on a session of the pool: the keeper's session stays open when an operation on it fails half way, so none is begun there. */
+static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *object, bool is_checked, struct token_key *out, bool *is_padded)
+{
+	struct token *token = domain_token(cache->domain);
+	CK_OBJECT_CLASS class = object_class(object);
+	CK_SESSION_HANDLE keeper;
+	if (class != CKO_PUBLIC_KEY && !is_sealed_class(class))
+		return CKR_KEY_HANDLE_INVALID;
+	CK_RV rv = is_sealed_class(class) && !is_checked ? seal_check(cache->domain, object) : CKR_OK;
+	if (rv != CKR_OK || (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out)))
+		return rv;
+	if ((rv = token_keeper_enter_any(token, &keeper)) != CKR_OK)
+		return rv;
+	out->generation = token_generation(token);
+	rv = class == CKO_PUBLIC_KEY ? load_public_key(token_module(token), keeper, object, &out->handle)
+	                             : unseal_for_use(cache->domain, keeper, object, &out->handle, is_padded);
+	token_keeper_leave(token);
+	return rv;
+}
+
+/* The thread that made the entry loads the key. */
+static CK_RV load_entry(struct key_cache *cache, struct entry *entry, bool is_checked)
+{
+	struct token_key key = { .handle = 0 };
+	CK_RV rv = load_into_token(cache, entry->key.object, is_checked, &key, &entry->key.is_padded);
+	if (key_cache_make_room_after(cache, rv))
+		rv = load_into_token(cache, entry->key.object, is_checked, &key, &entry->key.is_padded);
+	pthread_mutex_lock(&cache->lock);
+	entry->key.handle = key.handle;
+	entry->key.generation = key.generation;
+	entry->state = rv == CKR_OK ? ENTRY_READY : ENTRY_FAILED;
+	entry->rv = rv;
+	if (rv != CKR_OK && entry->in_table)
+		remove_locked(cache, entry);
+	if (rv != CKR_OK)
+		drop_borrower_locked(cache, entry);
+	pthread_cond_broadcast(&cache->loaded);
+	pthread_mutex_unlock(&cache->lock);
+	return rv;
+}
+
+/* Waits for the thread that loads the key; not while the token is suspended, for that thread may never return from it. */
+static CK_RV await_loading_locked(struct key_cache *cache, struct entry *entry)
+{
+	struct token *token = domain_token(cache->domain);
+	entry->borrowers++;
+	while (entry->state == ENTRY_LOADING && !token_is_shut(token))
+		pthread_cond_wait(&cache->loaded, &cache->lock);
+	if (entry->state == ENTRY_READY) {
+		cache->counts.hits++;
+		return CKR_OK;
+	}
+	if (entry->state == ENTRY_LOADING) {
+		entry->borrowers--; /* the loading thread still has it */
+		return CKR_TOKEN_NOT_PRESENT;
+	}
+	CK_RV rv = entry->rv;
+	drop_borrower_locked(cache, entry);
+	return rv;
+}
+
+static struct entry *entry_create(Craton__Object *object, const struct id *id)
+{
+	struct entry *entry = calloc(1, sizeof *entry);
+	if (!entry)
+		return NULL;
+	size_t size = craton__object__get_packed_size(object);
+	entry->excess = size > USUAL_KEY_SIZE ? size - USUAL_KEY_SIZE : 0;
+	entry->key.object = object;
+	entry->id = *id;
+	entry->slot = object->slot;
+	entry->state = ENTRY_LOADING;
+	entry->borrowers = 1;
+	return entry;
+}
+
+static void insert_locked(struct key_cache *cache, struct entry *entry)
+{
+	key_table_insert(&cache->table, entry);
+	evict_locked(cache, cache->capacity);
+}
+
+/* The entry stays out of the table if a key was removed since the object was read: it may have been this one, and a key that is not in the table
+ * can't outlive its object. */
+static struct entry *begin_loading_locked(struct key_cache *cache, uint64_t epoch, Craton__Object *object, const struct id *id)
+{
+	struct entry *entry = entry_create(object, id);
+	if (!entry)
+		return NULL;
+	entry->key.serial = ++cache->last_serial;
+	cache->counts.misses++;
+	if (epoch == cache->epoch)
+		insert_locked(cache, entry);
+	return entry;
+}
+
+static CK_RV load(struct key_cache *cache, uint64_t epoch, Craton__Object *object, const struct id *id, bool is_checked, struct loaded_key **out)
+{
+	struct entry *begun = NULL;
+	CK_RV rv = CKR_OK;
+	pthread_mutex_lock(&cache->lock);
+	struct entry *entry = find_locked(cache, id);
+	if (entry)
+		rv = await_loading_locked(cache, entry);
+	else if (!(begun = entry = begin_loading_locked(cache, epoch, object, id)))
+		rv = CKR_HOST_MEMORY;
+	pthread_mutex_unlock(&cache->lock);
+	if (begun)
+		rv = load_entry(cache, begun, is_checked);
+	else
+		craton__object__free_unpacked(object, NULL);
+	if (rv == CKR_OK)
+		*out = &entry->key;
+	return rv;
+}
+
+static CK_RV load_object(struct key_cache *cache, uint64_t epoch, Craton__Object *object, bool is_checked, struct loaded_key **out)
+{
+	struct id id;
+	*out = NULL;
+	if (id_from_bytes(&id, object->id.data, object->id.len))
+		return load(cache, epoch, object, &id, is_checked, out);
+	craton__object__free_unpacked(object, NULL);
+	return CKR_ENCRYPTED_DATA_INVALID;
+}
+
+CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
+{
+	return load_object(cache, epoch, object, false, out);
+}
+
+CK_RV key_cache_load_checked(struct key_cache *cache, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
+{
+	return load_object(cache, epoch, object, true, out);
+}
+
+static struct entry *entry_of_new_key(const struct token_key *key, const Craton__Object *object, const struct id *id)
+{
+	Craton__Object *copy = object_copy(object);
+	struct entry *entry = copy ? entry_create(copy, id) : NULL;
+	if (!entry) {
+		if (copy)
+			craton__object__free_unpacked(copy, NULL);
+		return NULL;
+	}
+	entry->key.handle = key->handle;
+	entry->key.generation = key->generation;
+	entry->state = ENTRY_READY;
+	entry->borrowers = 0;
+	return entry;
+}
+
+bool key_cache_add_new(struct key_cache *cache, const Craton__Object *object)
+{
+	struct token_key key;
+	struct id id;
+	if (!id_from_bytes(&id, object->id.data, object->id.len) || !new_keys_take(domain_new_keys(cache->domain), object, &key))
+		return false;
+	struct entry *entry = entry_of_new_key(&key, object, &id);
+	if (!entry) {
+		token_key_destroy(domain_token(cache->domain), &key);
+		return false;
+	}
+	pthread_mutex_lock(&cache->lock);
+	entry->key.serial = ++cache->last_serial;
+	insert_locked(cache, entry);
+	pthread_mutex_unlock(&cache->lock);
+	return true;
+}
+
+/* ---- removing */
+
+uint64_t key_cache_epoch(struct key_cache *cache)
+{
+	pthread_mutex_lock(&cache->lock);
+	uint64_t epoch = cache->epoch;
+	pthread_mutex_unlock(&cache->lock);
+	return epoch;
+}
+
+void key_cache_remove(struct key_cache *cache, const struct id *id)
+{
+	pthread_mutex_lock(&cache->lock);
+	cache->epoch++;
+	struct entry *entry = key_table_find(&cache->table, id);
+	if (entry)
+		remove_locked(cache, entry);
+	pthread_mutex_unlock(&cache->lock);
+	new_keys_remove(domain_new_keys(cache->domain), id, NULL);
+}
+
+/* The epoch stays: a key that is being loaded is not affected. */
+void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids)
+{
+	struct id id;
+	for (size_t i = 0; i < ids.size / ID_SIZE && i < RELEASES_MAX; i++) {
+		id_from_bytes(&id, (const uint8_t *)ids.data + (i * ID_SIZE), ID_SIZE);
+		pthread_mutex_lock(&cache->lock);
+		struct entry *entry = key_table_find(&cache->table, &id);
+		if (entry && entry->slot == slot && entry->borrowers == 0 && !object_flag(entry->key.object, CKA_TOKEN, true))
+			remove_locked(cache, entry);
+		pthread_mutex_unlock(&cache->lock);
+	}
+}
+
+/* `slot`: NULL for all. */
+static void remove_slot(struct key_cache *cache, const uint32_t *slot)
+{
+	pthread_mutex_lock(&cache->lock);
+	cache->epoch++;
+	for (struct entry *entry = cache->table.oldest, *newer; entry; entry = newer) {
+		newer = entry->newer;
+		if (!slot || entry->slot == *slot)
+			remove_locked(cache, entry);
+	}
+	pthread_mutex_unlock(&cache->lock);
+	new_keys_remove(domain_new_keys(cache->domain), NULL, slot);
+}
+
+void key_cache_remove_slot(struct key_cache *cache, uint32_t slot)
+{
+	remove_slot(cache, &slot);
+}
+
+void key_cache_remove_all(struct key_cache *cache)
+{
+	remove_slot(cache, NULL);
+}
+
+/* ---- */
+
+void key_cache_wake(struct key_cache *cache)
+{
+	pthread_mutex_lock(&cache->lock);
+	pthread_cond_broadcast(&cache->loaded);
+	pthread_mutex_unlock(&cache->lock);
+}
+
+void key_cache_watch(struct key_cache *cache, void (*gone)(void *context, uint64_t serial), void *context)
+{
+	pthread_mutex_lock(&cache->lock);
+	cache->gone = gone;
+	cache->gone_context = context;
+	pthread_mutex_unlock(&cache->lock);
+}
+
+struct token *key_cache_token(struct key_cache *cache)
+{
+	return domain_token(cache->domain);
+}
+
+struct background *key_cache_background(struct key_cache *cache)
+{
+	return domain_background(cache->domain);
+}
+
+struct key_cache_counts key_cache_counts(struct key_cache *cache)
+{
+	pthread_mutex_lock(&cache->lock);
+	struct key_cache_counts counts = cache->counts;
+	counts.loaded = cache->table.count;
+	pthread_mutex_unlock(&cache->lock);
+	return counts;
+}

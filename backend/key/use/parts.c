@@ -1,0 +1,349 @@
+#include "backend/key/use/parts.h"
+#include "backend/key/use/gcm_stream.h"
+#include "backend/key/use/operate_private.h"
+#include "wire/encoding/mechanism_table.h"
+#include "wire/encoding/parameter_set.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define BLOCK_ROOM 4096 /* bytes that may come out besides: what a cipher adds */
+#define OWED_SIZE_MAX ((size_t)1 << 30) /* bytes that a token may be made to hold back */
+
+#define MAC_SIZE_MAX 64
+#define KEPT_SIZE_MAX ((size_t)64 << 20)
+#define COPY_SIZE_MAX ((size_t)4 << 20)
+#define PIECE_SIZE ((size_t)1 << 20)
+
+typedef CK_RV (*init_function)(CK_SESSION_HANDLE, CK_MECHANISM *, CK_OBJECT_HANDLE);
+
+static init_function init_of(CK_FUNCTION_LIST *p11, Craton__CryptKind kind)
+{
+	switch (kind) {
+	case CRATON__CRYPT_KIND__SIGN: return p11->C_SignInit;
+	case CRATON__CRYPT_KIND__VERIFY: return p11->C_VerifyInit;
+	case CRATON__CRYPT_KIND__ENCRYPT: return p11->C_EncryptInit;
+	case CRATON__CRYPT_KIND__DECRYPT: return p11->C_DecryptInit;
+	default: return NULL;
+	}
+}
+
+static CK_RV begin_on_session(struct parts *parts, enum token_hold hold)
+{
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow_for(parts->token, &(struct token_need){ .generation = parts->key->generation, .hold = hold }, &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = init_of(token_functions(parts->token), parts->kind)(session, parts->mechanism, parts->key->handle);
+	if (rv == CKR_OK)
+		parts->ticket = token_lay_aside(parts->token, session);
+	else
+		token_return(parts->token, session, rv);
+	return rv;
+}
+
+static size_t find_mac_size(const CK_MECHANISM *mechanism)
+{
+	const struct mechanism_facts *facts = mechanism_facts(mechanism->mechanism);
+	if (!facts || (facts->result != RESULT_FIXED && facts->result != RESULT_GENERAL))
+		return 0;
+	CK_ULONG size = facts->result_size;
+	if (facts->result == RESULT_GENERAL && mechanism->ulParameterLen == sizeof size)
+		memcpy(&size, mechanism->pParameter, sizeof size);
+	return size <= MAC_SIZE_MAX ? size : 0;
+}
+
+static CK_RV begin_parts(struct parts *parts, struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
+                         const struct loaded_key *key, enum token_hold hold)
+{
+	if (!init_of(token_functions(token), kind))
+		return CKR_FUNCTION_NOT_SUPPORTED;
+	struct parts begun = { .token = token, .kind = kind, .mechanism = mechanism, .key = key, .is_kept = token_sessions(token, 2) == 1, .has_all_input = true };
+	begun.mac_size = find_mac_size(mechanism);
+	buf_init(&begun.input, KEPT_SIZE_MAX);
+	CK_RV rv = begun.is_kept ? CKR_OK : begin_on_session(&begun, hold);
+	if (rv == CKR_OK)
+		*parts = begun;
+	return rv;
+}
+
+CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
+                  const struct loaded_key *key)
+{
+	return begin_parts(parts, token, kind, mechanism, key, TOKEN_HOLD_PARTS);
+}
+
+CK_RV parts_try(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism, const struct loaded_key *key)
+{
+	struct parts parts = { .token = NULL };
+	CK_RV rv = begin_parts(&parts, token, kind, mechanism, key, TOKEN_HOLD_NONE);
+	parts_end(&parts, CKR_OPERATION_ACTIVE);
+	return rv;
+}
+
+static CK_RV length_refusal(const struct parts *parts)
+{
+	return parts->kind == CRATON__CRYPT_KIND__DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
+}
+
+/* A token may ask for room for all that it holds back though it gives nothing yet (SoftHSM does, when it deciphers with GCM): so there is
+ * room for all of it. What is not written to costs nothing. */
+static CK_RV cipher(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data, struct buf *out)
+{
+	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
+	run_function update = parts->kind == CRATON__CRYPT_KIND__ENCRYPT ? p11->C_EncryptUpdate : p11->C_DecryptUpdate;
+	size_t room = parts->owed + data->size + BLOCK_ROOM;
+	CK_ULONG size = room;
+	if (parts->owed > OWED_SIZE_MAX)
+		return length_refusal(parts);
+	CK_BYTE *result = malloc(room);
+	if (!result)
+		return CKR_HOST_MEMORY;
+	CK_RV rv = update(session, (CK_BYTE *)(uintptr_t)data->data, data->size, result, &size);
+	if (rv == CKR_OK && size > room)
+		rv = CKR_DEVICE_ERROR;
+	if (rv == CKR_OK && size)
+		buf_add(out, result, size);
+	secret_wipe(result, rv == CKR_OK ? size : data->size + BLOCK_ROOM);
+	free(result);
+	if (rv != CKR_OK)
+		return rv;
+	parts->owed += data->size;
+	parts->owed -= size < parts->owed ? size : parts->owed;
+	return out->failed ? CKR_DEVICE_MEMORY : CKR_OK;
+}
+
+static CK_RV update_on(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data, struct buf *out)
+{
+	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
+	CK_BYTE *input = (CK_BYTE *)(uintptr_t)data->data; /* PKCS#11 knows no const */
+	switch (parts->kind) {
+	case CRATON__CRYPT_KIND__SIGN: return p11->C_SignUpdate(session, input, data->size);
+	case CRATON__CRYPT_KIND__VERIFY: return p11->C_VerifyUpdate(session, input, data->size);
+	default: return cipher(parts, session, data, out);
+	}
+}
+
+typedef CK_RV (*step_function)(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *input, struct buf *out);
+
+static CK_RV step(struct parts *parts, step_function function, const struct bytes *input, struct buf *out)
+{
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_take_up(parts->token, parts->ticket, &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = function(parts, session, input, out);
+	parts->ticket = token_lay_aside(parts->token, session);
+	return rv;
+}
+
+static CK_RV keep_more(struct parts *parts, const struct bytes *data)
+{
+	buf_add(&parts->input, data->data, data->size);
+	parts->has_all_input = !parts->input.failed;
+	return parts->has_all_input ? CKR_OK : length_refusal(parts);
+}
+
+static void copy_input(struct parts *parts, const struct bytes *data)
+{
+	if (!parts->has_all_input || (data->size <= COPY_SIZE_MAX - parts->input.size && keep_more(parts, data) == CKR_OK))
+		return;
+	parts->has_all_input = false;
+	buf_finish(&parts->input);
+}
+
+/* If the token can't do that, the output comes at the end. */
+static CK_RV stream_gcm(struct parts *parts, struct buf *out)
+{
+	const struct bytes plain = { parts->input.data, parts->input.size };
+	if (parts->output_size < plain.size && gcm_stream_encrypt(parts->token, parts->mechanism, parts->key, plain, parts->output_size, out) != CKR_OK)
+		parts->streams_gcm = false;
+	return out->failed ? CKR_DEVICE_MEMORY : CKR_OK;
+}
+
+static void note_output(struct parts *parts, const uint8_t *output, size_t size)
+{
+	size_t left = parts->output_size < sizeof parts->first_output ? sizeof parts->first_output - parts->output_size : 0;
+	if (left)
+		memcpy(parts->first_output + parts->output_size, output, size < left ? size : left);
+	parts->output_size += size;
+}
+
+CK_RV parts_update(struct parts *parts, const struct bytes *data, struct buf *out)
+{
+	if (!data->size) /* not every token takes an empty part */
+		return CKR_OK;
+	bool has_output = parts->kind != CRATON__CRYPT_KIND__SIGN && parts->kind != CRATON__CRYPT_KIND__VERIFY;
+	size_t before = has_output ? out->size : 0;
+	CK_RV rv = parts->is_kept ? keep_more(parts, data) : step(parts, update_on, data, out);
+	if (rv == CKR_OK && !parts->is_kept)
+		copy_input(parts, data);
+	if (rv == CKR_OK && parts->streams_gcm)
+		rv = stream_gcm(parts, out);
+	if (rv == CKR_OK && has_output && out->size > before)
+		note_output(parts, out->data + before, out->size - before);
+	return rv;
+}
+
+typedef CK_RV (*final_function)(CK_SESSION_HANDLE, CK_BYTE *, CK_ULONG *);
+
+/* operate_run has a place for data, Final none. */
+struct final_call {
+	final_function function;
+	CK_SESSION_HANDLE session;
+};
+
+static CK_RV finish(const struct final_call *call, size_t room, struct buf *out)
+{
+	CK_ULONG size = room;
+	CK_BYTE *result = buf_extend(out, room);
+	if (!result)
+		return CKR_HOST_MEMORY;
+	CK_RV rv = call->function(call->session, result, &size);
+	if (rv == CKR_OK && size > room)
+		rv = CKR_DEVICE_ERROR;
+	operate_keep(out, result, room, rv == CKR_OK ? size : 0);
+	if (rv != CKR_BUFFER_TOO_SMALL || size <= room)
+		return rv;
+	return out->size_max - out->size < size ? CKR_DEVICE_MEMORY : finish(call, size, out);
+}
+
+static CK_RV final_on(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *signature, struct buf *out)
+{
+	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
+	struct final_call call = { p11->C_SignFinal, session };
+	if (parts->kind == CRATON__CRYPT_KIND__VERIFY)
+		return p11->C_VerifyFinal(session, (CK_BYTE *)(uintptr_t)signature->data, signature->size);
+	if (parts->kind == CRATON__CRYPT_KIND__ENCRYPT)
+		call.function = p11->C_EncryptFinal;
+	else if (parts->kind == CRATON__CRYPT_KIND__DECRYPT)
+		call.function = p11->C_DecryptFinal;
+	return finish(&call, operate_room(out, parts->kind == CRATON__CRYPT_KIND__SIGN ? PARAMETER_SET_SIGNATURE_SIZE_MAX : parts->owed), out);
+}
+
+static CK_RV update_with_all(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data, struct buf *out)
+{
+	CK_RV rv = CKR_OK;
+	parts->owed = 0;
+	for (size_t at = 0, size; rv == CKR_OK && at < data->size; at += size) {
+		size = data->size - at < PIECE_SIZE ? data->size - at : PIECE_SIZE;
+		rv = update_on(parts, session, &(struct bytes){ (const uint8_t *)data->data + at, size }, out);
+	}
+	return rv;
+}
+
+static CK_RV run_kept_on(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *signature, struct buf *out)
+{
+	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
+	const struct bytes data = { parts->input.data, parts->input.size };
+	if (parts->is_whole)
+		return operate_on(p11, session, parts->kind, parts->mechanism, parts->key->handle, &data, signature, out);
+	CK_RV rv = init_of(p11, parts->kind)(session, parts->mechanism, parts->key->handle);
+	if (rv == CKR_OK)
+		rv = update_with_all(parts, session, &data, out);
+	return rv == CKR_OK ? final_on(parts, session, signature, out) : rv;
+}
+
+/* The result in `out` from `start` on begins with the output that has come already. */
+static CK_RV drop_known_output(const struct parts *parts, struct buf *out, size_t start)
+{
+	size_t size = out->size - start, known = parts->output_size, compared = known < sizeof parts->first_output ? known : sizeof parts->first_output;
+	if (size < known || !secret_equal(out->data + start, compared, parts->first_output, compared))
+		return CKR_DEVICE_ERROR;
+	memmove(out->data + start, out->data + start + known, size - known);
+	operate_keep(out, out->data + start, size, size - known);
+	return CKR_OK;
+}
+
+/* Long work: others may have to wait for it. */
+static CK_RV run_kept(struct parts *parts, const struct bytes *signature, struct buf *out)
+{
+	struct token_need need = { .work = TOKEN_WORK_LONG, .generation = parts->key->generation };
+	size_t start = parts->output_size ? out->size : 0;
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow_for(parts->token, &need, &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = run_kept_on(parts, session, signature, out);
+	token_return(parts->token, session, rv);
+	return rv == CKR_OK && parts->output_size ? drop_known_output(parts, out, start) : rv;
+}
+
+CK_RV parts_final(struct parts *parts, const struct bytes *signature, struct buf *out)
+{
+	if (parts->is_kept)
+		return run_kept(parts, signature, out);
+	return step(parts, final_on, signature, out);
+}
+
+/* Closing a session in the middle of a MAC crashes some modules. The result is of no interest. */
+static void finish_abandoned_mac(const struct parts *parts, CK_SESSION_HANDLE session)
+{
+	CK_BYTE mac[MAC_SIZE_MAX] = { 0 };
+	CK_ULONG size = parts->mac_size;
+	if (parts->kind == CRATON__CRYPT_KIND__VERIFY)
+		token_functions(parts->token)->C_VerifyFinal(session, mac, size);
+	else if (parts->kind == CRATON__CRYPT_KIND__SIGN)
+		token_functions(parts->token)->C_SignFinal(session, mac, &size);
+	secret_wipe(mac, sizeof mac);
+}
+
+static void return_session(struct parts *parts, CK_RV rv)
+{
+	CK_SESSION_HANDLE session;
+	if (!parts->token || parts->is_kept || token_take_up(parts->token, parts->ticket, &session) != CKR_OK)
+		return;
+	if (rv != CKR_OK && parts->mac_size && (parts->input.size || !parts->has_all_input))
+		finish_abandoned_mac(parts, session);
+	token_return(parts->token, session, rv);
+}
+
+void parts_mark(struct parts *parts)
+{
+	parts->marked_input_size = parts->input.size;
+	parts->marked_output_size = parts->output_size;
+}
+
+bool parts_can_rewind(const struct parts *parts)
+{
+	return parts->has_all_input;
+}
+
+static void go_back_to_mark(struct parts *parts)
+{
+	return_session(parts, CKR_OPERATION_ACTIVE);
+	if (parts->input.size > parts->marked_input_size)
+		secret_wipe(parts->input.data + parts->marked_input_size, parts->input.size - parts->marked_input_size);
+	parts->input.size = parts->marked_input_size;
+	parts->output_size = parts->marked_output_size;
+}
+
+CK_RV parts_rewind(struct parts *parts)
+{
+	struct buf known;
+	go_back_to_mark(parts);
+	if (parts->is_kept)
+		return CKR_OK;
+	buf_init(&known, COPY_SIZE_MAX + BLOCK_ROOM);
+	CK_RV rv = begin_on_session(parts, TOKEN_HOLD_PARTS);
+	if (rv == CKR_OK)
+		rv = step(parts, update_with_all, &(struct bytes){ parts->input.data, parts->input.size }, &known);
+	if (rv == CKR_OK && known.size != parts->output_size)
+		rv = CKR_DEVICE_ERROR;
+	buf_finish(&known);
+	return rv;
+}
+
+void parts_keep_whole(struct parts *parts, bool has_own_iv)
+{
+	go_back_to_mark(parts);
+	parts->is_kept = parts->is_whole = true;
+	parts->streams_gcm = parts->kind == CRATON__CRYPT_KIND__ENCRYPT && !has_own_iv && gcm_stream_is_possible(parts->mechanism);
+}
+
+void parts_end(struct parts *parts, CK_RV rv)
+{
+	return_session(parts, rv);
+	buf_finish(&parts->input);
+	secret_wipe(parts->first_output, sizeof parts->first_output);
+	*parts = (struct parts){ .token = NULL };
+}

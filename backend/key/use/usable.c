@@ -1,0 +1,136 @@
+#include "backend/key/use/usable.h"
+#include "backend/domain/domain_private.h"
+#include "backend/key/use/operate_private.h"
+#include "backend/key/seal_private.h"
+#include "backend/token/adapt.h"
+#include "backend/token/answer.h"
+#include "wire/encoding/attribute_implied.h"
+#include "wire/encoding/curve.h"
+#include "wire/encoding/key_types.h"
+#include "wire/encoding/mechanism_table.h"
+#include "wire/encoding/parameter_set.h"
+
+#define USUAL_SECRET_SIZE_MIN 16
+#define USUAL_SECRET_SIZE_MAX 64
+#define FIXED_SECRET_WRAPPED_SIZE_MAX 32 /* a DES3 key under RFC 5649 */
+#define DIGEST_SIZE 32
+
+/* Some tokens make a cipher's key of any bytes. Of a type with one length only the seal tells how many they were; fewer may be a valid key of a related type. */
+static bool has_wrong_size(const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	const struct key_type *type = key_type_of(&list);
+	if (object_class(object) != CKO_SECRET_KEY || !object->sealed || !type->sizes[0])
+		return false;
+	if (type->layout == KEY_LAYOUT_FIXED_SECRET)
+		return object->sealed->format == SEAL_KEY_WRAP && object->sealed->wrapped.len > FIXED_SECRET_WRAPPED_SIZE_MAX;
+	return !key_type_takes_size(type, attribute_list_ulong(&list, CKA_VALUE_LEN, type->sizes[0]));
+}
+
+/* A generated key on a curve is like its sample, or has been unsealed already (seal_key). */
+static bool needs_trial(const Craton__Object *object, enum key_origin origin)
+{
+	struct attribute_list list = object_list(object);
+	uint64_t size = attribute_list_ulong(&list, CKA_VALUE_LEN, USUAL_SECRET_SIZE_MIN);
+	if (!object->sealed)
+		return false;
+	if (object_class(object) == CKO_SECRET_KEY)
+		return size && (size < USUAL_SECRET_SIZE_MIN || size > USUAL_SECRET_SIZE_MAX);
+	return object_class(object) == CKO_PRIVATE_KEY && (origin != ORIGIN_GENERATED || !attribute_list_get(&list, CKA_EC_PARAMS));
+}
+
+/* The type's first mechanism that signs without hashing; NULL if there is none. Keys of X25519 and X448 may have the Edwards type. */
+static const struct mechanism_facts *find_signature(const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	const Craton__Attribute *params = attribute_list_get(&list, CKA_EC_PARAMS);
+	const char *algorithm = params ? curve_algorithm((struct bytes){ params->value.data, params->value.len }) : NULL;
+	size_t count;
+	const struct mechanism_facts *all = mechanism_facts_all(&count);
+	for (size_t i = 0; i < count && !(algorithm && algorithm[0] == 'X'); i++)
+		if (all[i].uses & CKF_SIGN && !all[i].hash && all[i].key_type == object_key_type(object))
+			return &all[i];
+	return NULL;
+}
+
+/* A token may also refuse by its policy, or lack the mechanism. The key may have other uses then. The survey has accepted the size of a parameter set, and
+ * NSS calls any malformed ML-DSA key one of the wrong size. */
+static bool is_about_key(const Craton__Object *object, CK_RV rv)
+{
+	struct attribute_list list = object_list(object);
+	if (rv == CKR_KEY_SIZE_RANGE)
+		return parameter_set_of(&list) != NULL;
+	return answer_classify(rv) != ANSWER_CALL || rv == CKR_ARGUMENTS_BAD || rv == CKR_KEY_TYPE_INCONSISTENT || rv == CKR_TEMPLATE_INCOMPLETE;
+}
+
+static CK_RV try_signature(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE key)
+{
+	const struct mechanism_facts *facts = object_flag(object, CKA_SIGN, false) ? find_signature(object) : NULL;
+	if (!facts)
+		return CKR_OK;
+	struct attribute_list list = object_list(object);
+	const Craton__Attribute *order = attribute_list_get(&list, CKA_SUBPRIME);
+	CK_MECHANISM mechanism = { facts->type, NULL, 0 };
+	uint8_t digest[DIGEST_SIZE];
+	struct buf signature;
+	sha256(&(struct bytes){ object->id.data, object->id.len }, 1, digest);
+	struct bytes data = { digest, order && order->value.len < sizeof digest ? order->value.len : sizeof digest };
+	buf_init(&signature, ATTRIBUTE_SIZE_MAX);
+	CK_RV rv = operate_on(p11, session, CRATON__CRYPT_KIND__SIGN, &mechanism, key, &data, NULL, &signature);
+	buf_finish(&signature);
+	return rv;
+}
+
+/* Every ciphertext of the right length gives a secret (FIPS 203, 6.3). The caller destroys `*secret`. */
+static CK_RV try_decapsulation(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE key, CK_OBJECT_HANDLE *secret)
+{
+	const struct module *module = token_module(domain_token(domain));
+	struct attribute_list list = object_list(object);
+	const struct parameter_set *set = parameter_set_of(&list);
+	CK_BYTE ciphertext[PARAMETER_SET_CIPHERTEXT_SIZE_MAX] = { 0 };
+	struct physical physical = { .count = 0 };
+	struct adapted template_;
+	CK_OBJECT_HANDLE made = 0;
+	if (!set || !module->p11_3_2 || !attribute_is_true(&list, CKA_DECAPSULATE))
+		return CKR_OK;
+	physical_number(&physical, CKA_CLASS, CKO_SECRET_KEY);
+	physical_number(&physical, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
+	physical_number(&physical, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
+	physical_flag(&physical, CKA_TOKEN, false);
+	physical_flag(&physical, CKA_SENSITIVE, true);
+	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, physical.list, physical.count);
+	CK_RV rv = module->p11_3_2->C_DecapsulateKey(session, &(CK_MECHANISM){ CKM_ML_KEM, NULL, 0 }, key, template_.list, template_.count, ciphertext,
+	                                             set->ciphertext_size, &made);
+	*secret = rv == CKR_OK ? made : 0;
+	return rv;
+}
+
+CK_RV usable_check_type(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE key)
+{
+	CK_KEY_TYPE type = object_key_type(object);
+	CK_ATTRIBUTE attribute = { CKA_KEY_TYPE, &type, sizeof type };
+	CK_RV rv = p11->C_GetAttributeValue(session, key, &attribute, 1);
+	if (answer_is_transient(rv))
+		return rv;
+	return rv == CKR_OK && type != object_key_type(object) ? CKR_WRAPPED_KEY_INVALID : CKR_OK;
+}
+
+CK_RV usable_check(struct domain *domain, const Craton__Object *object, enum key_origin origin)
+{
+	struct token *token = domain_token(domain);
+	CK_SESSION_HANDLE session;
+	CK_OBJECT_HANDLE key = 0, secret = 0;
+	if (origin == ORIGIN_UNWRAPPED && has_wrong_size(object))
+		return CKR_KEY_SIZE_RANGE;
+	if (!needs_trial(object, origin))
+		return CKR_OK;
+	CK_RV rv = token_borrow(token, &session), used_rv = CKR_OK;
+	if (rv != CKR_OK)
+		return rv;
+	rv = unseal_checked(domain, session, object, &key);
+	if (rv == CKR_OK && origin == ORIGIN_UNWRAPPED && object_class(object) == CKO_PRIVATE_KEY)
+		used_rv = object_key_type(object) == CKK_ML_KEM ? try_decapsulation(domain, session, object, key, &secret)
+		                                                : try_signature(token_functions(token), session, object, key);
+	seal_session_return(domain, session, rv == CKR_OK ? used_rv : rv, (const CK_OBJECT_HANDLE[]){ key, secret }, 2);
+	return rv == CKR_OK && is_about_key(object, used_rv) ? used_rv : rv;
+}

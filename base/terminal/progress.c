@@ -1,0 +1,36 @@
+#include "base/terminal/progress.h"
+#include "base/terminal/output.h"
+#include <stdarg.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define SHOW_AFTER_MS 1000
+#define BETWEEN_MS 200
+#define CLEAR_LINE "\r\033[K"
+
+void progress_begin(struct progress *progress)
+{
+	*progress = (struct progress){ .next_ms = clock_ms() + SHOW_AFTER_MS, .is_terminal = isatty(STDERR_FILENO) };
+}
+
+void progress_show(struct progress *progress, const char *format, ...)
+{
+	va_list arguments;
+	int64_t now = clock_ms();
+	if (!progress->is_terminal || now < progress->next_ms)
+		return;
+	fputs(CLEAR_LINE, stderr);
+	va_start(arguments, format);
+	output_vprintf(stderr, format, arguments);
+	va_end(arguments);
+	fflush(stderr);
+	progress->is_shown = true;
+	progress->next_ms = now + BETWEEN_MS;
+}
+
+void progress_end(struct progress *progress)
+{
+	if (progress->is_shown)
+		fputs(CLEAR_LINE, stderr);
+	progress->is_shown = false;
+}

@@ -1,0 +1,178 @@
+#include "cli/key/module/session.h"
+#include "base/terminal/prompt.h"
+#include "base/secret_text.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define PIN_SIZE_MIN 4
+#define PIN_SIZE_MAX 255
+#define PIN_FILE_SIZE_MAX 4096 /* bytes, with an editor's additions */
+#define FIND_STEP 256          /* handles */
+
+/* ---- opening */
+
+static void copy_unpadded(char *out, const unsigned char *padded, size_t size)
+{
+	while (size && padded[size - 1] == ' ')
+		size--;
+	memcpy(out, padded, size);
+	out[size] = '\0';
+}
+
+static enum err open_slot(struct key_session *session, struct complaint *complaint)
+{
+	CK_ULONG count = 1;
+	CK_TOKEN_INFO info;
+	CK_RV rv = session->p11->C_GetSlotList(CK_TRUE, &session->slot, &count);
+	if (rv == CKR_OK)
+		rv = count ? session->p11->C_GetTokenInfo(session->slot, &info) : CKR_SLOT_ID_INVALID;
+	if (rv == CKR_OK) {
+		copy_unpadded(session->slot_label, info.label, sizeof info.label);
+		copy_unpadded(session->serial, info.serialNumber, sizeof info.serialNumber);
+		rv = session->p11->C_OpenSession(session->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session->handle);
+	}
+	return key_explain(rv, complaint, "the slot cannot be opened with %s", session->settings.client.config.file);
+}
+
+static enum err read_pin(const struct key_session *session, const char *file, struct secret **out, struct complaint *complaint)
+{
+	char question[64];
+	if (file || getenv("CRATON_PIN"))
+		return secret_load(file, "CRATON_PIN", NULL, PIN_SIZE_MIN, PIN_FILE_SIZE_MAX, out, complaint);
+	snprintf(question, sizeof question, "User PIN of slot %lu", session->slot);
+	return prompt_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
+}
+
+/* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's own bytes are the second attempt. */
+static enum err log_in(const struct key_session *session, const char *file, struct complaint *complaint)
+{
+	struct secret *raw = NULL;
+	enum err err = read_pin(session, file, &raw, complaint);
+	if (err != ERR_OK)
+		return err;
+	struct secret *pin = secret_text_trim(raw);
+	CK_RV rv = pin ? session->p11->C_Login(session->handle, CKU_USER, pin->data, pin->size) : CKR_HOST_MEMORY;
+	if (rv == CKR_PIN_INCORRECT && secret_text_find_addition(raw))
+		rv = session->p11->C_Login(session->handle, CKU_USER, raw->data, raw->size);
+	secret_destroy(pin);
+	secret_destroy(raw);
+	return key_explain(rv, complaint, "the login to slot %lu \"%s\" failed", session->slot, session->slot_label);
+}
+
+static enum err open_without_login(const struct options *options, const char *slot_name, struct key_session *out, struct complaint *complaint)
+{
+	*out = (struct key_session){ .p11 = NULL };
+	enum err err = module_settings_find(options, slot_name, &out->settings, complaint);
+	if (err == ERR_OK)
+		err = key_module_load(options->module, &out->settings, &out->p11, complaint);
+	return err == ERR_OK ? open_slot(out, complaint) : err;
+}
+
+enum err key_session_open(const struct options *options, const char *slot_name, struct key_session *out, struct complaint *complaint)
+{
+	enum err err = open_without_login(options, slot_name, out, complaint);
+	return err == ERR_OK ? log_in(out, options->pin_file, complaint) : err;
+}
+
+const char *key_session_name_slot(const struct options *options, const struct key_name *name, char text[24])
+{
+	if (options->slot || !name)
+		return options->slot;
+	snprintf(text, 24, "%lu", name->slot_id);
+	return name->has_slot_id ? text : name->token.is_set ? name->token.data : NULL;
+}
+
+enum err key_session_open_named(const struct options *options, const struct key_name *name, struct key_session *out, struct complaint *complaint)
+{
+	char number[24];
+	enum err err = open_without_login(options, key_session_name_slot(options, name, number), out, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (name && !key_name_fits_slot(name, out->slot, out->slot_label, out->serial))
+		return complain(complaint, ERR_CONFIG, "the URI names another slot than %lu \"%s\" (serial %s); correct it, or choose its slot with --slot", out->slot,
+		                out->slot_label, out->serial);
+	return log_in(out, !options->pin_file && name && name->pin_file.is_set ? name->pin_file.data : options->pin_file, complaint);
+}
+
+void key_session_close(struct key_session *session)
+{
+	if (session->p11)
+		session->p11->C_Finalize(NULL);
+	session->p11 = NULL;
+	module_settings_close(&session->settings);
+}
+
+int key_session_run(const struct options *options, key_action *act)
+{
+	struct complaint complaint = { "" };
+	struct key_session session;
+	enum err err = key_session_open(options, options->slot, &session, &complaint);
+	if (err == ERR_OK)
+		err = act(&session, options, &complaint);
+	key_session_close(&session);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
+
+enum err key_label_check(const char *label, struct complaint *complaint)
+{
+	if (!*label || strlen(label) > KEY_LABEL_SIZE_MAX)
+		return complain(complaint, ERR_CONFIG, "a key's label has 1 to %d bytes, and this one has %zu", KEY_LABEL_SIZE_MAX, strlen(label));
+	for (const char *at = label; *at; at++)
+		if ((unsigned char)*at < ' ' || *at == 0x7f)
+			return complain(complaint, ERR_CONFIG, "the label \"%s\" has a control character; remove it", label);
+	if (strncasecmp(label, "pkcs11:", strlen("pkcs11:")) == 0)
+		return complain(complaint, ERR_CONFIG, "the label is a URI; give the new key a plain label, and choose the slot with --slot");
+	return ERR_OK;
+}
+
+/* ---- objects */
+
+static CK_RV fetch_handles(const struct key_session *session, struct key_handles *out)
+{
+	for (;;) {
+		CK_ULONG found = 0;
+		CK_OBJECT_HANDLE *list = reallocarray(out->list, out->count + FIND_STEP, sizeof *list);
+		if (!list)
+			return CKR_HOST_MEMORY;
+		out->list = list;
+		CK_RV rv = session->p11->C_FindObjects(session->handle, list + out->count, FIND_STEP, &found);
+		if (rv != CKR_OK || !found)
+			return rv;
+		out->count += found;
+	}
+}
+
+CK_RV key_session_find(const struct key_session *session, CK_ATTRIBUTE *template, size_t count, struct key_handles *out)
+{
+	*out = (struct key_handles){ .list = NULL };
+	CK_RV rv = session->p11->C_FindObjectsInit(session->handle, template, count);
+	if (rv != CKR_OK)
+		return rv;
+	rv = fetch_handles(session, out);
+	session->p11->C_FindObjectsFinal(session->handle);
+	if (rv != CKR_OK) {
+		free(out->list);
+		*out = (struct key_handles){ .list = NULL };
+	}
+	return rv;
+}
+
+CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, struct buf *out)
+{
+	CK_ATTRIBUTE attribute = { type, NULL, 0 };
+	buf_reset(out);
+	CK_RV rv = session->p11->C_GetAttributeValue(session->handle, object, &attribute, 1);
+	if (rv != CKR_OK || !attribute.ulValueLen)
+		return rv;
+	if (!(attribute.pValue = buf_extend(out, attribute.ulValueLen)))
+		return CKR_BUFFER_TOO_SMALL;
+	rv = session->p11->C_GetAttributeValue(session->handle, object, &attribute, 1);
+	out->size = rv == CKR_OK ? attribute.ulValueLen : 0;
+	return rv;
+}
+
+CK_RV key_session_read_fixed(const struct key_session *session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template, size_t count)
+{
+	CK_RV rv = session->p11->C_GetAttributeValue(session->handle, object, template, count);
+	return rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE || rv == CKR_BUFFER_TOO_SMALL ? CKR_OK : rv;
+}

@@ -1,0 +1,125 @@
+/* craton key wrap and unwrap. The input is read before the PIN is asked for, so that the commands of a pipeline take turns at the terminal. */
+#include "base/file.h"
+#include "cli/key/version_search.h"
+#include "cli/key/wrapped/wrap_cipher.h"
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FIRST_READ_SIZE 4000 /* bytes; a user may lock little memory, and most secrets fit into one page */
+
+/* ---- standard input and output, without the buffers of stdio */
+
+static bool grow_input(struct secret **input, size_t size_max)
+{
+	size_t size = *input ? (*input)->size : 0, wanted = size ? 4 * size : FIRST_READ_SIZE;
+	struct secret *grown = secret_create(NULL, wanted <= size_max ? wanted : size_max + 1);
+	if (grown && size)
+		memcpy(grown->data, (*input)->data, size);
+	secret_destroy(*input);
+	*input = grown;
+	return grown;
+}
+
+/* *out is the caller's, also after an error. A closed standard output would become the first connection to a node. */
+static enum err read_input(size_t size_max, struct secret **out, struct complaint *complaint)
+{
+	size_t size = 0;
+	if (fcntl(STDOUT_FILENO, F_GETFD) < 0)
+		return complain(complaint, ERR_IO, "standard output is closed; send it to a file or a pipe");
+	if (isatty(STDIN_FILENO))
+		fprintf(stderr, "craton: reading standard input; end it with Ctrl-D\n");
+	for (ssize_t got = -1; got != 0; size += got > 0 ? (size_t)got : 0) {
+		if (size > size_max)
+			return complain(complaint, ERR_TOO_BIG, "standard input is too long: at most %u bytes can be wrapped; encrypt large data with a key, and wrap that key",
+			                WRAPPED_PLAIN_SIZE_MAX);
+		if ((!*out || size == (*out)->size) && !grow_input(out, size_max))
+			return complain(complaint, ERR_NO_MEMORY, "out of memory");
+		if ((got = read(STDIN_FILENO, (*out)->data + size, (*out)->size - size)) < 0 && errno != EINTR)
+			return complain(complaint, ERR_IO, "standard input: %s", strerror(errno));
+	}
+	(*out)->size = size;
+	return ERR_OK;
+}
+
+static enum err write_output(const uint8_t *data, size_t size, struct complaint *complaint)
+{
+	struct stat status;
+	if (!file_write_all(STDOUT_FILENO, data, size))
+		return complain(complaint, ERR_IO, "standard output: %s; the output is incomplete", strerror(errno));
+	if (fstat(STDOUT_FILENO, &status) == 0 && S_ISREG(status.st_mode) && fsync(STDOUT_FILENO) != 0 && errno != EINVAL)
+		return complain(complaint, ERR_IO, "standard output: %s; the output may be incomplete", strerror(errno));
+	return ERR_OK;
+}
+
+/* ---- the commands */
+
+static enum err wrap_input(const struct options *options, const struct secret *plain, struct complaint *complaint)
+{
+	struct key_session session;
+	struct name_part label;
+	struct buf text;
+	assert(plain);
+	buf_init(&text, WRAPPED_TEXT_SIZE_MAX);
+	enum err err = version_open_named(options, options->operand, &session, &label, complaint);
+	if (err == ERR_OK)
+		err = wrap_encrypt(&session, label.data, plain, &text, complaint);
+	key_session_close(&session);
+	if (err == ERR_OK && !plain->size)
+		fprintf(stderr, "craton: warning: standard input was empty\n");
+	if (err == ERR_OK)
+		err = write_output(text.data, text.size, complaint);
+	buf_finish(&text);
+	return err;
+}
+
+int key_wrap_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct secret *plain = NULL;
+	enum err err = read_input(WRAPPED_PLAIN_SIZE_MAX, &plain, &complaint);
+	if (err == ERR_OK)
+		err = wrap_input(options, plain, &complaint);
+	secret_destroy(plain);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
+
+static enum err name_input(enum err err, struct complaint *complaint)
+{
+	return err == ERR_OK ? err : complain(complaint, err, "standard input: %s", complaint->text);
+}
+
+static enum err unwrap_file(const struct options *options, const struct wrapped_file *file, struct complaint *complaint)
+{
+	struct key_session session;
+	struct name_part label;
+	struct secret *plain = NULL;
+	enum err err = options->operand ? version_open_named(options, options->operand, &session, &label, complaint)
+	                                : key_session_open(options, options->slot, &session, complaint);
+	if (err == ERR_OK)
+		err = name_input(wrap_decrypt(&session, options->operand ? label.data : NULL, file, &plain, complaint), complaint);
+	key_session_close(&session);
+	if (plain)
+		err = write_output(plain->data, plain->size, complaint);
+	secret_destroy(plain);
+	return err;
+}
+
+int key_unwrap_run(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	struct secret *text = NULL;
+	struct wrapped_file file;
+	wrapped_file_init(&file);
+	enum err err = read_input(WRAPPED_TEXT_SIZE_MAX, &text, &complaint);
+	if (err == ERR_OK && text)
+		err = name_input(wrapped_file_parse((struct bytes){ text->data, text->size }, &file, &complaint), &complaint);
+	secret_destroy(text);
+	if (err == ERR_OK)
+		err = unwrap_file(options, &file, &complaint);
+	wrapped_file_finish(&file);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}

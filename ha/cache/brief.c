@@ -1,0 +1,96 @@
+#include "ha/cache/brief.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define SHARED_MAX 1024 /* an application with more kinds of objects than that starts to share them again from none */
+
+struct brief *brief_create(Craton__Attribute *const *items, size_t count)
+{
+	struct brief *brief = malloc(sizeof *brief);
+	if (!brief)
+		return NULL;
+	atomic_init(&brief->references, 1);
+	if (attribute_list_copy(&brief->attributes, items, count) == ERR_OK)
+		return brief;
+	free(brief);
+	return NULL;
+}
+
+void brief_release(struct brief *brief)
+{
+	if (!brief || atomic_fetch_sub(&brief->references, 1) > 1)
+		return;
+	attribute_list_finish(&brief->attributes);
+	free(brief);
+}
+
+void briefs_finish(struct briefs *briefs)
+{
+	struct brief *brief;
+	for (size_t place = 0; (brief = table_next(&briefs->by_hash, &place));)
+		brief_release(brief);
+	table_finish(&briefs->by_hash);
+}
+
+static uint64_t hash_word(uint64_t hash, uint64_t word)
+{
+	hash = (hash ^ word) * 0x9e3779b97f4a7c15u;
+	return hash ^ hash >> 32;
+}
+
+static uint64_t hash_value(uint64_t hash, const ProtobufCBinaryData *value)
+{
+	uint64_t word;
+	size_t at = 0;
+	for (; at + sizeof word <= value->len; at += sizeof word) {
+		memcpy(&word, value->data + at, sizeof word);
+		hash = hash_word(hash, word);
+	}
+	word = value->len;
+	for (; at < value->len; at++)
+		word = word << 8 | value->data[at];
+	return hash_word(hash, word);
+}
+
+uint64_t brief_hash(Craton__Attribute *const *items, size_t count)
+{
+	uint64_t hash = count;
+	for (size_t i = 0; i < count; i++)
+		hash = hash_value(hash_word(hash, items[i]->type), &items[i]->value);
+	return hash ? hash : 1;
+}
+
+static bool is_equal(const struct brief *brief, Craton__Attribute *const *items, size_t count)
+{
+	bool equal = brief->attributes.count == count;
+	for (size_t i = 0; equal && i < count; i++) {
+		const Craton__Attribute *one = brief->attributes.items[i], *other = items[i];
+		equal = one->type == other->type && one->value.len == other->value.len &&
+		        (!one->value.len || memcmp(one->value.data, other->value.data, one->value.len) == 0);
+	}
+	return equal;
+}
+
+static void add_shared(struct briefs *briefs, uint64_t hash, struct brief *brief)
+{
+	if (briefs->by_hash.count >= SHARED_MAX)
+		briefs_finish(briefs);
+	struct brief *before = table_get(&briefs->by_hash, hash); /* the hash of two */
+	if (!table_put(&briefs->by_hash, hash, brief))
+		return; /* then it is not shared */
+	atomic_fetch_add(&brief->references, 1);
+	brief_release(before);
+}
+
+struct brief *briefs_share(struct briefs *briefs, uint64_t hash, Craton__Attribute *const *items, size_t count)
+{
+	struct brief *brief = table_get(&briefs->by_hash, hash);
+	if (brief && is_equal(brief, items, count)) {
+		atomic_fetch_add(&brief->references, 1);
+		return brief;
+	}
+	brief = brief_create(items, count);
+	if (brief)
+		add_shared(briefs, hash, brief);
+	return brief;
+}

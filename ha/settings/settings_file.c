@@ -1,0 +1,119 @@
+#include "ha/settings/settings_file.h"
+#include "ha/group_private.h"
+#include "ha/settings/renewal.h"
+#include "ha/stamps.h"
+#include "base/log/report.h"
+#include <stdlib.h>
+
+struct settings_file {
+	const struct client_config *config; /* as read last: the application's, or `own` */
+	struct client_config own;
+	struct member_source source;
+	struct tls *tls;         /* if only a later version of the file has a [tls] */
+	_Atomic(struct renewal *) renewal; /* NULL without [tls] */
+	struct stamps stamps;
+};
+
+/* ---- what it says now */
+
+/* Where that fails, connections go on with what was read before. */
+static void follow_tls(struct settings_file *file, const struct client_config *config)
+{
+	struct complaint why = { "" };
+	if (!config->authority_file)
+		return;
+	if (!file->source.tls && client_config_tls(config, &file->tls, &why) != ERR_OK) {
+		report_line(LOG_WARN_LINE, "ha", NULL, "client certificates not reloaded reason=\"%s\"", why.text);
+		return;
+	}
+	if (!file->source.tls)
+		file->source.tls = file->tls;
+	if (file->renewal)
+		renewal_set_files(file->renewal, config);
+	else
+		file->renewal = renewal_create(config, file->source.tls);
+}
+
+/* The new ones first: the last member is never dropped. */
+static void follow_members(struct settings_file *file, struct group *group, const struct client_config *config)
+{
+	struct member *before[MEMBERS_MAX];
+	size_t count = group->count; /* which no other thread changes */
+	bool has_one = false;
+	for (size_t i = 0; i < count; i++)
+		before[i] = group->members[i];
+	for (size_t i = 0; i < config->member_count; i++) {
+		struct member *member = file->source.create(&file->source, &config->members[i]);
+		has_one |= member && group_add(group, member) == ERR_OK;
+	}
+	for (size_t i = 0; i < count && has_one; i++)
+		group_drop(group, before[i]);
+}
+
+bool settings_file_follow(struct settings_file *file, struct group *group)
+{
+	struct complaint why = { "" };
+	struct client_config config;
+	struct stamps now = stamps_take(file->config);
+	if (!stamps_differ(&file->stamps, &now))
+		return false;
+	file->stamps = now;
+	if (client_config_load(file->config->file, &config, &why) != ERR_OK) {
+		report_line(LOG_WARN_LINE, "ha", NULL, "client settings not reloaded reason=\"%s\"", why.text);
+		return false;
+	}
+	struct stamps next = stamps_take(&config); /* it may name other files; each is looked at before it is read, so no later change is missed */
+	next.of[0] = now.of[0];
+	report_line(LOG_INFO_LINE, "ha", NULL, "client settings reloaded file=%s", config.file);
+	follow_tls(file, &config);
+	follow_members(file, group, &config);
+	client_config_release(&file->own);
+	file->own = config;
+	file->config = &file->own;
+	file->stamps = next;
+	return true;
+}
+
+void settings_file_renew(struct settings_file *file, struct group *group, int64_t now_ms)
+{
+	struct renewal *renewal = file ? file->renewal : NULL;
+	struct member *members[MEMBERS_MAX];
+	if (!renewal || !renewal_poll(renewal, now_ms))
+		return;
+	pthread_mutex_lock(&group->lock);
+	unsigned phase = members_hold(group);
+	size_t count = group->count;
+	for (size_t i = 0; i < count; i++)
+		members[i] = group->members[i];
+	pthread_mutex_unlock(&group->lock);
+	for (size_t i = 0; i < count; i++)
+		members[i]->ops->close_free(members[i], INT64_MAX);
+	pthread_mutex_lock(&group->lock);
+	members_release(group, phase);
+	pthread_mutex_unlock(&group->lock);
+}
+
+/* ---- its life */
+
+struct settings_file *settings_file_create(const struct client_config *config, const struct member_source *source)
+{
+	struct settings_file *file = calloc(1, sizeof *file);
+	if (!file)
+		return NULL;
+	file->config = config;
+	file->source = *source;
+	file->stamps = stamps_take(config);
+	if (source->tls)
+		file->renewal = renewal_create(config, source->tls);
+	return file;
+}
+
+void settings_file_destroy(struct settings_file *file)
+{
+	if (!file)
+		return;
+	client_config_release(&file->own);
+	renewal_destroy(file->renewal);
+	tls_destroy(file->tls);
+	free(file);
+}

@@ -1,0 +1,35 @@
+/* Shared by the commands on a token: cratond domain enroll and admit (domain_enrolment.c), and the others (domain_command.c). */
+#pragma once
+#include "backend/domain/domain.h"
+#include "base/state/state_folder.h"
+#include "node/commands/domain/domain_command.h"
+#include <stdio.h>
+
+/* One command on the token of the settings. */
+struct domain_task {
+	const struct node_config *config;
+	const struct domain_options *options;
+	struct state_folder *folder;
+	int backup;              /* show: the file, open; -1: none */
+	FILE *report;            /* check: open; NULL: none */
+	struct secret *pin, *so_pin, *cluster_secret;
+	struct tls *tls;
+	struct token_config token;
+	enum domain_level level; /* create, enroll: at which the token is to hold the domain's keys; admit: at which it holds them */
+	struct complaint complaint;
+};
+
+enum err domain_enroll(struct domain_task *task);
+enum err domain_admit_other(struct domain_task *task);
+/* ERR_CONFIG: the token can't be a member. */
+enum err domain_check_token(struct domain_task *task);
+
+/* Whether a backup is whole, genuine and of `domain`. `name` is the file's. ERR_CONFIG: it is of another one; else as backup_reader_next. */
+enum err domain_check_backup(struct domain *domain, int fd, const char *name, struct complaint *complaint);
+/* After that, with the token closed: says whether it opens each kind of key in the backup. Errors as backup_trial_run. */
+enum err domain_try_backup(struct domain_task *task, const CK_TOKEN_INFO *token);
+/* None where `level` needs none. */
+enum err domain_take_so_pin(struct domain_task *task);
+
+/* cratond -c FILE domain enroll --from FILE: connects a process that enrolls with one that admits. The exit status. */
+int domain_pair_run(const char *file, const struct domain_options *options);

@@ -1,0 +1,374 @@
+#include "backend/token/answer.h"
+#include "base/log/log.h"
+#include "base/routine.h"
+#include "node/health/health.h"
+#include "node/proof/proof_private.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define LOOK_MS 60000         /* between turns when nothing wakes the thread */
+#define RETRY_MS 1000         /* after a turn in which token or cluster failed */
+#define RECORD_SIZE_MAX (60u << 10) /* the directory's limit is 64 KiB */
+
+/* ---- the thread and its end */
+
+static void set_flag(struct proofs *proofs, bool *flag, bool value)
+{
+	pthread_mutex_lock(&proofs->lock);
+	*flag = value;
+	pthread_cond_broadcast(&proofs->changed);
+	pthread_mutex_unlock(&proofs->lock);
+}
+
+static bool is_told_to_stop(struct proofs *proofs)
+{
+	pthread_mutex_lock(&proofs->lock);
+	bool is = proofs->is_stopping;
+	pthread_mutex_unlock(&proofs->lock);
+	return is;
+}
+
+void proofs_enter_token(struct proofs *proofs)
+{
+	set_flag(proofs, &proofs->is_in_token, true);
+}
+
+bool proofs_leave_token(struct proofs *proofs)
+{
+	set_flag(proofs, &proofs->is_in_token, false);
+	return !is_told_to_stop(proofs);
+}
+
+void proofs_stop(struct proofs *proofs)
+{
+	if (!proofs)
+		return;
+	pthread_mutex_lock(&proofs->lock);
+	proofs->is_stopping = true;
+	while (proofs->is_at_work && !proofs->is_in_token)
+		pthread_cond_wait(&proofs->changed, &proofs->lock);
+	pthread_mutex_unlock(&proofs->lock);
+}
+
+void proofs_wake(struct proofs *proofs)
+{
+	if (proofs)
+		routine_wake(proofs->routine);
+}
+
+/* ---- what follows */
+
+static void log_kinds(uint64_t before, uint64_t now, const char *what)
+{
+	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
+		if (now & ~before & 1ull << kind)
+			log_warn("node", "keys not made here kind=\"%s\" reason=\"%s\"", sample_kind_name(kind), what);
+}
+
+/* Others make keys that are sealed so, and this token does not open them, or can't make any. */
+static bool is_foreign(const struct proof_view *view, const struct proof_member *self, size_t kind, enum sample_way way)
+{
+	bool has_others = false, is_refused = !self->samples[kind][way];
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__KeySample *sample = &view->members[i] == self ? NULL : view->members[i].samples[kind][way];
+		has_others = has_others || sample;
+		is_refused = is_refused || (sample && proof_refusal(self, sample) != CKR_OK);
+	}
+	return has_others && is_refused;
+}
+
+static void note_foreign(struct proofs *proofs, const struct proof_view *view, const struct proof_member *self)
+{
+	for (int way = 0; way < SAMPLE_WAY_COUNT; way++) {
+		uint64_t foreign = 0;
+		for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
+			if (is_foreign(view, self, kind, (enum sample_way)way))
+				foreign |= 1ull << kind;
+		atomic_store(&proofs->foreign[way], foreign);
+	}
+}
+
+/* The token makes keys of this kind and does not open them again. Other kinds have the same mechanism, so it alone does not tell. Nor does a failure
+ * that may have been transient. */
+static bool is_never_opened(const struct proofs *proofs, const struct proof_kind *judged, uint32_t ours, size_t kind)
+{
+	const struct capabilities *own = &proofs->node->capabilities;
+	return judged->lacking & ours && !judged->makers && !judged->others && capabilities_find(own, sample_kind_generation(kind)) &&
+	       !answer_is_transient(own->shortfalls[kind].why);
+}
+
+/* A member that has told nothing yet is taken for one like this. */
+static bool is_pair_shared(const struct proof_view *view, const struct proof_member *self)
+{
+	size_t others = 0, lacking = 0;
+	for (size_t i = 0; i < view->count; i++) {
+		const struct proof_member *member = &view->members[i];
+		others += member != self;
+		lacking += member != self && member->record && !member->record->has_pair;
+	}
+	return !others || lacking < others;
+}
+
+static bool are_tokens_unlike(const struct proof_view *view, const struct proof_member *self)
+{
+	const ProtobufCBinaryData *own = &self->record->model;
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__TokenRecord *record = view->members[i].record;
+		if (record && (record->model.len != own->len || memcmp(record->model.data, own->data, own->len) != 0))
+			return true;
+	}
+	return false;
+}
+
+static void take_judgement(struct proofs *proofs, const struct proof_view *view, const struct proof_member *self)
+{
+	uint32_t ours = 1u << (self - view->members);
+	uint64_t here = 0, elsewhere = 0, nowhere = 0;
+	unsigned held = 0;
+	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++) {
+		struct proof_kind judged = proof_judge(view, kind);
+		bool is_known = judged.makers || judged.others, is_ours = judged.makers & ours;
+		if ((is_known && !judged.is_made) || is_never_opened(proofs, &judged, ours, kind))
+			nowhere |= 1ull << kind;
+		else if (is_known && !is_ours)
+			elsewhere |= 1ull << kind;
+		else if (is_ours)
+			here |= 1ull << kind;
+		if (self->samples[kind][SAMPLE_HELD] && (!self->samples[kind][SAMPLE_CLOSED] || (is_ours && judged.way == SAMPLE_HELD)))
+			held |= sample_kind_held(kind);
+	}
+	samples_choose_held(proofs->node->domain, held);
+	domain_allow_pair(proofs->node->domain, is_pair_shared(view, self));
+	note_foreign(proofs, view, self);
+	atomic_store(&proofs->are_unlike, are_tokens_unlike(view, self));
+	atomic_store(&proofs->here, here);
+	log_kinds(atomic_exchange(&proofs->elsewhere, elsewhere), elsewhere, "the other members' tokens do not open them, or this one does not open theirs");
+	log_kinds(atomic_exchange(&proofs->nowhere, nowhere), nowhere, "too few members could open them");
+	atomic_store(&proofs->has_judged, true);
+}
+
+static void take_offers(struct proofs *proofs, const struct proof_view *view)
+{
+	const struct node *node = proofs->node;
+	size_t count;
+	Craton__MechanismInfo *list = proof_list_mechanisms(view, (uint64_t)node->config->id, &node->capabilities, atomic_load(&proofs->nowhere), &count);
+	if (!list)
+		return;
+	pthread_mutex_lock(&proofs->lock);
+	Craton__MechanismInfo *before = proofs->offered;
+	proofs->offered = list;
+	proofs->offered_count = count;
+	pthread_mutex_unlock(&proofs->lock);
+	free(before);
+}
+
+/* ---- one turn */
+
+/* First what a kind of key depends on, then the domain's keys in each single token, which takes longer where members are many. */
+static enum err prove(struct proofs *proofs, const struct proof_view *view, struct proof_member *self, struct buf *packed)
+{
+	enum err err = proof_record_update(proofs, view, self, packed);
+	for (int i = 0; err == ERR_OK && i < 2; i++) {
+		err = proof_samples_try(proofs, view, self, i > 0);
+		if (err == ERR_OK)
+			err = proof_record_update(proofs, view, self, packed);
+		if (err == ERR_OK)
+			take_judgement(proofs, view, self);
+	}
+	if (err == ERR_OK)
+		take_offers(proofs, view);
+	proofs_enter_token(proofs);
+	survey_cache_save_verdicts(proofs->node->survey_cache, &proofs->node->capabilities);
+	return proofs_leave_token(proofs) ? err : ERR_CLOSED;
+}
+
+static enum err look(struct proofs *proofs)
+{
+	struct node *node = proofs->node;
+	struct proof_view *view;
+	struct buf packed;
+	uint8_t digest[SHA256_SIZE];
+	enum err err = proof_records_digest(node->directory, digest);
+	if (err != ERR_OK || memcmp(digest, proofs->seen, sizeof digest) == 0)
+		return err; /* other settings change often */
+	err = proof_view_read(node->directory, domain_id(node->domain), &view);
+	if (err != ERR_OK)
+		return err;
+	struct proof_member *self = proof_view_find(view, (uint64_t)node->config->id);
+	buf_init(&packed, RECORD_SIZE_MAX);
+	err = self ? prove(proofs, view, self, &packed) : ERR_NOT_FOUND;
+	if (err == ERR_OK)
+		err = proof_record_announce(node, &packed);
+	if (err == ERR_OK)
+		err = proof_records_clear(node, view);
+	if (err == ERR_OK)
+		memcpy(proofs->seen, digest, sizeof digest);
+	buf_finish(&packed);
+	proof_view_free(view);
+	return err;
+}
+
+static int64_t take_turn(void *context)
+{
+	struct proofs *proofs = context;
+	struct node *node = proofs->node;
+	int64_t next_ms = LOOK_MS;
+	set_flag(proofs, &proofs->is_at_work, true);
+	bool is_due = !is_told_to_stop(proofs) && health_token_identity(node->health) && node_token_state(node) == NODE_SERVING &&
+	              directory_level(node->directory) >= PROOF_LEVEL;
+	if (is_due && look(proofs) != ERR_OK)
+		next_ms = RETRY_MS;
+	set_flag(proofs, &proofs->is_at_work, false);
+	return next_ms;
+}
+
+/* ---- beginning and end */
+
+struct proofs *proofs_create(struct node *node)
+{
+	struct proofs *proofs = calloc(1, sizeof *proofs);
+	if (!proofs)
+		return NULL;
+	proofs->node = node;
+	pthread_mutex_init(&proofs->lock, NULL);
+	pthread_cond_init(&proofs->changed, NULL);
+	proofs->routine = routine_create("proofs", take_turn, proofs);
+	if (proofs->routine)
+		return proofs;
+	proofs_destroy(proofs);
+	return NULL;
+}
+
+bool proofs_start(struct proofs *proofs)
+{
+	return routine_start(proofs->routine);
+}
+
+void proofs_destroy(struct proofs *proofs)
+{
+	if (!proofs)
+		return;
+	routine_stop(proofs->routine);
+	routine_destroy(proofs->routine);
+	free(proofs->offered);
+	pthread_cond_destroy(&proofs->changed);
+	pthread_mutex_destroy(&proofs->lock);
+	free(proofs);
+}
+
+/* ---- what requests ask */
+
+/* For requests that arrive before the thread's first result. *out is NULL while the cluster keeps no records. */
+static enum err read_records(const struct node *node, struct proof_view **out)
+{
+	*out = NULL;
+	enum err err = directory_level(node->directory) < PROOF_LEVEL ? ERR_OK : proof_view_read(node->directory, domain_id(node->domain), out);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* Reads the directory each time: a node that has just joined starts with an empty one. */
+static bool has_samples_to_test(const struct node *node)
+{
+	struct proof_view *view;
+	bool has = read_records(node, &view) != ERR_OK;
+	for (size_t i = 0; view && i < view->count; i++)
+		has = has || (view->members[i].id != (uint64_t)node->config->id && view->members[i].record);
+	proof_view_free(view);
+	return has;
+}
+
+/* The kinds that the thread has judged to be made nowhere, without those that later records show to be made. */
+static uint64_t find_unmade(const struct proofs *proofs, const struct proof_view *view)
+{
+	uint64_t unmade = atomic_load(&proofs->nowhere);
+	for (size_t kind = 0; view && kind < SAMPLE_KINDS_MAX; kind++)
+		if (unmade & 1ull << kind && proof_judge(view, kind).is_made)
+			unmade &= ~(1ull << kind);
+	return unmade;
+}
+
+/* A refusal is final for the application, so it must not come from records that are out of date. */
+static enum proof confirm_refusal(const struct node *node, uint64_t kinds)
+{
+	struct proof_view *view;
+	bool is_confirmed = read_records(node, &view) == ERR_OK && find_unmade(node->proofs, view) & kinds;
+	proof_view_free(view);
+	return is_confirmed ? PROOF_NOT_MADE : PROOF_PENDING;
+}
+
+enum proof proofs_look(struct node *node, const Craton__Object *object)
+{
+	const struct proofs *proofs = node->proofs;
+	struct attribute_list list = { object->attributes, object->n_attributes };
+	bool is_sealed = attribute_list_ulong(&list, CKA_CLASS, CKO_DATA) != CKO_PUBLIC_KEY;
+	uint64_t kinds = proofs && is_sealed ? sample_possible_kinds(object) : 0;
+	if (!kinds)
+		return PROOF_MADE_HERE;
+	if (!atomic_load(&proofs->has_judged))
+		return has_samples_to_test(node) ? PROOF_PENDING : PROOF_MADE_HERE;
+	if (atomic_load(&proofs->here) & kinds)
+		return PROOF_MADE_HERE;
+	if (atomic_load(&proofs->elsewhere) & kinds)
+		return PROOF_MADE_ELSEWHERE;
+	return atomic_load(&proofs->nowhere) & kinds ? confirm_refusal(node, kinds) : PROOF_MADE_HERE;
+}
+
+bool proofs_are_tokens_unlike(const struct node *node)
+{
+	return node->proofs && atomic_load(&node->proofs->are_unlike);
+}
+
+bool proofs_open_elsewhere(const struct node *node, const Craton__Object *object)
+{
+	const struct proofs *proofs = node->proofs;
+	size_t kind = proofs ? sample_kind(object) : SAMPLE_KIND_NONE;
+	enum sample_way way = object->sealed && object->sealed->kind == SEAL_VALUE ? SAMPLE_HELD : SAMPLE_CLOSED;
+	return kind != SAMPLE_KIND_NONE && (atomic_load(&proofs->foreign[way]) & 1ull << kind);
+}
+
+/* NULL before the thread's first result, and without memory. */
+static Craton__MechanismInfo *copy_offers(struct proofs *proofs, size_t *count)
+{
+	pthread_mutex_lock(&proofs->lock);
+	*count = proofs->offered_count;
+	Craton__MechanismInfo *list = proofs->offered ? calloc(*count + 1, sizeof *list) : NULL;
+	if (list)
+		memcpy(list, proofs->offered, *count * sizeof *list);
+	pthread_mutex_unlock(&proofs->lock);
+	return list;
+}
+
+static Craton__MechanismInfo *read_offers(struct node *node, size_t *count)
+{
+	struct proof_view *view;
+	if (read_records(node, &view) != ERR_OK)
+		return NULL;
+	Craton__MechanismInfo *list = proof_list_mechanisms(view, (uint64_t)node->config->id, &node->capabilities, find_unmade(node->proofs, view), count);
+	proof_view_free(view);
+	return list;
+}
+
+Craton__MechanismInfo *proofs_list_offered(struct node *node, size_t *count)
+{
+	Craton__MechanismInfo *list = copy_offers(node->proofs, count);
+	return list ? list : read_offers(node, count);
+}
+
+typedef Craton__MechanismInfo *offer_source(struct node *node, size_t *count);
+
+static bool is_offered_by(offer_source *source, struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
+{
+	size_t count;
+	bool offers = false;
+	Craton__MechanismInfo *list = source(node, &count);
+	for (size_t i = 0; list && i < count && !offers; i++)
+		offers = list[i].type == type && (list[i].flags & uses);
+	free(list);
+	return offers;
+}
+
+/* The thread's list may be older than that of the member from which the application has learned the mechanism. */
+bool proofs_offers(struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
+{
+	return is_offered_by(proofs_list_offered, node, type, uses) || is_offered_by(read_offers, node, type, uses);
+}

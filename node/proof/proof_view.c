@@ -1,0 +1,312 @@
+#include "node/proof/proof_view.h"
+#include "node/node.h"
+#include "node/propose.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PROPOSAL_MS 1000
+#define RECORD_SIZE_MAX (64u << 10)
+
+/* ---- records */
+
+void proof_member_set(struct proof_member *member, Craton__TokenRecord *record)
+{
+	if (member->record)
+		craton__token_record__free_unpacked(member->record, NULL);
+	member->record = record;
+	memset(member->samples, 0, sizeof member->samples);
+	member->open_kind = 0;
+	for (size_t i = 0; record && i < record->n_samples; i++) {
+		const Craton__KeySample *sample = record->samples[i];
+		size_t kind = sample->object && sample->object->sealed ? sample_kind(sample->object) : SAMPLE_KIND_NONE;
+		if (kind == SAMPLE_KIND_NONE)
+			continue;
+		member->samples[kind][sample_way(sample->object)] = sample;
+		if (sample_way(sample->object) == SAMPLE_OPEN)
+			member->open_kind = kind;
+	}
+}
+
+struct proof_member *proof_view_find(struct proof_view *view, uint64_t id)
+{
+	for (size_t i = 0; i < view->count; i++)
+		if (view->members[i].id == id)
+			return &view->members[i];
+	return NULL;
+}
+
+void proof_view_free(struct proof_view *view)
+{
+	for (size_t i = 0; view && i < view->count; i++)
+		proof_member_set(&view->members[i], NULL);
+	free(view);
+}
+
+struct reading {
+	struct proof_view *view;
+	const uint8_t *domain;
+};
+
+static enum err take_record(void *context, const char *name, const struct bytes *value)
+{
+	const struct reading *reading = context;
+	struct proof_view *view = reading->view;
+	uint64_t id = strtoull(name + strlen(SETTING_TOKEN_PREFIX), NULL, 10);
+	struct proof_member *member = proof_view_find(view, id);
+	if (!value->size)
+		return ERR_OK;
+	if (!member && view->gone_count < NODES_MAX)
+		view->gone[view->gone_count++] = id;
+	if (!member)
+		return ERR_OK;
+	Craton__TokenRecord *record = craton__token_record__unpack(NULL, value->size, value->data);
+	if (!record)
+		return ERR_NO_MEMORY; /* it was packed by a node */
+	if (record->domain.len == DOMAIN_ID_SIZE && memcmp(record->domain.data, reading->domain, DOMAIN_ID_SIZE) == 0)
+		proof_member_set(member, record);
+	else
+		craton__token_record__free_unpacked(record, NULL);
+	return ERR_OK;
+}
+
+static void add_member(struct proof_view *view, const Craton__Member *member)
+{
+	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED || view->count == NODES_MAX || strlen(member->name) > IDENTITY_NAME_MAX)
+		return;
+	struct proof_member *at = &view->members[view->count++];
+	at->id = member->id;
+	memcpy(at->name, member->name, strlen(member->name) + 1);
+}
+
+enum err proof_view_read(struct directory *directory, const uint8_t domain[DOMAIN_ID_SIZE], struct proof_view **out)
+{
+	struct members members;
+	struct proof_view *view = calloc(1, sizeof *view);
+	struct reading reading = { view, domain };
+	*out = NULL;
+	enum err err = view ? members_read(directory, &members) : ERR_NO_MEMORY;
+	if (err != ERR_OK) {
+		free(view);
+		return err;
+	}
+	for (size_t i = 0; i < members.count; i++)
+		add_member(view, members.list[i]->member);
+	members_release(&members);
+	err = view->count ? directory_settings(directory, SETTING_TOKEN_PREFIX, take_record, &reading) : ERR_NOT_FOUND;
+	if (err == ERR_OK)
+		*out = view;
+	else
+		proof_view_free(view);
+	return err;
+}
+
+static enum err add_to_digest(void *context, const char *name, const struct bytes *value)
+{
+	uint8_t *digest = context;
+	struct bytes parts[] = { { digest, SHA256_SIZE }, { name, strlen(name) }, *value };
+	sha256(parts, 3, digest);
+	return ERR_OK;
+}
+
+enum err proof_records_digest(struct directory *directory, uint8_t out[SHA256_SIZE])
+{
+	uint64_t versions[] = { directory_members_version(directory), directory_level(directory) };
+	sha256(&(struct bytes){ versions, sizeof versions }, 1, out);
+	return directory_settings(directory, SETTING_TOKEN_PREFIX, add_to_digest, out);
+}
+
+/* ---- writing */
+
+static enum err write_record(struct node *node, uint64_t id, const struct buf *packed)
+{
+	char name[sizeof SETTING_TOKEN_PREFIX + 20];
+	struct setting_event setting;
+	snprintf(name, sizeof name, SETTING_TOKEN_PREFIX "%" PRIu64, id);
+	setting_event_init(&setting, name, packed ? packed->data : NULL, packed ? packed->size : 0);
+	setting.event.level = PROOF_LEVEL;
+	return node_propose(node, NULL, &setting.event, deadline_in(PROPOSAL_MS));
+}
+
+static bool is_written(struct node *node, const struct buf *packed)
+{
+	char name[sizeof SETTING_TOKEN_PREFIX + 20];
+	struct buf value;
+	buf_init(&value, RECORD_SIZE_MAX);
+	snprintf(name, sizeof name, SETTING_TOKEN_PREFIX "%" PRIu64, (uint64_t)node->config->id);
+	bool is = directory_setting(node->directory, name, &value) == ERR_OK && value.size == packed->size && memcmp(value.data, packed->data, value.size) == 0;
+	buf_finish(&value);
+	return is;
+}
+
+/* After a barrier: what was written may be in the log and not be applied here yet. */
+enum err proof_record_announce(struct node *node, const struct buf *packed)
+{
+	uint64_t index;
+	enum err err = is_written(node, packed) ? ERR_OK : consensus_barrier(node->consensus, deadline_in(PROPOSAL_MS), &index);
+	return err != ERR_OK || is_written(node, packed) ? err : write_record(node, (uint64_t)node->config->id, packed);
+}
+
+enum err proof_records_clear(struct node *node, const struct proof_view *view)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < view->gone_count && node_leads(node); i++)
+		err = write_record(node, view->gone[i], NULL);
+	return err;
+}
+
+/* ---- judgement */
+
+CK_RV proof_refusal(const struct proof_member *member, const Craton__KeySample *sample)
+{
+	const Craton__TokenRecord *record = member->record;
+	const ProtobufCBinaryData *mac = &sample->object->sealed->mac;
+	for (size_t i = 0; record && i < record->n_refusals; i++)
+		if (record->refusals[i]->sample.len == mac->len && memcmp(record->refusals[i]->sample.data, mac->data, mac->len) == 0)
+			return (CK_RV)record->refusals[i]->rv;
+	return CKR_OK;
+}
+
+static bool opens(const struct proof_member *member, const struct proof_member *maker, size_t kind, enum sample_way way)
+{
+	const Craton__KeySample *sample = maker->samples[kind][way];
+	return member == maker || !sample || proof_refusal(member, sample) == CKR_OK;
+}
+
+/* Tokens that disagree about a domain key open nothing of each other's. An AES key under each shows it. */
+static bool shares_domain_keys(const struct proof_member *member, const struct proof_member *maker)
+{
+	size_t kind = maker->open_kind;
+	return opens(member, maker, kind, SAMPLE_OPEN) && opens(member, maker, kind, SAMPLE_CLOSED);
+}
+
+static bool agree(const struct proof_member *a, const struct proof_member *b, size_t kind, enum sample_way way)
+{
+	return opens(a, b, kind, way) && opens(b, a, kind, way) && shares_domain_keys(a, b) && shares_domain_keys(b, a);
+}
+
+/* The first member and all that agree with those before them. */
+static uint32_t gather(const struct proof_view *view, size_t first, size_t kind, enum sample_way way)
+{
+	uint32_t group = 1u << first;
+	for (size_t i = 0; i < view->count; i++) {
+		bool fits = i != first && view->members[i].samples[kind][way];
+		for (size_t j = 0; fits && j < view->count; j++)
+			fits = !(group & 1u << j) || agree(&view->members[i], &view->members[j], kind, way);
+		if (fits)
+			group |= 1u << i;
+	}
+	return group;
+}
+
+static int size_of(uint32_t group)
+{
+	return __builtin_popcount(group);
+}
+
+/* Of two that are as large the one with the oldest member: keys of its kind exist already. */
+static uint32_t find_group(const struct proof_view *view, size_t kind, enum sample_way way)
+{
+	uint32_t best = 0;
+	for (size_t i = 0; i < view->count; i++) {
+		bool is_first = view->members[i].samples[kind][way] && !(best & 1u << i);
+		uint32_t group = is_first ? gather(view, i, kind, way) : 0;
+		if (size_of(group) > size_of(best))
+			best = group;
+	}
+	return best;
+}
+
+struct proof_kind proof_judge(const struct proof_view *view, size_t kind)
+{
+	uint32_t closed = find_group(view, kind, SAMPLE_CLOSED), held = find_group(view, kind, SAMPLE_HELD);
+	struct proof_kind out = { .way = size_of(held) > size_of(closed) ? SAMPLE_HELD : SAMPLE_CLOSED };
+	int silent = 0;
+	out.makers = out.way == SAMPLE_HELD ? held : closed;
+	for (size_t i = 0; i < view->count; i++) {
+		const struct proof_member *member = &view->members[i];
+		bool has_kind = member->samples[kind][SAMPLE_CLOSED] || member->samples[kind][SAMPLE_HELD];
+		silent += !member->record;
+		if (member->record && !has_kind)
+			out.lacking |= 1u << i;
+		else if (member->record && !(out.makers & 1u << i))
+			out.others |= 1u << i;
+	}
+	out.is_made = out.makers && (view->count == 1 || size_of(out.makers) + silent >= 2);
+	return out;
+}
+
+/* ---- mechanisms */
+
+static int compare_types(const void *a, const void *b)
+{
+	uint64_t x = ((const Craton__MechanismInfo *)a)->type, y = ((const Craton__MechanismInfo *)b)->type;
+	return x < y ? -1 : x > y;
+}
+
+/* Sorted by type, one for each type with the uses and sizes of all. */
+static size_t merge_mechanisms(Craton__MechanismInfo *list, size_t count)
+{
+	size_t kept = 0;
+	qsort(list, count, sizeof *list, compare_types);
+	for (size_t i = 0; i < count; i++) {
+		Craton__MechanismInfo *last = kept ? &list[kept - 1] : NULL;
+		if (!last || last->type != list[i].type) {
+			list[kept++] = list[i];
+			continue;
+		}
+		last->flags |= list[i].flags;
+		last->takes_bytes |= list[i].takes_bytes;
+		last->key_size_min = list[i].key_size_min < last->key_size_min ? list[i].key_size_min : last->key_size_min;
+		last->key_size_max = list[i].key_size_max > last->key_size_max ? list[i].key_size_max : last->key_size_max;
+	}
+	return kept;
+}
+
+/* A mechanism that makes only kinds of keys that no second member could open makes none. */
+static void drop_generation(uint64_t unmade, Craton__MechanismInfo *info)
+{
+	uint64_t kinds = 0;
+	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
+		if (sample_kind_generation(kind) == info->type)
+			kinds |= 1ull << kind;
+	if (kinds & unmade && !(kinds & ~unmade))
+		info->flags &= ~(uint64_t)(CKF_GENERATE | CKF_GENERATE_KEY_PAIR);
+}
+
+/* Without what only a later version knows of it. */
+static Craton__MechanismInfo copy_mechanism(const Craton__MechanismInfo *from)
+{
+	Craton__MechanismInfo info = CRATON__MECHANISM_INFO__INIT;
+	info.type = from->type;
+	info.flags = from->flags;
+	info.key_size_min = from->key_size_min;
+	info.key_size_max = from->key_size_max;
+	info.takes_bytes = from->takes_bytes;
+	return info;
+}
+
+static size_t count_mechanisms(const struct proof_member *member, uint64_t self)
+{
+	return member->record && member->id != self ? member->record->n_mechanisms : 0;
+}
+
+Craton__MechanismInfo *proof_list_mechanisms(const struct proof_view *view, uint64_t self, const struct capabilities *own, uint64_t unmade, size_t *count)
+{
+	size_t members = view ? view->count : 0, total = own->count, filled = 0;
+	for (size_t i = 0; i < members; i++)
+		total += count_mechanisms(&view->members[i], self);
+	Craton__MechanismInfo *list = calloc(total + 1, sizeof *list);
+	if (!list)
+		return NULL;
+	for (size_t i = 0; i < own->count; i++)
+		list[filled++] = copy_mechanism(&own->list[i]);
+	for (size_t i = 0; i < members; i++)
+		for (size_t j = 0; j < count_mechanisms(&view->members[i], self); j++)
+			list[filled++] = copy_mechanism(view->members[i].record->mechanisms[j]);
+	*count = merge_mechanisms(list, filled);
+	for (size_t i = 0; i < *count; i++)
+		drop_generation(unmade, &list[i]);
+	return list;
+}
