@@ -13,6 +13,7 @@ add_project_arguments(cc.get_supported_arguments(
   '-Wconversion', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla',
   '-fvisibility=hidden', '-D_GNU_SOURCE', '-D_FORTIFY_SOURCE=2', '-fstack-protector-strong'),
   language: 'c')
+add_project_arguments('-DCRATON_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 
 if get_option('b_sanitize') != 'none'
   add_project_arguments('-DPATIENCE_FACTOR=4', language: 'c') # tests/support/await.h
@@ -55,7 +56,7 @@ endforeach
 # The programs, declared here so that they land at the top of the build folder.
 # (each: cratond, craton, libcraton-pkcs11.so)
 cratond = executable('cratond', cratond_main, dependencies: node_dep, include_directories: top,
-  c_args: escaped_output + ['-DCRATON_VERSION="@0@"'.format(meson.project_version())], install: true, install_dir: get_option('sbindir'))
+  c_args: escaped_output, install: true, install_dir: get_option('sbindir'))
 craton = executable('craton', 'cli/main.c', dependencies: cli_dep, include_directories: top, install: true)
 # What an application loads. It stays mapped once loaded (nodelete): an application may call dlclose without
 # C_Finalize while another of its threads, or the one that probes lost members, is inside. Its function lists hold its own

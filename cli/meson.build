@@ -29,7 +29,6 @@ cli_sources = files(
 )
 cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, status_dep, pki_dep, wire_dep, cc.find_library('dl')],
   c_args: escaped_output + [
-    '-DCRATON_VERSION="@0@"'.format(meson.project_version()),
     '-DCRATON_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
     '-DCRATON_LIBDIR="@0@"'.format(get_option('prefix') / get_option('libdir') / 'pkcs11'),
     '-DCRATON_SOFTHSM="@0@"'.format(softhsm),

@@ -17,7 +17,7 @@ wire_sources = files(
   'encoding/attribute_implied.c', 'encoding/parameter_set.c',
   'client_config.c', 'client_config_search.c', 'duty.c',
 )
-wire_lib = static_library('wire', wire_sources, include_directories: top, c_args: '-DCRATON_VERSION="@0@"'.format(meson.project_version()),
+wire_lib = static_library('wire', wire_sources, include_directories: top,
   dependencies: [base_dep, craton_pb_dep, ssl, p11kit_header], pic: true)
 wire_dep = declare_dependency(link_with: wire_lib, include_directories: top,
   dependencies: [base_dep, craton_pb_dep, ssl, p11kit_header])

@@ -1,5 +1,6 @@
 #include "backend/domain/domain_check.h"
 #include "backend/token/unwrap.h"
+#include "base/array.h"
 #include "base/secret.h"
 #include <stdio.h>
 #include <string.h>
@@ -13,7 +14,6 @@ static CK_ULONG key_size = 32;
 
 #define YES(type) { type, &yes, sizeof yes }
 #define NO(type) { type, &no, sizeof no }
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* A check in progress, with a key such as applications have. */
 struct domain_check {

@@ -1,6 +1,7 @@
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_check.h"
 #include "backend/token/unwrap.h"
+#include "base/array.h"
 #include <assert.h>
 #include <string.h>
 
@@ -11,7 +12,6 @@ static CK_ULONG key_size = 32;
 
 #define YES(type) { type, &yes, sizeof yes }
 #define NO(type) { type, &no, sizeof no }
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static const struct {
 	const char *labels[DOMAIN_LEVEL_COUNT];

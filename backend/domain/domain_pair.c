@@ -1,5 +1,6 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/token/unwrap.h"
+#include "base/array.h"
 #include <string.h>
 
 #define PAIR_BITS 4096
@@ -15,7 +16,6 @@ static CK_BYTE exponent[] = { 1, 0, 1 };
 
 #define YES(type) { type, &yes, sizeof yes }
 #define NO(type) { type, &no, sizeof no }
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL, 0 };
 CK_MECHANISM domain_pair_mechanism = { CKM_RSA_PKCS_OAEP, &oaep_parameter, sizeof oaep_parameter };

@@ -15,6 +15,7 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
+#include "base/array.h"
 #include "base/log/log.h"
 #include "base/secret.h"
 #include <openssl/evp.h>
@@ -35,7 +36,6 @@ static CK_OBJECT_CLASS public_class = CKO_PUBLIC_KEY;
 static CK_KEY_TYPE key_rsa = CKK_RSA;
 #define YES(type) { type, &yes, sizeof yes }
 #define NO(type) { type, &no, sizeof no }
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL, 0 };
 static CK_MECHANISM oaep = { CKM_RSA_PKCS_OAEP, &oaep_parameter, sizeof oaep_parameter };

@@ -1,9 +1,8 @@
 #include "backend/key/length.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
+#include "base/array.h"
 #include "wire/cryptoki3.h"
-
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* HMAC pads a short key with zeros itself (RFC 2104), and is the only function of SP 800-108 that takes keys of any length. */
 bool length_matters_to(const struct mechanism_row *mechanism)

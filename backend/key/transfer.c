@@ -6,13 +6,13 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 #include "backend/token/unwrap.h"
+#include "base/array.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/rsa.h>
 #include <stdatomic.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define MODULUS_SIZE 256
 #define WRAPPING_SIZE_MAX 16u /* bytes that RFC 5649 adds */
 #define VALUE_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 4 * WRAPPING_SIZE_MAX)

@@ -7,13 +7,13 @@
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
 #include "backend/worker/worker.h"
+#include "base/array.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #define ADVICE_IN_USE "If the node runs, it may have the token to itself: stop it and check again."
 #define SESSIONS_MAX 256
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* A token in the hands of this process. */
 struct examination {

@@ -6,13 +6,13 @@
 #include "backend/survey/question/question_private.h"
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
+#include "base/array.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define RESULT_SIZE_MAX 2048
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* ---- kinds */
 

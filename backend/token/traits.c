@@ -2,6 +2,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/known_key.h"
 #include "backend/token/unwrap.h"
+#include "base/array.h"
 #include <string.h>
 
 #define KEY_SIZE KNOWN_KEY_SIZE
@@ -9,7 +10,6 @@
 #define ODD_SIZE 20                 /* RFC 3394 can't wrap it; of RFC 5649 it takes 32 bytes, of PKCS#7 padding too */
 #define ROOM 128
 #define ROOM_EC 512
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY, public_class = CKO_PUBLIC_KEY;

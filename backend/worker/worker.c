@@ -1,4 +1,5 @@
 #include "backend/worker/worker.h"
+#include "base/array.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/close_range.h>
@@ -17,7 +18,6 @@
 #define LOOK_MS 100             /* between calls of is_wanted */
 #define CANCEL_MS 1000          /* for the step of a cancelled worker */
 #define ORPHAN_S 10             /* for the step of a fork whose supervisor has ended */
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* The link is a pair of packet sockets. A packet from the worker is an enum token_work in one byte, and the message. */
 static enum err receive_packet(int fd, struct buf *out)

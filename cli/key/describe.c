@@ -1,5 +1,6 @@
 #include "cli/key/describe.h"
 #include "audit/record.h"
+#include "base/array.h"
 #include "cli/key/kind.h"
 #include "cli/key/public_value.h"
 #include "wire/encoding/curve.h"
@@ -12,8 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 struct key_text key_describe_id(const struct key_object *object, bool wants_object)
 {

@@ -1,10 +1,9 @@
 #include "cli/key/kind.h"
+#include "base/array.h"
 #include "cli/key/object.h"
 #include "wire/encoding/key_types.h"
 #include <ctype.h>
 #include <string.h>
-
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static const struct key_kind kinds[] = {
 	{ "aes-128", CKK_AES, "AES-128", 16 },

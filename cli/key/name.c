@@ -1,4 +1,5 @@
 #include "cli/key/name.h"
+#include "base/array.h"
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -6,7 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define URI_SCHEME "pkcs11:"
 #define ATTRIBUTE_NAME_SIZE 32
 

@@ -1,4 +1,5 @@
 /* craton key show: the attributes and history of a key, or its public part. */
+#include "base/array.h"
 #include "cli/key/describe.h"
 #include "cli/key/public.h"
 #include "cli/key/show_records.h"
@@ -6,8 +7,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 struct flag {
 	CK_ATTRIBUTE_TYPE type;

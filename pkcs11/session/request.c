@@ -1,4 +1,5 @@
 #include "pkcs11/session/request.h"
+#include "base/array.h"
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/library.h"
 #include "base/secret.h"
@@ -247,7 +248,6 @@ struct failure {
 	CK_RV rv;
 	bool is_loss;
 };
-#define COUNT(table) (sizeof(table) / sizeof *(table))
 
 /* Errors of group_call: no member has replied. An error that is not in the table counts as ERR_CLOSED. */
 static const struct failure errors[] = {

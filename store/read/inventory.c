@@ -1,3 +1,4 @@
+#include "base/array.h"
 #include "store/inventory.h"
 #include "store/destroyed.h"
 #include "store/history.h"
@@ -9,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define PAGE_SIZE_MAX (3u << 19) /* bytes of entries, unless one alone has more */
 #define PAGE_WORK_MAX 32768      /* a row of another slot counts 1 */
 #define OBJECT_WORK 8

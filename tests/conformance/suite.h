@@ -4,6 +4,7 @@
  * Where bare SoftHSM does otherwise than the standard, the sentence says so with DEVIATES and its reason; the
  * virtual slot has no such excuse. */
 #pragma once
+#include "base/array.h"
 #include "tests/check.h"
 #include "wire/cryptoki.h"
 #include <stdbool.h>
@@ -61,7 +62,6 @@ int in_a_child(int (*story)(CK_SESSION_HANDLE session), CK_SESSION_HANDLE sessio
 
 /* A template in place: TEMPLATE(t, ATTR_ULONG(CKA_CLASS, CKO_DATA), ATTR_TEXT(CKA_LABEL, "x")) */
 #define TEMPLATE(name, ...) CK_ATTRIBUTE name[] = { __VA_ARGS__ }
-#define COUNT(array) (sizeof (array) / sizeof *(array))
 #define ATTR_ULONG(type, value) { (type), &(CK_ULONG){ (value) }, sizeof(CK_ULONG) }
 #define ATTR_BOOL(type, value) { (type), &(CK_BBOOL){ (value) }, sizeof(CK_BBOOL) }
 #define ATTR_TEXT(type, text) { (type), (void *)(uintptr_t)(text), sizeof(text) - 1 }

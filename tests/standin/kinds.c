@@ -4,6 +4,7 @@
  *	kinds use FILE [KIND...]   each, or each of these kinds, still does the same; a private key's signature verifies with its public key
  *
  * Both print the kinds. The module, slot and PIN come from the environment (bench/module.h). */
+#include "base/array.h"
 #include "bench/module.h"
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,7 +12,6 @@
 #include <string.h>
 
 #define RESULT_MAX 64
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static CK_BBOOL yes = CK_TRUE;
 static CK_BYTE text[16] = "fifteen letters", p256[] = { 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7 }, p384[] = { 6, 5, 0x2b, 0x81, 4, 0, 0x22 };

@@ -1,4 +1,5 @@
 /* The stand-in's post-quantum keys and their settings. Where OpenSSL has the algorithms, it also judges the PKCS#8 forms. */
+#include "base/array.h"
 #include "tests/check.h"
 #include "tests/standin/pq_scheme.h"
 #include "tests/support/softhsm.h"
@@ -7,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define ATTRIBUTE(type, value) ((CK_ATTRIBUTE){ type, &(value), sizeof(value) })
 #define EXPECT(wanted, call) expect_code(__LINE__, call, wanted)
 

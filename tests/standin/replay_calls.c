@@ -1,4 +1,5 @@
 /* The replayed token's answers to calls with a key. Each call is sorted into the survey's questions, as a node does it. */
+#include "base/array.h"
 #include "tests/standin/operations.h"
 #include "tests/standin/replay.h"
 #include <openssl/bn.h>
@@ -7,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 struct call {
 	struct call *next;

@@ -1,9 +1,8 @@
 #include "tests/standin/replay_report.h"
+#include "base/array.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* A line of the report, or its first words, and the settings that give the stand-in the same one. */
 static const struct {

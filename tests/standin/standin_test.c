@@ -1,4 +1,5 @@
 /* Each setting of the stand-in does what settings.h says, and without any it is SoftHSM. */
+#include "base/array.h"
 #include "tests/check.h"
 #include "tests/support/softhsm.h"
 #include <dlfcn.h>
@@ -18,7 +19,6 @@ static CK_BYTE wrapping_value[32] = "0123456789abcdef0123456789abcdef";
 static CK_BYTE p256[] = { 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7 }, p384[] = { 6, 5, 0x2b, 0x81, 4, 0, 0x22 };
 #define YES(type) { type, &yes, sizeof yes }
 #define NO(type) { type, &no, sizeof no }
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static struct softhsm softhsm;
 static CK_FUNCTION_LIST *p11;

@@ -1,5 +1,6 @@
 /* one-answer-program wrap | unwrap HEX | derive: makes the same call with fixed keys several times, and prints each result in hexadecimal, or its
  * return code. The module, slot and PIN come from the environment (bench/module.h). */
+#include "base/array.h"
 #include "bench/module.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,7 +8,6 @@
 
 #define REPEATS 9
 #define SIZE 128
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define ATTRIBUTE(type, value) { type, &(value), sizeof(value) }
 
 static struct module module;

@@ -5,6 +5,7 @@
  *	use LABEL             signs, verifies, encapsulates and decapsulates with these pairs
  *	lose-reply LABEL      encapsulates a token key; the first reply is lost
  *	lose-member LABEL     the same; all replies of the first member are lost */
+#include "base/array.h"
 #include "bench/module.h"
 #include <dlfcn.h>
 #include <errno.h>
@@ -14,7 +15,6 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define ATTRIBUTE(type, value) ((CK_ATTRIBUTE){ type, &(value), sizeof(value) })
 #define EXPECT(wanted, call) expect_number(__LINE__, #call, call, wanted)
 #define SECRET_SIZE 32

@@ -20,3 +20,18 @@ void *block_copy(struct block *block, const ProtobufCBinaryData *from)
 		memcpy(at, from->data, from->len);
 	return at;
 }
+
+bool wire_pack(const ProtobufCMessage *message, ProtobufCBinaryData *out)
+{
+	out->data = malloc(protobuf_c_message_get_packed_size(message) + 1);
+	out->len = out->data ? protobuf_c_message_pack(message, out->data) : 0;
+	return out->data != NULL;
+}
+
+bool wire_pack_into(const ProtobufCMessage *message, struct buf *out)
+{
+	uint8_t *at = buf_extend(out, protobuf_c_message_get_packed_size(message));
+	if (at)
+		protobuf_c_message_pack(message, at);
+	return at != NULL;
+}

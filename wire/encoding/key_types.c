@@ -1,7 +1,6 @@
 #include "wire/encoding/key_types.h"
+#include "base/array.h"
 #include <openssl/core_names.h>
-
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 #define SIGNATURES (CKF_SIGN | CKF_VERIFY)
 #define ENCRYPTION (CKF_ENCRYPT | CKF_DECRYPT)

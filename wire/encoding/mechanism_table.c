@@ -1,10 +1,9 @@
 #include "wire/encoding/mechanism_table.h"
+#include "base/array.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
 #include <string.h>
-
-#define COUNT(table) (sizeof(table) / sizeof *(table))
 
 /* RFC 8017 section 9.2, note 1; the two truncated SHA-512 from its appendix B.1, SHA-3's number from RFC 8702's. */
 #define NIST_INFO(size, digest_size, arc) \

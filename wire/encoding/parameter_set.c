@@ -1,8 +1,7 @@
 #include "wire/encoding/parameter_set.h"
+#include "base/array.h"
 #include <string.h>
 #include <strings.h>
-
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* 2.16.840.1.101.3.4 */
 #define NIST_OID(group, number) { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, (group), (number) }

@@ -1,10 +1,10 @@
 #include "backend/key/format/pkcs8.h"
+#include "base/array.h"
 #include "base/buf.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/parameter_set.h"
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define OVERHEAD_MAX 256 /* bytes of all headers and identifiers */
 
 enum { TAG_INTEGER = 0x02, TAG_BITS = 0x03, TAG_OCTETS = 0x04, TAG_SEQUENCE = 0x30, TAG_SEED = 0x80, TAG_PUBLIC_KEY = 0xa1 };

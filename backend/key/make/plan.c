@@ -2,11 +2,10 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
+#include "base/array.h"
 #include "wire/encoding/attribute_implied.h"
 #include "wire/encoding/key_types.h"
 #include <stddef.h>
-
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 /* ---- uses */
 

@@ -4,10 +4,10 @@
 #include "backend/key/make/plan.h"
 #include "backend/key/transfer.h"
 #include "backend/token/answer.h"
+#include "base/array.h"
 #include "wire/encoding/key_types.h"
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define KEY_INFO_SIZE_MAX (PARAMETER_SET_PUBLIC_SIZE_MAX + 32)
 
 /* Mechanisms that derive the public key from a private key. Each is tried only on a token that lists `listed`. */

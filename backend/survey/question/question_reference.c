@@ -1,10 +1,9 @@
 /* The standard's results with secret keys, and its derived keys. */
 #include "backend/survey/question/question_reference.h"
+#include "base/array.h"
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
-
-#define COUNT(table) (sizeof(table) / sizeof *(table))
 
 /* ---- ciphers */
 

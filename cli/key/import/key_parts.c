@@ -1,4 +1,5 @@
 #include "cli/key/import/key_parts.h"
+#include "base/array.h"
 #include "cli/key/public.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
@@ -9,7 +10,6 @@
 #include <openssl/x509.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define NUMBER_SIZE_MAX 2048 /* bytes; a slot's limit of 16384 bits */
 #define POINT_SIZE_MAX 256
 

@@ -1,6 +1,6 @@
+#include "base/array.h"
 #include "cli/key/import/source_token.h"
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define RSA_BITS 3072
 #define TRANSPORT_KEY_SIZE 32
 #define WRAPPED_SIZE_MAX (1 << 17) /* bytes; a slot's secret keys have up to 64 KiB */

@@ -1,6 +1,7 @@
 /* Somebody has the user PIN of a node's token and the module, and tries to get a closed key's value out. What they have in hand is
  * everything a logged-in session can see or ask. */
 #include "backend/domain/domain_private.h"
+#include "base/array.h"
 #include "tests/unit/backend/house.h"
 #include <string.h>
 
@@ -11,7 +12,6 @@ static CK_ULONG key_size = 32;
 static CK_MECHANISM wrap_pad = { CKM_AES_KEY_WRAP_PAD, NULL, 0 }, aes_gen = { CKM_AES_KEY_GEN, NULL, 0 };
 #define YES(type) { type, &yes, 1 }
 #define NO(type) { type, &no, 1 }
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 struct attack {
 	struct house house;

@@ -6,11 +6,11 @@
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/use/usable.h"
 #include "backend/token/module.h"
+#include "base/array.h"
 #include "tests/unit/backend/workshop.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define PRIVATE_KEY(set, ...) ((struct kind){ CKO_PRIVATE_KEY, (set)->key_type, __VA_ARGS__ })
 
 enum { MEMBER_COUNT = 2 };

@@ -2,12 +2,12 @@
 #include "backend/domain/ceremony.h"
 #include "backend/token/era_record.h"
 #include "backend/token/unwrap.h"
+#include "base/array.h"
 #include "tests/unit/backend/house.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define LUNA_RULES "only-true=sensitive,secret-only-true=private,unwrap-wants-length=0x12,no-clear-secrets,exact-length"
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static const char *const labels[] = { "a", "b" };
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;

@@ -5,6 +5,7 @@
 #include "backend/key/make/plan.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/transfer.h"
+#include "base/array.h"
 #include "tests/unit/backend/workshop.h"
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -15,7 +16,6 @@
 #include <string.h>
 
 #define STRICT_RULES "only-true=sensitive,sensitive-with=0x12,no-clear-secrets=0xd1,unwrap-refuses=ec-params,secret-max=800"
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define GENERIC(...) ((struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, __VA_ARGS__ })
 
 enum member { SOFTHSM, OTHER, MEMBER_COUNT };

@@ -1,4 +1,5 @@
 /* The parts of `craton key import` that need no slot, and public keys as text. It runs in the top of the source tree. */
+#include "base/array.h"
 #include "base/file.h"
 #include "cli/key/import/chain.h"
 #include "cli/key/import/key_parts.h"
@@ -11,7 +12,6 @@
 
 #define CORPUS "tests/fuzz/corpus/key_file/"
 #define TEXT(text) ((struct bytes){ (text), strlen(text) })
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define CHECK_COMPLAINT(part) CU_ASSERT_STRING_EQUAL(strstr(complaint.text, part) ? (part) : complaint.text, part)
 
 static char passphrase_file[] = "/tmp/craton-passphrase-XXXXXX";

@@ -1,8 +1,8 @@
 /* The rules that protect a key, for every type of private and secret key. The lists here are written from PKCS#11, independently of
  * node/rules/rules_tables.c. */
+#include "base/array.h"
 #include "tests/unit/node/rules_asks.h"
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define VENDOR_KEY (CKK_VENDOR_DEFINED | 1)
 
 static const CK_KEY_TYPE private_types[] = { CKK_RSA, CKK_EC, CKK_EC_EDWARDS, CKK_EC_MONTGOMERY, CKK_DSA, CKK_DH, CKK_X9_42_DH,

@@ -1,5 +1,6 @@
 /* The library with a toy slot behind it, on the stepped clock. Time passes while a call on the test's thread has nothing but a timeout to wait for. */
 #pragma once
+#include "base/array.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/support/toy_token.h"
@@ -41,5 +42,4 @@ void make_rsa(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *public_key, CK_OBJECT
 
 bool expect_rv(CK_RV got, CK_RV want, const char *what, int line);
 #define EXPECT(call, want) CU_ASSERT(expect_rv(call, want, #call, __LINE__))
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 #define BYTES(text) ((CK_BYTE_PTR)(uintptr_t)(text))
