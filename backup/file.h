@@ -13,7 +13,6 @@
 
 #define BACKUP_FORMAT 2
 #define BACKUP_FORMAT_FIRST 1 /* lacks the last checksum: only a token can tell that its MAC is damaged */
-#define BACKUP_FORMAT_LEVEL 3 /* of the cluster (store/level.h), from which on all nodes restore BACKUP_FORMAT */
 #define BACKUP_RECORD_MAX (17u << 20) /* bytes of one, packed: an object is at most a log entry (ENTRY_SIZE_MAX) */
 #define BACKUP_PURPOSE "backup"       /* of the MAC: domain_mac(domain, BACKUP_PURPOSE, the hash alone) */
 

@@ -189,7 +189,7 @@ static void add_grace(json_t *object, const Craton__GraceStatus *grace)
 
 static void add_facts(json_t *document, const struct cluster_view *view, const Craton__Status *facts)
 {
-	if (facts->level_known >= STATUS_OLD_TICKETS_LEVEL) /* an older node accepts them in every cluster, and does not say so */
+	if (facts->level_known >= OLD_TICKETS_LEVEL) /* an older node accepts them in every cluster, and does not say so */
 		json_put_bool(document, "accepts_old_tickets", facts->accepts_old_tickets);
 	if (*facts->protection_level)
 		json_put_text(document, "protection_level", facts->protection_level);
@@ -201,7 +201,7 @@ static void add_facts(json_t *document, const struct cluster_view *view, const C
 	const Craton__Status *openers = view_find_key_openers(view);
 	for (size_t i = 0; i < openers->n_post_quantum_keys; i++)
 		add_openers(json_append(kinds, json_object()), openers->post_quantum_keys[i]);
-	if (facts->level >= STATUS_BACKUP_LEVEL)
+	if (facts->level >= BACKUP_LEVEL)
 		add_backup(json_put(document, "backup", json_object()), view);
 	if (facts->grace)
 		add_grace(json_put(document, "keep_destroyed", json_object()), facts->grace);
@@ -225,7 +225,7 @@ json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms)
 		json_put_text(object, "label", spare->label);
 		json_put_text(object, "serial", spare->serial);
 		json_put_signed(object, "enrolled_ms", spare->enrolled_ms);
-		if (facts->level < STATUS_SPARE_PASSED_LEVEL)
+		if (facts->level < SPARE_PASSED_LEVEL)
 			continue;
 		json_put_signed(object, "passed_ms", spare->passed_ms);
 		json_put_bool(object, "is_check_due", status_is_check_due(spare, wall_ms));
@@ -246,7 +246,7 @@ static void add_finding(void *findings, const struct cluster_finding *finding)
 json_t *status_to_json(const struct cluster_view *view)
 {
 	const Craton__Status *facts = view->facts;
-	bool knows_spares = facts && facts->level >= STATUS_SPARE_LEVEL;
+	bool knows_spares = facts && facts->level >= SPARE_LEVEL;
 	json_t *document = json_object(), *listed = json_put(document, "members", json_array()), *unlisted = json_put(document, "unnamed", json_array());
 	for (const struct view_member *member = view->members; member < view->members + view->count; member++)
 		if (member->answer.is_listed)

@@ -110,7 +110,7 @@ static void judge_upgrade(const struct judging *judging, const Craton__Status *f
 			judge_report(judging, FINDING_OUTDATED, upgraded->peers[i]->name, DETAILS(version, upgraded->version));
 	}
 	if (facts->accepts_old_tickets)
-		judge_report(judging, FINDING_OLD_TICKETS, CLUSTER, DETAILS(facts->level < STATUS_OLD_TICKETS_LEVEL ? "after the upgrade, " : ""));
+		judge_report(judging, FINDING_OLD_TICKETS, CLUSTER, DETAILS(facts->level < OLD_TICKETS_LEVEL ? "after the upgrade, " : ""));
 	if (facts->audit_hold_seconds)
 		judge_report(judging, FINDING_AUDIT_LOWERED, CLUSTER, DETAILS(NUMBER((facts->audit_hold_seconds + 3599) / 3600)));
 }
@@ -124,7 +124,7 @@ static void judge_spares(const struct judging *judging, const Craton__Status *fa
 		spare_count += !user;
 		if (user)
 			judge_report(judging, FINDING_SPARE_IN_USE, CLUSTER, DETAILS(spare->name, user->answer.name));
-		else if (facts->level >= STATUS_SPARE_PASSED_LEVEL && status_is_check_due(spare, judging->view->wall_ms))
+		else if (facts->level >= SPARE_PASSED_LEVEL && status_is_check_due(spare, judging->view->wall_ms))
 			judge_report(judging, spare->passed_ms ? FINDING_SPARE_CHECK_OLD : FINDING_SPARE_NEVER_CHECKED, CLUSTER,
 			             DETAILS(spare->name, status_format_date(spare->passed_ms).text));
 	}
@@ -141,10 +141,10 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 		judge_report(judging, FINDING_NEARLY_FULL, CLUSTER,
 		             DETAILS(NUMBER(facts->directory_bytes >> 10), facts->least_space, NUMBER(facts->directory_bytes_max >> 10)));
 	judge_upgrade(judging, facts);
-	if (facts->level >= STATUS_BACKUP_LEVEL && status_is_backup_due(judging->view))
+	if (facts->level >= BACKUP_LEVEL && status_is_backup_due(judging->view))
 		judge_report(judging, facts->backup_ms ? FINDING_BACKUP_OLD : FINDING_BACKUP_MISSING, CLUSTER,
 		             DETAILS(status_format_age(status_measure_backup_age_ms(judging->view)).text));
-	if (facts->level >= STATUS_SPARE_LEVEL)
+	if (facts->level >= SPARE_LEVEL)
 		judge_spares(judging, facts);
 }
 

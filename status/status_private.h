@@ -2,12 +2,6 @@
 #pragma once
 #include "status/findings.h"
 
-/* The levels (store/level.h) from which a cluster keeps each of these. */
-#define STATUS_BACKUP_LEVEL       2
-#define STATUS_SPARE_LEVEL        2
-#define STATUS_SPARE_PASSED_LEVEL 3
-#define STATUS_OLD_TICKETS_LEVEL  3
-
 /* facts.c */
 struct status_words {
 	char text[FINDING_SUBJECT_SIZE];

@@ -1,11 +1,10 @@
 /* A node's vitals: its state, load and resources in a few numbers. Each node measures its own, reports them to the other nodes, and puts them and its
  * peers' into its Status. So one node can show the whole cluster. Every finding about a member is made from them. */
 #pragma once
+#include "wire/levels.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#define VITALS_LEVEL 2 /* nodes report from this level on (store/level.h) */
 
 /* The numbers travel between nodes: add to the end. */
 enum node_state { NODE_STARTING, NODE_SERVING, NODE_STOPPING, NODE_TOKEN_OUT, NODE_TOKEN_HANGS, NODE_NEEDS_ENROLMENT, NODE_STATE_COUNT };

@@ -5,7 +5,6 @@
 #include "base/text/quantity.h"
 #include "store/directory.h"
 
-#define AUDIT_LEVEL 3
 /* A lower audit-size or audit-retention waits this long on the clock of retention, unless its source is local. */
 #define AUDIT_HOLD_MS (7 * QUANTITY_DAY_MS)
 

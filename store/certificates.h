@@ -8,7 +8,6 @@
 #include "store/directory.h"
 #include "wire/transport/peer_certificate.h"
 
-#define CERTIFICATES_LEVEL 3
 #define CERTIFICATES_RECORDED_MAX 10000 /* entries beyond which none is recorded; expired records are dropped first */
 #define CERTIFICATES_MAX 12000          /* entries beyond which only recorded certificates can be revoked */
 #define REVOCATION_TARGETS_MAX 32       /* in one event */

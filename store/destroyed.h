@@ -8,7 +8,6 @@
 #pragma once
 #include "store/directory.h"
 
-#define DESTROYED_LEVEL 3
 #define SHELF_FIRST ((uint32_t)INT32_MAX + 1)
 #define UNDELETE_NUMBERS_MAX 256 /* per event */
 #define DESTROYED_PRUNE_MAX 256 /* objects that one entry prunes or purges */

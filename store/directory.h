@@ -44,9 +44,6 @@ struct request_record {
 	size_t object_count;
 };
 
-/* From this level on (level.h) wrong PINs are counted by client, and logins outlive a change of their PIN. */
-#define LOGINS_LEVEL 2
-
 struct pin_record {
 	bool is_set;
 	uint8_t salt[16];
@@ -58,8 +55,6 @@ struct pin_record {
 bool slot_label_ok(const char *label);
 /* As CK_TOKEN_INFO shows them: trailing blanks do not count. */
 bool slot_label_equal(const char *a, const char *b);
-/* From this level on TokenInitialised has OUTCOME_CONFLICT if it would give a slot the label of another. */
-#define LABELS_LEVEL 3
 struct slot_record {
 	uint32_t slot;
 	char label[SLOT_LABEL_SIZE_MAX + 1]; /* without padding */
@@ -74,7 +69,6 @@ struct slot_record {
 /* Who may see a slot: "client:NAME", "user:NAME"; an empty list: every client of the cluster. Sorted, each once. */
 #define SLOT_ACCESS_MAX 64      /* names */
 #define SLOT_ACCESS_NAME_MAX 64 /* bytes of NAME */
-#define ACCESS_EDIT_LEVEL 3     /* from this level on, single names can be added and removed */
 struct slot_access {
 	char **allowed;
 	size_t count;

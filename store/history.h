@@ -6,7 +6,6 @@
 #pragma once
 #include "store/directory.h"
 
-#define HISTORY_LEVEL 3
 #define HISTORY_TABLE 'h'      /* for numbered_row_hash */
 #define HISTORY_TEXT_MAX 128   /* bytes of a client or an action; a longer one is cut */
 #define HISTORY_SIZE_MAX 1024  /* bytes, packed */

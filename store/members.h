@@ -8,7 +8,6 @@
 #pragma once
 #include "store/directory.h"
 
-#define MEMBERS_LEVEL 2
 #define MEMBER_ADDRESS_MAX 264 /* bytes of "[HOST]:PORT" */
 #define MEMBER_VOTERS_MIN 2    /* members that are to vote: removing one is refused where fewer would be left */
 

@@ -3,7 +3,6 @@
 #pragma once
 #include "store/directory.h"
 
-#define OLD_TICKETS_LEVEL 3               /* from here on they can be ended: every node then heeds the setting */
 #define SETTING_OLD_TICKETS "old-tickets" /* set once, to OLD_TICKETS_REFUSED */
 #define OLD_TICKETS_REFUSED "refuse"
 

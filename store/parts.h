@@ -118,8 +118,7 @@ void slot_end_logins(const struct directory *directory, struct slot_record *slot
 enum err table_slot_next(struct directory *directory, uint32_t *id); /* for a new slot; 0: none is left */
 enum err slot_label_find(struct database *database, uint32_t except, const char *label, bool *is_taken);
 
-/* era.c. From NUMBERS_LEVEL on, an era hands out no slot id or count of logins that a history lost in a restore may have used. */
-#define NUMBERS_LEVEL 3
+/* era.c */
 /* The successor of a counter that grows at most once per log entry. */
 uint64_t era_next_number(const struct directory *directory, uint64_t last);
 
@@ -193,8 +192,6 @@ enum err directory_flush(void *machine, uint64_t index);
 enum err directory_snapshot(void *machine, const char *path, uint64_t *index);
 enum err directory_restore(void *machine, const char *path, uint64_t index);
 
-/* From this level on state.time_ms follows the leader's clock back, too. */
-#define TIME_LEVEL 3
 /* The age of a row, by the log's time. A row of the future, from a clock that was ahead, is as old as it is early. */
 int64_t state_age_ms(const struct state_row *state, int64_t time_ms);
 

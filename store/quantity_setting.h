@@ -3,7 +3,6 @@
 #include "base/err.h"
 #include "base/text/quantity.h"
 
-#define QUANTITY_SETTINGS_LEVEL 3
 #define QUANTITY_OFF "off" /* the value 0 */
 
 enum quantity_setting_id { SETTING_KEEP_DESTROYED, SETTING_AUDIT_RETENTION, SETTING_AUDIT_SIZE, QUANTITY_SETTING_COUNT };

@@ -5,8 +5,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define QUOTA_LEVEL 3 /* slots have limits from this level on (store/level.h) */
-
 struct slot_limits {
 	uint64_t objects_max, bytes_max; /* the quota; 0: none */
 	bool requires_login;             /* for every request that creates, changes or destroys an object */

@@ -7,7 +7,6 @@
 #include "base/err.h"
 #include <stdint.h>
 
-#define RETENTION_LEVEL 3
 #define RETENTION_STEP_MS INT64_C(600000)
 #define RETENTION_NEVER INT64_MAX
 

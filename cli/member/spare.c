@@ -2,13 +2,12 @@
 #include "cli/member/spare.h"
 #include "cli/print.h"
 #include "cli/status.h"
+#include "wire/levels.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#define SPARE_LEVEL 2 /* clusters of an earlier one know none (store/level.h) */
-#define SPARE_PASSED_LEVEL 3 /* clusters of an earlier one keep no date of a check */
 #define DAY_MS (INT64_C(24) * 60 * 60 * 1000)
 
 static void print_table(const Craton__Status *body)

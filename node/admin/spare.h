@@ -4,8 +4,6 @@
 #include "node/node.h"
 #include "wire/craton.pb-c.h"
 
-#define SPARE_LEVEL 2      /* of the cluster (store/level.h) */
-#define SPARE_PASSED_LEVEL 3 /* from which on all nodes keep passed_ms */
 #define SPARE_NAME_MAX 56  /* bytes */
 
 /* Adds the domain and the spare tokens that the cluster knows to `status`. ERR_NO_MEMORY, ERR_IO. */

@@ -5,7 +5,6 @@
 #include "raft/consensus.h"
 #include "store/directory.h"
 
-#define AGREEMENT_LEVEL 3
 #define SETTING_ANSWERS_PREFIX "answers." /* and the member's id: a MemberAnswers; empty once the member was removed */
 #define SETTING_MEANINGS "meanings"       /* a Meanings */
 #define AGREEMENT_RECORD_SIZE_MAX (64u << 10)

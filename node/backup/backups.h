@@ -10,7 +10,6 @@
 struct backups;
 struct node;
 
-#define BACKUP_LEVEL 2 /* from which on the cluster keeps SETTING_BACKUP (store/transfer/refounding.h) */
 int64_t backup_last_ms(struct node *node); /* 0: none is known */
 
 #define BACKUPS_MAX 4                     /* written and not yet fetched */

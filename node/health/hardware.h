@@ -3,7 +3,5 @@
 #pragma once
 #include "node/node.h"
 
-#define HARDWARE_LEVEL 3 /* TokenRecord.is_hardware is written from this level on (store/level.h) */
-
 /* Reads all records, unless the directory is unchanged since the last call. ERR_NO_MEMORY, ERR_IO. */
 enum err hardware_read_flags(struct node *node, CK_FLAGS *out);

@@ -2,8 +2,6 @@
 #include "backend/key/physical.h"
 #include "node/proof/proof.h"
 
-#define DEFERRED_CHECK_LEVEL 3 /* from this level on, every node computes a deferred check value */
-
 bool deferred_check_is_allowed(const struct context *context, const Craton__Object *object)
 {
 	return context->request->knows_deferred_check && object_class(object) == CKO_SECRET_KEY && !object_flag(object, CKA_TOKEN, true) &&

@@ -5,8 +5,6 @@
 #include "wire/encoding/attribute_match.h"
 #include <string.h>
 
-#define GIVEN_CURVE_LEVEL 3 /* from this level on, every node loads a key whose curve has any form */
-
 /* The seal covers the attributes. */
 static CK_RV set_curve(struct context *context, const Craton__Attribute *given, Craton__Object *object)
 {

@@ -165,7 +165,6 @@ CK_RV answer_get_attributes(struct context *context)
 }
 
 #define FIND_COUNT_MAX 4096 /* briefs in one answer; `more` says that there are others */
-#define LEVEL_PLACES 2 /* from this level on every node goes on by place */
 
 static uint32_t find_limit(uint32_t asked)
 {
@@ -182,7 +181,7 @@ static enum err find(struct context *context, const struct attribute_list *wante
 	bool with_private = context_has_role(context, CRATON__ROLE__ROLE_USER);
 	if (id_is_zero(after)) {
 		enum err err = directory_find_in_order(directory, slot, wanted, with_private, asked->place, limit, out);
-		bool goes_on = asked->by_place && (asked->place || directory_level(directory) >= LEVEL_PLACES);
+		bool goes_on = asked->by_place && (asked->place || directory_level(directory) >= PLACES_LEVEL);
 		if (err != ERR_OK || !out->more || goes_on)
 			return err;
 		directory_find_release(out);

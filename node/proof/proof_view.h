@@ -9,7 +9,6 @@
 
 struct node;
 
-#define PROOF_LEVEL 2 /* records exist from this level on (store/level.h) */
 #define SETTING_TOKEN_PREFIX "token." /* and the member's id: a TokenRecord; empty once the member was removed */
 
 struct proof_member {

@@ -10,7 +10,6 @@
 #include "wire/transport/tls.h"
 
 #define TICKET_SIZE 79 /* bytes */
-#define TICKET_LEVEL 2 /* store/level.h */
 
 struct ticket {
 	Craton__Role role;

@@ -38,8 +38,7 @@
 /* Makes an empty directory at `path`, whole or not at all. */
 enum err schema_create(const char *path, const struct row_key *key, struct complaint *complaint);
 enum err schema_set_version(struct database *database, uint32_t level);
-/* The tables of the audit trail, of destroyed objects and of the objects' history exist from this level on. Creates those that are missing. */
-#define ADDED_TABLES_LEVEL 3
+/* The tables of the audit trail, of destroyed objects and of the objects' history exist from ADDED_TABLES_LEVEL on. Creates those that are missing. */
 enum err schema_add_tables(struct database *database, uint32_t level);
 bool schema_has_added_tables(struct database *database);
 bool schema_is_intact(struct database *database); /* SQLite's own check */

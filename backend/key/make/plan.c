@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "wire/encoding/attribute_implied.h"
 #include "wire/encoding/key_types.h"
+#include "wire/levels.h"
 #include <stddef.h>
 
 /* ---- uses */
@@ -170,23 +171,18 @@ CK_RV plan_closed_key(struct physical *template_, const struct plan_token *token
  * is less than B: append zeros to the end of K", RFC 2104); a longer one is hashed first and would be another key. */
 #define CLOSED_SIZE_ODD_MAX 64
 
-/* The cluster's level (store/level.h) from which on all nodes know the format. */
-#define LEVEL_OAEP 2
-#define LEVEL_ENCRYPTED 3
-#define LEVEL_KEY_WRAP_AND_OAEP 3
-
 enum seal_format plan_data_format(const struct plan_token *token)
 {
-	return token->cluster_level >= LEVEL_ENCRYPTED ? SEAL_ENCRYPTED : SEAL_KEY_WRAP;
+	return token->cluster_level >= SEAL_ENCRYPTED_LEVEL ? SEAL_ENCRYPTED : SEAL_KEY_WRAP;
 }
 
 /* CKA_DERIVE may be set later, when the key can't be sealed again. Without an exact seal, the token that loads the key cuts it, or leaves the uses that
  * depend on the length to other members. */
 static enum seal_format choose_short_format(const struct plan_token *token, const Craton__Object *object)
 {
-	if (token->has_pair && token->cluster_level >= LEVEL_KEY_WRAP_AND_OAEP)
+	if (token->has_pair && token->cluster_level >= SEAL_KEY_WRAP_AND_OAEP_LEVEL)
 		return SEAL_KEY_WRAP_AND_OAEP;
-	return token->has_pair && token->cluster_level >= LEVEL_OAEP && object_flag(object, CKA_DERIVE, false) ? SEAL_OAEP : SEAL_KEY_WRAP;
+	return token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL && object_flag(object, CKA_DERIVE, false) ? SEAL_OAEP : SEAL_KEY_WRAP;
 }
 
 CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, struct seal_way *way)
@@ -200,7 +196,7 @@ CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, st
 		way->kind = SEAL_VALUE;
 	else if (size <= CLOSED_SIZE_ODD_MAX)
 		way->format = choose_short_format(token, object);
-	else if (token->has_pair && token->cluster_level >= LEVEL_OAEP && size <= DOMAIN_PAIR_SECRET_MAX)
+	else if (token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL && size <= DOMAIN_PAIR_SECRET_MAX)
 		way->format = SEAL_OAEP;
 	else
 		return CKR_ATTRIBUTE_VALUE_INVALID;
