@@ -2,7 +2,9 @@
 unoptimised = declare_dependency(compile_args: ['-O0', '-U_FORTIFY_SOURCE'])
 # GNU ld takes more than twice as long for the hundreds of test programs. Builds with clang name their own linker.
 quick_link = declare_dependency(link_args: cc.get_id() == 'gcc' ? cc.get_supported_link_arguments('-fuse-ld=mold') : [])
-cunit = declare_dependency(dependencies: [dependency('cunit'), unoptimised, quick_link])
+cunit_deps = [dependency('cunit'), unoptimised, quick_link]
+cunit = declare_dependency(dependencies: cunit_deps,
+  link_with: static_library('check', 'support/check_main.c', 'support/check_run.c', include_directories: top, dependencies: cunit_deps))
 inih = dependency('inih')
 
 # One folder for each kind of test; CONTRIBUTING.md says what each is for.

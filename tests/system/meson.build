@@ -241,5 +241,5 @@ endforeach
 # These tests use CKM_DES3_CMAC, which is not on CloudHSM's list.
 foreach profile : ['kryoptic', 'nss', 'nshield', 'cloudhsm,has-only=no', 'luna-export', 'opencryptoki']
   test('system: backend like ' + profile, find_program('../standin/backend'), args: [profile, 'seal', 'operate'], suite: ['system', 'soak'], env: pooled_env,
-    depends: [prime_pool, standin_token, backend_programs['seal'], backend_programs['operate']], timeout: 1800)
+    depends: [prime_pool, standin_token, backend_test], timeout: 1800)
 endforeach

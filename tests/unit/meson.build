@@ -1,5 +1,18 @@
-foreach room : ['base', 'wire', 'pki', 'status', 'backup', 'raft', 'store', 'backend', 'node', 'ha', 'pkcs11', 'cli', 'mariadb']
-  if fs.exists(room / 'meson.build')
-    subdir(room)
-  endif
+# Files that need the same libraries share a program, and each is a test of its own: `test-base buf` is the test `base: buf`. A program's name begins
+# with its folder. A file that replaces a function, by --wrap or by defining it, has a program of its own.
+unit_programs = {}
+foreach module : ['base', 'wire', 'pki', 'status', 'backup', 'raft', 'store', 'backend', 'node', 'ha', 'pkcs11', 'cli', 'mariadb']
+  subdir(module)
+endforeach
+foreach name, about : unit_programs
+  module = name.split('-')[0]
+  sources = []
+  foreach file : about['files']
+    sources += module / file + '.c'
+  endforeach
+  program = executable('test-' + name, sources, include_directories: top, dependencies: [about['needs'], cunit])
+  foreach file : about['files']
+    test(module + ': ' + file, program, args: file, suite: ['unit', module], timeout: 300, env: about.get('env', []),
+      workdir: about.get('workdir', meson.project_build_root()))
+  endforeach
 endforeach

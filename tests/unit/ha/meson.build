@@ -1,7 +1,10 @@
-foreach file : ['brief', 'call', 'changing_group', 'cluster_choice', 'connection', 'endpoints', 'era', 'group', 'hedge', 'leader_route', 'member', 'membership', 'multipart', 'mutations', 'recovery', 'request', 'storm', 'table', 'wake', 'window']
-  test('ha: ' + file, executable('test-ha-' + file, file + '.c', link_with: fake_node_lib,
-    include_directories: top, dependencies: [ha_dep, cunit, file == 'wake' ? threads : stepped_clock_dep]), suite: ['unit', 'ha'], timeout: 300)
-endforeach
+unit_programs += { 'ha': { 'needs': [declare_dependency(link_with: fake_node_lib), ha_dep, stepped_clock_dep], 'files': [
+  'brief', 'call', 'changing_group', 'cluster_choice', 'connection', 'endpoints', 'era', 'group', 'hedge', 'leader_route', 'member', 'membership',
+  'multipart', 'mutations', 'recovery', 'request', 'storm', 'table', 'window',
+] } }
+unit_programs += { 'ha-real-clock': { 'needs': [declare_dependency(link_with: fake_node_lib), ha_dep, certificates_support_dep], 'files': [
+  'inheritance', 'wake',
+] } }
 
 test('ha: addresses', executable('test-ha-addresses', 'addresses.c', include_directories: top, link_args: '-Wl,--wrap=socket_resolve',
   dependencies: [ha_dep, certificates_support_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
@@ -9,8 +12,6 @@ test('ha: addresses', executable('test-ha-addresses', 'addresses.c', include_dir
 test('ha: revoked_node', executable('test-ha-revoked_node', 'revoked_node.c', include_directories: top,
   dependencies: [ha_dep, cli_dep, certificates_support_dep, stepped_clock_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
 
-test('ha: inheritance', executable('test-ha-inheritance', 'inheritance.c', include_directories: top,
-  dependencies: [ha_dep, certificates_support_dep, cunit]), suite: ['unit', 'ha'], timeout: 300)
 
 # What was looked up is old at once.
 test('ha: names', executable('test-ha-names', 'names.c', '../../../ha/settings/names.c', link_with: fake_node_lib, include_directories: top,

@@ -23,20 +23,20 @@ foreach name, part : {
 }
   executable('node-part-' + name, link_whole: [node_part_main, part[0]], dependencies: part[1])
 endforeach
-foreach file : ['access', 'arguments', 'client_table', 'command_audit', 'config', 'founders', 'founding', 'joining', 'gate', 'membership', 'last_run', 'meanings', 'monitor', 'proof', 'setup', 'signals', 'ticket']
+unit_programs += { 'node': { 'needs': [node_dep, certificates_support_dep], 'files': [
+  'access', 'applicant', 'arguments', 'client_table', 'command_audit', 'config', 'enrolment', 'founders', 'founding', 'gate', 'joining', 'meanings',
+  'membership', 'monitor', 'proof', 'setup', 'ticket',
+] } }
+foreach file : ['last_run', 'signals']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_dep, cunit]),
     suite: ['unit', 'node'], timeout: 300)
 endforeach
 # Pure: links the rules and what is below them.
-foreach file : ['input', 'rules_keys', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_post_quantum', 'rules_use']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [rules_dep, cunit]), suite: ['unit', 'node'], timeout: 300)
-endforeach
+unit_programs += { 'node-rules': { 'needs': rules_dep, 'files': [
+  'input', 'rules_keys', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_post_quantum', 'rules_use',
+] } }
 test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [node_dep, manual_support_dep, cunit]),
   args: [meson.project_source_root()], suite: ['unit', 'node'], timeout: 300)
-foreach file : ['applicant', 'enrolment']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top,
-    dependencies: [node_dep, certificates_support_dep, cunit]), suite: ['unit', 'node'], timeout: 300)
-endforeach
 
 # A whole node on a SoftHSM token.
 node_house_lib = static_library('node-house', 'house.c', 'routines.c', include_directories: top,
@@ -58,34 +58,29 @@ endforeach
 # A test replaces functions of the token when the module is loaded: later the node's threads read the function list.
 patches_token = '-Wl,--wrap=p11_kit_module_load'
 
-test('node: tls_renewal', executable('test-node-tls-renewal', 'tls_renewal.c', include_directories: top, dependencies: node_house_dep),
-  suite: ['unit', 'node'], timeout: 300)
-foreach file : ['contact', 'dispatch', 'domain_backup', 'keys', 'members', 'objects', 'outcomes', 'parts', 'policy', 'proofs', 'settings', 'slots', 'spare']
-  exe = executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['asks'],
-    link_args: file == 'keys' ? patches_token : [])
+unit_programs += { 'node-whole': { 'needs': node_house_dep, 'files': [
+  'single', 'tls_renewal',
+] } }
+unit_programs += { 'node-requests': { 'needs': node_helpers['asks'], 'files': [
+  'audit', 'contact', 'dispatch', 'domain_backup', 'members', 'objects', 'outcomes', 'policy', 'proofs', 'settings', 'slots', 'spare',
+] } }
+unit_programs += { 'node-key-requests': { 'needs': [node_helpers['asks'], node_helpers['key_asks']], 'files': [
+  'agreement', 'copying', 'credentials', 'gate_members', 'given_curve', 'object_end', 'padded', 'usage', 'wrapping',
+] } }
+foreach file, link_args : { 'keys': patches_token, 'parts': [] }
+  exe = executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['asks'], link_args: link_args)
   test('node: ' + file, exe, suite: ['unit', 'node'], timeout: 300)
-  if file in ['keys', 'parts'] # and with a token that is used through one session
-    test('node: ' + file + ', one session', exe, suite: ['unit', 'node'], timeout: 300, depends: standin_token,
-      env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=own-objects'])
-  endif
+  test('node: ' + file + ', one session', exe, suite: ['unit', 'node'], timeout: 300, depends: standin_token,
+    env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=own-objects'])
 endforeach
 foreach file, link_args : {
   'admission': ['-Wl,--wrap=introduction_open,--wrap=introduction_send,--wrap=introduction_receive,--wrap=introduction_end',
     '-Wl,--wrap=sponsor_answer_by_worker,--wrap=certificates_judge'],
-  'agreement': [],
-  'copying': [],
-  'credentials': [],
-  'gate_members': [],
-  'given_curve': [],
   'growth': '-Wl,--wrap=consensus_get_report,--wrap=disk_usage_measure,--wrap=creation_keep_given_curve',
   'health': patches_token,
   'object_access': '-Wl,--wrap=directory_object',
-  'object_end': [],
-  'padded': [],
   'permissions': '-Wl,--wrap=audit_answer',
   'token_failure': [patches_token, '-Wl,--wrap=proofs_are_tokens_unlike,--wrap=domain_probe'],
-  'usage': [],
-  'wrapping': [],
 }
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_helpers['asks'], node_helpers['key_asks']],
     link_args: link_args), suite: ['unit', 'node'], timeout: 300)
@@ -107,24 +102,22 @@ foreach file, link_args : {
 endforeach
 test('node: meanwhile', executable('test-node-meanwhile', 'meanwhile.c', include_directories: top, dependencies: node_helpers['asks'],
   link_args: ['-Wl,--wrap=directory_object', '-Wl,--wrap=attempts_enter', '-Wl,--wrap=audit_target_read']), suite: ['unit', 'node'], timeout: 300)
-test('node: audit', executable('test-node-audit', 'audit.c', include_directories: top, dependencies: node_helpers['asks']),
-  suite: ['unit', 'node'], timeout: 300)
 test('node: mechanism', executable('test-node-mechanism', 'mechanism.c', include_directories: top, dependencies: node_helpers['asks'],
   link_args: ['-Wl,--wrap=mechanism_find', '-Wl,--wrap=mechanism_facts', '-Wl,--wrap=capabilities_take_bytes']), suite: ['unit', 'node'], timeout: 300)
 test('node: backup', executable('test-node-backup', 'backup.c', include_directories: top, dependencies: node_helpers['asks'],
   link_args: '-Wl,--wrap=fstatvfs64'), suite: ['unit', 'node'], timeout: 300)
 test('node: certificate', executable('test-node-certificate', 'certificate.c', include_directories: top, dependencies: [node_house_dep, crypto],
   link_args: '-Wl,--wrap=ASN1_TIME_diff'), suite: ['unit', 'node'], timeout: 300)
-foreach file : ['calls', 'pace', 'revocation', 'server']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['doors'],
-    link_args: file == 'server' ? '-Wl,--wrap=pthread_mutex_timedlock' : []), suite: ['unit', 'node'], timeout: 300)
-endforeach
+unit_programs += { 'node-connections': { 'needs': node_helpers['doors'], 'files': [
+  'calls', 'pace', 'revocation',
+] } }
+test('node: server', executable('test-node-server', 'server.c', include_directories: top, dependencies: node_helpers['doors'],
+  link_args: '-Wl,--wrap=pthread_mutex_timedlock'), suite: ['unit', 'node'], timeout: 300)
 test('node: greedy', executable('test-node-greedy', 'greedy.c', include_directories: top, dependencies: node_helpers['doors'],
   link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
-foreach file : ['credentials_closed', 'login', 'login_closed', 'pin', 'slot_pin']
-  test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['pin_asks']),
-    suite: ['unit', 'node'], timeout: 300)
-endforeach
+unit_programs += { 'node-login': { 'needs': node_helpers['pin_asks'], 'files': [
+  'credentials_closed', 'login', 'login_closed', 'pin', 'slot_pin',
+] } }
 test('node: pin_check', executable('test-node-pin_check', 'pin_check.c', include_directories: top, dependencies: [node_pin_dep, softhsm_support_dep, cunit],
   link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
 test('node: old_tickets', executable('test-node-old_tickets', 'old_tickets.c', include_directories: top, dependencies: node_helpers['pin_asks'],
@@ -134,8 +127,6 @@ foreach file, house : {'start': node_house_stepped_dep, 'trial': node_house_fake
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: house),
     suite: ['unit', 'node'] + (file == 'trial' ? ['no-tsan'] : []), timeout: 300, depends: fault_token, env: ['FAULT_TOKEN=' + fault_token.full_path()] + (file == 'trial' ? ['SURVEY_PROGRAM='] : []))
 endforeach
-test('node: single', executable('test-node-single', 'single.c', include_directories: top, dependencies: node_house_dep),
-  suite: ['unit', 'node'], timeout: 300)
 test('node: program', executable('test-node-program', 'program.c', include_directories: top, dependencies: node_house_dep),
   suite: ['unit', 'node'], timeout: 300, depends: [cratond, fault_token], env: ['CRATOND=' + cratond.full_path(), 'FAULT_TOKEN=' + fault_token.full_path()])
 test('node: membership_simulation', executable('test-node-membership_simulation', 'membership_simulation.c', include_directories: top,

@@ -1,10 +1,10 @@
 pkcs11_support = static_library('pkcs11-support', 'lost_kinds.c', 'module.c', 'parts_shared.c', '../../support/inventory.c', '../../support/toy_parts.c', '../../support/toy_token.c', '../../support/toy_objects.c',
   '../../support/toy_crypt.c', '../../support/toy_keys.c', link_with: fake_node_lib, include_directories: top, dependencies: [pkcs11_dep, cunit, threads])
-foreach file : ['arguments', 'beside', 'cipher', 'digest', 'door', 'dual', 'events', 'failover', 'failure', 'finalize', 'fitness', 'general', 'initialize', 'interfaces', 'long', 'lost', 'lost_calls',
-  'messages', 'objects', 'once', 'parts', 'parts_cipher', 'replaced', 'seed', 'sessions', 'sign', 'state', 'total_loss', 'version_3_2', 'wary', 'wrap']
-  test('pkcs11: ' + file, executable('test-pkcs11-' + file, file + '.c', include_directories: top,
-    link_with: pkcs11_support, dependencies: [pkcs11_dep, cunit, stepped_clock_dep]), suite: ['unit', 'pkcs11'], timeout: 300)
-endforeach
+unit_programs += { 'pkcs11': { 'needs': [declare_dependency(link_with: pkcs11_support), pkcs11_dep, stepped_clock_dep], 'files': [
+  'arguments', 'beside', 'cipher', 'digest', 'door', 'dual', 'events', 'failover', 'failure', 'finalize', 'fitness', 'general', 'initialize',
+  'interfaces', 'long', 'lost', 'lost_calls', 'messages', 'objects', 'once', 'parts', 'parts_cipher', 'replaced', 'seed', 'sessions', 'sign',
+  'state', 'total_loss', 'version_3_2', 'wary', 'wrap',
+] } }
 # Each links one part of pkcs11/ whole, without the parts that come before it: a call upward does not link.
 test('pkcs11: text', executable('test-pkcs11-text', 'text.c', include_directories: top, link_whole: pkcs11_session_lib,
   dependencies: [ha_dep, cunit]), suite: ['unit', 'pkcs11'], timeout: 300)

@@ -10,31 +10,26 @@ foreach name, part : {
     link_args: name in ['snapshot_file', 'watermark'] ? '-Wl,--wrap=fsync' : [],
     dependencies: [part[1], cunit]), suite: ['unit', 'raft'], timeout: 300)
 endforeach
-# One executable per file under test.
-foreach name : ['chain', 'snapshot_stream', 'incarnations', 'memory_log', 'envelope']
-  test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [raft_dep, cunit]),
-    suite: ['unit', 'raft'], timeout: 300)
-endforeach
 foreach name : ['log_sqlite', 'log_damage', 'log_rows']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', 'log_fixture.c', dependencies: [raft_dep, cunit],
     link_args: name == 'log_sqlite' ? '-Wl,--wrap=watermark_put' : []),
     suite: ['unit', 'raft'], timeout: 300)
 endforeach
-test('raft: peer_access', executable('test-raft-peer_access', 'peer_access.c', dependencies: [raft_dep, certificates_support_dep, cunit]),
-  suite: ['unit', 'raft'], timeout: 300)
 # The driver, in a world where everything happens when the test says so; and each guard beside what the bare engine does.
 driver_support = static_library('raft_test_driver', 'bare.c', 'fake_contact.c', 'fake_world.c', dependencies: [raft_dep, cunit])
-foreach name : ['message_codec', 'driver_abstain', 'driver_start', 'driver_propose', 'driver_snapshot', 'driver_member', 'driver_transfer', 'driver_read',
-    'driver_quorum', 'driver_reports', 'driver_safety', 'driver_election', 'contact', 'lease_return', 'settle', 'guard_log', 'guard_member', 'guard_vote']
-  test('raft: ' + name, executable('test-raft-' + name, name + '.c', link_with: driver_support, dependencies: [raft_dep, cunit]),
-    suite: ['unit', 'raft'], timeout: 300)
-endforeach
+unit_programs += { 'raft': { 'needs': [declare_dependency(link_with: driver_support), raft_dep, certificates_support_dep], 'files': [
+  'chain', 'contact', 'driver_abstain', 'driver_election', 'driver_member', 'driver_propose', 'driver_quorum', 'driver_read', 'driver_reports',
+  'driver_safety', 'driver_snapshot', 'driver_start', 'driver_transfer', 'envelope', 'guard_log', 'guard_member', 'guard_vote', 'incarnations',
+  'lease_return', 'memory_log', 'message_codec', 'peer_access', 'settle', 'snapshot_stream',
+] } }
 # Whole nodes in one process: real disks, threads and sockets.
 cluster_support = static_library('raft_test_cluster', 'cluster.c', 'cluster_machine.c',
   dependencies: [raft_dep, certificates_support_dep, unoptimised])
 cluster_dep = declare_dependency(link_with: cluster_support, dependencies: [raft_dep, certificates_support_dep, cunit])
-foreach name : ['consensus', 'coming_and_going', 'snapshots', 'membership', 'strangers', 'introduction', 'hostile', 'era', 'killed', 'refounding', 'snapshot_killed',
-    'suspension', 'lost_peer']
+unit_programs += { 'raft-cluster': { 'needs': [cluster_dep, stepped_clock_dep], 'files': [
+  'coming_and_going', 'consensus', 'era', 'hostile', 'introduction', 'killed', 'membership', 'refounding', 'snapshot_killed', 'strangers',
+] } }
+foreach name : ['lost_peer', 'snapshots', 'suspension']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [cluster_dep, stepped_clock_dep],
     link_args: {'snapshots': '-Wl,--wrap=snapshot_source_next', 'lost_peer': '-Wl,--wrap=socket_get_peer,--wrap=address_connect,--wrap=link_seal'}.get(name, [])),
     suite: ['unit', 'raft'], timeout: 300)

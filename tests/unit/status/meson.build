@@ -1,4 +1,3 @@
-foreach name : ['findings', 'render']
-  test('status: ' + name, executable('test-status-' + name, name + '.c', 'cluster.c', dependencies: [status_dep, cunit]),
-    workdir: meson.project_source_root(), suite: ['unit', 'status'], timeout: 300)
-endforeach
+unit_programs += { 'status': { 'needs': [status_dep, declare_dependency(sources: files('cluster.c'))], 'workdir': meson.project_source_root(), 'files': [
+  'findings', 'render',
+] } }

@@ -1,5 +1,9 @@
 store_world = static_library('store-world', 'world.c', include_directories: top, dependencies: store_dep)
-foreach name : ['access_edit', 'apply', 'audit', 'certificates', 'damage', 'destroyed', 'era', 'find', 'find_forms', 'fingerprint', 'guesses', 'history', 'import', 'labels', 'level', 'logins', 'lost_history', 'members', 'order', 'pins', 'quota', 'readers', 'refounding', 'requests', 'rows', 'settings', 'slot_cache', 'slots', 'snapshot', 'suspend', 'transfer']
+unit_programs += { 'store': { 'needs': [store_dep, declare_dependency(link_with: store_world), threads], 'files': [
+  'access_edit', 'apply', 'audit', 'certificates', 'damage', 'destroyed', 'era', 'find', 'find_forms', 'fingerprint', 'guesses', 'history', 'labels',
+  'level', 'logins', 'lost_history', 'members', 'order', 'pins', 'quota', 'refounding', 'requests', 'rows', 'settings', 'slots', 'transfer',
+] } }
+foreach name : ['import', 'readers', 'slot_cache', 'snapshot', 'suspend']
   exe = executable('test-store-' + name, name + '.c', include_directories: top, link_with: store_world,
     link_args: name in ['import', 'snapshot'] ? '-Wl,--wrap=fsync' : [],
     dependencies: [store_dep, cunit, threads])

@@ -6,7 +6,11 @@ wire_wraps = {
   'tls_calls': '-Wl,--wrap=send,--wrap=recv,--wrap=poll,--wrap=setsockopt,--wrap=getsockopt',
   'wiping': '-Wl,--wrap=free,--wrap=munmap,--wrap=mlock,--wrap=madvise',
 }
-foreach file : ['address', 'attribute_form', 'attributes', 'attributes_native', 'call', 'census', 'certificate_names', 'channel', 'client_config', 'descriptors', 'dial', 'identity', 'key_types', 'mechanism', 'mechanism_cipher', 'mechanism_derive', 'mechanism_table', 'result_size', 'socket', 'tls', 'tls_calls', 'tls_chain', 'tls_files', 'unpack', 'wiping']
+unit_programs += { 'wire': { 'needs': [wire_dep, certificates_support_dep, threads], 'files': [
+  'address', 'attribute_form', 'attributes', 'attributes_native', 'call', 'census', 'certificate_names', 'descriptors', 'identity', 'key_types',
+  'mechanism', 'mechanism_cipher', 'mechanism_derive', 'mechanism_table', 'result_size', 'tls_chain', 'unpack',
+] } }
+foreach file : wire_wraps.keys() + ['tls', 'tls_files']
   exe = executable('test-wire-' + file, file + '.c', include_directories: top,
     link_args: wire_wraps.get(file, []),
     dependencies: [wire_dep, certificates_support_dep, cunit, threads])
