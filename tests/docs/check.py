@@ -10,7 +10,7 @@ import sys
 import tempfile
 import urllib.parse
 
-WORDS_MAX = 50000
+WORDS_MAX = 60000
 SKIPPED_FOLDERS = re.compile(r"\.git|\.cache|build[^/]*|debian/[^/]+/usr|tests/docs|tests/fuzz/corpus|(.*/)?(__pycache__|node_modules)")
 MADE_BY_TESTS = {"page.md"}
 

@@ -64,7 +64,7 @@ class CheckTest(unittest.TestCase):
         self.append_text("docs/a.md", "word " * (check.WORDS_MAX - check.count_words(check.Tree(self.top))))
         self.assertEqual(check.find_problems(check.Tree(self.top)), [])
         self.append_text("docs/a.md", "word")
-        self.assertEqual(check.find_problems(check.Tree(self.top)), ["docs/: 50001 words outside docs/results/, and the limit is 50000"])
+        self.assertEqual(check.find_problems(check.Tree(self.top)), ["docs/: 60001 words outside docs/results/, and the limit is 60000"])
 
 
 if __name__ == "__main__":
