@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,7 +58,7 @@ bool file_write_all(int fd, const uint8_t *data, size_t size)
 }
 
 /* The name itself is durable only once its folder is. */
-static bool sync_folder_of(const char *path)
+bool file_sync_folder_of(const char *path)
 {
 	char *folder = strdup(path);
 	if (!folder)
@@ -74,6 +75,21 @@ static bool sync_folder_of(const char *path)
 	return synced;
 }
 
+bool file_sync_output(int fd, const char *path)
+{
+	struct stat status;
+	char real[PATH_MAX];
+	if (fstat(fd, &status) == 0 && !S_ISREG(status.st_mode))
+		return true;
+	return fsync(fd) == 0 && (!realpath(path, real) || file_sync_folder_of(real) || errno == EACCES || errno == EINVAL);
+}
+
+bool file_fill(int fd, const void *data, size_t size, unsigned mode, uid_t user, gid_t group)
+{
+	bool keeps_owner = user == (uid_t)-1 && group == (gid_t)-1;
+	return (keeps_owner || fchown(fd, user, group) == 0) && fchmod(fd, (mode_t)mode) == 0 && file_write_all(fd, data, size) && fsync(fd) == 0;
+}
+
 enum err file_write(const char *path, const void *data, size_t size, unsigned mode)
 {
 	return file_write_owned(path, data, size, mode, (uid_t)-1, (gid_t)-1);
@@ -81,18 +97,17 @@ enum err file_write(const char *path, const void *data, size_t size, unsigned mo
 
 enum err file_write_owned(const char *path, const void *data, size_t size, unsigned mode, uid_t user, gid_t group)
 {
-	bool keeps_owner = user == (uid_t)-1 && group == (gid_t)-1;
 	char *beside = NULL;
 	if (asprintf(&beside, "%s." BESIDE, path) < 0)
 		return ERR_NO_MEMORY;
 	int fd = mkostemp(beside, O_CLOEXEC);
-	bool written = fd >= 0 && (keeps_owner || fchown(fd, user, group) == 0) && fchmod(fd, (mode_t)mode) == 0 && file_write_all(fd, data, size) && fsync(fd) == 0;
+	bool written = fd >= 0 && file_fill(fd, data, size, mode, user, group);
 	int saved = errno;
 	if (fd >= 0 && close(fd) < 0 && written) {
 		written = false;
 		saved = errno;
 	}
-	if (written && (rename(beside, path) < 0 || !sync_folder_of(path))) {
+	if (written && (rename(beside, path) < 0 || !file_sync_folder_of(path))) {
 		written = false;
 		saved = errno;
 	}
@@ -105,7 +120,12 @@ enum err file_write_owned(const char *path, const void *data, size_t size, unsig
 
 enum err file_rename(const char *from, const char *to)
 {
-	return rename(from, to) == 0 && sync_folder_of(to) ? ERR_OK : ERR_IO;
+	return rename(from, to) == 0 && file_sync_folder_of(to) ? ERR_OK : ERR_IO;
+}
+
+enum err file_remove(const char *path)
+{
+	return (unlink(path) == 0 || errno == ENOENT) && file_sync_folder_of(path) ? ERR_OK : ERR_IO;
 }
 
 /* `name`.XXXXXX, as mkostemp fills it in */
@@ -146,7 +166,7 @@ void file_sweep(const char *path)
 static bool sync_parent(const char *folder)
 {
 	char *entry = file_path(folder, "../.");
-	bool synced = entry && (sync_folder_of(entry) || errno == EACCES || errno == EINVAL || errno == EROFS);
+	bool synced = entry && (file_sync_folder_of(entry) || errno == EACCES || errno == EINVAL || errno == EROFS);
 	free(entry);
 	return synced;
 }

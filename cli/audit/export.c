@@ -1,4 +1,5 @@
 /* craton audit export | head. */
+#include "base/file.h"
 #include "base/text/json_output.h"
 #include "cli/audit/session.h"
 #include "cli/audit/target.h"
@@ -131,7 +132,8 @@ static enum err print_head(struct audit_reader *reader, void *data, struct compl
 		memcpy(span->hash, reader->chains[i].hash, SHA256_SIZE);
 	}
 	json_print(head_to_json(&head));
-	return fflush(stdout) == 0 && !ferror(stdout) ? ERR_OK : complain(complaint, ERR_CONFIG, "stdout: %s", strerror(errno));
+	bool is_written = fflush(stdout) == 0 && !ferror(stdout) && (file_sync_output(fileno(stdout), "/dev/stdout") || errno == EINVAL);
+	return is_written ? ERR_OK : complain(complaint, ERR_CONFIG, "stdout: %s", strerror(errno));
 }
 
 int audit_head_run(const struct options *options)

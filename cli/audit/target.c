@@ -160,14 +160,12 @@ static bool await_reading(int fd)
 	return true;
 }
 
-/* Renaming a file to itself syncs its folder. */
+/* The name is synced with each batch: an export that was killed may have created the file. */
 static bool sync_output(const struct export_target *target, const struct stat *before)
 {
 	if (!S_ISREG(before->st_mode))
 		return !S_ISFIFO(before->st_mode) || !target->head_path || await_reading(target->fd);
-	if (fsync(target->fd) != 0)
-		return false;
-	return !target->path || before->st_size || file_rename(target->path, target->path) == ERR_OK || errno == ENOENT;
+	return file_sync_output(target->fd, target->path ? target->path : "/dev/stdout");
 }
 
 static enum err write_batch(struct export_target *target, const struct stat *before, struct complaint *complaint)

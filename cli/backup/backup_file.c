@@ -1,4 +1,5 @@
 #include "cli/backup/backup_file.h"
+#include "base/file.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -29,17 +30,6 @@ bool backup_file_parse(const char *name, size_t *size, struct id *id)
 	return id_parse(id, text);
 }
 
-/* The folder that `path` is in, and its name there. */
-static const char *split(const char *path, char folder[PATH_MAX])
-{
-	const char *slash = strrchr(path, '/');
-	if (!slash)
-		snprintf(folder, PATH_MAX, ".");
-	else
-		snprintf(folder, PATH_MAX, "%.*s", slash == path ? 1 : (int)(slash - path), path);
-	return slash ? slash + 1 : path;
-}
-
 static enum err name_part(struct backup_file *file, const struct id *id, struct complaint *complaint)
 {
 	char text[ID_TEXT_SIZE];
@@ -53,7 +43,8 @@ static enum err name_part(struct backup_file *file, const struct id *id, struct 
 static bool find_unfinished(const struct backup_file *file, struct id *id)
 {
 	char folder_name[PATH_MAX];
-	const char *name = split(file->path, folder_name);
+	const char *slash = strrchr(file->path, '/'), *name = slash ? slash + 1 : file->path;
+	snprintf(folder_name, sizeof folder_name, "%.*s.", (int)(name - file->path), file->path);
 	size_t size, expected = strlen(name);
 	bool found = false;
 	DIR *folder = opendir(folder_name);
@@ -142,17 +133,9 @@ enum err backup_file_reserve(struct backup_file *file, uint64_t size, struct com
 
 enum err backup_file_add(struct backup_file *file, const void *data, size_t size, struct complaint *complaint)
 {
-	const char *at = data;
-	while (size) {
-		ssize_t written = write(file->fd, at, size);
-		if (written < 0 && errno == EINTR)
-			continue;
-		if (written < 0)
-			return fail(file, "write", complaint);
-		at += written;
-		size -= (size_t)written;
-		file->size += (uint64_t)written;
-	}
+	if (!file_write_all(file->fd, data, size))
+		return fail(file, "write", complaint);
+	file->size += size;
 	return ERR_OK;
 }
 
@@ -166,20 +149,9 @@ static bool give_name(const struct backup_file *file)
 	return errno == EINVAL && access(file->path, F_OK) != 0 && rename(file->part, file->path) == 0; /* the file system can't do it in one step */
 }
 
-static bool sync_folder(const struct backup_file *file)
-{
-	char name[PATH_MAX];
-	split(file->path, name);
-	int folder = open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool ok = folder >= 0 && (fsync(folder) == 0 || errno == EINVAL); /* some network file systems sync no folder */
-	if (folder >= 0)
-		close(folder);
-	return ok;
-}
-
 enum err backup_file_complete(struct backup_file *file, struct complaint *complaint)
 {
-	if (fsync(file->fd) != 0 || !give_name(file) || !sync_folder(file))
+	if (fsync(file->fd) != 0 || !give_name(file) || (!file_sync_folder_of(file->path) && errno != EINVAL)) /* some network file systems sync no folder */
 		return fail(file, "complete it", complaint);
 	backup_file_close(file);
 	return ERR_OK;

@@ -35,6 +35,11 @@ static enum err move_key(const char *from, const char *to, struct complaint *com
 	return file_rename(from, to) == ERR_OK ? ERR_OK : complain(complaint, ERR_IO, "%s: cannot be renamed: %s", from, strerror(errno));
 }
 
+static enum err remove_file(const char *path, struct complaint *complaint)
+{
+	return file_remove(path) == ERR_OK ? ERR_OK : complain(complaint, ERR_IO, "%s: cannot be removed: %s", path, strerror(errno));
+}
+
 /* ---- opening */
 
 enum err changeover_open(const struct authority_files *files, const char *passphrase_file, struct changeover *out, struct complaint *complaint)
@@ -121,9 +126,7 @@ static enum err switch_keys(const struct changeover *changeover, const pki_certi
 	enum err err = is_old_key ? move_key(changeover->present.key, changeover->previous.key, complaint) : ERR_OK;
 	if (err == ERR_OK)
 		err = move_key(changeover->next.key, changeover->present.key, complaint);
-	if (err == ERR_OK)
-		unlink(changeover->next.certificates);
-	return err;
+	return err == ERR_OK ? remove_file(changeover->next.certificates, complaint) : err;
 }
 
 enum err changeover_begin(struct changeover *changeover, const pki_certificates *added, struct complaint *complaint)
@@ -162,14 +165,13 @@ static enum err restore_old_key(const struct changeover *changeover, struct comp
 	return err == ERR_OK ? move_key(changeover->previous.key, changeover->present.key, complaint) : err;
 }
 
-static void drop_next(const struct changeover *changeover, const pki_certificates *removed)
+static enum err drop_next(const struct changeover *changeover, const pki_certificates *removed, struct complaint *complaint)
 {
 	pki_certificates *next = NULL;
-	if (pki_certificates_read(changeover->next.certificates, &next, NULL) == ERR_OK && authority_list_has_all(removed, next)) {
-		unlink(changeover->next.key);
-		unlink(changeover->next.certificates);
-	}
+	bool is_removed = pki_certificates_read(changeover->next.certificates, &next, NULL) == ERR_OK && authority_list_has_all(removed, next);
+	enum err err = is_removed ? remove_file(changeover->next.key, complaint) : ERR_OK;
 	pki_certificates_free(next);
+	return is_removed && err == ERR_OK ? remove_file(changeover->next.certificates, complaint) : err;
 }
 
 static enum err end_change(const struct changeover *changeover, const pki_certificates *left, struct complaint *complaint)
@@ -178,9 +180,7 @@ static enum err end_change(const struct changeover *changeover, const pki_certif
 	if (!changeover->old || (!is_complete && !is_undone))
 		return ERR_OK;
 	enum err err = is_complete ? retire_key(changeover, changeover->previous.key, complaint) : restore_old_key(changeover, complaint);
-	if (err == ERR_OK)
-		unlink(changeover->previous.certificates);
-	return err;
+	return err == ERR_OK ? remove_file(changeover->previous.certificates, complaint) : err;
 }
 
 enum err changeover_remove(struct changeover *changeover, const pki_certificates *removed, struct complaint *complaint)
@@ -190,7 +190,7 @@ enum err changeover_remove(struct changeover *changeover, const pki_certificates
 	if (err == ERR_OK)
 		err = end_change(changeover, left, complaint);
 	if (err == ERR_OK)
-		drop_next(changeover, removed);
+		err = drop_next(changeover, removed, complaint);
 	pki_certificates_free(left);
 	return err;
 }

@@ -202,39 +202,17 @@ enum err output_make_folder(const struct issue_output *output, struct complaint 
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: the folder cannot be made: %s", output->folder, strerror(errno));
 }
 
-static bool write_all(int fd, struct bytes content)
-{
-	for (size_t done = 0; done < content.size;) {
-		ssize_t size = write(fd, (const char *)content.data + done, content.size - done);
-		if (size < 0)
-			return false;
-		done += (size_t)size;
-	}
-	return true;
-}
-
 static bool stage_target(const struct target *target)
 {
 	unlink(target->staged);
 	int fd = open(target->staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return false;
-	bool has_owner = target->uid != (uid_t)-1;
-	bool is_written = (!has_owner || fchown(fd, target->uid, target->gid) == 0) && fchmod(fd, target->mode) == 0 && write_all(fd, target->content) &&
-	                  fsync(fd) == 0;
+	bool is_written = file_fill(fd, target->content.data, target->content.size, target->mode, target->uid, target->gid);
 	int saved = errno;
 	close(fd);
 	errno = saved;
 	return is_written;
-}
-
-static void sync_folder(const char *folder)
-{
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return;
-	fsync(fd);
-	close(fd);
 }
 
 static enum err write_targets(const struct issue_output *output, const struct target *targets, size_t count, struct complaint *complaint)
@@ -245,12 +223,13 @@ static enum err write_targets(const struct issue_output *output, const struct ta
 	for (size_t i = 0; !failed && i < count; i++)
 		failed = rename(targets[i].staged, targets[i].path) == 0 ? NULL : &targets[i];
 	enum err err = failed ? complain(complaint, ERR_IO, "%s: cannot be written: %s; repeat the command afterwards", failed->path, strerror(errno)) : ERR_OK;
+	char path[PATH_MAX];
 	for (size_t i = 0; i < OUTPUT_FILES_MAX; i++) {
-		char path[PATH_MAX];
 		locate_staged(output, i, path);
 		unlink(path);
 	}
-	sync_folder(output->folder);
+	if (!file_sync_folder_of(path) && errno != EACCES && errno != EINVAL && err == ERR_OK) /* some folders cannot be read or synced */
+		err = complain(complaint, ERR_IO, "%s: cannot be synced: %s; repeat the command with --force", output->folder, strerror(errno));
 	return err;
 }
 

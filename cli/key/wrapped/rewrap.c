@@ -83,8 +83,8 @@ static enum err fill_draft(const struct locked_file *file, int draft, const stru
 {
 	if (fchown(draft, file->status.st_uid, file->status.st_gid) != 0)
 		return complain(complaint, ERR_IO, "its owner and group cannot be kept: %s; run this as its owner or as root", strerror(errno));
-	if (!file_write_all(draft, text->data, text->size) || !copy_extended_attributes(file->fd, draft) || fchmod(draft, file->status.st_mode & ALLPERMS) != 0 ||
-	    fsync(draft) != 0 || renameat(file->folder, DRAFT_NAME, file->folder, file->name) != 0)
+	if (!copy_extended_attributes(file->fd, draft) || !file_fill(draft, text->data, text->size, file->status.st_mode & ALLPERMS, (uid_t)-1, (gid_t)-1) ||
+	    renameat(file->folder, DRAFT_NAME, file->folder, file->name) != 0)
 		return complain(complaint, ERR_IO, "it is unchanged, because the new file cannot be written: %s", strerror(errno));
 	return ERR_OK;
 }

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define FIRST_READ_SIZE 4000 /* bytes; a user may lock little memory, and most secrets fit into one page */
@@ -47,10 +46,9 @@ static enum err read_input(size_t size_max, struct secret **out, struct complain
 
 static enum err write_output(const uint8_t *data, size_t size, struct complaint *complaint)
 {
-	struct stat status;
 	if (!file_write_all(STDOUT_FILENO, data, size))
 		return complain(complaint, ERR_IO, "standard output: %s; the output is incomplete", strerror(errno));
-	if (fstat(STDOUT_FILENO, &status) == 0 && S_ISREG(status.st_mode) && fsync(STDOUT_FILENO) != 0 && errno != EINVAL)
+	if (!file_sync_output(STDOUT_FILENO, "/dev/stdout") && errno != EINVAL)
 		return complain(complaint, ERR_IO, "standard output: %s; the output may be incomplete", strerror(errno));
 	return ERR_OK;
 }
