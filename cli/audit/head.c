@@ -1,12 +1,12 @@
 #include "cli/audit/head.h"
 #include "base/file.h"
+#include "base/text/format.h"
 #include "base/text/json_output.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define HEAD_MODE 0644 /* a head holds no secret */
 
 void head_init(struct audit_head *head)
@@ -85,7 +85,7 @@ static bool read_number(const json_t *object, const char *name, uint64_t *out)
 static bool read_hex(const json_t *object, const char *name, uint8_t *out, size_t size)
 {
 	const char *text = json_string_value(json_object_get(object, name));
-	return text && line_parse_hex(text, out, size);
+	return text && strlen(text) == 2 * size && hex_parse(out, size, text);
 }
 
 static bool read_chain(const json_t *spans, struct head_chain *chain)
@@ -116,7 +116,7 @@ static bool read_head(const json_t *document, struct audit_head *head)
 enum err head_parse(const char *text, size_t size, struct audit_head *out, struct complaint *complaint)
 {
 	static const char advice[] = "`craton audit head` prints a head, and `craton audit export --head FILE` writes one";
-	size_t mark_size = strlen(BYTE_ORDER_MARK), skipped = size >= mark_size && memcmp(text, BYTE_ORDER_MARK, mark_size) == 0 ? mark_size : 0;
+	size_t skipped = bom_size(text, size);
 	json_error_t error;
 	json_t *document = json_loadb(text + skipped, size - skipped, JSON_REJECT_DUPLICATES, &error);
 	if (!document)

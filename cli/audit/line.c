@@ -1,3 +1,5 @@
+#include "base/array.h"
+#include "base/text/format.h"
 #include "base/text/json_output.h"
 #include "cli/audit/line_private.h"
 #include "cli/audit/times.h"
@@ -60,20 +62,9 @@ static uint64_t get_number(const struct line_field *field, const Craton__AuditRe
 	return field->kind == FIELD_SLOT ? record->slot : *(const uint64_t *)locate_field(field, record);
 }
 
-static const char *format_hex(const ProtobufCBinaryData *bytes, char text[FORMATTED_SIZE])
-{
-	static const char digits[] = "0123456789abcdef";
-	size_t size = 0;
-	for (size_t i = 0; i < bytes->len && i < AUDIT_KEY_ID_SIZE_MAX; i++) {
-		text[size++] = digits[bytes->data[i] >> 4];
-		text[size++] = digits[bytes->data[i] & 15];
-	}
-	text[size] = '\0';
-	return text;
-}
-
 static const char *format_field(const struct line_field *field, enum line_type type, const Craton__AuditRecord *record, char text[FORMATTED_SIZE])
 {
+	const ProtobufCBinaryData *bytes = locate_field(field, record);
 	switch (field->kind) {
 	case FIELD_TYPE:
 		return line_type_names[type];
@@ -85,7 +76,7 @@ static const char *format_field(const struct line_field *field, enum line_type t
 		return *(char *const *)locate_field(field, record);
 	case FIELD_BYTES:
 	case FIELD_HASH:
-		return format_hex(locate_field(field, record), text);
+		return hex_write(text, bytes->data, bytes->len < AUDIT_KEY_ID_SIZE_MAX ? bytes->len : AUDIT_KEY_ID_SIZE_MAX);
 	case FIELD_NUMBER:
 	case FIELD_SLOT:
 		break;
@@ -113,7 +104,7 @@ json_t *line_to_json(enum line_type type, const Craton__AuditRecord *record)
 bool line_needs_guard(const char *text)
 {
 	static const char *const wide_signs[] = { "\uff1d", "\uff0b", "\uff0d", "\uff20" };
-	for (size_t i = 0; i < sizeof wide_signs / sizeof *wide_signs; i++)
+	for (size_t i = 0; i < COUNT(wide_signs); i++)
 		if (strncmp(text, wide_signs[i], strlen(wide_signs[i])) == 0)
 			return true;
 	return *text && strchr("=+-@ \t\r\n\"'", *text);

@@ -40,6 +40,3 @@ struct export_line {
 enum err line_parse(const char *text, size_t size, struct export_line *out, struct complaint *complaint);
 /* Reads a line with its end, if it has one. 0 at the end of the file or after an error; more than LINE_SIZE_MAX if it is too long. */
 size_t line_read(FILE *in, char text[LINE_SIZE_MAX + 2]);
-
-/* Exactly `size` bytes from twice as many hex digits; `out` may be `text`. */
-bool line_parse_hex(const char *text, uint8_t *out, size_t size);

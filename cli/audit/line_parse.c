@@ -1,14 +1,13 @@
 /* Reading the lines of an export (line.h). */
 #include "cli/audit/line_private.h"
 #include "base/escape.h"
+#include "base/text/format.h"
 #include "cli/audit/times.h"
 #include <errno.h>
 #include <jansson.h>
-#include <openssl/crypto.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define BLANKS " \t\r\n"
 #define CELL_SIZE AUDIT_DETAIL_SIZE
 
@@ -22,19 +21,6 @@ size_t line_read(FILE *in, char text[LINE_SIZE_MAX + 2])
 }
 
 /* ---- from cells to a record */
-
-bool line_parse_hex(const char *text, uint8_t *out, size_t size)
-{
-	if (strlen(text) != 2 * size)
-		return false;
-	for (size_t i = 0; i < size; i++) {
-		int high = OPENSSL_hexchar2int((unsigned char)text[2 * i]), low = OPENSSL_hexchar2int((unsigned char)text[2 * i + 1]);
-		if (high < 0 || low < 0)
-			return false;
-		out[i] = (uint8_t)(high << 4 | low);
-	}
-	return true;
-}
 
 static bool parse_number(const char *text, uint64_t max, uint64_t *out)
 {
@@ -86,7 +72,7 @@ static bool parse_field(const struct line_field *field, char *cell, struct expor
 	}
 	ProtobufCBinaryData *bytes = member;
 	*bytes = (ProtobufCBinaryData){ field->kind == FIELD_HASH ? SHA256_SIZE : strlen(cell) / 2, (uint8_t *)cell };
-	return bytes->len <= AUDIT_KEY_ID_SIZE_MAX && line_parse_hex(cell, bytes->data, bytes->len);
+	return bytes->len <= AUDIT_KEY_ID_SIZE_MAX && strlen(cell) == 2 * bytes->len && hex_parse(bytes->data, bytes->len, cell);
 }
 
 static enum err parse_cells(struct export_line *line, const char *advice, struct complaint *complaint)
@@ -218,14 +204,13 @@ static enum err parse_csv(const char *at, struct export_line *line, struct compl
 enum err line_parse(const char *text, size_t size, struct export_line *out, struct complaint *complaint)
 {
 	out->type = LINE_NONE;
-	if (strncmp(text, "\xff\xfe", 2) == 0 || strncmp(text, "\xfe\xff", 2) == 0)
+	if (bom_is_utf16(text, size))
 		return complain(complaint, ERR_MALFORMED, "the file is in UTF-16; convert it with `iconv -f UTF-16 -t UTF-8`");
 	if (strncmp(text, "\x1f\x8b", 2) == 0)
 		return complain(complaint, ERR_MALFORMED, "the file is compressed; run `zcat -f FILE... | craton audit verify -`");
 	if (strlen(text) != size)
 		return complain(complaint, ERR_MALFORMED, "the line has a NUL byte: the file is damaged, or no export");
-	if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-		text += strlen(BYTE_ORDER_MARK);
+	text += bom_size(text, size);
 	text += strspn(text, BLANKS);
 	if (*text == '[')
 		return complain(complaint, ERR_MALFORMED, "the records are in a JSON array; `jq -c '.[]'` puts each on one line");

@@ -1,4 +1,5 @@
 #include "cli/audit/target.h"
+#include "base/array.h"
 #include "base/file.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -218,7 +219,6 @@ static enum err commit_batch(struct export_target *target, struct complaint *com
 /* ---- signals */
 
 static const int ending_signals[] = { SIGINT, SIGTERM, SIGHUP };
-#define ENDING_SIGNAL_COUNT (sizeof ending_signals / sizeof *ending_signals)
 static volatile sig_atomic_t deferred_signal;
 
 static void defer_signal(int number)
@@ -229,12 +229,12 @@ static void defer_signal(int number)
 static enum err commit_undisturbed(struct export_target *target, struct complaint *complaint)
 {
 	const struct sigaction deferring = { .sa_handler = defer_signal, .sa_flags = (int)SA_RESETHAND };
-	struct sigaction previous[ENDING_SIGNAL_COUNT];
-	for (size_t i = 0; i < ENDING_SIGNAL_COUNT; i++)
+	struct sigaction previous[COUNT(ending_signals)];
+	for (size_t i = 0; i < COUNT(ending_signals); i++)
 		if (sigaction(ending_signals[i], NULL, &previous[i]) == 0 && previous[i].sa_handler == SIG_DFL)
 			sigaction(ending_signals[i], &deferring, NULL);
 	enum err err = commit_batch(target, complaint);
-	for (size_t i = 0; i < ENDING_SIGNAL_COUNT; i++)
+	for (size_t i = 0; i < COUNT(ending_signals); i++)
 		sigaction(ending_signals[i], &previous[i], NULL);
 	if (deferred_signal)
 		raise(deferred_signal);

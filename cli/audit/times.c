@@ -1,4 +1,5 @@
 #include "cli/audit/times.h"
+#include "base/text/format.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,30 +9,23 @@
 #define DAY_MS (24 * HOUR_MS)
 #define DIGITS_MAX 9 /* the most digits in a year or an age */
 
-static int split_time(int64_t wall_ms, struct tm *parts)
+/* Before 1970, too, the milliseconds count forward from the second. */
+static const char *format_time(int64_t wall_ms, const char *format, bool has_ms, char text[TIME_TEXT_SIZE])
 {
 	int ms = (int)((wall_ms % 1000 + 1000) % 1000);
-	time_t seconds = (time_t)(wall_ms / 1000 - (wall_ms % 1000 < 0));
-	if (!gmtime_r(&seconds, parts))
-		*parts = (struct tm){ .tm_mday = 1 };
-	return ms;
+	struct date_text date = date_format(wall_ms < INT64_MIN + ms ? wall_ms : wall_ms - ms, format, "");
+	snprintf(text, TIME_TEXT_SIZE, has_ms ? "%.30s.%03dZ" : "%.30s", date.text, ms);
+	return text;
 }
 
 const char *time_format_exact(int64_t wall_ms, char text[TIME_TEXT_SIZE])
 {
-	struct tm parts;
-	int ms = split_time(wall_ms, &parts);
-	size_t size = strftime(text, TIME_TEXT_SIZE, "%Y-%m-%dT%H:%M:%S", &parts);
-	snprintf(text + size, TIME_TEXT_SIZE - size, ".%03dZ", ms);
-	return text;
+	return format_time(wall_ms, "%Y-%m-%dT%H:%M:%S", true, text);
 }
 
 const char *time_format_short(int64_t wall_ms, char text[TIME_TEXT_SIZE])
 {
-	struct tm parts;
-	split_time(wall_ms, &parts);
-	text[strftime(text, TIME_TEXT_SIZE, "%Y-%m-%d %H:%M:%S", &parts)] = '\0';
-	return text;
+	return format_time(wall_ms, "%Y-%m-%d %H:%M:%S", false, text);
 }
 
 static bool skip_one_of(const char **at, const char *characters)

@@ -1,14 +1,15 @@
 #include "cli/backup/backup_contents.h"
+#include "base/array.h"
 #include "base/escape.h"
+#include "base/text/format.h"
 #include "cli/member/member.h"
 #include "cli/print.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define TEXT_SIZE 160
-#define TIME_SIZE 32
+#define SIZE_TEXT_SIZE 32
 
 /* ------------------------------------------------------------------ reading */
 
@@ -22,17 +23,13 @@ static enum err add_slot(struct backup_contents *contents, const Craton__BackupS
 {
 	if (!from->state.len) /* removed */
 		return ERR_OK;
-	struct backup_slot *more = reallocarray(contents->slots, contents->slot_count + 1, sizeof *more);
-	char *label = strdup(from->label);
-	if (more)
-		contents->slots = more;
-	if (!more || !label) {
-		free(label);
+	struct backup_slot slot = { .slot = from->slot, .label = strdup(from->label) };
+	if (!slot.label || !ARRAY_APPEND(contents->slots, contents->slot_count, slot)) {
+		free(slot.label);
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
-	more[contents->slot_count++] = (struct backup_slot){ .slot = from->slot, .label = label };
-	if (contents->slot_count > 1 && compare(&more[contents->slot_count - 2], &more[contents->slot_count - 1]) > 0)
-		qsort(more, contents->slot_count, sizeof *more, compare);
+	if (contents->slot_count > 1 && compare(&contents->slots[contents->slot_count - 2], &slot) > 0)
+		qsort(contents->slots, contents->slot_count, sizeof slot, compare);
 	return ERR_OK;
 }
 
@@ -110,27 +107,21 @@ static const char *plain(const char *text, char out[TEXT_SIZE])
 
 static const char *digits(const ProtobufCBinaryData *bytes, char out[TEXT_SIZE])
 {
-	*out = '\0';
-	for (size_t i = 0; i < bytes->len && 2 * i + 3 <= TEXT_SIZE; i++)
-		snprintf(out + 2 * i, 3, "%02x", bytes->data[i]);
-	return out;
+	return hex_write(out, bytes->data, bytes->len < TEXT_SIZE / 2 ? bytes->len : TEXT_SIZE / 2 - 1);
 }
 
-static const char *time_text(int64_t time_ms, char out[TIME_SIZE])
+/* The year of any time in milliseconds is in range. */
+static struct date_text format_time(int64_t time_ms)
 {
-	time_t seconds = (time_t)(time_ms / 1000);
-	struct tm parts;
-	if (!gmtime_r(&seconds, &parts) || !strftime(out, TIME_SIZE, "%Y-%m-%d %H:%M:%S UTC", &parts))
-		snprintf(out, TIME_SIZE, "%" PRId64 " s", time_ms / 1000);
-	return out;
+	return date_format(time_ms, "%Y-%m-%d %H:%M:%S UTC", "");
 }
 
-static const char *size_text(uint64_t size, char out[TIME_SIZE])
+static const char *size_text(uint64_t size, char out[SIZE_TEXT_SIZE])
 {
 	if (size < 1024 * 1024)
-		snprintf(out, TIME_SIZE, "%.1f KiB", (double)size / 1024);
+		snprintf(out, SIZE_TEXT_SIZE, "%.1f KiB", (double)size / 1024);
 	else
-		snprintf(out, TIME_SIZE, "%.1f MiB", (double)size / (1024 * 1024));
+		snprintf(out, SIZE_TEXT_SIZE, "%.1f MiB", (double)size / (1024 * 1024));
 	return out;
 }
 
@@ -143,9 +134,9 @@ static const char *counts_text(const struct backup_contents *contents, char out[
 
 void backup_contents_print_line(FILE *out, const char *name, const struct backup_contents *contents)
 {
-	char counts[TEXT_SIZE], size[TIME_SIZE], taken[TIME_SIZE], node[TEXT_SIZE];
+	char counts[TEXT_SIZE], size[SIZE_TEXT_SIZE], node[TEXT_SIZE];
 	fprintf(out, "%s: %s, %s, taken %s from %s\n", name, counts_text(contents, counts), size_text(contents->size, size),
-	        time_text(contents->head->taken_ms, taken), plain(contents->head->node, node));
+	        format_time(contents->head->taken_ms).text, plain(contents->head->node, node));
 }
 
 /* As the cluster wants it. */
@@ -212,16 +203,16 @@ static void print_verdict(FILE *out, const char *name, const Craton__BackupHead 
 void backup_contents_print(FILE *out, const char *name, const struct backup_contents *contents)
 {
 	const Craton__BackupHead *head = contents->head;
-	char text[TEXT_SIZE], other[TEXT_SIZE], taken[TIME_SIZE], changed[TIME_SIZE], size[TIME_SIZE];
+	char text[TEXT_SIZE], other[TEXT_SIZE], size[SIZE_TEXT_SIZE];
 	print_verdict(out, name, head);
 	fprintf(out, "cluster   %s", digits(&head->cluster, text));
 	if (head->era)
 		fprintf(out, ", restored or recovered");
 	if (head->era && (int64_t)(head->era / 1000) <= head->taken_ms) /* a later era is not the time at which it began */
-		fprintf(out, " %s", time_text((int64_t)(head->era / 1000), taken));
+		fprintf(out, " %s", format_time((int64_t)(head->era / 1000)).text);
 	fprintf(out, "\n");
-	fprintf(out, "taken     %s from %s, cratond %s\n", time_text(head->taken_ms, taken), plain(head->node, text), plain(head->version, other));
-	fprintf(out, "up to     index %" PRIu64 ", %s\n", head->index, time_text(backup_head_changed_ms(head), changed));
+	fprintf(out, "taken     %s from %s, cratond %s\n", format_time(head->taken_ms).text, plain(head->node, text), plain(head->version, other));
+	fprintf(out, "up to     index %" PRIu64 ", %s\n", head->index, format_time(backup_head_changed_ms(head)).text);
 	fprintf(out, "domain    %s\n", digits(&head->domain, text));
 	fprintf(out, "holds     %s, %s\n", counts_text(contents, text), size_text(contents->size, size));
 	if (head->destroyed)

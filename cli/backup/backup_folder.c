@@ -1,13 +1,14 @@
 #include "cli/backup/backup_folder.h"
 #include "backup/file.h"
+#include "base/array.h"
 #include "base/clock.h"
+#include "base/text/format.h"
 #include "cli/backup/backup_file.h"
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define TIME_FORM "99999999T999999Z" /* 9: a digit */
@@ -18,21 +19,17 @@
 /* "craton-01234567-" */
 static size_t prefix(char out[BACKUP_NAME_SIZE], const struct id *cluster)
 {
-	char text[ID_TEXT_SIZE];
-	id_text(cluster, text);
-	return (size_t)snprintf(out, BACKUP_NAME_SIZE, "craton-%.8s-", text);
+	return (size_t)snprintf(out, BACKUP_NAME_SIZE, "craton-%.8s-", hex_format(cluster->bytes, ID_SIZE).text);
 }
 
 void backup_name(char name[BACKUP_NAME_SIZE], const struct id *cluster, int64_t time_ms)
 {
-	time_t seconds = (time_t)(time_ms / 1000);
-	struct tm parts;
 	size_t size = prefix(name, cluster);
-	gmtime_r(&seconds, &parts);
-	strftime(name + size, BACKUP_NAME_SIZE - size, "%Y%m%dT%H%M%SZ" SUFFIX, &parts);
+	snprintf(name + size, BACKUP_NAME_SIZE - size, "%.22s" SUFFIX, date_format(time_ms, "%Y%m%dT%H%M%SZ", "").text);
 }
 
-bool backup_name_is_of(const char *name, const struct id *cluster)
+/* Whether it is the name of a backup of this cluster. */
+static bool backup_name_is_of(const char *name, const struct id *cluster)
 {
 	char start[BACKUP_NAME_SIZE];
 	size_t size = prefix(start, cluster);
@@ -123,10 +120,8 @@ static enum err gather(DIR *list, const char *folder, const struct id *cluster, 
 			return err;
 		if (strcmp(path, saved) == 0 || !is_backup_of(path, cluster))
 			continue;
-		void *more = reallocarray(names->list, names->count + 1, sizeof *names->list);
-		if (!more)
+		if (!ARRAY_RESERVE(names->list, names->count + 1))
 			return complain(complaint, ERR_NO_MEMORY, "out of memory");
-		names->list = more;
 		memcpy(names->list[names->count++], entry->d_name, strlen(entry->d_name) + 1); /* as long as any of them */
 	}
 	return ERR_OK;

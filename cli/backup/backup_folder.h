@@ -3,14 +3,11 @@
 #include "base/err.h"
 #include "base/id.h"
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define BACKUP_NAME_SIZE 48
 
 void backup_name(char name[BACKUP_NAME_SIZE], const struct id *cluster, int64_t time_ms);
-/* Whether it is such a name for a backup of this cluster. */
-bool backup_name_is_of(const char *name, const struct id *cluster);
 
 /* Where the next backup goes: to a file that an interrupted command has left unfinished within the last hour, or to a new one. Unfinished ones that are
  * older than a day are removed. ERR_IO. */

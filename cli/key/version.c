@@ -1,7 +1,7 @@
 #include "cli/key/version.h"
 #include "base/buf.h"
 #include "base/id.h"
-#include <stdio.h>
+#include "base/text/format.h"
 #include <string.h>
 
 /* ---- ids */
@@ -26,9 +26,8 @@ bool key_id_equal(const struct key_id *a, const struct key_id *b)
 
 struct key_id_text key_id_format(const struct key_id *id)
 {
-	struct key_id_text out = { "" };
-	for (size_t i = 0; i < id->size; i++)
-		snprintf(out.text + 2 * i, 3, "%02x", id->bytes[i]);
+	struct key_id_text out;
+	hex_write(out.text, id->bytes, id->size);
 	return out;
 }
 

@@ -2,7 +2,7 @@
 #include "base/file.h"
 #include "base/text/json_output.h"
 #include "cli/key/version_search.h"
-#include "cli/key/wrapped/wrap_cipher.h"
+#include "cli/key/wrapped/wrapped_file.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/limits.h>

@@ -1,7 +1,7 @@
 /* craton key wrap and unwrap. The input is read before the PIN is asked for, so that the commands of a pipeline take turns at the terminal. */
 #include "base/file.h"
 #include "cli/key/version_search.h"
-#include "cli/key/wrapped/wrap_cipher.h"
+#include "cli/key/wrapped/wrapped_file.h"
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>

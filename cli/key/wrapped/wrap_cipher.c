@@ -1,6 +1,6 @@
-#include "cli/key/wrapped/wrap_cipher.h"
 #include "base/text/shell_word.h"
 #include "cli/key/version_search.h"
+#include "cli/key/wrapped/wrapped_file.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,11 +1,11 @@
 #include "cli/key/wrapped/wrapped_file.h"
+#include "base/text/format.h"
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 
 #define MAGIC_STEM "craton-wrapped-"
 #define BLANKS " \t\r"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 void wrapped_file_init(struct wrapped_file *file)
 {
@@ -43,16 +43,9 @@ static struct cursor take_field(struct cursor *text)
 /* The number of bytes; 0 unless the field has at most `size_max` pairs of lower-case digits. */
 static size_t decode_hex(struct cursor field, uint8_t *out, size_t size_max)
 {
-	static const char digits[] = "0123456789abcdef";
-	if (field.size % 2 || field.size / 2 > size_max)
-		return 0;
-	for (size_t i = 0; i < field.size; i++) {
-		const char *digit = memchr(digits, field.data[i], sizeof digits - 1);
-		if (!digit)
-			return 0;
-		out[i / 2] = (uint8_t)((i % 2 ? out[i / 2] << 4 : 0) | (digit - digits));
-	}
-	return field.size / 2;
+	struct cursor digits = take_span(&field, "0123456789abcdef", true);
+	size_t size = digits.size / 2;
+	return !field.size && digits.size % 2 == 0 && size <= size_max && hex_parse(out, size, (const char *)digits.data) ? size : 0;
 }
 
 /* Each group must encode back to itself, so that no changed character goes unnoticed. */
@@ -86,10 +79,9 @@ static bool parse_fields(struct cursor id, struct cursor *text, struct wrapped_f
 enum err wrapped_file_parse(struct bytes text, struct wrapped_file *out, struct complaint *complaint)
 {
 	struct cursor rest = cursor_over(text.size ? text.data : "", text.size);
-	if (begins_with(rest, "\xff\xfe") || begins_with(rest, "\xfe\xff"))
+	if (bom_is_utf16(rest.data, rest.size))
 		return complain(complaint, ERR_MALFORMED, "it was saved as UTF-16; convert it with `iconv -f UTF-16 -t UTF-8`");
-	if (begins_with(rest, BYTE_ORDER_MARK))
-		cursor_bytes(&rest, strlen(BYTE_ORDER_MARK));
+	cursor_bytes(&rest, bom_size(rest.data, rest.size));
 	take_span(&rest, BLANKS "\n", true);
 	struct cursor first = take_field(&rest);
 	if (!first.size)
@@ -118,11 +110,9 @@ struct wrapped_header wrapped_file_header(const struct key_id *id)
 void wrapped_file_format(const struct wrapped_file *file, struct buf *out)
 {
 	struct wrapped_header header = wrapped_file_header(&file->id);
-	char digits[3];
 	buf_add(out, header.text, strlen(header.text));
 	buf_add_u8(out, ' ');
-	for (size_t i = 0; i < WRAPPED_IV_SIZE; i++)
-		buf_add(out, digits, (size_t)snprintf(digits, sizeof digits, "%02x", file->iv[i]));
+	buf_add(out, hex_format(file->iv, WRAPPED_IV_SIZE).text, 2 * (size_t)WRAPPED_IV_SIZE);
 	buf_add_u8(out, ' ');
 	uint8_t *base64 = buf_extend(out, (file->ciphertext.size + 2) / 3 * 4 + 1);
 	if (base64)
