@@ -1,5 +1,6 @@
 #include "cli/backup/backup_file.h"
 #include "base/file.h"
+#include "base/text/format.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -21,21 +22,17 @@ static enum err fail(const struct backup_file *file, const char *doing, struct c
 
 bool backup_file_parse(const char *name, size_t *size, struct id *id)
 {
-	char text[ID_TEXT_SIZE];
 	size_t all = strlen(name);
 	if (all <= SUFFIX_SIZE || name[all - SUFFIX_SIZE] != '.' || strcmp(name + all - strlen(SUFFIX), SUFFIX) != 0)
 		return false;
 	*size = all - SUFFIX_SIZE;
-	snprintf(text, sizeof text, "%s", name + *size + 1);
-	return id_parse(id, text);
+	return hex_parse(id->bytes, ID_SIZE, name + *size + 1);
 }
 
 static enum err name_part(struct backup_file *file, const struct id *id, struct complaint *complaint)
 {
-	char text[ID_TEXT_SIZE];
-	id_text(id, text);
 	file->id = *id;
-	if (snprintf(file->part, sizeof file->part, "%s.%s" SUFFIX, file->path, text) >= (int)sizeof file->part)
+	if (snprintf(file->part, sizeof file->part, "%s.%s" SUFFIX, file->path, hex_format(id->bytes, ID_SIZE).text) >= (int)sizeof file->part)
 		return complain(complaint, ERR_CONFIG, "%.200s…: the path is too long", file->path);
 	return ERR_OK;
 }
