@@ -14,12 +14,13 @@
 #include <unistd.h>
 
 #define THREADS_MAX 64
+#define REPEATED_MAX 16
 #define STALLS_PAUSE_MS 2
 #define SIZE_MAX_BYTES (1L << 30)
 
 static const char help[] =
 	"usage: bench latency WHAT [SECONDS] | cpu WHAT THREADS SECONDS | floor [SECONDS [FOLDER]] | WHAT [THREADS [SECONDS [OBJECTS]]] | fill OBJECTS | list\n"
-	"       bench keys PAIRS | try-keys COUNT PAIRS | stalls WHAT\n"
+	"       bench keys PAIRS | try-keys COUNT PAIRS | stalls WHAT | repeat WHAT...\n"
 	"  latency  one thread: p50_us, p99_us\n"
 	"  cpu      cpu_us: processor time of this process a call, in microseconds, without that of the daemons; system_us: the kernel's part of it\n"
 	"  floor    round trip of two processes over a Unix socket and over TCP, fdatasync in FOLDER, in microseconds\n"
@@ -27,6 +28,7 @@ static const char help[] =
 	"  keys     makes the RSA pairs of which craton-objects makes copies; try-keys signs and decrypts with COUNT of PAIRS of them\n"
 	"  list     one search that returns all data objects: microseconds and bytes of this process's memory for each\n"
 	"  stalls   repeats WHAT until its input ends; answers each line with longest_us, the longest call since the line before\n"
+	"  repeat   prepares each WHAT; for each line `WHAT COUNT` of its input, makes the calls and answers with an empty line\n"
 	"WHAT: random (32 bytes), hmac (64 bytes), gcm (1 KiB), ecdsa (P-256), session-key (an AES key made, used once, destroyed),\n"
 	"      unwrapped-key (the same, but unwrapped), unused-key (an AES key made and destroyed),\n"
 	"      create (an EC pair), create-aes (an AES key), seal (an EC pair made, wrapped and\n"
@@ -165,6 +167,47 @@ static int run_stalls(const char *name, struct task_options options)
 	return 0;
 }
 
+struct prepared_task {
+	const struct task *task;
+	struct task_options options;
+	struct task_context context;
+};
+
+static void repeat_calls(struct prepared_task *prepared, int count, char *line)
+{
+	const char *name = strsep(&line, " ");
+	for (int i = 0; i < count && line; i++)
+		for (long calls = prepared[i].task == task_find(name) ? strtol(line, NULL, 10) : 0; calls > 0; calls--)
+			prepared[i].task->run(&prepared[i].context);
+	putchar('\n');
+	fflush(stdout);
+}
+
+static int run_repeat(char **names, int count, struct task_options options)
+{
+	static struct prepared_task prepared[REPEATED_MAX];
+	struct module module;
+	char line[64];
+	for (int i = 0; i < count; i++)
+		if (i == REPEATED_MAX || !(prepared[i].task = task_find(names[i]))) {
+			fputs(help, stderr);
+			return 2;
+		}
+	module_open(&module);
+	for (struct prepared_task *each = prepared; each < prepared + count; each++) {
+		each->options = options;
+		each->options.size = each->task->size;
+		each->context = (struct task_context){ .module = &module, .options = &each->options };
+		task_prepare(each->task, &each->context);
+	}
+	while (fgets(line, sizeof line, stdin))
+		repeat_calls(prepared, count, line);
+	for (int i = 0; i < count; i++)
+		task_release(&prepared[i].context);
+	module_close(&module);
+	return 0;
+}
+
 static int run_fill(long objects)
 {
 	struct module module;
@@ -230,6 +273,8 @@ static int run(char **words, int count, struct task_options options)
 		return run_list();
 	if (strcmp(command, "stalls") == 0 && count == 2)
 		return run_stalls(words[1], options);
+	if (strcmp(command, "repeat") == 0)
+		return run_repeat(words + 1, count - 1, options);
 	if (strcmp(command, "latency") == 0 && count > 1)
 		return run_task(words[1], options, 1, number(words, count, 2, 3));
 	if (strcmp(command, "cpu") == 0 && count > 1)

@@ -8,3 +8,9 @@ craton_load = executable('craton-load', 'load.c', build_by_default: get_option('
 craton_objects = executable('craton-objects', 'objects.c', build_by_default: get_option('tests'), include_directories: top, dependencies: node_dep)
 # Queries of an audit trail of up to ten million records.
 executable('craton-audit-bench', 'audit.c', build_by_default: get_option('tests'), include_directories: top, dependencies: store_dep)
+# For `scripts/bench instructions`, which builds it: it needs valgrind's headers.
+shared_module('callgrind-control', 'callgrind_control.c', build_by_default: false, override_options: ['optimization=2'],
+  dependencies: [threads, cc.find_library('dl')])
+if get_option('tests')
+  test('bench: instructions', find_program('python3'), args: files('instructions_test.py'), suite: 'unit')
+endif
