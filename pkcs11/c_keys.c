@@ -4,7 +4,7 @@
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/objects.h"
-#include "wire/encoding/canonical.h"
+#include "wire/encoding/attributes.h"
 #include "wire/encoding/parameter_set.h"
 #include <string.h>
 

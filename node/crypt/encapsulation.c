@@ -4,7 +4,7 @@
 #include "node/crypt/key_call.h"
 #include "node/crypt/routing.h"
 #include "node/object/creation.h"
-#include "node/rules/rules_kem.h"
+#include "node/rules/rules.h"
 #include <stdlib.h>
 
 /* The body of either request. */

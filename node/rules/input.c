@@ -138,15 +138,9 @@ static CK_RV check_rsa(const struct key_call *call, size_t modulus_size)
 
 /* ---- DSA, MACs and derivation */
 
-static size_t get_attribute_size(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type)
-{
-	const Craton__Attribute *attribute = attribute_list_get(key, type);
-	return attribute ? attribute->value.len : 0;
-}
-
 static CK_RV check_dsa_signature(const struct key_call *call)
 {
-	size_t order_size = get_attribute_size(&call->key, CKA_SUBPRIME);
+	size_t order_size = attribute_list_bytes(&call->key, CKA_SUBPRIME).size;
 	return order_size && call->signature.size != 2 * order_size ? CKR_SIGNATURE_LEN_RANGE : CKR_OK;
 }
 
@@ -164,7 +158,7 @@ static size_t get_shared_secret_size(const Craton__Attribute *curve)
 	struct curve_oid oid = { .size = 0 };
 	size_t size = curve_order_size(curve->value.data, curve->value.len);
 	if (!size)
-		oid = curve_find_oid((struct bytes){ curve->value.data, curve->value.len });
+		oid = curve_find_oid(attribute_bytes(curve));
 	for (size_t i = 0; oid.size && i < KEY_EXAMPLES_MAX; i++)
 		if (examples[i].curve.size == oid.size && memcmp(examples[i].curve.data, oid.der, oid.size) == 0)
 			size = examples[i].size / 8;
@@ -181,7 +175,7 @@ static size_t get_derived_size(const struct key_call *call)
 	case CKM_ECDH1_COFACTOR_DERIVE:
 		return curve && wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH && wire->ecdh->kdf == CKD_NULL ? get_shared_secret_size(curve) : 0;
 	case CKM_DH_PKCS_DERIVE:
-		return get_attribute_size(&call->key, CKA_PRIME);
+		return attribute_list_bytes(&call->key, CKA_PRIME).size;
 	case CKM_AES_ECB_ENCRYPT_DATA:
 	case CKM_DES_ECB_ENCRYPT_DATA:
 	case CKM_DES3_ECB_ENCRYPT_DATA:

@@ -1,9 +1,8 @@
 /* Seeing, reading, using and destroying; what is secret. */
 #include "node/rules/rules.h"
-#include "base/secret.h"
 #include "node/rules/rules_private.h"
-#include "wire/encoding/attribute_implied.h"
 #include "wire/encoding/attribute_match.h"
+#include "wire/encoding/key_state.h"
 #include "wire/encoding/key_types.h"
 #include <string.h>
 
@@ -12,30 +11,14 @@ struct attribute_list rules_view(const Craton__Object *object)
 	return (struct attribute_list){ object->attributes, object->n_attributes };
 }
 
-CK_RV rules_rv(enum err err)
-{
-	if (err == ERR_OK)
-		return CKR_OK;
-	return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_ATTRIBUTE_VALUE_INVALID;
-}
-
 bool rules_is_true(const Craton__Attribute *attribute)
 {
 	return attribute && attribute->value.len && attribute->value.data[0];
 }
 
-bool rules_same_value(const Craton__Attribute *a, const Craton__Attribute *b)
-{
-	return a->value.len == b->value.len
-	       && (a->value.len == 0 || !memcmp(a->value.data, b->value.data, a->value.len));
-}
-
 CK_RV rules_add_all(struct attribute_list *to, const struct attribute_list *from)
 {
-	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < from->count; i++)
-		err = attribute_list_set(to, from->items[i]->type, from->items[i]->value.data, from->items[i]->value.len);
-	return rules_rv(err);
+	return attribute_list_rv(attribute_list_set_all(to, from));
 }
 
 CK_RV rules_template(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type, Craton__Attributes **out)
@@ -98,9 +81,8 @@ static CK_RV move(struct attribute_list *from, size_t place, struct attribute_li
 	Craton__Attribute *attribute = from->items[place];
 	enum err err = attribute_list_set(to, attribute->type, attribute->value.data, attribute->value.len);
 	if (err != ERR_OK)
-		return rules_rv(err);
-	secret_wipe(attribute->value.data, attribute->value.len);
-	attribute_list_remove(from, attribute->type);
+		return attribute_list_rv(err);
+	attribute_list_remove(from, attribute->type); /* wipes it */
 	return CKR_OK;
 }
 
@@ -122,9 +104,7 @@ CK_RV rules_take_secret(struct attribute_list *attributes, struct attribute_list
 
 void rules_wipe(struct attribute_list *secret)
 {
-	for (size_t i = 0; i < secret->count; i++)
-		secret_wipe(secret->items[i]->value.data, secret->items[i]->value.len);
-	attribute_list_finish(secret);
+	attribute_list_finish(secret); /* wipes each value */
 }
 
 static bool is_revealed(const struct attribute_list *object)
@@ -166,21 +146,11 @@ CK_RV rules_read(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type, co
 	return read_absent(type, out);
 }
 
-static const struct {
-	CK_FLAGS use;
-	CK_ATTRIBUTE_TYPE type;
-} uses[] = {
-	{ CKF_SIGN, CKA_SIGN }, { CKF_VERIFY, CKA_VERIFY }, { CKF_ENCRYPT, CKA_ENCRYPT }, { CKF_DECRYPT, CKA_DECRYPT },
-	{ CKF_WRAP, CKA_WRAP }, { CKF_UNWRAP, CKA_UNWRAP }, { CKF_DERIVE, CKA_DERIVE },
-	{ CKF_SIGN_RECOVER, CKA_SIGN_RECOVER }, { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER },
-	{ CKF_ENCAPSULATE, CKA_ENCAPSULATE }, { CKF_DECAPSULATE, CKA_DECAPSULATE },
-};
-
 static bool is_for(const struct attribute_list *key, CK_FLAGS use)
 {
-	for (size_t i = 0; i < sizeof uses / sizeof *uses; i++)
-		if (uses[i].use == use)
-			return attribute_is_true(key, uses[i].type);
+	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++)
+		if (key_use_flags[i].use == use)
+			return attribute_is_true(key, key_use_flags[i].type);
 	return false;
 }
 
@@ -191,9 +161,7 @@ static bool is_allowed(const struct attribute_list *key, CK_MECHANISM_TYPE mecha
 	if (!allowed || !allowed->value.len)
 		return true;
 	for (size_t at = 0; at + 8 <= allowed->value.len; at += 8) {
-		CK_MECHANISM_TYPE type = 0;
-		for (size_t i = 8; i-- > 0;)
-			type = type << 8 | allowed->value.data[at + i];
+		CK_MECHANISM_TYPE type = (CK_MECHANISM_TYPE)canonical_get(allowed->value.data + at);
 		if (type == mechanism)
 			return true;
 	}

@@ -92,3 +92,18 @@ CK_FLAGS rules_use_of(Craton__CryptKind kind);
 /* May `target` leave wrapped under `wrapper`? CKR_USER_NOT_LOGGED_IN, CKR_KEY_UNEXTRACTABLE, CKR_KEY_NOT_WRAPPABLE (no private or secret
  * key, or wants a trusted wrapper), CKR_KEY_HANDLE_INVALID (CKA_WRAP_TEMPLATE says no). */
 CK_RV rules_wrap(const struct asker *asker, const struct attribute_list *wrapper, const struct attribute_list *target);
+
+/* ---- The rules of C_EncapsulateKey and C_DecapsulateKey (PKCS#11 3.2, 5.18). `use` is CKF_ENCAPSULATE or CKF_DECAPSULATE. */
+
+/* CKA_ENCAPSULATE_TEMPLATE or CKA_DECAPSULATE_TEMPLATE. */
+CK_ATTRIBUTE_TYPE rules_get_kem_template(CK_FLAGS use);
+
+/* As rules_use. A key with CKA_ALWAYS_AUTHENTICATE gives CKR_USER_NOT_LOGGED_IN: these calls have no step for a PIN, and the key has no other use that
+ * the attribute could guard. */
+CK_RV rules_use_kem(const struct asker *asker, const struct attribute_list *key, CK_FLAGS use, struct mechanism_row mechanism);
+
+/* The attributes of the new key, which are those of an unwrapped one, from `wanted` and the template of `key`. It is a generic secret unless a template
+ * names another type. Errors as rules_create; CKR_TEMPLATE_INCONSISTENT if the templates conflict, or ask for anything but a secret key of the shared
+ * secret's length. */
+CK_RV rules_make_shared_secret(const struct asker *asker, const struct attribute_list *key, CK_FLAGS use, const struct attribute_list *wanted,
+                               const struct id *id, struct attribute_list *out);

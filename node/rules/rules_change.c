@@ -44,7 +44,7 @@ static CK_RV apply(const struct asker *asker, const struct attribute_list *befor
 	for (size_t i = 0; rv == CKR_OK && i < wanted->count; i++) {
 		const Craton__Attribute *change = wanted->items[i];
 		if (!attribute_matches(before, change))
-			rv = rules_rv(attribute_list_set(out, change->type, change->value.data, change->value.len));
+			rv = attribute_list_rv(attribute_list_set(out, change->type, change->value.data, change->value.len));
 	}
 	return rv;
 }

@@ -1,7 +1,7 @@
 /* From an application's template to a new object's attributes. */
 #include "node/rules/rules_private.h"
-#include "wire/encoding/attribute_implied.h"
 #include "wire/encoding/attribute_match.h"
+#include "wire/encoding/key_state.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/parameter_set.h"
 #include <string.h>
@@ -36,14 +36,14 @@ static CK_RV set_preset(const struct attribute_rule *rule, struct attribute_list
 {
 	switch (rule->preset) {
 	case PRESET_EMPTY:
-		return rules_rv(attribute_list_set(out, rule->type, "", 0));
+		return attribute_list_rv(attribute_list_set(out, rule->type, "", 0));
 	case PRESET_FALSE:
 	case PRESET_TRUE:
-		return rules_rv(attribute_list_set_bool(out, rule->type, rule->preset == PRESET_TRUE));
+		return attribute_list_rv(attribute_list_set_bool(out, rule->type, rule->preset == PRESET_TRUE));
 	case PRESET_NUMBER:
-		return rules_rv(attribute_list_set_ulong(out, rule->type, rule->number));
+		return attribute_list_rv(attribute_list_set_ulong(out, rule->type, rule->number));
 	case PRESET_IMPLIED:
-		return attribute_is_true(out, rule->type) ? rules_rv(attribute_list_set_bool(out, rule->type, true)) : CKR_OK;
+		return attribute_is_true(out, rule->type) ? attribute_list_rv(attribute_list_set_bool(out, rule->type, true)) : CKR_OK;
 	case PRESET_NOTHING:
 		break;
 	}
@@ -54,7 +54,7 @@ static CK_RV set_preset(const struct attribute_rule *rule, struct attribute_list
 static CK_RV set_preset_of(const struct origin *origin, const struct attribute_rule *rule, struct attribute_list *out)
 {
 	if (origin->unwraps && rule->type == CKA_EXTRACTABLE)
-		return rules_rv(attribute_list_set_bool(out, CKA_EXTRACTABLE, true));
+		return attribute_list_rv(attribute_list_set_bool(out, CKA_EXTRACTABLE, true));
 	return set_preset(rule, out);
 }
 
@@ -152,7 +152,7 @@ static CK_RV imply(struct attribute_list *out, CK_ATTRIBUTE_TYPE type, uint64_t 
 {
 	if (attribute_list_get(out, type))
 		return attribute_list_ulong(out, type, 0) == value ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
-	return rules_rv(attribute_list_set_ulong(out, type, value));
+	return attribute_list_rv(attribute_list_set_ulong(out, type, value));
 }
 
 static bool lacks_seed_and_value(const struct attribute_list *object)
@@ -255,7 +255,7 @@ static CK_RV share_parameters(struct attribute_list *public_, struct attribute_l
 		if (key_type_find_part(key_type, CKO_PRIVATE_KEY, attribute->type) && family_rule(family, attribute->type))
 			err = attribute_list_set(private_, attribute->type, attribute->value.data, attribute->value.len);
 	}
-	return rules_rv(err);
+	return attribute_list_rv(err);
 }
 
 CK_RV rules_generate_pair(const struct asker *asker, CK_MECHANISM_TYPE mechanism,
@@ -273,16 +273,17 @@ CK_RV rules_generate_pair(const struct asker *asker, CK_MECHANISM_TYPE mechanism
 	return made(rv, private_out);
 }
 
-CK_RV rules_obey_template(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct attribute_list *out)
+/* Adds the attributes of a key's template, such as CKA_UNWRAP_TEMPLATE, to `out`. CKR_TEMPLATE_INCONSISTENT if `out` has another value. */
+static CK_RV obey_template(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct attribute_list *out)
 {
 	Craton__Attributes *template_;
 	CK_RV rv = rules_template(key, type, &template_);
 	for (size_t i = 0; rv == CKR_OK && template_ && i < template_->n_list; i++) {
 		const Craton__Attribute *says = template_->list[i], *has = attribute_list_get(out, says->type);
-		if (has && !rules_same_value(has, says))
+		if (has && !bytes_equal(attribute_bytes(has), attribute_bytes(says)))
 			rv = CKR_TEMPLATE_INCONSISTENT;
 		else if (!has)
-			rv = rules_rv(attribute_list_set(out, says->type, says->value.data, says->value.len));
+			rv = attribute_list_rv(attribute_list_set(out, says->type, says->value.data, says->value.len));
 	}
 	if (template_)
 		craton__attributes__free_unpacked(template_, NULL);
@@ -320,7 +321,7 @@ CK_RV rules_unwrap(const struct asker *asker, const struct attribute_list *key,
 	memset(out, 0, sizeof *out);
 	CK_RV rv = rules_add_all(out, wanted);
 	if (rv == CKR_OK)
-		rv = rules_obey_template(key, CKA_UNWRAP_TEMPLATE, out);
+		rv = obey_template(key, CKA_UNWRAP_TEMPLATE, out);
 	if (rv == CKR_OK)
 		rv = check_kind_said(out);
 	if (rv == CKR_OK && !rules_has_secret(out))
@@ -351,12 +352,12 @@ static CK_RV imply_bool(struct attribute_list *out, CK_ATTRIBUTE_TYPE type, bool
 {
 	if (attribute_list_get(out, type))
 		return attribute_list_bool(out, type, !value) == value ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
-	return rules_rv(attribute_list_set_bool(out, type, value));
+	return attribute_list_rv(attribute_list_set_bool(out, type, value));
 }
 
 static CK_RV inherit(CK_MECHANISM_TYPE mechanism, const struct attribute_list *key, struct attribute_list *out)
 {
-	CK_RV rv = rules_obey_template(key, CKA_DERIVE_TEMPLATE, out);
+	CK_RV rv = obey_template(key, CKA_DERIVE_TEMPLATE, out);
 	if (rv != CKR_OK || !passes_on_sensitivity(mechanism))
 		return rv;
 	if (attribute_list_bool(key, CKA_SENSITIVE, true))
@@ -382,4 +383,51 @@ CK_RV rules_derive(const struct asker *asker, CK_MECHANISM_TYPE mechanism, const
 	if (rv == CKR_OK)
 		rv = make(asker, &origin, id, out);
 	return made(rv, out);
+}
+
+/* ---- shared secrets */
+
+CK_ATTRIBUTE_TYPE rules_get_kem_template(CK_FLAGS use)
+{
+	return use == CKF_ENCAPSULATE ? CKA_ENCAPSULATE_TEMPLATE : CKA_DECAPSULATE_TEMPLATE;
+}
+
+CK_RV rules_use_kem(const struct asker *asker, const struct attribute_list *key, CK_FLAGS use, struct mechanism_row mechanism)
+{
+	CK_RV rv = rules_use(asker, key, use, mechanism);
+	return rv == CKR_OK && attribute_list_bool(key, CKA_ALWAYS_AUTHENTICATE, false) ? CKR_USER_NOT_LOGGED_IN : rv;
+}
+
+/* The standard does not say how a shorter key is cut from the secret, and tokens differ. */
+static bool takes_whole_secret(const struct attribute_list *key)
+{
+	return key_type_takes_size(key_type_of(key), ML_KEM_SECRET_SIZE) && attribute_list_ulong(key, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE) == ML_KEM_SECRET_SIZE;
+}
+
+static CK_RV merge_templates(const struct attribute_list *key, CK_FLAGS use, const struct attribute_list *wanted, struct attribute_list *out)
+{
+	CK_RV rv = rules_add_all(out, wanted);
+	if (rv == CKR_OK)
+		rv = obey_template(key, rules_get_kem_template(use), out);
+	if (rv == CKR_OK && !attribute_list_get(out, CKA_CLASS))
+		rv = attribute_list_rv(attribute_list_set_ulong(out, CKA_CLASS, CKO_SECRET_KEY));
+	if (rv == CKR_OK && !attribute_list_get(out, CKA_KEY_TYPE))
+		rv = attribute_list_rv(attribute_list_set_ulong(out, CKA_KEY_TYPE, CKK_GENERIC_SECRET));
+	return rv == CKR_OK && attribute_list_ulong(out, CKA_CLASS, CKO_DATA) != CKO_SECRET_KEY ? CKR_TEMPLATE_INCONSISTENT : rv;
+}
+
+CK_RV rules_make_shared_secret(const struct asker *asker, const struct attribute_list *key, CK_FLAGS use, const struct attribute_list *wanted,
+                               const struct id *id, struct attribute_list *out)
+{
+	const struct attribute_list no_key = { NULL, 0 };
+	struct attribute_list merged = { NULL, 0 };
+	*out = (struct attribute_list){ NULL, 0 };
+	CK_RV rv = merge_templates(key, use, wanted, &merged);
+	if (rv == CKR_OK)
+		rv = rules_unwrap(asker, &no_key, &merged, id, out);
+	rules_wipe(&merged);
+	if (rv != CKR_OK || takes_whole_secret(out))
+		return rv;
+	rules_wipe(out);
+	return CKR_TEMPLATE_INCONSISTENT;
 }

@@ -8,17 +8,13 @@
 
 /* Into a session of that kind, by that role: an object that is a token object, or private. */
 CK_RV rules_may_write(const struct asker *asker, const struct attribute_list *object);
-CK_RV rules_rv(enum err err); /* of attribute_list_*: ERR_NO_MEMORY mostly */
 bool rules_is_true(const Craton__Attribute *attribute);
-bool rules_same_value(const Craton__Attribute *a, const Craton__Attribute *b);
 bool rules_has_secret(const struct attribute_list *object); /* a private or secret key */
 /* All of `from` set in `to`. */
 CK_RV rules_add_all(struct attribute_list *to, const struct attribute_list *from);
 CK_RV rules_set_unique_id(struct attribute_list *object, const struct id *id);
 /* An attribute that is itself a template; *out is craton__attributes__free_unpacked's, NULL if absent or empty. */
 CK_RV rules_template(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type, Craton__Attributes **out);
-/* Adds the attributes of a key's template, such as CKA_UNWRAP_TEMPLATE, to `out`. CKR_TEMPLATE_INCONSISTENT if `out` has another value. */
-CK_RV rules_obey_template(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct attribute_list *out);
 
 /* In which way an object comes to be. */
 struct origin {

@@ -30,7 +30,7 @@ enum preset {
 	PRESET_FALSE,
 	PRESET_TRUE,
 	PRESET_NUMBER,   /* rule.number */
-	PRESET_IMPLIED   /* as wire/encoding/attribute_implied.h says; stored only if that is true */
+	PRESET_IMPLIED   /* as wire/encoding/key_state.h says; stored only if that is true */
 };
 
 struct attribute_rule {

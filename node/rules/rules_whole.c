@@ -15,7 +15,7 @@ CK_RV rules_set_unique_id(struct attribute_list *object, const struct id *id)
 {
 	char text[ID_TEXT_SIZE];
 	id_text(id, text);
-	return rules_rv(attribute_list_set(object, CKA_UNIQUE_ID, text, strlen(text)));
+	return attribute_list_rv(attribute_list_set(object, CKA_UNIQUE_ID, text, strlen(text)));
 }
 
 /* "If the base key has its CKA_ALWAYS_SENSITIVE attribute set to CK_FALSE, then the derived key will as well … Similarly, if the base
@@ -45,19 +45,6 @@ static enum err set_sensitivity(const struct origin *origin, struct attribute_li
 	return err == ERR_OK ? attribute_list_set_bool(out, CKA_NEVER_EXTRACTABLE, never) : err;
 }
 
-static size_t bits_of(const Craton__Attribute *number)
-{
-	size_t zeros = 0;
-	while (zeros < number->value.len && !number->value.data[zeros])
-		zeros++;
-	if (zeros == number->value.len)
-		return 0;
-	size_t bits = (number->value.len - zeros) * 8;
-	for (uint8_t top = number->value.data[zeros]; !(top & 0x80); top = (uint8_t)(top << 1))
-		bits--;
-	return bits;
-}
-
 static enum err set_bits(const struct family *family, struct attribute_list *out)
 {
 	static const struct {
@@ -67,7 +54,7 @@ static enum err set_bits(const struct family *family, struct attribute_list *out
 	for (size_t i = 0; err == ERR_OK && i < sizeof sized / sizeof *sized; i++) {
 		const Craton__Attribute *number = attribute_list_get(out, sized[i].number);
 		if (number && family_rule(family, sized[i].bits))
-			err = attribute_list_set_ulong(out, sized[i].bits, bits_of(number));
+			err = attribute_list_set_ulong(out, sized[i].bits, attribute_count_bits(number));
 	}
 	return err;
 }
@@ -94,7 +81,7 @@ CK_RV rules_set_computed(const struct origin *origin, const struct family *famil
 		err = set_sensitivity(origin, out);
 	if (rv == CKR_OK && err == ERR_OK)
 		err = set_sizes(family, out);
-	return rv == CKR_OK ? rules_rv(err) : rv;
+	return rv == CKR_OK ? attribute_list_rv(err) : rv;
 }
 
 #define SECRET_SIZE_MAX (64u << 10) /* bytes to be generated or derived; tokens that name no limit would be busy for minutes */
@@ -121,7 +108,7 @@ static CK_RV check_parameter_set(CK_OBJECT_CLASS class, const struct attribute_l
 		return CKR_ATTRIBUTE_TYPE_INVALID;
 	if (seed && seed->value.len != set->seed_size)
 		return CKR_ATTRIBUTE_VALUE_INVALID;
-	return !value || rules_is_value_of_set(set, class, (struct bytes){ value->value.data, value->value.len }) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
+	return !value || rules_is_value_of_set(set, class, attribute_bytes(value)) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
 static CK_RV check_key(const struct family *family, const struct attribute_list *out)
@@ -138,8 +125,7 @@ static CK_RV check_key(const struct family *family, const struct attribute_list 
 
 static bool is_empty(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type)
 {
-	const Craton__Attribute *attribute = attribute_list_get(object, type);
-	return !attribute || !attribute->value.len;
+	return !attribute_list_bytes(object, type).size;
 }
 
 /* "It is derived from the certificate by taking the first three bytes of the SHA-1 hash of the certificate object's
@@ -155,7 +141,7 @@ static CK_RV check_value_of_certificate(struct attribute_list *out)
 		return CKR_OK; /* a policy without SHA-1 goes without check values */
 	if (said)
 		return said->value.len == 3 && !memcmp(said->value.data, digest, 3) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
-	return rules_rv(attribute_list_set(out, CKA_CHECK_VALUE, digest, 3));
+	return attribute_list_rv(attribute_list_set(out, CKA_CHECK_VALUE, digest, 3));
 }
 
 /* 4.6.3, 4.6.4: CKA_VALUE "MUST be non-empty if CKA_URL is empty"; the two hashes "can only be empty if CKA_URL is empty". */
@@ -205,7 +191,7 @@ CK_RV rules_check_values(const struct attribute_list *said)
 		const Craton__Attribute *attribute = said->items[i];
 		if (attribute_shape(attribute->type) == SHAPE_DATE && !is_date(attribute))
 			return CKR_ATTRIBUTE_VALUE_INVALID;
-		if (attribute_is_number(said, attribute->type) && bits_of(attribute) > NUMBER_BITS_MAX)
+		if (attribute_is_number(said, attribute->type) && attribute_count_bits(attribute) > NUMBER_BITS_MAX)
 			return CKR_ATTRIBUTE_VALUE_INVALID;
 	}
 	return CKR_OK;

@@ -4,8 +4,8 @@
 #include "pkcs11/session/objects.h"
 #include "pkcs11/session/request.h"
 #include "ha/request.h"
-#include "wire/encoding/attribute_implied.h"
-#include "wire/encoding/canonical.h"
+#include "wire/encoding/attributes.h"
+#include "wire/encoding/key_state.h"
 #include "wire/encoding/key_types.h"
 #include <string.h>
 

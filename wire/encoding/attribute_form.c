@@ -2,7 +2,6 @@
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/mechanism_table.h"
-#include <string.h>
 
 static CK_KEY_TYPE type_of(const struct attribute_list *key)
 {
@@ -48,8 +47,7 @@ static CK_RV number_form(struct bytes value, struct buf *out)
 
 static CK_RV curve_form(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct bytes value, struct buf *out)
 {
-	const Craton__Attribute *attribute = attribute_list_get(key, CKA_EC_PARAMS);
-	struct bytes params = { attribute ? attribute->value.data : NULL, attribute ? attribute->value.len : 0 };
+	struct bytes params = attribute_list_bytes(key, CKA_EC_PARAMS);
 	if (type == CKA_EC_PARAMS) {
 		CK_RV rv = curve_params(value, out);
 		return rv == CKR_OK && !curve_takes_key_type(value, type_of(key)) ? CKR_CURVE_NOT_SUPPORTED : rv;
@@ -59,8 +57,7 @@ static CK_RV curve_form(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type
 
 static CK_RV set_form(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct attribute_list *values)
 {
-	const Craton__Attribute *said = attribute_list_get(values, type);
-	struct bytes value = { said->value.data, said->value.len };
+	struct bytes value = attribute_list_bytes(values, type);
 	struct buf form;
 	if (!value.size || !(is_of_curve(key, type) || attribute_is_number(key, type)))
 		return CKR_OK;
@@ -103,8 +100,8 @@ bool attributes_set_forms_sought(struct attribute_list *wanted)
 		CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)said->type;
 		struct buf form;
 		buf_init(&form, ATTRIBUTE_SIZE_MAX);
-		bool differs = said->value.len && sought_form(wanted, type, (struct bytes){ said->value.data, said->value.len }, &form) == CKR_OK && !form.failed &&
-		               (form.size != said->value.len || memcmp(form.data, said->value.data, form.size) != 0);
+		bool differs = said->value.len && sought_form(wanted, type, attribute_bytes(said), &form) == CKR_OK && !form.failed &&
+		               !bytes_equal((struct bytes){ form.data, form.size }, attribute_bytes(said));
 		changed |= differs && attribute_list_set(wanted, type, form.data, form.size) == ERR_OK;
 		buf_finish(&form);
 	}

@@ -1,6 +1,6 @@
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/attribute_form.h"
-#include "wire/encoding/attribute_implied.h"
+#include "wire/encoding/key_state.h"
 #include <openssl/err.h>
 #include <string.h>
 
@@ -10,16 +10,6 @@
 /* Every form of a point has a part of its x coordinate here: no header is longer, and no coordinate shorter. */
 #define SAMPLE_OFFSET 5
 #define SAMPLE_SIZE 8
-
-static struct bytes get_bytes(const Craton__Attribute *attribute)
-{
-	return attribute ? (struct bytes){ attribute->value.data, attribute->value.len } : (struct bytes){ NULL, 0 };
-}
-
-static bool is_equal(struct bytes a, struct bytes b)
-{
-	return a.size == b.size && (!a.size || memcmp(a.data, b.data, a.size) == 0);
-}
 
 static struct bytes skip_zeros(struct bytes number)
 {
@@ -46,7 +36,7 @@ static struct curve_oid find_oid(struct bytes params, struct match_cache *cache)
 static bool match_curves(struct bytes a, struct bytes b, struct match_cache *cache)
 {
 	struct curve_oid first = find_oid(a, cache), second = find_oid(b, cache);
-	return first.size && is_equal((struct bytes){ first.der, first.size }, (struct bytes){ second.der, second.size });
+	return first.size && bytes_equal((struct bytes){ first.der, first.size }, (struct bytes){ second.der, second.size });
 }
 
 /* On a curve that OpenSSL does not know, only the OCTET STRING may differ. */
@@ -64,7 +54,7 @@ static bool match_points(struct bytes params, struct bytes a, struct bytes b)
 	buf_init(&second, ATTRIBUTE_SIZE_MAX);
 	ERR_set_mark();
 	bool is_same = add_canonical_point(params, a, &first) && add_canonical_point(params, b, &second) &&
-	               is_equal((struct bytes){ first.data, first.size }, (struct bytes){ second.data, second.size });
+	               bytes_equal((struct bytes){ first.data, first.size }, (struct bytes){ second.data, second.size });
 	ERR_pop_to_mark();
 	buf_finish(&first);
 	buf_finish(&second);
@@ -75,16 +65,16 @@ static bool match_attribute(const struct attribute_list *object, const Craton__A
 {
 	CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)wanted->type;
 	const Craton__Attribute *stored = attribute_get_or_implied(object, type);
-	struct bytes has = get_bytes(stored), wants = get_bytes(wanted);
-	if (!stored || is_equal(has, wants))
+	struct bytes has = attribute_bytes(stored), wants = attribute_bytes(wanted);
+	if (!stored || bytes_equal(has, wants))
 		return stored != NULL;
 	if (!has.size || !wants.size)
 		return false;
 	if (type == CKA_EC_PARAMS)
 		return match_curves(has, wants, cache);
 	if (type == CKA_EC_POINT)
-		return match_points(get_bytes(attribute_list_get(object, CKA_EC_PARAMS)), has, wants);
-	return attribute_is_number(object, type) && is_equal(skip_zeros(has), skip_zeros(wants));
+		return match_points(attribute_list_bytes(object, CKA_EC_PARAMS), has, wants);
+	return attribute_is_number(object, type) && bytes_equal(skip_zeros(has), skip_zeros(wants));
 }
 
 bool attribute_matches(const struct attribute_list *object, const Craton__Attribute *wanted)
@@ -117,10 +107,10 @@ static void visit_number_forms(struct bytes value, form_visitor *visit, void *co
 /* A template need not name the key type, so each CKA_VALUE may be a number. */
 void attribute_visit_forms(const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE type, form_visitor *visit, void *context)
 {
-	struct bytes value = get_bytes(attribute_list_get(wanted, type));
+	struct bytes value = attribute_list_bytes(wanted, type);
 	visit(context, value);
 	if (type == CKA_EC_POINT)
-		curve_visit_point_forms(get_bytes(attribute_list_get(wanted, CKA_EC_PARAMS)), value, visit, context);
+		curve_visit_point_forms(attribute_list_bytes(wanted, CKA_EC_PARAMS), value, visit, context);
 	else if (type == CKA_VALUE || attribute_is_number(wanted, type))
 		visit_number_forms(value, visit, context);
 }

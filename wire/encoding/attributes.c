@@ -1,7 +1,7 @@
 #include "wire/encoding/attributes.h"
+#include "base/array.h"
 #include "base/secret.h"
-#include "wire/encoding/bytes.h"
-#include "wire/encoding/canonical.h"
+#include "wire/transport/call.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,6 +47,37 @@ enum attribute_shape attribute_shape(CK_ATTRIBUTE_TYPE type)
 	default:
 		return is_template_to_come(type) ? SHAPE_TEMPLATE : SHAPE_BYTES;
 	}
+}
+
+/* The canonical form */
+
+void canonical_put(uint8_t bytes[CANONICAL_ULONG_SIZE], uint64_t value)
+{
+	for (size_t i = 0; i < CANONICAL_ULONG_SIZE; i++, value >>= 8)
+		bytes[i] = (uint8_t)value;
+}
+
+uint64_t canonical_get(const uint8_t *bytes)
+{
+	uint64_t value = 0;
+	for (size_t i = CANONICAL_ULONG_SIZE; i-- > 0;)
+		value = value << 8 | bytes[i];
+	return value;
+}
+
+uint64_t canonical_widen(CK_ULONG value)
+{
+	return value == CK_UNAVAILABLE_INFORMATION ? UINT64_MAX : value;
+}
+
+CK_ULONG canonical_narrow(uint64_t value)
+{
+	return value == UINT64_MAX ? CK_UNAVAILABLE_INFORMATION : (CK_ULONG)value;
+}
+
+Craton__Attributes *canonical_template(const void *value, size_t size)
+{
+	return (Craton__Attributes *)unpack(&craton__attributes__descriptor, value, size);
 }
 
 /* Judging values */
@@ -137,10 +168,8 @@ static size_t place_of(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type
 
 static enum err insert(struct attribute_list *list, size_t place, Craton__Attribute *attribute)
 {
-	Craton__Attribute **items = reallocarray(list->items, list->count + 1, sizeof *items);
-	if (!items)
+	if (!ARRAY_RESERVE(list->items, list->count + 1))
 		return ERR_NO_MEMORY;
-	list->items = items;
 	memmove(list->items + place + 1, list->items + place, (list->count - place) * sizeof *list->items);
 	list->items[place] = attribute;
 	list->count++;
@@ -183,6 +212,21 @@ enum err attribute_list_set_ulong(struct attribute_list *list, CK_ATTRIBUTE_TYPE
 	return attribute_list_set(list, type, bytes, sizeof bytes);
 }
 
+enum err attribute_list_set_all(struct attribute_list *list, const struct attribute_list *from)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < from->count; i++)
+		err = attribute_list_set(list, from->items[i]->type, from->items[i]->value.data, from->items[i]->value.len);
+	return err;
+}
+
+CK_RV attribute_list_rv(enum err err)
+{
+	if (err == ERR_OK)
+		return CKR_OK;
+	return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_ATTRIBUTE_VALUE_INVALID;
+}
+
 void attribute_list_remove(struct attribute_list *list, CK_ATTRIBUTE_TYPE type)
 {
 	bool is_there;
@@ -199,6 +243,29 @@ const Craton__Attribute *attribute_list_get(const struct attribute_list *list, C
 	bool is_there;
 	size_t place = place_of(list, type, &is_there);
 	return is_there ? list->items[place] : NULL;
+}
+
+struct bytes attribute_bytes(const Craton__Attribute *attribute)
+{
+	return attribute ? (struct bytes){ attribute->value.data, attribute->value.len } : (struct bytes){ NULL, 0 };
+}
+
+struct bytes attribute_list_bytes(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type)
+{
+	return attribute_bytes(attribute_list_get(list, type));
+}
+
+size_t attribute_count_bits(const Craton__Attribute *number)
+{
+	size_t zeros = 0;
+	while (zeros < number->value.len && !number->value.data[zeros])
+		zeros++;
+	if (zeros == number->value.len)
+		return 0;
+	size_t bits = (number->value.len - zeros) * 8;
+	for (uint8_t top = number->value.data[zeros]; !(top & 0x80); top = (uint8_t)(top << 1))
+		bits--;
+	return bits;
 }
 
 bool attribute_list_bool(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type, bool otherwise)

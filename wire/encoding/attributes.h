@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "wire/craton.pb-c.h"
 #include "wire/cryptoki.h"
+#include "wire/encoding/bytes.h"
 #include <stdbool.h>
 
 #define ATTRIBUTES_MAX 256          /* in one template or object */
@@ -32,9 +33,17 @@ enum err attribute_list_set(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
                             const void *value, size_t size);
 enum err attribute_list_set_bool(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, bool value);
 enum err attribute_list_set_ulong(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, uint64_t value);
+enum err attribute_list_set_all(struct attribute_list *list, const struct attribute_list *from);
+/* An error of these functions as an application's code. */
+CK_RV attribute_list_rv(enum err err);
 void attribute_list_remove(struct attribute_list *list, CK_ATTRIBUTE_TYPE type);
 /* NULL if absent. */
 const Craton__Attribute *attribute_list_get(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type);
+/* A view of the value; empty for NULL, and if the list lacks it. */
+struct bytes attribute_bytes(const Craton__Attribute *attribute);
+struct bytes attribute_list_bytes(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type);
+/* The significant bits of a big integer. */
+size_t attribute_count_bits(const Craton__Attribute *number);
 /* The value, or `otherwise` when absent. */
 bool attribute_list_bool(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type, bool otherwise);
 uint64_t attribute_list_ulong(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type, uint64_t otherwise);
@@ -52,3 +61,15 @@ CK_RV attributes_from_template(const CK_ATTRIBUTE *template_, CK_ULONG count, st
 CK_RV attribute_to_application(const Craton__Attribute *attribute, CK_ATTRIBUTE *out);
 /* A list → a native template for a token's function. Memory is one block: free(). CKR_HOST_MEMORY. */
 CK_RV attributes_to_template(const struct attribute_list *list, CK_ATTRIBUTE **out, CK_ULONG *count);
+
+/* ---- CK_ULONGs and templates in their canonical form. */
+
+#define CANONICAL_ULONG_SIZE 8 /* bytes, little endian */
+
+void canonical_put(uint8_t bytes[CANONICAL_ULONG_SIZE], uint64_t value);
+uint64_t canonical_get(const uint8_t *bytes);
+/* Between a machine's CK_ULONG and 64 bits; "unavailable" is all ones in both. */
+uint64_t canonical_widen(CK_ULONG value);
+CK_ULONG canonical_narrow(uint64_t value);
+/* The attributes in a template's value, memory bounded; craton__attributes__free_unpacked(it, NULL). NULL if it is none. */
+Craton__Attributes *canonical_template(const void *value, size_t size);

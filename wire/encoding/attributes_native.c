@@ -1,25 +1,11 @@
 /* Attributes as an application or a token has them, and as the wire does. */
 #include "base/buf.h"
 #include "wire/encoding/attributes.h"
-#include "wire/encoding/block.h"
-#include "wire/encoding/canonical.h"
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define DEPTH_MAX 4 /* of templates in templates */
-
-static CK_RV rv_of(enum err err)
-{
-	switch (err) {
-	case ERR_OK:
-		return CKR_OK;
-	case ERR_NO_MEMORY:
-		return CKR_HOST_MEMORY;
-	default:
-		return CKR_ATTRIBUTE_VALUE_INVALID;
-	}
-}
 
 /* From an application */
 
@@ -64,9 +50,7 @@ static CK_RV add_template(const CK_ATTRIBUTE *from, struct buf *value, int depth
 		Craton__Attributes message = CRATON__ATTRIBUTES__INIT;
 		message.n_list = inner.count;
 		message.list = inner.items;
-		uint8_t *at = buf_extend(value, craton__attributes__get_packed_size(&message));
-		if (at)
-			craton__attributes__pack(&message, at);
+		wire_pack_into(&message.base, value);
 	}
 	attribute_list_finish(&inner);
 	free(copy);
@@ -92,12 +76,6 @@ static CK_RV add_value(const CK_ATTRIBUTE *from, struct buf *value, int depth)
 	return CKR_OK;
 }
 
-static bool same(const Craton__Attribute *attribute, const struct buf *value)
-{
-	return attribute->value.len == value->size &&
-	       (value->size == 0 || memcmp(attribute->value.data, value->data, value->size) == 0);
-}
-
 static CK_RV add_attribute(const CK_ATTRIBUTE *from, struct attribute_list *out, int depth)
 {
 	struct buf value;
@@ -111,9 +89,9 @@ static CK_RV add_attribute(const CK_ATTRIBUTE *from, struct attribute_list *out,
 		rv = CKR_HOST_MEMORY;
 	const Craton__Attribute *before = attribute_list_get(out, from->type);
 	if (rv == CKR_OK && before)
-		rv = same(before, &value) ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
+		rv = bytes_equal(attribute_bytes(before), (struct bytes){ value.data, value.size }) ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
 	else if (rv == CKR_OK)
-		rv = rv_of(attribute_list_set(out, from->type, value.data, value.size));
+		rv = attribute_list_rv(attribute_list_set(out, from->type, value.data, value.size));
 	buf_finish(&value);
 	return rv;
 }

@@ -2,6 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+bool bytes_equal(struct bytes a, struct bytes b)
+{
+	return a.size == b.size && (!a.size || memcmp(a.data, b.data, a.size) == 0);
+}
+
 bool wire_set_bytes(ProtobufCBinaryData *to, const void *data, size_t size)
 {
 	uint8_t *copy = malloc(size ? size : 1);

@@ -1,16 +1,36 @@
 /* Bytes into a message, and out of it. */
 #pragma once
 #include "base/buf.h"
-#include "wire/encoding/block.h"
+#include "base/crypto/digest.h"
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
+/* Not for secrets: the time depends on the bytes. */
+bool bytes_equal(struct bytes a, struct bytes b);
 /* A copy, the message's own; never NULL. False without memory: nothing has changed. */
 bool wire_set_bytes(ProtobufCBinaryData *to, const void *data, size_t size);
-/* A copy in the block; NULL for none, and while counting. */
-void *block_copy(struct block *block, const ProtobufCBinaryData *from);
 /* Packs the message into a block for free(). False without memory. */
 bool wire_pack(const ProtobufCMessage *message, ProtobufCBinaryData *out);
 /* Packs it at the end of the buffer. False if that has failed. */
 bool wire_pack_into(const ProtobufCMessage *message, struct buf *out);
+
+/* One block of memory for a native structure and all it points to. The same walk lays it out twice: first to
+ * count, then to fill, so nothing of it can be forgotten. */
+struct block {
+	uint8_t *data; /* NULL while counting */
+	size_t size;
+	bool failed;   /* a walk could not go all the way: the two may not have gone the same */
+};
+
+/* Room for `size` bytes, aligned for anything; NULL while counting. */
+static inline void *block_take(struct block *block, size_t size)
+{
+	void *at = block->data ? block->data + block->size : NULL;
+	size_t align = _Alignof(max_align_t);
+	block->size += (size + align - 1) / align * align;
+	return at;
+}
+/* A copy in the block; NULL for none, and while counting. */
+void *block_copy(struct block *block, const ProtobufCBinaryData *from);

@@ -1,6 +1,13 @@
-/* Facts about a key that follow from its attributes, for the directory and for `craton key`. */
+/* Facts about a key that follow from its attributes, for the directory, the rules and `craton key`. */
 #pragma once
 #include "wire/encoding/attributes.h"
+
+/* The flag that allows each use. Templates for a token have them in this order. */
+#define KEY_USE_FLAG_COUNT 11
+extern const struct key_use_flag {
+	CK_FLAGS use;
+	CK_ATTRIBUTE_TYPE type;
+} key_use_flags[KEY_USE_FLAG_COUNT];
 
 /* The attributes that allow new ciphertexts, wraps and signatures. Retiring a key turns them off. */
 #define KEY_PRODUCING_USES CKA_ENCRYPT, CKA_WRAP, CKA_SIGN, CKA_SIGN_RECOVER, CKA_ENCAPSULATE
@@ -17,3 +24,11 @@ bool key_is_producing(const struct attribute_list *key);
 /* The attribute that a key shares with the other half of its pair: CKA_ID, or else CKA_LABEL. For a secret key it is CKA_LABEL, which its versions share.
  * NULL if that is empty. */
 const Craton__Attribute *key_find_link(const struct attribute_list *key);
+
+/* Attributes of PKCS#11 3.2 that a key has without storing them, so that the keys of earlier releases have them too: CKA_ENCAPSULATE and CKA_DECAPSULATE
+ * are true if the key's type has that use, and CKA_OBJECT_VALIDATION_FLAGS is 0. Keys of opaque types have only the attributes that they store. */
+
+/* The stored attribute, or else the implied one, which is static. NULL if there is neither. */
+const Craton__Attribute *attribute_get_or_implied(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type);
+/* A flag's value, stored or implied. */
+bool attribute_is_true(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type);

@@ -1,8 +1,8 @@
 /* The forms that mechanisms' parameters have: for wire/encoding/mechanism*.c, and the fuzzer that lies in them. */
 #pragma once
-#include "wire/encoding/block.h"
 #include "wire/craton.pb-c.h"
 #include "wire/cryptoki.h"
+#include "wire/encoding/bytes.h"
 #include "wire/encoding/mechanism.h"
 #include "wire/encoding/mechanism_table.h"
 #include <stdbool.h>

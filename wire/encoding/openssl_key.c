@@ -6,15 +6,9 @@
 #include <openssl/objects.h>
 #include <openssl/param_build.h>
 
-static struct bytes get_value(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type)
-{
-	const Craton__Attribute *attribute = attribute_list_get(key, type);
-	return (struct bytes){ attribute ? attribute->value.data : NULL, attribute ? attribute->value.len : 0 };
-}
-
 static bool add_number(OSSL_PARAM_BLD *builder, const struct attribute_list *key, const struct key_part *part, BIGNUM **out)
 {
-	struct bytes value = get_value(key, part->type);
+	struct bytes value = attribute_list_bytes(key, part->type);
 	if (!value.size || value.size > ATTRIBUTE_SIZE_MAX)
 		return false;
 	*out = BN_bin2bn(value.data, (int)value.size, NULL);
@@ -72,12 +66,12 @@ EVP_PKEY *openssl_key_from_point(const char *curve, struct bytes point)
 
 static EVP_PKEY *build_on_curve(const struct attribute_list *key)
 {
-	struct bytes params = get_value(key, CKA_EC_PARAMS);
+	struct bytes params = attribute_list_bytes(key, CKA_EC_PARAMS);
 	const char *algorithm = curve_algorithm(params), *curve = openssl_key_name_curve(params);
 	struct buf point;
 	EVP_PKEY *out = NULL;
 	buf_init(&point, ATTRIBUTE_SIZE_MAX);
-	if (curve_point(params, get_value(key, CKA_EC_POINT), &point) == CKR_OK && algorithm)
+	if (curve_point(params, attribute_list_bytes(key, CKA_EC_POINT), &point) == CKR_OK && algorithm)
 		out = EVP_PKEY_new_raw_public_key_ex(digest_context(), algorithm, NULL, point.data, point.size);
 	else if (point.size && curve)
 		out = openssl_key_from_point(curve, (struct bytes){ point.data, point.size });

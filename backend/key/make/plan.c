@@ -3,7 +3,7 @@
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
 #include "base/array.h"
-#include "wire/encoding/attribute_implied.h"
+#include "wire/encoding/key_state.h"
 #include "wire/encoding/key_types.h"
 #include "wire/levels.h"
 #include <stddef.h>
