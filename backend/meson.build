@@ -11,15 +11,15 @@ backend_token_lib = static_library('backend-token',
 backend_token_dep = declare_dependency(link_with: backend_token_lib, include_directories: top, dependencies: backend_token_deps)
 # The keys that tokens share, and how a token gets them.
 backend_domain_lib = static_library('backend-domain',
-  'domain/adoption.c', 'domain/ceremony.c', 'domain/creation.c', 'domain/discard.c', 'domain/domain.c', 'domain/domain_check.c', 'domain/domain_keys.c', 'domain/domain_pair.c', 'domain/enrolment.c', 'domain/level.c', 'domain/mac_sessions.c', 'domain/storage_trial.c',
+  'domain/ceremony.c', 'domain/creation.c', 'domain/domain.c', 'domain/domain_check.c', 'domain/domain_keys.c', 'domain/domain_pair.c', 'domain/enrolment.c', 'domain/level.c', 'domain/mac_sessions.c', 'domain/storage_trial.c',
   include_directories: top, dependencies: backend_token_dep)
 backend_domain_dep = declare_dependency(link_with: backend_domain_lib, include_directories: top, dependencies: backend_token_dep)
 # The applications' keys: made, sealed, loaded and used.
 backend_key_lib = static_library('backend-key',
   'key/use/control.c', 'key/use/gcm_stream.c', 'key/use/rsa_signature.c', 'key/use/unpad.c', 'key/use/usable.c',
-  'key/make/generate.c', 'key/held.c', 'key/held_set.c', 'key/make/import.c', 'key/use/key_cache.c', 'key/format/key_info.c', 'key/use/key_table.c', 'key/make/learn.c', 'key/use/operate.c', 'key/use/parts.c',
-  'key/parity.c', 'key/make/peer_value.c', 'key/physical.c', 'key/make/plan.c', 'key/use/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/format/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/value.c', 'key/wrap.c',
-  'key/check_value.c', 'key/data.c', 'key/make/encapsulate.c', 'key/length.c', 'key/make/made_key.c', 'key/format/pkcs8.c', 'key/format/public_point.c', 'key/format/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
+  'key/make/generate.c', 'key/held.c', 'key/make/import.c', 'key/use/key_cache.c', 'key/format/key_info.c', 'key/use/key_table.c', 'key/make/learn.c', 'key/use/operate.c', 'key/use/parts.c',
+  'key/make/peer_value.c', 'key/physical.c', 'key/make/plan.c', 'key/use/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/format/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/value.c', 'key/wrap.c',
+  'key/check_value.c', 'key/make/encapsulate.c', 'key/length.c', 'key/make/made_key.c', 'key/format/pkcs8.c', 'key/make/public_point.c', 'key/format/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
   'key/format/expansion.c', 'key/make/post_quantum.c',
   include_directories: top, dependencies: backend_domain_dep)
 backend_key_dep = declare_dependency(link_with: backend_key_lib, include_directories: top, dependencies: backend_domain_dep)
@@ -28,7 +28,7 @@ backend_worker_lib = static_library('backend-worker', 'worker/worker.c', include
 backend_worker_dep = declare_dependency(link_with: backend_worker_lib, include_directories: top, dependencies: backend_token_deps)
 # What a token can do, found out by trying.
 backend_lib = static_library('backend',
-  'survey/cache.c', 'survey/capabilities.c', 'survey/description.c', 'survey/requirements.c', 'survey/requirements_gaps.c', 'survey/requirements_try.c', 'survey/sample.c', 'survey/survey.c',
+  'survey/cache.c', 'survey/capabilities.c', 'survey/requirements.c', 'survey/requirements_try.c', 'survey/sample.c', 'survey/survey.c',
   'survey/sample_use.c', 'survey/survey_key.c', 'survey/survey_worker.c',
   'survey/question/question.c', 'survey/question/question_answers.c', 'survey/question/question_cases.c', 'survey/question/question_classify.c',
   'survey/question/question_calls.c', 'survey/question/question_exchange.c', 'survey/question/question_fixed.c', 'survey/question/question_input.c', 'survey/question/question_judge.c', 'survey/question/question_keys.c',

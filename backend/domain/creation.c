@@ -2,7 +2,9 @@
  * level user the user makes the latter at once. */
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain.h"
+#include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_pair.h"
+#include <string.h>
 
 enum err ceremony_generate_keys(struct ceremony *ceremony, struct domain_keys *made, struct complaint *complaint)
 {
@@ -110,6 +112,112 @@ enum err domain_add_pair(const struct token_config *config, const struct secret 
 		err = find_pair(&ceremony, &keys, &pair, complaint);
 	if (err == ERR_OK && !pair.private_half)
 		err = domain_pair_create(&ceremony, complaint);
+	ceremony_end(&ceremony);
+	return err;
+}
+
+/* ---- Domain keys that the operator made with the tool of the token's maker: Craton only looks at them. */
+
+/* The keys are told by their labels, so those of another level would hide them, or be hidden. */
+static enum err expect_no_others(const struct ceremony *ceremony, struct complaint *complaint)
+{
+	static const enum domain_level others[] = { DOMAIN_TRUSTED, DOMAIN_USER };
+	struct domain_keys keys;
+	enum err err = ERR_NOT_FOUND;
+	for (size_t i = 0; err == ERR_NOT_FOUND && i < sizeof others / sizeof *others; i++)
+		err = domain_keys_find_at(&ceremony->module, ceremony->session, others[i], &keys, complaint);
+	if (err == ERR_NOT_FOUND)
+		return ERR_OK;
+	return err != ERR_OK ? err : complain(complaint, ERR_BUSY, "the token is in a domain already, at level %s; to adopt keys in its place, remove its objects labelled \"%s\" first",
+	                                      domain_level_name(keys.level), domain_key_labels(keys.level));
+}
+
+static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack, struct complaint *complaint)
+{
+	struct domain_keys keys;
+	struct complaint why = { "" };
+	enum err err = ceremony_be_user(ceremony, complaint);
+	if (err == ERR_OK)
+		err = expect_no_others(ceremony, complaint);
+	if (err == ERR_OK)
+		err = domain_keys_find_at(&ceremony->module, ceremony->session, DOMAIN_ADOPTED, &keys, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = domain_keys_judge(&ceremony->module, ceremony->session, &keys, true, lack, &why);
+	return err != ERR_CONFIG ? (err == ERR_OK ? ERR_OK : complain(complaint, err, "%s", why.text))
+	                         : complain(complaint, err, "%s. Create the key again as described under \"Adopting keys\" in security.md", why.text);
+}
+
+enum err domain_adopt(const struct token_config *config, struct complaint *lack, struct complaint *complaint)
+{
+	struct ceremony ceremony;
+	enum err err = ceremony_begin(config, NULL, &ceremony, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = adopt_in(&ceremony, lack, complaint);
+	ceremony_end(&ceremony);
+	return err;
+}
+
+/* ---- the remains of a creation or enrolment */
+
+#define OBJECTS_MAX 8 /* with one label; a pair has two, and a trial may leave a second of each */
+
+static CK_RV destroy_labelled(const struct ceremony *ceremony, const char *label)
+{
+	CK_FUNCTION_LIST *p11 = ceremony->module.p11;
+	CK_ATTRIBUTE wanted = { CKA_LABEL, (char *)(uintptr_t)label, strlen(label) };
+	CK_OBJECT_HANDLE found[OBJECTS_MAX] = { 0 };
+	CK_ULONG count = 0;
+	CK_RV rv = p11->C_FindObjectsInit(ceremony->session, &wanted, 1);
+	if (rv != CKR_OK)
+		return rv;
+	rv = p11->C_FindObjects(ceremony->session, found, OBJECTS_MAX, &count);
+	p11->C_FindObjectsFinal(ceremony->session);
+	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++)
+		rv = p11->C_DestroyObject(ceremony->session, found[i]);
+	return rv;
+}
+
+static CK_RV destroy_level(const struct ceremony *ceremony, enum domain_level level)
+{
+	CK_RV rv = CKR_OK;
+	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
+		rv = destroy_labelled(ceremony, domain_key_label(level, (enum domain_key)i));
+	return rv == CKR_OK ? destroy_labelled(ceremony, domain_pair_label(level)) : rv;
+}
+
+/* A token that fails to answer keeps its keys. */
+static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair, struct complaint *complaint)
+{
+	struct domain_keys keys;
+	struct domain_pair pair = { 0 };
+	enum domain_level level;
+	bool has_half = false;
+	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, complaint);
+	if (err != ERR_OK && err != ERR_CONFIG && err != ERR_NOT_FOUND)
+		return err;
+	CK_RV rv = domain_pair_look(&ceremony->module, ceremony->session, &level, &has_half);
+	if (rv == CKR_OK && err == ERR_OK)
+		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, &pair);
+	if (rv == CKR_OK && err == ERR_OK && (pair.private_half || (!has_half && !needs_pair)))
+		return ERR_OK;
+	if (rv == CKR_OK)
+		rv = destroy_level(ceremony, DOMAIN_TRUSTED);
+	if (rv == CKR_OK)
+		rv = destroy_level(ceremony, DOMAIN_USER);
+	return rv == CKR_OK ? ERR_OK : module_complain(&ceremony->module, complaint, "incomplete domain keys cannot be removed", rv);
+}
+
+enum err domain_discard_incomplete(const struct token_config *config, bool needs_pair, struct complaint *complaint)
+{
+	struct ceremony ceremony;
+	enum err err = ceremony_begin(config, NULL, &ceremony, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = ceremony_be_user(&ceremony, complaint);
+	if (err == ERR_OK)
+		err = discard_keys(&ceremony, needs_pair, complaint);
 	ceremony_end(&ceremony);
 	return err;
 }

@@ -1,7 +1,7 @@
 #include "backend/domain/domain.h"
+#include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_private.h"
 #include "backend/domain/ceremony.h"
-#include "backend/domain/domain_check.h"
 #include "backend/domain/mac_sessions.h"
 #include "backend/token/token_private.h"
 #include "base/secret.h"

@@ -21,6 +21,11 @@ enum err domain_adopt(const struct token_config *config, struct complaint *lack,
 /* Adds the RSA pair (backend/domain/domain_pair.h) to the keys of a token that has none; closed secrets of some lengths need it where the token's key wrap does
  * not keep them. Further tokens get it with the other keys. ERR_CONFIG: this token can't hold it. */
 enum err domain_add_pair(const struct token_config *config, const struct secret *so_pin, struct complaint *complaint);
+/* The remains of a creation or enrolment of domain keys that was killed between two of its objects.
+ * Destroys the domain keys of the levels trusted and user, unless they are complete. With `needs_pair`, keys without the RSA pair are incomplete.
+ * Only for a token that had no domain keys before that attempt, and has not served since. ERR_CONFIG, ERR_TOKEN. */
+enum err domain_discard_incomplete(const struct token_config *config, bool needs_pair, struct complaint *complaint);
+
 /* The enrolment of a further token, in three steps, each on its own side. The first and the last are one
  * process (`struct enrolment` holds the transport key's life): */
 struct enrolment;

@@ -1,4 +1,4 @@
-#include "backend/domain/domain_check.h"
+#include "backend/domain/domain_keys.h"
 #include "backend/token/unwrap.h"
 #include "base/array.h"
 #include "base/secret.h"

@@ -11,7 +11,7 @@
  * (SoftHSM 2.6.1 wraps with no other: CKR_ARGUMENTS_BAD). */
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain.h"
-#include "backend/domain/domain_check.h"
+#include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_pair.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"

@@ -1,5 +1,5 @@
-#include "backend/key/public_key.h"
 #include "backend/key/make/plan.h"
+#include "backend/key/seal_private.h"
 #include "backend/token/adapt.h"
 #include "wire/encoding/attribute_form.h"
 #include "wire/encoding/curve.h"

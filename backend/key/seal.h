@@ -17,7 +17,7 @@ enum seal_kind {
 enum seal_format {
 	SEAL_KEY_WRAP = 0, /* AES key wrap with padding under a domain wrapping key */
 	SEAL_OAEP = 1,     /* RSA-OAEP under the domain's pair: a closed secret whose length the token's key wrap would change */
-	SEAL_ENCRYPTED = 2, /* a private data object's value, encrypted by the node (data.c) */
+	SEAL_ENCRYPTED = 2, /* a private data object's value, encrypted by the node (value.c) */
 	SEAL_KEY_WRAP_AND_OAEP = 3, /* both in turn, of a short closed secret: the first is padded and opens on every token, the second is exact */
 	SEAL_FORMAT_COUNT,
 };

@@ -1,7 +1,9 @@
 /* Sealing on a session that is already in hand. Inside backend/ only. */
 #pragma once
+#include "backend/key/seal.h"
 #include "backend/key/use/key_cache.h"
 #include "backend/key/make/plan.h"
+#include "backend/token/module.h"
 #include "base/secret.h"
 
 #define SEALED_SIZE_MAX (32u << 20) /* bytes of a wrapped key, or of all attributes */
@@ -45,14 +47,18 @@ CK_RV unseal_bare(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 /* The value becomes a key of this template. */
 CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical,
                    CK_OBJECT_HANDLE *out);
-/* A value with its length before it, and back. NULL without memory; CKR_ENCRYPTED_DATA_INVALID. */
-struct secret *value_frame(const struct bytes *value);
-CK_RV value_unframe(const struct secret *framed, struct secret **out);
 
-/* data.c: the value of a private data object, or of a held key (held_set.h). The caller of unseal_data has checked the seal, and destroys the secret. */
+/* The value of a private data object, or of a held key (held.h). The caller of unseal_data has checked the seal, and destroys the secret. */
 CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value, Craton__Object *object);
 CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed, struct secret **out);
 
 /* wrap_exact.c: corrects in place what the token has made of `key` by RFC 5649, if it has padded it. The bytes stay as they are if the token refuses a step. */
 CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism, const struct loaded_key *wrapping,
                       const struct loaded_key *key, uint8_t *wrapped, size_t size);
+
+/* public_key.c: a public key as a session object, from the attributes of its object. */
+CK_RV load_public_key(const struct module *module, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE *out);
+
+/* held.c: creates a held key with a parameter set in the token from its sealed value and the other attributes in `physical`. */
+CK_RV held_set_load(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, const struct secret *value, struct physical *physical,
+                    CK_OBJECT_HANDLE *out);

@@ -6,7 +6,6 @@
 #include "backend/key/make/made_key.h"
 #include "backend/key/make/peer_value.h"
 #include "backend/key/make/post_quantum.h"
-#include "backend/key/format/public_point.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"

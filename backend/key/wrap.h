@@ -18,3 +18,18 @@ CK_RV generate_parameters(struct domain *domain, CK_MECHANISM *mechanism, Craton
 /* The same key sealed as `after`, whose attributes may ask for another kind of seal than `before` has (a copy, or a change, that is no
  * longer extractable). `before` is checked first. */
 CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Object *after);
+
+/* DES keys have odd parity in each byte (FIPS 46-3). Some tokens generate them without it, and others set it when they load a key.
+ * Seals a new, extractable DES key again with its parity bits set, so that every member reveals and wraps the same bytes. Does nothing to other keys, or if
+ * the token gives or takes no value. */
+CK_RV parity_set(struct domain *domain, Craton__Object *object);
+
+/* ---- C_EncapsulateKey and C_DecapsulateKey (PKCS#11 3.2, 5.18) straight into a sealed secret key. `object` has id, slot and its other attributes, and gets
+ * CKA_VALUE_LEN and its seal. The key is always the whole shared secret, because tokens differ in how they shorten it. A copy may stay in the token for
+ * its first use.
+ *
+ * Errors are the token's; CKR_FUNCTION_NOT_SUPPORTED if its module has no 3.2 interface; CKR_SESSION_CLOSED if it was restarted after the key was loaded. */
+
+/* Adds the ciphertext to `ciphertext`. */
+CK_RV encapsulate_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *public_key, Craton__Object *object, struct buf *ciphertext);
+CK_RV decapsulate_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *private_key, struct bytes ciphertext, Craton__Object *object);

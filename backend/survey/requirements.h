@@ -3,8 +3,9 @@
  * could not. For `cratond domain check`. */
 #pragma once
 #include "backend/domain/level.h"
-#include "backend/survey/description.h"
 #include "backend/survey/survey.h"
+#include "backend/token/module.h"
+#include "backend/token/offered.h"
 
 enum requirement_id {
 	REQUIREMENT_MODULE, REQUIREMENT_LOGIN, REQUIREMENT_SESSIONS, REQUIREMENT_KEY_WRAP, REQUIREMENT_LENGTH, REQUIREMENT_SENSITIVE, REQUIREMENT_SHARING,
@@ -37,6 +38,16 @@ struct finding {
 	char text[640];           /* what the token does */
 	const char *consequence, *advice; /* in place of the requirement's; static, or NULL */
 	enum err err;             /* of FINDING_UNKNOWN, if the token failed */
+};
+
+/* A token's own statements about itself, and its traits. Without pointers: a child process fills it for its parent. */
+struct token_description {
+	CK_INFO library;
+	bool is_hardware;
+	bool has_traits; /* the user has logged in, and the token wraps keys */
+	struct traits traits;
+	size_t mechanism_count;
+	struct mechanism mechanisms[MECHANISMS_MAX]; /* in the token's order */
 };
 
 #define REPORT_KINDS_MAX 64

@@ -75,6 +75,24 @@ static enum err enter_token(struct examination *exam, struct complaint *why)
 	return err == ERR_OK ? ceremony_be_user(&exam->ceremony, why) : err;
 }
 
+/* All but the traits. Needs no login. A part that the module does not tell stays zero. */
+static void read_description(const struct module *module, struct token_description *out)
+{
+	CK_MECHANISM_TYPE types[MECHANISMS_MAX];
+	CK_ULONG count = MECHANISMS_MAX;
+	if (module->p11->C_GetInfo(&out->library) != CKR_OK)
+		out->library = (CK_INFO){ .flags = 0 };
+	out->is_hardware = module->is_hardware;
+	bool is_listed = module->p11->C_GetMechanismList(module->slot, types, &count) == CKR_OK && count <= MECHANISMS_MAX;
+	out->mechanism_count = is_listed ? count : 0;
+	for (size_t i = 0; i < out->mechanism_count; i++) {
+		struct mechanism *mechanism = &out->mechanisms[i];
+		mechanism->type = types[i];
+		if (module->p11->C_GetMechanismInfo(module->slot, types[i], &mechanism->info) != CKR_OK)
+			mechanism->info = (CK_MECHANISM_INFO){ .flags = 0 };
+	}
+}
+
 static void try_module(struct examination *exam, struct finding *finding)
 {
 	struct complaint why = { "" };
@@ -84,7 +102,7 @@ static void try_module(struct examination *exam, struct finding *finding)
 		err = open_token(exam, &why);
 	if (err == ERR_OK) {
 		exam->report->token = exam->ceremony.module.info;
-		description_read(&exam->ceremony.module, &exam->report->description);
+		read_description(&exam->ceremony.module, &exam->report->description);
 	}
 	note_err(finding, err, "", &why);
 	if (finding->result == FINDING_UNKNOWN)

@@ -1,5 +1,5 @@
 /* New keys and domain parameters: C_GenerateKey, C_GenerateKeyPair, C_DeriveKey. */
-#include "backend/key/parity.h"
+#include "backend/key/wrap.h"
 #include "backend/token/share.h"
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"

@@ -1,5 +1,5 @@
 /* C_EncapsulateKey and C_DecapsulateKey. Each creates a secret key (node/object/creation.h). */
-#include "backend/key/make/encapsulate.h"
+#include "backend/key/wrap.h"
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/routing.h"

@@ -1,5 +1,4 @@
 /* The set-up's calls of the vendor's module. Each runs in a worker, with the user and the environment that the node will have. */
-#include "backend/domain/discard.h"
 #include "backend/domain/domain.h"
 #include "backend/token/cluster_record.h"
 #include "backend/token/module.h"

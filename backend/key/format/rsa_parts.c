@@ -1,4 +1,4 @@
-#include "backend/key/format/rsa_parts.h"
+#include "backend/key/format/expansion.h"
 #include "base/secret.h"
 #include <openssl/bn.h>
 

@@ -1,8 +1,8 @@
-#include "backend/key/make/encapsulate.h"
 #include "backend/domain/domain_private.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/make/made_key.h"
 #include "backend/key/seal_private.h"
+#include "backend/key/wrap.h"
 #include "backend/token/adapt.h"
 #include "wire/encoding/parameter_set.h"
 

@@ -1,11 +1,11 @@
 /* Key material that comes from outside the token, and what may be read back. */
 #include "backend/domain/domain_private.h"
+#include "backend/key/format/expansion.h"
 #include "backend/key/held.h"
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/make/made_key.h"
 #include "backend/key/make/post_quantum.h"
-#include "backend/key/format/rsa_parts.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include "wire/encoding/attribute_form.h"

@@ -1,6 +1,7 @@
 /* What only the token knows of a key, into its virtual attributes. Inside backend/ only. */
 #pragma once
 #include "backend/key/physical.h"
+#include "backend/token/unwrap.h"
 
 /* Bytes of one attribute, added to `out`, which is as it was if the token does not tell. */
 CK_RV read_attribute(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type,
@@ -15,3 +16,10 @@ bool has_fixed_length(CK_KEY_TYPE type);
 CK_RV learn_from_public(const Craton__Object *public_object, Craton__Object *private_object);
 /* The same without CKA_PUBLIC_KEY_INFO. */
 CK_RV learn_parts_from_public(const Craton__Object *public_object, Craton__Object *private_object);
+
+/* public_point.c: the public point of an EC private key that is being unwrapped. No attribute of such a key has it, and some tokens load no EC key without it
+ * (traits.ec_public_value). It is recovered from two signatures (SEC 1, 4.1.6), so the private value stays in the token.
+ * Unwraps the key once with this template, and puts the attributes of its public key, with CKA_PUBLIC_KEY_INFO, into `out`, which the caller finishes. `out` has no
+ * CKA_PUBLIC_KEY_INFO if the token refuses a step or OpenSSL does not know the curve; only transient codes are returned. */
+CK_RV public_point_recover(const struct module *module, CK_SESSION_HANDLE session, const struct unwrap_source *from, const struct physical *template_,
+                           struct attribute_list *out);

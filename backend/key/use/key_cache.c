@@ -1,7 +1,6 @@
 #include "backend/key/use/key_cache.h"
 #include "backend/domain/domain_private.h"
 #include "backend/key/use/key_table.h"
-#include "backend/key/public_key.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
 #include "base/log/log.h"

@@ -1,5 +1,4 @@
 /* The calls to the token of which an exchange consists. */
-#include "backend/key/make/encapsulate.h"
 #include "backend/key/use/parts.h"
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"

@@ -1,6 +1,6 @@
-#include "backend/survey/question/question_run.h"
 #include "backend/domain/domain_private.h"
 #include "backend/survey/question/question_exchange.h"
+#include "backend/survey/survey_private.h"
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
 #include "base/log/log.h"

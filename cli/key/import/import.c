@@ -1,5 +1,4 @@
 #include "cli/key/import/import.h"
-#include "cli/key/import/objects.h"
 #include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-#include "cli/key/import/objects.h"
 #include "base/escape.h"
+#include "cli/key/import/import.h"
 #include "wire/encoding/curve.h"
 #include <openssl/x509.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Node-generated post-quantum keys, on a stand-in that uses them but cannot wrap them. Generation needs OpenSSL 3.5 at run time; import does not. */
-#include "backend/key/make/encapsulate.h"
 #include "backend/key/held.h"
+#include "backend/key/wrap.h"
 #include "backend/survey/sample.h"
 #include "tests/unit/backend/workshop.h"
 #include "wire/encoding/parameter_set.h"

@@ -1,5 +1,5 @@
 #include "tests/unit/backend/house.h"
-#include "backend/key/public_key.h"
+#include "backend/key/seal_private.h"
 #include "base/id.h"
 #include <stdlib.h>
 #include <string.h>

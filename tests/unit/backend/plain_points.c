@@ -1,6 +1,6 @@
 /* A token of PKCS#11 3.1: points on Edwards' curves are plain bytes there, and OCTET STRINGS in the directory and on tokens of 3.0. */
 #include "backend/key/make/learn.h"
-#include "backend/key/public_key.h"
+#include "backend/key/seal_private.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /* ML-DSA, ML-KEM and SLH-DSA keys between two stand-in tokens of one domain. The first takes and shows values in the clear. The second does neither, and
  * refuses CKA_PARAMETER_SET when it unwraps. */
-#include "backend/key/make/encapsulate.h"
 #include "backend/key/format/key_info.h"
 #include "backend/key/format/pkcs8.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/use/usable.h"
+#include "backend/key/wrap.h"
 #include "backend/token/module.h"
 #include "base/array.h"
 #include "tests/unit/backend/workshop.h"

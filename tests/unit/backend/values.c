@@ -1,10 +1,10 @@
 /* Values that go into a token or come back from it, with two tokens of one domain. One is SoftHSM, which pads what it wraps. The other is the stand-in with the
  * rules of strict HSMs, or the token that tests/support/with-token names. */
 #include "backend/key/length.h"
-#include "backend/key/parity.h"
 #include "backend/key/make/plan.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/transfer.h"
+#include "backend/key/wrap.h"
 #include "base/array.h"
 #include "tests/unit/backend/workshop.h"
 #include <openssl/core_names.h>

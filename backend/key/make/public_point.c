@@ -1,5 +1,5 @@
-#include "backend/key/format/public_point.h"
 #include "backend/key/format/key_info.h"
+#include "backend/key/make/learn.h"
 #include "backend/token/answer.h"
 #include "wire/encoding/curve.h"
 #include <openssl/ec.h>
