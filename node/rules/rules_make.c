@@ -1,6 +1,7 @@
 /* From an application's template to a new object's attributes. */
 #include "node/rules/rules_private.h"
 #include "wire/encoding/attribute_match.h"
+#include "wire/encoding/bytes.h"
 #include "wire/encoding/key_state.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/parameter_set.h"

@@ -1,4 +1,5 @@
 #include "wire/encoding/attribute_form.h"
+#include "wire/encoding/bytes.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/mechanism_table.h"

@@ -1,5 +1,6 @@
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/attribute_form.h"
+#include "wire/encoding/bytes.h"
 #include "wire/encoding/key_state.h"
 #include <openssl/err.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 #include "wire/encoding/attributes.h"
 #include "base/array.h"
 #include "base/secret.h"
+#include "wire/encoding/bytes.h"
 #include "wire/transport/call.h"
 #include <stdlib.h>
 #include <string.h>

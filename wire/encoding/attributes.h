@@ -2,10 +2,10 @@
  * value is described in wire/craton.proto. Everything that arrives is judged here:
  * what comes out has the length its type demands. */
 #pragma once
+#include "base/crypto/digest.h"
 #include "base/err.h"
 #include "wire/craton.pb-c.h"
 #include "wire/cryptoki.h"
-#include "wire/encoding/bytes.h"
 #include <stdbool.h>
 
 #define ATTRIBUTES_MAX 256          /* in one template or object */

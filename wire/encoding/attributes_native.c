@@ -1,6 +1,7 @@
 /* Attributes as an application or a token has them, and as the wire does. */
 #include "base/buf.h"
 #include "wire/encoding/attributes.h"
+#include "wire/encoding/bytes.h"
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
