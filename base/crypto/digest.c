@@ -1,5 +1,4 @@
 #include "base/crypto/digest.h"
-#include "base/crypto/lean_provider.h"
 #include <assert.h>
 #include <openssl/core_names.h>
 #include <openssl/crypto.h>
@@ -17,11 +16,9 @@
 /* Everything fetched, once; the pointer is set when all of it is there. */
 struct library {
 	struct library *parents; /* kept, for a leak checker's sake */
-	OSSL_LIB_CTX *context;   /* for TLS, hashes and HMAC */
-	struct lean_provider lean; /* zeroed if `context` has all algorithms: with `host`, or the whole default provider */
+	OSSL_LIB_CTX *context;
 	struct host_policy *host;
-	_Atomic(OSSL_LIB_CTX *) full_context; /* beside a lean one; made on first use */
-	OSSL_PROVIDER *full_provider;         /* the default one, of either context */
+	OSSL_PROVIDER *provider; /* the default one; NULL with `host` */
 	EVP_MD *sha256;
 	EVP_MAC *hmac;
 	struct {
@@ -50,10 +47,8 @@ static void library_destroy(struct library *lib)
 		EVP_MD_free(lib->algorithms[i].md);
 	EVP_MAC_free(lib->hmac);
 	EVP_MD_free(lib->sha256);
-	if (lib->full_provider)
-		OSSL_PROVIDER_unload(lib->full_provider);
-	OSSL_LIB_CTX_free(lib->full_context);
-	lean_provider_unload(&lib->lean);
+	if (lib->provider)
+		OSSL_PROVIDER_unload(lib->provider);
 	host_policy_destroy(lib->host);
 	OSSL_LIB_CTX_free(lib->context);
 	free(lib);
@@ -105,28 +100,12 @@ static struct library *library_create_empty(void)
 	return made;
 }
 
-/* NULL if this OpenSSL does not work with the lean provider. */
-static struct library *library_create_lean(void)
-{
-	struct library *made = library_create_empty();
-	ERR_set_mark();
-	bool works = lean_provider_load(made->context, &made->lean) && fetch_essentials(made);
-	ERR_pop_to_mark();
-	if (works)
-		return made;
-	library_destroy(made);
-	return NULL;
-}
-
 /* A context that is not the process's default reads no configuration; its provider has to be named. */
 static struct library *library_create(void)
 {
-	struct library *made = library_create_lean();
-	if (made)
-		return made;
-	made = library_create_empty();
-	made->full_provider = OSSL_PROVIDER_load(made->context, "default");
-	must(made->full_provider && fetch_essentials(made));
+	struct library *made = library_create_empty();
+	made->provider = OSSL_PROVIDER_load(made->context, "default");
+	must(made->provider && fetch_essentials(made));
 	return made;
 }
 
@@ -201,30 +180,7 @@ const struct host_policy *digest_host_policy(void)
 	return follows_host ? library_get()->host : NULL;
 }
 
-static void create_full_context_locked(struct library *lib)
-{
-	OSSL_LIB_CTX *context = OSSL_LIB_CTX_new();
-	must(context != NULL);
-	lib->full_provider = OSSL_PROVIDER_load(context, "default");
-	must(lib->full_provider != NULL);
-	lib->full_context = context;
-}
-
 OSSL_LIB_CTX *digest_context(void)
-{
-	struct library *lib = library_get();
-	if (!lib->lean.provider)
-		return lib->context;
-	if (lib->full_context)
-		return lib->full_context;
-	pthread_mutex_lock(&lock);
-	if (!lib->full_context)
-		create_full_context_locked(lib);
-	pthread_mutex_unlock(&lock);
-	return lib->full_context;
-}
-
-OSSL_LIB_CTX *digest_tls_context(void)
 {
 	return library_get()->context;
 }

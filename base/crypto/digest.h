@@ -18,9 +18,7 @@ struct bytes {
 /* Our own OSSL_LIB_CTX with the default provider, or the host's; made on first use, never NULL
  * (aborts without memory). Safe from many threads. */
 OSSL_LIB_CTX *digest_context(void);
-/* The same for TLS: quicker to set up, but without the host's policy it has only what TLS and this file need (base/crypto/lean_provider.h). */
-OSSL_LIB_CTX *digest_tls_context(void);
-/* From now on, and until the process ends, both contexts have the host's providers (base/crypto/crypto_policy.h). Objects of the earlier context stay valid.
+/* From now on, and until the process ends, the context has the host's providers (base/crypto/crypto_policy.h). Objects of the earlier context stay valid.
  * ERR_CONFIG, ERR_NO_MEMORY: nothing has changed. */
 enum err digest_follow_host(struct complaint *complaint);
 /* NULL unless it does. Valid as long as the context. */

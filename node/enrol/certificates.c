@@ -30,7 +30,7 @@ static bool append_signature(EVP_PKEY *key, const struct bytes *data, struct buf
 	EVP_MD_CTX *signing = EVP_MD_CTX_new();
 	size_t start = out->size, size = (size_t)EVP_PKEY_get_size(key);
 	uint8_t *at = buf_extend(out, size);
-	bool is_signed = signing && at && EVP_DigestSignInit_ex(signing, NULL, choose_digest(key), digest_tls_context(), NULL, key, NULL) == 1 &&
+	bool is_signed = signing && at && EVP_DigestSignInit_ex(signing, NULL, choose_digest(key), digest_context(), NULL, key, NULL) == 1 &&
 	                 EVP_DigestSign(signing, at, &size, data->data, data->size) == 1;
 	if (is_signed)
 		out->size = start + size;
@@ -65,7 +65,7 @@ static bool parse_der_list(const struct bytes *der, pki_certificates *out)
 	const unsigned char *at = der->data;
 	for (size_t left = der->size; left;) {
 		const unsigned char *start = at;
-		X509 *certificate = X509_new_ex(digest_tls_context(), NULL);
+		X509 *certificate = X509_new_ex(digest_context(), NULL);
 		if (!certificate || !d2i_X509(&certificate, &at, (long)left) || !sk_X509_push(out, certificate)) {
 			X509_free(certificate);
 			return false;
@@ -79,7 +79,7 @@ static bool has_signed(const X509 *certificate, const struct bytes *data, const 
 {
 	EVP_PKEY *key = X509_get0_pubkey(certificate);
 	EVP_MD_CTX *verifying = key ? EVP_MD_CTX_new() : NULL;
-	bool is_valid = verifying && EVP_DigestVerifyInit_ex(verifying, NULL, choose_digest(key), digest_tls_context(), NULL, key, NULL) == 1 &&
+	bool is_valid = verifying && EVP_DigestVerifyInit_ex(verifying, NULL, choose_digest(key), digest_context(), NULL, key, NULL) == 1 &&
 	                EVP_DigestVerify(verifying, value->data, value->size, data->data, data->size) == 1;
 	EVP_MD_CTX_free(verifying);
 	return is_valid;
@@ -90,7 +90,7 @@ static int verify_chain(struct tls *tls, pki_certificates *chain)
 {
 	struct tls_credentials own;
 	X509_STORE *store = X509_STORE_new();
-	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_tls_context(), NULL);
+	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
 	int verdict = X509_V_ERR_OUT_OF_MEM;
 	if (tls_get_credentials(tls, &own) && store && check && tls_trust_add(store, own.authorities) &&
 	    X509_STORE_CTX_init(check, store, sk_X509_value(chain, 0), chain) == 1)

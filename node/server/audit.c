@@ -383,7 +383,7 @@ static void record_certificate(const struct audit *audit, const char *action, co
 	char detail[LOG_TEXT_SIZE];
 	if (audit->result != AUDIT_OK)
 		return;
-	if (pem_read_certificates((struct bytes){ pem, strlen(pem) }, "", digest_tls_context(), &certificates, &ignored) == ERR_OK)
+	if (pem_read_certificates((struct bytes){ pem, strlen(pem) }, "", digest_context(), &certificates, &ignored) == ERR_OK)
 		certificate_summarise(sk_X509_value(certificates, 0), &summary);
 	pem_free_certificates(certificates);
 	Craton__CertificateInfo info = certificate_summary_message(&summary);

@@ -36,7 +36,7 @@ static enum err make_head(const struct node_config *config, enum tls_file file, 
 	buf_init(&text, TLS_PEM_SIZE_MAX);
 	enum err err = file_read(path, &text);
 	if (err == ERR_OK)
-		err = pem_read_certificates((struct bytes){ text.data, text.size }, path, digest_tls_context(), &certificates, complaint);
+		err = pem_read_certificates((struct bytes){ text.data, text.size }, path, digest_context(), &certificates, complaint);
 	else
 		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
 	buf_reset(&text);

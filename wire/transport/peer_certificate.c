@@ -132,7 +132,7 @@ int peer_certificate_verify(const struct peer_certificate *peer, struct tls *tls
 	SSL_CTX *context = hold_context(tls);
 	ERR_set_mark();
 	OSSL_LIB_CTX *outer = tls_enter_context();
-	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_tls_context(), NULL);
+	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
 	int result = check ? verify_chain(check, context, peer, now_ms, chain_expires_ms) : X509_V_ERR_OUT_OF_MEM;
 	X509_STORE_CTX_free(check);
 	tls_leave_context(outer);

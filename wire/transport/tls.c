@@ -46,7 +46,7 @@ static enum err read_certificates(struct loading *l, const char *path, const str
 	else if (err != ERR_OK)
 		err = NOT_YET(l, "%s: %s cannot be read: %s", path, what, strerror(errno));
 	else
-		err = pem_read_certificates((struct bytes){ text->data, text->size }, path, digest_tls_context(), out, l->complaint);
+		err = pem_read_certificates((struct bytes){ text->data, text->size }, path, digest_context(), out, l->complaint);
 	buf_finish(&read);
 	return err;
 }
@@ -76,7 +76,7 @@ static enum err load_key(struct loading *l)
 	const struct secret *text = l->texts.key ? l->texts.key : loaded;
 	const EVP_PKEY *public_key = X509_get0_pubkey(sk_X509_value(l->chain, 0));
 	const char *type = public_key ? EVP_PKEY_get0_type_name(public_key) : NULL;
-	err = pem_read_key((struct bytes){ text->data, text->size }, l->key_file, type, digest_tls_context(), &l->key, l->complaint);
+	err = pem_read_key((struct bytes){ text->data, text->size }, l->key_file, type, digest_context(), &l->key, l->complaint);
 	secret_destroy(loaded);
 	return err;
 }
@@ -171,7 +171,7 @@ static enum err explain(struct loading *l, const struct purpose *purpose, int er
 
 static enum err check_purpose(struct loading *l, const struct purpose *purpose)
 {
-	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_tls_context(), NULL);
+	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
 	bool good = check && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(l->tls->context), l->certificate, l->chain) &&
 	            X509_STORE_CTX_set_default(check, purpose->name) && X509_verify_cert(check) == 1;
 	enum err err = good ? ERR_OK : explain(l, purpose, check ? X509_STORE_CTX_get_error(check) : X509_V_ERR_OUT_OF_MEM,
@@ -210,7 +210,7 @@ static enum err check_key(struct loading *l)
 
 OSSL_LIB_CTX *tls_enter_context(void)
 {
-	return OSSL_LIB_CTX_set0_default(digest_tls_context());
+	return OSSL_LIB_CTX_set0_default(digest_context());
 }
 
 void tls_leave_context(OSSL_LIB_CTX *outer)
@@ -220,7 +220,7 @@ void tls_leave_context(OSSL_LIB_CTX *outer)
 
 static SSL_CTX *context_create(void)
 {
-	SSL_CTX *context = SSL_CTX_new_ex(digest_tls_context(), NULL, TLS_method());
+	SSL_CTX *context = SSL_CTX_new_ex(digest_context(), NULL, TLS_method());
 	if (!context)
 		return NULL;
 	SSL_CTX_clear_options(context, SSL_OP_ALLOW_CLIENT_RENEGOTIATION | SSL_OP_LEGACY_SERVER_CONNECT |

@@ -10,7 +10,6 @@
 
 #define HYBRID_GROUP "X25519MLKEM768"
 
-/* Their ciphers are also listed in base/crypto/lean_provider.c. */
 static const char own_suites[] = "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256";
 static const char own_signatures[] = "ECDSA+SHA256:ECDSA+SHA384:ECDSA+SHA512:ed25519:ed448:"
                                      "RSA-PSS+SHA256:RSA-PSS+SHA384:RSA-PSS+SHA512:"
@@ -29,7 +28,7 @@ static bool offers_hybrid_group(SSL_CTX *context, const struct host_policy *host
 		return false;
 	if (!host)
 		return true;
-	EVP_PKEY *key = EVP_PKEY_Q_keygen(digest_tls_context(), NULL, HYBRID_GROUP);
+	EVP_PKEY *key = EVP_PKEY_Q_keygen(digest_context(), NULL, HYBRID_GROUP);
 	bool is_made = key != NULL;
 	EVP_PKEY_free(key);
 	return is_made;

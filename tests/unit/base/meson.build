@@ -7,7 +7,6 @@ unit_programs += { 'base-clock': { 'needs': [base_dep, stepped_clock_dep], 'file
 ] } }
 foreach file, link_args : {
   'file': '-Wl,--wrap=fsync',
-  'lean_provider': '-Wl,--wrap=OSSL_PROVIDER_add_builtin',
   'log_write': '-Wl,--wrap=open64',
   'process_id': '-Wl,--wrap=getpid',
   'secret_owner': '-Wl,--wrap=fstat64,--wrap=geteuid',

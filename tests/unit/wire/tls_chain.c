@@ -265,7 +265,7 @@ static void check_key_remedy(BIO *text, const char *remedy)
 	char *data = NULL;
 	EVP_PKEY *key;
 	size_t size = (size_t)BIO_get_mem_data(text, &data);
-	CU_ASSERT_EQUAL(pem_read_key((struct bytes){ data, size }, "a b", NULL, digest_tls_context(), &key, &complaint), ERR_CONFIG);
+	CU_ASSERT_EQUAL(pem_read_key((struct bytes){ data, size }, "a b", NULL, digest_context(), &key, &complaint), ERR_CONFIG);
 	CU_ASSERT_STRING_EQUAL(strstr(complaint.text, "openssl"), remedy);
 	(void)BIO_reset(text);
 }
