@@ -1,4 +1,5 @@
 #include "base/id.h"
+#include "base/text/format.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,36 +44,16 @@ bool id_from_bytes(struct id *id, const void *data, size_t size)
 	return true;
 }
 
-static const char digits[] = "0123456789abcdef";
-
 void id_text(const struct id *id, char text[ID_TEXT_SIZE])
 {
-	for (size_t i = 0; i < ID_SIZE; i++) {
-		text[2 * i] = digits[id->bytes[i] >> 4];
-		text[2 * i + 1] = digits[id->bytes[i] & 15];
-	}
-	text[2 * ID_SIZE] = '\0';
-}
-
-static int digit_value(char c)
-{
-	if (c >= 'A' && c <= 'F')
-		c = (char)(c - 'A' + 'a');
-	const char *at = c ? strchr(digits, c) : NULL;
-	return at ? (int)(at - digits) : -1;
+	hex_write(text, id->bytes, ID_SIZE);
 }
 
 bool id_parse(struct id *id, const char *text)
 {
-	if (strlen(text) != 2 * ID_SIZE)
-		return false;
 	struct id parsed;
-	for (size_t i = 0; i < ID_SIZE; i++) {
-		int high = digit_value(text[2 * i]), low = digit_value(text[2 * i + 1]);
-		if (high < 0 || low < 0)
-			return false;
-		parsed.bytes[i] = (uint8_t)(high << 4 | low);
-	}
+	if (strlen(text) != 2 * ID_SIZE || !hex_parse(parsed.bytes, ID_SIZE, text))
+		return false;
 	*id = parsed;
 	return true;
 }

@@ -1,4 +1,5 @@
 #include "base/secret_text.h"
+#include "base/text/format.h"
 #include <string.h>
 
 #define RAW_SIZE_MAX 4096 /* bytes, with the additions */
@@ -75,7 +76,7 @@ static bool is_blank(uint8_t byte)
 /* The only line of `text` that is not blank, as a view. False: there is none, or another, or a control character. */
 static bool find_line(const struct secret *text, struct secret *line)
 {
-	size_t first = has_prefix(text, "\xef\xbb\xbf") ? 3 : 0, begin = first, end = text->size;
+	size_t first = bom_size(text->data, text->size), begin = first, end = text->size;
 	while (begin < end && is_blank(text->data[begin]))
 		begin++;
 	while (begin < end && is_blank(text->data[end - 1]))
@@ -120,8 +121,8 @@ const char *secret_text_find_addition(const struct secret *raw)
 	if (is_same)
 		return NULL;
 	if (find_byte_order(raw) != NOT_UTF16)
-		return has_prefix(raw, "\xff\xfe") || has_prefix(raw, "\xfe\xff") ? "a byte-order mark and the encoding UTF-16" : "the encoding UTF-16";
-	if (has_prefix(raw, "\xef\xbb\xbf"))
+		return bom_is_utf16(raw->data, raw->size) ? "a byte-order mark and the encoding UTF-16" : "the encoding UTF-16";
+	if (bom_size(raw->data, raw->size))
 		return "a byte-order mark";
 	return memchr(raw->data, '\r', raw->size) ? "a carriage return (CRLF line end)" : "blank lines (more than one line end)";
 }

@@ -1,6 +1,7 @@
 #include "base/config/config_edit.h"
 #include "base/config/config.h"
 #include "base/file.h"
+#include "base/text/format.h"
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
@@ -10,7 +11,6 @@
 #include <sys/stat.h>
 
 #define FILE_SIZE_MAX (1u << 20)
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 /* Lines count from 1; 0 means none. */
 struct edit {
@@ -22,7 +22,7 @@ struct edit {
 
 static bool is_header(const char *line)
 {
-	line += strncmp(line, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0 ? strlen(BYTE_ORDER_MARK) : 0;
+	line += bom_size(line, strlen(line));
 	return line[strspn(line, " \t")] == '[';
 }
 

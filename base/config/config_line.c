@@ -2,9 +2,9 @@
  * a name up to the first = or :, a comment on a line that begins with # or ;, or behind a ; after white space. */
 #include "base/config/config_inside.h"
 #include "base/config/config_value.h"
+#include "base/text/format.h"
 #include <string.h>
 
-#define MARK_UTF8 "\xef\xbb\xbf"
 
 /* ---- from what editors save to UTF-8 */
 
@@ -39,9 +39,9 @@ static const char *add_text(struct buf *out, const char *text, size_t size)
 {
 	if (size >= 4 && (memcmp(text, "\xff\xfe\0\0", 4) == 0 || memcmp(text, "\0\0\xfe\xff", 4) == 0))
 		return "is saved as UTF-32; save it as UTF-8";
-	if (size >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0))
+	if (bom_is_utf16(text, size))
 		return add_utf16(out, (const uint8_t *)text + 2, size - 2, text[0] == '\xfe');
-	size_t mark = size >= 3 && memcmp(text, MARK_UTF8, 3) == 0 ? 3 : 0;
+	size_t mark = bom_size(text, size);
 	buf_add(out, text + mark, size - mark);
 	return NULL;
 }
@@ -76,7 +76,7 @@ bool config_is_blank(char c)
 /* What text copied from a web page has in place of spaces is invisible, too. 0: it is none. */
 static size_t blank_size(const char *at)
 {
-	static const char *const wide[] = { "\xc2\xa0", "\xe2\x80\xaf", "\xe3\x80\x80", MARK_UTF8 };
+	static const char *const wide[] = { "\xc2\xa0", "\xe2\x80\xaf", "\xe3\x80\x80", BOM_UTF8 };
 	if (config_is_blank(*at))
 		return 1;
 	for (size_t i = 0; i < sizeof wide / sizeof *wide; i++)

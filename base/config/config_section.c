@@ -1,4 +1,5 @@
 /* Sections, plain and by name, and what belongs to each: its keys, its presets, its item. */
+#include "base/array.h"
 #include "base/config/config_inside.h"
 #include "base/config/config_value.h"
 #include <assert.h>
@@ -88,10 +89,8 @@ static bool item_add(struct parser *p, const struct config_group *group, const c
 			return parser_mistake(p, "[%s]: appears twice; each %s needs a name of its own", p->section, group->kind);
 	if (*count == group->count_max)
 		return parser_mistake(p, "[%s]: there can be at most %zu", p->section, group->count_max);
-	void *grown = reallocarray(*items, *count + 1, group->item_size);
-	if (!grown)
+	if (!array_reserve(items, *count + 1, group->item_size))
 		return parser_without_memory(p);
-	*items = grown;
 	p->item = item_at(p, group, *count);
 	memset(p->item, 0, group->item_size);
 	(*count)++;

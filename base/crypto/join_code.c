@@ -1,4 +1,5 @@
 #include "base/crypto/join_code.h"
+#include "base/text/format.h"
 #include <ctype.h>
 #include <openssl/rand.h>
 #include <string.h>
@@ -76,7 +77,7 @@ void join_code_format(const struct secret *code, char text[JOIN_CODE_TEXT_SIZE])
 /* The length of the separator at `text`, or 0. Mail and chat programs add the last two: a byte-order mark and a no-break space. */
 static size_t measure_separator(const uint8_t *text, size_t size)
 {
-	static const char *const separators[] = { " ", "\t", "\r", "\n", "-", "\"", "'", "\xef\xbb\xbf", "\xc2\xa0" };
+	static const char *const separators[] = { " ", "\t", "\r", "\n", "-", "\"", "'", BOM_UTF8, "\xc2\xa0" };
 	for (size_t i = 0; i < sizeof separators / sizeof *separators; i++)
 		if (strlen(separators[i]) <= size && memcmp(text, separators[i], strlen(separators[i])) == 0)
 			return strlen(separators[i]);

@@ -1,6 +1,8 @@
 #include "base/log/log.h"
+#include "base/clock.h"
 #include "base/log/log_text.h"
 #include "base/log/log_write.h"
+#include "base/text/format.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -11,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #define LINE_MAX_SIZE (LOG_TEXT_SIZE + 64) /* bytes, with its newline: a pipe keeps lines this short whole */
@@ -111,13 +112,9 @@ static size_t put_start(char *line, size_t size_max, enum log_level level, const
 	static const int priorities[] = { 3, 4, 6, 7 }; /* of syslog(3), as sd-daemon(3) has them */
 	if (log_to_journal)
 		return (size_t)snprintf(line, size_max, "<%d>%s %s: ", priorities[level], log_level_name(level), module);
-	struct timespec now;
-	struct tm tm;
-	clock_gettime(CLOCK_REALTIME, &now);
-	gmtime_r(&now.tv_sec, &tm);
-	return (size_t)snprintf(line, size_max, "%04d-%02d-%02dT%02d:%02d:%02d.%03ldZ %s %s: ",
-	                        tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec,
-	                        now.tv_nsec / 1000000, log_level_name(level), module);
+	int64_t now_ms = clock_wall_ms();
+	return (size_t)snprintf(line, size_max, "%s.%03dZ %s %s: ", date_format(now_ms, "%Y-%m-%dT%H:%M:%S", "").text, (int)(now_ms % 1000),
+	                        log_level_name(level), module);
 }
 
 void log_set_observer(log_observer *function)

@@ -1,5 +1,6 @@
 #include "base/text/json_output.h"
 #include "base/escape.h"
+#include "base/text/format.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,9 +48,7 @@ json_t *json_from_texts(char *const *texts, size_t count)
 json_t *json_from_bytes(const uint8_t *bytes, size_t size)
 {
 	char *digits = calloc(size + 1, 2);
-	for (size_t i = 0; digits && i < size; i++)
-		snprintf(digits + 2 * i, 3, "%02x", bytes[i]);
-	json_t *string = json_string(digits);
+	json_t *string = digits ? json_string(hex_write(digits, bytes, size)) : NULL;
 	free(digits);
 	return string;
 }

@@ -1,7 +1,8 @@
 #include "node/usage/batch.h"
+#include "base/text/format.h"
+#include "wire/encoding/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define EVENT_SUMS_MAX 256 /* applying an event delays other changes for a few milliseconds */
 
@@ -22,23 +23,16 @@ static Craton__UsageCounted begin_batch(void)
 static void add_event(struct buf *out, Craton__UsageCounted *event)
 {
 	event->number++;
-	size_t size = craton__usage_counted__get_packed_size(event);
-	buf_add_u32(out, (uint32_t)size);
-	uint8_t *packed = buf_extend(out, size);
-	if (packed)
-		craton__usage_counted__pack(event, packed);
+	buf_add_u32(out, (uint32_t)craton__usage_counted__get_packed_size(event));
+	wire_pack_into(&event->base, out);
 }
 
 static char *describe_sum(const struct sum *sum, char text[AUDIT_DETAIL_SIZE])
 {
-	char until[32] = "";
-	struct tm fields;
-	time_t last = (time_t)(sum->last_ms / 1000);
 	if (sum->is_use_only || sum->first_ms / MINUTE_MS == sum->last_ms / MINUTE_MS)
 		return sum->detail;
-	if (gmtime_r(&last, &fields))
-		strftime(until, sizeof until, "%Y-%m-%dT%H:%M:%SZ", &fields);
-	snprintf(text, AUDIT_DETAIL_SIZE, "%s%smerged: until %s", sum->detail, *sum->detail ? "; " : "", until);
+	struct date_text until = date_format(sum->last_ms, "%Y-%m-%dT%H:%M:%SZ", "");
+	snprintf(text, AUDIT_DETAIL_SIZE, "%s%smerged: until %s", sum->detail, *sum->detail ? "; " : "", until.text);
 	return text;
 }
 

@@ -1,4 +1,5 @@
 #include "wire/transport/pem.h"
+#include "base/text/format.h"
 #include "base/text/shell_word.h"
 #include <limits.h>
 #include <openssl/decoder.h>
@@ -9,7 +10,6 @@
 #define BEGIN_LINE "-----BEGIN "
 #define END_LINE "-----END "
 #define DASHES "-----"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 /* ---- blocks */
 
@@ -34,8 +34,7 @@ static struct bytes skip_past(struct bytes text, const char *word)
 static bool take_block(struct bytes *rest, struct bytes *block)
 {
 	for (; rest->size; *rest = skip_past(*rest, "\n")) {
-		if (has_prefix(*rest, BYTE_ORDER_MARK))
-			*rest = skip_bytes(*rest, strlen(BYTE_ORDER_MARK));
+		*rest = skip_bytes(*rest, bom_size(rest->data, rest->size));
 		if (!has_prefix(*rest, BEGIN_LINE))
 			continue;
 		struct bytes behind = skip_past(skip_past(*rest, END_LINE), DASHES);

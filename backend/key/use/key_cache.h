@@ -49,6 +49,5 @@ void key_cache_wake(struct key_cache *cache);
 /* `gone` is called with a loaded key's serial before the token may give its handle to another object. One watcher; NULL for none. */
 void key_cache_watch(struct key_cache *cache, void (*gone)(void *context, uint64_t serial), void *context);
 struct token *key_cache_token(struct key_cache *cache);
-struct background *key_cache_background(struct key_cache *cache);
 struct key_cache_counts { uint64_t loaded, hits, misses, evictions; };
 struct key_cache_counts key_cache_counts(struct key_cache *cache);

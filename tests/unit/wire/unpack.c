@@ -1,5 +1,6 @@
 #include "wire/transport/call.h"
 #include "tests/check.h"
+#include "wire/encoding/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -71,5 +72,36 @@ static void a_long_list_of_booleans_unfolds(void)
 	free(bytes);
 }
 
+static void wire_pack_gives_a_block_also_for_an_empty_message(void)
+{
+	Craton__Random random = CRATON__RANDOM__INIT;
+	ProtobufCBinaryData packed;
+	CU_ASSERT_FATAL(wire_pack(&random.base, &packed));
+	CU_ASSERT_PTR_NOT_NULL(packed.data);
+	CHECK_EQUAL(packed.len, 0);
+	free(packed.data);
+	random.size = 32;
+	CU_ASSERT_FATAL(wire_pack(&random.base, &packed));
+	CHECK_EQUAL(packed.len, 2);
+	CHECK_EQUAL(memcmp(packed.data, "\x08\x20", 2), 0);
+	free(packed.data);
+}
+
+static void wire_pack_into_appends_within_the_limit(void)
+{
+	Craton__Random random = CRATON__RANDOM__INIT;
+	struct buf out;
+	random.size = 32;
+	buf_init(&out, 4);
+	buf_add_u8(&out, 'x');
+	CU_ASSERT_TRUE(wire_pack_into(&random.base, &out));
+	CU_ASSERT_FALSE(wire_pack_into(&random.base, &out));
+	CU_ASSERT_TRUE(out.failed);
+	CHECK_EQUAL(out.size, 3);
+	CHECK_EQUAL(memcmp(out.data, "x\x08\x20", 3), 0);
+	buf_finish(&out);
+}
+
 TESTS("wire/unpack", SAY(a_request_survives_its_bytes), SAY(nothing_is_an_empty_message), SAY(what_does_not_parse_is_nothing),
-      SAY(little_does_not_unfold_to_very_much), SAY(a_long_list_of_booleans_unfolds))
+      SAY(little_does_not_unfold_to_very_much), SAY(a_long_list_of_booleans_unfolds), SAY(wire_pack_gives_a_block_also_for_an_empty_message),
+      SAY(wire_pack_into_appends_within_the_limit))
