@@ -3,7 +3,7 @@
  *
  * Each start is a run with a number. The folder keeps it in the file `last-run`, with the identity of the log's file (inode and
  * time of birth), and whether the run has ended in an orderly way. The token keeps the number, too, beside the domain keys
- * (backend/token/run_count.h). What that tells:
+ * (backend/token/records.h). What that tells:
  *
  * | the token's number is     | the log's file is the same | it is another, the run had ended | it is another, it had not |
  * | ------------------------- | -------------------------- | -------------------------------- | ------------------------- |
@@ -27,7 +27,7 @@
  *	votes <0 while the node abstains>
  *	seal <the first 16 bytes of an HMAC-SHA256 under the cluster secret, in hex> */
 #pragma once
-#include "backend/token/run_count.h"
+#include "backend/token/records.h"
 #include "base/err.h"
 #include "base/secret.h"
 #include <stdbool.h>

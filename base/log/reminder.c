@@ -1,8 +1,10 @@
 #include "base/log/reminder.h"
 #include "base/clock.h"
+#include <stdatomic.h>
 
 #define SAME_MS 600000
 #define CHANGED_MS 10000
+#define SELDOM_MS 1000
 
 /* FNV-1a */
 static uint64_t hash_text(const char *text)
@@ -26,4 +28,15 @@ bool reminder_is_due(struct reminder *reminder, const char *reason)
 void reminder_reset(struct reminder *reminder)
 {
 	*reminder = (struct reminder){ 0 };
+}
+
+bool seldom_may_tell(struct seldom *seldom, unsigned *untold)
+{
+	int64_t now = clock_ms(), before = atomic_load(&seldom->told_ms);
+	if ((before && now - before < SELDOM_MS) || !atomic_compare_exchange_strong(&seldom->told_ms, &before, now)) {
+		atomic_fetch_add(&seldom->untold, 1);
+		return false;
+	}
+	*untold = atomic_exchange(&seldom->untold, 0);
+	return true;
 }

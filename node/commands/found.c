@@ -1,5 +1,5 @@
 #include "node/commands/found.h"
-#include "backend/token/cluster_record.h"
+#include "backend/token/records.h"
 #include "base/terminal/prompt.h"
 #include "base/state/state_folder.h"
 #include "node/daemon/daemon.h"

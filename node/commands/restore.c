@@ -1,6 +1,6 @@
 /* The backup is read twice: whole, with all that tells a genuine one from a forged one, before the operator is asked; then into the new directory. */
 #include "node/commands/restore.h"
-#include "backend/token/era_record.h"
+#include "backend/token/records.h"
 #include "base/escape.h"
 #include "base/terminal/progress.h"
 #include "base/text/shell_word.h"

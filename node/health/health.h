@@ -14,7 +14,7 @@ struct health *health_start(struct node *node);
 /* How the first attempt ended, once it has: as token_reopen and domain_find. Unless `is_patient`, ERR_TIMEOUT when it takes so long that
  * the token hangs, or looks like it. ERR_CLOSED when the node is told to stop meanwhile: its life is NODE_STOPPING then. */
 enum err health_opened(struct health *health, bool is_patient, struct complaint *complaint);
-/* After health_opened: whether the token records a cluster in which it has served (backend/token/cluster_record.h). */
+/* After health_opened: whether the token records a cluster in which it has served (backend/token/records.h). */
 bool health_has_recorded_cluster(const struct health *health);
 /* ERR_REFUSED, with the complaint for a node that would found a cluster with such a token. */
 enum err health_refuse_founding(const struct health *health, struct complaint *complaint);

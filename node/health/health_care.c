@@ -1,6 +1,6 @@
 /* The thread that calls the token on the node's own behalf: opens it, asks how it is, starts it afresh. */
 #include "backend/token/answer.h"
-#include "backend/token/era_record.h"
+#include "backend/token/records.h"
 #include "backend/token/identity.h"
 #include "base/log/log.h"
 #include "base/thread_name.h"

@@ -1,5 +1,5 @@
-/* The token's record of its cluster (backend/token/cluster_record.h): read at the start, written once the node knows the cluster's id. */
-#include "backend/token/cluster_record.h"
+/* The token's record of its cluster (backend/token/records.h): read at the start, written once the node knows the cluster's id. */
+#include "backend/token/records.h"
 #include "base/terminal/advice.h"
 #include "base/log/log.h"
 #include "base/text/shell_word.h"

@@ -1,6 +1,6 @@
 #include "node/object/growth.h"
 #include "base/log/log.h"
-#include "node/request/seldom.h"
+#include "base/log/reminder.h"
 #include "store/destroyed.h"
 #include "store/size.h"
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 #include "node/request/credentials.h"
 #include "base/log/log.h"
+#include "base/log/reminder.h"
 #include "node/access.h"
 #include "node/request/change.h"
-#include "node/request/seldom.h"
 #include "node/request/ticket_keys.h"
 #include <string.h>
 

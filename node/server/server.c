@@ -1,8 +1,8 @@
 #include "node/server/server.h"
 #include "base/log/log.h"
+#include "base/log/reminder.h"
 #include "base/thread_name.h"
 #include "base/wait.h"
-#include "node/request/seldom.h"
 #include "node/server/connection.h"
 #include "node/server/server_private.h"
 #include <assert.h>

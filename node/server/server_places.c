@@ -1,7 +1,7 @@
 /* Places for clients, places for unauthenticated connections, and which connection gives way when they are taken. */
 #include "base/log/log.h"
+#include "base/log/reminder.h"
 #include "base/wait.h"
-#include "node/request/seldom.h"
 #include "node/server/connection.h"
 #include "node/server/server_private.h"
 

@@ -1,6 +1,6 @@
 /* The set-up's calls of the vendor's module. Each runs in a worker, with the user and the environment that the node will have. */
 #include "backend/domain/domain.h"
-#include "backend/token/cluster_record.h"
+#include "backend/token/records.h"
 #include "backend/token/module.h"
 #include "backend/worker/worker.h"
 #include "base/file.h"

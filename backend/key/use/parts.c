@@ -1,5 +1,4 @@
 #include "backend/key/use/parts.h"
-#include "backend/key/use/gcm_stream.h"
 #include "backend/key/use/operate_private.h"
 #include "wire/encoding/mechanism_table.h"
 #include "wire/encoding/parameter_set.h"
@@ -151,11 +150,56 @@ static void copy_input(struct parts *parts, const struct bytes *data)
 	buf_finish(&parts->input);
 }
 
+#define IV_SIZE 12
+#define BLOCK_SIZE 16
+#define FIRST_COUNTER 2 /* 1 is for the tag */
+
+/* The ciphertext of AES-GCM is that of counter mode (SP 800-38D, 7.1). So a token that does GCM only in a single part can still give output with each
+ * part, as other tokens do. That needs an IV of 12 bytes, whose first counter block is known, and not of zeros, which the token may replace. */
+static bool gcm_stream_is_possible(const CK_MECHANISM *mechanism)
+{
+	static const uint8_t zeros[IV_SIZE];
+	const CK_GCM_PARAMS *gcm = mechanism->mechanism == CKM_AES_GCM ? mechanism->pParameter : NULL;
+	return gcm && gcm->ulIvLen == IV_SIZE && memcmp(gcm->pIv, zeros, IV_SIZE) != 0;
+}
+
+static CK_AES_CTR_PARAMS make_counter(const CK_GCM_PARAMS *gcm, size_t block)
+{
+	CK_AES_CTR_PARAMS counter = { .ulCounterBits = 32 };
+	memcpy(counter.cb, gcm->pIv, IV_SIZE);
+	for (size_t i = 0; i < BLOCK_SIZE - IV_SIZE; i++)
+		counter.cb[BLOCK_SIZE - 1 - i] = (uint8_t)((FIRST_COUNTER + block) >> 8 * i);
+	return counter;
+}
+
+/* Adds the ciphertext of the input that has given no output yet. In whole blocks, because some tokens take no others. Returns the code for CKM_AES_CTR. */
+static CK_RV gcm_stream_encrypt(const struct parts *parts, struct buf *out)
+{
+	static const uint8_t zeros[BLOCK_SIZE];
+	const struct bytes plain = { parts->input.data, parts->input.size };
+	size_t start = parts->output_size;
+	size_t known = start % BLOCK_SIZE, size = plain.size - start, filling = (BLOCK_SIZE - plain.size % BLOCK_SIZE) % BLOCK_SIZE;
+	CK_AES_CTR_PARAMS counter = make_counter(parts->mechanism->pParameter, start / BLOCK_SIZE);
+	CK_MECHANISM ctr = { CKM_AES_CTR, &counter, sizeof counter };
+	struct buf blocks, encrypted;
+	buf_init(&blocks, known + size + filling);
+	buf_init(&encrypted, known + size + filling + BLOCK_SIZE);
+	buf_add(&blocks, (const uint8_t *)plain.data + start - known, known + size);
+	buf_add(&blocks, zeros, filling);
+	CK_RV rv = blocks.failed ? CKR_HOST_MEMORY : operate(parts->token, parts->kind, &ctr, parts->key, blocks.data, blocks.size, NULL, 0, &encrypted);
+	if (rv == CKR_OK && encrypted.size != blocks.size)
+		rv = CKR_DEVICE_ERROR;
+	if (rv == CKR_OK)
+		buf_add(out, encrypted.data + known, size);
+	buf_finish(&blocks);
+	buf_finish(&encrypted);
+	return rv;
+}
+
 /* If the token can't do that, the output comes at the end. */
 static CK_RV stream_gcm(struct parts *parts, struct buf *out)
 {
-	const struct bytes plain = { parts->input.data, parts->input.size };
-	if (parts->output_size < plain.size && gcm_stream_encrypt(parts->token, parts->mechanism, parts->key, plain, parts->output_size, out) != CKR_OK)
+	if (parts->output_size < parts->input.size && gcm_stream_encrypt(parts, out) != CKR_OK)
 		parts->streams_gcm = false;
 	return out->failed ? CKR_DEVICE_MEMORY : CKR_OK;
 }

@@ -19,7 +19,7 @@ struct parts {
 	struct buf input;
 	size_t output_size;          /* bytes that have come out */
 	uint8_t first_output[16];    /* compared with the single-part result */
-	bool streams_gcm;            /* is_whole, and output comes with each part all the same (gcm_stream.h) */
+	bool streams_gcm;            /* is_whole, and output comes with each part all the same */
 	size_t marked_input_size, marked_output_size;
 };
 

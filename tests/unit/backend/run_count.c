@@ -1,5 +1,5 @@
 /* The token keeps how often its node has started, and nothing else in it minds. */
-#include "backend/token/run_count.h"
+#include "backend/token/records.h"
 #include "tests/unit/backend/house.h"
 
 static struct house house;

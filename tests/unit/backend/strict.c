@@ -1,6 +1,6 @@
 /* Tokens with the rules of strict HSMs: the stand-in's, with each rule and with all that fit together. */
 #include "backend/domain/ceremony.h"
-#include "backend/token/era_record.h"
+#include "backend/token/records.h"
 #include "backend/token/unwrap.h"
 #include "base/array.h"
 #include "tests/unit/backend/house.h"

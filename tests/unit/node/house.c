@@ -2,7 +2,7 @@
 #include "backup/file.h"
 #include "backend/domain/domain.h"
 #include "backend/survey/survey_worker.h"
-#include "backend/token/cluster_record.h"
+#include "backend/token/records.h"
 #include "base/file.h"
 #include "base/id.h"
 #include "base/log/log.h"
