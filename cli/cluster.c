@@ -16,12 +16,12 @@ static void print_settings(const Craton__Status *status)
 	table_print(&table, stdout);
 }
 
-int cluster_show_run(const struct options *options)
+COMMAND(cluster_show_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct cluster_status status;
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = cluster_status_fetch(&admin, &status, &complaint);
 	if (err == ERR_OK && !status.view.facts)
@@ -40,7 +40,7 @@ static int do_deed(const struct options *options, Craton__Request *request)
 {
 	struct complaint complaint = { "" };
 	struct admin admin;
-	enum err err = admin_open(options->conf, &admin, &complaint);
+	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
 	if (err == ERR_OK) {
 		err = ask_mutation(&admin, request, &complaint);
 		admin_close(&admin);
@@ -67,7 +67,7 @@ static void print_delay(const struct options *options, void (*print)(const Crato
 	struct complaint complaint = { "" };
 	struct cluster_status status;
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return;
 	if (cluster_status_fetch(&admin, &status, &complaint) == ERR_OK && status.view.facts)
 		print(status.view.facts);
@@ -75,7 +75,7 @@ static void print_delay(const struct options *options, void (*print)(const Crato
 	admin_close(&admin);
 }
 
-int cluster_set_run(const struct options *options)
+COMMAND(cluster_set_run)(const struct options *options)
 {
 	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -91,7 +91,7 @@ int cluster_set_run(const struct options *options)
 	return status;
 }
 
-int cluster_end_old_logins_run(const struct options *options)
+COMMAND(cluster_end_old_logins_run)(const struct options *options)
 {
 	struct options setting = *options;
 	setting.operand = "old-tickets";
@@ -99,7 +99,17 @@ int cluster_end_old_logins_run(const struct options *options)
 	return cluster_set_run(&setting);
 }
 
-int cluster_upgrade_run(const struct options *options)
+/* The node reads the mechanism's name, because it may know more of them. */
+COMMAND(cluster_choose_run)(const struct options *options)
+{
+	struct options setting = *options;
+	char name[128];
+	snprintf(name, sizeof name, "meaning %.80s%s", options->operand, options->force ? " forced" : "");
+	setting.operand = name;
+	return cluster_set_run(&setting);
+}
+
+COMMAND(cluster_upgrade_run)(const struct options *options)
 {
 	Craton__ClusterUpgrade body = CRATON__CLUSTER_UPGRADE__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -108,7 +118,7 @@ int cluster_upgrade_run(const struct options *options)
 	return do_deed(options, &request);
 }
 
-int member_set_run(const struct options *options)
+COMMAND(member_set_run)(const struct options *options)
 {
 	struct complaint complaint;
 	Craton__MemberSet body = CRATON__MEMBER_SET__INIT;

@@ -1,7 +1,9 @@
 /* From a command line to a command. */
 #include "cli/command.h"
-#include "cli/admin_conf.h"
+#include "pki/authority.h"
 #include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 static const struct program program = {
 	.name = "craton",
@@ -15,13 +17,59 @@ static const struct program program = {
 	.choices = command_choices,
 };
 
+/* ---- an administrator's settings file */
+
+static const char *named_authority;
+
+void admin_conf_set_authority(const char *folder)
+{
+	named_authority = folder;
+}
+
+static const char *read_variable(const char *name)
+{
+	const char *value = getenv(name);
+	return value && *value ? value : NULL;
+}
+
+static bool find_file(const char *folder, const char *name, char path[PATH_MAX])
+{
+	return snprintf(path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX && access(path, F_OK) == 0;
+}
+
+const char *admin_conf_find(const char *given, char path[PATH_MAX])
+{
+	char usual[PATH_MAX];
+	const char *file = given ? given : read_variable("CRATON_ADMIN_CONF");
+	const char *folder = named_authority ? named_authority : read_variable("CRATON_AUTHORITY");
+	if (file || read_variable("CRATON_CONF"))
+		return file;
+	if (!folder && authority_default_folder(usual, &(struct complaint){ "" }) != ERR_OK)
+		return NULL;
+	folder = folder ? folder : usual;
+	return find_file(folder, "admin.conf", path) || find_file(folder, "auditor.conf", path) ? path : NULL;
+}
+
+enum err admin_conf_open(const char *given, enum identity_kind other_role, struct admin *admin, struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	const char *file = admin_conf_find(given, path);
+	enum err err = admin_open(file, other_role, admin, complaint);
+	if (err == ERR_OK || file || getenv("CRATON_CONF"))
+		return err;
+	const struct complaint why = *complaint;
+	return complain(complaint, err, "%s. This user has no ~/craton-authority; after `sudo cratond init` it is root's: use `sudo craton`", why.text);
+}
+
+/* ---- commands */
+
 int command_failed(const struct complaint *complaint)
 {
 	fprintf(stderr, "craton: %s\n", complaint->text);
 	return COMMAND_FAILED;
 }
 
-int completion_run(const struct options *options)
+COMMAND(completion_run)(const struct options *options)
 {
 	enum completion_result result = command_print_completion(&program, options->operand);
 	return result == COMPLETION_PRINTED ? COMMAND_OK : result == COMPLETION_UNKNOWN_SHELL ? COMMAND_USAGE : COMMAND_FAILED;

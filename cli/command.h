@@ -1,7 +1,8 @@
 /* The commands of `craton` and their options (base/command/command.h). */
 #pragma once
 #include "base/command/command.h"
-#include "base/err.h"
+#include "client/admin.h"
+#include <limits.h>
 
 /* What a command line may say; each command takes only those it lists. */
 struct options {
@@ -86,72 +87,13 @@ int command_main(int argc, char **argv);
 /* For a command that has failed: one line on stderr; COMMAND_FAILED. */
 int command_failed(const struct complaint *complaint);
 
-int audit_run(const struct options *options);
-int audit_export_run(const struct options *options);
-int audit_head_run(const struct options *options);
-int audit_verify_run(const struct options *options);
-int authority_add_run(const struct options *options);
-int authority_remove_run(const struct options *options);
-int backup_save_run(const struct options *options);
-int backup_verify_run(const struct options *options);
-int certificate_issue_run(const struct options *options);
-int certificate_renew_run(const struct options *options);
-int client_add_run(const struct options *options);
-int client_list_run(const struct options *options);
-int client_remove_run(const struct options *options);
-int certificate_list_run(const struct options *options);
-int certificate_record_run(const struct options *options);
-int certificate_revoke_run(const struct options *options);
-int completion_run(const struct options *options);
-int debug_run(const struct options *options);
-int doctor_run(const struct options *options);
-int key_create_run(const struct options *options);
-int key_rewrap_run(const struct options *options);
-int key_rotate_run(const struct options *options);
-int key_unwrap_run(const struct options *options);
-int key_wrap_run(const struct options *options);
-int key_import_run(const struct options *options);
-int key_destroy_run(const struct options *options);
-int key_undelete_run(const struct options *options);
-int key_purge_run(const struct options *options);
-int key_list_run(const struct options *options);
-int key_retire_run(const struct options *options);
-int key_show_run(const struct options *options);
-int status_run(const struct options *options);
-int slot_create_run(const struct options *options);
-int slot_list_run(const struct options *options);
-int slot_pin_run(const struct options *options);
-int slot_access_run(const struct options *options);
-int slot_set_run(const struct options *options);
-int slot_remove_run(const struct options *options);
-int slot_undelete_run(const struct options *options);
-int slots_purge_run(const struct options *options); /* Purges one slot, or all without an operand. */
-int slot_unlock_run(const struct options *options);
-int slot_logout_run(const struct options *options);
-int snapshot_run(const struct options *options);
-int transfer_run(const struct options *options);
-int cluster_show_run(const struct options *options);
-int cluster_set_run(const struct options *options);
-int cluster_end_old_logins_run(const struct options *options);
-int cluster_choose_run(const struct options *options);
-int cluster_upgrade_run(const struct options *options);
-int member_add_run(const struct options *options);
-int member_admit_run(const struct options *options);
-int member_list_run(const struct options *options);
-int member_move_run(const struct options *options);
-int member_promote_run(const struct options *options);
-int member_remove_run(const struct options *options);
-int member_set_run(const struct options *options);
-int spare_add_run(const struct options *options);
-int spare_admit_run(const struct options *options);
-int spare_list_run(const struct options *options);
-int spare_passed_run(const struct options *options);
-int spare_remove_run(const struct options *options);
-int dev_add_run(const struct options *options);
-int dev_start_run(const struct options *options);
-int dev_status_run(const struct options *options);
-int dev_stop_run(const struct options *options);
-int dev_kill_run(const struct options *options);
-int dev_client_run(const struct options *options);
-int dev_destroy_run(const struct options *options);
-int dev_supervise_run(const struct options *options);
+/* Begins the definition of a function that a PLAIN row of cli/commands.c names. It returns the exit status. */
+#define COMMAND(function) int function(const struct options *options); int function
+
+/* The first of: `given` (-c), $CRATON_ADMIN_CONF, $CRATON_CONF, and admin.conf or auditor.conf in the authority's folder, whose path is written to `path`.
+ * NULL: the file that the library would use, which may be that of $CRATON_CONF. */
+const char *admin_conf_find(const char *given, char path[PATH_MAX]);
+/* admin_open for that file. */
+enum err admin_conf_open(const char *given, enum identity_kind other_role, struct admin *admin, struct complaint *complaint);
+/* Names the authority's folder (--authority), in place of $CRATON_AUTHORITY and ~/craton-authority. NULL: none is named. */
+void admin_conf_set_authority(const char *folder);

@@ -1,71 +1,71 @@
 /* What `craton` can do. Completion shows a summary up to its first semicolon. */
 #include "cli/command.h"
 
-#define ROW(field, name, value, summary) { name, value, offsetof(struct options, field), summary, false }
+#define OPTION(field, name, value, summary) { name, value, offsetof(struct options, field), summary, false }
 
 const struct option command_options[] = {
-	ROW(accept_level, "accept-level", "NAME", "admit a token with this lower protection level; user or adopted"),
-	ROW(address, "address", "HOST[:PORT]", "the address at which the other nodes reach the member; default port: 7410"),
-	ROW(after, "after", "FILE", "the head from before the first file; if the files do not begin where the export began"),
-	ROW(allow, "allow", "WHO[,WHO...]", "the clients that may use the slot; client:NAME (a certificate), user:NAME (a local user), everyone or none"),
-	ROW(allow_gaps, "allow-gaps", NULL, "accept gaps, forks and a start that the head does not confirm; what is then unproven is reported"),
-	ROW(authority, "authority", "DIR", "the folder of the certificate authority; default: $CRATON_AUTHORITY, that of the settings, or ~/craton-authority"),
-	ROW(certificate, "certificate", "FILE", "use this certificate from a company's PKI; with any intermediate certificates"),
-	ROW(client, "client", "NAME", "only records of this client; such as web, admin:alice or uid:0"),
-	ROW(code_file, "code-file", "FILE", "read the code that `cratond join` shows from this file; - is stdin"),
-	ROW(conf, "conf", "FILE", "the craton.conf to use; also -c FILE; default: $CRATON_ADMIN_CONF (not for doctor), $CRATON_CONF, admin.conf in the authority's folder, then the file that the library uses"),
-	ROW(csr, "csr", "FILE", "issue for the key of this certificate request; the key stays on its host"),
-	ROW(date, "date", "YYYY-MM-DD", "the day of the check; default: today"),
-	ROW(days, "days", "N", "how long the certificate is valid; default: 825"),
-	ROW(dir, "dir", "DIR", "the folder of the cluster; default: $XDG_DATA_HOME/craton-dev or ~/.local/share/craton-dev"),
-	ROW(escrow, "escrow", "FILE", "also save the key, wrapped for this RSA public key or certificate; none ends the escrow"),
-	ROW(extractable, "extractable", NULL, "let applications wrap the imported key; it stays sensitive"),
-	ROW(fingerprint, "fingerprint", "TEXT", "the fingerprint shown on the new token's host; at least 16 digits (spare: 32); default: ask"),
-	ROW(folder, "folder", "DIR", "save into this folder; the file is named after the cluster and the time"),
-	ROW(follow, "follow", NULL, "go on with new records as they come"),
-	ROW(force, "force", NULL, "replace files that exist; or go on although the command refuses, as craton(1) says for each"),
-	ROW(format, "format", "json|csv", "JSON lines or CSV; default: csv for --output FILE.csv, else json"),
-	ROW(from_module, "from-module", "FILE", "move a key from a token of this PKCS#11 module; the operand is then the key's label, id or URI"),
-	ROW(from_pin_file, "from-pin-file", "FILE", "read that token's user PIN from this file; mode 0600, default: ask"),
-	ROW(from_token, "from-token", "LABEL", "the token that has the key; default: the module's only one"),
-	ROW(head, "head", "FILE", "the head that was kept, from `craton audit head` or `craton audit export --head`"),
-	ROW(help, "help", NULL, "show the help for this command"),
-	ROW(id, "id", "HEX", "the CKA_ID of the key and its certificate; default: a hash of the public key, or the id in the other token"),
-	ROW(install, "install", "DIR", "install the certificates that a company's PKI has signed; DIR/node-NAME.pem"),
-	ROW(json, "json", NULL, "print JSON"),
-	ROW(keep, "keep", "N", "keep only the newest N backups of this cluster in the folder; default: all"),
-	ROW(key, "key", "FILE", "use this private key instead of a new one; mode 0600"),
-	ROW(label, "label", "TEXT", "the token label; at most 32 bytes"),
-	ROW(learner, "learner", NULL, "the member holds every key and serves, but does not vote"),
-	ROW(login, "login", NULL, "try the user PIN once; from --pin-file, $CRATON_PIN or the terminal"),
-	ROW(max_bytes, "max-bytes", "SIZE", "the most bytes that the slot's objects may take; such as 50000, 64KiB, 10MiB, or none"),
-	ROW(max_objects, "max-objects", "N", "the most objects that the slot may hold; a number or none"),
-	ROW(module, "module", "FILE", "the PKCS#11 module for the nodes' tokens; default: SoftHSM; with --token nss, another libsoftokn3.so"),
-	ROW(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600"),
-	ROW(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3"),
-	ROW(number, "number", "N", "which one, if the slot is kept several times; `craton slot list` shows the numbers"),
-	ROW(output, "output", "FILE", "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone"),
-	ROW(passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key from this file; mode 0600, default: ask"),
-	ROW(pin_file, "pin-file", "FILE", "read the user PIN from this file; mode 0600"),
-	ROW(public, "public", NULL, "print only the public key, as PEM"),
-	ROW(require, "require", "all", "refuse unless every member is in contact and can open such keys"),
-	ROW(require_login, "require-login", "yes|no", "whether creating, generating, changing and destroying any object needs a login"),
-	ROW(reset, "reset", NULL, "set a new user PIN with the security officer's PIN"),
-	ROW(serial, "serial", "TEXT", "the serial number of the spare token"),
-	ROW(since, "since", "TIME", "only records from this time on; such as 7d, 12h, 2026-03-02 or 2026-03-02T09:14:07+01:00"),
-	ROW(slot, "slot", "SLOT[,SLOT...]", "the slots that the client may use, by id or label; its craton.conf names the first"),
-	ROW(so, "so", NULL, "change the security officer's PIN"),
-	ROW(so_pin_file, "so-pin-file", "FILE", "read the security officer's PIN from this file; mode 0600"),
-	ROW(socket, "socket", "FILE", "the Unix socket of a node on this host; default: that of --conf or the environment's settings, or /run/craton/NAME/socket"),
-	ROW(ssh, "ssh", NULL, "print only the public key, as a line for authorized_keys"),
-	ROW(through, "through", "NODE", "the node whose token hands over the domain keys; default: the first that answers"),
-	ROW(token, "token", "NAME[,NAME...]", "the nodes' token, or one for each node; softhsm (default), nss or nss-fips"),
-	ROW(transport, "transport", "unix|tls", "how applications reach the nodes; default: unix"),
-	ROW(type, "type", "TYPE", "the type of the key; default: aes-256, a master key"),
-	ROW(until, "until", "TIME", "only records before this time"),
-	ROW(user, "user", "USER", "the user who owns the key, on the host that gets the files"),
-	ROW(version, "version", "N|all", "one version of a master key, or all"),
-	ROW(yes, "yes", NULL, "do not ask for confirmation"),
+	OPTION(accept_level, "accept-level", "NAME", "admit a token with this lower protection level; user or adopted"),
+	OPTION(address, "address", "HOST[:PORT]", "the address at which the other nodes reach the member; default port: 7410"),
+	OPTION(after, "after", "FILE", "the head from before the first file; if the files do not begin where the export began"),
+	OPTION(allow, "allow", "WHO[,WHO...]", "the clients that may use the slot; client:NAME (a certificate), user:NAME (a local user), everyone or none"),
+	OPTION(allow_gaps, "allow-gaps", NULL, "accept gaps, forks and a start that the head does not confirm; what is then unproven is reported"),
+	OPTION(authority, "authority", "DIR", "the folder of the certificate authority; default: $CRATON_AUTHORITY, that of the settings, or ~/craton-authority"),
+	OPTION(certificate, "certificate", "FILE", "use this certificate from a company's PKI; with any intermediate certificates"),
+	OPTION(client, "client", "NAME", "only records of this client; such as web, admin:alice or uid:0"),
+	OPTION(code_file, "code-file", "FILE", "read the code that `cratond join` shows from this file; - is stdin"),
+	OPTION(conf, "conf", "FILE", "the craton.conf to use; also -c FILE; default: $CRATON_ADMIN_CONF (not for doctor), $CRATON_CONF, admin.conf in the authority's folder, then the file that the library uses"),
+	OPTION(csr, "csr", "FILE", "issue for the key of this certificate request; the key stays on its host"),
+	OPTION(date, "date", "YYYY-MM-DD", "the day of the check; default: today"),
+	OPTION(days, "days", "N", "how long the certificate is valid; default: 825"),
+	OPTION(dir, "dir", "DIR", "the folder of the cluster; default: $XDG_DATA_HOME/craton-dev or ~/.local/share/craton-dev"),
+	OPTION(escrow, "escrow", "FILE", "also save the key, wrapped for this RSA public key or certificate; none ends the escrow"),
+	OPTION(extractable, "extractable", NULL, "let applications wrap the imported key; it stays sensitive"),
+	OPTION(fingerprint, "fingerprint", "TEXT", "the fingerprint shown on the new token's host; at least 16 digits (spare: 32); default: ask"),
+	OPTION(folder, "folder", "DIR", "save into this folder; the file is named after the cluster and the time"),
+	OPTION(follow, "follow", NULL, "go on with new records as they come"),
+	OPTION(force, "force", NULL, "replace files that exist; or go on although the command refuses, as craton(1) says for each"),
+	OPTION(format, "format", "json|csv", "JSON lines or CSV; default: csv for --output FILE.csv, else json"),
+	OPTION(from_module, "from-module", "FILE", "move a key from a token of this PKCS#11 module; the operand is then the key's label, id or URI"),
+	OPTION(from_pin_file, "from-pin-file", "FILE", "read that token's user PIN from this file; mode 0600, default: ask"),
+	OPTION(from_token, "from-token", "LABEL", "the token that has the key; default: the module's only one"),
+	OPTION(head, "head", "FILE", "the head that was kept, from `craton audit head` or `craton audit export --head`"),
+	OPTION(help, "help", NULL, "show the help for this command"),
+	OPTION(id, "id", "HEX", "the CKA_ID of the key and its certificate; default: a hash of the public key, or the id in the other token"),
+	OPTION(install, "install", "DIR", "install the certificates that a company's PKI has signed; DIR/node-NAME.pem"),
+	OPTION(json, "json", NULL, "print JSON"),
+	OPTION(keep, "keep", "N", "keep only the newest N backups of this cluster in the folder; default: all"),
+	OPTION(key, "key", "FILE", "use this private key instead of a new one; mode 0600"),
+	OPTION(label, "label", "TEXT", "the token label; at most 32 bytes"),
+	OPTION(learner, "learner", NULL, "the member holds every key and serves, but does not vote"),
+	OPTION(login, "login", NULL, "try the user PIN once; from --pin-file, $CRATON_PIN or the terminal"),
+	OPTION(max_bytes, "max-bytes", "SIZE", "the most bytes that the slot's objects may take; such as 50000, 64KiB, 10MiB, or none"),
+	OPTION(max_objects, "max-objects", "N", "the most objects that the slot may hold; a number or none"),
+	OPTION(module, "module", "FILE", "the PKCS#11 module for the nodes' tokens; default: SoftHSM; with --token nss, another libsoftokn3.so"),
+	OPTION(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600"),
+	OPTION(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3"),
+	OPTION(number, "number", "N", "which one, if the slot is kept several times; `craton slot list` shows the numbers"),
+	OPTION(output, "output", "FILE", "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone"),
+	OPTION(passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key from this file; mode 0600, default: ask"),
+	OPTION(pin_file, "pin-file", "FILE", "read the user PIN from this file; mode 0600"),
+	OPTION(public, "public", NULL, "print only the public key, as PEM"),
+	OPTION(require, "require", "all", "refuse unless every member is in contact and can open such keys"),
+	OPTION(require_login, "require-login", "yes|no", "whether creating, generating, changing and destroying any object needs a login"),
+	OPTION(reset, "reset", NULL, "set a new user PIN with the security officer's PIN"),
+	OPTION(serial, "serial", "TEXT", "the serial number of the spare token"),
+	OPTION(since, "since", "TIME", "only records from this time on; such as 7d, 12h, 2026-03-02 or 2026-03-02T09:14:07+01:00"),
+	OPTION(slot, "slot", "SLOT[,SLOT...]", "the slots that the client may use, by id or label; its craton.conf names the first"),
+	OPTION(so, "so", NULL, "change the security officer's PIN"),
+	OPTION(so_pin_file, "so-pin-file", "FILE", "read the security officer's PIN from this file; mode 0600"),
+	OPTION(socket, "socket", "FILE", "the Unix socket of a node on this host; default: that of --conf or the environment's settings, or /run/craton/NAME/socket"),
+	OPTION(ssh, "ssh", NULL, "print only the public key, as a line for authorized_keys"),
+	OPTION(through, "through", "NODE", "the node whose token hands over the domain keys; default: the first that answers"),
+	OPTION(token, "token", "NAME[,NAME...]", "the nodes' token, or one for each node; softhsm (default), nss or nss-fips"),
+	OPTION(transport, "transport", "unix|tls", "how applications reach the nodes; default: unix"),
+	OPTION(type, "type", "TYPE", "the type of the key; default: aes-256, a master key"),
+	OPTION(until, "until", "TIME", "only records before this time"),
+	OPTION(user, "user", "USER", "the user who owns the key, on the host that gets the files"),
+	OPTION(version, "version", "N|all", "one version of a master key, or all"),
+	OPTION(yes, "yes", NULL, "do not ask for confirmation"),
 	{ NULL, NULL, 0, NULL, false },
 };
 
@@ -92,179 +92,188 @@ const struct option_text command_option_texts[] = {
 #define KEY_OPTIONS "conf module pin-file slot"
 #define KEY_NAMES "KEY is a label, an id in hex digits, or a PKCS#11 URI."
 
-const struct command commands[] = {
-	{ "status", NULL, "conf json", "show each member's role, state and log position",
-	  "Exits with 1, and says why, unless every member in craton.conf is serving.", false, status_run },
-	{ "doctor", NULL, "conf json login pin-file", "find out why an application cannot use its slot",
-	  "Run it as the application's user, with the application's CRATON_CONF. It checks craton.conf, certificates, each member,\n"
-	  "the majority, clocks, versions and the slot, and says what to do. Exits with 1 if it finds an error; warnings do not count.", false, doctor_run },
-	{ "debug", "FILE.tar", "conf force", "collect settings, status and logs for a bug report, without secrets",
-	  "Works also when nodes are down. Run it as the application's user, and as root on each node's host.\n"
-	  "The nodes' status and latest events need an administrator's rights. It lists what it could not include.", false, debug_run },
-	{ "slot create", NULL, "allow conf label pin-file so-pin-file", "create a virtual slot",
-	  "Prints the slot's id and serial number. Without --allow every client of the cluster may use the slot.\n"
-	  "The PINs come from the files, from $CRATON_PIN and $CRATON_SO_PIN, or from the terminal, as does a missing label.\n"
-	  "If the command is interrupted, run it again: it makes no second slot.", false, slot_create_run },
-	{ "slot list", NULL, "conf json", "list the virtual slots and the clients that may use them", NULL, false, slot_list_run },
-	{ "slot access", "SLOT", "allow conf", "replace the list of clients that may use SLOT (an id or a label)",
-	  "Clients that --allow does not name lose access. If any client loses access, all logins of the slot end.", false, slot_access_run },
-	{ "slot set", "SLOT", "conf max-bytes max-objects require-login", "set the quota of SLOT (an id or a label), or require a login for changes",
-	  "Limits that are not named stay as they are. Beyond the quota applications get CKR_DEVICE_MEMORY; no object is removed.", false, slot_set_run },
-	{ "slot pin", "SLOT", "conf json new-pin-file pin-file reset so so-pin-file", "change the user PIN of SLOT (an id or a label), or the security officer's",
-	  "Needs the current PIN: from its file, from $CRATON_PIN or $CRATON_SO_PIN, or from the terminal. The new one comes from\n"
-	  "--new-pin-file, $CRATON_NEW_PIN or the terminal. Applications stay logged in, except after --reset.", false, slot_pin_run },
-	{ "slot unlock", "SLOT", "conf json", "unlock the PINs of SLOT (an id or a label) for all clients",
-	  "After 10 wrong PINs a client is locked out for 10 seconds to an hour. This command ends the wait.", false, slot_unlock_run },
-	{ "slot logout", "SLOT", "conf json", "end all logins of SLOT (an id or a label)",
-	  "Applications that use its private keys must log in again.", false, slot_logout_run },
-	{ "slot remove", "SLOT", "conf yes", "remove SLOT (an id or a label) and destroy all its keys",
-	  "Asks for confirmation on the terminal. This can be undone only during the period of `craton cluster set keep-destroyed`.", false, slot_remove_run },
-	{ "slot undelete", "SLOT", "conf label number", "bring back a removed SLOT (an id or a label) with its keys, PINs and access list",
-	  "Works during the period of `craton cluster set keep-destroyed`, also for a slot as it was before C_InitToken.\n"
-	  "If another slot has taken its label, --label gives it a new one.", false, slot_undelete_run },
-	{ "slot purge", "SLOT", "conf socket yes", "erase the destroyed keys of SLOT (an id or a label) before their grace period ends",
-	  "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the terminal.", false, slots_purge_run },
-	{ "key create", "LABEL", KEY_OPTIONS " escrow folder json require type", "create a master key, or a key of another type",
-	  "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, rsa-3072, rsa-4096;\n"
-	  "ec-p256, ec-p384, ec-p521, ec-secp256k1; ed25519, ed448; ml-dsa-44, ml-dsa-65, ml-dsa-87; ml-kem-512, ml-kem-768, ml-kem-1024;\n"
-	  "slh-dsa-sha2-SIZE and slh-dsa-shake-SIZE, where SIZE is 128s, 128f, 192s, 192f, 256s or 256f.\n"
-	  "The key is not extractable. A label that is in use is refused.", false, key_create_run },
-	{ "key rotate", "LABEL", KEY_OPTIONS " escrow folder json require", "give a master key a new version; the old ones go on decrypting",
-	  "If the command is interrupted, run it again. A key in escrow needs --escrow.", false, key_rotate_run },
-	{ "key wrap", "LABEL", KEY_OPTIONS, "encrypt standard input with a master key",
-	  "Takes up to 1 MiB, and prints one line of text. The encryption is authenticated.", false, key_wrap_run },
-	{ "key unwrap", "[LABEL]", KEY_OPTIONS, "decrypt a wrapped file from standard input",
-	  "Prints nothing unless the file is authentic. With LABEL, a file of another key is refused. Also reads the files of slot-secret.", false, key_unwrap_run },
-	{ "key rewrap", "LABEL FILE...", KEY_OPTIONS " json", "move wrapped files to the newest version of their master key",
-	  "Replaces each file atomically, and converts those of slot-secret. Exits with 1 if any file failed.", false, key_rewrap_run },
-	{ "key import", "FILE", KEY_OPTIONS " certificate extractable force from-module from-pin-file from-token id json label passphrase-file",
-	  "import a private key with its certificates, or move a key from another token",
-	  "FILE is PEM, DER, PKCS#12 or a key of OpenSSH; - is stdin. A certificate alone joins its key in the slot, and replaces an earlier one.\n"
-	  "The key is sensitive and not extractable. If the command is interrupted, run it again.", false, key_import_run },
-	{ "key list", NULL, KEY_OPTIONS " json", "list the keys with their state, creation and last use",
-	  "An administrator or auditor needs no PIN, and sees all slots. A client sees its slot, without creation and last use.", false, key_list_run },
-	{ "key show", "KEY", KEY_OPTIONS " json public ssh version", "show a key's attributes and history, or its public key", KEY_NAMES, false, key_show_run },
-	{ "key retire", "KEY", KEY_OPTIONS " json version", "stop a key from encrypting, wrapping and signing",
-	  KEY_NAMES " It still decrypts, unwraps and verifies.\nThe label of a master key means all its versions.", false, key_retire_run },
-	{ "key destroy", "KEY", KEY_OPTIONS " json version yes", "destroy a key, or a pair with its certificates",
-	  KEY_NAMES " A master key with several versions needs --version.\n"
-	  "Shows the last use and whether this can be undone, then asks. If the command is interrupted, run it again.", false, key_destroy_run },
-	{ "key undelete", "KEY", "conf slot version", "bring back a destroyed key, or a pair with its certificates",
-	  KEY_NAMES " For administrators; it needs no PIN.\nWorks during the period of `craton cluster set keep-destroyed`.", false, key_undelete_run },
-	{ "key purge", "KEY", "conf slot socket version yes", "erase a destroyed key before its grace period ends",
-	  KEY_NAMES "\nOnly for root on a node. Asks for confirmation on the terminal.", false, key_purge_run },
-	{ "client add", "[NAME]", "authority certificate conf csr days force key output passphrase-file slot user",
-	  "make the settings, certificate and key for an application's host",
-	  "Adds the client to the access lists of the slots, and says what to do with the files. Run it again to renew the certificate.\n"
-	  "Without the authority's key it writes a key and a certificate request; repeat it with --certificate.", false, client_add_run },
-	{ "client list", NULL, "conf json", "show each client's slots, expiry, library version and last connection",
-	  "A client whose certificate was issued elsewhere appears once it has connected.", false, client_list_run },
-	{ "client remove", "NAME", "conf force yes", "revoke all certificates of a client, and take it off all access lists",
-	  "Its connections are closed, and other clients stay logged in. On a terminal it asks for confirmation.", false, client_remove_run },
-	{ "certificate issue", "[KIND:NAME]", "authority certificate conf csr days force key output passphrase-file user",
-	  "issue a certificate for a node, a client, an administrator, an auditor or the backup",
-	  "KIND is node, client, admin, auditor or backup. All but a node also get a settings file. It works while no node answers.", false, certificate_issue_run },
-	{ "certificate renew", "[NODE]", "authority conf days force install output passphrase-file", "give all nodes and yourself, or NODE, a new key and certificate",
-	  "Applications keep working, and no key leaves its host. Exits with 1 if a node was left out; repeat the command then.\n"
-	  "For a company's PKI, --output writes signing requests to a folder, and --install takes the certificates.", false, certificate_renew_run },
-	{ "authority add", "[FILE]", "authority conf passphrase-file", "begin a change of authority: trust a new one, or the company's in FILE",
-	  "Then give all clients new files, and run `craton certificate renew` and `craton authority remove`.", false, authority_add_run },
-	{ "authority remove", "[FILE]", "authority conf force passphrase-file", "withdraw the old authority, or those in FILE",
-	  "Refuses if a node or you would be cut off, and without --force if a client would.", false, authority_remove_run },
-	{ "cluster show", NULL, "conf json", "show the settings of the cluster", NULL, false, cluster_show_run },
-	{ "cluster set", "NAME VALUE", "conf", "change a setting of the cluster, for all members at once",
-	  "minority serve        a member that is cut off from the majority still uses the keys it knows (default)\n"
-	  "minority refuse       such a member uses no keys\n"
-	  "reads session         a reply reflects every change that the calling process has made or seen (default)\n"
-	  "reads linearizable    a reply reflects every completed change; each call costs a round trip between nodes\n"
-	  "audit-retention 400d  how long the audit trail keeps a record\n"
-	  "audit-size 256MiB     the most that the audit trail takes on each node\n"
-	  "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long (s, m, h, d, w), or off (default);\n"
-	  "                      a shorter period takes effect only after the present one", false, cluster_set_run },
-	{ "cluster purge", NULL, "conf socket yes", "erase all destroyed keys and removed slots before their grace period ends",
-	  "A shortened keep-destroyed takes effect at once. Only for root on a node. Asks for confirmation on the terminal.", false, slots_purge_run },
-	{ "cluster upgrade", NULL, "conf", "enable the new data formats after all nodes were upgraded",
-	  "Afterwards no node can be downgraded. Without this command the formats are enabled a day after the last\n"
-	  "node's upgrade. `craton status` shows each node's version.", false, cluster_upgrade_run },
-	{ "cluster end-old-logins", NULL, "conf", "refuse login tickets of release 0.1.0 from now on",
-	  "For a cluster that 0.1.0 founded: such tickets can be forged with the cluster secret. Applications that logged in\n"
-	  "before the upgrade from 0.1.0 was finished must log in again. This cannot be undone.", false, cluster_end_old_logins_run },
-	{ "cluster choose", "MECHANISM NODE", "conf force", "decide that the slot gives the results of NODE's token for MECHANISM (a name, a number, or all)",
-	  "For the calls that `craton status` lists as having two results, or as refused because no member gives the recorded one.\n"
-	  "With --force also for calls that have one result. Applications may then get other keys or ciphertexts than before.", false, cluster_choose_run },
-	{ "member list", NULL, "conf json", "list the cluster's members, including removed ones", NULL, false, member_list_run },
-	{ "member add", "NAME", "accept-level address authority certificate code-file conf fingerprint json learner passphrase-file pin-file so-pin-file through",
-	  "add a node to the cluster",
-	  "Needs --address. Run `cratond join` on the new host, and paste here the code that it shows. A host without a certificate\n"
-	  "gets one from the authority. A host that has its certificate and the cluster secret shows a fingerprint instead.\n"
-	  "Returns when the node is a member. If the command is interrupted, run it again to continue." TOKEN_PINS, false, member_add_run },
-	{ "member admit", "NAME", "accept-level conf fingerprint json pin-file so-pin-file through", "give the domain keys to a member's new token",
-	  "Run `cratond -c FILE domain enroll` on its host, and type here the fingerprint that it shows." TOKEN_PINS, false, member_admit_run },
-	{ "member promote", "NAME", "conf json", "make a learner a voter", NULL, false, member_promote_run },
-	{ "member move", "NAME", "address conf force json", "change the address at which the other nodes reach a member",
-	  "Needs --address. First change [raft] listen in the member's cratond.conf, and restart it.\n"
-	  "A member that runs must answer at the address, unless --force is given; a script only gets a warning.", false, member_move_run },
-	{ "member remove", "NAME", "conf json yes", "remove a member permanently, whether it runs or not",
-	  "Asks for confirmation on the terminal. Its host may join again as a new member.", false, member_remove_run },
-	{ "member set", "NODE DUTY", "conf", "make NODE active, standby or draining",
-	  "active      serves\n"
-	  "standby     serves when no active member is left\n"
-	  "draining    finishes its current operations and gets no new ones", false, member_set_run },
-	{ "certificate list", NULL, "conf json", "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL, false, certificate_list_run },
-	{ "certificate revoke", "WHAT", "conf yes", "revoke an identity or one key on all members, open connections included",
-	  "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that identity, recorded or not\n"
-	  "a certificate's file, a serial or a key hash        every certificate for that key\n"
-	  "This cannot be undone. Asks for confirmation for a member, your own certificate and the last administrator's.", false, certificate_revoke_run },
-	{ "certificate record", "FILE", "conf yes", "add a certificate that was issued elsewhere to the cluster's list",
-	  "Under an identity that was revoked, only certificates with a new key that are recorded afterwards are accepted.", false, certificate_record_run },
-	{ "audit", NULL, "client conf follow json key since slot until", "show who has changed or used keys, and who has administered the cluster",
-	  "Uses are sums for each minute. Times are in UTC, also in options that name no zone. With --json each record is one line.\n"
-	  "It needs an administrator's or an auditor's rights, but no majority.", false, audit_run },
-	{ "audit export", NULL, "conf follow format head output", "write the whole audit trail, or its new records, for a collector",
-	  "With --head and --output no record is lost or repeated, whenever the command is stopped. Records that were pruned before the\n"
-	  "export, or lost in a restore, are reported on stderr and by a line of the type gap or fork.", false, audit_export_run },
-	{ "audit head", NULL, "conf", "print the current head of the audit trail, to be kept outside the cluster", NULL, false, audit_head_run },
-	{ "audit verify", "FILE...", "after allow-gaps head", "check exported records against a head that was kept",
-	  "Name the files in their order; - is stdin. Needs no node and no secret. Exits with 1, and names the file and the line, if a\n"
-	  "record was changed, removed, added, repeated, moved or cut off.", false, audit_verify_run },
-	{ "backup save", "[FILE]", "conf folder force json keep", "back up all keys and settings while the cluster serves",
-	  "FILE appears when the backup is complete and verified. If the command is interrupted, run it again to continue.\n"
-	  "The keys in it are encrypted: `cratond -c FILE restore` needs the backup and a token of the cluster's domain.", false, backup_save_run },
-	{ "backup verify", "FILE", "json", "check a backup file and show what it contains",
-	  "Needs no node, no token and no secret. Exits with 1 if the file is damaged or truncated.", false, backup_verify_run },
-	{ "spare list", NULL, "conf json", "list the spare tokens; they hold the domain keys but belong to no node", NULL, false, spare_list_run },
-	{ "spare admit", NULL, "accept-level conf fingerprint pin-file so-pin-file through", "give the domain keys to a spare token",
-	  "Reads the request of `cratond -c FILE domain enroll` from stdin and writes the answer to stdout.\n"
-	  "Not needed if that command is run with --from and an administrator's craton.conf." TOKEN_PINS, false, spare_admit_run },
-	{ "spare add", "NAME", "conf label serial", "register a spare token that already holds the domain keys",
-	  "Needed only if `cratond -c FILE domain enroll` says so.", false, spare_add_run },
-	{ "spare passed", "NAME", "conf date serial", "record that a spare token passed its check",
-	  "Needs --serial. `cratond -c FILE domain show BACKUP` prints this command if the token opens the backup.", false, spare_passed_run },
-	{ "spare remove", "NAME", "conf", "unregister a spare token that was lost or destroyed",
-	  "The domain keys in the token stay valid.", false, spare_remove_run },
-	{ "snapshot", "[NODE]", "conf", "write a snapshot and shorten the Raft log, on NODE or on every member", NULL, false, snapshot_run },
-	{ "transfer", "NODE", "conf", "make NODE the leader", NULL, false, transfer_run },
-	{ "dev start", "[NODE]", "dir nodes module token transport", "create a cluster on this machine, or start an existing one (or one node of it)",
-	  "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, so\n"
-	  "`cratond -c DIR/NODE/cratond.conf` also runs a node. Source DIR/env to use the cluster from a shell.\n"
-	  "One of the nodes serves a status page at http://localhost:9740/, if that port is free.", false, dev_start_run },
-	{ "dev add", NULL, "dir module token", "add a node to the running cluster",
-	  "Uses `cratond join` and `craton member add`, as for a real host. Without --token the node gets the same kind of token as the last one.", false, dev_add_run },
-	{ "dev status", NULL, "dir json", "show each node's process, role, state and log position",
-	  "Exits with 1 unless every node is serving.", false, dev_status_run },
-	{ "dev kill", "NODE", "dir", "kill NODE with SIGKILL and do not restart it", "`craton dev start NODE` starts it again.", false, dev_kill_run },
-	{ "dev stop", "[NODE]", "dir", "shut down NODE, or the whole cluster", "`craton dev start` starts it again.", false, dev_stop_run },
-	{ "dev client", "NAME", "dir", "create a certificate for another client, and a craton.conf that uses it over TLS",
-	  "Writes DIR/certificates/client-NAME.pem and .key, and DIR/certificates/client-NAME.conf.", false, dev_client_run },
-	{ "dev destroy", NULL, "dir", "stop the cluster and remove DIR with all keys in it", NULL, false, dev_destroy_run },
-	{ "dev supervise", NULL, "dir", "keep the nodes running", NULL, true, dev_supervise_run },
-	{ "completion", "SHELL", NULL, "print the completion script for bash, zsh or fish",
-	  "The packages install these scripts. To load one into the running shell:\n"
-	  "bash    source <(craton completion bash)\n"
-	  "zsh     source <(craton completion zsh)    (after compinit)\n"
-	  "fish    craton completion fish | source", false, completion_run },
-	{ NULL, NULL, NULL, NULL, NULL, false, NULL },
-};
+/* Each row has the command's function, its kind, and the texts of struct command. The row also declares the function.
+ *   PLAIN, HIDDEN   the function is a COMMAND. A hidden one is only for other processes. */
+#define COMMANDS(ROW) \
+	ROW(status_run, PLAIN, "status", NULL, "conf json", "show each member's role, state and log position", \
+	  "Exits with 1, and says why, unless every member in craton.conf is serving.") \
+	ROW(doctor_run, PLAIN, "doctor", NULL, "conf json login pin-file", "find out why an application cannot use its slot", \
+	  "Run it as the application's user, with the application's CRATON_CONF. It checks craton.conf, certificates, each member,\n" \
+	  "the majority, clocks, versions and the slot, and says what to do. Exits with 1 if it finds an error; warnings do not count.") \
+	ROW(debug_run, PLAIN, "debug", "FILE.tar", "conf force", "collect settings, status and logs for a bug report, without secrets", \
+	  "Works also when nodes are down. Run it as the application's user, and as root on each node's host.\n" \
+	  "The nodes' status and latest events need an administrator's rights. It lists what it could not include.") \
+	ROW(slot_create_run, PLAIN, "slot create", NULL, "allow conf label pin-file so-pin-file", "create a virtual slot", \
+	  "Prints the slot's id and serial number. Without --allow every client of the cluster may use the slot.\n" \
+	  "The PINs come from the files, from $CRATON_PIN and $CRATON_SO_PIN, or from the terminal, as does a missing label.\n" \
+	  "If the command is interrupted, run it again: it makes no second slot.") \
+	ROW(slot_list_run, PLAIN, "slot list", NULL, "conf json", "list the virtual slots and the clients that may use them", NULL) \
+	ROW(slot_access_run, PLAIN, "slot access", "SLOT", "allow conf", "replace the list of clients that may use SLOT (an id or a label)", \
+	  "Clients that --allow does not name lose access. If any client loses access, all logins of the slot end.") \
+	ROW(slot_set_run, PLAIN, "slot set", "SLOT", "conf max-bytes max-objects require-login", "set the quota of SLOT (an id or a label), or require a login for changes", \
+	  "Limits that are not named stay as they are. Beyond the quota applications get CKR_DEVICE_MEMORY; no object is removed.") \
+	ROW(slot_pin_run, PLAIN, "slot pin", "SLOT", "conf json new-pin-file pin-file reset so so-pin-file", "change the user PIN of SLOT (an id or a label), or the security officer's", \
+	  "Needs the current PIN: from its file, from $CRATON_PIN or $CRATON_SO_PIN, or from the terminal. The new one comes from\n" \
+	  "--new-pin-file, $CRATON_NEW_PIN or the terminal. Applications stay logged in, except after --reset.") \
+	ROW(slot_unlock_run, PLAIN, "slot unlock", "SLOT", "conf json", "unlock the PINs of SLOT (an id or a label) for all clients", \
+	  "After 10 wrong PINs a client is locked out for 10 seconds to an hour. This command ends the wait.") \
+	ROW(slot_logout_run, PLAIN, "slot logout", "SLOT", "conf json", "end all logins of SLOT (an id or a label)", \
+	  "Applications that use its private keys must log in again.") \
+	ROW(slot_remove_run, PLAIN, "slot remove", "SLOT", "conf yes", "remove SLOT (an id or a label) and destroy all its keys", \
+	  "Asks for confirmation on the terminal. This can be undone only during the period of `craton cluster set keep-destroyed`.") \
+	ROW(slot_undelete_run, PLAIN, "slot undelete", "SLOT", "conf label number", "bring back a removed SLOT (an id or a label) with its keys, PINs and access list", \
+	  "Works during the period of `craton cluster set keep-destroyed`, also for a slot as it was before C_InitToken.\n" \
+	  "If another slot has taken its label, --label gives it a new one.") \
+	ROW(slots_purge_run, PLAIN, "slot purge", "SLOT", "conf socket yes", "erase the destroyed keys of SLOT (an id or a label) before their grace period ends", \
+	  "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the terminal.") \
+	ROW(key_create_run, PLAIN, "key create", "LABEL", KEY_OPTIONS " escrow folder json require type", "create a master key, or a key of another type", \
+	  "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, rsa-3072, rsa-4096;\n" \
+	  "ec-p256, ec-p384, ec-p521, ec-secp256k1; ed25519, ed448; ml-dsa-44, ml-dsa-65, ml-dsa-87; ml-kem-512, ml-kem-768, ml-kem-1024;\n" \
+	  "slh-dsa-sha2-SIZE and slh-dsa-shake-SIZE, where SIZE is 128s, 128f, 192s, 192f, 256s or 256f.\n" \
+	  "The key is not extractable. A label that is in use is refused.") \
+	ROW(key_rotate_run, PLAIN, "key rotate", "LABEL", KEY_OPTIONS " escrow folder json require", "give a master key a new version; the old ones go on decrypting", \
+	  "If the command is interrupted, run it again. A key in escrow needs --escrow.") \
+	ROW(key_wrap_run, PLAIN, "key wrap", "LABEL", KEY_OPTIONS, "encrypt standard input with a master key", \
+	  "Takes up to 1 MiB, and prints one line of text. The encryption is authenticated.") \
+	ROW(key_unwrap_run, PLAIN, "key unwrap", "[LABEL]", KEY_OPTIONS, "decrypt a wrapped file from standard input", \
+	  "Prints nothing unless the file is authentic. With LABEL, a file of another key is refused. Also reads the files of slot-secret.") \
+	ROW(key_rewrap_run, PLAIN, "key rewrap", "LABEL FILE...", KEY_OPTIONS " json", "move wrapped files to the newest version of their master key", \
+	  "Replaces each file atomically, and converts those of slot-secret. Exits with 1 if any file failed.") \
+	ROW(key_import_run, PLAIN, "key import", "FILE", KEY_OPTIONS " certificate extractable force from-module from-pin-file from-token id json label passphrase-file", \
+	  "import a private key with its certificates, or move a key from another token", \
+	  "FILE is PEM, DER, PKCS#12 or a key of OpenSSH; - is stdin. A certificate alone joins its key in the slot, and replaces an earlier one.\n" \
+	  "The key is sensitive and not extractable. If the command is interrupted, run it again.") \
+	ROW(key_list_run, PLAIN, "key list", NULL, KEY_OPTIONS " json", "list the keys with their state, creation and last use", \
+	  "An administrator or auditor needs no PIN, and sees all slots. A client sees its slot, without creation and last use.") \
+	ROW(key_show_run, PLAIN, "key show", "KEY", KEY_OPTIONS " json public ssh version", "show a key's attributes and history, or its public key", KEY_NAMES) \
+	ROW(key_retire_run, PLAIN, "key retire", "KEY", KEY_OPTIONS " json version", "stop a key from encrypting, wrapping and signing", \
+	  KEY_NAMES " It still decrypts, unwraps and verifies.\nThe label of a master key means all its versions.") \
+	ROW(key_destroy_run, PLAIN, "key destroy", "KEY", KEY_OPTIONS " json version yes", "destroy a key, or a pair with its certificates", \
+	  KEY_NAMES " A master key with several versions needs --version.\n" \
+	  "Shows the last use and whether this can be undone, then asks. If the command is interrupted, run it again.") \
+	ROW(key_undelete_run, PLAIN, "key undelete", "KEY", "conf slot version", "bring back a destroyed key, or a pair with its certificates", \
+	  KEY_NAMES " For administrators; it needs no PIN.\nWorks during the period of `craton cluster set keep-destroyed`.") \
+	ROW(key_purge_run, PLAIN, "key purge", "KEY", "conf slot socket version yes", "erase a destroyed key before its grace period ends", \
+	  KEY_NAMES "\nOnly for root on a node. Asks for confirmation on the terminal.") \
+	ROW(client_add_run, PLAIN, "client add", "[NAME]", "authority certificate conf csr days force key output passphrase-file slot user", \
+	  "make the settings, certificate and key for an application's host", \
+	  "Adds the client to the access lists of the slots, and says what to do with the files. Run it again to renew the certificate.\n" \
+	  "Without the authority's key it writes a key and a certificate request; repeat it with --certificate.") \
+	ROW(client_list_run, PLAIN, "client list", NULL, "conf json", "show each client's slots, expiry, library version and last connection", \
+	  "A client whose certificate was issued elsewhere appears once it has connected.") \
+	ROW(client_remove_run, PLAIN, "client remove", "NAME", "conf force yes", "revoke all certificates of a client, and take it off all access lists", \
+	  "Its connections are closed, and other clients stay logged in. On a terminal it asks for confirmation.") \
+	ROW(certificate_issue_run, PLAIN, "certificate issue", "[KIND:NAME]", "authority certificate conf csr days force key output passphrase-file user", \
+	  "issue a certificate for a node, a client, an administrator, an auditor or the backup", \
+	  "KIND is node, client, admin, auditor or backup. All but a node also get a settings file. It works while no node answers.") \
+	ROW(certificate_renew_run, PLAIN, "certificate renew", "[NODE]", "authority conf days force install output passphrase-file", "give all nodes and yourself, or NODE, a new key and certificate", \
+	  "Applications keep working, and no key leaves its host. Exits with 1 if a node was left out; repeat the command then.\n" \
+	  "For a company's PKI, --output writes signing requests to a folder, and --install takes the certificates.") \
+	ROW(authority_add_run, PLAIN, "authority add", "[FILE]", "authority conf passphrase-file", "begin a change of authority: trust a new one, or the company's in FILE", \
+	  "Then give all clients new files, and run `craton certificate renew` and `craton authority remove`.") \
+	ROW(authority_remove_run, PLAIN, "authority remove", "[FILE]", "authority conf force passphrase-file", "withdraw the old authority, or those in FILE", \
+	  "Refuses if a node or you would be cut off, and without --force if a client would.") \
+	ROW(cluster_show_run, PLAIN, "cluster show", NULL, "conf json", "show the settings of the cluster", NULL) \
+	ROW(cluster_set_run, PLAIN, "cluster set", "NAME VALUE", "conf", "change a setting of the cluster, for all members at once", \
+	  "minority serve        a member that is cut off from the majority still uses the keys it knows (default)\n" \
+	  "minority refuse       such a member uses no keys\n" \
+	  "reads session         a reply reflects every change that the calling process has made or seen (default)\n" \
+	  "reads linearizable    a reply reflects every completed change; each call costs a round trip between nodes\n" \
+	  "audit-retention 400d  how long the audit trail keeps a record\n" \
+	  "audit-size 256MiB     the most that the audit trail takes on each node\n" \
+	  "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long (s, m, h, d, w), or off (default);\n" \
+	  "                      a shorter period takes effect only after the present one") \
+	ROW(slots_purge_run, PLAIN, "cluster purge", NULL, "conf socket yes", "erase all destroyed keys and removed slots before their grace period ends", \
+	  "A shortened keep-destroyed takes effect at once. Only for root on a node. Asks for confirmation on the terminal.") \
+	ROW(cluster_upgrade_run, PLAIN, "cluster upgrade", NULL, "conf", "enable the new data formats after all nodes were upgraded", \
+	  "Afterwards no node can be downgraded. Without this command the formats are enabled a day after the last\n" \
+	  "node's upgrade. `craton status` shows each node's version.") \
+	ROW(cluster_end_old_logins_run, PLAIN, "cluster end-old-logins", NULL, "conf", "refuse login tickets of release 0.1.0 from now on", \
+	  "For a cluster that 0.1.0 founded: such tickets can be forged with the cluster secret. Applications that logged in\n" \
+	  "before the upgrade from 0.1.0 was finished must log in again. This cannot be undone.") \
+	ROW(cluster_choose_run, PLAIN, "cluster choose", "MECHANISM NODE", "conf force", "decide that the slot gives the results of NODE's token for MECHANISM (a name, a number, or all)", \
+	  "For the calls that `craton status` lists as having two results, or as refused because no member gives the recorded one.\n" \
+	  "With --force also for calls that have one result. Applications may then get other keys or ciphertexts than before.") \
+	ROW(member_list_run, PLAIN, "member list", NULL, "conf json", "list the cluster's members, including removed ones", NULL) \
+	ROW(member_add_run, PLAIN, "member add", "NAME", "accept-level address authority certificate code-file conf fingerprint json learner passphrase-file pin-file so-pin-file through", \
+	  "add a node to the cluster", \
+	  "Needs --address. Run `cratond join` on the new host, and paste here the code that it shows. A host without a certificate\n" \
+	  "gets one from the authority. A host that has its certificate and the cluster secret shows a fingerprint instead.\n" \
+	  "Returns when the node is a member. If the command is interrupted, run it again to continue." TOKEN_PINS) \
+	ROW(member_admit_run, PLAIN, "member admit", "NAME", "accept-level conf fingerprint json pin-file so-pin-file through", "give the domain keys to a member's new token", \
+	  "Run `cratond -c FILE domain enroll` on its host, and type here the fingerprint that it shows." TOKEN_PINS) \
+	ROW(member_promote_run, PLAIN, "member promote", "NAME", "conf json", "make a learner a voter", NULL) \
+	ROW(member_move_run, PLAIN, "member move", "NAME", "address conf force json", "change the address at which the other nodes reach a member", \
+	  "Needs --address. First change [raft] listen in the member's cratond.conf, and restart it.\n" \
+	  "A member that runs must answer at the address, unless --force is given; a script only gets a warning.") \
+	ROW(member_remove_run, PLAIN, "member remove", "NAME", "conf json yes", "remove a member permanently, whether it runs or not", \
+	  "Asks for confirmation on the terminal. Its host may join again as a new member.") \
+	ROW(member_set_run, PLAIN, "member set", "NODE DUTY", "conf", "make NODE active, standby or draining", \
+	  "active      serves\n" \
+	  "standby     serves when no active member is left\n" \
+	  "draining    finishes its current operations and gets no new ones") \
+	ROW(certificate_list_run, PLAIN, "certificate list", NULL, "conf json", "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL) \
+	ROW(certificate_revoke_run, PLAIN, "certificate revoke", "WHAT", "conf yes", "revoke an identity or one key on all members, open connections included", \
+	  "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that identity, recorded or not\n" \
+	  "a certificate's file, a serial or a key hash        every certificate for that key\n" \
+	  "This cannot be undone. Asks for confirmation for a member, your own certificate and the last administrator's.") \
+	ROW(certificate_record_run, PLAIN, "certificate record", "FILE", "conf yes", "add a certificate that was issued elsewhere to the cluster's list", \
+	  "Under an identity that was revoked, only certificates with a new key that are recorded afterwards are accepted.") \
+	ROW(audit_run, PLAIN, "audit", NULL, "client conf follow json key since slot until", "show who has changed or used keys, and who has administered the cluster", \
+	  "Uses are sums for each minute. Times are in UTC, also in options that name no zone. With --json each record is one line.\n" \
+	  "It needs an administrator's or an auditor's rights, but no majority.") \
+	ROW(audit_export_run, PLAIN, "audit export", NULL, "conf follow format head output", "write the whole audit trail, or its new records, for a collector", \
+	  "With --head and --output no record is lost or repeated, whenever the command is stopped. Records that were pruned before the\n" \
+	  "export, or lost in a restore, are reported on stderr and by a line of the type gap or fork.") \
+	ROW(audit_head_run, PLAIN, "audit head", NULL, "conf", "print the current head of the audit trail, to be kept outside the cluster", NULL) \
+	ROW(audit_verify_run, PLAIN, "audit verify", "FILE...", "after allow-gaps head", "check exported records against a head that was kept", \
+	  "Name the files in their order; - is stdin. Needs no node and no secret. Exits with 1, and names the file and the line, if a\n" \
+	  "record was changed, removed, added, repeated, moved or cut off.") \
+	ROW(backup_save_run, PLAIN, "backup save", "[FILE]", "conf folder force json keep", "back up all keys and settings while the cluster serves", \
+	  "FILE appears when the backup is complete and verified. If the command is interrupted, run it again to continue.\n" \
+	  "The keys in it are encrypted: `cratond -c FILE restore` needs the backup and a token of the cluster's domain.") \
+	ROW(backup_verify_run, PLAIN, "backup verify", "FILE", "json", "check a backup file and show what it contains", \
+	  "Needs no node, no token and no secret. Exits with 1 if the file is damaged or truncated.") \
+	ROW(spare_list_run, PLAIN, "spare list", NULL, "conf json", "list the spare tokens; they hold the domain keys but belong to no node", NULL) \
+	ROW(spare_admit_run, PLAIN, "spare admit", NULL, "accept-level conf fingerprint pin-file so-pin-file through", "give the domain keys to a spare token", \
+	  "Reads the request of `cratond -c FILE domain enroll` from stdin and writes the answer to stdout.\n" \
+	  "Not needed if that command is run with --from and an administrator's craton.conf." TOKEN_PINS) \
+	ROW(spare_add_run, PLAIN, "spare add", "NAME", "conf label serial", "register a spare token that already holds the domain keys", \
+	  "Needed only if `cratond -c FILE domain enroll` says so.") \
+	ROW(spare_passed_run, PLAIN, "spare passed", "NAME", "conf date serial", "record that a spare token passed its check", \
+	  "Needs --serial. `cratond -c FILE domain show BACKUP` prints this command if the token opens the backup.") \
+	ROW(spare_remove_run, PLAIN, "spare remove", "NAME", "conf", "unregister a spare token that was lost or destroyed", \
+	  "The domain keys in the token stay valid.") \
+	ROW(snapshot_run, PLAIN, "snapshot", "[NODE]", "conf", "write a snapshot and shorten the Raft log, on NODE or on every member", NULL) \
+	ROW(transfer_run, PLAIN, "transfer", "NODE", "conf", "make NODE the leader", NULL) \
+	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", "dir nodes module token transport", "create a cluster on this machine, or start an existing one (or one node of it)", \
+	  "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, so\n" \
+	  "`cratond -c DIR/NODE/cratond.conf` also runs a node. Source DIR/env to use the cluster from a shell.\n" \
+	  "One of the nodes serves a status page at http://localhost:9740/, if that port is free.") \
+	ROW(dev_add_run, PLAIN, "dev add", NULL, "dir module token", "add a node to the running cluster", \
+	  "Uses `cratond join` and `craton member add`, as for a real host. Without --token the node gets the same kind of token as the last one.") \
+	ROW(dev_status_run, PLAIN, "dev status", NULL, "dir json", "show each node's process, role, state and log position", \
+	  "Exits with 1 unless every node is serving.") \
+	ROW(dev_kill_run, PLAIN, "dev kill", "NODE", "dir", "kill NODE with SIGKILL and do not restart it", "`craton dev start NODE` starts it again.") \
+	ROW(dev_stop_run, PLAIN, "dev stop", "[NODE]", "dir", "shut down NODE, or the whole cluster", "`craton dev start` starts it again.") \
+	ROW(dev_client_run, PLAIN, "dev client", "NAME", "dir", "create a certificate for another client, and a craton.conf that uses it over TLS", \
+	  "Writes DIR/certificates/client-NAME.pem and .key, and DIR/certificates/client-NAME.conf.") \
+	ROW(dev_destroy_run, PLAIN, "dev destroy", NULL, "dir", "stop the cluster and remove DIR with all keys in it", NULL) \
+	ROW(dev_supervise_run, HIDDEN, "dev supervise", NULL, "dir", "keep the nodes running", NULL) \
+	ROW(completion_run, PLAIN, "completion", "SHELL", NULL, "print the completion script for bash, zsh or fish", \
+	  "The packages install these scripts. To load one into the running shell:\n" \
+	  "bash    source <(craton completion bash)\n" \
+	  "zsh     source <(craton completion zsh)    (after compinit)\n" \
+	  "fish    craton completion fish | source")
+
+#define DECLARE_PLAIN(function) int function(const struct options *options);
+#define DECLARE_HIDDEN DECLARE_PLAIN
+#define DECLARE(function, kind, ...) DECLARE_##kind(function)
+COMMANDS(DECLARE)
+
+enum command_kind { PLAIN, HIDDEN };
+#define DESCRIBE(function, kind, ...) { __VA_ARGS__, (kind) == HIDDEN, function },
+const struct command commands[] = { COMMANDS(DESCRIBE) { NULL, NULL, NULL, NULL, NULL, false, NULL } };
 
 const struct command_group command_groups[] = {
 	{ "slot", "manage virtual slots" },

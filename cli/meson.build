@@ -1,6 +1,5 @@
 cli_sources = files(
-  'admin_conf.c', 'ask.c', 'ask_pages.c', 'ask_status.c', 'learned_members.c', 'retry.c',
-  'choose.c', 'cluster.c', 'cluster_choice.c', 'command.c', 'commands.c', 'installation.c', 'print.c', 'status.c',
+  'cluster.c', 'command.c', 'commands.c', 'installation.c', 'print.c', 'status.c',
   'audit/check.c', 'audit/export.c', 'audit/flush.c', 'audit/head.c', 'audit/line.c', 'audit/line_parse.c', 'audit/list.c', 'audit/reader.c',
   'audit/selection.c', 'audit/session.c', 'audit/target.c', 'audit/text.c', 'audit/times.c', 'audit/verify.c',
   'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
@@ -27,10 +26,10 @@ cli_sources = files(
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c', 'member/spare_admission.c',
   'key/undelete.c', 'purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_limits.c', 'slot/slot_pin.c', 'slot/slots.c',
 )
-cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, status_dep, pki_dep, wire_dep, cc.find_library('dl')],
+cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, pki_dep, cc.find_library('dl')],
   c_args: escaped_output + [
     '-DCRATON_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
     '-DCRATON_LIBDIR="@0@"'.format(get_option('prefix') / get_option('libdir') / 'pkcs11'),
     '-DCRATON_SOFTHSM="@0@"'.format(softhsm),
   ])
-cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, status_dep, pki_dep, wire_dep])
+cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, pki_dep])

@@ -45,7 +45,7 @@ int purge_run(const struct options *options, purge_action *act)
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
-static bool has_unix_member(const struct admin *admin, size_t *first)
+static bool has_unix_member(struct admin *admin, size_t *first)
 {
 	for (*first = 0; *first < admin->config.member_count; ++*first)
 		if (admin->config.members[*first].address.is_unix)
@@ -56,7 +56,7 @@ static bool has_unix_member(const struct admin *admin, size_t *first)
 /* ---- the request */
 
 /* The node decides. This check only spares a question whose answer would not count. */
-enum err purge_confirm(const struct admin *admin, const struct options *options, const char *subject, struct complaint *complaint)
+enum err purge_confirm(struct admin *admin, const struct options *options, const char *subject, struct complaint *complaint)
 {
 	char question[256];
 	size_t first;
@@ -67,7 +67,7 @@ enum err purge_confirm(const struct admin *admin, const struct options *options,
 	return options->yes ? ERR_OK : prompt_yes(question, complaint);
 }
 
-enum err purge_send(const struct admin *admin, Craton__Purge *purge, struct complaint *complaint)
+enum err purge_send(struct admin *admin, Craton__Purge *purge, struct complaint *complaint)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;
 	struct ask_cursor cursor = { .admin = admin };
@@ -110,7 +110,7 @@ static enum err choose_slot(const struct removed_slots *slots, const char *name,
 }
 
 /* Nothing that is destroyed after the question is purged. */
-static enum err purge_listed(const struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
+static enum err purge_listed(struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
 {
 	Craton__Purge purge = CRATON__PURGE__INIT;
 	char subject[128] = "All destroyed keys and removed slots of the cluster";
@@ -128,10 +128,10 @@ static enum err purge_slots(const struct options *options, struct complaint *com
 {
 	struct removed_slots slots;
 	struct admin admin;
-	enum err err = admin_open(options->conf, &admin, complaint);
+	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, complaint);
 	if (err != ERR_OK)
 		return err;
-	err = removed_slots_ask(&admin, &slots, complaint);
+	err = removed_slots_fetch(&admin, &slots, complaint);
 	if (err == ERR_OK)
 		err = purge_listed(&admin, options, &slots, complaint);
 	removed_slots_release(&slots);
@@ -139,7 +139,7 @@ static enum err purge_slots(const struct options *options, struct complaint *com
 	return err;
 }
 
-int slots_purge_run(const struct options *options)
+COMMAND(slots_purge_run)(const struct options *options)
 {
 	return purge_run(options, purge_slots);
 }

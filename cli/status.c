@@ -1,11 +1,11 @@
 /* craton status, and the view of the cluster for other commands. */
 #include "cli/status.h"
-#include "cli/learned_members.h"
+#include "client/learned_members.h"
 #include <string.h>
 
 #define LIST_PATIENCE_MS 3000
 
-static enum err build_view(const struct admin *admin, struct cluster_status *status, struct complaint *complaint)
+static enum err build_view(struct admin *admin, struct cluster_status *status, struct complaint *complaint)
 {
 	struct view_answer answers[MEMBERS_MAX];
 	for (size_t i = 0; i < status->count; i++) {
@@ -14,7 +14,7 @@ static enum err build_view(const struct admin *admin, struct cluster_status *sta
 			.name = reply->name,
 			.address = admin->config.members[i].address_text,
 			.is_listed = !reply->is_learned,
-			.is_foreign = reply->is_strange && !reply->is_left_behind,
+			.is_foreign = reply->is_excluded && !reply->is_left_behind,
 			.is_left_behind = reply->is_left_behind,
 			.cluster = reply->cluster,
 			.complaint = member_status(reply) ? NULL : reply->complaint.text,
@@ -36,7 +36,7 @@ static bool needs_list(const struct cluster_view *view)
 }
 
 /* Release 0.2.0 sends the list only on request, and 0.1.0 has none. */
-static void fetch_list(const struct admin *admin, struct cluster_status *status)
+static void fetch_list(struct admin *admin, struct cluster_status *status)
 {
 	const struct client_member *informed = &admin->config.members[status->view.informed - status->view.members];
 	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
@@ -48,10 +48,10 @@ static void fetch_list(const struct admin *admin, struct cluster_status *status)
 		reply_check(&status->list, CRATON__REPLY__BODY_MEMBER_LIST, &ignored);
 }
 
-enum err cluster_status_fetch(const struct admin *admin, struct cluster_status *out, struct complaint *complaint)
+enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out, struct complaint *complaint)
 {
 	*out = (struct cluster_status){ .count = admin->config.member_count };
-	ask_status(admin, out->replies);
+	member_status_fetch(admin, out->replies);
 	enum err err = build_view(admin, out, complaint);
 	if (err != ERR_OK || !needs_list(&out->view))
 		return err;
@@ -115,7 +115,7 @@ static void print_text(const struct cluster_view *view)
 }
 
 /* A certificate that may not read the status learns nothing about the nodes, so no table is shown. */
-static enum err check_certificate(const struct admin *admin, const struct cluster_status *status, struct complaint *complaint)
+static enum err check_certificate(struct admin *admin, const struct cluster_status *status, struct complaint *complaint)
 {
 	const Craton__Status *facts = status->view.facts;
 	if (facts && !facts->digest.len) /* node/admin/backup_status.c */
@@ -126,12 +126,12 @@ static enum err check_certificate(const struct admin *admin, const struct cluste
 	return ERR_OK;
 }
 
-int status_run(const struct options *options)
+COMMAND(status_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct cluster_status status;
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	admin.checks_pin = true;
 	enum err err = cluster_status_fetch_all(&admin, &status, &complaint);

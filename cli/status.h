@@ -1,6 +1,6 @@
 /* The members' replies to a status request, and the view of the cluster that they give. */
 #pragma once
-#include "cli/ask.h"
+#include "cli/command.h"
 #include "cli/print.h"
 #include "status/render.h"
 
@@ -12,8 +12,8 @@ struct cluster_status {
 };
 
 /* Asks the members of `admin`. ERR_NO_MEMORY. Release it in any case. */
-enum err cluster_status_fetch(const struct admin *admin, struct cluster_status *out, struct complaint *complaint);
-/* The same, but first `admin` learns the members that its file does not list (cli/learned_members.h). */
+enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out, struct complaint *complaint);
+/* The same, but first `admin` learns the members that its file does not list (client/learned_members.h). */
 enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out, struct complaint *complaint);
 void cluster_status_release(struct cluster_status *status);
 

@@ -103,7 +103,7 @@ static enum err choose_format(const struct options *options, enum line_format *o
 	return complain(complaint, ERR_CONFIG, "--format %s: must be json or csv", name);
 }
 
-int audit_export_run(const struct options *options)
+COMMAND(audit_export_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct export_target target;
@@ -120,7 +120,7 @@ int audit_export_run(const struct options *options)
 
 static enum err print_head(struct audit_reader *reader, void *data, struct complaint *complaint)
 {
-	const struct admin *admin = data;
+	struct admin *admin = data;
 	enum err err = audit_reader_begin_pass(reader, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -136,7 +136,7 @@ static enum err print_head(struct audit_reader *reader, void *data, struct compl
 	return is_written ? ERR_OK : complain(complaint, ERR_CONFIG, "stdout: %s", strerror(errno));
 }
 
-int audit_head_run(const struct options *options)
+COMMAND(audit_head_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct audit_session session;

@@ -7,7 +7,7 @@
 #define FLUSH_PATIENCE_MS 2000
 
 struct flush_job {
-	const struct admin *admin;
+	struct admin *admin;
 	const struct client_member *member;
 	pthread_t thread;
 	bool has_thread;
@@ -63,7 +63,7 @@ static struct audit_flush summarise_jobs(const struct flush_job *jobs, size_t co
 	return result;
 }
 
-struct audit_flush audit_flush_members(const struct admin *admin)
+struct audit_flush audit_flush_members(struct admin *admin)
 {
 	struct flush_job jobs[MEMBERS_MAX];
 	struct admin impatient = *admin;

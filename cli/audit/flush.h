@@ -1,6 +1,6 @@
 /* Nodes count uses in memory and propose the sums once a minute. A command that shows uses has them proposed first. */
 #pragma once
-#include "cli/ask.h"
+#include "cli/command.h"
 
 struct audit_flush {
 	uint64_t index;  /* a read with this index_min sees all sums that were proposed; 0: no member replied */
@@ -10,4 +10,4 @@ struct audit_flush {
 
 /* Sends UsageFlush to all members of admin->config in parallel; admin_learn_members adds those that the file lacks. Never fails and prints nothing.
  * An auditor may not ask for it, and gets zeros. A member that is stopped or has no majority causes no delay, and a silent one a second or two. */
-struct audit_flush audit_flush_members(const struct admin *admin);
+struct audit_flush audit_flush_members(struct admin *admin);

@@ -137,7 +137,7 @@ static enum err list_pass(struct audit_reader *reader, void *data, struct compla
 	return err;
 }
 
-int audit_run(const struct options *options)
+COMMAND(audit_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct audit_listing listing = { .is_resolved = false };

@@ -1,8 +1,8 @@
 #include "cli/audit/reader.h"
-#include "cli/ask_pages.h"
+#include "client/ask_pages.h"
 #include <string.h>
 
-void audit_reader_init(struct audit_reader *reader, const struct admin *admin, uint64_t index_min)
+void audit_reader_init(struct audit_reader *reader, struct admin *admin, uint64_t index_min)
 {
 	*reader = (struct audit_reader){ .cursor = { .admin = admin, .first = admin->first_member, .index = index_min } };
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)

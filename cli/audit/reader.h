@@ -3,7 +3,7 @@
  * Reading is done in passes. A pass ends both chains at the same log entry, and the next pass continues after it. */
 #pragma once
 #include "audit/record.h"
-#include "cli/ask.h"
+#include "cli/command.h"
 
 struct reader_chain {
 	uint64_t after;             /* the number up to which records were taken, or did not match */
@@ -28,14 +28,14 @@ struct audit_reader {
 };
 
 /* No member is asked before it has applied `index_min`. Both chains are read from their start, without a filter. */
-void audit_reader_init(struct audit_reader *reader, const struct admin *admin, uint64_t index_min);
+void audit_reader_init(struct audit_reader *reader, struct admin *admin, uint64_t index_min);
 void audit_reader_finish(struct audit_reader *reader);
 /* Fetches the extents. If a new era has begun since `index`, `after` goes back to the last record that the old and the new chain share. */
 enum err audit_reader_begin_pass(struct audit_reader *reader, struct complaint *complaint);
 /* Reads the chain again from its start, in the same pass. */
 void audit_reader_restart(struct audit_reader *reader, Craton__AuditChain chain, const Craton__AuditFilter *filter);
 
-/* The chain's next record, whose hash has been checked; NULL at the end of the pass. After an error that ask_may_repeat accepts, a new pass goes on
+/* The chain's next record, whose hash has been checked; NULL at the end of the pass. After an error that retry_is_transient accepts, a new pass goes on
  * without a loss. */
 enum err audit_reader_peek(struct audit_reader *reader, Craton__AuditChain chain, const Craton__AuditRecord **out, struct complaint *complaint);
 /* Hands over the record that audit_reader_peek has shown: craton__audit_record__free_unpacked. */

@@ -105,10 +105,10 @@ static enum err add_slot_if_named(struct audit_selection *selection, uint32_t sl
 }
 
 /* Without a majority the members may refuse the list; the trail still names the slots. */
-static enum err find_present_slots(struct audit_selection *selection, const struct admin *admin, struct complaint *complaint)
+static enum err find_present_slots(struct audit_selection *selection, struct admin *admin, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = slots_ask(admin, &reply, complaint);
+	enum err err = slots_fetch(admin, &reply, complaint);
 	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++) {
 		const Craton__SlotInfo *slot = reply->slot_list->list[i];
 		err = add_slot_if_named(selection, slot->slot, slot->label, slot->serial, complaint);

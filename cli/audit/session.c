@@ -9,7 +9,7 @@
 enum err audit_session_open(struct audit_session *session, const char *conf, struct complaint *complaint)
 {
 	struct audit_flush flush = { .index = 0 };
-	enum err err = admin_open_for_auditor(conf, &session->admin, complaint);
+	enum err err = admin_conf_open(conf, IDENTITY_AUDITOR, &session->admin, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = admin_learn_members(&session->admin, NULL, complaint);
@@ -60,7 +60,7 @@ enum err audit_session_run(struct audit_session *session, bool follows, audit_pa
 		enum err err = read_pass(reader, data, complaint);
 		if (err == ERR_OK && reader->may_be_stale && !was_stale)
 			fprintf(stderr, "craton: no member is in contact with a majority; the latest records may be missing\n");
-		if (!follows || (err != ERR_OK && !(reader->has_replied && ask_may_repeat(err))))
+		if (!follows || (err != ERR_OK && !(reader->has_replied && retry_is_transient(err))))
 			return err;
 		if (err != ERR_OK && !was_failing)
 			fprintf(stderr, "craton: %s; still following\n", complaint->text);

@@ -89,7 +89,7 @@ static enum err report_result(const struct export_check *check, struct complaint
 	return ERR_OK;
 }
 
-int audit_verify_run(const struct options *options)
+COMMAND(audit_verify_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct verification verification = { .place = { NULL, 0 } };

@@ -85,7 +85,7 @@ static void note_time(struct save *save, struct backup_fetch *fetch, const struc
 static void give_up(struct save *save, struct backup_fetch *fetch, enum err err)
 {
 	struct complaint unheeded;
-	if (ask_may_repeat(err)) {
+	if (retry_is_transient(err)) {
 		if (save->file.size)
 			fprintf(stderr, "craton: %llu KiB of the backup were fetched; repeat the command to resume\n", (unsigned long long)(save->file.size >> 10));
 		backup_file_close(&save->file);
@@ -148,7 +148,7 @@ static const char *choose_settings(const struct options *options)
 	return user && strcmp(user->pw_name, NIGHTLY_USER) == 0 ? NIGHTLY_SETTINGS : NULL;
 }
 
-int backup_save_run(const struct options *options)
+COMMAND(backup_save_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct save save = { .options = options };
@@ -157,7 +157,7 @@ int backup_save_run(const struct options *options)
 		command_failed(&complaint);
 		return COMMAND_USAGE;
 	}
-	enum err err = admin_open_for_backup(choose_settings(options), &save.admin, &complaint);
+	enum err err = admin_conf_open(choose_settings(options), IDENTITY_BACKUP, &save.admin, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
 	err = backup_members_find(&save.admin, &save.members, &complaint);
@@ -167,7 +167,7 @@ int backup_save_run(const struct options *options)
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
-int backup_verify_run(const struct options *options)
+COMMAND(backup_verify_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct backup_contents contents;

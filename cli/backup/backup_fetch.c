@@ -1,6 +1,6 @@
 #include "cli/backup/backup_fetch.h"
 #include "backup/file.h"
-#include "cli/retry.h"
+#include "client/retry.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -22,24 +22,24 @@ static unsigned rank(const struct member_status *status)
 	return strcmp(body->role, "leader") == 0 ? 2 : 1;
 }
 
-static void order(const struct admin *admin, const struct member_status *statuses, struct backup_members *out)
+static void order(struct admin *admin, const struct member_status *statuses, struct backup_members *out)
 {
 	for (unsigned wanted = 1; wanted <= 4; wanted++)
 		for (size_t i = 0; i < admin->config.member_count; i++)
-			if (!statuses[i].is_strange && rank(&statuses[i]) == wanted)
+			if (!statuses[i].is_excluded && rank(&statuses[i]) == wanted)
 				out->list[out->count++] = &admin->config.members[i];
 }
 
-enum err backup_members_find(const struct admin *admin, struct backup_members *out, struct complaint *complaint)
+enum err backup_members_find(struct admin *admin, struct backup_members *out, struct complaint *complaint)
 {
 	struct member_status statuses[MEMBERS_MAX] = { 0 };
 	size_t count = admin->config.member_count;
 	*out = (struct backup_members){ .is_cut_off = true };
 	if (!count)
 		return complain(complaint, ERR_CONFIG, "%s has no [member NAME] section; add one for each node", admin->config.file);
-	ask_status(admin, statuses);
+	member_status_fetch(admin, statuses);
 	for (size_t i = 0; i < count; i++) {
-		if (!statuses[i].is_strange && !id_is_zero(&statuses[i].cluster))
+		if (!statuses[i].is_excluded && !id_is_zero(&statuses[i].cluster))
 			out->cluster = statuses[i].cluster;
 		if (member_is_serving(&statuses[i]))
 			out->is_cut_off = false;
@@ -217,7 +217,7 @@ enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complain
 			deadline = deadline_in(patience_ms);
 		}
 		bool is_forgotten = err == ERR_NOT_FOUND; /* the node has removed it */
-		if ((!ask_may_repeat(err) && !is_forgotten) || deadline_passed(deadline))
+		if ((!retry_is_transient(err) && !is_forgotten) || deadline_passed(deadline))
 			return err;
 		poll(NULL, 0, RETRY_PAUSE_MS);
 	}

@@ -2,7 +2,7 @@
  * another node. */
 #pragma once
 #include "base/terminal/progress.h"
-#include "cli/ask.h"
+#include "cli/command.h"
 #include "cli/backup/backup_file.h"
 
 /* The members, in the order in which they are asked: those that are in contact with a majority first, the leader last of them. */
@@ -13,10 +13,10 @@ struct backup_members {
 	bool is_cut_off;         /* none is in contact: what they hold may not be the latest */
 };
 /* As they are now. Those of another cluster are left out. ERR_CLOSED: none answers. */
-enum err backup_members_find(const struct admin *admin, struct backup_members *out, struct complaint *complaint);
+enum err backup_members_find(struct admin *admin, struct backup_members *out, struct complaint *complaint);
 
 struct backup_fetch {
-	const struct admin *admin;
+	struct admin *admin;
 	const struct backup_members *members;
 	struct backup_file *file;
 	struct progress *progress;

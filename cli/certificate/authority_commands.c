@@ -168,12 +168,12 @@ static int run_command(const struct options *options, enum err (*change)(struct 
 	return err == ERR_OK ? COMMAND_OK : command_failed(&job.complaint);
 }
 
-int authority_add_run(const struct options *options)
+COMMAND(authority_add_run)(const struct options *options)
 {
 	return run_command(options, add_authority);
 }
 
-int authority_remove_run(const struct options *options)
+COMMAND(authority_remove_run)(const struct options *options)
 {
 	return run_command(options, remove_authority);
 }

@@ -1,6 +1,6 @@
 /* The part that the commands of `craton client` share. */
 #pragma once
-#include "cli/ask.h"
+#include "cli/command.h"
 
 #define CLIENT_PREFIX "client:" /* the start of a client's identity, in access lists and in certificate records */
 

@@ -30,7 +30,7 @@ static enum err parse_client(const char *name, struct identity *identity, char t
 	return complain(complaint, ERR_CONFIG, "\"%s\" is no client's name; give 1 to %d letters, digits, dots, dashes and underscores", name, IDENTITY_NAME_MAX);
 }
 
-static enum err edit_access(const struct admin *admin, const Craton__SlotInfo *slot, const char *identity, bool is_removed, struct complaint *complaint)
+static enum err edit_access(struct admin *admin, const Craton__SlotInfo *slot, const char *identity, bool is_removed, struct complaint *complaint)
 {
 	Craton__SlotAccessEdit body = CRATON__SLOT_ACCESS_EDIT__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -165,7 +165,7 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 	return ERR_OK;
 }
 
-int client_add_run(const struct options *options)
+COMMAND(client_add_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct identity identity;
@@ -182,7 +182,7 @@ int client_add_run(const struct options *options)
 	if (err == ERR_OK)
 		err = issue_connect(&issuance, &complaint);
 	if (err == ERR_OK)
-		err = slots_ask(&issuance.admin, &slots, &complaint);
+		err = slots_fetch(&issuance.admin, &slots, &complaint);
 	if (err == ERR_OK)
 		err = add_client(&issuance, slots->slot_list, text, &complaint);
 	reply_free(slots);
@@ -216,10 +216,10 @@ static enum err confirm_removal(const struct options *options, const char *name,
 }
 
 /* The lists are read after the revocation, since another administrator may have changed them during the question. */
-static enum err remove_from_slots(const struct admin *admin, const char *identity, struct complaint *complaint)
+static enum err remove_from_slots(struct admin *admin, const char *identity, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = slots_ask(admin, &reply, complaint);
+	enum err err = slots_fetch(admin, &reply, complaint);
 	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++) {
 		const Craton__SlotInfo *slot = reply->slot_list->list[i];
 		if (client_is_listed(slot, identity) && (err = edit_access(admin, slot, identity, true, complaint)) == ERR_OK)
@@ -229,14 +229,14 @@ static enum err remove_from_slots(const struct admin *admin, const char *identit
 	return err;
 }
 
-int client_remove_run(const struct options *options)
+COMMAND(client_remove_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct client_facts facts;
 	struct identity identity;
 	struct admin admin;
 	char text[IDENTITY_TEXT_SIZE];
-	if (parse_client(options->operand, &identity, text, &complaint) != ERR_OK || admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (parse_client(options->operand, &identity, text, &complaint) != ERR_OK || admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = client_facts_fetch(&admin, &facts, &complaint);
 	if (err == ERR_OK)

@@ -16,7 +16,7 @@ bool client_is_listed(const Craton__SlotInfo *slot, const char *identity)
 
 /* Fetching */
 
-static Craton__Reply *fetch_table(const struct admin *admin, const char *name)
+static Craton__Reply *fetch_table(struct admin *admin, const char *name)
 {
 	Craton__ClientListRequest body = CRATON__CLIENT_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -36,7 +36,7 @@ enum err client_facts_fetch(struct admin *admin, struct client_facts *facts, str
 	*facts = (struct client_facts){ .table_count = 0 };
 	enum err err = admin_learn_members(admin, &facts->members, complaint);
 	if (err == ERR_OK)
-		err = slots_ask(admin, &facts->slots, complaint);
+		err = slots_fetch(admin, &facts->slots, complaint);
 	if (err == ERR_OK)
 		err = records_fetch(admin, &facts->records, complaint);
 	for (size_t i = 0; err == ERR_OK && i < facts->members->member_list->n_members && facts->table_count < MEMBERS_MAX; i++) {

@@ -161,12 +161,12 @@ static enum err print_clients(const struct client_facts *facts, bool is_json, st
 	return is_merged ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 }
 
-int client_list_run(const struct options *options)
+COMMAND(client_list_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct client_facts facts;
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = client_facts_fetch(&admin, &facts, &complaint);
 	if (err == ERR_OK)

@@ -78,7 +78,7 @@ enum err inventory_merge(struct inventory *inventory)
 	return ERR_OK;
 }
 
-enum err inventory_fetch(const struct admin *admin, struct inventory *out, struct complaint *complaint)
+enum err inventory_fetch(struct admin *admin, struct inventory *out, struct complaint *complaint)
 {
 	Craton__CertificateListRequest body;
 	Craton__Request request = records_make_list_request(&body);

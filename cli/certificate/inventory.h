@@ -17,7 +17,7 @@ struct inventory {
 };
 
 /* Asks every member of admin->config. Release `out` in any case. */
-enum err inventory_fetch(const struct admin *admin, struct inventory *out, struct complaint *complaint);
+enum err inventory_fetch(struct admin *admin, struct inventory *out, struct complaint *complaint);
 /* Makes `list` and `rows` from `replies`. ERR_NO_MEMORY. */
 enum err inventory_merge(struct inventory *inventory);
 void inventory_release(struct inventory *inventory);

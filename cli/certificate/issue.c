@@ -1,7 +1,6 @@
 #include "cli/certificate/issue.h"
 #include "base/file.h"
 #include "base/terminal/prompt.h"
-#include "cli/admin_conf.h"
 #include "cli/certificate/records.h"
 #include "pki/csr.h"
 #include "wire/transport/identity.h"
@@ -82,7 +81,7 @@ enum err issue_begin(struct issuance *issuance, const struct options *options, c
 
 enum err issue_connect(struct issuance *issuance, struct complaint *complaint)
 {
-	enum err err = admin_open(issuance->options->conf, &issuance->admin, complaint);
+	enum err err = admin_conf_open(issuance->options->conf, IDENTITY_ADMIN, &issuance->admin, complaint);
 	issuance->is_open = err == ERR_OK;
 	if (issuance->is_open) {
 		err = admin_learn_members(&issuance->admin, &issuance->members, complaint);
@@ -262,7 +261,7 @@ enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot, 
 	return err == ERR_OK ? output_check(&issuance->output, complaint) : err;
 }
 
-enum err issue_record(const struct issuance *issuance, struct complaint *complaint)
+enum err issue_record(struct issuance *issuance, struct complaint *complaint)
 {
 	return records_add(&issuance->admin, sk_X509_value(issuance->chain, 0), complaint);
 }
@@ -320,7 +319,7 @@ static enum err issue_with_or_without_cluster(struct issuance *issuance, struct 
 	enum err err = issue_obtain_certificate(issuance, complaint);
 	if (err == ERR_OK)
 		err = issue_compose(issuance, NULL, complaint);
-	if (err == ERR_OK && cluster_err == ERR_OK && (cluster_err = issue_record(issuance, &cause)) != ERR_OK && !ask_may_repeat(cluster_err))
+	if (err == ERR_OK && cluster_err == ERR_OK && (cluster_err = issue_record(issuance, &cause)) != ERR_OK && !retry_is_transient(cluster_err))
 		return complain(complaint, cluster_err, "%s", cause.text);
 	if (err == ERR_OK)
 		err = output_write(&issuance->output, complaint);
@@ -332,7 +331,7 @@ static enum err issue_with_or_without_cluster(struct issuance *issuance, struct 
 	return err;
 }
 
-int certificate_issue_run(const struct options *options)
+COMMAND(certificate_issue_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct identity identity;

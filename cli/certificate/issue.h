@@ -1,7 +1,7 @@
 /* The steps that `craton client add` and `craton certificate issue` share, in their order. The cluster is changed before the files are written,
  * so a command that was interrupted can be repeated as it is. */
 #pragma once
-#include "cli/ask.h"
+#include "cli/command.h"
 #include "cli/certificate/issue_output.h"
 #include "pki/authority.h"
 
@@ -36,7 +36,7 @@ enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *c
 /* Composes the files, and checks that they can be written. `slot` is for a client's settings, or NULL. output_write is left to the caller. */
 enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint);
 /* Records the certificate in the cluster. Only after issue_connect has succeeded. */
-enum err issue_record(const struct issuance *issuance, struct complaint *complaint);
+enum err issue_record(struct issuance *issuance, struct complaint *complaint);
 /* Warns if the cluster keeps no records yet. Only after issue_connect has succeeded. */
 void issue_warn_if_unrecorded(const struct issuance *issuance);
 void issue_finish(struct issuance *issuance);

@@ -97,12 +97,12 @@ static void print_json(const struct inventory *inventory)
 	json_print(document);
 }
 
-int certificate_list_run(const struct options *options)
+COMMAND(certificate_list_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct inventory inventory;
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	admin_learn_members(&admin, NULL, NULL); /* without the list, the members of the file have to do */
 	enum err err = inventory_fetch(&admin, &inventory, &complaint);

@@ -9,7 +9,7 @@ static enum err send_mutation(struct ask_cursor *cursor, Craton__Request *reques
 	return err;
 }
 
-enum err records_add(const struct admin *admin, const X509 *certificate, struct complaint *complaint)
+enum err records_add(struct admin *admin, const X509 *certificate, struct complaint *complaint)
 {
 	struct ask_cursor cursor = { .admin = admin };
 	struct certificate_summary summary;
@@ -49,7 +49,7 @@ Craton__Request records_make_list_request(Craton__CertificateListRequest *body)
 	return request;
 }
 
-enum err records_fetch(const struct admin *admin, Craton__Reply **out, struct complaint *complaint)
+enum err records_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
 	struct ask_cursor cursor = { .admin = admin };
 	Craton__CertificateListRequest body;
@@ -76,7 +76,7 @@ enum err records_revoke(struct ask_cursor *cursor, const Craton__CertificateInfo
 	return send_mutation(cursor, &request, complaint);
 }
 
-enum err records_revoke_identity(const struct admin *admin, const char *identity, struct complaint *complaint)
+enum err records_revoke_identity(struct admin *admin, const char *identity, struct complaint *complaint)
 {
 	Craton__CertificateInfo target = CRATON__CERTIFICATE_INFO__INIT;
 	target.identity = (char *)(uintptr_t)identity; /* packing only reads it */

@@ -1,15 +1,15 @@
 /* The cluster's records of certificates, and its revocations (store/certificates.h). Each function goes on while members fail. */
 #pragma once
-#include "cli/ask.h"
+#include "cli/command.h"
 #include "wire/transport/peer_certificate.h"
 
 /* Records a certificate that was issued or given. Do so before it is used: under an identity that was revoked, only recorded certificates are
  * accepted. Does nothing until the cluster's upgrade is finished. ERR_REFUSED: its key is revoked, or the list is full. */
-enum err records_add(const struct admin *admin, const X509 *certificate, struct complaint *complaint);
+enum err records_add(struct admin *admin, const X509 *certificate, struct complaint *complaint);
 
 /* The reply (certificate_list) is the caller's: craton__reply__free_unpacked. It has no entries until the cluster's upgrade is finished, and is
  * empty altogether if the member runs 0.2.0 or earlier. */
-enum err records_fetch(const struct admin *admin, Craton__Reply **out, struct complaint *complaint);
+enum err records_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 /* ERR_REFUSED, with the remedy, unless the cluster keeps the list. */
 enum err records_require(const Craton__CertificateListReply *list, struct complaint *complaint);
 /* The request for the list, which points to `body`. */
@@ -17,6 +17,6 @@ Craton__Request records_make_list_request(Craton__CertificateListRequest *body);
 
 /* Revokes every certificate of an identity such as "client:web", recorded or not. When it returns, no member in contact accepts one. ERR_REFUSED:
  * the cluster's upgrade is not finished, the list is full, or the cluster would lose its majority. */
-enum err records_revoke_identity(const struct admin *admin, const char *identity, struct complaint *complaint);
+enum err records_revoke_identity(struct admin *admin, const char *identity, struct complaint *complaint);
 /* The same for the key of `target`, or without a key for its identity. */
 enum err records_revoke(struct ask_cursor *cursor, const Craton__CertificateInfo *target, struct complaint *complaint);

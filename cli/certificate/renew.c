@@ -58,7 +58,7 @@ void renew_print_result(const pki_certificates *chain)
 /* ---- one node */
 
 struct node_job {
-	const struct renew_job *job;
+	struct renew_job *job;
 	const struct trust_member *node;
 	struct identity identity;
 	struct ask_connection connection;
@@ -194,7 +194,7 @@ static enum err renew_node(struct node_job *job)
 
 /* ---- the command */
 
-static enum err renew_all(const struct renew_job *job, struct complaint *complaint)
+static enum err renew_all(struct renew_job *job, struct complaint *complaint)
 {
 	const char *only = job->options->operand;
 	size_t tried = 0, failed = 0;
@@ -228,7 +228,7 @@ static enum err open_authority(struct renew_job *job, struct complaint *complain
 	                "requests with --output DIR");
 }
 
-int certificate_renew_run(const struct options *options)
+COMMAND(certificate_renew_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct renew_job job = { .options = options };

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 struct admin_job {
-	const struct renew_job *job;
+	struct renew_job *job;
 	const struct client_config *config;
 	const struct identity *identity;
 	char next_file[PATH_MAX];
@@ -115,9 +115,9 @@ static bool has_files_in_folder(const struct trust_view *view)
 	       strcmp(config->certificate_file, config->key_file) != 0;
 }
 
-enum err renew_admin(const struct renew_job *job, struct complaint *complaint)
+enum err renew_admin(struct renew_job *job, struct complaint *complaint)
 {
-	const struct admin *admin = &job->view.admin;
+	struct admin *admin = &job->view.admin;
 	if (!admin->tls)
 		return ERR_OK;
 	struct admin_job task = { .job = job, .config = &admin->config, .identity = tls_identity(admin->tls) };

@@ -20,7 +20,7 @@ static int run_task(const struct options *options, enum err (*work)(struct certi
 {
 	struct complaint complaint = { "" };
 	struct certificate_task task = { .options = options };
-	if (admin_open(options->conf, &task.admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &task.admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = admin_learn_members(&task.admin, &task.members, &complaint);
 	if (err == ERR_OK)
@@ -60,7 +60,7 @@ static enum err confirm_risk(enum revocation_risk risk, const char *identity, st
 }
 
 /* Only a node itself is certain that a key under its name is not the one it uses. */
-static size_t choose_first_member(const struct admin *admin, const struct identity *identity, bool has_key)
+static size_t choose_first_member(struct admin *admin, const struct identity *identity, bool has_key)
 {
 	for (size_t i = 0; identity->kind == IDENTITY_NODE && i < admin->config.member_count; i++)
 		if ((strcmp(admin->config.members[i].name, identity->name) == 0) == has_key)
@@ -77,7 +77,7 @@ static bool has_key_entry(const Craton__CertificateListReply *list, const char *
 }
 
 /* Any name can be revoked, so a misspelt one would pass unnoticed. */
-static void warn_if_unknown(const struct certificate_task *task, const char *identity)
+static void warn_if_unknown(struct certificate_task *task, const char *identity)
 {
 	Craton__Reply *reply = NULL;
 	if (!has_key_entry(task->inventory.list, identity) && records_fetch(&task->admin, &reply, NULL) == ERR_OK && !has_key_entry(reply->certificate_list, identity))
@@ -127,7 +127,7 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	return ERR_OK;
 }
 
-int certificate_revoke_run(const struct options *options)
+COMMAND(certificate_revoke_run)(const struct options *options)
 {
 	return run_task(options, revoke_certificate);
 }
@@ -171,7 +171,7 @@ static enum err record_certificate(struct certificate_task *task, struct complai
 	return err;
 }
 
-int certificate_record_run(const struct options *options)
+COMMAND(certificate_record_run)(const struct options *options)
 {
 	return run_task(options, record_certificate);
 }

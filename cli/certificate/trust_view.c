@@ -26,7 +26,7 @@ static enum err find_folder(const struct options *options, struct trust_view *vi
 enum err trust_view_open(const struct options *options, struct trust_view *view, struct complaint *complaint)
 {
 	*view = (struct trust_view){ .count = 0 };
-	enum err err = admin_open(options->conf, &view->admin, complaint);
+	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &view->admin, complaint);
 	if (err == ERR_OK && view->admin.tls && !tls_get_credentials(view->admin.tls, &view->own))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	return err == ERR_OK ? find_folder(options, view, complaint) : err;
@@ -84,9 +84,9 @@ static bool is_listed_as_revoked(const Craton__MemberListReply *list, const char
 	return false;
 }
 
-static void fetch_member(const struct trust_view *view, struct trust_member *member)
+static void fetch_member(struct trust_view *view, struct trust_member *member)
 {
-	const struct admin *admin = &view->admin;
+	struct admin *admin = &view->admin;
 	struct ask_connection connection;
 	if (is_listed_as_revoked(view->list->member_list, member->name)) {
 		complain(&member->complaint, ERR_REFUSED, "%s: " IS_REVOKED, member->name);

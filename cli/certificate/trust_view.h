@@ -1,6 +1,6 @@
 /* The certificates that the members of a cluster show and trust, for `craton certificate renew` and `craton authority`. */
 #pragma once
-#include "cli/ask.h"
+#include "cli/command.h"
 #include "pki/authority.h"
 #include "wire/transport/peer_certificate.h"
 

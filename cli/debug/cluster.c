@@ -54,7 +54,7 @@ static void print_list(FILE *out, const Craton__Reply *reply)
 		json_write(out, member_list_to_json(reply->member_list), JSON_INDENT(1));
 }
 
-static void add_list(struct debug_collection *collection, const struct admin *admin, size_t member, const Craton__Request *request, const char *name)
+static void add_list(struct debug_collection *collection, struct admin *admin, size_t member, const Craton__Request *request, const char *name)
 {
 	struct complaint why = { "" };
 	Craton__Reply *reply = NULL;
@@ -68,7 +68,7 @@ static void add_list(struct debug_collection *collection, const struct admin *ad
 	reply_free(reply);
 }
 
-static void add_lists(struct debug_collection *collection, const struct admin *admin, size_t member)
+static void add_lists(struct debug_collection *collection, struct admin *admin, size_t member)
 {
 	Craton__MemberListRequest members = CRATON__MEMBER_LIST_REQUEST__INIT;
 	Craton__SlotListRequest slots = CRATON__SLOT_LIST_REQUEST__INIT;
@@ -114,7 +114,7 @@ static void ask_nodes(struct debug_collection *collection, struct admin *admin)
 void debug_collect_cluster(struct debug_collection *collection, const char *conf)
 {
 	struct admin admin;
-	if (admin_open(conf, &admin, &(struct complaint){ "" }) == ERR_OK) {
+	if (admin_conf_open(conf, IDENTITY_ADMIN, &admin, &(struct complaint){ "" }) == ERR_OK) {
 		ask_nodes(collection, &admin);
 		admin_close(&admin);
 		return;

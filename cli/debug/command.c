@@ -70,7 +70,7 @@ static enum err check_target(const struct options *options, struct complaint *co
 	return options->force ? ERR_OK : complain(complaint, ERR_CONFIG, "%s exists; choose another name, or use --force to replace it", options->operand);
 }
 
-int debug_run(const struct options *options)
+COMMAND(debug_run)(const struct options *options)
 {
 	struct complaint complaint = { "out of memory" };
 	struct debug_collection collection = { .local_count = 0 };

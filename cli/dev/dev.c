@@ -50,7 +50,7 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 	struct secret *so_pin = NULL, *pin = NULL;
 	Craton__Reply *reply = NULL;
 	struct admin admin;
-	enum err err = admin_open(dev_path(dev, NULL, "admin.conf"), &admin, complaint);
+	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = secret_load(dev_path(dev, NULL, "slot.so-pin"), NULL, NULL, 1, PIN_SIZE_MAX, &so_pin, complaint);
@@ -149,7 +149,7 @@ static void say_serving(const struct dev *dev)
 	printf("%zu node%s serving; use it from a shell with\n  . %s\n", count, count == 1 ? " is" : "s are", shell_word_quote(dev_path(dev, NULL, "env")).text);
 }
 
-int dev_start_run(const struct options *options)
+COMMAND(dev_start_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct dev_programs programs;
@@ -175,7 +175,7 @@ int dev_start_run(const struct options *options)
 	return held_close(&held, err, &complaint);
 }
 
-int dev_add_run(const struct options *options)
+COMMAND(dev_add_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	const struct dev_node *node = NULL;
@@ -211,12 +211,12 @@ static int order(const struct options *options, const char *deed)
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
-int dev_kill_run(const struct options *options)
+COMMAND(dev_kill_run)(const struct options *options)
 {
 	return order(options, "kill");
 }
 
-int dev_stop_run(const struct options *options)
+COMMAND(dev_stop_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct held held;
@@ -253,7 +253,7 @@ static enum err remove_folder(const struct dev *dev, struct complaint *complaint
 	return complain(complaint, ERR_IO, "%s: %s; the remaining files were not created by `craton dev start`, so remove them by hand", dev->dir, strerror(errno));
 }
 
-int dev_client_run(const struct options *options)
+COMMAND(dev_client_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct held held;
@@ -263,7 +263,7 @@ int dev_client_run(const struct options *options)
 	return held_close(&held, err, &complaint);
 }
 
-int dev_destroy_run(const struct options *options)
+COMMAND(dev_destroy_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct held held;

@@ -1,7 +1,7 @@
 /* craton dev add: one more node, by the same commands as on hosts of their own: `cratond join` and `craton member add`. */
 #include "base/clock.h"
 #include "base/text/shell_word.h"
-#include "cli/ask.h"
+#include "cli/command.h"
 #include "cli/dev/control.h"
 #include "cli/dev/dev_run.h"
 #include "cli/dev/spawn.h"
@@ -38,10 +38,10 @@ static enum err find_running(const struct dev *dev, const struct dev_node **out,
 {
 	struct member_status statuses[MEMBERS_MAX] = { 0 };
 	struct admin admin;
-	enum err err = admin_open(dev_path(dev, NULL, "admin.conf"), &admin, complaint);
+	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
 	if (err != ERR_OK)
 		return err;
-	ask_status(&admin, statuses);
+	member_status_fetch(&admin, statuses);
 	*out = NULL;
 	for (size_t i = 0; i < admin.config.member_count && i < dev->node_count && !*out; i++)
 		if (member_is_serving(&statuses[i]))
@@ -121,9 +121,9 @@ static enum err await_successor(const struct dev *dev, const struct dev_node *no
 	struct member_status statuses[MEMBERS_MAX];
 	struct admin admin;
 	bool is_there = false;
-	enum err err = admin_open(dev_path(dev, NULL, "admin.conf"), &admin, complaint);
+	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
 	for (deadline_ms deadline = deadline_in(dev_patience_ms(dev)); err == ERR_OK && !is_there && !deadline_passed(deadline); poll(NULL, 0, LOOK_EVERY_MS)) {
-		ask_status(&admin, statuses);
+		member_status_fetch(&admin, statuses);
 		const Craton__Status *body = member_status(&statuses[node - dev->nodes]);
 		is_there = body && body->started_ms_ago < clock_ms() - since_ms;
 		member_status_release(statuses, admin.config.member_count);

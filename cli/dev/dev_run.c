@@ -86,7 +86,7 @@ static enum err say_no_majority(const struct dev *dev, const struct dev_node *no
 }
 
 /* *done once all that are waited for serve; ERR_REFUSED once all do but those for which waiting is no use. */
-static enum err look(const struct dev *dev, const struct admin *admin, const struct dev_node *only, bool *done,
+static enum err look(const struct dev *dev, struct admin *admin, const struct dev_node *only, bool *done,
                      struct complaint *complaint)
 {
 	struct process_status processes[DEV_NODES_MAX];
@@ -95,7 +95,7 @@ static enum err look(const struct dev *dev, const struct admin *admin, const str
 	enum err err = control_status(dev, processes, complaint);
 	if (err != ERR_OK)
 		return err;
-	ask_status(admin, statuses);
+	member_status_fetch(admin, statuses);
 	*done = true;
 	for (size_t i = 0; i < dev->node_count && err == ERR_OK; i++) {
 		bool is_awaited = only ? only == &dev->nodes[i] : !dev_has_left(dev, &dev->nodes[i], &processes[i]);
@@ -141,7 +141,7 @@ enum err dev_wait(const struct dev *dev, const struct dev_node *only, struct com
 	deadline_ms deadline = deadline_in(dev_patience_ms(dev));
 	struct admin admin;
 	bool done = false;
-	enum err err = admin_open(dev_path(dev, NULL, "admin.conf"), &admin, complaint);
+	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
 	if (err != ERR_OK)
 		return err;
 	while (err == ERR_OK && !done) {

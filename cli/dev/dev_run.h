@@ -1,6 +1,6 @@
 /* A dev cluster as it runs: its supervisor, and waiting for its nodes. */
 #pragma once
-#include "cli/ask.h"
+#include "cli/command.h"
 #include "cli/dev/control.h"
 #include "cli/dev/dev.h"
 

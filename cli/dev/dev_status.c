@@ -62,7 +62,7 @@ static void status_of_stopped(const struct dev *dev, struct process_status *proc
 		processes[i] = (struct process_status){ .state = PROCESS_STOPPED };
 }
 
-int dev_status_run(const struct options *options)
+COMMAND(dev_status_run)(const struct options *options)
 {
 	struct process_status processes[DEV_NODES_MAX];
 	struct cluster_status status;
@@ -75,7 +75,7 @@ int dev_status_run(const struct options *options)
 	if (err == ERR_OK)
 		err = dev_load(dir, &dev, &complaint);
 	if (err == ERR_OK)
-		err = admin_open(dev_path(&dev, NULL, "admin.conf"), &admin, &complaint);
+		err = admin_conf_open(dev_path(&dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, &complaint);
 	if (err != ERR_OK) {
 		dev_release(&dev);
 		return command_failed(&complaint);

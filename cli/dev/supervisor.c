@@ -277,7 +277,7 @@ static enum err catch_signals(int *fd, struct complaint *complaint)
 	return *fd >= 0 ? ERR_OK : complain(complaint, ERR_IO, "signalfd: %s", strerror(errno));
 }
 
-int dev_supervise_run(const struct options *options)
+COMMAND(dev_supervise_run)(const struct options *options)
 {
 	static struct supervisor supervisor;
 	struct complaint complaint = { "" };

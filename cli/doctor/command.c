@@ -81,7 +81,7 @@ static enum err load_pin(const struct options *options, struct secret **pin, str
 	return prompt_secret("User PIN of the slot", 1, PIN_SIZE_MAX, pin, complaint);
 }
 
-int doctor_run(const struct options *options)
+COMMAND(doctor_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct secret *pin = NULL;

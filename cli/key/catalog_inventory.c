@@ -1,6 +1,6 @@
 /* The catalog of an administrator or auditor: pages of the inventory. */
-#include "cli/ask_pages.h"
 #include "cli/key/catalog.h"
+#include "client/ask_pages.h"
 
 static enum err ask_for_page(struct catalog *catalog, Craton__InventoryRequest *body, Craton__Reply **out, struct complaint *complaint)
 {
@@ -31,7 +31,7 @@ static enum err ask_for_slots(struct catalog *catalog, struct complaint *complai
 enum err catalog_open_inventory(const struct options *options, struct catalog *out, struct complaint *complaint)
 {
 	*out = (struct catalog){ .is_inventory = true, .cursor = { .admin = &out->admin } };
-	if (admin_open_for_auditor(options->conf, &out->admin, complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_AUDITOR, &out->admin, complaint) != ERR_OK)
 		return ERR_REFUSED;
 	enum err err = ask_for_slots(out, complaint);
 	if (err != ERR_OK)

@@ -69,10 +69,10 @@ static enum err change_version(const struct creation *creation, struct version_s
 	                   creation->label);
 }
 
-static const struct admin *choose_identity(const struct creation *creation)
+static struct admin *choose_identity(struct creation *creation)
 {
-	const struct module_settings *settings = &creation->session.settings;
-	return settings->administrator.cluster ? &settings->administrator : &settings->client;
+	struct module_settings *settings = &creation->session.settings;
+	return settings->administrator.config.file ? &settings->administrator : &settings->client;
 }
 
 static enum err check_members(struct creation *creation, struct complaint *complaint)
@@ -122,7 +122,7 @@ static void print_text(const struct creation *creation, const struct key_version
 }
 
 /* A master key's URI has no id, and so stays valid after a rotation. */
-static enum err print_result(const struct creation *creation, const struct key_version *version, struct complaint *complaint)
+static enum err print_result(struct creation *creation, const struct key_version *version, struct complaint *complaint)
 {
 	struct escrow_file file;
 	bool has_file = creation->run.escrow == ESCROW_WANTED && escrow_find_file(&creation->escrow, creation->label, &version->id, &file);
@@ -137,7 +137,7 @@ static enum err print_result(const struct creation *creation, const struct key_v
 	return ERR_OK;
 }
 
-static enum err report_end(const struct creation *creation, struct version_step step, struct complaint *complaint)
+static enum err report_end(struct creation *creation, struct version_step step, struct complaint *complaint)
 {
 	switch (step.action) {
 	case VERSION_DONE:
@@ -221,7 +221,7 @@ static int finish_command(struct creation *creation, enum err err, struct compla
 	return err == ERR_OK ? COMMAND_OK : command_failed(complaint);
 }
 
-int key_create_run(const struct options *options)
+COMMAND(key_create_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct creation creation = { .options = options, .label = options->operand };
@@ -233,7 +233,7 @@ int key_create_run(const struct options *options)
 	return finish_command(&creation, err, &complaint);
 }
 
-int key_rotate_run(const struct options *options)
+COMMAND(key_rotate_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct name_part label;

@@ -66,10 +66,10 @@ static void read_histories(const struct options *options, struct found_keys *key
 
 /* ---- the question */
 
-static enum err read_grace_period(const struct key_session *session, int64_t *period_ms, struct complaint *complaint)
+static enum err read_grace_period(struct key_session *session, int64_t *period_ms, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = slots_ask(&session->settings.client, &reply, complaint);
+	enum err err = slots_fetch(&session->settings.client, &reply, complaint);
 	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++)
 		if (reply->slot_list->list[i]->slot == session->slot)
 			*period_ms = (int64_t)reply->slot_list->list[i]->keep_destroyed_ms;
@@ -135,7 +135,7 @@ static enum err destroy_key(const struct key_session *session, const struct foun
 	return err;
 }
 
-static enum err destroy_keys(const struct options *options, const struct key_session *session, struct found_keys *keys, struct complaint *complaint)
+static enum err destroy_keys(const struct options *options, struct key_session *session, struct found_keys *keys, struct complaint *complaint)
 {
 	int64_t period_ms = 0;
 	enum err err = ERR_OK;
@@ -152,7 +152,7 @@ static enum err destroy_keys(const struct options *options, const struct key_ses
 	return err;
 }
 
-int key_destroy_run(const struct options *options)
+COMMAND(key_destroy_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct key_name name;

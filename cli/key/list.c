@@ -155,7 +155,7 @@ static void finish_listing(struct listing *listing)
 	key_object_finish(&listing->cache.sample);
 }
 
-int key_list_run(const struct options *options)
+COMMAND(key_list_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct catalog catalog;

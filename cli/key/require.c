@@ -4,7 +4,7 @@
 
 static const char earlier_release[] = "runs an earlier release, which cannot tell; upgrade it", lacks_keys[] = "cannot open such keys";
 
-static enum err list_members(const struct admin *client, Craton__Reply **out, struct complaint *complaint)
+static enum err list_members(struct admin *client, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -19,7 +19,7 @@ static enum err list_members(const struct admin *client, Craton__Reply **out, st
 	return err;
 }
 
-static bool find_address(const struct admin *client, const Craton__Member *listed, struct client_member *out)
+static bool find_address(struct admin *client, const Craton__Member *listed, struct client_member *out)
 {
 	const struct client_member *configured = admin_member(client, listed->name, NULL);
 	if (configured)
@@ -28,7 +28,7 @@ static bool find_address(const struct admin *client, const Craton__Member *liste
 }
 
 /* NULL if there is no reply. */
-static Craton__Reply *fetch_health(const struct admin *client, const struct client_member *member)
+static Craton__Reply *fetch_health(struct admin *client, const struct client_member *member)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
 	struct channel *channel = NULL;
@@ -41,7 +41,7 @@ static Craton__Reply *fetch_health(const struct admin *client, const struct clie
 	return reply;
 }
 
-static bool is_member_itself(const struct admin *client, const char *name, const Craton__HelloReply *hello)
+static bool is_member_itself(struct admin *client, const char *name, const Craton__HelloReply *hello)
 {
 	struct id cluster;
 	return strcmp(hello->node, name) == 0 && id_from_bytes(&cluster, hello->cluster.data, hello->cluster.len) && id_equal(&cluster, &client->cluster->id);
@@ -62,7 +62,7 @@ static const char *judge_health(const Craton__NodeHealth *health, const char *ex
 }
 
 /* NULL if the member is ready. */
-static const char *judge_member(const struct admin *client, const Craton__Member *listed, const char *example)
+static const char *judge_member(struct admin *client, const Craton__Member *listed, const char *example)
 {
 	struct client_member member;
 	if (listed->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
@@ -78,7 +78,7 @@ static const char *judge_member(const struct admin *client, const Craton__Member
 	return reason;
 }
 
-enum err require_all_members(const struct admin *client, const char *example, struct complaint *complaint)
+enum err require_all_members(struct admin *client, const char *example, struct complaint *complaint)
 {
 	char reasons[600] = "";
 	Craton__Reply *reply = NULL;
@@ -96,7 +96,7 @@ enum err require_all_members(const struct admin *client, const char *example, st
 	return err;
 }
 
-void require_warn_of_members(const struct admin *client, const char *example)
+void require_warn_of_members(struct admin *client, const char *example)
 {
 	char names[400] = "";
 	Craton__Reply *reply = NULL;

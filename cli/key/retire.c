@@ -78,7 +78,7 @@ static enum err retire_keys(const struct key_session *session, const struct foun
 	return err;
 }
 
-int key_retire_run(const struct options *options)
+COMMAND(key_retire_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct key_name name;

@@ -284,7 +284,7 @@ static enum err show_keys(struct catalog *catalog, const struct options *options
 	return err;
 }
 
-int key_show_run(const struct options *options)
+COMMAND(key_show_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct key_name name;

@@ -32,7 +32,7 @@ static size_t list_objects(const struct found_keys *keys, ProtobufCBinaryData id
 	return count;
 }
 
-static enum err read_records(const struct catalog *catalog, const struct found_keys *keys, struct latest_records *out, struct complaint *complaint)
+static enum err read_records(struct catalog *catalog, const struct found_keys *keys, struct latest_records *out, struct complaint *complaint)
 {
 	const Craton__AuditChain chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES;
 	const Craton__AuditRecord *next = NULL;
@@ -58,7 +58,7 @@ static void print_records(const struct latest_records *records)
 	audit_table_print(&table, records->list, records->count);
 }
 
-enum err show_records(const struct catalog *catalog, const struct found_keys *keys, json_t *document, struct complaint *complaint)
+enum err show_records(struct catalog *catalog, const struct found_keys *keys, json_t *document, struct complaint *complaint)
 {
 	struct latest_records records = { .count = 0 };
 	bool has_trail = catalog->is_inventory && catalog->slots->inventory->keeps_history;

@@ -153,7 +153,7 @@ static enum err undelete_key(struct catalog *catalog, const struct options *opti
 	return err == ERR_OK ? undelete_parts(catalog, &chosen, complaint) : err;
 }
 
-int key_undelete_run(const struct options *options)
+COMMAND(key_undelete_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	return run_action(options, undelete_key, &complaint) == ERR_OK ? COMMAND_OK : command_failed(&complaint);
@@ -185,7 +185,7 @@ static enum err purge_named(const struct options *options, struct complaint *com
 	return run_action(options, purge_key, complaint);
 }
 
-int key_purge_run(const struct options *options)
+COMMAND(key_purge_run)(const struct options *options)
 {
 	return purge_run(options, purge_named);
 }

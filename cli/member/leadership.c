@@ -1,5 +1,5 @@
 /* craton snapshot and craton transfer. */
-#include "cli/ask.h"
+#include "cli/command.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 /* A directory of gigabytes is copied for minutes. A node gives no call more time than this, and shows all the while that it is there. */
 #define SNAPSHOT_MS (600 * 1000)
 
-static enum err snapshot_member(const struct admin *admin, const struct client_member *member,
+static enum err snapshot_member(struct admin *admin, const struct client_member *member,
                                 struct complaint *complaint)
 {
 	Craton__SnapshotRequest body = CRATON__SNAPSHOT_REQUEST__INIT;
@@ -26,12 +26,12 @@ static enum err snapshot_member(const struct admin *admin, const struct client_m
 	return err;
 }
 
-int snapshot_run(const struct options *options)
+COMMAND(snapshot_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	int exit_status = COMMAND_OK;
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	if (options->operand && !admin_member(&admin, options->operand, &complaint))
 		exit_status = command_failed(&complaint);
@@ -47,14 +47,14 @@ int snapshot_run(const struct options *options)
 }
 
 /* Only the leader can give the leadership away. */
-static const struct client_member *find_leader(const struct admin *admin, struct complaint *complaint)
+static const struct client_member *find_leader(struct admin *admin, struct complaint *complaint)
 {
 	struct member_status statuses[MEMBERS_MAX] = { 0 };
 	const struct client_member *leader = NULL;
-	ask_status(admin, statuses);
+	member_status_fetch(admin, statuses);
 	for (size_t i = 0; i < admin->config.member_count; i++) {
 		const Craton__Status *body = member_status(&statuses[i]);
-		if (body && !statuses[i].is_strange && strcmp(body->role, "leader") == 0)
+		if (body && !statuses[i].is_excluded && strcmp(body->role, "leader") == 0)
 			leader = &admin->config.members[i];
 	}
 	member_status_release(statuses, admin->config.member_count);
@@ -63,14 +63,14 @@ static const struct client_member *find_leader(const struct admin *admin, struct
 	return leader;
 }
 
-int transfer_run(const struct options *options)
+COMMAND(transfer_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	Craton__TransferLeadership body = CRATON__TRANSFER_LEADERSHIP__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	const struct client_member *member = admin_member(&admin, options->operand, &complaint);
 	const struct client_member *leader = member ? find_leader(&admin, &complaint) : NULL;

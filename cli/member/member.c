@@ -24,7 +24,7 @@ enum member_progress member_progress(enum member_wish wish, const Craton__Member
 enum err member_task_begin(struct member_task *task, const struct options *options, struct complaint *complaint)
 {
 	*task = (struct member_task){ .options = options, .show_after = deadline_in(SHOW_AFTER_MS) };
-	enum err err = admin_open(options->conf, &task->admin, complaint);
+	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &task->admin, complaint);
 	task->cursor.admin = &task->admin;
 	return err;
 }
@@ -44,7 +44,7 @@ void member_task_show(struct member_task *task, const char *name, const char *te
 	fprintf(stderr, "%s: %s\n", name, text);
 }
 
-enum err member_list_ask(struct member_task *task, Craton__Reply **out, struct complaint *complaint)
+enum err member_list_fetch(struct member_task *task, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -81,7 +81,7 @@ static enum err look(struct member_task *task, enum member_wish wish, const char
                      struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = member_list_ask(task, &reply, complaint);
+	enum err err = member_list_fetch(task, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
 	const Craton__Member *member = find_id(reply->member_list, id);

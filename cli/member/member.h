@@ -1,6 +1,6 @@
 /* Nodes of a cluster, for `craton member`: what the cluster knows of them, and waiting until one is as a command wants it. */
 #pragma once
-#include "cli/ask.h"
+#include "cli/command.h"
 #include "cli/print.h"
 #include "pki/certificate.h"
 
@@ -37,7 +37,7 @@ void member_task_end(struct member_task *task);
 void member_task_show(struct member_task *task, const char *name, const char *text);
 
 /* The reply is the caller's. */
-enum err member_list_ask(struct member_task *task, Craton__Reply **out, struct complaint *complaint);
+enum err member_list_fetch(struct member_task *task, Craton__Reply **out, struct complaint *complaint);
 /* By name the present one, otherwise the last one that was removed. NULL: there is none. */
 const Craton__Member *member_find(const Craton__MemberListReply *list, const char *name);
 
@@ -63,7 +63,7 @@ struct sponsor_token {
 };
 /* Warns of a classical connection. Gets the operator's consent to a lower level, and the token's PIN: the SO's, or the user's if its level is not trusted. The PIN comes
  * from an option's file, CRATON_TOKEN_SO_PIN, token-NODE.so-pin beside the settings, or the terminal. */
-enum err sponsor_token_prepare(const struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
+enum err sponsor_token_prepare(struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint);
 
 /* ---- member_code.c */

@@ -4,7 +4,7 @@
 #include "base/crypto/fingerprint.h"
 #include "base/terminal/prompt.h"
 #include "cli/member/member.h"
-#include "cli/retry.h"
+#include "client/retry.h"
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
@@ -27,7 +27,7 @@ static bool find_stored_pin(const struct admin *admin, const char *node, char pa
 }
 
 /* A node that joins under that name with an empty token has another SO PIN. */
-static void retire_stored_pin(const struct admin *admin, const char *node)
+static void retire_stored_pin(struct admin *admin, const char *node)
 {
 	char path[PATH_MAX], old[PATH_MAX + 8];
 	if (!find_stored_pin(admin, node, path))
@@ -42,7 +42,7 @@ static bool is_softhsm_label(const struct sponsor_token *token)
 	return strncmp(token->label, "craton-", 7) == 0 && strcmp(token->label + 7, token->node) == 0;
 }
 
-enum err sponsor_token_prepare(const struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
+enum err sponsor_token_prepare(struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint)
 {
 	const struct lower_level lower = { token->applicant, token->lower_level, token->level };

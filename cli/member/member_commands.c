@@ -85,7 +85,7 @@ static void print_member(const struct options *options, const Craton__Member *me
 static enum err show(struct member_task *task, uint64_t id, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = member_list_ask(task, &reply, complaint);
+	enum err err = member_list_fetch(task, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
 	for (size_t i = 0; i < reply->member_list->n_members; i++)
@@ -104,7 +104,7 @@ static enum err await_and_show(struct member_task *task, enum member_wish wish, 
 static enum err fetch_is_admitted(struct member_task *task, bool *out, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = member_list_ask(task, &reply, complaint);
+	enum err err = member_list_fetch(task, &reply, complaint);
 	const Craton__Member *member = err == ERR_OK ? member_find(reply->member_list, task->options->operand) : NULL;
 	*out = member && member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	reply_free(reply);
@@ -162,7 +162,7 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 	return show(task, id, complaint);
 }
 
-int member_add_run(const struct options *options)
+COMMAND(member_add_run)(const struct options *options)
 {
 	struct complaint complaint;
 	if (options->address)
@@ -177,7 +177,7 @@ static enum err admit(struct member_task *task, struct complaint *complaint)
 	const char *name = task->options->operand;
 	Craton__Reply *reply = NULL;
 	bool was_enrolled = false;
-	enum err err = member_list_ask(task, &reply, complaint);
+	enum err err = member_list_fetch(task, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
 	const Craton__Member *member = member_find(reply->member_list, name);
@@ -197,7 +197,7 @@ static enum err admit(struct member_task *task, struct complaint *complaint)
 	return task->options->json ? show(task, id, complaint) : ERR_OK;
 }
 
-int member_admit_run(const struct options *options)
+COMMAND(member_admit_run)(const struct options *options)
 {
 	return run(options, admit);
 }
@@ -214,7 +214,7 @@ static enum err promote(struct member_task *task, struct complaint *complaint)
 	return err == ERR_OK ? await_and_show(task, MEMBER_JOINS, id, complaint) : err;
 }
 
-int member_promote_run(const struct options *options)
+COMMAND(member_promote_run)(const struct options *options)
 {
 	return run(options, promote);
 }
@@ -236,7 +236,7 @@ static enum err move(struct member_task *task, struct complaint *complaint)
 	return err == ERR_OK ? await_and_show(task, MEMBER_MOVES, id, complaint) : err;
 }
 
-int member_move_run(const struct options *options)
+COMMAND(member_move_run)(const struct options *options)
 {
 	struct complaint complaint;
 	if (options->address)
@@ -260,7 +260,7 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	Craton__MemberRemove body = CRATON__MEMBER_REMOVE__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
-	enum err err = member_list_ask(task, &reply, complaint);
+	enum err err = member_list_fetch(task, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
 	const Craton__Member *member = member_find(reply->member_list, name);
@@ -288,7 +288,7 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;
 }
 
-int member_remove_run(const struct options *options)
+COMMAND(member_remove_run)(const struct options *options)
 {
 	return run(options, remove_member);
 }
@@ -314,7 +314,7 @@ static void print_list(const Craton__MemberListReply *list)
 static enum err list(struct member_task *task, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = member_list_ask(task, &reply, complaint);
+	enum err err = member_list_fetch(task, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (task->options->json)
@@ -325,7 +325,7 @@ static enum err list(struct member_task *task, struct complaint *complaint)
 	return ERR_OK;
 }
 
-int member_list_run(const struct options *options)
+COMMAND(member_list_run)(const struct options *options)
 {
 	return run(options, list);
 }

@@ -31,7 +31,7 @@ struct probe_result {
 	char node[IDENTITY_NAME_MAX + 1]; /* empty: no node answered */
 };
 
-static void probe_through(const struct admin *admin, const struct client_member *through, const char *address, struct probe_result *result)
+static void probe_through(struct admin *admin, const struct client_member *through, const char *address, struct probe_result *result)
 {
 	Craton__AddressProbe body = CRATON__ADDRESS_PROBE__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -49,7 +49,7 @@ static void probe_through(const struct admin *admin, const struct client_member 
 }
 
 /* The nodes try it, since the administrator's host need not be on their network. The moved node itself is the last resort. */
-static struct probe_result probe_address(const struct admin *admin, const struct cluster_view *view, const struct view_member *moved, const char *address)
+static struct probe_result probe_address(struct admin *admin, const struct cluster_view *view, const struct view_member *moved, const char *address)
 {
 	struct probe_result result = { .was_tried = false };
 	for (size_t i = 0; i < admin->config.member_count && !*result.node; i++)
@@ -61,14 +61,14 @@ static struct probe_result probe_address(const struct admin *admin, const struct
 }
 
 /* Two nodes that have swapped their addresses pass through a third one, at which neither listens. */
-static bool has_swapped(const struct admin *admin, const struct cluster_view *view, const struct view_member *moved)
+static bool has_swapped(struct admin *admin, const struct cluster_view *view, const struct view_member *moved)
 {
 	struct probe_result result = probe_address(admin, view, moved, moved->record->address);
 	return *result.node && strcmp(result.node, moved->record->name) != 0;
 }
 
 /* A script may move a node before it restarts it, so only an operator at a terminal is stopped. */
-static enum err check_running(const struct admin *admin, const struct cluster_view *view, const struct view_member *moved, const char *address,
+static enum err check_running(struct admin *admin, const struct cluster_view *view, const struct view_member *moved, const char *address,
                               struct complaint *complaint)
 {
 	const char *name = moved->record->name;
@@ -95,7 +95,7 @@ static const struct view_member *find_present(const struct cluster_view *view, c
 	return NULL;
 }
 
-static enum err check_move(const struct admin *admin, const struct cluster_view *view, const char *name, const char *address, bool is_forced,
+static enum err check_move(struct admin *admin, const struct cluster_view *view, const char *name, const char *address, bool is_forced,
                            struct complaint *complaint)
 {
 	const struct view_member *moved = find_present(view, name);
@@ -109,7 +109,7 @@ static enum err check_move(const struct admin *admin, const struct cluster_view 
 	return ERR_OK;
 }
 
-enum err move_check(const struct admin *admin, const char *name, const char *address, bool is_forced, struct complaint *complaint)
+enum err move_check(struct admin *admin, const char *name, const char *address, bool is_forced, struct complaint *complaint)
 {
 	struct cluster_status status;
 	enum err err = cluster_status_fetch(admin, &status, complaint);

@@ -23,12 +23,12 @@ static void print_table(const Craton__Status *body)
 	table_print(&table, stdout);
 }
 
-int spare_list_run(const struct options *options)
+COMMAND(spare_list_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct cluster_status status;
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = cluster_status_fetch(&admin, &status, &complaint);
 	const Craton__Status *facts = status.view.facts;
@@ -49,7 +49,7 @@ static char *as_field(const char *text)
 	return (char *)(uintptr_t)(text ? text : "");
 }
 
-enum err spare_set(const struct admin *admin, Craton__SpareToken *token, bool is_removed, struct complaint *complaint)
+enum err spare_set(struct admin *admin, Craton__SpareToken *token, bool is_removed, struct complaint *complaint)
 {
 	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -68,7 +68,7 @@ static int set_named(const struct options *options, bool is_removed)
 	token.name = as_field(options->operand);
 	token.label = as_field(options->label);
 	token.serial = as_field(options->serial);
-	enum err err = admin_open(options->conf, &admin, &complaint);
+	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
 	if (err == ERR_OK) {
 		err = spare_set(&admin, &token, is_removed, &complaint);
 		admin_close(&admin);
@@ -76,7 +76,7 @@ static int set_named(const struct options *options, bool is_removed)
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
-int spare_add_run(const struct options *options)
+COMMAND(spare_add_run)(const struct options *options)
 {
 	struct complaint complaint;
 	if (options->label && options->serial)
@@ -96,7 +96,7 @@ static enum err parse_day(const char *text, int64_t *day_ms, struct complaint *c
 	return ERR_OK;
 }
 
-static enum err record_check(const struct admin *admin, const Craton__Status *body, const struct options *options, struct complaint *complaint)
+static enum err record_check(struct admin *admin, const Craton__Status *body, const struct options *options, struct complaint *complaint)
 {
 	size_t at = 0;
 	if (!body || body->level < SPARE_PASSED_LEVEL)
@@ -113,12 +113,12 @@ static enum err record_check(const struct admin *admin, const Craton__Status *bo
 	return err == ERR_OK ? spare_set(admin, &token, false, complaint) : err;
 }
 
-int spare_passed_run(const struct options *options)
+COMMAND(spare_passed_run)(const struct options *options)
 {
 	struct cluster_status status;
 	struct complaint complaint = { "" };
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = cluster_status_fetch(&admin, &status, &complaint);
 	if (err == ERR_OK)
@@ -128,7 +128,7 @@ int spare_passed_run(const struct options *options)
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
-int spare_remove_run(const struct options *options)
+COMMAND(spare_remove_run)(const struct options *options)
 {
 	int status = set_named(options, true);
 	if (status == COMMAND_OK)

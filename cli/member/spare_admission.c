@@ -47,7 +47,7 @@ static enum err take_keys(struct ask_cursor *cursor, const struct options *optio
 }
 
 /* The keys are given by then, so that nothing here is an error of the command. */
-static void note_spare(const struct admin *admin, Craton__SpareToken *spare)
+static void note_spare(struct admin *admin, Craton__SpareToken *spare)
 {
 	struct complaint why = { "" };
 	enum err err = armour_await_enrolled() ? spare_set(admin, spare, false, &why) : complain(&why, ERR_CLOSED, "the enrolment was not confirmed");
@@ -74,13 +74,13 @@ static enum err admit(struct ask_cursor *cursor, const struct options *options, 
 	return err;
 }
 
-int spare_admit_run(const struct options *options)
+COMMAND(spare_admit_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct admin admin;
 	struct buf text;
 	buf_init(&text, REQUEST_MAX);
-	enum err err = admin_open(options->conf, &admin, &complaint);
+	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
 	struct ask_cursor cursor = { .admin = &admin };

@@ -22,7 +22,7 @@ static enum err take_page(struct removed_slots *slots, Craton__SlotListReply *pa
 	return ERR_OK;
 }
 
-enum err removed_slots_ask(const struct admin *admin, struct removed_slots *out, struct complaint *complaint)
+enum err removed_slots_fetch(struct admin *admin, struct removed_slots *out, struct complaint *complaint)
 {
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -164,7 +164,7 @@ static void print_result(const Craton__Destroyed *slot, struct ask_cursor *curso
 	reply_free(reply);
 }
 
-static enum err undelete_slot(const struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
+static enum err undelete_slot(struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
 {
 	Craton__Undelete body = CRATON__UNDELETE__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -192,14 +192,14 @@ static enum err undelete_slot(const struct admin *admin, const struct options *o
 	return err;
 }
 
-int slot_undelete_run(const struct options *options)
+COMMAND(slot_undelete_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct removed_slots slots;
 	struct admin admin;
-	if (admin_open(options->conf, &admin, &complaint) != ERR_OK)
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = removed_slots_ask(&admin, &slots, &complaint);
+	enum err err = removed_slots_fetch(&admin, &slots, &complaint);
 	if (err == ERR_OK)
 		err = undelete_slot(&admin, options, &slots, &complaint);
 	removed_slots_release(&slots);

@@ -8,7 +8,7 @@ struct removed_slots {
 	size_t count;
 };
 /* Release `out` after an error, too. */
-enum err removed_slots_ask(const struct admin *admin, struct removed_slots *out, struct complaint *complaint);
+enum err removed_slots_fetch(struct admin *admin, struct removed_slots *out, struct complaint *complaint);
 void removed_slots_release(struct removed_slots *slots);
 
 /* Whether `name` is its id or its label. */

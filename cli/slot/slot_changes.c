@@ -14,10 +14,10 @@ int slot_run_action(const struct options *options, slot_action *act)
 	const Craton__SlotInfo *slot = NULL;
 	Craton__Reply *list = NULL;
 	struct admin admin;
-	enum err err = admin_open(options->conf, &admin, &complaint);
+	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
-	err = slots_ask(&admin, &list, &complaint);
+	err = slots_fetch(&admin, &list, &complaint);
 	if (err == ERR_OK)
 		slot = slot_named(list->slot_list, options->operand, &complaint);
 	if (slot)
@@ -28,7 +28,7 @@ int slot_run_action(const struct options *options, slot_action *act)
 	return slot && err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
-static enum err set_access(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
+static enum err set_access(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                            struct complaint *complaint)
 {
 	Craton__SlotAccess body = CRATON__SLOT_ACCESS__INIT;
@@ -46,7 +46,7 @@ static enum err set_access(const struct admin *admin, const struct options *opti
 	return err;
 }
 
-int slot_access_run(const struct options *options)
+COMMAND(slot_access_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	if (!options->allow) {
@@ -56,7 +56,7 @@ int slot_access_run(const struct options *options)
 	return slot_run_action(options, set_access);
 }
 
-static enum err set_limits(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
+static enum err set_limits(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                            struct complaint *complaint)
 {
 	Craton__SlotSet body = CRATON__SLOT_SET__INIT;
@@ -68,12 +68,12 @@ static enum err set_limits(const struct admin *admin, const struct options *opti
 	return err == ERR_OK ? ask_mutation(admin, &request, complaint) : err;
 }
 
-int slot_set_run(const struct options *options)
+COMMAND(slot_set_run)(const struct options *options)
 {
 	return slot_run_action(options, set_limits);
 }
 
-static enum err remove_slot(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
+static enum err remove_slot(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                             struct complaint *complaint)
 {
 	Craton__SlotRemove body = CRATON__SLOT_REMOVE__INIT;
@@ -89,12 +89,12 @@ static enum err remove_slot(const struct admin *admin, const struct options *opt
 	return err == ERR_OK ? ask_mutation(admin, &request, complaint) : err;
 }
 
-int slot_remove_run(const struct options *options)
+COMMAND(slot_remove_run)(const struct options *options)
 {
 	return slot_run_action(options, remove_slot);
 }
 
-static enum err change_logins(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
+static enum err change_logins(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                               Craton__Request *request, struct complaint *complaint)
 {
 	enum err err = ask_mutation(admin, request, complaint);
@@ -107,7 +107,7 @@ static enum err change_logins(const struct admin *admin, const struct options *o
 	return ERR_OK;
 }
 
-static enum err unlock(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
+static enum err unlock(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                        struct complaint *complaint)
 {
 	Craton__SlotUnlock body = CRATON__SLOT_UNLOCK__INIT;
@@ -118,12 +118,12 @@ static enum err unlock(const struct admin *admin, const struct options *options,
 	return change_logins(admin, options, slot, &request, complaint);
 }
 
-int slot_unlock_run(const struct options *options)
+COMMAND(slot_unlock_run)(const struct options *options)
 {
 	return slot_run_action(options, unlock);
 }
 
-static enum err end_logins(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
+static enum err end_logins(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
                            struct complaint *complaint)
 {
 	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
@@ -134,7 +134,7 @@ static enum err end_logins(const struct admin *admin, const struct options *opti
 	return change_logins(admin, options, slot, &request, complaint);
 }
 
-int slot_logout_run(const struct options *options)
+COMMAND(slot_logout_run)(const struct options *options)
 {
 	return slot_run_action(options, end_logins);
 }

@@ -42,7 +42,7 @@ static enum err send_creation(struct ask_cursor *cursor, const struct new_slot *
 	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_CREATE, complaint) : err;
 }
 
-enum err slot_create(const struct admin *admin, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint)
+enum err slot_create(struct admin *admin, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint)
 {
 	enum err err = check_label(slot->label, complaint);
 	return err == ERR_OK ? send_creation(&(struct ask_cursor){ .admin = admin }, slot, id_random(), out, complaint) : err;
@@ -125,7 +125,7 @@ static void print_slot(uint32_t slot, const char *serial)
 	fflush(stdout);
 }
 
-static enum err confirm_existing(const struct admin *admin, const Craton__SlotInfo *existing, const struct new_slot *slot, struct complaint *complaint)
+static enum err confirm_existing(struct admin *admin, const Craton__SlotInfo *existing, const struct new_slot *slot, struct complaint *complaint)
 {
 	struct complaint why = { "its access list is different" };
 	enum err err = admits_all(existing, &slot->who) ? slot_pin_verify(admin, existing, CRATON__ROLE__ROLE_USER, slot->pin, &why) : ERR_REFUSED;
@@ -139,10 +139,10 @@ static enum err confirm_existing(const struct admin *admin, const Craton__SlotIn
 }
 
 /* ERR_NOT_FOUND: no slot has the label. */
-static enum err find_existing(const struct admin *admin, const struct new_slot *slot, struct complaint *complaint)
+static enum err find_existing(struct admin *admin, const struct new_slot *slot, struct complaint *complaint)
 {
 	Craton__Reply *list = NULL;
-	enum err err = slots_ask(admin, &list, complaint);
+	enum err err = slots_fetch(admin, &list, complaint);
 	if (err != ERR_OK)
 		return err;
 	const Craton__SlotInfo *existing = find_newest(list->slot_list, slot->label);
@@ -154,17 +154,17 @@ static enum err find_existing(const struct admin *admin, const struct new_slot *
 
 /* ---- the command */
 
-static void warn_of_twin(const struct admin *admin, const char *label)
+static void warn_of_twin(struct admin *admin, const char *label)
 {
 	Craton__Reply *list = NULL;
-	const Craton__SlotInfo *twin = slots_ask(admin, &list, NULL) == ERR_OK ? find_newest(list->slot_list, label) : NULL;
+	const Craton__SlotInfo *twin = slots_fetch(admin, &list, NULL) == ERR_OK ? find_newest(list->slot_list, label) : NULL;
 	if (twin)
 		fprintf(stderr, "craton: warning: slot %" PRIu32 " has the label %s too; an application that sees both must name its slot by id\n", twin->slot, label);
 	reply_free(list);
 }
 
 /* A resumed request may have been applied with the earlier command's PINs, and its slot may have been removed since. */
-static enum err create_once(const struct admin *admin, const struct new_slot *slot, const struct pending_creation *pending, struct complaint *complaint)
+static enum err create_once(struct admin *admin, const struct new_slot *slot, const struct pending_creation *pending, struct complaint *complaint)
 {
 	struct ask_cursor cursor = { .admin = admin };
 	Craton__Reply *reply = NULL;
@@ -179,7 +179,7 @@ static enum err create_once(const struct admin *admin, const struct new_slot *sl
 	return err;
 }
 
-static enum err create_or_find(const struct admin *admin, const struct new_slot *slot, bool is_interactive, struct complaint *complaint)
+static enum err create_or_find(struct admin *admin, const struct new_slot *slot, bool is_interactive, struct complaint *complaint)
 {
 	struct pending_creation pending;
 	enum err err = ERR_NOT_FOUND;
@@ -193,11 +193,11 @@ static enum err create_or_find(const struct admin *admin, const struct new_slot 
 	bool is_sent = pending.is_resumed || err == ERR_NOT_FOUND;
 	if (err == ERR_NOT_FOUND)
 		err = create_once(admin, slot, &pending, complaint);
-	close_pending(&pending, !is_sent || (!ask_may_repeat(err) && !ferror(stdout)));
+	close_pending(&pending, !is_sent || (!retry_is_transient(err) && !ferror(stdout)));
 	return err;
 }
 
-static enum err read_pins_and_create(const struct admin *admin, const struct options *options, struct new_slot *slot, struct complaint *complaint)
+static enum err read_pins_and_create(struct admin *admin, const struct options *options, struct new_slot *slot, struct complaint *complaint)
 {
 	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN", "PIN of the security officer" };
 	const struct pin_origin user = { options->pin_file, "CRATON_PIN", "PIN of the user" };
@@ -221,7 +221,7 @@ static enum err prompt_label(char *label, size_t size, struct complaint *complai
 	return complain(complaint, ERR_CONFIG, "slot create: --label TEXT is missing; give the token label that applications will see");
 }
 
-int slot_create_run(const struct options *options)
+COMMAND(slot_create_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	char typed[4 * LABEL_SIZE_MAX] = "";
@@ -233,7 +233,7 @@ int slot_create_run(const struct options *options)
 	if (err == ERR_OK)
 		err = check_label(slot.label, &complaint);
 	if (err == ERR_OK)
-		err = admin_open(options->conf, &admin, &complaint);
+		err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
 	if (err == ERR_OK) {
 		err = read_pins_and_create(&admin, options, &slot, &complaint);
 		admin_close(&admin);

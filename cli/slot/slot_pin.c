@@ -91,7 +91,7 @@ static enum err explain_refusal(const struct pin_change *change, struct complain
 	return ERR_REFUSED;
 }
 
-static enum err send_change(const struct admin *admin, struct pin_change *change, struct complaint *complaint)
+static enum err send_change(struct admin *admin, struct pin_change *change, struct complaint *complaint)
 {
 	struct ask_cursor cursor = { .admin = admin };
 	Craton__SlotPin body = CRATON__SLOT_PIN__INIT;
@@ -115,7 +115,7 @@ static enum err send_change(const struct admin *admin, struct pin_change *change
 }
 
 /* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's bytes come first. */
-static enum err send_both_forms(const struct admin *admin, struct pin_change *change, struct complaint *complaint)
+static enum err send_both_forms(struct admin *admin, struct pin_change *change, struct complaint *complaint)
 {
 	const struct secret *raw = change->pin;
 	enum err err = send_change(admin, change, complaint);
@@ -130,7 +130,7 @@ static enum err send_both_forms(const struct admin *admin, struct pin_change *ch
 	return err;
 }
 
-enum err slot_pin_verify(const struct admin *admin, const Craton__SlotInfo *slot, Craton__Role role, const struct secret *pin, struct complaint *complaint)
+enum err slot_pin_verify(struct admin *admin, const Craton__SlotInfo *slot, Craton__Role role, const struct secret *pin, struct complaint *complaint)
 {
 	return send_change(admin, &(struct pin_change){ .slot = slot, .role = role, .shown_role = role, .pin = pin }, complaint);
 }
@@ -156,7 +156,7 @@ static void print_result(const struct options *options, const struct pin_change 
 		printf("Applications stay logged in, and need the new PIN for their next login. `craton slot logout %" PRIu32 "` ends all logins.\n", slot->slot);
 }
 
-static enum err change_pin(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint)
+static enum err change_pin(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	const struct pin_origin user = { options->pin_file, "CRATON_PIN", "Current PIN of the user" };
 	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN", "Current PIN of the security officer" };
@@ -189,7 +189,7 @@ static const char *find_misuse(const struct options *options)
 	return NULL;
 }
 
-int slot_pin_run(const struct options *options)
+COMMAND(slot_pin_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	const char *misuse = find_misuse(options);

@@ -25,7 +25,7 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 	return ERR_OK;
 }
 
-enum err slots_ask(const struct admin *admin, Craton__Reply **out, struct complaint *complaint)
+enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -127,15 +127,15 @@ static void print_list(const struct removed_slots *slots, bool is_json)
 	removed_slots_print(stdout, slots, NULL);
 }
 
-int slot_list_run(const struct options *options)
+COMMAND(slot_list_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct removed_slots slots;
 	struct admin admin;
-	enum err err = admin_open(options->conf, &admin, &complaint);
+	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
-	err = removed_slots_ask(&admin, &slots, &complaint);
+	err = removed_slots_fetch(&admin, &slots, &complaint);
 	if (err == ERR_OK)
 		print_list(&slots, options->json);
 	removed_slots_release(&slots);

@@ -1,7 +1,7 @@
 /* Virtual slots, for `craton slot` and `craton dev start`. */
 #pragma once
 #include "base/text/json_output.h"
-#include "cli/ask.h"
+#include "cli/command.h"
 #include <stdio.h>
 
 #define WHO_MAX 64 /* names in a slot's list */
@@ -25,16 +25,16 @@ struct new_slot {
 	struct who who;
 };
 /* Once, whichever member is asked and however often. */
-enum err slot_create(const struct admin *admin, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint);
+enum err slot_create(struct admin *admin, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint);
 
 /* All slots, the caller's. */
-enum err slots_ask(const struct admin *admin, Craton__Reply **out, struct complaint *complaint);
+enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 json_t *slots_to_json(const Craton__SlotListReply *list);
 /* A name of digits alone is an id. */
 bool slot_is_named(uint32_t slot, const char *label, const char *name);
 /* The one with this id (all digits) or label. ERR_NOT_FOUND with a line, also where several have the label. */
 const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name, struct complaint *complaint);
 
-typedef enum err slot_action(const struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint);
+typedef enum err slot_action(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint);
 /* Runs a command on the slot that its operand names. Returns the exit status. */
 int slot_run_action(const struct options *options, slot_action *act);

@@ -237,7 +237,7 @@ static enum err run_import(struct import_command *command, struct complaint *com
 	return err;
 }
 
-int key_import_run(const struct options *options)
+COMMAND(key_import_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct import_command command = {

@@ -1,8 +1,7 @@
 #include "cli/key/module/module_settings.h"
 #include "base/text/shell_word.h"
-#include "cli/admin_conf.h"
-#include "cli/learned_members.h"
 #include "cli/slot/slots.h"
+#include "client/learned_members.h"
 #include "wire/client_config_search.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -15,7 +14,7 @@
 
 /* ---- settings */
 
-static bool has_admin_certificate(const struct admin *client)
+static bool has_admin_certificate(struct admin *client)
 {
 	return client->tls && tls_identity(client->tls)->kind == IDENTITY_ADMIN;
 }
@@ -59,7 +58,7 @@ static bool redirect_to_socket(struct client_member *member)
 }
 
 /* The administrator's members that have a socket on this host, without the certificate. */
-static bool open_sockets(const struct admin *admin, struct admin *client)
+static bool open_sockets(struct admin *admin, struct admin *client)
 {
 	struct client_config *config = &client->config;
 	size_t kept = 0;
@@ -82,7 +81,7 @@ static bool open_sockets(const struct admin *admin, struct admin *client)
 
 /* ---- the slot */
 
-static enum err list_slots(const struct admin *client, Craton__Reply **out, struct complaint *complaint)
+static enum err list_slots(struct admin *client, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
@@ -107,11 +106,11 @@ static const Craton__SlotInfo *find_configured_in_list(const struct client_confi
 }
 
 /* The serial tells the slots of different clusters apart. */
-static bool sees_slot(const struct admin *client, const Craton__SlotInfo *slot)
+static bool sees_slot(struct admin *client, const Craton__SlotInfo *slot)
 {
 	Craton__Reply *reply = NULL;
 	bool is_seen = false;
-	if (slots_ask(client, &reply, &(struct complaint){ "" }) != ERR_OK)
+	if (slots_fetch(client, &reply, &(struct complaint){ "" }) != ERR_OK)
 		return false;
 	for (size_t i = 0; i < reply->slot_list->n_list; i++)
 		is_seen |= reply->slot_list->list[i]->slot == slot->slot && strcmp(reply->slot_list->list[i]->serial, slot->serial) == 0;
@@ -130,7 +129,7 @@ static const Craton__SlotInfo *find_application_slot(const Craton__SlotListReply
 }
 
 /* A session takes the preset, as the library does: a second slot must not stop a script that unwraps a key at boot. */
-static const Craton__SlotInfo *choose_slot(const struct admin *client, const Craton__SlotListReply *list, const char *name, bool takes_preset,
+static const Craton__SlotInfo *choose_slot(struct admin *client, const Craton__SlotListReply *list, const char *name, bool takes_preset,
                                            struct complaint *complaint)
 {
 	char id[24];
@@ -154,7 +153,7 @@ static const Craton__SlotInfo *choose_slot(const struct admin *client, const Cra
 	return NULL;
 }
 
-enum err module_settings_choose_slot(const struct admin *admin, const char *slot_name, uint32_t *slot, struct complaint *complaint)
+enum err module_settings_choose_slot(struct admin *admin, const char *slot_name, uint32_t *slot, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = list_slots(admin, &reply, complaint);
@@ -183,7 +182,7 @@ static bool open_application_for(const Craton__SlotInfo *slot, struct admin *cli
 
 static enum err replace_administrator(struct module_settings *settings, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
-	const struct admin *admin = &settings->client;
+	struct admin *admin = &settings->client;
 	struct admin client;
 	bool is_found = open_application_for(slot, &client);
 	if (!is_found) {

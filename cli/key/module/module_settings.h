@@ -3,7 +3,7 @@
  * An administrator's certificate cannot use a slot. With such settings the library gets the first of these that sees the same slot: the
  * application's craton.conf, the Unix sockets in the administrator's file, the socket of a node on this host. */
 #pragma once
-#include "cli/ask.h"
+#include "cli/command.h"
 
 #define KEY_SERIAL_SIZE 17
 
@@ -21,4 +21,4 @@ void module_settings_close(struct module_settings *settings);
 enum err module_settings_export(const struct module_settings *settings, struct complaint *complaint);
 
 /* The same choice of a slot, for an administrator's request, but without the last resort of slot 1. */
-enum err module_settings_choose_slot(const struct admin *admin, const char *slot_name, uint32_t *slot, struct complaint *complaint);
+enum err module_settings_choose_slot(struct admin *admin, const char *slot_name, uint32_t *slot, struct complaint *complaint);

@@ -174,7 +174,7 @@ static enum err rewrap_files(const struct key_session *session, const char *labe
 	return ERR_OK;
 }
 
-int key_rewrap_run(const struct options *options)
+COMMAND(key_rewrap_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct key_session session;

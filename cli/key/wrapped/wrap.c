@@ -74,7 +74,7 @@ static enum err wrap_input(const struct options *options, const struct secret *p
 	return err;
 }
 
-int key_wrap_run(const struct options *options)
+COMMAND(key_wrap_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct secret *plain = NULL;
@@ -106,7 +106,7 @@ static enum err unwrap_file(const struct options *options, const struct wrapped_
 	return err;
 }
 
-int key_unwrap_run(const struct options *options)
+COMMAND(key_unwrap_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct secret *text = NULL;

@@ -1,5 +1,4 @@
 /* A command line is understood, or refused with a reason. */
-#include "cli/admin_conf.h"
 #include "cli/command.h"
 #include "tests/check.h"
 #include <fcntl.h>

@@ -1,7 +1,6 @@
 cli_fakes_dep = declare_dependency(link_with: [fake_node_lib, store_world])
 unit_programs += { 'cli': { 'needs': [cli_fakes_dep, cli_dep, node_state_dep, manual_support_dep], 'workdir': meson.project_source_root(), 'files': [
-  'ask', 'audit', 'clients', 'command', 'dev', 'key_import', 'key_lookup', 'manual', 'master_key', 'print', 'redact', 'retry', 'revocation', 'slots',
-  'status',
+  'audit', 'clients', 'command', 'dev', 'key_import', 'key_lookup', 'manual', 'master_key', 'print', 'redact', 'revocation', 'slots',
 ] } }
 unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, stepped_clock_dep], 'files': [
   'backup', 'member', 'member_code',

@@ -1,6 +1,6 @@
 /* A revoked node that keeps running: the library and `craton` learn of it from another member, and send it no request. The clock stands still, so the
  * census waits for both members. */
-#include "cli/ask.h"
+#include "client/admin.h"
 #include "ha/membership.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
@@ -117,7 +117,7 @@ static void open_cluster(struct admin *admin)
 	fprintf(file, "[tls]\nauthority = authority.crt\ncertificate = own.crt\nkey = own.key\n[members]\nlearn = no\n"
 	        "[member a]\naddress = 127.0.0.1:%u\n[member b]\naddress = 127.0.0.1:%u\n", revoked.port, other.port);
 	fclose(file);
-	CU_ASSERT_EQUAL_FATAL(admin_open(test_authority_file(authority, "craton", "conf"), admin, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(admin_open(test_authority_file(authority, "craton", "conf"), IDENTITY_ADMIN, admin, NULL), ERR_OK);
 }
 
 static void close_cluster(struct admin *admin)

@@ -3,14 +3,14 @@
  *
  * Members are learned only with a [tls] section, and not with `[members] learn = no`. */
 #pragma once
-#include "cli/ask.h"
+#include "client/admin.h"
 
-bool learned_members_are_wanted(const struct admin *admin);
+bool learned_members_are_wanted(struct admin *admin);
 /* Appends the saved members to admin->config. A list that is damaged, or was saved while the file named other members, is ignored. */
 void learned_members_load(struct admin *admin);
 /* Replaces the learned members in admin->config, as far as there is room. Pointers to earlier members are invalid afterwards. */
 void learned_members_replace(struct admin *admin, const Craton__MemberListReply *list);
 /* Whether the list of `cluster` at `version` (Reply.members) differs from the saved one, and could be saved. */
-bool learned_members_are_stale(const struct admin *admin, const struct id *cluster, uint64_t version);
+bool learned_members_are_stale(struct admin *admin, const struct id *cluster, uint64_t version);
 /* A failure is ignored: the folder may be read-only. */
-void learned_members_save(const struct admin *admin, const struct id *cluster, const Craton__MemberListReply *list);
+void learned_members_save(struct admin *admin, const struct id *cluster, const Craton__MemberListReply *list);

@@ -1,5 +1,5 @@
 /* The decisions of the retry loop. */
-#include "cli/retry.h"
+#include "client/retry.h"
 #include "tests/check.h"
 
 static const struct retry_result lost = { .err = ERR_CLOSED }, busy = { .err = ERR_BUSY }, too_old = { .err = ERR_REFUSED };

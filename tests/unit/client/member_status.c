@@ -1,5 +1,5 @@
 /* What the members say of themselves, put together. */
-#include "cli/ask.h"
+#include "client/admin.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>
@@ -13,9 +13,9 @@ static const char *strange(const char *clusters)
 	for (size_t i = 0; i < count; i++)
 		if (clusters[i] != '-')
 			statuses[i].cluster.bytes[0] = (uint8_t)clusters[i];
-	members_find_strange(statuses, count);
+	member_status_mark_excluded(statuses, count);
 	for (size_t i = 0; i < count; i++)
-		marks[i] = statuses[i].is_strange ? '!' : '.';
+		marks[i] = statuses[i].is_excluded ? '!' : '.';
 	marks[count] = '\0';
 	return marks;
 }
@@ -49,7 +49,7 @@ static void a_strange_member_serves_nobody(void)
 	Craton__Reply reply;
 	struct member_status status = serving(&reply, &body);
 	CU_ASSERT_TRUE(member_is_serving(&status));
-	status.is_strange = true;
+	status.is_excluded = true;
 	CU_ASSERT_FALSE(member_is_serving(&status));
 }
 
@@ -65,7 +65,7 @@ static void members_of_an_earlier_era_do_not_speak_for_the_cluster(void)
 	}
 	bodies[2].era = 1797926400000000;
 	bodies[0].role = (char *)(uintptr_t)"leader";
-	members_find_strange(statuses, 3);
+	member_status_mark_excluded(statuses, 3);
 	CU_ASSERT_TRUE(statuses[0].is_left_behind && statuses[1].is_left_behind && !statuses[2].is_left_behind);
 	CU_ASSERT_FALSE(member_is_serving(&statuses[0]));
 	CU_ASSERT_TRUE(member_is_serving(&statuses[2]));

@@ -1,5 +1,5 @@
 /* FILE.members: the SHA-256 of the file's own members, the cluster's id, and a packed MemberListReply. */
-#include "cli/learned_members.h"
+#include "client/learned_members.h"
 #include "base/crypto/digest.h"
 #include "base/file.h"
 #include <libgen.h>
@@ -12,17 +12,17 @@
 
 #define SAVED_SIZE_MAX (1 << 20)
 
-static size_t count_listed(const struct admin *admin)
+static size_t count_listed(struct admin *admin)
 {
 	return admin->config.member_count - admin->learned_count;
 }
 
-static bool find_path(const struct admin *admin, char path[PATH_MAX])
+static bool find_path(struct admin *admin, char path[PATH_MAX])
 {
 	return snprintf(path, PATH_MAX, "%s.members", admin->config.file) < PATH_MAX;
 }
 
-static void hash_listed(const struct admin *admin, uint8_t out[SHA256_SIZE])
+static void hash_listed(struct admin *admin, uint8_t out[SHA256_SIZE])
 {
 	struct bytes parts[2 * MEMBERS_MAX];
 	size_t count = 0;
@@ -34,7 +34,7 @@ static void hash_listed(const struct admin *admin, uint8_t out[SHA256_SIZE])
 	sha256(parts, count, out);
 }
 
-bool learned_members_are_wanted(const struct admin *admin)
+bool learned_members_are_wanted(struct admin *admin)
 {
 	return admin->tls && admin->config.learns_members;
 }
@@ -83,7 +83,7 @@ void learned_members_replace(struct admin *admin, const Craton__MemberListReply 
 }
 
 /* In a shared folder such as /tmp another user could have made the file. */
-static bool has_trusted_owner(const struct admin *admin, const char *path)
+static bool has_trusted_owner(struct admin *admin, const char *path)
 {
 	struct stat saved, settings;
 	return lstat(path, &saved) == 0 && stat(admin->config.file, &settings) == 0 && S_ISREG(saved.st_mode) &&
@@ -119,7 +119,7 @@ void learned_members_load(struct admin *admin)
 	buf_finish(&saved);
 }
 
-bool learned_members_are_stale(const struct admin *admin, const struct id *cluster, uint64_t version)
+bool learned_members_are_stale(struct admin *admin, const struct id *cluster, uint64_t version)
 {
 	char path[PATH_MAX];
 	if (!learned_members_are_wanted(admin) || !version || id_is_zero(cluster))
@@ -129,7 +129,7 @@ bool learned_members_are_stale(const struct admin *admin, const struct id *clust
 	return find_path(admin, path) && access(dirname(path), W_OK) == 0;
 }
 
-static bool has_unlisted(const struct admin *admin, const Craton__MemberListReply *list)
+static bool has_unlisted(struct admin *admin, const Craton__MemberListReply *list)
 {
 	const struct client_config listed = { .members = admin->config.members, .member_count = count_listed(admin) };
 	struct client_member member;
@@ -139,7 +139,7 @@ static bool has_unlisted(const struct admin *admin, const Craton__MemberListRepl
 	return false;
 }
 
-static void write_saved(const struct admin *admin, const char *path, const Craton__MemberListReply *list)
+static void write_saved(struct admin *admin, const char *path, const Craton__MemberListReply *list)
 {
 	uint8_t hash[SHA256_SIZE];
 	struct buf saved;
@@ -156,7 +156,7 @@ static void write_saved(const struct admin *admin, const char *path, const Crato
 }
 
 /* A craton.conf that lists every member gets no file beside it. */
-void learned_members_save(const struct admin *admin, const struct id *cluster, const Craton__MemberListReply *list)
+void learned_members_save(struct admin *admin, const struct id *cluster, const Craton__MemberListReply *list)
 {
 	char path[PATH_MAX];
 	if (!find_path(admin, path))

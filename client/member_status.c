@@ -1,5 +1,5 @@
 /* The status of all members, requested in parallel. */
-#include "cli/ask.h"
+#include "client/admin.h"
 #include "status/view.h"
 #include "wire/transport/census.h"
 #include <poll.h>
@@ -10,7 +10,7 @@
 #define LAPSE_MS 300 /* a lease that lapsed after an election, or on a busy host, is renewed by then */
 
 struct status_job {
-	const struct admin *admin;
+	struct admin *admin;
 	const struct client_member *member;
 	struct member_status *status;
 	pthread_t thread;
@@ -42,13 +42,13 @@ static void find_left_behind(struct member_status *statuses, size_t count)
 {
 	uint64_t latest = 0;
 	for (size_t i = 0; i < count; i++) {
-		const Craton__Status *body = statuses[i].is_strange ? NULL : member_status(&statuses[i]);
+		const Craton__Status *body = statuses[i].is_excluded ? NULL : member_status(&statuses[i]);
 		latest = body && body->era > latest ? body->era : latest;
 	}
 	for (size_t i = 0; i < count; i++) {
-		const Craton__Status *body = statuses[i].is_strange ? NULL : member_status(&statuses[i]);
+		const Craton__Status *body = statuses[i].is_excluded ? NULL : member_status(&statuses[i]);
 		statuses[i].is_left_behind = body && body->era < latest;
-		statuses[i].is_strange |= statuses[i].is_left_behind;
+		statuses[i].is_excluded |= statuses[i].is_left_behind;
 	}
 }
 
@@ -72,15 +72,15 @@ static struct id find_cluster(const struct member_status *statuses, size_t count
 	return id_is_zero(&winner) ? count_votes(statuses, count) : winner;
 }
 
-void members_find_strange(struct member_status *statuses, size_t count)
+void member_status_mark_excluded(struct member_status *statuses, size_t count)
 {
 	struct id meant = find_cluster(statuses, count);
 	for (size_t i = 0; i < count; i++)
-		statuses[i].is_strange = !id_is_zero(&statuses[i].cluster) && !id_equal(&statuses[i].cluster, &meant);
+		statuses[i].is_excluded = !id_is_zero(&statuses[i].cluster) && !id_equal(&statuses[i].cluster, &meant);
 	find_left_behind(statuses, count);
 }
 
-static void ask_status_once(const struct admin *admin, struct member_status *out)
+static void ask_status_once(struct admin *admin, struct member_status *out)
 {
 	struct status_job jobs[MEMBERS_MAX] = { 0 };
 	size_t count = admin->config.member_count;
@@ -94,7 +94,7 @@ static void ask_status_once(const struct admin *admin, struct member_status *out
 	for (size_t i = 0; i < count; i++)
 		if (jobs[i].started)
 			pthread_join(jobs[i].thread, NULL);
-	members_find_strange(out, count);
+	member_status_mark_excluded(out, count);
 	admin->cluster->id = find_cluster(out, count);
 }
 
@@ -105,7 +105,7 @@ static bool has_lapsed(const struct member_status *status)
 	return body && body->leader[0] && !view_hears_leader(body);
 }
 
-void ask_status(const struct admin *admin, struct member_status *out)
+void member_status_fetch(struct admin *admin, struct member_status *out)
 {
 	bool has_one_lapsed = false;
 	ask_status_once(admin, out);
@@ -139,7 +139,7 @@ bool member_is_isolated(const struct member_status *status)
 bool member_is_serving(const struct member_status *status)
 {
 	const Craton__Status *body = member_status(status);
-	return body && !status->is_strange && strcmp(body->state, "serving") == 0 && !member_is_isolated(status);
+	return body && !status->is_excluded && strcmp(body->state, "serving") == 0 && !member_is_isolated(status);
 }
 
 bool member_is_stuck(const struct member_status *status)

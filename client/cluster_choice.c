@@ -1,4 +1,4 @@
-#include "cli/cluster_choice.h"
+#include "client/cluster_choice.h"
 #include "wire/transport/census.h"
 #include <poll.h>
 #include <stdio.h>
@@ -33,7 +33,7 @@ static void continue_connection(struct census *census, struct census_connection 
 	reply_free(reply);
 }
 
-static void begin_connection(const struct admin *admin, struct census *census, struct census_connection *connections, size_t i)
+static void begin_connection(struct admin *admin, struct census *census, struct census_connection *connections, size_t i)
 {
 	const struct client_member *member = &admin->config.members[i];
 	struct identity expected = { .kind = IDENTITY_NODE };
@@ -59,7 +59,7 @@ static void wait_for_connections(struct census *census, struct census_connection
 			continue_connection(census, connections, i);
 }
 
-static void run_census(const struct admin *admin, struct census *census)
+static void run_census(struct admin *admin, struct census *census)
 {
 	struct census_connection connections[MEMBERS_MAX] = { 0 };
 	struct census_step step;
@@ -73,7 +73,7 @@ static void run_census(const struct admin *admin, struct census *census)
 		channel_close(connections[i].channel);
 }
 
-static bool report_if_foreign(const struct admin *admin, size_t i, const struct id *cluster)
+static bool report_if_foreign(struct admin *admin, size_t i, const struct id *cluster)
 {
 	struct admin_cluster *chosen = admin->cluster;
 	const char *name = admin->config.members[i].name;
@@ -86,12 +86,12 @@ static bool report_if_foreign(const struct admin *admin, size_t i, const struct 
 	return true;
 }
 
-static size_t count_listed(const struct admin *admin)
+static size_t count_listed(struct admin *admin)
 {
 	return admin->config.member_count - admin->learned_count;
 }
 
-static void choose_cluster(const struct admin *admin)
+static void choose_cluster(struct admin *admin)
 {
 	struct census census = { .count = count_listed(admin), .asks_all = true, .begun_ms = clock_ms(), .deadline = deadline_in(admin->config.connect_ms) };
 	run_census(admin, &census);
@@ -100,7 +100,7 @@ static void choose_cluster(const struct admin *admin)
 		report_if_foreign(admin, i, &census.votes[i].cluster);
 }
 
-bool cluster_choice_excludes(const struct admin *admin, const struct client_member *member, const struct id *cluster)
+bool cluster_choice_excludes(struct admin *admin, const struct client_member *member, const struct id *cluster)
 {
 	bool is_learned = admin_is_learned(admin, member);
 	if (id_is_zero(cluster))

@@ -1,4 +1,4 @@
-#include "cli/ask_pages.h"
+#include "client/ask_pages.h"
 
 #define PAGE_PATIENCE_MS 3000 /* a member that is silent for longer is left */
 
@@ -10,7 +10,7 @@ void ask_leave_member(struct ask_cursor *cursor, struct ask_connection *connecti
 
 enum err ask_same_member(struct ask_cursor *cursor, struct ask_connection *connection, const Craton__Request *request, Craton__Reply **out)
 {
-	const struct admin *admin = cursor->admin;
+	struct admin *admin = cursor->admin;
 	struct complaint ignored;
 	enum err err = connection->channel ? ERR_OK : ask_connect(admin, &admin->config.members[cursor->first], connection, &ignored);
 	if (err == ERR_OK)

@@ -1,5 +1,5 @@
 /* Requests to nodes of other releases. */
-#include "cli/ask.h"
+#include "client/admin.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include <unistd.h>
@@ -39,7 +39,7 @@ static void set_up(void)
 		nodes[i] = fake_node_start(names[i], sockets[i], answer_request, &refusals[i]);
 	}
 	fclose(file);
-	CU_ASSERT_EQUAL_FATAL(admin_open(conf, &admin, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(admin_open(conf, IDENTITY_ADMIN, &admin, &complaint), ERR_OK);
 }
 
 static void tear_down(void)

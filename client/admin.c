@@ -1,8 +1,7 @@
-#include "cli/ask.h"
-#include "cli/admin_conf.h"
-#include "cli/cluster_choice.h"
-#include "cli/learned_members.h"
-#include "cli/retry.h"
+#include "client/admin.h"
+#include "client/cluster_choice.h"
+#include "client/learned_members.h"
+#include "client/retry.h"
 #include "wire/transport/revoked_keys.h"
 #include "wire/transport/tls_group.h"
 #include <errno.h>
@@ -14,13 +13,10 @@
 
 #define LIST_PATIENCE_MS 3000
 
-/* The certificate is an administrator's, or of `other_role`. */
-static enum err open_admin(const char *conf, enum identity_kind other_role, struct admin *admin, struct complaint *complaint)
+enum err admin_open(const char *file, enum identity_kind other_role, struct admin *admin, struct complaint *complaint)
 {
-	char path[PATH_MAX];
-	const char *named = admin_conf_find(conf, path);
 	*admin = (struct admin){ 0 };
-	enum err err = client_config_load(named, &admin->config, complaint);
+	enum err err = client_config_load(file, &admin->config, complaint);
 	if (err == ERR_OK && !(admin->cluster = calloc(1, sizeof *admin->cluster)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && admin->config.certificate_file) {
@@ -34,30 +30,11 @@ static enum err open_admin(const char *conf, enum identity_kind other_role, stru
 		if (err != ERR_OK)
 			complain(complaint, err, "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an administrator's file)", complaint->text, admin->config.file);
 	}
-	if (err != ERR_OK && !named && !getenv("CRATON_CONF")) {
-		const struct complaint why = *complaint;
-		complain(complaint, err, "%s. This user has no ~/craton-authority; after `sudo cratond init` it is root's: use `sudo craton`", why.text);
-	}
 	if (err == ERR_OK)
 		learned_members_load(admin);
 	else
 		admin_close(admin);
 	return err;
-}
-
-enum err admin_open(const char *conf, struct admin *admin, struct complaint *complaint)
-{
-	return open_admin(conf, IDENTITY_ADMIN, admin, complaint);
-}
-
-enum err admin_open_for_backup(const char *conf, struct admin *admin, struct complaint *complaint)
-{
-	return open_admin(conf, IDENTITY_BACKUP, admin, complaint);
-}
-
-enum err admin_open_for_auditor(const char *conf, struct admin *admin, struct complaint *complaint)
-{
-	return open_admin(conf, IDENTITY_AUDITOR, admin, complaint);
 }
 
 void admin_close(struct admin *admin)
@@ -165,7 +142,7 @@ static enum err send_hello(struct ask_connection *connection, struct complaint *
 	return err;
 }
 
-enum err ask_connect_unchecked(const struct admin *admin, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
+enum err ask_connect_unchecked(struct admin *admin, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
 	*out = (struct ask_connection){ .admin = admin, .member = member };
@@ -177,7 +154,7 @@ enum err ask_connect_unchecked(const struct admin *admin, const struct client_me
 	return err;
 }
 
-enum err ask_connect(const struct admin *admin, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
+enum err ask_connect(struct admin *admin, const struct client_member *member, struct ask_connection *out, struct complaint *complaint)
 {
 	enum err err = ask_connect_unchecked(admin, member, out, complaint);
 	if (err != ERR_OK)
@@ -212,7 +189,7 @@ enum err ask_through(struct ask_connection *connection, const Craton__Request *r
 	return err;
 }
 
-enum err ask_member(const struct admin *admin, const struct client_member *member, const Craton__Request *request,
+enum err ask_member(struct admin *admin, const struct client_member *member, const Craton__Request *request,
                     int64_t patience_ms, Craton__Reply **out, struct complaint *complaint)
 {
 	struct ask_connection connection;
@@ -311,13 +288,13 @@ static enum err send_mutation(struct ask_cursor *cursor, Craton__Request *reques
 	return err;
 }
 
-enum err ask_any(const struct admin *admin, const Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
+enum err ask_any(struct admin *admin, const Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__Request copy = *request;
 	return send_request(&(struct ask_cursor){ .admin = admin, .first = admin->first_member }, &copy, 0, out, complaint);
 }
 
-enum err ask_mutation(const struct admin *admin, Craton__Request *request, struct complaint *complaint)
+enum err ask_mutation(struct admin *admin, Craton__Request *request, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = send_mutation(&(struct ask_cursor){ .admin = admin }, request, 0, &reply, complaint);
@@ -333,11 +310,6 @@ enum err ask_next(struct ask_cursor *cursor, Craton__Request *request, Craton__R
 enum err ask_until_answered(struct ask_cursor *cursor, Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
 {
 	return send_mutation(cursor, request, deadline_in(cursor->admin->config.command_ms), out, complaint);
-}
-
-bool ask_may_repeat(enum err err)
-{
-	return retry_is_transient(err);
 }
 
 enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct complaint *complaint)

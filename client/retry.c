@@ -1,4 +1,4 @@
-#include "cli/retry.h"
+#include "client/retry.h"
 #include <poll.h>
 
 bool retry_is_transient(enum err err)

@@ -1,0 +1,3 @@
+client_lib = static_library('client', 'admin.c', 'ask_pages.c', 'cluster_choice.c', 'learned_members.c', 'member_status.c', 'retry.c',
+  include_directories: top, dependencies: [status_dep, wire_dep], c_args: escaped_output)
+client_dep = declare_dependency(link_with: client_lib, include_directories: top, dependencies: [status_dep, wire_dep])
