@@ -1,6 +1,8 @@
 #include "base/buf.h"
 #include "base/secret.h"
 #include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -86,6 +88,22 @@ void buf_add_u64(struct buf *buf, uint64_t value)
 	for (int i = 7; i >= 0; i--, value >>= 8)
 		bytes[i] = (uint8_t)value;
 	buf_add(buf, bytes, sizeof bytes);
+}
+
+void buf_add_format(struct buf *buf, const char *format, ...)
+{
+	va_list arguments, again;
+	va_start(arguments, format);
+	va_copy(again, arguments);
+	int size = vsnprintf(NULL, 0, format, arguments);
+	buf->failed |= size < 0;
+	char *end = (char *)buf_extend(buf, (size_t)size + 1);
+	if (end) {
+		vsnprintf(end, (size_t)size + 1, format, again);
+		buf->size--;
+	}
+	va_end(again);
+	va_end(arguments);
 }
 
 void buf_add_block(struct buf *buf, const void *data, size_t size)

@@ -23,6 +23,8 @@ void buf_add(struct buf *buf, const void *data, size_t size);
 void buf_add_u8(struct buf *buf, uint8_t value);
 void buf_add_u32(struct buf *buf, uint32_t value);  /* big endian, as all integers of ours */
 void buf_add_u64(struct buf *buf, uint64_t value);
+/* Text as printf writes it. A NUL follows it, which `size` does not count. */
+void buf_add_format(struct buf *buf, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* u32 length, then the bytes. */
 void buf_add_block(struct buf *buf, const void *data, size_t size);
 /* Room for `size` more bytes at the end, which are counted as written; NULL (and failed) if there is none. */

@@ -8,7 +8,6 @@
 #include <glob.h>
 #include <libgen.h>
 #include <pwd.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,30 +17,6 @@
 #include <unistd.h>
 
 #define SYSTEM_FOLDER "/etc/craton"
-
-struct path path_format(const char *format, ...)
-{
-	struct path path;
-	va_list arguments;
-	va_start(arguments, format);
-	vsnprintf(path.text, sizeof path.text, format, arguments);
-	va_end(arguments);
-	return path;
-}
-
-struct path path_absolute(const char *path)
-{
-	char here[PATH_MAX];
-	struct path whole = *path == '/' || !getcwd(here, sizeof here) ? path_format("%s", path) : path_format("%s/%s", here, path);
-	for (size_t size = strlen(whole.text); size > 1 && whole.text[size - 1] == '/'; size--)
-		whole.text[size - 1] = '\0';
-	return whole;
-}
-
-bool path_exists(struct path path)
-{
-	return access(path.text, F_OK) == 0;
-}
 
 struct path setup_file(const struct setup *setup, const char *name)
 {

@@ -1,5 +1,6 @@
 /* The state and the steps of one set-up. A step that fails writes setup->complaint. */
 #pragma once
+#include "base/path.h"
 #include "base/text/shell_word.h"
 #include "node/setup/setup.h"
 #include "pki/authority.h"
@@ -10,10 +11,6 @@
 #define SETUP_MODULES_MAX 32
 #define SETUP_TOKENS_MAX 256
 #define SETUP_DEVICES_MAX 8
-
-struct path {
-	char text[PATH_MAX];
-};
 
 /* A certificate of a company's PKI and its key; NULL: not given. */
 struct given_certificate {
@@ -65,9 +62,6 @@ struct setup {
 
 /* ---- host.c: the node's name, user and folders */
 
-struct path path_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
-struct path path_absolute(const char *path);
-bool path_exists(struct path path);
 struct path setup_file(const struct setup *setup, const char *name);
 /* node-NAME.EXTENSION in the node's folder. */
 struct path setup_node_file(const struct setup *setup, const char *extension);

@@ -144,9 +144,23 @@ static void nothing_can_be_read_and_written(void)
 	buf_finish(&buf);
 }
 
+static void formatted_text_is_added_whole_or_not_at_all(void)
+{
+	struct buf buf;
+	buf_init(&buf, 8);
+	buf_add_format(&buf, "%s=", "id");
+	buf_add_format(&buf, "%d", 1234);
+	CU_ASSERT_STRING_EQUAL((const char *)buf.data, "id=1234");
+	CU_ASSERT(!buf.failed);
+	buf_add_format(&buf, "5"); /* its NUL has no room */
+	CU_ASSERT(buf.failed);
+	CHECK_EQUAL(buf.size, 7);
+	buf_finish(&buf);
+}
+
 TESTS("base/buf", SAY(what_is_written_is_read_back), SAY(a_buffer_never_grows_past_its_limit),
       SAY(after_a_failure_nothing_more_is_written), SAY(a_length_is_not_written_without_its_bytes),
       SAY(absurd_sizes_are_refused_without_arithmetic_going_wrong), SAY(consuming_drops_the_front_and_keeps_the_rest),
       SAY(a_buffer_forgets_what_it_held), SAY(a_buffer_grows_to_hold_much),
       SAY(reading_past_the_end_gives_zeros_and_fails), SAY(a_block_that_lies_about_its_length_is_refused),
-      SAY(nothing_can_be_read_and_written))
+      SAY(nothing_can_be_read_and_written), SAY(formatted_text_is_added_whole_or_not_at_all))

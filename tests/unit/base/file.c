@@ -1,4 +1,6 @@
+#include "base/array.h"
 #include "base/file.h"
+#include "base/path.h"
 #include "tests/check.h"
 #include "tests/unit/base/failing_sync.h"
 #include <fcntl.h>
@@ -138,7 +140,17 @@ static void failed_sync_of_a_file_or_folder_is_reported(void)
 	fail_each_sync(try_make_folder);
 }
 
+static void parent_of_a_path_is_as_dirname_has_it(void)
+{
+	const char *cases[][2] = { { "/a/b", "/a" }, { "/a/b/", "/a" }, { "/a", "/" }, { "a", "." }, { "", "." }, { NULL, "." } };
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		struct path parent = path_parent(cases[i][0]);
+		CU_ASSERT_STRING_EQUAL(parent.text, cases[i][1]);
+	}
+}
+
 TESTS_WITH("base/file", make_folder, remove_folder, SAY(what_is_written_is_read_back), SAY(writing_replaces_the_whole),
       SAY(a_file_beyond_the_limit_is_too_big), SAY(a_file_that_is_not_there_is_not_found),
       SAY(folders_are_made_with_their_parents), SAY(paths_join), SAY(what_a_killed_writer_left_is_swept),
-      SAY(failed_sync_of_a_file_or_folder_is_reported))
+      SAY(failed_sync_of_a_file_or_folder_is_reported),
+      SAY(parent_of_a_path_is_as_dirname_has_it))
