@@ -154,7 +154,8 @@ def run_growth_0_2_0(w):
     w.succeed("craton dev add --dir dev")
     w.await_output("craton status --json --conf dev/three.conf", r'"unnamed":\[\{').record(when="d is not named")
     w.prepare("craton dev kill d --dir dev")
-    w.await_output("craton status --json --conf dev/three.conf", r'"name":"d"[^{}]*"connected":false', None).record(when="d is not named, and down")
+    w.await_output("craton status --json --conf dev/three.conf", r'"name":"d"[^{}]*"connected":false', None).record(
+        not w.release.has("0.3.0"), "d is not named, and down")
     w.prepare("craton dev start d --dir dev")
     w.succeed(f"craton member remove d --yes {ADMIN}")
     w.await_output(STATUS, '"removed":true', None).record(False, "d is removed")
@@ -178,3 +179,10 @@ def run_outage(w):
     for file in glob.glob(w.folder + "/dev/three.conf*") + glob.glob(w.folder + "/dev/hasty.conf*"):
         os.remove(file)
     w.succeed("craton dev destroy --dir dev")
+
+
+def run_dev_tokens_0_3_0(w):
+    w.succeed("craton dev start --dir dev --nodes 1 --token softhsm")
+    w.succeed("craton dev add --dir dev --token softhsm --module {softhsm}")
+    w.fail("craton dev add --dir dev --token nothing")
+    w.prepare("craton dev destroy --dir dev")

@@ -14,10 +14,15 @@ def read_section(page, title):
     return re.search(rf"^\.Sh {title}\n(.*?)^\.Sh ", page, re.M | re.S)[1]
 
 
+def list_written_fields(sources):
+    files = [file for part in ("cli", "client", "status", "node/commands") for file in glob.glob(f"{sources}/{part}/**/*.c", recursive=True)]
+    return {"JSON field " + name for file in files for name in re.findall(r'json_put\w*\(\w+, "(\w+)"', read_file(file))}
+
+
 class Release:
     def __init__(self, version, sources):
         self.version, self.sources, self.build = version, sources, sources + "/build"
-        self.commands = {"craton": self.list_craton_commands(), "cratond": self.list_cratond_commands()}
+        self.commands = {"craton": self.list_commands("craton"), "cratond": self.list_cratond_commands()}
 
     def read_help(self, program, *words):
         return subprocess.run([f"{self.build}/{program}", *words, "--help"], check=True, capture_output=True, text=True).stdout
@@ -25,13 +30,22 @@ class Release:
     def read_manual(self, name):
         return read_file(self.sources, "man" if os.path.isdir(self.sources + "/man") else "docs", name)
 
-    def list_craton_commands(self):
-        """Each command with its options."""
-        names = [re.match(r"[a-z-]+( [a-z-]+)?", line[2:24])[0] for line in self.read_help("craton").splitlines() if re.match(r"  [a-z]", line)]
-        return {name: set(re.findall(r"^  (--[a-z-]+)", self.read_help("craton", *name.split()), re.M)) for name in names}
+    def has(self, version):
+        """Whether this release is that one, or a later one."""
+        return [*map(int, self.version.split("."))] >= [*map(int, version.split("."))]
+
+    def list_commands(self, program):
+        """Each command with its options. The command "" of cratond runs the node."""
+        names = [re.match(r"[a-z-]+( [a-z-]+)?", line[2:24])[0] for line in self.read_help(program).splitlines() if re.match(r"  [a-z]", line)]
+        commands = {name: set(re.findall(r"^  (--[a-z-]+)", self.read_help(program, *name.split()), re.M)) for name in names}
+        if program == "craton":
+            return commands
+        return {"": {"-c", "--config", "--check"}} | {name: options - {"--config", "--help"} for name, options in commands.items()}
 
     def list_cratond_commands(self):
-        """The same from the man page, since --help does not assign all options. The command "" runs the node."""
+        """Before 0.3.0 from the man page, since --help does not assign all options."""
+        if self.has("0.3.0"):
+            return self.list_commands("cratond")
         commands = {}
         for form in read_section(self.read_manual("cratond.8"), "SYNOPSIS").split(".Nm\n")[1:]:
             words = re.search(r"^\.Cm (domain |)([a-z |]+?)( Ar .*)?$", form, re.M)
@@ -49,6 +63,8 @@ class Release:
 
     def list_json_fields(self):
         """The status page's own data is left out: its format may change."""
+        if self.has("0.3.0"):
+            return list_written_fields(self.sources)
         files = glob.glob(self.sources + "/cli/**/*.c", recursive=True) + glob.glob(self.sources + "/node/**/domain_check.c", recursive=True)
         pattern = r'json_(?:member|number)\(\w+, (?:"[{,]*"|\w+|\w+ \? "[{,]*" : "[{,]*"), "(\w+)"|\\"(\w+)\\":|(?:print_text\(out, |write_names\()"(\w+)"'
         return {"JSON field " + "".join(found) for file in files for found in re.findall(pattern, read_file(file))}
@@ -56,7 +72,7 @@ class Release:
     def list_metrics(self):
         if self.version == "0.1.0":
             return set()
-        rows = re.findall(r"^\| (`craton_.*?) \|", read_file(self.sources, "docs/monitoring.md"), re.M)
+        rows = re.findall(r"^\| (?:[\w ]+ \| )?(`craton_.*?) \|", read_file(self.sources, "docs/monitoring.md"), re.M)
         return {"metric " + name for row in rows for name in re.findall(r"`(craton_\w+)", row)}
 
     def list_settings(self):

@@ -124,7 +124,7 @@ def run_faults(w):
     w.start("craton cluster set reads linearizable --conf z-admin.conf")
     w.await_true("z ends or says why it goes on", lambda: node.process.poll() is not None or "consensus suspended" in node.read(".err"))
     node.process.terminate()
-    node.record(False, "a write fails")
+    node.record(w.release.has("0.3.0"), "a write fails")
 
     node = start_node(w, "x")
     with contextlib.closing(sqlite3.connect(w.folder + "/x/state/directory.db", timeout=60)) as directory:
@@ -145,6 +145,8 @@ def run_tokens_0_2_0(w):
         make_token(w, name)
     w.succeed(f"cratond -c plain.conf domain check --json {SO_PIN}")
     w.fail("cratond -c absent.conf domain check")
+    if w.release.has("0.3.0"):
+        w.succeed("cratond -c plain.conf domain check --report report.txt")
     w.fail(f"cratond -c plain.conf domain renew {SO_PIN}")
     w.fail("cratond -c plain.conf domain create --level adopted")
     w.succeed("cratond -c plain.conf domain create --level user")
@@ -198,7 +200,7 @@ def run_members_0_2_0(w):
     settings = w.read("e.conf")
     make_token(w, "e")
     w.write("e.conf", settings)
-    applicant = w.start("cratond -c e.conf domain enroll --level user", stdin=subprocess.PIPE)
+    applicant = w.start("cratond -c e.conf domain enroll --level user" + (" --wait" if w.release.has("0.3.0") else ""), stdin=subprocess.PIPE)
     w.names["fingerprint"] = applicant.await_text(FINGERPRINT)[0]
     w.succeed(f"craton member admit e --fingerprint {{fingerprint}} --json {SPONSOR}")
     applicant.record()
@@ -222,4 +224,7 @@ def run_disasters_0_2_0(w):
     w.succeed("cratond -c z.conf restore z.backup --address {z} --yes")
     shutil.rmtree(w.folder + "/z/state")
     w.succeed("cratond -c z.conf restore z.backup --copy --yes")
-    w.succeed("cratond -c z.conf recover --copy --yes")
+    w.start("cratond -c z.conf recover --copy --yes").record(not w.release.has("0.3.0"))
+    if w.release.has("0.3.0"):
+        shutil.rmtree(w.folder + "/z/state")
+        w.succeed("cratond -c z.conf restore z.backup --end-logins --yes")

@@ -1,0 +1,134 @@
+"""Cases of the commands for keys, PINs, clients and the audit trail, on the cluster of `craton dev`. cluster_cases.py has the conventions."""
+import glob
+
+from cluster_cases import ADMIN, PINS, STATUS
+from host_cases import make_token
+
+SLOT = "--slot craton --module {library} --pin-file dev/slot.pin --conf dev/craton.conf"
+SOCKET = "--socket dev/a/socket --yes"
+NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+SIGNER = "-CA dev/authority/certificate.pem -CAkey dev/authority/key.pem -days 100 -addext basicConstraints=CA:FALSE"
+
+
+def pipe_file(w, line, source, is_success=True):
+    with open(f"{w.folder}/{source}") as file:
+        return w.start(line, stdin=file).record(is_success, source)
+
+
+def run_master_keys_0_3_0(w):
+    w.succeed(f"craton cluster set keep-destroyed 7d {ADMIN}")
+    w.prepare("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=escrow -keyout escrow.key -out escrow.pem")
+    w.await_output(f"craton key create master --require all --escrow escrow.pem --folder output --json {SLOT}").record()
+    w.fail(f"craton key create master {SLOT}", "the label is in use")
+    w.fail(f"craton key create other --type nothing {SLOT}")
+    w.write("secret", "a secret\n")
+    w.write("wrapped", pipe_file(w, f"craton key wrap master {SLOT}", "secret"))
+    w.succeed(f"craton key rotate master --require all --escrow escrow.pem --folder output --json {SLOT}")
+    w.fail(f"craton key rotate none {SLOT}")
+    w.succeed(f"craton key rewrap master wrapped --json {SLOT}")
+    w.fail(f"craton key rewrap master secret --json {SLOT}")
+    w.record("the unwrapped file", {"has the text " + pipe_file(w, f"craton key unwrap master {SLOT}", "wrapped")})
+    pipe_file(w, f"craton key unwrap {SLOT}", "secret", is_success=False)
+    w.succeed(f"craton key show master --version 1 --json {SLOT}")
+    w.succeed(f"craton key retire master --version 1 --json {SLOT}")
+    w.fail(f"craton key destroy master --version 1 {SLOT}", "no terminal")
+    w.succeed(f"craton key destroy master --version 1 --yes --json {SLOT}")
+    w.succeed(f"craton key list --json {ADMIN}")
+    w.succeed(f"craton key undelete master --version 1 --slot craton {ADMIN}")
+    w.fail(f"craton key undelete none {ADMIN}")
+    w.prepare(f"craton key destroy master --version 1 --yes {SLOT}")
+    w.succeed(f"craton key purge master --version 1 --slot craton {SOCKET} {ADMIN}")
+
+
+def run_key_pairs_0_3_0(w):
+    w.succeed(f"craton key create pair --type ec-p256 --json {SLOT}")
+    for option in ("--public", "--ssh", "--json"):
+        w.succeed(f"craton key show pair {option} {SLOT}")
+    w.fail(f"craton key show none {SLOT}")
+    w.write("passphrase", "four words of text\n")
+    w.prepare("openssl pkey -in escrow.key -aes256 -passout file:passphrase -out locked.key")
+    w.succeed("craton key import locked.key --passphrase-file passphrase --certificate escrow.pem --label web --id 0a0b --extractable --force "
+              f"--json {SLOT}")
+    w.fail(f"craton key import secret {SLOT}")
+    make_token(w, "source")
+    env = {"SOFTHSM2_CONF": "source/softhsm2.conf", "PIN": w.read("dev/a/token.pin").strip()}
+    w.prepare("pkcs11-tool --module {softhsm} --token-label source --login --pin env:PIN --keygen --key-type AES:32 --extractable --label moved", env=env)
+    w.succeed(f"craton key import moved --from-module {{softhsm}} --from-token source --from-pin-file dev/a/token.pin --json {SLOT}", env=env)
+    w.succeed(f"craton key list --json {SLOT}")
+    w.succeed(f"craton key list {ADMIN}")
+
+
+def run_slot_changes_0_3_0(w):
+    w.prepare(f"craton slot create --label third {PINS} {ADMIN}")
+    w.succeed(f"craton slot set third --max-objects 10 --max-bytes 1MiB --require-login yes {ADMIN}")
+    w.fail(f"craton slot set third --max-objects many {ADMIN}")
+    w.write("new.pin", "another-pin\n")
+    w.succeed(f"craton slot pin third --pin-file dev/slot.pin --new-pin-file new.pin --json {ADMIN}")
+    w.fail(f"craton slot pin third --pin-file dev/slot.pin --new-pin-file new.pin {ADMIN}", "wrong PIN")
+    w.succeed(f"craton slot pin third --reset --so-pin-file dev/slot.so-pin --new-pin-file dev/slot.pin --json {ADMIN}")
+    w.succeed(f"craton slot pin third --so --so-pin-file dev/slot.so-pin --new-pin-file new.pin {ADMIN}")
+    w.prepare(f"craton slot remove third --yes {ADMIN}")
+    w.succeed(f"craton slot list --json {ADMIN}", "a slot is kept")
+    w.await_output(STATUS, "keep_destroyed").record(when="a slot is kept")
+    w.fail(f"craton slot undelete third --number 999999 {ADMIN}")
+    w.names["number"] = w.succeed(f"craton slot list --json {ADMIN}", "for its number").split('"number":')[1].split(",")[0].rstrip("}]\n")
+    w.succeed(f"craton slot undelete third --number {{number}} --label fourth {ADMIN}")
+    w.succeed(f"craton slot list --json {ADMIN}", "a slot has limits")
+    w.succeed(f"craton slot purge fourth {SOCKET} {ADMIN}")
+    w.prepare(f"craton slot remove fourth --yes {ADMIN}")
+    w.fail(f"craton cluster purge --socket dev/a/socket {ADMIN}", "no terminal")
+    w.succeed(f"craton cluster purge {SOCKET} {ADMIN}")
+    w.succeed(f"craton cluster end-old-logins {ADMIN}")
+    w.succeed(f"craton cluster choose CKM_AES_CTR a --force {ADMIN}")
+    w.fail(f"craton cluster choose nothing a {ADMIN}")
+    w.prepare(f"craton spare add safe-6 --label safe --serial 456 {ADMIN}")
+    w.succeed(f"craton spare passed safe-6 --serial 456 --date 2026-01-01 {ADMIN}")
+    w.fail(f"craton spare passed safe-6 --serial 789 {ADMIN}")
+    w.prepare(f"craton spare remove safe-6 {ADMIN}")
+
+
+def run_clients_0_3_0(w):
+    issue = f"--authority dev/authority --passphrase-file passphrase --days 30 --user root --force {ADMIN}"
+    for command, prefix in (("client add", ""), ("certificate issue", "client:")):
+        name = command.split()[1]
+        w.prepare(f"openssl req -new {NEW_KEY} -subj /CN={name} -keyout {name}-asked.key -out {name}.csr")
+        w.prepare(f"openssl req -x509 {NEW_KEY} -subj /CN={name} {SIGNER} -addext subjectAltName=URI:craton:client:{name}-own "
+                  f"-keyout {name}-own.key -out {name}-own.pem")
+        w.succeed(f"craton {command} {prefix}{name} --output {name}.tar {issue}")
+        w.succeed(f"craton {command} {prefix}{name}-asked --csr {name}.csr --output {name}-asked.pem {ADMIN}")
+        w.succeed(f"craton {command} {prefix}{name}-own --certificate {name}-own.pem --key {name}-own.key --output {name}-own {ADMIN}")
+        w.fail(f"craton {command} {prefix}{name} --output {name}.tar {ADMIN}", "the file exists")
+    w.succeed(f"craton client add add --slot craton --output add {ADMIN}")
+    w.prepare("pkcs11-tool --module {library} --list-slots", env={"CRATON_CONF": "add/craton.conf"})
+    w.succeed(f"craton client list --json {ADMIN}")
+    w.succeed(f"craton certificate record issue-own.pem --yes {ADMIN}")
+    w.fail(f"craton certificate record secret {ADMIN}")
+    w.succeed(f"craton certificate revoke client:issue --yes {ADMIN}")
+    w.fail(f"craton certificate revoke nothing {ADMIN}")
+    w.succeed(f"craton client remove add --yes {ADMIN}")
+    w.fail(f"craton client remove unknown --yes {ADMIN}")
+    w.succeed(f"craton client remove unknown --force --yes {ADMIN}")
+    w.succeed(f"craton certificate list --json {ADMIN}")
+    w.succeed(f"craton certificate list {ADMIN}")
+
+
+def run_audit_0_3_0(w):
+    w.succeed(f"craton audit --json {ADMIN}")
+    w.succeed(f"craton audit --since 1h --until now --slot craton --key pair --client uid:0 {ADMIN}")
+    w.fail(f"craton audit --since never {ADMIN}")
+    w.succeed(f"craton audit export --head first.head --output first.json {ADMIN}")
+    w.write("second.head", w.read("first.head"))
+    w.prepare(f"craton slot unlock craton {ADMIN}")
+    w.succeed(f"craton audit export --head second.head --output second.csv --format csv {ADMIN}")
+    w.succeed(f"craton audit head {ADMIN}")
+    w.succeed("craton audit verify first.json second.csv --head second.head")
+    w.succeed("craton audit verify second.csv --after first.head --allow-gaps")
+    w.write("forged.json", w.read("first.json").replace("third", "other"))
+    w.fail("craton audit verify forged.json --head first.head")
+    for command in ("audit", "audit export"):
+        follower = w.start(f"craton {command} --follow {ADMIN}")
+        w.await_true(f"{command} shows records", lambda: follower.read(".out"))
+        follower.process.terminate()
+        follower.record(is_success=False)
+        w.covered |= follower.list_items()
+    w.record("escrow files", {f"are {len(glob.glob(w.folder + '/output/master-*.escrow'))}"})
