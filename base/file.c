@@ -123,7 +123,7 @@ enum err file_rename(const char *from, const char *to)
 	return rename(from, to) == 0 && file_sync_folder_of(to) ? ERR_OK : ERR_IO;
 }
 
-enum err file_remove(const char *path)
+enum err file_unlink(const char *path)
 {
 	return (unlink(path) == 0 || errno == ENOENT) && file_sync_folder_of(path) ? ERR_OK : ERR_IO;
 }

@@ -20,7 +20,7 @@ bool file_sync_output(int fd, const char *path);
 /* Renames within one folder, durably. ERR_IO. */
 enum err file_rename(const char *from, const char *to);
 /* Removes a file, durably. A missing one is no error. ERR_IO. */
-enum err file_remove(const char *path);
+enum err file_unlink(const char *path);
 /* Removes what a file_write of this path left beside it when its process was killed; nobody writes it at the moment. */
 void file_sweep(const char *path);
 /* mkdir -p with `mode` for what is made. The folder survives a power failure. */

@@ -115,7 +115,7 @@ void check_register(struct check_program *program);
 	__attribute__((constructor)) static void register_cases(void)                                                                        \
 	{                                                                                                                                    \
 		static const struct sentence cases[] = { __VA_ARGS__ };                                                                      \
-		static struct check_program program = { suite_name, set_up, tear_down, cases, sizeof cases / sizeof *cases, __FILE__, NULL }; \
-		check_register(&program);                                                                                                    \
+		static struct check_program own = { suite_name, set_up, tear_down, cases, sizeof cases / sizeof *cases, __FILE__, NULL };    \
+		check_register(&own);                                                                                                        \
 	}
 #define TESTS(suite_name, ...) TESTS_WITH(suite_name, NULL, NULL, __VA_ARGS__)

@@ -37,7 +37,7 @@ static enum err move_key(const char *from, const char *to, struct complaint *com
 
 static enum err remove_file(const char *path, struct complaint *complaint)
 {
-	return file_remove(path) == ERR_OK ? ERR_OK : complain(complaint, ERR_IO, "%s: cannot be removed: %s", path, strerror(errno));
+	return file_unlink(path) == ERR_OK ? ERR_OK : complain(complaint, ERR_IO, "%s: cannot be removed: %s", path, strerror(errno));
 }
 
 /* ---- opening */

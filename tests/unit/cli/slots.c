@@ -74,7 +74,7 @@ static void a_list_that_is_cut_says_so(void)
 static void a_label_that_cannot_be_is_refused_in_words(void)
 {
 	static const char *const labels[] = { "a label of thirty-three bytes see", "\x1b[2J" };
-	const struct admin unlisted = { .config = { .member_count = 0 } };
+	struct admin unlisted = { .config = { .member_count = 0 } };
 	for (size_t i = 0; i < sizeof labels / sizeof *labels; i++) {
 		struct complaint complaint = { "" };
 		Craton__Reply *reply = NULL;

@@ -8,7 +8,7 @@ static CK_FUNCTION_LIST *list;
 static CK_BYTE bytes[64];
 static CK_ULONG size;
 static CK_OBJECT_HANDLE object;
-static CK_MECHANISM aes_key = { CKM_AES_KEY_GEN, NULL, 0 }, sha256 = { CKM_SHA256, NULL, 0 }, hmac = { CKM_SHA256_HMAC, NULL, 0 },
+static CK_MECHANISM aes_key = { CKM_AES_KEY_GEN, NULL, 0 }, sha256_hash = { CKM_SHA256, NULL, 0 }, hmac = { CKM_SHA256_HMAC, NULL, 0 },
 	cbc = { CKM_AES_CBC, bytes, 16 }, pair = { CKM_EC_KEY_PAIR_GEN, NULL, 0 };
 static CK_ATTRIBUTE label = { CKA_LABEL, bytes, 4 };
 
@@ -52,7 +52,7 @@ static void with_session(CK_SESSION_HANDLE s, CK_RV want)
 	EXPECT(list->C_Decrypt(s, bytes, 4, bytes, &size), want);
 	EXPECT(list->C_DecryptUpdate(s, bytes, 4, bytes, &size), want);
 	EXPECT(list->C_DecryptFinal(s, bytes, &size), want);
-	EXPECT(list->C_DigestInit(s, &sha256), want);
+	EXPECT(list->C_DigestInit(s, &sha256_hash), want);
 	EXPECT(list->C_Digest(s, bytes, 4, bytes, &size), want);
 	EXPECT(list->C_DigestUpdate(s, bytes, 4), want);
 	EXPECT(list->C_DigestFinal(s, bytes, &size), want);
@@ -167,9 +167,9 @@ static void lengths_without_bytes_and_absurd_lengths_are_bad_arguments(void)
 		CK_BYTE *data = pointers[i];
 		CK_ULONG length = lengths[i];
 		size = sizeof bytes;
-		EXPECT(list->C_DigestInit(s, &sha256), CKR_OK);
+		EXPECT(list->C_DigestInit(s, &sha256_hash), CKR_OK);
 		EXPECT(list->C_Digest(s, data, length, bytes, &size), CKR_ARGUMENTS_BAD);
-		EXPECT(list->C_DigestInit(s, &sha256), CKR_OK);
+		EXPECT(list->C_DigestInit(s, &sha256_hash), CKR_OK);
 		EXPECT(list->C_DigestUpdate(s, data, length), CKR_ARGUMENTS_BAD);
 		EXPECT(list->C_SignInit(s, &hmac, secret), CKR_OK);
 		EXPECT(list->C_Sign(s, data, length, bytes, &size), CKR_ARGUMENTS_BAD);
@@ -210,9 +210,9 @@ static void results_without_a_place_are_bad_arguments(void)
 	CK_SESSION_HANDLE s = module_start();
 	CK_OBJECT_HANDLE aes = make_aes(s, true, "aes"), secret;
 	EXPECT(list->C_GenerateKey(s, &generic, NULL, 0, &secret), CKR_OK);
-	EXPECT(list->C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(list->C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(list->C_Digest(s, bytes, 4, bytes, NULL), CKR_ARGUMENTS_BAD);
-	EXPECT(list->C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(list->C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(list->C_DigestFinal(s, bytes, NULL), CKR_ARGUMENTS_BAD);
 	EXPECT(list->C_SignInit(s, &hmac, secret), CKR_OK);
 	EXPECT(list->C_SignFinal(s, bytes, NULL), CKR_ARGUMENTS_BAD);
@@ -285,7 +285,7 @@ static void objects_that_are_none_are_said_so(void)
 		EXPECT(list->C_DecryptInit(s, &cbc, none[i]), CKR_KEY_HANDLE_INVALID);
 	}
 	EXPECT(list->C_SignInit(s, &hmac, data), CKR_KEY_HANDLE_INVALID);
-	EXPECT(list->C_SignInit(s, &sha256, data), CKR_MECHANISM_INVALID);
+	EXPECT(list->C_SignInit(s, &sha256_hash, data), CKR_MECHANISM_INVALID);
 	module_stop();
 }
 

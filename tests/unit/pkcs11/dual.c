@@ -2,13 +2,13 @@
 #include "tests/unit/pkcs11/module.h"
 
 static CK_BYTE iv[16] = { 5 }, plain[64] = "sixteen bytes and more of plain text, all of it to be hidden.", cipher[64], back[64];
-static CK_MECHANISM cbc = { CKM_AES_CBC, iv, 16 }, sha256 = { CKM_SHA256, NULL, 0 }, hmac = { CKM_SHA256_HMAC, NULL, 0 };
+static CK_MECHANISM cbc = { CKM_AES_CBC, iv, 16 }, sha256_hash = { CKM_SHA256, NULL, 0 }, hmac = { CKM_SHA256_HMAC, NULL, 0 };
 static CK_MECHANISM generic = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
 
 static void digest_of(CK_SESSION_HANDLE s, CK_BYTE *data, CK_ULONG length, CK_BYTE digest[32])
 {
 	CK_ULONG size = 32;
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_Digest(s, data, length, digest, &size), CKR_OK);
 }
 
@@ -20,7 +20,7 @@ static void what_is_encrypted_is_digested_and_so_is_what_is_decrypted(void)
 	CK_ULONG size = 64, digest_size = 32;
 	digest_of(s, plain, 64, want);
 	EXPECT(C_EncryptInit(s, &cbc, key), CKR_OK);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_DigestEncryptUpdate(s, plain, 64, cipher, &size), CKR_OK);
 	CU_ASSERT_EQUAL(size, 64);
 	EXPECT(C_DigestFinal(s, got, &digest_size), CKR_OK);
@@ -28,7 +28,7 @@ static void what_is_encrypted_is_digested_and_so_is_what_is_decrypted(void)
 	size = 0;
 	EXPECT(C_EncryptFinal(s, cipher + 64, &size), CKR_OK);
 	EXPECT(C_DecryptInit(s, &cbc, key), CKR_OK);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	size = 64;
 	EXPECT(C_DecryptDigestUpdate(s, cipher, 64, back, &size), CKR_OK);
 	CU_ASSERT(size == 64 && memcmp(back, plain, 64) == 0);
@@ -72,14 +72,14 @@ static void a_short_buffer_or_a_request_moves_neither(void)
 	CK_ULONG size = 15, digest_size = 32;
 	digest_of(s, plain, 32, want);
 	EXPECT(C_EncryptInit(s, &cbc, key), CKR_OK);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_DigestEncryptUpdate(s, plain, 32, cipher, &size), CKR_BUFFER_TOO_SMALL);
 	CU_ASSERT_EQUAL(size, 32);
 	EXPECT(C_DigestEncryptUpdate(s, plain, 32, NULL, &size), CKR_OK);
 	EXPECT(C_DigestEncryptUpdate(s, plain, 32, cipher, &size), CKR_OK);
 	EXPECT(C_DigestFinal(s, got, &digest_size), CKR_OK);
 	CU_ASSERT(memcmp(want, got, 32) == 0);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_DecryptInit(s, &cbc, key), CKR_OK);
 	size = 15;
 	EXPECT(C_DecryptDigestUpdate(s, cipher, 32, back, &size), CKR_BUFFER_TOO_SMALL);
@@ -98,7 +98,7 @@ static void output_may_lie_over_input(void)
 	memcpy(data, plain, 32);
 	digest_of(s, data, 32, want);
 	EXPECT(C_EncryptInit(s, &cbc, key), CKR_OK);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_DigestEncryptUpdate(s, data, 32, data, &size), CKR_OK);
 	CU_ASSERT(memcmp(data, plain, 32) != 0);
 	EXPECT(C_DigestFinal(s, got, &digest_size), CKR_OK);
@@ -118,7 +118,7 @@ static void both_have_to_be_going_on(void)
 	EXPECT(C_SignEncryptUpdate(s, plain, 16, cipher, &size), CKR_OPERATION_NOT_INITIALIZED);
 	EXPECT(C_DecryptVerifyUpdate(s, plain, 16, cipher, &size), CKR_OPERATION_NOT_INITIALIZED);
 	EXPECT(C_EncryptInit(s, NULL, 0), CKR_OK); /* 3.0: ends it */
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_DigestEncryptUpdate(s, plain, 16, cipher, &size), CKR_OPERATION_NOT_INITIALIZED);
 	EXPECT(C_EncryptInit(s, &cbc, key), CKR_OK);
 	EXPECT(C_DigestEncryptUpdate(s, NULL, 16, cipher, &size), CKR_ARGUMENTS_BAD);
@@ -138,11 +138,11 @@ static void a_key_is_digested_where_its_value_may_be_read(void)
 	EXPECT(C_CreateObject(s, open, 3, &key), CKR_OK);
 	digest_of(s, value, 16, want);
 	EXPECT(C_DigestKey(s, key), CKR_OPERATION_NOT_INITIALIZED);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_DigestKey(s, key), CKR_OK);
 	EXPECT(C_DigestFinal(s, got, &size), CKR_OK);
 	CU_ASSERT(memcmp(want, got, 32) == 0);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK); /* a key that is refused leaves the digest as it was */
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK); /* a key that is refused leaves the digest as it was */
 	EXPECT(C_DigestKey(s, closed), CKR_KEY_INDIGESTIBLE);
 	EXPECT(C_DigestKey(s, data), CKR_KEY_HANDLE_INVALID);
 	EXPECT(C_DigestKey(s, 0x7ffffff0), CKR_KEY_HANDLE_INVALID);

@@ -8,7 +8,7 @@ static CK_ULONG size;
 static CK_BBOOL yes = CK_TRUE;
 static CK_MECHANISM hmac = { CKM_SHA256_HMAC, NULL, 0 }, ecdsa = { CKM_ECDSA, NULL, 0 }, cbc = { CKM_AES_CBC, iv, 16 },
 	rsa = { CKM_RSA_PKCS, NULL, 0 }, wrap = { CKM_AES_KEY_WRAP, NULL, 0 }, aes_generation = { CKM_AES_KEY_GEN, NULL, 0 },
-	ec_generation = { CKM_EC_KEY_PAIR_GEN, NULL, 0 }, sha256 = { CKM_SHA256, NULL, 0 }, gcm = { CKM_AES_GCM, NULL, 0 };
+	ec_generation = { CKM_EC_KEY_PAIR_GEN, NULL, 0 }, sha256_hash = { CKM_SHA256, NULL, 0 }, gcm = { CKM_AES_GCM, NULL, 0 };
 static CK_ATTRIBUTE stored = { CKA_TOKEN, &yes, 1 }, label = { CKA_LABEL, text, 9 };
 
 /* What a call finds, new for each. */
@@ -175,7 +175,7 @@ static CK_RV encipher_message(struct scene *s)
 
 static CK_RV digest_key(struct scene *s)
 {
-	EXPECT(C_DigestInit(s->session, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s->session, &sha256_hash), CKR_OK);
 	CK_RV rv = C_DigestKey(s->session, s->secret);
 	return rv == CKR_KEY_INDIGESTIBLE ? CKR_OK : rv; /* as a member says */
 }

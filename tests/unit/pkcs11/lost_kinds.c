@@ -7,7 +7,7 @@ static CK_AES_CTR_PARAMS ctr_parameter = { .ulCounterBits = 32 };
 static CK_MECHANISM gcm = { CKM_AES_GCM, &gcm_parameter, sizeof gcm_parameter }, cts = { CKM_AES_CTS, iv, 16 },
 	cbc = { CKM_AES_CBC, iv, 16 }, cbc_pad = { CKM_AES_CBC_PAD, iv, 16 }, ctr = { CKM_AES_CTR, &ctr_parameter, sizeof ctr_parameter },
 	hmac = { CKM_SHA256_HMAC, NULL, 0 }, ecdsa = { CKM_ECDSA_SHA256, NULL, 0 }, rsa = { CKM_SHA256_RSA_PKCS, NULL, 0 },
-	sha256 = { CKM_SHA256, NULL, 0 }, plain_gcm = { CKM_AES_GCM, NULL, 0 };
+	sha256_hash = { CKM_SHA256, NULL, 0 }, plain_gcm = { CKM_AES_GCM, NULL, 0 };
 
 static void step(const struct trial *trial, int now)
 {
@@ -127,7 +127,7 @@ static CK_RV digest(struct trial *t, CK_MECHANISM *mechanism)
 static CK_RV digest_encrypt(struct trial *t, CK_MECHANISM *mechanism)
 {
 	step(t, 0);
-	EXPECT(C_DigestInit(t->session, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(t->session, &sha256_hash), CKR_OK);
 	EXPECT(C_EncryptInit(t->session, mechanism, t->aes), CKR_OK);
 	CK_RV rv = cipher_in_parts(t, C_DigestEncryptUpdate, C_EncryptFinal, lost_text);
 	return rv == CKR_OK ? finish(t, C_DigestFinal) : rv;
@@ -138,7 +138,7 @@ static CK_RV decrypt_digest(struct trial *t, CK_MECHANISM *mechanism)
 	CK_BYTE in[sizeof lost_text];
 	make_cipher_text(t, mechanism, in);
 	step(t, 0);
-	EXPECT(C_DigestInit(t->session, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(t->session, &sha256_hash), CKR_OK);
 	EXPECT(C_DecryptInit(t->session, mechanism, t->aes), CKR_OK);
 	CK_RV rv = cipher_in_parts(t, C_DecryptDigestUpdate, C_DecryptFinal, in);
 	return rv == CKR_OK ? finish(t, C_DigestFinal) : rv;
@@ -248,7 +248,7 @@ const struct kind kinds[] = {
 	{ "CTR encryption", encrypt, &ctr, false }, { "GCM decryption", decrypt, &gcm, true },
 	{ "CTS decryption", decrypt, &cts, true }, { "CBC decryption", decrypt, &cbc, false },
 	{ "HMAC", sign, &hmac, true }, { "RSA signature", sign, &rsa, false }, { "ECDSA signature", sign, &ecdsa, false },
-	{ "HMAC verified", verify, &hmac, true }, { "ECDSA verified", verify, &ecdsa, false }, { "digest", digest, &sha256, false },
+	{ "HMAC verified", verify, &hmac, true }, { "ECDSA verified", verify, &ecdsa, false }, { "digest", digest, &sha256_hash, false },
 	{ "digest and encryption", digest_encrypt, &cbc, false }, { "digest and GCM encryption", digest_encrypt, &gcm, true },
 	{ "decryption and digest", decrypt_digest, &cbc, false }, { "HMAC and encryption", sign_encrypt, &cbc, true },
 	{ "decryption and HMAC", decrypt_verify, &cbc, true }, { "message encryption", message_encrypt, NULL, false },

@@ -2,7 +2,7 @@
 #include "tests/unit/pkcs11/module.h"
 
 static CK_BYTE iv[16] = { 7 }, data[64] = "what was begun here goes on there, as if it had never been away", out[128];
-static CK_MECHANISM sha256 = { CKM_SHA256, NULL, 0 }, hmac = { CKM_SHA256_HMAC, NULL, 0 }, cbc = { CKM_AES_CBC, iv, 16 };
+static CK_MECHANISM sha256_hash = { CKM_SHA256, NULL, 0 }, hmac = { CKM_SHA256_HMAC, NULL, 0 }, cbc = { CKM_AES_CBC, iv, 16 };
 static CK_MECHANISM ecdsa = { CKM_ECDSA_SHA256, NULL, 0 }, generic = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
 static CK_BYTE state[256];
 
@@ -22,9 +22,9 @@ static void a_digest_goes_on_in_two_sessions(void)
 	CK_SESSION_HANDLE s = module_start(), other = open_session(RO);
 	CK_BYTE want[32], got[32];
 	CK_ULONG size = 32;
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_Digest(s, data, 64, want, &size), CKR_OK);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_DigestUpdate(s, data, 20), CKR_OK);
 	CK_ULONG state_size = save(s);
 	for (int i = 0; i < 2; i++) { /* as often as wanted */
@@ -79,10 +79,10 @@ static void a_cipher_goes_on_beside_a_digest(void)
 	CK_ULONG size = 64, digest_size = 32;
 	EXPECT(C_EncryptInit(s, &cbc, key), CKR_OK);
 	EXPECT(C_Encrypt(s, data, 64, want, &size), CKR_OK);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_Digest(s, data, 64, digest, &digest_size), CKR_OK);
 	EXPECT(C_EncryptInit(s, &cbc, key), CKR_OK);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_DigestEncryptUpdate(s, data, 20, out, &size), CKR_OK);
 	CU_ASSERT_EQUAL(size, 16);
 	CK_ULONG state_size = save(s);
@@ -101,7 +101,7 @@ static void what_was_going_on_is_replaced(void)
 	CK_SESSION_HANDLE s = module_start(), other = open_session(RO);
 	CK_OBJECT_HANDLE key = make_aes(s, true, "key");
 	CK_ULONG size = sizeof out;
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_EncryptInit(other, &cbc, key), CKR_OK);
 	CK_ULONG state_size = save(s);
 	EXPECT(C_SetOperationState(other, state, state_size, 0, 0), CKR_OK);
@@ -115,7 +115,7 @@ static void what_is_no_state_is_refused_and_changes_nothing(void)
 	CK_SESSION_HANDLE s = module_start();
 	CK_ULONG size = sizeof out, absurd = (CK_ULONG)-1;
 	EXPECT(C_GetOperationState(s, state, &size), CKR_OPERATION_NOT_INITIALIZED);
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	EXPECT(C_DigestUpdate(s, data, 20), CKR_OK);
 	EXPECT(C_GetOperationState(s, state, NULL), CKR_ARGUMENTS_BAD);
 	CK_ULONG state_size = save(s);
@@ -139,7 +139,7 @@ static void the_oldest_of_many_are_forgotten(void)
 {
 	CK_SESSION_HANDLE s = module_start();
 	CK_BYTE first[sizeof state];
-	EXPECT(C_DigestInit(s, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(s, &sha256_hash), CKR_OK);
 	CK_ULONG size = save(s);
 	memcpy(first, state, sizeof state);
 	for (int i = 0; i < 255; i++)

@@ -4,7 +4,7 @@
 #include <pthread.h>
 
 static CK_BYTE bytes[4];
-static CK_MECHANISM sha256 = { CKM_SHA256, NULL, 0 }, ecdsa = { CKM_ECDSA, NULL, 0 };
+static CK_MECHANISM sha256_hash = { CKM_SHA256, NULL, 0 }, ecdsa = { CKM_ECDSA, NULL, 0 };
 
 static CK_SESSION_HANDLE start(const char *recovery)
 {
@@ -98,7 +98,7 @@ static void basic_sessions_and_login_end_and_new_ones_work(void)
 	CK_SESSION_INFO info;
 	make_ec(session, true, &open, &stored);
 	make_ec(session, false, &open, &fleeting);
-	EXPECT(C_DigestInit(other, &sha256), CKR_OK);
+	EXPECT(C_DigestInit(other, &sha256_hash), CKR_OK);
 	lose_all(session);
 	CK_SESSION_HANDLE meanwhile = open_session(RW); /* before any of the old ones was used again */
 	CU_ASSERT_EQUAL(state_of(meanwhile), CKS_RW_PUBLIC_SESSION);
