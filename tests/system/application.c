@@ -276,7 +276,7 @@ int main(int argc, char **argv)
 		{ "init-token", run_init_token }, { "fork", run_fork }, { "fork-busy", run_fork_busy }, { "exit", run_exit }, { "silent", run_silent },
 		{ "descriptors", run_descriptors }, { "descriptors-busy", run_descriptors_busy },
 		{ "forgotten", run_forgotten }, { "twice", run_twice }, { "two-slots", run_two_slots }, { "enhanced", run_enhanced },
-		{ "basic", run_basic }, { "commands", run_commands },
+		{ "basic", run_basic },
 	};
 	for (size_t i = 0; argc == 2 && i < sizeof stories / sizeof *stories; i++)
 		if (strcmp(argv[1], stories[i].name) == 0) {

@@ -52,7 +52,6 @@ void wait_until_callers_sleep(void);      /* all THREADS of them, which are forg
 void run_sessions(void);
 void run_pins(void);
 void run_init_token(void);
-void run_commands(void);                  /* does what it reads, a line each, and says what came of it: lib.sh */
 /* application_told.c, */
 void run_told(void);
 /* application_process.c, */

@@ -1,6 +1,5 @@
 /* Sessions, login and PINs, as one application sees them and as another does. */
 #include "tests/system/application.h"
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -149,51 +148,5 @@ void run_init_token(void)
 	lock_out(session, CKU_SO, &so_flags);
 	EXPECT(p11->C_CloseAllSessions(slot), CKR_OK);
 	EXPECT(p11->C_InitToken(slot, TEXT(SO_PIN), label), CKR_PIN_LOCKED);
-	EXPECT(p11->C_Finalize(NULL), CKR_OK);
-}
-
-/* ---- commands */
-
-static CK_RV make_session_key(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *key)
-{
-	CK_ULONG size = 32;
-	CK_BBOOL yes = CK_TRUE;
-	CK_MECHANISM mechanism = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
-	CK_ATTRIBUTE template_[] = { { CKA_VALUE_LEN, &size, sizeof size }, { CKA_PRIVATE, &yes, 1 }, { CKA_SIGN, &yes, 1 } };
-	return p11->C_GenerateKey(session, &mechanism, template_, 3, key);
-}
-
-/* login user|so PIN; logout; key; use; set-pin OLD NEW; init-pin PIN; flags */
-static CK_RV do_line(CK_SESSION_HANDLE session, const char *line)
-{
-	static CK_OBJECT_HANDLE key;
-	char word[16] = "", one[64] = "", two[64] = "";
-	sscanf(line, "%15s %63s %63s", word, one, two);
-	if (strcmp(word, "login") == 0)
-		return login(session, strcmp(one, "so") ? CKU_USER : CKU_SO, two);
-	if (strcmp(word, "logout") == 0)
-		return p11->C_Logout(session);
-	if (strcmp(word, "key") == 0)
-		return make_session_key(session, &key);
-	if (strcmp(word, "use") == 0)
-		return use_key(session, key);
-	if (strcmp(word, "set-pin") == 0)
-		return p11->C_SetPIN(session, TEXT(one), TEXT(two));
-	if (strcmp(word, "init-pin") == 0)
-		return p11->C_InitPIN(session, TEXT(one));
-	EXPECT_TRUE(strcmp(word, "flags") == 0);
-	return token_info().flags & (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_LOCKED);
-}
-
-void run_commands(void)
-{
-	char line[160];
-	load();
-	start(NULL);
-	CK_SESSION_HANDLE session = open_session(RW);
-	while (fgets(line, sizeof line, stdin)) {
-		printf("%#lx\n", do_line(session, line));
-		fflush(stdout);
-	}
 	EXPECT(p11->C_Finalize(NULL), CKR_OK);
 }

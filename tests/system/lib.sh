@@ -4,6 +4,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 craton=$CRATON_BUILD/craton
 cratond=$CRATON_BUILD/cratond
 keys=$CRATON_BUILD/tests/system/keys
+teller=$CRATON_BUILD/tests/system/teller
 cluster=$dir/cluster
 
 finish() {
@@ -106,24 +107,20 @@ check_keys_on() { # check_keys_on NAME NODE...: the keys of this load are all th
 	all
 }
 
-# Applications that do what they are told, each a process of its own with its login (application_pins.c has the words).
+# Applications that take commands (teller.c), each a process of its own.
 declare -A words_in=() words_out=()
-start_told() { # start_told NAME COMMAND...
+start_teller() { # start_teller NAME [OPTION]: without an option it logs in
 	local fd
 	mkfifo "$dir/$1.in" "$dir/$1.out"
-	"${@:2}" <"$dir/$1.in" >"$dir/$1.out" &
+	"$teller" "${@:2}" <"$dir/$1.in" >"$dir/$1.out" &
 	started+=("$!")
 	exec {fd}>"$dir/$1.in"
 	words_in[$1]=$fd
 	exec {fd}<"$dir/$1.out"
 	words_out[$1]=$fd
-}
-application() { CRATON_CONF=$2 start_told "$1" "$CRATON_BUILD/tests/system/application-program" commands; } # application NAME CONF
-# start_teller NAME: one that is logged in, and knows keys by their labels (teller.c has the words).
-start_teller() {
-	start_told "$1" "$CRATON_BUILD/tests/system/teller"
 	[ "$(read_answer "$1")" = ready ] || fail "the application $1 does not start"
 }
+application() { CRATON_CONF=$2 start_teller "$1" --public; } # application NAME CONF: not logged in
 read_answer() { # read_answer NAME: the first word of its next line
 	local answer
 	read -rt $patience_seconds answer _ <&"${words_out[$1]}"
@@ -131,9 +128,10 @@ read_answer() { # read_answer NAME: the first word of its next line
 }
 send_words() { echo "${*:2}" >&"${words_in[$1]}"; }
 tell() { send_words "$@" && read_answer "$1"; } # tell NAME WORD...: the CK_RV in hexadecimal
-answers() { [ "$(tell "${@:2}")" = "$1" ]; }    # answers CK_RV NAME WORD...
+is_rv() { [[ $1 = "$2" || $1 = "0x$2" ]]; } # is_rv ANSWER CK_RV: CKR_OK may be given as 0
+answers() { is_rv "$(tell "${@:2}")" "$1"; }    # answers CK_RV NAME WORD...
 gives() { # gives CK_RV NAME WORD...
 	local answer
 	answer=$(tell "${@:2}")
-	[ "$answer" = "$1" ] || fail "$2: ${*:3}: $answer, not $1"
+	is_rv "$answer" "$1" || fail "$2: ${*:3}: $answer, not $1"
 }

@@ -8,18 +8,12 @@ hostile_program = executable('hostile', 'hostile.c', 'hostile_any.c', 'hostile_s
 application_program = executable('application-program', 'application.c', 'application_load.c', 'application_loss.c',
   'application_descriptors.c', 'application_pins.c', 'application_process.c', 'application_told.c', '../support/inventory.c', include_directories: top,
   dependencies: [p11kit_header, threads, cc.find_library('dl')])
-rejoin_program = executable('rejoin-program', 'rejoin.c', link_with: bench_module_lib, include_directories: top,
-  dependencies: [p11kit_header, threads, cc.find_library('dl')])
-beside_program = executable('beside', 'beside.c', link_with: bench_module_lib, include_directories: top,
-  dependencies: [p11kit_header, threads, cc.find_library('dl')])
 big_data_program = executable('big_data', 'big_data.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, crypto, cc.find_library('dl')])
-one_answer_program = executable('one-answer-program', 'one_answer.c', link_with: bench_module_lib, include_directories: top,
-  dependencies: [p11kit_header, cc.find_library('dl')])
 post_quantum_program = executable('post-quantum-program', 'post_quantum.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, cc.find_library('dl')], export_dynamic: true)
 teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, include_directories: top,
-  dependencies: [p11kit_header, cc.find_library('dl')])
+  dependencies: [p11kit_header, threads, cc.find_library('dl')])
 clock_ahead = shared_library('clock-ahead', 'clock_ahead.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 hold_backup = shared_library('hold-backup', 'hold_backup.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_rename = shared_library('kill-at-rename', 'kill_at_rename.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
@@ -37,11 +31,11 @@ system_needs = {
   'application': application_program,
   'audit-trail': keys_program,
   'backup': [keys_program, hold_backup],
-  'balance': [bench, beside_program, fault_token],
+  'balance': [bench, teller_program, fault_token],
   'bench': bench,
   'big-data': [bench, big_data_program],
-  'clients': application_program,
-  'clients-issue': [application_program, kill_at_program],
+  'clients': teller_program,
+  'clients-issue': [teller_program, kill_at_program],
   'damage': keys_program,
   'domain-check': standin_token,
   'duty': [bench, craton_load, fault_token],
@@ -54,14 +48,14 @@ system_needs = {
   'key-faults': [kill_at_program, kill_at_send],
   'kinds-differ': standin_token,
   'leader-killed': keys_program,
-  'logins': application_program,
+  'logins': teller_program,
   'member-changes': keys_program,
   'node-generated': standin_token,
   'members-differ': [bench, craton_load, fault_token],
   'minority': [teller_program, fault_relay],
   'new-authority': keys_program,
   'no-timeouts': teller_program,
-  'one-answer': [one_answer_program, standin_token],
+  'one-answer': [teller_program, standin_token],
   'own-malloc': [own_malloc, application_program, conformance_suite],
   'p11-kit': application_program,
   'pins': keys_program,
@@ -69,14 +63,14 @@ system_needs = {
   'post-quantum-release': [post_quantum_program, standin_token],
   'process': application_program,
   'quota': [keys_program, fault_greedy],
-  'recertified': application_program,
-  'recover': [keys_program, teller_program, application_program, kill_at_program, fault_disk],
-  'rejoin': [keys_program, rejoin_program],
+  'recertified': teller_program,
+  'recover': [keys_program, teller_program, kill_at_program, fault_disk],
+  'rejoin': [keys_program, teller_program],
   'renewal': keys_program,
   'restore': teller_program,
   'restore-faults': [keys_program, kill_at_program, fault_disk],
-  'restore-twice': [application_program, clock_ahead],
-  'revocation': application_program,
+  'restore-twice': [teller_program, clock_ahead],
+  'revocation': teller_program,
   'setup-join-kills': kill_at_program,
   'setup-kills': kill_at_program,
   'revoked-node-replaced': keys_program,
@@ -84,7 +78,7 @@ system_needs = {
   'status': fault_token,
   'undelete': teller_program,
   'unreachable': unreachable_program,
-  'upgrade': [keys_program, application_program],
+  'upgrade': [keys_program, teller_program],
   '../standin/alone': [standin_token, standin_kinds],
   '../standin/cluster': [standin_token, standin_kinds],
   '../standin/life': [standin_token, standin_kinds, conformance_suite],
