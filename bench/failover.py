@@ -6,7 +6,7 @@ import subprocess
 import time
 
 import tables
-from layers import PATIENCE_SECONDS
+from layers import PATIENCE_SECONDS, until
 
 CLUSTER = "three-tls"
 WATCH_SECONDS = 0.3     # after the first call that follows the event, for stalls that come later
@@ -26,15 +26,14 @@ def read_longest(clients):
     return {what: float(line.partition(b"=")[2]) for what, line in lines.items()}
 
 
+def are_serving(nodes):
+    return sorted(str(node.get("role")) for node in nodes) == ["follower", "follower", "leader"] and all(node.get("state") == "serving" for node in nodes)
+
+
 def await_node(layers, role):
     """The name of a node in that role, once all three serve."""
-    end = time.monotonic() + PATIENCE_SECONDS
-    while time.monotonic() < end:
-        nodes = layers.nodes(CLUSTER)
-        if sorted(str(node.get("role")) for node in nodes) == ["follower", "follower", "leader"] and all(node.get("state") == "serving" for node in nodes):
-            return next(node["name"] for node in nodes if node["role"] == role)
-        time.sleep(0.01)
-    raise SystemExit("bench: the three nodes do not serve")
+    nodes = until("the three nodes serve", lambda: layers.nodes(CLUSTER), are_serving, pause_seconds=0.01, limit_seconds=PATIENCE_SECONDS)
+    return next(node["name"] for node in nodes if node["role"] == role)
 
 
 def measure_event(layers, clients, command, role):

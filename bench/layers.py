@@ -2,12 +2,15 @@
 is started when it is first asked for, and ended and removed at the end."""
 import contextlib
 import glob
-import json
 import os
 import shutil
 import subprocess
+import sys
 import tempfile
 import time
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tests/support"))
+from clusters import DevCluster, Trouble, run, until  # noqa: E402
 
 PIN, SO_PIN, LABEL = "12345678", "87654321", "bench"
 TICKS = os.sysconf("SC_CLK_TCK")
@@ -64,14 +67,16 @@ class Layers:
         self.memory = tempfile.mkdtemp(prefix="bench-", dir="/dev/shm")
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, _kind, error, _traceback):
         if self.server:
             self.server.terminate()
             self.server.wait()
         for name in self.clusters:
-            self.craton("dev", "destroy", "--dir", self.path(name), check=False)
+            self.cluster(name).destroy()
         shutil.rmtree(self.folder)
         shutil.rmtree(self.memory)
+        if isinstance(error, Trouble):
+            raise SystemExit(f"bench: {error}")
 
     def machine(self):
         with open("/proc/cpuinfo", encoding="utf-8") as file:
@@ -83,25 +88,24 @@ class Layers:
         return os.path.join(self.folder, *names)
 
     def craton(self, *words, check=True, environment=None):
-        done = subprocess.run([self.product + "/craton", *words], env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True)
-        if check and done.returncode:
-            raise SystemExit(f"bench: craton {' '.join(words)}: {done.stdout}")
-        return done.stdout
+        return run([self.product + "/craton", *words], check or None, env=environment)
 
     # ---- clusters
+
+    def cluster(self, name):
+        return DevCluster(self.path(name), self.product)
 
     def start(self, name, nodes, *options, environment=None):
         """Also one that is there and was stopped."""
         if name not in self.clusters:
             self.clusters.append(name)
-        self.craton("dev", "start", "--dir", self.path(name), *(["--nodes", str(nodes)] if nodes else []), *options, environment=environment)
+        self.cluster(name).dev("start", *(["--nodes", nodes] if nodes else []), *options, env=environment)
 
     def stop(self, name):
-        self.craton("dev", "stop", "--dir", self.path(name))
+        self.cluster(name).dev("stop")
 
     def destroy(self, name):
-        self.craton("dev", "destroy", "--dir", self.path(name))
+        self.cluster(name).dev("destroy")
         self.clusters.remove(name)
         self.environments.pop(name, None)
 
@@ -114,19 +118,18 @@ class Layers:
         return [node["pid"] for node in self.nodes(layer)]
 
     def nodes(self, name):
-        return json.loads(self.craton("dev", "status", "--json", "--dir", self.path(name), check=False))["nodes"]
+        return self.cluster(name).list_nodes()
 
     def cluster_environment(self, name):
         if name not in self.clusters:
             nodes, transport = {"one": (1, "unix"), "three": (3, "unix"), "three-tls": (3, "tls"), "hsm": (1, "unix")}[name]
             self.start(name, nodes, "--transport", transport, *(["--module", self.shim] if name == "hsm" else []))
-        lines = subprocess.run(["sh", "-c", '. "$0" && env -0', self.path(name, "env")], stdout=subprocess.PIPE, check=True, text=True).stdout
-        return dict(line.split("=", 1) for line in lines.split("\0") if line.startswith("CRATON_"))
+        return self.cluster(name).read_environment()
 
     def tls_environment(self):
         """The cluster "one" again, for a client that comes over TLS."""
         environment = dict(self.environment("one"))
-        self.craton("dev", "client", "tls", "--dir", self.path("one"))
+        self.cluster("one").dev("client", "tls")
         return environment | {"CRATON_CONF": self.path("one", "certificates", "client-tls.conf")}
 
     # ---- SoftHSM
@@ -158,11 +161,9 @@ class Layers:
         client, socket = find_module("/usr/lib/*/pkcs11/p11-kit-client.so"), self.path("p11-kit.sock")
         self.server = subprocess.Popen(["p11-kit", "server", "--foreground", "--provider", self.softhsm, "--name", socket, "pkcs11:token=" + LABEL],
                                        env=os.environ | self.environment("softhsm"), stdout=subprocess.DEVNULL)
-        end = time.monotonic() + PATIENCE_SECONDS
-        while not os.path.exists(socket):
-            if self.server.poll() is not None or time.monotonic() > end:
-                raise SystemExit("bench: p11-kit server does not start")
-            time.sleep(0.01)
+        until("p11-kit server listens or ends", lambda: os.path.exists(socket) or self.server.poll() is not None, limit_seconds=PATIENCE_SECONDS)
+        if not os.path.exists(socket):
+            raise SystemExit("bench: p11-kit server does not start")
         return {"P11_KIT_SERVER_ADDRESS": "unix:path=" + socket, "CRATON_MODULE": client, "CRATON_PIN": PIN, "CRATON_SLOT_LABEL": LABEL}
 
     # ---- measuring

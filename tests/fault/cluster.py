@@ -9,19 +9,18 @@ import re
 import select
 import shutil
 import signal
-import socket
 import subprocess
+import sys
 import time
 
 from isolation import dies_with_us
-from network import CLIENT_PORT, PEER_PORT
+from network import CLIENT_PORT, CLIENTS, PEER_PORT
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
+from clusters import DevCluster, Trouble, read, run, until, write  # noqa: E402
 
 QUICK = "[timeouts]\nconnect = 500ms\ncommand = 2s\n\n"     # for questions that are asked again
 PATIENCE_SECONDS = 300    # for giving up, not for passing: other suites may have the processors
-
-
-class Trouble(Exception):
-    """Something that may not happen, whatever was done to the cluster."""
 
 
 class Unable(Exception):
@@ -29,25 +28,6 @@ class Unable(Exception):
 
 
 ENDS_WITH = {signal.SIGTERM: 0, signal.SIGKILL: -signal.SIGKILL}    # a node that is told to
-
-
-def write(path, text):
-    """In one piece: whoever reads it sees the old or the new."""
-    with open(path + ".new", "w") as file:
-        file.write(text)
-    os.chmod(path + ".new", 0o600)
-    os.rename(path + ".new", path)
-
-
-def reserve_ports(folder):
-    """Sockets that keep the ports of a stopped `craton dev` cluster from other tests, as in tests/support/reserved_port.h."""
-    reservations = []
-    with open(folder + "/dev.conf") as file:
-        for port in re.findall(r"(?m)^(?:peer|client)_port = (\d+)", file.read()):
-            reservations.append(socket.socket())
-            reservations[-1].setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            reservations[-1].bind(("127.0.0.1", int(port)))
-    return reservations
 
 
 def ask(program, conf, *words):
@@ -141,8 +121,7 @@ class Node:
             return " | ".join(line.strip() for line in log.readlines()[-lines:])
 
     def times_said(self, words):
-        with open(self.path("log"), errors="replace") as log:
-            return log.read().count(words)
+        return read(self.path("log")).count(words)
 
     def ask(self, *words):
         return ask(self.craton, self.path("admin.conf"), *words)
@@ -157,25 +136,22 @@ class Node:
         return age is not None and time.monotonic() - age / 1000 > moment
 
 
-class Cluster:
+class Cluster(DevCluster):
     def __init__(self, count, folder, build, network, module=None):
-        self.folder, self.build, self.network = folder, build, network
-        self.craton = build + "/craton"
+        super().__init__(folder, build)
+        self.network, self.craton = network, build + "/craton"
         self.make(count, module)
         inside = network.inside if network else lambda name: dies_with_us()
         self.nodes = [Node(name, os.path.join(folder, name), build, inside(name)) for name in self.names]
         self.environment = self.read_environment()
 
     def make(self, count, module):
-        with_prime_pool = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/with-prime-pool")
-        command = [with_prime_pool, self.craton, "dev", "start", "--nodes", str(count), "--transport", "tls", "--dir", self.folder]
-        run(command + (["--module", module] if module else []))
-        run([self.craton, "dev", "stop", "--dir", self.folder])
+        self.create("--nodes", count, "--transport", "tls", *(["--module", module] if module else []))
         conf = configparser.ConfigParser()
         conf.read(self.folder + "/dev.conf")
         self.names = [section.split()[1] for section in conf.sections() if section.startswith("node ")]
         ports = {name: conf["node " + name] for name in self.names}
-        self.reservations = [] if self.network else reserve_ports(self.folder)
+        self.reservations = [] if self.network else self.reserve_ports()
         for name in self.names:
             shutil.rmtree("%s/%s/state" % (self.folder, name))
             os.mkdir("%s/%s/state" % (self.folder, name), 0o700)
@@ -211,8 +187,7 @@ class Cluster:
         """Every file that names an address of the machine names one of the network instead."""
         files = ["%s/%s/cratond.conf" % (self.folder, name) for name in self.names]
         for path in files + [self.folder + "/craton.conf", self.folder + "/admin.conf"]:
-            with open(path) as file:
-                text = file.read()
+            text = read(path)
             for name in self.names:
                 for kind, port in (("peer_port", PEER_PORT), ("client_port", CLIENT_PORT)):
                     text = re.sub(r"127\.0\.0\.1:%s\b" % ports[name][kind], "%s:%d" % (self.network.addresses[name], port), text)
@@ -220,14 +195,10 @@ class Cluster:
 
     def write_only(self, name):
         """An application's craton.conf that knows only this member."""
-        with open(self.folder + "/craton.conf") as file:
-            sections = re.split(r"(?m)^(?=\[)", file.read())
-        keep = [section for section in sections if not section.startswith("[member ") or section.startswith("[member %s]" % name)]
-        write("%s/%s/craton.conf" % (self.folder, name), "".join(keep) + "\n[members]\nlearn = no\n")
+        self.write_application_conf("%s/%s/craton.conf" % (self.folder, name), [name])
 
-    def read_environment(self):
-        with open(self.folder + "/env") as file:
-            return dict(re.findall(r"export (\w+)='(.*)'", file.read()))
+    def start_teller(self, *names, **how):
+        return super().start_teller(*names, wrapper=self.network.inside(CLIENTS) if self.network else [], **how)
 
     def found(self):
         """From empty state folders to a cluster with a slot."""
@@ -254,12 +225,7 @@ class Cluster:
 
     def until(self, what, is_so, look_seconds=0.1):
         """What is_so() says once it is neither false nor nothing."""
-        end = time.monotonic() + PATIENCE_SECONDS
-        while not (so := is_so()):
-            if time.monotonic() > end:
-                raise Trouble("after %d s still not so: %s; %s" % (PATIENCE_SECONDS, what, self.summary()))
-            self.wait(look_seconds)
-        return so
+        return until(what, is_so, pause_seconds=look_seconds, sleep=self.wait, limit_seconds=PATIENCE_SECONDS, explain=lambda _: self.summary())
 
     def summary(self):
         words = ("state", "role", "leader", "in_contact", "applied", "digest")
@@ -308,10 +274,3 @@ class Cluster:
         for node in self.nodes:
             node.signal(signal.SIGCONT)
             node.end(signal.SIGTERM)
-
-
-def run(command, **more):
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **more)
-    if done.returncode:
-        raise Trouble("%s: status %d: %s" % (" ".join(command), done.returncode, done.stdout.strip()))
-    return done.stdout

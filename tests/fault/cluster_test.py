@@ -4,12 +4,11 @@ import os
 import signal
 import sys
 import tempfile
-import time
 import unittest
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import Node, Trouble  # noqa: E402
+from cluster import Node, Trouble, until  # noqa: E402
 
 READY = "touch ready; while :; do sleep 0.1; done"
 
@@ -28,8 +27,7 @@ class Endings(unittest.TestCase):
         node = Node("a", self.folder, self.folder, [])
         node.start()
         self.addCleanup(lambda: node.has_ended() or node.process.kill() or node.process.wait())
-        while not os.path.exists(ready) and not node.has_ended():
-            time.sleep(0.01)
+        until("the script is ready or has ended", lambda: os.path.exists(ready) or node.has_ended(), pause_seconds=0.01)
         return node
 
     def test_ended_as_told(self):

@@ -1,23 +1,19 @@
 """A folder in which one set of programs runs the cases, and the record of what a script could have seen of them."""
 import contextlib
-import http.client
 import json
 import os
 import re
 import shlex
 import signal
-import socket
 import subprocess
-import time
+import sys
 
-PATIENCE_SECONDS = 120 * int(os.environ.get("PATIENCE_FACTOR", 1))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
+from clusters import PATIENCE_SECONDS, DevCluster, Trouble, read, request, reserve_port, until  # noqa: E402
+
 # Scripts compare the values of these fields and labels, so the values count as well. They do not depend on timing.
 FIXED_FIELDS = re.compile(r"(member|ok|usable|levels\.\w+|keys\[\]|requirements\[\]\.(name|result)|findings\[\]\.check|.*\.(duty|process|protection_level))$")
 FIXED_LABELS = {"state", "duty", "reason", "certificate", "le"}
-
-
-class Failure(Exception):
-    pass
 
 
 def describe_json(value, path=""):
@@ -44,7 +40,7 @@ class Invocation:
 
     def __init__(self, world, line, stdin=subprocess.DEVNULL, stdout=None, env=(), wrapper=()):
         if world.is_closed:
-            raise Failure("the test was stopped")
+            raise Trouble("the test was stopped")
         self.world, self.line = world, line
         self.words = [word.format(**world.names) for word in shlex.split(line)]
         self.base = f"{world.folder}/output/{len(world.invocations)}"
@@ -54,15 +50,14 @@ class Invocation:
         world.invocations.append(self)
 
     def read(self, suffix):
-        with open(self.base + suffix, errors="replace") as file:
-            return file.read()
+        return read(self.base + suffix)
 
     def await_text(self, pattern):
         def find_text():
             has_ended = self.process.poll() is not None
             found = re.search(pattern, self.read(".err"))
             if has_ended and not found:
-                raise Failure(f"{self.line} has ended without saying {pattern}: {self.read('.err')}")
+                raise Trouble(f"{self.line} has ended without saying {pattern}: {self.read('.err')}")
             return found
         return self.world.await_true(f"{self.line} says {pattern}", find_text)
 
@@ -70,7 +65,7 @@ class Invocation:
         try:
             return self.process.wait(PATIENCE_SECONDS)
         except subprocess.TimeoutExpired:
-            raise Failure(f"{self.line} does not end: {self.read('.err')}") from None
+            raise Trouble(f"{self.line} does not end: {self.read('.err')}") from None
 
     def record(self, is_success=True, when=""):
         """`is_success` is checked for the release only. It keeps a case from failing in both worlds for a mistake of its own."""
@@ -112,7 +107,7 @@ class World:
 
     def record(self, case, facts):
         if case in self.facts:
-            raise Failure(f"two cases are called {case}")
+            raise Trouble(f"two cases are called {case}")
         self.facts[case] = facts
         self.covered |= {"JSON field " + found[1] for fact in facts if (found := re.match(r"field (?:.*\.)?(\w+) is", fact))}
         self.covered |= {"metric " + fact.split()[1] for fact in facts if fact.startswith("metric ")}
@@ -130,16 +125,11 @@ class World:
         """Runs a command that is no case."""
         invocation = self.start(line, **how)
         if invocation.wait():
-            raise Failure(f"{line}: {invocation.read('.err')}")
+            raise Trouble(f"{line}: {invocation.read('.err')}")
         return invocation.read(".out")
 
     def await_true(self, what, condition):
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while not (result := condition()):
-            if time.monotonic() > deadline:
-                raise Failure(f"waited {PATIENCE_SECONDS} s for this: {what}")
-            time.sleep(0.1)
-        return result
+        return until(what, condition, pause_seconds=0.1)
 
     def await_output(self, line, pattern="", code=0):
         """Repeats a command until the cluster has reached a state. Returns that invocation, which can be recorded."""
@@ -148,31 +138,22 @@ class World:
             return code in (invocation.wait(), None) and re.search(pattern, invocation.read(".out")) and invocation
         try:
             return self.await_true(f"{line} exits with {code} and says {pattern}", run_once)
-        except Failure as failure:
-            raise Failure(f"{failure}; it says: {self.invocations[-1].read('.out')}{self.invocations[-1].read('.err')}") from None
+        except Trouble as failure:
+            raise Trouble(f"{failure}; it says: {self.invocations[-1].read('.out')}{self.invocations[-1].read('.err')}") from None
 
     def fetch(self, port, path, accept="*/*"):
-        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_SECONDS)
         try:
-            connection.request("GET", path, headers={"Accept": accept})
-            reply = connection.getresponse()
-            return reply.status, reply.getheader("Content-Type"), reply.read().decode()
+            status, body, headers = request(f"127.0.0.1:{port}", path, Accept=accept)
+            return status, headers["Content-Type"], body
         except ConnectionRefusedError:
             return None, None, ""
-        finally:
-            connection.close()
 
     def reserve_port(self):
-        """tests/support/reserved_port.h has the method."""
-        holder = socket.socket()
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
-        self.holders.append(holder)
-        return holder.getsockname()[1]
+        self.holders.append(reserve_port())
+        return self.holders[-1].getsockname()[1]
 
     def read(self, name):
-        with open(f"{self.folder}/{name}") as file:
-            return file.read()
+        return read(f"{self.folder}/{name}")
 
     def write(self, name, text):
         with open(os.open(f"{self.folder}/{name}", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
@@ -187,4 +168,4 @@ class World:
         for pid in self.detached:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-        subprocess.run([self.build + "/craton", "dev", "destroy", "--dir", self.folder + "/dev"], env=self.env, capture_output=True, check=False)
+        DevCluster(self.folder + "/dev", self.build).destroy(env=self.env)

@@ -1,14 +1,13 @@
 """Three real nodes with an HTTP port each, and tokens that fail when told to."""
-import http.client
 import os
 import pathlib
-import re
-import shlex
 import subprocess
-import time
+import sys
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
+from clusters import DevCluster, run, until  # noqa: E402
 
 BUILD = pathlib.Path(os.environ["CRATON_BUILD"])
-WITH_PRIME_POOL = pathlib.Path(__file__).resolve().parents[1] / "support/with-prime-pool"
 NODES = "abc"
 
 
@@ -17,72 +16,35 @@ def expect(actual, expected):
 
 
 def wait_for(look, is_right=bool):
-    """Looks until the answer is right, and returns it. The time limit is for giving up."""
-    end = time.monotonic() + 120
-    while not is_right(found := look()):
-        assert time.monotonic() < end, f"after a long wait still {found!r}"
-        time.sleep(0.2)
-    return found
+    return until("the right answer", look, is_right, pause_seconds=0.2)
 
 
-def request(address, path, method="GET", **headers):
-    """Status, body and headers."""
-    connection = http.client.HTTPConnection(address, timeout=120)
-    try:
-        connection.request(method, path, headers=headers)
-        response = connection.getresponse()
-        return response.status, response.read().decode(), response.headers
-    finally:
-        connection.close()
-
-
-class Cluster:
+class Cluster(DevCluster):
     def __init__(self, folder):
-        self.folder, self.environment = folder, dict(os.environ)
+        super().__init__(folder, BUILD)
+        self.environment = dict(os.environ)
 
     def start(self):
-        self.run(WITH_PRIME_POOL, BUILD / "craton", "dev", "start", "--dir", self.folder, "--module", BUILD / "tests/fault/fault-token.so")
-        self.dev("stop")
+        self.create("--module", BUILD / "tests/fault/fault-token.so")
         for node in NODES:
             with open(self.folder / node / "cratond.conf", "a") as file:
                 file.write("\n[http]\nlisten = 0\n")
             (self.folder / node / "log").write_text("")
         self.dev("start")
-        self.environment.update(word.split("=", 1) for word in shlex.split((self.folder / "env").read_text(), comments=True) if "=" in word)
-
-    def run(self, *command, succeeds=True):
-        done = subprocess.run(command, env=self.environment, stdin=subprocess.DEVNULL, capture_output=True)
-        assert (done.returncode == 0) == succeeds, done
+        self.environment.update(self.read_environment())
 
     def craton(self, *arguments):
-        self.run(BUILD / "craton", *arguments)
+        run([BUILD / "craton", *arguments], env=self.environment)
 
     def start_craton(self, *arguments):
         return subprocess.Popen([BUILD / "craton", *arguments], env=self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
 
-    def dev(self, *arguments):
-        self.craton("dev", *arguments, "--dir", self.folder)
-
     def tool(self, *arguments, pin="CRATON_PIN", succeeds=True):
-        self.run("pkcs11-tool", "--module", BUILD / "libcraton-pkcs11.so", "--token-label", "craton", "--login", "--pin", f"env:{pin}", *arguments,
-                 succeeds=succeeds)
+        run(["pkcs11-tool", "--module", BUILD / "libcraton-pkcs11.so", "--token-label", "craton", "--login", "--pin", f"env:{pin}", *arguments],
+            succeeds, env=self.environment)
 
     def sign(self, succeeds=True):
         self.tool("--sign", "--mechanism", "ECDSA-SHA256", "--id", "01", "--input-file", self.folder / "dev.conf", succeeds=succeeds)
-
-    def set_token(self, node, fault):
-        """`fault` as in tests/fault/token/faults.h."""
-        (self.folder / node / "shim.new").write_text(fault + "\n")
-        (self.folder / node / "shim.new").rename(self.folder / node / "shim.conf")
-
-    def log(self, node):
-        return (self.folder / node / "log").read_text()
-
-    def address(self, node):
-        return wait_for(lambda: re.findall(r"serving status and metrics address=(\S+)", self.log(node)))[-1]
-
-    def get(self, node, path, method="GET", **headers):
-        return request(self.address(node), path, method, **headers)
 
     def await_reply(self, node, path, status, line):
         wait_for(lambda: self.get(node, path)[:2], lambda found: found == (status, line + "\n"))

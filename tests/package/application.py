@@ -1,12 +1,11 @@
 """An application on the host `app`, which runs as the host's ordinary user while the reader follows a page (tests/system/teller.c)."""
-import contextlib
 import os
 import shutil
-import subprocess
 import threading
 import time
 
 from checks import Untrue, until
+from clusters import Teller
 from image import BUILD
 from machines import ENVIRONMENT
 from reader import PIN
@@ -26,22 +25,19 @@ class Application:
         shutil.copy(BUILD / "tests/system/teller", machine.get_path("/usr/bin"))
         with open(machine.get_path("/etc/craton/craton.conf"), "a") as file:
             file.write(settings)
-        self.process = subprocess.Popen(machine.wrap_command(TELLER, is_root=False), env=ENVIRONMENT, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        if self.process.stdout.readline() != "ready\n":
-            raise Untrue("the application does not start")
+        self.teller = Teller(machine.wrap_command(TELLER, is_root=False), ENVIRONMENT)
         self.call_slot("make", "key-0")
         self.thread = threading.Thread(target=self.use_keys, daemon=True)
         self.thread.start()
 
     def call_slot(self, word, label):
         began = time.monotonic()
-        with contextlib.suppress(BrokenPipeError):    # there is no reply then
-            print(word, label, file=self.process.stdin, flush=True)
-        rv = self.process.stdout.readline().split(" ")[0]
+        try:
+            self.teller.must(word, label)
+        except Untrue as error:
+            self.failure = self.failure or f"call {sum(self.calls.values()) + 1} of the application: {error}"
         self.longest = max(self.longest, time.monotonic() - began)
         self.calls[word] += 1
-        if rv != "0x0":
-            self.failure = self.failure or f"call {sum(self.calls.values())} of the application: {word} {label}: {rv or 'it ended'}"
 
     def use_keys(self):
         while not self.is_over and not self.failure:
@@ -74,5 +70,5 @@ class Application:
         self.check_progress()
         self.is_over = True
         self.thread.join()
-        self.process.stdin.close()
-        self.process.wait()
+        self.teller.process.stdin.close()
+        self.teller.process.wait()

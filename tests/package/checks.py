@@ -1,22 +1,9 @@
 """Assertions and waiting for the tests on hosts."""
 import os
-import time
+import sys
 
-PATIENCE_SECONDS = 120 * float(os.environ.get("PATIENCE_FACTOR", 1))    # for giving up, not for passing
-
-
-class Untrue(Exception):
-    """The hosts do something else than the page or the test says."""
-
-
-def until(what, condition):
-    """The first true result of condition()."""
-    end = time.monotonic() + PATIENCE_SECONDS
-    while not (result := condition()):
-        if time.monotonic() > end:
-            raise Untrue("gave up waiting until " + what)
-        time.sleep(0.05)
-    return result
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
+from clusters import Trouble as Untrue, until  # noqa: E402,F401: the tests take both from here
 
 
 def check_equal(what, actual, expected):

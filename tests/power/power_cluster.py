@@ -2,14 +2,12 @@
 import os
 import re
 import signal
-import subprocess
 
-from cluster import QUICK, Cluster, Node, Trouble, reserve_ports, run, write
+from cluster import QUICK, Cluster, Node, Trouble, write
 from faults_power import Disk
 from isolation import dies_with_us
 from joining import Command
 
-WITH_PRIME_POOL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/with-prime-pool")
 TRAILING_ENTRIES = 64    # the least that a node accepts
 
 
@@ -26,11 +24,8 @@ class PowerCluster(Cluster):
     def __init__(self, count, folder, build):
         self.folder, self.build, self.network, self.craton = folder, build, None, build + "/craton"
         self.commands, self.nodes = [], []
-        try:
-            run([WITH_PRIME_POOL, self.craton, "dev", "start", "--nodes", str(count), "--dir", folder])
-        finally:
-            subprocess.run([self.craton, "dev", "stop", "--dir", folder], capture_output=True)
-        self.reservations = reserve_ports(folder)
+        self.create("--nodes", count)
+        self.reservations = self.reserve_ports()
         self.environment = self.read_environment()
         self.nodes = [self.equip_node(name) for name in "abc"[:count]]
         self.write_members([node.name for node in self.nodes])
