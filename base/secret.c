@@ -67,10 +67,13 @@ bool secret_equal(const void *a, size_t a_size, const void *b, size_t b_size)
 	return a_size == b_size && (a_size == 0 || CRYPTO_memcmp(a, b, a_size) == 0);
 }
 
+/* The barrier keeps the compiler from dropping the stores. OPENSSL_cleanse writes only a word at a time. */
 void secret_wipe(void *data, size_t size)
 {
-	if (data && size)
-		OPENSSL_cleanse(data, size);
+	if (!data || !size)
+		return;
+	memset(data, 0, size);
+	__asm__ volatile("" : : "r"(data) : "memory");
 }
 
 /* Where a secret came from, and how long it may be. */

@@ -35,6 +35,8 @@ SIDES = ("library", "node")
 BATCHES = 2  # after one that fills the caches. The lowest counts: a timeout that was running when the clocks stopped may still expire
 GROWTH_PERCENT_MAX = 3
 PATIENCE_SECONDS = 300
+# Callgrind counts `rep stosb` and `rep movsb` once for each byte, so memset and memcpy are made to use their loops.
+NO_REP_INSTRUCTIONS = "glibc.cpu.x86_rep_stosb_threshold=0x1000000:glibc.cpu.x86_rep_movsb_threshold=0x1000000"
 AUDIT_FUNCTION = "sums_add"
 
 
@@ -108,7 +110,8 @@ class CountedProcess:
         self.path, self.dumps = layers.path(name), 0
         self.control, their_control = socket.socketpair()
         self.terminal, their_terminal = socket.socketpair()
-        environment = os.environ | environment | {"LD_PRELOAD": os.path.join(layers.build, HARNESS[1]), "CALLGRIND_CONTROL_FD": str(their_control.fileno())}
+        environment = os.environ | environment | {"LD_PRELOAD": os.path.join(layers.build, HARNESS[1]), "CALLGRIND_CONTROL_FD": str(their_control.fileno()),
+                                                  "GLIBC_TUNABLES": NO_REP_INSTRUCTIONS}
         valgrind = ["valgrind", "--quiet", "--tool=callgrind", "--vgdb=no", "--instr-atstart=no", "--compress-strings=no", "--callgrind-out-file=" + self.path]
         with their_control, their_terminal, open(self.path + ".log", "wb") as log:
             self.process = subprocess.Popen(valgrind + command, env=environment, stdin=their_terminal.fileno(), stdout=their_terminal.fileno(), stderr=log,

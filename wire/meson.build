@@ -9,7 +9,7 @@ craton_pb_dep = declare_dependency(link_with: craton_pb_lib, sources: craton_pb[
 
 wire_sources = files(
   'transport/address.c', 'transport/call.c', 'transport/census.c', 'transport/channel.c', 'transport/channel_connect.c',
-  'transport/descriptors.c', 'transport/dial.c', 'transport/identity.c', 'transport/peer_certificate.c', 'transport/revoked_keys.c', 'transport/pem.c', 'transport/socket.c', 'transport/tls.c', 'transport/tls_group.c', 'transport/tls_policy.c', 'transport/tls_refusal.c',
+  'transport/descriptors.c', 'transport/dial.c', 'transport/envelope.c', 'transport/identity.c', 'transport/peer_certificate.c', 'transport/revoked_keys.c', 'transport/pem.c', 'transport/socket.c', 'transport/tls.c', 'transport/tls_group.c', 'transport/tls_policy.c', 'transport/tls_refusal.c',
   'transport/tls_stream.c', 'transport/tls_texts.c', 'transport/tls_trust.c', 'transport/unpacking.c',
   'encoding/attribute_form.c', 'encoding/attribute_match.c', 'encoding/attributes.c', 'encoding/attributes_native.c', 'encoding/bytes.c',
   'encoding/curve.c', 'encoding/key_state.c', 'encoding/key_types.c', 'encoding/mechanism.c', 'encoding/mechanism_field.c', 'encoding/mechanism_form.c',

@@ -14,6 +14,7 @@
 #include "node/server/server.h"
 #include "store/members.h"
 #include "store/transfer/refounding.h"
+#include "wire/transport/envelope.h"
 #include "wire/transport/socket.h"
 #include <fcntl.h>
 #include <netdb.h>
@@ -245,7 +246,8 @@ static enum err receive_request(struct connection *connection, Craton__Request *
  * one of the few multi-part operations. */
 static void claim_reply(struct connection *connection, const Craton__Request *request, Craton__Reply **reply)
 {
-	if (!*reply || request->body_case == CRATON__REQUEST__BODY_CRYPT || budget_extend(&connection->claim, craton__reply__get_packed_size(*reply)))
+	struct envelope envelope;
+	if (!*reply || request->body_case == CRATON__REQUEST__BODY_CRYPT || budget_extend(&connection->claim, envelope_measure(&envelope, &(*reply)->base)))
 		return;
 	reply_free(*reply);
 	*reply = malloc(sizeof **reply);

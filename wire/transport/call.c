@@ -1,5 +1,6 @@
 #include "wire/transport/call.h"
 #include "base/secret.h"
+#include "wire/transport/envelope.h"
 #include "wire/transport/revoked_keys.h"
 #include <malloc.h>
 #include <poll.h>
@@ -71,14 +72,12 @@ Craton__Reply *reply_unpack(const void *data, size_t size)
 
 void request_free(Craton__Request *request)
 {
-	if (request)
-		craton__request__free_unpacked(request, &unpack_wiping);
+	envelope_free((ProtobufCMessage *)request, &unpack_wiping);
 }
 
 void reply_free(Craton__Reply *reply)
 {
-	if (reply)
-		craton__reply__free_unpacked(reply, &unpack_wiping);
+	envelope_free((ProtobufCMessage *)reply, &unpack_wiping);
 }
 
 /* Client side */

@@ -3,6 +3,8 @@
 #include "base/secret.h"
 #include "base/wait.h"
 #include "wire/transport/descriptors.h"
+#include "wire/transport/envelope.h"
+#include <endian.h>
 #include <limits.h>
 #include <poll.h>
 #include <string.h>
@@ -331,36 +333,35 @@ static void count_frame(struct channel *channel)
 	pthread_mutex_unlock(&channel->ssl_lock);
 }
 
-/* Space for a message of that size in the outbox, after its header; NULL without memory. */
-static uint8_t *begin_frame(struct channel *channel, enum frame_kind kind, size_t size)
+/* Takes the turn and writes the header. *at is the space for the message in the outbox. After an error the turn is not taken. */
+static enum err begin_frame(struct channel *channel, enum frame_kind kind, size_t size, deadline_ms deadline, uint8_t **at)
 {
-	uint8_t *at = buf_extend(&channel->outbox, HEADER_SIZE + size);
-	if (!at)
-		return NULL;
-	uint32_t counted = (uint32_t)size + 1;
-	for (int i = 0; i < 4; i++)
-		at[i] = (uint8_t)(counted >> (24 - 8 * i));
-	at[4] = (uint8_t)kind;
+	enum err err = size < FRAME_SIZE_MAX ? begin_turn(channel, deadline) : ERR_TOO_BIG;
+	if (err != ERR_OK)
+		return err;
+	uint8_t *header = buf_extend(&channel->outbox, HEADER_SIZE + size);
+	if (!header) {
+		end_turn(channel);
+		return ERR_NO_MEMORY;
+	}
+	uint32_t counted = htobe32((uint32_t)size + 1);
+	memcpy(header, &counted, sizeof counted);
+	header[sizeof counted] = (uint8_t)kind;
 	channel->sent = 0;
 	count_frame(channel);
-	return at + HEADER_SIZE;
+	*at = header + HEADER_SIZE;
+	return ERR_OK;
 }
 
 /* The turn is taken and the outbox holds the frame; or neither. */
 static enum err pack(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message, deadline_ms deadline)
 {
-	size_t size = protobuf_c_message_get_packed_size(message);
-	if (size >= FRAME_SIZE_MAX)
-		return ERR_TOO_BIG;
-	enum err err = begin_turn(channel, deadline);
-	if (err != ERR_OK)
-		return err;
-	uint8_t *at = begin_frame(channel, kind, size);
-	if (at)
-		protobuf_c_message_pack(message, at);
-	else
-		end_turn(channel);
-	return at ? ERR_OK : ERR_NO_MEMORY;
+	struct envelope envelope;
+	uint8_t *at;
+	enum err err = begin_frame(channel, kind, envelope_measure(&envelope, message), deadline, &at);
+	if (err == ERR_OK)
+		envelope_pack(&envelope, at);
+	return err;
 }
 
 enum err channel_pack(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message)
@@ -402,18 +403,11 @@ static enum err send_all(struct channel *channel, deadline_ms deadline)
 
 enum err channel_send(struct channel *channel, enum frame_kind kind, const void *data, size_t size, deadline_ms deadline)
 {
-	if (size >= FRAME_SIZE_MAX)
-		return ERR_TOO_BIG;
-	enum err err = begin_turn(channel, deadline);
-	if (err != ERR_OK)
-		return err;
-	uint8_t *at = begin_frame(channel, kind, size);
-	if (at && size)
+	uint8_t *at;
+	enum err err = begin_frame(channel, kind, size, deadline, &at);
+	if (err == ERR_OK && size)
 		memcpy(at, data, size);
-	if (at)
-		return send_all(channel, deadline);
-	end_turn(channel);
-	return ERR_NO_MEMORY;
+	return err == ERR_OK ? send_all(channel, deadline) : err;
 }
 
 enum err channel_send_message(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message, deadline_ms deadline)
