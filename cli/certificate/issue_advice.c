@@ -1,4 +1,6 @@
 /* The report after a certificate was issued, and the commands that put its files to use. */
+#include "base/path.h"
+#include "base/text/format.h"
 #include "base/text/shell_word.h"
 #include "cli/certificate/issue.h"
 #include "wire/transport/identity.h"
@@ -18,18 +20,13 @@ struct destination {
 
 const char *issue_format_date(int64_t wall_ms, char text[DATE_TEXT_SIZE])
 {
-	time_t seconds = (time_t)(wall_ms / 1000);
-	struct tm parts;
-	if (!gmtime_r(&seconds, &parts) || !strftime(text, DATE_TEXT_SIZE, "%Y-%m-%d", &parts))
-		snprintf(text, DATE_TEXT_SIZE, "?");
+	snprintf(text, DATE_TEXT_SIZE, "%.*s", DATE_TEXT_SIZE - 1, date_format(wall_ms, "%Y-%m-%d", "?").text);
 	return text;
 }
 
 static struct shell_word quote_file(const char *folder, const char *name, const char *suffix)
 {
-	char path[PATH_MAX + OUTPUT_NAME_SIZE + 8];
-	snprintf(path, sizeof path, "%s/%s%s", folder, name, suffix);
-	return shell_word_quote(path);
+	return shell_word_quote(path_format("%s/%s%s", folder, name, suffix).text);
 }
 
 static void find_destination(const struct issuance *issuance, struct destination *out)

@@ -3,7 +3,6 @@
 #include "base/file.h"
 #include "cli/certificate/issue.h"
 #include <inttypes.h>
-#include <stdarg.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -109,28 +108,18 @@ static void save_replaced(struct issuance *issuance, const char *name)
 
 /* The new file */
 
-__attribute__((format(printf, 2, 3))) static void append_text(struct buf *text, const char *format, ...)
-{
-	char line[1024];
-	va_list arguments;
-	va_start(arguments, format);
-	vsnprintf(line, sizeof line, format, arguments);
-	va_end(arguments);
-	buf_add(text, line, strlen(line));
-}
-
 /* The slot goes by its id: a label can change, and need not be unique. */
 static void compose_settings(struct buf *text, const char *stem, const struct member_addresses *members, const Craton__SlotInfo *slot)
 {
-	append_text(text, "# See craton.conf(5). Paths are relative to this file.\n");
+	buf_add_format(text, "# See craton.conf(5). Paths are relative to this file.\n");
 	for (size_t i = 0; i < members->count; i++)
-		append_text(text, "\n[member %s]\naddress = %s\n", members->list[i].name, members->list[i].address_text);
-	append_text(text, "\n[tls]\nauthority = authority.pem\ncertificate = %s.pem\nkey = %s.key\n", stem, stem);
+		buf_add_format(text, "\n[member %s]\naddress = %s\n", members->list[i].name, members->list[i].address_text);
+	buf_add_format(text, "\n[tls]\nauthority = authority.pem\ncertificate = %s.pem\nkey = %s.key\n", stem, stem);
 	if (!slot)
 		return;
 	char label[160];
 	escape_controls(label, sizeof label, slot->label);
-	append_text(text, "\n[slot]\n# %s\nid = %" PRIu32 "\n", label, slot->slot);
+	buf_add_format(text, "\n[slot]\n# %s\nid = %" PRIu32 "\n", label, slot->slot);
 }
 
 enum err issue_add_settings(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint)

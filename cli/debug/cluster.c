@@ -1,10 +1,10 @@
 /* The part of `craton debug` that asks the nodes, as an administrator. */
+#include "base/text/format.h"
 #include "cli/debug/debug_private.h"
 #include "cli/member/member.h"
 #include "cli/slot/slots.h"
 #include "cli/status.h"
 #include <string.h>
-#include <time.h>
 
 #define TIMEOUT_MS 3000
 
@@ -15,12 +15,8 @@ static void add_events(struct debug_collection *collection, const char *name, co
 		return;
 	for (size_t i = 0; i < status->n_events; i++) {
 		const Craton__LogEvent *event = status->events[i];
-		time_t seconds = event->wall_ms / 1000;
-		char when[40] = "";
-		struct tm parts;
-		if (gmtime_r(&seconds, &parts))
-			strftime(when, sizeof when, "%FT%T", &parts);
-		debug_print_message(collection, out, "%s.%03dZ %s %s: %s", when, (int)(event->wall_ms % 1000), event->level, event->module, event->text);
+		struct date_text when = date_format(event->wall_ms, "%FT%T", "");
+		debug_print_message(collection, out, "%s.%03dZ %s %s: %s", when.text, (int)(event->wall_ms % 1000), event->level, event->module, event->text);
 	}
 	fclose(out);
 }

@@ -1,5 +1,6 @@
 /* The part of `craton debug` that needs no running node. */
 #include "base/file.h"
+#include "base/path.h"
 #include "cli/debug/debug_private.h"
 #include "cli/dev/spawn.h"
 #include <dirent.h>
@@ -65,18 +66,11 @@ static void add_system(struct debug_archive *archive)
 
 /* ---- settings, and the files that they name */
 
-static void get_folder(const char *path, char folder[PATH_MAX])
-{
-	const char *slash = strrchr(path, '/');
-	snprintf(folder, PATH_MAX, "%.*s", slash && slash > path ? (int)(slash - path) : 1, slash ? path : ".");
-}
-
 /* The caller frees it. NULL if the setting is missing. */
 static char *find_path(const char *conf, const char *section, const char *key)
 {
-	char folder[PATH_MAX], value[PATH_MAX] = "";
-	get_folder(conf, folder);
-	return config_find(conf, section, key, value, sizeof value) && value[0] ? file_path(folder, value) : NULL;
+	char value[PATH_MAX] = "";
+	return config_find(conf, section, key, value, sizeof value) && value[0] ? file_path(path_parent(conf).text, value) : NULL;
 }
 
 static bool print_owner(FILE *out, int folder, const char *path, const char *title)
@@ -148,7 +142,6 @@ static void add_named_files(struct debug_archive *archive, const char *conf, con
 static void add_settings(struct debug_collection *collection, const char *conf, const char *place, const char *name)
 {
 	struct debug_archive *archive = &collection->archive;
-	char folder[PATH_MAX];
 	struct buf text;
 	FILE *out = NULL;
 	buf_init(&text, FILE_SIZE_MAX);
@@ -156,8 +149,7 @@ static void add_settings(struct debug_collection *collection, const char *conf, 
 	if (err != ERR_OK) {
 		debug_print_message(collection, collection->missing, "%s: %s", conf, strerror(err == ERR_TOO_BIG ? EFBIG : errno));
 	} else if ((out = archive_add(archive, "%s/%s", place, name))) {
-		get_folder(conf, folder);
-		redact_settings(archive->redactor, folder, text.size ? (const char *)text.data : "", text.size, out);
+		redact_settings(archive->redactor, path_parent(conf).text, text.size ? (const char *)text.data : "", text.size, out);
 		fclose(out);
 		add_named_files(archive, conf, place);
 	}
@@ -187,14 +179,12 @@ static void add_log(struct debug_collection *collection, int fd, const char *pla
 /* `craton dev` keeps a node's log beside its settings. */
 static void add_log_file(struct debug_collection *collection, const char *folder, const char *place)
 {
-	char *path = file_path(folder, "log");
 	struct stat status;
-	int fd = path ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW) : -1;
+	int fd = open(path_format("%s/log", folder).text, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
 	if (fd >= 0 && fstat(fd, &status) == 0 && S_ISREG(status.st_mode))
 		add_log(collection, fd, place, "cratond.log");
 	else if (fd >= 0)
 		close(fd);
-	free(path);
 }
 
 static void add_journal(struct debug_collection *collection, const char *filter, const char *name)
@@ -231,17 +221,17 @@ static void note_socket(struct debug_collection *collection, const char *conf, c
 
 static bool add_node(struct debug_collection *collection, const char *parent, const char *name)
 {
-	char conf[PATH_MAX], folder[PATH_MAX], place[80];
+	char conf[PATH_MAX], place[80];
 	if (snprintf(conf, sizeof conf, "%s/%s/cratond.conf", parent, name) >= (int)sizeof conf)
 		return false;
 	if (access(conf, F_OK) != 0 && !(errno == EACCES && strcmp(parent, NODES_FOLDER) == 0))
 		return false;
-	get_folder(conf, folder);
+	struct path folder = path_parent(conf);
 	snprintf(place, sizeof place, "node-%.64s", name);
-	redactor_add_file(collection->archive.redactor, folder, "token.pin"); /* the credentials of cratond@.service */
-	redactor_add_file(collection->archive.redactor, folder, "cluster.secret");
+	redactor_add_file(collection->archive.redactor, folder.text, "token.pin"); /* the credentials of cratond@.service */
+	redactor_add_file(collection->archive.redactor, folder.text, "cluster.secret");
 	add_settings(collection, conf, place, "cratond.conf");
-	add_log_file(collection, folder, place);
+	add_log_file(collection, folder.text, place);
 	note_socket(collection, conf, name);
 	return true;
 }
@@ -261,13 +251,10 @@ static size_t add_nodes(struct debug_collection *collection, const char *parent)
 
 void debug_collect_host(struct debug_collection *collection, const char *conf)
 {
-	char folder[PATH_MAX] = "";
 	add_system(&collection->archive);
-	if (conf) {
+	if (conf)
 		add_settings(collection, conf, "client", "craton.conf");
-		get_folder(conf, folder);
-	}
-	if (!add_nodes(collection, folder) && !add_nodes(collection, NODES_FOLDER))
+	if (!add_nodes(collection, conf ? path_parent(conf).text : "") && !add_nodes(collection, NODES_FOLDER))
 		fprintf(collection->missing, "the nodes' settings: none found on this host; run the command as root on each node's host, too\n");
 	add_journal(collection, "--identifier=craton", "library.log");
 	add_journal(collection, "--unit=cratond@*", "cratond.log");

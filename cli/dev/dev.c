@@ -71,15 +71,7 @@ static enum err make(struct dev *dev, const struct dev_programs *programs, struc
 {
 	enum err err = dev_save(dev, complaint);
 	if (err == ERR_OK)
-		err = dev_make_folders(dev, complaint);
-	if (err == ERR_OK)
-		err = dev_make_certificates(dev, complaint);
-	if (err == ERR_OK)
-		err = dev_make_secrets(dev, complaint);
-	if (err == ERR_OK)
-		err = dev_make_configuration(dev, programs, complaint);
-	if (err == ERR_OK)
-		err = dev_make_tokens(dev, complaint);
+		err = dev_make_files(dev, programs, complaint);
 	if (err == ERR_OK)
 		err = dev_make_domain(dev, programs, complaint);
 	if (err == ERR_OK)
@@ -197,11 +189,9 @@ COMMAND(dev_add_run)(const struct options *options)
 static int order(const struct options *options, const char *deed)
 {
 	struct complaint complaint = { "" };
-	char dir[DEV_PATH_MAX], line[32];
+	char line[32];
 	struct dev dev = { 0 };
-	enum err err = dev_folder(options, dir, &complaint);
-	if (err == ERR_OK)
-		err = dev_load(dir, &dev, &complaint);
+	enum err err = dev_open(options, &dev, &complaint);
 	if (err == ERR_OK && !dev_find_node(&dev, options->operand, &complaint))
 		err = ERR_NOT_FOUND;
 	snprintf(line, sizeof line, "%s %.20s", deed, options->operand);

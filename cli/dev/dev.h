@@ -12,6 +12,7 @@
  *	                        PINs of its token, the token itself, state, socket and log
  */
 #pragma once
+#include "base/buf.h"
 #include "cli/command.h"
 #include <stdint.h>
 #include <stdio.h>
@@ -60,6 +61,8 @@ enum err dev_hold(const char *dir, int *fd, struct complaint *complaint);
 /* ERR_NOT_FOUND if the folder is not one of ours. */
 enum err dev_load(const char *dir, struct dev *dev, struct complaint *complaint);
 enum err dev_save(const struct dev *dev, struct complaint *complaint);
+/* dev_folder, then dev_load. */
+enum err dev_open(const struct options *options, struct dev *dev, struct complaint *complaint);
 /* A new one from the options: names, free ports, module. Nothing is written. */
 enum err dev_plan(const struct options *options, const char *dir, struct dev *dev, struct complaint *complaint);
 /* One more node at the end, with a name and free ports. `token` is the value of --token; NULL: as the last node. `module` is as for dev_plan_nss. */
@@ -76,20 +79,16 @@ const char *dev_path(const struct dev *dev, const struct dev_node *node, const c
 /* What a node's token needs in its environment, "NAME=value"; NULL if nothing. As dev_path, not for keeping. */
 const char *dev_node_environment(const struct dev *dev, const struct dev_node *node);
 
-/* The parts of making one, in this order. */
-enum err dev_make_folders(const struct dev *dev, struct complaint *complaint);
-enum err dev_make_certificates(const struct dev *dev, struct complaint *complaint);
+/* All files of a new cluster, with the nodes' tokens. The domain keys come next. */
+enum err dev_make_files(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint);
+enum err dev_make_domain(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint);
 /* A further client's certificate, and a craton.conf with it. */
 enum err dev_make_client(const struct dev *dev, const char *client, struct complaint *complaint);
-enum err dev_make_secrets(const struct dev *dev, struct complaint *complaint);
-/* All that a further node needs but its token: folders, certificate, secrets and configuration. */
+/* All that a node needs but the cluster secret: folders, certificate, PINs, configuration and token. */
 enum err dev_make_node(const struct dev *dev, const struct dev_node *node, struct complaint *complaint);
+enum err dev_make_token(const struct dev *dev, const struct dev_node *node, struct complaint *complaint);
 /* craton.conf and admin.conf, with every node. */
 enum err dev_write_clients(const struct dev *dev, struct complaint *complaint);
-enum err dev_make_configuration(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint);
-enum err dev_make_tokens(const struct dev *dev, struct complaint *complaint);
-enum err dev_make_token(const struct dev *dev, const struct dev_node *node, struct complaint *complaint);
-enum err dev_make_domain(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint);
 
 /* NSS has no SO who could mark the domain keys as trusted, so its protection level is `user`. */
 static inline bool dev_has_nss(const struct dev_node *node)
@@ -102,15 +101,9 @@ static inline bool dev_has_nss(const struct dev_node *node)
 enum err dev_plan_nss(struct dev *dev, const char *module, struct complaint *complaint);
 /* Lets the programs that this process starts find the libraries beside dev->nss_module, if it is not the system's. */
 void dev_export_nss_folder(const struct dev *dev);
-enum err dev_make_nss_token(const struct dev *dev, const struct dev_node *node, struct complaint *complaint);
 /* The lines of [token] that only NSS needs. */
-void dev_print_nss_settings(FILE *file, const struct dev *dev, const struct dev_node *node);
+void dev_add_nss_settings(struct buf *text, const struct dev *dev, const struct dev_node *node);
 
-/* Text files: one writer for all. `mode` as in file_write. */
-struct text {
-	FILE *file;
-	char *data;
-	size_t size;
-};
-bool text_open(struct text *text);
-enum err text_save(struct text *text, const char *path, unsigned mode, struct complaint *complaint);
+/* Text files: one writer for all. It finishes `text`, which begins as DEV_EMPTY_TEXT. `mode` as in file_write. */
+#define DEV_EMPTY_TEXT { .size_max = 1 << 20 }
+enum err dev_save_text(struct buf *text, const char *path, unsigned mode, struct complaint *complaint);

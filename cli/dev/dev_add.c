@@ -28,8 +28,6 @@ static enum err prepare(struct dev *dev, const struct options *options, struct c
 		return err;
 	last = &dev->nodes[dev->node_count - 1];
 	err = dev_make_node(dev, last, complaint);
-	if (err == ERR_OK)
-		err = dev_make_token(dev, last, complaint);
 	return err == ERR_OK ? dev_save(dev, complaint) : err;
 }
 

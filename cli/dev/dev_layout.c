@@ -98,27 +98,32 @@ enum err dev_load(const char *dir, struct dev *dev, struct complaint *complaint)
 	return err;
 }
 
+enum err dev_open(const struct options *options, struct dev *dev, struct complaint *complaint)
+{
+	char dir[DEV_PATH_MAX];
+	enum err err = dev_folder(options, dir, complaint);
+	return err == ERR_OK ? dev_load(dir, dev, complaint) : err;
+}
+
 enum err dev_save(const struct dev *dev, struct complaint *complaint)
 {
-	struct text text;
-	if (!text_open(&text))
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	fprintf(text.file, "# A cluster made by `craton dev start`; `craton dev destroy` removes it.\n[dev]\n");
+	struct buf text = DEV_EMPTY_TEXT;
+	buf_add_format(&text, "# A cluster made by `craton dev start`; `craton dev destroy` removes it.\n[dev]\n");
 	if (dev->module)
-		fprintf(text.file, "module = %s\n", dev->module);
+		buf_add_format(&text, "module = %s\n", dev->module);
 	if (dev->nss_module)
-		fprintf(text.file, "nss_module = %s\n", dev->nss_module);
-	fprintf(text.file, "softhsm = %s\ntransport = %s\nmade = %s\n",
-	        dev->is_softhsm ? "yes" : "no", transports[dev->transport], dev->is_made ? "yes" : "no");
+		buf_add_format(&text, "nss_module = %s\n", dev->nss_module);
+	buf_add_format(&text, "softhsm = %s\ntransport = %s\nmade = %s\n",
+	               dev->is_softhsm ? "yes" : "no", transports[dev->transport], dev->is_made ? "yes" : "no");
 	for (size_t i = 0; i < dev->node_count; i++) {
-		fprintf(text.file, "[node %s]\npeer_port = %d\nclient_port = %d\n", dev->nodes[i].name,
-		        (int)dev->nodes[i].peer_port, (int)dev->nodes[i].client_port);
+		buf_add_format(&text, "[node %s]\npeer_port = %d\nclient_port = %d\n", dev->nodes[i].name,
+		               (int)dev->nodes[i].peer_port, (int)dev->nodes[i].client_port);
 		if (dev->nodes[i].origin != DEV_FOUNDER)
-			fprintf(text.file, "origin = %s\n", origins[dev->nodes[i].origin]);
+			buf_add_format(&text, "origin = %s\n", origins[dev->nodes[i].origin]);
 		if (dev_has_nss(&dev->nodes[i]))
-			fprintf(text.file, "token = %s\n", dev_token_names[dev->nodes[i].token]);
+			buf_add_format(&text, "token = %s\n", dev_token_names[dev->nodes[i].token]);
 	}
-	return text_save(&text, dev_path(dev, NULL, "dev.conf"), 0600, complaint);
+	return dev_save_text(&text, dev_path(dev, NULL, "dev.conf"), 0600, complaint);
 }
 
 void dev_release(struct dev *dev)
@@ -140,16 +145,9 @@ const struct dev_node *dev_find_node(const struct dev *dev, const char *name, st
 	return NULL;
 }
 
-bool text_open(struct text *text)
+enum err dev_save_text(struct buf *text, const char *path, unsigned mode, struct complaint *complaint)
 {
-	*text = (struct text){ 0 };
-	text->file = open_memstream(&text->data, &text->size);
-	return text->file;
-}
-
-enum err text_save(struct text *text, const char *path, unsigned mode, struct complaint *complaint)
-{
-	enum err err = fclose(text->file) == 0 ? file_write(path, text->data, text->size, mode) : ERR_NO_MEMORY;
-	free(text->data);
+	enum err err = text->failed ? ERR_NO_MEMORY : file_write(path, text->data, text->size, mode);
+	buf_finish(text);
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s cannot be written: %s", path, strerror(errno));
 }

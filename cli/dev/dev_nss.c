@@ -1,6 +1,5 @@
 /* NSS's softokn as the token of a dev cluster's node, in normal or in FIPS mode. */
 #include "cli/dev/dev.h"
-#include "cli/dev/spawn.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <link.h>
@@ -90,22 +89,11 @@ enum err dev_plan_nss(struct dev *dev, const char *module, struct complaint *com
 	return ERR_OK;
 }
 
-enum err dev_make_nss_token(const struct dev *dev, const struct dev_node *node, struct complaint *complaint)
-{
-	char database[DEV_PATH_MAX + 128], what[64];
-	snprintf(database, sizeof database, "sql:%s", dev_path(dev, node, "tokens"));
-	snprintf(what, sizeof what, "the token of node %s", node->name);
-	const char *argv[] = { "certutil", "-N", "-d", database, "-f", dev_path(dev, node, "token.pin"), NULL };
-	const char *environment[] = { DEV_NSS_ENVIRONMENT, NULL };
-	struct spawn spawn = { .argv = argv, .environment = environment, .in = -1, .out = -1, .log = dev_path(dev, node, "token.log") };
-	return spawn_run(&spawn, what, complaint);
-}
-
-void dev_print_nss_settings(FILE *file, const struct dev *dev, const struct dev_node *node)
+void dev_add_nss_settings(struct buf *text, const struct dev *dev, const struct dev_node *node)
 {
 	bool is_fips = node->token == DEV_NSS_FIPS;
-	fprintf(file, "init_arguments = configdir='sql:%s' certPrefix='' keyPrefix='' secmod='' flags= %s='craton-%s'\n", dev_path(dev, node, "tokens"),
-	        is_fips ? "FIPSTokenDescription" : "dbTokenDescription", node->name);
+	buf_add_format(text, "init_arguments = configdir='sql:%s' certPrefix='' keyPrefix='' secmod='' flags= %s='craton-%s'\n",
+	               dev_path(dev, node, "tokens"), is_fips ? "FIPSTokenDescription" : "dbTokenDescription", node->name);
 	if (is_fips)
-		fprintf(file, "entry_point = FC_GetFunctionList\n");
+		buf_add_format(text, "entry_point = FC_GetFunctionList\n");
 }

@@ -1,9 +1,9 @@
 /* What a new dev cluster will be: how many nodes, which ports, which module. */
+#include "base/array.h"
 #include "base/id.h"
 #include "cli/dev/dev.h"
 #include "cli/installation.h"
 #include <arpa/inet.h>
-#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <netinet/in.h>
@@ -66,22 +66,6 @@ void dev_reserve_ports(const struct dev_node *node)
 	reserve_port((uint16_t)node->client_port, false);
 }
 
-/* `count` different ports on 127.0.0.1 that nobody listens on. */
-static bool find_ports(uint16_t *ports, size_t count)
-{
-	uint32_t end = port_end();
-	for (size_t found = 0, tries = 0; found < count; tries++) {
-		uint32_t number;
-		random_bytes(&number, sizeof number);
-		uint16_t port = (uint16_t)(PORT_FIRST + number % (end - PORT_FIRST));
-		if (reserve_port(port, true))
-			ports[found++] = port;
-		if (tries > 10000)
-			return false;
-	}
-	return true;
-}
-
 /* By a node of this cluster that is stopped. */
 static bool is_taken(const struct dev *dev, uint16_t port)
 {
@@ -89,6 +73,19 @@ static bool is_taken(const struct dev *dev, uint16_t port)
 		if (dev->nodes[i].peer_port == port || dev->nodes[i].client_port == port)
 			return true;
 	return false;
+}
+
+/* A port on 127.0.0.1 that is free, and reserved from now on; 0 if there is none. */
+static uint16_t find_port(const struct dev *dev)
+{
+	uint32_t end = port_end(), number;
+	for (size_t tries = 0; tries <= 10000; tries++) {
+		random_bytes(&number, sizeof number);
+		uint16_t port = (uint16_t)(PORT_FIRST + number % (end - PORT_FIRST));
+		if (!is_taken(dev, port) && reserve_port(port, true))
+			return port;
+	}
+	return 0;
 }
 
 static enum err plan_module(const char *text, struct dev *dev, struct complaint *complaint)
@@ -159,39 +156,21 @@ static enum err plan_token_list(const struct options *options, int tokens[DEV_NO
 	return ERR_OK;
 }
 
-static enum err plan_nodes(struct dev *dev, const int *tokens, size_t count, struct complaint *complaint)
+/* With the next letter as its name, and free ports. */
+static enum err append_node(struct dev *dev, enum dev_origin origin, int token, struct complaint *complaint)
 {
-	uint16_t ports[2 * DEV_NODES_MAX];
-	assert(count > 0);
-	dev->nodes = calloc(count, sizeof *dev->nodes);
-	if (!dev->nodes)
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (!find_ports(ports, 2 * count))
+	struct dev_node node = { NULL, find_port(dev), find_port(dev), origin, token };
+	if (!node.peer_port || !node.client_port)
 		return complain(complaint, ERR_BUSY, "no free ports on 127.0.0.1");
-	dev->node_count = count;
-	for (size_t i = 0; i < count; i++) {
-		char name[2] = { (char)('a' + i), '\0' };
-		dev->nodes[i] = (struct dev_node){ strdup(name), ports[2 * i], ports[2 * i + 1], DEV_FOUNDER, tokens[i] };
-		if (!dev->nodes[i].name)
-			return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	}
-	if (strlen(dev_path(dev, &dev->nodes[0], "socket")) >= sizeof ((struct sockaddr_un *)0)->sun_path)
-		return complain(complaint, ERR_CONFIG, "%s is too long a path for Unix sockets; choose a shorter --dir", dev->dir);
-	return ERR_OK;
-}
-
-static bool find_new_ports(const struct dev *dev, uint16_t ports[2])
-{
-	do
-		if (!find_ports(ports, 2))
-			return false;
-	while (is_taken(dev, ports[0]) || is_taken(dev, ports[1]));
-	return true;
+	node.name = strdup((char[]){ (char)('a' + dev->node_count), '\0' });
+	if (node.name && ARRAY_APPEND(dev->nodes, dev->node_count, node))
+		return ERR_OK;
+	free(node.name);
+	return complain(complaint, ERR_NO_MEMORY, "out of memory");
 }
 
 enum err dev_plan_node(struct dev *dev, const char *token_name, const char *module, struct complaint *complaint)
 {
-	uint16_t ports[2];
 	size_t count;
 	int token = dev->nodes[dev->node_count - 1].token;
 	if (dev->node_count == DEV_NODES_MAX)
@@ -201,19 +180,7 @@ enum err dev_plan_node(struct dev *dev, const char *token_name, const char *modu
 		err = complain(complaint, ERR_CONFIG, "--module can name only an NSS for a further node; add --token nss, or leave it out");
 	if (err == ERR_OK)
 		err = plan_token(dev, token, module, complaint);
-	if (err != ERR_OK)
-		return err;
-	if (!find_new_ports(dev, ports))
-		return complain(complaint, ERR_BUSY, "no free ports on 127.0.0.1");
-	struct dev_node *nodes = realloc(dev->nodes, (dev->node_count + 1) * sizeof *nodes);
-	char *name = strdup((char[]){ (char)('a' + dev->node_count), '\0' });
-	dev->nodes = nodes ? nodes : dev->nodes;
-	if (nodes && name) {
-		nodes[dev->node_count++] = (struct dev_node){ name, ports[0], ports[1], DEV_JOINING, token };
-		return ERR_OK;
-	}
-	free(name);
-	return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	return err == ERR_OK ? append_node(dev, DEV_JOINING, token, complaint) : err;
 }
 
 static enum err plan_count(const char *text, size_t *count, struct complaint *complaint)
@@ -247,8 +214,10 @@ enum err dev_plan(const struct options *options, const char *dir, struct dev *de
 		err = plan_module(module, dev, complaint);
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
 		err = plan_token(dev, tokens[i], options->module, complaint);
-	if (err == ERR_OK)
-		err = plan_nodes(dev, tokens, count, complaint);
+	for (size_t i = 0; err == ERR_OK && i < count; i++)
+		err = append_node(dev, DEV_FOUNDER, tokens[i], complaint);
+	if (err == ERR_OK && strlen(dev_path(dev, dev->nodes, "socket")) >= sizeof ((struct sockaddr_un *)0)->sun_path)
+		err = complain(complaint, ERR_CONFIG, "%s is too long a path for Unix sockets; choose a shorter --dir", dev->dir);
 	if (err != ERR_OK)
 		dev_release(dev);
 	return err;

@@ -67,13 +67,10 @@ COMMAND(dev_status_run)(const struct options *options)
 	struct process_status processes[DEV_NODES_MAX];
 	struct cluster_status status;
 	struct complaint complaint = { "" };
-	char dir[DEV_PATH_MAX];
 	struct admin admin;
 	struct dev dev = { 0 };
 	int exit_status = COMMAND_OK;
-	enum err err = dev_folder(options, dir, &complaint);
-	if (err == ERR_OK)
-		err = dev_load(dir, &dev, &complaint);
+	enum err err = dev_open(options, &dev, &complaint);
 	if (err == ERR_OK)
 		err = admin_conf_open(dev_path(&dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, &complaint);
 	if (err != ERR_OK) {

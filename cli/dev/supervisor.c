@@ -281,12 +281,9 @@ COMMAND(dev_supervise_run)(const struct options *options)
 {
 	static struct supervisor supervisor;
 	struct complaint complaint = { "" };
-	char dir[DEV_PATH_MAX];
 	log_to_stderr(LOG_INFO_LINE);
 	log_drop_when_stuck();
-	enum err err = dev_folder(options, dir, &complaint);
-	if (err == ERR_OK)
-		err = dev_load(dir, &supervisor.dev, &complaint);
+	enum err err = dev_open(options, &supervisor.dev, &complaint);
 	if (err == ERR_OK)
 		err = dev_find_programs(&supervisor.programs, &complaint);
 	if (err == ERR_OK)
