@@ -1,7 +1,7 @@
 /* The search for the authority's files. */
+#include "base/path.h"
 #include "pki/authority.h"
 #include <errno.h>
-#include <libgen.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,9 +67,7 @@ static enum err find_named(const char *folder, const char *origin, struct author
 /* An application's settings lie beside an authority.pem too, so the key decides. */
 static bool find_beside(const char *settings_file, struct authority_files *out)
 {
-	char copy[PATH_MAX];
-	return snprintf(copy, sizeof copy, "%s", settings_file) < PATH_MAX && authority_locate(dirname(copy), out, NULL) == ERR_OK &&
-	       is_present(out->certificates) && is_present(out->key);
+	return authority_locate(path_parent(settings_file).text, out, NULL) == ERR_OK && is_present(out->certificates) && is_present(out->key);
 }
 
 enum err authority_find(const char *given, const char *settings_file, struct authority_files *out, struct complaint *complaint)

@@ -1,4 +1,5 @@
 #include "pki/certificate.h"
+#include "base/text/format.h"
 #include "pki/pki_private.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/peer_certificate.h"
@@ -116,8 +117,7 @@ enum err pki_chain_describe(const pki_certificates *chain, const char *source, s
 		return complain(complaint, ERR_CONFIG, "%s: the certificate's key or dates cannot be read", source);
 	}
 	memcpy(out->key_hash, summary.key, sizeof out->key_hash);
-	for (size_t i = 0; i < summary.serial_size; i++)
-		snprintf(out->serial + 2 * i, sizeof out->serial - 2 * i, "%02X", summary.serial[i]);
+	hex_write_upper(out->serial, summary.serial, summary.serial_size);
 	out->not_before_s = timegm(&start);
 	out->not_after_s = summary.expires_ms / 1000;
 	return ERR_OK;

@@ -1,4 +1,5 @@
 #include "cli/certificate/issue_output.h"
+#include "base/array.h"
 #include "base/file.h"
 #include "base/secret.h"
 #include "cli/tar.h"
@@ -47,7 +48,7 @@ static enum err choose_form(const char *path, enum output_form *form, struct com
 		*form = OUTPUT_ARCHIVE;
 	else
 		*form = has_suffix(path, ".pem") || has_suffix(path, ".crt") ? OUTPUT_CERTIFICATE : OUTPUT_FOLDER;
-	for (size_t i = 0; !exists && i < sizeof compressed / sizeof *compressed; i++)
+	for (size_t i = 0; !exists && i < COUNT(compressed); i++)
 		is_usable &= !has_suffix(path, compressed[i]);
 	if (exists && !S_ISDIR(status.st_mode))
 		is_usable = *form != OUTPUT_FOLDER && S_ISREG(status.st_mode);

@@ -1,4 +1,5 @@
 /* The part of `craton debug` that needs no running node. */
+#include "base/array.h"
 #include "base/file.h"
 #include "base/path.h"
 #include "cli/debug/debug_private.h"
@@ -130,7 +131,7 @@ static void add_named_files(struct debug_archive *archive, const char *conf, con
 	if (!out)
 		return;
 	print_owner(out, AT_FDCWD, conf, conf);
-	for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
+	for (size_t i = 0; i < COUNT(settings); i++) {
 		char *path = find_path(conf, settings[i].section, settings[i].key);
 		if (path && print_owner(out, AT_FDCWD, path, settings[i].key) && settings[i].print)
 			settings[i].print(out, path);

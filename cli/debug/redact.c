@@ -1,4 +1,5 @@
 #include "cli/debug/redact.h"
+#include "base/array.h"
 #include "base/config/config_inside.h"
 #include "base/escape.h"
 #include "base/file.h"
@@ -203,7 +204,7 @@ static size_t match_escape(const struct secret *secret, size_t *same, const char
 	struct shell_word word = shell_word_quote(raw);
 	const char *const spellings[] = { hex, word.text, unicode };
 	size_t matched = 0;
-	for (size_t i = 0; !character.is_plain && !matched && i < sizeof spellings / sizeof *spellings; i++)
+	for (size_t i = 0; !character.is_plain && !matched && i < COUNT(spellings); i++)
 		if (strlen(spellings[i]) <= size && memcmp(text, spellings[i], strlen(spellings[i])) == 0)
 			matched = strlen(spellings[i]);
 	*same += matched ? character.size : 0;

@@ -1,5 +1,6 @@
 /* The rules of cratond's command line that its tables cannot express. */
 #include "node/commands/arguments.h"
+#include "base/array.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,7 +37,7 @@ static bool is_ignored(const struct options *options, const char *option)
 {
 	const char *name = options->line.command->name, *blank = strchr(name, ' ');
 	const char *verb = blank ? blank + 1 : *name ? name : options->is_check ? "check" : "run";
-	for (size_t i = 0; i < sizeof ignored_options / sizeof *ignored_options; i++)
+	for (size_t i = 0; i < COUNT(ignored_options); i++)
 		if (strcmp(ignored_options[i].option, option) == 0)
 			return !command_lists(ignored_options[i].refused_by, verb);
 	return false;

@@ -2,8 +2,15 @@
 #pragma once
 #include "base/command/command.h"
 #include "node/commands/domain/domain_command.h"
-#include "node/commands/restore.h"
 #include "node/setup/setup.h"
+
+struct restore_options {
+	const char *backup;      /* the file */
+	const char *address;     /* HOST:PORT where the other nodes will reach this one; NULL: as the settings have it */
+	bool is_copy;            /* for a rehearsal: the cluster gets an id of its own */
+	bool ends_logins;        /* every application must log in again */
+	bool is_yes;             /* it is not asked whether to go on */
+};
 
 /* The texts point into argv. */
 struct options {

@@ -1,4 +1,5 @@
-#include "node/commands/backup_trial.h"
+#include "base/array.h"
+#include "node/commands/backup_check.h"
 #include "backend/key/physical.h"
 #include "backend/survey/sample.h"
 #include "backend/token/answer.h"
@@ -59,7 +60,7 @@ static void digest_kind(const Craton__Object *object, uint8_t digest[SHA256_SIZE
 	const Craton__Sealed *sealed = object->sealed;
 	const Craton__Attribute *curve = attribute_list_get(&list, CKA_EC_PARAMS), *info = attribute_list_get(&list, CKA_PUBLIC_KEY_INFO);
 	uint64_t bits = info && info->value.len; /* some tokens need the public value */
-	for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
+	for (size_t i = 0; i < COUNT(flags); i++)
 		bits = bits << 1 | object_flag(object, flags[i], false);
 	const uint64_t facts[] = { sealed->kind, sealed->format, sealed->generation, object_class(object), object_key_type(object), classify_size(object, &list), bits,
 		                   attribute_list_ulong(&list, CKA_PARAMETER_SET, 0) };
@@ -171,8 +172,7 @@ static void open_and_try(void *context)
 	report->err = err;
 	report->is_complete = true;
 	domain_close(domain);
-	if (token)
-		token_close(token);
+	token_close(token);
 }
 
 /* ---- its supervisor */

@@ -1,15 +1,8 @@
 /* The commands of `cratond`. */
 #include "base/log/log.h"
-#include "node/commands/arguments.h"
 #include "node/commands/command_audit.h"
-#include "node/commands/found.h"
-#include "node/commands/join.h"
-#include "node/commands/recover.h"
-#include "node/commands/tls_commands.h"
-#include "node/commands/token_pin.h"
-#include "node/daemon/daemon.h"
+#include "node/commands/commands_private.h"
 #include "node/daemon/node_id.h"
-#include "node/daemon/takeover.h"
 #include <stdlib.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -20,9 +13,7 @@ static int run_check(const struct node_config *config)
 	enum err err = token_pin_review(config, &complaint);
 	if (err == ERR_OK)
 		printf("%s: settings are in order\n", config->file);
-	else
-		fprintf(stderr, "cratond: %s\n", complaint.text);
-	return err == ERR_OK ? EX_OK : EX_CONFIG;
+	return exit_report(err == ERR_OK ? ERR_OK : ERR_CONFIG, &complaint);
 }
 
 /* A later start may take over from a process in the background, and takes over from one that there is. */
@@ -35,10 +26,8 @@ static int run_node(const struct options *options)
 	enum err err = node_id_require(config, &complaint);
 	if (err == ERR_OK && options->is_background)
 		err = takeover_offer(config, &complaint);
-	if (err != ERR_OK) {
-		fprintf(stderr, "cratond: %s\n", complaint.text);
-		return exit_status(err);
-	}
+	if (err != ERR_OK)
+		return exit_report(err, &complaint);
 	log_to_stderr((enum log_level)config->log_level);
 	if (!options->is_background)
 		takeover_take(config);
@@ -70,26 +59,6 @@ static int run_join(const struct options *options)
 		fprintf(stderr, "%s serves, as process %ld in the background, which logs to %s/cratond.log. Start its service now: it takes over from that "
 		        "process.\n", config->name, (long)takeover_find(config), config->state_folder);
 	return status;
-}
-
-static int run_pin(const struct options *options)
-{
-	return token_pin_run(options->config, options->new_pin_file);
-}
-
-static int run_found(const struct options *options)
-{
-	return found_run(options->config, options->so_pin, options->restore.is_yes);
-}
-
-static int run_recover(const struct options *options)
-{
-	return recover_run(options->config, options->so_pin, &options->restore);
-}
-
-static int run_restore(const struct options *options)
-{
-	return restore_run(options->config, options->so_pin, &options->restore);
 }
 
 static int run_domain(const struct options *options)
@@ -170,13 +139,13 @@ static const struct command command_rows[] = {
 	{ "join", NULL, SETUP " config so-pin-fd again", "set up a further node; it waits for `craton member add`",
 	  "Writes /etc/craton/NAME, shows a code for `craton member add`, and starts the service when the node is a member.\n" REPEATABLE "\n"
 	  "With -c FILE it uses those settings, starts no service, and takes only --so-pin-file and --level.", false, run_join },
-	{ "found", NULL, "config yes", "let [founder] found a new cluster, although the token has served in an earlier one", NULL, false, run_found },
+	{ "found", NULL, "config yes", "let [founder] found a new cluster, although the token has served in an earlier one", NULL, false, found_run },
 	{ "pin", NULL, "config new-pin-file", "change the token's user PIN, in the token and in its file",
-	  "Stop the node first. If the token has the new PIN already, only the file changes, and the node may run.", false, run_pin },
+	  "Stop the node first. If the token has the new PIN already, only the file changes, and the node may run.", false, token_pin_run },
 	{ "recover", NULL, "config address end-logins yes", "continue with this node alone, after the majority of the nodes is lost for good", NULL, false,
-	  run_recover },
+	  recover_run },
 	{ "restore", "BACKUP", "config address copy end-logins yes", "rebuild a cluster from a backup, on this node alone, after all nodes are lost", NULL, false,
-	  run_restore },
+	  restore_run },
 	{ "domain check", NULL, "config json report pin-fd " SO_PIN, "test whether the token meets the requirements of a member", NULL, false, run_domain },
 	{ "domain create", NULL, "config level pin-fd " SO_PIN, "create the domain keys in the token of the first node", NULL, false, run_domain },
 	{ "domain adopt", NULL, "config pin-fd", "check and use domain keys that were made with the vendor's tool", NULL, false, run_domain },

@@ -1,9 +1,7 @@
 #include "node/commands/detach.h"
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/secret.h"
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -73,21 +71,6 @@ void detach_complete(struct detach_link *link)
 	send_packet(link, PACKET_DETACH, NULL, 0);
 	close(link->socket);
 	link->socket = -1;
-}
-
-enum err detach_redirect(const char *folder, struct complaint *complaint)
-{
-	char *path = file_path(folder, DETACH_LOG_FILE);
-	int log = path ? open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600) : -1;
-	int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-	bool is_done = log >= 0 && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 && dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0;
-	enum err err = is_done ? ERR_OK : complain(complaint, ERR_IO, "%s/" DETACH_LOG_FILE ": cannot be written: %s", folder, strerror(errno));
-	if (log >= 0)
-		close(log);
-	if (nothing >= 0)
-		close(nothing);
-	free(path);
-	return err;
 }
 
 /* ---- the parent */

@@ -4,7 +4,6 @@
 #include "base/crypto/digest.h"
 #include "base/err.h"
 
-#define DETACH_LOG_FILE "cratond.log"
 #define DETACH_REQUEST_SIZE_MAX (128u << 10)
 
 struct detach_link; /* the child's link to the parent */
@@ -25,7 +24,5 @@ void detach_show_wait(struct detach_link *link, const char *text);
 void detach_show_line(struct detach_link *link, const char *text);
 /* Returns the result of the parent's `serve`, or ERR_CLOSED. */
 enum err detach_call(struct detach_link *link, const struct bytes *request, struct complaint *complaint);
-/* Sends stdout and stderr to DETACH_LOG_FILE in `folder`, and empties stdin. ERR_IO. */
-enum err detach_redirect(const char *folder, struct complaint *complaint);
 /* The work has succeeded: the child continues without the parent and its terminal. */
 void detach_complete(struct detach_link *link);

@@ -1,8 +1,7 @@
-#include "node/commands/found.h"
 #include "backend/token/records.h"
 #include "base/terminal/prompt.h"
 #include "base/state/state_folder.h"
-#include "node/daemon/daemon.h"
+#include "node/commands/commands_private.h"
 #include "node/config/service_user.h"
 #include "node/node_secrets.h"
 #include <stdio.h>
@@ -41,24 +40,23 @@ static enum err confirm_founding(bool is_yes, struct complaint *complaint)
 	return is_yes ? ERR_OK : prompt_yes("Found a new, empty cluster? (yes/no)", complaint);
 }
 
-int found_run(struct node_config *config, struct so_pin_source *so_pin, bool is_yes)
+int found_run(const struct options *options)
 {
+	struct node_config *config = options->config;
 	struct complaint complaint = { "" };
 	struct state_folder *folder = NULL;
-	enum err err = service_user_become(config, so_pin, &complaint);
+	enum err err = service_user_become(config, options->so_pin, &complaint);
 	umask(0077);
 	if (err == ERR_OK)
 		err = state_folder_lock(config->state_folder, &folder, &complaint);
 	if (err == ERR_OK)
 		err = check_founder(config, &complaint);
 	if (err == ERR_OK)
-		err = confirm_founding(is_yes, &complaint);
+		err = confirm_founding(options->restore.is_yes, &complaint);
 	if (err == ERR_OK)
 		err = clear_record(config, &complaint);
 	state_folder_unlock(folder);
 	if (err == ERR_OK)
 		printf("%s founds a new cluster at its next start. Start its service.\n", config->name);
-	else
-		fprintf(stderr, "cratond: %s\n", *complaint.text ? complaint.text : err_name(err));
-	return exit_status(err);
+	return exit_report(err, &complaint);
 }

@@ -1,13 +1,11 @@
 /* Two processes (detach.h). The child runs as the service's user: it enrols the token, and then is the node. The parent stores the
  * files that the host gets for a join code, because their folder may be root's. */
-#include "node/commands/join.h"
+#include "node/commands/commands_private.h"
 #include "base/crypto/join_code.h"
 #include "base/log/log.h"
 #include "node/commands/detach.h"
 #include "node/config/service_user.h"
-#include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
-#include "node/daemon/takeover.h"
 #include "node/enrol/applicant.h"
 #include "node/node.h"
 #include "node/node_secrets.h"
@@ -188,12 +186,6 @@ static void detach_node(void *context)
 	detach_complete(join->link);
 }
 
-static int report_failure(enum err err, const struct complaint *complaint)
-{
-	fprintf(stderr, "cratond: %s\n", *complaint->text ? complaint->text : err_name(err));
-	return exit_status(err);
-}
-
 /* A state folder with an id was enrolled before, unless files are still missing. */
 static int run_child(void *context, struct detach_link *link)
 {
@@ -208,10 +200,10 @@ static int run_child(void *context, struct detach_link *link)
 		err = become_member(join);
 	else if (err == ERR_OK && config->has_joined)
 		fprintf(stderr, "%s was enrolled before, and needs no code. If `craton member add %s` has not finished, repeat it.\n", config->name, config->name);
-	if (err == ERR_OK)
-		err = detach_redirect(config->state_folder, &join->complaint);
+	if (err == ERR_OK && !takeover_redirect_output(config))
+		err = complain(&join->complaint, ERR_IO, "%s/" BACKGROUND_LOG_FILE ": cannot be written: %s", config->state_folder, strerror(errno));
 	if (err != ERR_OK)
-		return report_failure(err, &join->complaint);
+		return exit_report(err, &join->complaint);
 	restart_prepare(arguments);
 	return daemon_run(config, &events);
 }
@@ -224,6 +216,6 @@ int join_run(struct node_config *config, struct so_pin_source *so_pin, enum doma
 	join.uses_code = !state_folder_is_claimed(config->state_folder) && host_files_are_missing(config);
 	enum err err = join.uses_code ? host_files_check_folders(config, &join.complaint) : ERR_OK;
 	if (err != ERR_OK)
-		return report_failure(err, &join.complaint);
+		return exit_report(err, &join.complaint);
 	return detach_run(&(struct detach_job){ .run = run_child, .serve = store_grant, .context = &join });
 }

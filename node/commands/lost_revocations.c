@@ -1,11 +1,10 @@
-#include "node/commands/lost_revocations.h"
+#include "base/path.h"
+#include "node/commands/refound.h"
 #include "backup/file.h"
-#include "base/file.h"
 #include "node/tls/tls_files.h"
 #include "store/certificates.h"
 #include <dirent.h>
 #include <libgen.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,16 +119,10 @@ static void show_state_folder(struct revocation_search *search, const char *path
 
 static void visit_siblings(struct revocation_search *search, const char *of, void (*visit)(struct revocation_search *search, const char *path, const char *name))
 {
-	char copy[PATH_MAX];
-	snprintf(copy, sizeof copy, "%s", of);
-	const char *parent = dirname(copy);
-	DIR *folder = opendir(parent);
-	for (const struct dirent *entry; folder && (entry = readdir(folder));) {
-		char *path = file_path(parent, entry->d_name);
-		if (path)
-			visit(search, path, entry->d_name);
-		free(path);
-	}
+	struct path parent = path_parent(of);
+	DIR *folder = opendir(parent.text);
+	for (const struct dirent *entry; folder && (entry = readdir(folder));)
+		visit(search, path_format("%s/%s", strcmp(parent.text, "/") == 0 ? "" : parent.text, entry->d_name).text, entry->d_name);
 	if (folder)
 		closedir(folder);
 }
@@ -169,12 +162,12 @@ void lost_revocations_show_for_backup(int fd, const char *path, const struct nod
 	const char *state_folder = config->state_folder;
 	struct backup_reader *reader = NULL;
 	struct complaint ignored;
-	char copy[PATH_MAX];
+	struct path state = path_format("%s", state_folder);
 	if (backup_reader_begin(fd, path, &reader, &ignored) != ERR_OK)
 		return; /* the restore reads it next, and fails */
-	snprintf(copy, sizeof copy, "%s", state_folder);
 	const Craton__BackupHead *head = backup_reader_head(reader);
-	struct revocation_search search = { .head = head, .known = CRATON__CERTIFICATE_LIST_REPLY__INIT, .latest_index = head->index, .state_name = basename(copy) };
+	struct revocation_search search = { .head = head, .known = CRATON__CERTIFICATE_LIST_REPLY__INIT, .latest_index = head->index,
+	                                    .state_name = basename(state.text) };
 	read_backup_entries(reader, &search.known);
 	show_unknown(count_revoked(&search.known));
 	warn_if_own_revoked(config, &search.known);

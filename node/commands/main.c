@@ -14,22 +14,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-static int refuse(enum err err, const struct complaint *complaint)
-{
-	fprintf(stderr, "cratond: %s\n", *complaint->text ? complaint->text : err_name(err));
-	return exit_status(err);
-}
-
-/* Before there are threads, and before the module that looks there is loaded. */
-static bool set_environment(const struct node_config *config)
-{
-	for (size_t i = 0; i < config->variable_count; i++)
-		if (setenv(config->variables[i].name, config->variables[i].value, 1) != 0)
-			return false;
-	return true;
-}
-
-/* After set_environment, which may set OPENSSL_CONF. */
+/* After node_config_export, which may set OPENSSL_CONF. */
 static enum err follow_policy(const struct node_config *config, struct complaint *complaint)
 {
 	struct complaint why = { "" };
@@ -48,12 +33,12 @@ static int run_with_settings(struct options *options)
 	bool is_domain = line->word_count && strcmp(line->words[0], "domain") == 0;
 	enum err err = (is_domain ? node_config_load_token : node_config_load)(options->config_file, &config, &complaint);
 	if (err != ERR_OK)
-		return refuse(err, &complaint);
-	err = set_environment(&config) ? follow_policy(&config, &complaint) : ERR_NO_MEMORY;
+		return exit_report(err, &complaint);
+	err = node_config_export(config.variables, config.variable_count) ? follow_policy(&config, &complaint) : ERR_NO_MEMORY;
 	if (err == ERR_OK && !is_domain)
 		err = node_id_find(&config, &complaint);
 	options->config = &config;
-	int status = err == ERR_OK ? line->command->run(options) : refuse(err, &complaint);
+	int status = err == ERR_OK ? line->command->run(options) : exit_report(err, &complaint);
 	options->config = NULL;
 	command_audit_log(line->words, line->word_count, config.file, caller, status);
 	if (status == EX_OK && !options->domain.from) /* with --from, the command's two processes have left their records */

@@ -1,10 +1,9 @@
-#include "node/commands/recover.h"
+#include "node/commands/commands_private.h"
 #include "base/terminal/advice.h"
 #include "base/state/state_folder.h"
 #include "base/state/state_next.h"
 #include "node/reconcile/founders.h"
 #include "node/config/config_private.h"
-#include "node/commands/lost_revocations.h"
 #include "node/commands/refound.h"
 #include "node/commands/running_member.h"
 #include "node/left_behind.h"
@@ -231,18 +230,18 @@ static enum err go_on(struct recovery *recovery, const struct restore_options *o
 	return err == ERR_OK ? refound_finish(refound, &from) : err;
 }
 
-int recover_run(struct node_config *config, struct so_pin_source *so_pin, const struct restore_options *options)
+int recover_run(const struct options *options)
 {
 	struct recovery *recovery = calloc(1, sizeof *recovery);
 	if (!recovery)
 		return EXIT_FAILURE;
-	enum err err = refound_begin(&recovery->refound, config, so_pin);
+	enum err err = refound_begin(&recovery->refound, options->config, options->so_pin);
 	if (err == ERR_OK)
 		err = read_folder(recovery);
 	if (err == ERR_OK)
-		err = choose_address(recovery, options->address);
+		err = choose_address(recovery, options->restore.address);
 	if (err == ERR_OK)
-		err = go_on(recovery, options);
+		err = go_on(recovery, &options->restore);
 	int status = refound_end(&recovery->refound, err);
 	members_release(&recovery->records);
 	free(recovery->members);

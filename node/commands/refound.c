@@ -1,8 +1,9 @@
 #include "node/commands/refound.h"
 #include "base/clock.h"
-#include "base/file.h"
+#include "base/path.h"
 #include "base/terminal/prompt.h"
 #include "base/state/state_next.h"
+#include "base/text/format.h"
 #include "node/daemon/daemon.h"
 #include "node/config/service_user.h"
 #include "node/last_run.h"
@@ -14,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #define CLOCKS_APART_MS 60000 /* of two hosts, without a remark */
@@ -36,10 +36,8 @@ enum err refound_begin(struct refound *refound, struct node_config *config, stru
 void refound_say_step(const char *folder, const char *step)
 {
 	struct stat about;
-	char *path = file_path(folder, "directory.db");
-	if (path && stat(path, &about) == 0 && about.st_size >= LARGE_SIZE)
+	if (stat(path_format("%s/directory.db", folder).text, &about) == 0 && about.st_size >= LARGE_SIZE)
 		fprintf(stderr, "%s, %lld MB\n", step, (long long)about.st_size / 1000000);
-	free(path);
 }
 
 enum err refound_open(struct refound *refound)
@@ -62,12 +60,8 @@ void refound_show(const char *what, const char *format, ...)
 
 void refound_show_time(const char *what, int64_t wall_ms)
 {
-	char text[40] = "";
-	struct tm utc;
-	time_t seconds = (time_t)(wall_ms / 1000);
-	if (gmtime_r(&seconds, &utc))
-		strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &utc);
-	refound_show(what, "%s%s", text, wall_ms > clock_wall_ms() + CLOCKS_APART_MS ? ", in the future: a clock was wrong then, or this host's is now" : "");
+	refound_show(what, "%s%s", date_format(wall_ms, "%Y-%m-%d %H:%M:%S UTC", "").text,
+	             wall_ms > clock_wall_ms() + CLOCKS_APART_MS ? ", in the future: a clock was wrong then, or this host's is now" : "");
 }
 
 static bool is_left_behind(const Craton__Member *member, uint64_t self)
@@ -130,13 +124,6 @@ static enum err make_last_run(struct refound *refound)
 	return err;
 }
 
-static void close_directory(struct refound *refound)
-{
-	if (refound->directory)
-		directory_close(refound->directory);
-	refound->directory = NULL;
-}
-
 enum err refound_finish(struct refound *refound, const struct refound_from *from)
 {
 	const struct node_config *config = refound->config;
@@ -154,7 +141,8 @@ enum err refound_finish(struct refound *refound, const struct refound_from *from
 	enum err err = directory_refound(refound->directory, &refounding, &id, complaint);
 	if (err == ERR_OK)
 		err = make_log(refound, &refounding, id, from->term);
-	close_directory(refound);
+	directory_close(refound->directory);
+	refound->directory = NULL;
 	if (err == ERR_OK)
 		err = make_last_run(refound);
 	struct state_owner owner = { id, config->name, refound->secret };
@@ -169,14 +157,12 @@ enum err refound_finish(struct refound *refound, const struct refound_from *from
 
 int refound_end(struct refound *refound, enum err err)
 {
-	close_directory(refound);
+	directory_close(refound->directory);
 	if (refound->next)
 		state_next_drop(refound->config->state_folder);
 	free(refound->next);
 	state_folder_unlock(refound->folder);
 	secret_destroy(refound->secret);
 	fflush(stdout);
-	if (err != ERR_OK)
-		fprintf(stderr, "cratond: %s\n", *refound->complaint.text ? refound->complaint.text : err_name(err));
-	return exit_status(err);
+	return exit_report(err, &refound->complaint);
 }

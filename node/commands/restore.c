@@ -1,13 +1,12 @@
 /* The backup is read twice: whole, with all that tells a genuine one from a forged one, before the operator is asked; then into the new directory. */
-#include "node/commands/restore.h"
 #include "backend/token/records.h"
+#include "base/array.h"
 #include "base/escape.h"
 #include "base/terminal/progress.h"
 #include "base/text/shell_word.h"
 #include "node/commands/backup_check.h"
-#include "node/commands/backup_trial.h"
+#include "node/commands/commands_private.h"
 #include "node/config/config_private.h"
-#include "node/commands/lost_revocations.h"
 #include "node/commands/refound.h"
 #include "node/commands/running_member.h"
 #include "node/node_secrets.h"
@@ -42,9 +41,9 @@ static bool is_harmless(const char *name)
 {
 	static const char *const names[] = { ".", "..", "node.lock", "next", "cratond.log", "background", "lost+found", TLS_FILES_FOLDER };
 	size_t i = 0;
-	while (i < sizeof names / sizeof *names && strcmp(name, names[i]) != 0)
+	while (i < COUNT(names) && strcmp(name, names[i]) != 0)
 		i++;
-	return i < sizeof names / sizeof *names;
+	return i < COUNT(names);
 }
 
 static enum err check_empty(struct restoration *restoration)
@@ -113,8 +112,7 @@ static void read_token_era(struct restoration *restoration)
 static void close_token(struct restoration *restoration)
 {
 	domain_close(restoration->domain);
-	if (restoration->token)
-		token_close(restoration->token);
+	token_close(restoration->token);
 	restoration->domain = NULL;
 	restoration->token = NULL;
 }
@@ -298,12 +296,12 @@ static enum err restore(struct restoration *restoration)
 	return err == ERR_OK ? found_cluster(restoration) : err;
 }
 
-int restore_run(struct node_config *config, struct so_pin_source *so_pin, const struct restore_options *options)
+int restore_run(const struct options *options)
 {
-	struct restoration restoration = { .refound.config = config, .options = options, .fd = -1 };
-	enum err err = backup_open(options->backup, &restoration.fd, &restoration.refound.complaint);
+	struct restoration restoration = { .refound.config = options->config, .options = &options->restore, .fd = -1 };
+	enum err err = backup_open(options->restore.backup, &restoration.fd, &restoration.refound.complaint);
 	if (err == ERR_OK)
-		err = refound_begin(&restoration.refound, config, so_pin);
+		err = refound_begin(&restoration.refound, options->config, options->so_pin);
 	if (err == ERR_OK)
 		err = restore(&restoration);
 	int status = refound_end(&restoration.refound, err);

@@ -1,9 +1,7 @@
-#include "node/commands/tls_commands.h"
+#include "node/commands/commands_private.h"
 #include "base/file.h"
 #include "node/config/config_private.h"
 #include "node/config/service_user.h"
-#include "node/daemon/daemon.h"
-#include "node/daemon/reload.h"
 #include "node/tls/tls_files.h"
 #include "node/tls/tls_renewal.h"
 #include "pki/csr.h"
@@ -12,13 +10,6 @@
 #include <string.h>
 #include <sysexits.h>
 #include <unistd.h>
-
-static int report_result(enum err err, const struct complaint *complaint)
-{
-	if (err != ERR_OK)
-		fprintf(stderr, "cratond: %s\n", complaint->text);
-	return exit_status(err);
-}
 
 int tls_reload_run(const struct options *options)
 {
@@ -33,7 +24,7 @@ int tls_reload_run(const struct options *options)
 	if (err == ERR_OK)
 		err = reload_request(options->config, (pid_t)pid, &complaint);
 	if (err != ERR_TIMEOUT)
-		return report_result(err, &complaint);
+		return exit_report(err, &complaint);
 	fprintf(stderr, "cratond: warning: %s\n", complaint.text);
 	return EX_OK;
 }
@@ -52,7 +43,7 @@ int tls_request_run(const struct options *options)
 	if (err == ERR_OK && (fwrite(request.data, 1, request.size, stdout) != request.size || fflush(stdout) != 0))
 		err = complain(&complaint, ERR_IO, "the request cannot be written: %s", strerror(errno));
 	buf_finish(&request);
-	return report_result(err, &complaint);
+	return exit_report(err, &complaint);
 }
 
 /* The file is read first: the service's user may be unable to. */
@@ -72,5 +63,5 @@ int tls_install_run(const struct options *options)
 	if (err == ERR_OK)
 		printf("The certificate of %s is installed. A running node loads it by itself.\n", options->config->name);
 	buf_finish(&chain);
-	return report_result(err, &complaint);
+	return exit_report(err, &complaint);
 }

@@ -1,15 +1,14 @@
-#include "node/commands/token_pin.h"
+#include "base/file.h"
+#include "base/path.h"
+#include "node/commands/commands_private.h"
 #include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include "base/text/shell_word.h"
 #include "base/state/state_folder.h"
 #include "node/config/service_user.h"
-#include "node/daemon/daemon.h"
 #include "node/pin/pin_check.h"
-#include "node/pin/pin_file.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -121,15 +120,9 @@ static enum err stage_pin(const struct pin_files *files, const struct secret *pi
 
 static enum err install_pin(const struct pin_files *files, struct complaint *complaint)
 {
-	char folder[PATH_MAX];
 	if (rename(files->staged, files->current) != 0)
 		return complain(complaint, ERR_IO, "the token has the new PIN, but %s cannot be replaced: %s; write the new PIN into it", files->current, strerror(errno));
-	snprintf(folder, sizeof folder, "%s", files->current);
-	int fd = open(dirname(folder), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd >= 0) {
-		fsync(fd);
-		close(fd);
-	}
+	file_sync_folder_of(files->current);
 	return ERR_OK;
 }
 
@@ -152,12 +145,11 @@ static enum err change_token(const struct pin_check *check, const char *file, st
 
 static void print_next_step(const struct pin_file *file, bool is_node_running)
 {
-	char folder[PATH_MAX];
+	struct path folder = path_parent(file->path);
 	const char *verb = is_node_running ? "restart" : "start";
-	snprintf(folder, sizeof folder, "%s", file->path);
 	printf("The token and %s have the new PIN.\n", file->path);
 	if (file->kind == PIN_FILE_CREDENTIAL)
-		printf("The service reads it when it starts. Run: systemctl %s cratond@%s\n", verb, shell_word_quote(basename(dirname(folder))).text);
+		printf("The service reads it when it starts. Run: systemctl %s cratond@%s\n", verb, shell_word_quote(basename(folder.text)).text);
 	else
 		printf("Now %s the node.\n", verb);
 }
@@ -165,9 +157,7 @@ static void print_next_step(const struct pin_file *file, bool is_node_running)
 /* Not by state_folder_lock, which would make root the owner of a new lock file. */
 static bool is_folder_locked(const char *state_folder)
 {
-	char path[PATH_MAX];
-	snprintf(path, sizeof path, "%s/node.lock", state_folder);
-	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	int fd = open(path_format("%s/node.lock", state_folder).text, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
 		return false;
 	bool is_locked = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
@@ -192,8 +182,9 @@ static enum err change_pin(const struct node_config *config, const struct held_s
 	return err;
 }
 
-int token_pin_run(const struct node_config *config, const char *new_pin_file)
+int token_pin_run(const struct options *options)
 {
+	const struct node_config *config = options->config;
 	struct complaint complaint = { "" };
 	struct held_secrets held;
 	struct pin_files files = { .current = "" };
@@ -201,12 +192,10 @@ int token_pin_run(const struct node_config *config, const char *new_pin_file)
 	hold_secrets(config, &held);
 	enum err err = find_files(config, &held, &files, &complaint);
 	if (err == ERR_OK)
-		err = read_new_pin(config, new_pin_file, &new_pin, &complaint);
+		err = read_new_pin(config, options->new_pin_file, &new_pin, &complaint);
 	if (err == ERR_OK)
 		err = change_pin(config, &held, &files, new_pin, &complaint);
-	if (err != ERR_OK)
-		fprintf(stderr, "cratond: %s\n", complaint.text);
 	secret_destroy(new_pin);
 	release_secrets(&held);
-	return exit_status(err);
+	return exit_report(err, &complaint);
 }

@@ -1,6 +1,9 @@
 #include "node/config/config.h"
+#include "base/array.h"
 #include "base/crypto/crypto_policy.h"
 #include "base/log/log.h"
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -179,7 +182,7 @@ enum err node_config_load(const char *path, struct node_config *out, struct comp
 
 enum err node_config_load_token(const char *path, struct node_config *out, struct complaint *complaint)
 {
-	struct config_key keys[sizeof node_config_keys / sizeof *node_config_keys];
+	struct config_key keys[COUNT(node_config_keys)];
 	if (config_find(path, "node", "state", NULL, 0) || config_find(path, "raft", "listen", NULL, 0))
 		return node_config_load(path, out, complaint);
 	memcpy(keys, node_config_keys, sizeof keys);
@@ -214,6 +217,14 @@ struct token_config node_config_token(const struct node_config *config, const st
 	};
 }
 
+bool node_config_export(const struct node_variable *variables, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (setenv(variables[i].name, variables[i].value, 1) != 0)
+			return false;
+	return true;
+}
+
 void node_config_release(struct node_config *config)
 {
 	config_release(node_config_keys, groups, config);
@@ -226,4 +237,21 @@ void node_config_release(struct node_config *config)
 	config->visitors = NULL;
 	config->visitor_count = 0;
 	config->visitor_names = config->file = NULL;
+}
+
+/* In which line a setting stands: for complaints about what it names, long after the file was parsed. */
+struct config_place node_config_locate(const struct node_config *config, const char *format, ...)
+{
+	struct config_place place;
+	char setting[160], section[96], key[64];
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(setting, sizeof setting, format, arguments);
+	va_end(arguments);
+	int line = sscanf(setting, "[%95[^]]] %63s", section, key) == 2 ? config_find(config->file, section, key, NULL, 0) : 0;
+	if (line)
+		snprintf(place.text, sizeof place.text, "%s:%d: %s", config->file, line, setting);
+	else
+		snprintf(place.text, sizeof place.text, "%s: %s", config->file, setting);
+	return place;
 }

@@ -106,6 +106,8 @@ enum err node_config_parse(const char *name, const char *text, size_t size, stru
 void node_config_release(struct node_config *config);
 /* How the token of these settings is opened, for as long as they and the PIN are there. */
 struct token_config node_config_token(const struct node_config *config, const struct secret *pin);
+/* Sets them in this process. Call it before there are threads, and before the module that reads them is loaded. False without memory. */
+bool node_config_export(const struct node_variable *variables, size_t count);
 
 extern const struct config_key node_config_keys[]; /* ends with a key whose section is NULL */
 /* Bounds that no single key can know; used by node_config_load. */

@@ -1,5 +1,8 @@
 /* Opens what the settings name, so that a mistake in them is found before a start, and told with its line. */
 #include "backend/token/token.h"
+#include "backend/worker/worker.h"
+#include "base/array.h"
+#include "base/path.h"
 #include "base/state/state_access.h"
 #include "node/config/config_private.h"
 #include "node/config/service_user.h"
@@ -9,8 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <libgen.h>
-#include <limits.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,7 +66,7 @@ static enum err try_files(const struct node_config *config, struct complaint *co
 		{ "[token] module", strchr(config->module, '/') ? config->module : NULL }, { "[token] pin_file", config->pin_file },
 	};
 	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < sizeof files / sizeof *files; i++)
+	for (size_t i = 0; err == ERR_OK && i < COUNT(files); i++)
 		err = try_file(config, files[i].setting, files[i].path, complaint);
 	return err;
 }
@@ -155,7 +156,48 @@ static enum err try_tls(const struct node_config *config, struct complaint *comp
 	return say_where(config, setting, err, &why, complaint);
 }
 
-/* ---- the token's module */
+/* ---- the token's module. It is a vendor's code: a worker loads it, and does not call it. */
+
+#define LOAD_MS 20000
+
+struct module_check {
+	const char *module;
+	struct complaint why; /* empty: it was loaded */
+};
+
+/* The module's own output is not for the operator. */
+static void load_module(void *context)
+{
+	struct module_check *check = context;
+	int nowhere = open("/dev/null", O_RDWR | O_CLOEXEC);
+	dup2(nowhere, STDIN_FILENO);
+	dup2(nowhere, STDOUT_FILENO);
+	dup2(nowhere, STDERR_FILENO);
+	if (token_check_module(check->module, &check->why) != ERR_OK)
+		worker_send(TOKEN_WORK_LONG, check->why.text, strlen(check->why.text));
+}
+
+static void receive_complaint(void *context, struct cursor message)
+{
+	struct module_check *check = context;
+	snprintf(check->why.text, sizeof check->why.text, "%.*s", (int)message.size, (const char *)message.data);
+}
+
+/* The module may crash or block the worker. ERR_CONFIG. */
+static enum err try_module(const char *module, struct complaint *complaint)
+{
+	struct module_check check = { module, { "" } };
+	const struct worker_job job = { .run = load_module, .limits_ms[TOKEN_WORK_LONG] = LOAD_MS, .receive = receive_complaint, .context = &check };
+	struct worker_end end;
+	enum err err = worker_run(&job, &end, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (end.outcome == WORKER_HUNG)
+		return complain(complaint, ERR_CONFIG, "%s did not finish loading within %d s", module, LOAD_MS / 1000);
+	if (*check.why.text)
+		return complain(complaint, ERR_CONFIG, "%s", check.why.text);
+	return end.outcome == WORKER_DONE ? ERR_OK : complain(complaint, ERR_CONFIG, "%s crashed or exited while it was loaded (%s)", module, end.text);
+}
 
 static enum err try_token(const struct node_config *config, struct complaint *complaint)
 {
@@ -163,7 +205,7 @@ static enum err try_token(const struct node_config *config, struct complaint *co
 	enum err err = token_check_uri(config->uri, &why);
 	if (err != ERR_OK)
 		return say_where(config, "[token] uri", err, &why, complaint);
-	err = config_try_module(config->module, &why);
+	err = try_module(config->module, &why);
 	return say_where(config, "[token] module", err, &why, complaint);
 }
 
@@ -223,18 +265,16 @@ static enum err try_state_folder(const struct node_config *config, struct compla
 
 static enum err try_socket_folder(const struct node_config *config, struct complaint *complaint)
 {
-	char copy[PATH_MAX];
 	struct stat st;
 	if (!config->unix_path)
 		return ERR_OK;
-	snprintf(copy, sizeof copy, "%s", config->unix_path);
-	const char *folder = dirname(copy);
+	struct path folder = path_parent(config->unix_path);
 	if (lstat(config->unix_path, &st) == 0 && !S_ISSOCK(st.st_mode))
 		return wrong_path(config, "[listen] unix", config->unix_path, "a file that is not a socket is in the way", complaint);
-	if (access(folder, W_OK | X_OK) == 0)
+	if (access(folder.text, W_OK | X_OK) == 0)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "%s: no socket can be made in %s: %s",
-	                node_config_locate(config, "[listen] unix").text, folder, strerror(errno));
+	                node_config_locate(config, "[listen] unix").text, folder.text, strerror(errno));
 }
 
 bool config_is_made_later(const char *path, const char *above)
@@ -247,10 +287,8 @@ static enum err review_folders(const struct node_config *config, struct complain
 	enum err err = config_is_made_later(config->state_folder, "/var/lib/craton/") ? ERR_OK : try_state_folder(config, complaint);
 	if (err != ERR_OK || config_is_made_later(config->unix_path, "/run/craton/"))
 		return err;
-	char socket[PATH_MAX];
-	snprintf(socket, sizeof socket, "%s", config->unix_path ? config->unix_path : "");
-	const char *folder = dirname(socket);
-	bool is_runtime = config_is_made_later(folder, "/run/") || config_is_made_later(folder, "/var/run/"); /* another unit may make it */
+	struct path folder = path_parent(config->unix_path);
+	bool is_runtime = config_is_made_later(folder.text, "/run/") || config_is_made_later(folder.text, "/var/run/"); /* another unit may make it */
 	err = try_socket_folder(config, complaint);
 	return err != ERR_OK && is_runtime ? config_warn(complaint) : err;
 }
@@ -291,12 +329,11 @@ enum err node_config_try_host(const struct node_config *config, struct complaint
 
 bool config_stat_state_owner(const struct node_config *config, struct stat *out)
 {
-	char lock[PATH_MAX];
+	struct path lock = path_format("%s/node.lock", config->state_folder);
 	struct stat file;
 	if (stat(config->state_folder, out) != 0)
 		return false;
-	snprintf(lock, sizeof lock, "%s/node.lock", config->state_folder);
-	if (out->st_uid == 0 && state_access_is_group_volume(out) && (lstat(lock, &file) == 0 || stat(config->key_file, &file) == 0))
+	if (out->st_uid == 0 && state_access_is_group_volume(out) && (lstat(lock.text, &file) == 0 || stat(config->key_file, &file) == 0))
 		out->st_uid = file.st_uid;
 	return true;
 }

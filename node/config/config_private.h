@@ -6,8 +6,6 @@
 
 /* For --check: prints the complaint as a warning, because a node can run well with such a setting, and clears it. Returns ERR_OK. */
 enum err config_warn(struct complaint *complaint);
-/* config_module.c: loads it in a child process, which it may crash or keep. ERR_CONFIG. */
-enum err config_try_module(const char *module, struct complaint *complaint);
 /* config_addresses.c; no name is looked up. Whether this node can listen on all it is to. */
 enum err config_try_addresses(const struct node_config *config, struct complaint *complaint);
 /* Whether others would find this node, and the founders one another. */

@@ -1,13 +1,13 @@
 #include "node/config/service_user.h"
+#include "base/array.h"
 #include "base/file.h"
+#include "base/path.h"
 #include "base/state/state_access.h"
 #include "node/config/config_private.h"
 #include "node/node_secrets.h"
 #include <errno.h>
 #include <grp.h>
-#include <libgen.h>
 #include <pwd.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -37,9 +37,7 @@ void service_user_hold_secrets(struct node_config *config)
 
 static enum err make_folder(const char *path, mode_t mode, const struct stat *owner, struct complaint *complaint)
 {
-	char above[PATH_MAX];
-	snprintf(above, sizeof above, "%s", path);
-	if (file_make_folder(dirname(above), 0755) == ERR_OK && mkdir(path, mode) == 0 && chown(path, owner->st_uid, owner->st_gid) == 0)
+	if (file_make_folder(path_parent(path).text, 0755) == ERR_OK && mkdir(path, mode) == 0 && chown(path, owner->st_uid, owner->st_gid) == 0)
 		return ERR_OK;
 	return complain(complaint, ERR_IO, "%s: cannot be made: %s", path, strerror(errno));
 }
@@ -56,15 +54,13 @@ static enum err take_volume(const char *path, const struct stat *owner, struct c
 
 static enum err make_folders(const struct node_config *config, const struct stat *owner, struct complaint *complaint)
 {
-	char socket[PATH_MAX];
+	struct path folder = path_parent(config->unix_path);
 	enum err err = ERR_OK;
 	if (access(config->state_folder, F_OK) != 0)
 		err = make_folder(config->state_folder, STATE_MODE, owner, complaint);
 	else
 		err = take_volume(config->state_folder, owner, complaint);
-	snprintf(socket, sizeof socket, "%s", config->unix_path ? config->unix_path : "");
-	const char *folder = dirname(socket);
-	return err == ERR_OK && config_is_made_later(folder, "/run/craton/") ? make_folder(folder, SOCKET_MODE, owner, complaint) : err;
+	return err == ERR_OK && config_is_made_later(folder.text, "/run/craton/") ? make_folder(folder.text, SOCKET_MODE, owner, complaint) : err;
 }
 
 static bool has_variable(const struct node_config *config, const char *name)
@@ -82,7 +78,7 @@ static enum err set_user_variables(const struct node_config *config)
 	if (!user)
 		return ERR_OK;
 	const char *variables[][2] = { { "HOME", user->pw_dir }, { "USER", user->pw_name }, { "LOGNAME", user->pw_name } };
-	for (size_t i = 0; i < sizeof variables / sizeof *variables; i++)
+	for (size_t i = 0; i < COUNT(variables); i++)
 		if (!has_variable(config, variables[i][0]) && setenv(variables[i][0], variables[i][1], 1) != 0)
 			return ERR_NO_MEMORY;
 	return ERR_OK;

@@ -1,8 +1,7 @@
 #include "node/config/so_pin.h"
+#include "base/path.h"
 #include "base/terminal/prompt.h"
 #include <errno.h>
-#include <libgen.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,10 +38,8 @@ static bool is_same_pin(const char *pin, const char *file, const char *variable)
 static bool is_slot_pin(const char *pin)
 {
 	const char *conf = secure_getenv("CRATON_CONF");
-	char folder[PATH_MAX], file[PATH_MAX + 16];
-	snprintf(folder, sizeof folder, "%s", conf ? conf : "");
-	snprintf(file, sizeof file, "%s/slot.so-pin", dirname(folder));
-	return is_same_pin(pin, NULL, "CRATON_SLOT_SO_PIN") || (conf && is_same_pin(pin, file, NULL));
+	struct path file = path_format("%s/slot.so-pin", path_parent(conf).text);
+	return is_same_pin(pin, NULL, "CRATON_SLOT_SO_PIN") || (conf && is_same_pin(pin, file.text, NULL));
 }
 
 /* A token allows few wrong SO PINs, and may then erase itself. */

@@ -4,7 +4,6 @@
 #include "base/log/reminder.h"
 #include "node/admin/certificate.h"
 #include "node/daemon/lifecycle.h"
-#include "node/daemon/reload.h"
 #include "node/monitor/monitor.h"
 #include "node/node.h"
 #include "node/node_secrets.h"
@@ -12,6 +11,7 @@
 #include "node/access.h"
 #include "node/server/server.h"
 #include "node/signals.h"
+#include "node/tls/tls_files.h"
 #include "node/tls/tls_watch.h"
 #include <errno.h>
 #include <malloc.h>
@@ -28,6 +28,8 @@
 #define PAUSE_LAST_MS 5000
 #define LOOK_MS 250            /* for signals, while the token is tried */
 #define EXTENSION_US 30000000  /* the service's manager waits so much longer: more than a pause and an attempt take */
+#define REQUEST_MARK 0x43524c44 /* of a SIGHUP from `cratond reload` */
+#define REPLY_WAIT_S 5
 
 int exit_status(enum err err)
 {
@@ -51,6 +53,53 @@ int exit_status(enum err err)
 		return EX_OSERR;
 	}
 }
+
+int exit_report(enum err err, const struct complaint *complaint)
+{
+	if (err != ERR_OK)
+		fprintf(stderr, "cratond: %s\n", *complaint->text ? complaint->text : err_name(err));
+	return exit_status(err);
+}
+
+/* ---- reloading
+ * `cratond reload`: a SIGHUP with a reply. The command queues the signal with a mark, and the node returns the result with SIGURG, which other senders
+ * ignore. systemd before 253 has no other way to learn that a reload has failed. */
+
+/* For the node, after a SIGHUP. Does nothing unless it came from reload_request. */
+static void reload_reply(const struct signal_sender *sender, bool is_loaded)
+{
+	if (sender->pid > 0 && sender->value == REQUEST_MARK)
+		sigqueue(sender->pid, SIGURG, (union sigval){ .sival_int = is_loaded });
+}
+
+static enum err signal_node(pid_t node, struct complaint *complaint)
+{
+	sigset_t set;
+	siginfo_t reply;
+	sigemptyset(&set);
+	sigaddset(&set, SIGURG);
+	pthread_sigmask(SIG_BLOCK, &set, NULL);
+	if (sigqueue(node, SIGHUP, (union sigval){ .sival_int = REQUEST_MARK }) != 0)
+		return complain(complaint, ERR_CLOSED, "process %ld cannot be signalled: %s", (long)node, strerror(errno));
+	if (sigtimedwait(&set, &reply, &(struct timespec){ .tv_sec = REPLY_WAIT_S }) != SIGURG || reply.si_code != SI_QUEUE || reply.si_pid != node)
+		return complain(complaint, ERR_TIMEOUT, "the node has not confirmed the reload; its log has the result");
+	return reply.si_value.sival_int ? ERR_OK : complain(complaint, ERR_CONFIG, "the node keeps its earlier certificates; its log has the cause");
+}
+
+/* A signal has no room for the cause, so this process finds it by loading the same files. */
+enum err reload_request(const struct node_config *config, pid_t node, struct complaint *complaint)
+{
+	struct complaint cause = { "" };
+	struct tls *tls = NULL;
+	enum err err = signal_node(node, complaint);
+	if (err == ERR_OK || err == ERR_CLOSED)
+		return err;
+	enum err own = node_load_tls(config, &tls, &cause);
+	tls_destroy(tls);
+	return own == ERR_OK ? err : complain(complaint, own, "the node keeps its earlier certificates: %s", cause.text);
+}
+
+/* ---- the node */
 
 /* The user database may begin to answer after us. */
 static void look_for_users(const struct node_config *config)

@@ -1,10 +1,9 @@
 #include "node/daemon/node_id.h"
-#include "base/file.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include "base/text/shell_word.h"
 #include "base/state/state_folder.h"
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -53,21 +52,17 @@ enum err node_id_keep(struct node_config *config, uint64_t id, struct complaint 
 /* Without the file, `cratond join` only needs --again, so a failure is not reported. */
 void node_id_note_removed(const struct node_config *config, bool is_removed)
 {
-	char *path = file_path(config->state_folder, STATE_FOLDER_REMOVED);
-	int fd = path && is_removed ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+	struct path path = path_format("%s/" STATE_FOLDER_REMOVED, config->state_folder);
+	int fd = is_removed ? open(path.text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
 	if (fd >= 0)
 		close(fd);
-	if (path && !is_removed)
-		unlink(path);
-	free(path);
+	if (!is_removed)
+		unlink(path.text);
 }
 
 bool node_id_is_removed(const struct node_config *config)
 {
-	char *path = file_path(config->state_folder, STATE_FOLDER_REMOVED);
-	bool is_removed = path && access(path, F_OK) == 0;
-	free(path);
-	return is_removed;
+	return path_exists(path_format("%s/" STATE_FOLDER_REMOVED, config->state_folder));
 }
 
 enum err node_id_require(const struct node_config *config, struct complaint *complaint)

@@ -1,12 +1,11 @@
-#include "node/daemon/takeover.h"
+#include "node/daemon/daemon.h"
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -16,10 +15,19 @@
 
 static int open_offer(const struct node_config *config, int flags)
 {
-	char *path = file_path(config->state_folder, OFFER_FILE);
-	int fd = path ? open(path, O_RDWR | O_CLOEXEC | flags, 0600) : -1;
-	free(path);
-	return fd;
+	return open(path_format("%s/" OFFER_FILE, config->state_folder).text, O_RDWR | O_CLOEXEC | flags, 0600);
+}
+
+bool takeover_redirect_output(const struct node_config *config)
+{
+	int log = open(path_format("%s/" BACKGROUND_LOG_FILE, config->state_folder).text, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+	bool is_done = log >= 0 && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 && dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0;
+	if (log >= 0)
+		close(log);
+	if (nothing >= 0)
+		close(nothing);
+	return is_done;
 }
 
 /* The lock ends with the process, or when it closes any descriptor of the file: so this one stays open. */

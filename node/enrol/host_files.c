@@ -1,5 +1,7 @@
 #include "base/config/config_edit.h"
 #include "base/file.h"
+#include "base/path.h"
+#include "base/text/format.h"
 #include "node/config/config_private.h"
 #include "node/config/service_user.h"
 #include "node/enrol/applicant.h"
@@ -7,7 +9,6 @@
 #include "node/node_secrets.h"
 #include "wire/transport/tls_texts.h"
 #include <errno.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,27 +22,20 @@ static bool is_absent(const char *path)
 }
 
 /* The file that the settings name, or else SECRET_FILE beside them. */
-static void locate_secret(const struct node_config *config, char path[PATH_MAX])
+static struct path locate_secret(const struct node_config *config)
 {
-	char settings[PATH_MAX];
-	snprintf(settings, sizeof settings, "%s", config->file);
-	if (config->secret_file)
-		snprintf(path, PATH_MAX, "%s", config->secret_file);
-	else
-		snprintf(path, PATH_MAX, "%s/" SECRET_FILE, dirname(settings));
+	return config->secret_file ? path_format("%s", config->secret_file) : path_format("%s/" SECRET_FILE, path_parent(config->file).text);
 }
 
 /* A secret that exists but is invalid is not missing: loading it reports the mistake. */
 static bool is_secret_missing(const struct node_config *config)
 {
-	char path[PATH_MAX];
 	const char *credentials = getenv("CREDENTIALS_DIRECTORY");
 	if (!config->secret_file && getenv("CRATON_CLUSTER_SECRET"))
 		return false;
-	if (!config->secret_file && credentials && snprintf(path, sizeof path, "%s/cluster-secret", credentials) > 0 && !is_absent(path))
+	if (!config->secret_file && credentials && !is_absent(path_format("%s/cluster-secret", credentials).text))
 		return false;
-	locate_secret(config, path);
-	return is_absent(path);
+	return is_absent(locate_secret(config).text);
 }
 
 bool host_files_are_missing(const struct node_config *config)
@@ -51,9 +45,7 @@ bool host_files_are_missing(const struct node_config *config)
 
 static enum err check_folder(const char *path, struct complaint *complaint)
 {
-	char copy[PATH_MAX];
-	snprintf(copy, sizeof copy, "%s", path);
-	if (!is_absent(path) || access(dirname(copy), W_OK | X_OK) == 0)
+	if (!is_absent(path) || access(path_parent(path).text, W_OK | X_OK) == 0)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "%s: is missing, and cannot be created: %s; check the path in the settings, or run the command as root", path,
 	                strerror(errno));
@@ -61,12 +53,10 @@ static enum err check_folder(const char *path, struct complaint *complaint)
 
 enum err host_files_check_folders(const struct node_config *config, struct complaint *complaint)
 {
-	char secret[PATH_MAX];
-	locate_secret(config, secret);
 	enum err err = check_folder(config->certificate_file, complaint);
 	if (err == ERR_OK)
 		err = check_folder(config->authority_file, complaint);
-	return err == ERR_OK && is_secret_missing(config) ? check_folder(secret, complaint) : err;
+	return err == ERR_OK && is_secret_missing(config) ? check_folder(locate_secret(config).text, complaint) : err;
 }
 
 static enum err compare_secret(const struct node_config *config, const struct enrol_grant *grant, struct complaint *complaint)
@@ -119,11 +109,9 @@ static enum err store_secret(const struct node_config *config, const struct byte
 	enum err err = config->secret_file || is_credential ? ERR_OK : config_set(config->file, "raft", "secret_file", SECRET_FILE, "listen", complaint);
 	if (err != ERR_OK)
 		return err;
-	for (size_t i = 0; i < ENROL_SECRET_SIZE; i++)
-		snprintf(text + 2 * i, 3, "%02x", ((const uint8_t *)secret->data)[i]);
+	hex_write(text, secret->data, ENROL_SECRET_SIZE);
 	text[sizeof text - 1] = '\n';
-	locate_secret(config, path);
-	err = store_file(path, &(struct bytes){ text, sizeof text }, 0600, is_for_user ? &user : NULL, complaint);
+	err = store_file(locate_secret(config).text, &(struct bytes){ text, sizeof text }, 0600, is_for_user ? &user : NULL, complaint);
 	secret_wipe(text, sizeof text);
 	return err;
 }

@@ -1,4 +1,5 @@
 /* Each accepted connection is greeted in a thread of its own. When all places are taken, the oldest greeting is ended. */
+#include "base/array.h"
 #include "base/thread_name.h"
 #include "node/enrol/enrol_private.h"
 #include "wire/transport/channel.h"
@@ -125,7 +126,7 @@ enum err enrol_listener_accept(struct enrol_listener *listener, const struct int
 	while (!(caller = find_greeted(listener))) {
 		struct pollfd wanted[] = { { other_fd, POLLIN, 0 }, { listener->listening, POLLIN, 0 }, { listener->done_fd, POLLIN, 0 } };
 		eventfd_t count;
-		poll(wanted, sizeof wanted / sizeof *wanted, deadline_left(deadline));
+		poll(wanted, COUNT(wanted), deadline_left(deadline));
 		if (wanted[0].revents || deadline_passed(deadline))
 			return ERR_NOT_YET;
 		if (wanted[1].revents)

@@ -1,5 +1,6 @@
 #include "node/enrol/enrol_private.h"
 #include "node/enrol/enrolment.pb-c.h"
+#include "wire/encoding/bytes.h"
 #include <ctype.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -44,9 +45,8 @@ static bool write_armoured(const char *name, const ProtobufCMessage *message, st
 	struct buf packed;
 	char *text = NULL;
 	buf_init(&packed, ENROL_TEXT_SIZE_MAX);
-	uint8_t *at = buf_extend(&packed, protobuf_c_message_get_packed_size(message));
-	BIO *memory = at ? BIO_new(BIO_s_mem()) : NULL;
-	bool is_written = memory && PEM_write_bio(memory, name, "", at, (long)protobuf_c_message_pack(message, at)) > 0;
+	BIO *memory = wire_pack_into(message, &packed) ? BIO_new(BIO_s_mem()) : NULL;
+	bool is_written = memory && PEM_write_bio(memory, name, "", packed.data, (long)packed.size) > 0;
 	long size = is_written ? BIO_get_mem_data(memory, &text) : 0;
 	buf_add(out, text, (size_t)size);
 	BIO_free(memory);

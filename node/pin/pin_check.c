@@ -1,9 +1,14 @@
 #include "node/pin/pin_check.h"
+#include "backend/token/provision.h"
 #include "backend/worker/worker.h"
 #include "base/secret_text.h"
+#include "node/node_secrets.h"
 #include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -31,6 +36,32 @@ struct trial {
 	struct module module;
 	CK_SESSION_HANDLE session;
 };
+
+void pin_file_find(const struct node_config *config, struct pin_file *out)
+{
+	out->kind = PIN_FILE_NONE;
+	if (config->pin_file) {
+		out->kind = PIN_FILE_SETTING;
+		snprintf(out->path, sizeof out->path, "%s", config->pin_file);
+	} else if (!secure_getenv("CRATON_TOKEN_PIN") && config_find_credential(config, "token.pin", out->path)) {
+		out->kind = PIN_FILE_CREDENTIAL;
+	} else {
+		*out->path = '\0';
+	}
+}
+
+struct id pin_file_stamp(const char *path)
+{
+	struct id stamp = { { 0 } };
+	uint8_t hash[SHA256_SIZE];
+	struct stat st;
+	if (stat(path, &st) != 0)
+		return stamp;
+	const int64_t facts[] = { (int64_t)st.st_ino, st.st_size, st.st_mtim.tv_sec, st.st_mtim.tv_nsec };
+	sha256(&(struct bytes){ facts, sizeof facts }, 1, hash);
+	memcpy(stamp.bytes, hash, ID_SIZE);
+	return stamp;
+}
 
 /* ---- in the worker */
 
@@ -80,11 +111,8 @@ static enum pin_verdict change_pin(struct trial *trial, struct complaint *why)
 		complain(why, ERR_BUSY, "the node is running, and logged in with the old PIN: stop it first (systemctl stop cratond@NAME)");
 		return PIN_UNCHECKED;
 	}
-	CK_RV rv = trial->module.p11->C_SetPIN(trial->session, pin->data, pin->size, new_pin->data, new_pin->size);
-	if (rv != CKR_OK) {
-		module_complain(&trial->module, why, "it does not take the new PIN", rv);
+	if (provision_change_pin(&trial->module, trial->session, pin, new_pin, why) != ERR_OK)
 		return PIN_UNCHECKED;
-	}
 	pin_history_forget_refusals(&trial->history);
 	pin_history_add_refusal(&trial->history, &trial->facts.digest);
 	return PIN_ACCEPTED;
@@ -99,7 +127,7 @@ static enum pin_verdict use_token(struct trial *trial, struct complaint *why)
 		return recall_refusal(trial, why);
 	if (module_open(&trial->token, &trial->module, why) == ERR_OK && module_session(&trial->module, &trial->session, why) == ERR_OK) {
 		verdict = trial->new_pin ? change_pin(trial, why) : verify_pin(trial, why);
-		trial->module.p11->C_CloseSession(trial->session);
+		provision_close_session(&trial->module, trial->session);
 	}
 	return verdict == PIN_UNCHECKED && was_refused ? recall_refusal(trial, why) : verdict;
 }

@@ -10,7 +10,7 @@
 /* As it is on disk. Any bytes are valid. */
 struct pin_history {
 	struct id refused[PIN_HISTORY_SIZE]; /* digests (pin_history_digest), the newest first; zero: unused */
-	struct id file_stamp;                /* the version of the PIN file that a command checked last (node/pin/pin_file.h) */
+	struct id file_stamp;                /* the version of the PIN file that a command checked last (node/pin/pin_check.h) */
 	uint8_t file_verdict;                /* an enum pin_verdict, for that version */
 	uint8_t is_count_low;                /* the token has set CKF_USER_PIN_COUNT_LOW at the last refusal, and no check has logged in since */
 };

@@ -4,7 +4,6 @@
 #include "base/wait.h"
 #include "node/node_secrets.h"
 #include "node/pin/pin_check.h"
-#include "node/pin/pin_file.h"
 #include <stdlib.h>
 #include <unistd.h>
 

@@ -2,6 +2,7 @@
  * or from a company's PKI. Every file that exists is kept. */
 #include "base/file.h"
 #include "base/id.h"
+#include "base/text/format.h"
 #include "node/setup/setup_private.h"
 #include "pki/csr.h"
 #include <errno.h>
@@ -213,13 +214,13 @@ static enum err write_holder(struct setup *setup, const struct holder *holder, c
 static enum err write_cluster_secret(struct setup *setup)
 {
 	struct path file = setup_file(setup, "cluster.secret");
-	struct id halves[2] = { id_random(), id_random() };
-	char text[2 * ID_TEXT_SIZE];
-	id_text(&halves[0], text);
-	id_text(&halves[1], text + ID_TEXT_SIZE - 1);
-	text[4 * ID_SIZE] = '\n';
-	enum err err = path_exists(file) ? ERR_OK : setup_write(setup, file, text, 4 * ID_SIZE + 1, 0600, setup->config.secret_file != NULL);
-	secret_wipe(halves, sizeof halves);
+	uint8_t bytes[32];
+	char text[2 * sizeof bytes + 1];
+	random_bytes(bytes, sizeof bytes);
+	hex_write(text, bytes, sizeof bytes);
+	text[sizeof text - 1] = '\n';
+	enum err err = path_exists(file) ? ERR_OK : setup_write(setup, file, text, sizeof text, 0600, setup->config.secret_file != NULL);
+	secret_wipe(bytes, sizeof bytes);
 	secret_wipe(text, sizeof text);
 	return err;
 }

@@ -37,18 +37,9 @@ enum err setup_write(struct setup *setup, struct path path, const void *data, si
 	return setup_rename(setup, next, path);
 }
 
-static bool sync_parent(struct path path)
-{
-	int folder = open(dirname(path.text), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool is_synced = folder >= 0 && fsync(folder) == 0;
-	if (folder >= 0)
-		close(folder);
-	return is_synced;
-}
-
 enum err setup_rename(struct setup *setup, struct path from, struct path to)
 {
-	if (rename(from.text, to.text) == 0 ? sync_parent(to) : errno == ENOENT)
+	if (file_rename(from.text, to.text) == ERR_OK || errno == ENOENT)
 		return ERR_OK;
 	return complain(&setup->complaint, ERR_IO, "%s: cannot be renamed to %s: %s", from.text, to.text, strerror(errno));
 }
@@ -166,7 +157,7 @@ enum err setup_begin(struct setup *setup)
 	if (file_make_folder(setup->folder.text, setup->is_system ? 0755 : 0700) != ERR_OK || (setup->is_system && chmod(setup->folder.text, 0755) != 0))
 		return complain(&setup->complaint, ERR_IO, "%s: cannot be created: %s", setup->folder.text, strerror(errno));
 	setup->lock = open(marker.text, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (setup->lock < 0 || !sync_parent(marker))
+	if (setup->lock < 0 || !file_sync_folder_of(marker.text))
 		return complain(&setup->complaint, ERR_IO, "%s: cannot be written: %s", marker.text, strerror(errno));
 	if (fcntl(setup->lock, F_SETLK, &first_byte) == 0)
 		return ERR_OK;
@@ -176,7 +167,7 @@ enum err setup_begin(struct setup *setup)
 enum err setup_finish(struct setup *setup)
 {
 	struct path marker = setup_marker(setup, setup->command);
-	if ((unlink(setup_marker(setup, "domain").text) == 0 || errno == ENOENT) && unlink(marker.text) == 0 && sync_parent(marker))
+	if ((unlink(setup_marker(setup, "domain").text) == 0 || errno == ENOENT) && unlink(marker.text) == 0 && file_sync_folder_of(marker.text))
 		return ERR_OK;
 	return complain(&setup->complaint, ERR_IO, "%s: cannot be removed: %s", marker.text, strerror(errno));
 }

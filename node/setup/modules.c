@@ -1,4 +1,5 @@
 /* The PKCS#11 modules that are installed on this host. */
+#include "base/array.h"
 #include "node/setup/setup_private.h"
 #include <ctype.h>
 #include <glob.h>
@@ -41,7 +42,7 @@ static void add_module(struct module_list *list, const char *path)
 	struct stat file, other;
 	if (list->count == SETUP_MODULES_MAX || stat(path, &file) != 0 || !S_ISREG(file.st_mode))
 		return;
-	for (size_t i = 0; i < sizeof useless_names / sizeof *useless_names; i++)
+	for (size_t i = 0; i < COUNT(useless_names); i++)
 		if (strcmp(find_file_name(path), useless_names[i]) == 0)
 			return;
 	for (size_t i = 0; i < list->count; i++)
@@ -95,7 +96,7 @@ struct module_list *module_list_find(void)
 	struct module_list *list = calloc(1, sizeof *list);
 	if (!list)
 		return NULL;
-	for (size_t i = 0; i < sizeof usual_paths / sizeof *usual_paths; i++)
+	for (size_t i = 0; i < COUNT(usual_paths); i++)
 		add_matches(list, usual_paths[i], add_module);
 	module_list_add_configured(list, "/etc/pkcs11/modules");
 	module_list_add_configured(list, P11_MODULE_CONFIGS);

@@ -1,5 +1,6 @@
 /* The unit cratond@.service hides devices and home folders, and lets the node write only to its own folders. A drop-in opens what the token's
  * module needs. */
+#include "base/array.h"
 #include "base/file.h"
 #include "node/setup/setup_private.h"
 #include <errno.h>
@@ -23,7 +24,7 @@ static enum err check_visible(struct setup *setup, const char *path)
 	char real[PATH_MAX];
 	if (*path != '/' || !realpath(path, real))
 		return ERR_OK;
-	for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
+	for (size_t i = 0; i < COUNT(hidden); i++)
 		if (is_below(real, hidden[i]) || is_below(path, hidden[i]))
 			return complain(&setup->complaint, ERR_CONFIG, "%s: the service cannot see %s; move it, for example below /opt or /var/lib/craton-tokens", path,
 			                hidden[i]);

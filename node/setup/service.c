@@ -1,7 +1,7 @@
 /* Starts the node, as a service of systemd or else in the background, and waits until it serves. */
 #include "base/file.h"
 #include "node/config/service_user.h"
-#include "node/daemon/takeover.h"
+#include "node/daemon/daemon.h"
 #include "node/setup/setup_private.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -13,7 +13,6 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#define LOG_FILE "cratond.log"
 #define START_MS 600000 /* the unit's TimeoutStartSec */
 #define POLL_MS 25
 #define SHOW_AFTER_MS 2000
@@ -61,15 +60,12 @@ static bool run_systemctl(const struct setup *setup, const char *verb)
 
 static struct path locate_log(const struct setup *setup)
 {
-	return path_format("%s/" LOG_FILE, setup->config.state_folder);
+	return path_format("%s/" BACKGROUND_LOG_FILE, setup->config.state_folder);
 }
 
 static bool redirect_to_log(const struct setup *setup)
 {
-	if (file_make_folder(setup->config.state_folder, 0700) != ERR_OK)
-		return false;
-	int log = open(locate_log(setup).text, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW, 0600), nothing = open("/dev/null", O_RDONLY);
-	return log >= 0 && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 && dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0;
+	return file_make_folder(setup->config.state_folder, 0700) == ERR_OK && takeover_redirect_output(&setup->config);
 }
 
 __attribute__((noreturn)) static void become_node(struct setup *setup)

@@ -41,12 +41,12 @@ void setup_clear_variables(struct setup *setup)
 
 /* ---- writing */
 
-static void print_address(FILE *out, const char *key, struct address address, uint16_t port)
+static void print_address(struct buf *out, const char *key, struct address address, uint16_t port)
 {
 	char text[ADDRESS_TEXT_SIZE];
 	address.port = port;
 	address_text(&address, text);
-	fprintf(out, "%s = %s\n", key, text);
+	buf_add_format(out, "%s = %s\n", key, text);
 }
 
 struct path setup_quote(const char *value)
@@ -55,50 +55,50 @@ struct path setup_quote(const char *value)
 	return path_format("%s%s%s", quote, value, quote);
 }
 
-static void print_listeners(FILE *out, const struct setup *setup)
+static void print_listeners(struct buf *out, const struct setup *setup)
 {
-	fprintf(out, "\n[listen]\nunix = %s\n", setup->is_system ? setup->socket.text : "socket");
+	buf_add_format(out, "\n[listen]\nunix = %s\n", setup->is_system ? setup->socket.text : "socket");
 	print_address(out, "tls", setup->tls_listen, setup->tls_listen.port);
 	if (*setup->address.host)
 		print_address(out, "advertise", setup->address, setup->tls_listen.port);
 	if (setup->options->http_port)
-		fprintf(out, "\n[http]\nlisten = %s\n", setup->options->http_port);
+		buf_add_format(out, "\n[http]\nlisten = %s\n", setup->options->http_port);
 }
 
-static void print_token(FILE *out, const struct setup *setup)
+static void print_token(struct buf *out, const struct setup *setup)
 {
-	fprintf(out, "\n[token]\nmodule = %s\nuri = %s\n", setup_quote(setup->module.text).text, setup_quote(setup->uri).text);
+	buf_add_format(out, "\n[token]\nmodule = %s\nuri = %s\n", setup_quote(setup->module.text).text, setup_quote(setup->uri).text);
 	if (setup->init_arguments)
-		fprintf(out, "init_arguments = %s\n", setup->init_arguments);
+		buf_add_format(out, "init_arguments = %s\n", setup->init_arguments);
 	if (!setup->has_systemd)
-		fprintf(out, "pin_file = token.pin\n");
+		buf_add_format(out, "pin_file = token.pin\n");
 	for (size_t i = 0; i < setup->variable_count; i++)
-		fprintf(out, "\n[environment %s]\nvalue = %s\n", setup->variables[i].name, setup->variables[i].value);
+		buf_add_format(out, "\n[environment %s]\nvalue = %s\n", setup->variables[i].name, setup->variables[i].value);
 }
 
 /* Under systemd the secrets are root's, and the unit hands them over as credentials. */
-static void print_settings(FILE *out, const struct setup *setup)
+static void print_settings(struct buf *out, const struct setup *setup)
 {
 	const char *name = setup->name;
-	fprintf(out, FIRST_LINE "[node]\nname = %s\nstate = %s\n\n[raft]\n", name, setup->is_system ? setup->state.text : "state");
+	buf_add_format(out, FIRST_LINE "[node]\nname = %s\nstate = %s\n\n[raft]\n", name, setup->is_system ? setup->state.text : "state");
 	print_address(out, "listen", setup->raft_listen, setup->raft_listen.port);
 	if (!setup->has_systemd)
-		fprintf(out, "secret_file = cluster.secret\n");
+		buf_add_format(out, "secret_file = cluster.secret\n");
 	print_listeners(out, setup);
-	fprintf(out, "\n[tls]\nauthority = authority.pem\ncertificate = node-%s.pem\nkey = node-%s.key\n", name, name);
+	buf_add_format(out, "\n[tls]\nauthority = authority.pem\ncertificate = node-%s.pem\nkey = node-%s.key\n", name, name);
 	print_token(out, setup);
 	if (!setup->is_init || setup->options->is_settings_only)
 		return;
-	fprintf(out, "\n[founder %s]\nid = 1\n", name);
+	buf_add_format(out, "\n[founder %s]\nid = 1\n", name);
 	print_address(out, "address", setup->address, setup->address.port);
 }
 
-static enum err format_settings(struct setup *setup, char **text, size_t *size)
+/* The caller finishes `text`, also after an error. */
+static enum err format_settings(struct setup *setup, struct buf *text)
 {
-	FILE *out = open_memstream(text, size);
-	if (out)
-		print_settings(out, setup);
-	return out && fclose(out) == 0 ? ERR_OK : complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
+	buf_init(text, SETTINGS_SIZE_MAX);
+	print_settings(text, setup);
+	return text->failed ? complain(&setup->complaint, ERR_NO_MEMORY, "out of memory") : ERR_OK;
 }
 
 static bool is_same_text(const char *a, const char *b)
@@ -124,15 +124,14 @@ static const char *find_changed_value(const struct setup *setup, const struct no
 enum err setup_check_settings(struct setup *setup)
 {
 	struct node_config parsed;
-	char *text = NULL;
-	size_t size = 0;
+	struct buf text;
 	const char *changed = find_changed_value(setup, NULL);
-	enum err err = changed ? ERR_OK : format_settings(setup, &text, &size);
-	if (err == ERR_OK && !changed && (err = node_config_parse(setup->file.text, text, size, &parsed, &setup->complaint)) == ERR_OK) {
+	enum err err = format_settings(setup, &text);
+	if (err == ERR_OK && !changed && (err = node_config_parse(setup->file.text, (char *)text.data, text.size, &parsed, &setup->complaint)) == ERR_OK) {
 		changed = find_changed_value(setup, &parsed);
 		node_config_release(&parsed);
 	}
-	free(text);
+	buf_finish(&text);
 	if (!changed)
 		return err;
 	return complain(&setup->complaint, ERR_CONFIG, "\"%.300s\" cannot be written into cratond.conf; a value must be one line that is not empty, without "
@@ -141,14 +140,13 @@ enum err setup_check_settings(struct setup *setup)
 
 enum err setup_write_settings(struct setup *setup)
 {
-	char *text = NULL;
-	size_t size = 0;
-	enum err err = format_settings(setup, &text, &size);
+	struct buf text;
+	enum err err = format_settings(setup, &text);
 	if (err == ERR_OK)
 		err = setup_rename(setup, setup->file, setup_file(setup, "cratond.conf.old"));
 	if (err == ERR_OK)
-		err = setup_write(setup, setup->file, text, size, 0644, false);
-	free(text);
+		err = setup_write(setup, setup->file, text.data, text.size, 0644, false);
+	buf_finish(&text);
 	if (err == ERR_OK)
 		err = setup_read_settings(setup);
 	return err == ERR_OK ? setup_adopt_settings(setup) : err;

@@ -1,9 +1,10 @@
 /* The order of the steps. A marker in the node's folder tells an unfinished set-up, which is continued, from a finished one, which is left alone. */
+#include "base/array.h"
 #include "base/state/state_folder.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
-#include "node/daemon/takeover.h"
 #include "node/setup/setup_private.h"
+#include "store/quantity_setting.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,8 @@
 #include <sysexits.h>
 #include <time.h>
 #include <unistd.h>
+
+#define SUGGESTED_PERIOD "7d"
 
 typedef enum err setup_step(struct setup *setup);
 
@@ -62,7 +65,7 @@ static enum err retire_node(struct setup *setup)
 	static setup_step *const steps[] = { setup_remove_founder, set_state_aside, setup_begin, note_again, setup_read_settings, NULL };
 	enum err err = ERR_OK;
 	setup_stop_node(setup);
-	for (size_t i = 0; err == ERR_OK && i < sizeof files / sizeof *files; i++)
+	for (size_t i = 0; err == ERR_OK && i < COUNT(files); i++)
 		err = setup_rename(setup, files[i], path_format("%s.old", files[i].text));
 	return err == ERR_OK ? run_steps(setup, steps) : err;
 }
@@ -135,6 +138,48 @@ static enum err examine_host(struct setup *setup, bool *is_finished)
 	return err == ERR_OK ? examine_node(setup, is_finished) : err;
 }
 
+/* ---- The grace period of a new cluster: --keep-destroyed, or the answer on a terminal; off without either.
+ * It is a setting of the cluster, so the node gets it once it serves. */
+
+static enum err parse_period(struct setup *setup, const char *text)
+{
+	return quantity_setting_check(&quantity_settings[SETTING_KEEP_DESTROYED], text, &setup->keep_destroyed_ms, &setup->complaint);
+}
+
+static enum err check_grace(struct setup *setup)
+{
+	const char *text = setup->options->keep_destroyed;
+	if (text && setup->options->is_settings_only)
+		return complain(&setup->complaint, ERR_CONFIG, "--settings-only creates no cluster, and a restored one has the period of its backup; "
+		                "leave out --keep-destroyed");
+	return text ? parse_period(setup, text) : ERR_OK;
+}
+
+/* The end of the terminal's input counts as the suggested answer, so the loop ends. */
+static enum err ask_grace(struct setup *setup)
+{
+	char answer[64];
+	if (!setup->is_init || setup->options->keep_destroyed || setup->options->is_settings_only || !setup_has_terminal())
+		return ERR_OK;
+	for (;;) {
+		setup_ask("Keep destroyed keys so that they can be undeleted (such as 24h, 30d, or off)", SUGGESTED_PERIOD, answer, sizeof answer);
+		if (parse_period(setup, answer) == ERR_OK)
+			break;
+		fprintf(stderr, "%s\n", setup->complaint.text);
+	}
+	*setup->complaint.text = '\0';
+	return ERR_OK;
+}
+
+static enum err set_grace(struct setup *setup)
+{
+	const struct quantity_setting *setting = &quantity_settings[SETTING_KEEP_DESTROYED];
+	char text[QUANTITY_TEXT_SIZE];
+	if (!setup->keep_destroyed_ms)
+		return ERR_OK;
+	return setup_set_cluster(setup, setting->name, quantity_setting_format(setting, setup->keep_destroyed_ms, text));
+}
+
 /* ---- the node's files */
 
 static enum err create_softhsm(struct setup *setup)
@@ -161,9 +206,9 @@ static enum err prepare_node(struct setup *setup)
 	};
 	static setup_step *const resume[] = { setup_adopt_settings, create_softhsm, setup_check_token, NULL };
 	static setup_step *const write[] = {
-		setup_ask_grace, setup_write_pin, setup_open_sandbox, setup_write_certificates, setup_note_empty_token, create_domain, NULL,
+		ask_grace, setup_write_pin, setup_open_sandbox, setup_write_certificates, setup_note_empty_token, create_domain, NULL,
 	};
-	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings, setup_ask_grace, setup_open_sandbox, NULL };
+	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings, ask_grace, setup_open_sandbox, NULL };
 	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
 	if (is_member(setup) && option)
 		return complain(&setup->complaint, ERR_CONFIG, "%s is a member already, with another %s; leave it out, or edit %s", setup->name, option, setup->file.text);
@@ -189,9 +234,8 @@ static enum err stop_starting_node(struct setup *setup)
 /* Returns the exit status. */
 static int enrol_node(struct setup *setup, setup_enrol *enrol)
 {
-	for (size_t i = 0; i < setup->variable_count; i++)
-		if (setenv(setup->variables[i].name, setup->variables[i].value, 1) != 0)
-			return EX_OSERR;
+	if (!node_config_export(setup->variables, setup->variable_count))
+		return EX_OSERR;
 	return enrol(&setup->config, setup->so_pin, setup->level == DOMAIN_ADOPTED ? DOMAIN_USER : setup->level);
 }
 
@@ -238,19 +282,12 @@ static void print_result(const struct setup *setup)
 		print_next_steps(setup);
 }
 
-static int report_error(const struct setup *setup, enum err err)
-{
-	if (err != ERR_OK)
-		fprintf(stderr, "cratond: %s\n", *setup->complaint.text ? setup->complaint.text : err_name(err));
-	return exit_status(err);
-}
-
 static int set_up_node(struct setup *setup, setup_enrol *enrol)
 {
 	static setup_step *const prepare[] = { stop_starting_node, prepare_node, NULL };
-	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_record_certificates, setup_set_grace, setup_finish, NULL };
+	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_record_certificates, set_grace, setup_finish, NULL };
 	bool is_finished = false;
-	enum err err = setup_check_grace(setup);
+	enum err err = check_grace(setup);
 	if (err == ERR_OK)
 		err = setup_find_host(setup);
 	if (err == ERR_OK)
@@ -258,7 +295,7 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 	if (err == ERR_OK && !is_finished)
 		err = run_steps(setup, prepare);
 	if (err != ERR_OK || is_finished)
-		return report_error(setup, err);
+		return exit_report(err, &setup->complaint);
 	/* A host that has got its id may still lack the files that come with it. */
 	int status = enrol && !state_folder_is_claimed(setup->config.state_folder) ? enrol_node(setup, enrol) : EX_OK;
 	if (status != EX_OK)
@@ -266,7 +303,7 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 	err = setup->options->is_settings_only ? setup_finish(setup) : run_steps(setup, start);
 	if (err == ERR_OK)
 		print_result(setup);
-	return report_error(setup, err);
+	return exit_report(err, &setup->complaint);
 }
 
 static void release_setup(struct setup *setup)

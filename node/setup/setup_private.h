@@ -1,5 +1,6 @@
 /* The state and the steps of one set-up. A step that fails writes setup->complaint. */
 #pragma once
+#include "backend/token/provision.h"
 #include "base/path.h"
 #include "base/text/shell_word.h"
 #include "node/setup/setup.h"
@@ -9,7 +10,6 @@
 #define SETUP_PIN_SIZE_MAX 256
 #define SETUP_TRIES 3 /* for one question */
 #define SETUP_MODULES_MAX 32
-#define SETUP_TOKENS_MAX 256
 #define SETUP_DEVICES_MAX 8
 
 /* A certificate of a company's PKI and its key; NULL: not given. */
@@ -123,15 +123,7 @@ struct path module_list_resolve(const char *name);
 
 /* ---- token_jobs.c: all calls of the vendor's module, each in a worker that runs as the node's user */
 
-struct token_entry {
-	char label[33], serial[17], model[17];
-	bool has_pin;
-};
-struct token_list {
-	struct token_entry entries[SETUP_TOKENS_MAX];
-	size_t count;
-};
-/* The initialised tokens. ERR_TOO_BIG: more than SETUP_TOKENS_MAX. */
+/* As provision_list_tokens. */
 enum err setup_list_tokens(struct setup *setup, struct token_list *out);
 /* One login. *is_wrong: it failed, and another PIN may be tried. */
 enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin, bool *is_wrong);
@@ -205,9 +197,3 @@ void setup_stop_node(struct setup *setup);
 enum err setup_start_node(struct setup *setup);
 /* The command that starts the node. */
 struct path setup_format_start(const struct setup *setup);
-
-/* ---- grace.c: --keep-destroyed, or the answer on a terminal; off without either */
-
-enum err setup_check_grace(struct setup *setup);
-enum err setup_ask_grace(struct setup *setup);
-enum err setup_set_grace(struct setup *setup);

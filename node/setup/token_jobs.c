@@ -3,6 +3,7 @@
 #include "backend/token/records.h"
 #include "backend/token/module.h"
 #include "backend/worker/worker.h"
+#include "base/array.h"
 #include "base/file.h"
 #include "node/setup/setup_private.h"
 #include <dirent.h>
@@ -56,9 +57,7 @@ static bool prepare_worker(const struct setup *setup)
 	struct flock second_byte = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = 1, .l_len = 1 };
 	bool is_ready = (setup->lock < 0 || fcntl(setup->lock, F_SETLKW, &second_byte) == 0) && (!setup->is_system || become_node_user(setup));
 	umask(0077);
-	for (size_t i = 0; is_ready && i < setup->variable_count; i++)
-		is_ready = setenv(setup->variables[i].name, setup->variables[i].value, 1) == 0;
-	return is_ready;
+	return is_ready && node_config_export(setup->variables, setup->variable_count);
 }
 
 static void work_on_job(void *context)
@@ -104,47 +103,9 @@ static enum err run_job(struct setup *setup, struct job *job, int64_t limit_ms)
 
 /* ---- listing */
 
-static void copy_field(char *out, const CK_UTF8CHAR *field, size_t size)
-{
-	snprintf(out, size + 1, "%.*s", (int)token_text_size(field, size), (const char *)field);
-}
-
-/* Starts the module without choosing a token. */
-static enum err list_slots(struct job *job, struct module *module, CK_SLOT_ID slots[SETUP_TOKENS_MAX], CK_ULONG *count)
-{
-	struct complaint *complaint = &job->result.complaint;
-	enum err err = module_load(&job->token, module, complaint);
-	if (err == ERR_OK)
-		err = module_restart(module, complaint);
-	if (err != ERR_OK)
-		return err;
-	CK_RV rv = module->p11->C_GetSlotList(CK_TRUE, NULL, count);
-	if (rv == CKR_OK && *count > SETUP_TOKENS_MAX)
-		return complain(complaint, ERR_TOO_BIG, "%s has more than %d tokens; name one with --token pkcs11:token=LABEL", module->path, SETUP_TOKENS_MAX);
-	if (rv == CKR_OK)
-		rv = module->p11->C_GetSlotList(CK_TRUE, slots, count);
-	return rv == CKR_OK ? ERR_OK : module_complain(module, complaint, "its slots cannot be listed", rv);
-}
-
 static enum err list_tokens(struct job *job)
 {
-	struct module module;
-	struct token_list *list = &job->result.tokens;
-	CK_SLOT_ID slots[SETUP_TOKENS_MAX] = { 0 };
-	CK_ULONG count = 0;
-	enum err err = list_slots(job, &module, slots, &count);
-	for (CK_ULONG i = 0; err == ERR_OK && i < count; i++) {
-		CK_TOKEN_INFO info;
-		if (module.p11->C_GetTokenInfo(slots[i], &info) != CKR_OK || !(info.flags & CKF_TOKEN_INITIALIZED))
-			continue;
-		struct token_entry *entry = &list->entries[list->count++];
-		copy_field(entry->label, info.label, sizeof info.label);
-		copy_field(entry->serial, info.serialNumber, sizeof info.serialNumber);
-		copy_field(entry->model, info.model, sizeof info.model);
-		entry->has_pin = info.flags & CKF_USER_PIN_INITIALIZED;
-	}
-	module_close(&module);
-	return err;
+	return provision_list_tokens(&job->token, &job->result.tokens, &job->result.complaint);
 }
 
 enum err setup_list_tokens(struct setup *setup, struct token_list *out)
@@ -189,7 +150,7 @@ enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secr
 static bool is_common_device(const char *path)
 {
 	static const char *const common[] = { "/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty", "/dev/pts/", "/dev/console" };
-	for (size_t i = 0; i < sizeof common / sizeof *common; i++)
+	for (size_t i = 0; i < COUNT(common); i++)
 		if (strcmp(path, common[i]) == 0 || (common[i][strlen(common[i]) - 1] == '/' && strncmp(path, common[i], strlen(common[i])) == 0))
 			return true;
 	return false;
@@ -297,38 +258,9 @@ enum err setup_create_domain(struct setup *setup)
 	return setup->has_domain ? ERR_OK : run_job(setup, &job, GENERATION_MS);
 }
 
-static CK_RV initialise_token(const struct job *job, const struct module *module, CK_SLOT_ID slot, CK_UTF8CHAR *label)
-{
-	CK_SESSION_HANDLE session = 0;
-	CK_RV rv = module->p11->C_InitToken(slot, job->pin->data, job->pin->size, label);
-	if (rv == CKR_OK)
-		rv = module->p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session);
-	if (rv == CKR_OK)
-		rv = module->p11->C_Login(session, CKU_SO, job->pin->data, job->pin->size);
-	return rv == CKR_OK ? module->p11->C_InitPIN(session, job->token.pin->data, job->token.pin->size) : rv;
-}
-
-/* SoftHSM lists its free slot last. */
 static enum err create_token(struct job *job)
 {
-	struct module module;
-	CK_SLOT_ID slots[SETUP_TOKENS_MAX] = { 0 };
-	CK_ULONG count = 0;
-	CK_TOKEN_INFO *info = &module.info;
-	CK_UTF8CHAR label[sizeof info->label];
-	CK_RV rv = CKR_TOKEN_NOT_PRESENT;
-	memset(label, ' ', sizeof label);
-	memcpy(label, job->label, strnlen(job->label, sizeof label));
-	enum err err = list_slots(job, &module, slots, &count);
-	for (CK_ULONG i = 0; err == ERR_OK && rv == CKR_TOKEN_NOT_PRESENT && i < count; i++)
-		if (module.p11->C_GetTokenInfo(slots[i], info) == CKR_OK &&
-		    (!(info->flags & CKF_TOKEN_INITIALIZED) || (!(info->flags & CKF_USER_PIN_INITIALIZED) && memcmp(info->label, label, sizeof label) == 0)))
-			rv = initialise_token(job, &module, slots[i], label);
-	memcpy(info->label, label, sizeof label);
-	if (err == ERR_OK && rv != CKR_OK)
-		err = module_complain(&module, &job->result.complaint, "it cannot be initialised", rv);
-	module_close(&module);
-	return err;
+	return provision_create_token(&job->token, job->label, job->pin, &job->result.complaint);
 }
 
 enum err setup_create_token(struct setup *setup, const char *label, const struct secret *so_pin)

@@ -1,6 +1,7 @@
 #include "node/tls/tls_files.h"
 #include "base/file.h"
 #include "base/state/state_folder.h"
+#include "base/text/format.h"
 #include "wire/transport/pem.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -44,10 +45,7 @@ static enum err make_head(const struct node_config *config, enum tls_file file, 
 	if (text.failed)
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	sha256(&(struct bytes){ text.data, text.size }, 1, hash);
-	char *end = stpcpy(head, HEAD_START);
-	for (size_t i = 0; i < sizeof hash; i++)
-		end += snprintf(end, 3, "%02x", hash[i]);
-	stpcpy(end, "\n");
+	snprintf(head, HEAD_SIZE + 1, HEAD_START "%.*s\n", 2 * SHA256_SIZE, hex_format(hash, sizeof hash).text);
 	pem_free_certificates(certificates);
 	buf_finish(&text);
 	return err;

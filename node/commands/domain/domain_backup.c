@@ -1,20 +1,16 @@
 /* cratond domain show BACKUP: whether the token would open the keys in that file, for the yearly look at a spare token. */
+#include "base/clock.h"
+#include "base/text/format.h"
 #include "base/text/shell_word.h"
 #include "node/commands/backup_check.h"
-#include "node/commands/backup_trial.h"
 #include "node/commands/domain/domain_private.h"
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 static void show_backup(const char *name, const Craton__BackupHead *head)
 {
-	time_t taken = (time_t)(head->taken_ms / 1000);
-	struct tm date;
-	char text[32] = "";
-	if (gmtime_r(&taken, &date))
-		strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &date);
-	printf("opens:  %s, of %s, with %" PRIu64 " objects\n", name, text, backup_head_count_objects(head));
+	struct date_text taken = date_format(head->taken_ms, "%Y-%m-%d %H:%M UTC", "");
+	printf("opens:  %s, of %s, with %" PRIu64 " objects\n", name, taken.text, backup_head_count_objects(head));
 }
 
 enum err domain_check_backup(struct domain *domain, int fd, const char *name, struct complaint *complaint)
@@ -36,13 +32,10 @@ enum err domain_check_backup(struct domain *domain, int fd, const char *name, st
 /* A spare token is checked offline, so its administrator carries the result to the cluster. */
 static void show_record_command(const char *name, const CK_TOKEN_INFO *token)
 {
-	time_t now = time(NULL);
-	struct tm date;
-	char day[16] = "", serial[sizeof token->serialNumber + 1];
-	if (gmtime_r(&now, &date))
-		strftime(day, sizeof day, "%Y-%m-%d", &date);
+	struct date_text day = date_format(clock_wall_ms(), "%Y-%m-%d", "");
+	char serial[sizeof token->serialNumber + 1];
 	snprintf(serial, sizeof serial, "%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber), (const char *)token->serialNumber);
-	printf("record: craton spare passed %s --serial %s --date %s\n", name, shell_word_quote(serial).text, day);
+	printf("record: craton spare passed %s --serial %s --date %s\n", name, shell_word_quote(serial).text, day.text);
 }
 
 enum err domain_try_backup(struct domain_task *task, const CK_TOKEN_INFO *token)

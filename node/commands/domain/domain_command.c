@@ -1,5 +1,7 @@
 #include "node/commands/domain/domain_command.h"
+#include "base/array.h"
 #include "base/terminal/prompt.h"
+#include "base/text/format.h"
 #include "node/commands/backup_check.h"
 #include "node/daemon/daemon.h"
 #include "node/commands/domain/domain_private.h"
@@ -58,14 +60,6 @@ static void finish(struct domain_task *task)
 		fclose(task->report);
 }
 
-static void show_id(FILE *out, const char *what, const uint8_t *id, size_t size)
-{
-	fprintf(out, "%s", what);
-	for (size_t i = 0; i < size; i++)
-		fprintf(out, "%02x", id[i]);
-	fputc('\n', out);
-}
-
 static void show_text(const char *what, const CK_UTF8CHAR *text, size_t size)
 {
 	printf("%s%.*s\n", what, (int)token_text_size(text, size), text);
@@ -81,7 +75,7 @@ static enum err show(struct domain_task *task)
 	CK_TOKEN_INFO info = token_info(token);
 	err = domain_open(token, &domain, &task->complaint);
 	if (err == ERR_OK) {
-		show_id(stdout, "domain: ", domain_id(domain), DOMAIN_ID_SIZE);
+		printf("domain: %s\n", hex_format(domain_id(domain), DOMAIN_ID_SIZE).text);
 		show_text("token:  ", info.label, sizeof info.label);
 		show_text("serial: ", info.serialNumber, sizeof info.serialNumber);
 		printf("level:  %s\n", domain_level_name(domain_level(domain)));
@@ -150,7 +144,7 @@ int domain_command(struct node_config *config, const char *verb, const struct do
 	struct domain_task task = { .config = config, .options = options, .backup = -1 };
 	if (options->from && strcmp(verb, "enroll") == 0)
 		return domain_pair_run(config->file, options);
-	for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
+	for (size_t i = 0; i < COUNT(verbs); i++) {
 		if (strcmp(verbs[i].verb, verb) != 0)
 			continue;
 		enum err err = options->backup ? backup_open(options->backup, &task.backup, &task.complaint) : ERR_OK;
@@ -163,9 +157,8 @@ int domain_command(struct node_config *config, const char *verb, const struct do
 		if (err == ERR_OK)
 			err = verbs[i].act(&task);
 		finish(&task);
-		if (err != ERR_OK && !(options->is_paired && err == ERR_CLOSED)) /* then the other process has said why */
-			fprintf(stderr, "cratond: %s\n", *task.complaint.text ? task.complaint.text : err_name(err));
-		return exit_status(err);
+		bool is_reported = options->is_paired && err == ERR_CLOSED; /* by the other process */
+		return is_reported ? exit_status(err) : exit_report(err, &task.complaint);
 	}
 	fprintf(stderr, "cratond: domain %s: no such command; there are check, create, adopt, enroll, admit, renew and show\n", verb);
 	return EX_USAGE;

@@ -1,11 +1,10 @@
 /* cratond -c FILE domain enroll --from OTHER: nothing has to be carried or compared. Modules, their environments and the users of services differ, so each side is
  * a process: `domain enroll` on FILE and, with a socket in between, `domain admit` on OTHER, or `craton spare admit` if OTHER names the nodes of a cluster. */
 #include "base/crypto/digest.h"
+#include "base/path.h"
 #include "node/commands/domain/domain_private.h"
 #include "node/enrol/message.h"
 #include <errno.h>
-#include <libgen.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,14 +31,11 @@ static void forget_pins(const struct domain_options *options, bool is_other)
 __attribute__((noreturn)) static void become_program(const char *const arguments[])
 {
 	char *const *argv = (char *const *)(uintptr_t)arguments; /* execv changes nothing in them */
-	char self[PATH_MAX] = "", path[PATH_MAX + 16];
+	char self[PATH_MAX] = "";
 	if (strcmp(argv[0], "cratond") == 0)
 		execv("/proc/self/exe", argv);
-	if (readlink("/proc/self/exe", self, sizeof self - 1) > 0)
-		snprintf(path, sizeof path, "%s/%s", dirname(self), argv[0]);
-	else
-		snprintf(path, sizeof path, "%s", argv[0]);
-	execv(path, argv);
+	bool is_found = readlink("/proc/self/exe", self, sizeof self - 1) > 0;
+	execv(is_found ? path_format("%s/%s", path_parent(self).text, argv[0]).text : argv[0], argv);
 	execvp(argv[0], argv);
 	fprintf(stderr, "cratond: %s can't be started: %s\n", argv[0], strerror(errno));
 	_exit(EX_OSERR);

@@ -2,7 +2,7 @@
 #include "base/state/state_folder.h"
 #include "node/commands/detach.h"
 #include "node/daemon/node_id.h"
-#include "node/daemon/takeover.h"
+#include "node/daemon/daemon.h"
 #include "tests/check.h"
 #include "tests/unit/raft/scratch.h"
 #include <signal.h>
