@@ -28,32 +28,14 @@ enum err authority_change_sign(const struct authority_change *change, EVP_PKEY *
 {
 	struct buf message;
 	encode_change(change, &message);
-	size_t size = (size_t)EVP_PKEY_get_size(key);
-	uint8_t *signature = OPENSSL_malloc(size);
-	EVP_MD_CTX *signer = EVP_MD_CTX_new();
-	bool is_signed = signature && signer && !message.failed &&
-	                 EVP_DigestSignInit_ex(signer, NULL, name_digest(key), digest_context(), NULL, key, NULL) == 1 &&
-	                 EVP_DigestSign(signer, signature, &size, message.data, message.size) == 1;
-	if (is_signed)
-		buf_add(out, signature, size);
-	EVP_MD_CTX_free(signer);
-	OPENSSL_free(signature);
+	bool is_signed = !message.failed && pki_key_sign(key, name_digest(key), (struct bytes){ message.data, message.size }, out);
 	buf_finish(&message);
-	return is_signed && !out->failed ? ERR_OK : pki_report_openssl(complaint, "signing the change of authorities");
+	return is_signed ? ERR_OK : pki_report_openssl(complaint, "signing the change of authorities");
 }
 
 static bool may_issue(X509 *authority)
 {
 	return X509_check_ca(authority) && ASN1_TIME_cmp_time_t(X509_get0_notAfter(authority), time(NULL)) > 0;
-}
-
-static bool verify_signature(const struct buf *message, struct bytes signature, EVP_PKEY *key)
-{
-	EVP_MD_CTX *verifier = EVP_MD_CTX_new();
-	bool is_right = key && verifier && EVP_DigestVerifyInit_ex(verifier, NULL, name_digest(key), digest_context(), NULL, key, NULL) == 1 &&
-	                EVP_DigestVerify(verifier, signature.data, signature.size, message->data, message->size) == 1;
-	EVP_MD_CTX_free(verifier);
-	return is_right;
 }
 
 bool authority_change_is_signed(const struct authority_change *change, struct bytes signature, const pki_certificates *authorities)
@@ -63,7 +45,8 @@ bool authority_change_is_signed(const struct authority_change *change, struct by
 	encode_change(change, &message);
 	for (int i = 0; signature.size && !message.failed && !is_signed && i < sk_X509_num(authorities); i++) {
 		X509 *authority = sk_X509_value(authorities, i);
-		is_signed = may_issue(authority) && verify_signature(&message, signature, X509_get0_pubkey(authority));
+		EVP_PKEY *key = may_issue(authority) ? X509_get0_pubkey(authority) : NULL;
+		is_signed = key && pki_key_has_signed(key, name_digest(key), (struct bytes){ message.data, message.size }, signature);
 	}
 	ERR_clear_error();
 	buf_finish(&message);

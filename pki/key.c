@@ -168,3 +168,25 @@ bool pki_key_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE])
 	OPENSSL_free(der);
 	return size > 0;
 }
+
+bool pki_key_sign(EVP_PKEY *key, const char *digest, struct bytes data, struct buf *out)
+{
+	EVP_MD_CTX *signing = EVP_MD_CTX_new();
+	size_t start = out->size, size = (size_t)EVP_PKEY_get_size(key);
+	uint8_t *at = buf_extend(out, size);
+	bool is_signed = signing && at && EVP_DigestSignInit_ex(signing, NULL, digest, digest_context(), NULL, key, NULL) == 1 &&
+	                 EVP_DigestSign(signing, at, &size, data.data, data.size) == 1;
+	if (is_signed)
+		out->size = start + size;
+	EVP_MD_CTX_free(signing);
+	return is_signed;
+}
+
+bool pki_key_has_signed(EVP_PKEY *key, const char *digest, struct bytes data, struct bytes signature)
+{
+	EVP_MD_CTX *verifying = EVP_MD_CTX_new();
+	bool is_valid = verifying && EVP_DigestVerifyInit_ex(verifying, NULL, digest, digest_context(), NULL, key, NULL) == 1 &&
+	                EVP_DigestVerify(verifying, signature.data, signature.size, data.data, data.size) == 1;
+	EVP_MD_CTX_free(verifying);
+	return is_valid;
+}

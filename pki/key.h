@@ -1,6 +1,7 @@
 /* The keys of TLS identities and of the authority. They belong to digest_context(), and the caller frees them with EVP_PKEY_free.
  * In all of pki/, a failure writes a complaint, and `source` names the input in it. */
 #pragma once
+#include "base/buf.h"
 #include "base/crypto/digest.h"
 #include "base/err.h"
 #include "base/secret.h"
@@ -30,3 +31,6 @@ int pki_give_passphrase(char *out, int size, int is_writing, void *passphrase);
 enum err pki_key_check(const EVP_PKEY *key, const char *source, struct complaint *complaint);
 /* SHA-256 of the SubjectPublicKeyInfo in DER (RFC 5280, 4.1.2.7). False without memory. */
 bool pki_key_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE]);
+/* Appends a signature to `out`, or checks one. `digest` is the name of a hash, or NULL for EdDSA. */
+bool pki_key_sign(EVP_PKEY *key, const char *digest, struct bytes data, struct buf *out);
+bool pki_key_has_signed(EVP_PKEY *key, const char *digest, struct bytes data, struct bytes signature);

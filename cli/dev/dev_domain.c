@@ -1,5 +1,6 @@
 /* The domain keys: made in the first node's token, then carried to the others'. Each node that
  * enrols makes its transport key at the same time as the others; they are admitted one by one. */
+#include "base/path.h"
 #include "cli/dev/dev.h"
 #include "cli/dev/spawn.h"
 #include <errno.h>
@@ -65,23 +66,21 @@ static enum err admit(struct domain_task *task, const struct dev *dev, const str
                       struct complaint *complaint)
 {
 	struct domain_task host;
-	char what[64];
-	snprintf(what, sizeof what, "admitting node %s to the domain", task->node->name);
+	struct path what = path_format("admitting node %s to the domain", task->node->name);
 	task_init(&host, dev, programs, &dev->nodes[0], "admit", dev_has_nss(task->node) ? "--accept-level" : NULL);
 	host.spawn.in = task->request[END_READ];
 	host.spawn.out = task->answer[END_WRITE];
-	return spawn_run(&host.spawn, what, complaint);
+	return spawn_run(&host.spawn, what.text, complaint);
 }
 
 /* Also when something failed: nothing that was started is left alone. */
 static enum err enrol_end(struct domain_task *task, enum err err, struct complaint *complaint)
 {
-	char what[64];
-	snprintf(what, sizeof what, "enrolling node %s in the domain", task->node->name);
+	struct path what = path_format("enrolling node %s in the domain", task->node->name);
 	task_close(task);
 	if (task->pid < 0)
 		return err;
-	enum err waited = spawn_wait(&task->spawn, task->pid, what, err == ERR_OK ? complaint : NULL);
+	enum err waited = spawn_wait(&task->spawn, task->pid, what.text, err == ERR_OK ? complaint : NULL);
 	return err == ERR_OK ? waited : err;
 }
 

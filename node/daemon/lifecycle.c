@@ -1,6 +1,6 @@
 #include "node/daemon/lifecycle.h"
+#include "base/path.h"
 #include "base/terminal/advice.h"
-#include "base/file.h"
 #include "base/log/log.h"
 #include "base/routine.h"
 #include "node/backup/backups.h"
@@ -168,10 +168,9 @@ enum err node_check_removed(struct node *node, struct complaint *complaint)
 static void ask_for_time(const struct node_config *config)
 {
 	struct stat about;
-	char *path = file_path(config->state_folder, "directory.db");
-	unsigned long long mib = path && stat(path, &about) == 0 ? (unsigned long long)about.st_size >> 20 : 0;
+	struct path path = path_format("%s/directory.db", config->state_folder);
+	unsigned long long mib = stat(path.text, &about) == 0 ? (unsigned long long)about.st_size >> 20 : 0;
 	sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%llu\nSTATUS=checking the directory, %llu MiB", CHECK_LEAST_US + mib * CHECK_US_PER_MIB, mib);
-	free(path);
 }
 
 static enum err open_directory(struct node *node, bool is_fresh, struct complaint *complaint)
@@ -497,8 +496,7 @@ bool node_close(struct node *node)
 	}
 	backups_destroy(node->backups); /* which reads the directory, and uses the token */
 	proofs_destroy(node->proofs);   /* the same */
-	if (node->directory)
-		directory_close(node->directory);
+	directory_close(node->directory);
 	reconciler_destroy(node->reconciler);
 	membership_destroy(node->membership);
 	agreement_destroy(node->agreement);

@@ -25,19 +25,6 @@ static void append_der(const X509 *certificate, struct buf *out)
 		out->failed = true;
 }
 
-static bool append_signature(EVP_PKEY *key, const struct bytes *data, struct buf *out)
-{
-	EVP_MD_CTX *signing = EVP_MD_CTX_new();
-	size_t start = out->size, size = (size_t)EVP_PKEY_get_size(key);
-	uint8_t *at = buf_extend(out, size);
-	bool is_signed = signing && at && EVP_DigestSignInit_ex(signing, NULL, choose_digest(key), digest_context(), NULL, key, NULL) == 1 &&
-	                 EVP_DigestSign(signing, at, &size, data->data, data->size) == 1;
-	if (is_signed)
-		out->size = start + size;
-	EVP_MD_CTX_free(signing);
-	return is_signed;
-}
-
 /* The intermediates may come from the certificate's file or from the authority's, and the other side may know only the root. */
 bool enrol_sign(struct tls *tls, const struct bytes *data, struct buf *storage, struct enrol_signature *out)
 {
@@ -49,7 +36,7 @@ bool enrol_sign(struct tls *tls, const struct bytes *data, struct buf *storage, 
 	for (int i = 1; i < sk_X509_num(own.chain) - 1; i++)
 		append_der(sk_X509_value(own.chain, i), storage);
 	size_t chain_end = storage->size;
-	is_signed = is_signed && append_signature(own.key, data, storage);
+	is_signed = is_signed && pki_key_sign(own.key, choose_digest(own.key), *data, storage);
 	tls_release_credentials(&own);
 	ERR_clear_error();
 	if (!is_signed)
@@ -73,16 +60,6 @@ static bool parse_der_list(const struct bytes *der, pki_certificates *out)
 		left -= (size_t)(at - start);
 	}
 	return true;
-}
-
-static bool has_signed(const X509 *certificate, const struct bytes *data, const struct bytes *value)
-{
-	EVP_PKEY *key = X509_get0_pubkey(certificate);
-	EVP_MD_CTX *verifying = key ? EVP_MD_CTX_new() : NULL;
-	bool is_valid = verifying && EVP_DigestVerifyInit_ex(verifying, NULL, choose_digest(key), digest_context(), NULL, key, NULL) == 1 &&
-	                EVP_DigestVerify(verifying, value->data, value->size, data->data, data->size) == 1;
-	EVP_MD_CTX_free(verifying);
-	return is_valid;
 }
 
 /* X509_V_OK or an X509_V_ERR code. */
@@ -119,7 +96,8 @@ enum err enrol_verify(struct tls *tls, const struct bytes *data, const struct en
 	pki_certificates *chain = sk_X509_new_null();
 	bool is_parsed = chain && parse_der_list(&signature->certificate, chain) && sk_X509_num(chain) == 1 && parse_der_list(&signature->intermediates, chain);
 	enum err err = is_parsed ? check_signer(tls, chain, signer, complaint) : complain(complaint, ERR_REFUSED, "the message's certificate can't be read");
-	if (err == ERR_OK && !has_signed(sk_X509_value(chain, 0), data, &signature->value))
+	EVP_PKEY *key = err == ERR_OK ? X509_get0_pubkey(sk_X509_value(chain, 0)) : NULL;
+	if (err == ERR_OK && !(key && pki_key_has_signed(key, choose_digest(key), *data, signature->value)))
 		err = complain(complaint, ERR_REFUSED, "the message was not signed by %s, whose certificate it shows", signer->identity.name);
 	pki_certificates_free(chain);
 	ERR_clear_error();

@@ -63,11 +63,6 @@ static struct path locate_log(const struct setup *setup)
 	return path_format("%s/" BACKGROUND_LOG_FILE, setup->config.state_folder);
 }
 
-static bool redirect_to_log(const struct setup *setup)
-{
-	return file_make_folder(setup->config.state_folder, 0700) == ERR_OK && takeover_redirect_output(&setup->config);
-}
-
 __attribute__((noreturn)) static void become_node(struct setup *setup)
 {
 	struct complaint why = { "" };
@@ -76,7 +71,8 @@ __attribute__((noreturn)) static void become_node(struct setup *setup)
 	unsetenv(SO_PIN_VARIABLE);
 	unsetenv("CRATON_SO_PIN");
 	setsid();
-	if (service_user_become(&setup->config, &no_pin, &why) == ERR_OK && chdir("/") == 0 && redirect_to_log(setup)) {
+	if (service_user_become(&setup->config, &no_pin, &why) == ERR_OK && chdir("/") == 0 &&
+	    file_make_folder(setup->config.state_folder, 0700) == ERR_OK && takeover_redirect_output(&setup->config)) {
 		close_range(STDERR_FILENO + 1, ~0u, 0);
 		execv(realpath("/proc/self/exe", program) ? program : "/proc/self/exe", (char *[]){ "cratond", "-c", setup->file.text, "--background", NULL });
 	}

@@ -6,7 +6,6 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <grp.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -188,7 +187,7 @@ bool setup_advise_softhsm(const struct setup *setup, const char *label)
 		return false;
 	advise_mode(setup, conf.text, &commands);
 	advise_mode(setup, folder.text, &commands);
-	advise_group(setup, dirname(conf.text), &commands);
+	advise_group(setup, path_parent(conf.text).text, &commands);
 	advise_group(setup, folder.text, &commands);
 	for (const struct dirent *entry; (entry = readdir(tokens));) {
 		struct path token = path_format("%s/%s", folder.text, entry->d_name);

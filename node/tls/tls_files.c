@@ -1,5 +1,6 @@
 #include "node/tls/tls_files.h"
 #include "base/file.h"
+#include "base/path.h"
 #include "base/state/state_folder.h"
 #include "base/text/format.h"
 #include "wire/transport/pem.h"
@@ -223,11 +224,10 @@ enum err tls_files_check(const struct node_config *config, const char **setting,
 
 static enum err write_stored(const struct node_config *config, enum tls_file file, const struct secret *text, struct complaint *complaint)
 {
-	char folder[PATH_MAX], path[PATH_MAX];
-	snprintf(folder, sizeof folder, "%s/" TLS_FILES_FOLDER, config->state_folder);
+	char path[PATH_MAX];
 	tls_files_locate(config, file, path);
 	file_sweep(path);
-	if (file_make_folder(folder, S_IRWXU) == ERR_OK && file_write(path, text->data, text->size, S_IRUSR | S_IWUSR) == ERR_OK)
+	if (file_make_folder(path_parent(path).text, S_IRWXU) == ERR_OK && file_write(path, text->data, text->size, S_IRUSR | S_IWUSR) == ERR_OK)
 		return ERR_OK;
 	return complain(complaint, ERR_IO, "%s: cannot be written: %s", path, strerror(errno));
 }
