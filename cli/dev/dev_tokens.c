@@ -47,7 +47,7 @@ static bool find_empty(const char *list, char index[16])
 		slot = at;
 	if (!slot)
 		return false;
-	snprintf(index, 16, "%d", atoi(slot + strlen("\nSlot ")));
+	snprintf(index, 16, "%d", (int)strtol(slot + strlen("\nSlot "), NULL, 10));
 	return true;
 }
 
