@@ -195,12 +195,13 @@ foreach token : ['nss-fips', 'luna-export', 'cloudhsm']
   system_tests += { 'key-commands on ' + token: { 'run': ['key-commands', token], 'in': ['integration'] } }
 endforeach
 
-# Mixed versions; tests/support/build-released has the commit of each release.
+# Mixed versions; tests/support/build-released has the commit of each release. .ci/run has only the latest.
+system_tests += { 'upgrade from 0.3.0': { 'run': ['upgrade', '0.3.0'], 'in': ['upgrade'], 'waits': 30 } }
+system_soak_runs += { 'upgrade from 0.3.0, at full load': ['upgrade', '0.3.0'] }
 foreach release : ['0.1.0', '0.2.0']
-  system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'waits': 30 } }
+  system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'in': ['upgrade', 'integration'], 'waits': 30 } }
   system_tests += { 'going back to ' + release: { 'run': ['going-back', release], 'in': ['upgrade', 'integration'], 'waits': 30 } }
-  system_tests += { 'post-quantum beside ' + release: { 'run': ['post-quantum-release', release], 'waits': 10,
-    'in': release == '0.1.0' ? ['upgrade', 'integration'] : [] } }
+  system_tests += { 'post-quantum beside ' + release: { 'run': ['post-quantum-release', release], 'in': ['upgrade', 'integration'], 'waits': 10 } }
   system_soak_runs += {
     'upgrade from @0@, at full load'.format(release): ['upgrade', release],
     'going back to @0@, at full load'.format(release): ['going-back', release],
