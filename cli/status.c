@@ -118,7 +118,7 @@ static void print_text(const struct cluster_view *view)
 static enum err check_certificate(struct admin *admin, const struct cluster_status *status, struct complaint *complaint)
 {
 	const Craton__Status *facts = status->view.facts;
-	if (facts && !facts->digest.len) /* node/admin/backup_status.c */
+	if (facts && !facts->digest.len) /* answer_backup_status in node/admin/status.c */
 		return complain(complaint, ERR_REFUSED, "the certificate in %s may only take backups; -c FILE selects an administrator's file", admin->config.file);
 	for (size_t i = 0; !facts && i < status->count; i++)
 		if (status->replies[i].is_revoked)

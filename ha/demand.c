@@ -1,6 +1,6 @@
 #include "ha/demand.h"
+#include "base/array.h"
 #include "wire/encoding/mechanism_table.h"
-#include "wire/request_groups.h"
 
 static const struct demand no_demand = { .level = DEMAND_NONE };
 
@@ -24,69 +24,63 @@ static bool is_about_post_quantum(const struct request *request)
 	return request->about && is_post_quantum(get_key_type(&request->about->attributes));
 }
 
-static bool is_template_of_3_2(const struct attribute_list *wanted)
+static bool has_template_of_3_2(const struct request *request, size_t index)
 {
-	bool is_found = is_post_quantum(get_key_type(wanted));
-	for (size_t i = 0; i < wanted->count && !is_found; i++)
-		is_found = is_attribute_of_3_2(wanted->items[i]->type);
+	struct attribute_list wanted = request_get_template(&request->message, index);
+	bool is_found = is_post_quantum(get_key_type(&wanted));
+	for (size_t i = 0; i < wanted.count && !is_found; i++)
+		is_found = is_attribute_of_3_2(wanted.items[i]->type);
 	return is_found;
 }
 
 /* ---- the demand of a request */
 
-static uint64_t hash_subject(const Craton__Request *message, const Craton__Mechanism *mechanism, const struct attribute_list *key)
+static uint64_t hash_subject(const Craton__Request *message, const struct attribute_list *key)
 {
+	const Craton__Mechanism *mechanism = request_get_mechanism(message);
 	bool has_context = mechanism && mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT;
 	uint64_t words[] = {
 		message->body_case, get_key_type(key), attribute_list_ulong(key, CKA_PARAMETER_SET, 0), mechanism ? mechanism->type : 0,
 		has_context ? mechanism->sign_context->hedge : 0, message->body_case == BODY(CRYPT) ? message->crypt->kind : 0,
 	};
 	uint64_t hash = 0;
-	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+	for (size_t i = 0; i < COUNT(words); i++)
 		hash = (hash ^ words[i]) * 0x9e3779b97f4a7c15u;
 	return hash ? hash : 1;
 }
 
 /* A token has to make or use the post-quantum key with these attributes. */
-static struct demand demand_token(const struct request *request, const Craton__Mechanism *mechanism, const struct attribute_list *key, CK_RV refusal)
+static struct demand demand_token(const struct request *request, const struct attribute_list *key, CK_RV refusal)
 {
-	return (struct demand){ DEMAND_REQUIRED, refusal, hash_subject(&request->message, mechanism, key) };
+	return (struct demand){ DEMAND_REQUIRED, refusal, hash_subject(&request->message, key) };
 }
 
-static struct demand demand_of_use(const struct request *request, const Craton__Mechanism *mechanism, CK_RV refusal)
+static struct demand demand_of_use(const struct request *request, CK_RV refusal)
 {
-	return is_about_post_quantum(request) ? demand_token(request, mechanism, &request->about->attributes, refusal) : no_demand;
+	return is_about_post_quantum(request) ? demand_token(request, &request->about->attributes, refusal) : no_demand;
 }
 
-static struct demand demand_of_template(const struct request *request, Craton__Attribute **items, size_t count)
+static struct demand demand_of_templates(const struct request *request)
 {
-	bool is_new = is_about_post_quantum(request) || is_template_of_3_2(&(struct attribute_list){ items, count });
+	bool is_new = is_about_post_quantum(request) || has_template_of_3_2(request, 0) || has_template_of_3_2(request, 1);
 	return is_new ? (struct demand){ .level = DEMAND_REQUIRED } : no_demand;
 }
 
 /* An outdated node does not know that CKA_SEED is secret, and would store it in the clear. */
-static struct demand demand_of_import(const struct request *request, const Craton__Mechanism *mechanism, Craton__Attribute **items, size_t count)
+static struct demand demand_of_import(const struct request *request)
 {
-	struct attribute_list wanted = { items, count };
+	struct attribute_list wanted = request_get_template(&request->message, 0);
 	if (is_post_quantum(get_key_type(&wanted)) && attribute_list_ulong(&wanted, CKA_CLASS, CKO_PRIVATE_KEY) == CKO_PRIVATE_KEY)
-		return demand_token(request, mechanism, &wanted, CKR_ATTRIBUTE_VALUE_INVALID);
-	return demand_of_template(request, items, count);
+		return demand_token(request, &wanted, CKR_ATTRIBUTE_VALUE_INVALID);
+	return demand_of_templates(request);
 }
 
-static struct demand demand_of_pair(const struct request *request, const Craton__GenerateKeyPair *pair)
+static struct demand demand_of_pair(const struct request *request)
 {
-	struct attribute_list public_wanted = { pair->public_attributes, pair->n_public_attributes };
-	const struct mechanism_facts *facts = pair->mechanism ? mechanism_facts((CK_MECHANISM_TYPE)pair->mechanism->type) : NULL;
-	if (facts && is_post_quantum(facts->key_type))
-		return demand_token(request, pair->mechanism, &public_wanted, CKR_MECHANISM_INVALID);
-	if (is_template_of_3_2(&public_wanted))
-		return (struct demand){ .level = DEMAND_REQUIRED };
-	return demand_of_template(request, pair->private_attributes, pair->n_private_attributes);
-}
-
-static struct demand demand_of_kem(const struct request *request, const Craton__Mechanism *mechanism)
-{
-	return demand_token(request, mechanism, &request->about->attributes, CKR_MECHANISM_INVALID);
+	struct attribute_list public_wanted = request_get_template(&request->message, 0);
+	const Craton__Mechanism *mechanism = request_get_mechanism(&request->message);
+	const struct mechanism_facts *facts = mechanism ? mechanism_facts((CK_MECHANISM_TYPE)mechanism->type) : NULL;
+	return facts && is_post_quantum(facts->key_type) ? demand_token(request, &public_wanted, CKR_MECHANISM_INVALID) : demand_of_templates(request);
 }
 
 static struct demand demand_of_read(bool is_new)
@@ -104,43 +98,29 @@ static bool has_attribute_of_3_2(const Craton__GetAttributes *get)
 
 struct demand demand_of(const struct request *request)
 {
-	const Craton__Request *message = &request->message;
-	switch (message->body_case) {
-	case BODY(CRYPT):
-		return demand_of_use(request, message->crypt->mechanism, CKR_MECHANISM_INVALID);
-	case BODY(WRAP_KEY):
-		return demand_of_use(request, message->wrap_key->mechanism, CKR_KEY_NOT_WRAPPABLE);
-	case BODY(ENCAPSULATE_KEY):
-		return demand_of_kem(request, message->encapsulate_key->mechanism);
-	case BODY(DECAPSULATE_KEY):
-		return demand_of_kem(request, message->decapsulate_key->mechanism);
-	case BODY(GENERATE_KEY_PAIR):
-		return demand_of_pair(request, message->generate_key_pair);
-	case BODY(CREATE_OBJECT):
-		return demand_of_import(request, NULL, message->create_object->attributes, message->create_object->n_attributes);
-	case BODY(UNWRAP_KEY):
-		return demand_of_import(request, message->unwrap_key->mechanism, message->unwrap_key->attributes, message->unwrap_key->n_attributes);
-	case BODY(GENERATE_KEY):
-		return demand_of_template(request, message->generate_key->attributes, message->generate_key->n_attributes);
-	case BODY(DERIVE_KEY):
-		return demand_of_template(request, message->derive_key->attributes, message->derive_key->n_attributes);
-	case BODY(COPY_OBJECT):
-		return demand_of_template(request, message->copy_object->attributes, message->copy_object->n_attributes);
-	case BODY(SET_ATTRIBUTES):
-		return demand_of_template(request, message->set_attributes->attributes, message->set_attributes->n_attributes);
-	case BODY(GET_ATTRIBUTES):
-		return demand_of_read(is_about_post_quantum(request) || has_attribute_of_3_2(message->get_attributes));
-	case BODY(FIND):
-		return demand_of_read(is_template_of_3_2(&(struct attribute_list){ message->find->attributes, message->find->n_attributes }));
-	case BODY(OBJECT_SIZE):
-	case BODY(DESTROY_OBJECT):
-	case TOKEN_REQUESTS:
-	case SLOT_ADMIN_REQUESTS:
-	case CLUSTER_ADMIN_REQUESTS:
-	case UNDISPATCHED_REQUESTS:
+	switch (request_type(&request->message)->demand) {
+	case DEMAND_BY_USE:
+		return demand_of_use(request, CKR_MECHANISM_INVALID);
+	case DEMAND_BY_WRAP:
+		return demand_of_use(request, CKR_KEY_NOT_WRAPPABLE);
+	case DEMAND_BY_KEM:
+		return demand_token(request, &request->about->attributes, CKR_MECHANISM_INVALID);
+	case DEMAND_BY_PAIR:
+		return demand_of_pair(request);
+	case DEMAND_BY_IMPORT:
+		return demand_of_import(request);
+	case DEMAND_BY_TEMPLATE:
+		return demand_of_templates(request);
+	case DEMAND_BY_READ:
+		return demand_of_read(is_about_post_quantum(request) || has_attribute_of_3_2(request->message.get_attributes));
+	case DEMAND_BY_SEARCH:
+		return demand_of_read(has_template_of_3_2(request, 0));
+	case DEMAND_BY_OFFER:
+		return demand_of_read(true);
+	case DEMAND_BY_NOTHING:
 		break;
 	}
-	return demand_of_read(message->body_case == BODY(MECHANISM_LIST));
+	return no_demand;
 }
 
 /* ---- members whose tokens are unable */

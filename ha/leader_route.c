@@ -1,37 +1,12 @@
 #include "ha/leader_route.h"
-#include "wire/request_groups.h"
-
-static uint64_t combine_kind(const Craton__Request *request, const Craton__Mechanism *mechanism)
-{
-	return (uint64_t)request->body_case << 32 | (mechanism ? (uint32_t)mechanism->type : 0);
-}
+#include "wire/requests.h"
 
 uint64_t leader_route_classify(const Craton__Request *request)
 {
-	switch (request->body_case) {
-	case BODY(CREATE_OBJECT):
-	case BODY(COPY_OBJECT):
-		return combine_kind(request, NULL);
-	case BODY(GENERATE_KEY):
-		return combine_kind(request, request->generate_key->mechanism);
-	case BODY(GENERATE_KEY_PAIR):
-		return combine_kind(request, request->generate_key_pair->mechanism);
-	case BODY(UNWRAP_KEY):
-		return combine_kind(request, request->unwrap_key->mechanism);
-	case BODY(DERIVE_KEY):
-		return combine_kind(request, request->derive_key->mechanism);
-	case BODY(ENCAPSULATE_KEY):
-		return combine_kind(request, request->encapsulate_key->mechanism);
-	case BODY(DECAPSULATE_KEY):
-		return combine_kind(request, request->decapsulate_key->mechanism);
-	case OBJECT_REQUESTS:
-	case TOKEN_REQUESTS:
-	case SLOT_ADMIN_REQUESTS:
-	case CLUSTER_ADMIN_REQUESTS:
-	case UNDISPATCHED_REQUESTS:
-		break;
-	}
-	return 0;
+	if (!request_type(request)->creation)
+		return 0;
+	const Craton__Mechanism *mechanism = request_get_mechanism(request);
+	return (uint64_t)request->body_case << 32 | (mechanism ? (uint32_t)mechanism->type : 0);
 }
 
 void leader_route_learn(struct member *member, uint64_t creation, const Craton__Reply *reply, int64_t now_ms)

@@ -1,7 +1,7 @@
 /* What is sent to the cluster, and the two tables that failover rests on: what kind of request it is, and what a node's refusal means. */
 #pragma once
 #include "ha/cache/objects.h"
-#include "wire/craton.pb-c.h"
+#include "wire/requests.h"
 #include "wire/transport/tls.h"
 #include <stdbool.h>
 
@@ -40,12 +40,6 @@ struct request {
 };
 #define REQUEST_INIT { .message = CRATON__REQUEST__INIT }
 
-enum request_kind {
-	REQUEST_READ,           /* changes nothing: may be at work on two members at once */
-	REQUEST_SHORT_MUTATION, /* done once under its request id, which the directory remembers; quick */
-	REQUEST_LONG_MUTATION,  /* the same, where the token may have to work for long: making keys */
-	REQUEST_ONCE,           /* uses up its key: never sent again once a member may have it */
-};
 /* Asserts that it is an application's request. */
 enum request_kind request_kind(const Craton__Request *request);
 bool request_is_mutation(enum request_kind kind);

@@ -1,7 +1,6 @@
 #include "node/request_stats.h"
 #include "backend/token/answer.h"
 #include "base/clock.h"
-#include "wire/request_groups.h"
 #include <stdio.h>
 
 /* An error's key: the CK_RV in the low 32 bits, then the fault, then the kind. */
@@ -26,51 +25,6 @@ const char *stats_result_name(enum stats_result result)
 {
 	static const char *const names[] = { [STATS_OK] = "ok", [STATS_REJECTED] = "rejected", [STATS_RETRY] = "retry", [STATS_FAILED] = "failed" };
 	return names[result];
-}
-
-static enum stats_kind classify_crypt(const Craton__Crypt *crypt)
-{
-	switch (crypt->kind) {
-	case CRATON__CRYPT_KIND__VERIFY:
-	case CRATON__CRYPT_KIND__VERIFY_RECOVER: return STATS_VERIFY;
-	case CRATON__CRYPT_KIND__ENCRYPT: return STATS_ENCRYPT;
-	case CRATON__CRYPT_KIND__DECRYPT: return STATS_DECRYPT;
-	default: return STATS_SIGN;
-	}
-}
-
-static enum stats_kind classify_request(const Craton__Request *request)
-{
-	switch (request->body_case) {
-	case CRATON__REQUEST__BODY_CRYPT: return classify_crypt(request->crypt);
-	case CRATON__REQUEST__BODY_GENERATE_KEY:
-	case CRATON__REQUEST__BODY_GENERATE_KEY_PAIR: return STATS_GENERATE;
-	case CRATON__REQUEST__BODY_WRAP_KEY: return STATS_WRAP;
-	case CRATON__REQUEST__BODY_UNWRAP_KEY: return STATS_UNWRAP;
-	case CRATON__REQUEST__BODY_DERIVE_KEY: return STATS_DERIVE;
-	case CRATON__REQUEST__BODY_ENCAPSULATE_KEY: return STATS_ENCAPSULATE;
-	case CRATON__REQUEST__BODY_DECAPSULATE_KEY: return STATS_DECAPSULATE;
-	case CRATON__REQUEST__BODY_RANDOM: return STATS_RANDOM;
-	case CRATON__REQUEST__BODY_CREATE_OBJECT: return STATS_CREATE;
-	case CRATON__REQUEST__BODY_COPY_OBJECT: return STATS_COPY;
-	case CRATON__REQUEST__BODY_SET_ATTRIBUTES: return STATS_CHANGE;
-	case CRATON__REQUEST__BODY_DESTROY_OBJECT: return STATS_DESTROY;
-	case CRATON__REQUEST__BODY_FIND: return STATS_FIND;
-	case CRATON__REQUEST__BODY_GET_ATTRIBUTES:
-	case CRATON__REQUEST__BODY_OBJECT_SIZE: return STATS_READ;
-	case CRATON__REQUEST__BODY_LOGIN: return STATS_LOGIN;
-	case CRATON__REQUEST__BODY_INIT_TOKEN:
-	case CRATON__REQUEST__BODY_INIT_PIN:
-	case CRATON__REQUEST__BODY_SET_PIN: return STATS_PIN;
-	case CRATON__REQUEST__BODY_SLOT_INFO:
-	case CRATON__REQUEST__BODY_SLOT_LIST:
-	case CRATON__REQUEST__BODY_MECHANISM_LIST:
-	case CRATON__REQUEST__BODY_MEMBER_LIST: return STATS_INFO;
-	case SLOT_ADMIN_REQUESTS:
-	case CLUSTER_ADMIN_REQUESTS:
-	case UNDISPATCHED_REQUESTS: break;
-	}
-	return STATS_ADMIN;
 }
 
 static enum stats_result classify_rv(CK_RV rv)
@@ -111,7 +65,7 @@ static void count_error(struct request_stats *stats, enum stats_kind kind, const
 
 void stats_record(struct request_stats *stats, const Craton__Request *request, const Craton__Reply *reply, int64_t duration_us)
 {
-	enum stats_kind kind = classify_request(request);
+	enum stats_kind kind = request_get_metric(request);
 	enum stats_result result = classify_reply(reply);
 	size_t bucket = 0;
 	while (bucket < STATS_BUCKETS - 1 && duration_us > stats_bounds_us[bucket])

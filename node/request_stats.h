@@ -1,21 +1,9 @@
 /* The requests that a node has answered since it started: how many of each kind, with which result, and how long they took. All zeros is a valid
  * beginning. Any thread records and reads, without a lock. */
 #pragma once
+#include "wire/requests.h"
 #include "wire/transport/call.h"
 #include <stdatomic.h>
-
-#define REQUEST_KINDS(X)                                                                                                  \
-	X(SIGN, "sign") X(VERIFY, "verify") X(ENCRYPT, "encrypt") X(DECRYPT, "decrypt") X(GENERATE, "generate") X(WRAP, "wrap") \
-	X(UNWRAP, "unwrap") X(DERIVE, "derive") X(RANDOM, "random") X(CREATE, "create") X(COPY, "copy") X(CHANGE, "change")     \
-	X(DESTROY, "destroy") X(FIND, "find") X(READ, "read") X(LOGIN, "login") X(PIN, "pin") X(INFO, "info") X(ADMIN, "admin") \
-	X(ENCAPSULATE, "encapsulate") X(DECAPSULATE, "decapsulate")
-
-enum stats_kind {
-#define X(name, text) STATS_##name,
-	REQUEST_KINDS(X)
-#undef X
-	STATS_KIND_COUNT
-};
 
 enum stats_result {
 	STATS_OK,

@@ -1,10 +1,13 @@
 /* Handlers for craton member add | admit and craton spare admit. The node that gets the request is the sponsor (node/enrol/sponsor.h). */
 #include "base/crypto/join_code.h"
+#include "base/log/log_text.h"
 #include "node/enrol/sponsor.h"
 #include "node/reconcile/member.h"
+#include "node/request/audit.h"
 #include "node/request/context.h"
 #include "node/request/source.h"
 #include "wire/transport/tls_group.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -199,6 +202,13 @@ CK_RV answer_member_meet(struct context *context)
 	return rv;
 }
 
+/* The command repeats this request until the new host answers; those attempts are not logged. */
+void audit_member_meet(struct audit *audit)
+{
+	if (audit->result == AUDIT_OK || audit->reply->fault == CRATON__FAULT__FAULT_REFUSED)
+		log_audit(audit, "contact joining member name=%s", audit->request->member_meet->name);
+}
+
 /* With a code, sponsor_call_open has compared the transport key. */
 static CK_RV admit_host(struct admission *admission)
 {
@@ -240,6 +250,24 @@ CK_RV answer_member_admit(struct context *context)
 		rv = set_member_reply(&admission);
 	end_admission(&admission);
 	return rv;
+}
+
+static void note_admission(const struct audit *audit, const char *action, const char *name, const char *fingerprint)
+{
+	char detail[LOG_TEXT_SIZE];
+	snprintf(detail, sizeof detail, "fingerprint=%s", fingerprint);
+	audit_note_change(audit, action, name, detail);
+}
+
+/* The token gets the domain keys before the cluster agrees on its member, so they are out even if the majority is missing. */
+void audit_member_admit(struct audit *audit)
+{
+	const Craton__MemberAdmit *body = audit->request->member_admit;
+	char fingerprint[2 * SHA256_SIZE + 1];
+	audit_format_hex(fingerprint, sizeof fingerprint, &body->transport_key);
+	log_audit(audit, "admit member token name=%s fingerprint=%s accept_level=%s", body->name, fingerprint, body->accept_level);
+	audit->may_be_done = audit->reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY;
+	note_admission(audit, "token.admit", body->name, fingerprint);
 }
 
 /* ---- spare tokens */
@@ -292,4 +320,18 @@ CK_RV answer_spare_admit(struct context *context)
 	if (err == ERR_OK && body->so_pin.len)
 		err = answer_spare(context, &request, reply, &why);
 	return err == ERR_OK ? CKR_OK : fail_request(context, err, &why);
+}
+
+/* Without a PIN the request only asks for the fingerprint. */
+void audit_spare_admit(struct audit *audit)
+{
+	const Craton__SpareAdmitReply *spare = audit->reply->body_case == CRATON__REPLY__BODY_SPARE_ADMIT ? audit->reply->spare_admit : NULL;
+	char fingerprint[2 * SHA256_SIZE + 1] = "";
+	if (audit->result == AUDIT_OK && spare && !spare->answer.len)
+		return;
+	if (spare)
+		audit_format_hex(fingerprint, sizeof fingerprint, &spare->transport_key);
+	const char *name = spare && spare->token && spare->token->name ? spare->token->name : "";
+	log_audit(audit, "admit spare token name=%s fingerprint=%s accept_level=%s", name, fingerprint, audit->request->spare_admit->accept_level);
+	note_admission(audit, "spare.admit", name, fingerprint);
 }

@@ -1,6 +1,7 @@
 /* What administrators ask about backups. */
 #include "node/backup/backups.h"
 #include "node/admin/settings.h"
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"
 #include "store/level.h"
@@ -83,6 +84,26 @@ CK_RV answer_backup_begin(struct context *context)
 	return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "no backup: %s", *why.text ? why.text : err_name(err));
 }
 
+/* A backup is polled, and read in pieces. Of the successful requests only the first on a connection is logged; `last` remembers it. */
+static bool claim_backup_line(const struct audit *audit, const ProtobufCBinaryData *backup, char id[ID_TEXT_SIZE], char last[ID_TEXT_SIZE])
+{
+	audit_format_hex(id, ID_TEXT_SIZE, backup);
+	if (audit->result != AUDIT_OK)
+		return true;
+	bool is_first = strcmp(id, last) != 0;
+	memcpy(last, id, ID_TEXT_SIZE);
+	return is_first;
+}
+
+void audit_backup_begin(struct audit *audit)
+{
+	char id[ID_TEXT_SIZE];
+	if (!claim_backup_line(audit, &audit->request->backup_begin->id, id, audit->client->backup_begun))
+		return;
+	log_audit(audit, "begin backup backup=%s", id);
+	audit_note_change(audit, "backup.begin", id, NULL);
+}
+
 CK_RV answer_backup_read(struct context *context)
 {
 	const Craton__BackupRead *request = context->request->backup_read;
@@ -104,6 +125,15 @@ CK_RV answer_backup_read(struct context *context)
 		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT, "this node has no such backup: it has expired, or the node was "
 		                    "restarted; repeat craton backup save");
 	return context_fail_err(context, err, "reading the backup");
+}
+
+void audit_backup_read(struct audit *audit)
+{
+	char id[ID_TEXT_SIZE];
+	if (!claim_backup_line(audit, &audit->request->backup_read->id, id, audit->client->backup_read))
+		return;
+	log_audit(audit, "download backup backup=%s", id);
+	audit_note_change(audit, "backup.read", id, NULL);
 }
 
 /* A cluster that still works as an older program did keeps no such time. */
@@ -131,6 +161,13 @@ CK_RV answer_backup_end(struct context *context)
 	if (request->taken_ms <= 0)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the request lacks the time at which the backup was taken");
 	return note_time(context, request->taken_ms);
+}
+
+void audit_backup_end(struct audit *audit)
+{
+	char id[ID_TEXT_SIZE];
+	audit_format_hex(id, sizeof id, &audit->request->backup_end->id);
+	log_audit(audit, "finish backup backup=%s complete=%s", id, audit->request->backup_end->is_complete ? "yes" : "no");
 }
 
 /* A time of the future, from a clock that was ahead, would silence the reminders until it has passed. */

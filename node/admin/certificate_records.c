@@ -1,4 +1,5 @@
 /* Handlers that record and list certificates (store/certificates.h). */
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include "store/certificates.h"
 #include "wire/encoding/bytes.h"
@@ -29,6 +30,13 @@ CK_RV answer_certificate_record(struct context *context)
 		                    "or let hosts share a certificate",
 		                    CERTIFICATES_RECORDED_MAX);
 	return rv;
+}
+
+void audit_certificate_record(struct audit *audit)
+{
+	const Craton__CertificateInfo *body = audit->request->certificate_record;
+	struct certificate_facts facts = audit_format_certificate(body);
+	log_audit(audit, "record certificate identity=%s serial=%s key_hash=%s", body->identity, facts.serial, facts.key);
 }
 
 /* NULL without memory. */

@@ -1,6 +1,7 @@
 /* The handler that revokes a key or an identity (store/certificates.h). */
 #include "node/admin/upgrade.h"
 #include "node/client_table.h"
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include "node/trust.h"
 #include "store/certificates.h"
@@ -172,4 +173,11 @@ CK_RV answer_certificate_revoke(struct context *context)
 	rv = revoke_target(context, revocation);
 	free(revocation);
 	return rv;
+}
+
+void audit_certificate_revoke(struct audit *audit)
+{
+	const Craton__CertificateInfo *body = audit->request->certificate_revoke;
+	struct certificate_facts facts = audit_format_certificate(body);
+	log_audit(audit, "revoke certificate identity=%s serial=%s key_hash=%s", body->identity, facts.serial, body->key.len ? facts.key : "all");
 }

@@ -1,6 +1,7 @@
 /* The requests of `craton client`. */
 #include "node/admin/upgrade.h"
 #include "node/client_table.h"
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include <stdlib.h>
 
@@ -32,4 +33,11 @@ CK_RV answer_slot_access_edit(struct context *context)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the slot's access list is full with %d names; remove one, or let hosts share a name",
 		                    SLOT_ACCESS_MAX);
 	return rv;
+}
+
+void audit_slot_access_edit(struct audit *audit)
+{
+	const Craton__SlotAccessEdit *body = audit->request->slot_access_edit;
+	log_audit(audit, "edit slot access slot=%u label=\"%s\" name=%s allowed=%s", audit->target->slot, audit->target->slot_label, body->name,
+	          body->is_removed ? "no" : "yes");
 }

@@ -1,6 +1,7 @@
 #include "node/admin/duty.h"
 #include "node/admin/members.h"
 #include "node/admin/settings.h"
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -106,4 +107,10 @@ CK_RV answer_member_set(struct context *context)
 		rv = give_duty(context, status, duty);
 	free(status);
 	return rv;
+}
+
+void audit_member_set(struct audit *audit)
+{
+	const char *duty = duty_name(audit->request->member_set->duty);
+	log_audit(audit, "change member duty name=%s duty=%s", audit->request->member_set->node, duty ? duty : "unknown");
 }

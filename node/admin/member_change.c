@@ -3,6 +3,7 @@
 #include "node/admin/upgrade.h"
 #include "node/reconcile/member.h"
 #include "node/reconcile/moves.h"
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include <inttypes.h>
 #include <poll.h>
@@ -321,9 +322,20 @@ CK_RV answer_member_add(struct context *context)
 	return change(context, context->request->member_add->name, judge_add);
 }
 
+void audit_member_add(struct audit *audit)
+{
+	const Craton__MemberAdd *body = audit->request->member_add;
+	log_audit(audit, "add member name=%s address=%s learner=%s", body->name, body->address, body->learner ? "yes" : "no");
+}
+
 CK_RV answer_member_promote(struct context *context)
 {
 	return change(context, context->request->member_promote->name, judge_promote);
+}
+
+void audit_member_promote(struct audit *audit)
+{
+	log_audit(audit, "promote member name=%s", audit->request->member_promote->name);
 }
 
 /* Without a majority the node soon gives up, so that the command tells the next node of the address, too. */
@@ -349,7 +361,17 @@ CK_RV answer_member_move(struct context *context)
 	return rv == CKR_OK ? change(context, context->request->member_move->name, judge_move) : rv;
 }
 
+void audit_member_move(struct audit *audit)
+{
+	log_audit(audit, "move member name=%s address=%s", audit->request->member_move->name, audit->request->member_move->address);
+}
+
 CK_RV answer_member_remove(struct context *context)
 {
 	return change(context, context->request->member_remove->name, judge_remove);
+}
+
+void audit_member_remove(struct audit *audit)
+{
+	log_audit(audit, "remove member name=%s", audit->request->member_remove->name);
 }

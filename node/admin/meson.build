@@ -1,6 +1,6 @@
 node_admin_deps = [node_request_dep, node_backup_dep, node_enrol_dep]
 node_admin_lib = static_library('node-admin',
-  'admission.c', 'audit_trail.c', 'backup.c', 'backup_status.c', 'certificate.c', 'certificate_records.c', 'certificate_revocation.c', 'choice.c', 'clients.c', 'diagnosis.c', 'duty.c',
+  'admission.c', 'audit_trail.c', 'backup.c', 'certificate.c', 'certificate_records.c', 'certificate_revocation.c', 'choice.c', 'clients.c', 'diagnosis.c', 'duty.c',
   'inventory.c', 'member_change.c', 'member_list.c', 'members.c', 'settings.c', 'spare.c', 'status.c', 'status_vitals.c', 'tls_requests.c', 'tokens.c', 'trail_status.c', 'undelete.c', 'upgrade.c', 'usage_flush.c',
   include_directories: top,
   dependencies: node_admin_deps)

@@ -3,6 +3,7 @@
 #include "node/admin/choice.h"
 #include "node/admin/duty.h"
 #include "node/admin/upgrade.h"
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include "store/old_tickets.h"
 #include "store/quantity_setting.h"
@@ -152,4 +153,9 @@ CK_RV answer_cluster_set(struct context *context)
 		return refuse_value(context, setting, body->value);
 	setting_event_init(&event, body->name, body->value, strlen(body->value));
 	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);
+}
+
+void audit_cluster_set(struct audit *audit)
+{
+	log_audit(audit, "change cluster setting name=%s value=%s", audit->request->cluster_set->name, audit->request->cluster_set->value);
 }

@@ -1,6 +1,7 @@
 #include "node/admin/spare.h"
 #include "node/admin/upgrade.h"
 #include "node/admin/settings.h"
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -108,4 +109,15 @@ CK_RV answer_spare_set(struct context *context)
 	size_t size = body->is_removed ? 0 : pack_token(body->token, clock_wall_ms(), packed);
 	setting_event_init(&event, setting, packed, size);
 	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);
+}
+
+void audit_spare_set(struct audit *audit)
+{
+	const Craton__SpareToken *token = audit->request->spare_set->token;
+	if (audit->request->spare_set->is_removed)
+		log_audit(audit, "remove spare token name=%s", token ? token->name : "");
+	else if (token && token->passed_ms)
+		log_audit(audit, "record spare token check name=%s serial=%s", token->name, token->serial);
+	else
+		log_audit(audit, "add spare token name=%s serial=%s", token ? token->name : "", token ? token->serial : "");
 }

@@ -12,6 +12,7 @@
 #include "node/admin/spare.h"
 #include "node/admin/tokens.h"
 #include "node/pin/pin_watch.h"
+#include "node/request/audit.h"
 #include "node/request/context.h"
 #include "node/request/ticket_keys.h"
 #include "status/expiry.h"
@@ -287,7 +288,7 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	return NULL;
 }
 
-CK_RV answer_status(struct context *context)
+static CK_RV answer_full_status(struct context *context)
 {
 	struct consensus_status consensus;
 	if (context->request->status->checks_pin)
@@ -299,6 +300,33 @@ CK_RV answer_status(struct context *context)
 	context->reply->body_case = CRATON__REPLY__BODY_STATUS;
 	context->reply->status = body;
 	return !context->request->status->wants_events || diagnosis_add_events(body) ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+/* The status that the role `backup` gets: only what `craton backup save` needs to choose a member. */
+static CK_RV answer_backup_status(struct context *context)
+{
+	struct node *node = context->node;
+	Craton__Status *status = malloc(sizeof *status);
+	if (!status)
+		return CKR_HOST_MEMORY;
+	craton__status__init(status);
+	context->reply->body_case = CRATON__REPLY__BODY_STATUS;
+	context->reply->status = status;
+	struct consensus_status consensus;
+	consensus_status(node->consensus, &consensus);
+	status->leader = strdup(members_name(node, &consensus, consensus.leader));
+	status->node = strdup(node->config->name);
+	status->role = strdup(consensus_leads(node->consensus) ? "leader" : "follower");
+	status->state = strdup(node_state_name(node_state(node)));
+	status->in_contact = consensus_has_majority(node->consensus);
+	status->era = directory_era(node->directory);
+	status->applied_index = consensus_applied(node->consensus);
+	return status->leader && status->node && status->role && status->state ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+CK_RV answer_status(struct context *context)
+{
+	return context->client->may_administer ? answer_full_status(context) : answer_backup_status(context);
 }
 
 CK_RV answer_address_probe(struct context *context)
@@ -335,6 +363,12 @@ CK_RV answer_snapshot(struct context *context)
 	return CKR_OK;
 }
 
+void audit_snapshot(struct audit *audit)
+{
+	log_audit(audit, "take snapshot");
+	audit_note_change(audit, "node.snapshot", audit->node->config->name, NULL);
+}
+
 CK_RV answer_transfer(struct context *context)
 {
 	struct node *node = context->node;
@@ -356,4 +390,10 @@ CK_RV answer_transfer(struct context *context)
 		context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "%s", *why.text ? why.text : err_name(err));
 	free(status);
 	return err == ERR_OK ? context_set_done(context) : CKR_FUNCTION_FAILED;
+}
+
+void audit_transfer(struct audit *audit)
+{
+	log_audit(audit, "transfer leadership to=%s", audit->request->transfer->node);
+	audit_note_change(audit, "leader.transfer", audit->request->transfer->node, NULL);
 }

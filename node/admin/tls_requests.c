@@ -1,8 +1,12 @@
 /* Handlers for this node's own certificate and authorities: `craton certificate renew` and `craton authority`. They need no majority and no token. */
+#include "base/crypto/digest.h"
+#include "base/log/log_text.h"
+#include "node/request/audit.h"
 #include "node/request/context.h"
 #include "node/tls/client_chains.h"
 #include "node/tls/tls_watch.h"
 #include "wire/transport/pem.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -77,11 +81,41 @@ CK_RV answer_tls_request(struct context *context)
 	return err == ERR_OK ? CKR_HOST_MEMORY : refuse_unless_ok(context, err, &complaint);
 }
 
+void audit_tls_request(struct audit *audit)
+{
+	log_audit(audit, "request node certificate");
+	audit_note_change(audit, "tls.request", audit->node->config->name, NULL);
+}
+
 CK_RV answer_tls_install(struct context *context)
 {
 	struct complaint complaint = { "" };
 	enum err err = tls_watch_install(context->node->tls_watch, view_text(context->request->tls_install->chain), &complaint);
 	return err == ERR_OK ? context_set_done(context) : refuse_unless_ok(context, err, &complaint);
+}
+
+/* The first certificate of a text in PEM form. */
+static void record_certificate(const struct audit *audit, const char *action, const char *change, const char *pem)
+{
+	STACK_OF(X509) *certificates = NULL;
+	struct certificate_summary summary = { .serial_size = 0 };
+	struct complaint ignored;
+	char detail[LOG_TEXT_SIZE];
+	if (audit->result != AUDIT_OK)
+		return;
+	if (pem_read_certificates((struct bytes){ pem, strlen(pem) }, "", digest_tls_context(), &certificates, &ignored) == ERR_OK)
+		certificate_summarise(sk_X509_value(certificates, 0), &summary);
+	pem_free_certificates(certificates);
+	Craton__CertificateInfo info = certificate_summary_message(&summary);
+	struct certificate_facts facts = audit_format_certificate(&info);
+	snprintf(detail, sizeof detail, "%sserial=%s key_hash=%s", change, facts.serial, facts.key);
+	audit_note_change(audit, action, audit->node->config->name, detail);
+}
+
+void audit_tls_install(struct audit *audit)
+{
+	log_audit(audit, "install node certificate");
+	record_certificate(audit, "tls.install", "", audit->request->tls_install->chain);
 }
 
 CK_RV answer_tls_trust(struct context *context)
@@ -91,4 +125,14 @@ CK_RV answer_tls_trust(struct context *context)
 	enum err err = tls_watch_change_authorities(context->node->tls_watch, view_text(body->added), view_text(body->removed),
 	                                            (struct bytes){ body->signature.data, body->signature.len }, &complaint);
 	return err == ERR_OK ? context_set_done(context) : refuse_unless_ok(context, err, &complaint);
+}
+
+void audit_tls_trust(struct audit *audit)
+{
+	const Craton__TlsTrust *body = audit->request->tls_trust;
+	log_audit(audit, "change authorities action=%s", *body->added ? "add" : "remove");
+	if (*body->added)
+		record_certificate(audit, "tls.trust", "add ", body->added);
+	if (*body->removed)
+		record_certificate(audit, "tls.trust", "remove ", body->removed);
 }

@@ -1,5 +1,6 @@
 /* Administrators' requests about destroyed objects and slots (store/destroyed.h). */
 #include "node/admin/upgrade.h"
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include "node/request/credentials.h"
 #include "store/destroyed.h"
@@ -32,6 +33,13 @@ CK_RV answer_undelete(struct context *context)
 	rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
 	const char *reason = explain_refusal(event.undelete, record.outcome);
 	return reason ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "nothing was undeleted: %s", reason) : rv;
+}
+
+void audit_undelete(struct audit *audit)
+{
+	const Craton__Undelete *body = audit->request->undelete;
+	log_audit(audit, "undelete slot=%u kind=%s number=%llu count=%zu", body->slot, body->is_slot ? "slot" : "objects",
+	          (unsigned long long)(body->n_numbers ? body->numbers[0] : 0), body->n_numbers);
 }
 
 static CK_RV reply_purged(struct context *context)
@@ -69,4 +77,10 @@ CK_RV answer_purge(struct context *context)
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_FUNCTION_FAILED);
 	return rv == CKR_OK ? reply_purged(context) : rv;
+}
+
+void audit_purge(struct audit *audit)
+{
+	const Craton__Purge *body = audit->request->purge;
+	log_audit(audit, "purge destroyed slot=%u first=%llu last=%llu", body->slot, (unsigned long long)body->first, (unsigned long long)body->last);
 }

@@ -1,6 +1,7 @@
 #include "node/admin/upgrade.h"
 #include "node/admin/members.h"
 #include "node/propose.h"
+#include "node/request/audit.h"
 #include "node/request/change.h"
 #include <poll.h>
 #include <stdio.h>
@@ -50,8 +51,7 @@ CK_RV gate_require(struct context *context, uint32_t level)
 		return rv;
 	if (next.step == GATE_WAITS_FOR_NODE || next.step == GATE_CORRECT)
 		return refuse_older_node(context, next.node);
-	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this needs a cluster upgrade that is not finished: upgrade every node, then run "
-	                    "`craton cluster upgrade`");
+	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this needs " UPGRADE_ADVICE);
 }
 
 CK_RV answer_cluster_upgrade(struct context *context)
@@ -76,4 +76,9 @@ CK_RV answer_cluster_upgrade(struct context *context)
 	setting_event_init(&event, SETTING_LEVEL, text, strlen(text));
 	event.event.level = LEVEL_KNOWN;
 	return change_once(context, &event.event, CKR_FUNCTION_FAILED, &record);
+}
+
+void audit_cluster_upgrade(struct audit *audit)
+{
+	log_audit(audit, "upgrade cluster");
 }

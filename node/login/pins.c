@@ -1,5 +1,6 @@
 /* C_InitToken, C_InitPIN, C_SetPIN of a virtual slot, and `craton slot pin`. */
 #include "node/login/login.h"
+#include "node/request/audit.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -87,6 +88,11 @@ CK_RV answer_init_token(struct context *context)
 	return rv == CKR_OK ? context_set_done(context) : rv;
 }
 
+void audit_init_token(struct audit *audit)
+{
+	log_audit(audit, "initialise token slot=%u label=\"%s\" new_label=\"%s\"", audit->target->slot, audit->target->slot_label, audit->request->init_token->label);
+}
+
 static CK_RV set_pin(struct context *context, const struct slot_record *slot, Craton__Role role,
                      const ProtobufCBinaryData *new_pin, bool by_so, struct request_record *record)
 {
@@ -156,6 +162,11 @@ CK_RV answer_init_pin(struct context *context)
 	return rv == CKR_OK ? answer_pin(context, &record) : rv;
 }
 
+void audit_init_pin(struct audit *audit)
+{
+	log_audit(audit, "reset user PIN slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);
+}
+
 CK_RV answer_set_pin(struct context *context)
 {
 	const Craton__SetPin *body = context->request->set_pin;
@@ -172,6 +183,12 @@ CK_RV answer_set_pin(struct context *context)
 			rv = set_pin(context, &slot, body->role, &body->new_pin, false, &record);
 	}
 	return rv == CKR_OK ? answer_pin(context, &record) : rv;
+}
+
+void audit_set_pin(struct audit *audit)
+{
+	log_audit(audit, "change PIN slot=%u label=\"%s\" role=%s", audit->target->slot, audit->target->slot_label,
+	          audit->request->set_pin->role == CRATON__ROLE__ROLE_SO ? "so" : "user");
 }
 
 /* ---- for an administrator, who needs no access to the slot and gets no ticket */
@@ -223,4 +240,17 @@ CK_RV answer_slot_pin(struct context *context)
 	if (!body->new_pin.len)
 		return verify_slot_pin(context, body);
 	return pin_size_ok(body->new_pin.len) ? change_slot_pin(context, body, by_so) : CKR_PIN_LEN_RANGE;
+}
+
+void audit_slot_pin(struct audit *audit)
+{
+	const Craton__SlotPin *body = audit->request->slot_pin;
+	const struct audit_target *target = audit->target;
+	const char *role = body->shown_role == CRATON__ROLE__ROLE_SO ? "so" : "user";
+	if (!body->new_pin.len)
+		log_audit(audit, "verify PIN slot=%u label=\"%s\" role=%s", target->slot, target->slot_label, role);
+	else if (body->role != body->shown_role)
+		audit_init_pin(audit);
+	else
+		log_audit(audit, "change PIN slot=%u label=\"%s\" role=%s", target->slot, target->slot_label, role);
 }

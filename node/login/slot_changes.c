@@ -1,5 +1,7 @@
 /* Virtual slots come, go, and are opened to some and closed to others: the administrators' part. */
+#include "base/log/log_text.h"
 #include "node/login/login.h"
+#include "node/request/audit.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -92,6 +94,22 @@ CK_RV answer_slot_create(struct context *context)
 	return change_is_known(context, &key, &record) ? created_slot(context, &record) : create_slot(context, &key);
 }
 
+static const char *format_access(char text[LOG_TEXT_SIZE], char *const *names, size_t count)
+{
+	for (size_t i = 0, used = 0; i < count && used < LOG_TEXT_SIZE; i++)
+		used += (size_t)snprintf(text + used, LOG_TEXT_SIZE - used, "%s%s", i ? "," : "", names[i]);
+	return count ? text : "everyone";
+}
+
+void audit_slot_create(struct audit *audit)
+{
+	const Craton__SlotCreate *body = audit->request->slot_create;
+	char slot[16] = "", allowed[LOG_TEXT_SIZE];
+	if (audit->reply->body_case == CRATON__REPLY__BODY_SLOT_CREATE)
+		snprintf(slot, sizeof slot, "%u", audit->reply->slot_create->slot);
+	log_audit(audit, "create slot slot=%s label=\"%s\" allow=%s", slot, body->label, format_access(allowed, body->allowed, body->n_allowed));
+}
+
 CK_RV answer_slot_access(struct context *context)
 {
 	const Craton__SlotAccess *body = context->request->slot_access;
@@ -107,6 +125,14 @@ CK_RV answer_slot_access(struct context *context)
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 
+void audit_slot_access(struct audit *audit)
+{
+	const Craton__SlotAccess *body = audit->request->slot_access;
+	char allowed[LOG_TEXT_SIZE];
+	log_audit(audit, "change slot access slot=%u label=\"%s\" allow=%s", audit->target->slot, audit->target->slot_label,
+	          format_access(allowed, body->allowed, body->n_allowed));
+}
+
 CK_RV answer_slot_remove(struct context *context)
 {
 	Craton__SlotRemoved change = CRATON__SLOT_REMOVED__INIT;
@@ -117,34 +143,64 @@ CK_RV answer_slot_remove(struct context *context)
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 
-static CK_RV too_old(struct context *context)
+void audit_slot_remove(struct audit *audit)
 {
-	return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "this needs a cluster upgrade that is not finished: upgrade every node, then run "
-	                    "`craton cluster upgrade`");
+	log_audit(audit, "remove slot slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);
 }
 
 CK_RV answer_slot_unlock(struct context *context)
 {
 	Craton__SlotUnlocked change = CRATON__SLOT_UNLOCKED__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
-	if (directory_level(context->node->directory) < LOGINS_LEVEL)
-		return too_old(context);
 	change.slot = context->request->slot_unlock->slot;
-	event.level = LOGINS_LEVEL;
 	event.change_case = CRATON__EVENT__CHANGE_SLOT_UNLOCKED;
 	event.slot_unlocked = &change;
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
+}
+
+void audit_slot_unlock(struct audit *audit)
+{
+	log_audit(audit, "unlock slot slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);
 }
 
 CK_RV answer_slot_logout(struct context *context)
 {
 	Craton__SlotLoggedOut change = CRATON__SLOT_LOGGED_OUT__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
-	if (directory_level(context->node->directory) < LOGINS_LEVEL)
-		return too_old(context);
 	change.slot = context->request->slot_logout->slot;
-	event.level = LOGINS_LEVEL;
 	event.change_case = CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT;
 	event.slot_logged_out = &change;
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
+}
+
+void audit_slot_logout(struct audit *audit)
+{
+	log_audit(audit, "end slot logins slot=%u label=\"%s\"", audit->target->slot, audit->target->slot_label);
+}
+
+/* A slot's quota, and whether its changes need a login. */
+CK_RV answer_slot_set(struct context *context)
+{
+	Craton__Event event = CRATON__EVENT__INIT;
+	if (directory_level(context->node->directory) < QUOTA_LEVEL)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "limits of slots need " UPGRADE_ADVICE);
+	event.level = QUOTA_LEVEL;
+	event.change_case = CRATON__EVENT__CHANGE_SLOT_SET;
+	event.slot_set = context->request->slot_set;
+	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
+}
+
+static const char *format_limit(char out[24], bool is_set, uint64_t limit)
+{
+	snprintf(out, 24, "%llu", (unsigned long long)limit);
+	return !is_set ? "-" : limit ? out : "none";
+}
+
+void audit_slot_set(struct audit *audit)
+{
+	const Craton__SlotSet *body = audit->request->slot_set;
+	char objects[24], bytes[24];
+	log_audit(audit, "change slot limits slot=%u label=\"%s\" max_objects=%s max_bytes=%s require_login=%s", audit->target->slot, audit->target->slot_label,
+	          format_limit(objects, body->sets_objects_max, body->objects_max), format_limit(bytes, body->sets_bytes_max, body->bytes_max),
+	          !body->sets_requires_login ? "-" : body->requires_login ? "yes" : "no");
 }

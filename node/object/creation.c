@@ -5,7 +5,6 @@
 #include "node/object/deferred_check.h"
 #include "node/object/growth.h"
 #include "wire/encoding/parameter_set.h"
-#include "wire/request_groups.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -111,22 +110,18 @@ struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_
 	return is_token ? change_object_id(request->slot, &request->request_id, ordinal) : id_random();
 }
 
-/* A key that no other member's token could open would be lost with this one's. */
-static CK_RV refuse_kind(const struct context *context)
-{
-	bool is_generated = context->request->body_case == CRATON__REQUEST__BODY_GENERATE_KEY || context->request->body_case == CRATON__REQUEST__BODY_GENERATE_KEY_PAIR;
-	return is_generated ? CKR_MECHANISM_INVALID : CKR_ATTRIBUTE_VALUE_INVALID;
-}
-
-/* A copy is sealed as its original. */
+/* A copy is sealed as its original. A key that no other member's token could open would be lost with this one's. */
 static CK_RV check_kind(struct context *context, const Craton__Object *object)
 {
-	enum proof proof = context->request->body_case == CRATON__REQUEST__BODY_COPY_OBJECT ? PROOF_MADE_HERE : proofs_look(context->node, object);
+	enum request_creation creation = request_type(context->request)->creation;
+	enum proof proof = creation == CREATION_COPY ? PROOF_MADE_HERE : proofs_look(context->node, object);
 	if (proof == PROOF_PENDING)
 		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "this node is still testing the other members' sample keys; try again in a moment");
 	if (proof == PROOF_MADE_ELSEWHERE)
 		return context_fail(context, CRATON__FAULT__FAULT_UNABLE, "this node does not create keys of this kind, other members do; see craton status");
-	return proof == PROOF_NOT_MADE ? refuse_kind(context) : CKR_OK;
+	if (proof != PROOF_NOT_MADE)
+		return CKR_OK;
+	return creation == CREATION_GENERATE ? CKR_MECHANISM_INVALID : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
 CK_RV creation_add(struct creation *creation, const struct id *id, struct attribute_list *attributes, Craton__Object **out)
@@ -139,32 +134,18 @@ CK_RV creation_add(struct creation *creation, const struct id *id, struct attrib
 	return check_kind(creation->context, *out);
 }
 
-static enum key_origin get_origin(const Craton__Request *request)
-{
-	switch (request->body_case) {
-	case CRATON__REQUEST__BODY_CREATE_OBJECT: return ORIGIN_IMPORTED;
-	case CRATON__REQUEST__BODY_UNWRAP_KEY: return ORIGIN_UNWRAPPED;
-	case CRATON__REQUEST__BODY_ENCAPSULATE_KEY:
-	case CRATON__REQUEST__BODY_DECAPSULATE_KEY:
-	case CRATON__REQUEST__BODY_DERIVE_KEY: return ORIGIN_DERIVED;
-	case CRATON__REQUEST__BODY_GENERATE_KEY:
-	case CRATON__REQUEST__BODY_GENERATE_KEY_PAIR:
-	case CRATON__REQUEST__BODY_COPY_OBJECT:
-	case OBJECT_REQUESTS:
-	case TOKEN_REQUESTS:
-	case SLOT_ADMIN_REQUESTS:
-	case CLUSTER_ADMIN_REQUESTS:
-	case UNDISPATCHED_REQUESTS: break;
-	}
-	return ORIGIN_GENERATED;
-}
-
 /* The curve of an unwrapped key is known only now. */
 static CK_RV check_usable(struct context *context, const Craton__Object *object)
 {
-	enum key_origin origin = get_origin(context->request);
+	static const enum key_origin origins[] = {
+		[CREATION_GENERATE] = ORIGIN_GENERATED, [CREATION_IMPORT] = ORIGIN_IMPORTED, [CREATION_UNWRAP] = ORIGIN_UNWRAPPED, [CREATION_DERIVE] = ORIGIN_DERIVED,
+	};
+	enum request_creation creation = request_type(context->request)->creation;
+	if (creation == CREATION_COPY)
+		return CKR_OK;
+	enum key_origin origin = origins[creation];
 	CK_RV rv = origin == ORIGIN_UNWRAPPED ? check_kind(context, object) : CKR_OK;
-	if (rv != CKR_OK || context->request->body_case == CRATON__REQUEST__BODY_COPY_OBJECT)
+	if (rv != CKR_OK)
 		return rv;
 	rv = context_check_rv(context, usable_check(context->node->domain, object, origin));
 	if (rv == CKR_OK || answer_classify(rv) != ANSWER_CALL)

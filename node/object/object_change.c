@@ -1,7 +1,10 @@
 /* C_SetAttributeValue: the whole object anew, in place of the version we read. */
+#include "base/log/log_text.h"
 #include "node/object/creation.h"
 #include "node/object/deferred_check.h"
 #include "node/object/growth.h"
+#include "node/request/audit.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -176,4 +179,18 @@ CK_RV answer_set_attributes(struct context *context)
 		count_one(&context->node->counters, COUNTER_CHANGE);
 	rules_wipe(&changes);
 	return rv;
+}
+
+/* Only of token objects, and only the types: a value may be secret. */
+void audit_set_attributes(struct audit *audit)
+{
+	const Craton__SetAttributes *body = audit->request->set_attributes;
+	const struct audit_target *target = audit->target;
+	char types[LOG_TEXT_SIZE] = "";
+	if ((body->object && body->object->carried) || audit->reply->fault == CRATON__FAULT__FAULT_UNKNOWN_OBJECT)
+		return;
+	for (size_t i = 0, used = 0; i < body->n_attributes && used < sizeof types; i++)
+		used += (size_t)snprintf(types + used, sizeof types - used, "%s0x%llx", i ? "," : "", (unsigned long long)body->attributes[i]->type);
+	log_audit(audit, "change object slot=%u label=\"%s\" id=%s class=%s object=%s attributes=%s", target->slot, target->label, target->id,
+	          target->class, target->object, types);
 }

@@ -1,6 +1,7 @@
 /* Objects as such: destroyed, read, measured, found. */
 #include "node/object/deferred_check.h"
 #include "node/object/object.h"
+#include "node/request/audit.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,6 +44,12 @@ CK_RV answer_destroy_object(struct context *context)
 		return rv;
 	count_one(&context->node->counters, COUNTER_DESTROY);
 	return context_set_done(context);
+}
+
+void audit_destroy_object(struct audit *audit)
+{
+	const struct audit_target *target = audit->target;
+	log_audit(audit, "destroy object slot=%u label=\"%s\" id=%s class=%s object=%s", target->slot, target->label, target->id, target->class, target->object);
 }
 
 static CK_RV answer_value(struct context *context, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,

@@ -66,7 +66,9 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 	Craton__Event dated = *event;
 	Craton__CertificateInfo actor;
 	struct request_source source;
+	uint32_t level = request_type(context->request)->level;
 	dated.since = context->since;
+	dated.level = dated.level > level ? dated.level : level;
 	if (!dated.source && (dated.level >= AUDIT_LEVEL || directory_level(node->directory) >= AUDIT_LEVEL)) {
 		dated.source = source_describe(context, &source);
 		dated.level = dated.level > AUDIT_LEVEL ? dated.level : AUDIT_LEVEL;

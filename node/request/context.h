@@ -7,6 +7,7 @@
 #include "node/rules/rules.h"
 #include "node/trust.h"
 #include "node/usage/notes.h"
+#include "wire/requests.h"
 #include "wire/transport/call.h"
 
 /* The client at the other end of one connection. */
@@ -79,21 +80,17 @@ bool context_has_role(const struct context *context, Craton__Role role);
 
 /* Handler of one kind of request: sets the body of the reply, or returns a CK_RV, or sets a fault. */
 typedef CK_RV request_handler(struct context *context);
-request_handler answer_crypt, answer_random, answer_mechanism_list;
-request_handler answer_generate_key, answer_generate_key_pair;
-request_handler answer_encapsulate_key, answer_decapsulate_key;
-request_handler answer_wrap_key, answer_unwrap_key, answer_derive_key, answer_copy_object, answer_object_size;
-request_handler answer_create_object, answer_destroy_object, answer_set_attributes, answer_get_attributes, answer_find;
-request_handler answer_login, answer_init_token, answer_init_pin, answer_set_pin, answer_slot_pin, answer_slot_info;
-request_handler answer_cluster_set, answer_cluster_upgrade, answer_member_set;
-request_handler answer_member_list, answer_member_add, answer_member_promote, answer_member_move, answer_address_probe, answer_member_remove;
-request_handler answer_member_probe, answer_member_meet, answer_member_admit, answer_spare_set, answer_spare_admit;
-request_handler answer_undelete, answer_purge, answer_slot_set, answer_slot_access_edit, answer_client_list, answer_usage_flush, answer_inventory;
-request_handler answer_tls_show, answer_tls_request, answer_tls_install, answer_tls_trust;
-request_handler answer_certificate_record, answer_certificate_list, answer_certificate_revoke, answer_status_by_role;
-request_handler answer_audit_read, answer_audit_extents;
-request_handler answer_backup_begin, answer_backup_read, answer_backup_end;
-request_handler answer_status, answer_slot_create, answer_slot_access, answer_slot_remove, answer_slot_unlock, answer_slot_logout, answer_slot_list, answer_snapshot, answer_transfer;
+/* Logs a request with its result (audit.h). */
+struct audit;
+typedef void auditor(struct audit *audit);
+#define NOT_AUDITED audit_nothing
+
+/* Declares both for each row. */
+#define DECLARE_REQUEST(name, handler, needs, log_request, ...) request_handler handler; auditor log_request;
+REQUEST_TABLE(DECLARE_REQUEST)
+
+/* The end of a complaint about the version gate, after "this needs ". */
+#define UPGRADE_ADVICE "a cluster upgrade that is not finished: upgrade every node, then run `craton cluster upgrade`"
 
 /* Sets Reply.revoked_keys. False without memory, or if the directory cannot be read. */
 bool reply_add_revoked_keys(struct node *node, Craton__Reply *reply);

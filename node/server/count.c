@@ -1,8 +1,6 @@
 #include "node/server/count.h"
 #include "backend/token/answer.h"
-#include "node/server/audit_target.h"
 #include "node/usage/usage.h"
-#include "wire/request_groups.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -69,21 +67,6 @@ static void count_open_operation(struct node *node, struct client *client, const
 	notes->open_action = NULL;
 }
 
-static const char *name_crypt(Craton__CryptKind kind)
-{
-	switch (kind) {
-	case CRATON__CRYPT_KIND__VERIFY:
-	case CRATON__CRYPT_KIND__VERIFY_RECOVER:
-		return "verify";
-	case CRATON__CRYPT_KIND__ENCRYPT:
-		return "encrypt";
-	case CRATON__CRYPT_KIND__DECRYPT:
-		return "decrypt";
-	default:
-		return "sign";
-	}
-}
-
 /* A multi-part operation counts once, when it ends. C_*Init alone uses no key, so only its refusal counts. */
 static void count_crypt(const struct context *context, const struct usage_call *call, bool is_final)
 {
@@ -92,12 +75,12 @@ static void count_crypt(const struct context *context, const struct usage_call *
 	bool goes_on = is_final && !call->failure && context->client->multipart;
 	bool is_first = crypt->stage != CRATON__CRYPT_STAGE__PART && crypt->stage != CRATON__CRYPT_STAGE__LAST;
 	if (goes_on && is_first) {
-		notes->open_action = name_crypt(crypt->kind);
+		notes->open_action = stats_kind_name(request_get_metric(context->request));
 		notes->open_slot = call->slot;
 	} else if (!goes_on && !is_first) {
 		count_open_operation(context->node, context->client, is_final ? call->failure : NULL, is_final ? NULL : UNFINISHED);
 	} else if (!goes_on && is_final && (call->failure || crypt->stage != CRATON__CRYPT_STAGE__TRY)) {
-		count_objects(context->node, notes, *call, name_crypt(crypt->kind));
+		count_objects(context->node, notes, *call, stats_kind_name(request_get_metric(context->request)));
 	}
 }
 
@@ -156,62 +139,27 @@ static void count_login(const struct context *context, struct usage_call call, C
 	usage_count(context->node->usage, &call);
 }
 
-static bool names_token_object(Craton__Attribute *const *attributes, size_t count)
+static bool names_token_object(struct attribute_list wanted)
 {
-	for (size_t i = 0; i < count; i++)
-		if (attributes[i]->type == CKA_TOKEN && attributes[i]->value.len && attributes[i]->value.data[0])
+	for (size_t i = 0; i < wanted.count; i++)
+		if (wanted.items[i]->type == CKA_TOKEN && wanted.items[i]->value.len && wanted.items[i]->value.data[0])
 			return true;
 	return false;
 }
 
 static bool is_about_session_object(const Craton__Request *request)
 {
-	switch (request->body_case) {
-	case BODY(CREATE_OBJECT):
-		return !names_token_object(request->create_object->attributes, request->create_object->n_attributes);
-	case BODY(GENERATE_KEY):
-		return !names_token_object(request->generate_key->attributes, request->generate_key->n_attributes);
-	case BODY(GENERATE_KEY_PAIR):
-		return !names_token_object(request->generate_key_pair->public_attributes, request->generate_key_pair->n_public_attributes) &&
-		       !names_token_object(request->generate_key_pair->private_attributes, request->generate_key_pair->n_private_attributes);
-	case BODY(SET_ATTRIBUTES):
-		return request->set_attributes->object && request->set_attributes->object->carried;
-	case BODY(UNWRAP_KEY):
-	case BODY(DERIVE_KEY):
-	case BODY(ENCAPSULATE_KEY):
-	case BODY(DECAPSULATE_KEY):
-	case BODY(COPY_OBJECT):
-	case BODY(CRYPT):
-	case BODY(WRAP_KEY):
-	case BODY(GET_ATTRIBUTES):
-	case BODY(FIND):
-	case BODY(OBJECT_SIZE):
-	case BODY(DESTROY_OBJECT):
-	case TOKEN_REQUESTS:
-	case SLOT_ADMIN_REQUESTS:
-	case CLUSTER_ADMIN_REQUESTS:
-	case UNDISPATCHED_REQUESTS:
-		break;
-	}
-	return false;
+	if (request_type(request)->creation)
+		return !names_token_object(request_get_template(request, 0)) && !names_token_object(request_get_template(request, 1));
+	return request->body_case == BODY(SET_ATTRIBUTES) && request->set_attributes->object && request->set_attributes->object->carried;
 }
 
 /* The action that the chain of changes would have. For most requests that is the name in the protocol, with dots. */
-static const char *name_request(Craton__Request__BodyCase body, char text[AUDIT_WORD_SIZE])
+static const char *name_request(const Craton__Request *request, char text[AUDIT_WORD_SIZE])
 {
-	static const struct {
-		Craton__Request__BodyCase body;
-		const char *action;
-	} names[] = {
-		{ BODY(CREATE_OBJECT), "object.import" },  { BODY(GENERATE_KEY), "object.generate" },  { BODY(GENERATE_KEY_PAIR), "object.generate" },
-		{ BODY(SET_ATTRIBUTES), "object.change" }, { BODY(DESTROY_OBJECT), "object.destroy" }, { BODY(INIT_TOKEN), "slot.init" },
-		{ BODY(INIT_PIN), "pin.init" },            { BODY(SET_PIN), "pin.set" },               { BODY(SLOT_PIN), "pin.set" },
-		{ BODY(SLOT_ACCESS_EDIT), "slot.access" }, { BODY(SNAPSHOT), "node.snapshot" },        { BODY(TRANSFER), "leader.transfer" },
-	};
-	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-		if (names[i].body == body)
-			return names[i].action;
-	snprintf(text, AUDIT_WORD_SIZE, "%s", protobuf_c_message_descriptor_get_field(&craton__request__descriptor, body)->name);
+	if (request_type(request)->action)
+		return request_type(request)->action;
+	snprintf(text, AUDIT_WORD_SIZE, "%s", protobuf_c_message_descriptor_get_field(&craton__request__descriptor, request->body_case)->name);
 	for (char *at = text; (at = strchr(at, '_'));)
 		*at = '.';
 	return text;
@@ -224,8 +172,8 @@ static void count_refusal(const struct context *context, struct usage_call call)
 	if (context->has_proposed || is_about_session_object(context->request))
 		return;
 	audit_escape_text(reason, sizeof reason, context->reply->complaint, strlen(context->reply->complaint));
-	call.action = name_request(context->request->body_case, action);
-	call.slot = audit_find_slot(context->request);
+	call.action = name_request(context->request, action);
+	call.slot = request_get_slot(context->request);
 	call.detail = reason;
 	count_object(context->node, call, notes->count ? &notes->objects[0] : NULL);
 }
@@ -242,54 +190,28 @@ void count_begin_request(struct client *client)
 	notes->open_action = NULL;
 }
 
-static void count_result(const struct context *context, const struct usage_call *call, bool is_guarded)
+/* A refusal counts if the request is a mutation, or only for administrators. */
+static void count_result(const struct context *context, const struct usage_call *call)
 {
 	const Craton__Request *request = context->request;
-	switch (request->body_case) {
-	case BODY(WRAP_KEY):
+	const struct request_type *type = request_type(request);
+	if (type->use)
+		count_objects(context->node, &context->client->usage, *call, type->use);
+	else if (request->body_case == BODY(WRAP_KEY))
 		count_wrap(context, *call);
-		return;
-	case BODY(UNWRAP_KEY):
+	else if (request->body_case == BODY(UNWRAP_KEY))
 		count_unwrap(context, *call);
-		return;
-	case BODY(DERIVE_KEY):
-		count_objects(context->node, &context->client->usage, *call, "derive");
-		return;
-	case BODY(ENCAPSULATE_KEY):
-		count_objects(context->node, &context->client->usage, *call, "encapsulate");
-		return;
-	case BODY(DECAPSULATE_KEY):
-		count_objects(context->node, &context->client->usage, *call, "decapsulate");
-		return;
-	case BODY(COPY_OBJECT):
-		count_objects(context->node, &context->client->usage, *call, "copy");
-		return;
-	case BODY(GET_ATTRIBUTES):
+	else if (request->body_case == BODY(GET_ATTRIBUTES))
 		count_read(context, *call);
-		return;
-	case BODY(CRYPT):
-	case BODY(CREATE_OBJECT):
-	case BODY(GENERATE_KEY):
-	case BODY(GENERATE_KEY_PAIR):
-	case BODY(FIND):
-	case BODY(OBJECT_SIZE):
-	case BODY(SET_ATTRIBUTES):
-	case BODY(DESTROY_OBJECT):
-	case TOKEN_REQUESTS:
-	case SLOT_ADMIN_REQUESTS:
-	case CLUSTER_ADMIN_REQUESTS:
-	case UNDISPATCHED_REQUESTS:
-		break;
-	}
-	if (request->body_case == BODY(LOGIN))
+	else if (request->body_case == BODY(LOGIN))
 		count_login(context, *call, request->login->role);
 	else if (request->body_case == BODY(SLOT_PIN) && !request->slot_pin->new_pin.len)
 		count_login(context, *call, request->slot_pin->shown_role);
-	else if (is_guarded && call->failure)
+	else if (call->failure && (type->needs & (NEEDS_REQUEST | NEEDS_ADMIN)))
 		count_refusal(context, *call);
 }
 
-void count_end_request(const struct context *context, bool is_guarded)
+void count_end_request(const struct context *context)
 {
 	struct usage_call call = begin_call(context->client, context->request->slot);
 	struct answer_text name;
@@ -297,7 +219,7 @@ void count_end_request(const struct context *context, bool is_guarded)
 	if (context->request->body_case == BODY(CRYPT))
 		count_crypt(context, &call, is_final);
 	else if (is_final)
-		count_result(context, &call, is_guarded);
+		count_result(context, &call);
 }
 
 void count_end_connection(struct node *node, struct client *client)

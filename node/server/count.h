@@ -2,8 +2,8 @@
 #pragma once
 #include "node/request/context.h"
 
-/* Before and after a request. `is_guarded`: it is a mutation, or only for administrators, so its refusal counts. */
+/* Before and after a request. */
 void count_begin_request(struct client *client);
-void count_end_request(const struct context *context, bool is_guarded);
+void count_end_request(const struct context *context);
 /* Counts a multi-part operation that is still open. */
 void count_end_connection(struct node *node, struct client *client);

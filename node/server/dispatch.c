@@ -5,111 +5,16 @@
 #include "node/server/audit.h"
 #include "node/server/count.h"
 #include "store/members.h"
-#include "wire/request_groups.h"
 #include <stdlib.h>
 
 #define PATIENCE_MS_MAX 600000
 
-enum need {
-	NEEDS_SLOT = 1,      /* names a slot that exists, for this client */
-	NEEDS_SERVING = 2,   /* touches the token */
-	NEEDS_ADMIN = 4,
-	NEEDS_REQUEST = 8,   /* a request id: it changes something */
-	TAKES_TICKET = 16,   /* a ticket, if there is one, must be good */
-	CATCHES_UP = 32,     /* answered from the directory: as new as index_min, and as the cluster's settings want it */
-	VOIDS_TICKET = 64,   /* when done, as long as the gate is closed (LOGINS_LEVEL): so its retry comes with the ticket it made void */
-	MAY_NEED_LOGIN = 128, /* in a slot that requires one for changes */
-	SERVES_BACKUP = 256, /* the role `backup` may send it, and no other request */
-	SERVES_AUDITOR = 512, /* the same for the role `auditor` */
-};
-#define TOUCHES_SLOT (NEEDS_SLOT | CATCHES_UP)
-#define USES_OBJECTS (TOUCHES_SLOT | TAKES_TICKET | NEEDS_SERVING)
-#define CHANGES_OBJECTS (USES_OBJECTS | NEEDS_REQUEST | MAY_NEED_LOGIN)
-#define CHANGES_SLOT (TOUCHES_SLOT | NEEDS_SERVING | NEEDS_REQUEST)
-#define CHANGES_SLOTS (NEEDS_ADMIN | NEEDS_SERVING | NEEDS_REQUEST)
-
-struct kind {
+/* Indexed like request_types. An unknown request has no handler. */
+#define HANDLING(name, handler, needs, log_function, ...) [BODY(name)] = { handler, log_function },
+static const struct handling {
 	request_handler *answer;
-	unsigned needs;
 	auditor *log_request;
-};
-
-#define KIND(name, answer_function, what_it_needs, audit_function) \
-	case BODY(name): return (struct kind){ answer_function, what_it_needs, audit_function }
-
-/* An unknown request has no handler. The table is a switch, so that a request without a row does not compile. */
-static struct kind find_kind(const Craton__Request *request)
-{
-	switch (request->body_case) {
-	KIND(SLOT_INFO, answer_slot_info, TOUCHES_SLOT, NOT_AUDITED);
-	KIND(MECHANISM_LIST, answer_mechanism_list, TOUCHES_SLOT | NEEDS_SERVING, NOT_AUDITED);
-	KIND(LOGIN, answer_login, TOUCHES_SLOT | NEEDS_SERVING | NEEDS_REQUEST, NOT_AUDITED);
-	KIND(INIT_TOKEN, answer_init_token, CHANGES_SLOT, audit_init_token);
-	KIND(INIT_PIN, answer_init_pin, CHANGES_SLOT | TAKES_TICKET | VOIDS_TICKET, audit_init_pin);
-	KIND(SET_PIN, answer_set_pin, CHANGES_SLOT | TAKES_TICKET | VOIDS_TICKET, audit_set_pin);
-	KIND(CREATE_OBJECT, answer_create_object, CHANGES_OBJECTS, NOT_AUDITED);
-	KIND(DESTROY_OBJECT, answer_destroy_object, CHANGES_OBJECTS, audit_destroy_object);
-	KIND(SET_ATTRIBUTES, answer_set_attributes, CHANGES_OBJECTS, audit_set_attributes);
-	KIND(GET_ATTRIBUTES, answer_get_attributes, USES_OBJECTS, NOT_AUDITED);
-	KIND(FIND, answer_find, USES_OBJECTS, NOT_AUDITED);
-	KIND(GENERATE_KEY, answer_generate_key, CHANGES_OBJECTS, NOT_AUDITED);
-	KIND(GENERATE_KEY_PAIR, answer_generate_key_pair, CHANGES_OBJECTS, NOT_AUDITED);
-	KIND(WRAP_KEY, answer_wrap_key, USES_OBJECTS, NOT_AUDITED);
-	KIND(UNWRAP_KEY, answer_unwrap_key, CHANGES_OBJECTS, NOT_AUDITED);
-	KIND(DERIVE_KEY, answer_derive_key, CHANGES_OBJECTS, NOT_AUDITED);
-	KIND(ENCAPSULATE_KEY, answer_encapsulate_key, CHANGES_OBJECTS, NOT_AUDITED);
-	KIND(DECAPSULATE_KEY, answer_decapsulate_key, CHANGES_OBJECTS, NOT_AUDITED);
-	KIND(COPY_OBJECT, answer_copy_object, CHANGES_OBJECTS, NOT_AUDITED);
-	KIND(OBJECT_SIZE, answer_object_size, USES_OBJECTS, NOT_AUDITED);
-	KIND(CRYPT, answer_crypt, USES_OBJECTS, NOT_AUDITED);
-	KIND(RANDOM, answer_random, TOUCHES_SLOT | NEEDS_SERVING, NOT_AUDITED);
-	KIND(STATUS, answer_status_by_role, NEEDS_ADMIN | SERVES_BACKUP, NOT_AUDITED);
-	KIND(SLOT_CREATE, answer_slot_create, CHANGES_SLOTS, audit_slot_create);
-	KIND(SLOT_ACCESS, answer_slot_access, CHANGES_SLOTS, audit_slot_access);
-	KIND(SLOT_ACCESS_EDIT, answer_slot_access_edit, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_slot_access_edit);
-	KIND(USAGE_FLUSH, answer_usage_flush, NEEDS_ADMIN, NOT_AUDITED);
-	KIND(CLIENT_LIST, answer_client_list, NEEDS_ADMIN, NOT_AUDITED);
-	KIND(INVENTORY, answer_inventory, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED);
-	KIND(SLOT_REMOVE, answer_slot_remove, CHANGES_SLOTS, audit_slot_remove);
-	KIND(UNDELETE, answer_undelete, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_undelete);
-	KIND(PURGE, answer_purge, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_purge);
-	KIND(SLOT_PIN, answer_slot_pin, CHANGES_SLOTS | CATCHES_UP, audit_slot_pin);
-	KIND(SLOT_UNLOCK, answer_slot_unlock, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_unlock);
-	KIND(SLOT_LOGOUT, answer_slot_logout, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_logout);
-	KIND(SLOT_SET, answer_slot_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_set);
-	KIND(SLOT_LIST, answer_slot_list, CATCHES_UP | SERVES_AUDITOR, NOT_AUDITED);
-	KIND(SNAPSHOT, answer_snapshot, NEEDS_ADMIN, audit_snapshot);
-	KIND(TRANSFER, answer_transfer, NEEDS_ADMIN, audit_transfer);
-	KIND(CLUSTER_SET, answer_cluster_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_cluster_set);
-	KIND(CLUSTER_UPGRADE, answer_cluster_upgrade, NEEDS_ADMIN | NEEDS_REQUEST, audit_cluster_upgrade);
-	KIND(MEMBER_SET, answer_member_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_set);
-	KIND(MEMBER_LIST, answer_member_list, SERVES_BACKUP | SERVES_AUDITOR, NOT_AUDITED);
-	KIND(MEMBER_ADD, answer_member_add, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_add);
-	KIND(MEMBER_PROMOTE, answer_member_promote, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_promote);
-	KIND(ADDRESS_PROBE, answer_address_probe, NEEDS_ADMIN, NOT_AUDITED);
-	KIND(MEMBER_MOVE, answer_member_move, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_move);
-	KIND(MEMBER_REMOVE, answer_member_remove, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_remove);
-	KIND(MEMBER_PROBE, answer_member_probe, NEEDS_ADMIN | NEEDS_SERVING, NOT_AUDITED);
-	KIND(MEMBER_MEET, answer_member_meet, NEEDS_ADMIN | NEEDS_SERVING, audit_member_meet);
-	KIND(MEMBER_ADMIT, answer_member_admit, NEEDS_ADMIN | NEEDS_SERVING | NEEDS_REQUEST, audit_member_admit);
-	KIND(SPARE_ADMIT, answer_spare_admit, NEEDS_ADMIN | NEEDS_SERVING, audit_spare_admit);
-	KIND(SPARE_SET, answer_spare_set, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_spare_set);
-	KIND(CERTIFICATE_RECORD, answer_certificate_record, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_record);
-	KIND(CERTIFICATE_LIST, answer_certificate_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED);
-	KIND(CERTIFICATE_REVOKE, answer_certificate_revoke, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_revoke);
-	KIND(AUDIT_READ, answer_audit_read, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED);
-	KIND(AUDIT_EXTENTS, answer_audit_extents, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED);
-	KIND(TLS_SHOW, answer_tls_show, NEEDS_ADMIN, NOT_AUDITED);
-	KIND(TLS_REQUEST, answer_tls_request, NEEDS_ADMIN, audit_tls_request);
-	KIND(TLS_INSTALL, answer_tls_install, NEEDS_ADMIN, audit_tls_install);
-	KIND(TLS_TRUST, answer_tls_trust, NEEDS_ADMIN, audit_tls_trust);
-	KIND(BACKUP_BEGIN, answer_backup_begin, NEEDS_ADMIN | SERVES_BACKUP, audit_backup_begin);
-	KIND(BACKUP_READ, answer_backup_read, NEEDS_ADMIN | SERVES_BACKUP, audit_backup_read);
-	KIND(BACKUP_END, answer_backup_end, NEEDS_ADMIN | NEEDS_REQUEST | SERVES_BACKUP, audit_backup_end);
-	case UNDISPATCHED_REQUESTS: break;
-	}
-	return (struct kind){ .answer = NULL };
-}
+} handlings[REQUEST_NUMBERS] = { REQUEST_TABLE(HANDLING) };
 
 /* A process that has seen no index yet may have heard in another way of what was agreed on: of a key that the command before it
  * made through another node. The first request of such a connection waits for all that anyone was told of by now. Without a
@@ -184,8 +89,17 @@ static bool check_certificate(struct context *context)
 	return !rejection;
 }
 
-static bool check_needs(struct context *context, unsigned needs)
+static bool check_level(struct context *context, uint32_t level)
 {
+	if (directory_level(context->node->directory) >= level)
+		return true;
+	context_fail(context, CRATON__FAULT__FAULT_REFUSED, "this needs " UPGRADE_ADVICE);
+	return false;
+}
+
+static bool check_needs(struct context *context, const struct request_type *type)
+{
+	unsigned needs = type->needs;
 	if (!may_ask(context, needs))
 		return false;
 	if ((needs & CATCHES_UP) && !(contact_may_answer(context) && catch_up(context)))
@@ -196,27 +110,31 @@ static bool check_needs(struct context *context, unsigned needs)
 		return false;
 	if ((needs & TAKES_TICKET) && !credentials_ticket(context, needs & VOIDS_TICKET))
 		return false;
+	if (type->level && !check_level(context, type->level))
+		return false;
 	return !(needs & MAY_NEED_LOGIN) || change_is_permitted(context);
 }
 
-static void answer_kind(struct context *context, const struct kind *kind)
+static void run_handler(struct context *context)
 {
-	if (!kind->answer) {
+	const struct request_type *type = request_type(context->request);
+	const struct handling *handling = &handlings[request_number(context->request)];
+	if (!handling->answer) {
 		context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this node does not know the request; upgrade it if the client is newer");
 		context->reply->is_unknown_request = true;
 		return;
 	}
-	if (!check_needs(context, kind->needs)) {
-		audit_refusal(context, kind->log_request);
+	if (!check_needs(context, type)) {
+		audit_refusal(context, handling->log_request);
 		return;
 	}
 	const ProtobufCBinaryData *released = &context->request->released_keys;
-	if (kind->needs & NEEDS_SLOT)
+	if (type->needs & NEEDS_SLOT)
 		key_cache_release(context->node->key_cache, context->request->slot, (struct bytes){ released->data, released->len });
-	if (kind->needs & NEEDS_REQUEST)
+	if (type->needs & NEEDS_REQUEST)
 		domain_set_cluster_level(context->node->domain, directory_level(context->node->directory));
 	context->since = consensus_applied(context->node->consensus);
-	audit_answer(context, kind->answer, kind->log_request);
+	audit_answer(context, handling->answer, handling->log_request);
 }
 
 int64_t dispatch_patience_ms(const struct node *node, const Craton__Request *request)
@@ -244,10 +162,9 @@ Craton__Reply *dispatch_request(struct node *node, struct client *client, const 
 	int64_t begun_us = clock_us();
 	context.deadline = begun_us / 1000 + context.patience_ms;
 	count_one(&node->counters, COUNTER_CALLS);
-	struct kind kind = find_kind(request);
 	count_begin_request(client);
-	answer_kind(&context, &kind);
-	count_end_request(&context, kind.needs & (NEEDS_REQUEST | NEEDS_ADMIN));
+	run_handler(&context);
+	count_end_request(&context);
 	if (reply->fault == CRATON__FAULT__FAULT_MALFORMED)
 		credentials_refused(&context, reply->complaint);
 	if (reply->fault != CRATON__FAULT__FAULT_NONE && !reply->may_differ)

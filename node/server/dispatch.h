@@ -1,4 +1,4 @@
-/* One handler for each kind of request, listed in one table (dispatch.c) with what must be true before it is called. */
+/* Checks the preconditions in a request's row (wire/requests.h), and calls its handler. */
 #pragma once
 #include "node/request/context.h"
 

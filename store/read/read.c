@@ -131,7 +131,7 @@ enum err directory_request(struct directory *directory, const struct id *request
 	struct database *reader = NULL;
 	sqlite3_stmt *statement;
 	memset(out, 0, sizeof *out);
-	enum err err = ask(directory, REQUEST_READ, &reader, &statement);
+	enum err err = ask(directory, REQUEST_FIND, &reader, &statement);
 	if (err == ERR_OK) {
 		bind_id(statement, 1, request);
 		err = database_step(reader, statement);

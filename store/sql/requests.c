@@ -3,7 +3,7 @@
 
 enum err table_request_known(struct directory *directory, const struct id *id)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, REQUEST_READ);
+	sqlite3_stmt *statement = database_statement(&directory->writer, REQUEST_FIND);
 	if (!statement)
 		return ERR_IO;
 	bind_id(statement, 1, id);

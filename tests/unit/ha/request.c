@@ -2,8 +2,6 @@
 #include "tests/check.h"
 #include "wire/cryptoki.h"
 
-#define BODY(name) CRATON__REQUEST__BODY_##name
-
 static enum request_kind kind_of(Craton__Request__BodyCase body, Craton__CryptKind crypt_kind, uint64_t mechanism_type)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;

@@ -1,6 +1,6 @@
 /* While a node is at a request, another has the same one done. This node's calls of directory_object and attempts_enter come here first
  * (ld's --wrap), where the world moves on once. A real token, consensus of one. */
-#include "node/server/audit_target.h"
+#include "node/request/audit.h"
 #include "tests/unit/node/asks.h"
 #include <string.h>
 

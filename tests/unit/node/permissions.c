@@ -1,4 +1,4 @@
-/* The preconditions of every request of the protocol. The table here is written independently of the one in node/server/dispatch.c, and the
+/* The preconditions of every request of the protocol. The table here is written independently of the one in wire/requests.h, and the
  * requests come from the protocol's descriptor: a new request fails until it has a row. Each case breaks one precondition and sends all requests.
  * No handler runs. */
 #include "node/server/audit.h"

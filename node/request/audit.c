@@ -1,0 +1,122 @@
+#include "node/request/audit.h"
+#include "base/array.h"
+#include "base/text/format.h"
+#include "node/usage/usage.h"
+#include <stdio.h>
+#include <string.h>
+
+#define REFUSALS_MAX 20 /* lines a second for one client */
+#define QUOTAS 64       /* clients share one if their names have the same hash */
+
+const char *const audit_result_names[] = { [AUDIT_OK] = "ok", [AUDIT_REFUSED] = "refused", [AUDIT_UNKNOWN] = "unknown" };
+
+/* Any client can cause refusals at any rate. A quota for each keeps its flood from hiding the refusals of the others. */
+bool audit_claim_line(struct audit *audit)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	static struct audit_quota {
+		int64_t second;
+		unsigned logged, suppressed;
+	} quotas[QUOTAS];
+	size_t hash = 0;
+	for (const char *at = audit->client->identity.name; *at; at++)
+		hash = (hash * 31 + (uint8_t)*at) % QUOTAS;
+	struct audit_quota *quota = &quotas[hash];
+	pthread_mutex_lock(&lock);
+	int64_t second = clock_ms() / 1000;
+	if (quota->second != second)
+		*quota = (struct audit_quota){ .second = second, .suppressed = quota->suppressed };
+	bool is_due = quota->logged++ < REFUSALS_MAX;
+	audit->suppressed = quota->suppressed;
+	quota->suppressed = is_due ? 0 : quota->suppressed + 1;
+	pthread_mutex_unlock(&lock);
+	return is_due;
+}
+
+void audit_note_change(const struct audit *audit, const char *action, const char *label, const char *detail)
+{
+	const struct client *client = audit->client;
+	struct usage_call call = { .client = client->name, .origin = client->origin, .program = client->program, .action = action, .detail = detail };
+	call.failure = audit->result == AUDIT_OK ? NULL : audit_result_names[audit->result];
+	if (audit->result == AUDIT_OK || audit->may_be_done)
+		usage_record_change(audit->node->usage, &call, label);
+}
+
+/* NOT_AUDITED: only its address is used. */
+void audit_nothing(struct audit *audit)
+{
+	(void)audit;
+}
+
+static void mark_cut(char *text, size_t size)
+{
+	memcpy(text + size - sizeof "...", "...", sizeof "...");
+}
+
+void audit_format_hex(char *text, size_t size, const ProtobufCBinaryData *bytes)
+{
+	bool fits = 2 * bytes->len < size;
+	hex_write(text, bytes->data, fits ? bytes->len : (size - 1) / 2);
+	if (!fits)
+		mark_cut(text, size);
+}
+
+struct certificate_facts audit_format_certificate(const Craton__CertificateInfo *certificate)
+{
+	struct certificate_facts facts;
+	audit_format_hex(facts.key, sizeof facts.key, &certificate->key);
+	audit_format_hex(facts.serial, sizeof facts.serial, &certificate->serial);
+	return facts;
+}
+
+/* A NUL byte becomes '?', so that it does not hide the rest. */
+static void format_label(char *text, size_t size, const ProtobufCBinaryData *bytes)
+{
+	size_t used = 0;
+	for (; used < bytes->len && used + 1 < size; used++)
+		text[used] = (char)(bytes->data[used] ? bytes->data[used] : '?');
+	text[used] = '\0';
+	if (used < bytes->len)
+		mark_cut(text, size);
+}
+
+static const char *name_class(uint64_t class)
+{
+	static const char *const names[] = {
+		[CKO_DATA] = "data",               [CKO_CERTIFICATE] = "certificate", [CKO_PUBLIC_KEY] = "public-key",
+		[CKO_PRIVATE_KEY] = "private-key", [CKO_SECRET_KEY] = "secret-key",   [CKO_DOMAIN_PARAMETERS] = "domain-parameters",
+	};
+	return class < COUNT(names) && names[class] ? names[class] : "other";
+}
+
+static void read_object(struct directory *directory, const ProtobufCBinaryData *object_id, struct audit_target *out)
+{
+	Craton__Object *object;
+	uint64_t version;
+	struct id key;
+	audit_format_hex(out->object, sizeof out->object, object_id);
+	if (!id_from_bytes(&key, object_id->data, object_id->len) || directory_object(directory, out->slot, &key, &object, &version) != ERR_OK)
+		return;
+	struct attribute_list view = rules_view(object);
+	const Craton__Attribute *label = attribute_list_get(&view, CKA_LABEL), *id = attribute_list_get(&view, CKA_ID);
+	if (label)
+		format_label(out->label, sizeof out->label, &label->value);
+	if (id)
+		audit_format_hex(out->id, sizeof out->id, &id->value);
+	out->class = name_class(attribute_list_ulong(&view, CKA_CLASS, CKO_VENDOR_DEFINED));
+	craton__object__free_unpacked(object, NULL);
+}
+
+void audit_target_read(const struct context *context, struct audit_target *out)
+{
+	const Craton__Request *request = context->request;
+	struct directory *directory = context->node->directory;
+	struct slot_record slot;
+	*out = (struct audit_target){ .slot = request_get_slot(request), .class = "" };
+	if (request->body_case == BODY(DESTROY_OBJECT))
+		read_object(directory, &request->destroy_object->id, out);
+	else if (request->body_case == BODY(SET_ATTRIBUTES) && request->set_attributes->object)
+		read_object(directory, &request->set_attributes->object->id, out);
+	else if (directory_slot(directory, out->slot, &slot) == ERR_OK)
+		snprintf(out->slot_label, sizeof out->slot_label, "%s", slot.label);
+}
