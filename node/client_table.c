@@ -3,6 +3,7 @@
 #include "base/log/log.h"
 #include "base/log/reminder.h"
 #include "base/routine.h"
+#include "node/message.h"
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -133,23 +134,18 @@ void client_table_disconnect(struct client_table *table, struct client_entry *en
 
 static bool append_entry(Craton__ClientListReply *list, const struct client_entry *entry, int64_t now_ms)
 {
-	Craton__ClientInfo *info = malloc(sizeof *info);
+	Craton__ClientInfo *info = MESSAGE_APPEND(list, clients);
 	if (!info)
 		return false;
-	craton__client_info__init(info);
-	list->clients[list->n_clients++] = info;
 	info->name = strdup(entry->name);
 	info->origin = strdup(entry->origin);
 	info->library = entry->library;
 	info->version = strdup(entry->version);
 	info->program = strdup(entry->program);
-	info->key = (ProtobufCBinaryData){ sizeof entry->key, malloc(sizeof entry->key) };
-	if (info->key.data)
-		memcpy(info->key.data, entry->key, sizeof entry->key);
 	info->expires_ms = entry->expires_ms;
 	info->last_ms = entry->connections ? now_ms : entry->last_ms;
 	info->connections = entry->connections;
-	return info->name && info->origin && info->version && info->program && info->key.data;
+	return info->name && info->origin && info->version && info->program && wire_set_bytes(&info->key, entry->key, sizeof entry->key);
 }
 
 bool client_table_list(struct client_table *table, Craton__ClientListReply *out)
@@ -158,8 +154,7 @@ bool client_table_list(struct client_table *table, Craton__ClientListReply *out)
 		return true;
 	int64_t now_ms = clock_wall_ms();
 	pthread_mutex_lock(&table->lock);
-	out->clients = calloc(table->count + 1, sizeof(Craton__ClientInfo *));
-	bool has_memory = out->clients != NULL;
+	bool has_memory = true;
 	for (size_t i = 0; has_memory && i < table->count; i++)
 		has_memory = append_entry(out, &table->entries[i], now_ms);
 	pthread_mutex_unlock(&table->lock);
@@ -211,15 +206,15 @@ static void read_file(struct client_table *table)
 
 static enum err write_file(struct client_table *table)
 {
-	Craton__ClientListReply *list = malloc(sizeof *list);
+	Craton__ClientListReply *list = message_create(&craton__client_list_reply__descriptor);
+	ProtobufCBinaryData packed = { 0, NULL };
 	if (!list)
 		return ERR_NO_MEMORY;
-	craton__client_list_reply__init(list);
-	uint8_t *data = client_table_list(table, list) ? malloc(craton__client_list_reply__get_packed_size(list) + 1) : NULL;
-	enum err err = data ? file_write(table->path, data, craton__client_list_reply__pack(list, data), 0600) : ERR_NO_MEMORY;
+	bool is_packed = client_table_list(table, list) && wire_pack(&list->base, &packed);
+	enum err err = is_packed ? file_write(table->path, packed.data, packed.len, 0600) : ERR_NO_MEMORY;
 	if (err != ERR_OK && reminder_is_due(&table->failure, err_name(err)))
 		log_warn("node", "client history not saved file=\"%s\" reason=\"%s\"", table->path, strerror(errno));
-	free(data);
+	free(packed.data);
 	craton__client_list_reply__free_unpacked(list, NULL);
 	return err;
 }

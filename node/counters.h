@@ -31,7 +31,15 @@ struct counters {
 	_Atomic uint64_t values[COUNTER_COUNT];
 };
 
-const char *counter_name(enum counter counter);
+static inline const char *counter_name(enum counter counter)
+{
+	static const char *const names[] = {
+#define X(name, text) text,
+		COUNTERS(X)
+#undef X
+	};
+	return names[counter];
+}
 
 static inline void count_one(struct counters *counters, enum counter counter)
 {

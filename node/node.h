@@ -90,6 +90,9 @@ struct node {
 	const struct daemon_events *events; /* of the command that waits until it serves; NULL: none does */
 };
 
+/* For so long a request waits for an ordinary change of leaders, or for voters that do not answer. */
+#define NODE_ELECTIONS_MS(node) (2 * (node)->config->election_ms)
+
 /* Does it know of a leader (which may be itself)? */
 bool node_has_leader(struct node *node);
 bool node_leads(struct node *node);

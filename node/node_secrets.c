@@ -1,7 +1,7 @@
 /* A node's secrets: the cluster's secret and the token's PIN. */
 #include "node/node_secrets.h"
 #include "base/secret_text.h"
-#include <ctype.h>
+#include "base/text/format.h"
 #include <fnmatch.h>
 #include <libgen.h>
 #include <stdio.h>
@@ -15,25 +15,6 @@
 static enum err judge_file(enum err err, const char *path)
 {
 	return err == ERR_CONFIG && path && access(path, F_OK) != 0 ? ERR_NOT_YET : err;
-}
-
-static int digit(uint8_t c)
-{
-	if (!isxdigit(c))
-		return -1;
-	return isdigit(c) ? c - '0' : tolower(c) - 'a' + 10;
-}
-
-static bool decode(const struct secret *text, struct secret *out)
-{
-	bool ok = text->size == 2 * out->size;
-	for (size_t i = 0; ok && i < out->size; i++) {
-		int high = digit(text->data[2 * i]), low = digit(text->data[2 * i + 1]);
-		ok = high >= 0 && low >= 0;
-		if (ok)
-			out->data[i] = (uint8_t)(high << 4 | low);
-	}
-	return ok;
 }
 
 static enum err copy_secret(const struct secret *from, struct secret **out, struct complaint *complaint)
@@ -50,7 +31,7 @@ enum err node_read_cluster_secret(const char *file, struct secret **out, struct 
 		return judge_file(ERR_CONFIG, file);
 	struct secret *secret = secret_create(NULL, SECRET_SIZE);
 	enum err err = secret ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (secret && !decode(text, secret))
+	if (secret && (text->size != 2 * SECRET_SIZE || !hex_parse(secret->data, SECRET_SIZE, (const char *)text->data)))
 		err = complain(complaint, ERR_CONFIG, "the cluster secret is not 64 hex digits; make one with: openssl rand -hex 32");
 	secret_destroy(text);
 	if (err == ERR_OK)

@@ -3,6 +3,10 @@
 #include "node/node.h"
 #include "store/events.pb-c.h"
 
+/* An event with this change: `EVENT_OF(SLOT_REMOVED, slot_removed, &change)`. */
+#define EVENT_OF(NAME, field, change) \
+	((Craton__Event){ .base = PROTOBUF_C_MESSAGE_INIT(&craton__event__descriptor), .change_case = CRATON__EVENT__CHANGE_##NAME, .field = (change) })
+
 /* Returns when the event is committed and applied on this node; directory_request has its outcome. Of several events with the same `request`, only the first
  * takes effect. NULL: a new request id. ERR_TIMEOUT (it may yet be applied), ERR_TOO_BIG, ERR_NO_MEMORY, ERR_CLOSED while the node stops. */
 enum err node_propose(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline);

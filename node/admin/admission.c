@@ -8,7 +8,6 @@
 #include "node/request/source.h"
 #include "wire/transport/tls_group.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* craton repeats a request after FAULT_NOT_SERVING. */
@@ -16,15 +15,6 @@ static CK_RV fail_request(struct context *context, enum err err, const struct co
 {
 	bool may_pass = err == ERR_CLOSED || err == ERR_TIMEOUT || err == ERR_BUSY;
 	return context_fail(context, may_pass ? CRATON__FAULT__FAULT_NOT_SERVING : CRATON__FAULT__FAULT_REFUSED, "%s", *why->text ? why->text : err_name(err));
-}
-
-static bool copy_bytes(const void *data, size_t size, ProtobufCBinaryData *out)
-{
-	out->data = size ? malloc(size) : NULL;
-	out->len = out->data ? size : 0;
-	if (out->data)
-		memcpy(out->data, data, size);
-	return out->len == size;
 }
 
 static char *copy_token_label(struct node *node)
@@ -44,13 +34,11 @@ static char *copy_lower_level(const struct node *node, const struct enrol_reques
 static enum err read_members(struct context *context, const char *name, struct membership_state *state)
 {
 	struct node *node = context->node;
-	deadline_ms until = deadline_in(node->config->catch_up_ms);
-	uint64_t index;
 	enum err err = membership_look(node, state);
 	if (err != ERR_OK || members_find_name(&state->records, name))
 		return err;
 	membership_state_release(state);
-	consensus_barrier(node->consensus, until < context->deadline ? until : context->deadline, &index);
+	context_catch_up(context, node->config->catch_up_ms);
 	return membership_look(node, state);
 }
 
@@ -84,13 +72,10 @@ CK_RV answer_member_probe(struct context *context)
 	craton__member__free_unpacked(member, NULL);
 	if (err != ERR_OK)
 		return fail_request(context, err, &why);
-	Craton__MemberProbeReply *reply = malloc(sizeof *reply);
+	Craton__MemberProbeReply *reply = REPLY_BODY(context->reply, MEMBER_PROBE, member_probe);
 	if (!reply)
 		return CKR_HOST_MEMORY;
-	craton__member_probe_reply__init(reply);
 	reply->needs_code = needs_code;
-	context->reply->body_case = CRATON__REPLY__BODY_MEMBER_PROBE;
-	context->reply->member_probe = reply;
 	return CKR_OK;
 }
 
@@ -152,7 +137,7 @@ static bool describe_request(const struct node *node, const struct sponsor_call 
 {
 	reply->level = strdup(domain_level_name(call->request.level));
 	reply->lower_level = copy_lower_level(node, &call->request);
-	return reply->level && reply->lower_level && copy_bytes(call->request.fingerprint, SHA256_SIZE, &reply->transport_key);
+	return reply->level && reply->lower_level && wire_set_bytes(&reply->transport_key, call->request.fingerprint, SHA256_SIZE);
 }
 
 static bool describe_credentials(const struct sponsor_call *call, Craton__MemberMeetReply *reply)
@@ -162,8 +147,8 @@ static bool describe_credentials(const struct sponsor_call *call, Craton__Member
 	buf_init(&chain, ENROL_TEXT_SIZE_MAX);
 	bool is_refused = call->reply.certificate.size && sponsor_call_check_certificate(call, &call->reply.certificate, &chain, &why) != ERR_OK;
 	reply->certificate_refusal = strdup(is_refused ? why.text : "");
-	bool is_copied = reply->certificate_refusal && copy_bytes(chain.data, is_refused ? 0 : chain.size, &reply->certificate) &&
-	                 copy_bytes(call->reply.csr.data, call->reply.csr.size, &reply->csr);
+	bool is_copied = reply->certificate_refusal && wire_set_bytes(&reply->certificate, chain.data, is_refused ? 0 : chain.size) &&
+	                 wire_set_bytes(&reply->csr, call->reply.csr.data, call->reply.csr.size);
 	buf_finish(&chain);
 	return is_copied;
 }
@@ -172,12 +157,9 @@ static CK_RV set_meet_reply(struct admission *admission)
 {
 	struct context *context = admission->context;
 	const struct sponsor_call *call = &admission->call;
-	Craton__MemberMeetReply *reply = malloc(sizeof *reply);
+	Craton__MemberMeetReply *reply = REPLY_BODY(context->reply, MEMBER_MEET, member_meet);
 	if (!reply)
 		return CKR_HOST_MEMORY;
-	craton__member_meet_reply__init(reply);
-	context->reply->body_case = CRATON__REPLY__BODY_MEMBER_MEET;
-	context->reply->member_meet = reply;
 	reply->member = admission->member;
 	admission->member = NULL;
 	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
@@ -226,14 +208,11 @@ static CK_RV admit_host(struct admission *admission)
 
 static CK_RV set_member_reply(struct admission *admission)
 {
-	Craton__MemberReply *reply = malloc(sizeof *reply);
+	Craton__MemberReply *reply = REPLY_BODY(admission->context->reply, MEMBER, member);
 	if (!reply)
 		return CKR_HOST_MEMORY;
-	craton__member_reply__init(reply);
 	reply->member = admission->member;
 	admission->member = NULL;
-	admission->context->reply->body_case = CRATON__REPLY__BODY_MEMBER;
-	admission->context->reply->member = reply;
 	return CKR_OK;
 }
 
@@ -274,10 +253,9 @@ void audit_member_admit(struct audit *audit)
 
 static bool describe_spare(struct node *node, const struct enrol_request *request, Craton__SpareAdmitReply *reply)
 {
-	Craton__SpareToken *token = reply->token = malloc(sizeof *token);
+	Craton__SpareToken *token = reply->token = message_create(&craton__spare_token__descriptor);
 	if (!token)
 		return false;
-	craton__spare_token__init(token);
 	token->name = strdup(request->name);
 	token->label = strdup(request->label);
 	token->serial = strdup(request->serial);
@@ -285,7 +263,7 @@ static bool describe_spare(struct node *node, const struct enrol_request *reques
 	reply->token_level = strdup(domain_level_name(domain_level(node->domain)));
 	reply->lower_level = copy_lower_level(node, request);
 	return token->name && token->label && token->serial && reply->token_label && reply->token_level && reply->lower_level &&
-	       copy_bytes(request->fingerprint, SHA256_SIZE, &reply->transport_key);
+	       wire_set_bytes(&reply->transport_key, request->fingerprint, SHA256_SIZE);
 }
 
 static enum err answer_spare(struct context *context, const struct enrol_request *request, Craton__SpareAdmitReply *reply, struct complaint *why)
@@ -295,7 +273,7 @@ static enum err answer_spare(struct context *context, const struct enrol_request
 	struct buf answer;
 	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
 	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, why);
-	if (err == ERR_OK && !copy_bytes(answer.data, answer.size, &reply->answer))
+	if (err == ERR_OK && !wire_set_bytes(&reply->answer, answer.data, answer.size))
 		err = ERR_NO_MEMORY;
 	buf_finish(&answer);
 	return err;
@@ -306,12 +284,9 @@ CK_RV answer_spare_admit(struct context *context)
 	const Craton__SpareAdmit *body = context->request->spare_admit;
 	struct complaint why = { "" };
 	struct enrol_request request;
-	Craton__SpareAdmitReply *reply = malloc(sizeof *reply);
+	Craton__SpareAdmitReply *reply = REPLY_BODY(context->reply, SPARE_ADMIT, spare_admit);
 	if (!reply)
 		return CKR_HOST_MEMORY;
-	craton__spare_admit_reply__init(reply);
-	context->reply->body_case = CRATON__REPLY__BODY_SPARE_ADMIT;
-	context->reply->spare_admit = reply;
 	enum err err = enrol_request_read(context->node->tls, &(struct bytes){ body->request.data, body->request.len }, &request, &why);
 	if (err == ERR_OK && (request.is_signed || !request.is_spare))
 		err = complain(&why, ERR_REFUSED, "this request is a node's, not a spare token's: use craton member admit");

@@ -1,17 +1,21 @@
-/* The requests that read the audit trail. They are answered without a majority too, whatever the setting `minority` says: reading uses no key. */
-#include "node/admin/upgrade.h"
+/* The requests that read the audit trail and the list of keys, and the trail in a node's status. */
+#include "node/admin/admin_private.h"
 #include "node/request/contact.h"
+#include "node/usage/usage.h"
 #include "store/audit.h"
+#include "store/inventory.h"
 #include "store/transfer/refounding.h"
-#include <stdlib.h>
-#include <string.h>
+
+/* These requests are answered without a majority too, whatever the setting `minority` says: reading uses no key. */
+static bool reach_index(struct context *context)
+{
+	context->reply->may_be_stale = !consensus_in_contact(context->node->consensus);
+	return contact_reach(context, context->request->index_min);
+}
 
 static CK_RV prepare_reading(struct context *context)
 {
-	context->reply->may_be_stale = !consensus_in_contact(context->node->consensus);
-	if (!contact_reach(context, context->request->index_min))
-		return CKR_FUNCTION_FAILED;
-	return gate_require(context, AUDIT_LEVEL);
+	return reach_index(context) ? gate_require(context, AUDIT_LEVEL) : CKR_FUNCTION_FAILED;
 }
 
 CK_RV answer_audit_read(struct context *context)
@@ -34,20 +38,13 @@ CK_RV answer_audit_read(struct context *context)
 
 static bool add_extent(Craton__AuditExtents *body, const struct audit_extent *extent)
 {
-	Craton__AuditExtent *message = malloc(sizeof *message);
+	Craton__AuditExtent *message = MESSAGE_APPEND(body, chains);
 	if (!message)
 		return false;
-	craton__audit_extent__init(message);
-	body->chains[body->n_chains++] = message;
 	message->first = extent->first;
 	message->last = extent->last;
 	message->first_ms = extent->first_ms;
-	message->hash.data = malloc(SHA256_SIZE);
-	if (!message->hash.data)
-		return false;
-	message->hash.len = SHA256_SIZE;
-	memcpy(message->hash.data, extent->hash, SHA256_SIZE);
-	return true;
+	return wire_set_bytes(&message->hash, extent->hash, SHA256_SIZE);
 }
 
 CK_RV answer_audit_extents(struct context *context)
@@ -56,19 +53,67 @@ CK_RV answer_audit_extents(struct context *context)
 	CK_RV rv = prepare_reading(context);
 	if (rv != CKR_OK)
 		return rv;
-	Craton__AuditExtents *body = malloc(sizeof *body);
+	Craton__AuditExtents *body = REPLY_BODY(context->reply, AUDIT_EXTENTS, audit_extents);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__audit_extents__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_AUDIT_EXTENTS;
-	context->reply->audit_extents = body;
 	body->era = directory_era(context->node->directory);
 	enum err err = directory_audit_extents(context->node->directory, extents, &body->index);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the audit trail");
-	body->chains = calloc(AUDIT_CHAIN_COUNT, sizeof(Craton__AuditExtent *));
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
-		if (!body->chains || !add_extent(body, &extents[i]))
+		if (!add_extent(body, &extents[i]))
 			return CKR_HOST_MEMORY;
+	return CKR_OK;
+}
+
+static enum err add_chain(Craton__Status *status, const struct audit_extent *extent)
+{
+	Craton__AuditChainStatus *chain = MESSAGE_APPEND(status, audit_chains);
+	if (!chain)
+		return ERR_NO_MEMORY;
+	chain->first = extent->first;
+	chain->head = extent->last;
+	chain->bytes = extent->size;
+	chain->first_ms = extent->first_ms;
+	return wire_set_bytes(&chain->hash, extent->hash, SHA256_SIZE) ? ERR_OK : ERR_NO_MEMORY;
+}
+
+enum err trail_describe(struct node *node, Craton__Status *status)
+{
+	struct audit_extent extents[AUDIT_CHAIN_COUNT];
+	int64_t hold_ms = 0;
+	if (directory_level(node->directory) < AUDIT_LEVEL)
+		return ERR_OK;
+	enum err err = directory_audit_extents(node->directory, extents, NULL);
+	for (size_t i = 0; err == ERR_OK && i < AUDIT_CHAIN_COUNT; i++)
+		err = add_chain(status, &extents[i]);
+	if (err == ERR_OK)
+		err = directory_audit_hold(node->directory, &hold_ms);
+	status->audit_hold_seconds = (uint64_t)(hold_ms + QUANTITY_SECOND_MS - 1) / QUANTITY_SECOND_MS;
+	return err;
+}
+
+/* Commands that show uses have each node propose its sums first. */
+CK_RV answer_usage_flush(struct context *context)
+{
+	enum err err = usage_flush(context->node->usage, context->deadline);
+	if (err == ERR_BUSY)
+		return context_fail(context, CRATON__FAULT__FAULT_BUSY, "a member's disk is full, so this node keeps its counts of uses; see craton status");
+	return err == ERR_OK ? context_set_done(context) : context_fail_err(context, err, "proposing the counts of uses");
+}
+
+/* The request of `craton key list`. */
+CK_RV answer_inventory(struct context *context)
+{
+	Craton__InventoryPage *page = NULL;
+	if (!reach_index(context))
+		return CKR_FUNCTION_FAILED;
+	enum err err = directory_inventory(context->node->directory, context->request->inventory, &page);
+	if (err == ERR_MALFORMED)
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "an inventory request may only search by the attributes that it shows");
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the inventory");
+	context->reply->body_case = CRATON__REPLY__BODY_INVENTORY;
+	context->reply->inventory = page;
 	return CKR_OK;
 }

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ELECTIONS_AWAITED 2
 #define CLOCKS_APART_MS (60 * 60 * 1000ll) /* of nodes, at most */
 
 static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, struct id *id)
@@ -26,11 +25,9 @@ static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, s
 static bool catch_up(struct context *context)
 {
 	struct node *node = context->node;
-	deadline_ms until = deadline_in(ELECTIONS_AWAITED * node->config->election_ms);
-	uint64_t index;
 	if (contact_is_lost(node) || !node_has_leader(node))
 		return true;
-	enum err err = consensus_barrier(node->consensus, until < context->deadline ? until : context->deadline, &index);
+	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(node));
 	if (err == ERR_TIMEOUT)
 		contact_note_timeout(node);
 	return context_fail_err(context, err, "catching up before the backup") == CKR_OK;
@@ -57,15 +54,12 @@ static bool begin(struct context *context, const struct id *id)
 
 static CK_RV reply_state(struct context *context, const struct backup_state *state)
 {
-	Craton__BackupState *body = malloc(sizeof *body);
+	Craton__BackupState *body = REPLY_BODY(context->reply, BACKUP_STATE, backup_state);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__backup_state__init(body);
 	body->objects = state->objects;
 	body->objects_written = state->objects_written;
 	body->size = state->size;
-	context->reply->body_case = CRATON__REPLY__BODY_BACKUP_STATE;
-	context->reply->backup_state = body;
 	return CKR_OK;
 }
 
@@ -108,13 +102,10 @@ CK_RV answer_backup_read(struct context *context)
 {
 	const Craton__BackupRead *request = context->request->backup_read;
 	size_t size = request->size < BACKUP_PIECE_MAX ? request->size : BACKUP_PIECE_MAX;
-	Craton__BackupPiece *body = malloc(sizeof *body);
+	Craton__BackupPiece *body = REPLY_BODY(context->reply, BACKUP_PIECE, backup_piece);
 	struct id id;
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__backup_piece__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_BACKUP_PIECE;
-	context->reply->backup_piece = body;
 	if (!read_id(context, &request->id, &id))
 		return CKR_FUNCTION_FAILED;
 	body->data.data = malloc(size + 1);

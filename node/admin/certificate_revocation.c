@@ -1,5 +1,5 @@
 /* The handler that revokes a key or an identity (store/certificates.h). */
-#include "node/admin/upgrade.h"
+#include "node/admin/admin_private.h"
 #include "node/client_table.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
@@ -37,10 +37,9 @@ static void add_seen(struct revocation *revocation, const struct certificate_sum
 /* Without memory the identity is revoked all the same. */
 static void add_last_client_key(struct node *node, struct revocation *revocation)
 {
-	Craton__ClientListReply *list = malloc(sizeof *list);
+	Craton__ClientListReply *list = message_create(&craton__client_list_reply__descriptor);
 	if (!list)
 		return;
-	craton__client_list_reply__init(list);
 	bool is_whole = client_table_list(node->clients, list);
 	for (size_t i = 0; is_whole && i < list->n_clients; i++) {
 		struct certificate_summary certificate = { .expires_ms = list->clients[i]->expires_ms };
@@ -128,11 +127,9 @@ static CK_RV check_majority(struct context *context, struct revocation *revocati
 
 static CK_RV commit_revocation(struct context *context, struct revocation *revocation)
 {
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(CERTIFICATES_REVOKED, certificates_revoked, &revocation->change);
 	struct request_record record;
 	event.level = CERTIFICATES_LEVEL;
-	event.change_case = CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED;
-	event.certificates_revoked = &revocation->change;
 	CK_RV rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
 	if (record.outcome == OUTCOME_CONFLICT)
 		return REFUSE(context, "another certificate was revoked at the same time; repeat the command");

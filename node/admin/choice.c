@@ -1,6 +1,5 @@
-#include "node/admin/choice.h"
-#include "node/admin/upgrade.h"
-#include "node/admin/members.h"
+/* `craton cluster choose`. */
+#include "node/admin/admin_private.h"
 #include "node/agreement/agreement.h"
 #include "node/agreement/meanings.h"
 #include "node/request/source.h"
@@ -29,14 +28,10 @@ static bool parse_mechanism(const char *text, size_t size, CK_MECHANISM_TYPE *ou
 
 static CK_RV refuse_awaited(struct context *context, uint64_t id)
 {
-	struct consensus_status *status = malloc(sizeof *status);
-	if (!status)
-		return CKR_HOST_MEMORY;
-	consensus_status(context->node->consensus, status);
-	context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "node %s has not published its token's answers since the upgrade; start it or remove it first",
-	             members_name(context->node, status, id));
-	free(status);
-	return CKR_FUNCTION_FAILED;
+	struct consensus_status status;
+	consensus_status(context->node->consensus, &status);
+	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "node %s has not published its token's answers since the upgrade; "
+	                    "start it or remove it first", members_name(context->node, &status, id));
 }
 
 static CK_RV write_choice(struct context *context, struct agreement_view *view, uint64_t since, struct meanings_choice *choice, const char *member)

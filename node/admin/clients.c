@@ -1,24 +1,20 @@
 /* The requests of `craton client`. */
-#include "node/admin/upgrade.h"
+#include "node/admin/admin_private.h"
 #include "node/client_table.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include <stdlib.h>
 
 CK_RV answer_client_list(struct context *context)
 {
-	Craton__ClientListReply *body = malloc(sizeof *body);
+	Craton__ClientListReply *body = REPLY_BODY(context->reply, CLIENT_LIST, client_list);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__client_list_reply__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_CLIENT_LIST;
-	context->reply->client_list = body;
 	return client_table_list(context->node->clients, body) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 CK_RV answer_slot_access_edit(struct context *context)
 {
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(SLOT_ACCESS_EDITED, slot_access_edited, context->request->slot_access_edit);
 	struct request_record record;
 	if (!slot_access_name_ok(context->request->slot_access_edit->name))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "invalid name for an access list: write client:NAME or user:NAME");
@@ -26,8 +22,6 @@ CK_RV answer_slot_access_edit(struct context *context)
 	if (rv != CKR_OK)
 		return rv;
 	event.level = ACCESS_EDIT_LEVEL;
-	event.change_case = CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED;
-	event.slot_access_edited = context->request->slot_access_edit;
 	rv = change_once(context, &event, CKR_SLOT_ID_INVALID, &record);
 	if (record.outcome == OUTCOME_OVER_QUOTA)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the slot's access list is full with %d names; remove one, or let hosts share a name",

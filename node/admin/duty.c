@@ -1,11 +1,11 @@
-#include "node/admin/duty.h"
-#include "node/admin/members.h"
+/* What the cluster wants each member to do: active ones serve, standby ones where no active one is left, draining ones finish what they
+ * have. */
+#include "node/admin/admin_private.h"
 #include "node/admin/settings.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define DUTY_SETTING_SIZE 32
@@ -85,28 +85,18 @@ static CK_RV give_duty(struct context *context, const struct consensus_status *s
 }
 
 /* Who is a member is judged as of now: a node that has not applied a removal yet would count on one that is gone. */
-static CK_RV see_members(struct context *context, struct consensus_status *status)
-{
-	uint64_t index;
-	enum err err = consensus_barrier(context->node->consensus, context->deadline, &index);
-	if (err == ERR_OK)
-		consensus_status(context->node->consensus, status);
-	return context_fail_err(context, err, "reading the list of members");
-}
-
 CK_RV answer_member_set(struct context *context)
 {
 	Craton__Duty duty = context->request->member_set->duty;
 	if (!duty_name(duty))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "unknown duty; use active, standby or draining");
-	struct consensus_status *status = malloc(sizeof *status);
-	if (!status)
-		return CKR_HOST_MEMORY;
-	CK_RV rv = see_members(context, status);
-	if (rv == CKR_OK)
-		rv = give_duty(context, status, duty);
-	free(status);
-	return rv;
+	struct consensus_status status;
+	uint64_t index;
+	enum err err = consensus_barrier(context->node->consensus, context->deadline, &index);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the list of members");
+	consensus_status(context->node->consensus, &status);
+	return give_duty(context, &status, duty);
 }
 
 void audit_member_set(struct audit *audit)

@@ -1,6 +1,6 @@
 /* craton member add | promote | move | remove: each changes a record, and the leader makes the configuration follow (membership.h). What is asked twice
  * is done once, and a change that another one comes before is judged again. */
-#include "node/admin/upgrade.h"
+#include "node/admin/admin_private.h"
 #include "node/reconcile/member.h"
 #include "node/reconcile/moves.h"
 #include "node/request/audit.h"
@@ -8,11 +8,9 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define ATTEMPTS 4
-#define ELECTIONS_AWAITED 2 /* so long voters that do not answer are waited for */
 #define LOOK_MS 50
 
 /* The record that a request asks for. */
@@ -196,14 +194,14 @@ static struct rest count_rest(const struct membership_view *view, uint64_t witho
 static enum err await_majority(struct context *context, uint64_t without, struct rest *rest)
 {
 	struct membership_state state;
-	deadline_ms until = deadline_in(ELECTIONS_AWAITED * context->node->config->election_ms);
+	deadline_ms until = context_deadline_in(context, NODE_ELECTIONS_MS(context->node));
 	for (;;) {
 		enum err err = membership_look(context->node, &state);
 		if (err != ERR_OK)
 			return err;
 		*rest = count_rest(&state.view, without);
 		membership_state_release(&state);
-		if (rest->answer > rest->voters / 2 || deadline_passed(until) || deadline_passed(context->deadline))
+		if (rest->answer > rest->voters / 2 || deadline_passed(until))
 			return ERR_OK;
 		poll(NULL, 0, LOOK_MS);
 	}
@@ -284,12 +282,9 @@ static CK_RV attempt(struct context *context, const struct id *key, judge *judge
 static CK_RV set_member(struct context *context, const char *name)
 {
 	struct membership_state state;
-	Craton__MemberReply *body = malloc(sizeof *body);
+	Craton__MemberReply *body = REPLY_BODY(context->reply, MEMBER, member);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__member_reply__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_MEMBER;
-	context->reply->member = body;
 	enum err err = membership_look(context->node, &state);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' records");
@@ -344,12 +339,10 @@ static CK_RV prepare_move(struct context *context, const Craton__MemberMove *bod
 	struct node *node = context->node;
 	struct complaint why = { "" };
 	struct address address;
-	uint64_t index;
 	if (address_parse(&address, body->address, &why) != ERR_OK || address.is_unix || !address.port)
 		return CKR_OK; /* judge_move refuses it */
 	moves_begin(node, body->name, &address);
-	deadline_ms until = deadline_in(ELECTIONS_AWAITED * node->config->election_ms);
-	if (consensus_has_majority(node->consensus) || consensus_barrier(node->consensus, until < context->deadline ? until : context->deadline, &index) == ERR_OK)
+	if (consensus_has_majority(node->consensus) || context_catch_up(context, NODE_ELECTIONS_MS(node)) == ERR_OK)
 		return CKR_OK;
 	return context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "no majority yet. The running nodes look for %.64s at the new address, and record the move "
 	                    "once they have a majority: start the missing nodes, and run `craton member move` for each other node that has moved", body->name);

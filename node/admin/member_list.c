@@ -1,9 +1,29 @@
-/* craton member list, and what applications learn of the members. */
+/* The members: by name, in craton member list, and as applications learn of them. */
+#include "node/admin/admin_private.h"
 #include "node/client_table.h"
-#include "node/admin/members.h"
 #include "node/reconcile/member.h"
 #include "node/request/contact.h"
 #include <stdlib.h>
+#include <string.h>
+
+const char *members_name(const struct node *node, const struct consensus_status *status, uint64_t id)
+{
+	if (id == (uint64_t)node->config->id)
+		return node->config->name;
+	for (size_t i = 0; i < status->peer_count; i++)
+		if (status->peers[i].node.id == id)
+			return status->peers[i].node.name;
+	return "";
+}
+
+bool members_find(const struct node *node, const struct consensus_status *status, const char *name, uint64_t *id)
+{
+	*id = strcmp(name, node->config->name) == 0 ? (uint64_t)node->config->id : 0;
+	for (size_t i = 0; i < status->peer_count; i++)
+		if (strcmp(status->peers[i].node.name, name) == 0)
+			*id = status->peers[i].node.id;
+	return *id != 0;
+}
 
 /* NULL without memory. */
 static Craton__Member *add(struct node *node, const struct membership_state *state, uint64_t id, Craton__MemberListReply *body)
@@ -94,11 +114,8 @@ CK_RV answer_member_list(struct context *context)
 	client_table_note_member_list(context->node->clients, context->client->entry);
 	if (!contact_reach(context, context->request->index_min))
 		return CKR_FUNCTION_FAILED;
-	Craton__MemberListReply *body = malloc(sizeof *body);
+	Craton__MemberListReply *body = REPLY_BODY(context->reply, MEMBER_LIST, member_list);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__member_list_reply__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_MEMBER_LIST;
-	context->reply->member_list = body;
 	return fill(context, body);
 }

@@ -1,8 +1,7 @@
 #include "node/admin/settings.h"
+#include "base/array.h"
 #include "base/log/log.h"
-#include "node/admin/choice.h"
-#include "node/admin/duty.h"
-#include "node/admin/upgrade.h"
+#include "node/admin/admin_private.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "store/old_tickets.h"
@@ -19,7 +18,6 @@ static const struct setting {
 	{ "minority", { [MINORITY_SERVE] = "serve", [MINORITY_REFUSE] = "refuse" }, offsetof(struct settings, minority) },
 	{ "reads", { [READS_SESSION] = "session", [READS_LINEARIZABLE] = "linearizable" }, offsetof(struct settings, reads) },
 };
-#define KNOWN_COUNT (sizeof known / sizeof *known)
 
 static const _Atomic int *place_of(const struct settings *settings, const struct setting *setting)
 {
@@ -67,7 +65,7 @@ static void learn(struct node *node, const struct setting *setting)
 
 void settings_learn(struct node *node)
 {
-	for (size_t i = 0; i < KNOWN_COUNT; i++)
+	for (size_t i = 0; i < COUNT(known); i++)
 		learn(node, &known[i]);
 	Craton__Duty duty = duty_of(node, (uint64_t)node->config->id);
 	if (atomic_exchange(&node->settings.duty, (int)duty) != (int)duty)
@@ -76,17 +74,17 @@ void settings_learn(struct node *node)
 
 const char *settings_name(size_t i)
 {
-	if (i < KNOWN_COUNT)
+	if (i < COUNT(known))
 		return known[i].name;
-	return i - KNOWN_COUNT < QUANTITY_SETTING_COUNT ? quantity_settings[i - KNOWN_COUNT].name : NULL;
+	return i - COUNT(known) < QUANTITY_SETTING_COUNT ? quantity_settings[i - COUNT(known)].name : NULL;
 }
 
 const char *settings_value(const struct node *node, size_t i, char text[SETTING_TEXT_SIZE])
 {
 	uint64_t value;
-	if (i < KNOWN_COUNT)
+	if (i < COUNT(known))
 		return known[i].values[atomic_load(place_of(&node->settings, &known[i]))];
-	enum quantity_setting_id id = (enum quantity_setting_id)(i - KNOWN_COUNT);
+	enum quantity_setting_id id = (enum quantity_setting_id)(i - COUNT(known));
 	return directory_quantity(node->directory, id, &value) == ERR_OK ? quantity_setting_format(&quantity_settings[id], value, text) : "";
 }
 
@@ -144,7 +142,7 @@ CK_RV answer_cluster_set(struct context *context)
 	for (size_t i = 0; i < QUANTITY_SETTING_COUNT; i++)
 		if (strcmp(quantity_settings[i].name, body->name) == 0)
 			return set_quantity(context, &quantity_settings[i], body->value);
-	for (size_t i = 0; i < KNOWN_COUNT; i++)
+	for (size_t i = 0; i < COUNT(known); i++)
 		if (strcmp(known[i].name, body->name) == 0)
 			setting = &known[i];
 	if (!setting)

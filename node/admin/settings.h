@@ -2,6 +2,7 @@
  * struct settings, so that no call asks the directory for it. */
 #pragma once
 #include "node/propose.h"
+#include "wire/duty.h"
 
 /* Reads them anew. A name or value that this version does not know is as if it had never been set. Any thread. */
 void settings_learn(struct node *node);
@@ -13,3 +14,7 @@ enum err setting_text(struct node *node, const char *name, char text[SETTING_TEX
 /* The settings that a ClusterSetting may name. NULL: there are no more. */
 const char *settings_name(size_t i);
 const char *settings_value(const struct node *node, size_t i, char text[SETTING_TEXT_SIZE]); /* may return `text` */
+
+/* The duty that the cluster gave to the node of this id. It is filed under the id, which is never another node's: whoever is removed leaves
+ * no duty to a successor of the same name. */
+Craton__Duty duty_of(struct node *node, uint64_t id);

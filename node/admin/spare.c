@@ -1,14 +1,16 @@
-#include "node/admin/spare.h"
-#include "node/admin/upgrade.h"
+/* Spare tokens: they hold the domain's keys and are no node's, for the day on which all others are lost. The cluster only keeps a note of each, in a
+ * setting of its own, so that `craton status` can remind of a domain without one. */
+#include "base/array.h"
+#include "node/admin/admin_private.h"
 #include "node/admin/settings.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define SETTING_SPARE "spare." /* and its name; the value is a packed SpareToken, or empty: it was removed */
+#define SPARE_NAME_MAX 56      /* bytes */
 #define SPARE_SIZE_MAX 512     /* bytes, packed */
 #define SPARE_TEXT_MAX 64      /* of label and serial */
 
@@ -20,12 +22,10 @@ static enum err add_spare(void *context, const char *name, const struct bytes *v
 	(void)name;
 	if (!value->size)
 		return ERR_OK;
-	Craton__SpareToken **grown = reallocarray(status->spares, status->n_spares + 1, sizeof(Craton__SpareToken *));
-	if (!grown)
+	if (!ARRAY_RESERVE(status->spares, status->n_spares + 1))
 		return ERR_NO_MEMORY;
-	status->spares = grown;
-	grown[status->n_spares] = craton__spare_token__unpack(NULL, value->size, value->data);
-	if (!grown[status->n_spares])
+	status->spares[status->n_spares] = craton__spare_token__unpack(NULL, value->size, value->data);
+	if (!status->spares[status->n_spares])
 		return ERR_NO_MEMORY; /* it was packed by a node */
 	status->n_spares++;
 	return ERR_OK;
@@ -33,11 +33,8 @@ static enum err add_spare(void *context, const char *name, const struct bytes *v
 
 enum err spares_describe(struct node *node, Craton__Status *status)
 {
-	status->domain.data = malloc(DOMAIN_ID_SIZE);
-	if (!status->domain.data)
+	if (!wire_set_bytes(&status->domain, domain_id(node->domain), DOMAIN_ID_SIZE))
 		return ERR_NO_MEMORY;
-	status->domain.len = DOMAIN_ID_SIZE;
-	memcpy(status->domain.data, domain_id(node->domain), DOMAIN_ID_SIZE);
 	return directory_settings(node->directory, SETTING_SPARE, add_spare, status);
 }
 

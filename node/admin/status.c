@@ -1,16 +1,13 @@
 /* What an operator wants to know of a node, and the few things an operator may tell it. */
 #include "node/admin/status.h"
-#include "node/admin/trail_status.h"
+#include "base/array.h"
+#include "node/admin/admin_private.h"
 #include "node/backup/backups.h"
 #include "base/log/log.h"
 #include "node/admin/certificate.h"
 #include "node/admin/diagnosis.h"
-#include "node/admin/duty.h"
 #include "node/reconcile/gate.h"
-#include "node/admin/members.h"
 #include "node/admin/settings.h"
-#include "node/admin/spare.h"
-#include "node/admin/tokens.h"
 #include "node/pin/pin_watch.h"
 #include "node/request/audit.h"
 #include "node/request/context.h"
@@ -39,13 +36,11 @@ static const char *role_name(enum consensus_role role)
 
 static bool add_counter(Craton__Status *body, const char *name, uint64_t value)
 {
-	Craton__Counter *counter = malloc(sizeof *counter);
+	Craton__Counter *counter = MESSAGE_APPEND(body, counters);
 	if (!counter)
 		return false;
-	craton__counter__init(counter);
 	counter->name = strdup(name);
 	counter->value = value;
-	body->counters[body->n_counters++] = counter;
 	return counter->name;
 }
 
@@ -67,30 +62,19 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 		{ "log_syncs", consensus->log_syncs },
 		{ "log_lines_dropped", log_dropped() },
 	};
-	size_t other_count = sizeof others / sizeof *others;
-	body->counters = calloc(COUNTER_COUNT + other_count, sizeof(Craton__Counter *));
-	bool ok = body->counters;
+	bool ok = true;
 	for (unsigned i = 0; ok && i < COUNTER_COUNT; i++)
 		ok = add_counter(body, counter_name((enum counter)i), counter_value(&node->counters, (enum counter)i));
-	for (size_t i = 0; ok && i < other_count; i++)
+	for (size_t i = 0; ok && i < COUNT(others); i++)
 		ok = add_counter(body, others[i].name, others[i].value);
 	return ok;
-}
-
-static bool copy_bytes(ProtobufCBinaryData *out, const uint8_t *data, size_t size)
-{
-	out->data = size ? malloc(size) : NULL;
-	out->len = out->data ? size : 0;
-	if (out->data)
-		memcpy(out->data, data, size);
-	return out->data;
 }
 
 static bool add_report(struct node *node, uint64_t id, Craton__PeerStatus *peer)
 {
 	struct peer_report report;
 	bool is_recent = consensus_get_report(node->consensus, id, &report) && clock_ms() - report.received_ms < REPORT_AGE_MS_MAX;
-	return !is_recent || copy_bytes(&peer->vitals, report.data, report.size);
+	return !is_recent || wire_set_bytes(&peer->vitals, report.data, report.size);
 }
 
 static bool add_vitals(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
@@ -98,19 +82,17 @@ static bool add_vitals(struct node *node, const struct consensus_status *consens
 	struct vitals vitals;
 	uint8_t packed[VITALS_SIZE_MAX];
 	node_measure_vitals(node, consensus, &vitals);
-	return copy_bytes(&body->vitals, packed, vitals_pack(&vitals, packed));
+	return wire_set_bytes(&body->vitals, packed, vitals_pack(&vitals, packed));
 }
 
 static bool add_peers(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
 {
 	struct gate_node program;
-	body->peers = calloc(consensus->peer_count + 1, sizeof(Craton__PeerStatus *));
-	for (size_t i = 0; body->peers && i < consensus->peer_count; i++) {
+	for (size_t i = 0; i < consensus->peer_count; i++) {
 		const struct consensus_peer *from = &consensus->peers[i];
-		Craton__PeerStatus *peer = malloc(sizeof *peer);
+		Craton__PeerStatus *peer = MESSAGE_APPEND(body, peers);
 		if (!peer)
 			return false;
-		craton__peer_status__init(peer);
 		peer->name = strdup(from->node.name);
 		peer->voter = from->node.voter;
 		peer->connected = from->connected;
@@ -121,7 +103,6 @@ static bool add_peers(struct node *node, const struct consensus_status *consensu
 		program_of(node, from->node.id, &program.program);
 		program.greeted = from->level;
 		peer->version = strdup(gate_node_version(&program));
-		body->peers[body->n_peers++] = peer;
 		char clone[ADDRESS_TEXT_SIZE] = "";
 		if (from->clone.seen_ms)
 			address_text(&from->clone.address, clone);
@@ -129,7 +110,7 @@ static bool add_peers(struct node *node, const struct consensus_status *consensu
 		if (!peer->name || !peer->version || !peer->clone || !add_report(node, from->node.id, peer))
 			return false;
 	}
-	return body->peers;
+	return true;
 }
 
 static char *copy_text(const CK_UTF8CHAR *text, size_t size)
@@ -210,37 +191,28 @@ static bool add_level(struct node *node, Craton__Status *body)
 static bool add_settings(const struct node *node, Craton__Status *body)
 {
 	char text[SETTING_TEXT_SIZE];
-	size_t count = 0;
-	while (settings_name(count))
-		count++;
-	body->settings = calloc(count + 1, sizeof(Craton__ClusterSetting *));
-	for (size_t i = 0; body->settings && i < count; i++) {
-		Craton__ClusterSetting *setting = malloc(sizeof *setting);
+	for (size_t i = 0; settings_name(i); i++) {
+		Craton__ClusterSetting *setting = MESSAGE_APPEND(body, settings);
 		if (!setting)
 			return false;
-		craton__cluster_setting__init(setting);
 		setting->name = strdup(settings_name(i));
 		setting->value = strdup(settings_value(node, i, text));
-		body->settings[body->n_settings++] = setting;
 		if (!setting->name || !setting->value)
 			return false;
 	}
-	return body->settings;
+	return true;
 }
 
 /* The digest is of one moment: applied_index says which, so that two nodes' answers can be compared. */
 static bool add_digest(struct node *node, Craton__Status *body)
 {
 	uint64_t index, objects;
-	body->digest.data = malloc(DIRECTORY_DIGEST_SIZE);
-	if (!body->digest.data)
-		return false;
-	body->digest.len = DIRECTORY_DIGEST_SIZE;
-	if (directory_digest(node->directory, body->digest.data, &index, &objects) != ERR_OK)
+	uint8_t digest[DIRECTORY_DIGEST_SIZE];
+	if (directory_digest(node->directory, digest, &index, &objects) != ERR_OK)
 		return false;
 	body->applied_index = index;
 	body->objects = objects;
-	return true;
+	return wire_set_bytes(&body->digest, digest, sizeof digest);
 }
 
 static bool add_space(struct node *node, Craton__Status *body)
@@ -274,10 +246,9 @@ static bool add_due_certificates(struct node *node, Craton__Status *body)
 
 Craton__Status *node_describe(struct node *node, const struct consensus_status *consensus)
 {
-	Craton__Status *body = malloc(sizeof *body);
+	Craton__Status *body = message_create(&craton__status__descriptor);
 	if (!body)
 		return NULL;
-	craton__status__init(body);
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
 	    add_level(node, body) && add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
 	    trail_describe(node, body) == ERR_OK &&
@@ -306,12 +277,9 @@ static CK_RV answer_full_status(struct context *context)
 static CK_RV answer_backup_status(struct context *context)
 {
 	struct node *node = context->node;
-	Craton__Status *status = malloc(sizeof *status);
+	Craton__Status *status = REPLY_BODY(context->reply, STATUS, status);
 	if (!status)
 		return CKR_HOST_MEMORY;
-	craton__status__init(status);
-	context->reply->body_case = CRATON__REPLY__BODY_STATUS;
-	context->reply->status = status;
 	struct consensus_status consensus;
 	consensus_status(node->consensus, &consensus);
 	status->leader = strdup(members_name(node, &consensus, consensus.leader));
@@ -336,12 +304,9 @@ CK_RV answer_address_probe(struct context *context)
 	char name[IDENTITY_NAME_MAX + 1];
 	if (address_parse(&address, context->request->address_probe->address, &why) != ERR_OK || address.is_unix || !address.port)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the address is not HOST:PORT");
-	Craton__AddressProbeReply *body = malloc(sizeof *body);
+	Craton__AddressProbeReply *body = REPLY_BODY(context->reply, ADDRESS_PROBE, address_probe);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__address_probe_reply__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_ADDRESS_PROBE;
-	context->reply->address_probe = body;
 	consensus_probe(context->node->consensus, &address, name);
 	body->node = strdup(name);
 	return body->node ? CKR_OK : CKR_HOST_MEMORY;
@@ -353,13 +318,10 @@ CK_RV answer_snapshot(struct context *context)
 	enum err err = consensus_snapshot(context->node->consensus, context->deadline, &index);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "taking a snapshot");
-	Craton__SnapshotReply *body = malloc(sizeof *body);
+	Craton__SnapshotReply *body = REPLY_BODY(context->reply, SNAPSHOT, snapshot);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__snapshot_reply__init(body);
 	body->index = index;
-	context->reply->body_case = CRATON__REPLY__BODY_SNAPSHOT;
-	context->reply->snapshot = body;
 	return CKR_OK;
 }
 
@@ -375,20 +337,17 @@ CK_RV answer_transfer(struct context *context)
 	const char *name = context->request->transfer->node;
 	struct complaint why = { "" };
 	uint64_t id = 0; /* whoever is furthest */
-	struct consensus_status *status = malloc(sizeof *status);
-	if (!status)
-		return CKR_HOST_MEMORY;
-	consensus_status(node->consensus, status);
-	bool found = !*name || members_find(node, status, name, &id);
+	struct consensus_status status;
+	consensus_status(node->consensus, &status);
+	bool found = !*name || members_find(node, &status, name, &id);
 	enum err err = found ? consensus_transfer(node->consensus, id, context->deadline, &why) : ERR_NOT_FOUND;
 	if (!found)
 		context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "there is no node %s", name);
 	else if (err == ERR_NOT_LEADER)
 		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node does not lead; ask %s",
-		             *members_name(node, status, status->leader) ? members_name(node, status, status->leader) : "again when one does");
+		             *members_name(node, &status, status.leader) ? members_name(node, &status, status.leader) : "again when one does");
 	else if (err != ERR_OK)
 		context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "%s", *why.text ? why.text : err_name(err));
-	free(status);
 	return err == ERR_OK ? context_set_done(context) : CKR_FUNCTION_FAILED;
 }
 

@@ -7,7 +7,6 @@
 #include "node/tls/tls_watch.h"
 #include "wire/transport/pem.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static struct bytes view_text(const char *text)
@@ -41,30 +40,15 @@ static bool add_credentials(struct node *node, Craton__TlsState *state)
 	struct tls_credentials credentials;
 	struct id challenge = tls_watch_get_challenge(node->tls_watch);
 	bool is_added = tls_get_credentials(node->tls, &credentials) && (state->chain = encode_certificates(credentials.chain)) &&
-	                (state->authorities = encode_certificates(credentials.authorities)) && (state->challenge.data = malloc(ID_SIZE));
+	                (state->authorities = encode_certificates(credentials.authorities)) && wire_set_bytes(&state->challenge, challenge.bytes, ID_SIZE);
 	tls_release_credentials(&credentials);
-	if (!is_added)
-		return false;
-	state->challenge.len = ID_SIZE;
-	memcpy(state->challenge.data, challenge.bytes, ID_SIZE);
-	return true;
-}
-
-static Craton__TlsState *begin_state(struct context *context)
-{
-	Craton__TlsState *state = malloc(sizeof *state);
-	if (!state)
-		return NULL;
-	craton__tls_state__init(state);
-	context->reply->body_case = CRATON__REPLY__BODY_TLS_STATE;
-	context->reply->tls_state = state;
-	return state;
+	return is_added;
 }
 
 CK_RV answer_tls_show(struct context *context)
 {
 	struct node *node = context->node;
-	Craton__TlsState *state = begin_state(context);
+	Craton__TlsState *state = REPLY_BODY(context->reply, TLS_STATE, tls_state);
 	return state && add_credentials(node, state) && client_chains_report(node->client_chains, state) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
@@ -74,7 +58,7 @@ CK_RV answer_tls_request(struct context *context)
 	struct buf request;
 	buf_init(&request, TLS_PEM_SIZE_MAX);
 	enum err err = tls_watch_make_request(context->node->tls_watch, &request, &complaint);
-	Craton__TlsState *state = err == ERR_OK ? begin_state(context) : NULL;
+	Craton__TlsState *state = err == ERR_OK ? REPLY_BODY(context->reply, TLS_STATE, tls_state) : NULL;
 	if (state)
 		return (state->signing_request = take_text(&request)) ? CKR_OK : CKR_HOST_MEMORY;
 	buf_finish(&request);
@@ -103,7 +87,7 @@ static void record_certificate(const struct audit *audit, const char *action, co
 	char detail[LOG_TEXT_SIZE];
 	if (audit->result != AUDIT_OK)
 		return;
-	if (pem_read_certificates((struct bytes){ pem, strlen(pem) }, "", digest_tls_context(), &certificates, &ignored) == ERR_OK)
+	if (pem_read_certificates((struct bytes){ pem, strlen(pem) }, "", digest_context(), &certificates, &ignored) == ERR_OK)
 		certificate_summarise(sk_X509_value(certificates, 0), &summary);
 	pem_free_certificates(certificates);
 	Craton__CertificateInfo info = certificate_summary_message(&summary);

@@ -1,20 +1,24 @@
-#include "node/admin/tokens.h"
+/* What the members' tokens do together, in an operator's words. */
+#include "base/array.h"
+#include "node/admin/admin_private.h"
 #include "node/agreement/agreement.h"
 #include "node/proof/proof_view.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define NAMES_SIZE 256
 
 static bool add_text(char ***list, size_t *count, const char *text)
 {
-	char **grown = reallocarray(*list, *count + 1, sizeof *grown);
-	if (!grown)
-		return false;
-	*list = grown;
-	grown[*count] = strdup(text);
-	return grown[(*count)++];
+	return ARRAY_APPEND(*list, *count, strdup(text)) && (*list)[*count - 1];
+}
+
+static bool add_text_once(char ***list, size_t *count, const char *text)
+{
+	for (size_t i = 0; i < *count; i++)
+		if (strcmp((*list)[i], text) == 0)
+			return true;
+	return add_text(list, count, text);
 }
 
 /* "a, b and c" */
@@ -78,29 +82,18 @@ static Craton__KeyTrouble *find_trouble(Craton__MemberToken *token, const char *
 	for (size_t i = 0; i < token->n_troubles; i++)
 		if (strcmp(token->troubles[i]->why, why) == 0)
 			return token->troubles[i];
-	Craton__KeyTrouble **grown = reallocarray(token->troubles, token->n_troubles + 1, sizeof(Craton__KeyTrouble *));
-	Craton__KeyTrouble *trouble = grown ? malloc(sizeof *trouble) : NULL;
-	token->troubles = grown ? grown : token->troubles;
-	if (!trouble)
-		return NULL;
-	craton__key_trouble__init(trouble);
-	trouble->why = strdup(why);
-	grown[token->n_troubles++] = trouble;
-	return trouble->why ? trouble : NULL;
+	Craton__KeyTrouble *trouble = MESSAGE_APPEND(token, troubles);
+	return trouble && (trouble->why = strdup(why)) ? trouble : NULL;
 }
 
 /* X25519 keys come under two key types, and have one name. */
 static bool add_kind(Craton__MemberToken *token, size_t kind, const char *why, bool needs_attention)
 {
-	const char *name = sample_kind_name(kind);
 	Craton__KeyTrouble *trouble = find_trouble(token, why);
 	if (!trouble)
 		return false;
 	trouble->needs_attention |= needs_attention;
-	for (size_t i = 0; i < trouble->n_kinds; i++)
-		if (strcmp(trouble->kinds[i], name) == 0)
-			return true;
-	return add_text(&trouble->kinds, &trouble->n_kinds, name);
+	return add_text_once(&trouble->kinds, &trouble->n_kinds, sample_kind_name(kind));
 }
 
 static bool add_troubles(const struct proof_view *view, const struct proof_kind judged[SAMPLE_KINDS_MAX], size_t index, Craton__MemberToken *token)
@@ -130,10 +123,7 @@ static bool is_opened_by_other(const struct proof_view *view, size_t index, cons
 
 static bool add_sole_kind(Craton__MemberToken *token, const char *name)
 {
-	for (size_t i = 0; i < token->n_sole_kinds; i++)
-		if (strcmp(token->sole_kinds[i], name) == 0)
-			return true;
-	return add_text(&token->sole_kinds, &token->n_sole_kinds, name);
+	return add_text_once(&token->sole_kinds, &token->n_sole_kinds, name);
 }
 
 /* The RSA pair has no sample. */
@@ -151,11 +141,9 @@ static bool add_sole_kinds(const struct proof_view *view, size_t index, Craton__
 static bool add_token(const struct proof_view *view, const struct proof_kind judged[SAMPLE_KINDS_MAX], size_t index, Craton__Status *status)
 {
 	const struct proof_member *member = &view->members[index];
-	Craton__MemberToken *token = malloc(sizeof *token);
+	Craton__MemberToken *token = MESSAGE_APPEND(status, tokens);
 	if (!token)
 		return false;
-	craton__member_token__init(token);
-	status->tokens[status->n_tokens++] = token;
 	token->node = strdup(member->name);
 	token->level = strdup(member->record->level);
 	return token->node && token->level && add_troubles(view, judged, index, token) && add_sole_kinds(view, index, token);
@@ -163,13 +151,9 @@ static bool add_token(const struct proof_view *view, const struct proof_kind jud
 
 static bool add_openers(const struct proof_view *view, size_t kind, const struct proof_kind *judged, Craton__Status *status)
 {
-	Craton__KeyOpeners **grown = reallocarray(status->post_quantum_keys, status->n_post_quantum_keys + 1, sizeof(Craton__KeyOpeners *));
-	Craton__KeyOpeners *openers = grown ? malloc(sizeof *openers) : NULL;
-	status->post_quantum_keys = grown ? grown : status->post_quantum_keys;
+	Craton__KeyOpeners *openers = MESSAGE_APPEND(status, post_quantum_keys);
 	if (!openers)
 		return false;
-	craton__key_openers__init(openers);
-	grown[status->n_post_quantum_keys++] = openers;
 	openers->kind = strdup(sample_kind_name(kind));
 	openers->members = (uint32_t)view->count;
 	openers->is_made = judged->is_made;
@@ -194,8 +178,7 @@ static bool describe(const struct proof_view *view, Craton__Status *status)
 	struct proof_kind judged[SAMPLE_KINDS_MAX];
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
 		judged[kind] = proof_judge(view, kind);
-	status->tokens = calloc(view->count, sizeof(Craton__MemberToken *));
-	bool ok = status->tokens && set_level(view, status);
+	bool ok = set_level(view, status);
 	for (size_t i = 0; ok && i < view->count; i++)
 		if (view->members[i].record)
 			ok = add_token(view, judged, i, status);

@@ -1,10 +1,9 @@
 /* Administrators' requests about destroyed objects and slots (store/destroyed.h). */
-#include "node/admin/upgrade.h"
+#include "node/admin/admin_private.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "node/request/credentials.h"
 #include "store/destroyed.h"
-#include <stdlib.h>
 
 static const char *explain_refusal(const Craton__Undelete *body, enum outcome outcome)
 {
@@ -19,11 +18,9 @@ static const char *explain_refusal(const Craton__Undelete *body, enum outcome ou
 
 CK_RV answer_undelete(struct context *context)
 {
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(UNDELETE, undelete, context->request->undelete);
 	struct request_record record;
 	event.level = DESTROYED_LEVEL;
-	event.change_case = CRATON__EVENT__CHANGE_UNDELETE;
-	event.undelete = context->request->undelete;
 	if (!undelete_is_well_formed(event.undelete))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "undelete takes one slot or 1 to %d objects, and a label of at most %d bytes without "
 		                    "control characters", UNDELETE_NUMBERS_MAX, SLOT_LABEL_SIZE_MAX);
@@ -48,20 +45,17 @@ static CK_RV reply_purged(struct context *context)
 	enum err err = directory_has_destroyed(context->node->directory, context->request->purge, &has_more);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the destroyed objects");
-	Craton__PurgeReply *body = malloc(sizeof *body);
+	Craton__PurgeReply *body = REPLY_BODY(context->reply, PURGE, purge);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__purge_reply__init(body);
 	body->more = has_more;
-	context->reply->body_case = CRATON__REPLY__BODY_PURGE;
-	context->reply->purge = body;
 	return CKR_OK;
 }
 
 /* The period protects from a stolen administrator's certificate. No key becomes unusable, so nothing waits at the apply barrier. */
 CK_RV answer_purge(struct context *context)
 {
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(PURGE, purge, context->request->purge);
 	struct id key = change_key(0, &context->request->request_id, 0);
 	struct request_record record;
 	if (!access_is_root(&context->client->identity)) {
@@ -69,8 +63,6 @@ CK_RV answer_purge(struct context *context)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "only root on a node's Unix socket may purge before the grace period ends");
 	}
 	event.level = DESTROYED_LEVEL;
-	event.change_case = CRATON__EVENT__CHANGE_PURGE;
-	event.purge = context->request->purge;
 	CK_RV rv = gate_require(context, DESTROYED_LEVEL);
 	if (rv == CKR_OK && !change_is_known(context, &key, &record))
 		rv = change_commit(context, &key, &event, context->deadline, &record);

@@ -1,11 +1,10 @@
-#include "node/admin/upgrade.h"
-#include "node/admin/members.h"
+/* Administrators' requests and the version gate. */
+#include "node/admin/admin_private.h"
 #include "node/propose.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define ANNOUNCEMENT_MS 5000 /* how long a request waits for a node to announce its version */
@@ -13,14 +12,10 @@
 
 static CK_RV refuse_older_node(struct context *context, const struct gate_node *older)
 {
-	struct consensus_status *status = malloc(sizeof *status);
-	if (!status)
-		return CKR_HOST_MEMORY;
-	consensus_status(context->node->consensus, status);
-	context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "node %s runs cratond %s: install %s there and start it first",
-	             members_name(context->node, status, older->id), gate_node_version(older), CRATON_VERSION);
-	free(status);
-	return CKR_FUNCTION_FAILED;
+	struct consensus_status status;
+	consensus_status(context->node->consensus, &status);
+	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "node %s runs cratond %s: install %s there and start it first",
+	                    members_name(context->node, &status, older->id), gate_node_version(older), CRATON_VERSION);
 }
 
 /* The gate's next step for an administrator's request. A node that was upgraded just now has connected with its new level, and announces it within moments. */

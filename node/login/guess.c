@@ -33,24 +33,15 @@ enum err guess_state(struct node *node, const struct identity *client, uint32_t 
 	return read_state(node, digest, slot, role, out);
 }
 
-static enum err propose(const struct guess *guess, const struct id *request, const Craton__Event *event)
-{
-	const struct context *context = guess->context;
-	deadline_ms until = deadline_in(MAJORITY_MS);
-	return node_propose(context->node, request, event, until < context->deadline ? until : context->deadline);
-}
-
 static enum err count(const struct guess *guess, const struct pending_guess *pending)
 {
 	Craton__LoginFailed change = CRATON__LOGIN_FAILED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(LOGIN_FAILED, login_failed, &change);
 	change.slot = guess->slot;
 	change.role = guess->role;
 	change.client = (ProtobufCBinaryData){ GUESSER_SIZE, (uint8_t *)(uintptr_t)pending->client };
 	event.level = LOGINS_LEVEL;
-	event.change_case = CRATON__EVENT__CHANGE_LOGIN_FAILED;
-	event.login_failed = &change;
-	enum err err = propose(guess, &pending->request, &event);
+	enum err err = node_propose(guess->context->node, &pending->request, &event, context_deadline_in(guess->context, MAJORITY_MS));
 	if (err == ERR_OK)
 		attempts_counted(guess->context->node->attempts, guess->slot, guess->role, &pending->request);
 	return err;
@@ -102,8 +93,7 @@ CK_RV guess_failed(struct guess *guess, const struct shown_pin *shown, const str
 void guess_end(struct guess *guess)
 {
 	Craton__LoginSucceeded change = CRATON__LOGIN_SUCCEEDED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
-	struct id request = id_random();
+	Craton__Event event = EVENT_OF(LOGIN_SUCCEEDED, login_succeeded, &change);
 	struct node *node = guess->context->node;
 	if (!guess->state.needs_login || contact_is_lost(node))
 		return;
@@ -111,8 +101,6 @@ void guess_end(struct guess *guess)
 	change.role = guess->role;
 	change.client = (ProtobufCBinaryData){ GUESSER_SIZE, guess->client };
 	event.level = LOGINS_LEVEL;
-	event.change_case = CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED;
-	event.login_succeeded = &change;
-	if (propose(guess, &request, &event) != ERR_OK)
+	if (node_propose(node, NULL, &event, context_deadline_in(guess->context, MAJORITY_MS)) != ERR_OK)
 		contact_note_timeout(node);
 }

@@ -33,12 +33,6 @@ CK_RV login_guess_key(struct context *context, const struct shown_pin *shown, co
 	return rv;
 }
 
-static enum err propose(struct context *context, const struct id *key, const Craton__Event *event, int64_t wait_ms)
-{
-	deadline_ms until = deadline_in(wait_ms);
-	return node_propose(context->node, key, event, until < context->deadline ? until : context->deadline);
-}
-
 /* ---- as long as the gate is closed: one count for all clients, which locks for good (guess.h has what comes after) */
 
 /* Counted before it is answered. Where no majority counts it, this node remembers it and counts it in. */
@@ -46,7 +40,7 @@ static CK_RV count_failure(struct context *context, const struct shown_pin *show
 {
 	struct node *node = context->node;
 	Craton__LoginFailed change = CRATON__LOGIN_FAILED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(LOGIN_FAILED, login_failed, &change);
 	struct slot_record now;
 	struct id key;
 	CK_RV rv = login_guess_key(context, shown, slot, &key);
@@ -55,10 +49,8 @@ static CK_RV count_failure(struct context *context, const struct shown_pin *show
 	change.slot = slot->slot;
 	change.role = shown->role;
 	change.generation = slot->generation;
-	event.change_case = CRATON__EVENT__CHANGE_LOGIN_FAILED;
-	event.login_failed = &change;
 	attempts_remember(node->attempts, slot->slot, shown->role, &key);
-	propose(context, &key, &event, COUNT_MS);
+	node_propose(node, &key, &event, context_deadline_in(context, COUNT_MS));
 	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot, shown->role);
 	if (directory_slot(node->directory, slot->slot, &now) != ERR_OK)
 		return CKR_PIN_INCORRECT;
@@ -73,17 +65,14 @@ static CK_RV count_failure(struct context *context, const struct shown_pin *show
 static void clear_failures(struct context *context, const struct shown_pin *shown, const struct slot_record *slot)
 {
 	Craton__LoginSucceeded change = CRATON__LOGIN_SUCCEEDED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
-	struct id key = id_random();
+	Craton__Event event = EVENT_OF(LOGIN_SUCCEEDED, login_succeeded, &change);
 	attempts_forget(context->node->attempts, slot->slot, shown->role);
 	if (record_of(slot, shown->role)->failures == 0)
 		return;
 	change.slot = slot->slot;
 	change.role = shown->role;
 	change.generation = slot->generation;
-	event.change_case = CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED;
-	event.login_succeeded = &change;
-	propose(context, &key, &event, CLEAR_MS);
+	node_propose(context->node, NULL, &event, context_deadline_in(context, CLEAR_MS));
 }
 
 static CK_RV check_with_count_of_all(struct context *context, const struct shown_pin *shown, const struct slot_record *slot)
@@ -153,18 +142,12 @@ CK_RV login_ticket(struct context *context, Craton__Role role, const struct slot
 	const struct secret *key = ticket_keys_choose(context->node);
 	if (!key)
 		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's token has not provided the key for login tickets yet");
-	Craton__LoginReply *body = malloc(sizeof *body);
-	uint8_t *bytes = malloc(TICKET_SIZE);
-	if (!body || !bytes) {
-		free(body);
-		free(bytes);
+	Craton__LoginReply *body = REPLY_BODY(context->reply, LOGIN, login);
+	uint8_t *bytes = body ? malloc(TICKET_SIZE) : NULL;
+	if (!bytes)
 		return CKR_HOST_MEMORY;
-	}
 	ticket_make(key, &context->client->identity, &ticket, bytes);
-	craton__login_reply__init(body);
 	body->ticket = (ProtobufCBinaryData){ TICKET_SIZE, bytes };
-	context->reply->body_case = CRATON__REPLY__BODY_LOGIN;
-	context->reply->login = body;
 	return CKR_OK;
 }
 

@@ -1,8 +1,6 @@
 /* C_InitToken, C_InitPIN, C_SetPIN of a virtual slot, and `craton slot pin`. */
 #include "node/login/login.h"
 #include "node/request/audit.h"
-#include <stdlib.h>
-#include <string.h>
 
 /* Until the gate is open only the handler can keep a slot from taking the label of another; then the directory does (store/apply/slots.c). */
 static CK_RV check_label(struct context *context, const struct slot_record *slot, Craton__TokenInitialised *change)
@@ -25,7 +23,7 @@ static CK_RV commit_token(struct context *context, const struct id *key, const s
 	struct pin_about about = { slot->serial, CRATON__ROLE__ROLE_SO };
 	Craton__TokenInitialised change = CRATON__TOKEN_INITIALISED__INIT;
 	Craton__PinVerifier pin;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(TOKEN_INITIALISED, token_initialised, &change);
 	CK_RV rv = pin_verifier_make(context->node->domain, &about, body->so_pin.data, body->so_pin.len, &pin);
 	if (rv != CKR_OK)
 		return context_check_rv(context, rv);
@@ -33,8 +31,6 @@ static CK_RV commit_token(struct context *context, const struct id *key, const s
 	change.label = body->label;
 	change.so_pin = &pin;
 	change.generation = slot->generation;
-	event.change_case = CRATON__EVENT__CHANGE_TOKEN_INITIALISED;
-	event.token_initialised = &change;
 	rv = check_label(context, slot, &change);
 	if (rv == CKR_OK)
 		rv = change_commit(context, key, &event, context->deadline, record);
@@ -100,7 +96,7 @@ static CK_RV set_pin(struct context *context, const struct slot_record *slot, Cr
 	struct pin_about about = { slot->serial, role };
 	Craton__PinSet change = CRATON__PIN_SET__INIT;
 	Craton__PinVerifier pin;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(PIN_SET, pin_set, &change);
 	CK_RV rv = pin_verifier_make(context->node->domain, &about, new_pin->data, new_pin->len, &pin);
 	if (rv != CKR_OK)
 		return context_check_rv(context, rv);
@@ -109,11 +105,22 @@ static CK_RV set_pin(struct context *context, const struct slot_record *slot, Cr
 	change.pin = &pin;
 	change.by_so = by_so;
 	change.generation = slot->generation;
-	event.change_case = CRATON__EVENT__CHANGE_PIN_SET;
-	event.pin_set = &change;
 	rv = change_commit(context, &key, &event, context->deadline, record);
 	pin_verifier_finish(&pin);
 	return rv;
+}
+
+/* Sets the PIN of `role` if the shown one is right, unless an earlier attempt has done so. */
+static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, Craton__Role role, const ProtobufCBinaryData *new_pin,
+                               struct request_record *record)
+{
+	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
+	struct slot_record slot;
+	if (change_is_known(context, &key, record))
+		return CKR_OK;
+	proof.change = &key;
+	CK_RV rv = login_check(context, &proof, &slot);
+	return rv == CKR_OK ? set_pin(context, &slot, role, new_pin, role != proof.role, record) : rv;
 }
 
 /* The client stays logged in. As long as the version gate is closed the change has made its ticket void, so it gets another; libraries expect one
@@ -138,15 +145,10 @@ static CK_RV answer_pin(struct context *context, const struct request_record *re
 	return rv == CKR_OK ? answer_with_ticket(context) : rv;
 }
 
-static bool is_done_already(struct context *context, struct request_record *record)
-{
-	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
-	return change_is_known(context, &key, record);
-}
-
 CK_RV answer_init_pin(struct context *context)
 {
 	const ProtobufCBinaryData *pin = &context->request->init_pin->pin;
+	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
 	struct request_record record;
 	struct slot_record slot;
 	CK_RV rv = CKR_OK;
@@ -154,7 +156,7 @@ CK_RV answer_init_pin(struct context *context)
 		return CKR_USER_NOT_LOGGED_IN;
 	if (!pin_size_ok(pin->len))
 		return CKR_PIN_LEN_RANGE;
-	if (!is_done_already(context, &record)) {
+	if (!change_is_known(context, &key, &record)) {
 		enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 		rv = err == ERR_OK ? set_pin(context, &slot, CRATON__ROLE__ROLE_USER, pin, true, &record)
 		                   : context_fail_err(context, err, "reading the slot");
@@ -170,18 +172,10 @@ void audit_init_pin(struct audit *audit)
 CK_RV answer_set_pin(struct context *context)
 {
 	const Craton__SetPin *body = context->request->set_pin;
-	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
-	struct shown_pin shown = { .role = body->role, .pin = &body->old_pin, .change = &key };
 	struct request_record record;
-	struct slot_record slot;
-	CK_RV rv = CKR_OK;
 	if (!pin_size_ok(body->new_pin.len))
 		return CKR_PIN_LEN_RANGE;
-	if (!change_is_known(context, &key, &record)) {
-		rv = login_check(context, &shown, &slot);
-		if (rv == CKR_OK)
-			rv = set_pin(context, &slot, body->role, &body->new_pin, false, &record);
-	}
+	CK_RV rv = prove_and_set_pin(context, (struct shown_pin){ .role = body->role, .pin = &body->old_pin }, body->role, &body->new_pin, &record);
 	return rv == CKR_OK ? answer_pin(context, &record) : rv;
 }
 
@@ -195,13 +189,10 @@ void audit_set_pin(struct audit *audit)
 
 static CK_RV reply_slot_pin(struct context *context, bool has_ended_logins)
 {
-	Craton__SlotPinReply *body = malloc(sizeof *body);
+	Craton__SlotPinReply *body = REPLY_BODY(context->reply, SLOT_PIN, slot_pin);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__slot_pin_reply__init(body);
 	body->has_ended_logins = has_ended_logins;
-	context->reply->body_case = CRATON__REPLY__BODY_SLOT_PIN;
-	context->reply->slot_pin = body;
 	return CKR_OK;
 }
 
@@ -214,16 +205,8 @@ static CK_RV verify_slot_pin(struct context *context, const Craton__SlotPin *bod
 
 static CK_RV change_slot_pin(struct context *context, const Craton__SlotPin *body, bool by_so)
 {
-	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
-	struct shown_pin proof = { .role = body->shown_role, .pin = &body->pin, .change = &key };
 	struct request_record record;
-	struct slot_record slot;
-	CK_RV rv = CKR_OK;
-	if (!change_is_known(context, &key, &record)) {
-		rv = login_check(context, &proof, &slot);
-		if (rv == CKR_OK)
-			rv = set_pin(context, &slot, body->role, &body->new_pin, by_so, &record);
-	}
+	CK_RV rv = prove_and_set_pin(context, (struct shown_pin){ .role = body->shown_role, .pin = &body->pin }, body->role, &body->new_pin, &record);
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_SLOT_ID_INVALID);
 	if (rv == CKR_OK)

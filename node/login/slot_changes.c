@@ -1,9 +1,9 @@
 /* Virtual slots come, go, and are opened to some and closed to others: the administrators' part. */
 #include "base/log/log_text.h"
+#include "base/text/format.h"
 #include "node/login/login.h"
 #include "node/request/audit.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static CK_RV created_slot(struct context *context, const struct request_record *record)
@@ -17,12 +17,9 @@ static CK_RV created_slot(struct context *context, const struct request_record *
 	enum err err = directory_slot(context->node->directory, record->slot, &slot);
 	if (err != ERR_OK) /* or removed again since, and this is a late retry */
 		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID : context_fail_err(context, err, "reading the new slot");
-	Craton__SlotCreateReply *body = malloc(sizeof *body);
+	Craton__SlotCreateReply *body = REPLY_BODY(context->reply, SLOT_CREATE, slot_create);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__slot_create_reply__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_SLOT_CREATE;
-	context->reply->slot_create = body;
 	body->slot = slot.slot;
 	body->serial = strdup(slot.serial);
 	return body->serial ? CKR_OK : CKR_HOST_MEMORY;
@@ -44,13 +41,12 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 {
 	Craton__SlotCreated change = CRATON__SLOT_CREATED__INIT;
 	Craton__PinVerifier so = CRATON__PIN_VERIFIER__INIT, user = CRATON__PIN_VERIFIER__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(SLOT_CREATED, slot_created, &change);
 	struct request_record record;
 	struct id random = id_random();
-	char text[ID_TEXT_SIZE], serial[17];
+	char serial[17];
 
-	id_text(&random, text);
-	snprintf(serial, sizeof serial, "%.16s", text);
+	hex_write(serial, random.bytes, 8);
 	CK_RV rv = make_verifiers(context, serial, &so, &user);
 	change.label = context->request->slot_create->label;
 	change.serial = serial;
@@ -58,8 +54,6 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	change.user_pin = user.mac.len ? &user : NULL;
 	change.allowed = context->request->slot_create->allowed;
 	change.n_allowed = context->request->slot_create->n_allowed;
-	event.change_case = CRATON__EVENT__CHANGE_SLOT_CREATED;
-	event.slot_created = &change;
 	if (rv == CKR_OK)
 		rv = change_commit(context, key, &event, context->deadline, &record);
 	pin_verifier_finish(&so);
@@ -114,14 +108,12 @@ CK_RV answer_slot_access(struct context *context)
 {
 	const Craton__SlotAccess *body = context->request->slot_access;
 	Craton__SlotAccessSet change = CRATON__SLOT_ACCESS_SET__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(SLOT_ACCESS_SET, slot_access_set, &change);
 	if (!names_ok(context, body->allowed, body->n_allowed))
 		return CKR_FUNCTION_FAILED;
 	change.slot = body->slot;
 	change.allowed = body->allowed;
 	change.n_allowed = body->n_allowed;
-	event.change_case = CRATON__EVENT__CHANGE_SLOT_ACCESS_SET;
-	event.slot_access_set = &change;
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 
@@ -136,10 +128,8 @@ void audit_slot_access(struct audit *audit)
 CK_RV answer_slot_remove(struct context *context)
 {
 	Craton__SlotRemoved change = CRATON__SLOT_REMOVED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(SLOT_REMOVED, slot_removed, &change);
 	change.slot = context->request->slot_remove->slot;
-	event.change_case = CRATON__EVENT__CHANGE_SLOT_REMOVED;
-	event.slot_removed = &change;
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 
@@ -151,10 +141,8 @@ void audit_slot_remove(struct audit *audit)
 CK_RV answer_slot_unlock(struct context *context)
 {
 	Craton__SlotUnlocked change = CRATON__SLOT_UNLOCKED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(SLOT_UNLOCKED, slot_unlocked, &change);
 	change.slot = context->request->slot_unlock->slot;
-	event.change_case = CRATON__EVENT__CHANGE_SLOT_UNLOCKED;
-	event.slot_unlocked = &change;
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 
@@ -166,10 +154,8 @@ void audit_slot_unlock(struct audit *audit)
 CK_RV answer_slot_logout(struct context *context)
 {
 	Craton__SlotLoggedOut change = CRATON__SLOT_LOGGED_OUT__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(SLOT_LOGGED_OUT, slot_logged_out, &change);
 	change.slot = context->request->slot_logout->slot;
-	event.change_case = CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT;
-	event.slot_logged_out = &change;
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 
@@ -181,12 +167,10 @@ void audit_slot_logout(struct audit *audit)
 /* A slot's quota, and whether its changes need a login. */
 CK_RV answer_slot_set(struct context *context)
 {
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(SLOT_SET, slot_set, context->request->slot_set);
 	if (directory_level(context->node->directory) < QUOTA_LEVEL)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "limits of slots need " UPGRADE_ADVICE);
 	event.level = QUOTA_LEVEL;
-	event.change_case = CRATON__EVENT__CHANGE_SLOT_SET;
-	event.slot_set = context->request->slot_set;
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 

@@ -60,12 +60,11 @@ static enum err token_flags(struct context *context, const struct slot_record *s
 	return err;
 }
 
-static Craton__SlotInfo *slot_info(const struct slot_record *slot, CK_FLAGS flags)
+/* `info` is NULL if there was no memory for it. */
+static bool describe_slot(Craton__SlotInfo *info, const struct slot_record *slot, CK_FLAGS flags)
 {
-	Craton__SlotInfo *info = malloc(sizeof *info);
 	if (!info)
-		return NULL;
-	craton__slot_info__init(info);
+		return false;
 	info->slot = slot->slot;
 	info->label = strdup(slot->label);
 	info->serial = strdup(slot->serial);
@@ -79,10 +78,7 @@ static Craton__SlotInfo *slot_info(const struct slot_record *slot, CK_FLAGS flag
 	info->requires_login = slot->limits.requires_login;
 	info->objects = slot->usage.objects;
 	info->bytes = slot->usage.bytes;
-	if (info->label && info->serial && info->manufacturer && info->model)
-		return info;
-	craton__slot_info__free_unpacked(info, NULL);
-	return NULL;
+	return info->label && info->serial && info->manufacturer && info->model;
 }
 
 /* The list is for administrators; it leaves `access` to become the message's. */
@@ -105,12 +101,10 @@ CK_RV answer_slot_info(struct context *context)
 		err = hardware_read_flags(context->node, &slot_flags);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
-	Craton__SlotInfo *info = slot_info(&slot, flags);
-	if (!info)
+	Craton__SlotInfo *info = REPLY_BODY(context->reply, SLOT_INFO, slot_info);
+	if (!describe_slot(info, &slot, flags))
 		return CKR_HOST_MEMORY;
 	info->slot_flags = slot_flags;
-	context->reply->body_case = CRATON__REPLY__BODY_SLOT_INFO;
-	context->reply->slot_info = info;
 	return CKR_OK;
 }
 
@@ -128,13 +122,11 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 	if (client->may_administer || client->identity.kind == IDENTITY_AUDITOR || access_sees(&client->identity, name, &access)) {
 		CK_FLAGS flags;
 		err = token_flags(context, slot, client->may_administer, &flags);
-		Craton__SlotInfo *info = err == ERR_OK ? slot_info(slot, flags) : NULL;
-		if (info && client->may_administer)
-			tell_access(info, &access);
-		body->list[body->n_list] = info;
-		body->n_list += info != NULL;
-		if (err == ERR_OK && !info)
+		Craton__SlotInfo *info = err == ERR_OK ? MESSAGE_APPEND(body, list) : NULL;
+		if (err == ERR_OK && !describe_slot(info, slot, flags))
 			err = ERR_NO_MEMORY;
+		if (err == ERR_OK && client->may_administer)
+			tell_access(info, &access);
 	}
 	slot_access_finish(&access);
 	return context_fail_err(context, err, "reading the slots");
@@ -142,14 +134,7 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 
 static CK_RV list_slots(struct context *context, const struct slot_record *slots, size_t count)
 {
-	Craton__SlotListReply *body = malloc(sizeof *body);
-	if (!body)
-		return CKR_HOST_MEMORY;
-	craton__slot_list_reply__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_SLOT_LIST;
-	context->reply->slot_list = body;
-	body->list = calloc(count + 1, sizeof(Craton__SlotInfo *));
-	CK_RV rv = body->list ? CKR_OK : CKR_HOST_MEMORY;
+	CK_RV rv = REPLY_BODY(context->reply, SLOT_LIST, slot_list) ? CKR_OK : CKR_HOST_MEMORY;
 	for (size_t i = 0; rv == CKR_OK && i < count; i++)
 		rv = list_slot(context, &slots[i]);
 	return rv;
@@ -162,11 +147,9 @@ static enum err list_destroyed(void *context, const Craton__Destroyed *destroyed
 	body->has_more_destroyed = body->n_destroyed == DESTROYED_PAGE_MAX;
 	if (body->has_more_destroyed)
 		return ERR_TOO_BIG;
-	Craton__Destroyed *item = malloc(sizeof *item);
+	Craton__Destroyed *item = MESSAGE_APPEND(body, destroyed);
 	if (!item)
 		return ERR_NO_MEMORY;
-	craton__destroyed__init(item);
-	body->destroyed[body->n_destroyed++] = item;
 	item->number = destroyed->number;
 	item->slot = destroyed->slot;
 	item->destroyed_ms = destroyed->destroyed_ms;
@@ -185,10 +168,8 @@ static CK_RV add_grace(struct context *context, Craton__SlotListReply *body)
 	enum err err = directory_grace_period(directory, &period_ms);
 	for (size_t i = 0; i < body->n_list; i++)
 		body->list[i]->keep_destroyed_ms = period_ms;
-	if (err == ERR_OK && request && request->wants_destroyed && context->client->may_administer) {
-		body->destroyed = calloc(DESTROYED_PAGE_MAX, sizeof(Craton__Destroyed *));
-		err = body->destroyed ? directory_destroyed_slots(directory, request->destroyed_after, list_destroyed, body) : ERR_NO_MEMORY;
-	}
+	if (err == ERR_OK && request && request->wants_destroyed && context->client->may_administer)
+		err = directory_destroyed_slots(directory, request->destroyed_after, list_destroyed, body);
 	return body->has_more_destroyed ? CKR_OK : context_fail_err(context, err, "reading the removed slots");
 }
 

@@ -3,25 +3,12 @@
 #include "backend/token/answer.h"
 #include "node/proof/proof.h"
 #include "node/object/deferred_check.h"
-#include "node/object/growth.h"
 #include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
-#include <string.h>
 
 #define QUICK_US 2000 /* for making and sealing, with the waits for the token: about what the agreement takes */
 
 /* ---- the reply */
-
-static Craton__Created *set_body(struct context *context)
-{
-	Craton__Created *created = malloc(sizeof *created);
-	if (!created)
-		return NULL;
-	craton__created__init(created);
-	context->reply->body_case = CRATON__REPLY__BODY_CREATED;
-	context->reply->created = created;
-	return created;
-}
 
 static CK_RV stored_brief(struct context *context, const struct id *id, Craton__ObjectBrief **out)
 {
@@ -39,12 +26,7 @@ static CK_RV stored_brief(struct context *context, const struct id *id, Craton__
 
 static CK_RV add_ciphertext(Craton__Created *created, const uint8_t *ciphertext, size_t size)
 {
-	uint8_t *copy = size ? malloc(size) : NULL;
-	if (!copy)
-		return size ? CKR_HOST_MEMORY : CKR_OK;
-	memcpy(copy, ciphertext, size);
-	created->ciphertext = (ProtobufCBinaryData){ size, copy };
-	return CKR_OK;
+	return !size || wire_set_bytes(&created->ciphertext, ciphertext, size) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 /* Takes `object`, which store_with_ciphertext has made. */
@@ -181,10 +163,8 @@ static CK_RV seal_session_objects(struct creation *creation)
 static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *change, Craton__Created *created)
 {
 	struct context *context = creation->context;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(OBJECT_CREATED, object_created, (Craton__ObjectCreated *)(uintptr_t)change);
 	struct request_record record;
-	event.change_case = CRATON__EVENT__CHANGE_OBJECT_CREATED;
-	event.object_created = (Craton__ObjectCreated *)(uintptr_t)change;
 	created->is_quick_leader = clock_us() - creation->begun_us < QUICK_US && consensus_leads(context->node->consensus);
 	context->deadline = deadline_in(context->patience_ms);
 	CK_RV rv = growth_commit(context, &creation->key, &event, quota_measure(change->objects, change->n_objects), &record);
@@ -237,7 +217,7 @@ static CK_RV hand_out(struct creation *creation, Craton__Created *created)
 
 static CK_RV commit(struct creation *creation)
 {
-	Craton__Created *created = set_body(creation->context);
+	Craton__Created *created = REPLY_BODY(creation->context->reply, CREATED, created);
 	CK_RV rv = created ? seal_session_objects(creation) : CKR_HOST_MEMORY;
 	if (rv != CKR_OK)
 		return rv;
@@ -266,7 +246,7 @@ static bool find_objects(const struct context *context, size_t count, struct req
 
 static CK_RV reply_earlier(struct creation *creation, const struct request_record *record)
 {
-	Craton__Created *created = set_body(creation->context);
+	Craton__Created *created = REPLY_BODY(creation->context->reply, CREATED, created);
 	return created ? reply_stored(creation->context, created, &creation->key, record) : CKR_HOST_MEMORY;
 }
 

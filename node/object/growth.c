@@ -1,12 +1,12 @@
-#include "node/object/growth.h"
+/* The quota and the disk space for changes that store an object. */
 #include "base/log/log.h"
 #include "base/log/reminder.h"
+#include "node/object/object.h"
 #include "store/destroyed.h"
 #include "store/size.h"
 #include <inttypes.h>
 
 #define PRUNING_ENTRIES_MAX 64 /* for one request */
-#define ELECTIONS_AWAITED 2
 #define CLOCK_SKEW_MS 60000    /* records expire by the leader's clock */
 
 /* Only applying the event decides exactly. This check keeps an event that cannot fit out of the log. */
@@ -25,13 +25,11 @@ static bool prune_records(struct context *context)
 	struct id key = id_random();
 	struct request_record record;
 	Craton__ObjectDestroyed change = CRATON__OBJECT_DESTROYED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(OBJECT_DESTROYED, object_destroyed, &change);
 	Craton__EventSource unrecorded = CRATON__EVENT_SOURCE__INIT;
 	if (!directory_has_expired_records(context->node->directory, clock_wall_ms() - CLOCK_SKEW_MS))
 		return false;
 	change.id = (ProtobufCBinaryData){ ID_SIZE, key.bytes };
-	event.change_case = CRATON__EVENT__CHANGE_OBJECT_DESTROYED;
-	event.object_destroyed = &change;
 	event.source = &unrecorded;
 	return change_commit(context, &key, &event, context->deadline, &record) == CKR_OK;
 }
@@ -78,9 +76,7 @@ static void log_kept_objects(const struct context *context, bool is_over_quota)
 /* A refusal tells the client that nothing was stored. An earlier attempt of its request may still be in a log, and only a majority decides about that. */
 static CK_RV confirm_refusal(struct context *context)
 {
-	uint64_t index;
-	deadline_ms until = deadline_in(ELECTIONS_AWAITED * context->node->config->election_ms);
-	enum err err = consensus_barrier(context->node->consensus, until < context->deadline ? until : context->deadline, &index);
+	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
 	return err == ERR_OK ? CKR_DEVICE_MEMORY : context_fail_err(context, err, "refusing an object");
 }
 

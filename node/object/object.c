@@ -5,17 +5,12 @@
 
 Craton__Object *object_create(uint32_t slot, const struct id *id, struct attribute_list *attributes)
 {
-	Craton__Object *object = malloc(sizeof *object);
-	uint8_t *bytes = malloc(ID_SIZE);
-	if (!object || !bytes) {
+	Craton__Object *object = message_create(&craton__object__descriptor);
+	if (!object || !wire_set_bytes(&object->id, id->bytes, ID_SIZE)) {
 		free(object);
-		free(bytes);
 		attribute_list_finish(attributes);
 		return NULL;
 	}
-	memcpy(bytes, id->bytes, ID_SIZE);
-	craton__object__init(object);
-	object->id = (ProtobufCBinaryData){ ID_SIZE, bytes };
 	object->slot = slot;
 	object->attributes = attributes->items;
 	object->n_attributes = attributes->count;
@@ -48,60 +43,44 @@ CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *item
 #define SESSION_OBJECT_PURPOSE "carried"
 
 /* All of the object but its seal, as bytes. */
-static CK_RV packed_body(const Craton__Object *object, uint8_t **out, size_t *size)
+static bool pack_body(const Craton__Object *object, ProtobufCBinaryData *out)
 {
 	Craton__Object body = *object;
 	body.sealed = NULL;
-	*size = craton__object__get_packed_size(&body);
-	*out = malloc(*size ? *size : 1);
-	if (!*out)
-		return CKR_HOST_MEMORY;
-	craton__object__pack(&body, *out);
-	return CKR_OK;
+	return wire_pack(&body.base, out);
 }
 
 static CK_RV add_mac(Craton__Object *object, const uint8_t mac[SHA256_SIZE])
 {
-	Craton__Sealed *sealed = malloc(sizeof *sealed);
-	uint8_t *bytes = malloc(SHA256_SIZE);
-	if (!sealed || !bytes) {
-		free(sealed);
-		free(bytes);
+	object->sealed = message_create(&craton__sealed__descriptor);
+	if (!object->sealed)
 		return CKR_HOST_MEMORY;
-	}
-	craton__sealed__init(sealed);
-	sealed->kind = SEALED_NO_KEY;
-	memcpy(bytes, mac, SHA256_SIZE);
-	sealed->mac = (ProtobufCBinaryData){ SHA256_SIZE, bytes };
-	object->sealed = sealed;
-	return CKR_OK;
+	object->sealed->kind = SEALED_NO_KEY;
+	return wire_set_bytes(&object->sealed->mac, mac, SHA256_SIZE) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 CK_RV session_object_seal(struct node *node, Craton__Object *object)
 {
-	uint8_t mac[SHA256_SIZE], *body;
-	size_t size;
+	uint8_t mac[SHA256_SIZE];
+	ProtobufCBinaryData body;
 	if (object->sealed)
 		return CKR_OK;
-	CK_RV rv = packed_body(object, &body, &size);
-	if (rv != CKR_OK)
-		return rv;
-	rv = domain_mac(node->domain, SESSION_OBJECT_PURPOSE, &(struct bytes){ body, size }, 1, mac);
-	free(body);
+	if (!pack_body(object, &body))
+		return CKR_HOST_MEMORY;
+	CK_RV rv = domain_mac(node->domain, SESSION_OBJECT_PURPOSE, &(struct bytes){ body.data, body.len }, 1, mac);
+	free(body.data);
 	return rv == CKR_OK ? add_mac(object, mac) : rv;
 }
 
 static CK_RV check_mac(struct node *node, const Craton__Object *object)
 {
-	uint8_t *body;
-	size_t size;
+	ProtobufCBinaryData body;
 	if (object->sealed->mac.len != SHA256_SIZE || object->sealed->wrapped.len != 0)
 		return CKR_SIGNATURE_INVALID;
-	CK_RV rv = packed_body(object, &body, &size);
-	if (rv != CKR_OK)
-		return rv;
-	rv = domain_mac_check(node->domain, SESSION_OBJECT_PURPOSE, &(struct bytes){ body, size }, 1, object->sealed->mac.data);
-	free(body);
+	if (!pack_body(object, &body))
+		return CKR_HOST_MEMORY;
+	CK_RV rv = domain_mac_check(node->domain, SESSION_OBJECT_PURPOSE, &(struct bytes){ body.data, body.len }, 1, object->sealed->mac.data);
+	free(body.data);
 	return rv;
 }
 
@@ -171,16 +150,11 @@ CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct 
 
 CK_RV object_bare_brief(const struct id *id, Craton__ObjectBrief **out)
 {
-	Craton__ObjectBrief *brief = malloc(sizeof *brief);
-	uint8_t *bytes = malloc(ID_SIZE);
-	if (!brief || !bytes) {
+	Craton__ObjectBrief *brief = message_create(&craton__object_brief__descriptor);
+	if (!brief || !wire_set_bytes(&brief->id, id->bytes, ID_SIZE)) {
 		free(brief);
-		free(bytes);
 		return CKR_HOST_MEMORY;
 	}
-	craton__object_brief__init(brief);
-	memcpy(bytes, id->bytes, ID_SIZE);
-	brief->id = (ProtobufCBinaryData){ ID_SIZE, bytes };
 	*out = brief;
 	return CKR_OK;
 }

@@ -34,3 +34,7 @@ CK_RV object_seal_anew(struct context *context, const Craton__Object *before, co
 /* CKA_PUBLIC_KEY_INFO, if it is said anew, names the key it stands at: CKR_ATTRIBUTE_VALUE_INVALID; CKR_ATTRIBUTE_TYPE_INVALID where that can't
  * be told. */
 CK_RV object_check_key_info(const struct attribute_list *before, const struct attribute_list *changes, struct attribute_list *after);
+
+/* A change that stores an object needs room in its slot's quota and on the voters' disks. This is change_commit of an ObjectCreated or ObjectUpdated
+ * event, by which the slot gains `added`. CKR_DEVICE_MEMORY if there is no room and no other attempt of the request has stored it. */
+CK_RV growth_commit(struct context *context, const struct id *key, const Craton__Event *event, struct slot_usage added, struct request_record *out);

@@ -2,7 +2,6 @@
 #include "base/log/log_text.h"
 #include "node/object/creation.h"
 #include "node/object/deferred_check.h"
-#include "node/object/growth.h"
 #include "node/request/audit.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -80,12 +79,9 @@ static CK_RV read_brief(struct context *context, Craton__ObjectBrief **out)
 
 static CK_RV answer_brief(struct context *context)
 {
-	Craton__Created *body = malloc(sizeof *body);
+	Craton__Created *body = REPLY_BODY(context->reply, CREATED, created);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__created__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_CREATED;
-	context->reply->created = body;
 	body->list = calloc(1, sizeof(Craton__ObjectBrief *));
 	CK_RV rv = body->list ? read_brief(context, &body->list[0]) : CKR_HOST_MEMORY;
 	body->n_list = rv == CKR_OK;
@@ -96,11 +92,9 @@ static CK_RV store_change(struct context *context, const struct id *key, Craton_
                           struct request_record *record)
 {
 	Craton__ObjectUpdated change = CRATON__OBJECT_UPDATED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(OBJECT_UPDATED, object_updated, &change);
 	change.object = object;
 	change.version = before->version;
-	event.change_case = CRATON__EVENT__CHANGE_OBJECT_UPDATED;
-	event.object_updated = &change;
 	return growth_commit(context, key, &event, quota_subtract(quota_measure(&object, 1), quota_measure(&before->object, 1)), record);
 }
 

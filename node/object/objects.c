@@ -3,14 +3,13 @@
 #include "node/object/object.h"
 #include "node/request/audit.h"
 #include <stdlib.h>
-#include <string.h>
 
 static CK_RV destroy_found(struct context *context, const struct id *key, struct request_record *record)
 {
 	ProtobufCBinaryData *id = &context->request->destroy_object->id;
 	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
 	Craton__ObjectDestroyed change = CRATON__OBJECT_DESTROYED__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(OBJECT_DESTROYED, object_destroyed, &change);
 	struct found_object found;
 
 	ref.id = *id;
@@ -24,8 +23,6 @@ static CK_RV destroy_found(struct context *context, const struct id *key, struct
 		return rv;
 	change.slot = context->request->slot;
 	change.id = *id;
-	event.change_case = CRATON__EVENT__CHANGE_OBJECT_DESTROYED;
-	event.object_destroyed = &change;
 	return change_commit(context, key, &event, context->deadline, record);
 }
 
@@ -100,25 +97,7 @@ static const Craton__AttributeAnswer *answered_before(const Craton__GetAttribute
 static CK_RV copy_answer(const Craton__AttributeAnswer *from, Craton__AttributeAnswer *to)
 {
 	to->rv = from->rv;
-	if (from->value.len == 0)
-		return CKR_OK;
-	to->value.data = malloc(from->value.len);
-	if (!to->value.data)
-		return CKR_HOST_MEMORY;
-	memcpy(to->value.data, from->value.data, from->value.len);
-	to->value.len = from->value.len;
-	return CKR_OK;
-}
-
-static Craton__AttributeAnswer *add_answer(Craton__GetAttributesReply *body, uint64_t type)
-{
-	Craton__AttributeAnswer *answer = malloc(sizeof *answer);
-	if (!answer)
-		return NULL;
-	craton__attribute_answer__init(answer);
-	answer->type = type;
-	body->list[body->n_list++] = answer;
-	return answer;
+	return !from->value.len || wire_set_bytes(&to->value, from->value.data, from->value.len) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 static CK_RV read_answer(struct context *context, const Craton__Object *object, Craton__AttributeAnswer *answer)
@@ -131,14 +110,12 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
 {
 	const Craton__GetAttributes *asked = context->request->get_attributes;
 	size_t total = 0; /* one large value may be asked for many times */
-	body->list = calloc(asked->n_types + 1, sizeof(Craton__AttributeAnswer *));
-	if (!body->list)
-		return CKR_HOST_MEMORY;
 	for (size_t i = 0; i < asked->n_types; i++) {
 		const Craton__AttributeAnswer *before = answered_before(body, asked->types[i]);
-		Craton__AttributeAnswer *answer = add_answer(body, asked->types[i]);
+		Craton__AttributeAnswer *answer = MESSAGE_APPEND(body, list);
 		if (!answer)
 			return CKR_HOST_MEMORY;
+		answer->type = asked->types[i];
 		CK_RV rv = before ? copy_answer(before, answer) : read_answer(context, object, answer);
 		if (rv != CKR_OK)
 			return rv;
@@ -160,12 +137,7 @@ CK_RV answer_get_attributes(struct context *context)
 	CK_RV rv = object_find(context, asked->object, &found);
 	if (rv != CKR_OK)
 		return rv;
-	Craton__GetAttributesReply *body = malloc(sizeof *body);
-	if (body) {
-		craton__get_attributes_reply__init(body);
-		context->reply->body_case = CRATON__REPLY__BODY_ATTRIBUTES;
-		context->reply->attributes = body;
-	}
+	Craton__GetAttributesReply *body = REPLY_BODY(context->reply, ATTRIBUTES, attributes);
 	rv = body ? answer_values(context, found.object, body) : CKR_HOST_MEMORY;
 	object_destroy(found.object);
 	return rv;
@@ -227,13 +199,9 @@ CK_RV answer_object_size(struct context *context)
 	CK_RV rv = object_find(context, context->request->object_size->object, &found);
 	if (rv != CKR_OK)
 		return rv;
-	Craton__ObjectSizeReply *body = malloc(sizeof *body);
-	if (body) {
-		craton__object_size_reply__init(body);
+	Craton__ObjectSizeReply *body = REPLY_BODY(context->reply, OBJECT_SIZE, object_size);
+	if (body)
 		body->size = craton__object__get_packed_size(found.object);
-		context->reply->body_case = CRATON__REPLY__BODY_OBJECT_SIZE;
-		context->reply->object_size = body;
-	}
 	object_destroy(found.object);
 	return body ? CKR_OK : CKR_HOST_MEMORY;
 }

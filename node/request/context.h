@@ -2,6 +2,8 @@
 #pragma once
 #include "node/node.h"
 #include "node/access.h"
+#include "node/message.h"
+#include "node/propose.h"
 #include "node/request/ticket.h"
 #include "node/request/token_failure.h"
 #include "node/rules/rules.h"
@@ -77,6 +79,20 @@ CK_RV context_check_sealed(struct context *context, CK_RV rv);
 /* Before so many bytes of an object or a reply are kept in memory. FAULT_BUSY if the budget has no room (budget.h). */
 CK_RV context_claim_memory(struct context *context, size_t size);
 bool context_has_role(const struct context *context, Craton__Role role);
+
+/* So long from now, or the request's deadline if that is sooner. */
+static inline deadline_ms context_deadline_in(const struct context *context, int64_t ms)
+{
+	deadline_ms until = deadline_in(ms);
+	return until < context->deadline ? until : context->deadline;
+}
+
+/* Waits at most so long for all that the cluster has committed by now. Sets no fault. */
+static inline enum err context_catch_up(const struct context *context, int64_t ms)
+{
+	uint64_t index;
+	return consensus_barrier(context->node->consensus, context_deadline_in(context, ms), &index);
+}
 
 /* Handler of one kind of request: sets the body of the reply, or returns a CK_RV, or sets a fault. */
 typedef CK_RV request_handler(struct context *context);

@@ -22,13 +22,11 @@ static const struct handling {
 static void await_all(struct context *context)
 {
 	struct node *node = context->node;
-	deadline_ms until = deadline_in(node->config->catch_up_ms);
-	uint64_t index;
 	if (context->client->was_awaited)
 		return;
 	context->client->was_awaited = true;
 	if (!contact_is_lost(node) && node_has_leader(node))
-		consensus_barrier(node->consensus, until < context->deadline ? until : context->deadline, &index);
+		context_catch_up(context, node->config->catch_up_ms);
 }
 
 /* Read your writes: whoever has seen an index is never answered from before it. */

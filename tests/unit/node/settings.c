@@ -1,5 +1,4 @@
 /* What the cluster has agreed on for all members, and for each. A real token, consensus of one. */
-#include "node/admin/duty.h"
 #include "node/admin/settings.h"
 #include "node/reconcile/tick.h"
 #include "tests/unit/node/asks.h"

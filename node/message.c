@@ -1,0 +1,32 @@
+#include "node/message.h"
+#include "base/array.h"
+#include <stdlib.h>
+
+void *message_create(const ProtobufCMessageDescriptor *descriptor)
+{
+	ProtobufCMessage *message = malloc(descriptor->sizeof_message);
+	if (message)
+		protobuf_c_message_init(descriptor, message);
+	return message;
+}
+
+void *message_append(ProtobufCMessage *parent, size_t field_offset)
+{
+	const ProtobufCFieldDescriptor *field = parent->descriptor->fields;
+	while (field->offset != field_offset)
+		field++;
+	void ***items = (void *)((char *)parent + field->offset);
+	size_t *count = (void *)((char *)parent + field->quantifier_offset);
+	void *item = ARRAY_RESERVE(*items, *count + 1) ? message_create(field->descriptor) : NULL;
+	if (item)
+		(*items)[(*count)++] = item;
+	return item;
+}
+
+/* All bodies share one pointer. */
+void *reply_create_body(Craton__Reply *reply, Craton__Reply__BodyCase body_case)
+{
+	reply->done = message_create(protobuf_c_message_descriptor_get_field(&craton__reply__descriptor, body_case)->descriptor);
+	reply->body_case = reply->done ? body_case : CRATON__REPLY__BODY__NOT_SET;
+	return reply->done;
+}
