@@ -1,4 +1,5 @@
 /* While the version gate is closed, a change of PIN ends all logins of its slot. Only the retry of that very change may come with its old ticket. */
+#include "node/request/change.h"
 #include "tests/unit/node/pin_asks.h"
 
 static Craton__Fault send_init_pin(struct talk *from)
@@ -60,6 +61,26 @@ static void logout_of_all_clients_is_refused(void)
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_REFUSED);
 }
 
+/* The fake opens no gate, so nothing else raises the level. The event names no slot, and changes nothing. */
+static void event_gets_the_level_in_the_row_of_its_request(void)
+{
+	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
+	Craton__SlotLoggedOut change = CRATON__SLOT_LOGGED_OUT__INIT;
+	Craton__Event event = EVENT_OF(SLOT_LOGGED_OUT, slot_logged_out, &change);
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply reply = CRATON__REPLY__INIT;
+	struct request_record record;
+	struct id key = id_random();
+	begin();
+	request.body_case = BODY(SLOT_LOGOUT);
+	request.slot_logout = &body;
+	change.slot = UINT32_MAX;
+	struct context context = { .node = house.node, .client = &talk.client, .request = &request, .reply = &reply };
+	change_commit(&context, &key, &event, DEADLINE_NEVER, &record);
+	context_clear_fault(&context);
+	CHECK_EQUAL(fake_level(), LOGINS_LEVEL);
+}
+
 static void start_node(void)
 {
 	fake_keep_gate_closed();
@@ -76,4 +97,5 @@ TESTS_WITH("node: credentials_closed", start_node, stop_node,
 	SAY(retry_does_not_make_the_old_ticket_valid_for_other_requests),
 	SAY(old_ticket_is_refused_for_a_new_change_of_pin),
 	SAY(retry_is_refused_after_a_later_change_of_pin),
-	SAY(logout_of_all_clients_is_refused))
+	SAY(logout_of_all_clients_is_refused),
+	SAY(event_gets_the_level_in_the_row_of_its_request))

@@ -27,6 +27,7 @@ static struct {
 	_Atomic bool is_suspended, defers;
 	bool out_of_contact, never_settles, stopped_in_time;
 	uint64_t heard, settled, since;
+	_Atomic uint32_t level;
 	unsigned barriers, waits;
 	struct consensus_node self;
 	struct consensus_peer peers[NODES_MAX];
@@ -206,13 +207,18 @@ static bool opens_gate(const void *data, size_t size)
 	return opens;
 }
 
-static uint64_t since_of(const void *data, size_t size)
+static void note_event(const void *data, size_t size)
 {
 	Craton__Event *event = craton__event__unpack(NULL, size, data);
-	uint64_t since = event ? event->since : 0;
+	fake.since = event ? event->since : 0;
+	fake.level = event ? event->level : 0;
 	if (event)
 		craton__event__free_unpacked(event, NULL);
-	return since;
+}
+
+uint32_t fake_level(void)
+{
+	return fake.level;
 }
 
 uint64_t fake_since(void)
@@ -261,7 +267,7 @@ enum err consensus_propose(struct consensus *consensus, const struct id *request
 	void *context = fake.context;
 	fake.before = NULL;
 	fake.proposals++;
-	fake.since = since_of(data, size);
+	note_event(data, size);
 	pthread_mutex_unlock(&fake.lock);
 	if (before)
 		before(context);

@@ -17,6 +17,8 @@ void fake_with_barrier(void (*deed)(void *context), void *context);
 deadline_ms fake_deadline(void);
 /* As of when: the Event.since of what was proposed last. */
 uint64_t fake_since(void);
+/* The Event.level of the last proposal. */
+uint32_t fake_level(void);
 /* How often something was proposed. */
 unsigned fake_proposals(void);
 /* Without contact, yet with a majority: a barrier, which waits for it, succeeds. Without a majority there is no contact either. */
