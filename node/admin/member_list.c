@@ -1,4 +1,5 @@
 /* The members: by name, in craton member list, and as applications learn of them. */
+#include "base/array.h"
 #include "node/admin/admin_private.h"
 #include "node/client_table.h"
 #include "node/reconcile/member.h"
@@ -28,7 +29,7 @@ bool members_find(const struct node *node, const struct consensus_status *status
 /* NULL without memory. */
 static Craton__Member *add(struct node *node, const struct membership_state *state, uint64_t id, Craton__MemberListReply *body)
 {
-	Craton__Member *member = member_describe(node, state, id);
+	Craton__Member *member = ARRAY_RESERVE(body->members, body->n_members + 1) ? member_describe(node, state, id) : NULL;
 	if (member)
 		body->members[body->n_members++] = member;
 	return member;
@@ -52,8 +53,7 @@ bool members_describe(struct node *node, Craton__Status *status)
 	struct membership_state state;
 	if (membership_look(node, &state) != ERR_OK)
 		return false;
-	list.members = calloc(state.records.count + state.view.count + 1, sizeof(Craton__Member *));
-	bool ok = list.members && add_all(node, &state, &list);
+	bool ok = add_all(node, &state, &list);
 	membership_state_release(&state);
 	status->members = list.members;
 	status->n_members = list.n_members;
@@ -102,8 +102,7 @@ static CK_RV fill(struct context *context, Craton__MemberListReply *body)
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' records");
 	body->version = state.records.version;
-	body->members = calloc(state.records.count + state.view.count + 1, sizeof(Craton__Member *));
-	bool ok = body->members && (context->client->may_administer ? add_all : add_for_clients)(node, &state, body);
+	bool ok = (context->client->may_administer ? add_all : add_for_clients)(node, &state, body);
 	membership_state_release(&state);
 	return ok && reply_add_revoked_keys(node, context->reply) ? CKR_OK : CKR_HOST_MEMORY;
 }

@@ -6,7 +6,6 @@
 #include "node/crypt/routing.h"
 #include "node/proof/proof.h"
 #include "node/object/creation.h"
-#include "node/object/deferred_check.h"
 #include <stdlib.h>
 
 #define WRAPPED_SIZE_MAX (1u << 20) /* bytes */

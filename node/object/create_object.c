@@ -1,7 +1,6 @@
 /* Objects created from a template or from another object: C_CreateObject, C_CopyObject. */
 #include "backend/token/answer.h"
 #include "node/object/creation.h"
-#include "node/object/deferred_check.h"
 #include "node/rules/input.h"
 #include "wire/encoding/key_types.h"
 

@@ -1,8 +1,8 @@
 #include "node/object/creation.h"
 #include "backend/key/use/usable.h"
 #include "backend/token/answer.h"
+#include "base/array.h"
 #include "node/proof/proof.h"
-#include "node/object/deferred_check.h"
 #include "wire/encoding/parameter_set.h"
 #include <stdlib.h>
 
@@ -49,13 +49,10 @@ static CK_RV add_carried(struct context *context, const struct id *key, Craton__
 		return err == ERR_NOT_FOUND ? CKR_OK : context_fail_err(context, err, "reading a session object");
 	if (!object->sealed)
 		return add_stored_ciphertext(created, object);
-	created->carried = calloc(1, sizeof(Craton__Object *));
-	if (!created->carried) {
-		object_destroy(object);
-		return CKR_HOST_MEMORY;
-	}
-	created->carried[created->n_carried++] = object;
-	return CKR_OK;
+	if (ARRAY_APPEND(created->carried, created->n_carried, object))
+		return CKR_OK;
+	object_destroy(object);
+	return CKR_HOST_MEMORY;
 }
 
 /* Replies with the objects that the directory recorded for this request, once every connected member finds them. The reply is put together

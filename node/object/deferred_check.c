@@ -1,5 +1,5 @@
-#include "node/object/deferred_check.h"
 #include "backend/key/physical.h"
+#include "node/object/object.h"
 #include "node/proof/proof.h"
 
 bool deferred_check_is_allowed(const struct context *context, const Craton__Object *object)

@@ -1,5 +1,6 @@
 /* Objects on their way in and out: from the directory or from the asker, into the token or into an answer. */
 #pragma once
+#include "backend/key/check_value.h"
 #include "backend/key/format/key_info.h"
 #include "backend/key/wrap.h"
 #include "node/request/change.h"
@@ -38,3 +39,16 @@ CK_RV object_check_key_info(const struct attribute_list *before, const struct at
 /* A change that stores an object needs room in its slot's quota and on the voters' disks. This is change_commit of an ObjectCreated or ObjectUpdated
  * event, by which the slot gains `added`. CKR_DEVICE_MEMORY if there is no room and no other attempt of the request has stored it. */
 CK_RV growth_commit(struct context *context, const struct id *key, const Craton__Event *event, struct slot_usage added, struct request_record *out);
+
+/* CKA_CHECK_VALUE of a session key, computed when a request needs it (backend/key/check_value.h). A token object always has the attribute, so searches in the
+ * directory find it. Every function here takes an object whose seal has been checked. */
+
+/* Whether the client and all members know deferred check values, and every member can compute what this one can. */
+bool deferred_check_is_allowed(const struct context *context, const Craton__Object *object);
+/* Adds the value to `out`. The result is for context_check_opened. */
+CK_RV deferred_check_read(struct context *context, const Craton__Object *object, struct buf *out);
+
+/* If the request depends on a deferred check value, *out is a copy of the object that has it: for the attribute rules only, since its MAC is wrong. Otherwise *out
+ * stays NULL. */
+CK_RV deferred_check_prepare_change(struct context *context, const Craton__Object *object, const struct attribute_list *changes, Craton__Object **out);
+CK_RV deferred_check_prepare_wrap(struct context *context, const Craton__Object *object, const struct attribute_list *wrapper, Craton__Object **out);

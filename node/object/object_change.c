@@ -1,7 +1,6 @@
 /* C_SetAttributeValue: the whole object anew, in place of the version we read. */
 #include "base/log/log_text.h"
 #include "node/object/creation.h"
-#include "node/object/deferred_check.h"
 #include "node/request/audit.h"
 #include <stdio.h>
 #include <stdlib.h>

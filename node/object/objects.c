@@ -1,5 +1,4 @@
 /* Objects as such: destroyed, read, measured, found. */
-#include "node/object/deferred_check.h"
 #include "node/object/object.h"
 #include "node/request/audit.h"
 #include <stdlib.h>
