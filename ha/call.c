@@ -55,6 +55,8 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->is_repeatable = multipart && multipart->is_repeatable;
 	call->index_min = find_index_min(group, request);
 	call->preferred = request->about ? object_take_preference(request->about) : 0;
+	call->preferred |= request->continuation ? request->continuation->source : 0;
+	call->unlike = request->continuation ? request->continuation->unlike : 0;
 	call->creation = leader_route_classify(&request->message);
 	call->demand = demand_of(request);
 	call->next_at_ms = now_ms;
@@ -234,7 +236,7 @@ static struct member *pick_best(const struct call *call, const struct picking *p
 static struct member *pick_able(const struct call *call, const struct picking *picking, bool is_hedge)
 {
 	struct picking able = *picking;
-	able.tried |= demand_find_unable(call->group->members, call->group->count, &call->demand, picking->now_us / 1000);
+	able.tried |= call->unlike | demand_find_unable(call->group->members, call->group->count, &call->demand, picking->now_us / 1000);
 	struct member *member = pick_best(call, &able);
 	return member || is_hedge || able.tried == picking->tried ? member : pick_best(call, picking);
 }
@@ -394,7 +396,7 @@ static struct call_step end_step(struct call *call, int64_t now_ms)
 	else if (call->outdated && !call->is_done && !call->reply && call->group->lost_count < call->group->count)
 		call->rv = is_all_outdated(call, now_ms) ? call->demand.refusal : CKR_DEVICE_ERROR;
 	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE && call->reply->may_differ && is_beyond_all(call))
-		call->reply->fault = CRATON__FAULT__FAULT_NONE; /* each member has tried its format of a wrapped key */
+		call->reply->fault = CRATON__FAULT__FAULT_NONE; /* each member has tried its format of a wrapped key, or has given other output */
 	if (call->reply && call->reply->fault == CRATON__FAULT__FAULT_UNABLE && !is_beyond_all(call))
 		call->reply->fault = CRATON__FAULT__FAULT_NOT_SERVING; /* a member that may be able did not reply */
 	return (struct call_step){ .action = CALL_END };

@@ -47,7 +47,8 @@ struct call {
 	bool is_repeatable;      /* but the caller can begin that again */
 	uint64_t index_min;      /* that a member must have applied */
 	uint64_t creation;       /* leader_route_classify */
-	uint32_t preferred;      /* members that have the request's new session key loaded */
+	uint32_t preferred;      /* members that have the request's new session key loaded, or gave the operation's latest output */
+	uint32_t unlike;         /* as in struct continuation */
 	struct demand demand;
 	uint32_t outdated;       /* members that must not get the request now, because of their release */
 	uint32_t barred;         /* those of them whose release is not due for a check */

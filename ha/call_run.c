@@ -1,6 +1,7 @@
 /* One call as it runs: sends, waits and receives as call_next decides. */
 #include "ha/call.h"
-#include "base/log/log.h"
+#include "base/log/report.h"
+#include "base/secret.h"
 #include "ha/settings/settings_file.h"
 #include "wire/transport/call.h"
 #include "wire/cryptoki.h"
@@ -79,6 +80,47 @@ static struct member_connection *multipart_take(struct multipart *multipart)
 	return connection;
 }
 
+/* ---- operations that have returned output */
+
+static bool repeats_known(const struct continuation *continuation, const ProtobufCBinaryData *output)
+{
+	size_t size = output->len > continuation->offset ? output->len - (size_t)continuation->offset : 0;
+	if (size > continuation->known.size)
+		size = continuation->known.size;
+	return !size || secret_equal(output->data + continuation->offset, size, continuation->known.data, size);
+}
+
+/* False if the member has given other output. Its reply is then FAULT_UNABLE. */
+static bool check_output(struct continuation *continuation, const struct member *member, Craton__Reply *reply)
+{
+	if (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK || reply->body_case != CRATON__REPLY__BODY_CRYPT)
+		return true;
+	if (repeats_known(continuation, &reply->crypt->data)) {
+		continuation->source = member->bit;
+		continuation->unlike &= ~member->bit;
+		return true;
+	}
+	report_line(LOG_WARN_LINE, "ha", NULL, "member gives other output name=%s do=\"run craton status\"", member->name);
+	continuation->unlike |= member->bit;
+	reply->fault = CRATON__FAULT__FAULT_UNABLE;
+	return false;
+}
+
+/* An error of another member than the source proves nothing: a token that decrypts differently finds a wrong padding. Lost members are waited for, unless
+ * the source itself has given other output. */
+static void classify_failure(const struct request *request, const struct member *member, Craton__Reply *reply)
+{
+	const struct continuation *continuation = request->continuation;
+	if (continuation->unlike && reply->fault == CRATON__FAULT__FAULT_UNABLE) {
+		reply->rv = CKR_DEVICE_ERROR;
+		reply->may_differ = true;
+		if (continuation->unlike & continuation->source && !request->multipart)
+			reply->fault = CRATON__FAULT__FAULT_NONE;
+	} else if (continuation->known.size && reply->rv != CKR_OK && member->bit != continuation->source) {
+		reply->may_differ |= reply->fault == CRATON__FAULT__FAULT_NONE;
+	}
+}
+
 /* ---- one attempt */
 
 static void release_connection(struct member *member, struct member_connection *connection, enum connection_release how)
@@ -151,6 +193,9 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 	}
 	if (rule->action == FAULT_RETRY)
 		log_debug("ha", "member cannot serve name=%s fault=%s reason=\"%s\"", ended.member->name, rule->name, reply->complaint);
+	bool is_unlike = request->continuation && !check_output(request->continuation, ended.member, reply);
+	if (request->continuation)
+		classify_failure(request, ended.member, reply);
 	if (reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK)
 		snprintf(request->failed_at, sizeof request->failed_at, "%s", ended.member->name);
 	note_object(request, ended.member, reply);
@@ -165,7 +210,8 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 	window_note_reply(&ended.member->pace, reply, now_us);
 	struct member_change change = call_replied(&run->call, attempt, reply, is_refused, now_us);
 	pthread_mutex_unlock(&run->group->lock);
-	release_connection(ended.member, ended.connection, RELEASE_FREE);
+	bool is_left_open = is_unlike && request->multipart; /* the node ends the operation with its connection */
+	release_connection(ended.member, ended.connection, is_left_open ? RELEASE_BROKEN : RELEASE_FREE);
 	member_change_report(&change);
 }
 

@@ -1,5 +1,6 @@
 /* What is sent to the cluster, and the two tables that failover rests on: what kind of request it is, and what a node's refusal means. */
 #pragma once
+#include "base/crypto/digest.h"
 #include "ha/cache/objects.h"
 #include "wire/requests.h"
 #include "wire/transport/tls.h"
@@ -22,6 +23,15 @@ static inline bool multipart_is_open(const struct multipart *multipart)
 /* Ends an open one: the node ends the operation with its connection. */
 void multipart_end(struct multipart *multipart);
 
+/* Keeps an operation of several requests from joining the output of tokens that differ. Each request repeats input whose output the application has
+ * already. A member that gives other output for it counts as unable, and if all do, the result is CKR_DEVICE_ERROR. */
+struct continuation {
+	struct bytes known;  /* the output that the reply must repeat, as far as the reply goes; empty: none */
+	uint64_t offset;     /* of `known` in the reply's data */
+	uint32_t source;     /* set by group_call: the bit of the member that gave the latest output, which is preferred */
+	uint32_t unlike;     /* set by group_call: members that have given other output, which are asked last */
+};
+
 /* The caller fills in the body and the ticket; the rest of the message is group_call's. */
 struct request {
 	Craton__Request message;
@@ -29,6 +39,7 @@ struct request {
 	struct object *about;        /* that object, held by the caller */
 	struct objects *objects;     /* the application's, whose released keys go along; may be NULL */
 	struct multipart *multipart; /* the operation in parts that the request begins or goes on with */
+	struct continuation *continuation; /* of a Crypt request; may be NULL */
 	struct id request_id;        /* of a mutation: drawn when it is first sent, so that it is done once however often it is sent */
 	uint64_t index_min;          /* the member must have applied this log index; 0: the highest that any member has told */
 	int64_t most_ms;             /* that the call may take; 0: as long as the group's settings allow */

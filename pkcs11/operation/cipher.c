@@ -29,55 +29,81 @@ static bool start_stream(struct operation *operation)
 
 /* ---- modes that are cut into complete operations */
 
+/* The data of a piece: the overlap, the bytes held from earlier parts, and the new ones. They are copied into `joined` unless all are new. */
+static struct bytes join_piece(const struct cipher_stream *stream, struct bytes part, struct buf *joined)
+{
+	struct bytes overlap = stream_overlap(stream);
+	buf_init(joined, overlap.size + stream->held_size + part.size);
+	if (!overlap.size && !stream->held_size)
+		return part;
+	buf_add(joined, overlap.data, overlap.size);
+	buf_add(joined, stream->held, stream->held_size);
+	buf_add(joined, part.data, part.size);
+	return (struct bytes){ joined->data, joined->size };
+}
+
+/* Appends all of the piece's result to `out`. It begins with stream_known(). */
 static CK_RV send_piece(struct session *session, struct operation *operation, const struct cipher_stream *stream, struct bytes in,
                         bool is_end, struct buf *out)
 {
 	struct cipher_piece piece;
-	struct crypt_request request = { .mechanism = &piece.mechanism, .stage = CRATON__CRYPT_STAGE__WHOLE, .data = in };
+	struct crypt_request request = { .mechanism = &piece.mechanism, .stage = CRATON__CRYPT_STAGE__WHOLE, .data = in,
+	                                 .continuation = &operation->continuation };
+	size_t before = out->size;
+	operation->continuation.known = stream_known(stream);
 	CK_RV rv = stream_piece(stream, is_end, &piece);
-	return rv == CKR_OK ? operation_request(session, operation, &request, out) : rv;
+	if (rv == CKR_OK)
+		rv = operation_request(session, operation, &request, out);
+	bool is_wrong = is_end ? out->size - before < stream_known(stream).size : out->size - before != in.size;
+	return rv == CKR_OK && is_wrong ? failure_reject_length() : rv;
 }
 
-/* Sends the data as one complete operation and appends the result to parts.pending, without the bytes that the application already has. */
-static CK_RV send_blocks(struct session *session, struct operation *operation, struct bytes in)
+/* A token that counts in its own way, as openCryptoki does with a counter of less than 128 bits, does not even repeat its own output. That shows with
+ * the first piece that begins at another counter than the application's. */
+static bool counts_otherwise(const struct operation *operation)
 {
-	struct buf *out = &operation->parts.pending;
-	size_t before = out->size, given = stream_given(&operation->stream);
-	CK_RV rv = send_piece(session, operation, &operation->stream, in, false, out);
-	if (rv == CKR_OK && out->size - before != in.size)
-		rv = failure_reject_length();
-	if (rv == CKR_OK)
-		rv = stream_done(&operation->stream, in, (struct bytes){ out->data + before, in.size });
-	if (rv == CKR_OK && given) {
-		memmove(out->data + before, out->data + before + given, in.size - given);
-		out->size -= given;
-	}
+	const struct continuation *continuation = &operation->continuation;
+	return stream_has_counter(&operation->stream) && continuation->unlike & continuation->source && operation->stream.done_size <= 2 * (uint64_t)PIECE_SIZE_MAX;
+}
+
+/* The rest of the data is not cut. `in`: the piece that has failed. */
+static CK_RV leave_stream(struct session *session, struct operation *operation, struct bytes in)
+{
+	struct cipher_stream *stream = &operation->stream;
+	CK_RV rv = parts_take_over(session, operation, (size_t)stream->done_size - stream_overlap(stream).size, in, stream_known(stream));
+	stream->mode = NULL;
 	return rv;
 }
 
-/* Sends the bytes held from earlier parts together with the new ones. */
-static CK_RV send_ready(struct session *session, struct operation *operation, const uint8_t *part, size_t taken)
+/* Sends a piece and appends the result to parts.pending, without the bytes that the application already has. */
+static CK_RV send_blocks(struct session *session, struct operation *operation, struct bytes in)
 {
 	struct cipher_stream *stream = &operation->stream;
-	struct buf in;
-	if (!stream->held_size)
-		return send_blocks(session, operation, (struct bytes){ part, taken });
-	buf_init(&in, FRAME_SIZE_MAX);
-	buf_add(&in, stream->held, stream->held_size);
-	buf_add(&in, part, taken);
-	CK_RV rv = in.failed ? CKR_HOST_MEMORY : send_blocks(session, operation, (struct bytes){ in.data, in.size });
-	buf_finish(&in);
+	struct buf *out = &operation->parts.pending;
+	size_t before = out->size, overlap = stream_overlap(stream).size, known = stream_known(stream).size;
+	CK_RV rv = send_piece(session, operation, stream, in, false, out);
+	if (rv != CKR_OK)
+		return counts_otherwise(operation) ? leave_stream(session, operation, in) : rv;
+	struct bytes new_in = { (const uint8_t *)in.data + overlap, in.size - overlap }, new_out = { out->data + before + overlap, new_in.size };
+	rv = stream_done(stream, new_in, new_out);
+	parts_drop_output(out, before, known);
 	return rv;
 }
 
 /* Processes data that fits into one request: sends what is ready and holds the rest. */
-static CK_RV process_piece(struct session *session, struct operation *operation, const uint8_t *part, size_t size)
+static CK_RV process_piece(struct session *session, struct operation *operation, struct bytes part)
 {
 	struct cipher_stream *stream = &operation->stream;
-	size_t ready = stream_ready(stream, size), taken = ready ? ready - stream->held_size : 0;
-	CK_RV rv = ready ? send_ready(session, operation, part, taken) : CKR_OK;
+	size_t ready = stream_ready(stream, part.size), taken = ready ? ready - stream->held_size : 0;
+	CK_RV rv = CKR_OK;
+	if (ready) {
+		struct buf joined;
+		struct bytes in = join_piece(stream, (struct bytes){ part.data, taken }, &joined);
+		rv = joined.failed ? CKR_HOST_MEMORY : send_blocks(session, operation, in);
+		buf_finish(&joined);
+	}
 	if (rv == CKR_OK)
-		stream_hold(stream, part + taken, size - taken);
+		stream_hold(stream, (const uint8_t *)part.data + taken, part.size - taken);
 	return rv;
 }
 
@@ -85,14 +111,27 @@ static CK_RV process_pieces(struct session *session, struct operation *operation
 {
 	CK_RV rv = CKR_OK;
 	for (size_t at = 0; rv == CKR_OK && at < data.size;) {
-		size_t left = data.size - at, size = left < PIECE_SIZE_MAX ? left : PIECE_SIZE_MAX;
-		rv = process_piece(session, operation, (const uint8_t *)data.data + at, size);
-		at += size;
+		size_t left = data.size - at;
+		struct bytes part = { (const uint8_t *)data.data + at, left < PIECE_SIZE_MAX ? left : PIECE_SIZE_MAX };
+		rv = operation->stream.mode ? process_piece(session, operation, part) : parts_add(session, operation, part, true, NULL);
+		at += part.size;
 		if (rv == CKR_OK)
 			parts_move_pending(&operation->parts, buffer, at);
 	}
 	if (rv == CKR_OK)
 		parts_move_pending(&operation->parts, buffer, buffer->size);
+	return rv;
+}
+
+/* Sends the bytes held as the last piece. `out`, which is empty, gets its result without the bytes that the application already has. */
+static CK_RV send_end(struct session *session, struct operation *operation, const struct cipher_stream *stream, struct buf *out)
+{
+	struct buf joined;
+	struct bytes in = join_piece(stream, no_bytes, &joined);
+	CK_RV rv = joined.failed ? CKR_HOST_MEMORY : send_piece(session, operation, stream, in, true, out);
+	if (rv == CKR_OK)
+		parts_drop_output(out, 0, stream_known(stream).size);
+	buf_finish(&joined);
 	return rv;
 }
 
@@ -106,9 +145,7 @@ static CK_RV send_last_piece(struct session *session, struct operation *operatio
 		return rv;
 	buf_init(&operation->result, FRAME_SIZE_MAX);
 	operation->has_result = true;
-	struct bytes held = { operation->stream.held, operation->stream.held_size };
-	return stream_has_end(&operation->stream) ?
-		send_piece(session, operation, &operation->stream, held, true, &operation->result) : CKR_OK;
+	return stream_has_end(&operation->stream) ? send_end(session, operation, &operation->stream, &operation->result) : CKR_OK;
 }
 
 static CK_RV finish_stream(struct session *session, struct operation *operation, CK_BYTE_PTR out, CK_ULONG_PTR size)
@@ -129,38 +166,50 @@ static CK_RV finish_stream(struct session *session, struct operation *operation,
 	return operation_end_with(operation, CKR_OK);
 }
 
-/* Only the last block tells the length of the data without its padding. Decrypt that block first and output it last. */
-static CK_RV decrypt_last_block(struct session *session, struct operation *operation, struct bytes data, struct buf *last)
+/* Only the last block tells the length of the data without its padding, so it is decrypted first. The result is dropped: it may be another token's than
+ * that of the pieces. */
+static CK_RV find_unpadded_size(struct session *session, struct operation *operation, struct bytes data, size_t *size)
 {
 	struct cipher_stream at_end = operation->stream;
 	struct bytes block = stream_skip(&at_end, data);
-	return block.size ? send_piece(session, operation, &at_end, block, true, last) : CKR_OK;
+	struct buf last;
+	buf_init(&last, PIECE_SIZE_MAX);
+	CK_RV rv = send_piece(session, operation, &at_end, block, true, &last);
+	*size = data.size - block.size + last.size;
+	buf_finish(&last);
+	return rv;
 }
 
-static CK_RV process_whole_stream(struct session *session, struct operation *operation, struct bytes data, struct buf *last,
-                                  CK_BYTE_PTR out, CK_ULONG_PTR size)
+/* Appends the rest of the result to `buffer`, or to parts.pending if it is too long. */
+static CK_RV finish_pieces(struct session *session, struct operation *operation, struct output_buffer *buffer)
 {
-	struct cipher_stream *stream = &operation->stream;
+	struct parts_state *parts = &operation->parts;
+	if (!operation->stream.mode)
+		return parts_last(session, operation, no_bytes, buffer);
+	if (!stream_has_end(&operation->stream))
+		return CKR_OK;
+	CK_RV rv = parts->pending.size ? failure_reject_length() : send_end(session, operation, &operation->stream, &parts->pending);
+	if (rv == CKR_OK)
+		parts_move_pending(parts, buffer, buffer->size);
+	return rv;
+}
+
+static CK_RV process_whole_stream(struct session *session, struct operation *operation, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR size)
+{
 	bool exact;
 	size_t needed = operation_result_size(operation, data.size, &exact);
-	CK_RV rv = stream_check_size(stream, data.size);
-	if (rv == CKR_OK && (!out || exact) && report_length(needed, out, size, &rv))
+	CK_RV rv = stream_check_size(&operation->stream, data.size);
+	if (rv == CKR_OK && out && !exact)
+		rv = find_unpadded_size(session, operation, data, &needed);
+	if (rv == CKR_OK && report_length(needed, out, size, &rv))
 		return rv;
-	if (rv == CKR_OK && !exact) {
-		rv = decrypt_last_block(session, operation, data, last);
-		needed = data.size - stream_block_size(stream) + last->size;
-		if (rv == CKR_OK && report_length(needed, out, size, &rv))
-			return rv;
-	}
 	struct output_buffer buffer = { out, *size, 0 };
 	if (rv == CKR_OK)
-		rv = process_pieces(session, operation, data, &buffer); /* when removing padding, this holds the last block back */
-	if (rv == CKR_OK && exact && (rv = send_last_piece(session, operation)) == CKR_OK)
-		buf_add(last, operation->result.data, operation->result.size);
-	if (rv == CKR_OK && (last->failed || buffer.filled + last->size != needed))
-		rv = last->failed ? CKR_HOST_MEMORY : failure_reject_length();
-	if (rv == CKR_OK && last->size)
-		memcpy(out + buffer.filled, last->data, last->size);
+		rv = process_pieces(session, operation, data, &buffer);
+	if (rv == CKR_OK)
+		rv = finish_pieces(session, operation, &buffer);
+	if (rv == CKR_OK && (operation->parts.pending.size || buffer.filled != needed))
+		rv = failure_reject_length();
 	*size = needed;
 	return operation_end_with(operation, rv);
 }
@@ -187,16 +236,12 @@ static CK_RV process_long(struct session *session, struct operation *operation, 
 
 static CK_RV process_whole(struct session *session, struct operation *operation, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
-	struct buf last;
 	if (!operation_is_long(operation, data.size))
 		return operation_finish(session, operation, data, out, size);
 	operation->uses_parts = true;
 	if (!operation->facts || !start_stream(operation))
 		return process_long(session, operation, data, out, size);
-	buf_init(&last, PIECE_SIZE_MAX);
-	CK_RV rv = process_whole_stream(session, operation, data, &last, out, size);
-	buf_finish(&last);
-	return rv;
+	return process_whole_stream(session, operation, data, out, size);
 }
 
 CK_RV cipher_once(struct session *session, Craton__CryptKind kind, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR size)

@@ -22,6 +22,7 @@ void operation_end(struct operation *operation)
 	if (operation->uses_parts)
 		parts_finish(&operation->parts);
 	secret_destroy(operation->pin);
+	free(operation->given_iv);
 	free(operation->signature);
 	forget_result(operation);
 	secret_wipe(operation, sizeof *operation);
@@ -299,11 +300,25 @@ static void move_result(ProtobufCBinaryData *result, struct buf *out)
 	*result = (ProtobufCBinaryData){ 0, NULL };
 }
 
-static CK_RV take_reply(struct operation *operation, Craton__CryptReply *reply, struct buf *out)
+/* An operation that begins again may reach a token that keeps the application's IV, after one that has replaced it. */
+static CK_RV take_iv(struct operation *operation, const ProtobufCBinaryData *iv, bool is_begin)
+{
+	const struct iv_place *place = &operation->iv;
+	if (!iv->len && is_begin && operation->given_iv)
+		memcpy(place->at, operation->given_iv, place->size);
+	if (iv->len && iv->len == place->size && !operation->given_iv) {
+		if (!(operation->given_iv = malloc(place->size)))
+			return CKR_HOST_MEMORY;
+		memcpy(operation->given_iv, place->at, place->size);
+	}
+	operation->parts.has_made_iv |= iv->len != 0;
+	return iv_place_fill(place, iv);
+}
+
+static CK_RV take_reply(struct operation *operation, Craton__CryptReply *reply, bool is_begin, struct buf *out)
 {
 	bool encrypts = operation->kind == CRATON__CRYPT_KIND__ENCRYPT; /* other changes that a token makes to the parameter are ignored */
-	operation->parts.has_made_iv |= encrypts && reply->iv.len;
-	CK_RV rv = encrypts ? iv_place_fill(&operation->iv, &reply->iv) : CKR_OK;
+	CK_RV rv = encrypts ? take_iv(operation, &reply->iv, is_begin) : CKR_OK;
 	if (rv != CKR_OK || !out)
 		return rv;
 	if (reply->data.len)
@@ -349,6 +364,7 @@ CK_RV operation_request(struct session *session, struct operation *operation, st
 			body.pin = (ProtobufCBinaryData){ operation->pin->size, operation->pin->data };
 	}
 	request.multipart = is_whole ? NULL : &operation->parts.multipart;
+	request.continuation = crypt->continuation;
 	request.index_min = operation->key->index;
 	request.message.body_case = CRATON__REQUEST__BODY_CRYPT;
 	request.message.crypt = &body;
@@ -356,7 +372,7 @@ CK_RV operation_request(struct session *session, struct operation *operation, st
 	if (rv != CKR_OK)
 		return rv_for_key(rv);
 	crypt->has_more = reply->crypt->more;
-	rv = take_reply(operation, reply->crypt, out);
+	rv = take_reply(operation, reply->crypt, is_begin, out);
 	reply_free(reply);
 	return rv;
 }

@@ -35,9 +35,11 @@ struct operation {
 	struct cipher_stream stream;  /* cipher in parts, cut into complete operations */
 	struct parts_state parts;     /* other operations in parts, or with more data than one request holds */
 	bool uses_parts;              /* false: `parts` is empty */
+	struct continuation continuation; /* of `stream` or `parts` */
 	bool has_fixed_size;          /* the length of the result does not depend on the data */
 	struct result_size fixed_size;
 	struct iv_place iv;           /* the application's IV buffer, for tokens that generate the IV */
+	uint8_t *given_iv;            /* its contents before a token's IV replaced them; NULL: none has */
 	uint8_t *signature;           /* C_VerifySignatureInit's argument; NULL: another function began the operation */
 	size_t signature_size;
 	/* A result that did not fit into the output buffer, and the hash of the data that it belongs to. */
@@ -76,6 +78,7 @@ struct crypt_request {
 	const Craton__Mechanism *mechanism;
 	Craton__CryptStage stage;
 	struct bytes data, signature;
+	struct continuation *continuation; /* NULL: the request is the operation's only one */
 	bool has_more;                /* from the reply: another LAST returns more of the result */
 };
 /* Sends the request and appends the result to `out` (NULL for VERIFY). */

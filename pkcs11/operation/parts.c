@@ -1,7 +1,9 @@
 #include "pkcs11/operation/operation.h"
 #include "pkcs11/session/failure.h"
 #include "base/log/report.h"
+#include "base/secret.h"
 #include "pkcs11/session/request.h"
+#include <stdlib.h>
 #include <string.h>
 
 #define PENDING_SIZE_MAX ((size_t)1 << 31)
@@ -13,6 +15,7 @@ void parts_init(struct parts_state *parts, bool is_one_part, size_t kept_max)
 {
 	*parts = (struct parts_state){ .is_one_part = is_one_part, .kept_max = is_one_part ? ONE_PART_SIZE_MAX : kept_max };
 	buf_init(&parts->kept, parts->kept_max);
+	buf_init(&parts->known, PENDING_SIZE_MAX);
 	buf_init(&parts->pending, PENDING_SIZE_MAX);
 }
 
@@ -20,6 +23,7 @@ void parts_finish(struct parts_state *parts)
 {
 	multipart_end(&parts->multipart);
 	buf_finish(&parts->kept);
+	buf_finish(&parts->known);
 	buf_finish(&parts->pending);
 }
 
@@ -34,6 +38,15 @@ void parts_reset(struct parts_state *parts)
 bool parts_are_remote(const struct parts_state *parts)
 {
 	return multipart_is_open(&parts->multipart) || parts->is_ended || parts->is_over_limit;
+}
+
+void parts_drop_output(struct buf *output, size_t at, size_t size)
+{
+	if (!size)
+		return;
+	output->size -= size;
+	memmove(output->data + at, output->data + at + size, output->size - at);
+	secret_wipe(output->data + output->size, size);
 }
 
 void parts_move_pending(struct parts_state *parts, struct output_buffer *buffer, size_t end)
@@ -55,11 +68,19 @@ static void skip_known(struct parts_state *parts, size_t before)
 {
 	size_t came = parts->pending.size - before;
 	size_t known = parts->skip < came ? (size_t)parts->skip : came;
-	if (known)
-		memmove(parts->pending.data + before, parts->pending.data + before + known, came - known);
-	parts->pending.size -= known;
+	parts_drop_output(&parts->pending, before, known);
 	parts->skip -= known;
 	parts->received += came - known;
+	if (came > known && parts->added && !parts->is_over_limit)
+		buf_add(&parts->known, parts->pending.data + before, came - known);
+}
+
+/* The next reply must repeat the bytes that are to be skipped, as far as they are known. */
+static void expect_known(const struct parts_state *parts, struct continuation *continuation)
+{
+	size_t size = parts->skip < parts->known.size ? (size_t)parts->skip : parts->known.size;
+	continuation->known = (struct bytes){ size ? parts->known.data + parts->known.size - size : NULL, size };
+	continuation->offset = parts->skip - size;
 }
 
 static CK_RV send_stage(struct session *session, struct operation *operation, Craton__CryptStage stage, struct bytes data,
@@ -68,12 +89,18 @@ static CK_RV send_stage(struct session *session, struct operation *operation, Cr
 	struct parts_state *parts = &operation->parts;
 	size_t before = parts->pending.size;
 	parts->multipart.is_lost = false;
-	struct crypt_request request = { .mechanism = operation->mechanism, .stage = stage, .data = data, .signature = signature };
+	struct crypt_request request = { .mechanism = operation->mechanism, .stage = stage, .data = data, .signature = signature,
+	                                 .continuation = &operation->continuation };
+	expect_known(parts, request.continuation);
 	CK_RV rv = operation_request(session, operation, &request, operation->kind == CRATON__CRYPT_KIND__VERIFY ? NULL : &parts->pending);
 	if (rv == CKR_OK && request.has_more && parts->pending.size == before) /* empty replies would never end */
 		rv = failure_reject_length();
 	if (rv == CKR_OK)
 		skip_known(parts, before);
+	if (rv == CKR_OK && stage == CRATON__CRYPT_STAGE__LAST && !request.has_more && parts->skip) /* shorter than the output so far */
+		rv = failure_reject_length();
+	if (rv == CKR_OK && parts->known.failed)
+		rv = CKR_HOST_MEMORY;
 	parts->has_more = rv == CKR_OK && request.has_more;
 	return parts->multipart.is_lost ? CKR_DEVICE_ERROR : rv;
 }
@@ -173,6 +200,22 @@ CK_RV parts_add(struct session *session, struct operation *operation, struct byt
 	if (rv == CKR_OK && buffer)
 		parts_move_pending(parts, buffer, buffer->size);
 	return report_loss(parts, rv);
+}
+
+CK_RV parts_take_over(struct session *session, struct operation *operation, size_t offset, struct bytes in, struct bytes out)
+{
+	struct parts_state *parts = &operation->parts;
+	uint8_t *zeros = calloc(offset + 1, 1);
+	if (!zeros)
+		return CKR_HOST_MEMORY;
+	buf_add(&parts->known, out.data, out.size);
+	parts->is_over_limit = true;
+	parts->added = offset + in.size;
+	parts->received = parts->skip = offset + out.size;
+	operation->continuation.unlike = ~operation->continuation.source;
+	CK_RV rv = send_pieces(session, operation, CRATON__CRYPT_STAGE__FIRST, (struct bytes){ zeros, offset }, NULL);
+	free(zeros);
+	return rv == CKR_OK ? send_pieces(session, operation, CRATON__CRYPT_STAGE__PART, in, NULL) : rv;
 }
 
 /* ---- final call */

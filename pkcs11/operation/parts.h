@@ -3,8 +3,8 @@
  *
  * Signatures, MACs and authenticated decryption return nothing before the end. Their data is kept and, if it stays small, processed in one round
  * trip at the end. A cipher returns output with each part, so a member begins at once. As long as all data is kept (craton.conf: [recovery]
- * replay), an operation whose member is lost restarts on another member, and the output that was received before is skipped. Beyond that limit,
- * the loss of the member is CKR_DEVICE_ERROR. */
+ * replay), an operation whose member is lost restarts on another member, which must repeat the output that was received before. Beyond that
+ * limit, or if no member repeats it, the loss of the member is CKR_DEVICE_ERROR. */
 #pragma once
 #include "base/buf.h"
 #include "base/crypto/digest.h"
@@ -30,6 +30,7 @@ struct parts_state {
 	uint64_t added;             /* bytes of data added */
 	uint64_t received;          /* bytes of the result received so far, without those that a restart repeats */
 	uint64_t skip;              /* bytes of the result to drop, because a restart repeats them */
+	struct buf known;           /* the last of the result received, to compare a restart with; all of it as long as all data is kept */
 	struct buf pending;         /* output received and not yet returned to the application */
 };
 
@@ -52,8 +53,13 @@ CK_RV parts_add(struct session *session, struct operation *operation, struct byt
 /* Ends an operation that a member performs. The last of the result goes to `buffer`, and what does not fit (all of it if `buffer` is NULL) to
  * parts.pending. Sends nothing if the member has completed the operation already. */
 CK_RV parts_last(struct session *session, struct operation *operation, struct bytes signature, struct output_buffer *buffer);
+/* Hands a cipher in counter mode to one member, after `offset` bytes and then `in`, which gave `out`. The key stream does not depend on the data, so
+ * zeros stand for the first bytes. The operation cannot be restarted afterwards. */
+CK_RV parts_take_over(struct session *session, struct operation *operation, size_t offset, struct bytes in, struct bytes out);
 /* Performs the whole operation for a single-part call. */
 CK_RV parts_whole(struct session *session, struct operation *operation, struct bytes data, struct bytes signature, struct output_buffer *buffer);
 
+/* Removes `size` bytes at the offset `at`. */
+void parts_drop_output(struct buf *output, size_t at, size_t size);
 /* Moves output from parts.pending to `buffer`, up to the offset `end`. */
 void parts_move_pending(struct parts_state *parts, struct output_buffer *buffer, size_t end);

@@ -61,6 +61,7 @@ static CK_RV copy_operation(struct session *session, const struct operation *fro
 	to->has_parts = from->has_parts;
 	to->uses_parts = from->uses_parts;
 	to->stream = from->stream;
+	to->continuation.source = from->continuation.source;
 	to->parts.added = from->parts.added;
 	if (from->parts.kept.size)
 		buf_add(&to->parts.kept, from->parts.kept.data, from->parts.kept.size);

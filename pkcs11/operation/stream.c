@@ -1,4 +1,5 @@
 #include "pkcs11/operation/stream.h"
+#include "base/array.h"
 #include <assert.h>
 #include <string.h>
 
@@ -35,7 +36,7 @@ static const struct stream_mode modes[] = {
 
 static const struct stream_mode *find_mode(uint64_t type)
 {
-	for (size_t i = 0; i < sizeof modes / sizeof *modes; i++)
+	for (size_t i = 0; i < COUNT(modes); i++)
 		if (modes[i].type == type)
 			return &modes[i];
 	return NULL;
@@ -88,6 +89,21 @@ static bool gives_all(const struct cipher_stream *stream)
 size_t stream_given(const struct cipher_stream *stream)
 {
 	return gives_all(stream) ? stream->held_size : 0;
+}
+
+struct bytes stream_overlap(const struct cipher_stream *stream)
+{
+	return (struct bytes){ stream->overlap, stream->done_size ? stream->mode->block_size : 0 };
+}
+
+struct bytes stream_known(const struct cipher_stream *stream)
+{
+	return (struct bytes){ stream->known, stream_overlap(stream).size + stream_given(stream) };
+}
+
+bool stream_has_counter(const struct cipher_stream *stream)
+{
+	return stream->mode->chaining == CHAIN_COUNTER;
 }
 
 size_t stream_ready(const struct cipher_stream *stream, size_t size)
@@ -159,7 +175,7 @@ CK_RV stream_piece(const struct cipher_stream *stream, bool is_end, struct ciphe
 		return refuse_length(stream);
 	craton__mechanism__init(&piece->mechanism);
 	craton__ctr_parameter__init(&piece->counter);
-	memcpy(piece->chain, stream->chain, sizeof piece->chain);
+	memcpy(piece->chain, stream->done_size ? stream->overlap_chain : stream->chain, sizeof piece->chain);
 	piece->mechanism.type = is_end ? stream->mode->type : stream->mode->piece;
 	if (stream->mode->chaining == CHAIN_CIPHER_BLOCK || stream->mode->chaining == CHAIN_KEY_STREAM) {
 		piece->mechanism.parameter_case = CRATON__MECHANISM__PARAMETER_RAW;
@@ -206,11 +222,25 @@ static void chain_blocks(struct cipher_stream *stream, struct bytes in, struct b
 		advance_counter(stream, in.size / block);
 }
 
+/* Moves on by `size` bytes of complete blocks, and keeps the last block for the next piece. */
+static void pass_blocks(struct cipher_stream *stream, const uint8_t *in, const uint8_t *out, size_t size)
+{
+	size_t block = stream->mode->block_size, last = size - block;
+	chain_blocks(stream, (struct bytes){ in, last }, (struct bytes){ out, last });
+	memcpy(stream->overlap_chain, stream->chain, block);
+	memcpy(stream->overlap, in + last, block);
+	memcpy(stream->known, out + last, block);
+	chain_blocks(stream, (struct bytes){ in + last, block }, (struct bytes){ out + last, block });
+	stream->done_size += size;
+}
+
 /* Bytes of an incomplete block are sent again with the next piece, because the chaining block is known only between blocks. */
 CK_RV stream_done(struct cipher_stream *stream, struct bytes in, struct bytes out)
 {
 	size_t rest = in.size % stream->mode->block_size, whole = in.size - rest;
-	chain_blocks(stream, (struct bytes){ in.data, whole }, (struct bytes){ out.data, whole });
+	if (whole)
+		pass_blocks(stream, in.data, out.data, whole);
+	memcpy(stream->known + stream_overlap(stream).size, (const uint8_t *)out.data + whole, rest);
 	stream->held_size = 0;
 	stream_hold(stream, (const uint8_t *)in.data + whole, rest);
 	return rest && stream->is_exhausted ? refuse_length(stream) : CKR_OK;

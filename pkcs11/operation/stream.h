@@ -2,7 +2,8 @@
  * different member, and the loss of a member costs the repetition of one piece.
  *
  * This works for modes whose state between blocks is known outside the token: ECB has none, CBC and CFB have the last ciphertext block, OFB has
- * the last block of key stream, CTR has a counter. Pure: the caller sends the requests. */
+ * the last block of key stream, CTR has a counter. Tokens may differ even in these modes, so pieces overlap: each begins with the last
+ * complete block of the one before, and must give the same output for it. Pure: the caller sends the requests. */
 #pragma once
 #include "base/crypto/digest.h"
 #include "base/err.h"
@@ -19,10 +20,13 @@ struct cipher_stream {
 	const struct stream_mode *mode;  /* NULL: the mechanism cannot be cut */
 	bool is_decrypting;
 	bool is_exhausted;               /* the counter has wrapped: no more data is accepted */
-	uint8_t chain[STREAM_BLOCK_MAX]; /* IV or counter block of the next piece */
+	uint8_t chain[STREAM_BLOCK_MAX]; /* IV or counter block after the last complete block */
 	unsigned counter_bits;
 	uint8_t held[STREAM_BLOCK_MAX];  /* data for the next piece: an incomplete block, or the last one when removing padding */
 	size_t held_size;
+	uint64_t done_size;              /* bytes of the complete blocks so far */
+	uint8_t overlap_chain[STREAM_BLOCK_MAX], overlap[STREAM_BLOCK_MAX]; /* IV or counter block of the last of them, and its data */
+	uint8_t known[2 * STREAM_BLOCK_MAX]; /* the output of that block, and of the held bytes as far as the application has it */
 };
 /* One piece: a complete operation. `mechanism` points to `counter` and `chain`. */
 struct cipher_piece {
@@ -39,6 +43,11 @@ bool stream_is_mixed(const struct cipher_stream *stream);
  * stream_given() of them. */
 size_t stream_ready(const struct cipher_stream *stream, size_t size);
 size_t stream_given(const struct cipher_stream *stream);
+/* The data that the next piece begins with, before the bytes held; empty for the first piece. */
+struct bytes stream_overlap(const struct cipher_stream *stream);
+/* The output that the next piece must begin with, and that the application already has. */
+struct bytes stream_known(const struct cipher_stream *stream);
+bool stream_has_counter(const struct cipher_stream *stream);
 /* Whether a last piece must be sent: bytes are left, or the mode pads. */
 bool stream_has_end(const struct cipher_stream *stream);
 /* Length of the output of the last piece: the maximum, or the exact length if *exact. */
@@ -55,8 +64,8 @@ size_t stream_block_size(const struct cipher_stream *stream);
 
 /* The mechanism of the next piece; `is_end`: of the last piece. CKR_DATA_LEN_RANGE, CKR_ENCRYPTED_DATA_LEN_RANGE: the counter has wrapped. */
 CK_RV stream_piece(const struct cipher_stream *stream, bool is_end, struct cipher_piece *piece);
-/* Updates the state after a piece: `in` was sent, `out` received. The same errors as stream_piece if the piece ended after the counter had
- * wrapped. */
+/* Updates the state after a piece: `in` was sent and `out` received, each after the overlap. The same errors as stream_piece if the piece ended
+ * after the counter had wrapped. */
 CK_RV stream_done(struct cipher_stream *stream, struct bytes in, struct bytes out);
 /* Holds data for the next piece. */
 void stream_hold(struct cipher_stream *stream, const uint8_t *rest, size_t size);

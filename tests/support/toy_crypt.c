@@ -18,6 +18,13 @@ static const char *cipher_name(uint64_t type)
 	}
 }
 
+static const uint8_t *find_key_value(struct fake_call *call, const Craton__Crypt *asked)
+{
+	ProtobufCBinaryData value = fake_bytes(call, asked->key->id.data, asked->key->id.len);
+	value.data[0] ^= toy_habits.variant;
+	return value.data;
+}
+
 static void encipher(struct fake_call *call, const Craton__Crypt *asked, Craton__Reply *reply)
 {
 	bool encrypts = asked->kind == CRATON__CRYPT_KIND__ENCRYPT;
@@ -27,7 +34,7 @@ static void encipher(struct fake_call *call, const Craton__Crypt *asked, Craton_
 	EVP_CIPHER *cipher = EVP_CIPHER_fetch(digest_context(), cipher_name(asked->mechanism->type), NULL);
 	uint8_t *out = fake_alloc(call, asked->data.len + 32);
 	int size = 0, rest = 0;
-	EVP_CipherInit_ex(context, cipher, NULL, asked->key->id.data, asked->mechanism->type == CKM_AES_ECB ? NULL : iv->data, encrypts);
+	EVP_CipherInit_ex(context, cipher, NULL, find_key_value(call, asked), asked->mechanism->type == CKM_AES_ECB ? NULL : iv->data, encrypts);
 	EVP_CIPHER_CTX_set_padding(context, asked->mechanism->type == CKM_AES_CBC_PAD);
 	EVP_CipherUpdate(context, out, &size, asked->data.data, (int)asked->data.len);
 	if (EVP_CipherFinal_ex(context, out + size, &rest) != 1)
@@ -49,7 +56,7 @@ static void encipher_gcm(struct fake_call *call, const Craton__Crypt *asked, Cra
 	int size = 0, rest = 0;
 	EVP_CipherInit_ex(context, cipher, NULL, NULL, NULL, encrypts);
 	EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_IVLEN, (int)gcm->iv.len, NULL);
-	EVP_CipherInit_ex(context, NULL, NULL, asked->key->id.data, gcm->iv.data, encrypts);
+	EVP_CipherInit_ex(context, NULL, NULL, find_key_value(call, asked), gcm->iv.data, encrypts);
 	if (!encrypts)
 		EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, (int)tag_size, asked->data.data + in_size);
 	EVP_CipherUpdate(context, NULL, &size, gcm->aad.data, (int)gcm->aad.len);
@@ -68,7 +75,7 @@ static ProtobufCBinaryData scramble(struct fake_call *call, ProtobufCBinaryData 
 {
 	ProtobufCBinaryData out = fake_bytes(call, data.data, data.len);
 	for (size_t i = 0; i < out.len; i++)
-		out.data[i] ^= 0x5a;
+		out.data[i] ^= 0x5a ^ toy_habits.variant;
 	return out;
 }
 

@@ -6,6 +6,8 @@
 
 #define BLOCK 16
 
+_Thread_local struct toy_habits toy_habits;
+
 /* What a connection has open. */
 struct open {
 	Craton__Request *first;
@@ -80,7 +82,7 @@ static void answer_nothing(struct fake_call *call, Craton__Reply *reply)
 static void answer_part(struct toy_parts *parts, struct open *open, void *toy, fake_answer *whole, struct fake_call *call, const Craton__Request *request,
                         Craton__Reply *reply)
 {
-	bool is_last = request->crypt->stage == CRATON__CRYPT_STAGE__LAST, as_it_comes = gives_as_it_comes(open->first->crypt);
+	bool is_last = request->crypt->stage == CRATON__CRYPT_STAGE__LAST, as_it_comes = gives_as_it_comes(open->first->crypt) && !toy_habits.holds_output;
 	buf_add(&open->data, request->crypt->data.data, request->crypt->data.len);
 	if (!is_last && !as_it_comes) {
 		answer_nothing(call, reply);

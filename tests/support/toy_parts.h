@@ -4,6 +4,13 @@
 #include "tests/support/fake_node.h"
 #include <stdatomic.h>
 
+/* How the token of one node differs from the others. A test sets it before toy_answer, in the node's thread. */
+struct toy_habits {
+	uint8_t variant;   /* ciphers give other output for each */
+	bool holds_output; /* until the end of an operation in parts */
+};
+extern _Thread_local struct toy_habits toy_habits;
+
 struct toy_parts {
 	atomic_uint firsts, parts, lasts; /* round trips of a stage */
 	atomic_uint size_max;             /* bytes that came at once, at most */

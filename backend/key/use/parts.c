@@ -59,6 +59,7 @@ static CK_RV begin_parts(struct parts *parts, struct token *token, Craton__Crypt
 	struct parts begun = { .token = token, .kind = kind, .mechanism = mechanism, .key = key, .is_kept = token_sessions(token, 2) == 1, .has_all_input = true };
 	begun.mac_size = find_mac_size(mechanism);
 	buf_init(&begun.input, KEPT_SIZE_MAX);
+	buf_init(&begun.first_output, COPY_SIZE_MAX);
 	CK_RV rv = begun.is_kept ? CKR_OK : begin_on_session(&begun, hold);
 	if (rv == CKR_OK)
 		*parts = begun;
@@ -206,9 +207,8 @@ static CK_RV stream_gcm(struct parts *parts, struct buf *out)
 
 static void note_output(struct parts *parts, const uint8_t *output, size_t size)
 {
-	size_t left = parts->output_size < sizeof parts->first_output ? sizeof parts->first_output - parts->output_size : 0;
-	if (left)
-		memcpy(parts->first_output + parts->output_size, output, size < left ? size : left);
+	size_t left = COPY_SIZE_MAX - parts->first_output.size;
+	buf_add(&parts->first_output, output, size < left ? size : left);
 	parts->output_size += size;
 }
 
@@ -290,8 +290,8 @@ static CK_RV run_kept_on(struct parts *parts, CK_SESSION_HANDLE session, const s
 /* The result in `out` from `start` on begins with the output that has come already. */
 static CK_RV drop_known_output(const struct parts *parts, struct buf *out, size_t start)
 {
-	size_t size = out->size - start, known = parts->output_size, compared = known < sizeof parts->first_output ? known : sizeof parts->first_output;
-	if (size < known || !secret_equal(out->data + start, compared, parts->first_output, compared))
+	size_t size = out->size - start, known = parts->output_size, compared = parts->first_output.size;
+	if (size < known || parts->first_output.failed || !secret_equal(out->data + start, compared, parts->first_output.data, compared))
 		return CKR_DEVICE_ERROR;
 	memmove(out->data + start, out->data + start + known, size - known);
 	operate_keep(out, out->data + start, size, size - known);
@@ -359,6 +359,8 @@ static void go_back_to_mark(struct parts *parts)
 		secret_wipe(parts->input.data + parts->marked_input_size, parts->input.size - parts->marked_input_size);
 	parts->input.size = parts->marked_input_size;
 	parts->output_size = parts->marked_output_size;
+	if (parts->first_output.size > parts->output_size)
+		operate_keep(&parts->first_output, parts->first_output.data, parts->first_output.size, parts->output_size);
 }
 
 CK_RV parts_rewind(struct parts *parts)
@@ -373,6 +375,8 @@ CK_RV parts_rewind(struct parts *parts)
 		rv = step(parts, update_with_all, &(struct bytes){ parts->input.data, parts->input.size }, &known);
 	if (rv == CKR_OK && known.size != parts->output_size)
 		rv = CKR_DEVICE_ERROR;
+	if (rv == CKR_OK && known.size)
+		rv = drop_known_output(parts, &known, 0);
 	buf_finish(&known);
 	return rv;
 }
@@ -388,6 +392,6 @@ void parts_end(struct parts *parts, CK_RV rv)
 {
 	return_session(parts, rv);
 	buf_finish(&parts->input);
-	secret_wipe(parts->first_output, sizeof parts->first_output);
+	buf_finish(&parts->first_output);
 	*parts = (struct parts){ .token = NULL };
 }

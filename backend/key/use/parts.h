@@ -18,7 +18,7 @@ struct parts {
 	bool has_all_input;
 	struct buf input;
 	size_t output_size;          /* bytes that have come out */
-	uint8_t first_output[16];    /* compared with the single-part result */
+	struct buf first_output;     /* up to 4 MiB of them, which an operation that begins again must repeat */
 	bool streams_gcm;            /* is_whole, and output comes with each part all the same */
 	size_t marked_input_size, marked_output_size;
 };

@@ -261,6 +261,29 @@ static void what_a_token_holds_back_has_a_limit(void)
 	desk_close(&desk);
 }
 
+/* Another IV stands for a token that does not repeat its output. */
+static void rewound_operation_must_repeat_its_output(void)
+{
+	CK_BYTE iv[16] = { 7 };
+	CK_MECHANISM cbc = { CKM_AES_CBC, iv, sizeof iv };
+	struct desk desk;
+	struct parts parts;
+	struct buf out;
+	desk_open(&desk, CKM_AES_KEY_GEN, CKK_AES, 32);
+	struct loaded_key key = { .handle = desk.key };
+	buf_init(&out, 1 << 12);
+	CHECK_EQUAL(parts_begin(&parts, desk.token, ENCRYPT, &cbc, &key), CKR_OK);
+	CHECK_EQUAL(parts_update(&parts, &(struct bytes){ "two blocks of sixteen bytes each", 32 }, &out), CKR_OK);
+	parts_mark(&parts);
+	CHECK_EQUAL(parts_update(&parts, &(struct bytes){ "sixteen bytes...", 16 }, &out), CKR_OK);
+	CHECK_EQUAL(parts_rewind(&parts), CKR_OK);
+	iv[0]++;
+	CHECK_EQUAL(parts_rewind(&parts), CKR_DEVICE_ERROR);
+	parts_end(&parts, CKR_OPERATION_ACTIVE);
+	buf_finish(&out);
+	desk_close(&desk);
+}
+
 /* Its session's number may be another's by then. */
 static void an_operation_in_parts_ends_with_its_tokens_life(void)
 {
@@ -305,6 +328,7 @@ TESTS("backend: operate",
       SAY(empty_data_is_empty_data),
       SAY(results_are_added_and_never_beyond_the_limit),
       SAY(a_megabyte_goes_through),
+      SAY(rewound_operation_must_repeat_its_output),
       SAY(a_refused_call_leaves_the_session_clean),
       SAY(random_bytes_come_from_the_token), SAY(in_parts_is_the_same_as_whole),
       SAY(a_mac_in_parts_is_verified_in_parts), SAY(what_a_token_holds_back_has_a_limit), SAY(an_operation_in_parts_ends_with_its_tokens_life))
