@@ -188,22 +188,12 @@ void group_wait(struct group *group, deadline_ms until)
 	wait_until(&group->changed, &group->lock, until);
 }
 
-static uint64_t read_locked(struct group *group, const uint64_t *number)
-{
-	pthread_mutex_lock(&group->lock);
-	uint64_t value = *number;
-	pthread_mutex_unlock(&group->lock);
-	return value;
-}
-
-uint64_t group_index_seen(struct group *group)
-{
-	return read_locked(group, &group->index_seen);
-}
-
 uint64_t group_total_losses(struct group *group)
 {
-	return read_locked(group, &group->total_losses);
+	pthread_mutex_lock(&group->lock);
+	uint64_t losses = group->total_losses;
+	pthread_mutex_unlock(&group->lock);
+	return losses;
 }
 
 bool group_is_stopping(struct group *group)
@@ -212,4 +202,25 @@ bool group_is_stopping(struct group *group)
 	bool is_stopping = group->is_stopping;
 	pthread_mutex_unlock(&group->lock);
 	return is_stopping;
+}
+
+static uint64_t changes_locked(const struct group *group)
+{
+	return 2 * group->total_losses - group->is_all_lost;
+}
+
+uint64_t group_changes(struct group *group)
+{
+	pthread_mutex_lock(&group->lock);
+	uint64_t changes = changes_locked(group);
+	pthread_mutex_unlock(&group->lock);
+	return changes;
+}
+
+void group_wait_for_change(struct group *group, uint64_t seen, deadline_ms until)
+{
+	pthread_mutex_lock(&group->lock);
+	while (!group->is_stopping && changes_locked(group) == seen && !deadline_passed(until))
+		group_wait(group, until);
+	pthread_mutex_unlock(&group->lock);
 }

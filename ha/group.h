@@ -53,8 +53,10 @@ void group_destroy(struct group *group);
  * CKR_DEVICE_ERROR. ERR_CLOSED, ERR_TIMEOUT: every member is lost, or silent. ERR_TOO_BIG, ERR_NO_MEMORY: the request can't be sent. */
 enum err group_call(struct group *group, struct request *request, Craton__Reply **reply);
 
-/* The highest log index that a reply has told. */
-uint64_t group_index_seen(struct group *group);
 /* How often every member was lost at once: each was tried since the last was lost, and none was there. */
 uint64_t group_total_losses(struct group *group);
 bool group_is_stopping(struct group *group);
+/* For C_WaitForSlotEvent: counts each time that the last member was lost, or one was there again. Even while a member is there, odd while none is. */
+uint64_t group_changes(struct group *group);
+/* Until the count is not `seen`, the group is to stop, or `until`. */
+void group_wait_for_change(struct group *group, uint64_t seen, deadline_ms until);

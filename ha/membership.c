@@ -2,7 +2,6 @@
 #include "base/thread_name.h"
 #include "ha/connection.h"
 #include "ha/group_private.h"
-#include "ha/quiet_thread.h"
 #include "ha/settings/settings_file.h"
 #include "base/log/log.h"
 #include "wire/transport/call.h"

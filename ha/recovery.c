@@ -1,7 +1,6 @@
 /* Probes of lost and suspect members, all that are due side by side: one that swallows what is sent to it delays no other. */
 #include "base/thread_name.h"
 #include "ha/group_private.h"
-#include "ha/quiet_thread.h"
 #include "wire/transport/call.h"
 #include <limits.h>
 #include <poll.h>

@@ -1,7 +1,6 @@
 /* Dual-function operations (PKCS#11 2.40, 5.12): a cipher, and a digest, signature or verification of the same plain text.
  * The cipher runs first: after a length query or CKR_BUFFER_TOO_SMALL neither operation has changed. An operation that fails
  * ends; if it is the second, the cipher ends too, because it has already processed the part. */
-#include "pkcs11/operation/cipher.h"
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/request.h"
 #include "base/secret.h"
@@ -52,17 +51,12 @@ static CK_RV update_second(struct session *session, Craton__CryptKind cipher, up
 /* The output buffer may overlap the input, so the second operation gets a copy of the plain text. */
 static CK_RV encrypt_part(struct session *session, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size, update_function *update)
 {
-	CK_RV rv = enter_operations(session, ENCRYPT, update, !out);
-	if (rv != CKR_OK)
-		return rv;
-	if (!size || check_bytes(part.data, part.size) != CKR_OK)
-		return CKR_ARGUMENTS_BAD;
 	void *plain = out && part.size ? malloc(part.size) : NULL;
 	if (out && part.size && !plain)
 		return CKR_HOST_MEMORY;
 	if (plain)
 		memcpy(plain, part.data, part.size);
-	rv = cipher_update(session, ENCRYPT, part, out, size);
+	CK_RV rv = cipher_update(session, ENCRYPT, part, out, size);
 	if (rv == CKR_OK && out)
 		rv = update_second(session, ENCRYPT, update, (struct bytes){ plain, part.size });
 	if (plain)
@@ -73,47 +67,40 @@ static CK_RV encrypt_part(struct session *session, struct bytes part, CK_BYTE_PT
 
 static CK_RV decrypt_part(struct session *session, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size, update_function *update)
 {
-	CK_RV rv = enter_operations(session, DECRYPT, update, !out);
+	CK_RV rv = cipher_update(session, DECRYPT, part, out, size);
+	return rv == CKR_OK && out ? update_second(session, DECRYPT, update, (struct bytes){ out, *size }) : rv;
+}
+
+static CK_RV run_dual(CK_SESSION_HANDLE handle, Craton__CryptKind cipher, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size, update_function *update)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	if (!size || check_bytes(part.data, part.size) != CKR_OK)
-		return CKR_ARGUMENTS_BAD;
-	rv = cipher_update(session, DECRYPT, part, out, size);
-	return rv == CKR_OK && out ? update_second(session, DECRYPT, update, (struct bytes){ out, *size }) : rv;
+	rv = enter_operations(session, cipher, update, !out);
+	if (rv == CKR_OK && (!size || check_bytes(part.data, part.size) != CKR_OK))
+		rv = CKR_ARGUMENTS_BAD;
+	if (rv == CKR_OK)
+		rv = (cipher == ENCRYPT ? encrypt_part : decrypt_part)(session, part, out, size, update);
+	return session_leave(session, rv);
 }
 
 CK_RV C_DigestEncryptUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, encrypt_part(session, (struct bytes){ part, part_size }, out, size, update_digest));
+	return run_dual(handle, ENCRYPT, (struct bytes){ part, part_size }, out, size, update_digest);
 }
 
 CK_RV C_DecryptDigestUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, decrypt_part(session, (struct bytes){ part, part_size }, out, size, update_digest));
+	return run_dual(handle, DECRYPT, (struct bytes){ part, part_size }, out, size, update_digest);
 }
 
 CK_RV C_SignEncryptUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, encrypt_part(session, (struct bytes){ part, part_size }, out, size, update_signature));
+	return run_dual(handle, ENCRYPT, (struct bytes){ part, part_size }, out, size, update_signature);
 }
 
 CK_RV C_DecryptVerifyUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, decrypt_part(session, (struct bytes){ part, part_size }, out, size, update_verification));
+	return run_dual(handle, DECRYPT, (struct bytes){ part, part_size }, out, size, update_verification);
 }

@@ -1,15 +1,9 @@
 /* Encryption and decryption (PKCS#11 2.40, 5.8 and 5.9). Both directions share their code. */
-#include "pkcs11/operation/cipher.h"
+#include "pkcs11/operation/operation.h"
+#include "pkcs11/session/session.h"
 
 #define ENCRYPT CRATON__CRYPT_KIND__ENCRYPT
 #define DECRYPT CRATON__CRYPT_KIND__DECRYPT
-
-static CK_RV begin_cipher(Craton__CryptKind kind, CK_SESSION_HANDLE handle, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
-{
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, operation_begin(session, kind, mechanism, key)) : rv;
-}
 
 typedef CK_RV cipher_function(struct session *session, Craton__CryptKind kind, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR size);
 
@@ -30,7 +24,7 @@ static CK_RV finish_cipher(Craton__CryptKind kind, CK_SESSION_HANDLE handle, CK_
 
 CK_RV C_EncryptInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
 {
-	return begin_cipher(ENCRYPT, handle, mechanism, key);
+	return operation_init(handle, ENCRYPT, mechanism, key);
 }
 
 CK_RV C_Encrypt(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR out, CK_ULONG_PTR size)
@@ -50,7 +44,7 @@ CK_RV C_EncryptFinal(CK_SESSION_HANDLE handle, CK_BYTE_PTR out, CK_ULONG_PTR siz
 
 CK_RV C_DecryptInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
 {
-	return begin_cipher(DECRYPT, handle, mechanism, key);
+	return operation_init(handle, DECRYPT, mechanism, key);
 }
 
 CK_RV C_Decrypt(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR out, CK_ULONG_PTR size)

@@ -1,6 +1,7 @@
 /* General-purpose functions (PKCS#11 2.40, 5.4; 3.0, 5.4), function lists and interfaces. The lists of all versions point to
  * the same functions. */
 #include "pkcs11/operation/operations.h"
+#include "base/array.h"
 #include "pkcs11/session/gate.h"
 #include "pkcs11/session/text.h"
 #include <string.h>
@@ -108,7 +109,7 @@ static CK_INTERFACE interfaces[] = {
 	{ interface_name, &functions_3_0, 0 },
 	{ interface_name, &functions, 0 },
 };
-#define INTERFACE_COUNT (sizeof interfaces / sizeof *interfaces)
+#define INTERFACE_COUNT COUNT(interfaces)
 
 CK_RV C_GetInterfaceList(CK_INTERFACE_PTR list, CK_ULONG_PTR count)
 {

@@ -13,17 +13,12 @@ static CK_RV send_generate_key(struct session *session, Craton__Mechanism *mecha
 {
 	struct request request = REQUEST_INIT;
 	Craton__GenerateKey body = CRATON__GENERATE_KEY__INIT;
-	Craton__Reply *reply;
 	body.mechanism = mechanism;
 	body.attributes = wanted->items;
 	body.n_attributes = wanted->count;
 	request.message.body_case = CRATON__REQUEST__BODY_GENERATE_KEY;
 	request.message.generate_key = &body;
-	CK_RV rv = session_create_objects(session, &request, &reply);
-	if (rv == CKR_OK)
-		rv = session_take_object(session, reply, ANY_CLASS, key);
-	reply_free(reply);
-	return rv;
+	return session_create_object(session, &request, key);
 }
 
 static CK_RV generate_key(struct session *session, const CK_MECHANISM *mechanism, const CK_ATTRIBUTE *template_, CK_ULONG count,
@@ -135,31 +130,19 @@ static void finish_new_key_request(struct new_key_request *key)
 	object_release(key->source);
 }
 
-static CK_RV send_new_key_request(struct session *session, struct request *request, const struct new_key_request *new_key,
-                                  CK_OBJECT_HANDLE *key)
-{
-	Craton__ObjectRef *ref = request->object;
-	Craton__Reply *reply;
-	request_set_object(request, new_key->source, ref);
-	CK_RV rv = session_create_objects(session, request, &reply);
-	if (rv == CKR_OK)
-		rv = session_take_object(session, reply, ANY_CLASS, key);
-	reply_free(reply);
-	return rv;
-}
-
 static CK_RV derive_key(struct session *session, const struct new_key_request *new_key, CK_OBJECT_HANDLE *key)
 {
 	struct request request = REQUEST_INIT;
 	Craton__DeriveKey body = CRATON__DERIVE_KEY__INIT;
 	Craton__ObjectRef ref;
-	body.base_key = request.object = &ref;
+	request_set_object(&request, new_key->source, &ref);
+	body.base_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
 	body.attributes = new_key->wanted.items;
 	body.n_attributes = new_key->wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_DERIVE_KEY;
 	request.message.derive_key = &body;
-	return rv_for_key(send_new_key_request(session, &request, new_key, key));
+	return rv_for_key(session_create_object(session, &request, key));
 }
 
 /* Mechanisms that derive several keys return the handles through their parameter. They are not offered. */
@@ -191,14 +174,15 @@ static CK_RV unwrap_key(struct session *session, const struct new_key_request *n
 	struct request request = REQUEST_INIT;
 	Craton__UnwrapKey body = CRATON__UNWRAP_KEY__INIT;
 	Craton__ObjectRef ref;
-	body.unwrapping_key = request.object = &ref;
+	request_set_object(&request, new_key->source, &ref);
+	body.unwrapping_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
 	body.wrapped = (ProtobufCBinaryData){ wrapped.size, (uint8_t *)(uintptr_t)wrapped.data }; /* read only */
 	body.attributes = new_key->wanted.items;
 	body.n_attributes = new_key->wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_UNWRAP_KEY;
 	request.message.unwrap_key = &body;
-	return send_new_key_request(session, &request, new_key, key);
+	return session_create_object(session, &request, key);
 }
 
 CK_RV C_UnwrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE unwrapping_key, CK_BYTE_PTR wrapped,
@@ -276,12 +260,9 @@ static CK_RV encapsulate_key(struct session *session, const struct new_key_reque
 	CK_RV rv = operation_check_key(session, CKA_ENCAPSULATE, (CK_MECHANISM_TYPE)new_key->mechanism.wire->type, new_key->source);
 	if (rv == CKR_OK)
 		rv = find_ciphertext_size(session, new_key->source, &needed);
-	if (rv != CKR_OK)
+	if (rv != CKR_OK || report_length(needed, ciphertext, size, &rv))
 		return rv;
-	bool fits = ciphertext && *size >= needed;
 	*size = needed;
-	if (!fits)
-		return ciphertext ? CKR_BUFFER_TOO_SMALL : CKR_OK;
 	return send_encapsulate_key(session, new_key, ciphertext, needed, key);
 }
 
@@ -309,14 +290,15 @@ static CK_RV decapsulate_key(struct session *session, const struct new_key_reque
 	Craton__ObjectRef ref;
 	if (ciphertext.size > PARAMETER_SET_CIPHERTEXT_SIZE_MAX)
 		return CKR_WRAPPED_KEY_LEN_RANGE;
-	body.private_key = request.object = &ref;
+	request_set_object(&request, new_key->source, &ref);
+	body.private_key = &ref;
 	body.mechanism = new_key->mechanism.wire;
 	body.ciphertext = (ProtobufCBinaryData){ ciphertext.size, (uint8_t *)(uintptr_t)ciphertext.data }; /* read only */
 	body.attributes = new_key->wanted.items;
 	body.n_attributes = new_key->wanted.count;
 	request.message.body_case = CRATON__REQUEST__BODY_DECAPSULATE_KEY;
 	request.message.decapsulate_key = &body;
-	return send_new_key_request(session, &request, new_key, key);
+	return session_create_object(session, &request, key);
 }
 
 /* The standard gives this function the return codes of C_UnwrapKey. */

@@ -8,7 +8,6 @@ static CK_RV create_object(struct session *session, const CK_ATTRIBUTE *template
 	struct request request = REQUEST_INIT;
 	Craton__CreateObject body = CRATON__CREATE_OBJECT__INIT;
 	struct attribute_list wanted;
-	Craton__Reply *reply = NULL;
 	if (!object)
 		return CKR_ARGUMENTS_BAD;
 	CK_RV rv = template_read(session, template_, count, &wanted);
@@ -17,10 +16,7 @@ static CK_RV create_object(struct session *session, const CK_ATTRIBUTE *template
 	request.message.body_case = CRATON__REQUEST__BODY_CREATE_OBJECT;
 	request.message.create_object = &body;
 	if (rv == CKR_OK)
-		rv = session_create_objects(session, &request, &reply);
-	if (rv == CKR_OK)
-		rv = session_take_object(session, reply, ANY_CLASS, object);
-	reply_free(reply);
+		rv = session_create_object(session, &request, object);
 	template_finish(&wanted);
 	return rv;
 }
@@ -77,18 +73,13 @@ static CK_RV send_copy_object(struct session *session, struct object *object, co
 	struct request request = REQUEST_INIT;
 	Craton__CopyObject body = CRATON__COPY_OBJECT__INIT;
 	Craton__ObjectRef ref;
-	Craton__Reply *reply;
 	request_set_object(&request, object, &ref);
 	body.object = &ref;
 	body.attributes = wanted->items;
 	body.n_attributes = wanted->count;
 	request.message.body_case = CRATON__REQUEST__BODY_COPY_OBJECT;
 	request.message.copy_object = &body;
-	CK_RV rv = session_create_objects(session, &request, &reply);
-	if (rv == CKR_OK)
-		rv = session_take_object(session, reply, ANY_CLASS, copy);
-	reply_free(reply);
-	return rv;
+	return session_create_object(session, &request, copy);
 }
 
 /* The copy is a token object if the original is one, unless the template has CKA_TOKEN. */

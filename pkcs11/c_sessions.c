@@ -1,5 +1,6 @@
 /* Session management (PKCS#11 2.40 and 3.0, 5.6): functions that take a session, except C_Login and C_Logout (c_login.c). */
 #include "pkcs11/operation/operations.h"
+#include "base/array.h"
 #include "pkcs11/session/gate.h"
 
 CK_RV C_CloseSession(CK_SESSION_HANDLE session)
@@ -72,7 +73,7 @@ static const struct {
 /* "If a flag is set for an operation that has not been initialized in the session, the operation flag will be ignored". */
 static void cancel_operations(struct session *session, CK_FLAGS flags)
 {
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+	for (size_t i = 0; i < COUNT(kinds); i++) {
 		if (flags & kinds[i].session_flag)
 			operation_end(&session->operations->crypt[kinds[i].kind]);
 		if (flags & kinds[i].message_flag)

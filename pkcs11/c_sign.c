@@ -2,29 +2,29 @@
 #include "pkcs11/operation/operation.h"
 #include "pkcs11/session/request.h"
 
-CK_RV C_SignInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
+static CK_RV run_whole(CK_SESSION_HANDLE handle, Craton__CryptKind kind, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
 	struct session *session;
+	struct operation *operation;
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	return session_leave(session, operation_begin(session, CRATON__CRYPT_KIND__SIGN, mechanism, key));
+	rv = operation_enter_whole(session, kind, data, out, size, &operation);
+	if (rv == CKR_OK)
+		rv = operation_finish(session, operation, data, out, size);
+	return session_leave(session, rv);
+}
+
+CK_RV C_SignInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
+{
+	return operation_init(handle, CRATON__CRYPT_KIND__SIGN, mechanism, key);
 }
 
 /* "A call to C_Sign always terminates the active signing operation unless it returns CKR_BUFFER_TOO_SMALL or is a
  * successful call … to determine the length". */
 CK_RV C_Sign(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR signature, CK_ULONG_PTR size)
 {
-	struct session *session;
-	struct operation *operation;
-	struct bytes all = { data, data_size };
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	rv = operation_enter_whole(session, CRATON__CRYPT_KIND__SIGN, all, signature, size, &operation);
-	if (rv == CKR_OK)
-		rv = operation_finish(session, operation, all, signature, size);
-	return session_leave(session, rv);
+	return run_whole(handle, CRATON__CRYPT_KIND__SIGN, (struct bytes){ data, data_size }, signature, size);
 }
 
 CK_RV C_SignUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size)
@@ -65,36 +65,19 @@ CK_RV C_SignFinal(CK_SESSION_HANDLE handle, CK_BYTE_PTR signature, CK_ULONG_PTR 
 
 CK_RV C_SignRecoverInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, operation_begin(session, CRATON__CRYPT_KIND__SIGN_RECOVER, mechanism, key));
+	return operation_init(handle, CRATON__CRYPT_KIND__SIGN_RECOVER, mechanism, key);
 }
 
 CK_RV C_SignRecover(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR signature, CK_ULONG_PTR size)
 {
-	struct session *session;
-	struct operation *operation;
-	struct bytes all = { data, data_size };
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	rv = operation_enter_whole(session, CRATON__CRYPT_KIND__SIGN_RECOVER, all, signature, size, &operation);
-	if (rv == CKR_OK)
-		rv = operation_finish(session, operation, all, signature, size);
-	return session_leave(session, rv);
+	return run_whole(handle, CRATON__CRYPT_KIND__SIGN_RECOVER, (struct bytes){ data, data_size }, signature, size);
 }
 
 /* ---- verifying */
 
 CK_RV C_VerifyInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, operation_begin(session, CRATON__CRYPT_KIND__VERIFY, mechanism, key));
+	return operation_init(handle, CRATON__CRYPT_KIND__VERIFY, mechanism, key);
 }
 
 /* A session has one verification. The functions of C_VerifyInit and of C_VerifySignatureInit leave each other's operation as it is. */
@@ -136,14 +119,16 @@ static CK_RV verify_signature(struct session *session, struct bytes data, const 
 	return operation_verify(session, operation, is_final ? operation_parts(operation) : data, signature);
 }
 
-CK_RV C_Verify(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR signature, CK_ULONG signature_size)
+static CK_RV run_verification(CK_SESSION_HANDLE handle, struct bytes data, const struct bytes *given, bool is_final)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	rv = verify_signature(session, (struct bytes){ data, data_size }, &(struct bytes){ signature, signature_size }, false);
-	return session_leave(session, rv);
+	return rv == CKR_OK ? session_leave(session, verify_signature(session, data, given, is_final)) : rv;
+}
+
+CK_RV C_Verify(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size, CK_BYTE_PTR signature, CK_ULONG signature_size)
+{
+	return run_verification(handle, (struct bytes){ data, data_size }, &(struct bytes){ signature, signature_size }, false);
 }
 
 CK_RV C_VerifyUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size)
@@ -153,12 +138,7 @@ CK_RV C_VerifyUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_s
 
 CK_RV C_VerifyFinal(CK_SESSION_HANDLE handle, CK_BYTE_PTR signature, CK_ULONG signature_size)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	rv = verify_signature(session, (struct bytes){ NULL, 0 }, &(struct bytes){ signature, signature_size }, true);
-	return session_leave(session, rv);
+	return run_verification(handle, (struct bytes){ NULL, 0 }, &(struct bytes){ signature, signature_size }, true);
 }
 
 /* ---- verifying with the signature before the data. The library keeps the signature, so members and tokens need not know these functions. */
@@ -184,11 +164,7 @@ CK_RV C_VerifySignatureInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism
 
 CK_RV C_VerifySignature(CK_SESSION_HANDLE handle, CK_BYTE_PTR data, CK_ULONG data_size)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, verify_signature(session, (struct bytes){ data, data_size }, NULL, false));
+	return run_verification(handle, (struct bytes){ data, data_size }, NULL, false);
 }
 
 CK_RV C_VerifySignatureUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size)
@@ -198,42 +174,19 @@ CK_RV C_VerifySignatureUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULO
 
 CK_RV C_VerifySignatureFinal(CK_SESSION_HANDLE handle)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, verify_signature(session, (struct bytes){ NULL, 0 }, NULL, true));
+	return run_verification(handle, (struct bytes){ NULL, 0 }, NULL, true);
 }
 
 /* ---- verifying with data recovery: the output is the signed data */
 
 CK_RV C_VerifyRecoverInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, operation_begin(session, CRATON__CRYPT_KIND__VERIFY_RECOVER, mechanism, key));
+	return operation_init(handle, CRATON__CRYPT_KIND__VERIFY_RECOVER, mechanism, key);
 }
 
 /* "A call to C_VerifyRecover always terminates the active verification operation unless it returns CKR_BUFFER_TOO_SMALL or is a
  * successful call … to determine the length". */
-static CK_RV recover_data(struct session *session, struct bytes signature, CK_BYTE_PTR data, CK_ULONG_PTR size)
-{
-	struct operation *operation;
-	CK_RV rv = operation_enter(session, CRATON__CRYPT_KIND__VERIFY_RECOVER, !data, &operation);
-	if (rv != CKR_OK)
-		return rv;
-	if (!size || check_bytes(signature.data, signature.size) != CKR_OK)
-		return operation_end_with(operation, CKR_ARGUMENTS_BAD);
-	return operation_finish(session, operation, signature, data, size);
-}
-
 CK_RV C_VerifyRecover(CK_SESSION_HANDLE handle, CK_BYTE_PTR signature, CK_ULONG signature_size, CK_BYTE_PTR data, CK_ULONG_PTR size)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	if (rv != CKR_OK)
-		return rv;
-	return session_leave(session, recover_data(session, (struct bytes){ signature, signature_size }, data, size));
+	return run_whole(handle, CRATON__CRYPT_KIND__VERIFY_RECOVER, (struct bytes){ signature, signature_size }, data, size);
 }

@@ -2,21 +2,9 @@
 #include "pkcs11/session/gate.h"
 #include "pkcs11/session/text.h"
 #include "pkcs11/session/request.h"
-#include "ha/changes.h"
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-
-static CK_RV copy_slot_list(const CK_SLOT_ID *slot, CK_ULONG slot_count, CK_SLOT_ID_PTR slots, CK_ULONG_PTR count)
-{
-	CK_ULONG capacity = *count;
-	*count = slot_count;
-	if (slots && capacity < slot_count)
-		return CKR_BUFFER_TOO_SMALL;
-	if (slots && slot_count)
-		*slots = *slot;
-	return CKR_OK;
-}
 
 /* The library has one slot, which is present even while no member is available. The list is empty only if craton.conf names the
  * slot by a label, and no slot or more than one has it. */
@@ -30,7 +18,7 @@ CK_RV C_GetSlotList(CK_BBOOL token_present, CK_SLOT_ID_PTR slots, CK_ULONG_PTR c
 		return rv;
 	rv = count ? library_slot(library, false, &slot) : CKR_ARGUMENTS_BAD;
 	if (rv == CKR_OK || rv == CKR_SLOT_ID_INVALID)
-		rv = copy_slot_list(&slot, rv == CKR_OK, slots, count);
+		rv = copy_output(&slot, rv == CKR_OK, sizeof slot, slots, count);
 	else if (rv == CKR_DEVICE_REMOVED || rv == CKR_DEVICE_ERROR)
 		rv = CKR_FUNCTION_FAILED; /* no member could look up the label */
 	gate_leave();
@@ -155,18 +143,6 @@ CK_RV C_GetTokenInfo(CK_SLOT_ID slot, CK_TOKEN_INFO_PTR info)
 	return slot_leave(rv);
 }
 
-static CK_RV copy_mechanism_list(const CK_MECHANISM_TYPE *types, CK_ULONG type_count, CK_MECHANISM_TYPE_PTR list, CK_ULONG_PTR count)
-{
-	CK_ULONG capacity = *count;
-	*count = type_count;
-	if (!list)
-		return CKR_OK;
-	if (capacity < type_count)
-		return CKR_BUFFER_TOO_SMALL;
-	memcpy(list, types, type_count * sizeof *list);
-	return CKR_OK;
-}
-
 CK_RV C_GetMechanismList(CK_SLOT_ID slot, CK_MECHANISM_TYPE_PTR list, CK_ULONG_PTR count)
 {
 	struct library *library;
@@ -177,7 +153,7 @@ CK_RV C_GetMechanismList(CK_SLOT_ID slot, CK_MECHANISM_TYPE_PTR list, CK_ULONG_P
 		return rv;
 	rv = offer_types(library, &types, &type_count);
 	if (rv == CKR_OK)
-		rv = copy_mechanism_list(types, type_count, list, count);
+		rv = copy_output(types, type_count, sizeof *types, list, count);
 	free(types);
 	return slot_leave(rv);
 }

@@ -1,8 +1,10 @@
 /* Wrapping (PKCS#11 2.40, 5.14), and the authenticated wrapping and unwrapping of 3.2 (5.18). Only a token can tell how long the wrapped key is. So a
  * length query wraps the key, and the session keeps the reply for the next call. */
 #include "pkcs11/operation/message.h"
+#include "base/array.h"
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
+#include "wire/encoding/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,14 +24,12 @@ struct wrap_request {
 
 static CK_RV digest_wrap_request(struct wrap_request *wrapping)
 {
-	size_t size = craton__mechanism__get_packed_size(wrapping->mechanism.wire);
-	uint8_t *packed = malloc(size + 1);
-	if (!packed)
+	ProtobufCBinaryData packed;
+	if (!wire_pack(&wrapping->mechanism.wire->base, &packed))
 		return CKR_HOST_MEMORY;
-	craton__mechanism__pack(wrapping->mechanism.wire, packed);
-	struct bytes parts[] = { { wrapping->wrapping_key->id.bytes, ID_SIZE }, { wrapping->key->id.bytes, ID_SIZE }, { packed, size } };
-	sha256(parts, sizeof parts / sizeof *parts, wrapping->digest);
-	free(packed);
+	struct bytes parts[] = { { wrapping->wrapping_key->id.bytes, ID_SIZE }, { wrapping->key->id.bytes, ID_SIZE }, { packed.data, packed.len } };
+	sha256(parts, COUNT(parts), wrapping->digest);
+	free(packed.data);
 	return CKR_OK;
 }
 
@@ -97,12 +97,11 @@ static CK_RV run_wrap_request(struct session *session, const CK_MECHANISM *mecha
 		return failure_reject_length();
 	}
 	size_t size = reply->crypt->data.len - output->tag_size;
-	bool fits = output->wrapped && *output->size >= size;
-	*output->size = size;
-	if (!fits) {
+	if (report_length(size, output->wrapped, output->size, &rv)) {
 		keep_reply(session, wrapping, reply);
-		return output->wrapped ? CKR_BUFFER_TOO_SMALL : CKR_OK;
+		return rv;
 	}
+	*output->size = size;
 	rv = copy_wrapped_key(mechanism, reply->crypt, output);
 	reply_free(reply);
 	return rv;

@@ -1,7 +1,6 @@
 #include "ha/settings/renewal.h"
 #include "base/log/report.h"
 #include "ha/settings/inheritance.h"
-#include "ha/stamps.h"
 #include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -23,6 +22,20 @@ struct renewal {
 	_Atomic int64_t poll_at_ms;
 	_Atomic uint64_t polled_generation;
 };
+
+struct stamps stamps_take(const struct client_config *config)
+{
+	return (struct stamps){ { file_stamp_take(config->file), file_stamp_take(config->authority_file), file_stamp_take(config->certificate_file),
+		                  file_stamp_take(config->key_file) } };
+}
+
+bool stamps_differ(const struct stamps *before, const struct stamps *now)
+{
+	for (size_t i = 0; i < STAMPED_FILES; i++)
+		if (now->of[i].inode && !file_stamp_equal(&before->of[i], &now->of[i]))
+			return true;
+	return false;
+}
 
 static void set_files_locked(struct renewal *renewal, const struct client_config *config)
 {

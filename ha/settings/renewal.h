@@ -4,9 +4,21 @@
  *
  * Safe from many threads. */
 #pragma once
+#include "base/file_stamp.h"
 #include "wire/client_config.h"
 
 #define RENEWAL_POLL_MS 1000
+#define STAMPED_FILES 4
+
+/* Tell whether craton.conf or a file of its [tls] has changed. No descriptor is opened, so the application may close all of them at any time. */
+struct stamps {
+	struct file_stamp of[STAMPED_FILES];
+};
+
+/* Paths of `config` may be NULL. */
+struct stamps stamps_take(const struct client_config *config);
+/* A file that is gone does not count: an application that has given up its rights may not see it any more. */
+bool stamps_differ(const struct stamps *before, const struct stamps *now);
 
 struct renewal;
 

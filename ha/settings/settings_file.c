@@ -1,7 +1,6 @@
 #include "ha/settings/settings_file.h"
 #include "ha/group_private.h"
 #include "ha/settings/renewal.h"
-#include "ha/stamps.h"
 #include "base/log/report.h"
 #include <stdlib.h>
 

@@ -4,6 +4,7 @@
 #include "node/crypt/key_call.h"
 #include "node/crypt/routing.h"
 #include "node/object/object.h"
+#include "wire/encoding/bytes.h"
 #include "wire/encoding/parameter_set.h"
 #include <pthread.h>
 #include <stdlib.h>
@@ -191,10 +192,9 @@ static struct multipart *multipart_create(struct loaded_key *key, CK_MECHANISM *
 
 static Craton__Mechanism *copy_mechanism(const Craton__Mechanism *wire)
 {
-	size_t size = craton__mechanism__get_packed_size(wire);
-	uint8_t *packed = malloc(size + 1);
-	Craton__Mechanism *copy = packed ? craton__mechanism__unpack(NULL, craton__mechanism__pack(wire, packed), packed) : NULL;
-	free(packed);
+	ProtobufCBinaryData packed = { 0, NULL };
+	Craton__Mechanism *copy = wire_pack(&wire->base, &packed) ? craton__mechanism__unpack(NULL, packed.len, packed.data) : NULL;
+	free(packed.data);
 	return copy;
 }
 

@@ -168,3 +168,10 @@ CK_RV operation_begin(struct session *session, Craton__CryptKind kind, const CK_
 	rv = fitness_check(session, operation);
 	return rv == CKR_OK ? CKR_OK : operation_end_with(operation, rv);
 }
+
+CK_RV operation_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	return rv == CKR_OK ? session_leave(session, operation_begin(session, kind, mechanism, key)) : rv;
+}

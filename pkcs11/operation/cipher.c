@@ -1,19 +1,8 @@
-#include "pkcs11/operation/cipher.h"
+#include "pkcs11/operation/operation.h"
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
-#include <string.h>
 
 static const struct bytes no_bytes = { NULL, 0 };
-
-/* Returns true if the call ends with the length in *size: the output buffer is NULL, which requests the length, or it is too small. */
-static bool report_length(size_t needed, CK_BYTE_PTR out, CK_ULONG_PTR size, CK_RV *rv)
-{
-	bool is_length_request = !out, is_short = out && *size < needed;
-	if (is_length_request || is_short)
-		*size = needed;
-	*rv = is_short ? CKR_BUFFER_TOO_SMALL : CKR_OK;
-	return is_length_request || is_short;
-}
 
 /* Padding modes use another mechanism for all pieces but the last (CBC instead of CBC_PAD). A key with CKA_ALLOWED_MECHANISMS may not permit it,
  * so its data is not cut. */
@@ -160,10 +149,7 @@ static CK_RV finish_stream(struct session *session, struct operation *operation,
 		return operation_end_with(operation, rv);
 	if (report_length(operation->result.size, out, size, &rv))
 		return rv;
-	*size = operation->result.size;
-	if (*size)
-		memcpy(out, operation->result.data, *size);
-	return operation_end_with(operation, CKR_OK);
+	return operation_end_with(operation, copy_output(operation->result.data, operation->result.size, 1, out, size));
 }
 
 /* Only the last block tells the length of the data without its padding, so it is decrypted first. The result is dropped: it may be another token's than

@@ -40,17 +40,6 @@ CK_RV digest_add(struct digest *digest, struct bytes part)
 	return EVP_DigestUpdate(digest->context, part.data, part.size) == 1 ? CKR_OK : digest_end(digest, CKR_HOST_MEMORY);
 }
 
-/* Returns true if the call ends with the length in *size: the output buffer is NULL, which requests the length, or it is too small. */
-static bool report_length(const struct digest *digest, CK_BYTE_PTR out, CK_ULONG_PTR size, CK_RV *rv)
-{
-	size_t needed = digest->facts->size;
-	bool is_short = out && *size < needed;
-	*rv = is_short ? CKR_BUFFER_TOO_SMALL : CKR_OK;
-	if (!out || is_short)
-		*size = needed;
-	return !out || is_short;
-}
-
 CK_RV digest_final(struct digest *digest, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
 	CK_RV rv;
@@ -59,7 +48,7 @@ CK_RV digest_final(struct digest *digest, CK_BYTE_PTR out, CK_ULONG_PTR size)
 		return CKR_OPERATION_NOT_INITIALIZED;
 	if (!size)
 		return digest_end(digest, CKR_ARGUMENTS_BAD);
-	if (report_length(digest, out, size, &rv))
+	if (report_length(digest->facts->size, out, size, &rv))
 		return rv;
 	rv = EVP_DigestFinal_ex(digest->context, out, &made) == 1 ? CKR_OK : CKR_HOST_MEMORY;
 	*size = made;
@@ -75,7 +64,7 @@ CK_RV digest_once(struct digest *digest, struct bytes data, CK_BYTE_PTR out, CK_
 		return digest_end(digest, CKR_OPERATION_NOT_INITIALIZED);
 	if (!size || check_bytes(data.data, data.size) != CKR_OK)
 		return digest_end(digest, CKR_ARGUMENTS_BAD);
-	if (report_length(digest, out, size, &rv))
+	if (report_length(digest->facts->size, out, size, &rv))
 		return rv;
 	rv = digest_add(digest, data);
 	return rv == CKR_OK ? digest_final(digest, out, size) : rv;

@@ -146,16 +146,11 @@ size_t operation_result_size(const struct operation *operation, size_t input_siz
  * call with a larger buffer. The hash of the data tells whether the kept result belongs to the repeated call. */
 static CK_RV deliver_result(struct operation *operation, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR out_size)
 {
-	bool fits = out && *out_size >= operation->result.size;
-	*out_size = operation->result.size;
-	if (!fits) {
-		sha256(&data, 1, operation->result_of);
-		return out ? CKR_BUFFER_TOO_SMALL : CKR_OK;
-	}
-	if (operation->result.size)
-		memcpy(out, operation->result.data, operation->result.size);
-	operation_end(operation);
-	return CKR_OK;
+	CK_RV rv = copy_output(operation->result.data, operation->result.size, 1, out, out_size);
+	if (rv == CKR_OK && out)
+		return operation_end_with(operation, CKR_OK);
+	sha256(&data, 1, operation->result_of);
+	return rv;
 }
 
 static bool is_result_of(const struct operation *operation, struct bytes data)
@@ -180,11 +175,9 @@ CK_RV operation_finish(struct session *session, struct operation *operation, str
 {
 	bool exact;
 	size_t size = operation_result_size(operation, data.size, &exact);
-	if (size != SIZE_MAX && (!out || (exact && *out_size < size))) {
-		*out_size = size;
-		return out ? CKR_BUFFER_TOO_SMALL : CKR_OK;
-	}
 	CK_RV rv = CKR_OK;
+	if (size != SIZE_MAX && (!out || exact) && report_length(size, out, out_size, &rv))
+		return rv;
 	if (!is_result_of(operation, data)) {
 		forget_result(operation);
 		buf_init(&operation->result, FRAME_SIZE_MAX);

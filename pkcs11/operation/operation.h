@@ -52,6 +52,8 @@ struct operation {
  * CKR_MECHANISM_INVALID, CKR_MECHANISM_PARAM_INVALID, CKR_KEY_HANDLE_INVALID, CKR_KEY_TYPE_INCONSISTENT, CKR_KEY_FUNCTION_NOT_PERMITTED,
  * CKR_HOST_MEMORY, and the errors of fitness_check. */
 CK_RV operation_begin(struct session *session, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE handle);
+/* The same as a whole call, such as C_SignInit: also the errors of session_enter. */
+CK_RV operation_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key);
 /* The two steps of operation_begin, for the operations of messages, which the session does not hold itself. Step 1: finds the key and the offered
  * mechanism, and checks that the key permits the use. */
 CK_RV operation_find_key(struct session *session, Craton__CryptKind kind, CK_MECHANISM_TYPE mechanism, CK_OBJECT_HANDLE handle,
@@ -115,3 +117,8 @@ struct bytes operation_parts(const struct operation *operation);
 CK_RV operation_store_pin(struct operation *operation, const void *pin, size_t size);
 /* Wipes the PIN after its use. The next use needs another login. */
 void operation_wipe_pin(struct operation *operation);
+
+/* C_Encrypt*, C_Decrypt* (cipher.c): one implementation for both directions, selected by `kind`. */
+CK_RV cipher_once(struct session *session, Craton__CryptKind kind, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR size);
+CK_RV cipher_update(struct session *session, Craton__CryptKind kind, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size);
+CK_RV cipher_final(struct session *session, Craton__CryptKind kind, CK_BYTE_PTR out, CK_ULONG_PTR size);

@@ -1,4 +1,5 @@
 #include "pkcs11/operation/search.h"
+#include "base/array.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/objects.h"
 #include "wire/encoding/attribute_form.h"
@@ -39,17 +40,14 @@ static uint32_t page_size(const struct search *search)
 static CK_RV take_page(struct session *session, struct search *search, const Craton__Reply *reply, bool is_logged_out)
 {
 	const Craton__FindReply *page = reply->find;
-	size_t size = (search->count + page->n_list + 1) * sizeof *search->handles;
-	CK_OBJECT_HANDLE *handles = realloc(search->handles, size);
-	if (!handles)
+	if (!ARRAY_RESERVE(search->handles, search->count + page->n_list + 1))
 		return CKR_HOST_MEMORY;
-	search->handles = handles;
 	for (size_t i = 0; i < page->n_list; i++) {
 		if (is_logged_out && is_private(page->list[i]))
 			continue;
 		CK_OBJECT_HANDLE handle = objects_learn(session->library->objects, page->list[i], reply->index);
 		if (handle != CK_INVALID_HANDLE)
-			handles[search->count++] = handle;
+			search->handles[search->count++] = handle;
 	}
 	const Craton__ObjectBrief *last = page->n_list ? page->list[page->n_list - 1] : NULL;
 	search->total += page->n_list;
@@ -99,7 +97,8 @@ static CK_RV start_search(struct session *session, struct search *search)
 	return rv == CKR_OK && wants_token ? request_first_page(session, search) : rv;
 }
 
-CK_RV search_begin(struct session *session, struct attribute_list *wanted, struct search **out)
+/* Takes `wanted` over, also on error. */
+static CK_RV search_begin(struct session *session, struct attribute_list *wanted, struct search **out)
 {
 	struct search *search = calloc(1, sizeof *search);
 	if (!search) {
@@ -113,32 +112,6 @@ CK_RV search_begin(struct session *session, struct attribute_list *wanted, struc
 	else
 		search_destroy(search);
 	return rv;
-}
-
-CK_RV search_create(struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count, struct search **out)
-{
-	struct attribute_list wanted;
-	struct search *search = NULL;
-	CK_RV rv = attributes_from_template(template_, count, &wanted);
-	if (rv == CKR_OK)
-		rv = search_begin(session, &wanted, &search);
-	if (rv == CKR_OK)
-		rv = search_add_sealed(session, search);
-	if (rv == CKR_OK)
-		*out = search;
-	else
-		search_destroy(search);
-	return rv;
-}
-
-bool search_add(struct search *search, CK_OBJECT_HANDLE handle)
-{
-	CK_OBJECT_HANDLE *handles = realloc(search->handles, (search->count + 1) * sizeof *handles);
-	if (!handles)
-		return false;
-	search->handles = handles;
-	handles[search->count++] = handle;
-	return true;
 }
 
 /* Removes the handles that were returned already, to make space for more. */
@@ -263,7 +236,7 @@ static CK_RV add_matching(struct session *session, struct search *candidates, co
 		bool matches = false;
 		rv = object ? compare_sealed(session, object, sealed, &matches) : CKR_OK;
 		object_release(object);
-		if (rv == CKR_OK && matches && !search_add(search, handle))
+		if (rv == CKR_OK && matches && !ARRAY_APPEND(search->handles, search->count, handle))
 			rv = CKR_HOST_MEMORY;
 		if (rv != CKR_OK)
 			return rv;
@@ -321,7 +294,8 @@ static CK_RV add_readable(struct session *session, const struct readable *readab
 	return rv;
 }
 
-CK_RV search_add_sealed(struct session *session, struct search *search)
+/* Adds the objects whose sealed values match the template. */
+static CK_RV search_add_sealed(struct session *session, struct search *search)
 {
 	Craton__Attribute *items[ATTRIBUTES_MAX];
 	struct attribute_list sealed = { items, 0 }; /* these belong to search->wanted */
@@ -329,8 +303,24 @@ CK_RV search_add_sealed(struct session *session, struct search *search)
 	for (size_t i = 0; i < search->wanted.count && sealed.count < ATTRIBUTES_MAX; i++)
 		if (is_sealed_type(search->wanted.items[i]->type))
 			items[sealed.count++] = search->wanted.items[i];
-	for (size_t i = 0; rv == CKR_OK && sealed.count && i < sizeof readables / sizeof *readables; i++)
+	for (size_t i = 0; rv == CKR_OK && sealed.count && i < COUNT(readables); i++)
 		if (may_match(&search->wanted, &readables[i]))
 			rv = add_readable(session, &readables[i], &sealed, search);
+	return rv;
+}
+
+CK_RV search_create(struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count, struct search **out)
+{
+	struct attribute_list wanted;
+	struct search *search = NULL;
+	CK_RV rv = attributes_from_template(template_, count, &wanted);
+	if (rv == CKR_OK)
+		rv = search_begin(session, &wanted, &search);
+	if (rv == CKR_OK)
+		rv = search_add_sealed(session, search);
+	if (rv == CKR_OK)
+		*out = search;
+	else
+		search_destroy(search);
 	return rv;
 }

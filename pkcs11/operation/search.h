@@ -19,9 +19,3 @@ CK_RV search_create(struct session *session, const CK_ATTRIBUTE *template_, CK_U
 void search_destroy(struct search *search); /* accepts NULL */
 /* Returns up to count_max more handles. At most one round trip per thousand objects. An error leaves the search unchanged. */
 CK_RV search_next(struct session *session, struct search *search, CK_OBJECT_HANDLE *out, CK_ULONG count_max, CK_ULONG *count);
-
-/* The steps of search_create. search_begin takes `wanted` over, also on error. */
-CK_RV search_begin(struct session *session, struct attribute_list *wanted, struct search **out);
-/* Adds the objects whose sealed values match the template. */
-CK_RV search_add_sealed(struct session *session, struct search *search);
-bool search_add(struct search *search, CK_OBJECT_HANDLE handle); /* false without memory */

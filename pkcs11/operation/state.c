@@ -23,13 +23,18 @@ struct saved_operations {
 	struct digest digest;
 };
 
+static void end_saved(struct saved_operations *saved)
+{
+	for (size_t i = 0; i < KINDS; i++)
+		operation_end(&saved->crypt[i]);
+	digest_end(&saved->digest, CKR_OK);
+}
+
 static void saved_release(struct saved_operations *saved)
 {
 	if (!saved || atomic_fetch_sub(&saved->references, 1) > 1)
 		return;
-	for (size_t i = 0; i < KINDS; i++)
-		operation_end(&saved->crypt[i]);
-	digest_end(&saved->digest, CKR_OK);
+	end_saved(saved);
 	free(saved);
 }
 
@@ -179,12 +184,9 @@ CK_RV state_save(struct session *session, CK_BYTE_PTR state, CK_ULONG_PTR size)
 	if (!size)
 		return CKR_ARGUMENTS_BAD;
 	CK_RV rv = check_session(session);
-	bool is_short = state && *size < sizeof exported;
-	if (rv != CKR_OK)
+	if (rv != CKR_OK || report_length(sizeof exported, state, size, &rv))
 		return rv;
 	*size = sizeof exported;
-	if (!state || is_short)
-		return is_short ? CKR_BUFFER_TOO_SMALL : CKR_OK;
 	rv = create_saved(session, &saved);
 	if (rv != CKR_OK)
 		return rv;
@@ -218,13 +220,6 @@ static struct operation *find_active(struct saved_operations *saved, Craton__Cry
 	if (saved->crypt[one].is_active)
 		return &saved->crypt[one];
 	return saved->crypt[other].is_active ? &saved->crypt[other] : NULL;
-}
-
-static void drop_copy(struct saved_operations *copy)
-{
-	for (size_t i = 0; i < KINDS; i++)
-		operation_end(&copy->crypt[i]);
-	digest_end(&copy->digest, CKR_OK);
 }
 
 /* Copies the state, because it may be restored again. */
@@ -262,7 +257,7 @@ static CK_RV restore_saved(struct session *session, const struct saved_operation
 	if (rv == CKR_OK)
 		replace_operations(session, &copy);
 	else
-		drop_copy(&copy);
+		end_saved(&copy);
 	secret_wipe(&copy, sizeof copy); /* it may hold an incomplete block of plaintext */
 	return rv;
 }

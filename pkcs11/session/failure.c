@@ -1,4 +1,5 @@
 #include "pkcs11/session/failure.h"
+#include "base/array.h"
 #include "base/log/report.h"
 #include <stdio.h>
 
@@ -25,7 +26,7 @@ static const struct failure_code {
 
 static const struct failure_code *find_code(CK_RV rv)
 {
-	for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
+	for (size_t i = 0; i < COUNT(codes); i++)
 		if (codes[i].rv == rv)
 			return &codes[i];
 	return NULL;

@@ -2,7 +2,6 @@
 #pragma once
 #include "pkcs11/session/login.h"
 #include "pkcs11/session/offer.h"
-#include "pkcs11/session/operation_functions.h"
 #include "pkcs11/session/random.h"
 #include "ha/group.h"
 #include "ha/cache/objects.h"
@@ -11,6 +10,19 @@
 #include "wire/client_config.h"
 #include <pthread.h>
 #include <stdatomic.h>
+
+struct operations;        /* of one session */
+struct shared_operations; /* what the operations of all sessions share */
+
+/* The operations of a session, as far as sessions know them. operation/ defines both structures and registers its functions with C_Initialize, so
+ * that session/ calls nothing in operation/. */
+struct operation_functions {
+	size_t size;                                              /* of struct operations; the session holds it, zeroed when the session opens */
+	void (*end)(struct operations *operations);               /* ends all operations, because the session ends */
+	void (*wipe_pins)(struct operations *operations);         /* of context-specific logins, because the login has ended */
+	struct shared_operations *(*create_shared)(void);         /* NULL without memory */
+	void (*destroy_shared)(struct shared_operations *shared); /* accepts NULL */
+};
 
 struct library {
 	struct client_config config; /* borrowed (ha/settings/inheritance.h) */
@@ -22,7 +34,7 @@ struct library {
 	struct seed seed;            /* given with C_SeedRandom */
 	const struct operation_functions *operation_functions;
 	struct shared_operations *shared_operations;
-	atomic_uint_fast64_t changes_seen; /* changes of the group (ha/changes.h) that C_WaitForSlotEvent has reported */
+	atomic_uint_fast64_t changes_seen; /* changes of the group (group_changes) that C_WaitForSlotEvent has reported */
 	atomic_ulong slot;           /* slot id; 0: craton.conf gives the label, and the id has not been looked up yet */
 	atomic_ulong slot_flags;     /* of CK_SLOT_INFO; 0: no member has told them yet */
 	pthread_mutex_t slot_lock;   /* held while the slot id is looked up */

@@ -85,6 +85,16 @@ CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJE
 	return *handle ? CKR_OK : failure_reject_reply("the new object is missing, or there is no memory for it");
 }
 
+CK_RV session_create_object(struct session *session, struct request *request, CK_OBJECT_HANDLE *handle)
+{
+	Craton__Reply *reply;
+	CK_RV rv = session_create_objects(session, request, &reply);
+	if (rv == CKR_OK)
+		rv = session_take_object(session, reply, ANY_CLASS, handle);
+	reply_free(reply);
+	return rv;
+}
+
 CK_RV session_read_attributes(struct session *session, struct object *object, uint64_t *types, size_t count, Craton__Reply **reply)
 {
 	struct request request = REQUEST_INIT;

@@ -9,6 +9,8 @@ CK_RV session_create_objects(struct session *session, struct request *request, C
 /* Gives the created object of that class (ANY_CLASS: the first object) a handle. A session object is moved out of the reply, because only the
  * library keeps it. CKR_DEVICE_ERROR if the reply has no such object. */
 CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE *handle);
+/* Both, for a request that creates one object. */
+CK_RV session_create_object(struct session *session, struct request *request, CK_OBJECT_HANDLE *handle);
 
 /* Requests attributes of an object. *reply has a GetAttributesReply body and is the caller's (reply_free). A session object is sent along to a
  * member that has not seen it. */

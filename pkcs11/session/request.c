@@ -3,6 +3,7 @@
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/library.h"
 #include "base/secret.h"
+#include "wire/encoding/bytes.h"
 #include "wire/transport/call.h"
 #include "base/log/report.h"
 #include <string.h>
@@ -12,6 +13,24 @@
 CK_RV check_bytes(const void *data, CK_ULONG size)
 {
 	return (data || size == 0) && size < SIZE_ABSURD ? CKR_OK : CKR_ARGUMENTS_BAD;
+}
+
+bool report_length(size_t needed, const void *out, CK_ULONG_PTR size, CK_RV *rv)
+{
+	bool is_short = out && *size < needed;
+	*rv = is_short ? CKR_BUFFER_TOO_SMALL : CKR_OK;
+	if (!out || is_short)
+		*size = needed;
+	return !out || is_short;
+}
+
+CK_RV copy_output(const void *items, size_t count, size_t item_size, void *out, CK_ULONG_PTR size)
+{
+	CK_RV rv;
+	if (!report_length(count, out, size, &rv) && count)
+		memcpy(out, items, count * item_size);
+	*size = count;
+	return rv;
 }
 
 void object_ref_init(const struct object *object, Craton__ObjectRef *ref)
@@ -95,14 +114,8 @@ void template_finish(struct attribute_list *list)
 Craton__Mechanism *mechanism_copy(const Craton__Mechanism *mechanism)
 {
 	struct buf packed;
-	size_t size = craton__mechanism__get_packed_size(mechanism);
-	buf_init(&packed, size + 1);
-	uint8_t *at = buf_extend(&packed, size + 1); /* an empty message needs a buffer, too */
-	Craton__Mechanism *copy = NULL;
-	if (at) {
-		craton__mechanism__pack(mechanism, at);
-		copy = craton__mechanism__unpack(NULL, size, at);
-	}
+	buf_init(&packed, SIZE_MAX);
+	Craton__Mechanism *copy = wire_pack_into(&mechanism->base, &packed) ? craton__mechanism__unpack(NULL, packed.size, packed.data) : NULL;
 	buf_finish(&packed);
 	return copy;
 }

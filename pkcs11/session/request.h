@@ -11,6 +11,11 @@
 
 /* CKR_ARGUMENTS_BAD: a length without data, or an impossible length. */
 CK_RV check_bytes(const void *data, CK_ULONG size);
+/* PKCS#11 5.2. Returns true if the call ends with the length in *size: the output buffer is NULL, which requests the length, or it is too small. *rv is
+ * CKR_BUFFER_TOO_SMALL or CKR_OK. */
+bool report_length(size_t needed, const void *out, CK_ULONG_PTR size, CK_RV *rv);
+/* Copies the items if they fit, and sets *size to their number in any case. CKR_BUFFER_TOO_SMALL. */
+CK_RV copy_output(const void *items, size_t count, size_t item_size, void *out, CK_ULONG_PTR size);
 
 /* A mechanism in its wire form, with references to the keys that its parameter names by handle. Session keys are included in full. */
 struct mechanism_argument {

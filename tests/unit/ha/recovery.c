@@ -1,4 +1,3 @@
-#include "ha/changes.h"
 #include "tests/unit/ha/two.h"
 #include <signal.h>
 
