@@ -114,8 +114,24 @@ static CK_RV check_begin(CK_SESSION_HANDLE session, const CK_MECHANISM *mechanis
 	return object_is_seen(session, key) ? CKR_OK : CKR_KEY_HANDLE_INVALID;
 }
 
+/* `moved` has the parameter of the result. */
+static CK_MECHANISM move_counter(const CK_MECHANISM *mechanism, CK_AES_CTR_PARAMS *moved)
+{
+	const CK_AES_CTR_PARAMS *given = mechanism->pParameter;
+	*moved = *given;
+	for (size_t i = 0; i < sizeof moved->cb; i++)
+		moved->cb[i] = given->cb[(i + given->ulCounterBits / 8) % sizeof moved->cb];
+	return (CK_MECHANISM){ CKM_AES_CTR, moved, sizeof *moved };
+}
+
 static CK_RV begin_operation(CK_C_SignInit begin, CK_FLAGS use, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
+	CK_AES_CTR_PARAMS counter;
+	CK_MECHANISM moved;
+	if (switch_on(COUNTER_FIRST) && mechanism && mechanism->mechanism == CKM_AES_CTR && mechanism->ulParameterLen == sizeof counter) {
+		moved = move_counter(mechanism, &counter);
+		mechanism = &moved;
+	}
 	CK_RV rv = check_begin(session, mechanism, key);
 	if (rv == CKR_OK && mechanism && use == CKF_ENCRYPT)
 		rv = operation_make_iv(session, mechanism);

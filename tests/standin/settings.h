@@ -55,6 +55,7 @@ SETTING(INIT_ARGUMENTS, "init-arguments")             /* C_Initialize wants a te
 
 /* ---- mechanisms */
 SETTING(LEADING_BYTES, "leading-bytes")               /* ECDH on P-256 keeps the leading bytes of a secret that it truncates */
+SETTING(COUNTER_FIRST, "counter-first")               /* AES-CTR takes a counter of less than 128 bits from the start of the block */
 SETTING(LACKS, "lacks")                               /* =MECHANISMS that it does not have */
 SETTING(HAS_ONLY, "has-only")                         /* =MECHANISMS: all that it has, beside those of rfc5649 and pkcs7 */
 SETTING(SINGLE_PART, "single-part")                   /* =MECHANISMS without multi-part operations */

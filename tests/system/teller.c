@@ -305,7 +305,7 @@ static CK_OBJECT_HANDLE import_aes_key(void)
 	static CK_OBJECT_HANDLE key;
 	CK_BYTE value[16] = { 0x2a };
 	CK_ATTRIBUTE list[] = { readable[0], readable[1], readable[2], readable[3], ATTRIBUTE(CKA_VALUE, value), ATTRIBUTE(CKA_WRAP, yes),
-		                ATTRIBUTE(CKA_UNWRAP, yes) };
+		                ATTRIBUTE(CKA_UNWRAP, yes), ATTRIBUTE(CKA_ENCRYPT, yes) };
 	if (!key)
 		module_must(module.p11->C_CreateObject(module.session, list, COUNT(list), &key), "importing the AES key");
 	return key;
@@ -367,6 +367,24 @@ static CK_RV run_derive(NO_WORDS)
 	return rv == CKR_OK ? read_key_value(made) : rv;
 }
 
+static CK_RV run_ctr(char **words)
+{
+	CK_AES_CTR_PARAMS counter = { 32, { 1, 2, 3, 4, [15] = 5 } };
+	CK_BYTE zeros[96] = { 0 }, out[VALUE_SIZE];
+	CK_ULONG step = (CK_ULONG)parse_number(words[0]), made = 0, size;
+	CK_RV rv = module.p11->C_EncryptInit(module.session, &(CK_MECHANISM){ CKM_AES_CTR, &counter, sizeof counter }, import_aes_key());
+	for (CK_ULONG at = 0; rv == CKR_OK && at < sizeof zeros; at += step, made += size) {
+		size = sizeof out - made;
+		rv = module.p11->C_EncryptUpdate(module.session, zeros, step < sizeof zeros - at ? step : sizeof zeros - at, out + made, &size);
+	}
+	size = sizeof out - made;
+	if (rv == CKR_OK)
+		rv = module.p11->C_EncryptFinal(module.session, out + made, &size);
+	if (rv == CKR_OK)
+		set_result(out, made + size);
+	return rv;
+}
+
 /* ---- the interpreter */
 
 static const struct command {
@@ -393,6 +411,7 @@ static const struct command {
 	{ "wrap", 0, run_wrap },                 /* gives a fixed AES key, wrapped with itself */
 	{ "unwrap", 1, run_unwrap },             /* HEX: gives the key's value */
 	{ "derive", 0, run_derive },             /* gives an AES key from ECDH with fixed keys */
+	{ "ctr", 1, run_ctr },                   /* SIZE: gives 96 bytes of the fixed key's AES-CTR key stream, made in parts of this size */
 };
 
 /* A line that is no command ends the process, so that a mistake in a test never counts as an expected error. */
