@@ -1,19 +1,34 @@
 #include "ha/cache/brief.h"
+#include "wire/encoding/key_types.h"
+#include "wire/encoding/mechanism_table.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define SHARED_MAX 1024 /* an application with more kinds of objects than that starts to share them again from none */
 
+static void read_facts(struct brief *brief)
+{
+	const struct attribute_list *attributes = &brief->attributes;
+	const Craton__Attribute *allowed = attribute_list_get(attributes, CKA_ALLOWED_MECHANISMS);
+	brief->class = (CK_OBJECT_CLASS)attribute_list_ulong(attributes, CKA_CLASS, CKO_DATA);
+	brief->key_type = (CK_KEY_TYPE)attribute_list_ulong(attributes, CKA_KEY_TYPE, KEY_TYPE_NONE);
+	brief->modulus_size = key_modulus_size(attributes);
+	brief->secret_size = (size_t)attribute_list_ulong(attributes, CKA_VALUE_LEN, 0);
+	brief->allowed = allowed && allowed->value.len ? &allowed->value : NULL;
+	brief->is_private = attribute_list_bool(attributes, CKA_PRIVATE, false);
+	brief->needs_pin = attribute_list_bool(attributes, CKA_ALWAYS_AUTHENTICATE, false);
+}
+
 struct brief *brief_create(Craton__Attribute *const *items, size_t count)
 {
 	struct brief *brief = malloc(sizeof *brief);
-	if (!brief)
+	if (!brief || attribute_list_copy(&brief->attributes, items, count) != ERR_OK) {
+		free(brief);
 		return NULL;
+	}
 	atomic_init(&brief->references, 1);
-	if (attribute_list_copy(&brief->attributes, items, count) == ERR_OK)
-		return brief;
-	free(brief);
-	return NULL;
+	read_facts(brief);
+	return brief;
 }
 
 void brief_release(struct brief *brief)

@@ -8,6 +8,12 @@
 struct brief {
 	atomic_uint references;
 	struct attribute_list attributes;
+	/* Read from them once, because every use of a key needs these. */
+	CK_OBJECT_CLASS class;              /* CKO_DATA if there is none */
+	CK_KEY_TYPE key_type;               /* or KEY_TYPE_NONE */
+	size_t modulus_size, secret_size;   /* bytes; 0: the key has none, or it is unknown */
+	const ProtobufCBinaryData *allowed; /* CKA_ALLOWED_MECHANISMS; NULL: every mechanism, as for an empty list */
+	bool is_private, needs_pin;         /* CKA_PRIVATE, CKA_ALWAYS_AUTHENTICATE */
 };
 /* Copies the attributes. NULL without memory, or if a value has not the form of its type. */
 struct brief *brief_create(Craton__Attribute *const *items, size_t count);

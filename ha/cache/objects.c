@@ -46,7 +46,7 @@ void object_release(struct object *object)
 
 bool object_is_private(const struct object *object)
 {
-	return attribute_list_bool(&object->attributes, CKA_PRIVATE, false);
+	return object->brief->is_private;
 }
 
 void object_set_loaded(struct object *object, uint32_t members)

@@ -42,38 +42,30 @@ static CK_RV request_permission(struct session *session, struct object *key, CK_
 
 static bool is_key(const struct object *object)
 {
-	CK_ULONG class = (CK_ULONG)attribute_list_ulong(&object->attributes, CKA_CLASS, CKO_DATA);
+	CK_OBJECT_CLASS class = object->brief->class;
 	return class == CKO_PUBLIC_KEY || class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY;
 }
 
-/* An empty CKA_ALLOWED_MECHANISMS permits every mechanism. */
 static bool is_allowed(const struct object *key, CK_MECHANISM_TYPE mechanism)
 {
-	const Craton__Attribute *allowed = attribute_list_get(&key->attributes, CKA_ALLOWED_MECHANISMS);
-	if (!allowed || !allowed->value.len)
+	const ProtobufCBinaryData *allowed = key->brief->allowed;
+	if (!allowed)
 		return true;
-	for (size_t at = 0; at + CANONICAL_ULONG_SIZE <= allowed->value.len; at += CANONICAL_ULONG_SIZE)
-		if (canonical_get(allowed->value.data + at) == mechanism)
+	for (size_t at = 0; at + CANONICAL_ULONG_SIZE <= allowed->len; at += CANONICAL_ULONG_SIZE)
+		if (canonical_get(allowed->data + at) == mechanism)
 			return true;
 	return false;
 }
 
 CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission, CK_MECHANISM_TYPE mechanism, struct object *key)
 {
-	CK_KEY_TYPE type = (CK_KEY_TYPE)attribute_list_ulong(&key->attributes, CKA_KEY_TYPE, KEY_TYPE_NONE);
 	if (!is_key(key))
 		return CKR_KEY_HANDLE_INVALID;
-	if (!mechanism_takes_key_type(mechanism, type))
+	if (!mechanism_takes_key_type(mechanism, key->brief->key_type))
 		return CKR_KEY_TYPE_INCONSISTENT;
 	bool is_permitted = attribute_is_true(&key->attributes, permission);
 	CK_RV rv = is_permitted ? CKR_OK : request_permission(session, key, permission);
 	return rv == CKR_OK && !is_allowed(key, mechanism) ? CKR_MECHANISM_INVALID : rv;
-}
-
-static CK_RV find_key(struct session *session, CK_OBJECT_HANDLE handle, struct object **key)
-{
-	*key = session_object(session, handle);
-	return *key ? CKR_OK : CKR_KEY_HANDLE_INVALID;
 }
 
 /* Whether the library hashes the data and a member signs the hash. Data of any size then takes one short round trip, and every token that signs
@@ -93,8 +85,8 @@ CK_RV operation_find_key(struct session *session, Craton__CryptKind kind, CK_MEC
 	CK_RV rv = offer_find(session->library, mechanism, offered);
 	if (rv == CKR_OK && !(offered->info.flags & uses[kind].use))
 		rv = CKR_MECHANISM_INVALID;
-	if (rv == CKR_OK)
-		rv = find_key(session, handle, key);
+	if (rv == CKR_OK && !(*key = session_object(session, handle)))
+		rv = CKR_KEY_HANDLE_INVALID;
 	if (rv == CKR_OK)
 		rv = operation_check_key(session, uses[kind].permission, mechanism, *key);
 	if (rv != CKR_OK) {
@@ -133,7 +125,7 @@ void operation_start(struct session *session, struct operation *operation, Crato
 	operation->key = key;
 	operation->is_private = object_is_private(key);
 	operation->mechanism = mechanism;
-	operation->needs_pin = attribute_list_bool(&key->attributes, CKA_ALWAYS_AUTHENTICATE, false);
+	operation->needs_pin = key->brief->needs_pin;
 	operation->facts = mechanism_facts((CK_MECHANISM_TYPE)mechanism->type);
 	operation->hashes_here = may_hash_here(session, operation);
 	set_fixed_size(operation);

@@ -9,9 +9,7 @@ static const struct bytes no_bytes = { NULL, 0 };
 static bool start_stream(struct operation *operation)
 {
 	bool is_cut = stream_init(&operation->stream, operation->mechanism, operation->kind == CRATON__CRYPT_KIND__DECRYPT);
-	const Craton__Attribute *allowed = attribute_list_get(&operation->key->attributes, CKA_ALLOWED_MECHANISMS);
-	bool is_particular = allowed && allowed->value.len; /* an empty list allows all */
-	if (is_cut && is_particular && stream_is_mixed(&operation->stream))
+	if (is_cut && operation->key->brief->allowed && stream_is_mixed(&operation->stream))
 		operation->stream.mode = NULL;
 	return operation->stream.mode != NULL;
 }

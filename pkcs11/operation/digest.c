@@ -75,7 +75,7 @@ static CK_RV digest_value(struct session *session, struct digest *digest, struct
 {
 	Craton__Reply *reply;
 	uint64_t types[] = { CKA_VALUE };
-	if (attribute_list_ulong(&key->attributes, CKA_CLASS, CKO_DATA) != CKO_SECRET_KEY)
+	if (key->brief->class != CKO_SECRET_KEY)
 		return CKR_KEY_HANDLE_INVALID;
 	CK_RV rv = session_read_attributes(session, key, types, 1, &reply);
 	if (rv != CKR_OK)

@@ -40,7 +40,7 @@ static CK_RV check_sizes(const struct operation *operation)
 {
 	const struct mechanism_facts *facts = operation->facts;
 	const Craton__Mechanism *mechanism = operation->mechanism;
-	size_t modulus = key_modulus_size(&operation->key->attributes);
+	size_t modulus = operation->key->brief->modulus_size;
 	bool is_general = facts && facts->result == RESULT_GENERAL && mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_NUMBER;
 	if (is_general && mechanism->number > facts->result_size)
 		return CKR_MECHANISM_PARAM_INVALID;
@@ -52,8 +52,7 @@ static CK_RV check_sizes(const struct operation *operation)
 /* RSA keys in bits, secret keys in bytes; 0: unknown. If a token uses another unit in its list, one check by a member corrects the result. */
 static uint64_t key_size(const struct object *key)
 {
-	size_t modulus = key_modulus_size(&key->attributes);
-	return modulus ? 8 * (uint64_t)modulus : attribute_list_ulong(&key->attributes, CKA_VALUE_LEN, 0);
+	return key->brief->modulus_size ? 8 * (uint64_t)key->brief->modulus_size : key->brief->secret_size;
 }
 
 static bool is_size_in_doubt(const struct operation *operation, const struct offered *offered)
@@ -152,9 +151,8 @@ CK_RV fitness_check(struct session *session, const struct operation *operation)
 {
 	struct offered offered;
 	Craton__Mechanism mechanism = *operation->mechanism;
-	const Craton__Attribute *allowed = attribute_list_get(&operation->key->attributes, CKA_ALLOWED_MECHANISMS);
 	CK_RV rv = check_sizes(operation);
-	if (rv != CKR_OK || (allowed && allowed->value.len))
+	if (rv != CKR_OK || operation->key->brief->allowed)
 		return rv;
 	if (operation->hashes_here)
 		mechanism.type = operation->facts->raw;

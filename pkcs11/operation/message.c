@@ -53,7 +53,7 @@ static CK_RV fill_message(struct session *session, struct message_process *messa
 	if (rv != CKR_OK)
 		return rv;
 	message->login = login_ends(&session->library->login);
-	message->needs_pin_each_time = attribute_list_bool(&message->key->attributes, CKA_ALWAYS_AUTHENTICATE, false);
+	message->needs_pin_each_time = message->key->brief->needs_pin;
 	rv = take_mechanism(message, mechanism, offered.takes_bytes);
 	return rv == CKR_OK && message->mechanism ? check_fitness(session, message) : rv;
 }

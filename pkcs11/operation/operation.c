@@ -82,7 +82,7 @@ static CK_RV check_size(const struct operation *operation, size_t size)
 {
 	size_t added = operation->mechanism->type == CKM_RSA_PKCS ? 11 : 0;
 	bool is_raw = operation->mechanism->type == CKM_RSA_PKCS || operation->mechanism->type == CKM_RSA_X_509;
-	size_t modulus = is_raw ? key_modulus_size(&operation->key->attributes) : 0;
+	size_t modulus = is_raw ? operation->key->brief->modulus_size : 0;
 	if (!modulus || operation->kind == CRATON__CRYPT_KIND__VERIFY_RECOVER)
 		return CKR_OK;
 	if (operation->kind == CRATON__CRYPT_KIND__DECRYPT)
