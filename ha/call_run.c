@@ -314,19 +314,6 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 		wait_for_event(run, step->until);
 }
 
-/* The way to a member has forgotten a connection, and so perhaps all on which nothing has come since, to any member. */
-static void close_forgotten(struct group *group, int64_t sent_ms)
-{
-	struct member *members[MEMBERS_MAX];
-	pthread_mutex_lock(&group->lock);
-	size_t count = group->count;
-	for (size_t i = 0; i < count; i++)
-		members[i] = group->members[i];
-	pthread_mutex_unlock(&group->lock);
-	for (size_t i = 0; i < count; i++)
-		members[i]->ops->close_free(members[i], sent_ms);
-}
-
 /* Another member has replied, or the time is up. */
 static void abandon_all(struct run *run)
 {
@@ -337,8 +324,8 @@ static void abandon_all(struct run *run)
 		struct member_change change = call_abandon(&run->call, &run->call.attempts[run->call.count - 1], clock_us());
 		pthread_mutex_unlock(&run->group->lock);
 		release_connection(ended.member, ended.connection, is_open ? RELEASE_OWING : RELEASE_BROKEN);
-		if (ended.is_forgotten)
-			close_forgotten(run->group, ended.sent_us / 1000);
+		if (ended.is_forgotten) /* the way to a member has forgotten a connection, and so perhaps all on which nothing has come since, to any member */
+			group_close_free(run->group, ended.sent_us / 1000);
 		else if (ended.is_idle)
 			ended.member->ops->close_free(ended.member, ended.sent_us / 1000);
 		member_change_report(&change);

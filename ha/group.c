@@ -183,6 +183,22 @@ void group_destroy(struct group *group)
 	free(group);
 }
 
+void group_close_free(struct group *group, int64_t heard_before_ms)
+{
+	struct member *members[MEMBERS_MAX];
+	pthread_mutex_lock(&group->lock);
+	unsigned phase = members_hold(group);
+	size_t count = group->count;
+	for (size_t i = 0; i < count; i++)
+		members[i] = group->members[i];
+	pthread_mutex_unlock(&group->lock);
+	for (size_t i = 0; i < count; i++)
+		members[i]->ops->close_free(members[i], heard_before_ms);
+	pthread_mutex_lock(&group->lock);
+	members_release(group, phase);
+	pthread_mutex_unlock(&group->lock);
+}
+
 void group_wait(struct group *group, deadline_ms until)
 {
 	wait_until(&group->changed, &group->lock, until);

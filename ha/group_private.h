@@ -61,6 +61,8 @@ struct group {
 
 /* Until then, or until a member was added, dropped, lost or has recovered. */
 void group_wait(struct group *group, deadline_ms until);
+/* member_ops.close_free for every member. With the lock free. */
+void group_close_free(struct group *group, int64_t heard_before_ms);
 
 /* ---- ha/member.c: what is known of the members */
 

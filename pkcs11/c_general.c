@@ -3,6 +3,7 @@
 #include "pkcs11/operation/operations.h"
 #include "base/array.h"
 #include "pkcs11/session/gate.h"
+#include "pkcs11/session/request.h"
 #include "pkcs11/session/text.h"
 #include <string.h>
 
@@ -109,20 +110,10 @@ static CK_INTERFACE interfaces[] = {
 	{ interface_name, &functions_3_0, 0 },
 	{ interface_name, &functions, 0 },
 };
-#define INTERFACE_COUNT COUNT(interfaces)
 
 CK_RV C_GetInterfaceList(CK_INTERFACE_PTR list, CK_ULONG_PTR count)
 {
-	if (!count)
-		return CKR_ARGUMENTS_BAD;
-	CK_ULONG capacity = *count;
-	*count = INTERFACE_COUNT;
-	if (!list)
-		return CKR_OK;
-	if (capacity < INTERFACE_COUNT)
-		return CKR_BUFFER_TOO_SMALL;
-	memcpy(list, interfaces, sizeof interfaces);
-	return CKR_OK;
+	return count ? copy_output(interfaces, COUNT(interfaces), sizeof *interfaces, list, count) : CKR_ARGUMENTS_BAD;
 }
 
 /* Every function list begins with its version. */
@@ -138,7 +129,7 @@ CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_
 {
 	if (!found)
 		return CKR_ARGUMENTS_BAD;
-	for (size_t i = 0; i < INTERFACE_COUNT; i++)
+	for (size_t i = 0; i < COUNT(interfaces); i++)
 		if (is_wanted(&interfaces[i], name, version, flags)) {
 			*found = &interfaces[i];
 			return CKR_OK;

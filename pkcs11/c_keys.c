@@ -208,15 +208,11 @@ CK_RV C_UnwrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJEC
 static CK_RV request_parameter_set(struct session *session, struct object *key, const struct parameter_set **set)
 {
 	Craton__Reply *reply;
-	uint64_t types[] = { CKA_PARAMETER_SET };
-	CK_RV rv = session_read_attributes(session, key, types, 1, &reply);
-	if (rv != CKR_OK)
-		return rv_for_key(rv);
-	const Craton__AttributeAnswer *answer = reply->attributes->n_list == 1 ? reply->attributes->list[0] : NULL;
-	bool is_read = answer && answer->rv == CKR_OK && answer->value.len == CANONICAL_ULONG_SIZE;
-	*set = is_read ? parameter_set_find(CKK_ML_KEM, canonical_get(answer->value.data)) : NULL;
+	const ProtobufCBinaryData *value;
+	CK_RV rv = session_read_value(session, key, CKA_PARAMETER_SET, &reply, &value);
+	*set = value && value->len == CANONICAL_ULONG_SIZE ? parameter_set_find(CKK_ML_KEM, canonical_get(value->data)) : NULL;
 	reply_free(reply);
-	return CKR_OK;
+	return rv;
 }
 
 static CK_RV find_ciphertext_size(struct session *session, struct object *public_key, size_t *size)

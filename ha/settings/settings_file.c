@@ -76,20 +76,8 @@ bool settings_file_follow(struct settings_file *file, struct group *group)
 void settings_file_renew(struct settings_file *file, struct group *group, int64_t now_ms)
 {
 	struct renewal *renewal = file ? file->renewal : NULL;
-	struct member *members[MEMBERS_MAX];
-	if (!renewal || !renewal_poll(renewal, now_ms))
-		return;
-	pthread_mutex_lock(&group->lock);
-	unsigned phase = members_hold(group);
-	size_t count = group->count;
-	for (size_t i = 0; i < count; i++)
-		members[i] = group->members[i];
-	pthread_mutex_unlock(&group->lock);
-	for (size_t i = 0; i < count; i++)
-		members[i]->ops->close_free(members[i], INT64_MAX);
-	pthread_mutex_lock(&group->lock);
-	members_release(group, phase);
-	pthread_mutex_unlock(&group->lock);
+	if (renewal && renewal_poll(renewal, now_ms))
+		group_close_free(group, INT64_MAX);
 }
 
 /* ---- its life */

@@ -30,14 +30,11 @@ CK_FLAGS operation_use(Craton__CryptKind kind)
 static CK_RV request_permission(struct session *session, struct object *key, CK_ATTRIBUTE_TYPE type)
 {
 	Craton__Reply *reply;
-	uint64_t types[] = { type };
-	CK_RV rv = session_read_attributes(session, key, types, 1, &reply);
-	if (rv != CKR_OK)
-		return rv_for_key(rv);
-	const Craton__AttributeAnswer *answer = reply->attributes->n_list == 1 ? reply->attributes->list[0] : NULL;
-	bool is_permitted = answer && answer->rv == CKR_OK && answer->value.len == 1 && answer->value.data[0];
+	const ProtobufCBinaryData *value;
+	CK_RV rv = session_read_value(session, key, type, &reply, &value);
+	bool is_permitted = value && value->len == 1 && value->data[0];
 	reply_free(reply);
-	return is_permitted ? CKR_OK : CKR_KEY_FUNCTION_NOT_PERMITTED;
+	return rv != CKR_OK || is_permitted ? rv : CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
 static bool is_key(const struct object *object)

@@ -74,17 +74,14 @@ CK_RV digest_once(struct digest *digest, struct bytes data, CK_BYTE_PTR out, CK_
 static CK_RV digest_value(struct session *session, struct digest *digest, struct object *key)
 {
 	Craton__Reply *reply;
-	uint64_t types[] = { CKA_VALUE };
+	const ProtobufCBinaryData *value;
 	if (key->brief->class != CKO_SECRET_KEY)
 		return CKR_KEY_HANDLE_INVALID;
-	CK_RV rv = session_read_attributes(session, key, types, 1, &reply);
-	if (rv != CKR_OK)
-		return rv_for_key(rv);
-	Craton__AttributeAnswer *answer = reply->attributes->n_list == 1 ? reply->attributes->list[0] : NULL;
-	bool is_read = answer && answer->rv == CKR_OK;
-	rv = is_read ? digest_add(digest, (struct bytes){ answer->value.data, answer->value.len }) : CKR_KEY_INDIGESTIBLE;
-	if (is_read && answer->value.len)
-		secret_wipe(answer->value.data, answer->value.len);
+	CK_RV rv = session_read_value(session, key, CKA_VALUE, &reply, &value);
+	if (rv == CKR_OK)
+		rv = value ? digest_add(digest, (struct bytes){ value->data, value->len }) : CKR_KEY_INDIGESTIBLE;
+	if (value)
+		secret_wipe(value->data, value->len);
 	reply_free(reply);
 	return rv;
 }

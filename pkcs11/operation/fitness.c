@@ -124,30 +124,9 @@ static bool is_refusal(CK_RV rv)
 	}
 }
 
-static CK_RV try_on_member(struct session *session, const struct operation *operation, Craton__Mechanism *mechanism)
-{
-	struct request request = REQUEST_INIT;
-	Craton__Crypt body = CRATON__CRYPT__INIT;
-	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
-	Craton__Reply *reply;
-	ref.id = (ProtobufCBinaryData){ ID_SIZE, operation->key->id.bytes };
-	body.kind = operation->kind;
-	body.stage = CRATON__CRYPT_STAGE__TRY;
-	body.key = request.object = &ref;
-	body.mechanism = mechanism;
-	request.about = operation->key;
-	request.index_min = operation->key->index;
-	request.is_look = true;
-	request.message.body_case = CRATON__REQUEST__BODY_CRYPT;
-	request.message.crypt = &body;
-	CK_RV rv = rv_for_key(request_send(session->library, &request, CRATON__REPLY__BODY_CRYPT, &reply));
-	reply_free(reply);
-	return rv;
-}
-
 /* If the library hashes the data, the member signs with the raw mechanism, so check that mechanism. A key with CKA_ALLOWED_MECHANISMS is checked
  * only by the request with its data. */
-CK_RV fitness_check(struct session *session, const struct operation *operation)
+CK_RV fitness_check(struct session *session, struct operation *operation)
 {
 	struct offered offered;
 	Craton__Mechanism mechanism = *operation->mechanism;
@@ -162,7 +141,7 @@ CK_RV fitness_check(struct session *session, const struct operation *operation)
 	uint64_t hash = hash_combination(operation, &mechanism);
 	if (is_known(&session->library->shared_operations->fitness, hash))
 		return CKR_OK;
-	rv = try_on_member(session, operation, &mechanism);
+	rv = operation_request(session, operation, &(struct crypt_request){ .mechanism = &mechanism, .stage = CRATON__CRYPT_STAGE__TRY }, NULL);
 	if (rv == CKR_OK)
 		add_known(&session->library->shared_operations->fitness, hash);
 	return is_refusal(rv) ? rv : CKR_OK;

@@ -27,4 +27,4 @@ void fitness_finish(struct fitness *fitness);
 
 /* CKR_KEY_SIZE_RANGE, CKR_MECHANISM_PARAM_INVALID, and other errors of the token for the key or the parameter. CKR_OK also if the check has no
  * result: the call with the data reports the error then. */
-CK_RV fitness_check(struct session *session, const struct operation *operation);
+CK_RV fitness_check(struct session *session, struct operation *operation);

@@ -24,7 +24,8 @@ static CK_RV take_mechanism(struct message_process *message, const CK_MECHANISM 
 	bool is_cipher = message->kind == CRATON__CRYPT_KIND__ENCRYPT || message->kind == CRATON__CRYPT_KIND__DECRYPT;
 	if (!is_cipher)
 		return mechanism_to_wire(mechanism, takes_bytes, &message->mechanism);
-	return mechanism->ulParameterLen ? message_parameter_check(mechanism) : CKR_OK;
+	struct message_parameter ignored;
+	return mechanism->ulParameterLen ? message_parameter_read(message->type, mechanism->pParameter, mechanism->ulParameterLen, &ignored) : CKR_OK;
 }
 
 static CK_RV check_kind(const struct message_process *message)
@@ -213,12 +214,6 @@ CK_RV message_parameter_read(CK_MECHANISM_TYPE type, const void *parameter, CK_U
 	bool is_valid = copy_structure(type, parameter, size, out) && out->iv && out->iv_size >= 1 && out->iv_size <= MESSAGE_IV_SIZE_MAX &&
 	            out->fixed_bits <= 8 * out->iv_size && out->tag_size <= 16 && (out->tag || !out->tag_size);
 	return is_valid ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
-}
-
-CK_RV message_parameter_check(const CK_MECHANISM *mechanism)
-{
-	struct message_parameter ignored;
-	return message_parameter_read(mechanism->mechanism, mechanism->pParameter, mechanism->ulParameterLen, &ignored);
 }
 
 /* ---- IVs */

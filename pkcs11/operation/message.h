@@ -63,8 +63,6 @@ struct message_parameter {
 
 /* CKR_MECHANISM_PARAM_INVALID: not the mechanism's structure, no buffer for IV or tag, or invalid lengths. */
 CK_RV message_parameter_read(CK_MECHANISM_TYPE type, const void *parameter, CK_ULONG size, struct message_parameter *out);
-/* Checks that message_parameter_read accepts the parameter. */
-CK_RV message_parameter_check(const CK_MECHANISM *mechanism);
 
 /* Generates the IV as parameter->generator says and writes it to the application's IV buffer. CKR_MECHANISM_PARAM_INVALID: unknown generator, or
  * too few bits for a random IV. CKR_TOKEN_RESOURCE_EXCEEDED: the counter has no value left. Without a process (`message` NULL) a counter

@@ -339,9 +339,10 @@ CK_RV operation_request(struct session *session, struct operation *operation, st
 	Craton__Crypt body = CRATON__CRYPT__INIT;
 	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
 	Craton__Reply *reply;
-	bool is_whole = crypt->stage == CRATON__CRYPT_STAGE__WHOLE;
+	bool is_trial = crypt->stage == CRATON__CRYPT_STAGE__TRY; /* of key and mechanism alone, at C_*Init */
+	bool is_whole = is_trial || crypt->stage == CRATON__CRYPT_STAGE__WHOLE;
 	bool is_begin = is_whole || crypt->stage == CRATON__CRYPT_STAGE__FIRST; /* later stages carry neither key nor mechanism */
-	CK_RV rv = operation->needs_pin ? CKR_USER_NOT_LOGGED_IN : is_begin ? renew_key(session, operation) : CKR_OK;
+	CK_RV rv = is_trial ? CKR_OK : operation->needs_pin ? CKR_USER_NOT_LOGGED_IN : is_begin ? renew_key(session, operation) : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
 	body.kind = operation->kind;
@@ -357,6 +358,7 @@ CK_RV operation_request(struct session *session, struct operation *operation, st
 			body.pin = (ProtobufCBinaryData){ operation->pin->size, operation->pin->data };
 	}
 	request.multipart = is_whole ? NULL : &operation->parts.multipart;
+	request.is_look = is_trial;
 	request.continuation = crypt->continuation;
 	request.index_min = operation->key->index;
 	request.message.body_case = CRATON__REQUEST__BODY_CRYPT;
@@ -365,7 +367,8 @@ CK_RV operation_request(struct session *session, struct operation *operation, st
 	if (rv != CKR_OK)
 		return rv_for_key(rv);
 	crypt->has_more = reply->crypt->more;
-	rv = take_reply(operation, reply->crypt, is_begin, out);
+	if (!is_trial)
+		rv = take_reply(operation, reply->crypt, is_begin, out);
 	reply_free(reply);
 	return rv;
 }

@@ -75,7 +75,7 @@ CK_RV operation_enter(struct session *session, Craton__CryptKind kind, bool is_l
 
 CK_FLAGS operation_use(Craton__CryptKind kind); /* CKF_SIGN … */
 
-/* One request: a whole operation, or one stage of an operation in parts. */
+/* One request: a whole operation, one stage of an operation in parts, or a trial (fitness.h). */
 struct crypt_request {
 	const Craton__Mechanism *mechanism;
 	Craton__CryptStage stage;
@@ -83,7 +83,7 @@ struct crypt_request {
 	struct continuation *continuation; /* NULL: the request is the operation's only one */
 	bool has_more;                /* from the reply: another LAST returns more of the result */
 };
-/* Sends the request and appends the result to `out` (NULL for VERIFY). */
+/* Sends the request and appends the result to `out` (NULL for VERIFY and for a trial). */
 CK_RV operation_request(struct session *session, struct operation *operation, struct crypt_request *crypt, struct buf *out);
 
 /* Length of the result for `input_size` bytes; SIZE_MAX: only a member can tell. *exact: exactly this length, otherwise the maximum. */

@@ -152,11 +152,6 @@ CK_RV stream_check_size(const struct cipher_stream *stream, size_t size)
 	return check_rest(stream, size - stream_ready(stream, size));
 }
 
-size_t stream_block_size(const struct cipher_stream *stream)
-{
-	return stream->mode->block_size;
-}
-
 struct bytes stream_skip(struct cipher_stream *stream, struct bytes data)
 {
 	size_t block = stream->mode->block_size;

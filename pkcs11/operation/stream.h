@@ -60,7 +60,6 @@ CK_RV stream_check_size(const struct cipher_stream *stream, size_t size);
 /* Moves to the last block of `data` and returns it, or an empty one if there is none. Works only for decryption: the chaining block is the
  * ciphertext before it. */
 struct bytes stream_skip(struct cipher_stream *stream, struct bytes data);
-size_t stream_block_size(const struct cipher_stream *stream);
 
 /* The mechanism of the next piece; `is_end`: of the last piece. CKR_DATA_LEN_RANGE, CKR_ENCRYPTED_DATA_LEN_RANGE: the counter has wrapped. */
 CK_RV stream_piece(const struct cipher_stream *stream, bool is_end, struct cipher_piece *piece);

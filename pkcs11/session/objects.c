@@ -108,3 +108,11 @@ CK_RV session_read_attributes(struct session *session, struct object *object, ui
 	request.message.get_attributes = &body;
 	return request_send(session->library, &request, CRATON__REPLY__BODY_ATTRIBUTES, reply);
 }
+
+CK_RV session_read_value(struct session *session, struct object *key, uint64_t type, Craton__Reply **reply, const ProtobufCBinaryData **value)
+{
+	CK_RV rv = session_read_attributes(session, key, &type, 1, reply);
+	const Craton__AttributeAnswer *answer = rv == CKR_OK && (*reply)->attributes->n_list == 1 ? (*reply)->attributes->list[0] : NULL;
+	*value = answer && answer->rv == CKR_OK ? &answer->value : NULL;
+	return rv_for_key(rv);
+}

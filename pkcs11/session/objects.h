@@ -15,3 +15,5 @@ CK_RV session_create_object(struct session *session, struct request *request, CK
 /* Requests attributes of an object. *reply has a GetAttributesReply body and is the caller's (reply_free). A session object is sent along to a
  * member that has not seen it. */
 CK_RV session_read_attributes(struct session *session, struct object *object, uint64_t *types, size_t count, Craton__Reply **reply);
+/* The same for one attribute of a key. *value is within *reply; NULL: the key lacks the attribute, or it may not be read. */
+CK_RV session_read_value(struct session *session, struct object *key, uint64_t type, Craton__Reply **reply, const ProtobufCBinaryData **value);
