@@ -223,6 +223,8 @@ static void invalid_uri_is_refused_without_repeating_it(void)
 
 /* ---- lists */
 
+int key_list_run(const struct options *options);
+
 /* Closes `fd`. */
 static int list_into(int fd, const char *slot, bool is_json)
 {
