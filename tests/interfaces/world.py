@@ -74,8 +74,8 @@ class Invocation:
         if world.is_reference and is_success != (code == 0):
             world.mistakes.append(f"{case}: the release exits with {code}: {self.read('.err')[-400:]}")
         facts = {f"exits with {code}"}
-        if "--json" in self.words and self.read(".out"):
-            facts |= describe_json(json.loads(self.read(".out")))
+        if "--json" in self.words and (text := self.read(".out")):
+            facts = facts.union(*(describe_json(json.loads(document)) for document in (text.splitlines() if "audit" in self.words else [text])))
         world.record(case, facts)
         world.errors[case] = self.read(".err")[-400:]
         world.covered.add(f"{self.words[0]} exits with {code}")
