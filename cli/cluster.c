@@ -16,36 +16,20 @@ static void print_settings(const Craton__Status *status)
 	table_print(&table, stdout);
 }
 
-COMMAND(cluster_show_run)(const struct options *options)
+ADMIN_COMMAND(cluster_show_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
-	struct cluster_status status;
-	struct admin admin;
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = cluster_status_fetch(&admin, &status, &complaint);
-	if (err == ERR_OK && !status.view.facts)
-		err = complain(&complaint, ERR_CLOSED, "no member answers; first error: %s",
-		               status.count ? status.replies[0].complaint.text : "craton.conf lists no member");
-	else if (err == ERR_OK && options->json)
-		json_print(status_settings_to_json(status.view.facts));
-	else if (err == ERR_OK)
-		print_settings(status.view.facts);
-	cluster_status_release(&status);
-	admin_close(&admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
-}
-
-static int do_deed(const struct options *options, Craton__Request *request)
-{
-	struct complaint complaint = { "" };
-	struct admin admin;
-	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
-	if (err == ERR_OK) {
-		err = ask_mutation(&admin, request, &complaint);
-		admin_close(&admin);
-	}
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	Craton__Reply *reply = NULL;
+	struct complaint why = { "" };
+	enum err err = cluster_facts_fetch(admin, &reply, &why);
+	const char *first = admin->standings[0].err != ERR_OK ? admin->standings[0].complaint.text : why.text;
+	if (err != ERR_OK)
+		return complain(complaint, ERR_CLOSED, "no member answers; first error: %s", admin->config.member_count ? first : "craton.conf lists no member");
+	if (options->json)
+		json_print(status_settings_to_json(reply->status));
+	else
+		print_settings(reply->status);
+	reply_free(reply);
+	return ERR_OK;
 }
 
 static void print_grace_delay(const Craton__Status *facts)
@@ -62,73 +46,59 @@ static void print_audit_delay(const Craton__Status *facts)
 }
 
 /* A lower value may not be in force yet. */
-static void print_delay(const struct options *options, void (*print)(const Craton__Status *facts))
+static void print_delay(struct admin *admin, void (*print)(const Craton__Status *facts))
 {
-	struct complaint complaint = { "" };
-	struct cluster_status status;
-	struct admin admin;
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return;
-	if (cluster_status_fetch(&admin, &status, &complaint) == ERR_OK && status.view.facts)
-		print(status.view.facts);
-	cluster_status_release(&status);
-	admin_close(&admin);
+	Craton__Reply *reply = NULL;
+	admin->needs_current = false;
+	if (cluster_facts_fetch(admin, &reply, NULL) == ERR_OK)
+		print(reply->status);
+	reply_free(reply);
 }
 
-COMMAND(cluster_set_run)(const struct options *options)
+static enum err change_setting(struct admin *admin, const char *name, const char *value, struct complaint *complaint)
 {
 	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	body.name = (char *)(uintptr_t)options->operand; /* protobuf-c's strings are not const; packing only reads them */
-	body.value = (char *)(uintptr_t)options->value;
-	request.body_case = CRATON__REQUEST__BODY_CLUSTER_SET;
-	request.cluster_set = &body;
-	int status = do_deed(options, &request);
-	if (status == COMMAND_OK && strcmp(body.name, "keep-destroyed") == 0)
-		print_delay(options, print_grace_delay);
-	if (status == COMMAND_OK && (strcmp(body.name, "audit-size") == 0 || strcmp(body.name, "audit-retention") == 0))
-		print_delay(options, print_audit_delay);
-	return status;
+	body.name = (char *)(uintptr_t)name; /* protobuf-c's strings are not const; packing only reads them */
+	body.value = (char *)(uintptr_t)value;
+	return admin_mutate(admin, REQUEST_FOR(cluster_set, &body), NULL, complaint);
 }
 
-COMMAND(cluster_end_old_logins_run)(const struct options *options)
+ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct options setting = *options;
-	setting.operand = "old-tickets";
-	setting.value = "refuse";
-	return cluster_set_run(&setting);
+	const char *name = options->operand;
+	enum err err = change_setting(admin, name, options->value, complaint);
+	if (err == ERR_OK && strcmp(name, "keep-destroyed") == 0)
+		print_delay(admin, print_grace_delay);
+	if (err == ERR_OK && (strcmp(name, "audit-size") == 0 || strcmp(name, "audit-retention") == 0))
+		print_delay(admin, print_audit_delay);
+	return err;
+}
+
+ADMIN_COMMAND(cluster_end_old_logins_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+{
+	(void)options;
+	return change_setting(admin, "old-tickets", "refuse", complaint);
 }
 
 /* The node reads the mechanism's name, because it may know more of them. */
-COMMAND(cluster_choose_run)(const struct options *options)
+ADMIN_COMMAND(cluster_choose_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct options setting = *options;
 	char name[128];
 	snprintf(name, sizeof name, "meaning %.80s%s", options->operand, options->force ? " forced" : "");
-	setting.operand = name;
-	return cluster_set_run(&setting);
+	return change_setting(admin, name, options->value, complaint);
 }
 
-COMMAND(cluster_upgrade_run)(const struct options *options)
+ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	Craton__ClusterUpgrade body = CRATON__CLUSTER_UPGRADE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.body_case = CRATON__REQUEST__BODY_CLUSTER_UPGRADE;
-	request.cluster_upgrade = &body;
-	return do_deed(options, &request);
+	(void)options;
+	return admin_mutate(admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, complaint);
 }
 
-COMMAND(member_set_run)(const struct options *options)
+ADMIN_COMMAND(member_set_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint;
 	Craton__MemberSet body = CRATON__MEMBER_SET__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	if (!duty_named(options->value, &body.duty)) {
-		complain(&complaint, ERR_CONFIG, "member set: the duty must be active, standby or draining, not \"%s\"", options->value);
-		return command_failed(&complaint);
-	}
+	if (!duty_named(options->value, &body.duty))
+		return complain(complaint, ERR_CONFIG, "member set: the duty must be active, standby or draining, not \"%s\"", options->value);
 	body.node = (char *)(uintptr_t)options->operand;
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_SET;
-	request.member_set = &body;
-	return do_deed(options, &request);
+	return admin_mutate(admin, REQUEST_FOR(member_set, &body), NULL, complaint);
 }

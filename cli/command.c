@@ -69,6 +69,19 @@ int command_failed(const struct complaint *complaint)
 	return COMMAND_FAILED;
 }
 
+int command_run(const struct options *options, enum command_view view, admin_command *command)
+{
+	struct complaint complaint = { "" };
+	struct admin admin;
+	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	admin.needs_current = view == CURRENT_VIEW;
+	enum err err = command(&admin, options, &complaint);
+	admin_warn_if_stale(&admin);
+	admin_close(&admin);
+	return err == ERR_OK ? COMMAND_OK : *complaint.text ? command_failed(&complaint) : COMMAND_FAILED;
+}
+
 COMMAND(completion_run)(const struct options *options)
 {
 	enum completion_result result = command_print_completion(&program, options->operand);

@@ -1,7 +1,7 @@
 /* The commands of `craton` and their options (base/command/command.h). */
 #pragma once
 #include "base/command/command.h"
-#include "client/admin.h"
+#include "client/member_status.h"
 #include <limits.h>
 
 /* What a command line may say; each command takes only those it lists. */
@@ -89,6 +89,17 @@ int command_failed(const struct complaint *complaint);
 
 /* Begins the definition of a function that a PLAIN row of cli/commands.c names. It returns the exit status. */
 #define COMMAND(function) int function(const struct options *options); int function
+
+/* The same for a row that names a view. The table opens and closes `admin`, and prints the complaint unless it is empty. */
+typedef enum err admin_command(struct admin *admin, const struct options *options, struct complaint *complaint);
+#define ADMIN_COMMAND(function) admin_command function##_with_admin; enum err function##_with_admin
+
+enum command_view {
+	ANY_VIEW,     /* it only reads, or must work without a majority: a stale reply is used if there is no other, with a warning */
+	CURRENT_VIEW, /* it changes something: it decides from current replies, or fails */
+};
+/* Runs `command` as such a row does, and returns the exit status. */
+int command_run(const struct options *options, enum command_view view, admin_command *command);
 
 /* The first of: `given` (-c), $CRATON_ADMIN_CONF, $CRATON_CONF, and admin.conf or auditor.conf in the authority's folder, whose path is written to `path`.
  * NULL: the file that the library would use, which may be that of $CRATON_CONF. */

@@ -93,9 +93,10 @@ const struct option_text command_option_texts[] = {
 #define KEY_NAMES "KEY is a label, an id in hex digits, or a PKCS#11 URI."
 
 /* Each row has the command's function, its kind, and the texts of struct command. The row also declares the function.
- *   PLAIN, HIDDEN   the function is a COMMAND. A hidden one is only for other processes. */
+ *   PLAIN, HIDDEN            the function is a COMMAND. A hidden one is only for other processes.
+ *   ANY_VIEW, CURRENT_VIEW   it is an ADMIN_COMMAND (cli/command.h). */
 #define COMMANDS(ROW) \
-	ROW(status_run, PLAIN, "status", NULL, "conf json", "show each member's role, state and log position", \
+	ROW(status_run, ANY_VIEW, "status", NULL, "conf json", "show each member's role, state and log position", \
 	  "Exits with 1, and says why, unless every member in craton.conf is serving.") \
 	ROW(doctor_run, PLAIN, "doctor", NULL, "conf json login pin-file", "find out why an application cannot use its slot", \
 	  "Run it as the application's user, with the application's CRATON_CONF. It checks craton.conf, certificates, each member,\n" \
@@ -103,25 +104,25 @@ const struct option_text command_option_texts[] = {
 	ROW(debug_run, PLAIN, "debug", "FILE.tar", "conf force", "collect settings, status and logs for a bug report, without secrets", \
 	  "Works also when nodes are down. Run it as the application's user, and as root on each node's host.\n" \
 	  "The nodes' status and latest events need an administrator's rights. It lists what it could not include.") \
-	ROW(slot_create_run, PLAIN, "slot create", NULL, "allow conf label pin-file so-pin-file", "create a virtual slot", \
+	ROW(slot_create_run, CURRENT_VIEW, "slot create", NULL, "allow conf label pin-file so-pin-file", "create a virtual slot", \
 	  "Prints the slot's id and serial number. Without --allow every client of the cluster may use the slot.\n" \
 	  "The PINs come from the files, from $CRATON_PIN and $CRATON_SO_PIN, or from the terminal, as does a missing label.\n" \
 	  "If the command is interrupted, run it again: it makes no second slot.") \
-	ROW(slot_list_run, PLAIN, "slot list", NULL, "conf json", "list the virtual slots and the clients that may use them", NULL) \
-	ROW(slot_access_run, PLAIN, "slot access", "SLOT", "allow conf", "replace the list of clients that may use SLOT (an id or a label)", \
+	ROW(slot_list_run, ANY_VIEW, "slot list", NULL, "conf json", "list the virtual slots and the clients that may use them", NULL) \
+	ROW(slot_access_run, CURRENT_VIEW, "slot access", "SLOT", "allow conf", "replace the list of clients that may use SLOT (an id or a label)", \
 	  "Clients that --allow does not name lose access. If any client loses access, all logins of the slot end.") \
-	ROW(slot_set_run, PLAIN, "slot set", "SLOT", "conf max-bytes max-objects require-login", "set the quota of SLOT (an id or a label), or require a login for changes", \
+	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", "conf max-bytes max-objects require-login", "set the quota of SLOT (an id or a label), or require a login for changes", \
 	  "Limits that are not named stay as they are. Beyond the quota applications get CKR_DEVICE_MEMORY; no object is removed.") \
-	ROW(slot_pin_run, PLAIN, "slot pin", "SLOT", "conf json new-pin-file pin-file reset so so-pin-file", "change the user PIN of SLOT (an id or a label), or the security officer's", \
+	ROW(slot_pin_run, CURRENT_VIEW, "slot pin", "SLOT", "conf json new-pin-file pin-file reset so so-pin-file", "change the user PIN of SLOT (an id or a label), or the security officer's", \
 	  "Needs the current PIN: from its file, from $CRATON_PIN or $CRATON_SO_PIN, or from the terminal. The new one comes from\n" \
 	  "--new-pin-file, $CRATON_NEW_PIN or the terminal. Applications stay logged in, except after --reset.") \
-	ROW(slot_unlock_run, PLAIN, "slot unlock", "SLOT", "conf json", "unlock the PINs of SLOT (an id or a label) for all clients", \
+	ROW(slot_unlock_run, CURRENT_VIEW, "slot unlock", "SLOT", "conf json", "unlock the PINs of SLOT (an id or a label) for all clients", \
 	  "After 10 wrong PINs a client is locked out for 10 seconds to an hour. This command ends the wait.") \
-	ROW(slot_logout_run, PLAIN, "slot logout", "SLOT", "conf json", "end all logins of SLOT (an id or a label)", \
+	ROW(slot_logout_run, CURRENT_VIEW, "slot logout", "SLOT", "conf json", "end all logins of SLOT (an id or a label)", \
 	  "Applications that use its private keys must log in again.") \
-	ROW(slot_remove_run, PLAIN, "slot remove", "SLOT", "conf yes", "remove SLOT (an id or a label) and destroy all its keys", \
+	ROW(slot_remove_run, CURRENT_VIEW, "slot remove", "SLOT", "conf yes", "remove SLOT (an id or a label) and destroy all its keys", \
 	  "Asks for confirmation on the terminal. This can be undone only during the period of `craton cluster set keep-destroyed`.") \
-	ROW(slot_undelete_run, PLAIN, "slot undelete", "SLOT", "conf label number", "bring back a removed SLOT (an id or a label) with its keys, PINs and access list", \
+	ROW(slot_undelete_run, CURRENT_VIEW, "slot undelete", "SLOT", "conf label number", "bring back a removed SLOT (an id or a label) with its keys, PINs and access list", \
 	  "Works during the period of `craton cluster set keep-destroyed`, also for a slot as it was before C_InitToken.\n" \
 	  "If another slot has taken its label, --label gives it a new one.") \
 	ROW(slots_purge_run, PLAIN, "slot purge", "SLOT", "conf socket yes", "erase the destroyed keys of SLOT (an id or a label) before their grace period ends", \
@@ -159,9 +160,9 @@ const struct option_text command_option_texts[] = {
 	  "make the settings, certificate and key for an application's host", \
 	  "Adds the client to the access lists of the slots, and says what to do with the files. Run it again to renew the certificate.\n" \
 	  "Without the authority's key it writes a key and a certificate request; repeat it with --certificate.") \
-	ROW(client_list_run, PLAIN, "client list", NULL, "conf json", "show each client's slots, expiry, library version and last connection", \
+	ROW(client_list_run, ANY_VIEW, "client list", NULL, "conf json", "show each client's slots, expiry, library version and last connection", \
 	  "A client whose certificate was issued elsewhere appears once it has connected.") \
-	ROW(client_remove_run, PLAIN, "client remove", "NAME", "conf force yes", "revoke all certificates of a client, and take it off all access lists", \
+	ROW(client_remove_run, CURRENT_VIEW, "client remove", "NAME", "conf force yes", "revoke all certificates of a client, and take it off all access lists", \
 	  "Its connections are closed, and other clients stay logged in. On a terminal it asks for confirmation.") \
 	ROW(certificate_issue_run, PLAIN, "certificate issue", "[KIND:NAME]", "authority certificate conf csr days force key output passphrase-file user", \
 	  "issue a certificate for a node, a client, an administrator, an auditor or the backup", \
@@ -169,12 +170,12 @@ const struct option_text command_option_texts[] = {
 	ROW(certificate_renew_run, PLAIN, "certificate renew", "[NODE]", "authority conf days force install output passphrase-file", "give all nodes and yourself, or NODE, a new key and certificate", \
 	  "Applications keep working, and no key leaves its host. Exits with 1 if a node was left out; repeat the command then.\n" \
 	  "For a company's PKI, --output writes signing requests to a folder, and --install takes the certificates.") \
-	ROW(authority_add_run, PLAIN, "authority add", "[FILE]", "authority conf passphrase-file", "begin a change of authority: trust a new one, or the company's in FILE", \
+	ROW(authority_add_run, ANY_VIEW, "authority add", "[FILE]", "authority conf passphrase-file", "begin a change of authority: trust a new one, or the company's in FILE", \
 	  "Then give all clients new files, and run `craton certificate renew` and `craton authority remove`.") \
-	ROW(authority_remove_run, PLAIN, "authority remove", "[FILE]", "authority conf force passphrase-file", "withdraw the old authority, or those in FILE", \
+	ROW(authority_remove_run, ANY_VIEW, "authority remove", "[FILE]", "authority conf force passphrase-file", "withdraw the old authority, or those in FILE", \
 	  "Refuses if a node or you would be cut off, and without --force if a client would.") \
-	ROW(cluster_show_run, PLAIN, "cluster show", NULL, "conf json", "show the settings of the cluster", NULL) \
-	ROW(cluster_set_run, PLAIN, "cluster set", "NAME VALUE", "conf", "change a setting of the cluster, for all members at once", \
+	ROW(cluster_show_run, ANY_VIEW, "cluster show", NULL, "conf json", "show the settings of the cluster", NULL) \
+	ROW(cluster_set_run, CURRENT_VIEW, "cluster set", "NAME VALUE", "conf", "change a setting of the cluster, for all members at once", \
 	  "minority serve        a member that is cut off from the majority still uses the keys it knows (default)\n" \
 	  "minority refuse       such a member uses no keys\n" \
 	  "reads session         a reply reflects every change that the calling process has made or seen (default)\n" \
@@ -185,39 +186,39 @@ const struct option_text command_option_texts[] = {
 	  "                      a shorter period takes effect only after the present one") \
 	ROW(slots_purge_run, PLAIN, "cluster purge", NULL, "conf socket yes", "erase all destroyed keys and removed slots before their grace period ends", \
 	  "A shortened keep-destroyed takes effect at once. Only for root on a node. Asks for confirmation on the terminal.") \
-	ROW(cluster_upgrade_run, PLAIN, "cluster upgrade", NULL, "conf", "enable the new data formats after all nodes were upgraded", \
+	ROW(cluster_upgrade_run, CURRENT_VIEW, "cluster upgrade", NULL, "conf", "enable the new data formats after all nodes were upgraded", \
 	  "Afterwards no node can be downgraded. Without this command the formats are enabled a day after the last\n" \
 	  "node's upgrade. `craton status` shows each node's version.") \
-	ROW(cluster_end_old_logins_run, PLAIN, "cluster end-old-logins", NULL, "conf", "refuse login tickets of release 0.1.0 from now on", \
+	ROW(cluster_end_old_logins_run, CURRENT_VIEW, "cluster end-old-logins", NULL, "conf", "refuse login tickets of release 0.1.0 from now on", \
 	  "For a cluster that 0.1.0 founded: such tickets can be forged with the cluster secret. Applications that logged in\n" \
 	  "before the upgrade from 0.1.0 was finished must log in again. This cannot be undone.") \
-	ROW(cluster_choose_run, PLAIN, "cluster choose", "MECHANISM NODE", "conf force", "decide that the slot gives the results of NODE's token for MECHANISM (a name, a number, or all)", \
+	ROW(cluster_choose_run, CURRENT_VIEW, "cluster choose", "MECHANISM NODE", "conf force", "decide that the slot gives the results of NODE's token for MECHANISM (a name, a number, or all)", \
 	  "For the calls that `craton status` lists as having two results, or as refused because no member gives the recorded one.\n" \
 	  "With --force also for calls that have one result. Applications may then get other keys or ciphertexts than before.") \
-	ROW(member_list_run, PLAIN, "member list", NULL, "conf json", "list the cluster's members, including removed ones", NULL) \
-	ROW(member_add_run, PLAIN, "member add", "NAME", "accept-level address authority certificate code-file conf fingerprint json learner passphrase-file pin-file so-pin-file through", \
+	ROW(member_list_run, ANY_VIEW, "member list", NULL, "conf json", "list the cluster's members, including removed ones", NULL) \
+	ROW(member_add_run, CURRENT_VIEW, "member add", "NAME", "accept-level address authority certificate code-file conf fingerprint json learner passphrase-file pin-file so-pin-file through", \
 	  "add a node to the cluster", \
 	  "Needs --address. Run `cratond join` on the new host, and paste here the code that it shows. A host without a certificate\n" \
 	  "gets one from the authority. A host that has its certificate and the cluster secret shows a fingerprint instead.\n" \
 	  "Returns when the node is a member. If the command is interrupted, run it again to continue." TOKEN_PINS) \
-	ROW(member_admit_run, PLAIN, "member admit", "NAME", "accept-level conf fingerprint json pin-file so-pin-file through", "give the domain keys to a member's new token", \
+	ROW(member_admit_run, ANY_VIEW, "member admit", "NAME", "accept-level conf fingerprint json pin-file so-pin-file through", "give the domain keys to a member's new token", \
 	  "Run `cratond -c FILE domain enroll` on its host, and type here the fingerprint that it shows." TOKEN_PINS) \
-	ROW(member_promote_run, PLAIN, "member promote", "NAME", "conf json", "make a learner a voter", NULL) \
-	ROW(member_move_run, PLAIN, "member move", "NAME", "address conf force json", "change the address at which the other nodes reach a member", \
+	ROW(member_promote_run, CURRENT_VIEW, "member promote", "NAME", "conf json", "make a learner a voter", NULL) \
+	ROW(member_move_run, ANY_VIEW, "member move", "NAME", "address conf force json", "change the address at which the other nodes reach a member", \
 	  "Needs --address. First change [raft] listen in the member's cratond.conf, and restart it.\n" \
 	  "A member that runs must answer at the address, unless --force is given; a script only gets a warning.") \
-	ROW(member_remove_run, PLAIN, "member remove", "NAME", "conf json yes", "remove a member permanently, whether it runs or not", \
+	ROW(member_remove_run, CURRENT_VIEW, "member remove", "NAME", "conf json yes", "remove a member permanently, whether it runs or not", \
 	  "Asks for confirmation on the terminal. Its host may join again as a new member.") \
-	ROW(member_set_run, PLAIN, "member set", "NODE DUTY", "conf", "make NODE active, standby or draining", \
+	ROW(member_set_run, CURRENT_VIEW, "member set", "NODE DUTY", "conf", "make NODE active, standby or draining", \
 	  "active      serves\n" \
 	  "standby     serves when no active member is left\n" \
 	  "draining    finishes its current operations and gets no new ones") \
-	ROW(certificate_list_run, PLAIN, "certificate list", NULL, "conf json", "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL) \
-	ROW(certificate_revoke_run, PLAIN, "certificate revoke", "WHAT", "conf yes", "revoke an identity or one key on all members, open connections included", \
+	ROW(certificate_list_run, ANY_VIEW, "certificate list", NULL, "conf json", "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL) \
+	ROW(certificate_revoke_run, CURRENT_VIEW, "certificate revoke", "WHAT", "conf yes", "revoke an identity or one key on all members, open connections included", \
 	  "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that identity, recorded or not\n" \
 	  "a certificate's file, a serial or a key hash        every certificate for that key\n" \
 	  "This cannot be undone. Asks for confirmation for a member, your own certificate and the last administrator's.") \
-	ROW(certificate_record_run, PLAIN, "certificate record", "FILE", "conf yes", "add a certificate that was issued elsewhere to the cluster's list", \
+	ROW(certificate_record_run, CURRENT_VIEW, "certificate record", "FILE", "conf yes", "add a certificate that was issued elsewhere to the cluster's list", \
 	  "Under an identity that was revoked, only certificates with a new key that are recorded afterwards are accepted.") \
 	ROW(audit_run, PLAIN, "audit", NULL, "client conf follow json key since slot until", "show who has changed or used keys, and who has administered the cluster", \
 	  "Uses are sums for each minute. Times are in UTC, also in options that name no zone. With --json each record is one line.\n" \
@@ -234,18 +235,18 @@ const struct option_text command_option_texts[] = {
 	  "The keys in it are encrypted: `cratond -c FILE restore` needs the backup and a token of the cluster's domain.") \
 	ROW(backup_verify_run, PLAIN, "backup verify", "FILE", "json", "check a backup file and show what it contains", \
 	  "Needs no node, no token and no secret. Exits with 1 if the file is damaged or truncated.") \
-	ROW(spare_list_run, PLAIN, "spare list", NULL, "conf json", "list the spare tokens; they hold the domain keys but belong to no node", NULL) \
-	ROW(spare_admit_run, PLAIN, "spare admit", NULL, "accept-level conf fingerprint pin-file so-pin-file through", "give the domain keys to a spare token", \
+	ROW(spare_list_run, ANY_VIEW, "spare list", NULL, "conf json", "list the spare tokens; they hold the domain keys but belong to no node", NULL) \
+	ROW(spare_admit_run, ANY_VIEW, "spare admit", NULL, "accept-level conf fingerprint pin-file so-pin-file through", "give the domain keys to a spare token", \
 	  "Reads the request of `cratond -c FILE domain enroll` from stdin and writes the answer to stdout.\n" \
 	  "Not needed if that command is run with --from and an administrator's craton.conf." TOKEN_PINS) \
-	ROW(spare_add_run, PLAIN, "spare add", "NAME", "conf label serial", "register a spare token that already holds the domain keys", \
+	ROW(spare_add_run, CURRENT_VIEW, "spare add", "NAME", "conf label serial", "register a spare token that already holds the domain keys", \
 	  "Needed only if `cratond -c FILE domain enroll` says so.") \
-	ROW(spare_passed_run, PLAIN, "spare passed", "NAME", "conf date serial", "record that a spare token passed its check", \
+	ROW(spare_passed_run, CURRENT_VIEW, "spare passed", "NAME", "conf date serial", "record that a spare token passed its check", \
 	  "Needs --serial. `cratond -c FILE domain show BACKUP` prints this command if the token opens the backup.") \
-	ROW(spare_remove_run, PLAIN, "spare remove", "NAME", "conf", "unregister a spare token that was lost or destroyed", \
+	ROW(spare_remove_run, CURRENT_VIEW, "spare remove", "NAME", "conf", "unregister a spare token that was lost or destroyed", \
 	  "The domain keys in the token stay valid.") \
-	ROW(snapshot_run, PLAIN, "snapshot", "[NODE]", "conf", "write a snapshot and shorten the Raft log, on NODE or on every member", NULL) \
-	ROW(transfer_run, PLAIN, "transfer", "NODE", "conf", "make NODE the leader", NULL) \
+	ROW(snapshot_run, ANY_VIEW, "snapshot", "[NODE]", "conf", "write a snapshot and shorten the Raft log, on NODE or on every member", NULL) \
+	ROW(transfer_run, CURRENT_VIEW, "transfer", "NODE", "conf", "make NODE the leader", NULL) \
 	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", "dir nodes module token transport", "create a cluster on this machine, or start an existing one (or one node of it)", \
 	  "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, so\n" \
 	  "`cratond -c DIR/NODE/cratond.conf` also runs a node. Source DIR/env to use the cluster from a shell.\n" \
@@ -268,11 +269,16 @@ const struct option_text command_option_texts[] = {
 
 #define DECLARE_PLAIN(function) int function(const struct options *options);
 #define DECLARE_HIDDEN DECLARE_PLAIN
+#define DECLARE_ADMIN(function, view) \
+	admin_command function##_with_admin; \
+	static int function(const struct options *options) { return command_run(options, view, function##_with_admin); }
+#define DECLARE_ANY_VIEW(function) DECLARE_ADMIN(function, ANY_VIEW)
+#define DECLARE_CURRENT_VIEW(function) DECLARE_ADMIN(function, CURRENT_VIEW)
 #define DECLARE(function, kind, ...) DECLARE_##kind(function)
 COMMANDS(DECLARE)
 
-enum command_kind { PLAIN, HIDDEN };
-#define DESCRIBE(function, kind, ...) { __VA_ARGS__, (kind) == HIDDEN, function },
+enum { PLAIN = -1, HIDDEN = -2 };
+#define DESCRIBE(function, kind, ...) { __VA_ARGS__, (int)(kind) == HIDDEN, function },
 const struct command commands[] = { COMMANDS(DESCRIBE) { NULL, NULL, NULL, NULL, NULL, false, NULL } };
 
 const struct command_group command_groups[] = {

@@ -69,17 +69,13 @@ enum err purge_confirm(struct admin *admin, const struct options *options, const
 
 enum err purge_send(struct admin *admin, Craton__Purge *purge, struct complaint *complaint)
 {
-	Craton__Request request = CRATON__REQUEST__INIT;
-	struct ask_cursor cursor = { .admin = admin };
 	enum err err = ERR_OK;
-	has_unix_member(admin, &cursor.first);
-	request.body_case = CRATON__REQUEST__BODY_PURGE;
-	request.purge = purge;
+	size_t first;
+	if (has_unix_member(admin, &first))
+		admin->member = first;
 	for (bool has_more = true; has_more;) {
 		Craton__Reply *reply = NULL;
-		err = ask_until_answered(&cursor, &request, &reply, complaint);
-		if (err == ERR_OK)
-			err = reply_check(&reply, CRATON__REPLY__BODY_PURGE, complaint);
+		err = admin_mutate_retrying(admin, REQUEST_FOR(purge, purge), &reply, complaint);
 		has_more = err == ERR_OK && reply->purge->more;
 		reply_free(reply);
 	}
@@ -131,6 +127,7 @@ static enum err purge_slots(const struct options *options, struct complaint *com
 	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, complaint);
 	if (err != ERR_OK)
 		return err;
+	admin.needs_current = true;
 	err = removed_slots_fetch(&admin, &slots, complaint);
 	if (err == ERR_OK)
 		err = purge_listed(&admin, options, &slots, complaint);

@@ -3,7 +3,7 @@
 #include "client/learned_members.h"
 #include <string.h>
 
-#define LIST_PATIENCE_MS 3000
+#define STATUS_PATIENCE_MS 3000
 
 static enum err build_view(struct admin *admin, struct cluster_status *status, struct complaint *complaint)
 {
@@ -39,13 +39,7 @@ static bool needs_list(const struct cluster_view *view)
 static void fetch_list(struct admin *admin, struct cluster_status *status)
 {
 	const struct client_member *informed = &admin->config.members[status->view.informed - status->view.members];
-	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	struct complaint ignored;
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_LIST;
-	request.member_list = &body;
-	if (ask_member(admin, informed, &request, LIST_PATIENCE_MS, &status->list, &ignored) == ERR_OK)
-		reply_check(&status->list, CRATON__REPLY__BODY_MEMBER_LIST, &ignored);
+	admin_call_member(admin, informed, REQUEST_FOR(member_list, NULL), STATUS_PATIENCE_MS, &status->list, NULL);
 }
 
 enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out, struct complaint *complaint)
@@ -75,13 +69,13 @@ static bool has_outdated_members(const struct cluster_status *status)
 enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out, struct complaint *complaint)
 {
 	enum err err = cluster_status_fetch(admin, out, complaint);
-	if (err != ERR_OK || !learned_members_are_wanted(admin) || !has_outdated_members(out))
+	if (err != ERR_OK || !admin->can_learn || !has_outdated_members(out))
 		return err;
 	Craton__MemberListReply list = CRATON__MEMBER_LIST_REPLY__INIT;
 	list.version = out->replies[out->view.informed - out->view.members].reply->members;
 	list.members = (Craton__Member **)(uintptr_t)out->view.records;
 	list.n_members = out->view.record_count;
-	learned_members_save(admin, &admin->cluster->id, &list);
+	learned_members_save(admin, &admin->cluster, &list);
 	learned_members_replace(admin, &list);
 	cluster_status_release(out);
 	return cluster_status_fetch(admin, out, complaint);
@@ -92,6 +86,13 @@ void cluster_status_release(struct cluster_status *status)
 	view_finish(&status->view);
 	reply_free(status->list);
 	member_status_release(status->replies, status->count);
+}
+
+enum err cluster_facts_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__Request *request = REQUEST_FOR(status, NULL);
+	request->timeout_ms = STATUS_PATIENCE_MS;
+	return admin_read(admin, request, out, complaint);
 }
 
 void cluster_status_add_cells(struct table *table, const struct cluster_view *view, const struct view_member *member)
@@ -126,23 +127,19 @@ static enum err check_certificate(struct admin *admin, const struct cluster_stat
 	return ERR_OK;
 }
 
-COMMAND(status_run)(const struct options *options)
+ADMIN_COMMAND(status_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct cluster_status status;
-	struct admin admin;
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	admin.checks_pin = true;
-	enum err err = cluster_status_fetch_all(&admin, &status, &complaint);
+	admin->checks_pin = true;
+	enum err err = cluster_status_fetch_all(admin, &status, complaint);
 	if (err == ERR_OK)
-		err = check_certificate(&admin, &status, &complaint);
+		err = check_certificate(admin, &status, complaint);
 	if (err == ERR_OK && options->json)
 		json_print(status_to_json(&status.view));
 	else if (err == ERR_OK)
 		print_text(&status.view);
-	int exit_status = err != ERR_OK ? command_failed(&complaint) : status_has_failure(&status.view) ? COMMAND_FAILED : COMMAND_OK;
+	if (err == ERR_OK && status_has_failure(&status.view))
+		err = ERR_NOT_YET; /* without a complaint: the findings say why */
 	cluster_status_release(&status);
-	admin_close(&admin);
-	return exit_status;
+	return err;
 }

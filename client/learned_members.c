@@ -2,6 +2,7 @@
 #include "client/learned_members.h"
 #include "base/crypto/digest.h"
 #include "base/file.h"
+#include "wire/encoding/bytes.h"
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
@@ -12,17 +13,17 @@
 
 #define SAVED_SIZE_MAX (1 << 20)
 
-static size_t count_listed(struct admin *admin)
+static size_t count_listed(const struct admin *admin)
 {
 	return admin->config.member_count - admin->learned_count;
 }
 
-static bool find_path(struct admin *admin, char path[PATH_MAX])
+static bool find_path(const struct admin *admin, char path[PATH_MAX])
 {
 	return snprintf(path, PATH_MAX, "%s.members", admin->config.file) < PATH_MAX;
 }
 
-static void hash_listed(struct admin *admin, uint8_t out[SHA256_SIZE])
+static void hash_listed(const struct admin *admin, uint8_t out[SHA256_SIZE])
 {
 	struct bytes parts[2 * MEMBERS_MAX];
 	size_t count = 0;
@@ -34,7 +35,7 @@ static void hash_listed(struct admin *admin, uint8_t out[SHA256_SIZE])
 	sha256(parts, count, out);
 }
 
-bool learned_members_are_wanted(struct admin *admin)
+static bool is_wanted(const struct admin *admin)
 {
 	return admin->tls && admin->config.learns_members;
 }
@@ -58,32 +59,34 @@ static void append_member(struct admin *admin, const struct client_member *membe
 {
 	struct client_config *config = &admin->config;
 	struct client_member copy = { strdup(member->name), strdup(member->address_text), member->address };
-	struct client_member *members = reallocarray(config->members, config->member_count + 1, sizeof *members);
-	if (members)
-		config->members = members;
-	if (!members || !copy.name || !copy.address_text) {
+	if (!copy.name || !copy.address_text) {
 		free_member(&copy);
 		return;
 	}
-	admin->cluster->is_foreign[config->member_count] = false;
-	members[config->member_count++] = copy;
+	admin->standings[config->member_count] = (struct member_standing){ .standing = STANDING_UNKNOWN };
+	config->members[config->member_count++] = copy;
 	admin->learned_count++;
+}
+
+void learned_members_append(struct admin *admin, const Craton__MemberListReply *list)
+{
+	struct client_member member;
+	for (size_t i = 0; admin->can_learn && i < list->n_members && admin->config.member_count < MEMBERS_MAX; i++)
+		if (client_member_from_list(list->members[i], &member) && !has_member(&admin->config, member.name))
+			append_member(admin, &member);
 }
 
 void learned_members_replace(struct admin *admin, const Craton__MemberListReply *list)
 {
-	struct client_config *config = &admin->config;
 	for (; admin->learned_count; admin->learned_count--)
-		free_member(&config->members[--config->member_count]);
-	for (size_t i = 0; i < list->n_members && config->member_count < MEMBERS_MAX; i++) {
-		struct client_member member;
-		if (client_member_from_list(list->members[i], &member) && !has_member(config, member.name))
-			append_member(admin, &member);
-	}
+		free_member(&admin->config.members[--admin->config.member_count]);
+	learned_members_append(admin, list);
+	if (admin->member >= admin->config.member_count)
+		admin->member = 0;
 }
 
 /* In a shared folder such as /tmp another user could have made the file. */
-static bool has_trusted_owner(struct admin *admin, const char *path)
+static bool has_trusted_owner(const struct admin *admin, const char *path)
 {
 	struct stat saved, settings;
 	return lstat(path, &saved) == 0 && stat(admin->config.file, &settings) == 0 && S_ISREG(saved.st_mode) &&
@@ -101,8 +104,8 @@ static void unpack_saved(struct admin *admin, const struct buf *saved)
 	Craton__MemberListReply *list = craton__member_list_reply__unpack(NULL, cursor.size, cursor.data);
 	if (!list)
 		return;
-	id_from_bytes(&admin->cluster->saved_id, cluster, ID_SIZE);
-	admin->cluster->saved_version = list->version;
+	id_from_bytes(&admin->saved_id, cluster, ID_SIZE);
+	admin->saved_version = list->version;
 	learned_members_replace(admin, list);
 	craton__member_list_reply__free_unpacked(list, NULL);
 }
@@ -111,7 +114,12 @@ void learned_members_load(struct admin *admin)
 {
 	char path[PATH_MAX];
 	struct buf saved;
-	if (!learned_members_are_wanted(admin) || !find_path(admin, path) || !has_trusted_owner(admin, path))
+	struct client_member *members = is_wanted(admin) ? reallocarray(admin->config.members, MEMBERS_MAX, sizeof *members) : NULL;
+	if (!members)
+		return;
+	admin->config.members = members;
+	admin->can_learn = true;
+	if (!find_path(admin, path) || !has_trusted_owner(admin, path))
 		return;
 	buf_init(&saved, SAVED_SIZE_MAX);
 	if (file_read(path, &saved) == ERR_OK)
@@ -119,17 +127,17 @@ void learned_members_load(struct admin *admin)
 	buf_finish(&saved);
 }
 
-bool learned_members_are_stale(struct admin *admin, const struct id *cluster, uint64_t version)
+bool learned_members_are_stale(const struct admin *admin, const struct id *cluster, uint64_t version)
 {
 	char path[PATH_MAX];
-	if (!learned_members_are_wanted(admin) || !version || id_is_zero(cluster))
+	if (!is_wanted(admin) || !version || id_is_zero(cluster))
 		return false;
-	if (id_equal(cluster, &admin->cluster->saved_id) && version == admin->cluster->saved_version)
+	if (id_equal(cluster, &admin->saved_id) && version == admin->saved_version)
 		return false;
 	return find_path(admin, path) && access(dirname(path), W_OK) == 0;
 }
 
-static bool has_unlisted(struct admin *admin, const Craton__MemberListReply *list)
+static bool has_unlisted(const struct admin *admin, const Craton__MemberListReply *list)
 {
 	const struct client_config listed = { .members = admin->config.members, .member_count = count_listed(admin) };
 	struct client_member member;
@@ -139,19 +147,16 @@ static bool has_unlisted(struct admin *admin, const Craton__MemberListReply *lis
 	return false;
 }
 
-static void write_saved(struct admin *admin, const char *path, const Craton__MemberListReply *list)
+static void write_saved(const struct admin *admin, const char *path, const Craton__MemberListReply *list)
 {
 	uint8_t hash[SHA256_SIZE];
 	struct buf saved;
 	hash_listed(admin, hash);
 	buf_init(&saved, SAVED_SIZE_MAX);
 	buf_add(&saved, hash, sizeof hash);
-	buf_add(&saved, admin->cluster->saved_id.bytes, ID_SIZE);
-	uint8_t *packed = buf_extend(&saved, craton__member_list_reply__get_packed_size(list));
-	if (packed) {
-		craton__member_list_reply__pack(list, packed);
+	buf_add(&saved, admin->saved_id.bytes, ID_SIZE);
+	if (wire_pack_into(&list->base, &saved))
 		file_write(path, saved.data, saved.size, 0644);
-	}
 	buf_finish(&saved);
 }
 
@@ -161,8 +166,8 @@ void learned_members_save(struct admin *admin, const struct id *cluster, const C
 	char path[PATH_MAX];
 	if (!find_path(admin, path))
 		return;
-	admin->cluster->saved_id = *cluster;
-	admin->cluster->saved_version = list->version;
+	admin->saved_id = *cluster;
+	admin->saved_version = list->version;
 	if (has_unlisted(admin, list))
 		write_saved(admin, path, list);
 	else

@@ -5,12 +5,13 @@
 #pragma once
 #include "client/admin.h"
 
-bool learned_members_are_wanted(struct admin *admin);
-/* Appends the saved members to admin->config. A list that is damaged, or was saved while the file named other members, is ignored. */
+/* Sets can_learn, and appends the saved members to admin->config. A list that is damaged, or was saved while the file named other members, is ignored. */
 void learned_members_load(struct admin *admin);
-/* Replaces the learned members in admin->config, as far as there is room. Pointers to earlier members are invalid afterwards. */
+/* Appends those that admin->config lacks and that have an address for clients, as far as there is room. Pointers to members stay valid. */
+void learned_members_append(struct admin *admin, const Craton__MemberListReply *list);
+/* The same in place of the learned members. Pointers to those are invalid afterwards. */
 void learned_members_replace(struct admin *admin, const Craton__MemberListReply *list);
 /* Whether the list of `cluster` at `version` (Reply.members) differs from the saved one, and could be saved. */
-bool learned_members_are_stale(struct admin *admin, const struct id *cluster, uint64_t version);
+bool learned_members_are_stale(const struct admin *admin, const struct id *cluster, uint64_t version);
 /* A failure is ignored: the folder may be read-only. */
 void learned_members_save(struct admin *admin, const struct id *cluster, const Craton__MemberListReply *list);

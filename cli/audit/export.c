@@ -79,14 +79,14 @@ static enum err export_from_cluster(const struct options *options, struct export
 	enum err err = audit_session_open(&session, options->conf, complaint);
 	if (err != ERR_OK)
 		return err;
-	const struct id *cluster = &session.admin.cluster->id;
+	const struct id *cluster = &session.admin.cluster;
 	if (!id_is_zero(&target->head.cluster) && !id_equal(&target->head.cluster, cluster))
 		err = complain(complaint, ERR_CONFIG, "%s is the head of another cluster; each cluster needs its own head and output", options->head);
 	target->head.cluster = target->saved.cluster = *cluster;
 	if (target->path)
 		session.output_fd = -1;
-	if (session.reader.cursor.index < target->head.index)
-		session.reader.cursor.index = target->head.index;
+	if (session.admin.index < target->head.index)
+		session.admin.index = target->head.index;
 	if (err == ERR_OK)
 		err = audit_session_run(&session, options->follow, export_pass, target, complaint);
 	audit_session_close(&session);
@@ -124,7 +124,7 @@ static enum err print_head(struct audit_reader *reader, void *data, struct compl
 	enum err err = audit_reader_begin_pass(reader, complaint);
 	if (err != ERR_OK)
 		return err;
-	struct audit_head head = { .cluster = admin->cluster->id, .index = reader->index };
+	struct audit_head head = { .cluster = admin->cluster, .index = reader->index };
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++) {
 		struct head_span *span = &head.chains[i].spans[head.chains[i].count++];
 		span->first = reader->chains[i].first;

@@ -3,11 +3,11 @@
 #include "cli/command.h"
 
 struct audit_flush {
-	uint64_t index;  /* a read with this index_min sees all sums that were proposed; 0: no member replied */
 	size_t missing;  /* members whose latest uses may be absent */
 	char names[256]; /* their names, separated by ", " */
 };
 
-/* Sends UsageFlush to all members of admin->config in parallel; admin_learn_members adds those that the file lacks. Never fails and prints nothing.
- * An auditor may not ask for it, and gets zeros. A member that is stopped or has no majority causes no delay, and a silent one a second or two. */
+/* Sends UsageFlush to all members of admin->config in parallel; admin_learn_members adds those that the file lacks. Later reads see all sums that were
+ * proposed. Never fails and prints nothing.
+ * An auditor may not send it, and gets zeros. A member that is stopped or has no majority causes no delay, and a silent one a second or two. */
 struct audit_flush audit_flush_members(struct admin *admin);

@@ -1,10 +1,9 @@
 #include "cli/audit/reader.h"
-#include "client/ask_pages.h"
 #include <string.h>
 
-void audit_reader_init(struct audit_reader *reader, struct admin *admin, uint64_t index_min)
+void audit_reader_init(struct audit_reader *reader, struct admin *admin)
 {
-	*reader = (struct audit_reader){ .cursor = { .admin = admin, .first = admin->first_member, .index = index_min } };
+	*reader = (struct audit_reader){ .admin = admin };
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
 		craton__audit_filter__init(&reader->chains[i].filter);
 }
@@ -18,7 +17,7 @@ static void drop_page(struct reader_chain *chain)
 
 void audit_reader_finish(struct audit_reader *reader)
 {
-	ask_disconnect(&reader->connection);
+	admin_disconnect(&reader->connection);
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
 		drop_page(&reader->chains[i]);
 }
@@ -32,18 +31,17 @@ void audit_reader_restart(struct audit_reader *reader, Craton__AuditChain chain,
 
 /* ---- requests */
 
-static enum err send_request(struct audit_reader *reader, Craton__Request *request, Craton__Reply__BodyCase expected, Craton__Reply **out,
-                             struct complaint *complaint)
+static enum err send_request(struct audit_reader *reader, Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
 {
-	enum err err = ask_page(&reader->cursor, &reader->connection, reader->has_replied, request, out, complaint);
+	enum err err = admin_read_page(reader->admin, &reader->connection, reader->has_replied, request, out, complaint);
 	reader->has_replied |= err == ERR_OK;
-	return err == ERR_OK ? reply_check(out, expected, complaint) : err;
+	return err;
 }
 
 static enum err complain_of_reply(const struct audit_reader *reader, const char *what, struct complaint *complaint)
 {
 	complain(complaint, ERR_DAMAGED, "%s: %s; `craton status` shows whether its directory differs from the others'",
-	         reader->cursor.admin->config.members[reader->cursor.first].name, what);
+	         reader->admin->config.members[reader->admin->member].name, what);
 	return ERR_DAMAGED;
 }
 
@@ -68,10 +66,7 @@ static bool is_page_valid(const Craton__AuditPage *page, const Craton__AuditRead
 
 static enum err fetch_page(struct audit_reader *reader, Craton__AuditRead *query, Craton__Reply **out, struct complaint *complaint)
 {
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.body_case = CRATON__REQUEST__BODY_AUDIT_READ;
-	request.audit_read = query;
-	enum err err = send_request(reader, &request, CRATON__REPLY__BODY_AUDIT_PAGE, out, complaint);
+	enum err err = send_request(reader, REQUEST_FOR(audit_read, query), out, complaint);
 	if (err != ERR_OK || is_page_valid((*out)->audit_page, query))
 		return err;
 	reply_free(*out);
@@ -89,28 +84,9 @@ static bool are_extents_valid(const Craton__AuditExtents *extents)
 	return extents->n_chains >= AUDIT_CHAIN_COUNT;
 }
 
-/* A member that is cut off is used only if no other one is in contact. */
 static enum err fetch_extents(struct audit_reader *reader, Craton__Reply **out, struct complaint *complaint)
 {
-	Craton__AuditExtentsRequest body = CRATON__AUDIT_EXTENTS_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.body_case = CRATON__REQUEST__BODY_AUDIT_EXTENTS;
-	request.audit_extents = &body;
-	enum err err = send_request(reader, &request, CRATON__REPLY__BODY_AUDIT_EXTENTS, out, complaint);
-	size_t count = reader->cursor.admin->config.member_count, chosen = reader->cursor.first;
-	for (size_t i = 1, start = chosen; err == ERR_OK && (*out)->may_be_stale && i < count; i++) {
-		Craton__Reply *other = NULL;
-		ask_disconnect(&reader->connection);
-		reader->cursor.first = (start + i) % count;
-		request.index_min = reader->cursor.index;
-		if (ask_same_member(&reader->cursor, &reader->connection, &request, &other) == ERR_OK &&
-		    reply_check(&other, CRATON__REPLY__BODY_AUDIT_EXTENTS, NULL) == ERR_OK) {
-			reply_free(*out);
-			*out = other;
-			chosen = reader->cursor.first;
-		}
-		reader->cursor.first = chosen;
-	}
+	enum err err = send_request(reader, REQUEST_FOR(audit_extents, NULL), out, complaint);
 	return err != ERR_OK || are_extents_valid((*out)->audit_extents) ? err : complain_of_reply(reader, "its audit trail is damaged", complaint);
 }
 
@@ -162,9 +138,8 @@ enum err audit_reader_begin_pass(struct audit_reader *reader, struct complaint *
 		reader->index = reply->audit_extents->index;
 		reader->era = reply->audit_extents->era;
 		reader->members = reply->members;
-		reader->may_be_stale = reply->may_be_stale;
-		if (reader->cursor.index < reader->index)
-			reader->cursor.index = reader->index;
+		if (reader->admin->index < reader->index)
+			reader->admin->index = reader->index;
 	}
 	reply_free(reply);
 	return err;

@@ -17,18 +17,17 @@ struct reader_chain {
 };
 
 struct audit_reader {
-	struct ask_cursor cursor;
-	struct ask_connection connection; /* the connection to the member that replied last */
+	struct admin *admin;
+	struct admin_connection connection; /* the connection to the member that replied last */
 	struct reader_chain chains[AUDIT_CHAIN_COUNT];
 	uint64_t index;    /* the log entry at which the pass ends */
 	uint64_t era;      /* the index of the cluster's last restore or recovery; 0: there was none */
 	uint64_t members;  /* Reply.members */
 	bool has_replied;
-	bool may_be_stale; /* no member is in contact with a majority */
 };
 
-/* No member is asked before it has applied `index_min`. Both chains are read from their start, without a filter. */
-void audit_reader_init(struct audit_reader *reader, struct admin *admin, uint64_t index_min);
+/* Both chains are read from their start, without a filter. */
+void audit_reader_init(struct audit_reader *reader, struct admin *admin);
 void audit_reader_finish(struct audit_reader *reader);
 /* Fetches the extents. If a new era has begun since `index`, `after` goes back to the last record that the old and the new chain share. */
 enum err audit_reader_begin_pass(struct audit_reader *reader, struct complaint *complaint);

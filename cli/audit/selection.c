@@ -144,7 +144,7 @@ static enum err find_slots(struct audit_selection *selection, struct audit_reade
 	const char *name = selection->options->slot;
 	uint64_t id = name && is_number(name) ? strtoull(name, NULL, 10) : selection->key.has_slot_id ? selection->key.slot_id : 0;
 	bool needs_label = (name && !is_number(name)) || selection->key.token.is_set;
-	enum err err = needs_label || selection->key.serial.is_set ? find_present_slots(selection, reader->cursor.admin, complaint) : ERR_OK;
+	enum err err = needs_label || selection->key.serial.is_set ? find_present_slots(selection, reader->admin, complaint) : ERR_OK;
 	if (err == ERR_OK && needs_label)
 		err = find_past_slots(selection, reader, complaint);
 	else if (err == ERR_OK && id <= UINT32_MAX)

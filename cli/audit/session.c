@@ -8,7 +8,6 @@
 
 enum err audit_session_open(struct audit_session *session, const char *conf, struct complaint *complaint)
 {
-	struct audit_flush flush = { .index = 0 };
 	enum err err = admin_conf_open(conf, IDENTITY_AUDITOR, &session->admin, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -17,12 +16,11 @@ enum err audit_session_open(struct audit_session *session, const char *conf, str
 		admin_close(&session->admin);
 		return err;
 	}
-	if (!session->admin.is_auditor)
-		flush = audit_flush_members(&session->admin);
+	struct audit_flush flush = audit_flush_members(&session->admin);
 	if (flush.missing)
 		fprintf(stderr, "craton: the latest uses on %s may be missing\n", flush.names);
 	session->output_fd = STDOUT_FILENO;
-	audit_reader_init(&session->reader, &session->admin, flush.index);
+	audit_reader_init(&session->reader, &session->admin);
 	return ERR_OK;
 }
 
@@ -35,12 +33,8 @@ void audit_session_close(struct audit_session *session)
 /* While a command follows the trail, all members may be replaced. */
 static bool learn_members(struct audit_session *session)
 {
-	struct complaint ignored;
-	ask_disconnect(&session->reader.connection);
-	session->admin.first_member = session->reader.cursor.first;
-	enum err err = admin_learn_members(&session->admin, NULL, &ignored);
-	session->reader.cursor.first = session->admin.first_member;
-	return err == ERR_OK;
+	admin_disconnect(&session->reader.connection);
+	return admin_learn_members(&session->admin, NULL, NULL) == ERR_OK;
 }
 
 static enum err pause_unless_closed(int fd, struct complaint *complaint)
@@ -57,14 +51,15 @@ enum err audit_session_run(struct audit_session *session, bool follows, audit_pa
 	uint64_t members = 0;
 	bool was_stale = false, was_failing = false;
 	for (;;) {
+		session->admin.is_stale = false;
 		enum err err = read_pass(reader, data, complaint);
-		if (err == ERR_OK && reader->may_be_stale && !was_stale)
+		if (session->admin.is_stale && !was_stale)
 			fprintf(stderr, "craton: no member is in contact with a majority; the latest records may be missing\n");
 		if (!follows || (err != ERR_OK && !(reader->has_replied && retry_is_transient(err))))
 			return err;
 		if (err != ERR_OK && !was_failing)
 			fprintf(stderr, "craton: %s; still following\n", complaint->text);
-		was_stale = reader->may_be_stale;
+		was_stale = session->admin.is_stale || (was_stale && err != ERR_OK);
 		was_failing = err != ERR_OK;
 		if (reader->members != members && learn_members(session))
 			members = reader->members;

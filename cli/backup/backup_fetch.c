@@ -1,6 +1,5 @@
 #include "cli/backup/backup_fetch.h"
 #include "backup/file.h"
-#include "client/retry.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -37,6 +36,8 @@ enum err backup_members_find(struct admin *admin, struct backup_members *out, st
 	*out = (struct backup_members){ .is_cut_off = true };
 	if (!count)
 		return complain(complaint, ERR_CONFIG, "%s has no [member NAME] section; add one for each node", admin->config.file);
+	admin_take_census(admin);
+	count = admin->config.member_count;
 	member_status_fetch(admin, statuses);
 	for (size_t i = 0; i < count; i++) {
 		if (!statuses[i].is_excluded && !id_is_zero(&statuses[i].cluster))
@@ -58,44 +59,35 @@ static ProtobufCBinaryData id_data(struct backup_fetch *fetch)
 	return (ProtobufCBinaryData){ ID_SIZE, fetch->id.bytes };
 }
 
-static enum err ask(struct backup_fetch *fetch, Craton__Request *request, Craton__Reply__BodyCase expected, Craton__Reply **out, struct complaint *complaint)
+static enum err send_request(struct backup_fetch *fetch, const Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
 {
-	int64_t patience_ms = fetch->admin->config.command_ms;
-	request->timeout_ms = (uint32_t)patience_ms;
-	enum err err = ask_through(&fetch->connection, request, patience_ms, out, complaint);
-	return err == ERR_OK ? reply_check(out, expected, complaint) : err;
+	return admin_exchange(&fetch->connection, request, fetch->admin->config.command_ms, out, complaint);
 }
 
-static enum err ask_state(struct backup_fetch *fetch, uint64_t *objects, uint64_t *written, struct complaint *complaint)
+static enum err fetch_state(struct backup_fetch *fetch, uint64_t *objects, uint64_t *written, struct complaint *complaint)
 {
 	Craton__BackupBegin body = CRATON__BACKUP_BEGIN__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	body.id = id_data(fetch);
 	body.format_max = BACKUP_FORMAT;
-	request.body_case = CRATON__REQUEST__BODY_BACKUP_BEGIN;
-	request.backup_begin = &body;
-	enum err err = ask(fetch, &request, CRATON__REPLY__BODY_BACKUP_STATE, &reply, complaint);
+	enum err err = send_request(fetch, REQUEST_FOR(backup_begin, &body), &reply, complaint);
 	if (err != ERR_OK)
 		return err;
 	fetch->size = reply->backup_state->size;
 	*objects = reply->backup_state->objects;
 	*written = reply->backup_state->objects_written;
-	craton__reply__free_unpacked(reply, NULL);
+	reply_free(reply);
 	return ERR_OK;
 }
 
-/* The reply is the caller's. */
-static enum err ask_piece(struct backup_fetch *fetch, uint32_t size, Craton__Reply **out, struct complaint *complaint)
+/* The reply is the caller's. `out` may be NULL. */
+static enum err read_piece(struct backup_fetch *fetch, uint32_t size, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__BackupRead body = CRATON__BACKUP_READ__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	body.id = id_data(fetch);
 	body.offset = fetch->file->size;
 	body.size = size;
-	request.body_case = CRATON__REQUEST__BODY_BACKUP_READ;
-	request.backup_read = &body;
-	return ask(fetch, &request, CRATON__REPLY__BODY_BACKUP_PIECE, out, complaint);
+	return send_request(fetch, REQUEST_FOR(backup_read, &body), out, complaint);
 }
 
 /* ------------------------------------------------------------------ the member that has it */
@@ -105,12 +97,17 @@ typedef enum err request_of_member(struct backup_fetch *fetch, struct complaint 
 /* Does it have the backup, from an earlier connection? */
 static enum err try_to_continue(struct backup_fetch *fetch, struct complaint *complaint)
 {
-	Craton__Reply *reply = NULL;
 	fetch->id = fetch->file->id;
-	enum err err = ask_piece(fetch, 0, &reply, complaint);
-	if (reply)
-		craton__reply__free_unpacked(reply, NULL);
-	return err;
+	return read_piece(fetch, 0, NULL, complaint);
+}
+
+/* The members in contact may have failed since they were ranked. */
+static void warn_if_cut_off(struct backup_fetch *fetch)
+{
+	if (fetch->members->is_cut_off || fetch->connection.standing == STANDING_IN_CONTACT)
+		return;
+	fetch->members->is_cut_off = true;
+	fprintf(stderr, "craton: %s is not in contact with a majority: the backup may lack the latest changes\n", fetch->connection.member->name);
 }
 
 /* Each attempt has an id of its own: a member that seemed silent may have begun, too, and the two would differ. */
@@ -118,8 +115,11 @@ static enum err try_to_begin(struct backup_fetch *fetch, struct complaint *compl
 {
 	uint64_t objects, written;
 	fetch->id = id_random();
-	enum err err = ask_state(fetch, &objects, &written, complaint);
-	return err == ERR_OK ? backup_file_restart(fetch->file, &fetch->id, complaint) : err;
+	enum err err = fetch_state(fetch, &objects, &written, complaint);
+	if (err != ERR_OK)
+		return err;
+	warn_if_cut_off(fetch);
+	return backup_file_restart(fetch->file, &fetch->id, complaint);
 }
 
 struct member_search {
@@ -132,13 +132,13 @@ static struct retry_result attempt_member(void *data, size_t index, struct compl
 {
 	const struct member_search *search = data;
 	struct backup_fetch *fetch = search->fetch;
-	enum err err = ask_connect(fetch->admin, fetch->members->list[index], &fetch->connection, complaint);
+	enum err err = admin_connect(fetch->admin, fetch->members->list[index], &fetch->connection, complaint);
 	if (err == ERR_OK)
 		err = search->request(fetch, complaint);
 	if (err == ERR_OK)
 		fetch->first = index;
 	else
-		ask_disconnect(&fetch->connection);
+		admin_disconnect(&fetch->connection);
 	return (struct retry_result){ .err = err };
 }
 
@@ -165,7 +165,7 @@ static enum err await_written(struct backup_fetch *fetch, struct complaint *comp
 {
 	uint64_t objects = 0, written = 0;
 	for (int pause_ms = LOOK_FIRST_MS;; pause_ms = pause_ms * 2 < LOOK_LAST_MS ? pause_ms * 2 : LOOK_LAST_MS) {
-		enum err err = ask_state(fetch, &objects, &written, complaint);
+		enum err err = fetch_state(fetch, &objects, &written, complaint);
 		if (err != ERR_OK || fetch->size)
 			return err;
 		progress_show(fetch->progress, "%s writes the backup: %" PRIu64 " of %" PRIu64 " objects", fetch->connection.member->name, written, objects);
@@ -176,7 +176,7 @@ static enum err await_written(struct backup_fetch *fetch, struct complaint *comp
 static enum err fetch_piece(struct backup_fetch *fetch, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = ask_piece(fetch, PIECE_SIZE, &reply, complaint);
+	enum err err = read_piece(fetch, PIECE_SIZE, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
 	const ProtobufCBinaryData *data = &reply->backup_piece->data;
@@ -184,7 +184,7 @@ static enum err fetch_piece(struct backup_fetch *fetch, struct complaint *compla
 		err = backup_file_add(fetch->file, data->data, data->len, complaint);
 	else
 		err = complain(complaint, ERR_MALFORMED, "%s: the node sent less of the backup than it announced; repeat the command", fetch->connection.member->name);
-	craton__reply__free_unpacked(reply, NULL);
+	reply_free(reply);
 	return err;
 }
 
@@ -210,7 +210,7 @@ enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complain
 		enum err err = find_member(fetch, complaint);
 		if (err == ERR_OK) {
 			err = fetch_pieces(fetch, complaint);
-			ask_disconnect(&fetch->connection);
+			admin_disconnect(&fetch->connection);
 		}
 		if (fetch->file->size > most) {
 			most = fetch->file->size;
@@ -223,20 +223,19 @@ enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complain
 	}
 }
 
-/* The member that had it is asked first, so that it forgets it. */
+/* The member that has it comes first, so that it forgets it. That alone needs no majority. */
 enum err backup_fetch_end(struct backup_fetch *fetch, int64_t taken_ms, struct complaint *complaint)
 {
-	struct ask_cursor cursor = { .admin = fetch->admin, .first = (size_t)(fetch->connection.member - fetch->admin->config.members) };
 	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	Craton__Reply *reply = NULL;
+	Craton__Request *request = REQUEST_FOR(backup_end, &body);
+	struct id request_id = id_random();
 	body.id = id_data(fetch);
 	body.is_complete = taken_ms != 0;
 	body.taken_ms = taken_ms;
-	request.body_case = CRATON__REQUEST__BODY_BACKUP_END;
-	request.backup_end = &body;
-	enum err err = ask_until_answered(&cursor, &request, &reply, complaint);
-	if (reply)
-		craton__reply__free_unpacked(reply, NULL);
-	return err;
+	request->request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
+	const struct client_member *holder = fetch->connection.member;
+	if (!taken_ms && admin_call_member(fetch->admin, holder, request, fetch->admin->config.command_ms, NULL, complaint) == ERR_OK)
+		return ERR_OK;
+	fetch->admin->member = (size_t)(holder - fetch->admin->config.members);
+	return admin_mutate_retrying(fetch->admin, request, NULL, complaint);
 }

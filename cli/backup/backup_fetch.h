@@ -10,17 +10,17 @@ struct backup_members {
 	const struct client_member *list[MEMBERS_MAX];
 	size_t count;
 	struct id cluster;       /* zero: none has answered */
-	bool is_cut_off;         /* none is in contact: what they hold may not be the latest */
+	bool is_cut_off;         /* none is in contact, or not the one that takes the backup: it may not be the latest */
 };
 /* As they are now. Those of another cluster are left out. ERR_CLOSED: none answers. */
 enum err backup_members_find(struct admin *admin, struct backup_members *out, struct complaint *complaint);
 
 struct backup_fetch {
 	struct admin *admin;
-	const struct backup_members *members;
+	struct backup_members *members;
 	struct backup_file *file;
 	struct progress *progress;
-	struct ask_connection connection; /* to the member that has it */
+	struct admin_connection connection; /* to the member that has it */
 	struct id id;                     /* of the backup */
 	size_t first;                     /* place in members->list of the one that is asked first */
 	uint64_t size;                    /* of the backup */

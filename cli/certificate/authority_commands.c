@@ -21,8 +21,6 @@ struct authority_job {
 static enum err send_signed(struct authority_job *job, const struct trust_member *node, const char *text)
 {
 	Craton__TlsTrust body = CRATON__TLS_TRUST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	Craton__Reply *reply = NULL;
 	const ProtobufCBinaryData *challenge = &node->state->tls_state->challenge;
 	struct buf signature;
 	*(job->added ? &body.added : &body.removed) = (char *)(uintptr_t)text; /* packing only reads it */
@@ -32,11 +30,8 @@ static enum err send_signed(struct authority_job *job, const struct trust_member
 	buf_init(&signature, SIGNATURE_SIZE_MAX);
 	enum err err = authority_change_sign(&change, job->changeover.signer, &signature, &job->complaint);
 	body.signature = (ProtobufCBinaryData){ signature.size, signature.data };
-	request.body_case = CRATON__REQUEST__BODY_TLS_TRUST;
-	request.tls_trust = &body;
 	if (err == ERR_OK)
-		err = ask_member(&job->view.admin, node->member, &request, job->view.admin.config.command_ms, &reply, &job->complaint);
-	reply_free(reply);
+		err = admin_call_member(job->view.admin, node->member, REQUEST_FOR(tls_trust, &body), job->view.admin->config.command_ms, NULL, &job->complaint);
 	buf_finish(&signature);
 	return err;
 }
@@ -98,7 +93,7 @@ static enum err check_survivors(struct authority_job *job, const pki_certificate
 			                "certificate renew` first", job->view.members[i].name);
 	if (job->view.own.chain && !tls_trust_covers(left, job->view.own.chain))
 		return complain(&job->complaint, ERR_REFUSED, "you would be cut off, because %s is from this authority; renew it first",
-		                job->view.admin.config.certificate_file);
+		                job->view.admin->config.certificate_file);
 	return ERR_OK;
 }
 
@@ -147,10 +142,10 @@ static enum err check_folder(struct authority_job *job)
 	return ERR_OK;
 }
 
-static int run_command(const struct options *options, enum err (*change)(struct authority_job *job))
+static enum err run_job(struct admin *admin, const struct options *options, enum err (*change)(struct authority_job *job), struct complaint *complaint)
 {
 	struct authority_job job = { .options = options };
-	enum err err = trust_view_open(options, &job.view, &job.complaint);
+	enum err err = trust_view_open(admin, options, &job.view, &job.complaint);
 	if (err == ERR_OK)
 		err = open_folder(&job);
 	if (err == ERR_OK)
@@ -165,15 +160,16 @@ static int run_command(const struct options *options, enum err (*change)(struct 
 	pki_certificates_free(job.removed);
 	changeover_close(&job.changeover);
 	trust_view_close(&job.view);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&job.complaint);
+	*complaint = job.complaint;
+	return err;
 }
 
-COMMAND(authority_add_run)(const struct options *options)
+ADMIN_COMMAND(authority_add_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	return run_command(options, add_authority);
+	return run_job(admin, options, add_authority, complaint);
 }
 
-COMMAND(authority_remove_run)(const struct options *options)
+ADMIN_COMMAND(authority_remove_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	return run_command(options, remove_authority);
+	return run_job(admin, options, remove_authority, complaint);
 }

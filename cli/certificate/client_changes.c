@@ -33,16 +33,11 @@ static enum err parse_client(const char *name, struct identity *identity, char t
 static enum err edit_access(struct admin *admin, const Craton__SlotInfo *slot, const char *identity, bool is_removed, struct complaint *complaint)
 {
 	Craton__SlotAccessEdit body = CRATON__SLOT_ACCESS_EDIT__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	Craton__Reply *reply = NULL;
 	struct complaint cause;
 	body.slot = slot->slot;
 	body.name = (char *)(uintptr_t)identity; /* packing only reads it */
 	body.is_removed = is_removed;
-	request.body_case = CRATON__REQUEST__BODY_SLOT_ACCESS_EDIT;
-	request.slot_access_edit = &body;
-	enum err err = ask_until_answered(&(struct ask_cursor){ .admin = admin }, &request, &reply, &cause);
-	reply_free(reply);
+	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(slot_access_edit, &body), NULL, &cause);
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "the access list of slot %s was not changed: %s", slot->label, cause.text);
 }
 
@@ -94,7 +89,7 @@ static const Craton__SlotInfo *find_default_slot(const Craton__SlotListReply *sl
 	return slots->list[0];
 }
 
-static bool ask_for_slots(const Craton__SlotListReply *slots, const Craton__SlotInfo *preset, char answer[SLOTS_TEXT_SIZE])
+static bool prompt_slots(const Craton__SlotListReply *slots, const Craton__SlotInfo *preset, char answer[SLOTS_TEXT_SIZE])
 {
 	char id[16];
 	if (!isatty(STDIN_FILENO) || (slots->n_list == 1 && !preset->n_allowed))
@@ -118,7 +113,7 @@ static enum err choose_slots(const struct issuance *issuance, const Craton__Slot
 	choice->configured = own < slots->n_list ? slots->list[own] : find_default_slot(slots);
 	if (own < slots->n_list)
 		return ERR_OK;
-	return ask_for_slots(slots, choice->configured, answer) ? parse_slots(answer, slots, choice, complaint) : ERR_OK;
+	return prompt_slots(slots, choice->configured, answer) ? parse_slots(answer, slots, choice, complaint) : ERR_OK;
 }
 
 static void print_slots(const struct slot_choice *choice, const Craton__SlotListReply *slots, const char *identity)
@@ -180,7 +175,7 @@ COMMAND(client_add_run)(const struct options *options)
 		return command_failed(&complaint);
 	enum err err = issue_begin(&issuance, options, &identity, &complaint);
 	if (err == ERR_OK)
-		err = issue_connect(&issuance, &complaint);
+		err = issue_connect(&issuance, CURRENT_VIEW, &complaint);
 	if (err == ERR_OK)
 		err = slots_fetch(&issuance.admin, &slots, &complaint);
 	if (err == ERR_OK)
@@ -229,29 +224,26 @@ static enum err remove_from_slots(struct admin *admin, const char *identity, str
 	return err;
 }
 
-COMMAND(client_remove_run)(const struct options *options)
+ADMIN_COMMAND(client_remove_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct client_facts facts;
 	struct identity identity;
-	struct admin admin;
 	char text[IDENTITY_TEXT_SIZE];
-	if (parse_client(options->operand, &identity, text, &complaint) != ERR_OK || admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = client_facts_fetch(&admin, &facts, &complaint);
+	if (parse_client(options->operand, &identity, text, complaint) != ERR_OK)
+		return ERR_CONFIG;
+	enum err err = client_facts_fetch(admin, &facts, complaint);
 	if (err == ERR_OK)
-		err = records_require(facts.records->certificate_list, &complaint);
+		err = records_require(facts.records->certificate_list, complaint);
 	if (err == ERR_OK && !options->force)
-		err = check_known(&facts, identity.name, &complaint);
+		err = check_known(&facts, identity.name, complaint);
 	if (err == ERR_OK)
-		err = confirm_removal(options, identity.name, &complaint);
+		err = confirm_removal(options, identity.name, complaint);
 	if (err == ERR_OK)
-		err = records_revoke_identity(&admin, text, &complaint);
+		err = records_revoke_identity(admin, text, complaint);
 	if (err == ERR_OK) {
 		printf("The certificates of %s are revoked.\n", text);
-		err = remove_from_slots(&admin, text, &complaint);
+		err = remove_from_slots(admin, text, complaint);
 	}
 	client_facts_release(&facts);
-	admin_close(&admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

@@ -1,5 +1,6 @@
 /* Clients as the slots' access lists, the certificate records and the members' tables know them. */
 #include "cli/certificate/client.h"
+#include "base/array.h"
 #include "cli/certificate/records.h"
 #include "cli/slot/slots.h"
 #include "wire/access_list.h"
@@ -16,19 +17,31 @@ bool client_is_listed(const Craton__SlotInfo *slot, const char *identity)
 
 /* Fetching */
 
-static Craton__Reply *fetch_table(struct admin *admin, const char *name)
+static Craton__Reply *take_table(const struct admin *admin, struct member_reply *results, const char *name)
 {
-	Craton__ClientListRequest body = CRATON__CLIENT_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	Craton__Reply *reply = NULL;
 	struct complaint cause;
-	request.body_case = CRATON__REQUEST__BODY_CLIENT_LIST;
-	request.client_list = &body;
 	const struct client_member *member = admin_member(admin, name, &cause);
-	if (!member || ask_member(admin, member, &request, admin->config.connect_ms, &reply, &cause) != ERR_OK ||
-	    reply_check(&reply, CRATON__REPLY__BODY_CLIENT_LIST, &cause) != ERR_OK)
-		fprintf(stderr, "craton: the connections to member %s are not known: %s\n", name, cause.text);
+	struct member_reply *result = member ? &results[member - admin->config.members] : NULL;
+	Craton__Reply *reply = result ? result->reply : NULL;
+	if (reply)
+		result->reply = NULL;
+	else
+		fprintf(stderr, "craton: the connections to member %s are not known: %s\n", name, result ? result->complaint.text : cause.text);
 	return reply;
+}
+
+static void fetch_tables(struct admin *admin, const Craton__MemberListReply *list, struct client_facts *facts)
+{
+	struct member_reply results[MEMBERS_MAX];
+	admin_call_all(admin, REQUEST_FOR(client_list, NULL), admin->config.connect_ms, true, results);
+	for (size_t i = 0; i < list->n_members && facts->table_count < MEMBERS_MAX; i++) {
+		if (list->members[i]->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+			continue;
+		facts->names[facts->table_count] = list->members[i]->name;
+		facts->tables[facts->table_count++] = take_table(admin, results, list->members[i]->name);
+	}
+	for (size_t i = 0; i < admin->config.member_count; i++)
+		reply_free(results[i].reply);
 }
 
 enum err client_facts_fetch(struct admin *admin, struct client_facts *facts, struct complaint *complaint)
@@ -39,13 +52,8 @@ enum err client_facts_fetch(struct admin *admin, struct client_facts *facts, str
 		err = slots_fetch(admin, &facts->slots, complaint);
 	if (err == ERR_OK)
 		err = records_fetch(admin, &facts->records, complaint);
-	for (size_t i = 0; err == ERR_OK && i < facts->members->member_list->n_members && facts->table_count < MEMBERS_MAX; i++) {
-		const Craton__Member *member = facts->members->member_list->members[i];
-		if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
-			continue;
-		facts->names[facts->table_count] = member->name;
-		facts->tables[facts->table_count++] = fetch_table(admin, member->name);
-	}
+	if (err == ERR_OK)
+		fetch_tables(admin, facts->members->member_list, facts);
 	return err;
 }
 
@@ -62,7 +70,7 @@ void client_facts_release(struct client_facts *facts)
 
 struct rows {
 	struct client_row *list; /* sorted by name */
-	size_t count, capacity;
+	size_t count;
 	bool has_failed;
 };
 
@@ -80,13 +88,9 @@ static struct client_row *claim_row(struct rows *rows, const char *name)
 		else
 			high = middle;
 	}
-	if (rows->count == rows->capacity) {
-		struct client_row *larger = reallocarray(rows->list, 2 * rows->capacity + 16, sizeof *larger);
-		rows->has_failed |= !larger;
-		if (!larger)
-			return NULL;
-		rows->list = larger;
-		rows->capacity = 2 * rows->capacity + 16;
+	if (!ARRAY_RESERVE(rows->list, rows->count + 1)) {
+		rows->has_failed = true;
+		return NULL;
 	}
 	memmove(&rows->list[low + 1], &rows->list[low], (rows->count++ - low) * sizeof *rows->list);
 	rows->list[low] = (struct client_row){ .name = name };

@@ -1,12 +1,10 @@
 /* craton client list. */
+#include "base/text/format.h"
 #include "cli/certificate/client.h"
 #include "cli/certificate/issue.h"
 #include "cli/print.h"
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-
-#define TIME_TEXT_SIZE 32
 
 static bool is_removed(const struct client_row *row)
 {
@@ -37,16 +35,6 @@ static bool may_use(const struct client_row *row, const Craton__SlotInfo *slot)
 	return !slot->n_allowed || client_is_listed(slot, identity);
 }
 
-static const char *format_time(int64_t wall_ms, const char *suffix, char text[TIME_TEXT_SIZE])
-{
-	time_t seconds = (time_t)(wall_ms / 1000);
-	struct tm parts = { .tm_year = 0 };
-	gmtime_r(&seconds, &parts);
-	size_t size = strftime(text, TIME_TEXT_SIZE, "%Y-%m-%d %H:%M", &parts);
-	snprintf(text + size, TIME_TEXT_SIZE - size, "%s", suffix);
-	return text;
-}
-
 /* Text */
 
 static void format_slots(const struct client_row *row, const Craton__SlotListReply *slots, char text[TABLE_CELL_SIZE])
@@ -62,7 +50,7 @@ static void format_slots(const struct client_row *row, const Craton__SlotListRep
 
 static void add_table_row(struct table *table, const struct client_row *row, const Craton__SlotListReply *slots)
 {
-	char cell[TABLE_CELL_SIZE], date[DATE_TEXT_SIZE], time[TIME_TEXT_SIZE];
+	char cell[TABLE_CELL_SIZE], date[DATE_TEXT_SIZE];
 	const char *library = name_library(row);
 	table_add(table, "%s", row->name);
 	format_slots(row, slots, cell);
@@ -72,7 +60,7 @@ static void add_table_row(struct table *table, const struct client_row *row, con
 	else
 		table_add(table, "%s", name_state(row));
 	table_add(table, "%s", library ? library : "-");
-	table_add(table, "%s", row->connections ? "now" : row->last ? format_time(row->last->last_ms, " UTC", time) : "never");
+	table_add(table, "%s", row->connections ? "now" : row->last ? date_format(row->last->last_ms, "%Y-%m-%d %H:%M UTC", "-").text : "never");
 	table_add(table, "%s", row->last ? row->last->origin : "-");
 }
 
@@ -161,17 +149,12 @@ static enum err print_clients(const struct client_facts *facts, bool is_json, st
 	return is_merged ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 }
 
-COMMAND(client_list_run)(const struct options *options)
+ADMIN_COMMAND(client_list_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct client_facts facts;
-	struct admin admin;
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = client_facts_fetch(&admin, &facts, &complaint);
+	enum err err = client_facts_fetch(admin, &facts, complaint);
 	if (err == ERR_OK)
-		err = print_clients(&facts, options->json, &complaint);
+		err = print_clients(&facts, options->json, complaint);
 	client_facts_release(&facts);
-	admin_close(&admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

@@ -80,16 +80,14 @@ enum err inventory_merge(struct inventory *inventory)
 
 enum err inventory_fetch(struct admin *admin, struct inventory *out, struct complaint *complaint)
 {
-	Craton__CertificateListRequest body;
-	Craton__Request request = records_make_list_request(&body);
+	struct member_reply results[MEMBERS_MAX];
 	*out = (struct inventory){ .count = 0 };
 	enum err err = records_fetch(admin, &out->replies[0], complaint);
 	if (err != ERR_OK)
 		return err;
-	request.timeout_ms = MEMBER_PATIENCE_MS;
+	admin_call_all(admin, REQUEST_FOR(certificate_list, NULL), MEMBER_PATIENCE_MS, true, results);
 	for (size_t i = 0; i < admin->config.member_count; i++)
-		if (ask_member(admin, &admin->config.members[i], &request, MEMBER_PATIENCE_MS, &out->replies[i + 1], NULL) == ERR_OK)
-			reply_check(&out->replies[i + 1], CRATON__REPLY__BODY_CERTIFICATE_LIST, NULL);
+		out->replies[i + 1] = results[i].reply;
 	return inventory_merge(out) == ERR_OK ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 }
 
@@ -103,31 +101,23 @@ void inventory_release(struct inventory *inventory)
 
 /* ---- serials and key hashes */
 
-static struct hex_text format_hex(const ProtobufCBinaryData *bytes, const char digits[16])
-{
-	struct hex_text hex = { "" };
-	for (size_t i = 0; i < bytes->len && i < SHA256_SIZE; i++) {
-		hex.text[2 * i] = digits[bytes->data[i] >> 4];
-		hex.text[2 * i + 1] = digits[bytes->data[i] & 15];
-	}
-	return hex;
-}
-
 struct hex_text inventory_format_serial(const Craton__CertificateInfo *certificate)
 {
-	return format_hex(&certificate->serial, "0123456789ABCDEF");
+	struct hex_text hex;
+	hex_write_upper(hex.text, certificate->serial.data, certificate->serial.len < SHA256_SIZE ? certificate->serial.len : SHA256_SIZE);
+	return hex;
 }
 
 struct hex_text inventory_format_key(const Craton__CertificateInfo *certificate)
 {
-	return format_hex(&certificate->key, "0123456789abcdef");
+	return hex_format(certificate->key.data, certificate->key.len < SHA256_SIZE ? certificate->key.len : SHA256_SIZE);
 }
 
 static bool remove_colons(const char *text, struct hex_text *out)
 {
 	size_t size = 0;
 	*out = (struct hex_text){ "" };
-	for (; *text && size < sizeof out->text - 1; text++)
+	for (; *text && size < 2 * (size_t)SHA256_SIZE; text++)
 		if (*text != ':')
 			out->text[size++] = *text;
 	return size && !*text;

@@ -1,5 +1,6 @@
 /* All certificates that the cluster knows, for `craton certificate list`, `revoke` and `record`: those that the nodes show, and the recorded and revoked ones. */
 #pragma once
+#include "base/text/format.h"
 #include "cli/certificate/records.h"
 
 /* A certificate, or with no key a revoked identity. */
@@ -31,9 +32,6 @@ bool inventory_row_has_key(const struct inventory_row *row, const uint8_t key[SH
  * ERR_NOT_FOUND; ERR_CONFIG: certificates of several keys fit. */
 enum err inventory_find_digits(const struct inventory *inventory, const char *text, const struct inventory_row **out, struct complaint *complaint);
 
-struct hex_text {
-	char text[2 * SHA256_SIZE + 1];
-};
 /* A serial in upper case, as `openssl x509 -serial` prints it, and a key hash in lower case. */
 struct hex_text inventory_format_serial(const Craton__CertificateInfo *certificate);
 struct hex_text inventory_format_key(const Craton__CertificateInfo *certificate);

@@ -79,11 +79,12 @@ enum err issue_begin(struct issuance *issuance, const struct options *options, c
 	return err;
 }
 
-enum err issue_connect(struct issuance *issuance, struct complaint *complaint)
+enum err issue_connect(struct issuance *issuance, enum command_view view, struct complaint *complaint)
 {
 	enum err err = admin_conf_open(issuance->options->conf, IDENTITY_ADMIN, &issuance->admin, complaint);
 	issuance->is_open = err == ERR_OK;
 	if (issuance->is_open) {
+		issuance->admin.needs_current = view == CURRENT_VIEW;
 		err = admin_learn_members(&issuance->admin, &issuance->members, complaint);
 		return err == ERR_OK ? records_fetch(&issuance->admin, &issuance->records, complaint) : err;
 	}
@@ -281,8 +282,8 @@ void issue_finish(struct issuance *issuance)
 {
 	reply_free(issuance->members);
 	reply_free(issuance->records);
-	if (issuance->is_open)
-		admin_close(&issuance->admin);
+	admin_warn_if_stale(&issuance->admin);
+	admin_close(&issuance->admin);
 	client_config_release(&issuance->settings);
 	client_config_release(&issuance->previous);
 	pki_certificates_free(issuance->trusted);
@@ -313,7 +314,7 @@ static enum err parse_identity(const char *operand, struct identity *identity, s
 static enum err issue_with_or_without_cluster(struct issuance *issuance, struct complaint *complaint)
 {
 	struct complaint cause = { "" };
-	enum err cluster_err = issue_connect(issuance, &cause);
+	enum err cluster_err = issue_connect(issuance, ANY_VIEW, &cause);
 	if (cluster_err != ERR_OK && issuance->options->conf && !get_settings(issuance)->file)
 		return complain(complaint, cluster_err, "%s", cause.text);
 	enum err err = issue_obtain_certificate(issuance, complaint);

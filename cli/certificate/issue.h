@@ -30,7 +30,7 @@ struct issuance {
 /* Checks the options, and asks for a missing --output. issue_finish follows in any case. */
 enum err issue_begin(struct issuance *issuance, const struct options *options, const struct identity *identity, struct complaint *complaint);
 /* Opens `admin`, and fetches the members and the records. The later steps also work after a failure, without the cluster. */
-enum err issue_connect(struct issuance *issuance, struct complaint *complaint);
+enum err issue_connect(struct issuance *issuance, enum command_view view, struct complaint *complaint);
 /* Issues the certificate, or checks the given one. Without either, it writes a key and a request, and fails with the next step. */
 enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *complaint);
 /* Composes the files, and checks that they can be written. `slot` is for a client's settings, or NULL. output_write is left to the caller. */

@@ -2,20 +2,10 @@
 #include "cli/certificate/inventory.h"
 #include "cli/print.h"
 #include <string.h>
-#include <time.h>
-
-struct date_text {
-	char text[32];
-};
 
 static struct date_text format_day(int64_t wall_ms)
 {
-	struct date_text date = { "-" };
-	struct tm utc;
-	time_t seconds = (time_t)(wall_ms / 1000);
-	if (wall_ms && gmtime_r(&seconds, &utc) && !strftime(date.text, sizeof date.text, "%Y-%m-%d", &utc))
-		date = (struct date_text){ "-" };
-	return date;
+	return date_format(wall_ms, wall_ms ? "%Y-%m-%d" : "-", "-");
 }
 
 static const char *name_state(const struct inventory_row *row)
@@ -97,20 +87,15 @@ static void print_json(const struct inventory *inventory)
 	json_print(document);
 }
 
-COMMAND(certificate_list_run)(const struct options *options)
+ADMIN_COMMAND(certificate_list_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct inventory inventory;
-	struct admin admin;
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	admin_learn_members(&admin, NULL, NULL); /* without the list, the members of the file have to do */
-	enum err err = inventory_fetch(&admin, &inventory, &complaint);
+	admin_learn_members(admin, NULL, NULL); /* without the list, the members of the file have to do */
+	enum err err = inventory_fetch(admin, &inventory, complaint);
 	if (err == ERR_OK && options->json)
 		print_json(&inventory);
 	else if (err == ERR_OK)
 		print_table(&inventory);
 	inventory_release(&inventory);
-	admin_close(&admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

@@ -1,4 +1,5 @@
 /* craton certificate renew. Each node makes its next key itself, and gets a certificate for the name that its connection has proved. */
+#include "base/array.h"
 #include "base/file.h"
 #include "cli/certificate/issue.h"
 #include "cli/certificate/records.h"
@@ -36,7 +37,7 @@ enum err renew_read_chain(const struct renew_job *job, const struct identity *id
 {
 	static const char *const suffixes[] = { "pem", "crt", "cer" };
 	char path[PATH_MAX];
-	for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+	for (size_t i = 0; i < COUNT(suffixes); i++) {
 		name_file(job->options->install, identity, suffixes[i], path);
 		enum err err = pki_certificates_read(path, chain, complaint);
 		if (err != ERR_NOT_FOUND)
@@ -58,10 +59,10 @@ void renew_print_result(const pki_certificates *chain)
 /* ---- one node */
 
 struct node_job {
-	struct renew_job *job;
+	const struct renew_job *job;
 	const struct trust_member *node;
 	struct identity identity;
-	struct ask_connection connection;
+	struct admin_connection connection;
 	pki_certificates *chain; /* the new one */
 	bool stops_command;      /* the refusal holds for the other nodes too */
 	struct complaint complaint;
@@ -71,7 +72,7 @@ struct node_job {
 static enum err connect_node(struct node_job *job)
 {
 	struct peer_certificate peer = { .certificate = NULL };
-	enum err err = ask_connect(&job->job->view.admin, job->node->member, &job->connection, &job->complaint);
+	enum err err = admin_connect(job->job->view.admin, job->node->member, &job->connection, &job->complaint);
 	if (err != ERR_OK)
 		return err;
 	if (peer_certificate_take_of_channel(job->connection.channel, &peer) == ERR_OK &&
@@ -100,14 +101,8 @@ static enum err use_request(struct node_job *job, const char *request)
 
 static enum err fetch_request(struct node_job *job)
 {
-	Craton__TlsRequest body = CRATON__TLS_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
-	request.body_case = CRATON__REQUEST__BODY_TLS_REQUEST;
-	request.tls_request = &body;
-	enum err err = ask_through(&job->connection, &request, job->job->view.admin.config.command_ms, &reply, &job->complaint);
-	if (err == ERR_OK)
-		err = reply_check(&reply, CRATON__REPLY__BODY_TLS_STATE, &job->complaint);
+	enum err err = admin_exchange(&job->connection, REQUEST_FOR(tls_request, NULL), job->job->view.admin->config.command_ms, &reply, &job->complaint);
 	if (err == ERR_OK)
 		err = use_request(job, reply->tls_state->signing_request);
 	reply_free(reply);
@@ -147,17 +142,12 @@ static enum err check_change_of_authority(struct node_job *job)
 static enum err send_chain(struct node_job *job)
 {
 	Craton__TlsInstall body = CRATON__TLS_INSTALL__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	Craton__Reply *reply = NULL;
 	struct buf text;
 	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
 	enum err err = trust_encode_text(job->chain, &text, &job->complaint);
 	body.chain = (char *)text.data;
-	request.body_case = CRATON__REQUEST__BODY_TLS_INSTALL;
-	request.tls_install = &body;
 	if (err == ERR_OK)
-		err = ask_through(&job->connection, &request, job->job->view.admin.config.command_ms, &reply, &job->complaint);
-	reply_free(reply);
+		err = admin_exchange(&job->connection, REQUEST_FOR(tls_install, &body), job->job->view.admin->config.command_ms, NULL, &job->complaint);
 	buf_finish(&text);
 	return err;
 }
@@ -168,7 +158,7 @@ static enum err install_chain(struct node_job *job)
 	if (err == ERR_OK)
 		err = check_change_of_authority(job);
 	if (err == ERR_OK)
-		err = records_add(&job->job->view.admin, sk_X509_value(job->chain, 0), &job->complaint);
+		err = records_add(job->job->view.admin, sk_X509_value(job->chain, 0), &job->complaint);
 	if (err == ERR_OK)
 		err = send_chain(job);
 	if (err == ERR_OK)
@@ -187,14 +177,14 @@ static enum err renew_node(struct node_job *job)
 		err = options->install ? renew_read_chain(job->job, &job->identity, job->node->authorities, &job->chain, &job->complaint) : fetch_request(job);
 	if (err == ERR_OK && !options->output)
 		err = install_chain(job);
-	ask_disconnect(&job->connection);
+	admin_disconnect(&job->connection);
 	pki_certificates_free(job->chain);
 	return err;
 }
 
 /* ---- the command */
 
-static enum err renew_all(struct renew_job *job, struct complaint *complaint)
+static enum err renew_all(const struct renew_job *job, struct complaint *complaint)
 {
 	const char *only = job->options->operand;
 	size_t tried = 0, failed = 0;
@@ -228,24 +218,28 @@ static enum err open_authority(struct renew_job *job, struct complaint *complain
 	                "requests with --output DIR");
 }
 
-COMMAND(certificate_renew_run)(const struct options *options)
+static enum err renew_certificates(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct renew_job job = { .options = options };
-	if ((options->output != NULL) + (options->install != NULL) + (options->days != NULL) > 1) {
-		fprintf(stderr, "craton: give only one of --days, --output and --install\n");
-		return COMMAND_USAGE;
-	}
-	enum err err = issue_parse_days(options, &job.days, &complaint);
+	enum err err = issue_parse_days(options, &job.days, complaint);
 	if (err == ERR_OK)
-		err = trust_view_open(options, &job.view, &complaint);
+		err = trust_view_open(admin, options, &job.view, complaint);
 	if (err == ERR_OK)
-		err = open_authority(&job, &complaint);
+		err = open_authority(&job, complaint);
 	if (err == ERR_OK)
-		err = trust_view_fetch(&job.view, &complaint);
+		err = trust_view_fetch(&job.view, complaint);
 	if (err == ERR_OK)
-		err = renew_all(&job, &complaint);
+		err = renew_all(&job, complaint);
 	authority_close(&job.authority);
 	trust_view_close(&job.view);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
+}
+
+/* Each node decides about its own files, and recording a certificate needs a majority. */
+COMMAND(certificate_renew_run)(const struct options *options)
+{
+	if ((options->output != NULL) + (options->install != NULL) + (options->days != NULL) <= 1)
+		return command_run(options, ANY_VIEW, renew_certificates);
+	fprintf(stderr, "craton: give only one of --days, --output and --install\n");
+	return COMMAND_USAGE;
 }

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 struct admin_job {
-	struct renew_job *job;
+	const struct renew_job *job;
 	const struct client_config *config;
 	const struct identity *identity;
 	char next_file[PATH_MAX];
@@ -86,7 +86,7 @@ static enum err install_chain(struct admin_job *task, struct complaint *complain
 {
 	enum err err = trust_view_check_chain(&task->job->view, task->chain, task->config->certificate_file, complaint);
 	if (err == ERR_OK)
-		err = records_add(&task->job->view.admin, sk_X509_value(task->chain, 0), complaint);
+		err = records_add(task->job->view.admin, sk_X509_value(task->chain, 0), complaint);
 	if (err == ERR_OK && task->key)
 		err = replace_key(task, complaint);
 	if (err == ERR_OK)
@@ -110,14 +110,14 @@ static enum err run_job(struct admin_job *task, struct complaint *complaint)
 
 static bool has_files_in_folder(const struct trust_view *view)
 {
-	const struct client_config *config = &view->admin.config;
+	const struct client_config *config = &view->admin->config;
 	return view->has_folder && is_in_folder(config->certificate_file, view->folder.folder) && is_in_folder(config->key_file, view->folder.folder) &&
 	       strcmp(config->certificate_file, config->key_file) != 0;
 }
 
-enum err renew_admin(struct renew_job *job, struct complaint *complaint)
+enum err renew_admin(const struct renew_job *job, struct complaint *complaint)
 {
-	struct admin *admin = &job->view.admin;
+	struct admin *admin = job->view.admin;
 	if (!admin->tls)
 		return ERR_OK;
 	struct admin_job task = { .job = job, .config = &admin->config, .identity = tls_identity(admin->tls) };

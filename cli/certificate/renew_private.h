@@ -17,4 +17,4 @@ enum err renew_read_chain(const struct renew_job *job, const struct identity *id
 void renew_print_result(const pki_certificates *chain);
 
 /* Does nothing, but says so, unless the administrator's certificate and key are in the authority's folder. */
-enum err renew_admin(struct renew_job *job, struct complaint *complaint);
+enum err renew_admin(const struct renew_job *job, struct complaint *complaint);

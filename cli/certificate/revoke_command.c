@@ -11,28 +11,26 @@
 
 struct certificate_task {
 	const struct options *options;
-	struct admin admin;
+	struct admin *admin;
 	Craton__Reply *members; /* MemberListReply */
 	struct inventory inventory;
 };
 
-static int run_task(const struct options *options, enum err (*work)(struct certificate_task *task, struct complaint *complaint))
+typedef enum err certificate_work(struct certificate_task *task, struct complaint *complaint);
+
+static enum err run_task(struct admin *admin, const struct options *options, certificate_work *work, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
-	struct certificate_task task = { .options = options };
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &task.admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = admin_learn_members(&task.admin, &task.members, &complaint);
+	struct certificate_task task = { .options = options, .admin = admin };
+	enum err err = admin_learn_members(admin, &task.members, complaint);
 	if (err == ERR_OK)
-		err = inventory_fetch(&task.admin, &task.inventory, &complaint);
+		err = inventory_fetch(admin, &task.inventory, complaint);
 	if (err == ERR_OK)
-		err = records_require(task.inventory.list, &complaint);
+		err = records_require(task.inventory.list, complaint);
 	if (err == ERR_OK)
-		err = work(&task, &complaint);
+		err = work(&task, complaint);
 	inventory_release(&task.inventory);
 	reply_free(task.members);
-	admin_close(&task.admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }
 
 /* ---- revoke */
@@ -80,7 +78,7 @@ static bool has_key_entry(const Craton__CertificateListReply *list, const char *
 static void warn_if_unknown(struct certificate_task *task, const char *identity)
 {
 	Craton__Reply *reply = NULL;
-	if (!has_key_entry(task->inventory.list, identity) && records_fetch(&task->admin, &reply, NULL) == ERR_OK && !has_key_entry(reply->certificate_list, identity))
+	if (!has_key_entry(task->inventory.list, identity) && records_fetch(task->admin, &reply, NULL) == ERR_OK && !has_key_entry(reply->certificate_list, identity))
 		fprintf(stderr, "craton: no certificate of %s was recorded; check the spelling\n", identity);
 	reply_free(reply);
 }
@@ -109,16 +107,16 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	if (!identity_parse_short(&identity, target.certificate.identity))
 		return complain(complaint, ERR_MALFORMED, "the cluster lists this certificate without an identity; compare the versions of craton and cratond");
 	enum revocation_risk risk =
-		revocation_assess(&task->inventory, &target, certificate_summarise_own(task->admin.tls, &own) ? &own : NULL, has_member(task, &identity), clock_wall_ms());
+		revocation_assess(&task->inventory, &target, certificate_summarise_own(task->admin->tls, &own) ? &own : NULL, has_member(task, &identity), clock_wall_ms());
 	if (risk != REVOCATION_ROUTINE && !task->options->yes && (err = confirm_risk(risk, target.certificate.identity, complaint)) != ERR_OK)
 		return err;
 	Craton__CertificateInfo message = certificate_summary_message(&target.certificate), whole = CRATON__CERTIFICATE_INFO__INIT;
 	whole.identity = message.identity;
 	const Craton__CertificateInfo *sent = target.has_key && risk != REVOCATION_OF_MEMBER ? &message : &whole;
-	struct ask_cursor cursor = { .admin = &task->admin, .first = choose_first_member(&task->admin, &identity, sent == &message) };
-	err = records_revoke(&cursor, sent, complaint);
+	task->admin->member = choose_first_member(task->admin, &identity, sent == &message);
+	err = records_revoke(task->admin, sent, complaint);
 	if (err == ERR_OK && target.has_key && sent == &whole) /* the cluster may not have known this key */
-		err = records_revoke(&cursor, &message, complaint);
+		err = records_revoke(task->admin, &message, complaint);
 	if (err != ERR_OK)
 		return err;
 	print_result(sent, &identity, risk);
@@ -127,9 +125,9 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	return ERR_OK;
 }
 
-COMMAND(certificate_revoke_run)(const struct options *options)
+ADMIN_COMMAND(certificate_revoke_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	return run_task(options, revoke_certificate);
+	return run_task(admin, options, revoke_certificate, complaint);
 }
 
 /* ---- record */
@@ -164,14 +162,14 @@ static enum err record_certificate(struct certificate_task *task, struct complai
 		err = confirm_if_earlier(task, &description, identity, complaint);
 	}
 	if (err == ERR_OK)
-		err = records_add(&task->admin, sk_X509_value(chain, 0), complaint);
+		err = records_add(task->admin, sk_X509_value(chain, 0), complaint);
 	if (err == ERR_OK)
 		printf("Recorded the certificate of %s with serial %s.\n", identity, description.serial);
 	pki_certificates_free(chain);
 	return err;
 }
 
-COMMAND(certificate_record_run)(const struct options *options)
+ADMIN_COMMAND(certificate_record_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	return run_task(options, record_certificate);
+	return run_task(admin, options, record_certificate, complaint);
 }

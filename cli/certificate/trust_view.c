@@ -16,20 +16,19 @@
 static enum err find_folder(const struct options *options, struct trust_view *view, struct complaint *complaint)
 {
 	char settings[PATH_MAX];
-	enum err err = authority_find(options->authority, view->admin.config.file, &view->folder, complaint);
-	snprintf(settings, sizeof settings, "%s", view->admin.config.file);
+	enum err err = authority_find(options->authority, view->admin->config.file, &view->folder, complaint);
+	snprintf(settings, sizeof settings, "%s", view->admin->config.file);
 	view->has_folder = err == ERR_OK || (err == ERR_NOT_FOUND && authority_locate(dirname(settings), &view->folder, NULL) == ERR_OK &&
 	                                     access(view->folder.certificates, F_OK) == 0);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-enum err trust_view_open(const struct options *options, struct trust_view *view, struct complaint *complaint)
+enum err trust_view_open(struct admin *admin, const struct options *options, struct trust_view *view, struct complaint *complaint)
 {
-	*view = (struct trust_view){ .count = 0 };
-	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &view->admin, complaint);
-	if (err == ERR_OK && view->admin.tls && !tls_get_credentials(view->admin.tls, &view->own))
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	return err == ERR_OK ? find_folder(options, view, complaint) : err;
+	*view = (struct trust_view){ .admin = admin };
+	if (admin->tls && !tls_get_credentials(admin->tls, &view->own))
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	return find_folder(options, view, complaint);
 }
 
 void trust_view_close(struct trust_view *view)
@@ -42,7 +41,6 @@ void trust_view_close(struct trust_view *view)
 	}
 	reply_free(view->list);
 	tls_release_credentials(&view->own);
-	admin_close(&view->admin);
 }
 
 /* ---- asking the members */
@@ -52,28 +50,13 @@ static enum err parse_text(const char *text, const char *source, pki_certificate
 	return pki_certificates_parse(text, strlen(text), source, out, complaint);
 }
 
-static enum err fetch_state(struct ask_connection *connection, struct trust_member *member)
+static enum err fetch_state(struct admin_connection *connection, int64_t patience_ms, struct trust_member *member)
 {
-	Craton__TlsShow body = CRATON__TLS_SHOW__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.body_case = CRATON__REQUEST__BODY_TLS_SHOW;
-	request.tls_show = &body;
-	enum err err = ask_through(connection, &request, connection->admin->config.command_ms, &member->state, &member->complaint);
+	enum err err = admin_exchange(connection, REQUEST_FOR(tls_show, NULL), patience_ms, &member->state, &member->complaint);
 	member->is_outdated = err != ERR_OK && connection->codes.is_unknown_request;
-	if (err == ERR_OK)
-		err = reply_check(&member->state, CRATON__REPLY__BODY_TLS_STATE, &member->complaint);
 	if (err == ERR_OK)
 		err = parse_text(member->state->tls_state->chain, member->name, &member->chain, &member->complaint);
 	return err == ERR_OK ? parse_text(member->state->tls_state->authorities, member->name, &member->authorities, &member->complaint) : err;
-}
-
-static void fetch_records(struct ask_connection *connection, struct trust_member *member)
-{
-	Craton__CertificateListRequest body;
-	Craton__Request request = records_make_list_request(&body);
-	struct complaint ignored;
-	if (ask_through(connection, &request, connection->admin->config.command_ms, &member->records, &ignored) == ERR_OK)
-		reply_check(&member->records, CRATON__REPLY__BODY_CERTIFICATE_LIST, &ignored);
 }
 
 static bool is_listed_as_revoked(const Craton__MemberListReply *list, const char *name)
@@ -84,10 +67,10 @@ static bool is_listed_as_revoked(const Craton__MemberListReply *list, const char
 	return false;
 }
 
-static void fetch_member(struct trust_view *view, struct trust_member *member)
+static void fetch_member(const struct trust_view *view, struct trust_member *member)
 {
-	struct admin *admin = &view->admin;
-	struct ask_connection connection;
+	struct admin *admin = view->admin;
+	struct admin_connection connection;
 	if (is_listed_as_revoked(view->list->member_list, member->name)) {
 		complain(&member->complaint, ERR_REFUSED, "%s: " IS_REVOKED, member->name);
 		return;
@@ -97,15 +80,15 @@ static void fetch_member(struct trust_view *view, struct trust_member *member)
 		         member->name, admin->config.file);
 		return;
 	}
-	if (ask_connect(admin, member->member, &connection, &member->complaint) != ERR_OK)
+	if (admin_connect(admin, member->member, &connection, &member->complaint) != ERR_OK)
 		return;
-	if (fetch_state(&connection, member) == ERR_OK) {
-		fetch_records(&connection, member);
+	if (fetch_state(&connection, admin->config.command_ms, member) == ERR_OK) {
+		admin_exchange(&connection, REQUEST_FOR(certificate_list, NULL), admin->config.command_ms, &member->records, NULL);
 	} else {
 		reply_free(member->state);
 		member->state = NULL;
 	}
-	ask_disconnect(&connection);
+	admin_disconnect(&connection);
 }
 
 static bool is_listed(const Craton__MemberListReply *list, const char *name, bool must_be_admitted)
@@ -119,18 +102,18 @@ static bool is_listed(const Craton__MemberListReply *list, const char *name, boo
 /* A member of the settings that the list lacks may have joined after the node that gave it was cut off. */
 static void collect_members(struct trust_view *view, const Craton__MemberListReply *list)
 {
-	const struct client_config *config = &view->admin.config;
+	const struct client_config *config = &view->admin->config;
 	for (size_t i = 0; i < config->member_count; i++)
 		if (is_listed(list, config->members[i].name, true) || !is_listed(list, config->members[i].name, false))
 			view->members[view->count++] = (struct trust_member){ .name = config->members[i].name, .member = &config->members[i] };
 	for (size_t i = 0; i < list->n_members && view->count < MEMBERS_MAX; i++)
-		if (list->members[i]->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !admin_member(&view->admin, list->members[i]->name, NULL))
+		if (list->members[i]->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !admin_member(view->admin, list->members[i]->name, NULL))
 			view->members[view->count++] = (struct trust_member){ .name = list->members[i]->name };
 }
 
 enum err trust_view_fetch(struct trust_view *view, struct complaint *complaint)
 {
-	enum err err = admin_learn_members(&view->admin, &view->list, complaint);
+	enum err err = admin_learn_members(view->admin, &view->list, complaint);
 	if (err != ERR_OK)
 		return err;
 	collect_members(view, view->list->member_list);
@@ -175,7 +158,7 @@ enum err trust_view_check_chain(const struct trust_view *view, pki_certificates 
 			                name, view->members[i].name);
 	if (view->own.authorities && !tls_trust_covers(view->own.authorities, chain))
 		return complain(complaint, ERR_REFUSED, "%s: this command does not trust the authority of the new certificate; add it to %s", name,
-		                view->admin.config.authority_file);
+		                view->admin->config.authority_file);
 	return ERR_OK;
 }
 
@@ -211,8 +194,8 @@ static size_t list_old_clients(const struct trust_view *view, struct seen_client
 {
 	char own[IDENTITY_TEXT_SIZE] = "";
 	size_t listed = 0;
-	if (view->admin.tls)
-		identity_format_short(tls_identity(view->admin.tls), own);
+	if (view->admin->tls)
+		identity_format_short(tls_identity(view->admin->tls), own);
 	for (size_t i = 0; i < count; i++) {
 		if (!clients[i].is_old || strcmp(clients[i].summary.identity, own) == 0 || has_moved_on(clients, count, &clients[i]))
 			continue;

@@ -15,7 +15,7 @@ struct trust_member {
 };
 
 struct trust_view {
-	struct admin admin;
+	struct admin *admin;
 	struct tls_credentials own; /* the administrator's; zeros without [tls] */
 	bool has_folder;
 	struct authority_files folder;
@@ -24,8 +24,8 @@ struct trust_view {
 	size_t count;
 };
 
-/* Reads the settings, and finds the authority's folder if there is one. Close `view` in any case. */
-enum err trust_view_open(const struct options *options, struct trust_view *view, struct complaint *complaint);
+/* Finds the authority's folder if there is one. Close `view` in any case. */
+enum err trust_view_open(struct admin *admin, const struct options *options, struct trust_view *view, struct complaint *complaint);
 /* Asks every member, also those that the settings do not list. It fails only if none gives the list of members. */
 enum err trust_view_fetch(struct trust_view *view, struct complaint *complaint);
 void trust_view_close(struct trust_view *view);

@@ -55,7 +55,7 @@ static void add_list(struct debug_collection *collection, struct admin *admin, s
 	struct complaint why = { "" };
 	Craton__Reply *reply = NULL;
 	FILE *out = NULL;
-	if (ask_member(admin, &admin->config.members[member], request, TIMEOUT_MS, &reply, &why) != ERR_OK) {
+	if (admin_call_member(admin, &admin->config.members[member], request, TIMEOUT_MS, &reply, &why) != ERR_OK) {
 		debug_print_message(collection, collection->missing, "%s: %s", name, why.text);
 	} else if ((out = archive_add(&collection->archive, "%s", name))) {
 		print_list(out, reply);
@@ -66,16 +66,8 @@ static void add_list(struct debug_collection *collection, struct admin *admin, s
 
 static void add_lists(struct debug_collection *collection, struct admin *admin, size_t member)
 {
-	Craton__MemberListRequest members = CRATON__MEMBER_LIST_REQUEST__INIT;
-	Craton__SlotListRequest slots = CRATON__SLOT_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.timeout_ms = TIMEOUT_MS;
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_LIST;
-	request.member_list = &members;
-	add_list(collection, admin, member, &request, "cluster/members.json");
-	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
-	request.slot_list = &slots;
-	add_list(collection, admin, member, &request, "cluster/slots.json");
+	add_list(collection, admin, member, REQUEST_FOR(member_list, NULL), "cluster/members.json");
+	add_list(collection, admin, member, REQUEST_FOR(slot_list, NULL), "cluster/slots.json");
 }
 
 static void add_all_events(struct debug_collection *collection, const struct cluster_status *cluster)
@@ -118,6 +110,5 @@ void debug_collect_cluster(struct debug_collection *collection, const char *conf
 	fprintf(collection->missing, "status and events of %s: set CRATON_ADMIN_CONF to a craton.conf with which `craton status` works\n",
 	        collection->local_count ? "nodes on other hosts" : "the nodes");
 	if (collection->local_count && !collection->archive.has_failed)
-		ask_nodes(collection, &(struct admin){ .config = { .members = collection->local, .member_count = collection->local_count },
-		                                       .cluster = &(struct admin_cluster){ .id = { { 0 } } } });
+		ask_nodes(collection, &(struct admin){ .config = { .members = collection->local, .member_count = collection->local_count } });
 }

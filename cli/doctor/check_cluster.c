@@ -8,35 +8,35 @@
 #define CLOCK_WARNING_MS 5000
 
 /* The cluster's address for a member whose address in craton.conf fails; NULL if that fails, too. */
-static const char *find_working_address(const struct doctor *doctor, const struct member_visit *failed)
+static const char *find_working_address(const struct doctor *doctor, const struct member_exam *failed)
 {
-	for (size_t i = doctor->config.member_count; i < doctor->visit_count && !failed->is_learned; i++)
-		if (visit_is_member(&doctor->visits[i]) && strcmp(doctor->visits[i].member.name, failed->member.name) == 0)
-			return doctor->visits[i].member.address_text;
+	for (size_t i = doctor->config.member_count; i < doctor->exam_count && !failed->is_learned; i++)
+		if (exam_is_member(&doctor->exams[i]) && strcmp(doctor->exams[i].member.name, failed->member.name) == 0)
+			return doctor->exams[i].member.address_text;
 	return NULL;
 }
 
-static void describe_problem(const struct doctor *doctor, const struct member_visit *visit, struct finding *finding)
+static void describe_problem(const struct doctor *doctor, const struct member_exam *exam, struct finding *finding)
 {
-	const struct finding *problem = &visit->reach.problem;
-	const char *address = find_working_address(doctor, visit);
+	const struct finding *problem = &exam->reach.problem;
+	const char *address = find_working_address(doctor, exam);
 	finding_set(finding, FINDING_ERROR, "%s", problem->text);
 	if (address)
-		finding_advise(finding, "The node answers at another address: write `address = %s` under [member %s] in %s.", address, visit->member.name,
+		finding_advise(finding, "The node answers at another address: write `address = %s` under [member %s] in %s.", address, exam->member.name,
 		               doctor->config.file);
 	else
 		finding_advise(finding, "%s%s", problem->remedy,
-		               visit->is_learned && !visit->greeting ? " This address comes from the node's [listen] advertise or tls, not from craton.conf." : "");
+		               exam->is_learned && !exam->greeting ? " This address comes from the node's [listen] advertise or tls, not from craton.conf." : "");
 }
 
-static void describe_serving(const struct member_visit *visit, struct finding *finding)
+static void describe_serving(const struct member_exam *exam, struct finding *finding)
 {
-	const char *duty = visit->greeting->duty == CRATON__DUTY__DUTY_ACTIVE ? NULL : duty_name(visit->greeting->duty);
+	const char *duty = exam->greeting->duty == CRATON__DUTY__DUTY_ACTIVE ? NULL : duty_name(exam->greeting->duty);
 	char round_trip[48] = "";
-	if (visit->round_trip_us)
-		snprintf(round_trip, sizeof round_trip, ", round trip %.2f ms", (double)visit->round_trip_us / 1000);
-	finding_set(finding, FINDING_OK, "%s%s, %s, version %s%s", visit->member.address_text, visit->is_learned ? " (learned from the cluster)" : "",
-	            duty ? duty : visit->health || visit->round_trip_us ? "serving" : "reachable", visit_version(visit), round_trip);
+	if (exam->round_trip_us)
+		snprintf(round_trip, sizeof round_trip, ", round trip %.2f ms", (double)exam->round_trip_us / 1000);
+	finding_set(finding, FINDING_OK, "%s%s, %s, version %s%s", exam->member.address_text, exam->is_learned ? " (learned from the cluster)" : "",
+	            duty ? duty : exam->health || exam->round_trip_us ? "serving" : "reachable", exam_version(exam), round_trip);
 }
 
 static void copy_remedy(const struct cluster_finding *from, struct finding *to)
@@ -52,7 +52,7 @@ static void copy_finding(const struct cluster_finding *from, enum finding_level 
 
 struct member_check {
 	struct doctor *doctor;
-	const struct member_visit *visit;
+	const struct member_exam *exam;
 	struct finding *line; /* the line of the check "member" */
 };
 
@@ -70,10 +70,10 @@ static void take_member_finding(void *context, const struct cluster_finding *fin
 		break;
 	case FINDING_WRITE_FAILED:
 	case FINDING_ISOLATED:
-		copy_finding(finding, FINDING_ERROR, findings_add(findings, "majority", check->visit->member.name));
+		copy_finding(finding, FINDING_ERROR, findings_add(findings, "majority", check->exam->member.name));
 		break;
 	case FINDING_CERTIFICATE_EXPIRING:
-		copy_finding(finding, FINDING_WARNING, findings_add(findings, "certificate", check->visit->member.name));
+		copy_finding(finding, FINDING_WARNING, findings_add(findings, "certificate", check->exam->member.name));
 		break;
 	case FINDING_STARTING:
 	case FINDING_STOPPING:
@@ -89,13 +89,13 @@ static void take_member_finding(void *context, const struct cluster_finding *fin
 
 static void check_member(struct doctor *doctor, const struct cluster_view *view, size_t index)
 {
-	const struct member_visit *visit = &doctor->visits[index];
-	struct finding *line = findings_add(&doctor->findings, "member", visit->member.name);
-	if (visit->reach.problem.level == FINDING_ERROR)
-		describe_problem(doctor, visit, line);
+	const struct member_exam *exam = &doctor->exams[index];
+	struct finding *line = findings_add(&doctor->findings, "member", exam->member.name);
+	if (exam->reach.problem.level == FINDING_ERROR)
+		describe_problem(doctor, exam, line);
 	else
-		describe_serving(visit, line);
-	status_judge_member(view, &view->members[index], take_member_finding, &(struct member_check){ doctor, visit, line });
+		describe_serving(exam, line);
+	status_judge_member(view, &view->members[index], take_member_finding, &(struct member_check){ doctor, exam, line });
 }
 
 /* ---- the majority */
@@ -127,22 +127,22 @@ static void check_majority(struct doctor *doctor, const struct cluster_view *vie
 
 /* ---- clocks and versions */
 
-static const Craton__NodeHealth *get_health(const struct member_visit *visit)
+static const Craton__NodeHealth *get_health(const struct member_exam *exam)
 {
-	return visit_is_member(visit) ? visit->health : NULL;
+	return exam_is_member(exam) ? exam->health : NULL;
 }
 
 static void check_clocks(struct doctor *doctor)
 {
 	size_t before = doctor->findings.count, compared = 0;
-	for (size_t i = 0; i < doctor->visit_count; i++) {
-		const struct member_visit *visit = &doctor->visits[i];
-		compared += get_health(visit) != NULL;
-		if (!get_health(visit) || imaxabs(visit->clock_ahead_ms) <= CLOCK_WARNING_MS)
+	for (size_t i = 0; i < doctor->exam_count; i++) {
+		const struct member_exam *exam = &doctor->exams[i];
+		compared += get_health(exam) != NULL;
+		if (!get_health(exam) || imaxabs(exam->clock_ahead_ms) <= CLOCK_WARNING_MS)
 			continue;
-		struct finding *finding = findings_add(&doctor->findings, "clock", visit->member.name);
-		finding_set(finding, FINDING_WARNING, "the node's clock is %.0f s %s this host's", (double)imaxabs(visit->clock_ahead_ms) / 1000,
-		            visit->clock_ahead_ms > 0 ? "ahead of" : "behind");
+		struct finding *finding = findings_add(&doctor->findings, "clock", exam->member.name);
+		finding_set(finding, FINDING_WARNING, "the node's clock is %.0f s %s this host's", (double)imaxabs(exam->clock_ahead_ms) / 1000,
+		            exam->clock_ahead_ms > 0 ? "ahead of" : "behind");
 		finding_advise(finding, "Run `timedatectl set-ntp true` on both hosts. Certificates and the contact between nodes depend on the time.");
 	}
 	if (doctor->findings.count == before)
@@ -150,44 +150,44 @@ static void check_clocks(struct doctor *doctor)
 		            compared == 1 ? "" : "s");
 }
 
-static void check_versions(struct doctor *doctor, const struct member_visit *first)
+static void check_versions(struct doctor *doctor, const struct member_exam *first)
 {
 	struct finding *finding = findings_add(&doctor->findings, "version", "");
-	finding_set(finding, FINDING_OK, "cratond %s, craton " CRATON_VERSION, visit_version(first));
-	for (size_t i = 0; i < doctor->visit_count; i++) {
-		const struct member_visit *visit = &doctor->visits[i];
-		if (!visit_is_member(visit) || strcmp(visit_version(visit), visit_version(first)) == 0)
+	finding_set(finding, FINDING_OK, "cratond %s, craton " CRATON_VERSION, exam_version(first));
+	for (size_t i = 0; i < doctor->exam_count; i++) {
+		const struct member_exam *exam = &doctor->exams[i];
+		if (!exam_is_member(exam) || strcmp(exam_version(exam), exam_version(first)) == 0)
 			continue;
-		finding_set(finding, FINDING_WARNING, "%s runs %s, but %s runs %s", first->member.name, visit_version(first), visit->member.name, visit_version(visit));
+		finding_set(finding, FINDING_WARNING, "%s runs %s, but %s runs %s", first->member.name, exam_version(first), exam->member.name, exam_version(exam));
 		finding_advise(finding, "Upgrade the remaining nodes, then run `craton cluster upgrade`.");
 	}
 }
 
 static bool build_view(const struct doctor *doctor, struct cluster_view *view)
 {
-	struct view_answer answers[VISITS_MAX];
-	for (size_t i = 0; i < doctor->visit_count; i++) {
-		const struct member_visit *visit = &doctor->visits[i];
+	struct view_answer answers[EXAMS_MAX];
+	for (size_t i = 0; i < doctor->exam_count; i++) {
+		const struct member_exam *exam = &doctor->exams[i];
 		answers[i] = (struct view_answer){
-			.name = visit->member.name,
-			.address = visit->member.address_text,
-			.is_listed = !visit->is_learned,
-			.is_foreign = visit->is_foreign,
-			.is_left_behind = visit->is_left_behind,
-			.health = visit->health,
-			.certificate_s = visit->greeting ? visit->reach.certificate_seconds : 0,
+			.name = exam->member.name,
+			.address = exam->member.address_text,
+			.is_listed = !exam->is_learned,
+			.is_foreign = exam->is_foreign,
+			.is_left_behind = exam->is_left_behind,
+			.health = exam->health,
+			.certificate_s = exam->greeting ? exam->reach.certificate_seconds : 0,
 		};
 	}
-	return view_init(view, answers, doctor->visit_count, doctor->members, doctor->config.file, clock_wall_ms());
+	return view_init(view, answers, doctor->exam_count, doctor->members, doctor->config.file, clock_wall_ms());
 }
 
 static void check_view(struct doctor *doctor, const struct cluster_view *view)
 {
-	const struct member_visit *first = NULL;
-	for (size_t i = 0; i < doctor->visit_count; i++) {
+	const struct member_exam *first = NULL;
+	for (size_t i = 0; i < doctor->exam_count; i++) {
 		check_member(doctor, view, i);
-		if (!first && visit_is_member(&doctor->visits[i]))
-			first = &doctor->visits[i];
+		if (!first && exam_is_member(&doctor->exams[i]))
+			first = &doctor->exams[i];
 	}
 	if (!first)
 		return;

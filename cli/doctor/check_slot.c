@@ -9,22 +9,22 @@
 #define SET_PIN "An administrator sets a new one with the SO PIN: `craton slot pin SLOT --reset`."
 
 /* 0: it has told nothing about slots. */
-static int rank_visit(const struct member_visit *visit)
+static int rank_exam(const struct member_exam *exam)
 {
-	if (!visit_is_member(visit) || !visit->slots)
+	if (!exam_is_member(exam) || !exam->slots)
 		return 0;
-	bool is_well = visit->reach.problem.level != FINDING_ERROR;
-	if (!is_well && !visit->slot) /* it may not have caught up */
+	bool is_well = exam->reach.problem.level != FINDING_ERROR;
+	if (!is_well && !exam->slot) /* it may not have caught up */
 		return 0;
-	return 1 + 4 * is_well + 2 * (!visit->health || visit->health->in_contact) + (visit->slot != NULL);
+	return 1 + 4 * is_well + 2 * (!exam->health || exam->health->in_contact) + (exam->slot != NULL);
 }
 
-static struct member_visit *choose_visit(struct doctor *doctor)
+static struct member_exam *choose_exam(struct doctor *doctor)
 {
-	struct member_visit *best = NULL;
-	for (size_t i = 0; i < doctor->visit_count; i++)
-		if (rank_visit(&doctor->visits[i]) > (best ? rank_visit(best) : 0))
-			best = &doctor->visits[i];
+	struct member_exam *best = NULL;
+	for (size_t i = 0; i < doctor->exam_count; i++)
+		if (rank_exam(&doctor->exams[i]) > (best ? rank_exam(best) : 0))
+			best = &doctor->exams[i];
 	return best;
 }
 
@@ -39,12 +39,12 @@ static void list_slots(const Craton__SlotListReply *list, char *text, size_t siz
 }
 
 /* As access lists name this client. */
-static struct shell_word name_client(const struct doctor *doctor, const struct member_visit *visit)
+static struct shell_word name_client(const struct doctor *doctor, const struct member_exam *exam)
 {
 	char name[IDENTITY_TEXT_SIZE];
-	if (visit->health)
-		return shell_word_quote(visit->health->client);
-	if (visit->member.address.is_unix)
+	if (exam->health)
+		return shell_word_quote(exam->health->client);
+	if (exam->member.address.is_unix)
 		snprintf(name, sizeof name, "user:%s", doctor->user);
 	else
 		snprintf(name, sizeof name, "client:%s", tls_identity(doctor->tls)->name);
@@ -52,14 +52,14 @@ static struct shell_word name_client(const struct doctor *doctor, const struct m
 }
 
 /* Nodes do not tell a client whether a slot exists that it may not use. */
-static void describe_missing_slot(const struct doctor *doctor, const struct member_visit *visit, struct finding *finding)
+static void describe_missing_slot(const struct doctor *doctor, const struct member_exam *exam, struct finding *finding)
 {
 	const struct client_config *config = &doctor->config;
 	char visible[400], id[24];
 	snprintf(id, sizeof id, "%" PRId64, config->slot);
-	list_slots(visit->slots->slot_list, visible, sizeof visible);
-	struct shell_word slot = shell_word_quote(config->slot_label ? config->slot_label : id), client = name_client(doctor, visit);
-	if (visit->slots_matching > 1) {
+	list_slots(exam->slots->slot_list, visible, sizeof visible);
+	struct shell_word slot = shell_word_quote(config->slot_label ? config->slot_label : id), client = name_client(doctor, exam);
+	if (exam->slots_matching > 1) {
 		finding_set(finding, FINDING_ERROR, "several slots have the label \"%s\"; visible slots: %s", config->slot_label, visible);
 		finding_advise(finding, "Write `id = NUMBER` instead of the label under [slot] in %s.", config->file);
 		return;
@@ -71,14 +71,14 @@ static void describe_missing_slot(const struct doctor *doctor, const struct memb
 	               client.text);
 }
 
-static void describe_login(const struct member_visit *visit, uint64_t rv, struct finding *finding)
+static void describe_login(const struct member_exam *exam, uint64_t rv, struct finding *finding)
 {
 	if (rv == CKR_OK) {
-		finding_set(finding, FINDING_OK, "accepted by member %s", visit->member.name);
+		finding_set(finding, FINDING_OK, "accepted by member %s", exam->member.name);
 	} else if (rv == CKR_PIN_LOCKED) {
 		finding_set(finding, FINDING_ERROR, "locked after too many wrong PINs (CKR_PIN_LOCKED)");
-		if (visit->members && visit->members->members) /* the version gate is open */
-			finding_advise(finding, UNLOCK, visit->slot->slot_info->slot);
+		if (exam->members && exam->members->members) /* the version gate is open */
+			finding_advise(finding, UNLOCK, exam->slot->slot_info->slot);
 		else
 			finding_advise(finding, SET_PIN);
 	} else if (rv == CKR_USER_PIN_NOT_INITIALIZED) {
@@ -89,7 +89,7 @@ static void describe_login(const struct member_visit *visit, uint64_t rv, struct
 		finding_advise(finding, "Use the user PIN given to `craton slot create`, not the PIN of a node's token. Is it lost? " SET_PIN);
 	} else {
 		finding_set(finding, FINDING_ERROR, "the login ended with PKCS#11 code 0x%" PRIx64, rv);
-		finding_advise(finding, "Run `journalctl -u cratond@%s` on that node's host.", visit->member.name);
+		finding_advise(finding, "Run `journalctl -u cratond@%s` on that node's host.", exam->member.name);
 	}
 }
 
@@ -99,28 +99,28 @@ static bool has_stray_bytes(const struct secret *pin)
 }
 
 /* No second member is tried after a failure: the first may have counted the PIN. */
-static void try_pin(struct member_visit *visit, const struct secret *pin, struct finding *finding)
+static void try_pin(struct member_exam *exam, const struct secret *pin, struct finding *finding)
 {
 	uint64_t rv;
-	if (visit_login(visit, pin, &rv)) {
-		describe_login(visit, rv, finding);
+	if (exam_login(exam, pin, &rv)) {
+		describe_login(exam, rv, finding);
 		if (rv == CKR_PIN_INCORRECT && has_stray_bytes(pin))
 			finding_advise(finding, "A byte order mark, quote, blank or CR at its start or end counted as part of the PIN. Remove it.");
 		return;
 	}
-	finding_set(finding, FINDING_ERROR, "could not be checked: %s", visit->reach.problem.text);
-	finding_advise(finding, "%s", visit->reach.problem.remedy);
+	finding_set(finding, FINDING_ERROR, "could not be checked: %s", exam->reach.problem.text);
+	finding_advise(finding, "%s", exam->reach.problem.remedy);
 }
 
-static void check_pin(struct member_visit *visit, const struct secret *pin, struct finding *finding)
+static void check_pin(struct member_exam *exam, const struct secret *pin, struct finding *finding)
 {
-	uint64_t flags = visit->slot->slot_info->token_flags;
+	uint64_t flags = exam->slot->slot_info->token_flags;
 	if (!(flags & CKF_USER_PIN_INITIALIZED)) {
-		describe_login(visit, CKR_USER_PIN_NOT_INITIALIZED, finding);
+		describe_login(exam, CKR_USER_PIN_NOT_INITIALIZED, finding);
 	} else if (flags & CKF_USER_PIN_LOCKED) {
-		describe_login(visit, CKR_PIN_LOCKED, finding);
+		describe_login(exam, CKR_PIN_LOCKED, finding);
 	} else if (pin) {
-		try_pin(visit, pin, finding);
+		try_pin(exam, pin, finding);
 	} else if (flags & (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY)) {
 		finding_set(finding, FINDING_WARNING, "a wrong PIN was given since the last successful login%s",
 		            flags & CKF_USER_PIN_FINAL_TRY ? "; one more locks this client out" : "");
@@ -132,19 +132,19 @@ static void check_pin(struct member_visit *visit, const struct secret *pin, stru
 
 void doctor_check_slot(struct doctor *doctor, const struct secret *pin)
 {
-	struct member_visit *visit = choose_visit(doctor);
+	struct member_exam *exam = choose_exam(doctor);
 	struct finding *finding = findings_add(&doctor->findings, "slot", "");
-	if (!visit) {
+	if (!exam) {
 		finding_set(finding, FINDING_SKIPPED, "no member is serving this client");
-	} else if (!visit->member.address.is_unix && tls_identity(doctor->tls)->kind != IDENTITY_CLIENT) {
+	} else if (!exam->member.address.is_unix && tls_identity(doctor->tls)->kind != IDENTITY_CLIENT) {
 		finding_set(finding, FINDING_SKIPPED, "it needs a client's certificate");
-	} else if (!visit->slot) {
-		describe_missing_slot(doctor, visit, finding);
+	} else if (!exam->slot) {
+		describe_missing_slot(doctor, exam, finding);
 	} else {
-		const Craton__SlotInfo *slot = visit->slot->slot_info;
+		const Craton__SlotInfo *slot = exam->slot->slot_info;
 		finding_set(finding, FINDING_OK, "id %" PRIu32 ", label \"%s\", serial %s", slot->slot, slot->label, slot->serial);
 		finding = findings_add(&doctor->findings, "pin", "");
-		check_pin(visit, pin, finding);
-		doctor->is_usable = visit->round_trip_us && finding->level != FINDING_ERROR;
+		check_pin(exam, pin, finding);
+		doctor->is_usable = exam->round_trip_us && finding->level != FINDING_ERROR;
 	}
 }

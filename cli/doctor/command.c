@@ -11,12 +11,12 @@
 
 static const char *describe_outcome(const struct doctor *doctor, size_t errors)
 {
-	if (!doctor->visit_count)
+	if (!doctor->exam_count)
 		return "cannot start: C_Initialize returns CKR_GENERAL_ERROR";
 	if (!doctor->is_usable)
 		return "cannot use the slot";
-	for (size_t i = 0; i < doctor->visit_count; i++)
-		if (doctor->visits[i].is_foreign || doctor->visits[i].is_left_behind)
+	for (size_t i = 0; i < doctor->exam_count; i++)
+		if (doctor->exams[i].is_foreign || doctor->exams[i].is_left_behind)
 			return "may reach the wrong cluster";
 	if (doctor->lacks_majority)
 		return "can use existing keys, but cannot create, change or destroy any";
@@ -41,23 +41,23 @@ static void put_escaped(json_t *object, const char *name, const char *value)
 	json_put_text(object, name, text);
 }
 
-static void add_visit(json_t *object, const struct member_visit *visit)
+static void add_exam(json_t *object, const struct member_exam *exam)
 {
-	json_put_text(object, "name", visit->member.name);
-	put_escaped(object, "address", visit->member.address_text);
-	json_put_bool(object, "learned", visit->is_learned);
-	json_put_bool(object, "reachable", visit->greeting != NULL);
-	if (visit->greeting)
-		put_escaped(object, "version", visit_version(visit));
-	if (visit->health) {
-		put_escaped(object, "state", visit->health->state);
-		json_put_bool(object, "in_contact", visit->health->in_contact);
-		json_put_signed(object, "clock_ahead_ms", visit->clock_ahead_ms);
+	json_put_text(object, "name", exam->member.name);
+	put_escaped(object, "address", exam->member.address_text);
+	json_put_bool(object, "learned", exam->is_learned);
+	json_put_bool(object, "reachable", exam->greeting != NULL);
+	if (exam->greeting)
+		put_escaped(object, "version", exam_version(exam));
+	if (exam->health) {
+		put_escaped(object, "state", exam->health->state);
+		json_put_bool(object, "in_contact", exam->health->in_contact);
+		json_put_signed(object, "clock_ahead_ms", exam->clock_ahead_ms);
 	}
-	if (visit->reach.certificate_seconds)
-		json_put_signed(object, "certificate_seconds", visit->reach.certificate_seconds);
-	if (visit->round_trip_us)
-		json_put_signed(object, "round_trip_us", visit->round_trip_us);
+	if (exam->reach.certificate_seconds)
+		json_put_signed(object, "certificate_seconds", exam->reach.certificate_seconds);
+	if (exam->round_trip_us)
+		json_put_signed(object, "round_trip_us", exam->round_trip_us);
 }
 
 json_t *doctor_to_json(const struct doctor *doctor)
@@ -68,8 +68,8 @@ json_t *doctor_to_json(const struct doctor *doctor)
 	put_escaped(document, "user", doctor->user);
 	put_escaped(document, "file", doctor->config.file ? doctor->config.file : "");
 	json_t *members = json_put(document, "members", json_array());
-	for (size_t i = 0; i < doctor->visit_count; i++)
-		add_visit(json_append(members, json_object()), &doctor->visits[i]);
+	for (size_t i = 0; i < doctor->exam_count; i++)
+		add_exam(json_append(members, json_object()), &doctor->exams[i]);
 	json_put(document, "findings", findings_to_json(&doctor->findings));
 	return document;
 }

@@ -1,15 +1,15 @@
 /* An examination of the way from an application to its slot: settings, certificates, members, slot and PIN. */
 #pragma once
-#include "cli/doctor/visit.h"
+#include "cli/doctor/exam.h"
 
-#define VISITS_MAX ((size_t)2 * MEMBERS_MAX) /* a member may have one address in craton.conf and another in the cluster's list */
+#define EXAMS_MAX ((size_t)2 * MEMBERS_MAX) /* a member may have one address in craton.conf and another in the cluster's list */
 
 struct doctor {
 	char user[64];
 	struct client_config config;
 	struct tls *tls;
-	struct member_visit visits[VISITS_MAX];
-	size_t visit_count;
+	struct member_exam exams[EXAMS_MAX];
+	size_t exam_count;
 	const Craton__MemberListReply *members; /* the newest list that a member gave; NULL: none */
 	struct findings findings;
 	bool is_usable;                         /* the application can use existing keys, as far as that was checked */

@@ -19,7 +19,9 @@ enum err catalog_open(const struct options *options, const struct key_name *name
 
 void catalog_close(struct catalog *catalog)
 {
-	ask_disconnect(&catalog->connection);
+	if (catalog->admin.is_stale)
+		fprintf(stderr, "craton: the member that answered has no majority, so recent changes may be missing\n");
+	admin_disconnect(&catalog->connection);
 	reply_free(catalog->slots);
 	admin_close(&catalog->admin);
 	key_session_close(&catalog->session);
@@ -58,7 +60,7 @@ enum err catalog_choose_slot(struct catalog *catalog, const struct options *opti
 		return ERR_CONFIG;
 	if (name && key_name_has_slot(name))
 		return find_slot_of_uri(slots, name, slot, complaint);
-	if (name && !given && !catalog->may_be_stale) /* it leaves 0 if the settings do not decide */
+	if (name && !given && !catalog->admin.is_stale) /* it leaves 0 if the settings do not decide */
 		module_settings_choose_slot(&catalog->admin, NULL, slot, &(struct complaint){ "" });
 	return ERR_OK;
 }
@@ -76,8 +78,6 @@ const char *catalog_get_slot_label(const struct catalog *catalog, uint32_t slot)
 
 void catalog_print_doubts(const struct catalog *catalog)
 {
-	if (catalog->may_be_stale)
-		fprintf(stderr, "craton: the member that answered has no majority, so recent changes may be missing\n");
 	if (catalog->flush.missing)
 		fprintf(stderr, "craton: recent uses may be missing: no counts from %s\n", catalog->flush.names);
 }

@@ -10,11 +10,9 @@ struct catalog {
 	bool is_inventory;
 	/* the inventory */
 	struct admin admin;
-	struct ask_cursor cursor;
-	struct ask_connection connection; /* stays with the member that replied last */
+	struct admin_connection connection; /* stays with the member that replied last */
 	Craton__Reply *slots;
 	struct audit_flush flush;
-	bool may_be_stale;                /* a member without a majority has replied */
 	/* the module */
 	struct key_session session;
 };
@@ -23,10 +21,13 @@ struct catalog {
 
 /* Has all members propose their counts of uses. ERR_REFUSED: the settings are a client's, or no node knows the request. */
 enum err catalog_open_inventory(const struct options *options, struct catalog *out, struct complaint *complaint);
+/* The same for a command that changes something: it never reads a stale page. */
+enum err catalog_open_current(const struct options *options, struct catalog *out, struct complaint *complaint);
 /* Logs in. */
 enum err catalog_open_module(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint);
 /* The inventory, or the module if that is refused. */
 enum err catalog_open(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint);
+/* Says on stderr if a stale page was read. */
 void catalog_close(struct catalog *catalog);
 
 /* The slot of --slot or the URI. Without either: 0 for all slots if `name` is NULL, else the slot of the settings or the only one, else 0. */

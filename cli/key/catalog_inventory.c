@@ -1,52 +1,45 @@
 /* The catalog of an administrator or auditor: pages of the inventory. */
 #include "cli/key/catalog.h"
-#include "client/ask_pages.h"
 
-static enum err ask_for_page(struct catalog *catalog, Craton__InventoryRequest *body, Craton__Reply **out, struct complaint *complaint)
+static enum err fetch_page(struct catalog *catalog, Craton__InventoryRequest *body, Craton__Reply **out, struct complaint *complaint)
 {
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.body_case = CRATON__REQUEST__BODY_INVENTORY;
-	request.inventory = body;
-	enum err err = ask_page(&catalog->cursor, &catalog->connection, catalog->slots != NULL, &request, out, complaint);
-	if (err == ERR_OK)
-		err = reply_check(out, CRATON__REPLY__BODY_INVENTORY, complaint);
-	catalog->may_be_stale |= err == ERR_OK && (*out)->may_be_stale;
-	return err;
+	return admin_read_page(&catalog->admin, &catalog->connection, catalog->slots != NULL, REQUEST_FOR(inventory, body), out, complaint);
 }
 
-static enum err ask_for_slots(struct catalog *catalog, struct complaint *complaint)
+static enum err fetch_slots(struct catalog *catalog, struct complaint *complaint)
 {
 	Craton__InventoryRequest body = CRATON__INVENTORY_REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	body.subject = CRATON__INVENTORY_SUBJECT__INVENTORY_SLOTS;
-	enum err err = ask_for_page(catalog, &body, &reply, complaint);
+	enum err err = fetch_page(catalog, &body, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
-	reply_free(catalog->slots);
 	catalog->slots = reply;
-	catalog->may_be_stale = reply->may_be_stale;
 	return reply->inventory->slots ? ERR_OK : complain(complaint, ERR_MALFORMED, "the node's reply has no slots; compare the versions of craton and cratond");
+}
+
+static enum err open_inventory(const struct options *options, bool needs_current, struct catalog *out, struct complaint *complaint)
+{
+	*out = (struct catalog){ .is_inventory = true };
+	if (admin_conf_open(options->conf, IDENTITY_AUDITOR, &out->admin, complaint) != ERR_OK)
+		return ERR_REFUSED;
+	out->admin.needs_current = needs_current;
+	enum err err = fetch_slots(out, complaint);
+	if (err != ERR_OK)
+		return err;
+	admin_learn_members(&out->admin, NULL, NULL);
+	out->flush = audit_flush_members(&out->admin);
+	return ERR_OK;
 }
 
 enum err catalog_open_inventory(const struct options *options, struct catalog *out, struct complaint *complaint)
 {
-	*out = (struct catalog){ .is_inventory = true, .cursor = { .admin = &out->admin } };
-	if (admin_conf_open(options->conf, IDENTITY_AUDITOR, &out->admin, complaint) != ERR_OK)
-		return ERR_REFUSED;
-	enum err err = ask_for_slots(out, complaint);
-	if (err != ERR_OK)
-		return err;
-	admin_learn_members(&out->admin, NULL, &(struct complaint){ "" });
-	ask_disconnect(&out->connection);
-	out->flush = audit_flush_members(&out->admin);
-	out->cursor.first %= out->admin.config.member_count;
-	out->cursor.index = out->flush.index > out->cursor.index ? out->flush.index : out->cursor.index;
-	err = ask_for_slots(out, complaint); /* the first member may have been behind the others */
-	for (size_t i = 1; err == ERR_OK && out->may_be_stale && i + out->flush.missing < out->admin.config.member_count; i++) {
-		ask_leave_member(&out->cursor, &out->connection); /* another one may have a majority */
-		err = ask_for_slots(out, complaint);
-	}
-	return err;
+	return open_inventory(options, false, out, complaint);
+}
+
+enum err catalog_open_current(const struct options *options, struct catalog *out, struct complaint *complaint)
+{
+	return open_inventory(options, true, out, complaint);
 }
 
 struct walk {
@@ -86,7 +79,7 @@ static enum err walk_slot(const struct walk *walk, uint32_t slot)
 	for (bool has_more = true; err == ERR_OK && has_more && left;) {
 		Craton__Reply *reply = NULL;
 		body.count_max = left < UINT32_MAX ? (uint32_t)left : 0;
-		err = ask_for_page(walk->catalog, &body, &reply, walk->complaint);
+		err = fetch_page(walk->catalog, &body, &reply, walk->complaint);
 		if (err != ERR_OK)
 			return err;
 		const Craton__InventoryPage *page = reply->inventory;

@@ -1,4 +1,5 @@
 #include "cli/key/require.h"
+#include "status/vitals.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -6,15 +7,8 @@ static const char earlier_release[] = "runs an earlier release, which cannot tel
 
 static enum err list_members(struct admin *client, Craton__Reply **out, struct complaint *complaint)
 {
-	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	struct ask_cursor cursor = { .admin = client };
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_LIST;
-	request.member_list = &body;
-	enum err err = ask_until_answered(&cursor, &request, out, complaint);
-	if (err == ERR_OK)
-		err = reply_check(out, CRATON__REPLY__BODY_MEMBER_LIST, complaint);
-	if (cursor.codes.is_unknown_request || (err == ERR_OK && !(*out)->member_list->n_members))
+	enum err err = admin_read_retrying(client, REQUEST_FOR(member_list, NULL), out, complaint);
+	if (client->codes.is_unknown_request || (err == ERR_OK && !(*out)->member_list->n_members))
 		return complain(complaint, ERR_REFUSED, "--require all: the cluster has no list of its members yet; upgrade all nodes, and run `craton cluster upgrade`");
 	return err;
 }
@@ -27,31 +21,11 @@ static bool find_address(struct admin *client, const Craton__Member *listed, str
 	return configured || (client->tls && client_member_from_list(listed, out));
 }
 
-/* NULL if there is no reply. */
-static Craton__Reply *fetch_health(struct admin *client, const struct client_member *member)
-{
-	struct identity expected = { .kind = IDENTITY_NODE };
-	struct channel *channel = NULL;
-	Craton__Reply *reply = NULL;
-	snprintf(expected.name, sizeof expected.name, "%s", member->name);
-	if (channel_connect(&member->address, client->tls, &expected, deadline_in(client->config.connect_ms), &channel) == ERR_OK &&
-	    call_hello_for_health(channel, "craton", deadline_in(client->config.connect_ms), &reply) != ERR_OK)
-		reply = NULL;
-	channel_close(channel);
-	return reply;
-}
-
-static bool is_member_itself(struct admin *client, const char *name, const Craton__HelloReply *hello)
-{
-	struct id cluster;
-	return strcmp(hello->node, name) == 0 && id_from_bytes(&cluster, hello->cluster.data, hello->cluster.len) && id_equal(&cluster, &client->cluster->id);
-}
-
 static const char *judge_health(const Craton__NodeHealth *health, const char *example)
 {
 	if (!health || !health->tells_key_kinds)
 		return earlier_release;
-	if (strcmp(health->state, "serving") != 0 || health->is_suspended)
+	if (node_state_parse(health->state) != NODE_SERVING || health->is_suspended)
 		return "is not serving";
 	if (!health->in_contact)
 		return "is not in contact with the majority";
@@ -69,12 +43,13 @@ static const char *judge_member(struct admin *client, const Craton__Member *list
 		return "has not finished joining";
 	if (!find_address(client, listed, &member))
 		return "has no address in these settings; add its [member] section and a certificate";
-	Craton__Reply *reply = fetch_health(client, &member);
-	const char *reason = !reply                                                  ? "does not answer"
-	                     : call_judge_hello(reply) != ERR_OK                     ? "refuses this client"
-	                     : !is_member_itself(client, listed->name, reply->hello) ? "has another node at its address"
-	                                                                             : judge_health(reply->hello->health, example);
-	reply_free(reply);
+	struct admin_connection connection;
+	if (admin_connect_unchecked(client, &member, client->config.connect_ms, &connection, NULL) != ERR_OK)
+		return connection.has_refused ? "refuses this client" : "does not answer";
+	const Craton__HelloReply *hello = connection.hello->hello;
+	bool is_itself = strcmp(hello->node, listed->name) == 0 && id_equal(&connection.cluster, &client->cluster);
+	const char *reason = is_itself ? judge_health(hello->health, example) : "has another node at its address";
+	admin_disconnect(&connection);
 	return reason;
 }
 

@@ -41,8 +41,7 @@ static enum err read_records(struct catalog *catalog, const struct found_keys *k
 	struct audit_reader reader;
 	filter.objects = ids;
 	filter.n_objects = list_objects(keys, ids);
-	audit_reader_init(&reader, &catalog->admin, catalog->cursor.index);
-	reader.cursor.first = catalog->cursor.first;
+	audit_reader_init(&reader, &catalog->admin);
 	audit_reader_restart(&reader, chain, &filter);
 	enum err err = audit_reader_begin_pass(&reader, complaint);
 	while (err == ERR_OK && (err = audit_reader_peek(&reader, chain, &next, complaint)) == ERR_OK && next)

@@ -29,7 +29,7 @@ static enum err run_action(const struct options *options, destroyed_action *act,
 	enum err err = key_name_parse(options->operand, &name, complaint);
 	if (err != ERR_OK)
 		return err;
-	err = catalog_open_inventory(options, &catalog, complaint);
+	err = catalog_open_current(options, &catalog, complaint);
 	if (err == ERR_OK)
 		err = act_on_keys(&catalog, options, &name, act, complaint);
 	catalog_close(&catalog);
@@ -126,17 +126,12 @@ static enum err choose_parts(struct catalog *catalog, const struct found_key *ke
 static enum err undelete_parts(struct catalog *catalog, const struct found_key *key, struct complaint *complaint)
 {
 	Craton__Undelete body = CRATON__UNDELETE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	Craton__Reply *reply = NULL;
 	uint64_t numbers[KEY_PARTS_KEPT_MAX];
 	for (; body.n_numbers < key->count && body.n_numbers < KEY_PARTS_KEPT_MAX; body.n_numbers++)
 		numbers[body.n_numbers] = key->parts[body.n_numbers].object.place;
 	body.slot = key->parts[0].object.slot;
 	body.numbers = numbers;
-	request.body_case = CRATON__REQUEST__BODY_UNDELETE;
-	request.undelete = &body;
-	enum err err = ask_until_answered(&catalog->cursor, &request, &reply, complaint);
-	reply_free(reply);
+	enum err err = admin_mutate_retrying(&catalog->admin, REQUEST_FOR(undelete, &body), NULL, complaint);
 	if (err != ERR_OK)
 		return err;
 	print_result(key, "back");

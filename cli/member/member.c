@@ -5,8 +5,6 @@
 #include <string.h>
 
 #define LOOK_EVERY_MS 200
-#define SHOW_AFTER_MS 1000
-#define ASK_ANOTHER_EVERY 25 /* replies without news; a member that is cut off has none */
 
 enum member_progress member_progress(enum member_wish wish, const Craton__Member *member)
 {
@@ -21,21 +19,6 @@ enum member_progress member_progress(enum member_wish wish, const Craton__Member
 	return is_settled && member->is_configured ? MEMBER_IS_READY : MEMBER_IS_CHANGING;
 }
 
-enum err member_task_begin(struct member_task *task, const struct options *options, struct complaint *complaint)
-{
-	*task = (struct member_task){ .options = options, .show_after = deadline_in(SHOW_AFTER_MS) };
-	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &task->admin, complaint);
-	task->cursor.admin = &task->admin;
-	return err;
-}
-
-void member_task_end(struct member_task *task)
-{
-	secret_destroy(task->code);
-	pki_certificates_free(task->chain);
-	admin_close(&task->admin);
-}
-
 void member_task_show(struct member_task *task, const char *name, const char *text)
 {
 	if (!deadline_passed(task->show_after) || strcmp(task->shown, text) == 0)
@@ -46,12 +29,7 @@ void member_task_show(struct member_task *task, const char *name, const char *te
 
 enum err member_list_fetch(struct member_task *task, Craton__Reply **out, struct complaint *complaint)
 {
-	Craton__MemberListRequest body = CRATON__MEMBER_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_LIST;
-	request.member_list = &body;
-	enum err err = ask_until_answered(&task->cursor, &request, out, complaint);
-	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_MEMBER_LIST, complaint) : err;
+	return admin_read_retrying(task->admin, REQUEST_FOR(member_list, NULL), out, complaint);
 }
 
 const Craton__Member *member_find(const Craton__MemberListReply *list, const char *name)
@@ -107,7 +85,7 @@ static enum err admit(struct member_task *task, const char *name, uint64_t id, s
 enum err member_await(struct member_task *task, enum member_wish wish, const char *name, uint64_t id, struct complaint *complaint)
 {
 	enum member_progress progress;
-	for (unsigned looks = 1;; looks++) {
+	for (;;) {
 		enum err err = look(task, wish, name, id, &progress, complaint);
 		if (err == ERR_OK && progress == MEMBER_NEEDS_KEYS)
 			err = admit(task, name, id, complaint);
@@ -116,7 +94,6 @@ enum err member_await(struct member_task *task, enum member_wish wish, const cha
 		if (err != ERR_OK || progress == MEMBER_IS_READY)
 			return err;
 		poll(NULL, 0, LOOK_EVERY_MS);
-		task->cursor.first += looks % ASK_ANOTHER_EVERY == 0;
 	}
 }
 

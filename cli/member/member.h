@@ -21,8 +21,7 @@ enum member_progress member_progress(enum member_wish wish, const Craton__Member
 
 /* One command at work. */
 struct member_task {
-	struct admin admin;
-	struct ask_cursor cursor;
+	struct admin *admin;
 	const struct options *options;
 	deadline_ms show_after;       /* progress is shown from then on */
 	char shown[768];              /* the last line of progress */
@@ -31,8 +30,6 @@ struct member_task {
 	struct secret *code;          /* the join code, once it has been read */
 	pki_certificates *chain;      /* the certificate for the joining host, once it is issued or read */
 };
-enum err member_task_begin(struct member_task *task, const struct options *options, struct complaint *complaint);
-void member_task_end(struct member_task *task);
 /* A line on stderr, if the task has taken longer than a second and the line is a new one. */
 void member_task_show(struct member_task *task, const char *name, const char *text);
 
@@ -46,7 +43,7 @@ enum err member_await(struct member_task *task, enum member_wish wish, const cha
 
 /* ---- member_admission.c */
 
-/* One round of asking the members whether the member's host waits with a join code. ERR_REFUSED with cursor.codes.is_unknown_request
+/* One round of asking the members whether the member's host waits with a join code. ERR_REFUSED with admin->codes.is_unknown_request
  * from a node of release 0.2.0. */
 enum err member_probe(struct member_task *task, const char *name, bool *needs_code, struct complaint *complaint);
 /* Waits until the member's host answers, has the operator give its code or confirm its fingerprint, and has a node sponsor it.
@@ -65,6 +62,12 @@ struct sponsor_token {
  * from an option's file, CRATON_TOKEN_SO_PIN, token-NODE.so-pin beside the settings, or the terminal. */
 enum err sponsor_token_prepare(struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint);
+
+/* ---- move_check.c */
+
+/* ERR_REFUSED if the node runs, and the address may be that of its clone; or if it does not answer there, unless `is_forced`. Prints a warning where the
+ * address cannot be checked yet. Without a majority, and with nodes of an earlier release, any address passes. */
+enum err move_check(struct admin *admin, const char *name, const char *address, bool is_forced, struct complaint *complaint);
 
 /* ---- member_code.c */
 

@@ -4,7 +4,6 @@
 #include "base/crypto/fingerprint.h"
 #include "base/terminal/prompt.h"
 #include "cli/member/member.h"
-#include "client/retry.h"
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
@@ -92,14 +91,9 @@ static ProtobufCBinaryData make_code_field(const struct admission *admission)
 enum err member_probe(struct member_task *task, const char *name, bool *needs_code, struct complaint *complaint)
 {
 	Craton__MemberProbe body = CRATON__MEMBER_PROBE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	body.name = make_text_field(name);
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_PROBE;
-	request.member_probe = &body;
-	enum err err = ask_next(&task->cursor, &request, &reply, complaint);
-	if (err == ERR_OK)
-		err = reply_check(&reply, CRATON__REPLY__BODY_MEMBER_PROBE, complaint);
+	enum err err = admin_read(task->admin, REQUEST_FOR(member_probe, &body), &reply, complaint);
 	*needs_code = err == ERR_OK && reply->member_probe->needs_code;
 	reply_free(reply);
 	return err;
@@ -110,12 +104,12 @@ static enum err choose_authentication(struct admission *admission, struct compla
 {
 	struct member_task *task = admission->task;
 	enum err err = task->options->fingerprint ? ERR_OK : member_probe(task, admission->name, &admission->needs_code, complaint);
-	admission->is_sponsor_old = err == ERR_REFUSED && task->cursor.codes.is_unknown_request;
+	admission->is_sponsor_old = err == ERR_REFUSED && task->admin->codes.is_unknown_request;
 	if (admission->is_sponsor_old && !task->options->code_file)
 		return ERR_OK;
 	if (err != ERR_OK || !admission->needs_code)
 		return err;
-	task->cursor.only = &task->admin.config.members[task->cursor.first];
+	task->admin->only = &task->admin->config.members[task->admin->member];
 	return member_code_read(task, admission->name, complaint);
 }
 
@@ -123,22 +117,19 @@ static enum err meet_once(struct admission *admission, Craton__Reply **out, stru
 {
 	struct member_task *task = admission->task;
 	Craton__MemberMeet body = CRATON__MEMBER_MEET__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	task->cursor.first = admission->preferred;
-	task->cursor.only = admission->through;
+	task->admin->member = admission->preferred;
+	task->admin->only = admission->through;
 	enum err err = choose_authentication(admission, complaint);
 	if (err != ERR_OK)
 		return err;
 	body.name = make_text_field(admission->name);
 	body.code = make_code_field(admission);
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_MEET;
-	request.member_meet = &body;
-	err = ask_next(&task->cursor, &request, out, complaint);
+	err = admin_read(task->admin, REQUEST_FOR(member_meet, &body), out, complaint);
 	if (err == ERR_REFUSED && admission->is_sponsor_old) {
 		const struct complaint why = *complaint;
 		return complain(complaint, err, "%s. If the host shows a code: this node is too old for that; upgrade it, or name another with --through", why.text);
 	}
-	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_MEMBER_MEET, complaint) : err;
+	return err;
 }
 
 /* The host may have begun to answer just after the preferred member called it. That member gets another turn, because the operator has
@@ -146,7 +137,7 @@ static enum err meet_once(struct admission *admission, Craton__Reply **out, stru
 static enum err meet_host(struct admission *admission, Craton__Reply **out, struct complaint *complaint)
 {
 	enum err err = meet_once(admission, out, complaint);
-	if (err != ERR_OK || admission->through || admission->task->cursor.first == admission->preferred)
+	if (err != ERR_OK || admission->through || admission->task->admin->member == admission->preferred)
 		return err;
 	reply_free(*out);
 	*out = NULL;
@@ -173,15 +164,14 @@ static enum err confirm_fingerprint(struct member_task *task, const char *name, 
 static enum err request_admission(struct admission *admission, const Craton__MemberMeetReply *met, const struct buf *certificate, struct complaint *complaint)
 {
 	struct member_task *task = admission->task;
-	const struct client_member *sponsor = &task->admin.config.members[task->cursor.first];
+	const struct client_member *sponsor = &task->admin->config.members[task->admin->member];
 	const char *classical_peer = met->is_enrolled || met->is_post_quantum ? NULL : admission->name;
 	const struct sponsor_token token = { sponsor->name, met->token_label, met->token_level, admission->name, met->lower_level, classical_peer };
 	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	Craton__Reply *reply = NULL;
+	Craton__Request *request = REQUEST_FOR(member_admit, &body);
 	struct id request_id = id_random();
 	struct secret *pin = NULL;
-	enum err err = sponsor_token_prepare(&task->admin, task->options, &token, &pin, complaint);
+	enum err err = sponsor_token_prepare(task->admin, task->options, &token, &pin, complaint);
 	if (err != ERR_OK)
 		return err;
 	body.name = make_text_field(admission->name);
@@ -190,12 +180,8 @@ static enum err request_admission(struct admission *admission, const Craton__Mem
 	body.accept_level = met->lower_level;
 	body.code = make_code_field(admission);
 	body.certificate = (ProtobufCBinaryData){ certificate->size, certificate->data };
-	request.request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
-	request.timeout_ms = (uint32_t)task->admin.config.command_ms;
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_ADMIT;
-	request.member_admit = &body;
-	err = ask_member(&task->admin, sponsor, &request, task->admin.config.command_ms, &reply, complaint);
-	reply_free(reply);
+	request->request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
+	err = admin_call_member(task->admin, sponsor, request, task->admin->config.command_ms, NULL, complaint);
 	secret_destroy(pin);
 	return err;
 }
@@ -210,7 +196,7 @@ static enum err admit_host(struct admission *admission, const Craton__MemberMeet
 	enum err err = admission->needs_code ? member_code_certify(admission->task, admission->name, met, &certificate, complaint)
 	                                     : confirm_fingerprint(admission->task, admission->name, &met->transport_key, complaint);
 	if (err == ERR_OK && admission->needs_code && !met->is_enrolled)
-		retire_stored_pin(&admission->task->admin, admission->name);
+		retire_stored_pin(admission->task->admin, admission->name);
 	if (err == ERR_OK)
 		err = request_admission(admission, met, &certificate, complaint);
 	buf_finish(&certificate);
@@ -234,12 +220,12 @@ static struct retry_result attempt_admission(void *data, size_t unused, struct c
 /* The first member of the settings; if no PIN was given, the first one whose PIN is stored. */
 static size_t choose_sponsor(const struct member_task *task)
 {
-	const struct client_config *config = &task->admin.config;
+	const struct client_config *config = &task->admin->config;
 	char path[PATH_MAX];
 	if (task->options->so_pin_file || task->options->pin_file || getenv(SO_PIN_VARIABLE))
 		return 0;
 	for (size_t i = 0; i < config->member_count; i++)
-		if (find_stored_pin(&task->admin, config->members[i].name, path))
+		if (find_stored_pin(task->admin, config->members[i].name, path))
 			return i;
 	return 0;
 }
@@ -248,10 +234,10 @@ enum err member_admit(struct member_task *task, const char *name, bool *was_enro
 {
 	const char *through = task->options->through;
 	struct admission admission = { .task = task, .name = name, .preferred = choose_sponsor(task) };
-	if (through && !(admission.through = admin_member(&task->admin, through, complaint)))
+	if (through && !(admission.through = admin_member(task->admin, through, complaint)))
 		return ERR_NOT_FOUND;
 	enum err err = retry_run(&(struct retry){ .count = 1, .deadline = DEADLINE_NEVER }, attempt_admission, &admission, complaint);
-	task->cursor.only = NULL;
+	task->admin->only = NULL;
 	*was_enrolled = admission.was_enrolled;
 	return err;
 }

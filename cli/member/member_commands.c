@@ -4,14 +4,13 @@
 #include "base/terminal/prompt.h"
 #include "cli/audit/flush.h"
 #include "cli/member/member.h"
-#include "cli/member/member_removal.h"
-#include "cli/member/move_check.h"
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define PEER_PORT 7410
+#define SHOW_AFTER_MS 1000
 
 /* --address with its port, which is PEER_PORT if the option has none. */
 static const char *complete_address(const char *given, char text[ADDRESS_TEXT_SIZE])
@@ -42,34 +41,30 @@ static enum err check_options(const struct options *options, struct complaint *c
 /* One task after another, in a cluster that may lose members at any time. */
 typedef enum err member_work(struct member_task *task, struct complaint *complaint);
 
-static int run(const struct options *given, member_work *work)
+static enum err run_task(struct admin *admin, const struct options *given, member_work *work, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
-	struct member_task task;
 	struct options options = *given;
+	struct member_task task = { .admin = admin, .options = &options, .show_after = deadline_in(SHOW_AFTER_MS) };
 	char address[ADDRESS_TEXT_SIZE];
 	options.address = complete_address(given->address, address);
-	enum err err = check_options(&options, &complaint);
+	enum err err = check_options(&options, complaint);
 	if (err == ERR_OK)
-		err = member_task_begin(&task, &options, &complaint);
-	if (err == ERR_OK) {
-		err = work(&task, &complaint);
-		member_task_end(&task);
-	}
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+		err = work(&task, complaint);
+	secret_destroy(task.code);
+	pki_certificates_free(task.chain);
+	return err;
 }
 
-/* Changes a record; the id of the member it is about. */
-static enum err change(struct member_task *task, Craton__Request *request, uint64_t *id, struct complaint *complaint)
+/* Changes a record; the id of the member it is about. The command then only follows the change, which may cost a member its contact. */
+static enum err change(struct member_task *task, const Craton__Request *request, uint64_t *id, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = ask_until_answered(&task->cursor, request, &reply, complaint);
-	if (err == ERR_OK)
-		err = reply_check(&reply, CRATON__REPLY__BODY_MEMBER, complaint);
+	enum err err = admin_mutate_retrying(task->admin, request, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
+	task->admin->needs_current = false;
 	*id = reply->member->member ? reply->member->member->id : 0;
-	craton__reply__free_unpacked(reply, NULL);
+	reply_free(reply);
 	return ERR_OK;
 }
 
@@ -81,17 +76,18 @@ static void print_member(const struct options *options, const Craton__Member *me
 		printf("%s: id %" PRIu64 ", %s, %s\n", member->name, member->id, member->address, member_role(member));
 }
 
-/* The member as it is now. */
+/* The member as it is now, whatever earlier replies were like. */
 static enum err show(struct member_task *task, uint64_t id, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
+	task->admin->is_stale = false;
 	enum err err = member_list_fetch(task, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
 	for (size_t i = 0; i < reply->member_list->n_members; i++)
 		if (reply->member_list->members[i]->id == id)
 			print_member(task->options, reply->member_list->members[i]);
-	craton__reply__free_unpacked(reply, NULL);
+	reply_free(reply);
 	return ERR_OK;
 }
 
@@ -142,16 +138,13 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 {
 	const struct options *options = task->options;
 	Craton__MemberAdd body = CRATON__MEMBER_ADD__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	uint64_t id = 0;
 	body.name = (char *)(uintptr_t)options->operand; /* protobuf-c's strings are not const; packing only reads them */
 	body.address = (char *)(uintptr_t)options->address;
 	body.learner = options->learner;
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_ADD;
-	request.member_add = &body;
 	enum err err = member_code_read_early(task, complaint);
 	if (err == ERR_OK)
-		err = change(task, &request, &id, complaint);
+		err = change(task, REQUEST_FOR(member_add, &body), &id, complaint);
 	if (err == ERR_OK)
 		err = announce_id(task, id, complaint);
 	if (err == ERR_OK)
@@ -162,13 +155,11 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 	return show(task, id, complaint);
 }
 
-COMMAND(member_add_run)(const struct options *options)
+ADMIN_COMMAND(member_add_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint;
 	if (options->address)
-		return run(options, add);
-	complain(&complaint, ERR_CONFIG, "member add: --address HOST[:PORT] is missing; give the address at which the other nodes reach %s", options->operand);
-	return command_failed(&complaint);
+		return run_task(admin, options, add, complaint);
+	return complain(complaint, ERR_CONFIG, "member add: --address HOST[:PORT] is missing; give the address at which the other nodes reach %s", options->operand);
 }
 
 /* Of a member that was invited, or has a new token. */
@@ -185,7 +176,7 @@ static enum err admit(struct member_task *task, struct complaint *complaint)
 	bool is_new = member && member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
 	if (!member || member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED)
 		err = complain(complaint, ERR_NOT_FOUND, "%s is not a member of the cluster; add it with `craton member add %s --address HOST:PORT`", name, name);
-	craton__reply__free_unpacked(reply, NULL);
+	reply_free(reply);
 	if (err == ERR_OK)
 		err = member_admit(task, name, &was_enrolled, complaint);
 	if (err != ERR_OK)
@@ -197,52 +188,77 @@ static enum err admit(struct member_task *task, struct complaint *complaint)
 	return task->options->json ? show(task, id, complaint) : ERR_OK;
 }
 
-COMMAND(member_admit_run)(const struct options *options)
+ADMIN_COMMAND(member_admit_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	return run(options, admit);
+	return run_task(admin, options, admit, complaint);
 }
 
 static enum err promote(struct member_task *task, struct complaint *complaint)
 {
 	Craton__MemberPromote body = CRATON__MEMBER_PROMOTE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	uint64_t id = 0;
 	body.name = (char *)(uintptr_t)task->options->operand;
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_PROMOTE;
-	request.member_promote = &body;
-	enum err err = change(task, &request, &id, complaint);
+	enum err err = change(task, REQUEST_FOR(member_promote, &body), &id, complaint);
 	return err == ERR_OK ? await_and_show(task, MEMBER_JOINS, id, complaint) : err;
 }
 
-COMMAND(member_promote_run)(const struct options *options)
+ADMIN_COMMAND(member_promote_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	return run(options, promote);
+	return run_task(admin, options, promote, complaint);
 }
 
 static enum err move(struct member_task *task, struct complaint *complaint)
 {
 	Craton__MemberMove body = CRATON__MEMBER_MOVE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	uint64_t id = 0;
 	body.name = (char *)(uintptr_t)task->options->operand;
 	body.address = (char *)(uintptr_t)task->options->address;
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_MOVE;
-	request.member_move = &body;
-	enum err err = move_check(&task->admin, task->options->operand, task->options->address, task->options->force, complaint);
+	enum err err = move_check(task->admin, task->options->operand, task->options->address, task->options->force, complaint);
 	if (err == ERR_OK)
-		err = change(task, &request, &id, complaint);
+		err = change(task, REQUEST_FOR(member_move, &body), &id, complaint);
 	if (err == ERR_OK)
 		member_settings_move(task, task->options->operand, task->options->address);
 	return err == ERR_OK ? await_and_show(task, MEMBER_MOVES, id, complaint) : err;
 }
 
-COMMAND(member_move_run)(const struct options *options)
+ADMIN_COMMAND(member_move_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint;
 	if (options->address)
-		return run(options, move);
-	complain(&complaint, ERR_CONFIG, "member move: --address HOST:PORT is missing; give the new [raft] listen address of %s", options->operand);
-	return command_failed(&complaint);
+		return run_task(admin, options, move, complaint);
+	return complain(complaint, ERR_CONFIG, "member move: --address HOST:PORT is missing; give the new [raft] listen address of %s", options->operand);
+}
+
+/* Warns if no other member's token opens some kind of key that this member's token opens. `status` is any member's. */
+static void member_removal_warn(FILE *out, const Craton__Status *status, const char *name)
+{
+	for (size_t i = 0; i < status->n_tokens; i++) {
+		const Craton__MemberToken *token = status->tokens[i];
+		if (strcmp(token->node, name) != 0 || !token->n_sole_kinds)
+			continue;
+		fprintf(out, "craton: warning: %s has the last token in the cluster that is known to open keys of type ", name);
+		for (size_t j = 0; j < token->n_sole_kinds; j++)
+			fprintf(out, "%s%s", j ? ", " : "", token->sole_kinds[j]);
+		fprintf(out, ". Without it, such keys cannot be used. Keep this token until another one passes `cratond -c FILE domain show BACKUP`.\n");
+	}
+}
+
+static void member_removal_check(struct member_task *task, const char *name)
+{
+	Craton__Reply *reply = NULL;
+	struct complaint why = { "" };
+	if (admin_read(task->admin, REQUEST_FOR(status, NULL), &reply, &why) != ERR_OK) {
+		fprintf(stderr, "craton: warning: it is not known whether other tokens open all keys that the token of %s opens: %s\n", name, why.text);
+		return;
+	}
+	member_removal_warn(stderr, reply->status, name);
+	reply_free(reply);
+}
+
+static void member_removal_advise(const char *name, bool is_revoked)
+{
+	fprintf(stderr, "craton: the token of %s keeps the domain keys, and with its PIN opens every backup: erase it, unless it joins again or becomes a spare\n", name);
+	if (!is_revoked)
+		fprintf(stderr, "craton: the certificate of %s stays valid; if its host was lost or captured, run `craton certificate revoke node:%s`\n", name, name);
 }
 
 static enum err confirm_removal(const Craton__Member *member, struct complaint *complaint)
@@ -258,7 +274,6 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 {
 	const char *name = task->options->operand;
 	Craton__MemberRemove body = CRATON__MEMBER_REMOVE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	enum err err = member_list_fetch(task, &reply, complaint);
 	if (err != ERR_OK)
@@ -273,14 +288,12 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 		err = complain(complaint, ERR_NOT_FOUND, "the cluster has no member %s; `craton member list` shows all", name);
 	else if (is_present && !task->options->yes)
 		err = confirm_removal(member, complaint);
-	craton__reply__free_unpacked(reply, NULL);
+	reply_free(reply);
 	body.name = (char *)(uintptr_t)name;
-	request.body_case = CRATON__REQUEST__BODY_MEMBER_REMOVE;
-	request.member_remove = &body;
 	if (err == ERR_OK && is_present) /* a removed node can propose nothing more */
-		audit_flush_members(&task->admin);
+		audit_flush_members(task->admin);
 	if (err == ERR_OK && is_present)
-		err = change(task, &request, &id, complaint);
+		err = change(task, REQUEST_FOR(member_remove, &body), &id, complaint);
 	if (err == ERR_OK) {
 		member_removal_advise(name, is_revoked);
 		member_settings_remove(task, name);
@@ -288,9 +301,9 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;
 }
 
-COMMAND(member_remove_run)(const struct options *options)
+ADMIN_COMMAND(member_remove_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	return run(options, remove_member);
+	return run_task(admin, options, remove_member, complaint);
 }
 
 static void print_list(const Craton__MemberListReply *list)
@@ -321,11 +334,11 @@ static enum err list(struct member_task *task, struct complaint *complaint)
 		json_print(member_list_to_json(reply->member_list));
 	else
 		print_list(reply->member_list);
-	craton__reply__free_unpacked(reply, NULL);
+	reply_free(reply);
 	return ERR_OK;
 }
 
-COMMAND(member_list_run)(const struct options *options)
+ADMIN_COMMAND(member_list_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	return run(options, list);
+	return run_task(admin, options, list, complaint);
 }

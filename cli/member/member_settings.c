@@ -22,7 +22,7 @@ static bool is_file_in(const char *path, const char *folder, const char *name)
 /* `craton dev` has another layout, and writes its admin.conf itself. */
 static bool is_maintained(const struct member_task *task)
 {
-	const struct client_config *config = &task->admin.config;
+	const struct client_config *config = &task->admin->config;
 	struct authority_files files;
 	struct complaint ignored;
 	return config->certificate_file && authority_find(task->options->authority, config->file, &files, &ignored) == ERR_OK &&
@@ -32,13 +32,13 @@ static bool is_maintained(const struct member_task *task)
 /* NULL unless the file lists it. */
 static const struct client_member *find_listed(const struct member_task *task, const char *name)
 {
-	const struct client_member *member = admin_member(&task->admin, name, NULL);
-	return member && !admin_is_learned(&task->admin, member) ? member : NULL;
+	const struct client_member *member = admin_member(task->admin, name, NULL);
+	return member && !admin_is_learned(task->admin, member) ? member : NULL;
 }
 
 static void write_member(const struct member_task *task, const char *name, const char *address)
 {
-	const char *file = task->admin.config.file;
+	const char *file = task->admin->config.file;
 	char section[SECTION_SIZE];
 	struct complaint why = { "" };
 	snprintf(section, sizeof section, "member %s", name);
@@ -71,20 +71,20 @@ void member_settings_add(struct member_task *task, const char *name)
 			return;
 		}
 	}
-	fprintf(stderr, "craton: warning: %s has named no address for applications ([listen] advertise), so %s does not list it\n", name, task->admin.config.file);
+	fprintf(stderr, "craton: warning: %s has named no address for applications ([listen] advertise), so %s does not list it\n", name, task->admin->config.file);
 }
 
 void member_settings_move(struct member_task *task, const char *name, const char *peer_address)
 {
 	const struct client_member *member = is_maintained(task) ? find_listed(task, name) : NULL;
-	struct ask_connection connection;
+	struct admin_connection connection;
 	struct complaint ignored;
 	struct address address;
 	char text[ADDRESS_TEXT_SIZE];
 	if (!member || member->address.is_unix || address_parse(&address, peer_address, NULL) != ERR_OK)
 		return;
-	if (ask_connect(&task->admin, member, &connection, &ignored) == ERR_OK) {
-		ask_disconnect(&connection);
+	if (admin_connect(task->admin, member, &connection, &ignored) == ERR_OK) {
+		admin_disconnect(&connection);
 		return;
 	}
 	address.port = member->address.port;
@@ -95,6 +95,6 @@ void member_settings_move(struct member_task *task, const char *name, const char
 /* The file needs one member, from which the others are learned. */
 void member_settings_remove(struct member_task *task, const char *name)
 {
-	if (is_maintained(task) && find_listed(task, name) && task->admin.config.member_count - task->admin.learned_count > 1)
+	if (is_maintained(task) && find_listed(task, name) && task->admin->config.member_count - task->admin->learned_count > 1)
 		write_member(task, name, NULL);
 }

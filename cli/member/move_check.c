@@ -1,4 +1,4 @@
-#include "cli/member/move_check.h"
+#include "cli/member/member.h"
 #include "base/terminal/advice.h"
 #include "cli/status.h"
 #include "wire/transport/socket.h"
@@ -34,14 +34,9 @@ struct probe_result {
 static void probe_through(struct admin *admin, const struct client_member *through, const char *address, struct probe_result *result)
 {
 	Craton__AddressProbe body = CRATON__ADDRESS_PROBE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
-	struct complaint ignored;
 	body.address = (char *)(uintptr_t)address;
-	request.body_case = CRATON__REQUEST__BODY_ADDRESS_PROBE;
-	request.address_probe = &body;
-	if (ask_member(admin, through, &request, PROBE_PATIENCE_MS, &reply, &ignored) != ERR_OK ||
-	    reply_check(&reply, CRATON__REPLY__BODY_ADDRESS_PROBE, &ignored) != ERR_OK)
+	if (admin_call_member(admin, through, REQUEST_FOR(address_probe, &body), PROBE_PATIENCE_MS, &reply, NULL) != ERR_OK)
 		return;
 	result->was_tried = true;
 	snprintf(result->node, sizeof result->node, "%s", reply->address_probe->node);
@@ -112,6 +107,7 @@ static enum err check_move(struct admin *admin, const struct cluster_view *view,
 enum err move_check(struct admin *admin, const char *name, const char *address, bool is_forced, struct complaint *complaint)
 {
 	struct cluster_status status;
+	admin_take_census(admin);
 	enum err err = cluster_status_fetch(admin, &status, complaint);
 	if (err == ERR_OK)
 		err = check_move(admin, &status.view, name, address, is_forced, complaint);

@@ -1,6 +1,8 @@
-/* craton spare list | add | passed | remove (spare_admission.c: admit). */
-#include "cli/member/spare.h"
-#include "cli/print.h"
+/* craton spare list | add | passed | remove | admit. */
+#include "base/crypto/fingerprint.h"
+#include "base/text/armour.h"
+#include "base/text/shell_word.h"
+#include "cli/member/member.h"
 #include "cli/status.h"
 #include "wire/levels.h"
 #include <inttypes.h>
@@ -8,6 +10,8 @@
 #include <string.h>
 #include <time.h>
 
+#define REQUEST_MAX (64u << 10)
+#define DIGITS_MIN 32 /* of the fingerprint: no certificate speaks for a spare token */
 #define DAY_MS (INT64_C(24) * 60 * 60 * 1000)
 
 static void print_table(const Craton__Status *body)
@@ -23,24 +27,18 @@ static void print_table(const Craton__Status *body)
 	table_print(&table, stdout);
 }
 
-COMMAND(spare_list_run)(const struct options *options)
+ADMIN_COMMAND(spare_list_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
-	struct cluster_status status;
-	struct admin admin;
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = cluster_status_fetch(&admin, &status, &complaint);
-	const Craton__Status *facts = status.view.facts;
-	if (err == ERR_OK && (!facts || facts->level < SPARE_LEVEL))
-		err = complain(&complaint, ERR_CLOSED, "no reachable member supports spare tokens; see `craton status`, and run `craton cluster upgrade` after an upgrade");
-	else if (err == ERR_OK && options->json)
-		json_print(status_spares_to_json(facts, status.view.wall_ms));
-	else if (err == ERR_OK)
-		print_table(facts);
-	cluster_status_release(&status);
-	admin_close(&admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	Craton__Reply *reply = NULL;
+	enum err err = ERR_OK;
+	if (cluster_facts_fetch(admin, &reply, NULL) != ERR_OK || reply->status->level < SPARE_LEVEL)
+		err = complain(complaint, ERR_CLOSED, "no reachable member supports spare tokens; see `craton status`, and run `craton cluster upgrade` after an upgrade");
+	else if (options->json)
+		json_print(status_spares_to_json(reply->status, clock_wall_ms()));
+	else
+		print_table(reply->status);
+	reply_free(reply);
+	return err;
 }
 
 /* protobuf-c's strings are not const; packing only reads them. */
@@ -49,40 +47,29 @@ static char *as_field(const char *text)
 	return (char *)(uintptr_t)(text ? text : "");
 }
 
-enum err spare_set(struct admin *admin, Craton__SpareToken *token, bool is_removed, struct complaint *complaint)
+/* Tells the cluster of a spare token, or has it forget one. */
+static enum err spare_set(struct admin *admin, Craton__SpareToken *token, bool is_removed, struct complaint *complaint)
 {
 	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	body.token = token;
 	body.is_removed = is_removed;
-	request.body_case = CRATON__REQUEST__BODY_SPARE_SET;
-	request.spare_set = &body;
-	return ask_mutation(admin, &request, complaint);
+	return admin_mutate(admin, REQUEST_FOR(spare_set, &body), NULL, complaint);
 }
 
-static int set_named(const struct options *options, bool is_removed)
+static enum err set_named(struct admin *admin, const struct options *options, bool is_removed, struct complaint *complaint)
 {
 	Craton__SpareToken token = CRATON__SPARE_TOKEN__INIT;
-	struct complaint complaint = { "" };
-	struct admin admin;
 	token.name = as_field(options->operand);
 	token.label = as_field(options->label);
 	token.serial = as_field(options->serial);
-	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
-	if (err == ERR_OK) {
-		err = spare_set(&admin, &token, is_removed, &complaint);
-		admin_close(&admin);
-	}
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return spare_set(admin, &token, is_removed, complaint);
 }
 
-COMMAND(spare_add_run)(const struct options *options)
+ADMIN_COMMAND(spare_add_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint;
 	if (options->label && options->serial)
-		return set_named(options, false);
-	complain(&complaint, ERR_CONFIG, "spare add: --label TEXT and --serial TEXT are required; `cratond -c FILE domain show` shows them");
-	return command_failed(&complaint);
+		return set_named(admin, options, false, complaint);
+	return complain(complaint, ERR_CONFIG, "spare add: --label TEXT and --serial TEXT are required; `cratond -c FILE domain show` shows them");
 }
 
 /* NULL: today. */
@@ -113,25 +100,94 @@ static enum err record_check(struct admin *admin, const Craton__Status *body, co
 	return err == ERR_OK ? spare_set(admin, &token, false, complaint) : err;
 }
 
-COMMAND(spare_passed_run)(const struct options *options)
+ADMIN_COMMAND(spare_passed_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct cluster_status status;
-	struct complaint complaint = { "" };
-	struct admin admin;
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = cluster_status_fetch(&admin, &status, &complaint);
-	if (err == ERR_OK)
-		err = record_check(&admin, status.view.facts, options, &complaint);
-	cluster_status_release(&status);
-	admin_close(&admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	Craton__Reply *reply = NULL;
+	enum err err = cluster_facts_fetch(admin, &reply, complaint);
+	if (err != ERR_BUSY)
+		err = record_check(admin, reply ? reply->status : NULL, options, complaint);
+	reply_free(reply);
+	return err;
 }
 
-COMMAND(spare_remove_run)(const struct options *options)
+ADMIN_COMMAND(spare_remove_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	int status = set_named(options, true);
-	if (status == COMMAND_OK)
+	enum err err = set_named(admin, options, true, complaint);
+	if (err == ERR_OK)
 		printf("Spare token %s is no longer registered. The keys in that token stay valid: with it and its PINs every backup can be opened.\n", options->operand);
-	return status;
+	return err;
+}
+
+/* ---- admit: carries the request of a spare token to a node, and the domain's keys back, wrapped for that token */
+
+/* Without a PIN the reply describes the spare token. `accept_level`: the lower level that the operator accepts, or empty. */
+static enum err send_admission(struct admin *admin, const struct buf *text, const struct secret *pin, const char *accept_level, Craton__Reply **out,
+                               struct complaint *complaint)
+{
+	Craton__SpareAdmit body = CRATON__SPARE_ADMIT__INIT;
+	body.request = (ProtobufCBinaryData){ text->size, text->data };
+	if (pin)
+		body.so_pin = (ProtobufCBinaryData){ pin->size, pin->data };
+	body.accept_level = as_field(accept_level);
+	return admin_read(admin, REQUEST_FOR(spare_admit, &body), out, complaint);
+}
+
+/* Of the node that has replied before, whose token's PIN it is. */
+static enum err take_keys(struct admin *admin, const struct options *options, const struct buf *text, const Craton__SpareAdmitReply *met, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	struct secret *pin = NULL;
+	admin->only = &admin->config.members[admin->member];
+	const char *classical_peer = admin->is_classical ? "this host" : NULL;
+	const struct sponsor_token token = { admin->only->name, met->token_label, met->token_level, met->token->name, met->lower_level, classical_peer };
+	enum err err = sponsor_token_prepare(admin, options, &token, &pin, complaint);
+	if (err == ERR_OK)
+		err = send_admission(admin, text, pin, met->lower_level, &reply, complaint);
+	if (err == ERR_OK && (fwrite(reply->spare_admit->answer.data, 1, reply->spare_admit->answer.len, stdout) != reply->spare_admit->answer.len || fflush(stdout) != 0))
+		err = complain(complaint, ERR_IO, "stdout can't be written");
+	reply_free(reply);
+	secret_destroy(pin);
+	admin->only = NULL;
+	return err;
+}
+
+/* The keys are given by then, so that nothing here is an error of the command. */
+static void note_spare(struct admin *admin, Craton__SpareToken *spare)
+{
+	struct complaint why = { "" };
+	enum err err = armour_await_enrolled() ? spare_set(admin, spare, false, &why) : complain(&why, ERR_CLOSED, "the enrolment was not confirmed");
+	if (err == ERR_OK)
+		fprintf(stderr, "The cluster knows spare token %s from now on.\n", spare->name);
+	else
+		fprintf(stderr, "The cluster does not know of spare token %s (%s). If it is enrolled, run: craton spare add %s --label %s --serial %s\n", spare->name,
+		        why.text, spare->name, shell_word_quote(spare->label).text, shell_word_quote(spare->serial).text);
+}
+
+static enum err admit(struct admin *admin, const struct options *options, const struct buf *text, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = send_admission(admin, text, NULL, "", &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+	Craton__SpareAdmitReply *met = reply->spare_admit;
+	err = fingerprint_confirm(options->fingerprint, DIGITS_MIN, met->token->name, met->transport_key.data, met->transport_key.len, complaint);
+	if (err == ERR_OK)
+		err = take_keys(admin, options, text, met, complaint);
+	if (err == ERR_OK)
+		note_spare(admin, met->token);
+	reply_free(reply);
+	return err;
+}
+
+ADMIN_COMMAND(spare_admit_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
+{
+	struct buf text;
+	if (options->through && !(admin->only = admin_member(admin, options->through, complaint)))
+		return ERR_NOT_FOUND;
+	buf_init(&text, REQUEST_MAX);
+	enum err err = armour_read(&text, complaint);
+	if (err == ERR_OK)
+		err = admit(admin, options, &text, complaint);
+	buf_finish(&text);
+	return err;
 }

@@ -1,5 +1,6 @@
 /* The list of removed slots, and craton slot undelete. */
 #include "cli/slot/removed.h"
+#include "base/array.h"
 #include "cli/print.h"
 #include "status/render.h"
 #include <inttypes.h>
@@ -10,12 +11,8 @@
 
 static enum err take_page(struct removed_slots *slots, Craton__SlotListReply *page, struct complaint *complaint)
 {
-	if (!page->n_destroyed)
-		return ERR_OK;
-	Craton__Destroyed **grown = reallocarray(slots->list, slots->count + page->n_destroyed, sizeof(Craton__Destroyed *));
-	if (!grown)
+	if (!ARRAY_RESERVE(slots->list, slots->count + page->n_destroyed + 1))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	slots->list = grown;
 	for (size_t i = 0; i < page->n_destroyed; i++)
 		slots->list[slots->count++] = page->destroyed[i];
 	page->n_destroyed = 0;
@@ -25,18 +22,13 @@ static enum err take_page(struct removed_slots *slots, Craton__SlotListReply *pa
 enum err removed_slots_fetch(struct admin *admin, struct removed_slots *out, struct complaint *complaint)
 {
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	enum err err;
 	*out = (struct removed_slots){ .count = 0 };
 	body.wants_destroyed = true;
-	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
-	request.slot_list = &body;
 	do {
 		body.destroyed_after = out->count ? out->list[out->count - 1]->number : 0;
 		reply_free(out->reply);
-		err = ask_any(admin, &request, &out->reply, complaint);
-		if (err == ERR_OK)
-			err = reply_check(&out->reply, CRATON__REPLY__BODY_SLOT_LIST, complaint);
+		err = admin_read(admin, REQUEST_FOR(slot_list, &body), &out->reply, complaint);
 		if (err == ERR_OK)
 			err = take_page(out, out->reply->slot_list, complaint);
 	} while (err == ERR_OK && out->reply->slot_list->has_more_destroyed);
@@ -146,17 +138,12 @@ static enum err refuse_used_id(const Craton__Destroyed *slot, const Craton__Slot
 	                slot->slot, slot->number);
 }
 
-static void print_result(const Craton__Destroyed *slot, struct ask_cursor *cursor)
+static void print_result(const Craton__Destroyed *slot, struct admin *admin)
 {
-	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	char who[4096];
 	printf("Slot %" PRIu32 " is back with %" PRIu64 " object%s and its PINs. Applications must log in again.\n", slot->slot, slot->objects, slot->objects == 1 ? "" : "s");
-	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
-	request.slot_list = &body;
-	bool has_list = ask_next(cursor, &request, &reply, NULL) == ERR_OK && reply_check(&reply, CRATON__REPLY__BODY_SLOT_LIST, NULL) == ERR_OK;
-	const Craton__SlotInfo *info = has_list ? find_slot(reply->slot_list, slot->slot) : NULL;
+	const Craton__SlotInfo *info = slots_fetch(admin, &reply, NULL) == ERR_OK ? find_slot(reply->slot_list, slot->slot) : NULL;
 	if (info) {
 		who_print(info, who, sizeof who);
 		printf("Label: %s\nAccess: %s\n", info->label, who);
@@ -167,9 +154,6 @@ static void print_result(const Craton__Destroyed *slot, struct ask_cursor *curso
 static enum err undelete_slot(struct admin *admin, const struct options *options, const struct removed_slots *slots, struct complaint *complaint)
 {
 	Craton__Undelete body = CRATON__UNDELETE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	Craton__Reply *reply = NULL;
-	struct ask_cursor cursor = { .admin = admin };
 	const Craton__Destroyed *slot = choose_slot(slots, options, complaint);
 	if (!slot)
 		return ERR_NOT_FOUND;
@@ -183,26 +167,18 @@ static enum err undelete_slot(struct admin *admin, const struct options *options
 	body.n_numbers = 1;
 	if (options->label)
 		body.label = (char *)(uintptr_t)options->label;
-	request.body_case = CRATON__REQUEST__BODY_UNDELETE;
-	request.undelete = &body;
-	enum err err = ask_until_answered(&cursor, &request, &reply, complaint);
-	reply_free(reply);
+	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(undelete, &body), NULL, complaint);
 	if (err == ERR_OK)
-		print_result(slot, &cursor);
+		print_result(slot, admin);
 	return err;
 }
 
-COMMAND(slot_undelete_run)(const struct options *options)
+ADMIN_COMMAND(slot_undelete_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct removed_slots slots;
-	struct admin admin;
-	if (admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = removed_slots_fetch(&admin, &slots, &complaint);
+	enum err err = removed_slots_fetch(admin, &slots, complaint);
 	if (err == ERR_OK)
-		err = undelete_slot(&admin, options, &slots, &complaint);
+		err = undelete_slot(admin, options, &slots, complaint);
 	removed_slots_release(&slots);
-	admin_close(&admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

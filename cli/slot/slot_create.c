@@ -25,27 +25,24 @@ static enum err check_label(const char *label, struct complaint *complaint)
 	return ERR_OK;
 }
 
-static enum err send_creation(struct ask_cursor *cursor, const struct new_slot *slot, struct id request_id, Craton__Reply **out, struct complaint *complaint)
+static enum err send_creation(struct admin *admin, const struct new_slot *slot, struct id request_id, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__SlotCreate body = CRATON__SLOT_CREATE__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Request *request = REQUEST_FOR(slot_create, &body);
 	body.label = (char *)(uintptr_t)slot->label;
 	body.so_pin = (ProtobufCBinaryData){ slot->so_pin->size, slot->so_pin->data };
 	if (slot->pin)
 		body.user_pin = (ProtobufCBinaryData){ slot->pin->size, slot->pin->data };
 	body.allowed = (char **)(uintptr_t)slot->who.names;
 	body.n_allowed = slot->who.count;
-	request.request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
-	request.body_case = CRATON__REQUEST__BODY_SLOT_CREATE;
-	request.slot_create = &body;
-	enum err err = ask_next(cursor, &request, out, complaint);
-	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_CREATE, complaint) : err;
+	request->request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
+	return admin_mutate(admin, request, out, complaint);
 }
 
 enum err slot_create(struct admin *admin, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint)
 {
 	enum err err = check_label(slot->label, complaint);
-	return err == ERR_OK ? send_creation(&(struct ask_cursor){ .admin = admin }, slot, id_random(), out, complaint) : err;
+	return err == ERR_OK ? send_creation(admin, slot, id_random(), out, complaint) : err;
 }
 
 /* ---- the request id, which lies beside craton.conf until the command has shown the result */
@@ -154,10 +151,13 @@ static enum err find_existing(struct admin *admin, const struct new_slot *slot, 
 
 /* ---- the command */
 
+/* A warning is not worth the wait for a majority. */
 static void warn_of_twin(struct admin *admin, const char *label)
 {
 	Craton__Reply *list = NULL;
+	admin->needs_current = false;
 	const Craton__SlotInfo *twin = slots_fetch(admin, &list, NULL) == ERR_OK ? find_newest(list->slot_list, label) : NULL;
+	admin->needs_current = true;
 	if (twin)
 		fprintf(stderr, "craton: warning: slot %" PRIu32 " has the label %s too; an application that sees both must name its slot by id\n", twin->slot, label);
 	reply_free(list);
@@ -166,11 +166,10 @@ static void warn_of_twin(struct admin *admin, const char *label)
 /* A resumed request may have been applied with the earlier command's PINs, and its slot may have been removed since. */
 static enum err create_once(struct admin *admin, const struct new_slot *slot, const struct pending_creation *pending, struct complaint *complaint)
 {
-	struct ask_cursor cursor = { .admin = admin };
 	Craton__Reply *reply = NULL;
-	enum err err = send_creation(&cursor, slot, pending->request_id, &reply, complaint);
-	if (pending->is_resumed && cursor.codes.rv == CKR_SLOT_ID_INVALID)
-		err = send_creation(&cursor, slot, id_random(), &reply, complaint);
+	enum err err = send_creation(admin, slot, pending->request_id, &reply, complaint);
+	if (pending->is_resumed && admin->codes.rv == CKR_SLOT_ID_INVALID)
+		err = send_creation(admin, slot, id_random(), &reply, complaint);
 	if (err == ERR_OK && pending->is_resumed)
 		err = find_existing(admin, slot, complaint);
 	else if (err == ERR_OK)
@@ -221,23 +220,17 @@ static enum err prompt_label(char *label, size_t size, struct complaint *complai
 	return complain(complaint, ERR_CONFIG, "slot create: --label TEXT is missing; give the token label that applications will see");
 }
 
-COMMAND(slot_create_run)(const struct options *options)
+ADMIN_COMMAND(slot_create_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	char typed[4 * LABEL_SIZE_MAX] = "";
 	struct new_slot slot = { .label = options->label ? options->label : typed };
-	struct admin admin;
-	enum err err = who_parse(options->allow, &slot.who, &complaint);
+	enum err err = who_parse(options->allow, &slot.who, complaint);
 	if (err == ERR_OK && !options->label)
-		err = prompt_label(typed, sizeof typed, &complaint);
+		err = prompt_label(typed, sizeof typed, complaint);
 	if (err == ERR_OK)
-		err = check_label(slot.label, &complaint);
+		err = check_label(slot.label, complaint);
 	if (err == ERR_OK)
-		err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
-	if (err == ERR_OK) {
-		err = read_pins_and_create(&admin, options, &slot, &complaint);
-		admin_close(&admin);
-	}
+		err = read_pins_and_create(admin, options, &slot, complaint);
 	free(slot.who.copy);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

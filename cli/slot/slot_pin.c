@@ -93,22 +93,17 @@ static enum err explain_refusal(const struct pin_change *change, struct complain
 
 static enum err send_change(struct admin *admin, struct pin_change *change, struct complaint *complaint)
 {
-	struct ask_cursor cursor = { .admin = admin };
 	Craton__SlotPin body = CRATON__SLOT_PIN__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Request *request = REQUEST_FOR(slot_pin, &body);
 	Craton__Reply *reply = NULL;
 	body.role = change->role;
 	body.shown_role = change->shown_role;
 	body.pin = (ProtobufCBinaryData){ change->pin->size, change->pin->data };
 	if (change->new_pin)
 		body.new_pin = (ProtobufCBinaryData){ change->new_pin->size, change->new_pin->data };
-	request.slot = change->slot->slot;
-	request.body_case = CRATON__REQUEST__BODY_SLOT_PIN;
-	request.slot_pin = &body;
-	enum err err = ask_until_answered(&cursor, &request, &reply, complaint);
-	change->rv = cursor.codes.rv;
-	if (err == ERR_OK)
-		err = reply_check(&reply, CRATON__REPLY__BODY_SLOT_PIN, complaint);
+	request->slot = change->slot->slot;
+	enum err err = admin_mutate_retrying(admin, request, &reply, complaint);
+	change->rv = admin->codes.rv;
 	change->has_ended_logins = err == ERR_OK && reply->slot_pin->has_ended_logins;
 	reply_free(reply);
 	return err == ERR_REFUSED ? explain_refusal(change, complaint) : err;
@@ -189,12 +184,8 @@ static const char *find_misuse(const struct options *options)
 	return NULL;
 }
 
-COMMAND(slot_pin_run)(const struct options *options)
+ADMIN_COMMAND(slot_pin_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	const char *misuse = find_misuse(options);
-	if (!misuse)
-		return slot_run_action(options, change_pin);
-	complain(&complaint, ERR_CONFIG, "slot pin: %s", misuse);
-	return command_failed(&complaint);
+	return misuse ? complain(complaint, ERR_CONFIG, "slot pin: %s", misuse) : slot_run_action(admin, options, change_pin, complaint);
 }

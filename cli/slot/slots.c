@@ -27,13 +27,7 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 
 enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
-	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.timeout_ms = (uint32_t)admin->config.command_ms;
-	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
-	request.slot_list = &body;
-	enum err err = ask_any(admin, &request, out, complaint);
-	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_LIST, complaint) : err;
+	return admin_read(admin, REQUEST_FOR(slot_list, NULL), out, complaint);
 }
 
 bool slot_is_named(uint32_t slot, const char *label, const char *name)
@@ -127,18 +121,12 @@ static void print_list(const struct removed_slots *slots, bool is_json)
 	removed_slots_print(stdout, slots, NULL);
 }
 
-COMMAND(slot_list_run)(const struct options *options)
+ADMIN_COMMAND(slot_list_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	struct complaint complaint = { "" };
 	struct removed_slots slots;
-	struct admin admin;
-	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, &complaint);
-	if (err != ERR_OK)
-		return command_failed(&complaint);
-	err = removed_slots_fetch(&admin, &slots, &complaint);
+	enum err err = removed_slots_fetch(admin, &slots, complaint);
 	if (err == ERR_OK)
 		print_list(&slots, options->json);
 	removed_slots_release(&slots);
-	admin_close(&admin);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return err;
 }

@@ -36,5 +36,5 @@ bool slot_is_named(uint32_t slot, const char *label, const char *name);
 const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name, struct complaint *complaint);
 
 typedef enum err slot_action(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint);
-/* Runs a command on the slot that its operand names. Returns the exit status. */
-int slot_run_action(const struct options *options, slot_action *act);
+/* Runs `act` on the slot that the operand names. */
+enum err slot_run_action(struct admin *admin, const struct options *options, slot_action *act, struct complaint *complaint);

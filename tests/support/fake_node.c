@@ -32,6 +32,7 @@ struct fake_node {
 	atomic_uint requests;
 	_Atomic uint64_t era, era_heard;
 	atomic_bool is_outdated;
+	struct fake_health health;
 };
 
 struct block {
@@ -101,6 +102,22 @@ static void greet(struct fake_node *node, Craton__Reply *reply, Craton__HelloRep
 	reply->hello = hello;
 }
 
+static void add_health(struct fake_node *node, struct fake_call *call, Craton__Reply *reply)
+{
+	pthread_mutex_lock(&node->lock);
+	struct fake_health state = node->health;
+	pthread_mutex_unlock(&node->lock);
+	reply->index = state.index;
+	if (state.is_first_release)
+		return;
+	Craton__NodeHealth *health = reply->hello->health = fake_alloc(call, sizeof *health);
+	craton__node_health__init(health);
+	health->state = (char *)(uintptr_t)"serving";
+	health->in_contact = !state.lacks_lease;
+	health->voters = 3;
+	health->voters_connected = state.is_disconnected ? 1 : 3;
+}
+
 static enum err answer_one(struct peer *peer, const Craton__Request *request)
 {
 	struct fake_node *node = peer->node;
@@ -110,6 +127,8 @@ static enum err answer_one(struct peer *peer, const Craton__Request *request)
 	if (request->body_case == CRATON__REQUEST__BODY_HELLO) {
 		atomic_store(&node->era_heard, request->hello->era);
 		greet(node, &reply, &hello);
+		if (request->hello->wants_health)
+			add_health(node, &call, &reply);
 	} else {
 		node->answer(node->context, &call, request, &reply);
 		atomic_fetch_add(&node->requests, 1);
@@ -221,6 +240,13 @@ unsigned fake_node_connections(struct fake_node *node)
 unsigned fake_node_requests(struct fake_node *node)
 {
 	return atomic_load(&node->requests);
+}
+
+void fake_node_set_health(struct fake_node *node, struct fake_health health)
+{
+	pthread_mutex_lock(&node->lock);
+	node->health = health;
+	pthread_mutex_unlock(&node->lock);
 }
 
 void fake_node_set_outdated(struct fake_node *node)

@@ -32,5 +32,13 @@ unsigned fake_node_requests(struct fake_node *node);    /* answered so far, with
 /* The era of its cluster, as it tells each new connection; 0 at first. */
 void fake_node_enter_era(struct fake_node *node, uint64_t era);
 uint64_t fake_node_era_heard(struct fake_node *node); /* of the last application that connected */
+/* The state that it tells each new connection. All zero, as at first: it serves in contact, as one of three voters. */
+struct fake_health {
+	uint64_t index;
+	bool lacks_lease;
+	bool is_disconnected;  /* from the other voters */
+	bool is_first_release; /* 0.1.0 tells only its index */
+};
+void fake_node_set_health(struct fake_node *node, struct fake_health health);
 /* It greets new connections like a node of 0.2.0, which does not know PKCS#11 3.2. */
 void fake_node_set_outdated(struct fake_node *node);

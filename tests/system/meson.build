@@ -108,6 +108,7 @@ system_tests = {
   'domain-check': {},
   'duty': {},
   'fips-host': {},
+  'out-of-date': {},
   'so-pin': {},
   'pins': {},
   'fork-busy': { 'run': ['process', 'fork-busy'], 'env': plain_env },

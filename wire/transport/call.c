@@ -215,6 +215,14 @@ enum err call_send_hello(struct channel *channel, const char *program, uint64_t 
 	return call_send_request(channel, &greeting.request);
 }
 
+enum err call_send_hello_for_health(struct channel *channel, const char *program)
+{
+	struct greeting greeting;
+	greeting_init(&greeting, program, 0);
+	greeting.hello.wants_health = true;
+	return call_send_request(channel, &greeting.request);
+}
+
 enum err call_hello_for_health(struct channel *channel, const char *program, deadline_ms deadline, Craton__Reply **out)
 {
 	struct greeting greeting;

@@ -33,6 +33,7 @@ enum err call_receive_reply(struct channel *channel, size_t size_max, int64_t wa
                             Craton__Reply **reply, short *events);
 /* Hello in the same way: its reply is received with size_max FRAME_SIZE_MAX_EARLY. `era`: the latest of the cluster that is known, or 0. */
 enum err call_send_hello(struct channel *channel, const char *program, uint64_t era);
+enum err call_send_hello_for_health(struct channel *channel, const char *program);
 /* Checks whether that reply accepts the client. Errors are those of call_hello. */
 enum err call_judge_hello(const Craton__Reply *reply);
 

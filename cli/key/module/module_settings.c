@@ -23,9 +23,7 @@ static bool has_admin_certificate(struct admin *client)
 static enum err open_client(const char *file, struct admin *client, struct complaint *complaint)
 {
 	struct config_warnings warnings = { .count = 0 };
-	*client = (struct admin){ .cluster = calloc(1, sizeof *client->cluster) };
-	if (!client->cluster)
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	*client = (struct admin){ .tls = NULL };
 	enum err err = client_config_read(file, &client->config, &warnings, complaint);
 	if (err == ERR_OK)
 		err = client_config_tls(&client->config, &client->tls, complaint);
@@ -76,6 +74,7 @@ static bool open_sockets(struct admin *admin, struct admin *client)
 	}
 	config->member_count = kept;
 	client->learned_count = 0;
+	client->can_learn = false;
 	return kept > 0;
 }
 
@@ -83,12 +82,7 @@ static bool open_sockets(struct admin *admin, struct admin *client)
 
 static enum err list_slots(struct admin *client, Craton__Reply **out, struct complaint *complaint)
 {
-	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
-	request.slot_list = &body;
-	enum err err = ask_until_answered(&(struct ask_cursor){ .admin = client }, &request, out, complaint);
-	return err == ERR_OK ? reply_check(out, CRATON__REPLY__BODY_SLOT_LIST, complaint) : err;
+	return admin_read_retrying(client, REQUEST_FOR(slot_list, NULL), out, complaint);
 }
 
 /* NULL if the file has no [slot]; `id` is then the preset, slot 1. */

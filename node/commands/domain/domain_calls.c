@@ -1,7 +1,8 @@
 #include "node/commands/domain/domain_calls.h"
+#include "client/request.h"
 #include "node/agreement/report.h"
 #include "status/call_note.h"
-#include "wire/transport/call.h"
+#include "status/view.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,21 +11,12 @@
 /* NULL if no node of these settings answers. */
 static Craton__Reply *request_status(const struct node_config *config)
 {
-	Craton__StatusRequest body = CRATON__STATUS_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	struct channel *channel = NULL;
-	Craton__HelloReply *hello = NULL;
+	struct local_call local = { .socket = &config->unix_listen, .program = "cratond domain check", .connect_ms = NODE_MS, .reply_ms = NODE_MS };
 	Craton__Reply *reply = NULL;
-	if (!config->listens_unix || channel_connect(&config->unix_listen, NULL, NULL, deadline_in(NODE_MS), &channel) != ERR_OK)
-		return NULL;
-	request.body_case = CRATON__REQUEST__BODY_STATUS;
-	request.status = &body;
-	if (call_hello(channel, "cratond domain check", deadline_in(NODE_MS), &hello) == ERR_OK && strcmp(hello->node, config->name) == 0)
-		call(channel, &request, NODE_MS, deadline_in(NODE_MS), &reply);
-	if (hello)
-		craton__hello_reply__free_unpacked(hello, NULL);
-	channel_close(channel);
-	return reply;
+	if (config->listens_unix && local_call_run(&local, REQUEST_FOR(status, NULL), &reply) == ERR_OK && strcmp(local.node, config->name) == 0)
+		return reply;
+	reply_free(reply);
+	return NULL;
 }
 
 static bool concerns_node(const Craton__CallNote *note, const char *name)
@@ -61,8 +53,11 @@ Craton__Status *domain_calls_find(const struct node_config *config, const struct
 		return NULL;
 	}
 	Craton__Reply *reply = request_status(config);
-	if (reply && reply->body_case == CRATON__REPLY__BODY_STATUS)
-		move_notes(reply->status, config->name, calls);
+	Craton__Status *status = reply && reply->body_case == CRATON__REPLY__BODY_STATUS ? reply->status : NULL;
+	if (status && !view_hears_leader(status))
+		fprintf(stderr, "cratond: warning: node %s is out of contact with the majority, so what it knows of its cluster may be out of date\n", config->name);
+	if (status)
+		move_notes(status, config->name, calls);
 	reply_free(reply);
 	return calls;
 }

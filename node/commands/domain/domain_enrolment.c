@@ -1,13 +1,12 @@
 /* cratond domain enroll | admit: an enrolment whose messages travel on stdin and stdout. `enroll` also answers a call of the cluster. */
 #include "base/text/armour.h"
 #include "base/crypto/fingerprint.h"
-#include "base/id.h"
 #include "base/text/shell_word.h"
+#include "client/request.h"
 #include "node/commands/domain/domain_private.h"
 #include "node/enrol/applicant.h"
 #include "node/enrol/sponsor.h"
 #include "node/node_secrets.h"
-#include "wire/transport/call.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/peer_certificate.h"
 #include <stdio.h>
@@ -150,23 +149,15 @@ enum err domain_enroll(struct domain_task *task)
 /* ---- domain admit */
 
 /* Sends a request to the running node of these settings, over its Unix socket. `out` is for reply_free. */
-static enum err call_own_node(const struct node_config *config, Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
+static enum err call_own_node(const struct node_config *config, const Craton__Request *request, Craton__Reply **out, struct complaint *complaint)
 {
-	struct channel *channel = NULL;
-	Craton__HelloReply *hello = NULL;
+	struct local_call local = { .socket = &config->unix_listen, .program = "cratond domain admit", .connect_ms = CONNECT_MS, .reply_ms = REQUEST_MS };
 	*out = NULL;
 	if (!config->listens_unix)
 		return complain(complaint, ERR_NOT_FOUND, "its node has no [listen] unix");
-	enum err err = channel_connect(&config->unix_listen, NULL, NULL, deadline_in(CONNECT_MS), &channel);
-	if (err != ERR_OK)
+	enum err err = local_call_run(&local, request, out);
+	if (!local.is_connected)
 		return complain(complaint, err, "its node can't be reached at %s: %s", config->unix_path, err_name(err));
-	request->timeout_ms = REQUEST_MS;
-	err = call_hello(channel, "cratond domain admit", deadline_in(CONNECT_MS), &hello);
-	if (err == ERR_OK)
-		err = call(channel, request, REQUEST_MS, deadline_in(REQUEST_MS), out);
-	if (hello)
-		craton__hello_reply__free_unpacked(hello, NULL);
-	channel_close(channel);
 	if (err != ERR_OK)
 		return complain(complaint, err, "its node does not answer: %s", err_name(err));
 	if ((*out)->fault != CRATON__FAULT__FAULT_NONE || (*out)->rv != CKR_OK)
@@ -178,17 +169,12 @@ static enum err send_spare(const struct node_config *config, struct enrol_reques
 {
 	Craton__SpareToken token = CRATON__SPARE_TOKEN__INIT;
 	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
-	struct id id = id_random();
 	token.name = spare->name;
 	token.label = spare->label;
 	token.serial = spare->serial;
 	body.token = &token;
-	request.request_id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
-	request.body_case = CRATON__REQUEST__BODY_SPARE_SET;
-	request.spare_set = &body;
-	enum err err = call_own_node(config, &request, &reply, complaint);
+	enum err err = call_own_node(config, REQUEST_FOR(spare_set, &body), &reply, complaint);
 	reply_free(reply);
 	return err;
 }
@@ -220,19 +206,17 @@ static enum err confirm_fingerprint(struct domain_task *task, const struct enrol
 /* The running node has the list. Without it the command goes on, because a cluster that is down may need the token. */
 static enum err check_revocation(struct domain_task *task, const struct pki_description *signer)
 {
-	Craton__CertificateListRequest body = CRATON__CERTIFICATE_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	struct complaint why = { "its node's reply is not the list" };
 	char identity[IDENTITY_TEXT_SIZE];
 	enum err err = ERR_OK;
-	request.body_case = CRATON__REQUEST__BODY_CERTIFICATE_LIST;
-	request.certificate_list = &body;
 	identity_format_short(&signer->identity, identity);
-	if (call_own_node(task->config, &request, &reply, &why) == ERR_OK && reply && reply->body_case == CRATON__REPLY__BODY_CERTIFICATE_LIST) {
+	if (call_own_node(task->config, REQUEST_FOR(certificate_list, NULL), &reply, &why) == ERR_OK && reply && reply->body_case == CRATON__REPLY__BODY_CERTIFICATE_LIST) {
 		const Craton__CertificateListReply *list = reply->certificate_list;
 		err = sponsor_refuse_revoked(signer->identity.name, certificate_find_revocation(list->entries, list->n_entries, identity, signer->key_hash),
 		                             &task->complaint);
+		if (err == ERR_OK && reply->may_be_stale)
+			fprintf(stderr, "cratond: warning: this node is out of contact with the majority, and would not know if %s was revoked lately\n", identity);
 	} else {
 		fprintf(stderr, "cratond: warning: this token cannot check whether %s is revoked: %s\n", identity, why.text);
 	}

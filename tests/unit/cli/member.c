@@ -109,7 +109,8 @@ static void admit(struct fake_call *call, const Craton__MemberAdmit *request, Cr
 
 static void answer(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
 {
-	reply->index = request->index_min + 1;
+	static _Atomic uint64_t applied;
+	reply->index = ++applied;
 	if (cluster.busy_for) {
 		cluster.busy_for--;
 		fail(call, reply, CRATON__FAULT__FAULT_NO_MAJORITY, "no leader");

@@ -55,13 +55,10 @@ static void tear_down(void)
 
 static enum err send_unlock(struct refusal first, struct refusal second)
 {
-	Craton__SlotUnlock body = CRATON__SLOT_UNLOCK__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
-	request.body_case = CRATON__REQUEST__BODY_SLOT_UNLOCK;
-	request.slot_unlock = &body;
 	refusals[0] = first;
 	refusals[1] = second;
-	return ask_mutation(&admin, &request, &complaint);
+	admin.member = 0;
+	return admin_mutate(&admin, REQUEST_FOR(slot_unlock, NULL), NULL, &complaint);
 }
 
 static void unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade(void)
@@ -84,4 +81,4 @@ static void other_refusal_is_final(void)
 	CU_ASSERT_STRING_EQUAL(complaint.text, "a: no such setting");
 }
 
-TESTS_WITH("cli ask", set_up, tear_down, SAY(unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade), SAY(other_refusal_is_final))
+TESTS_WITH("client call", set_up, tear_down, SAY(unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade), SAY(other_refusal_is_final))

@@ -1,11 +1,11 @@
 /* What the members say of themselves, put together. */
-#include "client/admin.h"
+#include "client/member_status.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>
 
-/* As many members as letters: each letter a cluster, '-' one that has none yet. The strange ones as '!'. */
-static const char *strange(const char *clusters)
+/* As many members as letters: each letter a cluster, '-' one that has none yet. The excluded ones as '!'. */
+static const char *mark_excluded(const char *clusters)
 {
 	static char marks[16];
 	struct member_status statuses[16] = { 0 };
@@ -20,15 +20,15 @@ static const char *strange(const char *clusters)
 	return marks;
 }
 
-static void who_belongs_to_another_cluster_than_most_is_strange(void)
+static void who_belongs_to_another_cluster_than_most_is_excluded(void)
 {
-	CU_ASSERT_STRING_EQUAL(strange("aaa"), "...");
-	CU_ASSERT_STRING_EQUAL(strange("baa"), "!..");
-	CU_ASSERT_STRING_EQUAL(strange("aab"), "..!");
-	CU_ASSERT_STRING_EQUAL(strange("ab"), ".!");
-	CU_ASSERT_STRING_EQUAL(strange("--b"), "...");
-	CU_ASSERT_STRING_EQUAL(strange("-ab-b"), ".!...");
-	CU_ASSERT_STRING_EQUAL(strange("---"), "...");
+	CU_ASSERT_STRING_EQUAL(mark_excluded("aaa"), "...");
+	CU_ASSERT_STRING_EQUAL(mark_excluded("baa"), "!..");
+	CU_ASSERT_STRING_EQUAL(mark_excluded("aab"), "..!");
+	CU_ASSERT_STRING_EQUAL(mark_excluded("ab"), ".!");
+	CU_ASSERT_STRING_EQUAL(mark_excluded("--b"), "...");
+	CU_ASSERT_STRING_EQUAL(mark_excluded("-ab-b"), ".!...");
+	CU_ASSERT_STRING_EQUAL(mark_excluded("---"), "...");
 }
 
 static struct member_status serving(Craton__Reply *reply, Craton__Status *body)
@@ -112,7 +112,7 @@ static void who_will_not_serve_by_waiting_is_not_waited_for(void)
 }
 
 TESTS("cli status",
-      SAY(who_belongs_to_another_cluster_than_most_is_strange),
+      SAY(who_belongs_to_another_cluster_than_most_is_excluded),
       SAY(a_strange_member_serves_nobody),
       SAY(members_of_an_earlier_era_do_not_speak_for_the_cluster),
       SAY(a_member_without_leader_or_contact_is_isolated),

@@ -1,1 +1,3 @@
-unit_programs += { 'client': { 'needs': [declare_dependency(link_with: fake_node_lib), client_dep], 'files': ['call', 'member_status', 'retry'] } }
+unit_programs += { 'client': { 'needs': [declare_dependency(link_with: fake_node_lib), client_dep, stepped_clock_dep], 'files': [
+  'call', 'current', 'member_status', 'retry',
+] } }

@@ -41,6 +41,10 @@ static enum err answer_request(struct tls_node *node, struct channel *channel, c
 	uint8_t cluster[ID_SIZE] = { 1 };
 	Craton__HelloReply hello = CRATON__HELLO_REPLY__INIT;
 	Craton__Reply reply = CRATON__REPLY__INIT;
+	Craton__NodeHealth health = CRATON__NODE_HEALTH__INIT;
+	health.in_contact = true;
+	health.voters = health.voters_connected = 2;
+	hello.health = &health;
 	hello.protocol = 1;
 	hello.node = node->name;
 	hello.cluster = (ProtobufCBinaryData){ sizeof cluster, cluster };
@@ -177,15 +181,11 @@ static void running_library_leaves_its_connections_to_a_revoked_node(void)
 
 static void craton_sends_no_request_to_a_revoked_node(void)
 {
-	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
-	Craton__Request request = CRATON__REQUEST__INIT;
 	struct complaint complaint = { "" };
 	struct admin admin;
-	request.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
-	request.slot_list = &body;
 	open_cluster(&admin);
 	other.tells_revocation = true;
-	CU_ASSERT_EQUAL(ask_mutation(&admin, &request, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(admin_mutate(&admin, REQUEST_FOR(slot_logout, NULL), NULL, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(revoked.requests, 0);
 	close_cluster(&admin);
 }

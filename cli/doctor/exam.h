@@ -1,10 +1,10 @@
-/* What `craton doctor` asks of one member, with a client's rights. Only visit_login changes anything: a wrong PIN is counted. */
+/* What `craton doctor` asks of one member, with a client's rights. Only exam_login changes anything: a wrong PIN is counted. */
 #pragma once
 #include "base/secret.h"
 #include "cli/doctor/reach.h"
 #include "wire/transport/call.h"
 
-struct member_visit {
+struct member_exam {
 	const struct client_config *config;
 	struct client_member member;      /* its texts are borrowed */
 	bool is_learned;                  /* from the cluster's list instead of craton.conf */
@@ -22,11 +22,11 @@ struct member_visit {
 };
 
 /* Needs `config`, `member` and reach.tls. A failure is described in reach.problem. Any thread. */
-void visit_run(struct member_visit *visit);
+void exam_run(struct member_exam *exam);
 /* Tries the user PIN once. False with reach.problem if there is no verdict. */
-bool visit_login(struct member_visit *visit, const struct secret *pin, uint64_t *rv);
-void visit_finish(struct member_visit *visit);
+bool exam_login(struct member_exam *exam, const struct secret *pin, uint64_t *rv);
+void exam_finish(struct member_exam *exam);
 /* Whether it has greeted as a current member of the cluster. */
-bool visit_is_member(const struct member_visit *visit);
+bool exam_is_member(const struct member_exam *exam);
 /* Of cratond, once it has greeted. */
-const char *visit_version(const struct member_visit *visit);
+const char *exam_version(const struct member_exam *exam);
