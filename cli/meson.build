@@ -10,8 +10,8 @@ cli_sources = files(
   'debug/archive.c', 'debug/cluster.c', 'debug/command.c', 'debug/host.c', 'debug/redact.c',
   'dev/control.c', 'dev/dev.c', 'dev/dev_add.c', 'dev/dev_configuration.c', 'dev/dev_domain.c', 'dev/dev_layout.c', 'dev/dev_nss.c', 'dev/dev_plan.c', 'dev/dev_run.c',
   'dev/dev_status.c', 'dev/dev_tokens.c', 'dev/spawn.c', 'dev/supervisor.c',
-  'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/findings.c',
-  'doctor/reach.c', 'doctor/exam.c',
+  'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/exam.c', 'doctor/findings.c',
+  'doctor/reach.c',
   'key/public.c', 'key/public_value.c',
   'key/name.c',
   'key/module/module.c', 'key/module/module_settings.c', 'key/module/session.c',
@@ -24,7 +24,7 @@ cli_sources = files(
   'key/retire.c', 'key/show.c', 'key/show_records.c',
   'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c',
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c',
-  'key/undelete.c', 'purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_limits.c', 'slot/slot_pin.c', 'slot/slots.c',
+  'key/undelete.c', 'purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_pin.c', 'slot/slots.c',
 )
 cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, pki_dep, cc.find_library('dl')],
   c_args: escaped_output + [

@@ -1,4 +1,5 @@
 #include "cli/print.h"
+#include "base/array.h"
 #include "base/escape.h"
 #include <assert.h>
 #include <locale.h>
@@ -7,15 +8,10 @@
 #include <string.h>
 #include <wchar.h>
 
-/* The room doubles whenever the number of rows is a power of two. */
 static void add_row(struct table *table)
 {
-	if ((table->rows & (table->rows - 1)) == 0) {
-		void *cells = reallocarray(table->cells, table->rows ? 2 * table->rows : 1, sizeof *table->cells);
-		if (!cells)
-			abort();
-		table->cells = cells;
-	}
+	if (!ARRAY_RESERVE(table->cells, table->rows + 1))
+		abort();
 	memset(table->cells[table->rows++], 0, sizeof *table->cells);
 	table->filled = 0;
 }

@@ -1,7 +1,7 @@
 /* craton cluster purge, craton slot purge, and the parts that craton key purge shares with them. */
 #include "cli/purge.h"
 #include "base/terminal/prompt.h"
-#include "cli/slot/removed.h"
+#include "cli/slot/slots.h"
 #include <glob.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -13,36 +13,37 @@
 
 /* ---- the way to the node */
 
-static enum err run_on_socket(const struct options *options, const char *socket, purge_action *act, struct complaint *complaint)
+static int run_on_socket(const struct options *options, const char *socket, purge_action *act)
 {
+	struct complaint complaint = { "out of memory" };
 	struct options local = *options;
 	char conf[32], *path = realpath(socket, NULL);
 	if (!path || strchr(path, '\n')) {
 		free(path);
-		return complain(complaint, ERR_CONFIG, "%s is not there, or this user may not reach it; name the socket of [listen] unix in cratond.conf", socket);
+		complain(&complaint, ERR_CONFIG, "%s is not there, or this user may not reach it; name the socket of [listen] unix in cratond.conf", socket);
+		return command_failed(&complaint);
 	}
 	int fd = memfd_create("craton.conf", MFD_CLOEXEC);
 	bool is_written = fd >= 0 && dprintf(fd, "[member local]\naddress = \"unix:%s\"\n[members]\nlearn = no\n", path) > 0;
 	snprintf(conf, sizeof conf, "/proc/self/fd/%d", fd);
 	local.conf = conf;
-	enum err err = is_written ? act(&local, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	int status = is_written ? act(&local) : command_failed(&complaint);
 	if (fd >= 0)
 		close(fd);
 	free(path);
-	return err;
+	return status;
 }
 
 int purge_run(const struct options *options, purge_action *act)
 {
-	struct complaint complaint = { "" };
 	glob_t found = { 0 };
 	const char *socket = options->socket;
 	bool has_settings = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
 	if (!socket && !has_settings && glob(NODE_SOCKETS, 0, NULL, &found) == 0 && found.gl_pathc == 1)
 		socket = found.gl_pathv[0];
-	enum err err = socket ? run_on_socket(options, socket, act, &complaint) : act(options, &complaint);
+	int status = socket ? run_on_socket(options, socket, act) : act(options);
 	globfree(&found);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return status;
 }
 
 static bool has_unix_member(struct admin *admin, size_t *first)
@@ -120,23 +121,23 @@ static enum err purge_listed(struct admin *admin, const struct options *options,
 	return err == ERR_OK ? purge_send(admin, &purge, complaint) : err;
 }
 
-static enum err purge_slots(const struct options *options, struct complaint *complaint)
+static enum err purge_slots(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
 	struct removed_slots slots;
-	struct admin admin;
-	enum err err = admin_conf_open(options->conf, IDENTITY_ADMIN, &admin, complaint);
-	if (err != ERR_OK)
-		return err;
-	admin.needs_current = true;
-	err = removed_slots_fetch(&admin, &slots, complaint);
+	enum err err = removed_slots_fetch(admin, &slots, complaint);
 	if (err == ERR_OK)
-		err = purge_listed(&admin, options, &slots, complaint);
+		err = purge_listed(admin, options, &slots, complaint);
 	removed_slots_release(&slots);
-	admin_close(&admin);
 	return err;
 }
 
+static int open_and_purge(const struct options *options)
+{
+	return command_run(options, CURRENT_VIEW, purge_slots);
+}
+
+/* Purges one slot, or all without an operand. */
 COMMAND(slots_purge_run)(const struct options *options)
 {
-	return purge_run(options, purge_slots);
+	return purge_run(options, open_and_purge);
 }

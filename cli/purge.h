@@ -2,7 +2,7 @@
 #pragma once
 #include "cli/command.h"
 
-typedef enum err purge_action(const struct options *options, struct complaint *complaint);
+typedef int purge_action(const struct options *options);
 /* Runs the action with options whose settings lead to a node's socket: --socket, the settings that --conf or the environment name, or the socket of this
  * host's only node. Returns the exit status. */
 int purge_run(const struct options *options, purge_action *act);

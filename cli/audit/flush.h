@@ -8,6 +8,6 @@ struct audit_flush {
 };
 
 /* Sends UsageFlush to all members of admin->config in parallel; admin_learn_members adds those that the file lacks. Later reads see all sums that were
- * proposed. Never fails and prints nothing.
- * An auditor may not send it, and gets zeros. A member that is stopped or has no majority causes no delay, and a silent one a second or two. */
+ * proposed. Never fails and prints nothing. An auditor may not send it, and gets zeros. A member that is stopped or has no majority causes no delay, and
+ * a silent one a second or two. */
 struct audit_flush audit_flush_members(struct admin *admin);

@@ -21,9 +21,9 @@ struct backup_fetch {
 	struct backup_file *file;
 	struct progress *progress;
 	struct admin_connection connection; /* to the member that has it */
-	struct id id;                     /* of the backup */
-	size_t first;                     /* place in members->list of the one that is asked first */
-	uint64_t size;                    /* of the backup */
+	struct id id;                       /* of the backup */
+	size_t first;                       /* place in members->list of the one that is asked first */
+	uint64_t size;                      /* of the backup */
 };
 /* All of it is in the file then. ERR_TOO_BIG: this disk has no room; ERR_REFUSED; or the error of the last member after [timeouts] command without progress. */
 enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complaint);

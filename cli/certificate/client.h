@@ -1,11 +1,8 @@
 /* The part that the commands of `craton client` share. */
 #pragma once
-#include "cli/command.h"
+#include "cli/slot/slots.h"
 
 #define CLIENT_PREFIX "client:" /* the start of a client's identity, in access lists and in certificate records */
-
-/* Whether the slot's access list has `identity`, such as "client:web". False for a slot that is open to every client. */
-bool client_is_listed(const Craton__SlotInfo *slot, const char *identity);
 
 /* All that the cluster knows of its clients. */
 struct client_facts {

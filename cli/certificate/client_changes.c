@@ -4,7 +4,6 @@
 #include "cli/certificate/client.h"
 #include "cli/certificate/issue.h"
 #include "cli/certificate/records.h"
-#include "cli/slot/slots.h"
 #include "wire/transport/identity.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -76,7 +75,7 @@ static size_t find_own_slot(const struct client_config *previous, const Craton__
 		if (previous->slot_label ? strcmp(previous->slot_label, slots->list[i]->label) == 0 : previous->slot == slots->list[i]->slot)
 			return i;
 	for (size_t i = 0; i < slots->n_list; i++)
-		if (client_is_listed(slots->list[i], identity))
+		if (slot_lists(slots->list[i], identity))
 			return i;
 	return slots->n_list;
 }
@@ -124,7 +123,7 @@ static void print_slots(const struct slot_choice *choice, const Craton__SlotList
 		return;
 	}
 	printf("\ncraton.conf names slot %" PRIu32 ", %s.\n", configured->slot, configured->label);
-	if (!choice->count && configured->n_allowed && !client_is_listed(configured, identity))
+	if (!choice->count && configured->n_allowed && !slot_lists(configured, identity))
 		printf("%s may not use it. To allow that, repeat the command with --force --slot %s\n", identity, quote_slot(slots, configured).text);
 	for (size_t i = 0; i < choice->count; i++) {
 		const Craton__SlotInfo *slot = choice->granted[i];
@@ -147,7 +146,7 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 	if (err == ERR_OK)
 		err = issue_record(issuance, complaint);
 	for (size_t i = 0; err == ERR_OK && i < choice.count; i++)
-		if (choice.granted[i]->n_allowed && !client_is_listed(choice.granted[i], identity))
+		if (choice.granted[i]->n_allowed && !slot_lists(choice.granted[i], identity))
 			err = edit_access(&issuance->admin, choice.granted[i], identity, false, complaint);
 	if (err == ERR_OK)
 		err = output_write(&issuance->output, complaint);
@@ -217,7 +216,7 @@ static enum err remove_from_slots(struct admin *admin, const char *identity, str
 	enum err err = slots_fetch(admin, &reply, complaint);
 	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++) {
 		const Craton__SlotInfo *slot = reply->slot_list->list[i];
-		if (client_is_listed(slot, identity) && (err = edit_access(admin, slot, identity, true, complaint)) == ERR_OK)
+		if (slot_lists(slot, identity) && (err = edit_access(admin, slot, identity, true, complaint)) == ERR_OK)
 			printf("Slot %s no longer lists it%s.\n", slot->label, slot->n_allowed == 1 ? ", and admits no client now" : "");
 	}
 	reply_free(reply);

@@ -2,18 +2,9 @@
 #include "cli/certificate/client.h"
 #include "base/array.h"
 #include "cli/certificate/records.h"
-#include "cli/slot/slots.h"
 #include "wire/access_list.h"
 #include <stdlib.h>
 #include <string.h>
-
-bool client_is_listed(const Craton__SlotInfo *slot, const char *identity)
-{
-	for (size_t i = 0; i < slot->n_allowed; i++)
-		if (strcmp(slot->allowed[i], identity) == 0)
-			return true;
-	return false;
-}
 
 /* Fetching */
 

@@ -32,7 +32,7 @@ static bool may_use(const struct client_row *row, const Craton__SlotInfo *slot)
 {
 	char identity[IDENTITY_TEXT_SIZE];
 	snprintf(identity, sizeof identity, CLIENT_PREFIX "%s", row->name);
-	return !slot->n_allowed || client_is_listed(slot, identity);
+	return !slot->n_allowed || slot_lists(slot, identity);
 }
 
 /* Text */

@@ -1,6 +1,6 @@
 /* Findings about each member and about the cluster. Sends nothing. The members' answers are judged by status/; this file adds what only the client's host
  * can see. */
-#include "cli/doctor/doctor_private.h"
+#include "cli/doctor/doctor.h"
 #include "wire/duty.h"
 #include <inttypes.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 /* The checks of C_Initialize, by the same functions: craton.conf and the TLS files that it names. */
+#include "base/array.h"
 #include "base/text/shell_word.h"
-#include "cli/doctor/doctor_private.h"
+#include "cli/doctor/doctor.h"
 #include "wire/client_config_search.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -51,7 +52,7 @@ static void advise_on_tls(const struct doctor *doctor, struct finding *finding)
 {
 	const struct client_config *config = &doctor->config;
 	const char *const paths[] = { config->authority_file, config->certificate_file, config->key_file };
-	for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+	for (size_t i = 0; i < COUNT(paths); i++) {
 		if (access(paths[i], R_OK) == 0)
 			continue;
 		if (is_denied(paths[i]))

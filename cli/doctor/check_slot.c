@@ -1,6 +1,6 @@
 /* Findings about the slot and its user PIN. */
 #include "base/text/shell_word.h"
-#include "cli/doctor/doctor_private.h"
+#include "cli/doctor/doctor.h"
 #include "wire/cryptoki.h"
 #include <inttypes.h>
 #include <string.h>

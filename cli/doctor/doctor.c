@@ -1,4 +1,4 @@
-#include "cli/doctor/doctor_private.h"
+#include "cli/doctor/doctor.h"
 #include "base/id.h"
 #include "base/log/log.h"
 #include "client/admin.h"
@@ -15,12 +15,6 @@ static void add_exam(struct doctor *doctor, const struct client_member *member, 
 	exam->member = *member;
 	exam->is_learned = is_learned;
 	exam->reach.tls = doctor->tls;
-}
-
-static void *run_exam(void *exam)
-{
-	exam_run(exam);
-	return NULL;
 }
 
 /* ---- which cluster is meant */
@@ -97,11 +91,11 @@ static void examine_members(struct doctor *doctor)
 	size_t named = doctor->config.member_count;
 	for (size_t i = 0; i < named; i++)
 		add_exam(doctor, &doctor->config.members[i], false);
-	admin_run_parallel(run_exam, doctor->exams, named, sizeof *doctor->exams);
+	admin_run_parallel(exam_run, doctor->exams, named, sizeof *doctor->exams);
 	mark_outsiders(doctor);
 	doctor->members = find_newest_list(doctor);
 	add_learned_exams(doctor);
-	admin_run_parallel(run_exam, doctor->exams + named, doctor->exam_count - named, sizeof *doctor->exams);
+	admin_run_parallel(exam_run, doctor->exams + named, doctor->exam_count - named, sizeof *doctor->exams);
 	mark_outsiders(doctor);
 }
 

@@ -1,6 +1,7 @@
 /* An examination of the way from an application to its slot: settings, certificates, members, slot and PIN. */
 #pragma once
 #include "cli/doctor/exam.h"
+#include "status/findings.h"
 
 #define EXAMS_MAX ((size_t)2 * MEMBERS_MAX) /* a member may have one address in craton.conf and another in the cluster's list */
 
@@ -21,3 +22,11 @@ struct doctor *doctor_examine(const char *conf, const struct secret *pin);
 void doctor_destroy(struct doctor *doctor);
 void doctor_print(FILE *out, const struct doctor *doctor);
 json_t *doctor_to_json(const struct doctor *doctor);
+
+/* ---- the checks of an examination, in their order. Each adds its findings. */
+
+/* Loads `config` and `tls`. False if C_Initialize would fail. */
+bool doctor_check_settings(struct doctor *doctor, const char *conf);
+/* Members, majority, clocks and versions, from the exams alone. */
+void doctor_check_cluster(struct doctor *doctor);
+void doctor_check_slot(struct doctor *doctor, const struct secret *pin);

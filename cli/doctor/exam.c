@@ -193,12 +193,13 @@ static void measure_round_trip(struct member_exam *exam)
 	exam->round_trip_us = times_us[count / 2];
 }
 
-void exam_run(struct member_exam *exam)
+void *exam_run(void *item)
 {
+	struct member_exam *exam = item;
 	exam->reach.member = &exam->member;
 	exam->reach.timeout_ms = limit_timeout(exam->config->connect_ms);
 	if (!reach_inspect(&exam->reach) || !greet_after_election(exam))
-		return;
+		return NULL;
 	if (exam->health && node_state_parse(exam->health->state) != NODE_SERVING)
 		fail_serving(exam, exam->health->state);
 	if (exam->health) /* 0.1.0 does not know the request */
@@ -208,6 +209,7 @@ void exam_run(struct member_exam *exam)
 		fetch_slot(exam);
 	if (exam->slot)
 		measure_round_trip(exam);
+	return NULL;
 }
 
 bool exam_login(struct member_exam *exam, const struct secret *pin, uint64_t *rv)

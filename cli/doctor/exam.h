@@ -1,4 +1,4 @@
-/* What `craton doctor` asks of one member, with a client's rights. Only exam_login changes anything: a wrong PIN is counted. */
+/* The examination of one member by `craton doctor`, with a client's rights. Only exam_login changes anything: a wrong PIN is counted. */
 #pragma once
 #include "base/secret.h"
 #include "cli/doctor/reach.h"
@@ -21,8 +21,8 @@ struct member_exam {
 	bool is_foreign, is_left_behind;  /* set by the caller, which compares all members */
 };
 
-/* Needs `config`, `member` and reach.tls. A failure is described in reach.problem. Any thread. */
-void exam_run(struct member_exam *exam);
+/* `item` is a member_exam, which needs `config`, `member` and reach.tls. A failure is described in reach.problem. Any thread. */
+void *exam_run(void *item);
 /* Tries the user PIN once. False with reach.problem if there is no verdict. */
 bool exam_login(struct member_exam *exam, const struct secret *pin, uint64_t *rv);
 void exam_finish(struct member_exam *exam);

@@ -22,18 +22,18 @@ static enum err act_on_keys(struct catalog *catalog, const struct options *optio
 	return err;
 }
 
-static enum err run_action(const struct options *options, destroyed_action *act, struct complaint *complaint)
+static int run_action(const struct options *options, destroyed_action *act)
 {
+	struct complaint complaint = { "" };
 	struct key_name name;
 	struct catalog catalog;
-	enum err err = key_name_parse(options->operand, &name, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = catalog_open_current(options, &catalog, complaint);
+	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	enum err err = catalog_open_current(options, &catalog, &complaint);
 	if (err == ERR_OK)
-		err = act_on_keys(&catalog, options, &name, act, complaint);
+		err = act_on_keys(&catalog, options, &name, act, &complaint);
 	catalog_close(&catalog);
-	return err;
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
 static void print_result(const struct found_key *key, const char *result)
@@ -150,8 +150,7 @@ static enum err undelete_key(struct catalog *catalog, const struct options *opti
 
 COMMAND(key_undelete_run)(const struct options *options)
 {
-	struct complaint complaint = { "" };
-	return run_action(options, undelete_key, &complaint) == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return run_action(options, undelete_key);
 }
 
 /* ---- purge */
@@ -175,9 +174,9 @@ static enum err purge_key(struct catalog *catalog, const struct options *options
 	return err;
 }
 
-static enum err purge_named(const struct options *options, struct complaint *complaint)
+static int purge_named(const struct options *options)
 {
-	return run_action(options, purge_key, complaint);
+	return run_action(options, purge_key);
 }
 
 COMMAND(key_purge_run)(const struct options *options)

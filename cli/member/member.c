@@ -47,7 +47,7 @@ const Craton__Member *member_find(const Craton__MemberListReply *list, const cha
 	return found;
 }
 
-static const Craton__Member *find_id(const Craton__MemberListReply *list, uint64_t id)
+const Craton__Member *member_find_id(const Craton__MemberListReply *list, uint64_t id)
 {
 	for (size_t i = 0; i < list->n_members; i++)
 		if (list->members[i]->id == id)
@@ -62,7 +62,7 @@ static enum err look(struct member_task *task, enum member_wish wish, const char
 	enum err err = member_list_fetch(task, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
-	const Craton__Member *member = find_id(reply->member_list, id);
+	const Craton__Member *member = member_find_id(reply->member_list, id);
 	*progress = member_progress(wish, member);
 	if (*progress == MEMBER_IS_CHANGING && member && member->waits_for[0])
 		member_task_show(task, name, member->waits_for);

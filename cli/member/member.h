@@ -37,6 +37,7 @@ void member_task_show(struct member_task *task, const char *name, const char *te
 enum err member_list_fetch(struct member_task *task, Craton__Reply **out, struct complaint *complaint);
 /* By name the present one, otherwise the last one that was removed. NULL: there is none. */
 const Craton__Member *member_find(const Craton__MemberListReply *list, const char *name);
+const Craton__Member *member_find_id(const Craton__MemberListReply *list, uint64_t id);
 
 /* Waits until the member with this id is as wanted. A member that needs keys is given them (member_admit). */
 enum err member_await(struct member_task *task, enum member_wish wish, const char *name, uint64_t id, struct complaint *complaint);

@@ -82,13 +82,11 @@ static enum err show(struct member_task *task, uint64_t id, struct complaint *co
 	Craton__Reply *reply = NULL;
 	task->admin->is_stale = false;
 	enum err err = member_list_fetch(task, &reply, complaint);
-	if (err != ERR_OK)
-		return err;
-	for (size_t i = 0; i < reply->member_list->n_members; i++)
-		if (reply->member_list->members[i]->id == id)
-			print_member(task->options, reply->member_list->members[i]);
+	const Craton__Member *member = reply ? member_find_id(reply->member_list, id) : NULL;
+	if (member)
+		print_member(task->options, member);
 	reply_free(reply);
-	return ERR_OK;
+	return err;
 }
 
 static enum err await_and_show(struct member_task *task, enum member_wish wish, uint64_t id, struct complaint *complaint)

@@ -133,7 +133,8 @@ static enum err send_admission(struct admin *admin, const struct buf *text, cons
 }
 
 /* Of the node that has replied before, whose token's PIN it is. */
-static enum err take_keys(struct admin *admin, const struct options *options, const struct buf *text, const Craton__SpareAdmitReply *met, struct complaint *complaint)
+static enum err take_keys(struct admin *admin, const struct options *options, const struct buf *text, const Craton__SpareAdmitReply *met,
+                          struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	struct secret *pin = NULL;

@@ -1,7 +1,7 @@
 /* The list of removed slots, and craton slot undelete. */
-#include "cli/slot/removed.h"
 #include "base/array.h"
 #include "cli/print.h"
+#include "cli/slot/slots.h"
 #include "status/render.h"
 #include <inttypes.h>
 #include <stdlib.h>

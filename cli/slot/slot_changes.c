@@ -2,11 +2,11 @@
 #include "base/terminal/prompt.h"
 #include "base/text/quantity.h"
 #include "cli/print.h"
-#include "cli/slot/slot_limits.h"
 #include "cli/slot/slots.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum err slot_run_action(struct admin *admin, const struct options *options, slot_action *act, struct complaint *complaint)
 {
@@ -41,10 +41,37 @@ ADMIN_COMMAND(slot_access_run)(struct admin *admin, const struct options *option
 	return slot_run_action(admin, options, set_access, complaint);
 }
 
+/* "none" is 0. */
+static bool parse_limit(const char *text, bool takes_unit, uint64_t *out)
+{
+	*out = 0;
+	if (!takes_unit && text[strspn(text, "0123456789")])
+		return strcmp(text, "none") == 0;
+	return quantity_parse(QUANTITY_SIZE, text, out) ? *out > 0 : strcmp(text, "none") == 0;
+}
+
+static enum err parse_limits(const struct options *options, Craton__SlotSet *out, struct complaint *complaint)
+{
+	const char *login = options->require_login;
+	if (!options->max_objects && !options->max_bytes && !login)
+		return complain(complaint, ERR_CONFIG, "slot set: nothing to set; use --max-objects, --max-bytes or --require-login");
+	if (options->max_objects && !parse_limit(options->max_objects, false, &out->objects_max))
+		return complain(complaint, ERR_CONFIG, "--max-objects: write a number from 1 to 2^50, or none");
+	if (options->max_bytes && !parse_limit(options->max_bytes, true, &out->bytes_max))
+		return complain(complaint, ERR_CONFIG, "--max-bytes: write a size from 1 to 2^50 bytes, such as 50000, 64KiB, 10MiB or 1GiB, or none");
+	if (login && strcmp(login, "yes") != 0 && strcmp(login, "no") != 0)
+		return complain(complaint, ERR_CONFIG, "--require-login: write yes or no");
+	out->sets_objects_max = options->max_objects != NULL;
+	out->sets_bytes_max = options->max_bytes != NULL;
+	out->sets_requires_login = login != NULL;
+	out->requires_login = login && strcmp(login, "yes") == 0;
+	return ERR_OK;
+}
+
 static enum err set_limits(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	Craton__SlotSet body = CRATON__SLOT_SET__INIT;
-	enum err err = slot_limits_parse(options, &body, complaint);
+	enum err err = parse_limits(options, &body, complaint);
 	body.slot = slot->slot;
 	return err == ERR_OK ? admin_mutate(admin, REQUEST_FOR(slot_set, &body), NULL, complaint) : err;
 }

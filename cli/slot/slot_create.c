@@ -1,7 +1,6 @@
 /* craton slot create. A command that is repeated finds its slot again. Labels need not be unique, so a script that runs it twice to its end gets two. */
 #include "base/crypto/digest.h"
 #include "base/terminal/prompt.h"
-#include "cli/slot/slot_pin.h"
 #include "cli/slot/slots.h"
 #include "wire/cryptoki.h"
 #include <ctype.h>
@@ -99,19 +98,11 @@ static const Craton__SlotInfo *find_newest(const Craton__SlotListReply *list, co
 	return found;
 }
 
-static bool has_name(char *const *names, size_t count, const char *name)
-{
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(names[i], name) == 0)
-			return true;
-	return false;
-}
-
 /* `craton client add` may have added clients since. */
 static bool admits_all(const Craton__SlotInfo *slot, const struct who *who)
 {
 	for (size_t i = 0; i < who->count; i++)
-		if (!has_name(slot->allowed, slot->n_allowed, who->names[i]))
+		if (!slot_lists(slot, who->names[i]))
 			return false;
 	return true;
 }

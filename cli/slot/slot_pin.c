@@ -1,5 +1,4 @@
 /* craton slot pin. */
-#include "cli/slot/slot_pin.h"
 #include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include "cli/slot/slots.h"

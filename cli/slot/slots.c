@@ -1,8 +1,6 @@
 /* craton slot list, and finding a slot by its name. */
 #include "cli/slot/slots.h"
 #include "cli/print.h"
-#include "cli/slot/removed.h"
-#include "cli/slot/slot_limits.h"
 #include "wire/access_list.h"
 #include "wire/cryptoki.h"
 #include <inttypes.h>
@@ -54,6 +52,14 @@ const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char
 	return found;
 }
 
+bool slot_lists(const Craton__SlotInfo *slot, const char *identity)
+{
+	for (size_t i = 0; i < slot->n_allowed; i++)
+		if (strcmp(slot->allowed[i], identity) == 0)
+			return true;
+	return false;
+}
+
 void who_print(const Craton__SlotInfo *slot, char *text, size_t size)
 {
 	bool is_closed = slot->n_allowed == 1 && strcmp(slot->allowed[0], ACCESS_LIST_NONE) == 0;
@@ -64,13 +70,35 @@ void who_print(const Craton__SlotInfo *slot, char *text, size_t size)
 		memcpy(text + size - sizeof "...", "...", sizeof "...");
 }
 
+static void add_usage_cell(struct table *table, uint64_t used, uint64_t limit)
+{
+	if (limit)
+		table_add(table, "%" PRIu64 "/%" PRIu64, used, limit);
+	else
+		table_add(table, "-");
+}
+
+static void put_limits(json_t *object, const Craton__SlotInfo *slot)
+{
+	if (slot->objects_max || slot->bytes_max) {
+		json_put_unsigned(object, "objects", slot->objects);
+		json_put_unsigned(object, "bytes", slot->bytes);
+	}
+	if (slot->objects_max)
+		json_put_unsigned(object, "max_objects", slot->objects_max);
+	if (slot->bytes_max)
+		json_put_unsigned(object, "max_bytes", slot->bytes_max);
+	if (slot->requires_login)
+		json_put_bool(object, "require_login", true);
+}
+
 static void print_slots(FILE *out, const Craton__SlotListReply *list)
 {
 	static struct table table;
 	bool has_limits = false;
 	for (size_t i = 0; i < list->n_list; i++)
 		has_limits |= list->list[i]->objects_max || list->list[i]->bytes_max || list->list[i]->requires_login;
-	table_init(&table, has_limits ? "SLOT LABEL SERIAL MODEL PIN ACCESS " SLOT_LIMITS_TITLES : "SLOT LABEL SERIAL MODEL PIN ACCESS");
+	table_init(&table, has_limits ? "SLOT LABEL SERIAL MODEL PIN ACCESS OBJECTS BYTES LOGIN" : "SLOT LABEL SERIAL MODEL PIN ACCESS");
 	for (size_t i = 0; i < list->n_list; i++) {
 		const Craton__SlotInfo *slot = list->list[i];
 		char who[TABLE_CELL_SIZE];
@@ -82,8 +110,11 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 		table_add(&table, "%s", slot->token_flags & CKF_USER_PIN_LOCKED ? "locked" :
 		          slot->token_flags & CKF_USER_PIN_INITIALIZED ? "set" : "not set");
 		table_add(&table, "%s", who);
-		if (has_limits)
-			slot_limits_add_cells(&table, slot);
+		if (!has_limits)
+			continue;
+		add_usage_cell(&table, slot->objects, slot->objects_max);
+		add_usage_cell(&table, slot->bytes, slot->bytes_max);
+		table_add(&table, "%s", slot->requires_login ? "required" : "-");
 	}
 	table_print(&table, out);
 }
@@ -100,7 +131,7 @@ json_t *slots_to_json(const Craton__SlotListReply *list)
 		json_put_text(object, "model", slot->model);
 		json_put_unsigned(object, "flags", slot->token_flags);
 		json_put(object, "allowed", json_from_texts(slot->allowed, slot->n_allowed));
-		slot_limits_add_json(object, slot);
+		put_limits(object, slot);
 	}
 	return document;
 }

@@ -18,6 +18,9 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 /* Who may see the slot, as --allow takes it; that there are more than fit shows. */
 void who_print(const Craton__SlotInfo *slot, char *text, size_t size);
 
+/* Whether the slot's access list has `identity`, such as "client:web". False for a slot that is open to every client. */
+bool slot_lists(const Craton__SlotInfo *slot, const char *identity);
+
 /* A slot that does not exist yet. */
 struct new_slot {
 	const char *label;
@@ -38,3 +41,34 @@ const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char
 typedef enum err slot_action(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint);
 /* Runs `act` on the slot that the operand names. */
 enum err slot_run_action(struct admin *admin, const struct options *options, slot_action *act, struct complaint *complaint);
+
+/* ---- removed.c: slots in their grace period: removed ones, and those that C_InitToken has replaced */
+
+struct removed_slots {
+	Craton__Reply *reply;     /* the list of the slots that exist */
+	Craton__Destroyed **list; /* oldest first; empty unless an administrator asks */
+	size_t count;
+};
+/* Release `out` after an error, too. */
+enum err removed_slots_fetch(struct admin *admin, struct removed_slots *out, struct complaint *complaint);
+void removed_slots_release(struct removed_slots *slots);
+
+/* Whether `name` is its id or its label. */
+bool removed_slot_is_named(const Craton__Destroyed *slot, const char *name);
+/* A table of those with this name, or of all if it is NULL. */
+void removed_slots_print(FILE *out, const struct removed_slots *slots, const char *name);
+json_t *removed_slots_to_json(const struct removed_slots *slots);
+
+/* ---- slot_pin.c: a slot's PINs, as an administrator gives them: in a file, in a variable or on the terminal, in this order */
+
+struct pin_origin {
+	const char *file; /* NULL: none */
+	const char *variable;
+	const char *question;
+};
+
+bool slot_pin_is_typed(const struct pin_origin *origin);
+/* A PIN that is being chosen: typed twice, or read without an editor's additions (base/secret_text.h). ERR_CONFIG, ERR_REFUSED. */
+enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out, struct complaint *complaint);
+/* Whether the slot has this PIN. A wrong one is counted. ERR_REFUSED. */
+enum err slot_pin_verify(struct admin *admin, const Craton__SlotInfo *slot, Craton__Role role, const struct secret *pin, struct complaint *complaint);

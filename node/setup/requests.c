@@ -51,7 +51,8 @@ static enum err record_certificate(struct setup *setup, const char *file)
 	if (err != ERR_OK)
 		return err;
 	Craton__CertificateInfo entry = certificate_summary_message(&summary);
-	if (send_request(setup, REQUEST_FOR(certificate_record, &entry), MUTATION_MS, &has_cluster, &reply) != ERR_OK || reply->fault != CRATON__FAULT__FAULT_NONE)
+	if (send_request(setup, REQUEST_FOR(certificate_record, &entry), MUTATION_MS, &has_cluster, &reply) != ERR_OK ||
+	    reply->fault != CRATON__FAULT__FAULT_NONE)
 		err = complain(&setup->complaint, ERR_CLOSED, "%s: the cluster has not recorded this certificate: %s; run this command again", file,
 		               reply ? reply->complaint : "the node did not reply");
 	reply_free(reply);
@@ -78,7 +79,8 @@ enum err setup_set_cluster(struct setup *setup, const char *name, const char *va
 	enum err err = ERR_OK;
 	body.name = (char *)(uintptr_t)name;
 	body.value = (char *)(uintptr_t)value;
-	if (send_request(setup, REQUEST_FOR(cluster_set, &body), MUTATION_MS, &has_cluster, &reply) != ERR_OK || reply->fault != CRATON__FAULT__FAULT_NONE)
+	if (send_request(setup, REQUEST_FOR(cluster_set, &body), MUTATION_MS, &has_cluster, &reply) != ERR_OK ||
+	    reply->fault != CRATON__FAULT__FAULT_NONE)
 		err = complain(&setup->complaint, ERR_CLOSED, "the cluster has not taken the setting %s: %s; run this command again", name,
 		               reply ? reply->complaint : "the node did not reply");
 	reply_free(reply);

@@ -211,7 +211,8 @@ static enum err check_revocation(struct domain_task *task, const struct pki_desc
 	char identity[IDENTITY_TEXT_SIZE];
 	enum err err = ERR_OK;
 	identity_format_short(&signer->identity, identity);
-	if (call_own_node(task->config, REQUEST_FOR(certificate_list, NULL), &reply, &why) == ERR_OK && reply && reply->body_case == CRATON__REPLY__BODY_CERTIFICATE_LIST) {
+	if (call_own_node(task->config, REQUEST_FOR(certificate_list, NULL), &reply, &why) == ERR_OK && reply &&
+	    reply->body_case == CRATON__REPLY__BODY_CERTIFICATE_LIST) {
 		const Craton__CertificateListReply *list = reply->certificate_list;
 		err = sponsor_refuse_revoked(signer->identity.name, certificate_find_revocation(list->entries, list->n_entries, identity, signer->key_hash),
 		                             &task->complaint);
