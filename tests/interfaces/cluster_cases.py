@@ -183,6 +183,9 @@ def run_outage(w):
 
 def run_dev_tokens_0_3_0(w):
     w.succeed("craton dev start --dir dev --nodes 1 --token softhsm")
-    w.succeed("craton dev add --dir dev --token softhsm --module {softhsm}")
+    w.succeed("craton dev add --dir dev --token softhsm")
+    refused = w.start("craton dev add --dir dev --module {softhsm}")
+    refused.record(False, "only NSS has a choice of modules")
+    w.covered |= refused.list_items()
     w.fail("craton dev add --dir dev --token nothing")
     w.prepare("craton dev destroy --dir dev")

@@ -15,7 +15,8 @@ SECTIONS = {"founder *": "founder s", "environment *": "environment SOFTHSM2_CON
 # Values for the settings whose rows suggest none, and that the files of the cases lack.
 SAMPLES = {"token init_arguments": ["configdir='sql:/none'"], "token wrap_mechanism": ["0x80000001"], "token node_generated": ["ed25519, ed448, x25519, x448"],
            "listen unix_mode": ["0600", "0666"], "listen users": ["root, @root"], "listen tls": ["127.0.0.1:{port}", "localhost:{port}"],
-           "listen advertise": ["localhost:{port}"], "http listen": ["{port}", "127.0.0.1:{port}"], "slot label": ["two words"]}
+           "listen advertise": ["localhost:{port}"], "http listen": ["{port}", "127.0.0.1:{port}"], "slot label": ["two words"],
+           "token entry_point": ["C_GetFunctionList"]}
 INITIALIZE = """
 import ctypes, os, sys
 library, functions = ctypes.CDLL(sys.argv[1]), ctypes.POINTER(ctypes.c_void_p * 3)()
