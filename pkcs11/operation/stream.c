@@ -9,7 +9,7 @@ struct stream_mode {
 	CK_MECHANISM_TYPE type;
 	CK_MECHANISM_TYPE piece;  /* the mechanism of all pieces but the last */
 	enum chaining chaining;
-	size_t block_size;
+	unsigned block_size;
 	bool pads;
 	bool takes_any_end;       /* the last piece may end within a block */
 };

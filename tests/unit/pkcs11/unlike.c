@@ -5,6 +5,7 @@
 #define SIZE 96
 #define LONG_SIZE (3u << 20)
 #define ALL 7u
+#define MECHANISMS ((size_t)8)
 
 /* A member's token, and its state. */
 struct token {
@@ -29,7 +30,7 @@ static CK_MECHANISM ctr = { CKM_AES_CTR, &counter, sizeof counter }, cbc_pad = {
 	gcm = { CKM_AES_GCM, &gcm_parameter, sizeof gcm_parameter }, cts = { CKM_AES_CTS, iv, 16 }, ecb = { CKM_AES_ECB, NULL, 0 },
 	cbc = { CKM_AES_CBC, iv, 16 }, ofb = { CKM_AES_OFB, iv, 16 }, cfb = { CKM_AES_CFB128, iv, 16 };
 /* The last two are replayed, the others cut into pieces. */
-static CK_MECHANISM *const mechanisms[] = { &ctr, &ecb, &cbc, &cbc_pad, &ofb, &cfb, &cts, &gcm };
+static CK_MECHANISM *const mechanisms[MECHANISMS] = { &ctr, &ecb, &cbc, &cbc_pad, &ofb, &cfb, &cts, &gcm };
 
 static void move_counter_first(Craton__Mechanism *mechanism)
 {
@@ -150,7 +151,7 @@ static CK_RV finish_run(struct run *run)
 static void run_all_modes(unsigned busy_count)
 {
 	struct run run;
-	for (size_t i = 0; i < 2 * COUNT(mechanisms) - 1; i++) {
+	for (size_t i = 0; i < 2 * MECHANISMS - 1; i++) {
 		begin_on_a(&run, mechanisms[i / 2], i % 2, 37);
 		tokens[0].busy = busy_count;
 		EXPECT(finish_run(&run), CKR_OK);
@@ -176,7 +177,7 @@ static void operation_fails_if_only_unlike_members_serve(void)
 {
 	struct run run;
 	start_members(0, 1, 2);
-	for (size_t i = 0; i < 2 * COUNT(mechanisms) - 1; i++) {
+	for (size_t i = 0; i < 2 * MECHANISMS - 1; i++) {
 		begin_on_a(&run, mechanisms[i / 2], i % 2, 37);
 		node_stop(0);
 		EXPECT(finish_run(&run), CKR_DEVICE_ERROR);
@@ -190,7 +191,7 @@ static void member_that_returns_with_another_token_does_not_continue(void)
 {
 	struct run run;
 	start_members(0, 1, 1);
-	for (size_t i = 0; i < COUNT(mechanisms); i++) {
+	for (size_t i = 0; i < MECHANISMS; i++) {
 		begin_on_a(&run, mechanisms[i], false, 37);
 		node_stop(0);
 		tokens[0].habits.variant ^= 2;
