@@ -18,13 +18,10 @@
 #include "base/array.h"
 #include "base/log/log.h"
 #include "base/secret.h"
+#include "wire/encoding/openssl_key.h"
 #include <openssl/evp.h>
-#include <openssl/param_build.h>
-#include <openssl/rsa.h>
 #include <openssl/core_names.h>
-#include <openssl/x509.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define TRANSPORT_BITS 4096
 #define WRAPPED_MAGIC 0x43444b31u /* "CDK1" */
@@ -66,31 +63,15 @@ static CK_RV make_transport(struct enrolment *enrolment, CK_OBJECT_HANDLE *publi
 		public_half, &enrolment->transport);
 }
 
-/* SubjectPublicKeyInfo of modulus and exponent (big endian). */
-static enum err write_public_der(const CK_ATTRIBUTE *modulus, const CK_ATTRIBUTE *exponent, struct buf *out)
+/* The SubjectPublicKeyInfo of a public key's template. */
+static enum err write_public_der(const CK_ATTRIBUTE *template_, CK_ULONG count, struct buf *out)
 {
-	EVP_PKEY *key = NULL;
-	unsigned char *der = NULL;
-	int size = 0;
-	OSSL_PARAM *params = NULL;
-	BIGNUM *n = BN_bin2bn(modulus->pValue, (int)modulus->ulValueLen, NULL);
-	BIGNUM *e = BN_bin2bn(exponent->pValue, (int)exponent->ulValueLen, NULL);
-	OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(digest_context(), "RSA", NULL);
-	if (n && e && builder && context && OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_RSA_N, n) &&
-	    OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_RSA_E, e) && (params = OSSL_PARAM_BLD_to_param(builder)) &&
-	    EVP_PKEY_fromdata_init(context) > 0 && EVP_PKEY_fromdata(context, &key, EVP_PKEY_PUBLIC_KEY, params) > 0)
-		size = i2d_PUBKEY(key, &der);
-	if (size > 0)
-		buf_add(out, der, (size_t)size);
-	OPENSSL_free(der);
+	struct attribute_list list;
+	EVP_PKEY *key = attributes_from_template(template_, count, &list) == CKR_OK ? openssl_key_from_parts(&list) : NULL;
+	bool is_written = openssl_key_write_info(key, out) && !out->failed;
 	EVP_PKEY_free(key);
-	EVP_PKEY_CTX_free(context);
-	OSSL_PARAM_free(params);
-	OSSL_PARAM_BLD_free(builder);
-	BN_free(n);
-	BN_free(e);
-	return size > 0 && !out->failed ? ERR_OK : ERR_NO_MEMORY;
+	attribute_list_finish(&list);
+	return is_written ? ERR_OK : ERR_NO_MEMORY;
 }
 
 /* The transport key, and its public half for the domain's side. */
@@ -99,15 +80,17 @@ static enum err offer_transport(struct enrolment *enrolment, struct buf *der, st
 	struct ceremony *ceremony = &enrolment->ceremony;
 	CK_OBJECT_HANDLE public_half;
 	CK_BYTE n[TRANSPORT_BITS / 8 + 1], e[16];
-	CK_ATTRIBUTE numbers[] = { { CKA_MODULUS, n, sizeof n }, { CKA_PUBLIC_EXPONENT, e, sizeof e } };
+	CK_ATTRIBUTE key[] = {
+		{ CKA_MODULUS, n, sizeof n }, { CKA_PUBLIC_EXPONENT, e, sizeof e }, { CKA_CLASS, &public_class, sizeof public_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
+	};
 	CK_RV rv = make_transport(enrolment, &public_half);
 	if (rv == CKR_OK) {
-		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, public_half, numbers, COUNT(numbers));
+		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, public_half, key, 2);
 		ceremony->module.p11->C_DestroyObject(ceremony->session, public_half);
 	}
 	if (rv != CKR_OK)
 		return module_complain_unfit(&ceremony->module, complaint, "it can't make an RSA-4096 transport key", rv);
-	return write_public_der(&numbers[0], &numbers[1], der);
+	return write_public_der(key, COUNT(key), der);
 }
 
 static enum err begin_in(struct enrolment *enrolment, struct buf *der, struct complaint *complaint)
@@ -154,28 +137,16 @@ void enrolment_destroy(struct enrolment *enrolment)
 
 /* The domain's side */
 
-static bool read_number(EVP_PKEY *key, const char *name, CK_BYTE *out, size_t size_max, size_t *size)
-{
-	BIGNUM *number = NULL;
-	bool read = EVP_PKEY_get_bn_param(key, name, &number) && (size_t)BN_num_bytes(number) <= size_max;
-	if (read)
-		*size = (size_t)BN_bn2bin(number, out);
-	BN_free(number);
-	return read;
-}
-
 /* The public half, from bytes that came over a network: RSA of at least 4096 bits and nothing else. */
 static enum err import_transport(struct ceremony *ceremony, const void *der, size_t size, CK_OBJECT_HANDLE *out,
                                  struct complaint *complaint)
 {
 	CK_BYTE n[2048], e[16];
 	size_t n_size, e_size;
-	const unsigned char *at = der;
-	EVP_PKEY *key = size <= WRAPPED_SIZE_MAX ? d2i_PUBKEY_ex(NULL, &at, (long)size, digest_context(), NULL) : NULL;
+	EVP_PKEY *key = size <= WRAPPED_SIZE_MAX ? openssl_key_from_info((struct bytes){ der, size }, true) : NULL;
 	bool good = key && EVP_PKEY_is_a(key, "RSA") && EVP_PKEY_get_bits(key) >= TRANSPORT_BITS &&
-	            at == (const unsigned char *)der + size &&
-	            read_number(key, OSSL_PKEY_PARAM_RSA_N, n, sizeof n, &n_size) &&
-	            read_number(key, OSSL_PKEY_PARAM_RSA_E, e, sizeof e, &e_size);
+	            openssl_key_copy_number(key, OSSL_PKEY_PARAM_RSA_N, n, sizeof n, &n_size) &&
+	            openssl_key_copy_number(key, OSSL_PKEY_PARAM_RSA_E, e, sizeof e, &e_size);
 	EVP_PKEY_free(key);
 	if (!good)
 		return complain(complaint, ERR_MALFORMED, "the new token's transport key is not an RSA key of at least %d bits",

@@ -7,6 +7,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/unwrap.h"
 #include "base/array.h"
+#include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/rsa.h>
@@ -36,10 +37,8 @@ static EVP_PKEY *get_node_pair(void)
 static bool get_modulus(uint8_t out[MODULUS_SIZE])
 {
 	EVP_PKEY *pair = get_node_pair();
-	BIGNUM *modulus = NULL;
-	bool is_done = pair && EVP_PKEY_get_bn_param(pair, OSSL_PKEY_PARAM_RSA_N, &modulus) == 1 && BN_bn2binpad(modulus, out, MODULUS_SIZE) == MODULUS_SIZE;
-	BN_free(modulus);
-	return is_done;
+	size_t size;
+	return pair && openssl_key_copy_number(pair, OSSL_PKEY_PARAM_RSA_N, out, MODULUS_SIZE, &size) && size == MODULUS_SIZE;
 }
 
 static CK_RV decrypt_by_oaep(const char *hash, struct bytes wrapped, struct secret **out)

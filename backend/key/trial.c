@@ -2,6 +2,7 @@
 #include "backend/key/physical.h"
 #include "base/id.h"
 #include "wire/encoding/key_types.h"
+#include "wire/encoding/openssl_key.h"
 #include <assert.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
@@ -61,15 +62,9 @@ static Craton__Object *object_create(void)
 /* Groups that everybody knows: RFC 5114's for DSA, RFC 3526's for Diffie-Hellman. */
 static enum err set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const EVP_PKEY *group, const char *name)
 {
-	BIGNUM *number = NULL;
 	uint8_t bytes[512];
-	if (EVP_PKEY_get_bn_param(group, name, &number) != 1 || BN_num_bytes(number) > (int)sizeof bytes) {
-		BN_free(number);
-		return ERR_IO;
-	}
-	int size = BN_bn2bin(number, bytes);
-	BN_free(number);
-	return attribute_list_set(list, type, bytes, (size_t)size);
+	size_t size;
+	return openssl_key_copy_number(group, name, bytes, sizeof bytes, &size) ? attribute_list_set(list, type, bytes, size) : ERR_IO;
 }
 
 static EVP_PKEY *group_create(OSSL_LIB_CTX *library, bool dsa, CK_ULONG size)

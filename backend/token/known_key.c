@@ -1,5 +1,5 @@
 #include "backend/token/known_key.h"
-#include "base/crypto/digest.h"
+#include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -77,10 +77,7 @@ static EVP_PKEY *make_rsa_key(void)
 {
 	EVP_PKEY *key = NULL;
 	OSSL_PARAM *params = describe_rsa_key();
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(digest_context(), "RSA", NULL);
-	if (params && context && EVP_PKEY_fromdata_init(context) > 0)
-		EVP_PKEY_fromdata(context, &key, EVP_PKEY_KEYPAIR, params);
-	EVP_PKEY_CTX_free(context);
+	openssl_key_from_params("RSA", EVP_PKEY_KEYPAIR, params, &key);
 	OSSL_PARAM_free(params);
 	return key;
 }

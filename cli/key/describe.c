@@ -3,9 +3,9 @@
 #include "base/array.h"
 #include "cli/key/kind.h"
 #include "cli/key/public_value.h"
-#include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/mechanism_table.h"
+#include "wire/encoding/openssl_key.h"
 #include <ctype.h>
 #include <inttypes.h>
 #include <openssl/err.h>
@@ -52,23 +52,13 @@ static const struct {
 	{ CKK_ML_DSA, "ml-dsa", false },             { CKK_ML_KEM, "ml-kem", false },             { CKK_SLH_DSA, "slh-dsa", false },
 };
 
-static int find_curve(struct bytes params)
-{
-	struct curve_oid oid = curve_find_oid(params);
-	const unsigned char *at = oid.der;
-	ASN1_OBJECT *object = oid.size ? d2i_ASN1_OBJECT(NULL, &at, (long)oid.size) : NULL;
-	int nid = OBJ_obj2nid(object);
-	ASN1_OBJECT_free(object);
-	ERR_clear_error();
-	return nid;
-}
-
 static bool name_curve(const struct found_key *key, struct key_text *out)
 {
 	int nid = NID_undef;
 	for (size_t i = 0; i < key->count && nid == NID_undef; i++)
 		if (key_object_bytes(&key->parts[i].object, CKA_EC_PARAMS).size)
-			nid = find_curve(key_object_bytes(&key->parts[i].object, CKA_EC_PARAMS));
+			nid = openssl_key_find_curve(key_object_bytes(&key->parts[i].object, CKA_EC_PARAMS));
+	ERR_clear_error();
 	if (nid == NID_undef)
 		return false;
 	bool is_plain_name = nid == NID_ED25519 || nid == NID_ED448 || nid == NID_X25519 || nid == NID_X448;

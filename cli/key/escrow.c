@@ -1,6 +1,7 @@
 #include "cli/key/escrow.h"
 #include "base/file.h"
 #include "pki/key.h"
+#include "wire/encoding/openssl_key.h"
 #include <ctype.h>
 #include <errno.h>
 #include <openssl/core_names.h>
@@ -28,13 +29,9 @@ static const struct oaep_hash {
 
 static EVP_PKEY *decode_der(const uint8_t *der, size_t size)
 {
-	const uint8_t *at = der;
-	X509 *certificate = X509_new_ex(digest_context(), NULL);
-	EVP_PKEY *key = certificate && d2i_X509(&certificate, &at, (long)size) ? X509_get_pubkey(certificate) : NULL;
-	X509_free(certificate);
-	at = der;
+	EVP_PKEY *key = openssl_key_from_certificate((struct bytes){ der, size });
 	if (!key)
-		key = d2i_PUBKEY_ex(NULL, &at, (long)size, digest_context(), NULL);
+		key = openssl_key_from_info((struct bytes){ der, size }, false);
 	OSSL_DECODER_CTX *pkcs1 = key ? NULL : OSSL_DECODER_CTX_new_for_pkey(&key, "DER", "type-specific", "RSA", EVP_PKEY_PUBLIC_KEY, digest_context(), NULL);
 	if (pkcs1)
 		OSSL_DECODER_from_data(pkcs1, &der, &size);

@@ -1,6 +1,7 @@
 #include "cli/key/public.h"
 #include "base/escape.h"
 #include "cli/key/public_value.h"
+#include "wire/encoding/der.h"
 #include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
@@ -11,27 +12,12 @@
 #define POINT_SIZE_MAX 133   /* bytes, on P-521 */
 #define COMMENT_SIZE_MAX 256 /* bytes */
 
-static EVP_PKEY *decode_key_info(const Craton__Attribute *info)
-{
-	const unsigned char *at = info ? info->value.data : NULL;
-	return at ? d2i_PUBKEY_ex(NULL, &at, (long)info->value.len, digest_context(), NULL) : NULL;
-}
-
-static EVP_PKEY *decode_certificate(const Craton__Attribute *value)
-{
-	const unsigned char *at = value ? value->value.data : NULL;
-	X509 *certificate = X509_new_ex(digest_context(), NULL);
-	EVP_PKEY *key = at && certificate && d2i_X509(&certificate, &at, (long)value->value.len) ? X509_get_pubkey(certificate) : NULL;
-	X509_free(certificate);
-	return key;
-}
-
 EVP_PKEY *public_key_decode(const struct attribute_list *object)
 {
 	bool is_certificate = attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_CERTIFICATE;
-	EVP_PKEY *key = is_certificate ? decode_certificate(attribute_list_get(object, CKA_VALUE)) : openssl_key_from_parts(object);
+	EVP_PKEY *key = is_certificate ? openssl_key_from_certificate(attribute_list_bytes(object, CKA_VALUE)) : openssl_key_from_parts(object);
 	if (!key)
-		key = decode_key_info(attribute_list_get(object, CKA_PUBLIC_KEY_INFO));
+		key = openssl_key_from_info(attribute_list_bytes(object, CKA_PUBLIC_KEY_INFO), false);
 	ERR_clear_error();
 	return key;
 }
@@ -50,17 +36,15 @@ static bool encode_key_info(const struct attribute_list *object, struct buf *out
 {
 	struct public_value value;
 	if (public_value_read_object(object, &value)) {
-		public_value_write_info(&value, out);
+		uint8_t space[DER_KEY_INFO_SIZE_MAX];
+		struct bytes info = der_write_set_info(space, value.set, value.bytes);
+		buf_add(out, info.data, info.size);
 		return true;
 	}
 	EVP_PKEY *key = public_key_decode(object);
-	unsigned char *info = NULL;
-	int size = key ? i2d_PUBKEY(key, &info) : 0;
-	if (size > 0)
-		buf_add(out, info, (size_t)size);
-	OPENSSL_free(info);
+	bool is_written = openssl_key_write_info(key, out);
 	EVP_PKEY_free(key);
-	return size > 0;
+	return is_written;
 }
 
 enum err public_key_write_pem(const struct attribute_list *object, struct buf *out, struct complaint *complaint)

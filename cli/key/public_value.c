@@ -69,22 +69,3 @@ bool public_value_read_key(const EVP_PKEY *key, struct public_value *out)
 	out->set = name ? parameter_set_find_name(name) : NULL;
 	return out->set && EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, out->bytes, sizeof out->bytes, &size) && size == out->set->public_size;
 }
-
-static void add_header(struct buf *out, int tag, size_t size)
-{
-	unsigned char header[8], *end = header;
-	ASN1_put_object(&end, tag == V_ASN1_SEQUENCE, (int)size, tag, V_ASN1_UNIVERSAL);
-	buf_add(out, header, (size_t)(end - header));
-}
-
-void public_value_write_info(const struct public_value *value, struct buf *out)
-{
-	int algorithm_size = ASN1_object_size(1, PARAMETER_SET_OID_SIZE, V_ASN1_SEQUENCE);
-	int bits_size = ASN1_object_size(0, 1 + (int)value->set->public_size, V_ASN1_BIT_STRING);
-	add_header(out, V_ASN1_SEQUENCE, (size_t)algorithm_size + (size_t)bits_size);
-	add_header(out, V_ASN1_SEQUENCE, PARAMETER_SET_OID_SIZE);
-	buf_add(out, value->set->oid, PARAMETER_SET_OID_SIZE);
-	add_header(out, V_ASN1_BIT_STRING, 1 + value->set->public_size);
-	buf_add_u8(out, 0); /* no unused bits */
-	buf_add(out, value->bytes, value->set->public_size);
-}

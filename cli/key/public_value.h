@@ -1,7 +1,6 @@
 /* A public key of ML-DSA, ML-KEM or SLH-DSA, which is a parameter set and a string of bytes (RFC 9881, 4). These functions need no algorithm of OpenSSL,
  * so they also work with OpenSSL 3.0. Each reader returns false for a key of another type, and for a value of the wrong size. */
 #pragma once
-#include "base/buf.h"
 #include "wire/encoding/parameter_set.h"
 #include <openssl/types.h>
 
@@ -16,7 +15,5 @@ bool public_value_read_certificate(const X509 *certificate, struct public_value 
 /* `key` may be NULL. */
 bool public_value_read_key(const EVP_PKEY *key, struct public_value *out);
 
-/* Appends a SubjectPublicKeyInfo in DER. */
-void public_value_write_info(const struct public_value *value, struct buf *out);
 /* NULL if the algorithm is none of the three. */
 const struct parameter_set *public_value_find_set(const X509_ALGOR *algorithm);

@@ -1,13 +1,13 @@
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/attribute_form.h"
 #include "wire/encoding/bytes.h"
+#include "wire/encoding/der.h"
 #include "wire/encoding/key_state.h"
 #include <openssl/err.h>
 #include <string.h>
 
 #define NUMBER_SIZE_MAX 2048 /* bytes; RSA-16384 */
 #define ZEROS_MAX 4
-#define DER_SEQUENCE 0x30
 /* Every form of a point has a part of its x coordinate here: no header is longer, and no coordinate shorter. */
 #define SAMPLE_OFFSET 5
 #define SAMPLE_SIZE 8

@@ -1,4 +1,6 @@
 #include "wire/encoding/curve.h"
+#include "wire/encoding/bytes.h"
+#include "wire/encoding/der.h"
 #include <openssl/asn1.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
@@ -9,6 +11,7 @@
 #define NAMED_CURVES_MAX 128 /* OpenSSL 3 has 82 */
 #define POINT_SIZE_MAX 1024
 #define NAME_SIZE_MAX 64
+#define SHORT_VALUE_SIZE_MAX (3 + UINT8_MAX) /* a point is shorter than 256 bytes on any curve */
 #define P256 { "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10 }
 #define P384 { "\x06\x05\x2b\x81\x04\x00\x22", 7 }
 #define P521 { "\x06\x05\x2b\x81\x04\x00\x23", 7 }
@@ -33,33 +36,21 @@ struct der {
 	struct bytes content;
 };
 
-/* By hand, for OpenSSL would leave errors in the thread's queue, and in an application's process that is the application's. */
+/* Only the universal class, and lengths of at most two bytes. */
 static bool read_next_der(struct cursor *cursor, struct der *out)
 {
-	uint8_t tag = cursor_u8(cursor);
-	size_t size = cursor_u8(cursor);
-	if (size == 0x81) {
-		size = cursor_u8(cursor);
-	} else if (size == 0x82) {
-		size = (size_t)cursor_u8(cursor) << 8;
-		size |= cursor_u8(cursor);
-	} else if (size >= 0x80) {
+	const uint8_t *header = cursor->data;
+	if (cursor->size < 2 || header[0] & 0xc0 || header[1] == 0x80 || header[1] > 0x82)
 		return false;
-	}
-	out->tag = tag & 0x1f;
-	out->content = (struct bytes){ cursor_bytes(cursor, size), size };
-	return !cursor->failed && !(tag & 0xc0);
+	struct cursor contents = der_take(cursor, header[0]);
+	*out = (struct der){ header[0] & 0x1f, { contents.data, contents.size } };
+	return !contents.failed;
 }
 
 static bool read_der(struct bytes bytes, struct der *out)
 {
 	struct cursor cursor = cursor_over(bytes.data, bytes.size);
 	return read_next_der(&cursor, out) && !cursor.size && bytes.size <= PARAMS_SIZE_MAX;
-}
-
-static bool same(struct bytes a, struct bytes b)
-{
-	return a.size == b.size && a.size && memcmp(a.data, b.data, a.size) == 0;
 }
 
 static const struct modern *find_modern(struct bytes params)
@@ -69,8 +60,8 @@ static const struct modern *find_modern(struct bytes params)
 		return NULL;
 	for (size_t i = 0; i < sizeof moderns / sizeof *moderns; i++) {
 		const struct modern *modern = &moderns[i];
-		bool named = der.tag == V_ASN1_PRINTABLESTRING && same(der.content, (struct bytes){ modern->name, strlen(modern->name) });
-		if (named || same(params, modern->oid) || same(params, modern->other_oid))
+		bool named = der.tag == V_ASN1_PRINTABLESTRING && bytes_equal(der.content, (struct bytes){ modern->name, strlen(modern->name) });
+		if (named || bytes_equal(params, modern->oid) || bytes_equal(params, modern->other_oid))
 			return modern;
 	}
 	return NULL;
@@ -92,7 +83,7 @@ struct bytes curve_named(struct bytes params)
 	if (modern)
 		return modern->oid;
 	for (size_t i = 0; read_der(params, &der) && der.tag == V_ASN1_PRINTABLESTRING && i < sizeof commons / sizeof *commons; i++)
-		if (same(der.content, (struct bytes){ commons[i].name, strlen(commons[i].name) }))
+		if (bytes_equal(der.content, (struct bytes){ commons[i].name, strlen(commons[i].name) }))
 			return commons[i].oid;
 	return (struct bytes){ NULL, 0 };
 }
@@ -102,7 +93,7 @@ static bool is_common(struct bytes params)
 {
 	struct bytes named = curve_named(params);
 	for (size_t i = 0; i < sizeof commons / sizeof *commons; i++)
-		if (same(named.size ? named : params, commons[i].oid))
+		if (bytes_equal(named.size ? named : params, commons[i].oid))
 			return true;
 	return false;
 }
@@ -283,16 +274,11 @@ CK_RV curve_point(struct bytes params, struct bytes point, struct buf *out)
 	return rv;
 }
 
-/* Of a point, which is shorter than 256 bytes on any curve. */
 static CK_RV add_octets(struct bytes raw, struct buf *out)
 {
-	if (raw.size > UINT8_MAX)
-		return CKR_ATTRIBUTE_VALUE_INVALID;
-	buf_add_u8(out, V_ASN1_OCTET_STRING);
-	if (raw.size >= 0x80)
-		buf_add_u8(out, 0x81);
-	buf_add_u8(out, (uint8_t)raw.size);
-	return add(out, raw.data, raw.size);
+	struct der_writer writer = { (uint8_t[SHORT_VALUE_SIZE_MAX]){ 0 }, SHORT_VALUE_SIZE_MAX, false };
+	der_prepend_value(&writer, DER_OCTETS, raw);
+	return writer.has_failed ? CKR_ATTRIBUTE_VALUE_INVALID : add(out, writer.data + writer.at, SHORT_VALUE_SIZE_MAX - writer.at);
 }
 
 CK_RV curve_point_der(struct bytes params, struct bytes point, struct buf *out)
@@ -324,22 +310,17 @@ struct form_visit {
 
 static void visit_in_der(const struct form_visit *to, uint8_t tag, struct bytes raw)
 {
-	uint8_t der[4 + UINT8_MAX] = { tag };
-	size_t unused_bits = tag == V_ASN1_BIT_STRING ? 1 : 0, size = unused_bits + raw.size, at = 1;
-	if (size > UINT8_MAX)
-		return;
-	if (size >= 0x80)
-		der[at++] = 0x81;
-	der[at++] = (uint8_t)size;
-	memcpy(der + at + unused_bits, raw.data, raw.size);
-	to->visit(to->context, (struct bytes){ der, at + size });
+	struct der_writer writer = { (uint8_t[SHORT_VALUE_SIZE_MAX]){ 0 }, SHORT_VALUE_SIZE_MAX, false };
+	der_prepend_value(&writer, tag, raw);
+	if (!writer.has_failed)
+		to->visit(to->context, der_get_written(&writer, SHORT_VALUE_SIZE_MAX));
 }
 
 static void visit_encodings(const struct form_visit *to, struct bytes raw)
 {
 	to->visit(to->context, raw);
-	visit_in_der(to, V_ASN1_OCTET_STRING, raw);
-	visit_in_der(to, V_ASN1_BIT_STRING, raw);
+	visit_in_der(to, DER_OCTETS, raw);
+	visit_in_der(to, DER_BITS, raw);
 }
 
 /* `whole` has both coordinates. Only the curve tells which sign is the point's, so both are visited. */

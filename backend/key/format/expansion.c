@@ -1,4 +1,5 @@
 #include "backend/key/format/expansion.h"
+#include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -14,15 +15,11 @@ static CK_RV convert_by_openssl(const struct parameter_set *set, const char *giv
 	OSSL_PARAM params[] = { OSSL_PARAM_octet_string(given, (void *)(uintptr_t)in.data, in.size), OSSL_PARAM_END };
 	EVP_PKEY *key = NULL;
 	size_t read = 0;
-	CK_RV rv = CKR_FUNCTION_NOT_SUPPORTED;
 	ERR_set_mark();
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(digest_context(), set->name, NULL);
-	if (context && EVP_PKEY_fromdata_init(context) == 1 && EVP_PKEY_fromdata(context, &key, EVP_PKEY_KEYPAIR, params) != 1)
-		rv = CKR_ATTRIBUTE_VALUE_INVALID;
-	else if (key && EVP_PKEY_get_octet_string_param(key, wanted, out, size, &read) == 1 && read == size)
-		rv = CKR_OK;
+	CK_RV rv = openssl_key_from_params(set->name, EVP_PKEY_KEYPAIR, params, &key);
+	if (rv == CKR_OK && (EVP_PKEY_get_octet_string_param(key, wanted, out, size, &read) != 1 || read != size))
+		rv = CKR_FUNCTION_NOT_SUPPORTED;
 	EVP_PKEY_free(key);
-	EVP_PKEY_CTX_free(context);
 	ERR_pop_to_mark();
 	return rv;
 }

@@ -1,13 +1,10 @@
 #include "backend/key/format/pkcs8.h"
 #include "base/array.h"
-#include "base/buf.h"
 #include "wire/encoding/curve.h"
-#include "wire/encoding/parameter_set.h"
+#include "wire/encoding/der.h"
 #include <string.h>
 
 #define OVERHEAD_MAX 256 /* bytes of all headers and identifiers */
-
-enum { TAG_INTEGER = 0x02, TAG_BITS = 0x03, TAG_OCTETS = 0x04, TAG_SEQUENCE = 0x30, TAG_SEED = 0x80, TAG_PUBLIC_KEY = 0xa1 };
 
 /* RFC 8017, A.1.2. */
 static const CK_ATTRIBUTE_TYPE rsa_numbers[] = {
@@ -31,120 +28,90 @@ bool pkcs8_holds(CK_ATTRIBUTE_TYPE type)
 	       type == CKA_PARAMETER_SET;
 }
 
-/* ---- writing: from the end to the start, so that each header knows its length, and the key is in locked memory only */
+/* ---- writing: from the end to the start, and in locked memory only */
 
-struct der_writer {
+/* The template of the key. */
+struct given_key {
 	const CK_ATTRIBUTE *list;
 	CK_ULONG count;
-	uint8_t *data;
-	size_t at; /* where the written bytes begin */
-	bool has_failed;
 };
 
-static void prepend_bytes(struct der_writer *writer, const void *data, size_t size)
-{
-	writer->has_failed |= size == 0 || size > writer->at;
-	if (writer->has_failed)
-		return;
-	writer->at -= size;
-	memcpy(writer->data + writer->at, data, size);
-}
-
-static void prepend_byte(struct der_writer *writer, size_t value)
-{
-	prepend_bytes(writer, &(uint8_t){ (uint8_t)value }, 1);
-}
-
-/* Of a value that ends at `end`. */
-static void prepend_header(struct der_writer *writer, uint8_t tag, size_t end)
-{
-	size_t size = end - writer->at, digits = 0;
-	for (size_t rest = size; size >= 0x80 && rest; rest >>= 8, digits++)
-		prepend_byte(writer, rest);
-	prepend_byte(writer, digits ? 0x80 | digits : size);
-	prepend_byte(writer, tag);
-}
-
+/* No secret part is empty. */
 static void prepend_octets(struct der_writer *writer, struct bytes value)
 {
-	size_t end = writer->at;
-	prepend_bytes(writer, value.data, value.size);
-	prepend_header(writer, TAG_OCTETS, end);
+	writer->has_failed |= !value.size;
+	der_prepend_value(writer, DER_OCTETS, value);
 }
 
 static void prepend_version(struct der_writer *writer, uint8_t version)
 {
-	prepend_bytes(writer, (const uint8_t[]){ TAG_INTEGER, 1, version }, 3);
+	der_prepend_bytes(writer, (struct bytes){ (const uint8_t[]){ DER_INTEGER, 1, version }, 3 });
 }
 
-static struct bytes find_given(const struct der_writer *writer, CK_ATTRIBUTE_TYPE type)
+static struct bytes find_given(struct given_key key, CK_ATTRIBUTE_TYPE type)
 {
-	return template_find(writer->list, writer->count, type);
+	return template_find(key.list, key.count, type);
 }
 
-static void prepend_number(struct der_writer *writer, CK_ATTRIBUTE_TYPE type)
+static void prepend_number(struct der_writer *writer, struct bytes number)
 {
-	struct bytes number = find_given(writer, type);
 	const uint8_t *digits = number.data;
 	size_t end = writer->at;
 	for (; number.size > 1 && *digits == 0; number.size--)
 		digits++;
-	prepend_bytes(writer, digits, number.size);
+	der_prepend_bytes(writer, (struct bytes){ digits, number.size });
 	if (number.size && *digits & 0x80)
-		prepend_byte(writer, 0);
-	prepend_header(writer, TAG_INTEGER, end);
+		der_prepend_byte(writer, 0);
+	der_prepend_header(writer, DER_INTEGER, end);
 }
 
-static void prepend_numbers(struct der_writer *writer, const CK_ATTRIBUTE_TYPE *types, size_t count)
+static void prepend_numbers(struct der_writer *writer, struct given_key key, const CK_ATTRIBUTE_TYPE *types, size_t count)
 {
 	while (count)
-		prepend_number(writer, types[--count]);
+		prepend_number(writer, find_given(key, types[--count]));
 }
 
 /* Each of the following writes the privateKey and, before it, the contents of the AlgorithmIdentifier, and returns where these end. */
 
-static size_t prepend_rsa_key(struct der_writer *writer)
+static size_t prepend_rsa_key(struct der_writer *writer, struct given_key key)
 {
 	static const uint8_t algorithm[] = { 0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01, 0x05, 0x00 };
 	size_t end = writer->at;
-	prepend_numbers(writer, rsa_numbers, COUNT(rsa_numbers));
+	prepend_numbers(writer, key, rsa_numbers, COUNT(rsa_numbers));
 	prepend_version(writer, 0);
-	prepend_header(writer, TAG_SEQUENCE, end);
-	prepend_header(writer, TAG_OCTETS, end);
+	der_prepend_header(writer, DER_SEQUENCE, end);
+	der_prepend_header(writer, DER_OCTETS, end);
 	end = writer->at;
-	prepend_bytes(writer, algorithm, sizeof algorithm);
+	der_prepend_bytes(writer, (struct bytes){ algorithm, sizeof algorithm });
 	return end;
 }
 
 /* RFC 5915. */
-static size_t prepend_ec_key(struct der_writer *writer, struct bytes curve, struct bytes point)
+static size_t prepend_ec_key(struct der_writer *writer, struct given_key key, struct bytes curve, struct bytes point)
 {
-	static const uint8_t algorithm[] = { 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01 };
 	size_t end = writer->at;
 	if (point.size) {
-		prepend_bytes(writer, point.data, point.size);
-		prepend_byte(writer, 0); /* unused bits */
-		prepend_header(writer, TAG_BITS, end);
-		prepend_header(writer, TAG_PUBLIC_KEY, end);
+		der_prepend_value(writer, DER_BITS, point);
+		der_prepend_header(writer, DER_PUBLIC_KEY, end);
 	}
-	prepend_octets(writer, find_given(writer, CKA_VALUE));
+	prepend_octets(writer, find_given(key, CKA_VALUE));
 	prepend_version(writer, 1);
-	prepend_header(writer, TAG_SEQUENCE, end);
-	prepend_header(writer, TAG_OCTETS, end);
+	der_prepend_header(writer, DER_SEQUENCE, end);
+	der_prepend_header(writer, DER_OCTETS, end);
 	end = writer->at;
-	prepend_bytes(writer, curve.data, curve.size);
-	prepend_bytes(writer, algorithm, sizeof algorithm);
+	der_prepend_bytes(writer, curve);
+	der_prepend_bytes(writer, DER_EC_ALGORITHM);
 	return end;
 }
 
 /* RFC 8410: the curve is the algorithm. */
-static size_t prepend_raw_key(struct der_writer *writer, struct bytes curve)
+static size_t prepend_raw_key(struct der_writer *writer, struct given_key key, struct bytes curve)
 {
 	size_t end = writer->at;
-	prepend_octets(writer, find_given(writer, CKA_VALUE));
-	prepend_header(writer, TAG_OCTETS, end);
+	prepend_octets(writer, find_given(key, CKA_VALUE));
+	der_prepend_header(writer, DER_OCTETS, end);
 	end = writer->at;
-	prepend_bytes(writer, curve.data, curve.size);
+	der_prepend_bytes(writer, curve);
 	return end;
 }
 
@@ -160,70 +127,70 @@ static const struct group_form {
 	{ CKK_DH, { "\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x03\x01", 11 }, { CKA_PRIME, CKA_BASE }, 2 },
 };
 
-static size_t prepend_group_key(struct der_writer *writer, const struct group_form *form)
+static size_t prepend_group_key(struct der_writer *writer, struct given_key key, const struct group_form *form)
 {
 	size_t end = writer->at;
-	prepend_number(writer, CKA_VALUE);
-	prepend_header(writer, TAG_OCTETS, end);
+	prepend_number(writer, find_given(key, CKA_VALUE));
+	der_prepend_header(writer, DER_OCTETS, end);
 	end = writer->at;
-	prepend_numbers(writer, form->parameters, form->count);
-	prepend_header(writer, TAG_SEQUENCE, end);
-	prepend_bytes(writer, form->algorithm.data, form->algorithm.size);
+	prepend_numbers(writer, key, form->parameters, form->count);
+	der_prepend_header(writer, DER_SEQUENCE, end);
+	der_prepend_bytes(writer, form->algorithm);
 	return end;
 }
 
-static size_t prepend_curve_key(struct der_writer *writer, struct bytes params, struct bytes point)
+static size_t prepend_curve_key(struct der_writer *writer, struct given_key key, struct bytes params, struct bytes point)
 {
 	struct curve_oid oid = curve_find_oid(params);
 	struct bytes curve = oid.size ? (struct bytes){ oid.der, oid.size } : params;
-	return curve_algorithm(params) ? prepend_raw_key(writer, curve) : prepend_ec_key(writer, curve, point);
+	return curve_algorithm(params) ? prepend_raw_key(writer, key, curve) : prepend_ec_key(writer, key, curve, point);
 }
 
 /* ML-DSA and ML-KEM have a choice of seed, value or both (RFC 9881, 6). The privateKey of SLH-DSA is its bare value. */
-static size_t prepend_set_key(struct der_writer *writer, const struct parameter_set *set)
+static size_t prepend_set_key(struct der_writer *writer, struct given_key key, const struct parameter_set *set)
 {
-	struct bytes seed = find_given(writer, CKA_SEED), value = find_given(writer, CKA_VALUE);
+	struct bytes seed = find_given(key, CKA_SEED), value = find_given(key, CKA_VALUE);
 	size_t end = writer->at;
 	if (!set->seed_size) {
-		prepend_bytes(writer, value.data, value.size);
+		der_prepend_bytes(writer, value);
 	} else if (!value.size) {
-		prepend_bytes(writer, seed.data, seed.size);
-		prepend_header(writer, TAG_SEED, end);
+		der_prepend_bytes(writer, seed);
+		der_prepend_header(writer, DER_SEED, end);
 	} else {
 		prepend_octets(writer, value);
 	}
 	if (seed.size && value.size) {
 		prepend_octets(writer, seed);
-		prepend_header(writer, TAG_SEQUENCE, end);
+		der_prepend_header(writer, DER_SEQUENCE, end);
 	}
-	prepend_header(writer, TAG_OCTETS, end);
+	der_prepend_header(writer, DER_OCTETS, end);
 	end = writer->at;
-	prepend_bytes(writer, set->oid, sizeof set->oid);
+	der_prepend_bytes(writer, (struct bytes){ set->oid, sizeof set->oid });
 	return end;
 }
 
-static CK_ULONG find_given_number(const struct der_writer *writer, CK_ATTRIBUTE_TYPE type)
+static CK_ULONG find_given_number(struct given_key key, CK_ATTRIBUTE_TYPE type)
 {
-	struct bytes given = find_given(writer, type);
+	struct bytes given = find_given(key, type);
 	CK_ULONG number = CK_UNAVAILABLE_INFORMATION;
 	if (given.size == sizeof number)
 		memcpy(&number, given.data, sizeof number);
 	return number;
 }
 
-static size_t prepend_key(struct der_writer *writer, struct bytes point)
+static size_t prepend_key(struct der_writer *writer, struct given_key key, struct bytes point)
 {
-	CK_KEY_TYPE type = find_given_number(writer, CKA_KEY_TYPE);
-	const struct parameter_set *set = parameter_set_find(type, find_given_number(writer, CKA_PARAMETER_SET));
-	struct bytes params = find_given(writer, CKA_EC_PARAMS);
+	CK_KEY_TYPE type = find_given_number(key, CKA_KEY_TYPE);
+	const struct parameter_set *set = parameter_set_find(type, find_given_number(key, CKA_PARAMETER_SET));
+	struct bytes params = find_given(key, CKA_EC_PARAMS);
 	if (set)
-		return prepend_set_key(writer, set);
+		return prepend_set_key(writer, key, set);
 	if (params.size)
-		return prepend_curve_key(writer, params, point);
+		return prepend_curve_key(writer, key, params, point);
 	for (size_t i = 0; i < COUNT(group_forms); i++)
 		if (group_forms[i].type == type)
-			return prepend_group_key(writer, &group_forms[i]);
-	return prepend_rsa_key(writer); /* fails without its numbers */
+			return prepend_group_key(writer, key, &group_forms[i]);
+	return prepend_rsa_key(writer, key); /* fails without its numbers */
 }
 
 CK_RV pkcs8_encode(const CK_ATTRIBUTE *list, CK_ULONG count, struct bytes point, struct secret **out)
@@ -234,10 +201,10 @@ CK_RV pkcs8_encode(const CK_ATTRIBUTE *list, CK_ULONG count, struct bytes point,
 	struct secret *space = secret_create(NULL, size);
 	if (!space)
 		return CKR_HOST_MEMORY;
-	struct der_writer writer = { list, count, space->data, size, false };
-	prepend_header(&writer, TAG_SEQUENCE, prepend_key(&writer, point));
+	struct der_writer writer = { space->data, size, false };
+	der_prepend_header(&writer, DER_SEQUENCE, prepend_key(&writer, (struct given_key){ list, count }, point));
 	prepend_version(&writer, 0);
-	prepend_header(&writer, TAG_SEQUENCE, size);
+	der_prepend_header(&writer, DER_SEQUENCE, size);
 	*out = writer.has_failed ? NULL : secret_create(writer.data + writer.at, size - writer.at);
 	secret_destroy(space);
 	if (writer.has_failed)
@@ -247,28 +214,10 @@ CK_RV pkcs8_encode(const CK_ATTRIBUTE *list, CK_ULONG count, struct bytes point,
 
 /* ---- reading */
 
-static bool is_next(const struct cursor *cursor, uint8_t tag)
-{
-	return !cursor->failed && cursor->size > 0 && *cursor->data == tag;
-}
-
-/* The contents of the next value, which must have this tag. The cursor moves behind it. */
-static struct cursor take_contents(struct cursor *cursor, uint8_t tag)
-{
-	bool is_tag = cursor_u8(cursor) == tag;
-	size_t size = cursor_u8(cursor);
-	size_t digits = size & 0x80 ? size & 0x7f : 0;
-	for (size_t i = 0; i < digits && i < 3; i++)
-		size = (i ? size << 8 : 0) | cursor_u8(cursor);
-	const uint8_t *contents = is_tag && digits <= 3 ? cursor_bytes(cursor, size) : NULL;
-	cursor->failed |= !contents;
-	return cursor->failed ? (struct cursor){ .failed = true } : cursor_over(contents, size);
-}
-
 static struct cursor find_rsa_number(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 {
 	for (size_t i = 0; i < COUNT(rsa_numbers); i++) {
-		struct cursor number = take_contents(key, TAG_INTEGER);
+		struct cursor number = der_take(key, DER_INTEGER);
 		if (rsa_numbers[i] == type)
 			return number;
 	}
@@ -279,43 +228,28 @@ static struct cursor find_rsa_number(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 static struct cursor find_in_key(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 {
 	struct cursor fields = *key;
-	if (is_next(key, TAG_SEQUENCE)) {
-		fields = take_contents(key, TAG_SEQUENCE);
-		take_contents(&fields, TAG_INTEGER);
-		if (is_next(&fields, TAG_INTEGER))
+	if (der_is_next(key, DER_SEQUENCE)) {
+		fields = der_take(key, DER_SEQUENCE);
+		der_take(&fields, DER_INTEGER);
+		if (der_is_next(&fields, DER_INTEGER))
 			return find_rsa_number(&fields, type);
 	}
 	fields.failed |= type != CKA_VALUE;
-	return take_contents(&fields, is_next(&fields, TAG_INTEGER) ? TAG_INTEGER : TAG_OCTETS);
-}
-
-static struct cursor find_in_set_key(struct cursor *key, const struct parameter_set *set, CK_ATTRIBUTE_TYPE type)
-{
-	struct cursor seed = { .failed = true }, value = { .failed = true };
-	if (!set->seed_size) {
-		value = *key;
-	} else if (is_next(key, TAG_SEED)) {
-		seed = take_contents(key, TAG_SEED);
-	} else if (is_next(key, TAG_OCTETS)) {
-		value = take_contents(key, TAG_OCTETS);
-	} else {
-		struct cursor both = take_contents(key, TAG_SEQUENCE);
-		seed = take_contents(&both, TAG_OCTETS);
-		value = take_contents(&both, TAG_OCTETS);
-	}
-	if (type == CKA_SEED && seed.size == set->seed_size)
-		return seed;
-	return type == CKA_VALUE && value.size == set->private_size ? value : (struct cursor){ .failed = true };
+	return der_take(&fields, der_is_next(&fields, DER_INTEGER) ? DER_INTEGER : DER_OCTETS);
 }
 
 struct bytes pkcs8_find(struct bytes encoded, CK_ATTRIBUTE_TYPE type)
 {
 	struct cursor all = cursor_over(encoded.data, encoded.size);
-	struct cursor info = take_contents(&all, TAG_SEQUENCE);
-	take_contents(&info, TAG_INTEGER);
-	struct cursor algorithm = take_contents(&info, TAG_SEQUENCE);
-	struct cursor key = take_contents(&info, TAG_OCTETS);
+	struct cursor info = der_take(&all, DER_SEQUENCE);
+	der_take(&info, DER_INTEGER);
+	struct cursor algorithm = der_take(&info, DER_SEQUENCE);
+	struct cursor key = der_take(&info, DER_OCTETS);
 	const struct parameter_set *set = parameter_set_find_oid(algorithm.data, algorithm.size);
-	struct cursor found = set ? find_in_set_key(&key, set, type) : find_in_key(&key, type);
+	if (set) {
+		struct der_set_key parts = der_read_set_key(set, key);
+		return type == CKA_SEED ? parts.seed : type == CKA_VALUE ? parts.value : (struct bytes){ NULL, 0 };
+	}
+	struct cursor found = find_in_key(&key, type);
 	return (struct bytes){ found.data, found.size };
 }

@@ -5,10 +5,9 @@
 #include "backend/key/transfer.h"
 #include "backend/token/answer.h"
 #include "base/array.h"
+#include "wire/encoding/der.h"
 #include "wire/encoding/key_types.h"
 #include <string.h>
-
-#define KEY_INFO_SIZE_MAX (PARAMETER_SET_PUBLIC_SIZE_MAX + 32)
 
 /* Mechanisms that derive the public key from a private key. Each is tried only on a token that lists `listed`. */
 static const struct public_derivation {
@@ -84,7 +83,7 @@ CK_RV post_quantum_read_value(const struct module *module, CK_SESSION_HANDLE ses
 
 static CK_RV read_key_info(struct key_inquiry *it)
 {
-	uint8_t info[KEY_INFO_SIZE_MAX];
+	uint8_t info[DER_KEY_INFO_SIZE_MAX];
 	CK_ATTRIBUTE attribute = { CKA_PUBLIC_KEY_INFO, info, sizeof info };
 	CK_RV rv = it->module->p11->C_GetAttributeValue(it->session, it->key, &attribute, 1);
 	if (rv != CKR_OK || attribute.ulValueLen > sizeof info)

@@ -2,9 +2,9 @@
 #include "backend/key/make/learn.h"
 #include "backend/token/answer.h"
 #include "wire/encoding/curve.h"
+#include "wire/encoding/openssl_key.h"
 #include <openssl/ec.h>
 #include <openssl/err.h>
-#include <openssl/objects.h>
 
 #define DIGEST_SIZE 32
 #define NUMBER_SIZE_MAX 80
@@ -52,15 +52,6 @@ static size_t recover_point(const EC_GROUP *group, const struct point_signature 
 	return size;
 }
 
-static EC_GROUP *create_group(const struct curve_oid *curve)
-{
-	const unsigned char *at = curve->der;
-	ASN1_OBJECT *oid = curve->size ? d2i_ASN1_OBJECT(NULL, &at, (long)curve->size) : NULL;
-	EC_GROUP *group = oid ? EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, OBJ_obj2nid(oid)) : NULL;
-	ASN1_OBJECT_free(oid);
-	return group;
-}
-
 static CK_RV describe_public_key(const struct curve_oid *curve, struct bytes point, struct attribute_list *out)
 {
 	struct buf der;
@@ -78,7 +69,7 @@ static CK_RV compute_public_key(struct bytes params, const struct point_signatur
 {
 	struct curve_oid curve = curve_find_oid(params);
 	uint8_t point[1 + 2 * NUMBER_SIZE_MAX];
-	EC_GROUP *group = create_group(&curve);
+	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, openssl_key_find_curve(params));
 	size_t size = group ? recover_point(group, signatures, point, sizeof point) : 0;
 	EC_GROUP_free(group);
 	ERR_clear_error();

@@ -1,5 +1,6 @@
 #include "backend/survey/question/question_fixed.h"
 #include "wire/encoding/curve.h"
+#include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
@@ -77,16 +78,6 @@ static bool add_number(struct builder *builder, struct attribute_list *list, CK_
 	       OSSL_PARAM_BLD_push_BN(builder->parameters, name, number);
 }
 
-static void build_pair(struct builder *builder, const char *algorithm)
-{
-	OSSL_PARAM *parameters = OSSL_PARAM_BLD_to_param(builder->parameters);
-	EVP_PKEY_CTX *context = parameters ? EVP_PKEY_CTX_new_from_name(digest_context(), algorithm, NULL) : NULL;
-	if (context && EVP_PKEY_fromdata_init(context) == 1)
-		EVP_PKEY_fromdata(context, &builder->key->pair, EVP_PKEY_KEYPAIR, parameters);
-	EVP_PKEY_CTX_free(context);
-	OSSL_PARAM_free(parameters);
-}
-
 /* Keeps the first peer of each kind; true when there are both. */
 static bool keep_peer(struct fixed_key *key, const struct fixed_peer *peer)
 {
@@ -143,7 +134,7 @@ static bool make_rsa(struct builder *builder, size_t bits)
 	for (size_t i = 0; i < RSA_PART_COUNT; i++)
 		if (!add_number(builder, i <= RSA_E ? &key->shared_parts : &key->secret_parts, parts[i].type, parts[i].name, n[i]))
 			return false;
-	build_pair(builder, "RSA");
+	key->pair = openssl_key_build("RSA", EVP_PKEY_KEYPAIR, builder->parameters);
 	return write_number(n[RSA_P], bits / 16, &key->value);
 }
 
@@ -184,7 +175,7 @@ static bool make_in_group(struct builder *builder, const struct key_type *type, 
 	    !add_number(builder, &key->secret_parts, CKA_VALUE, OSSL_PKEY_PARAM_PRIV_KEY, private) ||
 	    !add_number(builder, &key->public_parts, CKA_VALUE, OSSL_PKEY_PARAM_PUB_KEY, public))
 		return false;
-	build_pair(builder, type->algorithm);
+	key->pair = openssl_key_build(type->algorithm, EVP_PKEY_KEYPAIR, builder->parameters);
 	return !(type->uses & CKF_DERIVE) || find_group_peers(builder, prime, base, public);
 }
 
@@ -242,18 +233,15 @@ static bool make_on_group(struct builder *builder, const EC_GROUP *group, struct
 	if (is_good && OSSL_PARAM_BLD_push_utf8_string(builder->parameters, OSSL_PKEY_PARAM_GROUP_NAME, OBJ_nid2sn(EC_GROUP_get_curve_name(group)), 0) &&
 	    OSSL_PARAM_BLD_push_BN(builder->parameters, OSSL_PKEY_PARAM_PRIV_KEY, private) &&
 	    OSSL_PARAM_BLD_push_octet_string(builder->parameters, OSSL_PKEY_PARAM_PUB_KEY, point.data, point.size))
-		build_pair(builder, "EC");
+		key->pair = openssl_key_build("EC", EVP_PKEY_KEYPAIR, builder->parameters);
 	return is_good;
 }
 
 static bool make_weierstrass(struct builder *builder, struct bytes curve)
 {
-	const unsigned char *der = curve.data;
-	ASN1_OBJECT *oid = d2i_ASN1_OBJECT(NULL, &der, (long)curve.size);
-	EC_GROUP *group = oid ? EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, OBJ_obj2nid(oid)) : NULL;
+	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, openssl_key_find_curve(curve));
 	bool is_good = group && make_on_group(builder, group, curve);
 	EC_GROUP_free(group);
-	ASN1_OBJECT_free(oid);
 	return is_good;
 }
 

@@ -2,6 +2,7 @@
 #include "base/text/shell_word.h"
 #include "cli/key/import/pem_block.h"
 #include "pki/key.h"
+#include "wire/encoding/der.h"
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -12,8 +13,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define DER_SEQUENCE 0x30
 
 bool key_file_has_key(const struct key_file *file)
 {

@@ -3,6 +3,7 @@
 #include "cli/key/public.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
+#include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -41,15 +42,6 @@ static const struct key_type *find_type(const EVP_PKEY *key)
 	return is_edwards(key) ? key_type_find(CKK_EC_EDWARDS) : is_montgomery(key) ? key_type_find(CKK_EC_MONTGOMERY) : NULL;
 }
 
-/* Returns the size, or 0 if the key has no such number or a longer one. */
-static size_t copy_number(const EVP_PKEY *key, const char *name, uint8_t out[NUMBER_SIZE_MAX])
-{
-	BIGNUM *number = NULL;
-	int size = EVP_PKEY_get_bn_param(key, name, &number) && BN_num_bytes(number) <= NUMBER_SIZE_MAX ? BN_bn2bin(number, out) : 0;
-	BN_clear_free(number);
-	return (size_t)size;
-}
-
 /* ---- parts that are no secret */
 
 static bool set_numbers(const EVP_PKEY *key, const struct key_type *type, CK_OBJECT_CLASS class, struct attribute_list *out)
@@ -58,7 +50,8 @@ static bool set_numbers(const EVP_PKEY *key, const struct key_type *type, CK_OBJ
 		uint8_t digits[NUMBER_SIZE_MAX];
 		if (!part->number || key_part_need(part, class) == PART_ABSENT)
 			continue;
-		size_t size = copy_number(key, part->number, digits);
+		size_t size;
+		openssl_key_copy_number(key, part->number, digits, sizeof digits, &size);
 		if (!size || attribute_list_set(out, part->type, digits, size) != ERR_OK)
 			return false;
 	}
@@ -162,7 +155,7 @@ static bool add_secret(struct key_secrets *secrets, const EVP_PKEY *key, CK_ATTR
 	if (is_edwards(key) || is_montgomery(key))
 		EVP_PKEY_get_octet_string_param(key, name, value, NUMBER_SIZE_MAX, &size);
 	else
-		size = copy_number(key, name, value);
+		openssl_key_copy_number(key, name, value, NUMBER_SIZE_MAX, &size);
 	secrets->list[secrets->count++] = (CK_ATTRIBUTE){ type, value, size };
 	return size > 0;
 }

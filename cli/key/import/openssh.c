@@ -2,6 +2,7 @@
 #include "base/buf.h"
 #include "base/text/shell_word.h"
 #include "cli/key/import/key_file.h"
+#include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
@@ -70,18 +71,6 @@ static bool push_ecdsa(OSSL_PARAM_BLD *builder, struct cursor *cursor, BN_CTX *n
 	       push_number(builder, OSSL_PKEY_PARAM_PRIV_KEY, take_number(cursor, numbers));
 }
 
-static EVP_PKEY *build_key(const char *algorithm, OSSL_PARAM_BLD *builder)
-{
-	EVP_PKEY *key = NULL;
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(digest_context(), algorithm, NULL);
-	OSSL_PARAM *params = OSSL_PARAM_BLD_to_param(builder); /* wiped when freed, as the numbers are secure ones */
-	if (context && params && EVP_PKEY_fromdata_init(context) == 1)
-		EVP_PKEY_fromdata(context, &key, EVP_PKEY_KEYPAIR, params);
-	OSSL_PARAM_free(params);
-	EVP_PKEY_CTX_free(context);
-	return key;
-}
-
 static EVP_PKEY *take_key_of_numbers(struct cursor *cursor, bool is_rsa)
 {
 	OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
@@ -90,7 +79,7 @@ static EVP_PKEY *take_key_of_numbers(struct cursor *cursor, bool is_rsa)
 	if (builder && numbers) {
 		BN_CTX_start(numbers);
 		if (is_rsa ? push_rsa(builder, cursor, numbers) : push_ecdsa(builder, cursor, numbers))
-			key = build_key(is_rsa ? "RSA" : "EC", builder);
+			key = openssl_key_build(is_rsa ? "RSA" : "EC", EVP_PKEY_KEYPAIR, builder);
 		BN_CTX_end(numbers);
 	}
 	BN_CTX_free(numbers);

@@ -1,50 +1,16 @@
 #include "cli/key/import/private_value.h"
-#include <openssl/asn1.h>
+#include "wire/encoding/der.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
-#include <string.h>
 
 #define SEED_PARAMETER "seed" /* the headers of OpenSSL 3.0 lack its name */
 
-/* Takes the header of a value of this size from the start of `rest`, if the value fits behind it. */
-static bool take_header(struct bytes *rest, int tag, int class, size_t size)
-{
-	unsigned char header[8], *end = header;
-	ASN1_put_object(&end, tag == V_ASN1_SEQUENCE, (int)size, tag, class);
-	size_t header_size = (size_t)(end - header);
-	if (rest->size < header_size + size || memcmp(rest->data, header, header_size) != 0)
-		return false;
-	*rest = (struct bytes){ (const uint8_t *)rest->data + header_size, rest->size - header_size };
-	return true;
-}
-
-static bool take_secret(struct bytes *rest, int tag, int class, size_t size, struct secret **out)
-{
-	if (!take_header(rest, tag, class, size))
-		return false;
-	*out = secret_create(rest->data, size);
-	*rest = (struct bytes){ (const uint8_t *)rest->data + size, rest->size - size };
-	return *out != NULL;
-}
-
-static bool take_choice(struct bytes *rest, struct private_value *out)
-{
-	size_t seed_size = out->set->seed_size, expanded_size = out->set->private_size;
-	int both_size = ASN1_object_size(0, (int)seed_size, V_ASN1_OCTET_STRING) + ASN1_object_size(0, (int)expanded_size, V_ASN1_OCTET_STRING);
-	if (take_header(rest, V_ASN1_SEQUENCE, V_ASN1_UNIVERSAL, (size_t)both_size))
-		return take_secret(rest, V_ASN1_OCTET_STRING, V_ASN1_UNIVERSAL, seed_size, &out->seed) &&
-		       take_secret(rest, V_ASN1_OCTET_STRING, V_ASN1_UNIVERSAL, expanded_size, &out->expanded);
-	return take_secret(rest, 0, V_ASN1_CONTEXT_SPECIFIC, seed_size, &out->seed) ||
-	       take_secret(rest, V_ASN1_OCTET_STRING, V_ASN1_UNIVERSAL, expanded_size, &out->expanded);
-}
-
 bool private_value_parse(const struct parameter_set *set, struct bytes content, struct private_value *out)
 {
+	struct der_set_key key = der_read_set_key(set, cursor_over(content.data, content.size));
 	*out = (struct private_value){ .set = set };
-	if (set->seed_size)
-		return take_choice(&content, out) && content.size == 0;
-	out->expanded = content.size == set->private_size ? secret_create(content.data, content.size) : NULL;
-	return out->expanded != NULL;
+	return key.is_exact && (!key.seed.size || (out->seed = secret_create(key.seed.data, key.seed.size))) &&
+	       (!key.value.size || (out->expanded = secret_create(key.value.data, key.value.size)));
 }
 
 /* NULL if the key has no such parameter. */
@@ -70,7 +36,7 @@ bool private_value_read_key(const EVP_PKEY *key, struct private_value *out)
 
 static bool is_same_secret(const struct secret *a, const struct secret *b)
 {
-	return a && b ? a->size == b->size && CRYPTO_memcmp(a->data, b->data, a->size) == 0 : a == b;
+	return a && b ? secret_equal(a->data, a->size, b->data, b->size) : a == b;
 }
 
 bool private_value_is_equal(const struct private_value *a, const struct private_value *b)
