@@ -76,15 +76,11 @@ static bool is_told_by_token(const struct checked_key *checked, const Craton__At
 
 static CK_RV set_check(const struct checked_key *checked, const CK_BYTE *check, Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
-	const Craton__Attribute *given = attribute_list_get(&list, CKA_CHECK_VALUE);
+	const Craton__Attribute *given = object_get(object, CKA_CHECK_VALUE);
 	if (given)
 		return secret_equal(given->value.data, given->value.len, check, CHECK_VALUE_SIZE) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
-	enum err err = attribute_list_set(&list, CKA_CHECK_VALUE, check, CHECK_VALUE_SIZE);
-	object_take_list(object, &list);
-	if (err != ERR_OK)
-		return CKR_HOST_MEMORY;
-	return object->sealed ? seal_set_mac(checked->domain, checked->session, object) : CKR_OK;
+	CK_RV rv = object_set_value(object, CKA_CHECK_VALUE, (struct bytes){ check, CHECK_VALUE_SIZE });
+	return rv == CKR_OK && object->sealed ? seal_set_mac(checked->domain, checked->session, object) : rv;
 }
 
 bool check_value_needs_seal(const Craton__Object *object)
@@ -96,8 +92,7 @@ bool check_value_needs_seal(const Craton__Object *object)
 CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
 {
 	const struct checked_key checked = { domain, token_module(domain_token(domain)), session, key, object };
-	struct attribute_list list = object_list(object);
-	const Craton__Attribute *given = attribute_list_get(&list, CKA_CHECK_VALUE);
+	const Craton__Attribute *given = object_get(object, CKA_CHECK_VALUE);
 	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
 	object->defers_check_value = check_value_is_deferred(object);
 	if (object_class(object) != CKO_SECRET_KEY || object->defers_check_value || (given && (given->value.len == 0 || is_told_by_token(&checked, given))))
@@ -122,21 +117,14 @@ static bool is_usual_length(uint64_t length)
 /* `unknown_length` stands in for a length that the object lacks. */
 static bool may_defer(const Craton__Object *object, uint64_t unknown_length)
 {
-	struct attribute_list list = object_list(object);
 	CK_KEY_TYPE type = object_key_type(object);
 	return object_class(object) == CKO_SECRET_KEY && (type == CKK_AES || is_generic(key_type_find(type))) &&
-	       is_usual_length(attribute_list_ulong(&list, CKA_VALUE_LEN, unknown_length));
-}
-
-static bool has_attribute(const Craton__Object *object)
-{
-	struct attribute_list list = object_list(object);
-	return attribute_list_get(&list, CKA_CHECK_VALUE) != NULL;
+	       is_usual_length(object_number(object, CKA_VALUE_LEN, unknown_length));
 }
 
 bool check_value_is_deferred(const Craton__Object *object)
 {
-	return object->defers_check_value && !has_attribute(object) && may_defer(object, 0);
+	return object->defers_check_value && !object_get(object, CKA_CHECK_VALUE) && may_defer(object, 0);
 }
 
 static enum observation choose_observation(const Craton__Object *object)
@@ -149,7 +137,7 @@ static enum observation choose_observation(const Craton__Object *object)
 /* A token may tell the check value of a new key, and yet refuse AES-ECB or SHA-1. */
 struct check_plan check_value_plan(struct domain *domain, Craton__Object *object)
 {
-	bool is_given = has_attribute(object), is_wanted = object->defers_check_value && !is_given && may_defer(object, DEFERRED_LENGTH_MIN);
+	bool is_given = object_get(object, CKA_CHECK_VALUE), is_wanted = object->defers_check_value && !is_given && may_defer(object, DEFERRED_LENGTH_MIN);
 	object->defers_check_value = is_wanted && domain_has_observed(domain, choose_observation(object), true);
 	bool is_trial = is_wanted && !object->defers_check_value && !domain_has_observed(domain, choose_observation(object), false);
 	return (struct check_plan){ is_given, is_trial };
@@ -168,8 +156,7 @@ static CK_RV compute_from_seal(struct domain *domain, CK_SESSION_HANDLE session,
 
 CK_RV check_value_try(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
-	const Craton__Attribute *known = attribute_list_get(&list, CKA_CHECK_VALUE);
+	const Craton__Attribute *known = object_get(object, CKA_CHECK_VALUE);
 	uint8_t computed[CHECK_VALUE_SIZE];
 	CK_OBJECT_HANDLE key = 0;
 	if (!may_defer(object, 0))

@@ -5,6 +5,7 @@
 #include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
+#include "wire/encoding/bytes.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/parameter_set.h"
 #include <openssl/err.h>
@@ -77,22 +78,15 @@ unsigned held_find_lacking(unsigned kinds)
 	return lacking;
 }
 
-static bool is_curve(const struct curve *curve, const ProtobufCBinaryData *parameters)
-{
-	struct bytes oid = curve_named((struct bytes){ parameters->data, parameters->len });
-	return oid.size == sizeof curve->oid && memcmp(oid.data, curve->oid, sizeof curve->oid) == 0;
-}
-
 static const struct curve *curve_of(const Craton__Object *object)
 {
 	CK_OBJECT_CLASS class = object_class(object);
 	CK_KEY_TYPE type = object_key_type(object);
-	struct attribute_list list = object_list(object);
-	const Craton__Attribute *parameters = attribute_list_get(&list, CKA_EC_PARAMS);
+	const Craton__Attribute *parameters = object_get(object, CKA_EC_PARAMS);
 	if ((class != CKO_PRIVATE_KEY && class != CKO_PUBLIC_KEY) || (type != CKK_EC_EDWARDS && type != CKK_EC_MONTGOMERY) || !parameters)
 		return NULL;
 	for (size_t i = 0; i < sizeof curves / sizeof *curves; i++)
-		if (is_curve(&curves[i], &parameters->value))
+		if (bytes_equal(curve_named(attribute_bytes(parameters)), (struct bytes){ curves[i].oid, sizeof curves[i].oid }))
 			return &curves[i];
 	return NULL;
 }
@@ -205,29 +199,23 @@ static CK_RV make_values(const struct curve *curve, struct secret *private, uint
 	return done ? CKR_OK : CKR_CURVE_NOT_SUPPORTED; /* by the host's policy */
 }
 
-static enum err mark(struct attribute_list *list, bool private)
+static CK_RV mark(Craton__Object *object, bool private)
 {
-	enum err err = attribute_list_set_bool(list, CKA_LOCAL, false);
-	if (err == ERR_OK)
-		err = attribute_list_set_ulong(list, CKA_KEY_GEN_MECHANISM, CK_UNAVAILABLE_INFORMATION);
-	if (err == ERR_OK && private)
-		err = attribute_list_set_bool(list, CKA_ALWAYS_SENSITIVE, false);
-	if (err == ERR_OK && private)
-		err = attribute_list_set_bool(list, CKA_NEVER_EXTRACTABLE, false);
-	return err;
+	CK_RV rv = object_set_flag(object, CKA_LOCAL, false);
+	if (rv == CKR_OK)
+		rv = object_set_number(object, CKA_KEY_GEN_MECHANISM, CK_UNAVAILABLE_INFORMATION);
+	if (rv == CKR_OK && private)
+		rv = object_set_flag(object, CKA_ALWAYS_SENSITIVE, false);
+	return rv == CKR_OK && private ? object_set_flag(object, CKA_NEVER_EXTRACTABLE, false) : rv;
 }
 
 static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Object *public_object, Craton__Object *private_object)
 {
-	struct attribute_list public_list = object_list(public_object), private_list = object_list(private_object);
-	enum err err = attribute_list_set(&public_list, type, public.data, public.size);
-	if (err == ERR_OK)
-		err = mark(&public_list, false);
-	if (err == ERR_OK)
-		err = mark(&private_list, true);
-	CK_RV rv = err == ERR_OK ? key_info_set(&public_list) : CKR_HOST_MEMORY;
+	if (object_set_value(public_object, type, public) != CKR_OK || mark(public_object, false) != CKR_OK || mark(private_object, true) != CKR_OK)
+		return CKR_HOST_MEMORY;
+	struct attribute_list public_list = object_list(public_object);
+	CK_RV rv = key_info_set(&public_list);
 	object_take_list(public_object, &public_list);
-	object_take_list(private_object, &private_list);
 	return rv == CKR_OK ? learn_from_public(public_object, private_object) : rv;
 }
 
@@ -277,14 +265,6 @@ CK_RV held_generate(struct domain *domain, Craton__Object *public_object, Craton
 	return curve ? generate_on_curve(domain, curve, public_object, private_object) : generate_of_set(domain, set, public_object, private_object);
 }
 
-static CK_RV mark_imported(Craton__Object *object)
-{
-	struct attribute_list list = object_list(object);
-	enum err err = mark(&list, true);
-	object_take_list(object, &list);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
-}
-
 static CK_RV import_of_set(struct domain *domain, const struct parameter_set *set, const struct attribute_list *secret, Craton__Object *object)
 {
 	const Craton__Attribute *seed = set->seed_size ? attribute_list_get(secret, CKA_SEED) : NULL;
@@ -293,8 +273,8 @@ static CK_RV import_of_set(struct domain *domain, const struct parameter_set *se
 		return CKR_TEMPLATE_INCOMPLETE;
 	if (part->value.len != (seed ? set->seed_size : set->private_size))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
-	CK_RV rv = mark_imported(object);
-	return rv == CKR_OK ? held_set_seal(domain, (struct bytes){ part->value.data, part->value.len }, object) : rv;
+	CK_RV rv = mark(object, true);
+	return rv == CKR_OK ? held_set_seal(domain, attribute_bytes(part), object) : rv;
 }
 
 CK_RV held_import(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
@@ -308,6 +288,6 @@ CK_RV held_import(struct domain *domain, const struct attribute_list *secret, Cr
 		return value ? CKR_TEMPLATE_INCONSISTENT : CKR_TEMPLATE_INCOMPLETE;
 	if (!curve || value->value.len != curve->size)
 		return CKR_ATTRIBUTE_VALUE_INVALID;
-	CK_RV rv = mark_imported(object);
+	CK_RV rv = mark(object, true);
 	return rv == CKR_OK ? seal_held(domain, &(struct bytes){ value->value.data, value->value.len }, object) : rv;
 }

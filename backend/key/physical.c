@@ -1,6 +1,6 @@
 #include "backend/key/physical.h"
+#include "wire/encoding/bytes.h"
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
@@ -39,14 +39,28 @@ void physical_bytes(struct physical *physical, CK_ATTRIBUTE_TYPE type, const voi
 	put(physical, type, (void *)value, size); /* PKCS#11 knows no const; a token does not write there */
 }
 
+void physical_guard(struct physical *physical, bool is_sensitive, bool is_extractable)
+{
+	physical_flag(physical, CKA_PRIVATE, true);
+	physical_flag(physical, CKA_SENSITIVE, is_sensitive);
+	physical_flag(physical, CKA_EXTRACTABLE, is_extractable);
+}
+
+void physical_readable_secret(struct physical *physical, CK_KEY_TYPE type)
+{
+	physical_number(physical, CKA_CLASS, CKO_SECRET_KEY);
+	physical_number(physical, CKA_KEY_TYPE, type);
+	physical_flag(physical, CKA_TOKEN, false);
+	physical_guard(physical, false, true);
+}
+
 void physical_from(struct physical *physical, const Craton__Object *object, CK_ATTRIBUTE_TYPE type)
 {
-	struct attribute_list list = object_list(object);
-	const Craton__Attribute *attribute = attribute_list_get(&list, type);
+	const Craton__Attribute *attribute = object_get(object, type);
 	if (!attribute)
 		return;
 	if (attribute_shape(type) == SHAPE_ULONG)
-		physical_number(physical, type, attribute_list_ulong(&list, type, 0));
+		physical_number(physical, type, object_number(object, type, 0));
 	else
 		physical_bytes(physical, type, attribute->value.data, attribute->value.len);
 }
@@ -58,14 +72,7 @@ struct attribute_list object_list(const Craton__Object *object)
 
 Craton__Object *object_copy(const Craton__Object *object)
 {
-	size_t size = craton__object__get_packed_size(object);
-	uint8_t *packed = malloc(size ? size : 1);
-	if (!packed)
-		return NULL;
-	craton__object__pack(object, packed);
-	Craton__Object *copy = craton__object__unpack(NULL, size, packed);
-	free(packed);
-	return copy;
+	return wire_copy(&object->base);
 }
 
 void object_take_list(Craton__Object *object, const struct attribute_list *list)
@@ -76,18 +83,55 @@ void object_take_list(Craton__Object *object, const struct attribute_list *list)
 
 CK_OBJECT_CLASS object_class(const Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
-	return attribute_list_ulong(&list, CKA_CLASS, CK_UNAVAILABLE_INFORMATION);
+	return object_number(object, CKA_CLASS, CK_UNAVAILABLE_INFORMATION);
 }
 
 CK_KEY_TYPE object_key_type(const Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
-	return attribute_list_ulong(&list, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION);
+	return object_number(object, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION);
 }
 
 bool object_flag(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, bool otherwise)
 {
 	struct attribute_list list = object_list(object);
 	return attribute_list_bool(&list, type, otherwise);
+}
+
+const Craton__Attribute *object_get(const Craton__Object *object, CK_ATTRIBUTE_TYPE type)
+{
+	struct attribute_list list = object_list(object);
+	return attribute_list_get(&list, type);
+}
+
+uint64_t object_number(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, uint64_t otherwise)
+{
+	struct attribute_list list = object_list(object);
+	return attribute_list_ulong(&list, type, otherwise);
+}
+
+CK_RV object_set_value(Craton__Object *object, CK_ATTRIBUTE_TYPE type, struct bytes value)
+{
+	struct attribute_list list = object_list(object);
+	enum err err = attribute_list_set(&list, type, value.data, value.size);
+	object_take_list(object, &list);
+	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+CK_RV object_set_flag(Craton__Object *object, CK_ATTRIBUTE_TYPE type, bool value)
+{
+	return object_set_value(object, type, (struct bytes){ &(uint8_t){ value }, 1 });
+}
+
+CK_RV object_set_number(Craton__Object *object, CK_ATTRIBUTE_TYPE type, uint64_t value)
+{
+	uint8_t bytes[CANONICAL_ULONG_SIZE];
+	canonical_put(bytes, value);
+	return object_set_value(object, type, (struct bytes){ bytes, sizeof bytes });
+}
+
+void object_remove(Craton__Object *object, CK_ATTRIBUTE_TYPE type)
+{
+	struct attribute_list list = object_list(object);
+	attribute_list_remove(&list, type);
+	object_take_list(object, &list);
 }

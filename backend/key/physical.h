@@ -19,6 +19,10 @@ void physical_flag(struct physical *physical, CK_ATTRIBUTE_TYPE type, bool value
 void physical_set_flag(struct physical *physical, CK_ATTRIBUTE_TYPE type, bool value);
 void physical_number(struct physical *physical, CK_ATTRIBUTE_TYPE type, CK_ULONG value);
 void physical_bytes(struct physical *physical, CK_ATTRIBUTE_TYPE type, const void *value, size_t size);
+/* CKA_PRIVATE, and these two flags. */
+void physical_guard(struct physical *physical, bool is_sensitive, bool is_extractable);
+/* A session key whose value can be read. */
+void physical_readable_secret(struct physical *physical, CK_KEY_TYPE type);
 /* The object's value of `type`, if it has one, byte by byte. */
 void physical_from(struct physical *physical, const Craton__Object *object, CK_ATTRIBUTE_TYPE type);
 
@@ -30,3 +34,10 @@ void object_take_list(Craton__Object *object, const struct attribute_list *list)
 CK_OBJECT_CLASS object_class(const Craton__Object *object);   /* CK_UNAVAILABLE_INFORMATION if it has none */
 CK_KEY_TYPE object_key_type(const Craton__Object *object);    /* likewise */
 bool object_flag(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, bool otherwise);
+/* As the functions of attribute_list. CKR_HOST_MEMORY. */
+const Craton__Attribute *object_get(const Craton__Object *object, CK_ATTRIBUTE_TYPE type);
+uint64_t object_number(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, uint64_t otherwise);
+CK_RV object_set_value(Craton__Object *object, CK_ATTRIBUTE_TYPE type, struct bytes value);
+CK_RV object_set_flag(Craton__Object *object, CK_ATTRIBUTE_TYPE type, bool value);
+CK_RV object_set_number(Craton__Object *object, CK_ATTRIBUTE_TYPE type, uint64_t value);
+void object_remove(Craton__Object *object, CK_ATTRIBUTE_TYPE type);

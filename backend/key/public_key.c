@@ -35,13 +35,12 @@ static CK_RV create_public(const struct module *module, CK_SESSION_HANDLE sessio
 /* "CKA_EC_POINT: Public key bytes in little endian order as defined in RFC 8032": so since 3.1, for Edwards' and Montgomery's curves. */
 static bool set_plain_point(struct attribute_list *parts)
 {
-	const Craton__Attribute *params = attribute_list_get(parts, CKA_EC_PARAMS), *point = attribute_list_get(parts, CKA_EC_POINT);
+	struct bytes params = attribute_list_bytes(parts, CKA_EC_PARAMS), point = attribute_list_bytes(parts, CKA_EC_POINT);
 	struct buf plain;
-	if (!params || !point || !curve_algorithm((struct bytes){ params->value.data, params->value.len }))
+	if (!curve_algorithm(params))
 		return false;
 	buf_init(&plain, ATTRIBUTE_SIZE_MAX);
-	bool done = curve_point((struct bytes){ params->value.data, params->value.len }, (struct bytes){ point->value.data, point->value.len }, &plain) == CKR_OK &&
-	            attribute_list_set(parts, CKA_EC_POINT, plain.data, plain.size) == ERR_OK;
+	bool done = curve_point(params, point, &plain) == CKR_OK && attribute_list_set(parts, CKA_EC_POINT, plain.data, plain.size) == ERR_OK;
 	buf_finish(&plain);
 	return done;
 }

@@ -3,28 +3,6 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include "backend/key/wrap.h"
-#include <stdlib.h>
-#include <string.h>
-
-static CK_RV take_wrapped(const Craton__Sealed *from, Craton__Object *object)
-{
-	Craton__Sealed *sealed = calloc(1, sizeof *sealed);
-	uint8_t *wrapped = malloc(from->wrapped.len);
-	if (!sealed || !wrapped) {
-		free(sealed);
-		free(wrapped);
-		return CKR_HOST_MEMORY;
-	}
-	craton__sealed__init(sealed);
-	sealed->kind = from->kind;
-	sealed->format = from->format;
-	sealed->generation = from->generation;
-	sealed->wrapped = (ProtobufCBinaryData){ from->wrapped.len, memcpy(wrapped, from->wrapped.data, from->wrapped.len) };
-	if (object->sealed)
-		craton__sealed__free_unpacked(object->sealed, NULL);
-	object->sealed = sealed;
-	return CKR_OK;
-}
 
 /* Out from under the open key and in under the closed one. */
 static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *before, Craton__Object *after,
@@ -58,8 +36,8 @@ CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Ob
 		rv = CKR_ATTRIBUTE_READ_ONLY; /* CKA_EXTRACTABLE and CKA_SENSITIVE go one way */
 	else if (rv == CKR_OK && kind == SEAL_CLOSED && can_be_closed(before))
 		rv = close_key(domain, session, before, after, &key);
-	else if (rv == CKR_OK && (rv = take_wrapped(before->sealed, after)) == CKR_OK)
-		rv = seal_set_mac(domain, session, after);
+	else if (rv == CKR_OK)
+		rv = seal_set_copy(domain, session, before->sealed, after);
 	seal_session_return(domain, session, rv, &key, 1);
 	return rv;
 }
@@ -101,9 +79,7 @@ static CK_RV replace_seal(struct domain *domain, struct secret *value, Craton__O
 	attribute.value = (ProtobufCBinaryData){ value->size, value->data };
 	object->sealed = NULL;
 	CK_RV rv = seal_import(domain, &(struct attribute_list){ items, 1 }, object);
-	Craton__Sealed *unused = rv == CKR_OK ? before : object->sealed;
-	if (unused)
-		craton__sealed__free_unpacked(unused, NULL);
+	craton__sealed__free_unpacked(rv == CKR_OK ? before : object->sealed, NULL);
 	if (rv != CKR_OK)
 		object->sealed = before;
 	return rv;

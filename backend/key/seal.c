@@ -9,6 +9,7 @@
 #include "backend/token/unwrap.h"
 #include "base/id.h"
 #include "base/log/log.h"
+#include "wire/encoding/bytes.h"
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -91,12 +92,10 @@ CK_RV seal_set_mac(struct domain *domain, CK_SESSION_HANDLE session, Craton__Obj
 	CK_RV rv = seal_mac(domain, session, object, mac);
 	if (rv != CKR_OK)
 		return rv;
-	uint8_t *copy = malloc(sizeof mac);
-	if (!copy)
+	uint8_t *before = object->sealed->mac.data;
+	if (!wire_set_bytes(&object->sealed->mac, mac, sizeof mac))
 		return CKR_HOST_MEMORY;
-	memcpy(copy, mac, sizeof mac);
-	free(object->sealed->mac.data);
-	object->sealed->mac = (ProtobufCBinaryData){ sizeof mac, copy };
+	free(before);
 	return CKR_OK;
 }
 
@@ -136,11 +135,7 @@ static CK_RV take_wrapped(CK_RV rv, const uint8_t *wrapped, CK_ULONG size, size_
 {
 	if (rv == CKR_OK && (size == 0 || size > size_max))
 		return CKR_DEVICE_ERROR;
-	uint8_t *copy = rv == CKR_OK ? malloc(size) : NULL;
-	if (!copy)
-		return rv == CKR_OK ? CKR_HOST_MEMORY : rv;
-	*out = (ProtobufCBinaryData){ size, memcpy(copy, wrapped, size) };
-	return CKR_OK;
+	return rv != CKR_OK || wire_set_bytes(out, wrapped, size) ? rv : CKR_HOST_MEMORY;
 }
 
 /* A key too long for the first buffer. */
@@ -197,29 +192,28 @@ static CK_RV wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_
 	                                  : take_wrapped(rv, wrapped, size, sizeof wrapped, out);
 }
 
-static void sealed_free(Craton__Sealed *sealed)
-{
-	if (sealed)
-		craton__sealed__free_unpacked(sealed, NULL);
-}
-
-CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, struct bytes wrapped, Craton__Object *object)
+CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *from, Craton__Object *object)
 {
 	assert(object->id.len == ID_SIZE);
 	Craton__Sealed *sealed = calloc(1, sizeof *sealed);
 	if (!sealed)
 		return CKR_HOST_MEMORY;
 	craton__sealed__init(sealed);
-	sealed->kind = way.kind;
-	sealed->format = way.format;
-	CK_RV rv = take_wrapped(CKR_OK, wrapped.data, wrapped.size, wrapped.size, &sealed->wrapped);
-	if (rv != CKR_OK) {
-		sealed_free(sealed);
+	sealed->kind = from->kind;
+	sealed->format = from->format;
+	sealed->generation = from->generation;
+	CK_RV rv = take_wrapped(CKR_OK, from->wrapped.data, from->wrapped.len, from->wrapped.len, &sealed->wrapped);
+	craton__sealed__free_unpacked(rv == CKR_OK ? object->sealed : sealed, NULL);
+	if (rv != CKR_OK)
 		return rv;
-	}
-	sealed_free(object->sealed);
 	object->sealed = sealed;
 	return seal_set_mac(domain, session, object);
+}
+
+CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, struct bytes wrapped, Craton__Object *object)
+{
+	const Craton__Sealed from = { .kind = way.kind, .format = way.format, .wrapped = { wrapped.size, (uint8_t *)(uintptr_t)wrapped.data } };
+	return seal_set_copy(domain, session, &from, object);
 }
 
 static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, struct buf *out)
@@ -257,7 +251,7 @@ static bool is_tried_curve(const Craton__Attribute *params)
 	size_t count;
 	const struct trial_key *keys = trial_keys(&count);
 	for (size_t i = 0; i < count; i++)
-		if (keys[i].curve_size == params->value.len && memcmp(keys[i].curve, params->value.data, params->value.len) == 0)
+		if (bytes_equal((struct bytes){ keys[i].curve, keys[i].curve_size }, attribute_bytes(params)))
 			return true;
 	return false;
 }
@@ -266,8 +260,7 @@ static bool is_tried_curve(const Craton__Attribute *params)
  * then never again: so a key of a curve that was not tried is unsealed once before its creation is answered. */
 CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
-	const Craton__Attribute *params = attribute_list_get(&list, CKA_EC_PARAMS);
+	const Craton__Attribute *params = object_get(object, CKA_EC_PARAMS);
 	CK_OBJECT_HANDLE key;
 	if (object_class(object) != CKO_PRIVATE_KEY || !params || is_tried_curve(params))
 		return CKR_OK;
@@ -293,11 +286,6 @@ CK_RV seal_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDL
 	return rv == CKR_OK ? check_value_complete(domain, session, key, object) : rv;
 }
 
-static bool same_bytes(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b)
-{
-	return a->len == b->len && (a->len == 0 || memcmp(a->data, b->data, a->len) == 0);
-}
-
 CK_RV seal_again(struct domain *domain, const Craton__Object *before, Craton__Object *after)
 {
 	CK_SESSION_HANDLE session;
@@ -308,7 +296,7 @@ CK_RV seal_again(struct domain *domain, const Craton__Object *before, Craton__Ob
 	/* The same key under other attributes; anything else would be vouched for unseen. */
 	if (rv == CKR_OK && (!well_formed(after) || after->sealed->kind != before->sealed->kind || after->sealed->format != before->sealed->format ||
 	                     after->sealed->generation != before->sealed->generation ||
-	                     !same_bytes(&after->sealed->wrapped, &before->sealed->wrapped)))
+	                     !secret_equal(after->sealed->wrapped.data, after->sealed->wrapped.len, before->sealed->wrapped.data, before->sealed->wrapped.len)))
 		rv = CKR_ENCRYPTED_DATA_INVALID;
 	if (rv == CKR_OK)
 		rv = seal_set_mac(domain, session, after);
@@ -341,9 +329,8 @@ static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session, cons
 
 static CK_RV find_key_opening(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct opening *out)
 {
-	struct attribute_list list = object_list(object);
 	bool prefers_pair = domain_has_pair(domain) && object_flag(object, CKA_DERIVE, false); /* RSA takes fifty times as long */
-	return find_opening(domain, session, object->sealed, attribute_list_ulong(&list, CKA_VALUE_LEN, 0), prefers_pair, out);
+	return find_opening(domain, session, object->sealed, object_number(object, CKA_VALUE_LEN, 0), prefers_pair, out);
 }
 
 /* The value has its length before it, so zeros that the token adds do no harm. */

@@ -25,6 +25,8 @@ CK_RV seal_as(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way 
 CK_RV seal_wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, struct buf *out);
 /* Sets object->sealed to a copy of these bytes. */
 CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, struct bytes wrapped, Craton__Object *object);
+/* The same with the wrapped key of another seal: the same key under other attributes. */
+CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *from, Craton__Object *object);
 CK_RV seal_set_mac(struct domain *domain, CK_SESSION_HANDLE session, Craton__Object *object);
 /* CKR_CURVE_NOT_SUPPORTED if the sealed key is on a curve of which the token cannot unseal keys. */
 CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object);

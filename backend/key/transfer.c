@@ -119,9 +119,7 @@ static CK_RV make_transfer_key(struct transfer *transfer, CK_ATTRIBUTE_TYPE use)
 	physical_number(&physical, CKA_KEY_TYPE, CKK_AES);
 	physical_number(&physical, CKA_VALUE_LEN, RFC5649_KEY_SIZE);
 	physical_flag(&physical, CKA_TOKEN, false);
-	physical_flag(&physical, CKA_PRIVATE, true);
-	physical_flag(&physical, CKA_SENSITIVE, true);
-	physical_flag(&physical, CKA_EXTRACTABLE, true);
+	physical_guard(&physical, true, true);
 	physical_flag(&physical, CKA_ENCRYPT, false);
 	physical_flag(&physical, CKA_DECRYPT, false);
 	physical_flag(&physical, CKA_WRAP, use == CKA_WRAP);

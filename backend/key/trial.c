@@ -1,6 +1,8 @@
 #include "backend/key/trial.h"
 #include "backend/key/physical.h"
 #include "base/id.h"
+#include "wire/encoding/bytes.h"
+#include "wire/encoding/key_state.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/openssl_key.h"
 #include <assert.h>
@@ -43,20 +45,17 @@ const struct trial_key *trial_keys(size_t *count)
 	return keys;
 }
 
-static Craton__Object *object_create(void)
+/* With a random id. *out is the caller's, also after an error. */
+static enum err create_object(CK_OBJECT_CLASS class, CK_KEY_TYPE type, Craton__Object **out)
 {
-	Craton__Object *object = calloc(1, sizeof *object);
-	uint8_t *bytes = malloc(ID_SIZE);
-	if (!object || !bytes) {
-		free(object);
-		free(bytes);
-		return NULL;
-	}
-	craton__object__init(object);
 	struct id id = id_random();
-	memcpy(bytes, id.bytes, ID_SIZE);
-	object->id = (ProtobufCBinaryData){ ID_SIZE, bytes };
-	return object;
+	Craton__Object *object = *out = calloc(1, sizeof *object);
+	if (!object)
+		return ERR_NO_MEMORY;
+	craton__object__init(object);
+	bool is_set = wire_set_bytes(&object->id, id.bytes, ID_SIZE) && object_set_number(object, CKA_CLASS, class) == CKR_OK &&
+	              object_set_number(object, CKA_KEY_TYPE, type) == CKR_OK;
+	return is_set ? ERR_OK : ERR_NO_MEMORY;
 }
 
 /* Groups that everybody knows: RFC 5114's for DSA, RFC 3526's for Diffie-Hellman. */
@@ -126,32 +125,17 @@ static enum err fill_guarded(struct attribute_list *list, CK_OBJECT_CLASS class,
 	return err;
 }
 
-static enum err fill(struct attribute_list *list, const struct trial_key *key, CK_OBJECT_CLASS class, CK_ULONG size, CK_FLAGS flags)
-{
-	static const struct { CK_FLAGS flag; CK_ATTRIBUTE_TYPE type; } uses[] = {
-		{ CKF_SIGN, CKA_SIGN }, { CKF_VERIFY, CKA_VERIFY }, { CKF_ENCRYPT, CKA_ENCRYPT }, { CKF_DECRYPT, CKA_DECRYPT },
-		{ CKF_WRAP, CKA_WRAP }, { CKF_UNWRAP, CKA_UNWRAP }, { CKF_DERIVE, CKA_DERIVE },
-		{ CKF_SIGN_RECOVER, CKA_SIGN_RECOVER }, { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER },
-		{ CKF_ENCAPSULATE, CKA_ENCAPSULATE }, { CKF_DECAPSULATE, CKA_DECAPSULATE },
-	};
-	enum err err = attribute_list_set_ulong(list, CKA_CLASS, class);
-	if (err == ERR_OK)
-		err = attribute_list_set_ulong(list, CKA_KEY_TYPE, key->key_type);
-	for (size_t i = 0; err == ERR_OK && i < sizeof uses / sizeof *uses; i++)
-		if (flags & uses[i].flag)
-			err = attribute_list_set_bool(list, uses[i].type, true);
-	if (err == ERR_OK)
-		err = class == CKO_PUBLIC_KEY ? fill_public(list, key, size) : fill_guarded(list, class, size);
-	return err;
-}
-
 static enum err create_filled(const struct trial_key *key, CK_OBJECT_CLASS class, CK_ULONG size, CK_FLAGS uses, Craton__Object **out)
 {
-	*out = object_create();
-	if (!*out)
-		return ERR_NO_MEMORY;
-	struct attribute_list list = { 0 };
-	enum err err = fill(&list, key, class, size, uses);
+	enum err err = create_object(class, key->key_type, out);
+	if (err != ERR_OK)
+		return err;
+	struct attribute_list list = object_list(*out);
+	for (size_t i = 0; err == ERR_OK && i < KEY_USE_FLAG_COUNT; i++)
+		if (uses & key_use_flags[i].use)
+			err = attribute_list_set_bool(&list, key_use_flags[i].type, true);
+	if (err == ERR_OK)
+		err = class == CKO_PUBLIC_KEY ? fill_public(&list, key, size) : fill_guarded(&list, class, size);
 	object_take_list(*out, &list);
 	return err;
 }
@@ -168,15 +152,11 @@ enum err trial_objects(const struct trial_key *key, CK_ULONG size, CK_FLAGS uses
 
 enum err trial_parameters(CK_KEY_TYPE key_type, CK_ULONG bits, Craton__Object **out)
 {
-	*out = object_create();
-	if (!*out)
-		return ERR_NO_MEMORY;
-	struct attribute_list list = { 0 };
-	enum err err = attribute_list_set_ulong(&list, CKA_CLASS, CKO_DOMAIN_PARAMETERS);
-	if (err == ERR_OK)
-		err = attribute_list_set_ulong(&list, CKA_KEY_TYPE, key_type);
-	if (err == ERR_OK)
-		err = attribute_list_set_ulong(&list, CKA_PRIME_BITS, bits);
-	object_take_list(*out, &list);
-	return err;
+	enum err err = create_object(CKO_DOMAIN_PARAMETERS, key_type, out);
+	return err == ERR_OK && object_set_number(*out, CKA_PRIME_BITS, bits) != CKR_OK ? ERR_NO_MEMORY : err;
+}
+
+bool trial_make_extractable(Craton__Object *object, bool is_sensitive)
+{
+	return object_set_flag(object, CKA_EXTRACTABLE, true) == CKR_OK && object_set_flag(object, CKA_SENSITIVE, is_sensitive) == CKR_OK;
 }

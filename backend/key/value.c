@@ -13,17 +13,6 @@
 
 #define LENGTH_SIZE 8
 
-static void readable(struct physical *physical)
-{
-	*physical = (struct physical){ .count = 0 };
-	physical_number(physical, CKA_CLASS, CKO_SECRET_KEY);
-	physical_number(physical, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
-	physical_flag(physical, CKA_TOKEN, false);
-	physical_flag(physical, CKA_PRIVATE, true);
-	physical_flag(physical, CKA_SENSITIVE, false);
-	physical_flag(physical, CKA_EXTRACTABLE, true);
-}
-
 /* A token that refuses a value, mostly for its length, leaves it to other members. */
 static CK_RV decline_refused(CK_RV rv)
 {
@@ -45,11 +34,11 @@ static struct secret *value_frame(const struct bytes *value)
 
 static CK_RV create_readable(const struct module *module, CK_SESSION_HANDLE session, const struct bytes *value, CK_OBJECT_HANDLE *out)
 {
-	struct physical physical;
+	struct physical physical = { .count = 0 };
 	struct secret *framed = value_frame(value);
 	if (!framed)
 		return CKR_HOST_MEMORY;
-	readable(&physical);
+	physical_readable_secret(&physical, CKK_GENERIC_SECRET);
 	physical_bytes(&physical, CKA_VALUE, framed->data, framed->size);
 	CK_RV rv = transfer_create_key(module, session, physical.list, physical.count, out);
 	secret_destroy(framed);
@@ -72,12 +61,11 @@ CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kin
 /* Its owner asked for a key that may leave, and what is about to be sealed is extractable (plan_new_key). */
 CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
 	struct secret *secret = NULL;
 	CK_RV rv = transfer_read_value(token_module(domain_token(domain)), session, key, CKA_VALUE, &secret);
 	if (rv != CKR_OK)
 		return rv;
-	uint64_t length = attribute_list_ulong(&list, CKA_VALUE_LEN, secret->size);
+	uint64_t length = object_number(object, CKA_VALUE_LEN, secret->size);
 	struct bytes value = { secret->data, length < secret->size ? length : secret->size };
 	rv = seal_value(domain, session, SEAL_VALUE, &value, object);
 	secret_destroy(secret);
@@ -100,8 +88,8 @@ CK_RV unseal_bare(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 	const struct module *module = token_module(domain_token(domain));
 	CK_OBJECT_HANDLE key;
 	struct secret *framed = NULL;
-	struct physical physical;
-	readable(&physical);
+	struct physical physical = { .count = 0 };
+	physical_readable_secret(&physical, CKK_GENERIC_SECRET);
 	CK_RV rv = seal_unwrap(domain, session, sealed, &physical, &key);
 	if (rv != CKR_OK)
 		return decline_refused(rv);
@@ -118,9 +106,7 @@ CK_RV unseal_bare(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 /* Not every token knows the name that the application gave. */
 static void add_curve(struct physical *physical, const Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
-	const Craton__Attribute *params = attribute_list_get(&list, CKA_EC_PARAMS);
-	struct bytes oid = params ? curve_named((struct bytes){ params->value.data, params->value.len }) : (struct bytes){ NULL, 0 };
+	struct bytes oid = curve_named(attribute_bytes(object_get(object, CKA_EC_PARAMS)));
 	if (oid.size)
 		physical_bytes(physical, CKA_EC_PARAMS, oid.data, oid.size);
 }

@@ -120,12 +120,7 @@ static CK_RV make_guarded(struct domain *domain, struct making *making, const Cr
 static CK_RV make_twin(const struct making *making, CK_KEY_TYPE type, CK_OBJECT_HANDLE *out)
 {
 	struct physical physical = { .count = 0 };
-	physical_number(&physical, CKA_CLASS, CKO_SECRET_KEY);
-	physical_number(&physical, CKA_KEY_TYPE, type);
-	physical_flag(&physical, CKA_TOKEN, false);
-	physical_flag(&physical, CKA_PRIVATE, true);
-	physical_flag(&physical, CKA_SENSITIVE, false);
-	physical_flag(&physical, CKA_EXTRACTABLE, true);
+	physical_readable_secret(&physical, type);
 	return make(making, &physical, out);
 }
 
@@ -277,7 +272,7 @@ static CK_RV cut_padding(struct domain *domain, const struct making *making, con
 }
 
 /* The length that was asked for, if this is it, or the twin has the padding that was cut off. */
-static CK_RV settle_length(const struct making *making, uint64_t found, struct attribute_list *list)
+static CK_RV settle_length(const struct making *making, uint64_t found, Craton__Object *object)
 {
 	uint64_t asked = making->length ? making->length : found;
 	if (!found && !(found = asked))
@@ -285,43 +280,32 @@ static CK_RV settle_length(const struct making *making, uint64_t found, struct a
 	bool grown = may_be_padded(making) && found == rfc5649_pad_size(asked);
 	if (asked != found && !grown)
 		return CKR_TEMPLATE_INCONSISTENT;
-	return attribute_list_set_ulong(list, CKA_VALUE_LEN, asked) == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	return object_set_number(object, CKA_VALUE_LEN, asked);
 }
 
 static CK_RV learn_length(struct domain *domain, const struct making *making, struct early_twin *twin, Craton__Object *object)
 {
 	if (!has_length(object))
 		return CKR_OK;
-	struct attribute_list list = object_list(object);
-	CK_ULONG size = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
+	CK_ULONG size = object_number(object, CKA_VALUE_LEN, 0);
 	if (size && twin->is_begun)
 		domain_observe(domain, OBSERVED_UNTOLD_LENGTH, false);
 	CK_RV rv = size ? CKR_OK : measure_secret(domain, making, twin, object, &size);
-	if (rv == CKR_OK)
-		rv = settle_length(making, size, &list);
-	object_take_list(object, &list);
-	return rv;
+	return rv == CKR_OK ? settle_length(making, size, object) : rv;
 }
 
 /* An empty CKA_PUBLIC_KEY_INFO in the template stays. */
 static CK_RV learn_key_info(const struct making *making, Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
 	const Craton__Attribute *info = attribute_list_get(&making->public_key, CKA_PUBLIC_KEY_INFO);
-	if (!info || attribute_list_get(&list, CKA_PUBLIC_KEY_INFO))
-		return CKR_OK;
-	enum err err = attribute_list_set(&list, CKA_PUBLIC_KEY_INFO, info->value.data, info->value.len);
-	object_take_list(object, &list);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	return info && !object_get(object, CKA_PUBLIC_KEY_INFO) ? object_set_value(object, CKA_PUBLIC_KEY_INFO, attribute_bytes(info)) : CKR_OK;
 }
 
 /* The length that stands in the template is a wish; what is learned is how it came. */
 static void take_length(struct making *making, Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
-	making->length = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
-	attribute_list_remove(&list, CKA_VALUE_LEN);
-	object_take_list(object, &list);
+	making->length = object_number(object, CKA_VALUE_LEN, 0);
+	object_remove(object, CKA_VALUE_LEN);
 }
 
 /* Of a derived secret, only the length: SoftHSM gives an AES key the check value of a generic secret. */
@@ -329,15 +313,12 @@ static CK_RV learn_made(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 {
 	const struct making *making = context;
 	Craton__Object *object = making->key.object;
-	struct attribute_list list = object_list(object);
 	bool is_derived_secret = !making->by_unwrapping && object_class(object) == CKO_SECRET_KEY;
 	CK_ULONG length = making->is_readable && has_length(object) && !may_be_padded(making) ? read_size(making, session, making->key.handle) : 0;
 	*temporary = 0;
 	if (!length && is_derived_secret && has_length(object))
 		length = length_read(making->module, session, making->key.handle);
-	enum err err = length ? attribute_list_set_ulong(&list, CKA_VALUE_LEN, length) : ERR_OK;
-	object_take_list(object, &list);
-	if (err != ERR_OK)
+	if (length && object_set_number(object, CKA_VALUE_LEN, length) != CKR_OK)
 		return CKR_HOST_MEMORY;
 	return is_derived_secret ? CKR_OK : learn(making->p11, session, making->key.handle, object);
 }
@@ -393,12 +374,9 @@ CK_RV unwrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct lo
 /* Of a generic secret that Diffie-Hellman gives, where no length is asked for: all of it, which is as long as the prime. SoftHSM wants to be told. */
 static CK_RV set_whole_length(const CK_MECHANISM *mechanism, const Craton__Object *base, Craton__Object *object)
 {
-	struct attribute_list from = object_list(base), list = object_list(object);
-	const Craton__Attribute *prime = attribute_list_get(&from, CKA_PRIME);
-	bool is_open = mechanism->mechanism == CKM_DH_PKCS_DERIVE && object_key_type(object) == CKK_GENERIC_SECRET && !attribute_list_get(&list, CKA_VALUE_LEN);
-	enum err err = is_open && prime ? attribute_list_set_ulong(&list, CKA_VALUE_LEN, prime->value.len) : ERR_OK;
-	object_take_list(object, &list);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	const Craton__Attribute *prime = object_get(base, CKA_PRIME);
+	bool is_open = mechanism->mechanism == CKM_DH_PKCS_DERIVE && object_key_type(object) == CKK_GENERIC_SECRET && !object_get(object, CKA_VALUE_LEN);
+	return is_open && prime ? object_set_number(object, CKA_VALUE_LEN, prime->value.len) : CKR_OK;
 }
 
 CK_RV derive_key(struct domain *domain, CK_MECHANISM *mechanism, const struct loaded_key *base, Craton__Object *object)

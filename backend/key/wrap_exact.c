@@ -63,9 +63,8 @@ static bool may_be_padded(const struct exact_wrap *wrap, const CK_MECHANISM *mec
 CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism, const struct loaded_key *wrapping,
                       const struct loaded_key *key, uint8_t *wrapped, size_t size)
 {
-	struct attribute_list list = object_list(key->object);
 	struct exact_wrap wrap = {
-		.domain = domain, .module = token_module(domain_token(domain)), .session = session, .size = attribute_list_ulong(&list, CKA_VALUE_LEN, 0),
+		.domain = domain, .module = token_module(domain_token(domain)), .session = session, .size = object_number(key->object, CKA_VALUE_LEN, 0),
 	};
 	if (!may_be_padded(&wrap, mechanism, wrapping, size) || key->object->sealed->kind == SEAL_CLOSED)
 		return CKR_OK;

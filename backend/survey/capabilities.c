@@ -1,5 +1,7 @@
 #include "backend/survey/capabilities.h"
 #include "backend/key/trial.h"
+#include "base/array.h"
+#include "wire/encoding/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -67,13 +69,11 @@ void capabilities_set(struct capabilities *capabilities, const Craton__Mechanism
 	while (at < capabilities->count && capabilities->list[at].type < info->type)
 		at++;
 	if (at == capabilities->count || capabilities->list[at].type != info->type) {
-		Craton__MechanismInfo *list = reallocarray(capabilities->list, capabilities->count + 1, sizeof *list);
-		if (!list) {
+		if (!ARRAY_RESERVE(capabilities->list, capabilities->count + 1)) {
 			capabilities->is_doubtful = true;
 			return;
 		}
-		memmove(list + at + 1, list + at, (capabilities->count++ - at) * sizeof *list);
-		capabilities->list = list;
+		memmove(capabilities->list + at + 1, capabilities->list + at, (capabilities->count++ - at) * sizeof *info);
 	}
 	capabilities->list[at] = *info;
 }
@@ -82,11 +82,8 @@ void capabilities_set(struct capabilities *capabilities, const Craton__Mechanism
 
 static void write_message(const ProtobufCMessage *message, struct buf *out)
 {
-	size_t size = protobuf_c_message_get_packed_size(message);
-	buf_add_u32(out, (uint32_t)size);
-	uint8_t *packed = buf_extend(out, size);
-	if (packed)
-		protobuf_c_message_pack(message, packed);
+	buf_add_u32(out, (uint32_t)protobuf_c_message_get_packed_size(message));
+	wire_pack_into(message, out);
 }
 
 /* NULL fails the cursor. */

@@ -7,9 +7,10 @@
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
 #include "base/array.h"
+#include "wire/encoding/bytes.h"
 #include "wire/encoding/curve.h"
+#include "wire/encoding/key_state.h"
 #include "wire/encoding/key_types.h"
-#include <stdlib.h>
 #include <string.h>
 
 #define RESULT_SIZE_MAX 2048
@@ -53,7 +54,7 @@ static bool has_curve(const struct trial_key *key, const Craton__Object *object,
 	unsigned held = held_kind(object);
 	if (held || !params)
 		return held && held == held_named(key->name);
-	struct curve_oid oid = curve_find_oid((struct bytes){ params->value.data, params->value.len });
+	struct curve_oid oid = curve_find_oid(attribute_bytes(params));
 	return oid.size == key->curve_size && memcmp(oid.der, key->curve, key->curve_size) == 0;
 }
 
@@ -142,14 +143,6 @@ struct survey_step sample_use_step(size_t kind)
 
 /* ---- making */
 
-static Craton__KeySample *copy_sample(const Craton__KeySample *sample)
-{
-	uint8_t *packed = malloc(craton__key_sample__get_packed_size(sample));
-	Craton__KeySample *copy = packed ? craton__key_sample__unpack(NULL, craton__key_sample__pack(sample, packed), packed) : NULL;
-	free(packed);
-	return copy;
-}
-
 Craton__KeySample *sample_create(struct domain *domain, const struct capabilities *capabilities, CK_SESSION_HANDLE session, const Craton__Object *object,
                                  CK_OBJECT_HANDLE key)
 {
@@ -159,23 +152,17 @@ Craton__KeySample *sample_create(struct domain *domain, const struct capabilitie
 	sample.object = (Craton__Object *)(uintptr_t)object; /* packing only reads it */
 	if (sample_use_key(&(struct sample_use){ domain, capabilities, session, object, key }, &result) == CKR_OK)
 		sample.result = (ProtobufCBinaryData){ result.size, result.data };
-	Craton__KeySample *copy = copy_sample(&sample);
+	Craton__KeySample *copy = wire_copy(&sample.base);
 	buf_finish(&result);
 	return copy;
 }
 
 static void remove_other_uses(Craton__Object *object)
 {
-	static const struct { CK_FLAGS use; CK_ATTRIBUTE_TYPE type; } uses[] = {
-		{ CKF_SIGN, CKA_SIGN }, { CKF_VERIFY, CKA_VERIFY }, { CKF_ENCRYPT, CKA_ENCRYPT }, { CKF_DECRYPT, CKA_DECRYPT }, { CKF_WRAP, CKA_WRAP },
-		{ CKF_UNWRAP, CKA_UNWRAP }, { CKF_DERIVE, CKA_DERIVE }, { CKF_SIGN_RECOVER, CKA_SIGN_RECOVER }, { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER },
-	};
-	CK_FLAGS kept = sample_use_step(sample_kind(object)).uses;
-	struct attribute_list list = object_list(object);
-	for (size_t i = 0; i < COUNT(uses); i++)
-		if (!(kept & uses[i].use))
-			attribute_list_remove(&list, uses[i].type);
-	object_take_list(object, &list);
+	CK_FLAGS kept = sample_use_step(sample_kind(object)).uses | CKF_ENCAPSULATE | CKF_DECAPSULATE;
+	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++)
+		if (!(kept & key_use_flags[i].use))
+			object_remove(object, key_use_flags[i].type);
 }
 
 /* A member's samples must fit into one setting, and these public keys would take a third of it. No token needs them to unseal. */
@@ -183,8 +170,7 @@ static void remove_long_public_key(Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	if (question_find_set(&list))
-		attribute_list_remove(&list, CKA_PUBLIC_KEY_INFO);
-	object_take_list(object, &list);
+		object_remove(object, CKA_PUBLIC_KEY_INFO);
 }
 
 CK_RV sample_restrict(struct domain *domain, Craton__KeySample *sample)
@@ -225,8 +211,7 @@ static CK_RV open_once(struct domain *domain, const struct capabilities *capabil
 	CK_RV rv = open_and_use(domain, capabilities, sample->object, &result, &used);
 	if (rv == CKR_OK && sample->result.len && used != CKR_MECHANISM_INVALID)
 		rv = used;
-	if (rv == CKR_OK && sample->result.len && used == CKR_OK &&
-	    (result.size != sample->result.len || memcmp(result.data, sample->result.data, result.size) != 0))
+	if (rv == CKR_OK && sample->result.len && used == CKR_OK && !secret_equal(result.data, result.size, sample->result.data, sample->result.len))
 		rv = CKR_WRAPPED_KEY_INVALID;
 	buf_finish(&result);
 	return rv;

@@ -42,16 +42,6 @@ static CK_FLAGS gather_uses(const struct survey *survey, const struct trial_key 
 	return uses;
 }
 
-static enum err set_open(Craton__Object *object)
-{
-	struct attribute_list list = object_list(object);
-	enum err err = attribute_list_set_bool(&list, CKA_EXTRACTABLE, true);
-	if (err == ERR_OK)
-		err = attribute_list_set_bool(&list, CKA_SENSITIVE, false);
-	object_take_list(object, &list);
-	return err;
-}
-
 static CK_RV make_key(struct survey *survey, const struct key_trial *trial, Craton__Object **object, Craton__Object **public_object)
 {
 	const struct trial_key *key = trial->key;
@@ -60,7 +50,7 @@ static CK_RV make_key(struct survey *survey, const struct key_trial *trial, Crat
 	if (!survey_begin_step(survey, &step, TOKEN_WORK_LONG))
 		return CKR_FUNCTION_NOT_SUPPORTED;
 	if (trial_objects(key, choose_size(survey, key), gather_uses(survey, key), object, public_object) != ERR_OK ||
-	    (trial->way == SAMPLE_OPEN && set_open(*object) != ERR_OK))
+	    (trial->way == SAMPLE_OPEN && !trial_make_extractable(*object, false)))
 		return CKR_HOST_MEMORY;
 	if (trial->way == SAMPLE_HELD)
 		return held_generate(survey->domain, *public_object, *object);

@@ -40,3 +40,11 @@ bool wire_pack_into(const ProtobufCMessage *message, struct buf *out)
 		protobuf_c_message_pack(message, at);
 	return at != NULL;
 }
+
+void *wire_copy(const ProtobufCMessage *message)
+{
+	ProtobufCBinaryData packed;
+	void *copy = wire_pack(message, &packed) ? protobuf_c_message_unpack(message->descriptor, NULL, packed.len, packed.data) : NULL;
+	free(packed.data);
+	return copy;
+}

@@ -15,6 +15,8 @@ bool wire_set_bytes(ProtobufCBinaryData *to, const void *data, size_t size);
 bool wire_pack(const ProtobufCMessage *message, ProtobufCBinaryData *out);
 /* Packs it at the end of the buffer. False if that has failed. */
 bool wire_pack_into(const ProtobufCMessage *message, struct buf *out);
+/* A copy of the message and all its parts, for its free_unpacked. NULL without memory. */
+void *wire_copy(const ProtobufCMessage *message);
 
 /* One block of memory for a native structure and all it points to. The same walk lays it out twice: first to
  * count, then to fill, so nothing of it can be forgotten. */

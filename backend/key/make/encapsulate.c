@@ -54,18 +54,10 @@ static CK_RV make_secret(const struct kem_call *call, struct made_key *made)
 	return call->output ? run_encapsulation(module->p11_3_2, call, &template_, made) : run_decapsulation(module->p11_3_2, call, &template_, made);
 }
 
-static CK_RV set_length(Craton__Object *object)
-{
-	struct attribute_list list = object_list(object);
-	enum err err = has_fixed_length(object_key_type(object)) ? ERR_OK : attribute_list_set_ulong(&list, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
-	object_take_list(object, &list);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
-}
-
 static CK_RV make_sealed_secret(struct domain *domain, const struct kem_call *call, Craton__Object *object)
 {
 	struct made_key made;
-	CK_RV rv = set_length(object);
+	CK_RV rv = has_fixed_length(object_key_type(object)) ? CKR_OK : object_set_number(object, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
 	if (rv != CKR_OK)
 		return rv;
 	made_key_begin(&made, domain, object, KEEP_COPY);

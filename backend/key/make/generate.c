@@ -121,9 +121,8 @@ static CK_RV end_long_work(struct made_key *key)
 /* Lattice keys take no longer than keys on a curve. */
 static bool is_quickly_generated(const Craton__Object *public_object)
 {
-	struct attribute_list wanted = object_list(public_object);
 	CK_KEY_TYPE type = object_key_type(public_object);
-	return attribute_list_get(&wanted, CKA_EC_PARAMS) || type == CKK_ML_DSA || type == CKK_ML_KEM;
+	return object_get(public_object, CKA_EC_PARAMS) || type == CKK_ML_DSA || type == CKK_ML_KEM;
 }
 
 CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
@@ -156,21 +155,11 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	return made_key_end(&pair.key, rv);
 }
 
-/* Of a number without leading zeros, as learn leaves it. */
-static uint64_t bits_of(const Craton__Attribute *number)
-{
-	uint64_t bits = number->value.len * 8;
-	for (uint8_t top = number->value.len ? number->value.data[0] : 0x80; !(top & 0x80); top = (uint8_t)(top << 1))
-		bits--;
-	return bits;
-}
-
 /* SoftHSM makes 1152 bits where 1100 are asked for. */
 static bool has_size(const Craton__Object *object, CK_ATTRIBUTE_TYPE number, CK_ATTRIBUTE_TYPE bits)
 {
-	struct attribute_list list = object_list(object);
-	const Craton__Attribute *made = attribute_list_get(&list, number);
-	return !made || bits_of(made) == attribute_list_ulong(&list, bits, bits_of(made));
+	const Craton__Attribute *made = object_get(object, number);
+	return !made || attribute_count_bits(made) == object_number(object, bits, attribute_count_bits(made));
 }
 
 /* Some tokens take no CKA_SUB_PRIME_BITS and make what belongs to the prime, which may be the same. */

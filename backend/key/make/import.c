@@ -30,7 +30,7 @@ static CK_RV set_point(const struct attribute_list *secret, Craton__Object *obje
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
 	if (object_class(object) != CKO_PRIVATE_KEY || object_key_type(object) != CKK_EC || !value)
 		return CKR_OK;
-	CK_RV rv = key_info_set_private(&list, (struct bytes){ value->value.data, value->value.len });
+	CK_RV rv = key_info_set_private(&list, attribute_bytes(value));
 	object_take_list(object, &list);
 	return rv;
 }
@@ -38,14 +38,11 @@ static CK_RV set_point(const struct attribute_list *secret, Craton__Object *obje
 /* A token may not tell the length of a secret that came in wrapped. */
 static CK_RV set_length(const struct attribute_list *secret, Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
 	bool has_length = object_class(object) == CKO_SECRET_KEY && !has_fixed_length(object_key_type(object));
-	if (!has_length || !value || !value->value.len || attribute_list_get(&list, CKA_VALUE_LEN))
+	if (!has_length || !value || !value->value.len || object_get(object, CKA_VALUE_LEN))
 		return CKR_OK;
-	enum err err = attribute_list_set_ulong(&list, CKA_VALUE_LEN, value->value.len);
-	object_take_list(object, &list);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	return object_set_number(object, CKA_VALUE_LEN, value->value.len);
 }
 
 #define SECRET_PARTS_MAX 10 /* of an RSA private key there are eight */
@@ -74,8 +71,7 @@ static CK_RV import_key(struct domain *domain, const struct attribute_list *secr
 
 static CK_RV import_data(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
 {
-	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
-	struct bytes bytes = { value ? value->value.data : NULL, value ? value->value.len : 0 };
+	struct bytes bytes = attribute_list_bytes(secret, CKA_VALUE);
 	CK_SESSION_HANDLE session;
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)

@@ -1,6 +1,7 @@
 #include "backend/key/make/learn.h"
 #include "backend/key/format/key_info.h"
 #include "wire/encoding/attribute_form.h"
+#include "wire/encoding/bytes.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/parameter_set.h"
@@ -77,7 +78,7 @@ static CK_RV take_fact(enum part_need need, CK_ATTRIBUTE_TYPE type, const struct
  * calculates it to be or the library returns a CKR_ATTRIBUTE_VALUE_INVALID." */
 static CK_RV compare_check(const Craton__Attribute *said, const struct bytes *value)
 {
-	bool differs = value->size > 0 && (value->size != said->value.len || memcmp(value->data, said->value.data, value->size) != 0);
+	bool differs = value->size > 0 && !bytes_equal(*value, attribute_bytes(said));
 	return differs ? CKR_ATTRIBUTE_VALUE_INVALID : CKR_OK;
 }
 
@@ -148,7 +149,7 @@ static CK_RV set_forms(struct attribute_list *list)
 	const Craton__Attribute *params = attribute_list_get(list, CKA_EC_PARAMS);
 	struct buf explicit;
 	buf_init(&explicit, CURVE_PARAMS_SIZE_MAX);
-	if (params && curve_explicit_order_size((struct bytes){ params->value.data, params->value.len }))
+	if (params && curve_explicit_order_size(attribute_bytes(params)))
 		buf_add(&explicit, params->value.data, params->value.len);
 	CK_RV rv = explicit.failed ? CKR_HOST_MEMORY : attributes_set_forms(list, list);
 	if (rv == CKR_OK && explicit.size && attribute_list_set(list, CKA_EC_PARAMS, explicit.data, explicit.size) != ERR_OK)
@@ -181,17 +182,15 @@ CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE k
 static CK_RV copy_public_parts(const Craton__Object *public_object, Craton__Object *private_object, bool with_key_info)
 {
 	struct attribute_list from = object_list(public_object);
-	struct attribute_list to = object_list(private_object);
 	const struct key_type *key_type = key_type_of(&from);
-	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < from.count; i++) {
+	CK_RV rv = CKR_OK;
+	for (size_t i = 0; rv == CKR_OK && i < from.count; i++) {
 		const Craton__Attribute *attribute = from.items[i];
 		CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)attribute->type;
-		if (type == CKA_PUBLIC_KEY_INFO ? with_key_info && !attribute_list_get(&to, type) : key_type_find_part(key_type, CKO_PRIVATE_KEY, type) != NULL)
-			err = attribute_list_set(&to, type, attribute->value.data, attribute->value.len);
+		if (type == CKA_PUBLIC_KEY_INFO ? with_key_info && !object_get(private_object, type) : key_type_find_part(key_type, CKO_PRIVATE_KEY, type) != NULL)
+			rv = object_set_value(private_object, type, attribute_bytes(attribute));
 	}
-	object_take_list(private_object, &to);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	return rv;
 }
 
 CK_RV learn_parts_from_public(const Craton__Object *public_object, Craton__Object *private_object)

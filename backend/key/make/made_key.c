@@ -17,8 +17,7 @@ void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object 
 /* An open key is kept only if it is surely the same as its unsealed form: an application can wrap it, and tokens change a DES key's parity when they load it. */
 static bool is_copy_kept(const struct made_key *key)
 {
-	struct attribute_list list = object_list(key->object);
-	bool is_sized_secret = object_class(key->object) == CKO_SECRET_KEY && attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
+	bool is_sized_secret = object_class(key->object) == CKO_SECRET_KEY && object_number(key->object, CKA_VALUE_LEN, 0);
 	uint32_t kind = key->object->sealed->kind;
 	return key->copying.run && (kind == SEAL_CLOSED || (kind == SEAL_OPEN && is_sized_secret));
 }
@@ -80,8 +79,7 @@ CK_RV made_key_learn(struct made_key *key)
 
 static CK_RV complete_check_value(struct made_key *key)
 {
-	struct attribute_list list = object_list(key->object);
-	bool is_learned = !key->check.is_given && attribute_list_get(&list, CKA_CHECK_VALUE);
+	bool is_learned = !key->check.is_given && object_get(key->object, CKA_CHECK_VALUE);
 	return is_learned ? CKR_OK : check_value_complete(key->domain, key->session, key->handle, key->object);
 }
 

@@ -13,8 +13,7 @@ static bool is_public_value(const BIGNUM *value, const BIGNUM *prime)
 
 static CK_RV add_number(struct bytes value, const Craton__Object *base, struct buf *out)
 {
-	struct attribute_list list = object_list(base);
-	const Craton__Attribute *prime = attribute_list_get(&list, CKA_PRIME);
+	const Craton__Attribute *prime = object_get(base, CKA_PRIME);
 	BIGNUM *y = BN_bin2bn(value.data, (int)value.size, NULL), *p = prime ? BN_bin2bn(prime->value.data, (int)prime->value.len, NULL) : NULL;
 	bool good = y && !BN_is_zero(y) && (!prime || (p && is_public_value(y, p)));
 	uint8_t *number = good ? buf_extend(out, (size_t)BN_num_bytes(y)) : NULL;
@@ -27,13 +26,12 @@ static CK_RV add_number(struct bytes value, const Craton__Object *base, struct b
 
 static CK_RV add_point(struct bytes value, const Craton__Object *base, struct buf *out)
 {
-	struct attribute_list list = object_list(base);
-	const Craton__Attribute *params = attribute_list_get(&list, CKA_EC_PARAMS);
+	const Craton__Attribute *params = object_get(base, CKA_EC_PARAMS);
 	if (!params) {
 		buf_add(out, value.data, value.size);
 		return CKR_OK;
 	}
-	CK_RV rv = curve_point((struct bytes){ params->value.data, params->value.len }, value, out);
+	CK_RV rv = curve_point(attribute_bytes(params), value, out);
 	return rv == CKR_ATTRIBUTE_VALUE_INVALID ? CKR_MECHANISM_PARAM_INVALID : rv;
 }
 

@@ -2,7 +2,6 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
-#include "base/array.h"
 #include "wire/encoding/key_state.h"
 #include "wire/encoding/key_types.h"
 #include "wire/levels.h"
@@ -28,19 +27,6 @@ static CK_FLAGS class_uses(CK_OBJECT_CLASS class)
 	}
 }
 
-static const struct {
-	CK_FLAGS use;
-	CK_ATTRIBUTE_TYPE type;
-	bool is_told_if_true; /* not every token knows it */
-} uses[] = {
-	{ CKF_ENCRYPT, CKA_ENCRYPT, false }, { CKF_DECRYPT, CKA_DECRYPT, false },
-	{ CKF_SIGN, CKA_SIGN, false }, { CKF_VERIFY, CKA_VERIFY, false },
-	{ CKF_WRAP, CKA_WRAP, false }, { CKF_UNWRAP, CKA_UNWRAP, false },
-	{ CKF_SIGN_RECOVER, CKA_SIGN_RECOVER, true }, { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER, true },
-	{ CKF_DERIVE, CKA_DERIVE, false },
-	{ CKF_ENCAPSULATE, CKA_ENCAPSULATE, false }, { CKF_DECAPSULATE, CKA_DECAPSULATE, false },
-};
-
 void plan_identity(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
 {
 	CK_OBJECT_CLASS class = object_class(object);
@@ -50,10 +36,11 @@ void plan_identity(struct physical *template_, const struct plan_token *token, c
 	physical_number(template_, CKA_CLASS, class);
 	physical_number(template_, CKA_KEY_TYPE, type);
 	physical_flag(template_, CKA_TOKEN, false);
-	for (size_t i = 0; i < COUNT(uses); i++) {
-		bool is_allowed = attribute_is_true(&list, uses[i].type);
-		if ((possible & uses[i].use) && (is_allowed || !uses[i].is_told_if_true))
-			physical_flag(template_, uses[i].type, is_allowed);
+	for (const struct key_use_flag *flag = key_use_flags; flag < key_use_flags + KEY_USE_FLAG_COUNT; flag++) {
+		bool is_allowed = attribute_is_true(&list, flag->type);
+		bool is_told_if_true = flag->use & (CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER); /* not every token knows it */
+		if ((possible & flag->use) && (is_allowed || !is_told_if_true))
+			physical_flag(template_, flag->type, is_allowed);
 	}
 }
 
@@ -62,9 +49,8 @@ void plan_identity(struct physical *template_, const struct plan_token *token, c
 void plan_public_exponent(struct physical *template_, const Craton__Object *object)
 {
 	static const CK_BYTE f4[] = { 1, 0, 1 };
-	struct attribute_list list = object_list(object);
 	bool is_rsa = object_class(object) == CKO_PUBLIC_KEY && object_key_type(object) == CKK_RSA;
-	if (is_rsa && !attribute_list_get(&list, CKA_PUBLIC_EXPONENT))
+	if (is_rsa && !object_get(object, CKA_PUBLIC_EXPONENT))
 		physical_bytes(template_, CKA_PUBLIC_EXPONENT, f4, sizeof f4);
 }
 
@@ -78,8 +64,7 @@ void plan_parameter_set(struct physical *template_, const Craton__Object *object
 /* Wrapping changes the length of a secret that is no multiple of eight bytes; unknown lengths count as such. */
 static bool may_change_length(const struct plan_token *token, const Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
-	uint64_t size = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
+	uint64_t size = object_number(object, CKA_VALUE_LEN, 0);
 	bool is_whole = has_fixed_length(object_key_type(object)) || (size && size % 8 == 0);
 	return !token->traits.keeps_length && object_class(object) == CKO_SECRET_KEY && !is_whole;
 }
@@ -87,18 +72,9 @@ static bool may_change_length(const struct plan_token *token, const Craton__Obje
 /* What the closed domain key demands of the keys that it wraps and unwraps. */
 static void guard_closed(struct physical *template_, const struct plan_token *token)
 {
-	physical_flag(template_, CKA_PRIVATE, true);
-	physical_flag(template_, CKA_SENSITIVE, true);
-	physical_flag(template_, CKA_EXTRACTABLE, true);
+	physical_guard(template_, true, true);
 	if (token->is_trusted)
 		physical_flag(template_, CKA_WRAP_WITH_TRUSTED, true);
-}
-
-static void guard_open(struct physical *template_, bool is_sensitive, bool is_extractable)
-{
-	physical_flag(template_, CKA_PRIVATE, true);
-	physical_flag(template_, CKA_SENSITIVE, is_sensitive);
-	physical_flag(template_, CKA_EXTRACTABLE, is_extractable);
 }
 
 /* The value of an open secret may have to be read to be sealed. */
@@ -113,7 +89,7 @@ void plan_new_key(struct physical *template_, const struct plan_token *token, co
 	if (seal_kind_for(object) == SEAL_CLOSED)
 		guard_closed(template_, token);
 	else
-		guard_open(template_, !plan_is_made_readable(token, object), true);
+		physical_guard(template_, !plan_is_made_readable(token, object), true);
 }
 
 /* Some tokens refuse to set a flag to the value that it has. */
@@ -132,7 +108,7 @@ static void plan_used_key(struct physical *template_, const struct plan_token *t
 	if (is_closed)
 		guard_closed(template_, token);
 	else
-		guard_open(template_, object_flag(object, CKA_SENSITIVE, true), object_flag(object, CKA_EXTRACTABLE, false));
+		physical_guard(template_, object_flag(object, CKA_SENSITIVE, true), object_flag(object, CKA_EXTRACTABLE, false));
 }
 
 void plan_kept_key(struct physical *template_, const struct plan_token *token, const Craton__Object *object)
@@ -187,8 +163,7 @@ static enum seal_format choose_short_format(const struct plan_token *token, cons
 
 CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, struct seal_way *way)
 {
-	struct attribute_list list = object_list(object);
-	uint64_t size = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
+	uint64_t size = object_number(object, CKA_VALUE_LEN, 0);
 	*way = (struct seal_way){ .kind = seal_kind_for(object) };
 	if (size % 8 == 0 || !may_change_length(token, object))
 		return CKR_OK;
@@ -205,8 +180,7 @@ CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, st
 
 bool plan_may_be_padded(const Craton__Object *object)
 {
-	struct attribute_list list = object_list(object);
-	uint64_t size = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
+	uint64_t size = object_number(object, CKA_VALUE_LEN, 0);
 	return object->sealed->kind == SEAL_CLOSED && size % 8 != 0 && size <= CLOSED_SIZE_ODD_MAX;
 }
 

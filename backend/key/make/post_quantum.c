@@ -143,9 +143,7 @@ static CK_RV create_twin(struct key_inquiry *it, const Craton__Object *object, c
 	struct physical physical = { .count = 0 };
 	plan_identity(&physical, &(struct plan_token){ .traits = it->module->traits }, object);
 	plan_parameter_set(&physical, object);
-	physical_flag(&physical, CKA_PRIVATE, true);
-	physical_flag(&physical, CKA_SENSITIVE, false);
-	physical_flag(&physical, CKA_EXTRACTABLE, true);
+	physical_guard(&physical, false, true);
 	physical_bytes(&physical, (CK_ATTRIBUTE_TYPE)part->type, part->value.data, part->value.len);
 	return transfer_create_key(it->module, it->session, physical.list, physical.count, &it->key);
 }
@@ -167,7 +165,7 @@ static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object, cons
 static CK_RV inspect_seed(struct key_inquiry *it, const Craton__Object *object, const Craton__Attribute *seed, const Craton__Attribute *value)
 {
 	struct secret *expanded = NULL;
-	CK_RV rv = expansion_compute_private(it->set, (struct bytes){ seed->value.data, seed->value.len }, &expanded);
+	CK_RV rv = expansion_compute_private(it->set, attribute_bytes(seed), &expanded);
 	if (rv == CKR_FUNCTION_NOT_SUPPORTED)
 		rv = ask_twin(it, object, seed, &expanded);
 	if (rv == CKR_OK && expanded && value && !secret_equal(expanded->data, expanded->size, value->value.data, value->value.len))
@@ -187,7 +185,7 @@ CK_RV post_quantum_check_import(const struct module *module, CK_SESSION_HANDLE s
 		return CKR_TEMPLATE_INCOMPLETE;
 	CK_RV rv = seed ? inspect_seed(&it, object, seed, value) : CKR_OK;
 	if (rv == CKR_OK && value && !it.has_public)
-		rv = compute_public_value(&it, (struct bytes){ value->value.data, value->value.len });
+		rv = compute_public_value(&it, attribute_bytes(value));
 	if (rv == CKR_OK && !seed && !it.has_public)
 		rv = ask_twin(&it, object, value, NULL);
 	return rv == CKR_OK ? set_key_info(&it, object) : rv;
@@ -209,9 +207,7 @@ static CK_RV learn_parameter_set(struct key_inquiry *it, Craton__Object *object)
 		return rv == CKR_OK ? CKR_PARAMETER_SET_NOT_SUPPORTED : CKR_TEMPLATE_INCOMPLETE;
 	if (named)
 		return named == it->set ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
-	enum err err = attribute_list_set_ulong(&list, CKA_PARAMETER_SET, value);
-	object_take_list(object, &list);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	return object_set_number(object, CKA_PARAMETER_SET, value);
 }
 
 static CK_RV compute_from_readable(struct key_inquiry *it)

@@ -1,4 +1,5 @@
 #include "backend/survey/question/question_answers.h"
+#include "base/array.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,22 +48,11 @@ const struct question_answer *question_answers_find(const struct question_answer
 	return index < answers->count && answers->list[index].id == id ? &answers->list[index] : NULL;
 }
 
-static enum err grow_list(struct question_answers *answers)
-{
-	size_t capacity = answers->capacity ? 2 * answers->capacity : 256;
-	struct question_answer *list = realloc(answers->list, capacity * sizeof *list);
-	if (!list)
-		return ERR_NO_MEMORY;
-	answers->list = list;
-	answers->capacity = capacity;
-	return ERR_OK;
-}
-
 enum err question_answers_set(struct question_answers *answers, const struct question_answer *answer)
 {
 	size_t index = find_index(answers, answer->id);
 	if (index == answers->count || answers->list[index].id != answer->id) {
-		if (answers->count == QUESTION_ANSWERS_MAX || (answers->count == answers->capacity && grow_list(answers) != ERR_OK))
+		if (answers->count == QUESTION_ANSWERS_MAX || !ARRAY_RESERVE(answers->list, answers->count + 1))
 			return ERR_NO_MEMORY;
 		memmove(&answers->list[index + 1], &answers->list[index], (answers->count - index) * sizeof *answer);
 		answers->count++;
@@ -76,11 +66,10 @@ enum err question_answers_copy(const struct question_answers *answers, struct qu
 	*out = (struct question_answers){ 0 };
 	if (!answers->count)
 		return ERR_OK;
-	out->list = malloc(answers->count * sizeof *out->list);
-	if (!out->list)
+	if (!ARRAY_RESERVE(out->list, answers->count))
 		return ERR_NO_MEMORY;
 	memcpy(out->list, answers->list, answers->count * sizeof *out->list);
-	out->count = out->capacity = answers->count;
+	out->count = answers->count;
 	return ERR_OK;
 }
 

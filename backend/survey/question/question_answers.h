@@ -47,7 +47,7 @@ bool question_meanings_differ(const struct question_answer *a, const struct ques
 /* Sorted by id. All zero is empty. */
 struct question_answers {
 	struct question_answer *list;
-	size_t count, capacity;
+	size_t count;
 };
 #define QUESTION_ANSWERS_MAX 16384
 

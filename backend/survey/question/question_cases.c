@@ -192,12 +192,6 @@ uint64_t question_cases(struct mechanism_row row, const struct question *questio
 
 /* ---- sizes */
 
-static size_t measure_attribute(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type)
-{
-	const Craton__Attribute *attribute = attribute_list_get(key, type);
-	return attribute ? attribute->value.len : 0;
-}
-
 bool question_signs_randomly(struct mechanism_row row)
 {
 	return question_form(row) == FORM_PSS || question_has_set(row) || (row.facts && (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA));
@@ -208,7 +202,7 @@ size_t question_digest_size(struct mechanism_row row, const struct attribute_lis
 {
 	if (!signs_digest(row))
 		return 0;
-	size_t size = row.facts->key_type == CKK_EC ? key_order_size(key) : measure_attribute(key, CKA_SUBPRIME);
+	size_t size = row.facts->key_type == CKK_EC ? key_order_size(key) : attribute_list_bytes(key, CKA_SUBPRIME).size;
 	return size < 64 ? size : 64;
 }
 
@@ -223,7 +217,7 @@ size_t question_derived_size(struct mechanism_row row, const struct question *qu
 	if (form != FORM_ECDH && form != FORM_BYTES)
 		return encrypts_data(row) ? data_size : 0;
 	if (!question->curve)
-		return measure_attribute(key, CKA_PRIME);
+		return attribute_list_bytes(key, CKA_PRIME).size;
 	size_t order_size = key_order_size(key);
 	return order_size ? order_size : (question_find_key(question->key_type, question->curve)->size + 7) / 8;
 }

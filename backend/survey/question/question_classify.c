@@ -15,7 +15,7 @@ static uint8_t classify_curve(const struct attribute_list *key)
 	const Craton__Attribute *params = attribute_list_get(key, CKA_EC_PARAMS);
 	if (!params)
 		return question_find_set(key);
-	struct bytes oid = { params->value.data, params->value.len }, named = curve_named(oid);
+	struct bytes oid = attribute_bytes(params), named = curve_named(oid);
 	if (named.size)
 		oid = named;
 	const struct key_example *examples = key_type_of(key)->examples;

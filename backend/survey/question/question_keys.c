@@ -13,32 +13,14 @@
 
 /* ---- objects */
 
-static enum err set_all(struct attribute_list *list, const struct attribute_list *parts)
-{
-	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < parts->count; i++)
-		err = attribute_list_set(list, (CK_ATTRIBUTE_TYPE)parts->items[i]->type, parts->items[i]->value.data, parts->items[i]->value.len);
-	return err;
-}
-
 /* `own` may be NULL. */
 static bool add_parts(Craton__Object *object, const struct attribute_list *shared, const struct attribute_list *own)
 {
 	struct attribute_list list = object_list(object);
 	attribute_list_remove(&list, CKA_MODULUS_BITS);
-	enum err err = set_all(&list, shared);
+	enum err err = attribute_list_set_all(&list, shared);
 	if (err == ERR_OK && own)
-		err = set_all(&list, own);
-	object_take_list(object, &list);
-	return err == ERR_OK;
-}
-
-static bool make_extractable(Craton__Object *object)
-{
-	struct attribute_list list = object_list(object);
-	enum err err = attribute_list_set_bool(&list, CKA_EXTRACTABLE, true);
-	if (err == ERR_OK)
-		err = attribute_list_set_bool(&list, CKA_SENSITIVE, object_class(object) != CKO_SECRET_KEY);
+		err = attribute_list_set_all(&list, own);
 	object_take_list(object, &list);
 	return err == ERR_OK;
 }
@@ -71,7 +53,7 @@ static bool create_objects(struct question_key *key, const struct trial_key *kin
 		return true;
 	craton__object__free_unpacked(key->public_object, NULL);
 	key->public_object = NULL;
-	return make_extractable(key->object);
+	return trial_make_extractable(key->object, object_class(key->object) != CKO_SECRET_KEY);
 }
 
 Craton__Object *question_create_template(CK_KEY_TYPE type, size_t size)

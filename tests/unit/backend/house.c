@@ -94,20 +94,9 @@ void object_set_bool(Craton__Object *object, CK_ATTRIBUTE_TYPE type, bool value)
 	CHANGE(object, attribute_list_set_bool(&list, type, value));
 }
 
-void object_set_number(Craton__Object *object, CK_ATTRIBUTE_TYPE type, uint64_t value)
-{
-	CHANGE(object, attribute_list_set_ulong(&list, type, value));
-}
-
 void object_set_bytes(Craton__Object *object, CK_ATTRIBUTE_TYPE type, const void *value, size_t size)
 {
 	CHANGE(object, attribute_list_set(&list, type, value, size));
-}
-
-const Craton__Attribute *object_get(const Craton__Object *object, CK_ATTRIBUTE_TYPE type)
-{
-	struct attribute_list list = object_list(object);
-	return attribute_list_get(&list, type);
 }
 
 Craton__Object *object_new(struct kind kind)

@@ -41,9 +41,7 @@ Craton__Object *object_new(struct kind kind);
 void object_free(Craton__Object *object); /* accepts NULL */
 Craton__Object *object_copy(const Craton__Object *object);
 void object_set_bool(Craton__Object *object, CK_ATTRIBUTE_TYPE type, bool value);
-void object_set_number(Craton__Object *object, CK_ATTRIBUTE_TYPE type, uint64_t value);
 void object_set_bytes(Craton__Object *object, CK_ATTRIBUTE_TYPE type, const void *value, size_t size);
-const Craton__Attribute *object_get(const Craton__Object *object, CK_ATTRIBUTE_TYPE type);
 
 struct pair {
 	Craton__Object *public, *private;
