@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define OBJECTS_MAX 8 /* with one label; a pair has two, and a trial may leave a second of each */
+
 static enum err copy_config(struct ceremony *ceremony, const struct token_config *config, const struct secret *so_pin)
 {
 	ceremony->path = strdup(config->module ? config->module : "");
@@ -61,6 +63,12 @@ enum err ceremony_be_user(struct ceremony *ceremony, struct complaint *complaint
 	return traits_find(&ceremony->module, ceremony->session, ceremony->module.wrap_mechanism, &ceremony->module.traits, complaint);
 }
 
+enum err ceremony_begin_as_user(const struct token_config *config, const struct secret *so_pin, struct ceremony *out, struct complaint *complaint)
+{
+	enum err err = ceremony_begin(config, so_pin, out, complaint);
+	return err == ERR_OK ? ceremony_be_user(out, complaint) : err;
+}
+
 enum err ceremony_be_maker(struct ceremony *ceremony, struct complaint *complaint)
 {
 	return ceremony->level == DOMAIN_TRUSTED ? ceremony_be_so(ceremony, complaint) : ceremony_be_user(ceremony, complaint);
@@ -80,6 +88,28 @@ void ceremony_end(struct ceremony *ceremony)
 	free(ceremony->uri);
 	free(ceremony->init_arguments);
 	*ceremony = (struct ceremony){ 0 };
+}
+
+void ceremony_destroy(const struct ceremony *ceremony, CK_OBJECT_HANDLE object)
+{
+	if (object)
+		ceremony->module.p11->C_DestroyObject(ceremony->session, object);
+}
+
+CK_RV ceremony_destroy_labelled(const struct ceremony *ceremony, const char *label)
+{
+	CK_FUNCTION_LIST *p11 = ceremony->module.p11;
+	CK_ATTRIBUTE wanted = { CKA_LABEL, (char *)(uintptr_t)label, strlen(label) };
+	CK_OBJECT_HANDLE found[OBJECTS_MAX] = { 0 };
+	CK_ULONG count = 0;
+	CK_RV rv = p11->C_FindObjectsInit(ceremony->session, &wanted, 1);
+	if (rv != CKR_OK)
+		return rv;
+	rv = p11->C_FindObjects(ceremony->session, found, OBJECTS_MAX, &count);
+	p11->C_FindObjectsFinal(ceremony->session);
+	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++)
+		rv = p11->C_DestroyObject(ceremony->session, found[i]);
+	return rv;
 }
 
 /* Taken for the new domain's, it would seal keys that no other member opens. */

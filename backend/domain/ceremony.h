@@ -19,10 +19,17 @@ enum err ceremony_begin(const struct token_config *config, const struct secret *
 /* The other one is logged out first; the session's public objects stay. */
 enum err ceremony_be_so(struct ceremony *ceremony, struct complaint *complaint);
 enum err ceremony_be_user(struct ceremony *ceremony, struct complaint *complaint);
+/* ceremony_begin and ceremony_be_user. End it after an error, too. */
+enum err ceremony_begin_as_user(const struct token_config *config, const struct secret *so_pin, struct ceremony *out, struct complaint *complaint);
 /* SO or user, who makes the domain keys at this level. */
 enum err ceremony_be_maker(struct ceremony *ceremony, struct complaint *complaint);
 /* Leaves nothing but what was kept. */
 void ceremony_end(struct ceremony *ceremony);
+
+/* Accepts 0, and ignores a failure. */
+void ceremony_destroy(const struct ceremony *ceremony, CK_OBJECT_HANDLE object);
+/* Destroys the objects of any class that have this label. */
+CK_RV ceremony_destroy_labelled(const struct ceremony *ceremony, const char *label);
 
 /* As the user: ERR_BUSY if the token has domain keys, ERR_OK if it has none, else what is wrong. */
 enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *complaint);
@@ -36,8 +43,6 @@ enum err ceremony_try_transport(struct ceremony *ceremony, struct complaint *com
 /* Stores a domain key and a record as token objects, as a member does, and removes them. The user is logged in. A node can do without records: `lack` says
  * why they fail, and stays as it is if they work. */
 enum err ceremony_try_storage(const struct ceremony *ceremony, struct complaint *lack, struct complaint *complaint);
-/* As the maker: all domain keys. What was made before a failure is in *made. */
-enum err ceremony_generate_keys(struct ceremony *ceremony, struct domain_keys *made, struct complaint *complaint);
 /* As domain_mac, with these keys; `part` NULL: of the purpose alone. */
 CK_RV domain_keys_mac(const struct module *module, CK_SESSION_HANDLE session, const struct domain_keys *keys, const char *purpose, const struct bytes *part,
                       uint8_t out[SHA256_SIZE]);

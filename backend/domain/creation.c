@@ -4,23 +4,14 @@
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_pair.h"
-#include <string.h>
-
-enum err ceremony_generate_keys(struct ceremony *ceremony, struct domain_keys *made, struct complaint *complaint)
-{
-	static const struct domain_key_origin generated = { .how = DOMAIN_KEY_GENERATED };
-	CK_RV rv = CKR_OK;
-	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
-		rv = domain_key_make(&ceremony->module, ceremony->session, (enum domain_key)i, &generated, made);
-	return rv == CKR_OK ? ERR_OK : module_complain_unfit(&ceremony->module, complaint, "it can't make the domain keys", rv);
-}
+#include "backend/token/marker.h"
 
 /* None is left after a failure. */
 static enum err make_keys(struct ceremony *ceremony, struct domain_keys *made, struct complaint *complaint)
 {
 	enum err err = ceremony_be_maker(ceremony, complaint);
 	if (err == ERR_OK)
-		err = ceremony_generate_keys(ceremony, made, complaint);
+		err = domain_keys_generate(&ceremony->module, ceremony->session, made, complaint);
 	if (err == ERR_OK)
 		err = ceremony_be_user(ceremony, complaint);
 	if (err == ERR_OK)
@@ -104,10 +95,7 @@ enum err domain_add_pair(const struct token_config *config, const struct secret 
 	struct ceremony ceremony;
 	struct domain_keys keys;
 	struct domain_pair pair;
-	enum err err = ceremony_begin(config, so_pin, &ceremony, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = ceremony_be_user(&ceremony, complaint);
+	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
 	if (err == ERR_OK)
 		err = find_pair(&ceremony, &keys, &pair, complaint);
 	if (err == ERR_OK && !pair.private_half)
@@ -136,9 +124,7 @@ static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack, stru
 {
 	struct domain_keys keys;
 	struct complaint why = { "" };
-	enum err err = ceremony_be_user(ceremony, complaint);
-	if (err == ERR_OK)
-		err = expect_no_others(ceremony, complaint);
+	enum err err = expect_no_others(ceremony, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_find_at(&ceremony->module, ceremony->session, DOMAIN_ADOPTED, &keys, complaint);
 	if (err != ERR_OK)
@@ -151,40 +137,21 @@ static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack, stru
 enum err domain_adopt(const struct token_config *config, struct complaint *lack, struct complaint *complaint)
 {
 	struct ceremony ceremony;
-	enum err err = ceremony_begin(config, NULL, &ceremony, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = adopt_in(&ceremony, lack, complaint);
+	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
+	if (err == ERR_OK)
+		err = adopt_in(&ceremony, lack, complaint);
 	ceremony_end(&ceremony);
 	return err;
 }
 
 /* ---- the remains of a creation or enrolment */
 
-#define OBJECTS_MAX 8 /* with one label; a pair has two, and a trial may leave a second of each */
-
-static CK_RV destroy_labelled(const struct ceremony *ceremony, const char *label)
-{
-	CK_FUNCTION_LIST *p11 = ceremony->module.p11;
-	CK_ATTRIBUTE wanted = { CKA_LABEL, (char *)(uintptr_t)label, strlen(label) };
-	CK_OBJECT_HANDLE found[OBJECTS_MAX] = { 0 };
-	CK_ULONG count = 0;
-	CK_RV rv = p11->C_FindObjectsInit(ceremony->session, &wanted, 1);
-	if (rv != CKR_OK)
-		return rv;
-	rv = p11->C_FindObjects(ceremony->session, found, OBJECTS_MAX, &count);
-	p11->C_FindObjectsFinal(ceremony->session);
-	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++)
-		rv = p11->C_DestroyObject(ceremony->session, found[i]);
-	return rv;
-}
-
 static CK_RV destroy_level(const struct ceremony *ceremony, enum domain_level level)
 {
 	CK_RV rv = CKR_OK;
 	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
-		rv = destroy_labelled(ceremony, domain_key_label(level, (enum domain_key)i));
-	return rv == CKR_OK ? destroy_labelled(ceremony, domain_pair_label(level)) : rv;
+		rv = ceremony_destroy_labelled(ceremony, domain_key_label(level, (enum domain_key)i));
+	return rv == CKR_OK ? ceremony_destroy_labelled(ceremony, domain_pair_label(level)) : rv;
 }
 
 /* A token that fails to answer keeps its keys. */
@@ -212,12 +179,55 @@ static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair, s
 enum err domain_discard_incomplete(const struct token_config *config, bool needs_pair, struct complaint *complaint)
 {
 	struct ceremony ceremony;
-	enum err err = ceremony_begin(config, NULL, &ceremony, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = ceremony_be_user(&ceremony, complaint);
+	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
 	if (err == ERR_OK)
 		err = discard_keys(&ceremony, needs_pair, complaint);
 	ceremony_end(&ceremony);
 	return err;
+}
+
+/* ---- A trial of the token objects that a member keeps: a domain key and a record, made with the real templates under a label of their own. */
+
+#define TRIAL_LABEL "craton-check"
+
+/* Also those of an earlier trial that was cut short. */
+static enum err remove_objects(const struct ceremony *ceremony, struct complaint *complaint)
+{
+	CK_RV rv = ceremony_destroy_labelled(ceremony, TRIAL_LABEL);
+	return rv == CKR_OK ? ERR_OK : module_complain_unfit(&ceremony->module, complaint, "the objects labelled " TRIAL_LABEL " can't be removed", rv);
+}
+
+static enum err store_key(const struct ceremony *ceremony, struct complaint *complaint)
+{
+	static const struct domain_key_origin generated = { .how = DOMAIN_KEY_GENERATED };
+	struct domain_keys keys = { .level = DOMAIN_USER, .trial_label = TRIAL_LABEL };
+	CK_RV rv = domain_key_make(&ceremony->module, ceremony->session, DOMAIN_CLOSED, &generated, &keys);
+	domain_keys_destroy(&ceremony->module, ceremony->session, &keys);
+	return rv == CKR_OK ? ERR_OK : module_complain_unfit(&ceremony->module, complaint, "C_GenerateKey", rv);
+}
+
+static void store_record(const struct ceremony *ceremony, struct complaint *lack)
+{
+	const struct marker written = { id_random(), 1 };
+	struct marker found;
+	CK_RV rv = marker_write(&ceremony->module, ceremony->session, TRIAL_LABEL, &written);
+	if (rv == CKR_OK)
+		rv = marker_read(ceremony->module.p11, ceremony->session, TRIAL_LABEL, &found);
+	if (rv != CKR_OK)
+		module_complain(&ceremony->module, lack, "it can't store the node's records", rv);
+	else if (!id_equal(&found.id, &written.id))
+		complain(lack, ERR_CONFIG, "it does not return the node's records as they were stored");
+}
+
+enum err ceremony_try_storage(const struct ceremony *ceremony, struct complaint *lack, struct complaint *complaint)
+{
+	struct complaint unheeded;
+	enum err err = remove_objects(ceremony, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = store_key(ceremony, complaint);
+	if (err == ERR_OK)
+		store_record(ceremony, lack);
+	enum err removed = remove_objects(ceremony, err == ERR_OK ? complaint : &unheeded);
+	return err == ERR_OK ? removed : err;
 }

@@ -236,17 +236,6 @@ CK_RV domain_mac_on(struct domain *domain, CK_SESSION_HANDLE session, const char
 	return rv == CKR_OK ? mac_with(token_functions(domain->token), session, key, purpose, parts, count, out) : rv;
 }
 
-CK_RV domain_mac_check_on(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,
-                          const struct bytes *parts, size_t count, const uint8_t mac[SHA256_SIZE])
-{
-	uint8_t expected[SHA256_SIZE];
-	CK_RV rv = domain_mac_on(domain, session, purpose, parts, count, expected);
-	if (rv == CKR_OK && !secret_equal(expected, sizeof expected, mac, SHA256_SIZE))
-		rv = CKR_SIGNATURE_INVALID;
-	secret_wipe(expected, sizeof expected);
-	return rv;
-}
-
 CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes *parts, size_t count,
                  uint8_t out[SHA256_SIZE])
 {
@@ -262,12 +251,11 @@ CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes 
 CK_RV domain_mac_check(struct domain *domain, const char *purpose, const struct bytes *parts, size_t count,
                        const uint8_t mac[SHA256_SIZE])
 {
-	CK_SESSION_HANDLE session;
-	CK_RV rv = token_borrow(domain->token, &session);
-	if (rv != CKR_OK)
-		return rv;
-	rv = domain_mac_check_on(domain, session, purpose, parts, count, mac);
-	token_return(domain->token, session, rv);
+	uint8_t expected[SHA256_SIZE];
+	CK_RV rv = domain_mac(domain, purpose, parts, count, expected);
+	if (rv == CKR_OK && !secret_equal(expected, sizeof expected, mac, SHA256_SIZE))
+		rv = CKR_SIGNATURE_INVALID;
+	secret_wipe(expected, sizeof expected);
 	return rv;
 }
 
@@ -375,15 +363,11 @@ enum err domain_open(struct token *token, struct domain **out, struct complaint 
 
 static enum err make_trial_keys(struct domain *domain, CK_SESSION_HANDLE session, struct complaint *complaint)
 {
-	static const struct domain_key_origin generated = { .how = DOMAIN_KEY_GENERATED };
 	const struct module *module = token_module(domain->token);
 	struct domain_keys keys = { .level = DOMAIN_USER, .is_trial = true };
-	CK_RV rv = CKR_OK;
-	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
-		rv = domain_key_make(module, session, (enum domain_key)i, &generated, &keys);
-	if (rv != CKR_OK)
-		return module_complain_unfit(module, complaint, "it can't make the domain keys", rv);
-	enum err err = domain_keys_check(module, session, &keys, true, complaint);
+	enum err err = domain_keys_generate(module, session, &keys, complaint);
+	if (err == ERR_OK)
+		err = domain_keys_check(module, session, &keys, true, complaint);
 	return err == ERR_OK ? take_keys(domain, session, &keys, complaint) : err;
 }
 

@@ -1,19 +1,14 @@
 #include "backend/domain/domain_keys.h"
+#include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
-#include "base/array.h"
 #include "base/secret.h"
 #include <stdio.h>
-#include <string.h>
 
 #define ROOM 256
 
-static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY;
 static CK_KEY_TYPE key_aes = CKK_AES, key_generic = CKK_GENERIC_SECRET;
 static CK_ULONG key_size = 32;
-
-#define YES(type) { type, &yes, sizeof yes }
-#define NO(type) { type, &no, sizeof no }
 
 /* A check in progress, with a key such as applications have. */
 struct domain_check {
@@ -72,7 +67,7 @@ static CK_RV unwrap(const struct domain_check *check, enum domain_key under, CK_
 	const struct unwrap_source from = { mechanism, check->keys->key[under], { wrapped, size }, key_size };
 	const CK_ATTRIBUTE template_[] = {
 		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, type, sizeof *type }, NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE),
-		{ CKA_SENSITIVE, is_sensitive ? &yes : &no, sizeof yes }, YES(CKA_WRAP_WITH_TRUSTED),
+		FLAG(CKA_SENSITIVE, is_sensitive), YES(CKA_WRAP_WITH_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (wants_trust(check, under) ? 0 : 1);
 	module.traits.hides_secrets = false;
@@ -247,7 +242,7 @@ static void try_decryption(struct domain_check *check, CK_OBJECT_HANDLE key)
 static void try_change(struct domain_check *check, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, bool value)
 {
 	CK_FUNCTION_LIST *p11 = check->module->p11;
-	CK_ATTRIBUTE change[] = { { type, value ? &yes : &no, sizeof yes }, NO(CKA_TOKEN) }, back = { type, value ? &no : &yes, sizeof yes };
+	CK_ATTRIBUTE change[] = { FLAG(type, value), NO(CKA_TOKEN) }, back = FLAG(type, !value);
 	CK_OBJECT_HANDLE copy;
 	if (is_told_as(check, key, type, value))
 		return; /* check_attributes has noted it */

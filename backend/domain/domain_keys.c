@@ -1,29 +1,22 @@
 #include "backend/domain/domain_keys.h"
+#include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
-#include "base/array.h"
 #include <assert.h>
-#include <string.h>
 
-static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
+CK_BBOOL template_true = CK_TRUE, template_false = CK_FALSE;
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY;
 static CK_KEY_TYPE key_aes = CKK_AES, key_generic = CKK_GENERIC_SECRET;
 static CK_ULONG key_size = 32;
 
-#define YES(type) { type, &yes, sizeof yes }
-#define NO(type) { type, &no, sizeof no }
-
-static const struct {
-	const char *labels[DOMAIN_LEVEL_COUNT];
-	bool is_optional; /* domains of an older version have none */
-} kinds[DOMAIN_KEY_COUNT] = {
-	[DOMAIN_CLOSED] = { { [DOMAIN_TRUSTED] = "craton domain closed", [DOMAIN_USER] = "craton-user-closed", [DOMAIN_ADOPTED] = "craton-adopted-closed" }, false },
-	[DOMAIN_OPEN] = { { [DOMAIN_TRUSTED] = "craton domain open", [DOMAIN_USER] = "craton-user-open", [DOMAIN_ADOPTED] = "craton-adopted-open" }, false },
-	[DOMAIN_MAC] = { { [DOMAIN_TRUSTED] = "craton domain mac", [DOMAIN_USER] = "craton-user-mac", [DOMAIN_ADOPTED] = "craton-adopted-mac" }, false },
+static const char *const labels[DOMAIN_KEY_COUNT][DOMAIN_LEVEL_COUNT] = {
+	[DOMAIN_CLOSED] = { [DOMAIN_TRUSTED] = "craton domain closed", [DOMAIN_USER] = "craton-user-closed", [DOMAIN_ADOPTED] = "craton-adopted-closed" },
+	[DOMAIN_OPEN] = { [DOMAIN_TRUSTED] = "craton domain open", [DOMAIN_USER] = "craton-user-open", [DOMAIN_ADOPTED] = "craton-adopted-open" },
+	[DOMAIN_MAC] = { [DOMAIN_TRUSTED] = "craton domain mac", [DOMAIN_USER] = "craton-user-mac", [DOMAIN_ADOPTED] = "craton-adopted-mac" },
 };
 
 const char *domain_key_label(enum domain_level level, enum domain_key which)
 {
-	return kinds[which].labels[level];
+	return labels[which][level];
 }
 
 const char *domain_key_labels(enum domain_level level)
@@ -34,14 +27,12 @@ const char *domain_key_labels(enum domain_level level)
 
 /* ---- finding them */
 
-/* How many there are (2 means: more than one). */
-static CK_RV find_one(const struct module *module, CK_SESSION_HANDLE session, const char *label, CK_OBJECT_HANDLE *out, CK_ULONG *count)
+CK_RV template_find_labelled(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_CLASS class, const char *label, CK_OBJECT_HANDLE *out,
+                             CK_ULONG *count)
 {
 	CK_OBJECT_HANDLE found[2] = { 0 };
-	CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &secret_class, sizeof secret_class }, YES(CKA_TOKEN), { CKA_LABEL, (char *)(uintptr_t)label, strlen(label) },
-	};
-	*count = 0;
+	CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class }, YES(CKA_TOKEN), LABELLED(label) };
+	*out = *count = 0;
 	CK_RV rv = module->p11->C_FindObjectsInit(session, template_, COUNT(template_));
 	if (rv != CKR_OK)
 		return rv;
@@ -54,7 +45,7 @@ static CK_RV find_one(const struct module *module, CK_SESSION_HANDLE session, co
 static enum err complain_missing(enum domain_key which, enum err err, struct complaint *complaint)
 {
 	return complain(complaint, err, "the token has no key labelled \"%s\": make a %s key of 256 bits with this label and the uses %s, with the tool of the token's maker; on "
-	                "every further token it must be the same key", kinds[which].labels[DOMAIN_ADOPTED], which == DOMAIN_MAC ? "generic secret" : "secret AES",
+	                "every further token it must be the same key", labels[which][DOMAIN_ADOPTED], which == DOMAIN_MAC ? "generic secret" : "secret AES",
 	                which == DOMAIN_MAC ? "sign and verify" : "wrap and unwrap");
 }
 
@@ -71,16 +62,16 @@ enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE sess
 	*out = (struct domain_keys){ .level = level };
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++) {
 		CK_ULONG count;
-		CK_RV rv = find_one(module, session, kinds[i].labels[level], &out->key[i], &count);
+		CK_RV rv = template_find_labelled(module, session, CKO_SECRET_KEY, labels[i][level], &out->key[i], &count);
 		if (rv != CKR_OK)
 			return module_complain(module, complaint, "its objects can't be listed", rv);
 		if (count > 1 && level == DOMAIN_ADOPTED)
-			return complain(complaint, ERR_CONFIG, "the token holds more than one key labelled \"%s\": remove all but the domain's", kinds[i].labels[level]);
+			return complain(complaint, ERR_CONFIG, "the token holds more than one key labelled \"%s\": remove all but the domain's", labels[i][level]);
 		if (count > 1)
 			return complain(complaint, ERR_CONFIG, "the token holds more than one key labelled \"%s\": it was enrolled twice; "
-			                "remove all objects labelled \"%s\" and enrol it again", kinds[i].labels[level], domain_key_labels(level));
+			                "remove all objects labelled \"%s\" and enrol it again", labels[i][level], domain_key_labels(level));
 		present += count == 1;
-		if (count == 0 && !kinds[i].is_optional && missing++ == 0)
+		if (count == 0 && missing++ == 0)
 			first_missing = i;
 	}
 	if (missing && level == DOMAIN_ADOPTED)
@@ -107,7 +98,6 @@ enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session
 
 /* ---- making them */
 
-#define ATTRIBUTES_MAX 24
 #define MECHANISMS_MAX 3
 
 /* A domain key that is about to be made, and its template. */
@@ -117,19 +107,16 @@ struct new_domain_key {
 	const struct domain_keys *others; /* which it joins */
 	enum domain_key which;
 	const struct domain_key_origin *origin;
-	CK_ATTRIBUTE list[ATTRIBUTES_MAX];
-	CK_ULONG count;
+	struct domain_template template_;
 	CK_MECHANISM_TYPE mechanisms[MECHANISMS_MAX];
 };
 
-static void append(struct new_domain_key *key, const CK_ATTRIBUTE *list, size_t count)
+void template_append(struct domain_template *template_, const CK_ATTRIBUTE *list, size_t count)
 {
-	assert(key->count + count <= ATTRIBUTES_MAX);
-	memcpy(key->list + key->count, list, count * sizeof *list);
-	key->count += count;
+	assert(template_->count + count <= TEMPLATE_SIZE_MAX);
+	memcpy(template_->list + template_->count, list, count * sizeof *list);
+	template_->count += count;
 }
-
-#define APPEND(key, ...) append(key, (const CK_ATTRIBUTE[]){ __VA_ARGS__ }, COUNT(((const CK_ATTRIBUTE[]){ __VA_ARGS__ })))
 
 /* What the closed key unwraps at level trusted is born like this, or not at all. */
 static CK_ATTRIBUTE unwrap_template[] = {
@@ -141,13 +128,13 @@ static CK_ATTRIBUTE wrap_template[] = { YES(CKA_MODIFIABLE) };
 static void append_uses(struct new_domain_key *key)
 {
 	bool is_mac = key->which == DOMAIN_MAC;
-	APPEND(key, { CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, is_mac ? &key_generic : &key_aes, sizeof key_aes }, NO(CKA_DERIVE));
+	APPEND(&key->template_, { CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, is_mac ? &key_generic : &key_aes, sizeof key_aes }, NO(CKA_DERIVE));
 	if (is_mac)
-		APPEND(key, YES(CKA_SIGN), YES(CKA_VERIFY));
+		APPEND(&key->template_, YES(CKA_SIGN), YES(CKA_VERIFY));
 	else
-		APPEND(key, NO(CKA_ENCRYPT), NO(CKA_DECRYPT), YES(CKA_WRAP), YES(CKA_UNWRAP), NO(CKA_SIGN), NO(CKA_VERIFY));
+		APPEND(&key->template_, NO(CKA_ENCRYPT), NO(CKA_DECRYPT), YES(CKA_WRAP), YES(CKA_UNWRAP), NO(CKA_SIGN), NO(CKA_VERIFY));
 	if (key->origin->how == DOMAIN_KEY_GENERATED)
-		APPEND(key, { CKA_VALUE_LEN, &key_size, sizeof key_size });
+		APPEND(&key->template_, { CKA_VALUE_LEN, &key_size, sizeof key_size });
 }
 
 /* Uses that a generic secret does not have by the standard. Some tokens preset them to true, others refuse to hear of them. They begin a list of wanted
@@ -159,16 +146,16 @@ static void append_uses(struct new_domain_key *key)
 static void append_trust(struct new_domain_key *key)
 {
 	size_t unnamed = key->module->traits.unwraps_named_open ? 0 : sizeof *unwrap_template; /* CKA_EXTRACTABLE, the last */
-	APPEND(key, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_WRAP_WITH_TRUSTED));
+	APPEND(&key->template_, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_WRAP_WITH_TRUSTED));
 	if (key->which == DOMAIN_CLOSED)
-		APPEND(key, YES(CKA_TRUSTED), { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template - unnamed },
+		APPEND(&key->template_, YES(CKA_TRUSTED), { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template - unnamed },
 		       { CKA_WRAP_TEMPLATE, wrap_template, sizeof wrap_template });
 }
 
 static void append_place(struct new_domain_key *key)
 {
-	const char *label = key->others->trial_label ? key->others->trial_label : kinds[key->which].labels[key->others->level];
-	APPEND(key, { CKA_TOKEN, key->others->is_trial ? &no : &yes, sizeof yes }, YES(CKA_PRIVATE), { CKA_LABEL, (char *)(uintptr_t)label, strlen(label) });
+	const char *label = key->others->trial_label ? key->others->trial_label : labels[key->which][key->others->level];
+	APPEND(&key->template_, FLAG(CKA_TOKEN, !key->others->is_trial), YES(CKA_PRIVATE), LABELLED(label));
 }
 
 /* Another mechanism under a domain key can tell its holder what the key wrapped: CKM_AES_CBC_PAD does, byte by byte. Both standard numbers of RFC 5649 are
@@ -189,32 +176,32 @@ static CK_RV make(struct new_domain_key *key, CK_OBJECT_HANDLE *out)
 	const struct domain_key_origin *origin = key->origin;
 	CK_MECHANISM generation = { key->which == DOMAIN_MAC ? CKM_GENERIC_SECRET_KEY_GEN : CKM_AES_KEY_GEN, NULL, 0 };
 	if (origin->how == DOMAIN_KEY_GENERATED)
-		return module_generate_key(key->module, key->session, &generation, key->list, key->count, out);
+		return module_generate_key(key->module, key->session, &generation, key->template_.list, key->template_.count, out);
 	if (origin->how == DOMAIN_KEY_COPIED)
-		return module_copy_object(key->module, key->session, CKO_SECRET_KEY, origin->key, key->list, key->count, out);
+		return module_copy_object(key->module, key->session, CKO_SECRET_KEY, origin->key, key->template_.list, key->template_.count, out);
 	const struct unwrap_source from = { origin->mechanism, origin->key, origin->wrapped, key_size };
 	struct module module = *key->module;
 	module.traits.unwraps_sensitive = true; /* a key that stays readable is for domain_keys_check to judge, by its level */
-	return unwrap_key_as(&module, key->session, &from, key->list, key->count, out);
+	return unwrap_key_as(&module, key->session, &from, key->template_.list, key->template_.count, out);
 }
 
 /* With all of `wanted`, or else with each that the token takes beside those before it. */
 static CK_RV make_protected(struct new_domain_key *key, const CK_ATTRIBUTE *wanted, size_t count, CK_OBJECT_HANDLE *out)
 {
-	CK_ULONG required = key->count;
+	CK_ULONG required = key->template_.count;
 	CK_OBJECT_HANDLE better;
-	append(key, wanted, count);
+	template_append(&key->template_, wanted, count);
 	if (make(key, out) == CKR_OK)
 		return CKR_OK;
-	key->count = required;
+	key->template_.count = required;
 	CK_RV rv = make(key, out);
 	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
-		append(key, &wanted[i], 1);
+		template_append(&key->template_, &wanted[i], 1);
 		if (make(key, &better) == CKR_OK) {
 			rv = key->module->p11->C_DestroyObject(key->session, *out);
 			*out = better;
 		} else {
-			key->count--;
+			key->template_.count--;
 		}
 	}
 	return rv;
@@ -247,6 +234,15 @@ CK_RV domain_key_make(const struct module *module, CK_SESSION_HANDLE session, en
 	return make_protected(&key, wanted + first, COUNT(wanted) - first, &keys->key[which]);
 }
 
+enum err domain_keys_generate(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *made, struct complaint *complaint)
+{
+	static const struct domain_key_origin generated = { .how = DOMAIN_KEY_GENERATED };
+	CK_RV rv = CKR_OK;
+	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
+		rv = domain_key_make(module, session, (enum domain_key)i, &generated, made);
+	return rv == CKR_OK ? ERR_OK : module_complain_unfit(module, complaint, "it can't make the domain keys", rv);
+}
+
 /* ---- keeping them */
 
 void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *keys)
@@ -262,7 +258,7 @@ static CK_RV keep_copy(const struct module *module, CK_SESSION_HANDLE session, e
 	const struct domain_key_origin original = { .how = DOMAIN_KEY_COPIED, .key = made->key[which] };
 	struct new_domain_key key = { .module = module, .session = session, .others = made, .which = which, .origin = &original };
 	append_place(&key);
-	APPEND(&key, NO(CKA_MODIFIABLE));
+	APPEND(&key.template_, NO(CKA_MODIFIABLE));
 	return make_protected(&key, &(const CK_ATTRIBUTE)NO(CKA_COPYABLE), 1, out);
 }
 
@@ -287,4 +283,23 @@ enum err domain_keys_keep(const struct module *module, CK_SESSION_HANDLE session
 	if (err != ERR_OK)
 		domain_keys_destroy(module, session, made);
 	return err;
+}
+
+/* ---- levels */
+
+static const char *const level_names[DOMAIN_LEVEL_COUNT] = { [DOMAIN_USER] = "user", [DOMAIN_ADOPTED] = "adopted", [DOMAIN_TRUSTED] = "trusted" };
+
+const char *domain_level_name(enum domain_level level)
+{
+	return level_names[level];
+}
+
+bool domain_level_parse(const char *name, enum domain_level *out)
+{
+	for (int i = 0; i < DOMAIN_LEVEL_COUNT; i++)
+		if (strcmp(level_names[i], name) == 0) {
+			*out = (enum domain_level)i;
+			return true;
+		}
+	return false;
 }

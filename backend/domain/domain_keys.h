@@ -50,6 +50,8 @@ struct domain_key_origin {
 /* Adds a key to `keys`, protected as well as the token can. trusted: a public session object, made by the SO; user: a private token object, made by the user. */
 CK_RV domain_key_make(const struct module *module, CK_SESSION_HANDLE session, enum domain_key which, const struct domain_key_origin *origin,
                       struct domain_keys *keys);
+/* As the maker: all domain keys. After a failure, `made` has the keys that were made before it. */
+enum err domain_keys_generate(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *made, struct complaint *complaint);
 /* The user keeps keys that were just made, if they are what their level promises; otherwise none is left. */
 enum err domain_keys_keep(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *made, struct complaint *complaint);
 void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *keys);

@@ -1,7 +1,6 @@
 #include "backend/domain/domain_pair.h"
+#include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
-#include "base/array.h"
-#include <string.h>
 
 #define PAIR_BITS 4096
 #define NUMBER_MAX (PAIR_BITS / 8)
@@ -9,13 +8,9 @@
 #define COURIER_SIZE 32
 #define ODD_SIZE 70      /* of the secret to try with: longer than what an HMAC key may grow by, and no multiple of eight */
 
-static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY, public_class = CKO_PUBLIC_KEY;
 static CK_KEY_TYPE key_rsa = CKK_RSA, key_aes = CKK_AES, key_generic = CKK_GENERIC_SECRET;
 static CK_BYTE exponent[] = { 1, 0, 1 };
-
-#define YES(type) { type, &yes, sizeof yes }
-#define NO(type) { type, &no, sizeof no }
 
 static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL, 0 };
 CK_MECHANISM domain_pair_mechanism = { CKM_RSA_PKCS_OAEP, &oaep_parameter, sizeof oaep_parameter };
@@ -31,24 +26,16 @@ const char *domain_pair_label(enum domain_level level)
 
 /* ---- finding it */
 
-static CK_RV find_half(const struct module *module, CK_SESSION_HANDLE session, const char *label, CK_OBJECT_CLASS *class, CK_OBJECT_HANDLE *out)
+static CK_RV find_halves(const struct module *module, CK_SESSION_HANDLE session, const char *label, struct domain_pair *out)
 {
-	CK_ATTRIBUTE template_[] = { { CKA_CLASS, class, sizeof *class }, YES(CKA_TOKEN), { CKA_LABEL, (char *)(uintptr_t)label, strlen(label) } };
-	CK_ULONG count = 0;
-	*out = 0;
-	CK_RV rv = module->p11->C_FindObjectsInit(session, template_, COUNT(template_));
-	if (rv != CKR_OK)
-		return rv;
-	rv = module->p11->C_FindObjects(session, out, 1, &count);
-	CK_RV rv_final = module->p11->C_FindObjectsFinal(session);
-	return rv != CKR_OK ? rv : rv_final;
+	CK_ULONG count;
+	CK_RV rv = template_find_labelled(module, session, CKO_PUBLIC_KEY, label, &out->public_half, &count);
+	return rv == CKR_OK ? template_find_labelled(module, session, CKO_PRIVATE_KEY, label, &out->private_half, &count) : rv;
 }
 
 CK_RV domain_pair_find(const struct module *module, CK_SESSION_HANDLE session, enum domain_level level, struct domain_pair *out)
 {
-	CK_RV rv = find_half(module, session, labels[level], &public_class, &out->public_half);
-	if (rv == CKR_OK)
-		rv = find_half(module, session, labels[level], &private_class, &out->private_half);
+	CK_RV rv = find_halves(module, session, labels[level], out);
 	if (rv != CKR_OK || !out->public_half || !out->private_half)
 		*out = (struct domain_pair){ 0 };
 	return rv;
@@ -59,58 +46,36 @@ CK_RV domain_pair_look(const struct module *module, CK_SESSION_HANDLE session, e
 	CK_RV rv = CKR_OK;
 	*is_there = false;
 	for (int i = 0; rv == CKR_OK && !*is_there && i < DOMAIN_LEVEL_COUNT; i++) {
-		CK_OBJECT_HANDLE public_half = 0, private_half = 0;
-		rv = find_half(module, session, labels[i], &public_class, &public_half);
-		if (rv == CKR_OK)
-			rv = find_half(module, session, labels[i], &private_class, &private_half);
-		*is_there = public_half || private_half;
+		struct domain_pair pair = { 0 };
+		rv = find_halves(module, session, labels[i], &pair);
+		*is_there = pair.public_half || pair.private_half;
 		*level = (enum domain_level)i;
 	}
 	return rv;
 }
 
-static void destroy(struct ceremony *ceremony, CK_OBJECT_HANDLE object)
-{
-	if (object)
-		ceremony->module.p11->C_DestroyObject(ceremony->session, object);
-}
-
 void domain_pair_destroy(struct ceremony *ceremony, struct domain_pair *pair)
 {
-	destroy(ceremony, pair->public_half);
-	destroy(ceremony, pair->private_half);
+	ceremony_destroy(ceremony, pair->public_half);
+	ceremony_destroy(ceremony, pair->private_half);
 	*pair = (struct domain_pair){ 0 };
 }
 
 /* ---- templates */
 
-#define ATTRIBUTES_MAX 24
-struct pair_template {
-	CK_ATTRIBUTE list[ATTRIBUTES_MAX];
-	CK_ULONG count;
-};
-
-static void append(struct pair_template *template, const CK_ATTRIBUTE *list, size_t count)
-{
-	memcpy(template->list + template->count, list, count * sizeof *list);
-	template->count += count;
-}
-
-#define APPEND(template, ...) append(template, (const CK_ATTRIBUTE[]){ __VA_ARGS__ }, COUNT(((const CK_ATTRIBUTE[]){ __VA_ARGS__ })))
-
 /* What the pair unwraps at level trusted, as what the closed key unwraps. */
 static CK_ATTRIBUTE unwrap_template[] = { YES(CKA_PRIVATE), YES(CKA_SENSITIVE), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED) };
 
 /* A public session object of the SO, or a private token object of the user. */
-static void append_place(struct pair_template *template, enum domain_level level)
+static void append_place(struct domain_template *template, enum domain_level level)
 {
 	if (level == DOMAIN_TRUSTED)
 		APPEND(template, NO(CKA_TOKEN), NO(CKA_PRIVATE));
 	else
-		APPEND(template, YES(CKA_TOKEN), YES(CKA_PRIVATE), { CKA_LABEL, (char *)(uintptr_t)labels[level], strlen(labels[level]) });
+		APPEND(template, YES(CKA_TOKEN), YES(CKA_PRIVATE), LABELLED(labels[level]));
 }
 
-static void describe_public(struct pair_template *template, enum domain_level level)
+static void describe_public(struct domain_template *template, enum domain_level level)
 {
 	append_place(template, level);
 	APPEND(template, YES(CKA_WRAP), NO(CKA_ENCRYPT), NO(CKA_VERIFY));
@@ -118,7 +83,7 @@ static void describe_public(struct pair_template *template, enum domain_level le
 		APPEND(template, YES(CKA_TRUSTED));
 }
 
-static void describe_private(struct pair_template *template, enum domain_level level)
+static void describe_private(struct domain_template *template, enum domain_level level)
 {
 	append_place(template, level);
 	APPEND(template, YES(CKA_SENSITIVE), YES(CKA_UNWRAP), NO(CKA_DECRYPT), NO(CKA_SIGN), YES(CKA_EXTRACTABLE));
@@ -132,7 +97,7 @@ static CK_RV keep_half(struct ceremony *ceremony, CK_OBJECT_CLASS class, CK_OBJE
 {
 	const char *label = labels[ceremony->level];
 	CK_ATTRIBUTE template_[] = {
-		YES(CKA_TOKEN), YES(CKA_PRIVATE), { CKA_LABEL, (char *)(uintptr_t)label, strlen(label) }, NO(CKA_MODIFIABLE), NO(CKA_COPYABLE),
+		YES(CKA_TOKEN), YES(CKA_PRIVATE), LABELLED(label), NO(CKA_MODIFIABLE), NO(CKA_COPYABLE),
 	};
 	CK_RV rv = module_copy_object(&ceremony->module, ceremony->session, class, made, template_, COUNT(template_), out);
 	return rv == CKR_OK ? rv : module_copy_object(&ceremony->module, ceremony->session, class, made, template_, COUNT(template_) - 1, out);
@@ -173,7 +138,7 @@ static CK_RV seal_sample(struct trial *trial)
 		return rv;
 	trial->size = sizeof trial->sealed;
 	rv = p11->C_WrapKey(session, &domain_pair_mechanism, trial->pair->public_half, sample, trial->sealed, &trial->size);
-	destroy(trial->ceremony, sample);
+	ceremony_destroy(trial->ceremony, sample);
 	return rv;
 }
 
@@ -184,7 +149,7 @@ static CK_RV open_sample(struct trial *trial, bool is_sensitive, CK_OBJECT_HANDL
 	const struct unwrap_source from = { &domain_pair_mechanism, trial->pair->private_half, { trial->sealed, trial->size }, ODD_SIZE };
 	const CK_ATTRIBUTE template_[] = {
 		{ CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, &key_generic, sizeof key_generic }, NO(CKA_TOKEN), YES(CKA_PRIVATE),
-		{ CKA_SENSITIVE, is_sensitive ? &yes : &no, sizeof yes }, YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED),
+		FLAG(CKA_SENSITIVE, is_sensitive), YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED),
 	};
 	module.traits.hides_secrets = false;
 	module.traits.unwraps_sensitive = true;
@@ -201,7 +166,7 @@ static bool may_unwrap_as_readable(struct trial *trial)
 	if (open_sample(trial, false, &back) != CKR_OK)
 		return false;
 	bool may = !module->traits.hides_secrets || module->p11->C_GetAttributeValue(trial->ceremony->session, back, &value, 1) == CKR_OK;
-	destroy(trial->ceremony, back);
+	ceremony_destroy(trial->ceremony, back);
 	return may;
 }
 
@@ -211,7 +176,7 @@ static bool may_decrypt_as_copy(struct trial *trial)
 	CK_OBJECT_HANDLE copy;
 	if (trial->ceremony->module.p11->C_CopyObject(trial->ceremony->session, trial->pair->private_half, use, COUNT(use), &copy) != CKR_OK)
 		return false;
-	destroy(trial->ceremony, copy);
+	ceremony_destroy(trial->ceremony, copy);
 	return true;
 }
 
@@ -222,7 +187,7 @@ static enum err check(struct ceremony *ceremony, const struct domain_pair *pair,
 	CK_RV rv = seal_sample(&trial);
 	if (rv == CKR_OK)
 		rv = open_sample(&trial, true, &back);
-	destroy(ceremony, back);
+	ceremony_destroy(ceremony, back);
 	if (rv != CKR_OK)
 		return module_complain(&ceremony->module, complaint, "it can't seal a secret by RSA-OAEP", rv);
 	if (ceremony->level == DOMAIN_TRUSTED && (may_unwrap_as_readable(&trial) || may_decrypt_as_copy(&trial)))
@@ -245,7 +210,7 @@ static CK_RV generate(struct ceremony *ceremony, struct domain_pair *out)
 {
 	CK_MECHANISM generation = { CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, 0 };
 	CK_ULONG bits = PAIR_BITS;
-	struct pair_template public_half = { .count = 0 }, private_half = { .count = 0 };
+	struct domain_template public_half = { .count = 0 }, private_half = { .count = 0 };
 	describe_public(&public_half, ceremony->level);
 	APPEND(&public_half, { CKA_MODULUS_BITS, &bits, sizeof bits }, { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
 	describe_private(&private_half, ceremony->level);
@@ -270,7 +235,7 @@ enum err domain_pair_create(struct ceremony *ceremony, struct complaint *complai
 /* The SO makes public objects only. */
 static CK_ATTRIBUTE name_privacy(const struct ceremony *ceremony)
 {
-	return (CK_ATTRIBUTE){ CKA_PRIVATE, ceremony->level == DOMAIN_TRUSTED ? &no : &yes, sizeof yes };
+	return (CK_ATTRIBUTE)FLAG(CKA_PRIVATE, ceremony->level != DOMAIN_TRUSTED);
 }
 
 CK_RV domain_pair_make_courier(struct ceremony *ceremony, CK_OBJECT_HANDLE *courier)
@@ -324,7 +289,7 @@ static CK_RV unwrap_private(struct ceremony *ceremony, CK_OBJECT_HANDLE courier,
 {
 	CK_MECHANISM key_wrap = { ceremony->module.traits.key_wrap, NULL, 0 };
 	const struct unwrap_source from = { &key_wrap, courier, wrapped, 0 };
-	struct pair_template template_ = { .count = 0 };
+	struct domain_template template_ = { .count = 0 };
 	APPEND(&template_, { CKA_CLASS, &private_class, sizeof private_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa });
 	describe_private(&template_, ceremony->level);
 	return unwrap_key_as(&ceremony->module, ceremony->session, &from, template_.list, template_.count, out);
@@ -332,7 +297,7 @@ static CK_RV unwrap_private(struct ceremony *ceremony, CK_OBJECT_HANDLE courier,
 
 static CK_RV create_public(struct ceremony *ceremony, struct bytes modulus, CK_OBJECT_HANDLE *out)
 {
-	struct pair_template template_ = { .count = 0 };
+	struct domain_template template_ = { .count = 0 };
 	APPEND(&template_, { CKA_CLASS, &public_class, sizeof public_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
 	       { CKA_MODULUS, (CK_BYTE *)(uintptr_t)modulus.data, modulus.size }, { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
 	describe_public(&template_, ceremony->level);
@@ -351,7 +316,7 @@ CK_RV domain_pair_unwrap(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, 
 		rv = unwrap_private(ceremony, courier, block[1], &made->private_half);
 	if (rv == CKR_OK)
 		rv = create_public(ceremony, block[2], &made->public_half);
-	destroy(ceremony, courier);
+	ceremony_destroy(ceremony, courier);
 	if (rv != CKR_OK)
 		domain_pair_destroy(ceremony, made);
 	return rv;

@@ -38,5 +38,3 @@ CK_RV domain_key_handle(struct domain *domain, CK_SESSION_HANDLE session, enum d
 CK_RV domain_pair_handles(struct domain *domain, CK_SESSION_HANDLE session, struct domain_pair *out);
 CK_RV domain_mac_on(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,
                     const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE]);
-CK_RV domain_mac_check_on(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,
-                          const struct bytes *parts, size_t count, const uint8_t mac[SHA256_SIZE]);

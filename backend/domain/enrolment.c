@@ -13,9 +13,8 @@
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_pair.h"
-#include "backend/token/adapt.h"
+#include "backend/domain/template.h"
 #include "backend/token/answer.h"
-#include "base/array.h"
 #include "base/log/log.h"
 #include "base/secret.h"
 #include "wire/encoding/openssl_key.h"
@@ -28,14 +27,8 @@
 #define WRAPPED_SIZE_MAX (16u << 10)
 #define PAIR_PURPOSE "domain pair"
 
-static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
 static CK_OBJECT_CLASS public_class = CKO_PUBLIC_KEY;
 static CK_KEY_TYPE key_rsa = CKK_RSA;
-#define YES(type) { type, &yes, sizeof yes }
-#define NO(type) { type, &no, sizeof no }
-
-static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL, 0 };
-static CK_MECHANISM oaep = { CKM_RSA_PKCS_OAEP, &oaep_parameter, sizeof oaep_parameter };
 
 /* The new token's side */
 
@@ -170,7 +163,7 @@ static enum err wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++) {
 		CK_BYTE wrapped[2048];
 		CK_ULONG size = sizeof wrapped;
-		rv = ceremony->module.p11->C_WrapKey(ceremony->session, &oaep, transport, keys->key[i], wrapped, &size);
+		rv = ceremony->module.p11->C_WrapKey(ceremony->session, &domain_pair_mechanism, transport, keys->key[i], wrapped, &size);
 		if (rv == CKR_OK)
 			buf_add_block(out, wrapped, size);
 	}
@@ -265,10 +258,7 @@ enum err domain_try_token(const struct token_config *config, struct complaint *c
 enum err domain_verify_pins(const struct token_config *config, const struct secret *so_pin, struct complaint *complaint)
 {
 	struct ceremony ceremony;
-	enum err err = ceremony_begin(config, so_pin, &ceremony, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = ceremony_be_user(&ceremony, complaint);
+	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
 	if (err == ERR_OK && so_pin)
 		err = ceremony_be_so(&ceremony, complaint);
 	ceremony_end(&ceremony);
@@ -279,10 +269,7 @@ enum err domain_look(const struct token_config *config, enum domain_level *out, 
 {
 	struct ceremony ceremony;
 	struct domain_keys keys;
-	enum err err = ceremony_begin(config, NULL, &ceremony, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = ceremony_be_user(&ceremony, complaint);
+	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_find(&ceremony.module, ceremony.session, &keys, complaint);
 	if (err == ERR_OK)
@@ -316,7 +303,7 @@ static enum err unwrap_keys(struct enrolment *enrolment, struct cursor *in, stru
 		const uint8_t *wrapped = cursor_block(in, &size);
 		if (!wrapped)
 			return complain(complaint, ERR_MALFORMED, "the wrapped domain keys are cut short; enrol again");
-		const struct domain_key_origin unwrapped = { DOMAIN_KEY_UNWRAPPED, enrolment->transport, &oaep, { wrapped, size } };
+		const struct domain_key_origin unwrapped = { DOMAIN_KEY_UNWRAPPED, enrolment->transport, &domain_pair_mechanism, { wrapped, size } };
 		CK_RV rv = domain_key_make(&ceremony->module, ceremony->session, (enum domain_key)i, &unwrapped, made);
 		if (rv != CKR_OK)
 			return complain_unwrap(&ceremony->module, complaint, rv);
@@ -439,14 +426,12 @@ enum err ceremony_try_transport(struct ceremony *ceremony, struct complaint *com
 		err = import_transport(&enrolment.ceremony, der.data, der.size, &transport, complaint);
 	buf_finish(&der);
 	if (err == ERR_OK)
-		err = ceremony_generate_keys(&enrolment.ceremony, &given, complaint);
+		err = domain_keys_generate(&ceremony->module, ceremony->session, &given, complaint);
 	if (err == ERR_OK)
 		err = pass_keys(&enrolment, transport, &given, &taken, complaint);
 	domain_keys_destroy(&ceremony->module, ceremony->session, &given);
 	domain_keys_destroy(&ceremony->module, ceremony->session, &taken);
-	if (transport)
-		ceremony->module.p11->C_DestroyObject(ceremony->session, transport);
-	if (enrolment.transport)
-		ceremony->module.p11->C_DestroyObject(ceremony->session, enrolment.transport);
+	ceremony_destroy(ceremony, transport);
+	ceremony_destroy(ceremony, enrolment.transport);
 	return err;
 }

@@ -1,0 +1,25 @@
+/* Templates for the domain's keys, and the search for them by label. Inside backend/domain/ only. */
+#pragma once
+#include "backend/token/adapt.h"
+#include "base/array.h"
+#include <string.h>
+
+extern CK_BBOOL template_true, template_false;
+
+#define FLAG(type, value) { type, (value) ? &template_true : &template_false, sizeof(CK_BBOOL) }
+#define YES(type) FLAG(type, true)
+#define NO(type) FLAG(type, false)
+#define LABELLED(text) { CKA_LABEL, (char *)(uintptr_t)(text), strlen(text) }
+
+#define TEMPLATE_SIZE_MAX 24 /* attributes */
+/* It points to the values, which must outlive it. */
+struct domain_template {
+	CK_ATTRIBUTE list[TEMPLATE_SIZE_MAX];
+	CK_ULONG count;
+};
+void template_append(struct domain_template *template_, const CK_ATTRIBUTE *list, size_t count);
+#define APPEND(template_, ...) template_append(template_, (const CK_ATTRIBUTE[]){ __VA_ARGS__ }, COUNT(((const CK_ATTRIBUTE[]){ __VA_ARGS__ })))
+
+/* The first token object of this class and label, or 0. `count`: how many there are; 2 means more than one. */
+CK_RV template_find_labelled(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_CLASS class, const char *label, CK_OBJECT_HANDLE *out,
+                             CK_ULONG *count);
