@@ -12,7 +12,6 @@
 #include <openssl/objects.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 struct key_text key_describe_id(const struct key_object *object, bool wants_object)
 {
@@ -20,8 +19,7 @@ struct key_text key_describe_id(const struct key_object *object, bool wants_obje
 	struct bytes id = key_object_bytes(object, CKA_ID);
 	if (wants_object || id.size == 0 || 2 * id.size >= sizeof out.text)
 		id = (struct bytes){ object->id.bytes, ID_SIZE };
-	for (size_t i = 0; i < id.size; i++)
-		snprintf(out.text + 2 * i, 3, "%02x", ((const uint8_t *)id.data)[i]);
+	hex_write(out.text, id.data, id.size);
 	return out;
 }
 
@@ -133,17 +131,13 @@ const char *key_describe_state(enum key_state state)
 
 /* ---- the history */
 
-struct key_text key_describe_time(int64_t wall_ms)
+struct date_text key_describe_time(int64_t wall_ms)
 {
-	struct key_text out = { "" };
-	time_t seconds = (time_t)(wall_ms / 1000);
-	struct tm parts;
-	if (gmtime_r(&seconds, &parts))
-		strftime(out.text, sizeof out.text, "%Y-%m-%dT%H:%MZ", &parts);
-	return out;
+	return date_format(wall_ms, "%Y-%m-%dT%H:%MZ", "");
 }
 
-const Craton__HistoryStep *key_find_last_use(const struct found_key *key)
+/* The latest use of any part; NULL if none is known. */
+static const Craton__HistoryStep *key_find_last_use(const struct found_key *key)
 {
 	const Craton__HistoryStep *last = NULL;
 	for (size_t i = 0; i < key->count; i++) {
@@ -154,7 +148,8 @@ const Craton__HistoryStep *key_find_last_use(const struct found_key *key)
 	return last;
 }
 
-bool key_has_whole_history(const struct found_key *key)
+/* Whether the history of every part reaches back to its creation, so that a key without a last use was never used. */
+static bool key_has_whole_history(const struct found_key *key)
 {
 	for (size_t i = 0; i < key->count; i++)
 		if (key_object_is_key(&key->parts[i].object) && !(key->parts[i].object.history && key->parts[i].object.history->created))

@@ -1,5 +1,6 @@
 /* A key in words, as a row of a table, and as JSON. */
 #pragma once
+#include "base/text/format.h"
 #include "cli/key/lookup.h"
 #include "cli/print.h"
 
@@ -17,12 +18,8 @@ struct key_text key_describe_type(const struct found_key *key);
 const char *key_describe_class(const struct key_object *object);
 const char *key_describe_state(enum key_state state);
 /* In UTC, to the minute. */
-struct key_text key_describe_time(int64_t wall_ms);
+struct date_text key_describe_time(int64_t wall_ms);
 
-/* The latest use of any part; NULL if none is known. */
-const Craton__HistoryStep *key_find_last_use(const struct found_key *key);
-/* Whether the history of every part reaches back to its creation, so that a key without a last use was never used. */
-bool key_has_whole_history(const struct found_key *key);
 /* Prints time, client and action on stdout, without a line end. */
 void key_describe_print_step(const Craton__HistoryStep *step);
 void key_describe_print_last_use(const struct found_key *key);

@@ -1,5 +1,6 @@
 #include "cli/key/escrow.h"
 #include "base/file.h"
+#include "base/text/format.h"
 #include "pki/key.h"
 #include "wire/encoding/openssl_key.h"
 #include <ctype.h>
@@ -119,13 +120,12 @@ enum err escrow_open(const char *recipient_file, const char *folder, struct escr
 static void name_file(const struct escrow *escrow, const char *label, const struct key_id *id, const char *hash, struct escrow_file *out)
 {
 	char word[NAME_LABEL_SIZE_MAX + 1];
-	const uint8_t *recipient = escrow->recipient.hash;
 	snprintf(word, sizeof word, "%s", label);
 	for (char *at = word; *at; at++)
 		if (!isalnum((unsigned char)*at) && (*at != '-' || at == word))
 			*at = '_';
-	snprintf(out->path, sizeof out->path, "%s/%s-%.*s-%02x%02x%02x%02x.%s.escrow", escrow->folder, word, 2 * VERSION_ID_SIZE, key_id_format(id).text,
-	         recipient[0], recipient[1], recipient[2], recipient[3], hash);
+	snprintf(out->path, sizeof out->path, "%s/%s-%.*s-%.8s.%s.escrow", escrow->folder, word, 2 * VERSION_ID_SIZE, key_id_format(id).text,
+	         hex_format(escrow->recipient.hash, 4).text, hash);
 	out->hash = hash;
 }
 

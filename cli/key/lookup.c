@@ -1,4 +1,5 @@
 #include "cli/key/lookup.h"
+#include "base/array.h"
 #include "cli/key/describe.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -39,12 +40,7 @@ static enum err add_part(struct found_key *key, struct key_object *object, struc
 {
 	if (key->count == KEY_PARTS_KEPT_MAX)
 		return complain(complaint, ERR_TOO_BIG, "more than %d objects belong to this key; give them ids of their own", KEY_PARTS_KEPT_MAX);
-	struct key_member *parts = reallocarray(key->parts, key->count + 1, sizeof *parts);
-	if (!parts)
-		return report_no_memory(complaint);
-	key->parts = parts;
-	parts[key->count++] = (struct key_member){ .object = key_object_move(object) };
-	return ERR_OK;
+	return ARRAY_APPEND(key->parts, key->count, (struct key_member){ .object = key_object_move(object) }) ? ERR_OK : report_no_memory(complaint);
 }
 
 /* Each object once. */
@@ -53,13 +49,10 @@ static enum err add_key(struct found_keys *keys, struct key_object *owner, struc
 	for (size_t i = 0; i < keys->count; i++)
 		if (id_equal(&keys->list[i].parts[0].object.id, &owner->id) && keys->list[i].parts[0].object.slot == owner->slot)
 			return ERR_OK;
-	struct found_key key = { .count = 0 }, *list = reallocarray(keys->list, keys->count + 1, sizeof *list);
-	if (!list)
-		return report_no_memory(complaint);
-	keys->list = list;
-	enum err err = add_part(&key, owner, complaint);
+	struct found_key key = { .count = 0 };
+	enum err err = ARRAY_RESERVE(keys->list, keys->count + 1) ? add_part(&key, owner, complaint) : report_no_memory(complaint);
 	if (err == ERR_OK)
-		list[keys->count++] = key;
+		keys->list[keys->count++] = key;
 	return err;
 }
 

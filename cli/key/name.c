@@ -1,5 +1,6 @@
 #include "cli/key/name.h"
 #include "base/array.h"
+#include "base/text/format.h"
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -25,9 +26,8 @@ static const char *const ignored_attributes[] = {
 /* The byte of two hex digits, or -1. */
 static int read_hex_byte(const char *text)
 {
-	if (!isxdigit((unsigned char)text[0]) || !isxdigit((unsigned char)text[1]))
-		return -1;
-	return (int)strtoul((char[]){ text[0], text[1], '\0' }, NULL, 16);
+	uint8_t byte;
+	return hex_parse(&byte, 1, text) ? byte : -1;
 }
 
 static bool append_byte(struct name_part *part, int byte)

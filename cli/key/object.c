@@ -1,9 +1,10 @@
 #include "cli/key/object.h"
 #include "base/clock.h"
+#include "base/text/format.h"
 #include "cli/key/version.h"
 #include "wire/encoding/attribute_match.h"
+#include "wire/encoding/bytes.h"
 #include <string.h>
-#include <time.h>
 
 void key_object_finish(struct key_object *object)
 {
@@ -39,8 +40,7 @@ struct bytes key_object_bytes(const struct key_object *object, CK_ATTRIBUTE_TYPE
 
 static bool is_same(const struct key_object *a, const struct key_object *b, CK_ATTRIBUTE_TYPE type)
 {
-	struct bytes first = key_object_bytes(a, type), second = key_object_bytes(b, type);
-	return first.size == second.size && memcmp(first.data, second.data, first.size) == 0;
+	return bytes_equal(key_object_bytes(a, type), key_object_bytes(b, type));
 }
 
 enum likeness { VALUES_UNKNOWN, VALUES_EQUAL, VALUES_DIFFER };
@@ -101,13 +101,8 @@ bool key_object_is_pending(const struct key_object *object)
 
 CK_DATE key_object_format_today(void)
 {
-	char text[32] = "00000000";
-	time_t seconds = (time_t)(clock_wall_ms() / 1000);
-	struct tm parts;
 	CK_DATE date;
-	if (gmtime_r(&seconds, &parts))
-		strftime(text, sizeof text, "%Y%m%d", &parts);
-	memcpy(&date, text, sizeof date);
+	memcpy(&date, date_format(clock_wall_ms(), "%Y%m%d", "00000000").text, sizeof date);
 	return date;
 }
 

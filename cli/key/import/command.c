@@ -146,11 +146,11 @@ static enum err prepare_move(struct import_command *command, struct complaint *c
 	if (err != ERR_OK)
 		return err;
 	if (!import->name.is_label_given)
-		import->name.label = neighbours_get_value(&token->key, CKA_LABEL);
+		import->name.label = attribute_list_bytes(&token->key, CKA_LABEL);
 	if (!import->name.label.size)
 		return complain(complaint, ERR_CONFIG, "%s has no label; give one with --label", import->source);
 	if (!import->name.is_id_given)
-		import->name.id = neighbours_get_value(&token->key, CKA_ID);
+		import->name.id = attribute_list_bytes(&token->key, CKA_ID);
 	if (!import->name.id.size)
 		choose_id(command);
 	import->name.is_label_given = true;

@@ -113,7 +113,7 @@ static const struct attribute_list *find_own(const struct import_round *round, C
 /* Compares a stored certificate with the imported one. 0: it is the same; otherwise 1 if it is newer, and -1 if not. */
 static int compare_certificate(const struct attribute_list *object, const X509 *imported)
 {
-	struct bytes value = neighbours_get_value(object, CKA_VALUE);
+	struct bytes value = attribute_list_bytes(object, CKA_VALUE);
 	X509 *stored = value.size ? d2i_X509(NULL, &(const unsigned char *){ value.data }, (long)value.size) : NULL;
 	int order = !stored ? -1 : X509_cmp(stored, imported) == 0 ? 0 : ASN1_TIME_compare(X509_get0_notBefore(stored), X509_get0_notBefore(imported)) > 0 ? 1 : -1;
 	X509_free(stored);

@@ -196,7 +196,7 @@ static bool restrict_to_pss(struct attribute_list *out)
 	};
 	struct attribute_list allowed = { 0 };
 	bool is_set = attributes_from_template(&(CK_ATTRIBUTE){ CKA_ALLOWED_MECHANISMS, mechanisms, sizeof mechanisms }, 1, &allowed) == CKR_OK &&
-	              attribute_list_set(out, CKA_ALLOWED_MECHANISMS, allowed.items[0]->value.data, allowed.items[0]->value.len) == ERR_OK;
+	              attribute_list_set_all(out, &allowed) == ERR_OK;
 	attribute_list_finish(&allowed);
 	return is_set;
 }

@@ -4,17 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct bytes neighbours_get_value(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type)
-{
-	const Craton__Attribute *attribute = attribute_list_get(object, type);
-	return (struct bytes){ attribute ? attribute->value.data : NULL, attribute ? attribute->value.len : 0 };
-}
-
 static CK_RV add_native(struct attribute_list *out, CK_ATTRIBUTE_TYPE type, const struct buf *value)
 {
 	struct attribute_list one = { 0 };
 	CK_RV rv = attributes_from_template(&(CK_ATTRIBUTE){ type, value->data, value->size }, 1, &one);
-	if (rv == CKR_OK && attribute_list_set(out, type, one.items[0]->value.data, one.items[0]->value.len) != ERR_OK)
+	if (rv == CKR_OK && attribute_list_set_all(out, &one) != ERR_OK)
 		rv = CKR_HOST_MEMORY;
 	attribute_list_finish(&one);
 	return rv;
@@ -62,7 +56,7 @@ struct key_mark neighbours_mark_key(const struct attribute_list *object)
 	struct key_mark mark = { .is_known = false };
 	if (attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY) {
 		struct bytes parts[] = {
-			neighbours_get_value(object, CKA_CHECK_VALUE), neighbours_get_value(object, CKA_KEY_TYPE), neighbours_get_value(object, CKA_VALUE_LEN),
+			attribute_list_bytes(object, CKA_CHECK_VALUE), attribute_list_bytes(object, CKA_KEY_TYPE), attribute_list_bytes(object, CKA_VALUE_LEN),
 		};
 		mark.is_known = parts[0].size > 0;
 		sha256(KEY_TEMPLATE(parts), mark.hash);
@@ -98,7 +92,7 @@ static CK_RV add_neighbour(struct neighbours *neighbours, const struct key_sessi
 	}
 	neighbours->handles[neighbours->count] = handle;
 	neighbours->list[neighbours->count++] =
-	        (struct neighbour){ class, neighbours_get_value(object, CKA_LABEL), neighbours_get_value(object, CKA_ID), compare_key(object, mark) };
+	        (struct neighbour){ class, attribute_list_bytes(object, CKA_LABEL), attribute_list_bytes(object, CKA_ID), compare_key(object, mark) };
 	return CKR_OK;
 }
 

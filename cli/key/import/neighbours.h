@@ -19,8 +19,6 @@ struct neighbours {
 	CK_OBJECT_HANDLE handles[NEIGHBOURS_MAX];
 };
 
-/* Empty if the list does not have it. */
-struct bytes neighbours_get_value(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type);
 /* Adds those of `types` that the object has and shows. Works with any module. */
 CK_RV neighbours_read(const struct key_session *session, CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out);
 /* The same for its name and public parts. The value of a private or secret key is never read. */

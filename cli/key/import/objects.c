@@ -109,7 +109,7 @@ enum err import_explain_key(const struct import *import, CK_RV rv, struct compla
 		return complain(complaint, ERR_REFUSED, "%s: the key is damaged, or too few members have %s; " KEY_POST_QUANTUM_REMEDY, import->source, set->name);
 	if (rv != CKR_ATTRIBUTE_VALUE_INVALID && rv != CKR_KEY_NOT_WRAPPABLE && rv != CKR_KEY_FUNCTION_NOT_PERMITTED)
 		return key_explain(rv, complaint, "%s: the key cannot be imported", import->source);
-	if (curve_algorithm(neighbours_get_value(&import->public_key, CKA_EC_PARAMS)))
+	if (curve_algorithm(attribute_list_bytes(&import->public_key, CKA_EC_PARAMS)))
 		return complain(complaint, ERR_REFUSED, "%s: the cluster's tokens cannot store keys on this curve; SoftHSM needs node_generated, see cratond.conf(5)",
 		                import->source);
 	return complain(complaint, ERR_REFUSED, "%s: the cluster's tokens cannot store a key of this type or size%s; `craton status` shows what they lack",

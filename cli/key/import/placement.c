@@ -1,23 +1,18 @@
 #include "cli/key/import/placement.h"
-#include <string.h>
-
-static bool is_equal(struct bytes a, struct bytes b)
-{
-	return a.size == b.size && (!a.size || memcmp(a.data, b.data, a.size) == 0);
-}
+#include "wire/encoding/bytes.h"
 
 /* Java and NSS give a key and its certificate one id, but not always one label. */
 bool placement_includes(const struct placement *placement, const struct neighbour *neighbour)
 {
-	if (!is_equal(neighbour->id, placement->id) || neighbour->likeness == LIKENESS_OTHER)
+	if (!bytes_equal(neighbour->id, placement->id) || neighbour->likeness == LIKENESS_OTHER)
 		return false;
-	return is_equal(neighbour->label, placement->label) || (placement->verdict == PLACEMENT_KNOWN && neighbour->likeness == LIKENESS_SAME);
+	return bytes_equal(neighbour->label, placement->label) || (placement->verdict == PLACEMENT_KNOWN && neighbour->likeness == LIKENESS_SAME);
 }
 
 /* How well an object of the same key suits as the source of the name. 0: not at all. */
 static unsigned rate_name(const struct placement_request *request, const struct neighbour *neighbour)
 {
-	bool has_label = is_equal(neighbour->label, request->label), has_id = is_equal(neighbour->id, request->id);
+	bool has_label = bytes_equal(neighbour->label, request->label), has_id = bytes_equal(neighbour->id, request->id);
 	if (neighbour->likeness != LIKENESS_SAME || (request->is_label_given && !has_label && neighbour->label.size) || (request->is_id_given && !has_id))
 		return 0;
 	return has_label ? 3 : neighbour->label.size ? 2 : 1;
@@ -33,7 +28,7 @@ static struct placement choose_name(const struct placement_request *request, con
 			best = &neighbours[i];
 			best_rate = rate;
 			rival = NULL;
-		} else if (best && rate == best_rate && !is_equal(neighbours[i].id, best->id)) {
+		} else if (best && rate == best_rate && !bytes_equal(neighbours[i].id, best->id)) {
 			rival = &neighbours[i];
 		}
 	}
@@ -53,7 +48,7 @@ static bool includes_key(const struct placement *placement, const struct neighbo
 /* A key that is in the slot may share its label or id with others. A new one must not, or the name would become ambiguous. */
 static enum placement_verdict judge_neighbour(const struct placement *placement, const struct neighbour *neighbour, bool is_key_present)
 {
-	bool has_label = is_equal(neighbour->label, placement->label), has_id = is_equal(neighbour->id, placement->id);
+	bool has_label = bytes_equal(neighbour->label, placement->label), has_id = bytes_equal(neighbour->id, placement->id);
 	if (placement->verdict == PLACEMENT_KNOWN && placement_includes(placement, neighbour))
 		return placement->verdict;
 	if (has_label && (has_id || !is_key_present))

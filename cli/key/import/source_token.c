@@ -177,7 +177,7 @@ static CK_RV read_template(const struct source_token *token, CK_OBJECT_HANDLE ke
 static CK_RV find_partner(const struct source_token *token, struct attribute_list *out)
 {
 	CK_ATTRIBUTE_TYPE link = attribute_list_get(&token->key, CKA_ID) ? CKA_ID : CKA_LABEL;
-	struct bytes value = neighbours_get_value(&token->key, link);
+	struct bytes value = attribute_list_bytes(&token->key, link);
 	struct neighbours *found = calloc(1, sizeof *found);
 	CK_RV rv = found ? neighbours_search(found, &token->session, &(CK_ATTRIBUTE){ link, (void *)value.data, value.size }, 1, &(struct key_mark){ .is_known = false })
 	                 : CKR_HOST_MEMORY;
@@ -222,7 +222,7 @@ static CK_RV read_certificates(struct source_token *token, CK_ATTRIBUTE_TYPE typ
 static CK_RV read_chains(struct source_token *token)
 {
 	CK_ATTRIBUTE_TYPE link = attribute_list_get(&token->key, CKA_ID) ? CKA_ID : CKA_LABEL;
-	CK_RV rv = read_certificates(token, link, neighbours_get_value(&token->key, link));
+	CK_RV rv = read_certificates(token, link, attribute_list_bytes(&token->key, link));
 	for (size_t i = 0; rv == CKR_OK && i < token->certificates.certificate_count; i++) {
 		const unsigned char *issuer = NULL;
 		size_t size = 0;

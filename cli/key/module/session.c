@@ -1,4 +1,5 @@
 #include "cli/key/module/session.h"
+#include "base/array.h"
 #include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include <stdlib.h>
@@ -74,7 +75,8 @@ enum err key_session_open(const struct options *options, const char *slot_name, 
 	return err == ERR_OK ? log_in(out, options->pin_file, complaint) : err;
 }
 
-const char *key_session_name_slot(const struct options *options, const struct key_name *name, char text[24])
+/* The slot for module_settings_find: options->slot, else that of the URI, else NULL. A number is written to `text`. */
+static const char *name_slot(const struct options *options, const struct key_name *name, char text[24])
 {
 	if (options->slot || !name)
 		return options->slot;
@@ -85,7 +87,7 @@ const char *key_session_name_slot(const struct options *options, const struct ke
 enum err key_session_open_named(const struct options *options, const struct key_name *name, struct key_session *out, struct complaint *complaint)
 {
 	char number[24];
-	enum err err = open_without_login(options, key_session_name_slot(options, name, number), out, complaint);
+	enum err err = open_without_login(options, name_slot(options, name, number), out, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (name && !key_name_fits_slot(name, out->slot, out->slot_label, out->serial))
@@ -100,17 +102,6 @@ void key_session_close(struct key_session *session)
 		session->p11->C_Finalize(NULL);
 	session->p11 = NULL;
 	module_settings_close(&session->settings);
-}
-
-int key_session_run(const struct options *options, key_action *act)
-{
-	struct complaint complaint = { "" };
-	struct key_session session;
-	enum err err = key_session_open(options, options->slot, &session, &complaint);
-	if (err == ERR_OK)
-		err = act(&session, options, &complaint);
-	key_session_close(&session);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
 enum err key_label_check(const char *label, struct complaint *complaint)
@@ -131,11 +122,9 @@ static CK_RV fetch_handles(const struct key_session *session, struct key_handles
 {
 	for (;;) {
 		CK_ULONG found = 0;
-		CK_OBJECT_HANDLE *list = reallocarray(out->list, out->count + FIND_STEP, sizeof *list);
-		if (!list)
+		if (!ARRAY_RESERVE(out->list, out->count + FIND_STEP))
 			return CKR_HOST_MEMORY;
-		out->list = list;
-		CK_RV rv = session->p11->C_FindObjects(session->handle, list + out->count, FIND_STEP, &found);
+		CK_RV rv = session->p11->C_FindObjects(session->handle, out->list + out->count, FIND_STEP, &found);
 		if (rv != CKR_OK || !found)
 			return rv;
 		out->count += found;

@@ -30,13 +30,7 @@ enum err key_session_open(const struct options *options, const char *slot_name, 
 /* The same on options->slot, else on the slot that a URI names; ERR_CONFIG if the URI does not fit the slot. Its pin-source stands in for
  * --pin-file. `name` may be NULL. */
 enum err key_session_open_named(const struct options *options, const struct key_name *name, struct key_session *out, struct complaint *complaint);
-/* The slot for module_settings_find: options->slot, else that of the URI, else NULL. A number is written to `text`. */
-const char *key_session_name_slot(const struct options *options, const struct key_name *name, char text[24]);
 void key_session_close(struct key_session *session);
-
-typedef enum err key_action(const struct key_session *session, const struct options *options, struct complaint *complaint);
-/* Runs a command in a session on options->slot. Returns the exit status. */
-int key_session_run(const struct options *options, key_action *act);
 
 /* For a label that is about to be given to a key: not empty, not too long, no control characters, and no URI. ERR_CONFIG. */
 enum err key_label_check(const char *label, struct complaint *complaint);
