@@ -74,7 +74,8 @@ static enum err offer_transport(struct enrolment *enrolment, struct buf *der, st
 	CK_OBJECT_HANDLE public_half;
 	CK_BYTE n[TRANSPORT_BITS / 8 + 1], e[16];
 	CK_ATTRIBUTE key[] = {
-		{ CKA_MODULUS, n, sizeof n }, { CKA_PUBLIC_EXPONENT, e, sizeof e }, { CKA_CLASS, &public_class, sizeof public_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
+		{ CKA_MODULUS, n, sizeof n }, { CKA_PUBLIC_EXPONENT, e, sizeof e },
+		{ CKA_CLASS, &public_class, sizeof public_class }, { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
 	};
 	CK_RV rv = make_transport(enrolment, &public_half);
 	if (rv == CKR_OK) {

@@ -5,6 +5,7 @@
 #include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
+#include "base/array.h"
 #include "wire/encoding/bytes.h"
 #include "wire/encoding/curve.h"
 #include "wire/encoding/parameter_set.h"
@@ -16,50 +17,36 @@
 
 #define POINT_SIZE_MAX 57
 
-/* RFC 8410: the curves' object identifiers. */
-static const struct curve {
+static const struct held_row {
 	enum held kind;
-	const char *name;       /* the operator's and OpenSSL's */
-	uint8_t oid[5];
-	size_t size;            /* bytes of the private and of the public value */
-} curves[] = {
-	{ HELD_ED25519, "Ed25519", { 0x06, 0x03, 0x2b, 0x65, 0x70 }, 32 },
-	{ HELD_ED448, "Ed448", { 0x06, 0x03, 0x2b, 0x65, 0x71 }, 57 },
-	{ HELD_X25519, "X25519", { 0x06, 0x03, 0x2b, 0x65, 0x6e }, 32 },
-	{ HELD_X448, "X448", { 0x06, 0x03, 0x2b, 0x65, 0x6f }, 56 },
-};
-
-/* One kind covers all parameter sets of its key type. */
-static const struct set_family {
-	enum held kind;
-	const char *name;
-	CK_KEY_TYPE key_type;
-} families[] = {
-	{ HELD_ML_DSA, "ML-DSA", CKK_ML_DSA },
-	{ HELD_ML_KEM, "ML-KEM", CKK_ML_KEM },
-	{ HELD_SLH_DSA, "SLH-DSA", CKK_SLH_DSA },
+	const char *name;       /* the operator's, and of a curve also OpenSSL's */
+	uint8_t oid[5];         /* RFC 8410: a curve's object identifier */
+	size_t size;            /* bytes of the private and of the public value on a curve; 0: no curve */
+	CK_KEY_TYPE set_type;   /* one kind covers all parameter sets of this key type */
+} rows[] = {
+	{ HELD_ED25519, "Ed25519", .oid = { 0x06, 0x03, 0x2b, 0x65, 0x70 }, .size = 32 },
+	{ HELD_ED448, "Ed448", .oid = { 0x06, 0x03, 0x2b, 0x65, 0x71 }, .size = 57 },
+	{ HELD_X25519, "X25519", .oid = { 0x06, 0x03, 0x2b, 0x65, 0x6e }, .size = 32 },
+	{ HELD_X448, "X448", .oid = { 0x06, 0x03, 0x2b, 0x65, 0x6f }, .size = 56 },
+	{ HELD_ML_DSA, "ML-DSA", .set_type = CKK_ML_DSA },
+	{ HELD_ML_KEM, "ML-KEM", .set_type = CKK_ML_KEM },
+	{ HELD_SLH_DSA, "SLH-DSA", .set_type = CKK_SLH_DSA },
 };
 
 unsigned held_named(const char *name)
 {
 	const struct parameter_set *set = parameter_set_find_name(name);
-	for (size_t i = 0; i < sizeof curves / sizeof *curves; i++)
-		if (strcasecmp(curves[i].name, name) == 0)
-			return curves[i].kind;
-	for (size_t i = 0; i < sizeof families / sizeof *families; i++)
-		if (set ? set->key_type == families[i].key_type : strcasecmp(families[i].name, name) == 0)
-			return families[i].kind;
+	for (size_t i = 0; i < COUNT(rows); i++)
+		if (set ? set->key_type == rows[i].set_type : strcasecmp(rows[i].name, name) == 0)
+			return rows[i].kind;
 	return 0;
 }
 
 const char *held_name(unsigned kind)
 {
-	for (size_t i = 0; i < sizeof curves / sizeof *curves; i++)
-		if (curves[i].kind == kind)
-			return curves[i].name;
-	for (size_t i = 0; i < sizeof families / sizeof *families; i++)
-		if (families[i].kind == kind)
-			return families[i].name;
+	for (size_t i = 0; i < COUNT(rows); i++)
+		if (rows[i].kind == kind)
+			return rows[i].name;
 	return NULL;
 }
 
@@ -67,27 +54,27 @@ unsigned held_find_lacking(unsigned kinds)
 {
 	unsigned lacking = 0;
 	ERR_set_mark();
-	for (size_t i = 0; i < sizeof families / sizeof *families; i++) {
-		if (!(kinds & families[i].kind))
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		if (!(kinds & rows[i].kind) || rows[i].size)
 			continue;
-		EVP_KEYMGMT *algorithm = EVP_KEYMGMT_fetch(digest_context(), parameter_set_find(families[i].key_type, 1)->name, NULL);
-		lacking |= algorithm ? 0 : families[i].kind;
+		EVP_KEYMGMT *algorithm = EVP_KEYMGMT_fetch(digest_context(), parameter_set_find(rows[i].set_type, 1)->name, NULL);
+		lacking |= algorithm ? 0 : rows[i].kind;
 		EVP_KEYMGMT_free(algorithm);
 	}
 	ERR_pop_to_mark();
 	return lacking;
 }
 
-static const struct curve *curve_of(const Craton__Object *object)
+static const struct held_row *curve_of(const Craton__Object *object)
 {
 	CK_OBJECT_CLASS class = object_class(object);
 	CK_KEY_TYPE type = object_key_type(object);
 	const Craton__Attribute *parameters = object_get(object, CKA_EC_PARAMS);
 	if ((class != CKO_PRIVATE_KEY && class != CKO_PUBLIC_KEY) || (type != CKK_EC_EDWARDS && type != CKK_EC_MONTGOMERY) || !parameters)
 		return NULL;
-	for (size_t i = 0; i < sizeof curves / sizeof *curves; i++)
-		if (bytes_equal(curve_named(attribute_bytes(parameters)), (struct bytes){ curves[i].oid, sizeof curves[i].oid }))
-			return &curves[i];
+	for (size_t i = 0; i < COUNT(rows); i++)
+		if (rows[i].size && bytes_equal(curve_named(attribute_bytes(parameters)), (struct bytes){ rows[i].oid, sizeof rows[i].oid }))
+			return &rows[i];
 	return NULL;
 }
 
@@ -100,17 +87,12 @@ static const struct parameter_set *find_set(const Craton__Object *object)
 
 unsigned held_kind(const Craton__Object *object)
 {
-	const struct curve *curve = curve_of(object);
+	const struct held_row *curve = curve_of(object);
 	const struct parameter_set *set = find_set(object);
 	return curve ? curve->kind : set ? held_named(set->name) : 0;
 }
 
 /* ---- keys with a parameter set. Their sealed value is the seed if there is one, else CKA_VALUE; the size tells which. */
-
-static struct bytes view_secret(const struct secret *secret)
-{
-	return (struct bytes){ secret->data, secret->size };
-}
 
 static CK_RV generate_seed(const struct parameter_set *set, struct secret *seed, uint8_t *public_value)
 {
@@ -188,7 +170,7 @@ CK_RV held_set_load(struct domain *domain, CK_SESSION_HANDLE session, const Crat
 
 /* A private value of these curves is any string of its length. OpenSSL copies it to compute the public half, and wipes the copy; its
  * secure heap would be locked too, but is the whole process's, the token's module included, and fails when it is full. */
-static CK_RV make_values(const struct curve *curve, struct secret *private, uint8_t public[POINT_SIZE_MAX])
+static CK_RV make_values(const struct held_row *curve, struct secret *private, uint8_t public[POINT_SIZE_MAX])
 {
 	size_t size = curve->size;
 	if (RAND_priv_bytes_ex(digest_context(), private->data, private->size, 0) != 1)
@@ -230,7 +212,7 @@ static CK_RV seal_held(struct domain *domain, const struct bytes *value, Craton_
 	return rv;
 }
 
-static CK_RV generate_on_curve(struct domain *domain, const struct curve *curve, Craton__Object *public_object, Craton__Object *private_object)
+static CK_RV generate_on_curve(struct domain *domain, const struct held_row *curve, Craton__Object *public_object, Craton__Object *private_object)
 {
 	uint8_t point[2 + POINT_SIZE_MAX] = { 0x04, (uint8_t)curve->size }; /* "CKA_EC_POINT: the DER-encoding of the public value", an OCTET STRING */
 	struct secret *private = secret_create(NULL, curve->size);
@@ -258,7 +240,7 @@ static CK_RV generate_of_set(struct domain *domain, const struct parameter_set *
 
 CK_RV held_generate(struct domain *domain, Craton__Object *public_object, Craton__Object *private_object)
 {
-	const struct curve *curve = curve_of(public_object);
+	const struct held_row *curve = curve_of(public_object);
 	const struct parameter_set *set = find_set(public_object);
 	if ((!curve && !set) || object_key_type(private_object) != object_key_type(public_object))
 		return CKR_TEMPLATE_INCONSISTENT;
@@ -282,7 +264,7 @@ CK_RV held_import(struct domain *domain, const struct attribute_list *secret, Cr
 	const struct parameter_set *set = find_set(object);
 	if (set)
 		return import_of_set(domain, set, secret, object);
-	const struct curve *curve = curve_of(object);
+	const struct held_row *curve = curve_of(object);
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
 	if (!value || secret->count != 1)
 		return value ? CKR_TEMPLATE_INCONSISTENT : CKR_TEMPLATE_INCOMPLETE;

@@ -1,7 +1,6 @@
 #include "backend/key/physical.h"
 #include "wire/encoding/bytes.h"
 #include <assert.h>
-#include <string.h>
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
 

@@ -13,10 +13,6 @@
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
-
-/* A wrapped key is a few KiB at most; a private data object's value may be as long as any attribute. */
-#define WRAPPED_FIRST_TRY 8192
 
 enum seal_kind seal_kind_for(const Craton__Object *object)
 {
@@ -130,29 +126,6 @@ CK_RV seal_check(struct domain *domain, const Craton__Object *object)
 	return rv;
 }
 
-/* A copy of the wrapped key. CKR_DEVICE_ERROR if the token returned none, or one longer than its buffer, and called that CKR_OK. */
-static CK_RV take_wrapped(CK_RV rv, const uint8_t *wrapped, CK_ULONG size, size_t size_max, ProtobufCBinaryData *out)
-{
-	if (rv == CKR_OK && (size == 0 || size > size_max))
-		return CKR_DEVICE_ERROR;
-	return rv != CKR_OK || wire_set_bytes(out, wrapped, size) ? rv : CKR_HOST_MEMORY;
-}
-
-/* A key too long for the first buffer. */
-static CK_RV wrap_long(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping, CK_OBJECT_HANDLE key, ProtobufCBinaryData *out)
-{
-	CK_ULONG size = 0;
-	CK_RV rv = p11->C_WrapKey(session, mechanism, wrapping, key, NULL, &size);
-	size_t size_max = size;
-	uint8_t *wrapped = rv == CKR_OK ? malloc(size) : NULL;
-	if (!wrapped)
-		return rv == CKR_OK ? CKR_HOST_MEMORY : rv;
-	rv = p11->C_WrapKey(session, mechanism, wrapping, key, wrapped, &size);
-	rv = take_wrapped(rv, wrapped, size, size_max, out);
-	free(wrapped);
-	return rv;
-}
-
 /* What wraps and unwraps keys that are sealed in this way. */
 struct sealer {
 	CK_MECHANISM mechanism;
@@ -177,19 +150,23 @@ static CK_RV find_sealer(struct domain *domain, CK_SESSION_HANDLE session, struc
 	return rv;
 }
 
-static CK_RV wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key,
-                  ProtobufCBinaryData *out)
+/* CKR_DEVICE_ERROR if the token returned no wrapped key, and called that CKR_OK. */
+static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, struct buf *out)
 {
 	CK_FUNCTION_LIST *p11 = token_functions(domain_token(domain));
-	uint8_t wrapped[WRAPPED_FIRST_TRY];
-	CK_ULONG size = sizeof wrapped;
+	CK_ULONG size = WRAPPED_FIRST_TRY;
 	struct sealer sealer;
 	CK_RV rv = find_sealer(domain, session, way, &sealer);
 	if (rv != CKR_OK)
 		return rv;
-	rv = p11->C_WrapKey(session, &sealer.mechanism, sealer.wrapping, key, wrapped, &size);
-	return rv == CKR_BUFFER_TOO_SMALL ? wrap_long(p11, session, &sealer.mechanism, sealer.wrapping, key, out)
-	                                  : take_wrapped(rv, wrapped, size, sizeof wrapped, out);
+	rv = wrap_into(p11, session, &sealer.mechanism, sealer.wrapping, key, &size, out);
+	if (rv == CKR_BUFFER_TOO_SMALL) { /* a key too long for the first buffer */
+		size = 0;
+		rv = p11->C_WrapKey(session, &sealer.mechanism, sealer.wrapping, key, NULL, &size);
+		if (rv == CKR_OK)
+			rv = size ? wrap_into(p11, session, &sealer.mechanism, sealer.wrapping, key, &size, out) : CKR_DEVICE_ERROR;
+	}
+	return rv == CKR_OK && !size ? CKR_DEVICE_ERROR : rv;
 }
 
 CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *from, Craton__Object *object)
@@ -202,10 +179,11 @@ CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Crat
 	sealed->kind = from->kind;
 	sealed->format = from->format;
 	sealed->generation = from->generation;
-	CK_RV rv = take_wrapped(CKR_OK, from->wrapped.data, from->wrapped.len, from->wrapped.len, &sealed->wrapped);
-	craton__sealed__free_unpacked(rv == CKR_OK ? object->sealed : sealed, NULL);
-	if (rv != CKR_OK)
-		return rv;
+	if (!wire_set_bytes(&sealed->wrapped, from->wrapped.data, from->wrapped.len)) {
+		free(sealed);
+		return CKR_HOST_MEMORY;
+	}
+	craton__sealed__free_unpacked(object->sealed, NULL);
 	object->sealed = sealed;
 	return seal_set_mac(domain, session, object);
 }
@@ -214,16 +192,6 @@ CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct 
 {
 	const Craton__Sealed from = { .kind = way.kind, .format = way.format, .wrapped = { wrapped.size, (uint8_t *)(uintptr_t)wrapped.data } };
 	return seal_set_copy(domain, session, &from, object);
-}
-
-static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, struct buf *out)
-{
-	ProtobufCBinaryData wrapped = { 0, NULL };
-	CK_RV rv = wrap(domain, session, way, key, &wrapped);
-	if (rv == CKR_OK)
-		buf_add(out, wrapped.data, wrapped.len);
-	free(wrapped.data);
-	return rv == CKR_OK && out->failed ? CKR_HOST_MEMORY : rv;
 }
 
 CK_RV seal_wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way, CK_OBJECT_HANDLE key, struct buf *out)

@@ -6,6 +6,8 @@
 #include "backend/token/module.h"
 #include "base/secret.h"
 
+/* More than any RSA key wrapped by any mechanism; a private data object's value may be as long as any attribute. */
+#define WRAPPED_FIRST_TRY 8192
 #define SEALED_SIZE_MAX (32u << 20) /* bytes of a wrapped key, or of all attributes */
 
 struct plan_token seal_token(struct domain *domain);
@@ -54,6 +56,9 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value, Craton__Object *object);
 CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed, struct secret **out);
 
+/* wrap.c: C_WrapKey into `*size` bytes at the end of `out`. CKR_DEVICE_ERROR if the token claims to have written more. */
+CK_RV wrap_into(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping, CK_OBJECT_HANDLE key,
+                CK_ULONG *size, struct buf *out);
 /* wrap_exact.c: corrects in place what the token has made of `key` by RFC 5649, if it has padded it. The bytes stay as they are if the token refuses a step. */
 CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism, const struct loaded_key *wrapping,
                       const struct loaded_key *key, uint8_t *wrapped, size_t size);

@@ -4,7 +4,6 @@
 #include "backend/key/make/learn.h"
 #include "backend/key/length.h"
 #include "backend/key/make/made_key.h"
-#include "backend/key/make/peer_value.h"
 #include "backend/key/make/post_quantum.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/seal_private.h"
@@ -14,14 +13,11 @@
 #include "backend/token/unwrap.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/mechanism_table.h"
-#include <string.h>
 
-/* More than any RSA key wrapped by any mechanism. */
-#define WRAPPED_FIRST_TRY 8192
 #define CIPHER_KEY_WRAPPED_MAX 128
 
-static CK_RV wrap_into(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping,
-                       CK_OBJECT_HANDLE key, CK_ULONG *size, struct buf *out)
+CK_RV wrap_into(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping,
+                CK_OBJECT_HANDLE key, CK_ULONG *size, struct buf *out)
 {
 	size_t before = out->size, room = *size;
 	CK_BYTE *wrapped = buf_extend(out, room);

@@ -7,7 +7,6 @@
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
 #include "backend/worker/worker.h"
-#include "base/array.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -225,21 +224,12 @@ static void try_storage(struct examination *exam, struct finding *finding)
 	finding->advice = "";
 }
 
-static void try_transport(struct examination *exam, struct finding *finding)
+static void try_as_user(struct examination *exam, struct finding *finding)
 {
 	struct complaint why = { "" };
 	enum err err = enter_token(exam, &why);
 	if (err == ERR_OK)
-		err = ceremony_try_transport(&exam->ceremony, &why);
-	note_err(finding, err, "", &why);
-}
-
-static void try_user_level(struct examination *exam, struct finding *finding)
-{
-	struct complaint why = { "" };
-	enum err err = enter_token(exam, &why);
-	if (err == ERR_OK)
-		err = ceremony_try_keys(&exam->ceremony, &why);
+		err = (exam->report->at == REQUIREMENT_TRANSPORT ? ceremony_try_transport : ceremony_try_keys)(&exam->ceremony, &why);
 	note_err(finding, err, "", &why);
 }
 
@@ -312,26 +302,6 @@ static void describe_first_shortfall(const struct capabilities *found, struct re
 			         key_stage_name(found->shortfalls[i].stage), answer_describe(found->shortfalls[i].why).text);
 }
 
-static enum err try_kinds(struct examination *exam, struct complaint *why)
-{
-	struct token *token;
-	struct domain *domain = NULL;
-	struct capabilities *found = exam->task->found;
-	enum err err = token_open(&exam->config, &token, why);
-	if (err != ERR_OK)
-		return err;
-	err = (exam->report->has_domain ? domain_open : domain_open_trial)(token, &domain, why);
-	if (err == ERR_OK)
-		err = survey_token(domain, exam->task->settings, found);
-	if (err == ERR_OK) {
-		sort_kinds(found, exam->report);
-		describe_first_shortfall(found, exam->report);
-	}
-	domain_close(domain);
-	token_close(token);
-	return err;
-}
-
 /* One mechanism may be left out with several kinds of keys. */
 static void note_exclusions(const struct capabilities *found, const struct requirements_report *report, struct finding *finding)
 {
@@ -355,7 +325,11 @@ static void try_keys(struct examination *exam, struct finding *finding)
 		return;
 	}
 	close_token(exam); /* the login of one is the other's, too */
-	enum err err = try_kinds(exam, &why);
+	enum err err = survey_open_and_run(&exam->config, exam->report->has_domain, exam->task->settings, exam->task->found, &why);
+	if (err == ERR_OK) {
+		sort_kinds(exam->task->found, exam->report);
+		describe_first_shortfall(exam->task->found, exam->report);
+	}
 	size_t served = exam->report->served_count;
 	snprintf(text, sizeof text, "%zu kind%s, listed below", served, served == 1 ? "" : "s");
 	note_err(finding, err, text, &why);
@@ -370,7 +344,7 @@ static void try_keys(struct examination *exam, struct finding *finding)
 static void (*const trials[REQUIREMENT_COUNT])(struct examination *exam, struct finding *finding) = {
 	[REQUIREMENT_MODULE] = try_module, [REQUIREMENT_LOGIN] = try_login, [REQUIREMENT_SESSIONS] = try_sessions, [REQUIREMENT_KEY_WRAP] = try_key_wrap,
 	[REQUIREMENT_LENGTH] = try_trait, [REQUIREMENT_SENSITIVE] = try_trait, [REQUIREMENT_SHARING] = try_trait, [REQUIREMENT_STORAGE] = try_storage,
-	[REQUIREMENT_TRANSPORT] = try_transport, [REQUIREMENT_USER_LEVEL] = try_user_level, [REQUIREMENT_TRUSTED_LEVEL] = try_trusted_level,
+	[REQUIREMENT_TRANSPORT] = try_as_user, [REQUIREMENT_USER_LEVEL] = try_as_user, [REQUIREMENT_TRUSTED_LEVEL] = try_trusted_level,
 	[REQUIREMENT_KEYS] = try_keys,
 };
 

@@ -91,7 +91,8 @@ void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags,
 	capabilities_set(survey->out, &info);
 }
 
-void survey_note_failure(struct survey *survey, CK_RV rv)
+/* The findings become doubtful if this failure may be transient. */
+static void survey_note_failure(struct survey *survey, CK_RV rv)
 {
 	survey->out->is_doubtful = survey->out->is_doubtful || answer_is_inconclusive(rv);
 }
@@ -189,4 +190,20 @@ enum err survey_token(struct domain *domain, const struct survey_settings *setti
 	}
 	free(survey.offered);
 	return rv == CKR_OK ? ERR_OK : rv == CKR_HOST_MEMORY ? ERR_NO_MEMORY : ERR_TOKEN;
+}
+
+enum err survey_open_and_run(const struct token_config *config, bool has_domain, const struct survey_settings *settings, struct capabilities *found,
+                             struct complaint *why)
+{
+	struct token *token;
+	struct domain *domain = NULL;
+	enum err err = token_open(config, &token, why);
+	if (err != ERR_OK)
+		return err;
+	err = (has_domain ? domain_open : domain_open_trial)(token, &domain, why);
+	if (err == ERR_OK)
+		err = survey_token(domain, settings, found);
+	domain_close(domain);
+	token_close(token);
+	return err;
 }

@@ -29,3 +29,6 @@ struct survey_settings {
 /* Calls the module in this process, which should be a worker (survey_worker.h). Continues from *found, which is all zero at first, and the caller's to
  * finish in any case. Logs each kind of key that does not work. `settings` may be NULL; the domain follows them afterwards. ERR_TOKEN, ERR_NO_MEMORY. */
 enum err survey_token(struct domain *domain, const struct survey_settings *settings, struct capabilities *found);
+/* The same with a token that is not open yet. Without `has_domain` it gets trial keys (domain_open_trial). */
+enum err survey_open_and_run(const struct token_config *config, bool has_domain, const struct survey_settings *settings, struct capabilities *found,
+                             struct complaint *why);

@@ -28,9 +28,8 @@ CK_MECHANISM_INFO survey_listed(const struct survey *survey, CK_MECHANISM_TYPE t
 CK_FLAGS survey_uses(const struct survey *survey, CK_MECHANISM_TYPE type, const struct trial_key *key);
 /* Adds these uses of a mechanism to the findings. `key` is the one that they worked with, or NULL. */
 void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags, const struct trial_key *key);
-/* The findings become doubtful if this failure may be transient. */
-void survey_note_failure(struct survey *survey, CK_RV rv);
-/* The same after a second try. CKR_DEVICE_ERROR is then a refusal if the token is well, because some tokens (NSS) have no other code for it. */
+/* The findings become doubtful if this failure of a second try may be transient.
+ * CKR_DEVICE_ERROR is then a refusal if the token is well, because some tokens (NSS) have no other code for it. */
 void survey_note_repeated_failure(struct survey *survey, CK_RV rv);
 
 /* survey_key.c: adds the mechanisms, the samples or the shortfall of one kind of key. */

@@ -54,21 +54,6 @@ void survey_save(struct survey *survey)
 	buf_finish(&message);
 }
 
-static enum err open_and_survey(const struct token_config *config, const struct survey_settings *settings, struct capabilities *found, struct complaint *why)
-{
-	struct token *token;
-	struct domain *domain = NULL;
-	enum err err = token_open(config, &token, why);
-	if (err != ERR_OK)
-		return err;
-	err = domain_open(token, &domain, why);
-	if (err == ERR_OK)
-		err = survey_token(domain, settings, found);
-	domain_close(domain);
-	token_close(token);
-	return err;
-}
-
 static enum err serve_request(struct cursor request, struct complaint *why)
 {
 	struct token_config token;
@@ -83,7 +68,7 @@ static enum err serve_request(struct cursor request, struct complaint *why)
 	read_struct(&request, &settings, sizeof settings);
 	err = capabilities_read(&request, &found);
 	if (err == ERR_OK)
-		err = open_and_survey(&token, &settings, &found, why);
+		err = survey_open_and_run(&token, true, &settings, &found, why);
 	capabilities_finish(&found);
 	secret_destroy(pin);
 	return err;

@@ -9,8 +9,7 @@
 void key_object_finish(struct key_object *object)
 {
 	attribute_list_finish(&object->attributes);
-	if (object->history)
-		craton__object_history__free_unpacked(object->history, NULL);
+	craton__object_history__free_unpacked(object->history, NULL);
 	*object = (struct key_object){ .slot = 0 };
 }
 

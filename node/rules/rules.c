@@ -250,7 +250,6 @@ CK_RV rules_wrap(const struct asker *asker, const struct attribute_list *wrapper
 	for (size_t i = 0; rv == CKR_OK && template_ && i < template_->n_list; i++)
 		if (!attribute_matches(target, template_->list[i]))
 			rv = CKR_KEY_HANDLE_INVALID;
-	if (template_)
-		craton__attributes__free_unpacked(template_, NULL);
+	craton__attributes__free_unpacked(template_, NULL);
 	return rv;
 }

@@ -286,8 +286,7 @@ static CK_RV obey_template(const struct attribute_list *key, CK_ATTRIBUTE_TYPE t
 		else if (!has)
 			rv = attribute_list_rv(attribute_list_set(out, says->type, says->value.data, says->value.len));
 	}
-	if (template_)
-		craton__attributes__free_unpacked(template_, NULL);
+	craton__attributes__free_unpacked(template_, NULL);
 	return rv;
 }
 
@@ -309,8 +308,7 @@ bool rules_template_has(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type
 	bool has = rules_template(key, type, &template_) != CKR_OK;
 	for (size_t i = 0; template_ && i < template_->n_list; i++)
 		has |= template_->list[i]->type == attribute;
-	if (template_)
-		craton__attributes__free_unpacked(template_, NULL);
+	craton__attributes__free_unpacked(template_, NULL);
 	return has;
 }
 

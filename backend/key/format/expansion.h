@@ -11,6 +11,11 @@
 #include "base/secret.h"
 #include "wire/encoding/parameter_set.h"
 
+static inline struct bytes view_secret(const struct secret *secret)
+{
+	return (struct bytes){ secret->data, secret->size };
+}
+
 /* CKA_VALUE of the private key. The caller destroys `*out`. */
 CK_RV expansion_compute_private(const struct parameter_set *set, struct bytes seed, struct secret **out);
 /* CKA_VALUE of the public key, set->public_size bytes, from that of the private key. */

@@ -118,42 +118,42 @@ static bool take_primes(struct rsa *rsa)
 }
 
 /* Replaces a number that was given. */
-static enum err set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *number)
+static CK_RV set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *number)
 {
 	struct secret *bytes = secret_create(NULL, (size_t)BN_num_bytes(number));
 	if (!bytes)
-		return ERR_NO_MEMORY;
+		return CKR_HOST_MEMORY;
 	BN_bn2bin(number, bytes->data);
-	enum err err = attribute_list_set(list, type, bytes->data, bytes->size);
+	CK_RV rv = attribute_list_rv(attribute_list_set(list, type, bytes->data, bytes->size));
 	secret_destroy(bytes);
-	return err;
+	return rv;
 }
 
 /* "dP = d mod (p − 1)", and e · dP = 1 there, if the exponents belong to the modulus: RFC 8017, 3.2. */
-static enum err set_exponent(struct rsa *rsa, struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *prime)
+static CK_RV set_exponent(struct rsa *rsa, struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *prime)
 {
 	BIGNUM *less_1 = BN_CTX_get(rsa->context), *exponent = BN_CTX_get(rsa->context), *product = BN_CTX_get(rsa->context);
 	if (!product || !BN_copy(less_1, prime) || !BN_sub_word(less_1, 1) || !BN_mod(exponent, rsa->d, less_1, rsa->context) ||
 	    !BN_mod_mul(product, exponent, rsa->e, less_1, rsa->context))
-		return ERR_NO_MEMORY;
-	return BN_is_one(product) ? set_number(list, type, exponent) : ERR_MALFORMED;
+		return CKR_HOST_MEMORY;
+	return BN_is_one(product) ? set_number(list, type, exponent) : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-static enum err set_parts(struct rsa *rsa, struct attribute_list *list)
+static CK_RV set_parts(struct rsa *rsa, struct attribute_list *list)
 {
 	BIGNUM *coefficient = BN_CTX_get(rsa->context);
 	if (!coefficient)
-		return ERR_NO_MEMORY;
+		return CKR_HOST_MEMORY;
 	if (!BN_mod_inverse(coefficient, rsa->q, rsa->p, rsa->context))
-		return ERR_MALFORMED;
-	enum err err = set_number(list, CKA_PRIME_1, rsa->p);
-	if (err == ERR_OK)
-		err = set_number(list, CKA_PRIME_2, rsa->q);
-	if (err == ERR_OK)
-		err = set_exponent(rsa, list, CKA_EXPONENT_1, rsa->p);
-	if (err == ERR_OK)
-		err = set_exponent(rsa, list, CKA_EXPONENT_2, rsa->q);
-	return err == ERR_OK ? set_number(list, CKA_COEFFICIENT, coefficient) : err;
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	CK_RV rv = set_number(list, CKA_PRIME_1, rsa->p);
+	if (rv == CKR_OK)
+		rv = set_number(list, CKA_PRIME_2, rsa->q);
+	if (rv == CKR_OK)
+		rv = set_exponent(rsa, list, CKA_EXPONENT_1, rsa->p);
+	if (rv == CKR_OK)
+		rv = set_exponent(rsa, list, CKA_EXPONENT_2, rsa->q);
+	return rv == CKR_OK ? set_number(list, CKA_COEFFICIENT, coefficient) : rv;
 }
 
 static bool read_parts(struct rsa *rsa, const struct attribute_list *shown, const struct attribute_list *secret)
@@ -164,18 +164,18 @@ static bool read_parts(struct rsa *rsa, const struct attribute_list *shown, cons
 	       BN_cmp(rsa->d, rsa->n) < 0;
 }
 
-/* ERR_NOT_FOUND: the public exponent can't be computed. */
-static enum err find_missing(struct rsa *rsa)
+/* CKR_TEMPLATE_INCOMPLETE: the public exponent can't be computed. */
+static CK_RV find_missing(struct rsa *rsa)
 {
 	bool has_primes = !BN_is_zero(rsa->p) || !BN_is_zero(rsa->q), has_exponent = !BN_is_zero(rsa->e);
 	if (has_primes && !take_primes(rsa))
-		return ERR_MALFORMED;
+		return CKR_ATTRIBUTE_VALUE_INVALID;
 	if (!has_exponent && !(has_primes ? exponent_of_primes(rsa) : find_exponent(rsa)))
-		return ERR_NOT_FOUND;
-	return has_primes || factor(rsa) ? ERR_OK : ERR_MALFORMED;
+		return CKR_TEMPLATE_INCOMPLETE;
+	return has_primes || factor(rsa) ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-static enum err complete(struct rsa *rsa, struct attribute_list *shown, struct attribute_list *secret)
+static CK_RV complete(struct rsa *rsa, struct attribute_list *shown, struct attribute_list *secret)
 {
 	rsa->n = BN_CTX_get(rsa->context);
 	rsa->e = BN_CTX_get(rsa->context);
@@ -183,36 +183,26 @@ static enum err complete(struct rsa *rsa, struct attribute_list *shown, struct a
 	rsa->p = BN_CTX_get(rsa->context);
 	rsa->q = BN_CTX_get(rsa->context);
 	if (!rsa->q)
-		return ERR_NO_MEMORY;
-	enum err err = read_parts(rsa, shown, secret) ? find_missing(rsa) : ERR_MALFORMED;
-	if (err == ERR_OK)
-		err = set_parts(rsa, secret);
-	return err == ERR_OK ? set_number(shown, CKA_PUBLIC_EXPONENT, rsa->e) : err;
-}
-
-static CK_RV rv_of(enum err err)
-{
-	switch (err) {
-	case ERR_OK: return CKR_OK;
-	case ERR_NO_MEMORY: return CKR_HOST_MEMORY;
-	case ERR_NOT_FOUND: return CKR_TEMPLATE_INCOMPLETE;
-	default: return CKR_ATTRIBUTE_VALUE_INVALID;
-	}
+		return CKR_HOST_MEMORY;
+	CK_RV rv = read_parts(rsa, shown, secret) ? find_missing(rsa) : CKR_ATTRIBUTE_VALUE_INVALID;
+	if (rv == CKR_OK)
+		rv = set_parts(rsa, secret);
+	return rv == CKR_OK ? set_number(shown, CKA_PUBLIC_EXPONENT, rsa->e) : rv;
 }
 
 CK_RV rsa_parts_complete(Craton__Object *object, const struct attribute_list *secret, struct attribute_list *out)
 {
 	struct attribute_list shown = object_list(object);
 	*out = (struct attribute_list){ 0 };
-	if (attribute_list_copy(out, secret->items, secret->count) != ERR_OK)
+	if (attribute_list_copy(out, secret->items, secret->count) != CKR_OK)
 		return CKR_HOST_MEMORY;
 	struct rsa rsa = { .context = BN_CTX_secure_new() };
 	if (!rsa.context)
 		return CKR_HOST_MEMORY;
 	BN_CTX_start(rsa.context);
-	enum err err = complete(&rsa, &shown, out);
+	CK_RV rv = complete(&rsa, &shown, out);
 	BN_CTX_end(rsa.context);
 	BN_CTX_free(rsa.context);
 	object_take_list(object, &shown);
-	return rv_of(err);
+	return rv;
 }

@@ -1,4 +1,5 @@
-#include "backend/key/make/peer_value.h"
+#include "backend/key/physical.h"
+#include "backend/key/wrap.h"
 #include "wire/encoding/curve.h"
 #include <openssl/bn.h>
 

@@ -39,11 +39,6 @@ static CK_RV ignore_refusal(CK_RV rv)
 	return answer_is_transient(rv) ? rv : CKR_OK;
 }
 
-static struct bytes view_secret(const struct secret *secret)
-{
-	return (struct bytes){ secret->data, secret->size };
-}
-
 /* ---- secret values */
 
 /* Tokens give a part that a key lacks as empty, or deny that it has the attribute. */

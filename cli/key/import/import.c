@@ -1,7 +1,6 @@
 #include "cli/key/import/import.h"
 #include <openssl/x509.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define ROUNDS_MAX 4 /* another run can be first once with each of two keys */
 

@@ -1,5 +1,6 @@
 /* What a token is given of the other party's public value, whatever form it came in. */
-#include "backend/key/make/peer_value.h"
+#include "backend/key/physical.h"
+#include "backend/key/wrap.h"
 #include "tests/check.h"
 #include <openssl/ec.h>
 #include <openssl/obj_mac.h>
