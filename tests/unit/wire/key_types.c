@@ -1,4 +1,5 @@
-/* The table of key types, by itself and beside the table of mechanisms. */
+/* The table of key types, by itself and beside the table of mechanisms; the DER of keys. */
+#include "wire/encoding/der.h"
 #include "wire/encoding/key_types.h"
 #include "tests/check.h"
 #include "wire/encoding/curve.h"
@@ -92,5 +93,39 @@ static void value_is_a_part_of_public_keys_only(void)
 	CU_ASSERT_PTR_NULL(key_type_find_part(key_type_find(CKK_RSA), CKO_PUBLIC_KEY, CKA_EC_POINT));
 }
 
+static void der_values_read_back_with_each_size_of_length(void)
+{
+	static const struct {
+		size_t contents, header;
+	} sizes[] = { { 0, 2 }, { 0x7f, 2 }, { 0x80, 3 }, { 0xff, 3 }, { 0x100, 4 }, { 0x10000, 5 } };
+	static uint8_t contents[0x10000], space[0x10005];
+	for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+		size_t size = sizes[i].contents + sizes[i].header;
+		struct der_writer exact = { space, size, false }, short_by_one = { space, size - 1, false };
+		der_prepend_value(&short_by_one, DER_OCTETS, (struct bytes){ contents, sizes[i].contents });
+		CHECK_EQUAL(der_get_written(&short_by_one, size - 1).size, 0);
+		der_prepend_value(&exact, DER_OCTETS, (struct bytes){ contents, sizes[i].contents });
+		CHECK_EQUAL(der_get_written(&exact, size).size, size);
+		struct cursor whole = cursor_over(space, size), cut = cursor_over(space, size - 1), other = whole;
+		CHECK_EQUAL(der_take(&whole, DER_OCTETS).size, sizes[i].contents);
+		CU_ASSERT_FALSE(whole.failed);
+		CU_ASSERT_TRUE(der_take(&cut, DER_OCTETS).failed);
+		CU_ASSERT_TRUE(der_take(&other, DER_BITS).failed);
+	}
+}
+
+static void seed_is_exact_only_alone_and_with_the_shortest_length(void)
+{
+	static const uint8_t shortest[35] = { DER_SEED, 32 }, longer[35] = { DER_SEED, 0x81, 32 }, other_size[35] = { DER_SEED, 33 };
+	const struct parameter_set *set = parameter_set_find(CKK_ML_DSA, CKP_ML_DSA_44);
+	CU_ASSERT_TRUE(der_read_set_key(set, cursor_over(shortest, 34)).is_exact);
+	CU_ASSERT_FALSE(der_read_set_key(set, cursor_over(shortest, 35)).is_exact);
+	CU_ASSERT_FALSE(der_read_set_key(set, cursor_over(shortest, 0)).is_exact);
+	CU_ASSERT_FALSE(der_read_set_key(set, cursor_over(longer, 35)).is_exact);
+	CHECK_EQUAL(der_read_set_key(set, cursor_over(longer, 35)).seed.size, 32);
+	CHECK_EQUAL(der_read_set_key(set, cursor_over(other_size, 35)).seed.size, 0);
+}
+
 TESTS("wire/key_types", SAY(each_type_has_one_row), SAY(each_mechanism_has_a_key_type_with_its_uses), SAY(each_example_can_be_generated_and_used),
-      SAY(secrets_have_the_sizes_of_their_type), SAY(value_is_a_part_of_public_keys_only))
+      SAY(secrets_have_the_sizes_of_their_type), SAY(value_is_a_part_of_public_keys_only),
+      SAY(der_values_read_back_with_each_size_of_length), SAY(seed_is_exact_only_alone_and_with_the_shortest_length))
