@@ -94,6 +94,7 @@ unsigned held_kind(const Craton__Object *object)
 
 /* ---- keys with a parameter set. Their sealed value is the seed if there is one, else CKA_VALUE; the size tells which. */
 
+/* These two fill in the value to seal, and the public key's CKA_VALUE. CKR_FUNCTION_NOT_SUPPORTED: OpenSSL lacks the algorithm. */
 static CK_RV generate_seed(const struct parameter_set *set, struct secret *seed, uint8_t *public_value)
 {
 	struct secret *value = NULL;
@@ -115,20 +116,6 @@ static CK_RV generate_value(const struct parameter_set *set, struct secret *valu
 	EVP_PKEY_free(key);
 	ERR_pop_to_mark();
 	return is_made && size == value->size && public_size == set->public_size ? CKR_OK : CKR_FUNCTION_NOT_SUPPORTED;
-}
-
-/* The value to seal, which the caller destroys, and the public key's CKA_VALUE. CKR_FUNCTION_NOT_SUPPORTED: OpenSSL lacks the algorithm. */
-static CK_RV held_set_generate(const struct parameter_set *set, struct secret **out, uint8_t public_value[PARAMETER_SET_PUBLIC_SIZE_MAX])
-{
-	struct secret *secret = secret_create(NULL, set->seed_size ? set->seed_size : set->private_size);
-	if (!secret)
-		return CKR_HOST_MEMORY;
-	CK_RV rv = set->seed_size ? generate_seed(set, secret, public_value) : generate_value(set, secret, public_value);
-	if (rv == CKR_OK)
-		*out = secret;
-	else
-		secret_destroy(secret);
-	return rv;
 }
 
 /* Sets object->sealed, and loads the key once: the survey has not tried every parameter set, nor every form of a key. Fails with the token's refusal.
@@ -228,12 +215,12 @@ static CK_RV generate_on_curve(struct domain *domain, const struct held_row *cur
 static CK_RV generate_of_set(struct domain *domain, const struct parameter_set *set, Craton__Object *public_object, Craton__Object *private_object)
 {
 	uint8_t public[PARAMETER_SET_PUBLIC_SIZE_MAX];
-	struct secret *private = NULL;
-	CK_RV rv = held_set_generate(set, &private, public);
+	struct secret *private = secret_create(NULL, set->seed_size ? set->seed_size : set->private_size);
+	CK_RV rv = private ? (set->seed_size ? generate_seed : generate_value)(set, private, public) : CKR_HOST_MEMORY;
 	if (rv == CKR_OK)
 		rv = describe(CKA_VALUE, (struct bytes){ public, set->public_size }, public_object, private_object);
 	if (rv == CKR_OK)
-		rv = held_set_seal(domain, (struct bytes){ private->data, private->size }, private_object);
+		rv = held_set_seal(domain, view_secret(private), private_object);
 	secret_destroy(private);
 	return rv;
 }

@@ -135,8 +135,9 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 	return rv;
 }
 
-/* ---- The value of a private data object. Tokens limit a secret key to a few hundred bytes, and some show none, so the node encrypts the value itself, under a key
- * for this value alone: the domain's HMAC of a random salt. Like the open domain key, that takes a token and its user PIN, and it opens no closed key. */
+/* ---- The value of a private data object. Tokens limit a secret key to a few hundred bytes, and some show none, so the node encrypts the value
+ * itself, under a key for this value alone: the domain's HMAC of a random salt. Like the open domain key, that takes a token and its user PIN, and it
+ * opens no closed key. */
 
 #define SALT_SIZE 32
 #define ENCRYPTED_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 2 * SALT_SIZE)

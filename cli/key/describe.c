@@ -2,7 +2,7 @@
 #include "audit/record.h"
 #include "base/array.h"
 #include "cli/key/kind.h"
-#include "cli/key/public_value.h"
+#include "cli/key/public.h"
 #include "wire/encoding/key_types.h"
 #include "wire/encoding/mechanism_table.h"
 #include "wire/encoding/openssl_key.h"

@@ -135,8 +135,9 @@ static enum err destroy_key(const struct key_session *session, const struct foun
 	return err;
 }
 
-static enum err destroy_keys(const struct options *options, struct key_session *session, struct found_keys *keys, struct complaint *complaint)
+static enum err destroy_keys(const struct options *options, struct catalog *catalog, struct found_keys *keys, struct complaint *complaint)
 {
+	struct key_session *session = &catalog->session;
 	int64_t period_ms = 0;
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
@@ -149,30 +150,16 @@ static enum err destroy_keys(const struct options *options, struct key_session *
 	err = options->json ? ERR_OK : confirm_destruction(options, session, keys, period_ms, complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = destroy_key(session, &keys->list[i], options->json, complaint);
+	if (err == ERR_OK && options->json)
+		key_describe_print_json(catalog, keys, KEY_DESTROYED);
 	return err;
 }
 
 COMMAND(key_destroy_run)(const struct options *options)
 {
-	struct complaint complaint = { "" };
-	struct key_name name;
-	struct catalog catalog;
-	struct found_keys keys = { .count = 0 };
 	if (options->json && !options->yes) {
 		fprintf(stderr, "craton: key destroy: --json asks no question, so it needs --yes\n");
 		return COMMAND_USAGE;
 	}
-	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = catalog_open_module(options, &name, &catalog, &complaint);
-	const struct key_search search = { .name = &name, .slot = (uint32_t)catalog.session.slot, .version = options->version };
-	if (err == ERR_OK)
-		err = key_lookup(&catalog, &search, &keys, &complaint);
-	if (err == ERR_OK)
-		err = destroy_keys(options, &catalog.session, &keys, &complaint);
-	if (err == ERR_OK && options->json)
-		key_describe_print_json(&catalog, &keys, KEY_DESTROYED);
-	found_keys_finish(&keys);
-	catalog_close(&catalog);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return key_lookup_change(options, false, destroy_keys);
 }

@@ -414,3 +414,22 @@ enum err key_lookup(struct catalog *catalog, const struct key_search *search, st
 		return refuse_candidates(&lookup, complaint);
 	return complete_keys(&lookup, out->count, complaint);
 }
+
+int key_lookup_change(const struct options *options, bool takes_versions, key_change *change)
+{
+	struct complaint complaint = { "" };
+	struct key_name name;
+	struct catalog catalog;
+	struct found_keys keys = { .count = 0 };
+	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
+		return command_failed(&complaint);
+	enum err err = catalog_open_module(options, &name, &catalog, &complaint);
+	const struct key_search search = { .name = &name, .slot = (uint32_t)catalog.session.slot, .version = options->version, .takes_versions = takes_versions };
+	if (err == ERR_OK)
+		err = key_lookup(&catalog, &search, &keys, &complaint);
+	if (err == ERR_OK)
+		err = change(options, &catalog, &keys, &complaint);
+	found_keys_finish(&keys);
+	catalog_close(&catalog);
+	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}

@@ -39,6 +39,10 @@ struct key_search {
  * printed on stderr. Finish `out` after an error, too. */
 enum err key_lookup(struct catalog *catalog, const struct key_search *search, struct found_keys *out, struct complaint *complaint);
 
+typedef enum err key_change(const struct options *options, struct catalog *catalog, struct found_keys *keys, struct complaint *complaint);
+/* Runs a command on the keys that its operand names, through the module. Returns the exit status. */
+int key_lookup_change(const struct options *options, bool takes_versions, key_change *change);
+
 /* The versions of the master key whose label was looked at last. All zero at first. */
 struct version_cache {
 	struct key_object sample;

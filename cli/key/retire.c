@@ -68,36 +68,22 @@ static void print_result(const struct found_keys *keys, bool has_changed)
 }
 
 /* The oldest version comes first, so that none is the newest again after an interruption. */
-static enum err retire_keys(const struct key_session *session, const struct found_keys *keys, bool *has_changed, struct complaint *complaint)
+static enum err retire_keys(const struct options *options, struct catalog *catalog, struct found_keys *keys, struct complaint *complaint)
 {
+	bool has_changed = false;
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = check_key(&keys->list[i], complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
-		err = retire_key(session, &keys->list[i], has_changed, complaint);
+		err = retire_key(&catalog->session, &keys->list[i], &has_changed, complaint);
+	if (err == ERR_OK && options->json)
+		key_describe_print_json(catalog, keys, KEY_RETIRED);
+	else if (err == ERR_OK)
+		print_result(keys, has_changed);
 	return err;
 }
 
 COMMAND(key_retire_run)(const struct options *options)
 {
-	struct complaint complaint = { "" };
-	struct key_name name;
-	struct catalog catalog;
-	struct found_keys keys = { .count = 0 };
-	bool has_changed = false;
-	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = catalog_open_module(options, &name, &catalog, &complaint);
-	const struct key_search search = { .name = &name, .slot = (uint32_t)catalog.session.slot, .version = options->version, .takes_versions = true };
-	if (err == ERR_OK)
-		err = key_lookup(&catalog, &search, &keys, &complaint);
-	if (err == ERR_OK)
-		err = retire_keys(&catalog.session, &keys, &has_changed, &complaint);
-	if (err == ERR_OK && options->json)
-		key_describe_print_json(&catalog, &keys, KEY_RETIRED);
-	else if (err == ERR_OK)
-		print_result(&keys, has_changed);
-	found_keys_finish(&keys);
-	catalog_close(&catalog);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return key_lookup_change(options, true, retire_keys);
 }

@@ -194,7 +194,7 @@ CK_RV rsa_parts_complete(Craton__Object *object, const struct attribute_list *se
 {
 	struct attribute_list shown = object_list(object);
 	*out = (struct attribute_list){ 0 };
-	if (attribute_list_copy(out, secret->items, secret->count) != CKR_OK)
+	if (attribute_list_copy(out, secret->items, secret->count) != ERR_OK)
 		return CKR_HOST_MEMORY;
 	struct rsa rsa = { .context = BN_CTX_secure_new() };
 	if (!rsa.context)

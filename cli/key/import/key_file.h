@@ -1,7 +1,7 @@
 /* A file with a private key, certificates, or both: PEM, DER, PKCS #7, PKCS #12 or OpenSSH's own form. The content tells the form, not the name. */
 #pragma once
 #include "base/crypto/digest.h"
-#include "cli/key/import/private_value.h"
+#include "cli/key/import/key_parts.h"
 
 #define KEY_FILE_SIZE_MAX (1 << 20) /* bytes */
 #define KEY_FILE_CERTIFICATES_MAX 256
