@@ -24,7 +24,7 @@ enum err trial_objects(const struct trial_key *key, CK_ULONG size, CK_FLAGS uses
                        Craton__Object **public_object);
 bool trial_make_extractable(Craton__Object *object, bool is_sensitive); /* false without memory */
 /* Domain parameters to be generated. */
-enum err trial_parameters(CK_KEY_TYPE key_type, CK_ULONG bits, Craton__Object **object);
+enum err trial_parameters(CK_KEY_TYPE key_type, CK_ULONG bits, Craton__Object **out);
 
 /* A sample key in the token. */
 struct sample {
