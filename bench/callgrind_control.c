@@ -34,6 +34,8 @@ static _Atomic int64_t elapsed_ns;
 
 /* ---- time */
 
+/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): those of glibc are reserved */
+
 static int64_t convert_to_ns(const struct timespec *time)
 {
 	return time->tv_sec * SECOND_NS + time->tv_nsec;
@@ -91,6 +93,8 @@ EXPORTED int execv(const char *path, char *const arguments[])
 	bool is_own = strcmp(path, "/proc/self/exe") == 0 && readlink(path, program, sizeof program - 1) > 0;
 	return execve(is_own ? program : path, arguments, environ);
 }
+
+/* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
 
 /* ---- commands */
 

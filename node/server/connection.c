@@ -190,14 +190,14 @@ static bool call_end(struct connection *connection)
 
 /* A reply is sent as part of its call: whoever stops the node waits for it, but no heartbeat follows it. One that no
  * frame can hold (nothing of it was sent) becomes the token's way of saying so. */
-static enum err send_reply(struct connection *connection, const Craton__Reply *reply)
+static enum err send_reply(struct connection *connection, const Craton__Reply *reply, const struct envelope *envelope)
 {
 	Craton__Reply too_big = CRATON__REPLY__INIT;
 	int64_t frame_ms = connection->node->config->frame_ms;
 	pthread_mutex_lock(&connection->lock);
 	connection->beat_ms = INT64_MAX;
 	pthread_mutex_unlock(&connection->lock);
-	enum err err = call_answer(connection->channel, reply, deadline_in(frame_ms));
+	enum err err = channel_send_envelope(connection->channel, FRAME_REPLY, envelope, deadline_in(frame_ms));
 	if (err != ERR_TOO_BIG)
 		return err;
 	too_big.index = reply->index;
@@ -243,11 +243,12 @@ static enum err receive_request(struct connection *connection, Craton__Request *
 }
 
 /* Any request but Crypt may be sent again, so its reply gives way to FAULT_BUSY. The reply to Crypt is about as large as the request, or belongs to
- * one of the few multi-part operations. */
-static void claim_reply(struct connection *connection, const Craton__Request *request, Craton__Reply **reply)
+ * one of the few multi-part operations. Sets the envelope, unless *reply ends up NULL. */
+static void claim_reply(struct connection *connection, const Craton__Request *request, Craton__Reply **reply, struct envelope *envelope)
 {
-	struct envelope envelope;
-	if (!*reply || request->body_case == CRATON__REQUEST__BODY_CRYPT || budget_extend(&connection->claim, envelope_measure(&envelope, &(*reply)->base)))
+	if (*reply)
+		envelope_init(envelope, &(*reply)->base);
+	if (!*reply || request->body_case == CRATON__REQUEST__BODY_CRYPT || budget_extend(&connection->claim, envelope->size))
 		return;
 	reply_free(*reply);
 	*reply = malloc(sizeof **reply);
@@ -255,6 +256,7 @@ static void claim_reply(struct connection *connection, const Craton__Request *re
 		return;
 	**reply = make_bare_reply(connection->node);
 	(*reply)->fault = CRATON__FAULT__FAULT_BUSY;
+	envelope_init(envelope, &(*reply)->base);
 }
 
 static void release_memory(struct connection *connection)
@@ -287,13 +289,14 @@ static enum err serve_one(struct connection *connection, struct client *client)
 	}
 	Craton__Reply *reply = answer(connection, client, request);
 	bool is_withheld = !may_reply(connection, client, request);
-	claim_reply(connection, request, &reply);
+	struct envelope envelope;
+	claim_reply(connection, request, &reply, &envelope);
 	if (connection->claim.size) { /* before the reply is packed, which takes as much again */
 		request_free(request);
 		request = NULL;
 	}
 	connection->idle_since_ms = client->multipart ? 0 : clock_ms(); /* for whoever makes room: the reply goes out first */
-	err = is_withheld ? ERR_CLOSED : reply ? send_reply(connection, reply) : ERR_NO_MEMORY;
+	err = is_withheld ? ERR_CLOSED : reply ? send_reply(connection, reply, &envelope) : ERR_NO_MEMORY;
 	bool go_on = call_end(connection);
 	request_free(request);
 	reply_free(reply);

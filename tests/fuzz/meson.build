@@ -11,6 +11,7 @@ fuzzers = {
   'directory_import': [store_dep, backup_dep],
   'enrolment_call': node_dep,
   'enrolment': [node_dep, certificates_support_dep, crypto],
+  'envelope': wire_dep,
   'frame': wire_dep,
   'identity': wire_dep,
   'join_code': base_dep,

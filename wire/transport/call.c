@@ -2,6 +2,7 @@
 #include "base/secret.h"
 #include "wire/transport/envelope.h"
 #include "wire/transport/revoked_keys.h"
+#include "wire/transport/unpacking.h"
 #include <malloc.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -10,22 +11,6 @@
 #define UNFOLD_FACTOR 16              /* memory for a byte of a message; a list of boolean attributes takes 8 */
 #define REQUEST_GROWTH_MAX (1u << 20) /* bytes beyond its own size; the lists of a request are short */
 #define UNFOLD_SIZE_MIN (256u << 10)  /* bytes; a small message may always unfold to this */
-
-/* Memory for one message. An empty sub-message is two bytes on the wire and fifty in memory, so a
- * peer could make much of little: the budget says when to stop. */
-struct budget {
-	ProtobufCAllocator allocator;
-	size_t left;
-};
-
-static void *budget_take(void *user, size_t size)
-{
-	struct budget *budget = user;
-	if (size > budget->left)
-		return NULL;
-	budget->left -= size;
-	return malloc(size ? size : 1);
-}
 
 static void wipe_and_free(void *user, void *at)
 {
@@ -39,11 +24,10 @@ static void wipe_and_free(void *user, void *at)
 static ProtobufCMessage *unpack_within(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size, size_t memory_max)
 {
 	static const uint8_t nothing[1];
-	struct budget budget = {
-		.allocator = { .alloc = budget_take, .free = wipe_and_free, .allocator_data = &budget },
-		.left = UNFOLD_SIZE_MIN + memory_max,
-	};
-	return protobuf_c_message_unpack(descriptor, &budget.allocator, size, size ? data : nothing);
+	struct unpacking unpacking;
+	unpacking_begin(&unpacking, UNFOLD_SIZE_MIN + memory_max);
+	unpacking.allocator.free = wipe_and_free;
+	return envelope_unpack(descriptor, &unpacking.allocator, size, size ? data : nothing);
 }
 
 ProtobufCMessage *unpack(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size)

@@ -354,19 +354,20 @@ static enum err begin_frame(struct channel *channel, enum frame_kind kind, size_
 }
 
 /* The turn is taken and the outbox holds the frame; or neither. */
-static enum err pack(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message, deadline_ms deadline)
+static enum err pack(struct channel *channel, enum frame_kind kind, const struct envelope *envelope, deadline_ms deadline)
 {
-	struct envelope envelope;
 	uint8_t *at;
-	enum err err = begin_frame(channel, kind, envelope_measure(&envelope, message), deadline, &at);
+	enum err err = begin_frame(channel, kind, envelope->size, deadline, &at);
 	if (err == ERR_OK)
-		envelope_pack(&envelope, at);
+		envelope_pack(envelope, at);
 	return err;
 }
 
 enum err channel_pack(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message)
 {
-	return pack(channel, kind, message, 0);
+	struct envelope envelope;
+	envelope_init(&envelope, message);
+	return pack(channel, kind, &envelope, 0);
 }
 
 bool channel_is_sending(const struct channel *channel)
@@ -410,8 +411,15 @@ enum err channel_send(struct channel *channel, enum frame_kind kind, const void 
 	return err == ERR_OK ? send_all(channel, deadline) : err;
 }
 
+enum err channel_send_envelope(struct channel *channel, enum frame_kind kind, const struct envelope *envelope, deadline_ms deadline)
+{
+	enum err err = pack(channel, kind, envelope, deadline);
+	return err == ERR_OK ? send_all(channel, deadline) : err;
+}
+
 enum err channel_send_message(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message, deadline_ms deadline)
 {
-	enum err err = pack(channel, kind, message, deadline);
-	return err == ERR_OK ? send_all(channel, deadline) : err;
+	struct envelope envelope;
+	envelope_init(&envelope, message);
+	return channel_send_envelope(channel, kind, &envelope, deadline);
 }

@@ -18,6 +18,7 @@
 enum frame_kind { FRAME_REQUEST = 1, FRAME_REPLY = 2, FRAME_HEARTBEAT = 3 };
 
 struct channel;
+struct envelope;
 struct place;
 struct resolved;
 
@@ -47,6 +48,8 @@ enum err channel_send(struct channel *channel, enum frame_kind kind, const void 
 /* The same for a message, which is packed directly into the channel's buffer. */
 enum err channel_send_message(struct channel *channel, enum frame_kind kind, const ProtobufCMessage *message,
                               deadline_ms deadline);
+/* The same for a message that has been measured (envelope.h). */
+enum err channel_send_envelope(struct channel *channel, enum frame_kind kind, const struct envelope *envelope, deadline_ms deadline);
 /* A received frame. `data` is in the channel's memory and valid until channel_release_frame. */
 struct frame {
 	enum frame_kind kind;

@@ -30,11 +30,12 @@ static void check_round_trip(const ProtobufCMessage *message)
 	static uint8_t packed[PACKED_SIZE_MAX];
 	struct envelope envelope;
 	size_t size = protobuf_c_message_pack(message, expected);
-	CHECK_EQUAL(envelope_measure(&envelope, message), size);
+	envelope_init(&envelope, message);
+	CHECK_EQUAL(envelope.size, size);
 	packed[size] = 0xee;
 	envelope_pack(&envelope, packed);
 	CHECK_EQUAL(packed[size], 0xee);
-	ProtobufCMessage *unpacked = protobuf_c_message_unpack(message->descriptor, &counting, size, packed);
+	ProtobufCMessage *unpacked = envelope_unpack(message->descriptor, &counting, size, packed);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(unpacked);
 	CHECK_EQUAL(protobuf_c_message_pack(unpacked, packed), size);
 	CHECK_EQUAL(memcmp(packed, expected, size), 0);
@@ -94,4 +95,35 @@ static void body_survives_at_each_width_of_its_length(void)
 	}
 }
 
-TESTS("wire: envelope", SAY(every_field_of_a_request_survives), SAY(every_field_of_a_reply_survives), SAY(body_survives_at_each_width_of_its_length))
+static void check_same_verdict(const uint8_t *bytes, size_t size)
+{
+	uint8_t expected[100];
+	uint8_t packed[sizeof expected];
+	ProtobufCMessage *reference = protobuf_c_message_unpack(&craton__request__descriptor, NULL, size, bytes);
+	ProtobufCMessage *message = envelope_unpack(&craton__request__descriptor, &counting, size, bytes);
+	CHECK_EQUAL(message != NULL, reference != NULL);
+	if (message && reference) {
+		size_t packed_size = protobuf_c_message_pack(reference, expected);
+		CHECK_EQUAL(protobuf_c_message_pack(message, packed), packed_size);
+		CHECK_EQUAL(memcmp(packed, expected, packed_size), 0);
+	}
+	protobuf_c_message_free_unpacked(reference, NULL);
+	envelope_free(message, &counting);
+	CHECK_EQUAL(live_blocks, 0);
+}
+
+static void changed_or_cut_request_is_read_as_by_protobuf_c(void)
+{
+	/* A slot, a ticket, a Random, and then a Hello as a second body. */
+	static const uint8_t request[] = { 0x18, 0x81, 0x01, 0x22, 0x02, 't', 't', 0xca, 0x02, 0x02, 0x08, 0x20, 0x52, 0x02, 0x08, 0x01 };
+	uint8_t bytes[sizeof request];
+	for (size_t size = 1; size <= sizeof bytes; size++)
+		for (size_t change = 0; change < 256 * size; change++) {
+			memcpy(bytes, request, sizeof bytes);
+			bytes[change / 256] = (uint8_t)change;
+			check_same_verdict(bytes, size);
+		}
+}
+
+TESTS("wire: envelope", SAY(every_field_of_a_request_survives), SAY(every_field_of_a_reply_survives), SAY(body_survives_at_each_width_of_its_length),
+      SAY(changed_or_cut_request_is_read_as_by_protobuf_c))
