@@ -1,10 +1,11 @@
 #include "store/certificates.h"
+#include "base/array.h"
 #include "base/file.h"
+#include "base/text/format.h"
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/revoked_keys.h"
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,8 +23,7 @@ struct entry_name {
 
 static void append_hash(struct entry_name *name, const uint8_t *hash)
 {
-	for (size_t i = 0, used = strlen(name->text); i < NAME_PART_SIZE; i++, used += 2)
-		snprintf(name->text + used, sizeof name->text - used, "%02x", hash[i]);
+	hex_write(name->text + strlen(name->text), hash, NAME_PART_SIZE);
 }
 
 /* `key` may be NULL. With `identity` NULL it gives the prefix of all entries of that key. */
@@ -69,8 +69,7 @@ Craton__CertificateInfo *certificates_unpack_setting(const char *name, const str
 void certificates_release(Craton__CertificateListReply *list)
 {
 	for (size_t i = 0; i < list->n_entries; i++)
-		if (list->entries[i])
-			craton__certificate_info__free_unpacked(list->entries[i], NULL);
+		craton__certificate_info__free_unpacked(list->entries[i], NULL);
 	free(list->entries);
 	list->entries = NULL;
 	list->n_entries = 0;
@@ -78,38 +77,23 @@ void certificates_release(Craton__CertificateListReply *list)
 
 enum err certificates_append(Craton__CertificateListReply *list, Craton__CertificateInfo *entry)
 {
-	Craton__CertificateInfo **grown = reallocarray(list->entries, list->n_entries + 1, sizeof(Craton__CertificateInfo *));
-	if (!grown) {
-		craton__certificate_info__free_unpacked(entry, NULL);
-		return ERR_NO_MEMORY;
-	}
-	list->entries = grown;
-	grown[list->n_entries++] = entry;
-	return ERR_OK;
+	if (ARRAY_APPEND(list->entries, list->n_entries, entry))
+		return ERR_OK;
+	craton__certificate_info__free_unpacked(entry, NULL);
+	return ERR_NO_MEMORY;
 }
 
 /* Entries are checked before they are stored, so a failure to unpack one means no memory. */
-static enum err add_row(sqlite3_stmt *statement, Craton__CertificateListReply *list)
+static enum err add_entry(void *list, const char *name, const struct bytes *value)
 {
-	const char *name = (const char *)sqlite3_column_text(statement, 0);
-	struct bytes value = { .data = sqlite3_column_blob(statement, 1) };
-	value.size = (size_t)sqlite3_column_bytes(statement, 1);
-	Craton__CertificateInfo *entry = name ? certificates_unpack_setting(name, &value) : NULL;
+	Craton__CertificateInfo *entry = certificates_unpack_setting(name, value);
 	return entry ? certificates_append(list, entry) : ERR_NO_MEMORY;
 }
 
 /* Appends the entries whose names begin with `prefix`. */
 static enum err load_entries(struct database *database, const char *prefix, Craton__CertificateListReply *list)
 {
-	sqlite3_stmt *statement = database_statement(database, SETTINGS_FROM);
-	enum err err;
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, prefix, -1, SQLITE_TRANSIENT);
-	while ((err = database_step(database, statement)) == ERR_OK && (err = add_row(statement, list)) == ERR_OK)
-		;
-	sqlite3_reset(statement);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
+	return settings_visit(database, prefix, add_entry, list);
 }
 
 static enum err find_entry(struct database *database, const uint8_t *key, const char *identity, bool *is_there)
@@ -155,25 +139,13 @@ enum err certificates_judge(struct directory *directory, const char *identity, c
 
 enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out)
 {
-	struct database *reader = NULL;
-	enum err err = readers_borrow(directory->readers, &reader);
-	if (err == ERR_OK)
-		err = load_entries(reader, SETTING_ENTRY, out);
-	readers_return(directory->readers, reader);
-	return err;
+	return directory_settings(directory, SETTING_ENTRY, add_entry, out);
 }
 
 static bool is_of_cluster(struct database *database, const struct bytes *cluster)
 {
-	struct id id;
-	sqlite3_stmt *statement = database_statement(database, SETTING_READ);
-	if (!statement)
-		return false;
-	sqlite3_bind_text(statement, 1, SETTING_CLUSTER, -1, SQLITE_STATIC);
-	bool is_same = database_step(database, statement) == ERR_OK && column_id(statement, 0, &id) && cluster->size == ID_SIZE &&
-	               memcmp(id.bytes, cluster->data, ID_SIZE) == 0;
-	sqlite3_reset(statement);
-	return is_same;
+	bool is_same;
+	return cluster->size == ID_SIZE && setting_compare(database, SETTING_CLUSTER, cluster, &is_same) == ERR_OK && is_same;
 }
 
 void certificates_read_folder(const char *folder, const struct bytes *cluster, Craton__CertificateListReply *out)
@@ -194,8 +166,7 @@ bool certificates_setting_is_well_formed(const char *name, const struct bytes *v
 	if (strncmp(name, SETTING_ENTRY, strlen(SETTING_ENTRY)) != 0)
 		return true;
 	Craton__CertificateInfo *entry = certificates_unpack_setting(name, value);
-	if (entry)
-		craton__certificate_info__free_unpacked(entry, NULL);
+	craton__certificate_info__free_unpacked(entry, NULL);
 	return entry != NULL;
 }
 
@@ -205,7 +176,7 @@ enum err directory_take_certificates(struct directory *directory)
 {
 	struct buf value;
 	buf_init(&value, SETTING_SIZE_MAX);
-	enum err err = table_setting_read(directory, SETTING_TOTALS, &value);
+	enum err err = setting_read(&directory->writer, SETTING_TOTALS, &value);
 	struct cursor cursor = cursor_over(value.data, value.size);
 	directory->certificates = err == ERR_OK ? cursor_u64(&cursor) : 0;
 	directory->revocations = err == ERR_OK ? cursor_u64(&cursor) : 0;
@@ -218,14 +189,9 @@ enum err directory_take_certificates(struct directory *directory)
 
 static enum err write_totals(struct directory *directory)
 {
-	struct buf value;
-	buf_init(&value, SETTING_SIZE_MAX);
-	buf_add_u64(&value, directory->certificates);
-	buf_add_u64(&value, directory->revocations);
-	enum err err = value.failed ? ERR_NO_MEMORY : table_setting_write(directory, SETTING_TOTALS, &(struct bytes){ value.data, value.size });
-	buf_finish(&value);
+	uint64_t totals[] = { directory->certificates, directory->revocations };
 	directory->news.has_setting = true;
-	return err;
+	return table_setting_write_numbers(directory, SETTING_TOTALS, totals, COUNT(totals));
 }
 
 /* ---- applying */
@@ -241,7 +207,7 @@ static enum err add_revoked_node_key(struct directory *directory, const uint8_t 
 {
 	struct buf keys;
 	buf_init(&keys, SETTING_SIZE_MAX);
-	enum err err = table_setting_read(directory, SETTING_REVOKED_NODE_KEYS, &keys);
+	enum err err = setting_read(&directory->writer, SETTING_REVOKED_NODE_KEYS, &keys);
 	if (keys.size >= (size_t)REVOKED_KEYS_MAX * SHA256_SIZE)
 		buf_consume(&keys, SHA256_SIZE);
 	buf_add(&keys, key, SHA256_SIZE);

@@ -4,7 +4,6 @@
 #include "base/file.h"
 #include "base/log/log.h"
 #include "base/state/state_folder.h"
-#include "store/apply/audit_trail.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include "store/suspend.h"
@@ -41,6 +40,7 @@ static bool is_wal(struct database *database)
 
 static enum err open_file(struct directory *directory, bool fresh, struct complaint *complaint)
 {
+	struct state_row state;
 	struct stat found;
 	if (stat(directory->path, &found) != 0) {
 		if (errno != ENOENT)
@@ -54,21 +54,11 @@ static enum err open_file(struct directory *directory, bool fresh, struct compla
 	enum err err = database_open(&directory->writer, directory->path, DATABASE_WRITE, complaint);
 	if (err != ERR_OK)
 		return err == ERR_DAMAGED ? complain_of_damage(complaint, directory->path, "not a database") : err;
-	err = schema_check(&directory->writer, directory->path, &directory->key, ADVICE_DAMAGED_FOLDER, &directory->state, complaint);
+	err = schema_check(&directory->writer, directory->path, &directory->key, ADVICE_DAMAGED_FOLDER, &state, complaint);
 	if (err == ERR_OK && !is_wal(&directory->writer))
 		err = complain_of_damage(complaint, directory->path, "not in WAL mode any more");
 	if (err == ERR_OK)
-		err = directory_take_level(directory);
-	if (err == ERR_OK)
-		err = directory_take_members(directory);
-	if (err == ERR_OK)
-		err = directory_take_era(directory);
-	if (err == ERR_OK)
-		err = directory_take_certificates(directory);
-	if (err == ERR_OK)
-		err = directory_take_audit(directory);
-	if (err == ERR_OK)
-		err = size_measure(directory);
+		err = directory_take_state(directory, &state);
 	directory->writer.is_trusted = err == ERR_OK;
 	return err;
 }

@@ -22,7 +22,7 @@ enum err directory_take_era(struct directory *directory)
 	struct buf text;
 	uint64_t era = 0;
 	buf_init(&text, ERA_TEXT_SIZE);
-	enum err err = table_setting_read(directory, SETTING_ERA, &text);
+	enum err err = setting_read(&directory->writer, SETTING_ERA, &text);
 	if (err == ERR_OK && !era_parse(&(struct bytes){ text.data, text.size }, &era))
 		err = ERR_DAMAGED;
 	buf_finish(&text);

@@ -1,27 +1,13 @@
 /* The length of the grace period. A shorter setting waits for one earlier period, so an administrator cannot switch the period off and then destroy. */
+#include "base/array.h"
 #include "store/destroyed_private.h"
 #include "store/quantity_setting.h"
 #include <string.h>
 
 #define SETTING_GRACE "grace" /* three u64: longer_ms, longer_end_ms, hold_ms */
-#define GRACE_SIZE 24
 #define HOLD_MS_WITHOUT_PERIOD QUANTITY_DAY_MS
 
 static const struct quantity_setting *const keep_destroyed = &quantity_settings[SETTING_KEEP_DESTROYED];
-
-/* *value is a view, empty if the setting is not set, and valid until the statement is reset. */
-static enum err look_up_setting(struct database *database, const char *name, sqlite3_stmt **statement, struct bytes *value)
-{
-	*value = (struct bytes){ "", 0 };
-	*statement = database_statement(database, SETTING_READ);
-	if (!*statement)
-		return ERR_IO;
-	sqlite3_bind_text(*statement, 1, name, -1, SQLITE_STATIC);
-	enum err err = database_step(database, *statement);
-	if (err == ERR_OK && sqlite3_column_bytes(*statement, 0))
-		*value = (struct bytes){ sqlite3_column_blob(*statement, 0), (size_t)sqlite3_column_bytes(*statement, 0) };
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
 
 static uint64_t parse_period(const struct bytes *value)
 {
@@ -33,25 +19,19 @@ static uint64_t parse_period(const struct bytes *value)
 }
 
 /* The limits matter only for a backup that no cluster wrote. */
-static void parse_state(const struct bytes *value, struct grace *grace)
-{
-	struct cursor cursor = cursor_over(value->data, value->size);
-	if (value->size != GRACE_SIZE)
-		return;
-	grace->longer_ms = cursor_u64(&cursor) % (keep_destroyed->max + 1);
-	grace->longer_end_ms = (int64_t)(cursor_u64(&cursor) % (INT64_MAX / 2));
-	grace->hold_ms = (int64_t)(cursor_u64(&cursor) % (INT64_MAX / 2));
-}
-
 enum err grace_read(struct database *database, int64_t now_ms, struct grace *out)
 {
-	sqlite3_stmt *statement;
-	struct bytes value;
-	enum err err = look_up_setting(database, keep_destroyed->name, &statement, &value);
-	*out = (struct grace){ .now_ms = now_ms, .setting_ms = parse_period(&value) };
-	if (err == ERR_OK && (err = look_up_setting(database, SETTING_GRACE, &statement, &value)) == ERR_OK)
-		parse_state(&value, out);
+	uint64_t state[3] = { 0, 0, 0 };
+	sqlite3_stmt *statement = DATABASE_BIND(database, SETTING_READ, SQL_TEXT(keep_destroyed->name));
+	enum err err = database_step(database, statement);
+	struct bytes period = err == ERR_OK ? column_bytes(statement, 0) : (struct bytes){ NULL, 0 };
+	*out = (struct grace){ .now_ms = now_ms, .setting_ms = parse_period(&period) };
 	sqlite3_reset(statement);
+	if (err == ERR_OK || err == ERR_NOT_FOUND)
+		err = setting_read_numbers(database, SETTING_GRACE, state, COUNT(state));
+	out->longer_ms = state[0] % (keep_destroyed->max + 1);
+	out->longer_end_ms = (int64_t)(state[1] % (INT64_MAX / 2));
+	out->hold_ms = (int64_t)(state[2] % (INT64_MAX / 2));
 	return err;
 }
 
@@ -77,14 +57,8 @@ int64_t grace_get_end_ms(const struct grace *grace, int64_t expires_ms)
 
 static enum err write_state(struct directory *directory, const struct grace *grace)
 {
-	struct buf value;
-	buf_init(&value, GRACE_SIZE);
-	buf_add_u64(&value, grace->longer_ms);
-	buf_add_u64(&value, (uint64_t)grace->longer_end_ms);
-	buf_add_u64(&value, (uint64_t)grace->hold_ms);
-	enum err err = value.failed ? ERR_NO_MEMORY : table_setting_write(directory, SETTING_GRACE, &(struct bytes){ value.data, value.size });
-	buf_finish(&value);
-	return err;
+	uint64_t state[] = { grace->longer_ms, (uint64_t)grace->longer_end_ms, (uint64_t)grace->hold_ms };
+	return table_setting_write_numbers(directory, SETTING_GRACE, state, COUNT(state));
 }
 
 enum err grace_note_setting(struct directory *directory, const char *name, const struct bytes *value)

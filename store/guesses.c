@@ -1,5 +1,6 @@
 #include "store/guesses.h"
 #include "store/events.pb-c.h"
+#include "wire/encoding/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -179,11 +180,9 @@ enum err guesses_pack(const struct guesses *guesses, struct buf *out)
 	packed.list = list;
 	packed.n_list = guesses->count;
 	packed.strangers_ms = guesses->strangers_ms;
-	uint8_t *place = buf_extend(out, craton__guesses__get_packed_size(&packed));
-	if (place)
-		craton__guesses__pack(&packed, place);
+	bool is_packed = wire_pack_into(&packed.base, out);
 	free(items);
-	return place ? ERR_OK : ERR_NO_MEMORY;
+	return is_packed ? ERR_OK : ERR_NO_MEMORY;
 }
 
 enum err guesses_unpack(const struct bytes *packed, struct guesses *out)

@@ -26,14 +26,11 @@ bool level_parse(const struct bytes *text, uint32_t *level)
 
 enum err level_read(struct database *database, uint32_t *level)
 {
-	sqlite3_stmt *statement = database_statement(database, SETTING_READ);
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, SETTING_LEVEL, -1, SQLITE_STATIC);
+	sqlite3_stmt *statement = DATABASE_BIND(database, SETTING_READ, SQL_TEXT(SETTING_LEVEL));
 	enum err err = database_step(database, statement);
 	*level = LEVEL_FIRST;
 	if (err == ERR_OK) {
-		struct bytes text = { sqlite3_column_blob(statement, 0), (size_t)sqlite3_column_bytes(statement, 0) };
+		struct bytes text = column_bytes(statement, 0);
 		err = level_parse(&text, level) ? ERR_OK : ERR_DAMAGED;
 	}
 	sqlite3_reset(statement);

@@ -1,5 +1,7 @@
 #include "store/members.h"
+#include "base/array.h"
 #include "store/parts.h"
+#include "wire/encoding/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,16 +42,11 @@ void members_release(struct members *members)
 /* Records are checked before they are stored, so one that can't be unpacked means no memory. */
 static enum err add_record(sqlite3_stmt *statement, struct members *members)
 {
-	Craton__MemberRecord **grown = reallocarray(members->list, members->count + 1, sizeof(Craton__MemberRecord *));
-	if (!grown)
-		return ERR_NO_MEMORY;
-	members->list = grown;
-	Craton__MemberRecord *record = craton__member_record__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 0), sqlite3_column_blob(statement, 0));
-	if (!record || !record->member) {
+	Craton__MemberRecord *record = column_unpack(statement, 0, &craton__member_record__descriptor);
+	if (!record || !record->member || !ARRAY_APPEND(members->list, members->count, record)) {
 		craton__member_record__free_unpacked(record, NULL);
 		return ERR_NO_MEMORY;
 	}
-	grown[members->count++] = record;
 	if (record->version > members->version)
 		members->version = record->version;
 	return ERR_OK;
@@ -58,12 +55,11 @@ static enum err add_record(sqlite3_stmt *statement, struct members *members)
 enum err members_load(struct database *database, struct members *out)
 {
 	sqlite3_stmt *statement = database_statement(database, MEMBERS_ALL);
-	enum err err = statement ? ERR_OK : ERR_IO;
+	enum err err = ERR_OK;
 	*out = (struct members){ .count = 0 };
 	while (err == ERR_OK && (err = database_step(database, statement)) == ERR_OK)
 		err = add_record(statement, out);
-	if (statement)
-		sqlite3_reset(statement);
+	sqlite3_reset(statement);
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
 	members_release(out);
@@ -125,14 +121,12 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	kept.is_revoked = member->is_revoked;
 	record.member = &kept;
 	record.version = index;
-	size_t size = craton__member_record__get_packed_size(&record);
-	uint8_t *packed = malloc(size);
-	if (!packed)
+	ProtobufCBinaryData packed;
+	if (!wire_pack(&record.base, &packed))
 		return ERR_NO_MEMORY;
-	craton__member_record__pack(&record, packed);
 	snprintf(name, sizeof name, SETTING_MEMBER, kept.id);
-	enum err err = table_setting_write(directory, name, &(struct bytes){ packed, size });
-	free(packed);
+	enum err err = table_setting_write(directory, name, &(struct bytes){ packed.data, packed.len });
+	free(packed.data);
 	directory->members = index;
 	directory->news.has_setting = true;
 	return err;

@@ -16,9 +16,9 @@
 /* What the watch will be told once the batch is visible. */
 struct news {
 	struct id *gone;
-	size_t gone_count, gone_capacity;
+	size_t gone_count;
 	uint32_t *reset;
-	size_t reset_count, reset_capacity;
+	size_t reset_count;
 	bool has_setting;
 };
 
@@ -62,6 +62,8 @@ void news_tell(struct news *news, const struct directory_watch *watch); /* and f
 void news_finish(struct news *news);
 
 /* tables.c: rows in and out, with their search rows and the digest kept in step. Raft thread, inside a batch. */
+/* Takes the hashes in `column` of all rows of the statement out of the digest. Lowers *count by one for each, unless `count` is NULL. */
+enum err table_subtract_rows(struct directory *directory, sqlite3_stmt *statement, int column, uint64_t *count);
 enum err table_object_find(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *version);
 enum err table_object_read(struct directory *directory, uint32_t slot, const struct id *id, Craton__Object **out); /* *out is the caller's */
 /* An object with this slot and id must not be there (add) or must be (change, remove). */
@@ -83,10 +85,6 @@ enum err table_slot_change(struct directory *directory, const struct slot_record
 /* What stays is a row that says so: its id is never given again. */
 enum err table_slot_remove(struct directory *directory, uint32_t slot);
 enum err table_slot_last(struct directory *directory, uint32_t *slot); /* 0: none yet */
-enum err table_setting_write(struct directory *directory, const char *name, const struct bytes *value);
-enum err table_setting_remove(struct directory *directory, const char *name);
-enum err table_setting_read(struct directory *directory, const char *name, struct buf *out); /* ERR_NOT_FOUND */
-enum err table_setting_is(struct directory *directory, const char *name, const struct bytes *value, bool *is);
 enum err table_request_known(struct directory *directory, const struct id *id); /* ERR_NOT_FOUND */
 /* May one have been forgotten that was done after `since`? */
 enum err table_request_forgotten(struct directory *directory, uint64_t since, bool *may);
@@ -94,12 +92,23 @@ enum err table_request_add(struct directory *directory, const struct request_row
 enum err table_requests_prune(struct directory *directory);
 enum err table_carried_prune(struct directory *directory); /* by age */
 enum err table_carried_remove_all(struct directory *directory, uint32_t slot);
-enum err table_state_write(struct directory *directory);
+
+/* settings.c */
+enum err setting_read(struct database *database, const char *name, struct buf *out); /* ERR_NOT_FOUND */
+/* A value of `count` u64. All are 0 if the setting is not set, or has another size. */
+enum err setting_read_numbers(struct database *database, const char *name, uint64_t *numbers, size_t count);
+enum err setting_compare(struct database *database, const char *name, const struct bytes *value, bool *is_equal); /* false if it is not set */
+enum err settings_visit(struct database *database, const char *prefix, setting_visitor *visit, void *context);    /* as directory_settings */
+enum err table_setting_write(struct directory *directory, const char *name, const struct bytes *value);
+enum err table_setting_write_numbers(struct directory *directory, const char *name, const uint64_t *numbers, size_t count);
+enum err table_setting_remove(struct directory *directory, const char *name);
 
 /* Both ways between rows and what they mean. */
 enum err state_read(struct database *database, struct state_row *row, struct hash *seal); /* ERR_DAMAGED: none, or misshapen */
+enum err state_write(struct database *database, const struct row_key *key, const struct state_row *row);
 /* `access` may be NULL; else it is the caller's. false also without memory. A slot that was removed has no life. */
 bool slot_unpack(const void *body, size_t size, struct slot_record *out, struct slot_access *access);
+bool slot_unpack_row(sqlite3_stmt *statement, struct slot_record *out, struct slot_access *access); /* the first column */
 enum err slot_pack(const struct slot_record *slot, const struct slot_access *access, struct buf *out);
 #define SLOT_IS_REMOVED(record) ((record)->life == 0)
 bool object_is_private(const Craton__Object *object);

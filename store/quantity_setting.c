@@ -38,17 +38,25 @@ enum err quantity_setting_check(const struct quantity_setting *setting, const ch
 	                quantity_format(setting->kind, setting->max, max), is_duration ? "s, m, h, d or w" : "KiB, MiB or GiB", text);
 }
 
-enum err directory_quantity(struct directory *directory, enum quantity_setting_id id, uint64_t *out)
+enum err quantity_setting_read(struct database *database, enum quantity_setting_id id, uint64_t *out)
 {
 	const struct quantity_setting *setting = &quantity_settings[id];
-	struct buf text;
-	buf_init(&text, SETTING_SIZE_MAX + 1);
-	enum err err = directory_setting(directory, setting->name, &text);
-	buf_add_u8(&text, 0);
-	if (err == ERR_OK && text.failed)
-		err = ERR_NO_MEMORY;
-	if (err != ERR_OK || !quantity_setting_parse(setting, (const char *)text.data, out))
+	sqlite3_stmt *statement = DATABASE_BIND(database, SETTING_READ, SQL_TEXT(setting->name));
+	enum err err = database_step(database, statement);
+	const char *text = err == ERR_OK ? (const char *)sqlite3_column_text(statement, 0) : NULL;
+	if (!text || !quantity_setting_parse(setting, text, out))
 		*out = setting->preset;
-	buf_finish(&text);
+	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err directory_quantity(struct directory *directory, enum quantity_setting_id id, uint64_t *out)
+{
+	struct database *reader = NULL;
+	*out = quantity_settings[id].preset;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = quantity_setting_read(reader, id, out);
+	readers_return(directory->readers, reader);
+	return err;
 }

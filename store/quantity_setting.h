@@ -21,5 +21,7 @@ const char *quantity_setting_format(const struct quantity_setting *setting, uint
 enum err quantity_setting_check(const struct quantity_setting *setting, const char *text, uint64_t *out, struct complaint *complaint);
 
 /* The value, or the preset if none or an invalid one is stored. Any thread. */
+struct database;
 struct directory;
+enum err quantity_setting_read(struct database *database, enum quantity_setting_id id, uint64_t *out);
 enum err directory_quantity(struct directory *directory, enum quantity_setting_id id, uint64_t *out);

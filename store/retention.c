@@ -3,7 +3,6 @@
 #include "store/destroyed_private.h"
 
 #define SETTING_RETENTION_OFFSET "retention-offset" /* the clock of retention minus the log's time: u64, modulo 2^64 */
-#define OFFSET_SIZE 8
 #define CLOCK_MS_MAX (INT64_MAX / 4) /* leaves room for sums */
 
 static int64_t limit_time(uint64_t time_ms)
@@ -13,18 +12,10 @@ static int64_t limit_time(uint64_t time_ms)
 
 static enum err read_clock(struct database *database, int64_t log_ms, struct retention_time *out)
 {
-	uint8_t bytes[OFFSET_SIZE] = { 0 };
-	sqlite3_stmt *statement = database_statement(database, SETTING_READ);
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, SETTING_RETENTION_OFFSET, -1, SQLITE_STATIC);
-	enum err err = database_step(database, statement);
-	if (err == ERR_OK)
-		column_exactly(statement, 0, bytes, sizeof bytes);
-	sqlite3_reset(statement);
-	struct cursor offset = cursor_over(bytes, sizeof bytes);
-	*out = (struct retention_time){ limit_time((uint64_t)log_ms + cursor_u64(&offset)), limit_time((uint64_t)log_ms) };
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
+	uint64_t offset_ms;
+	enum err err = setting_read_numbers(database, SETTING_RETENTION_OFFSET, &offset_ms, 1);
+	*out = (struct retention_time){ limit_time((uint64_t)log_ms + offset_ms), limit_time((uint64_t)log_ms) };
+	return err;
 }
 
 struct retention_time retention_step(struct retention_time last, int64_t wall_ms)
@@ -53,9 +44,7 @@ enum err directory_retention(struct directory *directory, struct retention_time 
 {
 	struct database *reader = NULL;
 	*due_ms = RETENTION_NEVER;
-	enum err err = readers_borrow(directory->readers, &reader);
-	if (err == ERR_OK)
-		err = database_do(reader, BEGIN_READ);
+	enum err err = readers_begin(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = retention_read(reader, out);
 	if (err == ERR_OK)
@@ -68,16 +57,6 @@ enum err directory_retention(struct directory *directory, struct retention_time 
 
 /* ---- the writer */
 
-static enum err write_offset(struct directory *directory, uint64_t offset_ms)
-{
-	struct buf value;
-	buf_init(&value, OFFSET_SIZE);
-	buf_add_u64(&value, offset_ms);
-	enum err err = value.failed ? ERR_NO_MEMORY : table_setting_write(directory, SETTING_RETENTION_OFFSET, &(struct bytes){ value.data, value.size });
-	buf_finish(&value);
-	return err;
-}
-
 enum err retention_advance(struct directory *directory, int64_t log_ms)
 {
 	struct retention_time last;
@@ -86,7 +65,8 @@ enum err retention_advance(struct directory *directory, int64_t log_ms)
 	if (directory->level < RETENTION_LEVEL || (log_ms >= last_ms && log_ms - last_ms <= RETENTION_STEP_MS))
 		return ERR_OK;
 	enum err err = read_clock(&directory->writer, last_ms, &last);
-	return err == ERR_OK ? write_offset(directory, (uint64_t)retention_step(last, log_ms).now_ms - (uint64_t)log_ms) : err;
+	uint64_t offset_ms = (uint64_t)retention_step(last, log_ms).now_ms - (uint64_t)log_ms;
+	return err == ERR_OK ? table_setting_write_numbers(directory, SETTING_RETENTION_OFFSET, &offset_ms, 1) : err;
 }
 
 enum err retention_get_now(struct directory *directory, int64_t *now_ms)

@@ -31,11 +31,7 @@ uint64_t directory_disk_unit(struct directory *directory)
 
 static enum err read_pages(struct database *writer, enum statement which, uint64_t *pages)
 {
-	sqlite3_stmt *statement = database_statement(writer, which);
-	enum err err = database_step(writer, statement);
-	*pages = err == ERR_OK ? column_u64(statement, 0) : 0;
-	sqlite3_reset(statement);
-	return err;
+	return database_read_number(writer, database_statement(writer, which), pages);
 }
 
 static uint64_t get_wal_size_max(struct directory *directory)
@@ -94,9 +90,7 @@ bool size_is_wal_full(struct directory *directory, int pages)
 /* The time of the first row of REQUEST_OLDEST or REQUEST_CARRYING; INT64_MAX without one. */
 static int64_t read_oldest_ms(struct database *reader, enum statement which)
 {
-	sqlite3_stmt *statement = database_statement(reader, which);
-	if (statement && which == REQUEST_CARRYING)
-		bind_u64(statement, 1, 0);
+	sqlite3_stmt *statement = DATABASE_BIND(reader, which, SQL_INT(0));
 	int64_t time_ms = database_step(reader, statement) == ERR_OK ? (int64_t)column_u64(statement, which == REQUEST_CARRYING ? 2 : 1) : INT64_MAX;
 	sqlite3_reset(statement);
 	return time_ms;

@@ -20,7 +20,7 @@ static enum err is_ruled_out(struct directory *directory, const Craton__SettingC
 	enum err err = ERR_OK;
 	*is = event->n_unless > 0;
 	for (size_t i = 0; err == ERR_OK && *is && i < event->n_unless; i++)
-		err = table_setting_is(directory, event->unless[i], &value, is);
+		err = setting_compare(&directory->writer, event->unless[i], &value, is);
 	return err;
 }
 
@@ -257,7 +257,7 @@ enum err directory_flush(void *machine, uint64_t index)
 		return ERR_OK;
 	enum err err = begin(directory);
 	if (err == ERR_OK)
-		err = table_state_write(directory);
+		err = state_write(&directory->writer, &directory->key, &directory->state);
 	if (err == ERR_OK)
 		err = size_commit(directory);
 	if (err != ERR_OK)

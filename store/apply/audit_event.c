@@ -21,20 +21,10 @@ struct event_record {
 
 /* ------------------------------------------------------------------ before the event */
 
-static enum err read_object(struct directory *directory, uint32_t slot, const ProtobufCBinaryData *id, Craton__Object **out)
+static enum err read_object(struct directory *directory, uint32_t slot, const ProtobufCBinaryData *bytes, Craton__Object **out)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, OBJECT_READ);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, slot);
-	bind_bytes(statement, 2, id->data, id->len);
-	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK) {
-		const void *body = sqlite3_column_blob(statement, 1);
-		*out = craton__object__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 1), body);
-		err = *out ? ERR_OK : ERR_NO_MEMORY;
-	}
-	sqlite3_reset(statement);
+	struct id id;
+	enum err err = id_from_bytes(&id, bytes->data, bytes->len) ? table_object_read(directory, slot, &id, out) : ERR_OK;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 

@@ -117,15 +117,10 @@ enum err audit_record_slot_objects(struct directory *directory, uint32_t slot, c
 {
 	if (directory->level < AUDIT_LEVEL)
 		return ERR_OK;
-	sqlite3_stmt *statement = database_statement(&directory->writer, OBJECTS_FROM);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, slot);
-	bind_bytes(statement, 2, NULL, 0);
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, OBJECTS_FROM, SQL_INT(slot), SQL_BLOB(NULL, 0));
 	enum err err = ERR_OK;
 	while (err == ERR_OK && (err = database_step(&directory->writer, statement)) == ERR_OK) {
-		const void *body = sqlite3_column_blob(statement, 1);
-		Craton__Object *object = craton__object__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 1), body);
+		Craton__Object *object = column_unpack(statement, 1, &craton__object__descriptor);
 		err = object ? audit_append_change(directory, &(struct audit_change){ .action = action, .object = object, .detail = detail }) : ERR_NO_MEMORY;
 		craton__object__free_unpacked(object, NULL);
 	}

@@ -1,12 +1,12 @@
 /* Appending to the audit trail, and keeping it within its bounds. */
 #include "store/apply/audit_trail.h"
+#include "base/array.h"
 #include "store/parts.h"
 #include "store/quantity_setting.h"
 #include "store/retention.h"
 #include <string.h>
 
 #define SETTING_AUDIT_HELD "audit-held" /* u64 size ‖ u64 retention in ms ‖ u64 end on the clock of retention */
-#define HELD_SIZE (3 * sizeof(uint64_t))
 
 #define PRUNE_STEP (UINT64_C(64) << 10)  /* bytes that one entry prunes of a chain, beyond what it has appended */
 #define PRUNE_SLACK (UINT64_C(8) << 10)  /* bytes pruned below the size bound, so that most entries prune nothing */
@@ -91,21 +91,6 @@ enum err audit_append_change(struct directory *directory, const struct audit_cha
 
 /* ------------------------------------------------------------------ the bounds */
 
-static enum err read_bound(struct database *database, enum quantity_setting_id id, uint64_t *out)
-{
-	const struct quantity_setting *setting = &quantity_settings[id];
-	sqlite3_stmt *statement = database_statement(database, SETTING_READ);
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, setting->name, -1, SQLITE_STATIC);
-	enum err err = database_step(database, statement);
-	const char *text = err == ERR_OK ? (const char *)sqlite3_column_text(statement, 0) : NULL;
-	if (!text || !quantity_setting_parse(setting, text, out))
-		*out = setting->preset;
-	sqlite3_reset(statement);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
 static uint64_t get_lower(uint64_t a, uint64_t b)
 {
 	return a < b ? a : b;
@@ -118,27 +103,19 @@ static uint64_t get_higher(uint64_t a, uint64_t b)
 
 static enum err read_held(struct database *database, struct audit_trail *out)
 {
-	uint8_t value[HELD_SIZE] = { 0 };
-	sqlite3_stmt *statement = database_statement(database, SETTING_READ);
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, SETTING_AUDIT_HELD, -1, SQLITE_STATIC);
-	enum err err = database_step(database, statement);
-	if (err == ERR_OK)
-		column_exactly(statement, 0, value, sizeof value);
-	sqlite3_reset(statement);
-	struct cursor cursor = cursor_over(value, sizeof value);
-	out->held.size = get_lower(cursor_u64(&cursor), QUANTITY_MAX);
-	out->held.retention_ms = get_lower(cursor_u64(&cursor), QUANTITY_MAX);
-	out->held_until_ms = (int64_t)get_lower(cursor_u64(&cursor), INT64_MAX / 2);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
+	uint64_t held[3];
+	enum err err = setting_read_numbers(database, SETTING_AUDIT_HELD, held, COUNT(held));
+	out->held.size = get_lower(held[0], QUANTITY_MAX);
+	out->held.retention_ms = get_lower(held[1], QUANTITY_MAX);
+	out->held_until_ms = (int64_t)get_lower(held[2], INT64_MAX / 2);
+	return err;
 }
 
 static enum err read_bounds(struct database *database, struct audit_trail *out)
 {
-	enum err err = read_bound(database, SETTING_AUDIT_SIZE, &out->bounds.size);
+	enum err err = quantity_setting_read(database, SETTING_AUDIT_SIZE, &out->bounds.size);
 	if (err == ERR_OK)
-		err = read_bound(database, SETTING_AUDIT_RETENTION, &out->bounds.retention_ms);
+		err = quantity_setting_read(database, SETTING_AUDIT_RETENTION, &out->bounds.retention_ms);
 	return err == ERR_OK ? read_held(database, out) : err;
 }
 
@@ -207,18 +184,6 @@ enum err directory_audit_hold(struct directory *directory, int64_t *left_ms)
 	return err;
 }
 
-static enum err write_held(struct directory *directory, struct audit_bounds held, int64_t until_ms)
-{
-	struct buf value;
-	buf_init(&value, HELD_SIZE);
-	buf_add_u64(&value, held.size);
-	buf_add_u64(&value, held.retention_ms);
-	buf_add_u64(&value, (uint64_t)until_ms);
-	enum err err = value.failed ? ERR_NO_MEMORY : table_setting_write(directory, SETTING_AUDIT_HELD, &(struct bytes){ value.data, value.size });
-	buf_finish(&value);
-	return err;
-}
-
 /* A stolen administrator's certificate must not wipe the trail by a setting. So every lower bound waits for AUDIT_HOLD_MS, also one that prunes nothing
  * yet: many such steps would prune everything. A bound that is set on a node itself does not wait, and leaves the other one waiting. */
 static enum err update_hold(struct directory *directory, bool is_of_size, struct audit_bounds held, bool is_lower, int64_t now_ms)
@@ -230,7 +195,9 @@ static enum err update_hold(struct directory *directory, bool is_of_size, struct
 	bool is_higher = held.size > trail->bounds.size || held.retention_ms > trail->bounds.retention_ms;
 	if (!is_higher)
 		return table_setting_remove(directory, SETTING_AUDIT_HELD);
-	return write_held(directory, held, is_lower && !is_local ? now_ms + AUDIT_HOLD_MS : trail->held_until_ms);
+	int64_t until_ms = is_lower && !is_local ? now_ms + AUDIT_HOLD_MS : trail->held_until_ms;
+	uint64_t numbers[] = { held.size, held.retention_ms, (uint64_t)until_ms };
+	return table_setting_write_numbers(directory, SETTING_AUDIT_HELD, numbers, COUNT(numbers));
 }
 
 enum err audit_take_setting(struct directory *directory, const char *name)

@@ -9,7 +9,7 @@ static enum err read_guesses(struct directory *directory, uint32_t slot, Craton_
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);
 	guesses_name(slot, role, name);
-	enum err found = table_setting_read(directory, name, &packed);
+	enum err found = setting_read(&directory->writer, name, &packed);
 	enum err err = found == ERR_OK || found == ERR_NOT_FOUND ? guesses_unpack(&(struct bytes){ packed.data, packed.size }, out) : found;
 	buf_finish(&packed);
 	return err == ERR_OK ? found : err;

@@ -1,5 +1,6 @@
 /* Objects come, change and go. */
 #include "store/destroyed_private.h"
+#include "wire/encoding/bytes.h"
 #include <string.h>
 
 static bool attributes_make_sense(const Craton__Object *object)
@@ -71,15 +72,6 @@ static bool carried_makes_sense(const Craton__ObjectCreated *event)
 	                    craton__object__get_packed_size(carried) <= CARRIED_SIZE_MAX);
 }
 
-static enum err keep_carried(struct directory *directory, const Craton__Object *carried)
-{
-	uint8_t *to = buf_extend(&directory->carried, craton__object__get_packed_size(carried));
-	if (!to)
-		return ERR_NO_MEMORY;
-	craton__object__pack(carried, to);
-	return ERR_OK;
-}
-
 enum err apply_object_created(struct directory *directory, uint64_t index,
                               const Craton__ObjectCreated *event, struct request_record *record)
 {
@@ -97,8 +89,9 @@ enum err apply_object_created(struct directory *directory, uint64_t index,
 		record->object_count = event->n_objects;
 		if (event->carried)
 			record->slot = event->carried->slot; /* whose beginning anew ends it */
-		err = event->carried ? keep_carried(directory, event->carried) : ERR_OK;
-		return err == ERR_OK ? add_all(directory, index, event) : err;
+		if (event->carried && !wire_pack_into(&event->carried->base, &directory->carried))
+			return ERR_NO_MEMORY;
+		return add_all(directory, index, event);
 	}
 	memset(record->objects, 0, sizeof record->objects);
 	return err == ERR_REFUSED ? ERR_OK : err;

@@ -37,13 +37,10 @@ struct slot_usage quota_subtract(struct slot_usage from, struct slot_usage usage
 /* Of one object, or with `id` NULL of the whole slot. */
 static enum err read_usage(struct directory *directory, uint32_t slot, const struct id *id, struct slot_usage *out)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, id ? OBJECT_USAGE : OBJECTS_USAGE);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, slot);
-	if (id)
-		bind_id(statement, 2, id);
-	enum err err = database_step(&directory->writer, statement);
+	struct database *writer = &directory->writer;
+	sqlite3_stmt *statement = id ? DATABASE_BIND(writer, OBJECT_USAGE, SQL_INT(slot), SQL_ID(id))
+	                             : DATABASE_BIND(writer, OBJECTS_USAGE, SQL_INT(slot));
+	enum err err = database_step(writer, statement);
 	if (err == ERR_OK)
 		*out = (struct slot_usage){ column_u64(statement, 0), column_u64(statement, 1) };
 	sqlite3_reset(statement);

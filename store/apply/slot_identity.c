@@ -14,10 +14,8 @@ static enum err visit_slots(struct database *database, slot_visitor *visit, void
 {
 	struct slot_record slot;
 	sqlite3_stmt *statement = database_statement(database, SLOTS_ALL);
-	if (!statement)
-		return ERR_IO;
 	enum err err = database_step(database, statement);
-	while (err == ERR_OK && slot_unpack(sqlite3_column_blob(statement, 0), (size_t)sqlite3_column_bytes(statement, 0), &slot, NULL)) {
+	while (err == ERR_OK && slot_unpack_row(statement, &slot, NULL)) {
 		visit(context, &slot);
 		err = database_step(database, statement);
 	}

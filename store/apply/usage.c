@@ -1,6 +1,7 @@
 /* A node's sums of uses, and its records of changes outside the log.
  *
  * A node that was cut off may propose an event again after the record of its request is gone. So a setting remembers each node's last event. */
+#include "base/array.h"
 #include "store/audit.h"
 #include "store/history.h"
 #include "store/parts.h"
@@ -8,7 +9,6 @@
 #include <stdio.h>
 
 #define SETTING_USAGE "usage.%" PRIu64 /* u64 run, u64 number */
-#define MARK_SIZE 16
 #define CLOCKS_APART_MS 60000
 
 static bool is_well_formed(const Craton__UsageCounted *event)
@@ -23,22 +23,11 @@ static enum err find_event(struct directory *directory, const char *setting, con
 {
 	struct buf mark;
 	buf_init(&mark, SETTING_SIZE_MAX);
-	enum err err = table_setting_read(directory, setting, &mark);
+	enum err err = setting_read(&directory->writer, setting, &mark);
 	struct cursor cursor = cursor_over(mark.data, mark.size);
 	*is_applied = err == ERR_OK && cursor_u64(&cursor) == event->run && cursor_u64(&cursor) >= event->number;
 	buf_finish(&mark);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-static enum err remember_event(struct directory *directory, const char *setting, const Craton__UsageCounted *event)
-{
-	struct buf mark;
-	buf_init(&mark, MARK_SIZE);
-	buf_add_u64(&mark, event->run);
-	buf_add_u64(&mark, event->number);
-	enum err err = mark.failed ? ERR_NO_MEMORY : table_setting_write(directory, setting, &(struct bytes){ mark.data, mark.size });
-	buf_finish(&mark);
-	return err;
 }
 
 /* A time from a clock that is ahead would hide all later uses. */
@@ -72,5 +61,6 @@ enum err apply_usage_counted(struct directory *directory, const Craton__UsageCou
 		return err;
 	for (size_t i = 0; err == ERR_OK && i < event->n_sums; i++)
 		err = apply_sum(directory, event->node, event->sums[i]);
-	return err == ERR_OK ? remember_event(directory, setting, event) : err;
+	uint64_t mark[] = { event->run, event->number };
+	return err == ERR_OK ? table_setting_write_numbers(directory, setting, mark, COUNT(mark)) : err;
 }

@@ -1,6 +1,7 @@
 /* Reading the audit trail: its extents, and one page of a query. */
 #include "store/parts.h"
 #include "store/sql/audit_block.h"
+#include "wire/encoding/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,19 +18,12 @@ struct page_search {
 	struct audit_block_search blocks;
 };
 
-static enum err begin_reading(struct directory *directory, struct database **reader)
-{
-	*reader = NULL;
-	enum err err = readers_borrow(directory->readers, reader);
-	return err == ERR_OK ? database_do(*reader, BEGIN_READ) : err;
-}
-
 enum err directory_audit_extents(struct directory *directory, struct audit_extent out[AUDIT_CHAIN_COUNT], uint64_t *index)
 {
 	struct database *reader;
 	struct state_row state = { .applied = 0 };
 	struct hash seal;
-	enum err err = begin_reading(directory, &reader);
+	enum err err = readers_begin(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = state_read(reader, &state, &seal);
 	for (Craton__AuditChain chain = 0; err == ERR_OK && chain < AUDIT_CHAIN_COUNT; chain++) {
@@ -44,16 +38,6 @@ enum err directory_audit_extents(struct directory *directory, struct audit_exten
 }
 
 /* ------------------------------------------------------------------ a page */
-
-static bool copy_hash(const uint8_t hash[SHA256_SIZE], ProtobufCBinaryData *out)
-{
-	out->data = malloc(SHA256_SIZE);
-	if (!out->data)
-		return false;
-	memcpy(out->data, hash, SHA256_SIZE);
-	out->len = SHA256_SIZE;
-	return true;
-}
 
 static bool is_page_full(const struct page_search *search)
 {
@@ -71,7 +55,7 @@ static enum err add_if_matching(struct page_search *search, const struct audit_r
 		return ERR_OK;
 	}
 	search->page->records[search->page->n_records++] = record;
-	return copy_hash(previous, &record->previous) && copy_hash(row->hash, &record->hash) ? ERR_OK : ERR_NO_MEMORY;
+	return wire_set_bytes(&record->previous, previous, SHA256_SIZE) && wire_set_bytes(&record->hash, row->hash, SHA256_SIZE) ? ERR_OK : ERR_NO_MEMORY;
 }
 
 /* The row before `from` is read for its hash. Only record 1 has none before it. */
@@ -94,11 +78,8 @@ static enum err read_records(struct page_search *search, uint64_t from, uint64_t
 /* ERR_NOT_FOUND: the block is not complete yet. */
 static enum err read_index(struct page_search *search, uint64_t block, uint8_t body[AUDIT_BLOCK_BODY_SIZE])
 {
-	sqlite3_stmt *statement = database_statement(search->reader, AUDIT_BLOCKS_SELECT);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, audit_block_get_id(search->chain, block));
-	bind_u64(statement, 2, audit_block_get_id(search->chain, block));
+	uint64_t id = audit_block_get_id(search->chain, block);
+	sqlite3_stmt *statement = DATABASE_BIND(search->reader, AUDIT_BLOCKS_SELECT, SQL_INT(id), SQL_INT(id));
 	enum err err = database_step(search->reader, statement);
 	if (err == ERR_OK && !column_exactly(statement, 1, body, AUDIT_BLOCK_BODY_SIZE))
 		err = ERR_DAMAGED;
@@ -143,7 +124,7 @@ static enum err fill_page(struct page_search *search)
 	enum err err = audit_chain_read(search->reader, search->chain, &found);
 	if (err != ERR_OK)
 		return err;
-	if (!copy_hash(found.extent.hash, &page->head->hash))
+	if (!wire_set_bytes(&page->head->hash, found.extent.hash, SHA256_SIZE))
 		return ERR_NO_MEMORY;
 	page->head->chain = search->chain;
 	page->head->number = found.extent.last;
@@ -180,7 +161,7 @@ static enum err run_query(struct directory *directory, const struct audit_query 
 	if (err != ERR_OK)
 		return err;
 	audit_block_search_init(&search->blocks, &search->filter);
-	err = begin_reading(directory, &search->reader);
+	err = readers_begin(directory->readers, &search->reader);
 	if (err == ERR_OK)
 		err = fill_page(search);
 	readers_return(directory->readers, search->reader);

@@ -12,9 +12,7 @@ struct grace_reading {
 static enum err begin_reading(struct directory *directory, struct grace_reading *reading)
 {
 	*reading = (struct grace_reading){ .reader = NULL };
-	enum err err = readers_borrow(directory->readers, &reading->reader);
-	if (err == ERR_OK)
-		err = database_do(reading->reader, BEGIN_READ);
+	enum err err = readers_begin(directory->readers, &reading->reader);
 	if (err == ERR_OK)
 		err = retention_read(reading->reader, &reading->time);
 	reading->time = retention_step(reading->time, clock_wall_ms());
@@ -46,12 +44,7 @@ static enum err visit_row(const struct grace_reading *reading, const struct dest
 
 static enum err visit_rows(const struct grace_reading *reading, const struct destroyed_visit *visit)
 {
-	sqlite3_stmt *statement = database_statement(reading->reader, visit->statement);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, visit->after);
-	if (visit->slot)
-		bind_u64(statement, 2, visit->slot);
+	sqlite3_stmt *statement = DATABASE_BIND(reading->reader, visit->statement, SQL_INT(visit->after), SQL_INT(visit->slot));
 	enum err err;
 	while ((err = database_step(reading->reader, statement)) == ERR_OK)
 		if ((err = visit_row(reading, visit, statement)) != ERR_OK)

@@ -1,4 +1,5 @@
 /* Searches, in the order of creation or of ids. Whatever way the candidates are found, each is compared whole. */
+#include "base/array.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
 #include "wire/encoding/attribute_match.h"
@@ -20,27 +21,9 @@ struct find {
 	struct id after;          /* by id: the last one known */
 	uint64_t place;           /* in the order of creation */
 	uint32_t count_max;
-	size_t capacity;          /* of out->list */
-	size_t size;              /* of its briefs, packed */
+	size_t size;              /* of the briefs in out->list, packed */
 	Craton__FindReply *out;
 };
-
-static enum err count_candidates(const struct find *find, const struct search_key *key, uint64_t limit, uint64_t *count)
-{
-	sqlite3_stmt *statement = database_statement(find->reader, SEARCH_COUNT);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, find->slot);
-	bind_u64(statement, 2, key->type);
-	bind_u64(statement, 3, key->value);
-	bind_id(statement, 4, &find->after);
-	bind_u64(statement, 5, limit);
-	enum err err = database_step(find->reader, statement);
-	if (err == ERR_OK)
-		*count = column_u64(statement, 0);
-	sqlite3_reset(statement);
-	return err;
-}
 
 /* The key with the fewest candidates, of which `many` are counted; NULL: there is none, look at every object. */
 static enum err choose(const struct find *find, struct search_key keys[SEARCH_KEYS_MAX], uint64_t many,
@@ -52,7 +35,7 @@ static enum err choose(const struct find *find, struct search_key keys[SEARCH_KE
 	*best = NULL;
 	for (size_t i = 0; err == ERR_OK && i < key_count && *fewest > FEW; i++) {
 		uint64_t count = 0;
-		err = count_candidates(find, &keys[i], *fewest < many ? *fewest : many, &count);
+		err = search_count_rows(find->reader, find->slot, &keys[i], &find->after, *fewest < many ? *fewest : many, &count);
 		if (err == ERR_OK && count < *fewest) {
 			*fewest = count;
 			*best = &keys[i];
@@ -63,29 +46,16 @@ static enum err choose(const struct find *find, struct search_key keys[SEARCH_KE
 
 static sqlite3_stmt *candidates(const struct find *find, const struct search_key *key)
 {
-	sqlite3_stmt *statement = database_statement(find->reader, key ? SEARCH_FROM : OBJECTS_FROM);
-	if (!statement)
-		return NULL;
-	bind_u64(statement, 1, find->slot);
-	if (key) {
-		bind_u64(statement, 2, key->type);
-		bind_u64(statement, 3, key->value);
-	}
-	bind_id(statement, key ? 4 : 2, &find->after);
-	return statement;
+	if (key)
+		return DATABASE_BIND(find->reader, SEARCH_FROM, SQL_INT(find->slot), SQL_INT(key->type), SQL_INT(key->value), SQL_ID(&find->after));
+	return DATABASE_BIND(find->reader, OBJECTS_FROM, SQL_INT(find->slot), SQL_ID(&find->after));
 }
 
 static enum err add(struct find *find, const Craton__Object *object)
 {
 	Craton__FindReply *out = find->out;
-	if (out->n_list == find->capacity) {
-		size_t more = find->capacity ? find->capacity * 2 : 16;
-		Craton__ObjectBrief **grown = reallocarray(out->list, more, sizeof(Craton__ObjectBrief *));
-		if (!grown)
-			return ERR_NO_MEMORY;
-		out->list = grown;
-		find->capacity = more;
-	}
+	if (!ARRAY_RESERVE(out->list, out->n_list + 1))
+		return ERR_NO_MEMORY;
 	object_brief(object, &out->list[out->n_list]);
 	if (!out->list[out->n_list])
 		return ERR_NO_MEMORY;
@@ -103,8 +73,7 @@ static enum err judge(struct find *find, sqlite3_stmt *statement)
 {
 	if (!find->with_private && column_u64(statement, 0))
 		return ERR_OK;
-	Craton__Object *object = craton__object__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 1),
-	                                                sqlite3_column_blob(statement, 1));
+	Craton__Object *object = column_unpack(statement, 1, &craton__object__descriptor);
 	enum err err = object ? ERR_OK : ERR_NO_MEMORY;
 	if (object && attributes_match(&(struct attribute_list){ object->attributes, object->n_attributes }, find->wanted, &find->cache)) {
 		if (find->count_max && find->out->n_list == find->count_max)
@@ -112,8 +81,7 @@ static enum err judge(struct find *find, sqlite3_stmt *statement)
 		else
 			err = add(find, object);
 	}
-	if (object)
-		craton__object__free_unpacked(object, NULL);
+	craton__object__free_unpacked(object, NULL);
 	return err;
 }
 
@@ -124,28 +92,12 @@ static enum err walk_by_id(struct find *find)
 	uint64_t ignored;
 	enum err err = choose(find, keys, MANY, &key, &ignored);
 	sqlite3_stmt *statement = err == ERR_OK ? candidates(find, key) : NULL;
-	if (err == ERR_OK && !statement)
-		return ERR_IO;
 	while (err == ERR_OK && !find->out->more && (err = database_step(find->reader, statement)) == ERR_OK)
 		err = judge(find, statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 /* ---- in the order of creation */
-
-static enum err count_of_slot(const struct find *find, uint64_t limit, uint64_t *count)
-{
-	sqlite3_stmt *statement = database_statement(find->reader, OBJECTS_COUNT);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, find->slot);
-	bind_u64(statement, 2, limit);
-	enum err err = database_step(find->reader, statement);
-	if (err == ERR_OK)
-		*count = column_u64(statement, 0);
-	sqlite3_reset(statement);
-	return err;
-}
 
 /* Few candidates are sorted, those of a key or all that the slot has. Of many, the next ones are found sooner by walking through all objects
  * as they were created. */
@@ -163,28 +115,20 @@ static enum err places(const struct find *find, sqlite3_stmt **out)
 	err = choose(find, keys, many, &key, &count);
 	bool has_key = key && count < many;
 	if (err == ERR_OK && !has_key)
-		err = count_of_slot(find, many, &count);
+		err = database_read_number(find->reader, DATABASE_BIND(find->reader, OBJECTS_COUNT, SQL_INT(find->slot), SQL_INT(many)), &count);
 	if (err != ERR_OK)
 		return err;
-	*out = database_statement(find->reader, has_key ? SEARCH_PLACES : count < many ? PLACES_OF_SLOT : PLACES_ALL);
-	if (!*out)
-		return ERR_IO;
-	bind_u64(*out, 1, find->slot);
-	if (has_key) {
-		bind_u64(*out, 2, key->type);
-		bind_u64(*out, 3, key->value);
-	}
-	bind_u64(*out, has_key ? 4 : 2, find->place);
+	if (has_key)
+		*out = DATABASE_BIND(find->reader, SEARCH_PLACES, SQL_INT(find->slot), SQL_INT(key->type), SQL_INT(key->value), SQL_INT(find->place));
+	else
+		*out = DATABASE_BIND(find->reader, count < many ? PLACES_OF_SLOT : PLACES_ALL, SQL_INT(find->slot), SQL_INT(find->place));
 	return ERR_OK;
 }
 
 static enum err judge_at(struct find *find, uint64_t place)
 {
 	size_t before = find->out->n_list;
-	sqlite3_stmt *statement = database_statement(find->reader, OBJECT_AT);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, place);
+	sqlite3_stmt *statement = DATABASE_BIND(find->reader, OBJECT_AT, SQL_INT(place));
 	enum err err = database_step(find->reader, statement);
 	if (err == ERR_OK)
 		err = judge(find, statement);
@@ -207,9 +151,7 @@ static enum err walk_in_order(struct find *find)
 static enum err search(struct directory *directory, struct find *find, enum err (*walk)(struct find *))
 {
 	craton__find_reply__init(find->out);
-	enum err err = readers_borrow(directory->readers, &find->reader);
-	if (err == ERR_OK)
-		err = database_do(find->reader, BEGIN_READ); /* counts and candidates as of one moment */
+	enum err err = readers_begin(directory->readers, &find->reader); /* counts and candidates as of one moment */
 	if (err == ERR_OK)
 		err = walk(find);
 	readers_return(directory->readers, find->reader);

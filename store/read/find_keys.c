@@ -12,22 +12,12 @@ struct form_lookup {
 	enum err err;
 };
 
-static enum err count_rows(const struct form_lookup *lookup, uint64_t hash, uint64_t *count)
+enum err search_count_rows(struct database *reader, uint32_t slot, const struct search_key *key, const struct id *after, uint64_t limit, uint64_t *count)
 {
 	static const struct id first = { { 0 } };
-	sqlite3_stmt *statement = database_statement(lookup->reader, SEARCH_COUNT);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, lookup->slot);
-	bind_u64(statement, 2, lookup->key.type);
-	bind_u64(statement, 3, hash);
-	bind_id(statement, 4, &first);
-	bind_u64(statement, 5, 1);
-	enum err err = database_step(lookup->reader, statement);
-	if (err == ERR_OK)
-		*count = column_u64(statement, 0);
-	sqlite3_reset(statement);
-	return err;
+	sqlite3_stmt *statement = DATABASE_BIND(reader, SEARCH_COUNT, SQL_INT(slot), SQL_INT(key->type), SQL_INT(key->value),
+	                                        SQL_ID(after ? after : &first), SQL_INT(limit));
+	return database_read_number(reader, statement, count);
 }
 
 static void look_up_form(void *context, struct bytes form)
@@ -36,7 +26,7 @@ static void look_up_form(void *context, struct bytes form)
 	uint64_t hash = search_hash(form), count = 0;
 	if (lookup->err != ERR_OK || (lookup->has_rows && hash == lookup->key.value))
 		return;
-	lookup->err = count_rows(lookup, hash, &count);
+	lookup->err = search_count_rows(lookup->reader, lookup->slot, &(struct search_key){ lookup->key.type, hash }, NULL, 1, &count);
 	if (!count)
 		return;
 	lookup->has_several_forms = lookup->has_rows;

@@ -86,34 +86,17 @@ static bool compare_object(struct inventory *inventory, const Craton__Object *ob
 
 /* ---- objects */
 
-static sqlite3_stmt *bind_search(const struct inventory *inventory, enum statement which, uint32_t slot, const struct search_key *key, const struct id *after)
-{
-	sqlite3_stmt *statement = database_statement(inventory->reader, which);
-	if (!statement)
-		return NULL;
-	bind_u64(statement, 1, slot);
-	bind_u64(statement, 2, key->type);
-	bind_u64(statement, 3, key->value);
-	bind_id(statement, 4, after);
-	return statement;
-}
-
 /* Saves the client a search for the other half of a pair, or for other versions. */
 static enum err mark_if_alone(const struct inventory *inventory, Craton__InventoryEntry *entry)
 {
-	static const struct id first = { { 0 } };
+	uint64_t count;
 	struct attribute_list attributes = { entry->attributes, entry->n_attributes };
 	const Craton__Attribute *link = key_find_link(&attributes);
 	if (!link || (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY && key_is_producing(&attributes)))
 		return ERR_OK;
 	struct search_key key = { link->type, search_hash((struct bytes){ link->value.data, link->value.len }) };
-	sqlite3_stmt *statement = bind_search(inventory, SEARCH_COUNT, entry->slot, &key, &first);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 5, 2);
-	enum err err = database_step(inventory->reader, statement);
-	entry->is_alone = err == ERR_OK && column_u64(statement, 0) == 1;
-	sqlite3_reset(statement);
+	enum err err = search_count_rows(inventory->reader, entry->slot, &key, NULL, 2, &count);
+	entry->is_alone = count == 1;
 	return err;
 }
 
@@ -151,8 +134,7 @@ static enum err visit_row(struct inventory *inventory, sqlite3_stmt *statement)
 	inventory->work++;
 	if (!is_slot_listed(inventory, column_u64(statement, 2)))
 		return ERR_OK;
-	const void *body = sqlite3_column_blob(statement, 3);
-	Craton__Object *object = craton__object__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 3), body);
+	Craton__Object *object = column_unpack(statement, 3, &craton__object__descriptor);
 	if (!object)
 		return ERR_NO_MEMORY;
 	enum err err = compare_object(inventory, object) ? add_object(inventory, object, column_u64(statement, 0)) : ERR_OK;
@@ -166,13 +148,9 @@ static sqlite3_stmt *select_rows(const struct inventory *inventory, const struct
 	const Craton__InventoryRequest *request = inventory->request;
 	struct search_key keys[SEARCH_KEYS_MAX];
 	if (request->slot && search_keys(&inventory->match, keys))
-		return bind_search(inventory, INVENTORY_SEARCH, request->slot, &keys[0], after_id);
-	sqlite3_stmt *statement = database_statement(inventory->reader, INVENTORY_FROM);
-	if (statement) {
-		bind_u64(statement, 1, request->after);
-		bind_u64(statement, 2, request->slot);
-	}
-	return statement;
+		return DATABASE_BIND(inventory->reader, INVENTORY_SEARCH, SQL_INT(request->slot), SQL_INT(keys[0].type), SQL_INT(keys[0].value),
+		                     SQL_ID(after_id));
+	return DATABASE_BIND(inventory->reader, INVENTORY_FROM, SQL_INT(request->after), SQL_INT(request->slot));
 }
 
 static enum err walk_rows(struct inventory *inventory)
@@ -181,7 +159,7 @@ static enum err walk_rows(struct inventory *inventory)
 	id_from_bytes(&after_id, inventory->request->after_id.data, inventory->request->after_id.len);
 	struct id last_id = after_id;
 	sqlite3_stmt *statement = select_rows(inventory, &after_id);
-	enum err err = statement ? ERR_OK : ERR_IO;
+	enum err err = ERR_OK;
 	while (err == ERR_OK && (err = database_step(inventory->reader, statement)) == ERR_OK) {
 		err = is_full(inventory) ? ERR_BUSY : visit_row(inventory, statement);
 		if (err == ERR_OK && !column_id(statement, 1, &last_id))
@@ -197,9 +175,7 @@ static enum err walk_rows(struct inventory *inventory)
 
 static enum err list_objects(struct inventory *inventory, struct directory *directory)
 {
-	enum err err = readers_borrow(directory->readers, &inventory->reader);
-	if (err == ERR_OK)
-		err = database_do(inventory->reader, BEGIN_READ);
+	enum err err = readers_begin(directory->readers, &inventory->reader);
 	if (err == ERR_OK)
 		err = walk_rows(inventory);
 	readers_return(directory->readers, inventory->reader);

@@ -1,4 +1,5 @@
 /* Questions with one answer. */
+#include "base/array.h"
 #include "store/destroyed_private.h"
 #include <stdlib.h>
 #include <string.h>
@@ -8,65 +9,41 @@ uint64_t directory_applied(struct directory *directory)
 	return atomic_load(&directory->applied);
 }
 
-/* A borrowed connection and one of its statements; readers_return gives both back. */
-static enum err ask(struct directory *directory, enum statement which, struct database **reader,
-                    sqlite3_stmt **statement)
-{
-	enum err err = readers_borrow(directory->readers, reader);
-	if (err != ERR_OK)
-		return err;
-	*statement = database_statement(*reader, which);
-	return *statement ? ERR_OK : ERR_IO;
-}
-
 /* The objects of a removed slot may still be in the table (destroyed.h). */
 enum err directory_object(struct directory *directory, uint32_t slot, const struct id *id,
                           Craton__Object **out, uint64_t *version)
 {
-	struct database *reader = NULL;
+	struct database *reader;
 	struct slot_record record;
-	sqlite3_stmt *statement;
 	*out = NULL;
 	enum err err = directory_slot(directory, slot, &record);
-	if (err == ERR_OK)
-		err = ask(directory, OBJECT_READ, &reader, &statement);
-	if (err == ERR_OK) {
-		bind_u64(statement, 1, slot);
-		bind_id(statement, 2, id);
-		err = database_step(reader, statement);
-	}
+	if (err != ERR_OK || (err = readers_borrow(directory->readers, &reader)) != ERR_OK)
+		return err;
+	sqlite3_stmt *statement = DATABASE_BIND(reader, OBJECT_READ, SQL_INT(slot), SQL_ID(id));
+	err = database_step(reader, statement);
 	if (err == ERR_OK) {
 		if (version)
 			*version = column_u64(statement, 0);
-		*out = craton__object__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 1),
-		                              sqlite3_column_blob(statement, 1));
+		*out = column_unpack(statement, 1, &craton__object__descriptor);
 		err = *out ? ERR_OK : ERR_NO_MEMORY; /* it was judged before it was stored, and when the file was opened */
 	}
 	readers_return(directory->readers, reader);
 	return err;
 }
 
-/* ERR_NOT_FOUND: it was removed. */
-static enum err slot_from(sqlite3_stmt *statement, struct slot_record *out, struct slot_access *access)
-{
-	if (!slot_unpack(sqlite3_column_blob(statement, 0), (size_t)sqlite3_column_bytes(statement, 0), out, access))
-		return ERR_NO_MEMORY;
-	return SLOT_IS_REMOVED(out) ? ERR_NOT_FOUND : ERR_OK;
-}
-
+/* ERR_NOT_FOUND also if it was removed. */
 static enum err read_slot_row(struct directory *directory, uint32_t slot, struct slot_record *out, struct slot_access *access)
 {
-	struct database *reader = NULL;
-	sqlite3_stmt *statement;
-	enum err err = ask(directory, SLOT_READ, &reader, &statement);
-	if (err == ERR_OK) {
-		bind_u64(statement, 1, slot);
-		err = database_step(reader, statement);
-	}
-	if (err == ERR_OK)
-		err = slot_from(statement, out, access);
+	struct database *reader;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err != ERR_OK)
+		return err;
+	sqlite3_stmt *statement = DATABASE_BIND(reader, SLOT_READ, SQL_INT(slot));
+	err = database_step(reader, statement);
+	if (err == ERR_OK && !slot_unpack_row(statement, out, access))
+		err = ERR_NO_MEMORY;
 	readers_return(directory->readers, reader);
-	return err;
+	return err == ERR_OK && SLOT_IS_REMOVED(out) ? ERR_NOT_FOUND : err;
 }
 
 static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out, struct slot_access *access)
@@ -97,26 +74,19 @@ enum err directory_slot_access(struct directory *directory, uint32_t slot, struc
 	return read_slot(directory, slot, &record, out);
 }
 
-static enum err append_slot(sqlite3_stmt *statement, struct slot_record **out, size_t *count)
-{
-	struct slot_record *grown = reallocarray(*out, *count + 1, sizeof **out);
-	if (!grown)
-		return ERR_NO_MEMORY;
-	*out = grown;
-	enum err err = slot_from(statement, &grown[*count], NULL);
-	*count += err == ERR_OK;
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
 enum err directory_slots(struct directory *directory, struct slot_record **out, size_t *count)
 {
-	struct database *reader = NULL;
-	sqlite3_stmt *statement;
+	struct database *reader;
+	struct slot_record slot;
 	*out = NULL;
 	*count = 0;
-	enum err err = ask(directory, SLOTS_ALL, &reader, &statement);
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err != ERR_OK)
+		return err;
+	sqlite3_stmt *statement = database_statement(reader, SLOTS_ALL);
 	while (err == ERR_OK && (err = database_step(reader, statement)) == ERR_OK)
-		err = append_slot(statement, out, count);
+		if (!slot_unpack_row(statement, &slot, NULL) || (!SLOT_IS_REMOVED(&slot) && !ARRAY_APPEND(*out, *count, slot)))
+			err = ERR_NO_MEMORY;
 	readers_return(directory->readers, reader);
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
@@ -126,16 +96,23 @@ enum err directory_slots(struct directory *directory, struct slot_record **out, 
 	return err;
 }
 
+/* The request's row, on a borrowed connection. readers_return follows also after an error. */
+static enum err find_request(struct directory *directory, enum statement which, const struct id *request, struct database **reader,
+                             sqlite3_stmt **statement)
+{
+	enum err err = readers_borrow(directory->readers, reader);
+	if (err != ERR_OK)
+		return err;
+	*statement = DATABASE_BIND(*reader, which, SQL_ID(request));
+	return database_step(*reader, *statement);
+}
+
 enum err directory_request(struct directory *directory, const struct id *request, struct request_record *out)
 {
 	struct database *reader = NULL;
 	sqlite3_stmt *statement;
 	memset(out, 0, sizeof *out);
-	enum err err = ask(directory, REQUEST_FIND, &reader, &statement);
-	if (err == ERR_OK) {
-		bind_id(statement, 1, request);
-		err = database_step(reader, statement);
-	}
+	enum err err = find_request(directory, REQUEST_FIND, request, &reader, &statement);
 	if (err == ERR_OK) {
 		size_t size = (size_t)sqlite3_column_bytes(statement, 3);
 		out->index = column_u64(statement, 0);
@@ -156,15 +133,11 @@ enum err directory_carried(struct directory *directory, const struct id *request
 	struct database *reader = NULL;
 	sqlite3_stmt *statement;
 	*out = NULL;
-	enum err err = ask(directory, REQUEST_CARRIED, &reader, &statement);
-	if (err == ERR_OK) {
-		bind_id(statement, 1, request);
-		err = database_step(reader, statement);
-	}
+	enum err err = find_request(directory, REQUEST_CARRIED, request, &reader, &statement);
 	if (err == ERR_OK && sqlite3_column_bytes(statement, 0) == 0)
 		err = ERR_NOT_FOUND;
 	if (err == ERR_OK) {
-		*out = craton__object__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 0), sqlite3_column_blob(statement, 0));
+		*out = column_unpack(statement, 0, &craton__object__descriptor);
 		err = *out ? ERR_OK : ERR_NO_MEMORY;
 	}
 	readers_return(directory->readers, reader);
@@ -174,33 +147,21 @@ enum err directory_carried(struct directory *directory, const struct id *request
 enum err directory_setting(struct directory *directory, const char *name, struct buf *out)
 {
 	struct database *reader = NULL;
-	sqlite3_stmt *statement;
-	enum err err = ask(directory, SETTING_READ, &reader, &statement);
-	if (err == ERR_OK) {
-		sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
-		err = database_step(reader, statement);
-	}
-	if (err == ERR_OK) {
-		buf_add(out, sqlite3_column_blob(statement, 0), (size_t)sqlite3_column_bytes(statement, 0));
-		err = out->failed ? ERR_TOO_BIG : ERR_OK;
-	}
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = setting_read(reader, name, out);
 	readers_return(directory->readers, reader);
-	return err;
+	return err == ERR_NO_MEMORY && out->failed ? ERR_TOO_BIG : err;
 }
 
 enum err directory_settings(struct directory *directory, const char *prefix, setting_visitor *visit, void *context)
 {
 	struct database *reader = NULL;
-	sqlite3_stmt *statement;
-	enum err err = ask(directory, SETTINGS_FROM, &reader, &statement);
+	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
-		sqlite3_bind_text(statement, 1, prefix, -1, SQLITE_STATIC);
-	while (err == ERR_OK && (err = database_step(reader, statement)) == ERR_OK) {
-		struct bytes value = { sqlite3_column_blob(statement, 1), (size_t)sqlite3_column_bytes(statement, 1) };
-		err = visit(context, (const char *)sqlite3_column_text(statement, 0), &value);
-	}
+		err = settings_visit(reader, prefix, visit, context);
 	readers_return(directory->readers, reader);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
+	return err;
 }
 
 enum err directory_guesses(struct directory *directory, uint32_t slot, Craton__Role role, struct guesses *out)
@@ -223,9 +184,7 @@ enum err directory_digest(struct directory *directory, uint8_t digest[DIRECTORY_
 	struct state_row state;
 	struct hash seal;
 	uint64_t shelved;
-	enum err err = readers_borrow(directory->readers, &reader);
-	if (err == ERR_OK)
-		err = database_do(reader, BEGIN_READ);
+	enum err err = readers_begin(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = state_read(reader, &state, &seal);
 	if (err == ERR_OK)

@@ -24,18 +24,7 @@ static const struct audit_table block_table = { .letter = 'B', .select = AUDIT_B
 
 static sqlite3_stmt *bind_range(struct database *database, enum statement which, uint64_t from, uint64_t to)
 {
-	sqlite3_stmt *statement = database_statement(database, which);
-	if (statement) {
-		bind_u64(statement, 1, from);
-		bind_u64(statement, 2, to);
-	}
-	return statement;
-}
-
-static struct bytes get_body(sqlite3_stmt *statement)
-{
-	const void *data = sqlite3_column_blob(statement, 1);
-	return (struct bytes){ data, (size_t)sqlite3_column_bytes(statement, 1) };
+	return DATABASE_BIND(database, which, SQL_INT(from), SQL_INT(to));
 }
 
 static uint64_t get_tag(const struct hash *hash)
@@ -46,15 +35,9 @@ static uint64_t get_tag(const struct hash *hash)
 static enum err insert_row(struct directory *directory, const struct audit_table *table, uint64_t number, struct bytes body)
 {
 	struct hash hash;
-	sqlite3_stmt *statement = database_statement(&directory->writer, table->add);
-	if (!statement)
-		return ERR_IO;
 	numbered_row_hash(&directory->key, table->letter, number, &body, &hash);
 	hash_add(&directory->state.digest, &hash);
-	bind_u64(statement, 1, number);
-	bind_bytes(statement, 2, body.data, body.size);
-	bind_u64(statement, 3, get_tag(&hash));
-	return database_run(&directory->writer, statement);
+	return DATABASE_RUN(&directory->writer, table->add, SQL_INT(number), SQL_BLOB(body.data, body.size), SQL_INT(get_tag(&hash)));
 }
 
 static enum err remove_rows(struct directory *directory, const struct audit_table *table, uint64_t from, uint64_t to)
@@ -63,7 +46,7 @@ static enum err remove_rows(struct directory *directory, const struct audit_tabl
 	sqlite3_stmt *statement = bind_range(writer, table->select, from, to);
 	enum err err;
 	while ((err = database_step(writer, statement)) == ERR_OK) {
-		struct bytes body = get_body(statement);
+		struct bytes body = column_bytes(statement, 1);
 		struct hash hash;
 		numbered_row_hash(&directory->key, table->letter, column_u64(statement, 0), &body, &hash);
 		hash_subtract(&directory->state.digest, &hash);
@@ -77,7 +60,7 @@ static const char *check_table(struct database *database, const struct audit_tab
 	sqlite3_stmt *statement = bind_range(database, table->select, (uint64_t)INT64_MIN, INT64_MAX);
 	enum err err;
 	while ((err = database_step(database, statement)) == ERR_OK) {
-		struct bytes body = get_body(statement);
+		struct bytes body = column_bytes(statement, 1);
 		struct hash hash;
 		numbered_row_hash(key, table->letter, column_u64(statement, 0), &body, &hash);
 		if (get_tag(&hash) != column_u64(statement, 2))
@@ -110,7 +93,7 @@ enum err audit_rows_step(struct database *database, sqlite3_stmt *statement, str
 	enum err err = database_step(database, statement);
 	if (err != ERR_OK)
 		return err;
-	struct bytes body = get_body(statement);
+	struct bytes body = column_bytes(statement, 1);
 	if (body.size < ROW_HEAD_SIZE)
 		return ERR_DAMAGED;
 	struct cursor cursor = cursor_over(body.data, body.size);
@@ -130,15 +113,6 @@ Craton__AuditRecord *audit_row_unpack(const struct audit_row *row, Craton__Audit
 		record->number = row->number;
 	}
 	return record;
-}
-
-enum err audit_rows_exist(struct database *database, bool *exist)
-{
-	sqlite3_stmt *statement = database_statement(database, AUDIT_TABLES_FIND);
-	enum err err = database_step(database, statement);
-	sqlite3_reset(statement);
-	*exist = err == ERR_OK;
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 static enum err read_head(struct database *database, Craton__AuditChain chain, struct audit_chain *out)
@@ -186,12 +160,13 @@ static enum err read_oldest(struct database *database, Craton__AuditChain chain,
 
 enum err audit_chain_read(struct database *database, Craton__AuditChain chain, struct audit_chain *out)
 {
-	bool exist;
+	uint64_t has_tables;
 	*out = (struct audit_chain){ .extent.first = 1 };
-	enum err err = audit_rows_exist(database, &exist);
-	if (err == ERR_OK && exist)
-		err = read_head(database, chain, out);
-	return err == ERR_OK && exist ? read_oldest(database, chain, out) : err;
+	enum err err = database_read_number(database, database_statement(database, AUDIT_TABLES_FIND), &has_tables);
+	if (!has_tables)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	err = read_head(database, chain, out);
+	return err == ERR_OK ? read_oldest(database, chain, out) : err;
 }
 
 /* ------------------------------------------------------------------ appending */

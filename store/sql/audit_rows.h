@@ -45,8 +45,6 @@ sqlite3_stmt *audit_rows_select(struct database *database, Craton__AuditChain ch
 enum err audit_rows_step(struct database *database, sqlite3_stmt *statement, struct audit_row *row);
 /* The row's record, without `previous` and `hash`; NULL without memory. craton__audit_record__free_unpacked. */
 Craton__AuditRecord *audit_row_unpack(const struct audit_row *row, Craton__AuditChain chain);
-/* Whether the database has the trail's tables, as of its read transaction. */
-enum err audit_rows_exist(struct database *database, bool *exist);
 enum err audit_chain_read(struct database *database, Craton__AuditChain chain, struct audit_chain *out);
 /* Adds the hashes of all rows to `sum`. Returns NULL, or the end of a sentence that says what is wrong. */
 const char *audit_rows_check(struct database *database, const struct row_key *key, struct hash *sum);

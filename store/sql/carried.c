@@ -22,10 +22,7 @@ static bool read_row(sqlite3_stmt *statement, struct request_row *row, struct ha
 /* The next row after this index that has something, without what it has; ERR_NOT_FOUND: there is none. */
 static enum err find_next(struct directory *directory, uint64_t after, struct request_row *row, struct hash *hash)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, REQUEST_CARRYING);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, after);
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, REQUEST_CARRYING, SQL_INT(after));
 	enum err err = database_step(&directory->writer, statement);
 	if (err == ERR_OK && !read_row(statement, row, hash))
 		err = ERR_DAMAGED;
@@ -36,15 +33,10 @@ static enum err find_next(struct directory *directory, uint64_t after, struct re
 static enum err blank(struct directory *directory, const struct request_row *row, const struct hash *before)
 {
 	struct hash hash;
-	sqlite3_stmt *statement = database_statement(&directory->writer, REQUEST_BLANK);
-	if (!statement)
-		return ERR_IO;
 	request_row_hash(&directory->key, row, &hash);
-	bind_u64(statement, 1, row->record.index);
-	bind_bytes(statement, 2, hash.bytes, SHA256_SIZE);
 	hash_subtract(&directory->state.digest, before);
 	hash_add(&directory->state.digest, &hash);
-	return database_run(&directory->writer, statement);
+	return DATABASE_RUN(&directory->writer, REQUEST_BLANK, SQL_INT(row->record.index), SQL_HASH(&hash));
 }
 
 /* At most two per entry: as many as come, and then some. The oldest is the first. */

@@ -37,12 +37,6 @@ static bool no(struct check *check, const char *format, ...)
 	return false;
 }
 
-static struct bytes column_bytes(sqlite3_stmt *statement, int column)
-{
-	const void *data = sqlite3_column_blob(statement, column);
-	return (struct bytes){ data, (size_t)sqlite3_column_bytes(statement, column) };
-}
-
 static bool hash_is(struct check *check, sqlite3_stmt *statement, int column, const struct hash *hash)
 {
 	struct hash stored;

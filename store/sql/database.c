@@ -100,6 +100,27 @@ sqlite3_stmt *database_statement(struct database *database, enum statement which
 	return *statement;
 }
 
+static void bind_value(sqlite3_stmt *statement, int place, const struct sql_value *value)
+{
+	if (value->type == SQLITE_INTEGER)
+		sqlite3_bind_int64(statement, place, (sqlite3_int64)value->number);
+	else if (value->type == SQLITE_TEXT)
+		sqlite3_bind_text(statement, place, value->data, -1, SQLITE_STATIC);
+	else if (value->number)
+		sqlite3_bind_blob64(statement, place, value->data, value->number, SQLITE_STATIC);
+	else
+		sqlite3_bind_zeroblob(statement, place, 0); /* an empty value, not NULL */
+}
+
+sqlite3_stmt *database_bind(struct database *database, enum statement which, const struct sql_value *values)
+{
+	sqlite3_stmt *statement = database_statement(database, which);
+	int count = statement ? sqlite3_bind_parameter_count(statement) : 0;
+	for (int i = 0; i < count && values[i].type; i++)
+		bind_value(statement, i + 1, &values[i]);
+	return statement;
+}
+
 enum err database_step(struct database *database, sqlite3_stmt *statement)
 {
 	int rv = statement ? sqlite3_step(statement) : SQLITE_ERROR;
@@ -115,8 +136,7 @@ enum err database_step(struct database *database, sqlite3_stmt *statement)
 enum err database_run(struct database *database, sqlite3_stmt *statement)
 {
 	enum err err = database_step(database, statement);
-	if (statement)
-		sqlite3_reset(statement);
+	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -125,28 +145,29 @@ enum err database_do(struct database *database, enum statement which)
 	return database_run(database, database_statement(database, which));
 }
 
-/* Everything we keep as an integer fits SQLite's signed 64 bits or is only compared for equality. */
-void bind_u64(sqlite3_stmt *statement, int place, uint64_t value)
+enum err database_read_number(struct database *database, sqlite3_stmt *statement, uint64_t *out)
 {
-	sqlite3_bind_int64(statement, place, (sqlite3_int64)value);
-}
-
-void bind_bytes(sqlite3_stmt *statement, int place, const void *data, size_t size)
-{
-	if (size)
-		sqlite3_bind_blob64(statement, place, data, size, SQLITE_STATIC);
-	else
-		sqlite3_bind_zeroblob(statement, place, 0); /* an empty value, not NULL */
-}
-
-void bind_id(sqlite3_stmt *statement, int place, const struct id *id)
-{
-	bind_bytes(statement, place, id->bytes, ID_SIZE);
+	enum err err = database_step(database, statement);
+	*out = err == ERR_OK ? column_u64(statement, 0) : 0;
+	sqlite3_reset(statement);
+	return err;
 }
 
 uint64_t column_u64(sqlite3_stmt *statement, int column)
 {
 	return (uint64_t)sqlite3_column_int64(statement, column);
+}
+
+struct bytes column_bytes(sqlite3_stmt *statement, int column)
+{
+	const void *data = sqlite3_column_blob(statement, column);
+	return (struct bytes){ data, (size_t)sqlite3_column_bytes(statement, column) };
+}
+
+void *column_unpack(sqlite3_stmt *statement, int column, const ProtobufCMessageDescriptor *type)
+{
+	struct bytes packed = column_bytes(statement, column);
+	return protobuf_c_message_unpack(type, NULL, packed.size, packed.data);
 }
 
 bool column_exactly(sqlite3_stmt *statement, int column, void *out, size_t size)

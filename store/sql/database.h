@@ -1,7 +1,9 @@
 /* One SQLite connection with its prepared statements; one thread at a time. */
 #pragma once
+#include "base/crypto/digest.h"
 #include "base/err.h"
 #include "base/id.h"
+#include <protobuf-c/protobuf-c.h>
 #include <sqlite3.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -47,22 +49,43 @@ enum err database_open(struct database *database, const char *path, enum databas
                        struct complaint *complaint);
 void database_close(struct database *database); /* also of one that failed to open, or is zero */
 
-/* Ready to be bound: reset, without bindings. NULL (and logged) if it cannot be prepared. */
+/* The value of a parameter. Bytes and text are not copied, so they must outlive the step. Every integer fits SQLite's signed 64 bits, or is only
+ * compared for equality. */
+struct sql_value {
+	int type;        /* SQLITE_INTEGER, SQLITE_BLOB or SQLITE_TEXT; 0 ends a list */
+	uint64_t number; /* or the size of a blob */
+	const void *data;
+};
+#define SQL_INT(value)       { SQLITE_INTEGER, (uint64_t)(value), NULL }
+#define SQL_BLOB(data, size) { SQLITE_BLOB, (size), (data) }
+#define SQL_TEXT(text)       { SQLITE_TEXT, 0, (text) }
+#define SQL_ID(id)           SQL_BLOB((id)->bytes, ID_SIZE)
+#define SQL_HASH(hash)       SQL_BLOB((hash)->bytes, SHA256_SIZE)
+
+/* Reset, and without bindings. NULL (and logged) if it cannot be prepared; the functions that run a statement then return the failure. */
 sqlite3_stmt *database_statement(struct database *database, enum statement which);
+/* The same with values for ?1, ?2 and so on. Values beyond the statement's last parameter are ignored. */
+#define DATABASE_BIND(database, which, ...) database_bind(database, which, (const struct sql_value[]){ __VA_ARGS__, { 0, 0, NULL } })
+sqlite3_stmt *database_bind(struct database *database, enum statement which, const struct sql_value *values);
+/* Binds and runs a statement that gives no rows. */
+#define DATABASE_RUN(database, which, ...) database_run(database, DATABASE_BIND(database, which, __VA_ARGS__))
 /* One that gives no rows: run and reset. */
 enum err database_run(struct database *database, sqlite3_stmt *statement);
 enum err database_do(struct database *database, enum statement which);
 /* ERR_OK: there is a row; ERR_NOT_FOUND: there is none (more). */
 enum err database_step(struct database *database, sqlite3_stmt *statement);
+/* The first column of the first row, or 0; resets the statement. ERR_NOT_FOUND: there is no row. */
+enum err database_read_number(struct database *database, sqlite3_stmt *statement, uint64_t *out);
 /* What SQLite says, logged and as an err. */
 enum err database_failure(struct database *database, const char *doing);
 /* Describes the first database_failure since the last call. ERR_OK: there was none; ERR_IO: the disk's; ERR_DAMAGED: any other. */
 enum err database_take_failure(struct database *database, const char *path, struct complaint *complaint);
 
-void bind_u64(sqlite3_stmt *statement, int place, uint64_t value);
-void bind_bytes(sqlite3_stmt *statement, int place, const void *data, size_t size); /* must outlive the step */
-void bind_id(sqlite3_stmt *statement, int place, const struct id *id);
 uint64_t column_u64(sqlite3_stmt *statement, int column);
+/* A view, valid until the statement is stepped or reset. */
+struct bytes column_bytes(sqlite3_stmt *statement, int column);
+/* The caller's message. NULL: malformed, or no memory. */
+void *column_unpack(sqlite3_stmt *statement, int column, const ProtobufCMessageDescriptor *type);
 /* false unless it is a blob of exactly that size. */
 bool column_exactly(sqlite3_stmt *statement, int column, void *out, size_t size);
 bool column_id(sqlite3_stmt *statement, int column, struct id *id);

@@ -1,5 +1,6 @@
 /* The table of destroyed objects and slots. A row's body is a packed Destroyed; the other columns repeat the fields by which it is found and counted. */
 #include "store/destroyed_private.h"
+#include "wire/encoding/bytes.h"
 #include <stdlib.h>
 
 #define COLUMN_COUNT 7 /* without body and hash */
@@ -17,8 +18,7 @@ static void list_columns(const Craton__Destroyed *destroyed, uint64_t out[COLUMN
 
 enum err destroyed_unpack(sqlite3_stmt *statement, Craton__Destroyed **out)
 {
-	const void *body = sqlite3_column_blob(statement, 0);
-	*out = craton__destroyed__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 0), body);
+	*out = column_unpack(statement, 0, &craton__destroyed__descriptor);
 	return *out ? ERR_OK : ERR_NO_MEMORY;
 }
 
@@ -28,18 +28,10 @@ void destroyed_free(Craton__Destroyed *destroyed)
 		craton__destroyed__free_unpacked(destroyed, NULL);
 }
 
-static sqlite3_stmt *prepare_for_number(struct database *database, enum statement which, uint64_t number)
-{
-	sqlite3_stmt *statement = database_statement(database, which);
-	if (statement)
-		bind_u64(statement, 1, number);
-	return statement;
-}
-
 enum err destroyed_read(struct database *database, uint64_t number, Craton__Destroyed **out)
 {
 	*out = NULL;
-	sqlite3_stmt *statement = prepare_for_number(database, DESTROYED_READ, number);
+	sqlite3_stmt *statement = DATABASE_BIND(database, DESTROYED_READ, SQL_INT(number));
 	enum err err = database_step(database, statement);
 	if (err == ERR_OK)
 		err = destroyed_unpack(statement, out);
@@ -47,45 +39,27 @@ enum err destroyed_read(struct database *database, uint64_t number, Craton__Dest
 	return err;
 }
 
-static enum err insert_row(struct directory *directory, const Craton__Destroyed *destroyed, const struct bytes *body)
-{
-	uint64_t columns[COLUMN_COUNT];
-	struct hash hash;
-	sqlite3_stmt *statement = database_statement(&directory->writer, DESTROYED_ADD);
-	if (!statement)
-		return ERR_IO;
-	list_columns(destroyed, columns);
-	for (int i = 0; i < COLUMN_COUNT; i++)
-		bind_u64(statement, i + 1, columns[i]);
-	numbered_row_hash(&directory->key, DESTROYED_TABLE, destroyed->number, body, &hash);
-	hash_add(&directory->state.digest, &hash);
-	bind_bytes(statement, COLUMN_COUNT + 1, hash.bytes, SHA256_SIZE);
-	bind_bytes(statement, COLUMN_COUNT + 2, body->data, body->size);
-	return database_run(&directory->writer, statement);
-}
-
 enum err table_destroyed_add(struct directory *directory, const Craton__Destroyed *destroyed)
 {
-	uint8_t *body = malloc(craton__destroyed__get_packed_size(destroyed));
-	if (!body)
+	uint64_t columns[COLUMN_COUNT];
+	ProtobufCBinaryData body;
+	struct hash hash;
+	if (!wire_pack(&destroyed->base, &body))
 		return ERR_NO_MEMORY;
-	enum err err = insert_row(directory, destroyed, &(struct bytes){ body, craton__destroyed__pack(destroyed, body) });
-	free(body);
+	list_columns(destroyed, columns);
+	numbered_row_hash(&directory->key, DESTROYED_TABLE, destroyed->number, &(struct bytes){ body.data, body.len }, &hash);
+	hash_add(&directory->state.digest, &hash);
+	enum err err = DATABASE_RUN(&directory->writer, DESTROYED_ADD, SQL_INT(columns[0]), SQL_INT(columns[1]), SQL_INT(columns[2]),
+	                            SQL_INT(columns[3]), SQL_INT(columns[4]), SQL_INT(columns[5]), SQL_INT(columns[6]),
+	                            SQL_HASH(&hash), SQL_BLOB(body.data, body.len));
+	free(body.data);
 	return err;
 }
 
 enum err table_destroyed_remove(struct directory *directory, uint64_t number)
 {
-	struct hash hash;
-	sqlite3_stmt *statement = prepare_for_number(&directory->writer, DESTROYED_HASH, number);
-	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK && !column_exactly(statement, 0, hash.bytes, SHA256_SIZE))
-		err = ERR_DAMAGED;
-	sqlite3_reset(statement);
-	if (err != ERR_OK)
-		return err;
-	hash_subtract(&directory->state.digest, &hash);
-	return database_run(&directory->writer, prepare_for_number(&directory->writer, DESTROYED_REMOVE, number));
+	enum err err = table_subtract_rows(directory, DATABASE_BIND(&directory->writer, DESTROYED_HASH, SQL_INT(number)), 0, NULL);
+	return err == ERR_OK ? DATABASE_RUN(&directory->writer, DESTROYED_REMOVE, SQL_INT(number)) : err;
 }
 
 enum err table_destroyed_change(struct directory *directory, const Craton__Destroyed *destroyed)
@@ -105,18 +79,15 @@ bool destroyed_check_row(sqlite3_stmt *statement, const struct row_key *key, str
 	for (int i = 0; i < COLUMN_COUNT; i++)
 		if (column_u64(statement, i + 2) != columns[i])
 			return false;
-	struct bytes body = { sqlite3_column_blob(statement, 0), (size_t)sqlite3_column_bytes(statement, 0) };
+	struct bytes body = column_bytes(statement, 0);
 	numbered_row_hash(key, DESTROYED_TABLE, columns[0], &body, hash);
 	return true;
 }
 
 enum err destroyed_query(struct database *database, struct number_query *query)
 {
-	sqlite3_stmt *statement = database_statement(database, query->statement);
-	if (!statement)
-		return ERR_IO;
-	for (int i = 0; i < QUERY_ARGUMENTS_MAX && i < sqlite3_bind_parameter_count(statement); i++)
-		bind_u64(statement, i + 1, query->arguments[i]);
+	const uint64_t *arguments = query->arguments;
+	sqlite3_stmt *statement = DATABASE_BIND(database, query->statement, SQL_INT(arguments[0]), SQL_INT(arguments[1]), SQL_INT(arguments[2]));
 	enum err err = database_step(database, statement);
 	for (int i = 0; err == ERR_OK && i < sqlite3_column_count(statement); i++)
 		query->results[i] = column_u64(statement, i);

@@ -9,10 +9,7 @@
 enum err history_read_at(struct database *database, uint64_t place, struct packed_history *out)
 {
 	out->size = 0;
-	sqlite3_stmt *statement = database_statement(database, HISTORY_READ);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, place);
+	sqlite3_stmt *statement = DATABASE_BIND(database, HISTORY_READ, SQL_INT(place));
 	enum err err = database_step(database, statement);
 	size_t size = err == ERR_OK ? (size_t)sqlite3_column_bytes(statement, 0) : 0;
 	if (err == ERR_OK && (size > sizeof out->data || !column_exactly(statement, 0, out->data, size)))
@@ -28,39 +25,16 @@ enum err history_add_at(struct directory *directory, uint64_t place, const struc
 	struct hash hash;
 	if (directory->level < HISTORY_LEVEL || packed->size == 0)
 		return ERR_OK;
-	sqlite3_stmt *statement = database_statement(&directory->writer, HISTORY_ADD);
-	if (!statement)
-		return ERR_IO;
 	numbered_row_hash(&directory->key, HISTORY_TABLE, place, packed, &hash);
 	hash_add(&directory->state.digest, &hash);
-	bind_u64(statement, 1, place);
-	bind_bytes(statement, 2, packed->data, packed->size);
-	bind_bytes(statement, 3, hash.bytes, SHA256_SIZE);
-	return database_run(&directory->writer, statement);
-}
-
-static sqlite3_stmt *bind_number(struct directory *directory, enum statement which, uint64_t number)
-{
-	sqlite3_stmt *statement = database_statement(&directory->writer, which);
-	if (statement)
-		bind_u64(statement, 1, number);
-	return statement;
+	return DATABASE_RUN(&directory->writer, HISTORY_ADD, SQL_INT(place), SQL_BLOB(packed->data, packed->size), SQL_HASH(&hash));
 }
 
 /* Takes the rows that `hashes` selects out of the digest, then runs `removal`. Both take `number`. */
 static enum err remove_rows(struct directory *directory, enum statement hashes, enum statement removal, uint64_t number)
 {
-	struct hash hash;
-	sqlite3_stmt *statement = bind_number(directory, hashes, number);
-	enum err err = statement ? ERR_OK : ERR_IO;
-	while (err == ERR_OK && (err = database_step(&directory->writer, statement)) == ERR_OK) {
-		if (column_exactly(statement, 0, hash.bytes, SHA256_SIZE))
-			hash_subtract(&directory->state.digest, &hash);
-		else
-			err = ERR_DAMAGED;
-	}
-	sqlite3_reset(statement);
-	return err == ERR_NOT_FOUND ? database_run(&directory->writer, bind_number(directory, removal, number)) : err;
+	enum err err = table_subtract_rows(directory, DATABASE_BIND(&directory->writer, hashes, SQL_INT(number)), 0, NULL);
+	return err == ERR_OK ? DATABASE_RUN(&directory->writer, removal, SQL_INT(number)) : err;
 }
 
 static enum err replace_at(struct directory *directory, uint64_t place, const struct bytes *packed)
@@ -71,14 +45,7 @@ static enum err replace_at(struct directory *directory, uint64_t place, const st
 
 static enum err find_place(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *place)
 {
-	sqlite3_stmt *statement = bind_number(directory, HISTORY_PLACE, slot);
-	if (!statement)
-		return ERR_IO;
-	bind_id(statement, 2, id);
-	enum err err = database_step(&directory->writer, statement);
-	*place = err == ERR_OK ? column_u64(statement, 0) : 0;
-	sqlite3_reset(statement);
-	return err;
+	return database_read_number(&directory->writer, DATABASE_BIND(&directory->writer, HISTORY_PLACE, SQL_INT(slot), SQL_ID(id)), place);
 }
 
 enum err history_read(struct directory *directory, uint32_t slot, const struct id *id, struct packed_history *out)

@@ -1,33 +1,15 @@
+#include "base/array.h"
 #include "store/parts.h"
 #include <stdlib.h>
 
-static bool room_for_one(void **items, size_t count, size_t *capacity, size_t item_size)
-{
-	if (count < *capacity)
-		return true;
-	size_t more = *capacity ? *capacity * 2 : 16;
-	void *grown = reallocarray(*items, more, item_size);
-	if (!grown)
-		return false;
-	*items = grown;
-	*capacity = more;
-	return true;
-}
-
 enum err news_gone(struct news *news, const struct id *id)
 {
-	if (!room_for_one((void **)&news->gone, news->gone_count, &news->gone_capacity, sizeof *news->gone))
-		return ERR_NO_MEMORY;
-	news->gone[news->gone_count++] = *id;
-	return ERR_OK;
+	return ARRAY_APPEND(news->gone, news->gone_count, *id) ? ERR_OK : ERR_NO_MEMORY;
 }
 
 enum err news_reset(struct news *news, uint32_t slot)
 {
-	if (!room_for_one((void **)&news->reset, news->reset_count, &news->reset_capacity, sizeof *news->reset))
-		return ERR_NO_MEMORY;
-	news->reset[news->reset_count++] = slot;
-	return ERR_OK;
+	return ARRAY_APPEND(news->reset, news->reset_count, slot) ? ERR_OK : ERR_NO_MEMORY;
 }
 
 void news_tell(struct news *news, const struct directory_watch *watch)

@@ -85,6 +85,13 @@ enum err readers_borrow(struct readers *readers, struct database **out)
 	return ERR_OK;
 }
 
+enum err readers_begin(struct readers *readers, struct database **out)
+{
+	*out = NULL;
+	enum err err = readers_borrow(readers, out);
+	return err == ERR_OK ? database_do(*out, BEGIN_READ) : err;
+}
+
 void readers_return(struct readers *readers, struct database *database)
 {
 	struct reader *reader = (struct reader *)database;

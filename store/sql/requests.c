@@ -3,26 +3,19 @@
 
 enum err table_request_known(struct directory *directory, const struct id *id)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, REQUEST_FIND);
-	if (!statement)
-		return ERR_IO;
-	bind_id(statement, 1, id);
-	enum err err = database_step(&directory->writer, statement);
-	sqlite3_reset(statement);
-	return err;
+	uint64_t index;
+	return database_read_number(&directory->writer, DATABASE_BIND(&directory->writer, REQUEST_FIND, SQL_ID(id)), &index);
 }
 
 /* They are forgotten in the order of their indexes, and none as long as there were few. */
 enum err table_request_forgotten(struct directory *directory, uint64_t since, bool *may)
 {
+	uint64_t oldest;
 	*may = false;
 	if (directory->state.requests < REQUESTS_MIN)
 		return ERR_OK;
-	sqlite3_stmt *statement = database_statement(&directory->writer, REQUEST_OLDEST);
-	enum err err = database_step(&directory->writer, statement);
-	*may = err == ERR_OK && column_u64(statement, 0) > since && column_u64(statement, 0) - since > 1;
-	if (statement)
-		sqlite3_reset(statement);
+	enum err err = database_read_number(&directory->writer, database_statement(&directory->writer, REQUEST_OLDEST), &oldest);
+	*may = oldest > since && oldest - since > 1;
 	return err;
 }
 
@@ -30,21 +23,12 @@ enum err table_request_add(struct directory *directory, const struct request_row
 {
 	const struct request_record *record = &row->record;
 	struct hash hash;
-	sqlite3_stmt *statement = database_statement(&directory->writer, REQUEST_ADD);
-	if (!statement)
-		return ERR_IO;
 	request_row_hash(&directory->key, row, &hash);
-	bind_u64(statement, 1, record->index);
-	bind_id(statement, 2, &row->id);
-	bind_u64(statement, 3, (uint64_t)row->time_ms);
-	bind_u64(statement, 4, record->slot);
-	bind_u64(statement, 5, record->outcome);
-	bind_bytes(statement, 6, record->objects, record->object_count * ID_SIZE);
-	bind_bytes(statement, 7, row->carried.data, row->carried.size);
-	bind_bytes(statement, 8, hash.bytes, SHA256_SIZE);
 	hash_add(&directory->state.digest, &hash);
 	directory->state.requests++;
-	return database_run(&directory->writer, statement);
+	return DATABASE_RUN(&directory->writer, REQUEST_ADD, SQL_INT(record->index), SQL_ID(&row->id), SQL_INT(row->time_ms),
+	                    SQL_INT(record->slot), SQL_INT(record->outcome), SQL_BLOB(record->objects, record->object_count * ID_SIZE),
+	                    SQL_BLOB(row->carried.data, row->carried.size), SQL_HASH(&hash));
 }
 
 /* Is a row of that time due to be forgotten? The answer depends on nothing but the log. */
@@ -72,14 +56,10 @@ static enum err remove_oldest(struct directory *directory, bool *removed)
 	sqlite3_reset(statement);
 	if (err != ERR_OK || index == 0)
 		return err;
-	statement = database_statement(&directory->writer, REQUEST_REMOVE);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, index);
 	hash_subtract(&directory->state.digest, &hash);
 	directory->state.requests--;
 	*removed = true;
-	return database_run(&directory->writer, statement);
+	return DATABASE_RUN(&directory->writer, REQUEST_REMOVE, SQL_INT(index));
 }
 
 /* At most two per entry: as many as come, and then some, but no entry pays for a thousand. */

@@ -1,6 +1,7 @@
 #include "store/sql/schema.h"
 #include "base/file.h"
 #include "base/log/log.h"
+#include "store/parts.h"
 #include "store/sql/check.h"
 #include "store/level.h"
 #include <errno.h>
@@ -50,21 +51,6 @@ enum err schema_add_tables(struct database *database, uint32_t level)
 	return database_failure(database, "add tables");
 }
 
-static enum err write_first_state(struct database *database, const struct row_key *key)
-{
-	struct state_row row = { 0 };
-	struct hash seal;
-	state_row_seal(key, &row, &seal);
-	sqlite3_stmt *statement = database_statement(database, STATE_WRITE);
-	if (!statement)
-		return ERR_IO;
-	for (int place = 1; place <= 4; place++)
-		bind_u64(statement, place, 0);
-	bind_bytes(statement, 5, row.digest.bytes, SHA256_SIZE);
-	bind_bytes(statement, 6, seal.bytes, SHA256_SIZE);
-	return database_run(database, statement);
-}
-
 enum err schema_set_version(struct database *database, uint32_t level)
 {
 	char text[64];
@@ -79,7 +65,7 @@ static enum err fill(struct database *database, const struct row_key *key)
 		return database_failure(database, "create");
 	enum err err = schema_set_version(database, LEVEL_FIRST);
 	if (err == ERR_OK)
-		err = write_first_state(database, key);
+		err = state_write(database, key, &(struct state_row){ .applied = 0 });
 	if (err == ERR_OK && sqlite3_exec(database->db, "PRAGMA journal_mode = WAL", NULL, NULL, NULL) != SQLITE_OK)
 		err = database_failure(database, "create");
 	return err;

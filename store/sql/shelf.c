@@ -1,29 +1,18 @@
 /* The objects of a destroyed slot (store/destroyed.h). Only the rows' slot column names the shelf: the bodies keep the slot's id. */
 #include "store/destroyed_private.h"
 
-static enum err run_for_numbers(struct directory *directory, enum statement which, uint64_t first, uint64_t second)
-{
-	struct number_query query = { .statement = which, .arguments = { first, second } };
-	enum err err = destroyed_query(&directory->writer, &query);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
 /* Replaces the row's hash in the digest by the one that it has in slot `to`. */
 static enum err rehash_object(struct directory *directory, uint64_t place, uint32_t to, struct hash *hash)
 {
 	struct object_row row = { .slot = to };
-	sqlite3_stmt *statement = database_statement(&directory->writer, SHELF_OBJECT_AT);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, place);
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SHELF_OBJECT_AT, SQL_INT(place));
 	enum err err = database_step(&directory->writer, statement);
 	if (err == ERR_NOT_FOUND || (err == ERR_OK && !(column_id(statement, 0, &row.id) && column_exactly(statement, 3, hash->bytes, SHA256_SIZE))))
 		err = ERR_DAMAGED;
 	if (err == ERR_OK) {
 		row.is_private = column_u64(statement, 1);
 		row.version = column_u64(statement, 2);
-		row.body.data = sqlite3_column_blob(statement, 4);
-		row.body.size = (size_t)sqlite3_column_bytes(statement, 4);
+		row.body = column_bytes(statement, 4);
 		hash_subtract(&directory->state.digest, hash);
 		object_row_hash(&directory->key, &row, hash);
 		hash_add(&directory->state.digest, hash);
@@ -36,32 +25,20 @@ static enum err move_object(struct directory *directory, uint64_t place, uint32_
 {
 	struct hash hash;
 	enum err err = rehash_object(directory, place, to, &hash);
-	if (err != ERR_OK)
-		return err;
-	sqlite3_stmt *statement = database_statement(&directory->writer, SHELF_OBJECT_MOVE);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, place);
-	bind_u64(statement, 2, to);
-	bind_bytes(statement, 3, hash.bytes, SHA256_SIZE);
-	return database_run(&directory->writer, statement);
+	return err == ERR_OK ? DATABASE_RUN(&directory->writer, SHELF_OBJECT_MOVE, SQL_INT(place), SQL_INT(to), SQL_HASH(&hash)) : err;
 }
 
 /* In the order of places, so that each page is written once. SQLite has sorted them all before the first row changes. */
 enum err shelf_move(struct directory *directory, uint32_t from, uint32_t to)
 {
-	sqlite3_stmt *places = database_statement(&directory->writer, PLACES_OF_SLOT);
-	if (!places)
-		return ERR_IO;
-	bind_u64(places, 1, from);
-	bind_u64(places, 2, 0);
+	sqlite3_stmt *places = DATABASE_BIND(&directory->writer, PLACES_OF_SLOT, SQL_INT(from), SQL_INT(0));
 	enum err err = ERR_OK;
 	while (err == ERR_OK && (err = database_step(&directory->writer, places)) == ERR_OK)
 		err = move_object(directory, column_u64(places, 0), to);
 	sqlite3_reset(places);
 	if (err == ERR_NOT_FOUND)
-		err = run_for_numbers(directory, SHELF_SEARCH_COPY, from, to);
-	return err == ERR_OK ? run_for_numbers(directory, SEARCH_REMOVE_OF_SLOT, from, 0) : err;
+		err = DATABASE_RUN(&directory->writer, SHELF_SEARCH_COPY, SQL_INT(from), SQL_INT(to));
+	return err == ERR_OK ? DATABASE_RUN(&directory->writer, SEARCH_REMOVE_OF_SLOT, SQL_INT(from)) : err;
 }
 
 enum err shelf_create(struct directory *directory, uint32_t from, uint32_t *shelf)
@@ -82,10 +59,7 @@ enum err shelf_create(struct directory *directory, uint32_t from, uint32_t *shel
 enum err shelf_remove_object(struct directory *directory, uint32_t shelf, uint64_t *size)
 {
 	struct id id;
-	sqlite3_stmt *statement = database_statement(&directory->writer, SHELF_FIRST_OBJECT);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, shelf);
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SHELF_FIRST_OBJECT, SQL_INT(shelf));
 	enum err err = database_step(&directory->writer, statement);
 	if (err == ERR_OK && !column_id(statement, 0, &id))
 		err = ERR_DAMAGED;

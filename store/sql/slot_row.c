@@ -1,5 +1,6 @@
 /* A slot as bytes, both ways. */
 #include "store/parts.h"
+#include "wire/encoding/bytes.h"
 #include <string.h>
 
 static void pin_to_state(const struct pin_record *pin, Craton__PinState *state)
@@ -46,11 +47,7 @@ enum err slot_pack(const struct slot_record *slot, const struct slot_access *acc
 	state.requires_login = slot->limits.requires_login;
 	state.objects = slot->usage.objects;
 	state.bytes = slot->usage.bytes;
-	uint8_t *room = buf_extend(out, craton__slot_state__get_packed_size(&state));
-	if (!room)
-		return ERR_NO_MEMORY;
-	craton__slot_state__pack(&state, room);
-	return ERR_OK;
+	return wire_pack_into(&state.base, out) ? ERR_OK : ERR_NO_MEMORY;
 }
 
 bool slot_unpack(const void *body, size_t size, struct slot_record *out, struct slot_access *access)
@@ -73,7 +70,12 @@ bool slot_unpack(const void *body, size_t size, struct slot_record *out, struct 
 		out->so_logins = state->so_logins ? state->so_logins : state->generation;
 		out->user_logins = state->user_logins ? state->user_logins : state->generation;
 	}
-	if (state)
-		craton__slot_state__free_unpacked(state, NULL);
+	craton__slot_state__free_unpacked(state, NULL);
 	return ok;
+}
+
+bool slot_unpack_row(sqlite3_stmt *statement, struct slot_record *out, struct slot_access *access)
+{
+	struct bytes body = column_bytes(statement, 0);
+	return slot_unpack(body.data, body.size, out, access);
 }

@@ -14,26 +14,16 @@ enum err state_read(struct database *database, struct state_row *row, struct has
 		    || !column_exactly(statement, 5, seal->bytes, SHA256_SIZE))
 			err = ERR_DAMAGED;
 	}
-	if (statement)
-		sqlite3_reset(statement);
+	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_DAMAGED : err;
 }
 
-enum err table_state_write(struct directory *directory)
+enum err state_write(struct database *database, const struct row_key *key, const struct state_row *row)
 {
-	const struct state_row *row = &directory->state;
 	struct hash seal;
-	sqlite3_stmt *statement = database_statement(&directory->writer, STATE_WRITE);
-	if (!statement)
-		return ERR_IO;
-	state_row_seal(&directory->key, row, &seal);
-	bind_u64(statement, 1, row->applied);
-	bind_u64(statement, 2, (uint64_t)row->time_ms);
-	bind_u64(statement, 3, row->objects);
-	bind_u64(statement, 4, row->requests);
-	bind_bytes(statement, 5, row->digest.bytes, SHA256_SIZE);
-	bind_bytes(statement, 6, seal.bytes, SHA256_SIZE);
-	return database_run(&directory->writer, statement);
+	state_row_seal(key, row, &seal);
+	return DATABASE_RUN(database, STATE_WRITE, SQL_INT(row->applied), SQL_INT(row->time_ms), SQL_INT(row->objects),
+	                    SQL_INT(row->requests), SQL_HASH(&row->digest), SQL_HASH(&seal));
 }
 
 int64_t state_age_ms(const struct state_row *state, int64_t time_ms)

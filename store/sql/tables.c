@@ -1,8 +1,8 @@
 #include "store/history.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
+#include "wire/encoding/bytes.h"
 #include <stdlib.h>
-#include <string.h>
 
 #define SLOT_BODY_MAX (1024 + SLOT_ACCESS_MAX * (SLOT_ACCESS_NAME_MAX + 16))
 
@@ -17,16 +17,29 @@ bool object_is_private(const Craton__Object *object)
 	return attribute_list_bool(&attributes, CKA_PRIVATE, false);
 }
 
+enum err table_subtract_rows(struct directory *directory, sqlite3_stmt *statement, int column, uint64_t *count)
+{
+	struct hash hash;
+	enum err err;
+	while ((err = database_step(&directory->writer, statement)) == ERR_OK && column_exactly(statement, column, hash.bytes, SHA256_SIZE)) {
+		hash_subtract(&directory->state.digest, &hash);
+		if (count)
+			--*count;
+	}
+	sqlite3_reset(statement);
+	if (err == ERR_OK)
+		return ERR_DAMAGED;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
 /* The object as a row; `body` is allocated. */
 static enum err object_to_row(const Craton__Object *object, uint64_t version, struct object_row *row)
 {
-	size_t size = craton__object__get_packed_size(object);
-	uint8_t *body = malloc(size ? size : 1);
-	if (!body)
+	ProtobufCBinaryData body;
+	if (!wire_pack(&object->base, &body))
 		return ERR_NO_MEMORY;
-	craton__object__pack(object, body);
 	*row = (struct object_row){ .slot = object->slot, .is_private = object_is_private(object),
-	                            .version = version, .body = { body, size } };
+	                            .version = version, .body = { body.data, body.len } };
 	id_from_bytes(&row->id, object->id.data, object->id.len);
 	return ERR_OK;
 }
@@ -35,18 +48,8 @@ static enum err object_to_row(const Craton__Object *object, uint64_t version, st
 static enum err write_object(struct directory *directory, enum statement which, const struct object_row *row,
                              const struct hash *hash, uint64_t place)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, which);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, row->slot);
-	bind_id(statement, 2, &row->id);
-	bind_u64(statement, 3, row->is_private);
-	bind_u64(statement, 4, row->version);
-	bind_bytes(statement, 5, hash->bytes, SHA256_SIZE);
-	bind_bytes(statement, 6, row->body.data, row->body.size);
-	if (which == OBJECT_PUT)
-		bind_u64(statement, 7, place);
-	return database_run(&directory->writer, statement);
+	return DATABASE_RUN(&directory->writer, which, SQL_INT(row->slot), SQL_ID(&row->id), SQL_INT(row->is_private),
+	                    SQL_INT(row->version), SQL_HASH(hash), SQL_BLOB(row->body.data, row->body.size), SQL_INT(place));
 }
 
 /* Adds or removes the rows that the object is found by. */
@@ -56,16 +59,9 @@ static enum err write_search(struct directory *directory, enum statement which, 
 	struct search_key keys[SEARCH_KEYS_MAX];
 	size_t count = search_keys(&attributes, keys);
 	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < count; i++) {
-		sqlite3_stmt *statement = database_statement(&directory->writer, which);
-		if (!statement)
-			return ERR_IO;
-		bind_u64(statement, 1, slot);
-		bind_u64(statement, 2, keys[i].type);
-		bind_u64(statement, 3, keys[i].value);
-		bind_bytes(statement, 4, object->id.data, object->id.len);
-		err = database_run(&directory->writer, statement);
-	}
+	for (size_t i = 0; err == ERR_OK && i < count; i++)
+		err = DATABASE_RUN(&directory->writer, which, SQL_INT(slot), SQL_INT(keys[i].type), SQL_INT(keys[i].value),
+		                   SQL_BLOB(object->id.data, object->id.len));
 	return err;
 }
 
@@ -73,11 +69,7 @@ static enum err write_search(struct directory *directory, enum statement which, 
 static enum err read_object(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *version,
                             struct hash *hash, Craton__Object **object)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, OBJECT_ROW);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, slot);
-	bind_id(statement, 2, id);
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, OBJECT_ROW, SQL_INT(slot), SQL_ID(id));
 	enum err err = database_step(&directory->writer, statement);
 	if (err == ERR_OK) {
 		*version = column_u64(statement, 0);
@@ -85,8 +77,7 @@ static enum err read_object(struct directory *directory, uint32_t slot, const st
 			err = ERR_DAMAGED;
 	}
 	if (err == ERR_OK && object) {
-		*object = craton__object__unpack(NULL, (size_t)sqlite3_column_bytes(statement, 1),
-		                                 sqlite3_column_blob(statement, 1));
+		*object = column_unpack(statement, 1, &craton__object__descriptor);
 		err = *object ? ERR_OK : ERR_DAMAGED;
 	}
 	sqlite3_reset(statement);
@@ -159,8 +150,7 @@ enum err table_object_change(struct directory *directory, const Craton__Object *
 		hash_subtract(&directory->state.digest, &old);
 		hash_add(&directory->state.digest, &hash);
 	}
-	if (before)
-		craton__object__free_unpacked(before, NULL);
+	craton__object__free_unpacked(before, NULL);
 	free((void *)(uintptr_t)row.body.data);
 	return err;
 }
@@ -175,63 +165,32 @@ enum err table_object_remove(struct directory *directory, uint32_t slot, const s
 		err = write_search(directory, SEARCH_REMOVE, slot, before);
 	if (err == ERR_OK)
 		err = history_remove(directory, slot, id);
-	if (before)
-		craton__object__free_unpacked(before, NULL);
-	sqlite3_stmt *statement = err == ERR_OK ? database_statement(&directory->writer, OBJECT_REMOVE) : NULL;
-	if (!statement)
-		return err == ERR_OK ? ERR_IO : err;
-	bind_u64(statement, 1, slot);
-	bind_id(statement, 2, id);
+	craton__object__free_unpacked(before, NULL);
+	if (err != ERR_OK)
+		return err;
 	hash_subtract(&directory->state.digest, &hash);
 	directory->state.objects--;
-	return database_run(&directory->writer, statement);
-}
-
-static enum err run_for_slot(struct directory *directory, enum statement which, uint32_t slot)
-{
-	sqlite3_stmt *statement = database_statement(&directory->writer, which);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, slot);
-	return database_run(&directory->writer, statement);
+	return DATABASE_RUN(&directory->writer, OBJECT_REMOVE, SQL_INT(slot), SQL_ID(id));
 }
 
 enum err table_objects_remove_all(struct directory *directory, uint32_t slot)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, OBJECTS_OF_SLOT);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, slot);
-	enum err err;
-	while ((err = database_step(&directory->writer, statement)) == ERR_OK) {
-		struct hash hash;
-		if (!column_exactly(statement, 1, hash.bytes, SHA256_SIZE)) {
-			err = ERR_DAMAGED;
-			break;
-		}
-		hash_subtract(&directory->state.digest, &hash);
-		directory->state.objects--;
-	}
-	sqlite3_reset(statement);
-	if (err == ERR_NOT_FOUND)
+	struct database *writer = &directory->writer;
+	enum err err = table_subtract_rows(directory, DATABASE_BIND(writer, OBJECTS_OF_SLOT, SQL_INT(slot)), 1, &directory->state.objects);
+	if (err == ERR_OK)
 		err = history_remove_all(directory, slot);
 	if (err == ERR_OK)
-		err = run_for_slot(directory, SEARCH_REMOVE_OF_SLOT, slot);
-	return err == ERR_OK ? run_for_slot(directory, OBJECTS_REMOVE_OF_SLOT, slot) : err;
+		err = DATABASE_RUN(writer, SEARCH_REMOVE_OF_SLOT, SQL_INT(slot));
+	return err == ERR_OK ? DATABASE_RUN(writer, OBJECTS_REMOVE_OF_SLOT, SQL_INT(slot)) : err;
 }
 
 /* The stored row; the hash is for taking it out of the digest; `access` may be NULL. */
 static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out,
                           struct slot_access *access, struct hash *hash)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, SLOT_READ);
-	if (!statement)
-		return ERR_IO;
-	bind_u64(statement, 1, slot);
+	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SLOT_READ, SQL_INT(slot));
 	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK && (!column_exactly(statement, 1, hash->bytes, SHA256_SIZE)
-	                      || !slot_unpack(sqlite3_column_blob(statement, 0),
-	                                      (size_t)sqlite3_column_bytes(statement, 0), out, access)))
+	if (err == ERR_OK && !(column_exactly(statement, 1, hash->bytes, SHA256_SIZE) && slot_unpack_row(statement, out, access)))
 		err = ERR_DAMAGED;
 	sqlite3_reset(statement);
 	return err;
@@ -270,18 +229,12 @@ static enum err write_slot(struct directory *directory, const struct slot_record
 	slot_cache_suspend(&directory->slot_cache);
 	buf_init(&body, SLOT_BODY_MAX);
 	enum err err = slot_pack(slot, access, &body);
-	sqlite3_stmt *statement = err == ERR_OK ? database_statement(&directory->writer, SLOT_WRITE) : NULL;
-	if (statement) {
+	if (err == ERR_OK) {
 		slot_row_hash(&directory->key, slot->slot, &(struct bytes){ body.data, body.size }, &hash);
-		bind_u64(statement, 1, slot->slot);
-		bind_bytes(statement, 2, body.data, body.size);
-		bind_bytes(statement, 3, hash.bytes, SHA256_SIZE);
-		err = database_run(&directory->writer, statement);
+		err = DATABASE_RUN(&directory->writer, SLOT_WRITE, SQL_INT(slot->slot), SQL_BLOB(body.data, body.size), SQL_HASH(&hash));
 		if (before)
 			hash_subtract(&directory->state.digest, before);
 		hash_add(&directory->state.digest, &hash);
-	} else if (err == ERR_OK) {
-		err = ERR_IO;
 	}
 	buf_finish(&body);
 	return err;
@@ -311,83 +264,8 @@ enum err table_slot_remove(struct directory *directory, uint32_t slot)
 
 enum err table_slot_last(struct directory *directory, uint32_t *slot)
 {
-	sqlite3_stmt *statement = database_statement(&directory->writer, SLOT_LAST);
-	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK)
-		*slot = (uint32_t)column_u64(statement, 0); /* NULL, of an empty table, reads as 0 */
-	if (statement)
-		sqlite3_reset(statement);
+	uint64_t last; /* NULL, of an empty table, reads as 0 */
+	enum err err = database_read_number(&directory->writer, database_statement(&directory->writer, SLOT_LAST), &last);
+	*slot = (uint32_t)last;
 	return err;
-}
-
-/* Takes the setting's row out of the digest. ERR_NOT_FOUND. */
-static enum err subtract_setting(struct directory *directory, const char *name)
-{
-	struct hash hash;
-	sqlite3_stmt *statement = database_statement(&directory->writer, SETTING_READ);
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
-	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK) {
-		if (!column_exactly(statement, 1, hash.bytes, SHA256_SIZE))
-			err = ERR_DAMAGED;
-		else
-			hash_subtract(&directory->state.digest, &hash);
-	}
-	sqlite3_reset(statement);
-	return err;
-}
-
-enum err table_setting_remove(struct directory *directory, const char *name)
-{
-	enum err err = subtract_setting(directory, name);
-	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	sqlite3_stmt *statement = database_statement(&directory->writer, SETTING_REMOVE);
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
-	return database_run(&directory->writer, statement);
-}
-
-enum err table_setting_write(struct directory *directory, const char *name, const struct bytes *value)
-{
-	struct hash hash;
-	enum err err = subtract_setting(directory, name);
-	sqlite3_stmt *statement = err == ERR_OK || err == ERR_NOT_FOUND ? database_statement(&directory->writer, SETTING_WRITE) : NULL;
-	if (!statement)
-		return err == ERR_OK || err == ERR_NOT_FOUND ? ERR_IO : err;
-	setting_row_hash(&directory->key, name, value, &hash);
-	hash_add(&directory->state.digest, &hash);
-	sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
-	bind_bytes(statement, 2, value->data, value->size);
-	bind_bytes(statement, 3, hash.bytes, SHA256_SIZE);
-	return database_run(&directory->writer, statement);
-}
-
-enum err table_setting_read(struct directory *directory, const char *name, struct buf *out)
-{
-	sqlite3_stmt *statement = database_statement(&directory->writer, SETTING_READ);
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
-	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK)
-		buf_add(out, sqlite3_column_blob(statement, 0), (size_t)sqlite3_column_bytes(statement, 0));
-	sqlite3_reset(statement);
-	return err == ERR_OK && out->failed ? ERR_NO_MEMORY : err;
-}
-
-enum err table_setting_is(struct directory *directory, const char *name, const struct bytes *value, bool *is)
-{
-	sqlite3_stmt *statement = database_statement(&directory->writer, SETTING_READ);
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
-	enum err err = database_step(&directory->writer, statement);
-	*is = err == ERR_OK && (size_t)sqlite3_column_bytes(statement, 0) == value->size &&
-	      (value->size == 0 || memcmp(sqlite3_column_blob(statement, 0), value->data, value->size) == 0);
-	sqlite3_reset(statement);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }

@@ -39,16 +39,7 @@ static enum err complain_of_reading(const struct directory_export *export, enum 
 /* Empty if it was never set. */
 static enum err read_setting(struct directory_export *export, const char *name, struct buf *out)
 {
-	sqlite3_stmt *statement = database_statement(&export->reader, SETTING_READ);
-	if (!statement)
-		return ERR_IO;
-	sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
-	enum err err = database_step(&export->reader, statement);
-	if (err == ERR_OK)
-		buf_add(out, sqlite3_column_blob(statement, 0), (size_t)sqlite3_column_bytes(statement, 0));
-	sqlite3_reset(statement);
-	if (err == ERR_OK && out->failed)
-		return ERR_NO_MEMORY;
+	enum err err = setting_read(&export->reader, name, out);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -92,13 +83,7 @@ static enum err read_members(struct directory_export *export)
 
 static enum err count_rows(struct directory_export *export, enum statement which, uint64_t *count)
 {
-	sqlite3_stmt *statement = database_statement(&export->reader, which);
-	enum err err = database_step(&export->reader, statement);
-	if (err == ERR_OK)
-		*count = column_u64(statement, 0);
-	if (statement)
-		sqlite3_reset(statement);
-	return err;
+	return database_read_number(&export->reader, database_statement(&export->reader, which), count);
 }
 
 static enum err read_place(struct directory_export *export)

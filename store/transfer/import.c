@@ -1,4 +1,5 @@
 /* A new directory out of records. They may come from a file whose MAC was not checked: what no cluster could have written is refused. */
+#include "base/array.h"
 #include "base/file.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
@@ -34,7 +35,7 @@ struct directory_import {
 	uint64_t last_number;      /* the number of the last Destroyed */
 	uint32_t last_slot;
 	uint32_t *slots;           /* ids in ascending order, without removed slots */
-	size_t slot_count, slot_capacity;
+	size_t slot_count;
 };
 
 __attribute__((format(printf, 2, 3)))
@@ -72,8 +73,7 @@ static bool is_member_record(const struct directory_import *import, const char *
 		snprintf(expected, sizeof expected, SETTING_MEMBER_PREFIX "%" PRIu64, record->member->id);
 		is = record->member->id && strcmp(name, expected) == 0;
 	}
-	if (record)
-		craton__member_record__free_unpacked(record, NULL);
+	craton__member_record__free_unpacked(record, NULL);
 	return is;
 }
 
@@ -119,20 +119,6 @@ static enum err add_setting(struct directory_import *import, const Craton__Backu
 
 /* ------------------------------------------------------------------ slots */
 
-static enum err note_slot(struct directory_import *import, uint32_t slot)
-{
-	if (import->slot_count == import->slot_capacity) {
-		size_t more = import->slot_capacity ? import->slot_capacity * 2 : 64;
-		uint32_t *grown = reallocarray(import->slots, more, sizeof *grown);
-		if (!grown)
-			return ERR_NO_MEMORY;
-		import->slots = grown;
-		import->slot_capacity = more;
-	}
-	import->slots[import->slot_count++] = slot;
-	return ERR_OK;
-}
-
 /* No count exceeds the log index. */
 static bool is_slot_well_formed(const struct directory_import *import, const struct slot_record *slot, uint32_t number)
 {
@@ -150,8 +136,8 @@ static enum err add_slot(struct directory_import *import, const Craton__BackupSl
 		return refuse(complaint, "slot %u after slot %u", slot->slot, import->last_slot);
 	bool is_good = !is_there || (slot_unpack(slot->state.data, slot->state.len, &record, &access) && is_slot_well_formed(import, &record, slot->slot));
 	enum err err = is_good ? table_slot_add(&import->directory, &record, &access) : ERR_MALFORMED;
-	if (err == ERR_OK && is_there)
-		err = note_slot(import, slot->slot);
+	if (err == ERR_OK && is_there && !ARRAY_APPEND(import->slots, import->slot_count, slot->slot))
+		err = ERR_NO_MEMORY;
 	slot_access_finish(&access);
 	if (!is_good)
 		return refuse(complaint, "an invalid state of slot %u", slot->slot);
@@ -368,7 +354,7 @@ static enum err commit(struct directory_import *import)
 	struct directory *directory = &import->directory;
 	enum err err = table_search_load(directory);
 	if (err == ERR_OK)
-		err = table_state_write(directory);
+		err = state_write(&directory->writer, &directory->key, &directory->state);
 	if (err == ERR_OK)
 		err = database_do(&directory->writer, COMMIT);
 	if (err == ERR_OK && sqlite3_exec(directory->writer.db, "PRAGMA journal_mode = WAL", NULL, NULL, NULL) != SQLITE_OK)
