@@ -3,6 +3,9 @@
 #include "store/size.h"
 #include "wire/encoding/bytes.h"
 #include <stdlib.h>
+#include <string.h>
+
+#define PUBLISH_MS 1000
 
 static enum err propose_packed(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline)
 {
@@ -34,4 +37,48 @@ void setting_event_init(struct setting_event *out, const char *name, const void 
 	out->change.name = (char *)(uintptr_t)name; /* protobuf-c's strings are not const; packing only reads them */
 	out->change.value = (ProtobufCBinaryData){ size, (uint8_t *)(uintptr_t)value };
 	out->event = EVENT_OF(SETTING_CHANGED, setting_changed, &out->change);
+}
+
+/* ---- the members' records */
+
+uint32_t node_get_setting_level(struct node *node, const char *name)
+{
+	uint32_t level = setting_type_find(name)->level;
+	return directory_level(node->directory) >= level ? level : 0;
+}
+
+/* A setting that was never set counts as empty. */
+static bool has_value(struct node *node, const char *name, const struct buf *value)
+{
+	struct buf found;
+	buf_init(&found, SETTING_SIZE_MAX);
+	enum err err = directory_setting(node->directory, name, &found);
+	bool is_equal = found.size == value->size && (!value->size || memcmp(found.data, value->data, value->size) == 0);
+	buf_finish(&found);
+	return is_equal && (err == ERR_OK || err == ERR_NOT_FOUND);
+}
+
+/* It looks again after a barrier, because the value may be in the log and not be applied here yet. */
+enum err node_publish_record(struct node *node, const char *type_name, uint64_t member, const struct buf *value, bool *has_changed)
+{
+	struct setting_name name = setting_name_member(type_name, member);
+	struct setting_event setting;
+	uint64_t index;
+	if (has_value(node, name.text, value))
+		return ERR_OK;
+	*has_changed = true;
+	enum err err = consensus_barrier(node->consensus, deadline_in(PUBLISH_MS), &index);
+	if (err != ERR_OK || has_value(node, name.text, value))
+		return err;
+	setting_event_init(&setting, name.text, value->data, value->size);
+	setting.event.level = node_get_setting_level(node, name.text);
+	return node_propose(node, NULL, &setting.event, deadline_in(PUBLISH_MS));
+}
+
+enum err node_clear_records(struct node *node, const char *type_name, const uint64_t *members, size_t count, bool *has_changed)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < count; i++)
+		err = node_publish_record(node, type_name, members[i], &(struct buf){ .size = 0 }, has_changed);
+	return err;
 }

@@ -17,3 +17,11 @@ struct setting_event {
 	Craton__Event event;
 };
 void setting_event_init(struct setting_event *out, const char *name, const void *value, size_t size);
+
+/* Makes `value` the member's record of this type (store/setting_types.h), unless it is that already. Holds up the caller for two seconds at most.
+ * Sets *has_changed if this node's directory had another value. */
+enum err node_publish_record(struct node *node, const char *type_name, uint64_t member, const struct buf *value, bool *has_changed);
+/* Empties these records of members that were removed. */
+enum err node_clear_records(struct node *node, const char *type_name, const uint64_t *members, size_t count, bool *has_changed);
+/* Event.level for a setting. It is 0 below the level of its type, where only a cluster that never ran an older release writes it. */
+uint32_t node_get_setting_level(struct node *node, const char *name);

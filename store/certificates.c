@@ -3,33 +3,25 @@
 #include "base/file.h"
 #include "base/text/format.h"
 #include "store/parts.h"
-#include "store/transfer/refounding.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/revoked_keys.h"
 #include <stdlib.h>
 #include <string.h>
 
-/* An entry's setting is named by the beginnings of its key and of its identity's hash, in hex: "certificate.KEY.IDENTITY". Without a key: "certificate..IDENTITY". */
-#define SETTING_ENTRY "certificate."
-#define SETTING_TOTALS "certificates"
 #define NAME_PART_SIZE 12  /* bytes of each hash */
 #define ENTRY_PACKED_MAX 256
 
-struct entry_name {
-	char text[SETTING_NAME_MAX + 1];
-};
-
 /* ---- entries */
 
-static void append_hash(struct entry_name *name, const uint8_t *hash)
+static void append_hash(struct setting_name *name, const uint8_t *hash)
 {
 	hex_write(name->text + strlen(name->text), hash, NAME_PART_SIZE);
 }
 
 /* `key` may be NULL. With `identity` NULL it gives the prefix of all entries of that key. */
-static struct entry_name name_entry(const uint8_t *key, const char *identity)
+static struct setting_name name_entry(const uint8_t *key, const char *identity)
 {
-	struct entry_name name = { SETTING_ENTRY };
+	struct setting_name name = { SETTING_CERTIFICATE };
 	uint8_t hash[SHA256_SIZE];
 	if (key)
 		append_hash(&name, key);
@@ -55,7 +47,7 @@ bool certificate_entry_is_well_formed(const Craton__CertificateInfo *entry)
 
 Craton__CertificateInfo *certificates_unpack_setting(const char *name, const struct bytes *value)
 {
-	if (strncmp(name, SETTING_ENTRY, strlen(SETTING_ENTRY)) != 0)
+	if (!setting_is_of_type(name, SETTING_CERTIFICATE))
 		return NULL;
 	Craton__CertificateInfo *entry = craton__certificate_info__unpack(NULL, value->size, value->data);
 	if (!entry || certificate_entry_is_well_formed(entry))
@@ -99,7 +91,7 @@ static enum err load_entries(struct database *database, const char *prefix, Crat
 static enum err find_entry(struct database *database, const uint8_t *key, const char *identity, bool *is_there)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	struct entry_name name = name_entry(key, identity);
+	struct setting_name name = name_entry(key, identity);
 	enum err err = load_entries(database, name.text, &list);
 	*is_there = list.n_entries > 0;
 	certificates_release(&list);
@@ -110,7 +102,7 @@ static enum err find_entry(struct database *database, const uint8_t *key, const 
 static enum err judge_key(struct database *database, const char *identity, const uint8_t *key, Craton__Revocation *out)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	struct entry_name of_identity = name_entry(NULL, identity), of_key = name_entry(key, NULL);
+	struct setting_name of_identity = name_entry(NULL, identity), of_key = name_entry(key, NULL);
 	enum err err = load_entries(database, of_identity.text, &list);
 	if (err == ERR_OK)
 		err = load_entries(database, of_key.text, &list);
@@ -139,7 +131,7 @@ enum err certificates_judge(struct directory *directory, const char *identity, c
 
 enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out)
 {
-	return directory_settings(directory, SETTING_ENTRY, add_entry, out);
+	return directory_settings(directory, SETTING_CERTIFICATE, add_entry, out);
 }
 
 static bool is_of_cluster(struct database *database, const struct bytes *cluster)
@@ -154,7 +146,7 @@ void certificates_read_folder(const char *folder, const struct bytes *cluster, C
 	struct complaint ignored;
 	char *path = file_path(folder, DIRECTORY_FILE);
 	if (path && database_open(&database, path, DATABASE_READ, &ignored) == ERR_OK && is_of_cluster(&database, cluster))
-		load_entries(&database, SETTING_ENTRY, out);
+		load_entries(&database, SETTING_CERTIFICATE, out);
 	database_close(&database);
 	free(path);
 }
@@ -163,20 +155,20 @@ bool certificates_setting_is_well_formed(const char *name, const struct bytes *v
 {
 	if (strcmp(name, SETTING_REVOKED_NODE_KEYS) == 0)
 		return value->size <= (size_t)REVOKED_KEYS_MAX * SHA256_SIZE;
-	if (strncmp(name, SETTING_ENTRY, strlen(SETTING_ENTRY)) != 0)
+	if (!setting_is_of_type(name, SETTING_CERTIFICATE))
 		return true;
 	Craton__CertificateInfo *entry = certificates_unpack_setting(name, value);
 	craton__certificate_info__free_unpacked(entry, NULL);
 	return entry != NULL;
 }
 
-/* ---- the totals: u64 entries, u64 revocations */
+/* ---- the totals */
 
 enum err directory_take_certificates(struct directory *directory)
 {
 	struct buf value;
 	buf_init(&value, SETTING_SIZE_MAX);
-	enum err err = setting_read(&directory->writer, SETTING_TOTALS, &value);
+	enum err err = setting_read(&directory->writer, SETTING_CERTIFICATES, &value);
 	struct cursor cursor = cursor_over(value.data, value.size);
 	directory->certificates = err == ERR_OK ? cursor_u64(&cursor) : 0;
 	directory->revocations = err == ERR_OK ? cursor_u64(&cursor) : 0;
@@ -191,7 +183,7 @@ static enum err write_totals(struct directory *directory)
 {
 	uint64_t totals[] = { directory->certificates, directory->revocations };
 	directory->news.has_setting = true;
-	return table_setting_write_numbers(directory, SETTING_TOTALS, totals, COUNT(totals));
+	return table_setting_write_numbers(directory, SETTING_CERTIFICATES, totals, COUNT(totals));
 }
 
 /* ---- applying */
@@ -221,7 +213,7 @@ static enum err add_revoked_node_key(struct directory *directory, const uint8_t 
 static enum err write_entry(struct directory *directory, const Craton__CertificateInfo *from, int64_t recorded_ms, int64_t revoked_ms)
 {
 	Craton__CertificateInfo entry = CRATON__CERTIFICATE_INFO__INIT;
-	struct entry_name name = name_entry(get_key(from), from->identity);
+	struct setting_name name = name_entry(get_key(from), from->identity);
 	uint8_t packed[ENTRY_PACKED_MAX];
 	entry.identity = from->identity;
 	entry.key = from->key;
@@ -248,7 +240,7 @@ static enum err drop_if_expired(struct directory *directory, const Craton__Certi
 	enum err err = find_entry(&directory->writer, NULL, entry->identity, &is_needed);
 	if (err != ERR_OK || is_needed)
 		return err;
-	struct entry_name name = name_entry(get_key(entry), entry->identity);
+	struct setting_name name = name_entry(get_key(entry), entry->identity);
 	directory->certificates--;
 	return table_setting_remove(directory, name.text);
 }
@@ -256,7 +248,7 @@ static enum err drop_if_expired(struct directory *directory, const Craton__Certi
 static enum err drop_expired(struct directory *directory)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	enum err err = load_entries(&directory->writer, SETTING_ENTRY, &list);
+	enum err err = load_entries(&directory->writer, SETTING_CERTIFICATE, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++)
 		err = drop_if_expired(directory, list.entries[i]);
 	certificates_release(&list);
@@ -290,9 +282,9 @@ enum err apply_certificate_recorded(struct directory *directory, uint64_t index,
 static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	struct entry_name prefix = name_entry(get_key(target), NULL);
+	struct setting_name prefix = name_entry(get_key(target), NULL);
 	bool is_there = false;
-	enum err err = load_entries(&directory->writer, get_key(target) ? prefix.text : SETTING_ENTRY, &list);
+	enum err err = load_entries(&directory->writer, get_key(target) ? prefix.text : SETTING_CERTIFICATE, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
 		const Craton__CertificateInfo *entry = list.entries[i];
 		bool is_of_identity = strcmp(entry->identity, target->identity) == 0;

@@ -12,9 +12,6 @@
 #define CERTIFICATES_MAX 12000          /* entries beyond which only recorded certificates can be revoked */
 #define REVOCATION_TARGETS_MAX 32       /* in one event */
 
-/* The keys of the node certificates that were revoked last, as Reply.revoked_keys has them. */
-#define SETTING_REVOKED_NODE_KEYS "revoked-node-keys"
-
 /* The number of revocations applied so far. While it stays the same, an accepted certificate stays accepted. Cheap: an atomic. */
 uint64_t directory_revocations(struct directory *directory);
 

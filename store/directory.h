@@ -14,6 +14,7 @@
 #include "store/guesses.h"
 #include "store/level.h"
 #include "store/quota.h"
+#include "store/setting_types.h"
 #include "wire/encoding/attributes.h"
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,7 +22,6 @@
 struct directory;
 
 #define DIRECTORY_DIGEST_SIZE 32
-#define SETTING_DOMAIN "domain" /* the id of the domain that all tokens of the cluster hold: 32 bytes */
 #define LOGIN_FAILURES_MAX 10
 
 /* What became of a request. */
@@ -145,6 +145,15 @@ enum err directory_setting(struct directory *directory, const char *name, struct
 /* Those whose names begin with `prefix`, by name. The visitor must not use the directory; an error of its own ends the visit. */
 typedef enum err setting_visitor(void *context, const char *name, const struct bytes *value);
 enum err directory_settings(struct directory *directory, const char *prefix, setting_visitor *visit, void *context);
+/* The settings of a type that is a message (setting_types.h), unpacked, without empty ones. `key` follows the prefix in the name. The message is the visitor's. */
+typedef enum err record_visitor(void *context, const char *key, void *message);
+enum err directory_records(struct directory *directory, const char *type_name, record_visitor *visit, void *context);
+/* Changes with the level, with a member's record, and with each setting whose name begins with one of the prefixes. */
+enum err directory_settings_digest(struct directory *directory, const char *const *prefixes, size_t count, uint8_t out[SHA256_SIZE]);
+/* ERR_OK, or ERR_NOT_FOUND if it was never set. */
+enum err directory_find_setting(struct directory *directory, const char *name);
+/* False while the cluster has not agreed on one. */
+bool directory_cluster_id(struct directory *directory, struct id *out);
 /* The sum of all rows' hashes, its index, and how many objects there are: together, as of one moment. */
 enum err directory_digest(struct directory *directory, uint8_t digest[DIRECTORY_DIGEST_SIZE],
                           uint64_t *index, uint64_t *object_count);

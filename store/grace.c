@@ -4,7 +4,6 @@
 #include "store/quantity_setting.h"
 #include <string.h>
 
-#define SETTING_GRACE "grace" /* three u64: longer_ms, longer_end_ms, hold_ms */
 #define HOLD_MS_WITHOUT_PERIOD QUANTITY_DAY_MS
 
 static const struct quantity_setting *const keep_destroyed = &quantity_settings[SETTING_KEEP_DESTROYED];

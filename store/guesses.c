@@ -1,5 +1,6 @@
 #include "store/guesses.h"
 #include "store/events.pb-c.h"
+#include "store/setting_types.h"
 #include "wire/encoding/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -210,5 +211,5 @@ enum err guesses_unpack(const struct bytes *packed, struct guesses *out)
 
 void guesses_name(uint32_t slot, Craton__Role role, char name[GUESSES_NAME_SIZE])
 {
-	snprintf(name, GUESSES_NAME_SIZE, "guesses.%" PRIu32 ".%s", slot, role == CRATON__ROLE__ROLE_SO ? "so" : "user");
+	snprintf(name, GUESSES_NAME_SIZE, SETTING_GUESSES "%" PRIu32 ".%s", slot, role == CRATON__ROLE__ROLE_SO ? "so" : "user");
 }

@@ -20,12 +20,6 @@
 #define LEVEL_FIRST 1 /* the first release; its events have Event.level 0 */
 #define LEVEL_KNOWN 3 /* the highest that this program knows */
 
-/* Settings of the directory: the cluster's level, and per node id what its program knows, as "LEVEL VERSION TIME": decimal, without a
- * blank, the node's wall clock in ms when it announced it. No such setting: a program of the first release. */
-#define SETTING_LEVEL "level"
-#define SETTING_PROGRAM "program.%" PRIu64
-#define SETTING_FOUNDED "founded" /* the level of the program that founded the cluster; not set: LEVEL_FIRST */
-
 struct directory;
 
 /* The cluster's level as readers see it. Cheap: an atomic. */

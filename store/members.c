@@ -2,11 +2,8 @@
 #include "base/array.h"
 #include "store/parts.h"
 #include "wire/encoding/bytes.h"
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define SETTING_MEMBER SETTING_MEMBER_PREFIX "%" PRIu64
 
 bool member_is_removed(const Craton__Member *member)
 {
@@ -109,7 +106,6 @@ enum err directory_take_members(struct directory *directory)
 
 enum err table_member_write(struct directory *directory, const Craton__Member *member, uint64_t index)
 {
-	char name[SETTING_NAME_MAX];
 	Craton__Member kept = CRATON__MEMBER__INIT; /* the fields of a record only */
 	Craton__MemberRecord record = CRATON__MEMBER_RECORD__INIT;
 	kept.id = member->id;
@@ -124,8 +120,7 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	ProtobufCBinaryData packed;
 	if (!wire_pack(&record.base, &packed))
 		return ERR_NO_MEMORY;
-	snprintf(name, sizeof name, SETTING_MEMBER, kept.id);
-	enum err err = table_setting_write(directory, name, &(struct bytes){ packed.data, packed.len });
+	enum err err = table_setting_write(directory, setting_name_member(SETTING_MEMBER, kept.id).text, &(struct bytes){ packed.data, packed.len });
 	free(packed.data);
 	directory->members = index;
 	directory->news.has_setting = true;

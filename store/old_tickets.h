@@ -3,7 +3,6 @@
 #pragma once
 #include "store/directory.h"
 
-#define SETTING_OLD_TICKETS "old-tickets" /* set once, to OLD_TICKETS_REFUSED */
 #define OLD_TICKETS_REFUSED "refuse"
 
 /* False also if the settings cannot be read. Any thread. */

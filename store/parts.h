@@ -174,7 +174,6 @@ enum err directory_take_level(struct directory *directory); /* from the file: at
 enum err apply_level(struct directory *directory, const struct bytes *text, struct request_record *record);
 
 /* members.c */
-#define SETTING_MEMBER_PREFIX "member." /* and the id: a MemberRecord */
 enum err directory_take_members(struct directory *directory); /* from the file, as directory_take_level */
 enum err directory_take_era(struct directory *directory);     /* and this */
 enum err table_member_write(struct directory *directory, const Craton__Member *member, uint64_t index);
@@ -210,6 +209,4 @@ int64_t state_age_ms(const struct state_row *state, int64_t time_ms);
 #define REQUEST_AGE_MS (60 * 60 * 1000ll)
 
 #define SERIAL_SIZE_MAX 16
-#define SETTING_NAME_MAX 64
-#define SETTING_SIZE_MAX (64u << 10)
 #define OBJECTS_PER_EVENT_MAX 8

@@ -2,7 +2,6 @@
 #include "store/apply/audit_trail.h"
 #include "store/destroyed_private.h"
 
-#define SETTING_RETENTION_OFFSET "retention-offset" /* the clock of retention minus the log's time: u64, modulo 2^64 */
 #define CLOCK_MS_MAX (INT64_MAX / 4) /* leaves room for sums */
 
 static int64_t limit_time(uint64_t time_ms)

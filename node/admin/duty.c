@@ -12,7 +12,7 @@
 
 static void duty_setting(uint64_t id, char name[DUTY_SETTING_SIZE])
 {
-	snprintf(name, DUTY_SETTING_SIZE, "duty.%" PRIu64, id);
+	snprintf(name, DUTY_SETTING_SIZE, SETTING_DUTY "%" PRIu64, id);
 }
 
 Craton__Duty duty_of(struct node *node, uint64_t id)

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SETTING_SPARE "spare." /* and its name; the value is a packed SpareToken, or empty: it was removed */
 #define SPARE_NAME_MAX 56      /* bytes */
 #define SPARE_SIZE_MAX 512     /* bytes, packed */
 #define SPARE_TEXT_MAX 64      /* of label and serial */

@@ -16,51 +16,27 @@
 
 /* ---- writing */
 
-/* A cluster that never ran an older release writes these settings from its first day, also while a missing founder keeps the gate closed. */
-static enum err write_setting(struct node *node, const char *name, const struct buf *value, const struct id *request, uint64_t since,
-                              Craton__EventSource *source, deadline_ms deadline)
-{
-	struct setting_event setting;
-	setting_event_init(&setting, name, value->data, value->size);
-	setting.event.level = directory_level(node->directory) >= AGREEMENT_LEVEL ? AGREEMENT_LEVEL : 0;
-	setting.event.since = since;
-	setting.event.source = source;
-	return node_propose(node, request, &setting.event, deadline);
-}
-
 /* The request id follows from the version, so of all proposals that are based on one record only the first takes effect. */
 enum err agreement_write_meanings(struct node *node, struct agreement_view *view, uint64_t since, Craton__EventSource *source, deadline_ms deadline)
 {
 	char name[64];
 	uint8_t digest[SHA256_SIZE];
 	struct id request;
+	struct setting_event setting;
 	struct buf packed;
 	int size = snprintf(name, sizeof name, SETTING_MEANINGS " %" PRIu64, ++view->meanings.version);
 	sha256(&(struct bytes){ name, (size_t)size }, 1, digest);
 	memcpy(request.bytes, digest, ID_SIZE);
 	buf_init(&packed, AGREEMENT_RECORD_SIZE_MAX);
 	enum err err = meanings_pack(&view->meanings, &packed);
+	setting_event_init(&setting, SETTING_MEANINGS, packed.data, packed.size);
+	setting.event.level = node_get_setting_level(node, SETTING_MEANINGS);
+	setting.event.since = since;
+	setting.event.source = source;
 	if (err == ERR_OK)
-		err = write_setting(node, SETTING_MEANINGS, &packed, &request, since, source, deadline);
+		err = node_propose(node, &request, &setting.event, deadline);
 	buf_finish(&packed);
 	return err;
-}
-
-/* Does nothing if the setting has this value. */
-static enum err write_answers(struct node *node, uint64_t member, const struct buf *value, bool *has_written)
-{
-	char name[sizeof SETTING_ANSWERS_PREFIX + 20];
-	struct id request = id_random();
-	struct buf found;
-	snprintf(name, sizeof name, SETTING_ANSWERS_PREFIX "%" PRIu64, member);
-	buf_init(&found, AGREEMENT_RECORD_SIZE_MAX);
-	enum err err = directory_setting(node->directory, name, &found);
-	bool is_written = found.size == value->size && (!value->size || memcmp(found.data, value->data, value->size) == 0);
-	buf_finish(&found);
-	if (is_written || (err != ERR_OK && err != ERR_NOT_FOUND))
-		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	*has_written = true;
-	return write_setting(node, name, value, &request, 0, NULL, deadline_in(PROPOSAL_MS));
 }
 
 /* ---- one turn */
@@ -85,7 +61,7 @@ static enum err publish_own(struct turn *turn)
 	if (err == ERR_OK)
 		err = member_answers_pack(&own, &packed);
 	if (err == ERR_OK)
-		err = write_answers(node, own.id, &packed, &turn->has_written);
+		err = node_publish_record(node, SETTING_ANSWERS, own.id, &packed, &turn->has_written);
 	question_answers_finish(&own.answers);
 	buf_finish(&packed);
 	return err;
@@ -139,15 +115,6 @@ static enum err record_meanings(struct turn *turn)
 	return err == ERR_TOO_BIG ? mark_full(turn) : err;
 }
 
-static enum err clear_removed(struct turn *turn)
-{
-	const struct buf nothing = { 0 };
-	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < turn->view->removed.count; i++)
-		err = write_answers(turn->agreement->node, turn->view->removed.list[i], &nothing, &turn->has_written);
-	return err;
-}
-
 /* At most one kind of change: it wakes the thread for the next. */
 static enum err write_due(struct turn *turn, bool is_surveyed)
 {
@@ -158,7 +125,9 @@ static enum err write_due(struct turn *turn, bool is_surveyed)
 		err = publish_own(turn);
 	if (err == ERR_OK && !turn->has_written)
 		err = record_meanings(turn);
-	return err == ERR_OK && !turn->has_written ? clear_removed(turn) : err;
+	if (err != ERR_OK || turn->has_written)
+		return err;
+	return node_clear_records(turn->agreement->node, SETTING_ANSWERS, turn->view->removed.list, turn->view->removed.count, &turn->has_written);
 }
 
 int64_t agreement_take_turn(void *context)

@@ -1,7 +1,8 @@
 #include "node/agreement/view.h"
+#include "base/array.h"
 #include "node/agreement/ways.h"
 #include "store/members.h"
-#include "store/transfer/refounding.h"
+#include "wire/encoding/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -99,13 +100,10 @@ enum err member_answers_init(struct member_answers *out, const struct question_a
 
 static enum err pack_message(const ProtobufCMessage *message, struct buf *out)
 {
-	size_t size = protobuf_c_message_get_packed_size(message);
 	buf_reset(out);
-	uint8_t *packed = buf_extend(out, size);
-	if (!packed)
-		return size > out->size_max ? ERR_TOO_BIG : ERR_NO_MEMORY;
-	protobuf_c_message_pack(message, packed);
-	return ERR_OK;
+	if (wire_pack_into(message, out))
+		return ERR_OK;
+	return protobuf_c_message_get_packed_size(message) > out->size_max ? ERR_TOO_BIG : ERR_NO_MEMORY;
 }
 
 /* `packed` owns the bytes. */
@@ -218,14 +216,10 @@ uint64_t *agreement_view_list_questions(const struct agreement_view *view, size_
 
 /* ---- reading */
 
-static enum err take_answers(void *context, const char *name, const struct bytes *value)
+static enum err take_answers(void *context, const char *key, void *message)
 {
-	struct member_answers member = { .id = strtoull(name + strlen(SETTING_ANSWERS_PREFIX), NULL, 10) };
-	if (!value->size)
-		return ERR_OK;
-	Craton__MemberAnswers *record = craton__member_answers__unpack(NULL, value->size, value->data);
-	if (!record)
-		return ERR_NO_MEMORY; /* a node has packed it */
+	struct member_answers member = { .id = strtoull(key, NULL, 10) };
+	Craton__MemberAnswers *record = message;
 	snprintf(member.name, sizeof member.name, "%s", record->name);
 	member.key_wrap = record->key_wrap;
 	enum err err = question_answers_unpack(record->answers.data, record->answers.len, &member.answers);
@@ -235,15 +229,12 @@ static enum err take_answers(void *context, const char *name, const struct bytes
 	return err;
 }
 
-static enum err take_meanings(void *context, const char *name, const struct bytes *value)
+static enum err take_meanings(void *context, const char *key, void *message)
 {
+	(void)key;
 	struct meanings *out = context;
+	Craton__Meanings *record = message;
 	enum err err = ERR_OK;
-	if (strcmp(name, SETTING_MEANINGS) != 0)
-		return ERR_OK;
-	Craton__Meanings *record = craton__meanings__unpack(NULL, value->size, value->data);
-	if (!record)
-		return ERR_NO_MEMORY;
 	out->version = record->version;
 	out->is_full = record->is_full;
 	id_from_bytes(&out->chosen_by, record->chosen_by.data, record->chosen_by.len);
@@ -297,9 +288,9 @@ enum err agreement_view_read(struct directory *directory, struct agreement_view 
 	struct agreement_view *view = calloc(1, sizeof *view);
 	enum err err = view ? read_origin(directory, view) : ERR_NO_MEMORY;
 	if (err == ERR_OK && view->is_kept)
-		err = directory_settings(directory, SETTING_MEANINGS, take_meanings, &view->meanings);
+		err = directory_records(directory, SETTING_MEANINGS, take_meanings, &view->meanings);
 	if (err == ERR_OK && view->is_kept)
-		err = directory_settings(directory, SETTING_ANSWERS_PREFIX, take_answers, view);
+		err = directory_records(directory, SETTING_ANSWERS, take_answers, view);
 	if (err == ERR_OK)
 		drop_removed(directory, view);
 	else
@@ -308,20 +299,8 @@ enum err agreement_view_read(struct directory *directory, struct agreement_view 
 	return err;
 }
 
-static enum err add_to_digest(void *context, const char *name, const struct bytes *value)
-{
-	uint8_t *digest = context;
-	sha256((struct bytes[]){ { digest, SHA256_SIZE }, { name, strlen(name) }, *value }, 3, digest);
-	return ERR_OK;
-}
-
 enum err agreement_view_digest(struct directory *directory, uint8_t out[SHA256_SIZE])
 {
-	static const char *const prefixes[] = { SETTING_CLUSTER, SETTING_MEANINGS, SETTING_ANSWERS_PREFIX };
-	uint64_t versions[] = { directory_members_version(directory), directory_level(directory) };
-	enum err err = ERR_OK;
-	sha256(&(struct bytes){ versions, sizeof versions }, 1, out);
-	for (size_t i = 0; err == ERR_OK && i < sizeof prefixes / sizeof *prefixes; i++)
-		err = directory_settings(directory, prefixes[i], add_to_digest, out);
-	return err;
+	static const char *const prefixes[] = { SETTING_CLUSTER, SETTING_MEANINGS, SETTING_ANSWERS };
+	return directory_settings_digest(directory, prefixes, COUNT(prefixes), out);
 }

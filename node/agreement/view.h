@@ -5,10 +5,8 @@
 #include "raft/consensus.h"
 #include "store/directory.h"
 
-#define SETTING_ANSWERS_PREFIX "answers." /* and the member's id: a MemberAnswers; empty once the member was removed */
-#define SETTING_MEANINGS "meanings"       /* a Meanings */
-#define AGREEMENT_RECORD_SIZE_MAX (64u << 10)
-#define MEANINGS_MAX 4                    /* of one question */
+#define AGREEMENT_RECORD_SIZE_MAX SETTING_SIZE_MAX
+#define MEANINGS_MAX 4 /* of one question */
 
 struct member_answers {
 	uint64_t id;

@@ -4,7 +4,6 @@
 #include "base/log/log.h"
 #include "base/text/shell_word.h"
 #include "node/health/health_private.h"
-#include "store/transfer/refounding.h"
 
 static void warn_of_record(const struct complaint *why)
 {
@@ -38,15 +37,6 @@ bool health_has_recorded_cluster(const struct health *health)
 	return !id_is_zero(&health->recorded_cluster);
 }
 
-static bool read_cluster_id(struct node *node, struct id *out)
-{
-	struct buf value;
-	buf_init(&value, ID_SIZE);
-	bool is_known = directory_setting(node->directory, SETTING_CLUSTER, &value) == ERR_OK && id_from_bytes(out, value.data, value.size);
-	buf_finish(&value);
-	return is_known;
-}
-
 /* Once for each start of the token, which may be another token than before. */
 void health_write_record(struct health *health)
 {
@@ -54,7 +44,7 @@ void health_write_record(struct health *health)
 	struct complaint why = { "" };
 	struct id cluster;
 	uint64_t generation = token_generation(node->token);
-	if (health->recorded_generation == generation || !read_cluster_id(node, &cluster))
+	if (health->recorded_generation == generation || !directory_cluster_id(node->directory, &cluster))
 		return;
 	health->recorded_generation = generation;
 	if (cluster_record_write(node->token, &cluster, &why) != ERR_OK)

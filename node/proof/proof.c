@@ -3,6 +3,7 @@
 #include "base/routine.h"
 #include "node/health/health.h"
 #include "node/proof/proof_private.h"
+#include "node/propose.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -188,7 +189,8 @@ static enum err look(struct proofs *proofs)
 	struct proof_view *view;
 	struct buf packed;
 	uint8_t digest[SHA256_SIZE];
-	enum err err = proof_records_digest(node->directory, digest);
+	bool has_changed = false;
+	enum err err = directory_settings_digest(node->directory, &(const char *){ SETTING_TOKEN }, 1, digest);
 	if (err != ERR_OK || memcmp(digest, proofs->seen, sizeof digest) == 0)
 		return err; /* other settings change often */
 	err = proof_view_read(node->directory, domain_id(node->domain), &view);
@@ -198,9 +200,9 @@ static enum err look(struct proofs *proofs)
 	buf_init(&packed, RECORD_SIZE_MAX);
 	err = self ? prove(proofs, view, self, &packed) : ERR_NOT_FOUND;
 	if (err == ERR_OK)
-		err = proof_record_announce(node, &packed);
-	if (err == ERR_OK)
-		err = proof_records_clear(node, view);
+		err = node_publish_record(node, SETTING_TOKEN, (uint64_t)node->config->id, &packed, &has_changed);
+	if (err == ERR_OK && node_leads(node))
+		err = node_clear_records(node, SETTING_TOKEN, view->gone, view->gone_count, &has_changed);
 	if (err == ERR_OK)
 		memcpy(proofs->seen, digest, sizeof digest);
 	buf_finish(&packed);

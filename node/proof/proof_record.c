@@ -1,7 +1,7 @@
 /* This node's TokenRecord, which tells the other members about its token. */
-#include "node/health/hardware.h"
 #include "node/health/health.h"
 #include "node/proof/proof_private.h"
+#include "wire/encoding/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -83,11 +83,9 @@ static enum err pack_record(struct node *node, const uint8_t identity[SHA256_SIZ
 	record.is_hardware = directory_level(node->directory) >= HARDWARE_LEVEL && token_is_hardware(node->token);
 	record.n_mechanisms = capabilities->count;
 	buf_reset(out);
-	uint8_t *packed = buf_extend(out, craton__token_record__get_packed_size(&record));
-	if (packed)
-		craton__token_record__pack(&record, packed);
+	bool is_packed = wire_pack_into(&record.base, out);
 	free(mechanisms);
-	return packed ? ERR_OK : ERR_TOO_BIG;
+	return is_packed ? ERR_OK : ERR_TOO_BIG;
 }
 
 enum err proof_record_update(struct proofs *proofs, const struct proof_view *view, struct proof_member *self, struct buf *packed)

@@ -1,20 +1,13 @@
 #include "node/proof/proof_view.h"
-#include "node/node.h"
-#include "node/propose.h"
-#include <inttypes.h>
-#include <stdio.h>
+#include "backend/domain/domain.h"
 #include <stdlib.h>
 #include <string.h>
-
-#define PROPOSAL_MS 1000
-#define RECORD_SIZE_MAX (64u << 10)
 
 /* ---- records */
 
 void proof_member_set(struct proof_member *member, Craton__TokenRecord *record)
 {
-	if (member->record)
-		craton__token_record__free_unpacked(member->record, NULL);
+	craton__token_record__free_unpacked(member->record, NULL);
 	member->record = record;
 	memset(member->samples, 0, sizeof member->samples);
 	member->open_kind = 0;
@@ -49,22 +42,16 @@ struct reading {
 	const uint8_t *domain;
 };
 
-static enum err take_record(void *context, const char *name, const struct bytes *value)
+static enum err take_record(void *context, const char *key, void *message)
 {
 	const struct reading *reading = context;
 	struct proof_view *view = reading->view;
-	uint64_t id = strtoull(name + strlen(SETTING_TOKEN_PREFIX), NULL, 10);
+	Craton__TokenRecord *record = message;
+	uint64_t id = strtoull(key, NULL, 10);
 	struct proof_member *member = proof_view_find(view, id);
-	if (!value->size)
-		return ERR_OK;
 	if (!member && view->gone_count < NODES_MAX)
 		view->gone[view->gone_count++] = id;
-	if (!member)
-		return ERR_OK;
-	Craton__TokenRecord *record = craton__token_record__unpack(NULL, value->size, value->data);
-	if (!record)
-		return ERR_NO_MEMORY; /* it was packed by a node */
-	if (record->domain.len == DOMAIN_ID_SIZE && memcmp(record->domain.data, reading->domain, DOMAIN_ID_SIZE) == 0)
+	if (member && record->domain.len == DOMAIN_ID_SIZE && memcmp(record->domain.data, reading->domain, DOMAIN_ID_SIZE) == 0)
 		proof_member_set(member, record);
 	else
 		craton__token_record__free_unpacked(record, NULL);
@@ -94,65 +81,11 @@ enum err proof_view_read(struct directory *directory, const uint8_t domain[DOMAI
 	for (size_t i = 0; i < members.count; i++)
 		add_member(view, members.list[i]->member);
 	members_release(&members);
-	err = view->count ? directory_settings(directory, SETTING_TOKEN_PREFIX, take_record, &reading) : ERR_NOT_FOUND;
+	err = view->count ? directory_records(directory, SETTING_TOKEN, take_record, &reading) : ERR_NOT_FOUND;
 	if (err == ERR_OK)
 		*out = view;
 	else
 		proof_view_free(view);
-	return err;
-}
-
-static enum err add_to_digest(void *context, const char *name, const struct bytes *value)
-{
-	uint8_t *digest = context;
-	struct bytes parts[] = { { digest, SHA256_SIZE }, { name, strlen(name) }, *value };
-	sha256(parts, 3, digest);
-	return ERR_OK;
-}
-
-enum err proof_records_digest(struct directory *directory, uint8_t out[SHA256_SIZE])
-{
-	uint64_t versions[] = { directory_members_version(directory), directory_level(directory) };
-	sha256(&(struct bytes){ versions, sizeof versions }, 1, out);
-	return directory_settings(directory, SETTING_TOKEN_PREFIX, add_to_digest, out);
-}
-
-/* ---- writing */
-
-static enum err write_record(struct node *node, uint64_t id, const struct buf *packed)
-{
-	char name[sizeof SETTING_TOKEN_PREFIX + 20];
-	struct setting_event setting;
-	snprintf(name, sizeof name, SETTING_TOKEN_PREFIX "%" PRIu64, id);
-	setting_event_init(&setting, name, packed ? packed->data : NULL, packed ? packed->size : 0);
-	setting.event.level = PROOF_LEVEL;
-	return node_propose(node, NULL, &setting.event, deadline_in(PROPOSAL_MS));
-}
-
-static bool is_written(struct node *node, const struct buf *packed)
-{
-	char name[sizeof SETTING_TOKEN_PREFIX + 20];
-	struct buf value;
-	buf_init(&value, RECORD_SIZE_MAX);
-	snprintf(name, sizeof name, SETTING_TOKEN_PREFIX "%" PRIu64, (uint64_t)node->config->id);
-	bool is = directory_setting(node->directory, name, &value) == ERR_OK && value.size == packed->size && memcmp(value.data, packed->data, value.size) == 0;
-	buf_finish(&value);
-	return is;
-}
-
-/* After a barrier: what was written may be in the log and not be applied here yet. */
-enum err proof_record_announce(struct node *node, const struct buf *packed)
-{
-	uint64_t index;
-	enum err err = is_written(node, packed) ? ERR_OK : consensus_barrier(node->consensus, deadline_in(PROPOSAL_MS), &index);
-	return err != ERR_OK || is_written(node, packed) ? err : write_record(node, (uint64_t)node->config->id, packed);
-}
-
-enum err proof_records_clear(struct node *node, const struct proof_view *view)
-{
-	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < view->gone_count && node_leads(node); i++)
-		err = write_record(node, view->gone[i], NULL);
 	return err;
 }
 

@@ -7,10 +7,6 @@
 #include "backend/survey/sample.h"
 #include "store/members.h"
 
-struct node;
-
-#define SETTING_TOKEN_PREFIX "token." /* and the member's id: a TokenRecord; empty once the member was removed */
-
 struct proof_member {
 	uint64_t id;
 	char name[IDENTITY_NAME_MAX + 1];
@@ -31,13 +27,6 @@ void proof_view_free(struct proof_view *view); /* accepts NULL */
 /* Takes the record in the place of the one that the member had. */
 void proof_member_set(struct proof_member *member, Craton__TokenRecord *record);
 struct proof_member *proof_view_find(struct proof_view *view, uint64_t id); /* NULL: it is no member */
-
-/* Changes with any record, and with the cluster's level. */
-enum err proof_records_digest(struct directory *directory, uint8_t out[SHA256_SIZE]);
-/* This node's record is this one from now on. */
-enum err proof_record_announce(struct node *node, const struct buf *packed);
-/* The leader's part: members that were removed leave no record. */
-enum err proof_records_clear(struct node *node, const struct proof_view *view);
 
 /* Why a member does not open a sample: CKR_OK if it does, or has not tried it. */
 CK_RV proof_refusal(const struct proof_member *member, const Craton__KeySample *sample);

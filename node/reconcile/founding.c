@@ -11,15 +11,6 @@
 
 #define PROPOSAL_MS 1000 /* how long one request to the cluster may hold up the reconciler */
 
-static bool is_agreed(struct node *node, const char *name)
-{
-	struct buf value;
-	buf_init(&value, 1024);
-	enum err err = directory_setting(node->directory, name, &value);
-	buf_finish(&value);
-	return err == ERR_OK;
-}
-
 /* The same on every node, so that of several proposals the first counts and the others come to nothing. */
 static struct id founding_request(const char *name)
 {
@@ -51,9 +42,9 @@ enum founding_step founding_next(const struct founding_view *view)
 static enum founding_step find_step(struct node *node)
 {
 	struct founding_view view = {
-		.has_level = is_agreed(node, SETTING_FOUNDED),
-		.has_cluster = is_agreed(node, SETTING_CLUSTER),
-		.has_domain = is_agreed(node, SETTING_DOMAIN),
+		.has_level = directory_find_setting(node->directory, SETTING_FOUNDED) == ERR_OK,
+		.has_cluster = directory_find_setting(node->directory, SETTING_CLUSTER) == ERR_OK,
+		.has_domain = directory_find_setting(node->directory, SETTING_DOMAIN) == ERR_OK,
 		.knows_domain = domain_is_known(node->domain),
 	};
 	return founding_next(&view);
@@ -103,10 +94,5 @@ bool founding_take_turn(struct node *node)
 
 bool founding_cluster_id(struct node *node, struct id *out)
 {
-	struct buf value;
-	buf_init(&value, 1024);
-	bool known = directory_setting(node->directory, SETTING_CLUSTER, &value) == ERR_OK &&
-	             id_from_bytes(out, value.data, value.size);
-	buf_finish(&value);
-	return known;
+	return directory_cluster_id(node->directory, out);
 }

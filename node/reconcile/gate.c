@@ -32,25 +32,18 @@ static enum err write_text(struct node *node, const char *name, const char *text
 	return node_propose(node, NULL, &setting.event, deadline_in(PROPOSAL_MS));
 }
 
-static void name_program(uint64_t id, char name[TEXT_SIZE])
-{
-	snprintf(name, TEXT_SIZE, SETTING_PROGRAM, id);
-}
-
 void program_of(struct node *node, uint64_t id, struct program *program)
 {
-	char name[TEXT_SIZE], text[TEXT_SIZE];
-	name_program(id, name);
-	if (!read_text(node, name, text) || !program_parse(text, program))
+	char text[TEXT_SIZE];
+	if (!read_text(node, setting_name_member(SETTING_PROGRAM, id).text, text) || !program_parse(text, program))
 		*program = (struct program){ .level = LEVEL_FIRST, .version = PROGRAM_VERSION_FIRST };
 }
 
 static enum err announce(struct node *node, uint64_t id, uint32_t level, const char *version)
 {
-	char name[TEXT_SIZE], text[TEXT_SIZE];
-	name_program(id, name);
+	char text[TEXT_SIZE];
 	snprintf(text, sizeof text, "%u %.*s %lld", level, PROGRAM_VERSION_MAX, version, (long long)clock_wall_ms());
-	return write_text(node, name, text, 0);
+	return write_text(node, setting_name_member(SETTING_PROGRAM, id).text, text, 0);
 }
 
 static void add_node(struct node *node, struct gate_view *view, uint64_t id, uint32_t greeted)

@@ -24,18 +24,14 @@ static enum err is_ruled_out(struct directory *directory, const Craton__SettingC
 	return err;
 }
 
-/* Changed by MemberChanged only; no release proposes such a setting. */
-static bool is_member_record(const char *name)
-{
-	return strncmp(name, SETTING_MEMBER_PREFIX, strlen(SETTING_MEMBER_PREFIX)) == 0;
-}
-
 static enum err apply_setting(struct directory *directory, const Craton__SettingChanged *event,
                               struct request_record *record)
 {
 	size_t size = strlen(event->name);
 	bool is_out;
-	if (size == 0 || size > SETTING_NAME_MAX || event->value.len > SETTING_SIZE_MAX || is_member_record(event->name))
+	if (size == 0 || size > SETTING_NAME_MAX || event->value.len > SETTING_SIZE_MAX)
+		return ERR_OK;
+	if (setting_is_of_type(event->name, SETTING_MEMBER)) /* changed by MemberChanged only; no release proposes such a setting */
 		return ERR_OK;
 	enum err err = is_ruled_out(directory, event, &is_out);
 	record->outcome = is_out ? OUTCOME_CONFLICT : OUTCOME_DONE;

@@ -2,14 +2,10 @@
 #include "store/apply/audit_trail.h"
 #include "store/members.h"
 #include "store/parts.h"
-#include "store/transfer/refounding.h"
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define SETTING_DUTY_PREFIX "duty."
-#define SETTING_SPARE_PREFIX "spare."
 
 /* The record of the event that was just applied, while it is put together. */
 struct event_record {
@@ -45,6 +41,12 @@ static enum err read_member(struct directory *directory, uint64_t id, Craton__Me
 	return ERR_OK;
 }
 
+static enum err read_labelling_member(struct directory *directory, const char *name, Craton__Member **out)
+{
+	const struct setting_type *type = setting_type_find(name);
+	return type->audit->label == SETTING_LABEL_MEMBER ? read_member(directory, strtoull(name + strlen(type->name), NULL, 10), out) : ERR_OK;
+}
+
 static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out)
 {
 	enum err err = table_slot_read(directory, slot, out);
@@ -53,14 +55,8 @@ static enum err read_slot(struct directory *directory, uint32_t slot, struct slo
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static const char *skip_prefix(const char *name, const char *prefix)
-{
-	return strncmp(name, prefix, strlen(prefix)) == 0 ? name + strlen(prefix) : NULL;
-}
-
 enum err audit_read_before(struct directory *directory, const Craton__Event *event, struct audit_before *out)
 {
-	const char *duty;
 	*out = (struct audit_before){ .level = directory->level };
 	if (directory->level < AUDIT_LEVEL)
 		return ERR_OK;
@@ -78,8 +74,7 @@ enum err audit_read_before(struct directory *directory, const Craton__Event *eve
 	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
 		return event->member_changed->member ? read_member(directory, event->member_changed->member->id, &out->member) : ERR_OK;
 	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
-		duty = skip_prefix(event->setting_changed->name, SETTING_DUTY_PREFIX);
-		return duty ? read_member(directory, strtoull(duty, NULL, 10), &out->member) : ERR_OK;
+		return read_labelling_member(directory, event->setting_changed->name, &out->member);
 	/* Their records need nothing of the earlier state. */
 	case CRATON__EVENT__CHANGE_OBJECT_CREATED:
 	case CRATON__EVENT__CHANGE_SLOT_CREATED:
@@ -181,13 +176,6 @@ static enum err record_pin(struct event_record *record, const Craton__PinSet *ev
 
 /* ------------------------------------------------------------------ the cluster */
 
-static void add_value(struct event_record *record, const char *name, const ProtobufCBinaryData *value)
-{
-	char text[AUDIT_NAME_SIZE];
-	audit_escape_text(text, sizeof text, value->data, value->len);
-	audit_detail_add(&record->detail, "%s=%s", name, text);
-}
-
 static enum err record_gate(struct event_record *record)
 {
 	if (record->directory->level == record->before->level)
@@ -196,11 +184,28 @@ static enum err record_gate(struct event_record *record)
 	return append_record(record, "cluster.upgrade", NULL);
 }
 
+static enum err record_by_type(struct event_record *record, const Craton__SettingChanged *change)
+{
+	const struct setting_type *type = setting_type_find(change->name);
+	const struct setting_audit *audit = type->audit;
+	const char *labels[] = {
+		[SETTING_LABEL_NAME] = change->name,
+		[SETTING_LABEL_KEY] = change->name + strlen(type->name),
+		[SETTING_LABEL_MEMBER] = record->before->member ? record->before->member->name : change->name,
+		[SETTING_LABEL_NONE] = NULL,
+	};
+	if (audit->value_name) {
+		char text[AUDIT_NAME_SIZE];
+		audit_escape_text(text, sizeof text, change->value.data, change->value.len);
+		audit_detail_add(&record->detail, "%s=%s", audit->value_name, text);
+	}
+	return append_record(record, audit->removal && !change->value.len ? audit->removal : audit->action, labels[audit->label]);
+}
+
 /* A setting without a source is the nodes' own bookkeeping. */
 static enum err record_setting(struct event_record *record, const Craton__SettingChanged *event)
 {
 	const Craton__EventSource *source = record->directory->source;
-	const char *spare = skip_prefix(event->name, SETTING_SPARE_PREFIX);
 	if (strcmp(event->name, SETTING_LEVEL) == 0)
 		return record_gate(record);
 	if (!source)
@@ -209,18 +214,7 @@ static enum err record_setting(struct event_record *record, const Craton__Settin
 		audit_detail_add(&record->detail, "%s", source->detail);
 		return append_record(record, source->action, NULL);
 	}
-	if (spare)
-		return append_record(record, event->value.len ? "spare.set" : "spare.remove", spare);
-	if (strcmp(event->name, SETTING_BACKUP) == 0) {
-		add_value(record, "taken-ms", &event->value);
-		return append_record(record, "backup.save", NULL);
-	}
-	if (skip_prefix(event->name, SETTING_DUTY_PREFIX)) {
-		add_value(record, "duty", &event->value);
-		return append_record(record, "member.set", record->before->member ? record->before->member->name : event->name);
-	}
-	add_value(record, "value", &event->value);
-	return append_record(record, "cluster.set", event->name);
+	return record_by_type(record, event);
 }
 
 /* NULL: a node has written a founder's record, or announced its own address for clients. */

@@ -6,8 +6,6 @@
 #include "store/retention.h"
 #include <string.h>
 
-#define SETTING_AUDIT_HELD "audit-held" /* u64 size ‖ u64 retention in ms ‖ u64 end on the clock of retention */
-
 #define PRUNE_STEP (UINT64_C(64) << 10)  /* bytes that one entry prunes of a chain, beyond what it has appended */
 #define PRUNE_SLACK (UINT64_C(8) << 10)  /* bytes pruned below the size bound, so that most entries prune nothing */
 #define DUE_ROUNDING_MS (60 * QUANTITY_SECOND_MS) /* one Tick prunes the records of a minute */

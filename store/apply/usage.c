@@ -5,10 +5,7 @@
 #include "store/audit.h"
 #include "store/history.h"
 #include "store/parts.h"
-#include <inttypes.h>
-#include <stdio.h>
 
-#define SETTING_USAGE "usage.%" PRIu64 /* u64 run, u64 number */
 #define CLOCKS_APART_MS 60000
 
 static bool is_well_formed(const Craton__UsageCounted *event)
@@ -50,17 +47,16 @@ static enum err apply_sum(struct directory *directory, char *node, const Craton_
 
 enum err apply_usage_counted(struct directory *directory, const Craton__UsageCounted *event, struct request_record *record)
 {
-	char setting[SETTING_NAME_MAX + 1];
 	bool is_applied;
 	if (directory->level < AUDIT_LEVEL || !is_well_formed(event))
 		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
-	snprintf(setting, sizeof setting, SETTING_USAGE, event->node_id);
-	enum err err = find_event(directory, setting, event, &is_applied);
+	struct setting_name setting = setting_name_member(SETTING_USAGE, event->node_id);
+	enum err err = find_event(directory, setting.text, event, &is_applied);
 	if (err != ERR_OK || is_applied)
 		return err;
 	for (size_t i = 0; err == ERR_OK && i < event->n_sums; i++)
 		err = apply_sum(directory, event->node, event->sums[i]);
 	uint64_t mark[] = { event->run, event->number };
-	return err == ERR_OK ? table_setting_write_numbers(directory, setting, mark, COUNT(mark)) : err;
+	return err == ERR_OK ? table_setting_write_numbers(directory, setting.text, mark, COUNT(mark)) : err;
 }

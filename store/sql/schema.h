@@ -6,31 +6,12 @@
  *	objects    `body` is an Object, and `version` the index of its last change; the rowid is the order of creation
  *	search     the search index; `value` is the first 8 bytes of the SHA-256 of an attribute's value
  *	slots      `body` is a SlotState; a removed slot keeps a row without `life`, so that its id is not reused
- *	settings   see below
+ *	settings   named records (store/setting_types.h)
  *	requests   the result of each mutation, for retries. One entry erases an expired `carried` (ObjectCreated) in at most two rows. A ciphertext
  *	           is kept there as the CKA_VALUE of an object without a seal
  *	history    an ObjectHistory for the object whose rowid is `place`
  *	destroyed  a Destroyed object or slot (store/destroyed.h)
- *	audit_...  the two chains and their index (audit_rows.h). A row's HMAC is in the digest, but `tag` keeps only two bytes of it
- *
- * The settings, besides those of `craton cluster set`:
- *
- *	cluster, domain           the cluster id (16 bytes); the domain id (32 bytes)
- *	era, copy, backup         store/transfer/refounding.h
- *	level, founded            store/level.h
- *	program.ID                a member's announced release (store/level.h)
- *	audit-held                u64 size ‖ u64 retention ‖ u64 end: the bounds that still apply after audit-size or audit-retention was lowered
- *	retention-offset          u64: the clock of retention minus the leader's time
- *	grace                     three u64, in ms: the period from before a shortening; its end; the earliest expiry after a restore
- *	member.ID, duty.ID        a member's MemberRecord; its duty
- *	token.ID, answers.ID      its TokenRecord and MemberAnswers; empty after its removal
- *	meanings                  a Meanings. This and answers.ID exist from level 3 on, and from the start in a cluster founded at that level
- *	usage.ID                  u64 run ‖ u64 number of the node's last UsageCounted
- *	spare.NAME                a SpareToken; empty after its removal
- *	certificate.KEY.IDENTITY  a CertificateInfo. The name has the first 24 hex digits of the SHA-256 of each; KEY is empty for a revoked identity
- *	certificates              u64 number of these entries ‖ u64 number of revocations so far
- *	revoked-node-keys         the key hashes of the last 256 revoked node certificates
- *	guesses.SLOT.ROLE         a Guesses; ROLE is "user" or "so" */
+ *	audit_...  the two chains and their index (audit_rows.h). A row's HMAC is in the digest, but `tag` keeps only two bytes of it */
 #pragma once
 #include "store/sql/database.h"
 #include "store/sql/rows.h"

@@ -19,7 +19,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SETTING_GUESSES_PREFIX "guesses."
 #define OBJECT_MEMORY(size) ((size) + 1024 * ATTRIBUTES_MAX) /* bytes, for unpacking */
 /* Of the log; so that the eras to come have their place after it. */
 #define INDEX_MAX (INT64_MAX / 2)
@@ -59,20 +58,11 @@ static enum err complain_of_writing(const struct directory_import *import, enum 
 
 /* ------------------------------------------------------------------ settings */
 
-static bool begins_with(const char *name, const char *prefix)
-{
-	return strncmp(name, prefix, strlen(prefix)) == 0;
-}
-
 static bool is_member_record(const struct directory_import *import, const char *name, const struct bytes *value)
 {
-	char expected[SETTING_NAME_MAX + 1];
 	Craton__MemberRecord *record = craton__member_record__unpack(NULL, value->size, value->data);
 	bool is = record && record->member && record->version <= import->index && (member_is_removed(record->member) || member_is_well_formed(record->member));
-	if (is) {
-		snprintf(expected, sizeof expected, SETTING_MEMBER_PREFIX "%" PRIu64, record->member->id);
-		is = record->member->id && strcmp(name, expected) == 0;
-	}
+	is = is && record->member->id && strcmp(name, setting_name_member(SETTING_MEMBER, record->member->id).text) == 0;
 	craton__member_record__free_unpacked(record, NULL);
 	return is;
 }
@@ -90,9 +80,9 @@ static bool is_setting_well_formed(const struct directory_import *import, const 
 		return level_parse(value, &level) && level <= LEVEL_KNOWN;
 	if (strcmp(name, SETTING_ERA) == 0)
 		return era_parse(value, &era) && era <= import->index;
-	if (begins_with(name, SETTING_MEMBER_PREFIX))
+	if (setting_is_of_type(name, SETTING_MEMBER))
 		return is_member_record(import, name, value);
-	return !begins_with(name, SETTING_GUESSES_PREFIX) || guesses_unpack(value, &guesses) == ERR_OK;
+	return !setting_is_of_type(name, SETTING_GUESSES) || guesses_unpack(value, &guesses) == ERR_OK;
 }
 
 /* The file's version is its level (schema.h). */

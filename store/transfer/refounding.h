@@ -12,11 +12,6 @@
 #pragma once
 #include "store/directory.h"
 
-#define SETTING_CLUSTER "cluster" /* the cluster's id: 16 random bytes */
-#define SETTING_BACKUP "backup"   /* when the last backup that was fetched or restored was taken: wall clock in ms, decimal */
-#define SETTING_COPY "copy"       /* the same id, in a copy for a rehearsal: so that no node of it ends one of the real cluster */
-#define SETTING_ERA "era" /* decimal; not set: 0 */
-
 /* The last entry of a log, a directory or a backup. */
 struct directory_place {
 	uint64_t era, index;

@@ -77,7 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	int64_t time_ms = 0;
 	for (uint64_t index = 1; cursor.size && !cursor.failed && apply_one(&cursor, index, &time_ms); index++)
 		;
-	if (directory->in_batch && table_state_write(directory) != ERR_OK)
+	if (directory->in_batch && state_write(&directory->writer, &directory->key, &directory->state) != ERR_OK)
 		abort();
 	if (!check_rows(&directory->writer, NULL, &directory->key, &read, wrong, sizeof wrong)) {
 		fprintf(stderr, "the directory %s\n", wrong);

@@ -27,7 +27,7 @@ static void write_other_answers(struct agreement_view *view)
 	buf_init(&value, AGREEMENT_RECORD_SIZE_MAX);
 	view->members[0].name[0] = 'b';
 	CHECK_EQUAL(member_answers_pack(&view->members[0], &value), ERR_OK);
-	setting_event_init(&event, SETTING_ANSWERS_PREFIX "2", value.data, value.size);
+	setting_event_init(&event, SETTING_ANSWERS "2", value.data, value.size);
 	uint8_t *packed = malloc(craton__event__get_packed_size(&event.event));
 	size_t size = craton__event__pack(&event.event, packed);
 	CHECK_EQUAL(consensus_propose(house.node->consensus, &request, packed, size, deadline_in(PATIENCE_MS), &index), ERR_OK);

@@ -93,7 +93,7 @@ static void announce(uint64_t id, const char *text)
 	char name[64];
 	uint8_t packed[256];
 	uint64_t index;
-	snprintf(name, sizeof name, SETTING_PROGRAM, id);
+	snprintf(name, sizeof name, SETTING_PROGRAM "%" PRIu64, id);
 	setting_event_init(&setting, name, text, strlen(text));
 	size_t size = craton__event__pack(&setting.event, packed);
 	CU_ASSERT_EQUAL_FATAL(consensus_propose(house.node->consensus, &request, packed, size, DEADLINE_NEVER, &index), ERR_OK);

@@ -65,7 +65,7 @@ static void test_samples(void)
 
 static Craton__TokenRecord *read_own_record(void)
 {
-	Craton__TokenRecord *record = read_record(SETTING_TOKEN_PREFIX "1");
+	Craton__TokenRecord *record = read_record(SETTING_TOKEN "1");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(record);
 	return record;
 }
@@ -96,7 +96,7 @@ static void write_record_without_secrets(void)
 	Craton__TokenRecord *record = read_own_record();
 	CU_ASSERT_STRING_EQUAL(record->level, "trusted");
 	leave_out(record, "generic secret");
-	write_record(SETTING_TOKEN_PREFIX "2", record);
+	write_record(SETTING_TOKEN "2", record);
 	craton__token_record__free_unpacked(record, NULL);
 }
 
@@ -115,7 +115,7 @@ static void write_record_with(CK_MECHANISM_TYPE type)
 	Craton__TokenRecord *record = read_own_record();
 	record->mechanisms[0]->type = type;
 	record->mechanisms[0]->flags = CKF_GENERATE;
-	write_record(SETTING_TOKEN_PREFIX "2", record);
+	write_record(SETTING_TOKEN "2", record);
 	craton__token_record__free_unpacked(record, NULL);
 }
 
@@ -167,7 +167,7 @@ static void key_creation_is_retried_until_samples_are_tested(void)
 static void samples_that_arrive_after_the_start_delay_key_creation(void)
 {
 	begin_with_other_member();
-	write_record(SETTING_TOKEN_PREFIX "2", &(Craton__TokenRecord)CRATON__TOKEN_RECORD__INIT);
+	write_record(SETTING_TOKEN "2", &(Craton__TokenRecord)CRATON__TOKEN_RECORD__INIT);
 	restart_node();
 	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
 	write_record_without_secrets();
@@ -188,7 +188,7 @@ static void the_record_of_a_removed_member_does_not_count_and_goes(void)
 	members_release(&members);
 	test_samples();
 	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
-	CU_ASSERT_PTR_NULL(read_record(SETTING_TOKEN_PREFIX "2"));
+	CU_ASSERT_PTR_NULL(read_record(SETTING_TOKEN "2"));
 }
 
 static CK_RV refuse_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *public_template, CK_ULONG public_count,
@@ -226,7 +226,7 @@ static void later_survey_adds_missing_samples_and_keeps_the_others(void)
 	begin_with_other_member();
 	Craton__TokenRecord *before = read_own_record();
 	leave_out(before, "EC P-384");
-	write_record(SETTING_TOKEN_PREFIX "1", before);
+	write_record(SETTING_TOKEN "1", before);
 	CU_ASSERT_EQUAL(unlink(house_file(&house, "state/probe")), 0);
 	restart_node();
 	test_samples();
@@ -251,12 +251,12 @@ static void slot_is_hardware_only_if_all_records_say_so(void)
 	Craton__TokenRecord *record = read_own_record();
 	CU_ASSERT_EQUAL(read_slot_flags(), 0);
 	record->is_hardware = true;
-	write_record(SETTING_TOKEN_PREFIX "1", record);
+	write_record(SETTING_TOKEN "1", record);
 	CU_ASSERT_EQUAL(read_slot_flags(), CKF_HW_SLOT); /* the other member has no record yet */
-	write_record(SETTING_TOKEN_PREFIX "2", record);
+	write_record(SETTING_TOKEN "2", record);
 	CU_ASSERT_EQUAL(read_slot_flags(), CKF_HW_SLOT);
 	record->is_hardware = false;
-	write_record(SETTING_TOKEN_PREFIX "2", record);
+	write_record(SETTING_TOKEN "2", record);
 	CU_ASSERT_EQUAL(read_slot_flags(), 0);
 	craton__token_record__free_unpacked(record, NULL);
 }
