@@ -2,6 +2,7 @@
 #include "base/array.h"
 #include "base/file.h"
 #include "base/text/format.h"
+#include "store/apply/event.h"
 #include "store/parts.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/revoked_keys.h"
@@ -255,8 +256,10 @@ static enum err drop_expired(struct directory *directory)
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
-enum err apply_certificate_recorded(struct directory *directory, uint64_t index, const Craton__CertificateInfo *entry, struct request_record *record)
+/* OUTCOME_CONFLICT: the key is revoked. OUTCOME_OVER_QUOTA. */
+static enum err apply_certificate_recorded(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__CertificateInfo *entry = event->certificate_recorded;
 	Craton__Revocation revocation;
 	bool is_there = false;
 	if (directory->level < CERTIFICATES_LEVEL || !certificate_entry_is_well_formed(entry) || !get_key(entry))
@@ -274,9 +277,30 @@ enum err apply_certificate_recorded(struct directory *directory, uint64_t index,
 	directory->certificates += !is_there;
 	err = write_entry(directory, entry, get_entry_time_ms(directory), 0);
 	if (err == ERR_OK && get_node_name(entry))
-		err = table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED, index);
+		err = table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED, record->index);
 	return err == ERR_OK ? write_totals(directory) : err;
 }
+
+static enum err record_certificates(struct event_record *record, const char *action, Craton__CertificateInfo *const *list, size_t count)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < count; i++) {
+		audit_detail_begin(&record->detail);
+		if (list[i]->key.len)
+			audit_detail_add_hex(&record->detail, "key=", list[i]->key.data, list[i]->key.len);
+		if (list[i]->serial.len)
+			audit_detail_add_hex(&record->detail, " serial=", list[i]->serial.data, list[i]->serial.len);
+		err = audit_record_named(record, action, list[i]->identity);
+	}
+	return err;
+}
+
+static enum err record_recording(struct event_record *record, const Craton__Event *event)
+{
+	return record_certificates(record, "certificate.record", &event->certificate_recorded, 1);
+}
+
+const struct event_kind event_certificate_recorded = { apply_certificate_recorded, NULL, record_recording, EVENT_MAY_REVOKE };
 
 /* Revokes the entries of the target's key, or without one those of its identity. Adds the target if it has no entry. */
 static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target)
@@ -319,27 +343,37 @@ static bool is_applicable(const struct directory *directory, const Craton__Certi
 	return directory->level >= CERTIFICATES_LEVEL && event->n_targets > 0 && event->n_targets <= REVOCATION_TARGETS_MAX;
 }
 
-enum err apply_certificates_revoked(struct directory *directory, uint64_t index, const Craton__CertificatesRevoked *event, struct request_record *record)
+/* OUTCOME_CONFLICT: its condition fails. OUTCOME_OVER_QUOTA. */
+static enum err apply_certificates_revoked(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__CertificatesRevoked *change = event->certificates_revoked;
 	uint64_t added;
-	if (!is_applicable(directory, event))
+	if (!is_applicable(directory, change))
 		return ERR_OK;
 	record->outcome = OUTCOME_CONFLICT;
-	if (event->is_conditional && event->revocations != directory->revocations)
+	if (change->is_conditional && change->revocations != directory->revocations)
 		return ERR_OK;
-	enum err err = count_new_entries(directory, event, &added);
+	enum err err = count_new_entries(directory, change, &added);
 	record->outcome = added && directory->certificates + added > CERTIFICATES_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
 	if (record->outcome != OUTCOME_DONE)
 		return err;
-	for (size_t i = 0; err == ERR_OK && i < event->n_targets; i++) {
-		const Craton__CertificateInfo *target = event->targets[i];
+	for (size_t i = 0; err == ERR_OK && i < change->n_targets; i++) {
+		const Craton__CertificateInfo *target = change->targets[i];
+		enum member_mark mark = get_key(target) ? MEMBER_MARK_KEY_REVOKED : MEMBER_MARK_REVOKED;
 		err = revoke_target(directory, target);
 		if (err == ERR_OK && get_node_name(target))
-			err = table_member_mark(directory, get_node_name(target), get_key(target) ? MEMBER_MARK_KEY_REVOKED : MEMBER_MARK_REVOKED, index);
+			err = table_member_mark(directory, get_node_name(target), mark, record->index);
 	}
 	directory->revocations++;
 	return err == ERR_OK ? write_totals(directory) : err;
 }
+
+static enum err record_revocation(struct event_record *record, const Craton__Event *event)
+{
+	return record_certificates(record, "certificate.revoke", event->certificates_revoked->targets, event->certificates_revoked->n_targets);
+}
+
+const struct event_kind event_certificates_revoked = { apply_certificates_revoked, NULL, record_revocation, EVENT_MAY_REVOKE };
 
 enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor, bool *is_revoked)
 {

@@ -69,20 +69,12 @@ enum err shelf_remove_object(struct directory *directory, uint32_t shelf, uint64
 enum err destroyed_keep_object(struct directory *directory, uint64_t index, uint32_t slot, const struct id *id, bool *is_kept);
 /* Before the slot's row is changed. If it is kept, so are its objects. */
 enum err destroyed_keep_slot(struct directory *directory, uint64_t index, uint32_t slot, bool is_removed, bool *is_kept);
-/* OUTCOME_NOT_FOUND: not kept any more. OUTCOME_STALE: the slot of an object is gone, or in another life; the id of a slot is in use.
- * OUTCOME_CONFLICT: the id of an object, or the label of a slot, is taken. */
-enum err apply_undelete(struct directory *directory, uint64_t index, const Craton__Undelete *event, struct request_record *record);
 /* Appends the record object.VERB or slot.VERB to the audit trail. */
 enum err destroyed_record(struct directory *directory, const Craton__Destroyed *destroyed, const char *verb, bool is_automatic);
 
-/* ---- apply/destroyed_prune.c */
-
-enum err destroyed_prune(struct directory *directory);
-enum err apply_purge(struct directory *directory, const Craton__Purge *event, struct request_record *record);
-
 /* ---- read/destroyed.c. In a read transaction, at any level. */
 
-/* Lowers *due_ms to the next time at which destroyed_prune has work. */
+/* Lowers *due_ms to the next time at which a Tick has work. */
 enum err destroyed_read_due(struct database *database, int64_t now_ms, int64_t *due_ms);
 /* The rows of `objects` that belong to Destroyed slots. */
 enum err destroyed_count_shelved(struct database *database, uint64_t *count);

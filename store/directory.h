@@ -145,7 +145,8 @@ enum err directory_setting(struct directory *directory, const char *name, struct
 /* Those whose names begin with `prefix`, by name. The visitor must not use the directory; an error of its own ends the visit. */
 typedef enum err setting_visitor(void *context, const char *name, const struct bytes *value);
 enum err directory_settings(struct directory *directory, const char *prefix, setting_visitor *visit, void *context);
-/* The settings of a type that is a message (setting_types.h), unpacked, without empty ones. `key` follows the prefix in the name. The message is the visitor's. */
+/* The settings of a type that is a message (setting_types.h), unpacked, without empty ones. `key` follows the prefix in the name.
+ * The message is the visitor's. */
 typedef enum err record_visitor(void *context, const char *key, void *message);
 enum err directory_records(struct directory *directory, const char *type_name, record_visitor *visit, void *context);
 /* Changes with the level, with a member's record, and with each setting whose name begins with one of the prefixes. */

@@ -1,5 +1,6 @@
 #include "store/members.h"
 #include "base/array.h"
+#include "store/apply/event.h"
 #include "store/parts.h"
 #include "wire/encoding/bytes.h"
 #include <stdlib.h>
@@ -218,21 +219,53 @@ static enum err change_member(struct directory *directory, uint64_t index, const
 	return is_conflict ? ERR_OK : table_member_write(directory, &changed, index);
 }
 
-enum err apply_member_changed(struct directory *directory, uint64_t index, const Craton__MemberChanged *event, struct request_record *record)
+static enum err apply_member_changed(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__MemberChanged *change = event->member_changed;
 	struct members members;
-	if (directory->level < MEMBERS_LEVEL || !event->member || !member_is_well_formed(event->member))
+	if (directory->level < MEMBERS_LEVEL || !change->member || !member_is_well_formed(change->member))
 		return ERR_OK;
 	enum err err = members_load(&directory->writer, &members);
 	if (err != ERR_OK)
 		return err;
-	if (event->member->id)
-		err = change_member(directory, index, event, &members, record);
+	if (change->member->id)
+		err = change_member(directory, record->index, change, &members, record);
 	else
-		err = add_member(directory, index, event, &members, record);
+		err = add_member(directory, record->index, change, &members, record);
 	members_release(&members);
 	return err;
 }
+
+static enum err read_before_change(struct event_record *record, const Craton__Event *event)
+{
+	return event->member_changed->member ? audit_read_member(record, event->member_changed->member->id) : ERR_OK;
+}
+
+/* NULL: a node has written a founder's record, or announced its own address for clients. */
+static const char *name_member_change(const Craton__Member *before, const Craton__Member *after)
+{
+	if (member_is_removed(after))
+		return "member.remove";
+	if (!before)
+		return after->id ? NULL : "member.add";
+	if (after->stage != before->stage)
+		return "member.admit";
+	if (after->learner != before->learner)
+		return after->learner ? "member.set" : "member.promote";
+	return strcmp(after->address, before->address) != 0 ? "member.move" : NULL;
+}
+
+static enum err record_change(struct event_record *record, const Craton__Event *event)
+{
+	const Craton__Member *member = event->member_changed->member;
+	const char *action = name_member_change(record->before.member, member);
+	if (!action && !record->directory->source)
+		return ERR_OK;
+	audit_detail_add(&record->detail, "address=%s learner=%s", member->address, member->learner ? "yes" : "no");
+	return audit_record_named(record, action ? action : "member.set", member->name);
+}
+
+const struct event_kind event_member_changed = { apply_member_changed, read_before_change, record_change, EVENT_MAY_REVOKE };
 
 void member_event_init(struct member_event *out, const Craton__Member *member, uint64_t version, uint64_t above)
 {

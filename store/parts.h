@@ -135,40 +135,12 @@ uint64_t era_next_number(const struct directory *directory, uint64_t last);
 enum err table_guesses_unlock(struct directory *directory, uint32_t slot, Craton__Role role);
 enum err table_guesses_remove(struct directory *directory, uint32_t slot); /* of all roles */
 
-/* events.c, objects.c, slots.c, logins.c: what an entry does. ERR_OK whatever the outcome. */
-enum err apply_object_created(struct directory *directory, uint64_t index,
-                              const Craton__ObjectCreated *event, struct request_record *record);
-enum err apply_object_updated(struct directory *directory, uint64_t index,
-                              const Craton__ObjectUpdated *event, struct request_record *record);
-enum err apply_object_destroyed(struct directory *directory, uint64_t index,
-                                const Craton__ObjectDestroyed *event, struct request_record *record);
-enum err apply_slot_created(struct directory *directory, uint64_t index,
-                            const Craton__SlotCreated *event, struct request_record *record);
-enum err apply_slot_access_edited(struct directory *directory, const Craton__SlotAccessEdit *event, struct request_record *record);
-enum err apply_slot_access_set(struct directory *directory, uint64_t index,
-                               const Craton__SlotAccessSet *event, struct request_record *record);
-enum err apply_slot_removed(struct directory *directory, uint64_t index,
-                            const Craton__SlotRemoved *event, struct request_record *record);
-enum err apply_token_initialised(struct directory *directory, uint64_t index,
-                                 const Craton__TokenInitialised *event, struct request_record *record);
-enum err apply_pin_set(struct directory *directory, uint64_t index,
-                       const Craton__PinSet *event, struct request_record *record);
-enum err apply_login_failed(struct directory *directory, uint64_t index,
-                            const Craton__LoginFailed *event, struct request_record *record);
-enum err apply_login_succeeded(struct directory *directory, uint64_t index,
-                               const Craton__LoginSucceeded *event, struct request_record *record);
-enum err apply_slot_unlocked(struct directory *directory, uint64_t index,
-                             const Craton__SlotUnlocked *event, struct request_record *record);
-enum err apply_slot_logged_out(struct directory *directory, uint64_t index,
-                               const Craton__SlotLoggedOut *event, struct request_record *record);
 /* quota.c: counts `stored` against the slot's quota, in place of the object `replaced` (or NULL), before the rows are written. Sets the outcome if it does not fit. */
 enum err quota_charge(struct directory *directory, uint32_t slot_id, const struct id *replaced, struct slot_usage stored, struct request_record *record);
 enum err quota_release(struct directory *directory, uint32_t slot_id, struct slot_usage freed);
 /* Sets slot->usage from the tables, with the destroyed objects that are kept. */
 enum err quota_recount(struct directory *directory, struct slot_record *slot);
-enum err apply_slot_set(struct directory *directory, const Craton__SlotSet *event, struct request_record *record);
-/* usage.c */
-enum err apply_usage_counted(struct directory *directory, const Craton__UsageCounted *event, struct request_record *record);
+
 /* level.c */
 enum err directory_take_level(struct directory *directory); /* from the file: at start, and after a snapshot */
 enum err apply_level(struct directory *directory, const struct bytes *text, struct request_record *record);
@@ -184,12 +156,9 @@ bool member_is_well_formed(const Craton__Member *member);
 struct members;
 enum err members_load(struct database *database, struct members *out); /* members_release after ERR_OK */
 bool era_parse(const struct bytes *text, uint64_t *era);
-enum err apply_member_changed(struct directory *directory, uint64_t index, const Craton__MemberChanged *event, struct request_record *record);
 
-/* certificates.c. Recording has OUTCOME_CONFLICT for a revoked key, revoking for a condition that fails. Both have OUTCOME_OVER_QUOTA. */
+/* certificates.c */
 enum err directory_take_certificates(struct directory *directory); /* from the file, as directory_take_level */
-enum err apply_certificate_recorded(struct directory *directory, uint64_t index, const Craton__CertificateInfo *entry, struct request_record *record);
-enum err apply_certificates_revoked(struct directory *directory, uint64_t index, const Craton__CertificatesRevoked *event, struct request_record *record);
 bool certificates_setting_is_well_formed(const char *name, const struct bytes *value); /* true for any other setting */
 enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor, bool *is_revoked); /* accepts NULL */
 

@@ -75,11 +75,3 @@ enum err retention_get_now(struct directory *directory, int64_t *now_ms)
 	*now_ms = time.now_ms;
 	return err;
 }
-
-enum err apply_tick(struct directory *directory, struct request_record *record)
-{
-	if (directory->level < RETENTION_LEVEL)
-		return ERR_OK;
-	record->outcome = OUTCOME_DONE;
-	return destroyed_prune(directory);
-}

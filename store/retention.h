@@ -35,6 +35,3 @@ int64_t retention_to_wall_ms(struct retention_time time, int64_t due_ms);
 /* Sets the log's time. */
 enum err retention_advance(struct directory *directory, int64_t log_ms);
 enum err retention_get_now(struct directory *directory, int64_t *now_ms);
-/* Prunes a bounded number of expired rows. */
-struct request_record;
-enum err apply_tick(struct directory *directory, struct request_record *record);

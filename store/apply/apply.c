@@ -4,127 +4,36 @@
  * the node. */
 #include "base/log/log.h"
 #include "store/apply/audit_trail.h"
-#include "store/destroyed_private.h"
+#include "store/apply/event.h"
 #include "store/parts.h"
 #include "store/retention.h"
 #include <limits.h>
 #include <stdalign.h>
 #include <stddef.h>
 #include <stdlib.h>
-#include <string.h>
 
-/* As long as one has another value, or none, the change stands. */
-static enum err is_ruled_out(struct directory *directory, const Craton__SettingChanged *event, bool *is)
+/* NULL: no change, or one of a later release that this node may ignore (EVENT_LEVEL). The switch has no default, so that a kind that the generated list
+ * lacks does not compile. */
+static const struct event_kind *find_kind(const Craton__Event *event)
 {
-	struct bytes value = { event->value.data, event->value.len };
-	enum err err = ERR_OK;
-	*is = event->n_unless > 0;
-	for (size_t i = 0; err == ERR_OK && *is && i < event->n_unless; i++)
-		err = setting_compare(&directory->writer, event->unless[i], &value, is);
-	return err;
-}
-
-static enum err apply_setting(struct directory *directory, const Craton__SettingChanged *event,
-                              struct request_record *record)
-{
-	size_t size = strlen(event->name);
-	bool is_out;
-	if (size == 0 || size > SETTING_NAME_MAX || event->value.len > SETTING_SIZE_MAX)
-		return ERR_OK;
-	if (setting_is_of_type(event->name, SETTING_MEMBER)) /* changed by MemberChanged only; no release proposes such a setting */
-		return ERR_OK;
-	enum err err = is_ruled_out(directory, event, &is_out);
-	record->outcome = is_out ? OUTCOME_CONFLICT : OUTCOME_DONE;
-	if (err != ERR_OK || is_out)
-		return err;
-	struct bytes value = { event->value.data, event->value.len };
-	directory->news.has_setting = true;
-	if ((err = grace_note_setting(directory, event->name, &value)) != ERR_OK)
-		return err;
-	if (strcmp(event->name, SETTING_LEVEL) != 0) {
-		err = table_setting_write(directory, event->name, &value);
-		return err == ERR_OK ? audit_take_setting(directory, event->name) : err;
-	}
-	record->outcome = OUTCOME_MALFORMED;
-	return apply_level(directory, &value, record);
-}
-
-/* For machine_ops.revoked. True is the safe answer, so a new kind of event gets it. */
-static bool may_revoke(Craton__Event__ChangeCase kind)
-{
-	return kind != CRATON__EVENT__CHANGE_TICK && kind != CRATON__EVENT__CHANGE_USAGE_COUNTED &&
-	       kind != CRATON__EVENT__CHANGE_OBJECT_CREATED && kind != CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED;
-}
-
-/* The switch has no default, so that a new kind of event does not compile without a case. */
-static enum err apply_change(struct directory *directory, uint64_t index, const Craton__Event *event,
-                             struct request_record *record)
-{
-	if (may_revoke(event->change_case))
-		directory->revoked = index;
 	switch (event->change_case) {
-	case CRATON__EVENT__CHANGE_OBJECT_CREATED:
-		return apply_object_created(directory, index, event->object_created, record);
-	case CRATON__EVENT__CHANGE_OBJECT_UPDATED:
-		return apply_object_updated(directory, index, event->object_updated, record);
-	case CRATON__EVENT__CHANGE_OBJECT_DESTROYED:
-		return apply_object_destroyed(directory, index, event->object_destroyed, record);
-	case CRATON__EVENT__CHANGE_SLOT_CREATED:
-		return apply_slot_created(directory, index, event->slot_created, record);
-	case CRATON__EVENT__CHANGE_SLOT_ACCESS_SET:
-		return apply_slot_access_set(directory, index, event->slot_access_set, record);
-	case CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED:
-		return apply_slot_access_edited(directory, event->slot_access_edited, record);
-	case CRATON__EVENT__CHANGE_SLOT_REMOVED:
-		return apply_slot_removed(directory, index, event->slot_removed, record);
-	case CRATON__EVENT__CHANGE_TOKEN_INITIALISED:
-		return apply_token_initialised(directory, index, event->token_initialised, record);
-	case CRATON__EVENT__CHANGE_PIN_SET:
-		return apply_pin_set(directory, index, event->pin_set, record);
-	case CRATON__EVENT__CHANGE_LOGIN_FAILED:
-		return apply_login_failed(directory, index, event->login_failed, record);
-	case CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED:
-		return apply_login_succeeded(directory, index, event->login_succeeded, record);
-	case CRATON__EVENT__CHANGE_SLOT_UNLOCKED:
-		return apply_slot_unlocked(directory, index, event->slot_unlocked, record);
-	case CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT:
-		return apply_slot_logged_out(directory, index, event->slot_logged_out, record);
-	case CRATON__EVENT__CHANGE_SLOT_SET:
-		return apply_slot_set(directory, event->slot_set, record);
-	case CRATON__EVENT__CHANGE_UNDELETE:
-		return apply_undelete(directory, index, event->undelete, record);
-	case CRATON__EVENT__CHANGE_PURGE:
-		return apply_purge(directory, event->purge, record);
-	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
-		return apply_setting(directory, event->setting_changed, record);
-	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
-		return apply_member_changed(directory, index, event->member_changed, record);
-	case CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED:
-		return apply_certificate_recorded(directory, index, event->certificate_recorded, record);
-	case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED:
-		return apply_certificates_revoked(directory, index, event->certificates_revoked, record);
-	case CRATON__EVENT__CHANGE_TICK:
-		return apply_tick(directory, record);
-	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
-		return apply_usage_counted(directory, event->usage_counted, record);
-	case CRATON__EVENT__CHANGE__NOT_SET: /* no change, or one of a later release that this node may ignore (EVENT_LEVEL) */
+#define EVENT_KIND(CASE, name) case CRATON__EVENT__CHANGE_##CASE: return &event_##name;
+#include "store/event_kinds.h"
+	case CRATON__EVENT__CHANGE__NOT_SET:
 	case INT_MAX: /* protobuf-c's last value of each enum */
 		break;
 	}
-	return ERR_OK;
+	return NULL;
 }
 
 /* The change and its audit records are in one transaction. */
-static enum err apply_and_record(struct directory *directory, uint64_t index, const Craton__Event *event, struct request_record *record)
+static enum err apply_and_record(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
-	struct audit_before before;
-	audit_begin_entry(directory, index);
-	enum err err = audit_read_before(directory, event, &before);
-	if (err == ERR_OK)
-		err = apply_change(directory, index, event, record);
-	if (err == ERR_OK)
-		err = audit_record_event(directory, event, &before, record);
-	audit_before_finish(&before);
+	const struct event_kind *kind = find_kind(event);
+	if (!kind || kind->revocation == EVENT_MAY_REVOKE)
+		directory->revoked = record->index;
+	audit_begin_entry(directory, record->index);
+	enum err err = kind ? audit_apply_event(directory, kind, event, record) : ERR_OK;
 	return err == ERR_OK ? audit_prune_chains(directory, event->disk) : err;
 }
 
@@ -163,8 +72,7 @@ static enum err refuse_to_guess(const struct committed *entry, const Craton__Eve
 }
 
 /* Whoever asked for it may have had it from another node long ago, and undone it since: once more it would be undone by nobody. */
-static enum err apply_in_time(struct directory *directory, const struct committed *entry, const Craton__Event *event,
-                              struct request_record *record)
+static enum err apply_in_time(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
 	bool is_too_late = false;
 	enum err err = event->since ? table_request_forgotten(directory, event->since, &is_too_late) : ERR_OK;
@@ -172,7 +80,7 @@ static enum err apply_in_time(struct directory *directory, const struct committe
 		err = certificates_judge_actor(directory, event->actor, &is_too_late);
 	if (is_too_late)
 		record->outcome = OUTCOME_STALE;
-	return err == ERR_OK && !is_too_late ? apply_and_record(directory, entry->index, event, record) : err;
+	return err == ERR_OK && !is_too_late ? apply_and_record(directory, event, record) : err;
 }
 
 static enum err apply_event(struct directory *directory, const struct committed *entry,
@@ -189,7 +97,7 @@ static enum err apply_event(struct directory *directory, const struct committed 
 	if (event && event->level > EVENT_LEVEL)
 		err = refuse_to_guess(entry, event);
 	else if (event)
-		err = apply_in_time(directory, entry, event, record);
+		err = apply_in_time(directory, event, record);
 	if (err == ERR_OK && record->outcome == OUTCOME_MALFORMED)
 		log_warn("store", "invalid log entry ignored index=%llu kind=%d",
 		         (unsigned long long)entry->index, event ? (int)event->change_case : -1);

@@ -1,5 +1,6 @@
 /* The audit records of token objects. They name attributes, and hold no value but the label and CKA_ID. */
 #include "store/apply/audit_trail.h"
+#include "store/apply/event.h"
 #include "store/parts.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,21 +27,21 @@ static uint64_t get_class(const Craton__Object *object)
 	return attribute_list_ulong(&attributes, CKA_CLASS, CKO_VENDOR_DEFINED);
 }
 
-enum err audit_record_creation(struct directory *directory, const Craton__ObjectCreated *event, const char *outcome)
+enum err audit_record_creation(struct event_record *record, const Craton__Event *event)
 {
-	const Craton__EventSource *source = directory->source;
-	struct audit_change change = { .action = source && source->action[0] ? source->action : "object.create", .outcome = outcome };
+	const Craton__EventSource *source = record->directory->source;
+	struct audit_change change = { .action = source && source->action[0] ? source->action : "object.create", .outcome = record->outcome };
 	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < event->n_objects; i++) {
+	for (size_t i = 0; err == ERR_OK && i < event->object_created->n_objects; i++) {
 		struct audit_detail detail;
-		change.object = event->objects[i];
+		change.object = event->object_created->objects[i];
 		change.detail = audit_describe_class(get_class(change.object));
 		if (source && source->detail[0]) {
 			audit_detail_begin(&detail);
 			audit_detail_add(&detail, "%s %s", change.detail, source->detail);
 			change.detail = detail.text;
 		}
-		err = audit_append_change(directory, &change);
+		err = audit_append_change(record->directory, &change);
 	}
 	return err;
 }
@@ -98,17 +99,17 @@ static void add_old_names(struct audit_detail *detail, const Craton__Object *bef
 	}
 }
 
-enum err audit_record_update(struct directory *directory, const Craton__Object *before, const Craton__Object *after, const char *outcome)
+enum err audit_record_update(struct event_record *record, const Craton__Event *event)
 {
-	struct audit_detail detail;
-	audit_detail_begin(&detail);
+	const Craton__Object *before = record->before.object, *after = event->object_updated->object;
 	if (before) {
-		add_changed_names(&detail, before, after);
-		if (!outcome)
-			add_old_names(&detail, before, after);
+		add_changed_names(&record->detail, before, after);
+		if (!record->outcome)
+			add_old_names(&record->detail, before, after);
 	}
-	struct audit_change change = { .action = "object.change", .object = outcome && before ? before : after, .detail = detail.text, .outcome = outcome };
-	return audit_append_change(directory, &change);
+	struct audit_change change = { .action = "object.change", .object = record->outcome && before ? before : after,
+	                               .detail = record->detail.text, .outcome = record->outcome };
+	return audit_append_change(record->directory, &change);
 }
 
 /* ------------------------------------------------------------------ all objects of a slot */

@@ -1,6 +1,6 @@
 /* Destroyed objects and slots are kept, and undeleted. Both count towards their slot's quota all the time. */
 #include "store/apply/audit_trail.h"
-#include "store/audit.h"
+#include "store/apply/event.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
 #include <stdio.h>
@@ -244,21 +244,27 @@ static enum err record_refusal(struct directory *directory, const Craton__Undele
 	return audit_append_change(directory, &(struct audit_change){ .action = event->is_slot ? "slot.undelete" : "object.undelete", .slot = event->slot, .outcome = word });
 }
 
-enum err apply_undelete(struct directory *directory, uint64_t index, const Craton__Undelete *event, struct request_record *record)
+/* OUTCOME_NOT_FOUND: not kept any more. OUTCOME_STALE: the slot of an object is gone, or in another life; the id of a slot is in use.
+ * OUTCOME_CONFLICT: the id of an object, or the label of a slot, is taken. */
+static enum err apply_undelete(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__Undelete *change = event->undelete;
 	Craton__Destroyed *destroyed = NULL;
-	if (directory->level < DESTROYED_LEVEL || !undelete_is_well_formed(event))
+	if (directory->level < DESTROYED_LEVEL || !undelete_is_well_formed(change))
 		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
-	record->slot = event->slot;
-	enum err err = event->is_slot ? find_kept(directory, event->slot, event->numbers[0], &destroyed, record) : undelete_objects(directory, index, event, record);
+	record->slot = change->slot;
+	enum err err = change->is_slot ? find_kept(directory, change->slot, change->numbers[0], &destroyed, record)
+	                               : undelete_objects(directory, record->index, change, record);
 	if (destroyed && destroyed->object)
 		record->outcome = OUTCOME_NOT_FOUND;
 	else if (destroyed)
-		err = undelete_slot(directory, index, destroyed, event->label, record);
+		err = undelete_slot(directory, record->index, destroyed, change->label, record);
 	destroyed_free(destroyed);
-	return err == ERR_OK && record->outcome != OUTCOME_DONE ? record_refusal(directory, event, record->outcome) : err;
+	return err == ERR_OK && record->outcome != OUTCOME_DONE ? record_refusal(directory, change, record->outcome) : err;
 }
+
+const struct event_kind event_undelete = { apply_undelete, NULL, NULL, EVENT_MAY_REVOKE };
 
 bool undelete_is_well_formed(const Craton__Undelete *undelete)
 {

@@ -1,5 +1,5 @@
 /* Destroyed objects and slots leave the directory: when their period has ended, or when root purges them. One entry removes a bounded number. */
-#include "store/audit.h"
+#include "store/apply/event.h"
 #include "store/destroyed_private.h"
 
 struct pruning {
@@ -61,11 +61,15 @@ static enum err prune_row(struct pruning *pruning, uint64_t number)
 	return err;
 }
 
-enum err destroyed_prune(struct directory *directory)
+static enum err apply_tick(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	(void)event;
 	struct pruning pruning = { directory, false, DESTROYED_PRUNE_MAX };
 	struct number_query first = { .statement = DESTROYED_FIRST_DUE };
 	struct grace grace;
+	if (directory->level < RETENTION_LEVEL)
+		return ERR_OK;
+	record->outcome = OUTCOME_DONE;
 	enum err err = grace_get(directory, &grace);
 	if (err == ERR_OK && grace.now_ms >= grace.longer_end_ms)
 		err = grace_end_longer(directory, &grace);
@@ -74,6 +78,8 @@ enum err destroyed_prune(struct directory *directory)
 		err = prune_row(&pruning, first.results[0]);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
+
+const struct event_kind event_tick = { apply_tick, NULL, NULL, EVENT_REVOKES_NOTHING };
 
 static enum err end_longer_period(struct directory *directory)
 {
@@ -85,15 +91,18 @@ static enum err end_longer_period(struct directory *directory)
 	return err == ERR_OK ? grace_end_longer(directory, &grace) : err;
 }
 
-enum err apply_purge(struct directory *directory, const Craton__Purge *event, struct request_record *record)
+static enum err apply_purge(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__Purge *change = event->purge;
 	struct pruning pruning = { directory, true, DESTROYED_PRUNE_MAX };
 	uint64_t number;
 	if (directory->level < DESTROYED_LEVEL)
 		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
-	enum err err = event->ends_longer_period ? end_longer_period(directory) : ERR_OK;
-	while (err == ERR_OK && pruning.left && (err = destroyed_find_purged(&directory->writer, event, &number)) == ERR_OK)
+	enum err err = change->ends_longer_period ? end_longer_period(directory) : ERR_OK;
+	while (err == ERR_OK && pruning.left && (err = destroyed_find_purged(&directory->writer, change, &number)) == ERR_OK)
 		err = prune_row(&pruning, number);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
+
+const struct event_kind event_purge = { apply_purge, NULL, NULL, EVENT_MAY_REVOKE };

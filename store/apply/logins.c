@@ -1,4 +1,5 @@
 /* Logins as the log has them: wrong PINs and right ones, locks undone, logins ended. */
+#include "store/apply/event.h"
 #include "store/parts.h"
 #include <inttypes.h>
 
@@ -116,27 +117,27 @@ static enum err count(struct directory *directory, const struct login_end *end, 
 	return (directory->level < LOGINS_LEVEL ? count_together : count_by_client)(directory, end, &slot, record);
 }
 
-enum err apply_login_failed(struct directory *directory, uint64_t index,
-                            const Craton__LoginFailed *event, struct request_record *record)
+static enum err apply_login_failed(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
-	(void)index;
-	return count(directory, &(struct login_end){ event->slot, event->role, event->generation, &event->client, true }, record);
+	const Craton__LoginFailed *change = event->login_failed;
+	return count(directory, &(struct login_end){ change->slot, change->role, change->generation, &change->client, true }, record);
 }
 
-enum err apply_login_succeeded(struct directory *directory, uint64_t index,
-                               const Craton__LoginSucceeded *event, struct request_record *record)
+static enum err apply_login_succeeded(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
-	(void)index;
-	return count(directory, &(struct login_end){ event->slot, event->role, event->generation, &event->client, false }, record);
+	const Craton__LoginSucceeded *change = event->login_succeeded;
+	return count(directory, &(struct login_end){ change->slot, change->role, change->generation, &change->client, false }, record);
 }
 
-enum err apply_slot_unlocked(struct directory *directory, uint64_t index,
-                             const Craton__SlotUnlocked *event, struct request_record *record)
+/* Logins are counted in the chain of uses. */
+const struct event_kind event_login_failed = { apply_login_failed, NULL, NULL, EVENT_MAY_REVOKE };
+const struct event_kind event_login_succeeded = { apply_login_succeeded, NULL, NULL, EVENT_REVOKES_NOTHING };
+
+static enum err apply_slot_unlocked(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
-	(void)index;
 	struct slot_record slot;
 	bool found;
-	enum err err = slot_find(directory, event->slot, 0, &slot, &found, record);
+	enum err err = slot_find(directory, event->slot_unlocked->slot, 0, &slot, &found, record);
 	if (err != ERR_OK || !found)
 		return err;
 	record->outcome = OUTCOME_DONE;
@@ -144,15 +145,29 @@ enum err apply_slot_unlocked(struct directory *directory, uint64_t index,
 	return err == ERR_OK ? table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_SO) : err;
 }
 
-enum err apply_slot_logged_out(struct directory *directory, uint64_t index,
-                               const Craton__SlotLoggedOut *event, struct request_record *record)
+static enum err record_unlock(struct event_record *record, const Craton__Event *event)
 {
-	(void)index;
+	(void)event;
+	return audit_record_slot(record, "slot.unlock");
+}
+
+const struct event_kind event_slot_unlocked = { apply_slot_unlocked, NULL, record_unlock, EVENT_MAY_REVOKE };
+
+static enum err apply_slot_logged_out(struct directory *directory, const Craton__Event *event, struct request_record *record)
+{
 	struct slot_record slot;
 	bool found;
-	enum err err = slot_find(directory, event->slot, 0, &slot, &found, record);
+	enum err err = slot_find(directory, event->slot_logged_out->slot, 0, &slot, &found, record);
 	if (err != ERR_OK || !found)
 		return err;
 	slot_end_logins(directory, &slot);
 	return slot_store(directory, &slot, record);
 }
+
+static enum err record_logout(struct event_record *record, const Craton__Event *event)
+{
+	(void)event;
+	return audit_record_slot(record, "slot.logout");
+}
+
+const struct event_kind event_slot_logged_out = { apply_slot_logged_out, NULL, record_logout, EVENT_MAY_REVOKE };

@@ -1,4 +1,5 @@
 /* Objects come, change and go. */
+#include "store/apply/event.h"
 #include "store/destroyed_private.h"
 #include "wire/encoding/bytes.h"
 #include <string.h>
@@ -72,30 +73,32 @@ static bool carried_makes_sense(const Craton__ObjectCreated *event)
 	                    craton__object__get_packed_size(carried) <= CARRIED_SIZE_MAX);
 }
 
-enum err apply_object_created(struct directory *directory, uint64_t index,
-                              const Craton__ObjectCreated *event, struct request_record *record)
+static enum err apply_object_created(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
-	if (event->n_objects == 0 || event->n_objects > OBJECTS_PER_EVENT_MAX || !carried_makes_sense(event))
+	const Craton__ObjectCreated *change = event->object_created;
+	if (change->n_objects == 0 || change->n_objects > OBJECTS_PER_EVENT_MAX || !carried_makes_sense(change))
 		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
-	enum err err = check_all(directory, event, record);
+	enum err err = check_all(directory, change, record);
 	if (err == ERR_REFUSED)
 		record->outcome = OUTCOME_MALFORMED;
 	else if (err == ERR_OK && record->outcome == OUTCOME_DONE)
-		err = check_slot(directory, event->objects[0]->slot, event->life, record);
+		err = check_slot(directory, change->objects[0]->slot, change->life, record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
-		err = quota_charge(directory, event->objects[0]->slot, NULL, quota_measure(event->objects, event->n_objects), record);
+		err = quota_charge(directory, change->objects[0]->slot, NULL, quota_measure(change->objects, change->n_objects), record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE) {
-		record->object_count = event->n_objects;
-		if (event->carried)
-			record->slot = event->carried->slot; /* whose beginning anew ends it */
-		if (event->carried && !wire_pack_into(&event->carried->base, &directory->carried))
+		record->object_count = change->n_objects;
+		if (change->carried)
+			record->slot = change->carried->slot; /* whose beginning anew ends it */
+		if (change->carried && !wire_pack_into(&change->carried->base, &directory->carried))
 			return ERR_NO_MEMORY;
-		return add_all(directory, index, event);
+		return add_all(directory, record->index, change);
 	}
 	memset(record->objects, 0, sizeof record->objects);
 	return err == ERR_REFUSED ? ERR_OK : err;
 }
+
+const struct event_kind event_object_created = { apply_object_created, NULL, audit_record_creation, EVENT_REVOKES_NOTHING };
 
 /* The objects of a removed slot may still be in the table (destroyed.h). */
 static enum err find_object(struct directory *directory, uint32_t slot, const struct id *id, uint64_t *version)
@@ -105,44 +108,69 @@ static enum err find_object(struct directory *directory, uint32_t slot, const st
 	return err == ERR_OK ? table_object_find(directory, slot, id, version) : err;
 }
 
-enum err apply_object_updated(struct directory *directory, uint64_t index,
-                              const Craton__ObjectUpdated *event, struct request_record *record)
+static enum err apply_object_updated(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__ObjectUpdated *change = event->object_updated;
 	struct id id;
 	uint64_t version;
-	if (!object_is_well_formed(event->object, &id))
+	if (!object_is_well_formed(change->object, &id))
 		return ERR_OK;
-	enum err err = find_object(directory, event->object->slot, &id, &version);
-	if (err == ERR_NOT_FOUND || (err == ERR_OK && version != event->version)) {
+	enum err err = find_object(directory, change->object->slot, &id, &version);
+	if (err == ERR_NOT_FOUND || (err == ERR_OK && version != change->version)) {
 		record->outcome = err == ERR_OK ? OUTCOME_CONFLICT : OUTCOME_NOT_FOUND;
 		return ERR_OK;
 	}
 	record->outcome = OUTCOME_DONE;
 	if (err == ERR_OK)
-		err = quota_charge(directory, event->object->slot, &id, quota_measure(&event->object, 1), record);
+		err = quota_charge(directory, change->object->slot, &id, quota_measure(&change->object, 1), record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
-	err = table_object_change(directory, event->object, index);
+	err = table_object_change(directory, change->object, record->index);
 	return err == ERR_OK ? news_gone(&directory->news, &id) : err;
 }
 
-enum err apply_object_destroyed(struct directory *directory, uint64_t index,
-                                const Craton__ObjectDestroyed *event, struct request_record *record)
+static enum err read_before_update(struct event_record *record, const Craton__Event *event)
 {
+	const Craton__Object *object = event->object_updated->object;
+	return object ? audit_read_object(record, object->slot, &object->id) : ERR_OK;
+}
+
+const struct event_kind event_object_updated = { apply_object_updated, read_before_update, audit_record_update, EVENT_MAY_REVOKE };
+
+static enum err apply_object_destroyed(struct directory *directory, const Craton__Event *event, struct request_record *record)
+{
+	const Craton__ObjectDestroyed *change = event->object_destroyed;
 	struct id id;
 	uint64_t version;
 	bool is_kept = false;
-	if (!id_from_bytes(&id, event->id.data, event->id.len))
+	if (!id_from_bytes(&id, change->id.data, change->id.len))
 		return ERR_OK;
-	enum err err = find_object(directory, event->slot, &id, &version);
+	enum err err = find_object(directory, change->slot, &id, &version);
 	if (err == ERR_OK)
-		err = destroyed_keep_object(directory, index, event->slot, &id, &is_kept);
+		err = destroyed_keep_object(directory, record->index, change->slot, &id, &is_kept);
 	if (err == ERR_OK && !is_kept)
-		err = quota_charge(directory, event->slot, &id, (struct slot_usage){ 0, 0 }, record);
+		err = quota_charge(directory, change->slot, &id, (struct slot_usage){ 0, 0 }, record);
 	if (err == ERR_OK)
-		err = table_object_remove(directory, event->slot, &id);
+		err = table_object_remove(directory, change->slot, &id);
 	record->outcome = err == ERR_NOT_FOUND ? OUTCOME_NOT_FOUND : OUTCOME_DONE;
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
 	return err == ERR_OK ? news_gone(&directory->news, &id) : err;
 }
+
+static enum err read_before_destruction(struct event_record *record, const Craton__Event *event)
+{
+	return audit_read_object(record, event->object_destroyed->slot, &event->object_destroyed->id);
+}
+
+static enum err record_destruction(struct event_record *record, const Craton__Event *event)
+{
+	Craton__Object missing = CRATON__OBJECT__INIT;
+	missing.slot = event->object_destroyed->slot;
+	missing.id = event->object_destroyed->id;
+	struct audit_change change = { .action = "object.destroy", .object = record->before.object ? record->before.object : &missing,
+	                               .outcome = record->outcome };
+	return audit_append_change(record->directory, &change);
+}
+
+const struct event_kind event_object_destroyed = { apply_object_destroyed, read_before_destruction, record_destruction, EVENT_MAY_REVOKE };

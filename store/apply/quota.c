@@ -1,4 +1,5 @@
 /* A slot's limits, and the count of what it holds. */
+#include "store/apply/event.h"
 #include "store/destroyed_private.h"
 
 bool quota_is_set(const struct slot_limits *limits)
@@ -90,23 +91,38 @@ enum err quota_recount(struct directory *directory, struct slot_record *slot)
 	return err;
 }
 
-enum err apply_slot_set(struct directory *directory, const Craton__SlotSet *event, struct request_record *record)
+static enum err apply_slot_set(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__SlotSet *change = event->slot_set;
 	struct slot_record slot;
 	bool found;
 	if (directory->level < QUOTA_LEVEL)
 		return ERR_OK;
-	enum err err = slot_find(directory, event->slot, 0, &slot, &found, record);
+	enum err err = slot_find(directory, change->slot, 0, &slot, &found, record);
 	if (err != ERR_OK || !found)
 		return err;
 	bool was_counted = quota_is_set(&slot.limits);
-	if (event->sets_objects_max)
-		slot.limits.objects_max = event->objects_max;
-	if (event->sets_bytes_max)
-		slot.limits.bytes_max = event->bytes_max;
-	if (event->sets_requires_login)
-		slot.limits.requires_login = event->requires_login;
+	if (change->sets_objects_max)
+		slot.limits.objects_max = change->objects_max;
+	if (change->sets_bytes_max)
+		slot.limits.bytes_max = change->bytes_max;
+	if (change->sets_requires_login)
+		slot.limits.requires_login = change->requires_login;
 	if (!was_counted || !quota_is_set(&slot.limits))
 		err = quota_recount(directory, &slot);
 	return err == ERR_OK ? slot_store(directory, &slot, record) : err;
 }
+
+static enum err record_limits(struct event_record *record, const Craton__Event *event)
+{
+	const Craton__SlotSet *change = event->slot_set;
+	if (change->sets_objects_max)
+		audit_detail_add(&record->detail, " objects-max=%" PRIu64, change->objects_max);
+	if (change->sets_bytes_max)
+		audit_detail_add(&record->detail, " bytes-max=%" PRIu64, change->bytes_max);
+	if (change->sets_requires_login)
+		audit_detail_add(&record->detail, " requires-login=%s", change->requires_login ? "yes" : "no");
+	return audit_record_slot(record, "slot.set");
+}
+
+const struct event_kind event_slot_set = { apply_slot_set, NULL, record_limits, EVENT_MAY_REVOKE };

@@ -1,5 +1,6 @@
 /* Slots and their PINs. */
 #include "store/apply/audit_trail.h"
+#include "store/apply/event.h"
 #include "store/destroyed_private.h"
 #include "wire/access_list.h"
 #include <stdio.h>
@@ -90,24 +91,39 @@ static enum err add_slot(struct directory *directory, const struct slot_record *
 }
 
 /* No id is ever given twice: rows of slots are never deleted. */
-enum err apply_slot_created(struct directory *directory, uint64_t index,
-                            const Craton__SlotCreated *event, struct request_record *record)
+static enum err apply_slot_created(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__SlotCreated *change = event->slot_created;
 	uint64_t logins = era_next_number(directory, 0);
-	struct slot_record slot = { .generation = 1, .life = index, .so_logins = logins, .user_logins = logins };
-	if (strlen(event->label) > SLOT_LABEL_SIZE_MAX || strlen(event->serial) > SERIAL_SIZE_MAX
-	    || !pin_makes_sense(event->so_pin) || (event->user_pin && !pin_makes_sense(event->user_pin)))
+	struct slot_record slot = { .generation = 1, .life = record->index, .so_logins = logins, .user_logins = logins };
+	if (strlen(change->label) > SLOT_LABEL_SIZE_MAX || strlen(change->serial) > SERIAL_SIZE_MAX
+	    || !pin_makes_sense(change->so_pin) || (change->user_pin && !pin_makes_sense(change->user_pin)))
 		return ERR_OK;
 	enum err err = table_slot_next(directory, &slot.slot);
 	if (err != ERR_OK || slot.slot == 0)
 		return err;
-	snprintf(slot.label, sizeof slot.label, "%s", event->label);
-	snprintf(slot.serial, sizeof slot.serial, "%s", event->serial);
-	set_pin(&slot.so, event->so_pin);
-	if (event->user_pin)
-		set_pin(&slot.user, event->user_pin);
-	return add_slot(directory, &slot, event->allowed, event->n_allowed, record);
+	snprintf(slot.label, sizeof slot.label, "%s", change->label);
+	snprintf(slot.serial, sizeof slot.serial, "%s", change->serial);
+	set_pin(&slot.so, change->so_pin);
+	if (change->user_pin)
+		set_pin(&slot.user, change->user_pin);
+	return add_slot(directory, &slot, change->allowed, change->n_allowed, record);
 }
+
+static enum err record_access_list(struct event_record *record, const char *action, char *const *names, size_t count)
+{
+	audit_detail_add(&record->detail, "allowed=%s", count ? "" : "all");
+	for (size_t i = 0; i < count; i++)
+		audit_detail_add(&record->detail, "%s%s", i ? "," : "", names[i]);
+	return audit_record_slot(record, action);
+}
+
+static enum err record_creation(struct event_record *record, const Craton__Event *event)
+{
+	return record_access_list(record, "slot.create", event->slot_created->allowed, event->slot_created->n_allowed);
+}
+
+const struct event_kind event_slot_created = { apply_slot_created, NULL, record_creation, EVENT_MAY_REVOKE };
 
 /* A client that loses access may have a ticket that is good under another of its names, and could come back with it when it is let in again. Who
  * is only let in ends no login. */
@@ -124,17 +140,16 @@ static enum err end_logins_if_closed(struct directory *directory, struct slot_re
 	return err;
 }
 
-enum err apply_slot_access_set(struct directory *directory, uint64_t index,
-                               const Craton__SlotAccessSet *event, struct request_record *record)
+static enum err apply_slot_access_set(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
-	(void)index;
+	const Craton__SlotAccessSet *change = event->slot_access_set;
 	struct slot_record slot;
 	struct slot_access access;
 	bool found = false;
-	enum err err = slot_access_copy(&access, event->allowed, event->n_allowed);
+	enum err err = slot_access_copy(&access, change->allowed, change->n_allowed);
 	if (err != ERR_OK)
 		return err == ERR_MALFORMED ? ERR_OK : err;
-	err = slot_find(directory, event->slot, 0, &slot, &found, record);
+	err = slot_find(directory, change->slot, 0, &slot, &found, record);
 	if (err == ERR_OK && found && directory->level >= LOGINS_LEVEL)
 		err = end_logins_if_closed(directory, &slot, &access);
 	if (err == ERR_OK && found) {
@@ -144,6 +159,13 @@ enum err apply_slot_access_set(struct directory *directory, uint64_t index,
 	slot_access_finish(&access);
 	return err;
 }
+
+static enum err record_access(struct event_record *record, const Craton__Event *event)
+{
+	return record_access_list(record, "slot.access", event->slot_access_set->allowed, event->slot_access_set->n_allowed);
+}
+
+const struct event_kind event_slot_access_set = { apply_slot_access_set, NULL, record_access, EVENT_MAY_REVOKE };
 
 /* Returns the number of names in `out`, which borrows them. */
 static size_t edit_names(const struct slot_access *before, const Craton__SlotAccessEdit *event, char *out[SLOT_ACCESS_MAX + 1])
@@ -177,15 +199,25 @@ static enum err edit_access(struct directory *directory, const struct slot_recor
 }
 
 /* No login ends: a name is removed together with its certificates, and a ticket is worth nothing without one. */
-enum err apply_slot_access_edited(struct directory *directory, const Craton__SlotAccessEdit *event, struct request_record *record)
+static enum err apply_slot_access_edited(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__SlotAccessEdit *change = event->slot_access_edited;
 	struct slot_record slot;
 	bool found = false;
-	if (directory->level < ACCESS_EDIT_LEVEL || !slot_access_name_ok(event->name))
+	if (directory->level < ACCESS_EDIT_LEVEL || !slot_access_name_ok(change->name))
 		return ERR_OK;
-	enum err err = slot_find(directory, event->slot, 0, &slot, &found, record);
-	return err == ERR_OK && found ? edit_access(directory, &slot, event, record) : err;
+	enum err err = slot_find(directory, change->slot, 0, &slot, &found, record);
+	return err == ERR_OK && found ? edit_access(directory, &slot, change, record) : err;
 }
+
+static enum err record_access_edit(struct event_record *record, const Craton__Event *event)
+{
+	const Craton__SlotAccessEdit *change = event->slot_access_edited;
+	audit_detail_add(&record->detail, "%s=%s", change->is_removed ? "removed" : "added", change->name);
+	return audit_record_slot(record, "slot.access");
+}
+
+const struct event_kind event_slot_access_edited = { apply_slot_access_edited, NULL, record_access_edit, EVENT_MAY_REVOKE };
 
 /* Before the slot's row is changed. */
 static enum err destroy_contents(struct directory *directory, uint64_t index, uint32_t slot, bool is_removed)
@@ -199,22 +231,34 @@ static enum err destroy_contents(struct directory *directory, uint64_t index, ui
 	return err == ERR_OK ? table_carried_remove_all(directory, slot) : err;
 }
 
-enum err apply_slot_removed(struct directory *directory, uint64_t index,
-                            const Craton__SlotRemoved *event, struct request_record *record)
+static enum err apply_slot_removed(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
 	struct slot_record slot;
 	bool found;
-	enum err err = slot_find(directory, event->slot, 0, &slot, &found, record);
+	enum err err = slot_find(directory, event->slot_removed->slot, 0, &slot, &found, record);
 	if (err != ERR_OK || !found)
 		return err;
 	record->outcome = OUTCOME_DONE;
-	err = destroy_contents(directory, index, slot.slot, true);
+	err = destroy_contents(directory, record->index, slot.slot, true);
 	if (err == ERR_OK && directory->level >= LOGINS_LEVEL)
 		err = table_guesses_remove(directory, slot.slot);
 	if (err == ERR_OK)
 		err = table_slot_remove(directory, slot.slot);
 	return err == ERR_OK ? news_reset(&directory->news, slot.slot) : err;
 }
+
+static enum err read_before_removal(struct event_record *record, const Craton__Event *event)
+{
+	return audit_read_slot(record, event->slot_removed->slot);
+}
+
+static enum err record_removal(struct event_record *record, const Craton__Event *event)
+{
+	(void)event;
+	return audit_record_slot(record, "slot.remove");
+}
+
+const struct event_kind event_slot_removed = { apply_slot_removed, read_before_removal, record_removal, EVENT_MAY_REVOKE };
 
 /* A slot that shares its label already keeps it, byte for byte. *is_refused: the label is another slot's. */
 static enum err set_label(struct directory *directory, struct slot_record *slot, const char *label, bool *is_refused)
@@ -227,33 +271,47 @@ static enum err set_label(struct directory *directory, struct slot_record *slot,
 	return err;
 }
 
-enum err apply_token_initialised(struct directory *directory, uint64_t index,
-                                 const Craton__TokenInitialised *event, struct request_record *record)
+static enum err apply_token_initialised(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__TokenInitialised *change = event->token_initialised;
 	struct slot_record slot;
 	bool found, is_refused;
-	if (strlen(event->label) > SLOT_LABEL_SIZE_MAX || !pin_makes_sense(event->so_pin))
+	if (strlen(change->label) > SLOT_LABEL_SIZE_MAX || !pin_makes_sense(change->so_pin))
 		return ERR_OK;
-	enum err err = slot_find(directory, event->slot, event->generation, &slot, &found, record);
+	enum err err = slot_find(directory, change->slot, change->generation, &slot, &found, record);
 	if (err != ERR_OK || !found)
 		return err;
-	err = set_label(directory, &slot, event->label, &is_refused);
+	err = set_label(directory, &slot, change->label, &is_refused);
 	if (err != ERR_OK || is_refused) {
 		record->outcome = OUTCOME_CONFLICT;
 		return err;
 	}
-	set_pin(&slot.so, event->so_pin);
+	set_pin(&slot.so, change->so_pin);
 	memset(&slot.user, 0, sizeof slot.user);
 	slot_end_logins(directory, &slot);
 	next_generation(directory, &slot);
-	slot.life = index;
-	err = destroy_contents(directory, index, slot.slot, false);
+	slot.life = record->index;
+	err = destroy_contents(directory, record->index, slot.slot, false);
 	if (err == ERR_OK)
 		err = quota_recount(directory, &slot);
 	if (err == ERR_OK)
 		err = news_reset(&directory->news, slot.slot);
 	return err == ERR_OK ? slot_store(directory, &slot, record) : err;
 }
+
+static enum err read_before_initialisation(struct event_record *record, const Craton__Event *event)
+{
+	return audit_read_slot(record, event->token_initialised->slot);
+}
+
+static enum err record_initialisation(struct event_record *record, const Craton__Event *event)
+{
+	if (!record->outcome && strcmp(record->before.slot.label, event->token_initialised->label) != 0)
+		audit_detail_add(&record->detail, "old-label=%s", record->before.slot.label);
+	return audit_record_slot(record, "slot.init");
+}
+
+const struct event_kind event_token_initialised = { apply_token_initialised, read_before_initialisation, record_initialisation, EVENT_MAY_REVOKE };
 
 /* C_InitPIN: no login and no lock outlives the old PIN. */
 static enum err replace_user(struct directory *directory, struct slot_record *slot)
@@ -264,16 +322,15 @@ static enum err replace_user(struct directory *directory, struct slot_record *sl
 
 /* The old PIN is enough to set a new one, and the SO may set the user's without it. A lock that still counts for all clients together (before
  * the gate was open) stops the former. */
-enum err apply_pin_set(struct directory *directory, uint64_t index,
-                       const Craton__PinSet *event, struct request_record *record)
+static enum err apply_pin_set(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
-	(void)index;
+	const Craton__PinSet *change = event->pin_set;
 	struct slot_record slot;
-	struct pin_record *pin = slot_pin(&slot, event->role);
-	bool found, by_so = event->by_so && pin == &slot.user;
-	if (!pin || !pin_makes_sense(event->pin))
+	struct pin_record *pin = slot_pin(&slot, change->role);
+	bool found, by_so = change->by_so && pin == &slot.user;
+	if (!pin || !pin_makes_sense(change->pin))
 		return ERR_OK;
-	enum err err = slot_find(directory, event->slot, event->generation, &slot, &found, record);
+	enum err err = slot_find(directory, change->slot, change->generation, &slot, &found, record);
 	if (err != ERR_OK || !found)
 		return err;
 	bool is_locked = directory->level < LOGINS_LEVEL && PIN_LOCKED(pin);
@@ -281,9 +338,18 @@ enum err apply_pin_set(struct directory *directory, uint64_t index,
 		record->outcome = pin->is_set ? OUTCOME_LOCKED : OUTCOME_NOT_FOUND;
 		return ERR_OK;
 	}
-	set_pin(pin, event->pin);
+	set_pin(pin, change->pin);
 	if (by_so && directory->level >= LOGINS_LEVEL)
 		err = replace_user(directory, &slot);
 	next_generation(directory, &slot);
 	return err == ERR_OK ? slot_store(directory, &slot, record) : err;
 }
+
+static enum err record_pin(struct event_record *record, const Craton__Event *event)
+{
+	bool is_of_user = event->pin_set->role == CRATON__ROLE__ROLE_USER;
+	audit_detail_add(&record->detail, "role=%s", is_of_user ? "user" : "so");
+	return audit_record_slot(record, is_of_user && event->pin_set->by_so ? "pin.init" : "pin.set");
+}
+
+const struct event_kind event_pin_set = { apply_pin_set, NULL, record_pin, EVENT_MAY_REVOKE };

@@ -2,7 +2,7 @@
  *
  * A node that was cut off may propose an event again after the record of its request is gone. So a setting remembers each node's last event. */
 #include "base/array.h"
-#include "store/audit.h"
+#include "store/apply/event.h"
 #include "store/history.h"
 #include "store/parts.h"
 
@@ -45,18 +45,21 @@ static enum err apply_sum(struct directory *directory, char *node, const Craton_
 	return history_note_use(directory, record.slot, &object, bound_time(directory, sum->used_ms), record.client, record.action);
 }
 
-enum err apply_usage_counted(struct directory *directory, const Craton__UsageCounted *event, struct request_record *record)
+static enum err apply_usage_counted(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
+	const Craton__UsageCounted *change = event->usage_counted;
 	bool is_applied;
-	if (directory->level < AUDIT_LEVEL || !is_well_formed(event))
+	if (directory->level < AUDIT_LEVEL || !is_well_formed(change))
 		return ERR_OK;
 	record->outcome = OUTCOME_DONE;
-	struct setting_name setting = setting_name_member(SETTING_USAGE, event->node_id);
-	enum err err = find_event(directory, setting.text, event, &is_applied);
+	struct setting_name setting = setting_name_member(SETTING_USAGE, change->node_id);
+	enum err err = find_event(directory, setting.text, change, &is_applied);
 	if (err != ERR_OK || is_applied)
 		return err;
-	for (size_t i = 0; err == ERR_OK && i < event->n_sums; i++)
-		err = apply_sum(directory, event->node, event->sums[i]);
-	uint64_t mark[] = { event->run, event->number };
+	for (size_t i = 0; err == ERR_OK && i < change->n_sums; i++)
+		err = apply_sum(directory, change->node, change->sums[i]);
+	uint64_t mark[] = { change->run, change->number };
 	return err == ERR_OK ? table_setting_write_numbers(directory, setting.text, mark, COUNT(mark)) : err;
 }
+
+const struct event_kind event_usage_counted = { apply_usage_counted, NULL, NULL, EVENT_REVOKES_NOTHING };
