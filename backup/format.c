@@ -1,4 +1,6 @@
 #include "backup/backup_private.h"
+#include "wire/encoding/attributes.h"
+#include "wire/transport/unpacking.h"
 #include <limits.h>
 #include <openssl/evp.h>
 
@@ -57,4 +59,14 @@ EVP_MD_CTX *backup_hash_begin(void)
 void backup_hash_seal(const uint8_t hash[SHA256_SIZE], const uint8_t mac[SHA256_SIZE], uint8_t out[SHA256_SIZE])
 {
 	sha256((struct bytes[]){ { hash, SHA256_SIZE }, { mac, SHA256_SIZE } }, 2, out);
+}
+
+#define DESTROYED_MEMORY(size) ((size) + (size_t)1024 * ATTRIBUTES_MAX) /* bytes, for unpacking */
+
+enum err backup_unpack_destroyed(const Craton__BackupRecord *record, Craton__Destroyed **out)
+{
+	struct unpacking unpacking;
+	unpacking_begin(&unpacking, DESTROYED_MEMORY(record->destroyed.len));
+	*out = craton__destroyed__unpack(&unpacking.allocator, record->destroyed.len, record->destroyed.data);
+	return *out ? ERR_OK : unpacking_failure(&unpacking);
 }

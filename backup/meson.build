@@ -6,7 +6,7 @@ backup_pb_lib = static_library('backup-pb', backup_pb, craton_pb[1], include_dir
 backup_pb_dep = declare_dependency(link_with: backup_pb_lib, sources: backup_pb[1],
   include_directories: top, dependencies: craton_pb_dep)
 
-backup_lib = static_library('backup', 'destroyed.c', 'format.c', 'reader.c', 'writer.c',
+backup_lib = static_library('backup', 'format.c', 'reader.c', 'writer.c',
   include_directories: top, dependencies: [wire_dep, base_dep, backup_pb_dep, crypto, zstd])
 backup_dep = declare_dependency(link_with: backup_lib, include_directories: top,
   dependencies: [wire_dep, base_dep, backup_pb_dep, crypto, zstd])

@@ -16,7 +16,7 @@ store_lib = static_library('store', event_kinds,
   'apply/audit_event.c', 'apply/audit_objects.c', 'apply/audit_trail.c', 'read/audit_query.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'transfer/audit_heads.c',
   'apply/apply.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/settings.c', 'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c',
   'read/brief.c', 'read/find.c', 'read/find_keys.c', 'read/inventory.c', 'read/read.c', 'read/settings.c',
-  'sql/carried.c', 'sql/check.c', 'sql/checkpoint.c', 'sql/database.c', 'sql/fingerprint.c', 'sql/history.c', 'sql/news.c', 'sql/readers.c', 'sql/requests.c', 'sql/rows.c', 'sql/schema.c', 'sql/search.c', 'sql/search_load.c', 'sql/settings.c', 'sql/slot_cache.c', 'sql/slot_row.c', 'sql/state.c', 'sql/tables.c',
+  'sql/check.c', 'sql/checkpoint.c', 'sql/database.c', 'sql/fingerprint.c', 'sql/history.c', 'sql/readers.c', 'sql/requests.c', 'sql/rows.c', 'sql/schema.c', 'sql/search.c', 'sql/settings.c', 'sql/slot_cache.c', 'sql/slot_row.c', 'sql/tables.c',
   'transfer/export.c', 'transfer/import.c', 'transfer/refounding.c', 'transfer/snapshot.c',
   include_directories: top, dependencies: [audit_dep, backup_dep, wire_dep, events_pb_dep, sqlite_wal_dep, threads])
 store_dep = declare_dependency(link_with: store_lib, include_directories: top,

@@ -5,7 +5,6 @@
 #include "store/sql/database.h"
 #include "store/directory.h"
 #include "store/level.h"
-#include "store/sql/readers.h"
 #include "store/sql/rows.h"
 #include "store/size.h"
 #include "store/sql/slot_cache.h"
@@ -165,6 +164,11 @@ enum err certificates_judge_actor(struct directory *directory, const Craton__Cer
 /* apply.c: directory_machine's */
 enum err directory_apply(void *machine, const struct committed *entry);
 enum err directory_flush(void *machine, uint64_t index);
+/* suspend.c: while consensus is suspended after a failed write. Readers are served throughout. */
+enum err directory_suspend(void *machine, struct complaint *complaint);
+enum err directory_resume(void *machine, struct complaint *complaint);
+/* Whether directory_close leaves the WAL as it is. */
+void directory_keep_wal(struct directory *directory, bool keeps);
 /* snapshot.c */
 enum err directory_snapshot(void *machine, const char *path, uint64_t *index);
 enum err directory_restore(void *machine, const char *path, uint64_t index);

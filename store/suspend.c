@@ -1,7 +1,6 @@
 #include "base/terminal/advice.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
-#include "store/suspend.h"
 
 /* Closing the writer copies the WAL into the file and removes it. That must not rest on a sync that has failed before. */
 void directory_keep_wal(struct directory *directory, bool keeps)

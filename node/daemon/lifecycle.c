@@ -15,7 +15,6 @@
 #include "node/crypt/multipart.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
-#include "node/health/cluster_domain.h"
 #include "node/health/health.h"
 #include "node/proof/proof.h"
 #include "node/last_run.h"

@@ -37,3 +37,8 @@ void health_take_back(struct health *health);
  * NULL. */
 bool health_stop(struct health *health, deadline_ms deadline);
 void health_destroy(struct health *health); /* accepts NULL */
+
+/* Compares the domain the cluster has agreed on, if it has, with our token's. */
+enum err node_check_domain(struct node *node, struct complaint *complaint);
+/* The same while running: a token of another domain stops serving, with one line. From any thread. */
+bool node_learn_domain(struct node *node);

@@ -4,7 +4,7 @@
 #include "backend/token/identity.h"
 #include "base/log/log.h"
 #include "base/thread_name.h"
-#include "node/health/cluster_domain.h"
+#include "node/health/health.h"
 #include "node/health/health_private.h"
 #include "node/last_run.h"
 #include "node/node_secrets.h"

@@ -4,6 +4,7 @@
 #include "base/log/log.h"
 #include "base/text/shell_word.h"
 #include "node/health/health_private.h"
+#include <string.h>
 
 static void warn_of_record(const struct complaint *why)
 {
@@ -49,4 +50,33 @@ void health_write_record(struct health *health)
 	health->recorded_generation = generation;
 	if (cluster_record_write(node->token, &cluster, &why) != ERR_OK)
 		warn_of_record(&why);
+}
+
+/* ---- the domain that the cluster has agreed on, and our token's */
+
+enum err node_check_domain(struct node *node, struct complaint *complaint)
+{
+	struct buf agreed;
+	buf_init(&agreed, 1024);
+	enum err err = directory_setting(node->directory, SETTING_DOMAIN, &agreed);
+	if (err == ERR_NOT_FOUND)
+		err = ERR_OK; /* a cluster that has not agreed yet */
+	else if (err == ERR_OK && (agreed.size != DOMAIN_ID_SIZE ||
+	                           memcmp(agreed.data, domain_id(node->domain), DOMAIN_ID_SIZE) != 0))
+		err = complain(complaint, ERR_CONFIG,
+		               "%s: this token belongs to another domain than the cluster; initialise it and enrol it: cratond -c FILE domain enroll",
+		               node->config->uri);
+	buf_finish(&agreed);
+	return err;
+}
+
+bool node_learn_domain(struct node *node)
+{
+	struct complaint why = { "" };
+	if (!domain_is_known(node->domain) || node_check_domain(node, &why) == ERR_OK)
+		return true;
+	node_set_token(node, NODE_NEEDS_ENROLMENT, why.text);
+	if (node->health)
+		health_tell(node->health);
+	return false;
 }

@@ -1,4 +1,4 @@
-#include "node/monitor/addresses.h"
+#include "node/monitor/monitor_private.h"
 #include "status/view.h"
 #include "wire/transport/socket.h"
 #include <string.h>

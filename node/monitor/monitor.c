@@ -2,9 +2,7 @@
 #include "base/log/log.h"
 #include "base/routine.h"
 #include "base/thread_name.h"
-#include "node/monitor/addresses.h"
 #include "node/monitor/monitor_private.h"
-#include "node/monitor/peer_disks.h"
 #include "wire/transport/channel.h"
 #include <netdb.h>
 #include <poll.h>

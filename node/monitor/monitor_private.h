@@ -1,6 +1,7 @@
-/* What the files of node/monitor/ share. All of it runs on the monitor's thread. */
+/* What the files of node/monitor/ share. All of it but the watch of addresses runs on the monitor's thread. */
 #pragma once
 #include "node/monitor/overview.h"
+#include "node/node.h"
 #include <stdio.h>
 
 /* metrics.c: OpenMetrics 1.0, or else the text format 0.0.4 of Prometheus. They differ in how a counter's family is named. */
@@ -22,3 +23,24 @@ int http_timeout_ms(struct http *http, int at_most_ms);
 void http_run(struct http *http);
 /* Whether a Host header is an IP address or "localhost", with any port: neither can be a foreign web site's name. */
 bool http_is_own_host(const char *header);
+
+/* peer_disks.c: passes the other voters' disk budgets from their reports on to node/space.h. */
+void peer_disks_update(struct node *node, const struct consensus_status *consensus);
+
+/* addresses.c: watches that each running peer answers at its recorded address. A peer that does not is still reached at the address that it names when it connects, so
+ * the mistake would show only after later restarts. The result is node->misaddressed_id. */
+struct address_check {
+	uint64_t id;
+	char address[ADDRESS_TEXT_SIZE];
+	unsigned failures; /* in a row */
+	deadline_ms due;
+};
+
+/* Begins as { .node = node }. */
+struct address_watch {
+	struct node *node;
+	struct address_check checks[NODES_MAX]; /* by the peer's place in the configuration */
+};
+
+/* One turn of a routine (base/routine.h). It connects only to peers that are heard, but not reached at their recorded address. */
+int64_t address_watch_take_turn(void *context);

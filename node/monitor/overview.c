@@ -1,6 +1,6 @@
 #include "node/monitor/overview.h"
 #include "node/admin/status.h"
-#include "node/monitor/peer_disks.h"
+#include "node/monitor/monitor_private.h"
 #include "node/reconcile/founding.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-#include "node/monitor/peer_disks.h"
 #include "base/state/disk_budget.h"
+#include "node/monitor/monitor_private.h"
 #include "status/vitals.h"
 #include "store/size.h"
 #include <stdio.h>

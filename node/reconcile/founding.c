@@ -1,7 +1,6 @@
 #include "node/reconcile/founding.h"
 #include "base/crypto/digest.h"
 #include "base/log/log.h"
-#include "node/health/cluster_domain.h"
 #include "node/health/health.h"
 #include "node/propose.h"
 #include "node/reconcile/founders.h"

@@ -1,4 +1,3 @@
-#include "store/sql/check.h"
 #include "base/log/log.h"
 #include "base/thread_name.h"
 #include "store/sql/fingerprint.h"

@@ -1,4 +1,4 @@
-#include "store/sql/readers.h"
+#include "store/sql/database.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

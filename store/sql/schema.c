@@ -2,7 +2,6 @@
 #include "base/file.h"
 #include "base/log/log.h"
 #include "store/parts.h"
-#include "store/sql/check.h"
 #include "store/level.h"
 #include <errno.h>
 #include <fcntl.h>

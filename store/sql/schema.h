@@ -27,3 +27,9 @@ bool schema_is_intact(struct database *database); /* SQLite's own check */
  * found by is what they say. ERR_DAMAGED with what is wrong; `advice` ends the line. ERR_REFUSED: a newer program wrote it. */
 enum err schema_check(struct database *database, const char *path, const struct row_key *key,
                       const char *advice, struct state_row *state, struct complaint *complaint);
+
+/* check.c: every page and index by SQLite's own check, every row against its hash, their sum against the digest, the search rows against the
+ * objects. false: *wrong says in words what does not hold. The state row in *state. `path` is the database's, half of which is read
+ * beside; nobody writes it meanwhile. NULL: all is read through `database`, and so is what it has not committed yet. */
+bool check_rows(struct database *database, const char *path, const struct row_key *key, struct state_row *state,
+                char *wrong, size_t wrong_size);

@@ -1,5 +1,9 @@
 #include "store/sql/search.h"
 #include "base/crypto/digest.h"
+#include "store/parts.h"
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
 
 static const CK_ATTRIBUTE_TYPE searchable[] = {
 	CKA_UNIQUE_ID, CKA_ID, CKA_LABEL, CKA_MODULUS, CKA_EC_POINT, CKA_SERIAL_NUMBER, CKA_SUBJECT,
@@ -27,4 +31,48 @@ size_t search_keys(const struct attribute_list *attributes, struct search_key ke
 			keys[count++] = (struct search_key){ searchable[i], search_hash((struct bytes){ attribute->value.data, attribute->value.len }) };
 	}
 	return count;
+}
+
+/* Search rows of many objects at once. They come in no order: one by one each would change another page of their table, and a million objects would write
+ * all of it many times over. So they are put aside, in a temporary file beside the directory, and written in order at the end. */
+
+/* Where SQLite puts the file, and what it sorts with: there is the space for it. */
+static enum err use_own_folder(const struct directory *directory)
+{
+	char *path = strdup(directory->path);
+	char *folder = path ? sqlite3_mprintf("%s", dirname(path)) : NULL;
+	free(path);
+	if (!folder)
+		return ERR_NO_MEMORY;
+	sqlite3_free(sqlite3_temp_directory);
+	sqlite3_temp_directory = folder;
+	return ERR_OK;
+}
+
+static enum err run(struct directory *directory, const char *sql)
+{
+	return sqlite3_exec(directory->writer.db, sql, NULL, NULL, NULL) == SQLITE_OK ? ERR_OK : database_failure(&directory->writer, sql);
+}
+
+enum err table_search_defer(struct directory *directory)
+{
+	enum err err = use_own_folder(directory);
+	if (err == ERR_OK)
+		err = run(directory, "CREATE TEMP TABLE search_later(slot INTEGER, type INTEGER, value INTEGER, id BLOB)");
+	directory->defers_search = err == ERR_OK;
+	return err;
+}
+
+/* SQLite sorts in as much memory as the cache may have, beside the cache. */
+#define SORTING_CACHE "PRAGMA cache_size = -16000; PRAGMA shrink_memory"
+
+enum err table_search_load(struct directory *directory)
+{
+	directory->defers_search = false;
+	enum err err = run(directory, SORTING_CACHE);
+	if (err == ERR_OK)
+		err = run(directory, "INSERT INTO search SELECT slot, type, value, id FROM search_later ORDER BY slot, type, value, id");
+	sqlite3_finalize(directory->writer.statements[SEARCH_DEFER]);
+	directory->writer.statements[SEARCH_DEFER] = NULL;
+	return err == ERR_OK ? run(directory, "DROP TABLE search_later") : err;
 }

@@ -4,8 +4,8 @@
 #include "base/buf.h"
 #include "base/log/log.h"
 #include "store/apply/audit_trail.h"
-#include "store/sql/check.h"
 #include "store/parts.h"
+#include "store/sql/schema.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdio.h>
 #include <stdlib.h>

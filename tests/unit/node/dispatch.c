@@ -1,6 +1,6 @@
 /* What a node answers, and what must be true before it does. A real token, consensus of one. */
-#include "node/health/cluster_domain.h"
 #include "node/server/dispatch.h"
+#include "node/health/health.h"
 #include "tests/unit/node/asks.h"
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "backend/domain/domain.h"
 #include "base/file.h"
 #include "node/daemon/lifecycle.h"
-#include "node/health/cluster_domain.h"
+#include "node/health/health.h"
 #include "tests/support/reserved_port.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/fake_consensus.h"
