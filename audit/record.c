@@ -1,5 +1,7 @@
 #include "audit/record.h"
+#include "base/array.h"
 #include "base/escape.h"
+#include "base/text/format.h"
 #include "wire/cryptoki.h"
 #include <assert.h>
 #include <stdarg.h>
@@ -60,9 +62,7 @@ void audit_escape_text(char *out, size_t out_size, const void *data, size_t size
 		return;
 	escape_prefix(out, out_size - CUT_END_SIZE + 1, data, size);
 	sha256(&(struct bytes){ data, size }, 1, hash);
-	char *end = stpcpy(out + strlen(out), CUT_MARK);
-	for (size_t i = 0; i < CUT_HASH_SIZE; i++)
-		snprintf(end + 2 * i, 3, "%02x", hash[i]);
+	hex_write(stpcpy(out + strlen(out), CUT_MARK), hash, CUT_HASH_SIZE);
 }
 
 size_t audit_bound_key_id(uint8_t out[AUDIT_KEY_ID_SIZE_MAX], const void *data, size_t size)
@@ -143,7 +143,7 @@ const char *audit_describe_class(uint64_t class)
 		[CKO_DATA] = "class=data", [CKO_CERTIFICATE] = "class=certificate", [CKO_PUBLIC_KEY] = "class=public-key",
 		[CKO_PRIVATE_KEY] = "class=private-key", [CKO_SECRET_KEY] = "class=secret-key",
 	};
-	return class < sizeof texts / sizeof *texts ? texts[class] : "class=other";
+	return class < COUNT(texts) ? texts[class] : "class=other";
 }
 
 /* ------------------------------------------------------------------ the hash */

@@ -1,5 +1,6 @@
 #include "backup/backup_private.h"
 #include "base/buf.h"
+#include "wire/encoding/bytes.h"
 #include <errno.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
@@ -58,9 +59,7 @@ static enum err put_head(struct backup_writer *writer, const Craton__BackupHead 
 	buf_init(&out, BACKUP_MAGIC_SIZE + 4 + size + SHA256_SIZE);
 	buf_add(&out, BACKUP_MAGIC, BACKUP_MAGIC_SIZE);
 	buf_add_u32(&out, (uint32_t)size);
-	uint8_t *place = buf_extend(&out, size);
-	if (place)
-		craton__backup_head__pack(&whole, place);
+	wire_pack_into(&whole.base, &out);
 	sha256(&(struct bytes){ out.data, out.size }, 1, hash);
 	buf_add(&out, hash, sizeof hash);
 	enum err err = put(writer, &out, complaint);
@@ -133,11 +132,7 @@ enum err backup_writer_add(struct backup_writer *writer, const Craton__BackupRec
 	if (err != ERR_OK)
 		return err;
 	buf_add_u32(&writer->plain, (uint32_t)size);
-	uint8_t *place = buf_extend(&writer->plain, size);
-	if (!place)
-		return complain_of_memory(writer, complaint);
-	craton__backup_record__pack(record, place);
-	return ERR_OK;
+	return wire_pack_into(&record->base, &writer->plain) ? ERR_OK : complain_of_memory(writer, complaint);
 }
 
 enum err backup_writer_close(struct backup_writer *writer, uint8_t hash[SHA256_SIZE], struct complaint *complaint)

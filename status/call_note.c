@@ -1,4 +1,5 @@
 #include "status/call_note.h"
+#include "base/array.h"
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,7 +27,7 @@ static const struct note_kind {
 
 static const struct note_kind *find_kind(const Craton__CallNote *note)
 {
-	return &kinds[(size_t)note->kind < sizeof kinds / sizeof *kinds ? note->kind : 0];
+	return &kinds[(size_t)note->kind < COUNT(kinds) ? note->kind : 0];
 }
 
 struct mechanism_names {

@@ -1,9 +1,9 @@
+#include "base/array.h"
 #include "base/text/quantity.h"
 #include "status/render.h"
 #include "status/status_private.h"
 #include <inttypes.h>
 #include <string.h>
-#include <time.h>
 
 #define HOUR_MS           (INT64_C(3600) * 1000)
 #define DAY_MS            (24 * HOUR_MS)
@@ -29,24 +29,14 @@ struct status_words status_format_age(int64_t ms)
 	return out;
 }
 
-struct status_date status_format_date(int64_t wall_ms)
+struct date_text status_format_date(int64_t wall_ms)
 {
-	struct status_date out;
-	time_t seconds = (time_t)(wall_ms / 1000);
-	struct tm date;
-	if (!gmtime_r(&seconds, &date) || !strftime(out.text, sizeof out.text, "%Y-%m-%d", &date))
-		snprintf(out.text, sizeof out.text, "-");
-	return out;
+	return date_format(wall_ms, "%Y-%m-%d", "-");
 }
 
-struct status_sentence status_format_time(int64_t wall_ms)
+struct date_text status_format_time(int64_t wall_ms)
 {
-	struct status_sentence out;
-	time_t seconds = (time_t)(wall_ms / 1000);
-	struct tm date;
-	if (!gmtime_r(&seconds, &date) || !strftime(out.text, sizeof out.text, "%Y-%m-%d %H:%M UTC", &date))
-		snprintf(out.text, sizeof out.text, "-");
-	return out;
+	return date_format(wall_ms, "%Y-%m-%d %H:%M UTC", "-");
 }
 
 static const char *format_period(uint64_t period_ms, char out[QUANTITY_TEXT_SIZE])
@@ -125,7 +115,7 @@ bool status_find_call_finding(const Craton__CallNote *note, enum finding_id *out
 		{ CRATON__CALL_NOTE_KIND__CALLS_UNDECIDED, FINDING_CALLS_UNDECIDED },
 		{ CRATON__CALL_NOTE_KIND__CALLS_SOLE, FINDING_CALLS_ON_ONE_MEMBER },
 	};
-	for (size_t i = 0; i < sizeof findings / sizeof *findings; i++) {
+	for (size_t i = 0; i < COUNT(findings); i++) {
 		*out = findings[i].id;
 		if (findings[i].kind == note->kind)
 			return true;

@@ -1,4 +1,5 @@
 /* The conditions of the findings about one member. */
+#include "base/array.h"
 #include "status/status_private.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -172,7 +173,7 @@ static void judge_pin(const struct judging *judging, const struct view_member *m
 		[CRATON__TOKEN_PIN_STATE__TOKEN_PIN_NEEDS_RESTART] = FINDING_PIN_OLD,
 	};
 	int64_t state = member->vitals.numbers[VITAL_PIN_STATE];
-	if (state > CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS && (size_t)state < sizeof ids / sizeof *ids)
+	if (state > CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS && (size_t)state < COUNT(ids))
 		judge_report(judging, ids[state], member->answer.name, NO_DETAILS);
 }
 

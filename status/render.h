@@ -1,18 +1,16 @@
 /* A view of the cluster as text for people (text.c), and as JSON for programs (json.c). The JSON fields are a released interface: man/craton.1. */
 #pragma once
+#include "base/text/format.h"
 #include "base/text/json_output.h"
 #include "status/findings.h"
 
-struct status_date {
-	char text[16];
-};
 /* "2027-01-31", in UTC. */
-struct status_date status_format_date(int64_t wall_ms);
+struct date_text status_format_date(int64_t wall_ms);
+/* "2027-01-31 14:05 UTC". */
+struct date_text status_format_time(int64_t wall_ms);
 struct status_sentence {
 	char text[200];
 };
-/* "2027-01-31 14:05 UTC". */
-struct status_sentence status_format_time(int64_t wall_ms);
 /* The grace period and what is kept. Empty if the node does not tell, or the period is off and nothing is kept. */
 struct status_sentence status_describe_grace(const Craton__Status *facts);
 

@@ -1,4 +1,5 @@
 #include "store/guesses.h"
+#include "base/array.h"
 #include "store/events.pb-c.h"
 #include "store/setting_types.h"
 #include "wire/encoding/bytes.h"
@@ -193,7 +194,7 @@ enum err guesses_unpack(const struct bytes *packed, struct guesses *out)
 	if (!message)
 		return ERR_DAMAGED;
 	out->strangers_ms = message->strangers_ms;
-	bool is_good = message->n_list <= sizeof out->list / sizeof *out->list;
+	bool is_good = message->n_list <= COUNT(out->list);
 	for (size_t i = 0; is_good && i < message->n_list; i++) {
 		const Craton__Guesser *from = message->list[i];
 		struct guesser *to = &out->list[out->count++];

@@ -1,4 +1,5 @@
 #include "node/agreement/report.h"
+#include "base/array.h"
 #include "node/agreement/meanings.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,27 +25,23 @@ struct reporting {
 
 static bool add_text(char ***list, size_t *count, const char *text)
 {
-	char **grown = reallocarray(*list, *count + 1, sizeof *grown);
-	if (!grown)
-		return false;
-	*list = grown;
-	grown[*count] = strdup(text);
-	return grown[*count] && ++*count;
+	char *copy = strdup(text);
+	if (copy && ARRAY_APPEND(*list, *count, copy))
+		return true;
+	free(copy);
+	return false;
 }
 
 static bool create_note(struct reporting *reporting, Craton__CallNoteKind kind, uint32_t members, const char *why)
 {
 	Craton__Status *status = reporting->status;
-	struct note_key *keys = reallocarray(reporting->keys, status->n_call_notes + 1, sizeof *keys);
-	reporting->keys = keys ? keys : reporting->keys;
-	Craton__CallNote **notes = keys ? reallocarray(status->call_notes, status->n_call_notes + 1, sizeof(Craton__CallNote *)) : NULL;
-	status->call_notes = notes ? notes : status->call_notes;
-	Craton__CallNote *note = notes ? malloc(sizeof *note) : NULL;
+	bool has_room = ARRAY_RESERVE(reporting->keys, status->n_call_notes + 1) && ARRAY_RESERVE(status->call_notes, status->n_call_notes + 1);
+	Craton__CallNote *note = has_room ? malloc(sizeof *note) : NULL;
 	if (!note)
 		return false;
 	craton__call_note__init(note);
-	keys[status->n_call_notes] = (struct note_key){ members, 0 };
-	notes[status->n_call_notes++] = note;
+	reporting->keys[status->n_call_notes] = (struct note_key){ members, 0 };
+	status->call_notes[status->n_call_notes++] = note;
 	note->kind = kind;
 	bool ok = (note->why = strdup(why));
 	for (size_t i = 0; ok && reporting->view && i < reporting->view->count; i++)

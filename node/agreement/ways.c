@@ -1,8 +1,9 @@
 #include "node/agreement/ways.h"
+#include "base/array.h"
 
 static const CK_MECHANISM_TYPE padded_wraps[] = { CKM_AES_KEY_WRAP_KWP, CKM_AES_KEY_WRAP_PAD, CKM_AES_KEY_WRAP_PKCS7 };
 #define WAY_VENDOR (WAY_COUNT - 1) /* the token's own number for RFC 5649 */
-_Static_assert(sizeof padded_wraps / sizeof *padded_wraps == WAY_VENDOR - 1, "one way for each number");
+_Static_assert(COUNT(padded_wraps) == WAY_VENDOR - 1, "one way for each number");
 
 bool way_is_translated(CK_MECHANISM_TYPE mechanism)
 {

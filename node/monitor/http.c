@@ -1,4 +1,5 @@
 /* The HTTP server: libmicrohttpd parses, this file routes. Read-only, and without a login. */
+#include "base/array.h"
 #include "node/monitor/monitor_private.h"
 #include <arpa/inet.h>
 #include <errno.h>
@@ -155,7 +156,7 @@ static unsigned route_request(struct http_exchange *exchange, const char *method
 	};
 	if (!is_reading(method))
 		return reply_line(exchange, MHD_HTTP_METHOD_NOT_ALLOWED, "this server is read-only: use GET");
-	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
+	for (size_t i = 0; i < COUNT(routes); i++)
 		if (strcmp(routes[i].path, path) == 0)
 			return routes[i].serve(exchange);
 	return reply_line(exchange, MHD_HTTP_NOT_FOUND, "no such page; there are /, /metrics, /health and /ready");

@@ -1,4 +1,5 @@
 /* /metrics. docs/monitoring.md lists them; tests/monitoring compares that list, the rules and the dashboard with what is written here. */
+#include "base/array.h"
 #include "base/escape.h"
 #include "node/backup/backups.h"
 #include "base/log/log.h"
@@ -144,7 +145,7 @@ static void write_connections(struct exposition *to, struct node *node)
 	write_gauge(to, "connections_max", node->config->connections, "The setting [limits] connections.");
 	write_counter(to, "connections_accepted", counter_value(&node->counters, COUNTER_CONNECTIONS), "Connections of clients accepted.");
 	begin_family(to, "counter", "connections_dropped", "Connections of clients that the node ended, by reason.");
-	for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
+	for (size_t i = 0; i < COUNT(ends); i++)
 		write_sample(to, LABELS("reason", ends[i].reason), (double)counter_value(&node->counters, ends[i].counter));
 }
 

@@ -1,4 +1,5 @@
 #include "node/monitor/monitor.h"
+#include "base/array.h"
 #include "base/log/log.h"
 #include "base/routine.h"
 #include "base/thread_name.h"
@@ -65,7 +66,7 @@ static bool serve_until(struct monitor *monitor, deadline_ms deadline)
 			{ .fd = monitor->listening, .events = POLLIN },
 			{ .fd = http_fd(monitor->http), .events = POLLIN },
 		};
-		poll(fds, sizeof fds / sizeof *fds, http_timeout_ms(monitor->http, deadline_left(deadline)));
+		poll(fds, COUNT(fds), http_timeout_ms(monitor->http, deadline_left(deadline)));
 		if (fds[0].revents)
 			return false;
 		if (fds[1].revents && !http_accept(monitor->http, monitor->listening))

@@ -1,4 +1,5 @@
 #include "node/monitor/overview.h"
+#include "base/array.h"
 #include "node/admin/status.h"
 #include "node/monitor/monitor_private.h"
 #include "node/reconcile/founding.h"
@@ -76,7 +77,7 @@ static void measure_load(struct sampler *sampler)
 static size_t find_place(const struct sampler *sampler, const char *name)
 {
 	size_t oldest = 0;
-	for (size_t i = 0; i < sizeof sampler->history / sizeof *sampler->history; i++) {
+	for (size_t i = 0; i < COUNT(sampler->history); i++) {
 		if (strcmp(sampler->history[i].name, name) == 0)
 			return i;
 		if (sampler->history[i].last_sample < sampler->history[oldest].last_sample)

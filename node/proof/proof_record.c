@@ -1,4 +1,5 @@
 /* This node's TokenRecord, which tells the other members about its token. */
+#include "base/array.h"
 #include "node/health/health.h"
 #include "node/proof/proof_private.h"
 #include "wire/encoding/bytes.h"
@@ -21,7 +22,7 @@ static void digest_token(const struct node *node, uint8_t out[SHA256_SIZE])
 		{ &node->config->wishes.node_generated, sizeof node->config->wishes.node_generated },
 		{ &format, sizeof format },
 	};
-	sha256(parts, sizeof parts / sizeof *parts, out);
+	sha256(parts, COUNT(parts), out);
 }
 
 static bool has_identity(const Craton__TokenRecord *record, const uint8_t identity[SHA256_SIZE])

@@ -1,4 +1,5 @@
 /* The audit records of token objects. They name attributes, and hold no value but the label and CKA_ID. */
+#include "base/array.h"
 #include "store/apply/audit_trail.h"
 #include "store/apply/event.h"
 #include "store/parts.h"
@@ -56,7 +57,7 @@ static bool is_same_bytes(const ProtobufCBinaryData *a, const ProtobufCBinaryDat
 static void add_attribute_name(struct audit_detail *detail, uint64_t type)
 {
 	audit_detail_add(detail, "%s", detail->size ? "," : "attributes=");
-	for (size_t i = 0; i < sizeof attribute_names / sizeof *attribute_names; i++) {
+	for (size_t i = 0; i < COUNT(attribute_names); i++) {
 		if (attribute_names[i].type == type) {
 			audit_detail_add(detail, "%s", attribute_names[i].name);
 			return;

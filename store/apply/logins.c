@@ -1,4 +1,5 @@
 /* Logins as the log has them: wrong PINs and right ones, locks undone, logins ended. */
+#include "base/array.h"
 #include "store/apply/event.h"
 #include "store/parts.h"
 #include <inttypes.h>
@@ -44,7 +45,7 @@ enum err table_guesses_remove(struct directory *directory, uint32_t slot)
 {
 	static const Craton__Role roles[] = { CRATON__ROLE__ROLE_USER, CRATON__ROLE__ROLE_SO };
 	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < sizeof roles / sizeof *roles; i++) {
+	for (size_t i = 0; err == ERR_OK && i < COUNT(roles); i++) {
 		struct guesses guesses;
 		err = read_guesses(directory, slot, roles[i], &guesses);
 		if (err == ERR_OK)

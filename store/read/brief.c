@@ -1,4 +1,5 @@
 /* What a library keeps of an object, so that C_*Init and a question for a length need no round trip. */
+#include "base/array.h"
 #include "store/directory.h"
 #include "wire/encoding/mechanism_table.h"
 #include <stdlib.h>
@@ -13,7 +14,7 @@ static const CK_ATTRIBUTE_TYPE brief_types[] = {
 static enum err copy_types(const struct attribute_list *from, struct attribute_list *to)
 {
 	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < sizeof brief_types / sizeof *brief_types; i++) {
+	for (size_t i = 0; err == ERR_OK && i < COUNT(brief_types); i++) {
 		const Craton__Attribute *attribute = attribute_list_get(from, brief_types[i]);
 		if (attribute)
 			err = attribute_list_set(to, attribute->type, attribute->value.data, attribute->value.len);

@@ -1,4 +1,5 @@
 #include "store/sql/search.h"
+#include "base/array.h"
 #include "base/crypto/digest.h"
 #include "store/parts.h"
 #include <libgen.h>
@@ -10,7 +11,7 @@ static const CK_ATTRIBUTE_TYPE searchable[] = {
 	CKA_VALUE, CKA_HASH_OF_SUBJECT_PUBLIC_KEY, CKA_OBJECT_ID, CKA_ISSUER, CKA_APPLICATION,
 	CKA_KEY_TYPE, CKA_CLASS,
 };
-_Static_assert(sizeof searchable / sizeof *searchable <= SEARCH_KEYS_MAX, "room for every key");
+_Static_assert(COUNT(searchable) <= SEARCH_KEYS_MAX, "room for every key");
 
 uint64_t search_hash(struct bytes value)
 {
@@ -25,7 +26,7 @@ uint64_t search_hash(struct bytes value)
 size_t search_keys(const struct attribute_list *attributes, struct search_key keys[SEARCH_KEYS_MAX])
 {
 	size_t count = 0;
-	for (size_t i = 0; i < sizeof searchable / sizeof *searchable; i++) {
+	for (size_t i = 0; i < COUNT(searchable); i++) {
 		const Craton__Attribute *attribute = attribute_list_get(attributes, searchable[i]);
 		if (attribute && attribute->value.len)
 			keys[count++] = (struct search_key){ searchable[i], search_hash((struct bytes){ attribute->value.data, attribute->value.len }) };

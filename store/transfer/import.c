@@ -271,7 +271,7 @@ static void remove_files(const struct directory_import *import)
 {
 	static const char *const suffixes[] = { "", "-journal", "-wal", "-shm" };
 	char *name = NULL;
-	for (size_t i = 0; import->directory.path && i < sizeof suffixes / sizeof *suffixes; i++) {
+	for (size_t i = 0; import->directory.path && i < COUNT(suffixes); i++) {
 		if (asprintf(&name, "%s%s", import->directory.path, suffixes[i]) < 0)
 			return;
 		unlink(name);
