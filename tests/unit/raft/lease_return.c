@@ -248,9 +248,92 @@ static void leader_that_returns_its_lease_grants_itself_none(void)
 	fake_destroy(world);
 }
 
+/* ------------------------------------------------------------------ words that prove nothing */
+
+/* Its successor's log may hold a removal that it has not seen. */
+static void leader_names_no_ended_lease_before_it_has_committed_in_its_term(void)
+{
+	for (int has_committed = 0; has_committed <= 1; has_committed++) {
+		struct fake_world *world = has_committed ? fake_settled_leader() : fake_leader(3, 1, 0, 1);
+		world->driver->led_since_ms -= 2 * CONTACT_MS; /* so the grants of earlier leaders have ended */
+		fake_append(world, 2, get_term(world) + 1, 1, 1, 1, NULL, 0);
+		CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_CONTACT, 2));
+		CHECK_EQUAL(has_told_ended(world, 3), has_committed);
+		CHECK_EQUAL(has_told_ended(world, LEASE_OF_REMOVED), has_committed);
+		fake_destroy(world);
+	}
+}
+
+static void leader_names_its_own_grant_only_after_the_margin_for_slow_clocks(void)
+{
+	for (int64_t margin_ms = MARGIN_MS - 1; margin_ms <= MARGIN_MS; margin_ms++) {
+		struct fake_world *world = make_waiting_leader();
+		receive_ended(world, get_term(world), 3);
+		grant(world, 1);
+		with_node_2(world, CONTACT_MS / 2, 2);
+		with_node_2(world, CONTACT_MS / 2 + margin_ms, 2);
+		follow_node_2(world, 1);
+		CHECK_EQUAL(has_told_ended(world, 3), margin_ms == MARGIN_MS);
+		fake_destroy(world);
+	}
+}
+
+static void ended_lease_of_one_node_says_nothing_of_others(void)
+{
+	struct fake_world *world = make_waiting_leader();
+	receive_ended(world, get_term(world), 2);
+	receive_ended(world, get_term(world), LEASE_OF_REMOVED);
+	CHECK_EQUAL(world->ticket, 0);
+	world->driver->removed_ms = world->driver->led_since_ms - 1;
+	receive_ended(world, get_term(world), 3);
+	contact_say(world, 3, 2, true);
+	CHECK_EQUAL(world->ticket, 0);
+	fake_destroy(world);
+}
+
+static void only_the_leader_confirms_a_return_and_only_to_a_member(void)
+{
+	struct fake_world *world = contact_follower(1);
+	receive_return(world, 1, 1);
+	CHECK_EQUAL(fake_count(world, MESSAGE_LEASE_RETURN_RESULT, 3), 0);
+	fake_destroy(world);
+	world = make_waiting_leader();
+	fake_receive(world, 9, &(struct message){ .kind = MESSAGE_LEASE_RETURN, .term = get_term(world) });
+	CHECK_EQUAL(fake_count(world, MESSAGE_LEASE_RETURN_RESULT, 9), 0);
+	fake_destroy(world);
+}
+
+static void confirmation_for_another_life_does_not_end_a_return(void)
+{
+	struct fake_world *world = contact_follower(1);
+	begin_return(world);
+	struct message m = { .kind = MESSAGE_LEASE_RETURN_RESULT, .term = 1, .lease_return.stamp = world->driver->lease.salt + make_stamp(1) };
+	fake_receive(world, 2, &m);
+	CHECK_EQUAL(world->ticket, 0);
+	fake_destroy(world);
+}
+
+static void node_reads_through_no_leader_after_it_has_returned_its_lease(void)
+{
+	struct fake_world *world = contact_follower(1);
+	contact_answer(world, 1, CONTACT_AGE_ASK, 1, false);
+	CU_ASSERT_TRUE(driver_asks_until(world->driver) > world->now.ms);
+	begin_return(world);
+	CHECK_EQUAL(driver_asks_until(world->driver), 0);
+	contact_answer(world, 1, CONTACT_AGE_ASK, 1, false);
+	CHECK_EQUAL(driver_asks_until(world->driver), 0);
+	fake_destroy(world);
+}
+
 TESTS("returned leases", SAY(returned_lease_is_not_waited_for), SAY(lost_node_keeps_its_lease), SAY(stale_return_does_not_end_the_lease_of_a_later_life),
       SAY(return_of_an_earlier_term_is_ignored), SAY(new_leader_does_not_wait_for_an_ended_lease),
       SAY(previous_leader_speaks_only_for_removals_of_earlier_terms), SAY(leader_names_ended_leases_only_to_the_next_terms_leader),
       SAY(leader_does_not_name_a_lease_that_it_has_granted), SAY(leader_does_not_name_leases_that_earlier_leaders_may_have_granted),
       SAY(node_takes_no_lease_after_it_has_returned_one), SAY(lease_is_returned_again_when_leadership_moves), SAY(stopping_node_does_not_take_leadership),
-      SAY(return_to_a_silent_leader_times_out), SAY(return_ends_at_once_without_a_majority), SAY(leader_that_returns_its_lease_grants_itself_none))
+      SAY(return_to_a_silent_leader_times_out), SAY(return_ends_at_once_without_a_majority), SAY(leader_that_returns_its_lease_grants_itself_none),
+      SAY(leader_names_no_ended_lease_before_it_has_committed_in_its_term),
+      SAY(leader_names_its_own_grant_only_after_the_margin_for_slow_clocks),
+      SAY(ended_lease_of_one_node_says_nothing_of_others),
+      SAY(only_the_leader_confirms_a_return_and_only_to_a_member),
+      SAY(confirmation_for_another_life_does_not_end_a_return),
+      SAY(node_reads_through_no_leader_after_it_has_returned_its_lease))

@@ -311,6 +311,31 @@ static void the_watch_hears_after_the_change_is_visible(void)
 	world_end(&world);
 }
 
+/* Each kind is sent as an empty message. */
+static void only_four_kinds_of_event_revoke_nothing(void)
+{
+	struct world world;
+	char harmless[200] = "";
+	world_begin(&world);
+	for (unsigned i = 0; i < craton__event__descriptor.n_fields; i++) {
+		const ProtobufCFieldDescriptor *field = &craton__event__descriptor.fields[i];
+		Craton__Event event = CRATON__EVENT__INIT;
+		if (!(field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF))
+			continue;
+		void *change = protobuf_c_message_unpack(field->descriptor, NULL, 0, NULL);
+		event.change_case = (Craton__Event__ChangeCase)field->id;
+		event.tick = change; /* all members of the union are pointers to messages */
+		world_do(&world, &event, NULL);
+		protobuf_c_message_free_unpacked(change, NULL);
+		if (directory_machine.revoked(world.directory) != world.index)
+			snprintf(harmless + strlen(harmless), sizeof harmless - strlen(harmless), "%s ", field->name);
+	}
+	CU_ASSERT_STRING_EQUAL(harmless, "object_created login_succeeded usage_counted tick ");
+	world_do(&world, &(Craton__Event)CRATON__EVENT__INIT, NULL); /* as one of a later release */
+	CHECK_EQUAL(directory_machine.revoked(world.directory), world.index);
+	world_end(&world);
+}
+
 TESTS("store: apply",
 	SAY(an_object_that_was_created_is_there),
 	SAY(nothing_is_seen_before_the_batch_is_flushed),
@@ -325,4 +350,5 @@ TESTS("store: apply",
 	SAY(an_event_that_makes_no_sense_changes_nothing_and_is_answered),
 	SAY(entries_that_are_told_again_after_a_restart_change_nothing),
 	SAY(an_index_of_the_engines_own_moves_applied_on),
-	SAY(the_watch_hears_after_the_change_is_visible))
+	SAY(the_watch_hears_after_the_change_is_visible),
+	SAY(only_four_kinds_of_event_revoke_nothing))

@@ -1,5 +1,6 @@
 /* The audit trail in the directory: records, queries, bounds, and its way through snapshots and backups. */
 #include "store/audit.h"
+#include "base/array.h"
 #include "store/members.h"
 #include "store/parts.h"
 #include "store/retention.h"
@@ -464,6 +465,8 @@ static void an_altered_trail_is_found_at_start(void)
 {
 	check_damage("UPDATE audit_changes SET number = 3 WHERE number = 2", "audit record that was altered");
 	check_damage("DELETE FROM audit_changes WHERE number = 2", "missing or extra rows");
+	check_damage("INSERT INTO audit_uses SELECT * FROM audit_changes", "audit record that was altered");
+	check_damage("INSERT INTO audit_blocks SELECT * FROM audit_changes", "audit record that was altered");
 }
 
 static void a_snapshot_continues_the_same_chain(void)
@@ -528,6 +531,149 @@ static void a_restored_chain_goes_on_from_the_backups_head(void)
 	end_world();
 }
 
+/* ---- records that all releases must write alike */
+
+static void record_of_a_setting_follows_from_its_whole_name_or_prefix(void)
+{
+	static const char *const names[] = { "backup", "backups", "spare.safe", "spare.", "spare", "duty.7", "duty", "token.1", "of-a-later-release" };
+	Craton__EventSource source = make_source(true);
+	source.client = TEXT("A");
+	begin_world();
+	for (size_t i = 0; i < COUNT(names); i++)
+		apply_setting((char *)(uintptr_t)names[i], TEXT("5"), &source, NULL);
+	source.action = TEXT("cluster.choose");
+	source.detail = TEXT("why");
+	apply_setting(TEXT("meanings"), TEXT("5"), &source, NULL);
+	CU_ASSERT_STRING_EQUAL(list_changes(2).text, "A|backup.save|0||taken-ms=5|ok\n"
+	                                             "A|cluster.set|0|backups|value=5|ok\n"
+	                                             "A|spare.set|0|safe||ok\n"
+	                                             "A|spare.set|0|||ok\n"
+	                                             "A|cluster.set|0|spare|value=5|ok\n"
+	                                             "A|member.set|0|duty.7|duty=5|ok\n"
+	                                             "A|cluster.set|0|duty|value=5|ok\n"
+	                                             "A|cluster.set|0|token.1|value=5|ok\n"
+	                                             "A|cluster.set|0|of-a-later-release|value=5|ok\n"
+	                                             "A|cluster.choose|0||why|ok\n");
+	end_world();
+}
+
+/* All members of the union are pointers to messages. */
+static enum outcome apply_change(Craton__Event__ChangeCase kind, void *change)
+{
+	Craton__Event event = CRATON__EVENT__INIT;
+	event.change_case = kind;
+	event.tick = change;
+	return world_do(&world, &event, NULL);
+}
+
+static void changes_of_slots_and_certificates_are_recorded(void)
+{
+	Craton__SlotUnlocked unlock = CRATON__SLOT_UNLOCKED__INIT;
+	Craton__SlotLoggedOut logout = CRATON__SLOT_LOGGED_OUT__INIT;
+	Craton__SlotAccessEdit edit = CRATON__SLOT_ACCESS_EDIT__INIT;
+	Craton__SlotSet limits = CRATON__SLOT_SET__INIT;
+	Craton__CertificateInfo web = CRATON__CERTIFICATE_INFO__INIT, shop = CRATON__CERTIFICATE_INFO__INIT;
+	Craton__CertificatesRevoked revocation = CRATON__CERTIFICATES_REVOKED__INIT;
+	unlock.slot = logout.slot = edit.slot = limits.slot = 1;
+	edit.name = web.identity = TEXT("client:web");
+	shop.identity = TEXT("client:shop");
+	limits.sets_requires_login = edit.is_removed = true;
+	revocation.targets = (Craton__CertificateInfo *[]){ &web, &shop };
+	revocation.n_targets = 2;
+	begin_world();
+	apply_change(CRATON__EVENT__CHANGE_SLOT_UNLOCKED, &unlock);
+	apply_change(CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT, &logout);
+	apply_change(CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED, &edit);
+	apply_change(CRATON__EVENT__CHANGE_SLOT_SET, &limits);
+	apply_change(CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED, &revocation);
+	web.key = (ProtobufCBinaryData){ SHA256_SIZE, (uint8_t[SHA256_SIZE]){ 0xab } };
+	apply_change(CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED, &web);
+	CU_ASSERT_STRING_EQUAL(list_changes(2).text,
+	                       "|slot.unlock|1|craton||ok\n"
+	                       "|slot.logout|1|craton||ok\n"
+	                       "|slot.access|1|craton|removed=client:web|ok\n"
+	                       "|slot.set|1|craton|requires-login=no|ok\n"
+	                       "|certificate.revoke|0|client:web||ok\n"
+	                       "|certificate.revoke|0|client:shop||ok\n"
+	                       "|certificate.record|0|client:web|key=ab00000000000000000000000000000000000000000000000000000000000000|ok\n");
+	end_world();
+}
+
+/* ---- keeping the trail */
+
+static void a_remote_administrator_cannot_shrink_the_trail_or_shorten_the_wait(void)
+{
+	Craton__EventSource source = make_source(true);
+	int64_t left_ms;
+	begin_world();
+	fill_chain(CHANGES, 700, 800);
+	apply_setting(TEXT("audit-size"), TEXT("1MiB"), &source, NULL);
+	apply_setting(TEXT("audit-size"), TEXT("1MiB"), &source, NULL);
+	CHECK_EQUAL(get_extent(&world, CHANGES).first, 1);
+	pass_time(RETENTION_STEP_MS);
+	apply_setting(TEXT("audit-retention"), TEXT("1m"), &source, NULL);
+	CHECK_EQUAL(get_extent(&world, CHANGES).first, 1);
+	CHECK_EQUAL(directory_audit_hold(world.directory, &left_ms), ERR_OK);
+	CHECK_EQUAL(left_ms, AUDIT_HOLD_MS);
+	end_world();
+}
+
+static void uses_prune_no_change_on_a_full_disk(void)
+{
+	Craton__AuditRecord use = CRATON__AUDIT_RECORD__INIT;
+	Craton__UsageSum sum = CRATON__USAGE_SUM__INIT;
+	Craton__UsageCounted counted = CRATON__USAGE_COUNTED__INIT;
+	Craton__DiskSpace disk = CRATON__DISK_SPACE__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	use.chain = USES;
+	sum.record = &use;
+	counted.sums = (Craton__UsageSum *[]){ &sum };
+	counted.n_sums = counted.number = 1;
+	disk.used = disk.limit = 4096 * KIB;
+	event.change_case = CRATON__EVENT__CHANGE_USAGE_COUNTED;
+	event.usage_counted = &counted;
+	event.disk = &disk;
+	begin_world();
+	fill_chain(CHANGES, 200, 800);
+	CHECK_EQUAL(world_do(&world, &event, NULL), OUTCOME_DONE);
+	CHECK_EQUAL(get_extent(&world, USES).last, 1);
+	CHECK_EQUAL(get_extent(&world, CHANGES).first, 1);
+	end_world();
+}
+
+static enum err import_heads(Craton__AuditHead **heads, size_t count)
+{
+	struct directory_export *export;
+	struct directory_import *import = NULL;
+	struct complaint complaint = { "" };
+	CU_ASSERT_EQUAL_FATAL(directory_export_begin(world.directory, &export, &complaint), ERR_OK);
+	Craton__BackupHead head = *directory_export_head(export);
+	head.audit_heads = heads;
+	head.n_audit_heads = count;
+	enum err err = directory_import_begin(world.folder, world.key, &head, &import, &complaint);
+	directory_import_destroy(import);
+	directory_export_end(export);
+	return err;
+}
+
+static void backup_with_an_impossible_audit_head_is_refused(void)
+{
+	Craton__AuditHead good = CRATON__AUDIT_HEAD__INIT;
+	good.number = 1;
+	good.hash = (ProtobufCBinaryData){ SHA256_SIZE, (uint8_t[SHA256_SIZE]){ 1 } };
+	Craton__AuditHead bad[] = { good, good, good, good };
+	bad[0].number = 0;
+	bad[1].number = INT64_MAX;
+	bad[2].hash.len--;
+	bad[3].chain = AUDIT_CHAIN_COUNT;
+	begin_world();
+	CHECK_EQUAL(import_heads((Craton__AuditHead *[]){ &good }, 1), ERR_OK);
+	CHECK_EQUAL(import_heads((Craton__AuditHead *[]){ &good, &good }, 2), ERR_MALFORMED);
+	for (size_t i = 0; i < COUNT(bad); i++)
+		CHECK_EQUAL(import_heads((Craton__AuditHead *[]){ &bad[i] }, 1), ERR_MALFORMED);
+	end_world();
+}
+
 TESTS("audit", SAY(hash_of_a_record_never_changes), SAY(texts_are_printable_bounded_and_distinct), SAY(an_ipv4_origin_is_recorded_without_its_ipv6_form),
 	SAY(nothing_is_recorded_before_the_gate_opens),
       SAY(each_change_of_an_object_has_one_record), SAY(objects_are_recorded_when_they_go_with_their_slot),
@@ -536,4 +682,9 @@ TESTS("audit", SAY(hash_of_a_record_never_changes), SAY(texts_are_printable_boun
       SAY(expired_records_go_and_the_chain_goes_on), SAY(a_remote_administrator_cannot_prune_at_once), SAY(a_local_administrator_prunes_at_once),
       SAY(a_remote_administrator_cannot_prune_in_small_steps),
       SAY(a_small_disk_prunes_in_proportion_to_new_records), SAY(an_altered_trail_is_found_at_start), SAY(a_snapshot_continues_the_same_chain),
-      SAY(a_restored_chain_goes_on_from_the_backups_head))
+      SAY(a_restored_chain_goes_on_from_the_backups_head),
+      SAY(record_of_a_setting_follows_from_its_whole_name_or_prefix),
+      SAY(changes_of_slots_and_certificates_are_recorded),
+      SAY(a_remote_administrator_cannot_shrink_the_trail_or_shorten_the_wait),
+      SAY(uses_prune_no_change_on_a_full_disk),
+      SAY(backup_with_an_impossible_audit_head_is_refused))

@@ -310,6 +310,83 @@ static void revocations_have_room_beyond_the_records(void)
 	world_end(&world);
 }
 
+static enum outcome revoke_all(Craton__CertificateInfo **targets, size_t count)
+{
+	Craton__CertificatesRevoked change = CRATON__CERTIFICATES_REVOKED__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	change.targets = targets;
+	change.n_targets = count;
+	event.change_case = CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED;
+	event.certificates_revoked = &change;
+	return world_do(&world, &event, NULL);
+}
+
+static void revocation_of_several_targets_takes_all_or_none(void)
+{
+	struct certificate_summary web = make_summary("client:web", 1), shop = make_summary("client:shop", 2);
+	Craton__CertificateInfo first = certificate_summary_message(&web), second = certificate_summary_message(&shop);
+	Craton__CertificateInfo *targets[] = { &first, &second };
+	begin_open();
+	second.key.len--;
+	CU_ASSERT_EQUAL(revoke_all(targets, 2), OUTCOME_MALFORMED);
+	CU_ASSERT_EQUAL(judge_key("client:web", 1), ACCEPTED);
+	second.key.len++;
+	CU_ASSERT_EQUAL(revoke_all(targets, 2), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(judge_key("client:web", 1), REVOKED_KEY);
+	CU_ASSERT_EQUAL(judge_key("client:shop", 2), REVOKED_KEY);
+	world_end(&world);
+}
+
+static void record_without_a_key_does_not_undo_the_revocation_of_an_identity(void)
+{
+	struct certificate_summary summary = make_summary("client:web", 0);
+	Craton__CertificateInfo entry = certificate_summary_message(&summary);
+	Craton__Event event = make_record_event(&entry);
+	entry.key.len = 0;
+	begin_open();
+	revoke_key("client:web", ALL_KEYS);
+	CU_ASSERT_EQUAL(world_do(&world, &event, NULL), OUTCOME_MALFORMED);
+	CU_ASSERT_EQUAL(judge_key("client:web", 1), REVOKED_IDENTITY);
+	world_end(&world);
+}
+
+static void revocation_holds_although_the_leaders_clock_shows_zero(void)
+{
+	begin_open();
+	world.time_ms = 0;
+	revoke_key("client:web", 1);
+	CU_ASSERT_EQUAL(judge_key("client:web", 1), REVOKED_KEY);
+	world_end(&world);
+}
+
+static void event_of_an_actor_whose_key_alone_is_revoked_changes_nothing(void)
+{
+	begin_open();
+	revoke_key("client:web", 1);
+	CU_ASSERT_EQUAL(destroy_as("client:web", 1), OUTCOME_STALE);
+	CU_ASSERT_EQUAL(destroy_as("client:web", 2), OUTCOME_NOT_FOUND);
+	world_end(&world);
+}
+
+static void revoked_member_stays_marked_when_a_key_is_revoked_or_it_is_invited_again(void)
+{
+	Craton__Member member = CRATON__MEMBER__INIT;
+	struct member_event event;
+	member.name = "b";
+	member.address = "b:1";
+	member.stage = CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	member_event_init(&event, &member, 0, 0);
+	begin_open();
+	CU_ASSERT_EQUAL(world_do(&world, &event.event, NULL), OUTCOME_DONE);
+	revoke_key("node:b", ALL_KEYS);
+	revoke_key("node:b", 1);
+	CU_ASSERT_TRUE(is_member_revoked());
+	member.learner = true;
+	CU_ASSERT_EQUAL(world_do(&world, &event.event, NULL), OUTCOME_DONE);
+	CU_ASSERT_TRUE(is_member_revoked());
+	world_end(&world);
+}
+
 TESTS("store: certificates",
 	SAY(nothing_is_stored_before_the_gate_is_open),
 	SAY(entry_needs_an_identity),
@@ -322,4 +399,9 @@ TESTS("store: certificates",
 	SAY(revocations_outlast_a_restart_and_travel_in_snapshots),
 	SAY(state_folder_is_read_only_for_its_own_cluster),
 	SAY(full_list_drops_expired_records_but_no_revocation),
-	SAY(revocations_have_room_beyond_the_records))
+	SAY(revocations_have_room_beyond_the_records),
+	SAY(revocation_of_several_targets_takes_all_or_none),
+	SAY(record_without_a_key_does_not_undo_the_revocation_of_an_identity),
+	SAY(revocation_holds_although_the_leaders_clock_shows_zero),
+	SAY(event_of_an_actor_whose_key_alone_is_revoked_changes_nothing),
+	SAY(revoked_member_stays_marked_when_a_key_is_revoked_or_it_is_invited_again))

@@ -1,4 +1,6 @@
 /* The grace period as events are applied. Reopening a directory checks its digest and its search rows. */
+#include "base/array.h"
+#include "store/audit.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/quantity_setting.h"
@@ -56,11 +58,11 @@ static uint64_t initialise_slot(void)
 	return world.index;
 }
 
-static enum outcome send_undelete(uint64_t *numbers, size_t count, bool is_slot, const char *label)
+static enum outcome send_undelete_for(uint32_t slot, uint64_t *numbers, size_t count, bool is_slot, const char *label)
 {
 	Craton__Undelete change = CRATON__UNDELETE__INIT;
 	Craton__Event event = CRATON__EVENT__INIT;
-	change.slot = 1;
+	change.slot = slot;
 	change.numbers = numbers;
 	change.n_numbers = count;
 	change.is_slot = is_slot;
@@ -68,6 +70,11 @@ static enum outcome send_undelete(uint64_t *numbers, size_t count, bool is_slot,
 	event.change_case = CRATON__EVENT__CHANGE_UNDELETE;
 	event.undelete = &change;
 	return world_do(&world, &event, NULL);
+}
+
+static enum outcome send_undelete(uint64_t *numbers, size_t count, bool is_slot, const char *label)
+{
+	return send_undelete_for(1, numbers, count, is_slot, label);
 }
 
 static enum outcome undelete_object(uint64_t number)
@@ -107,6 +114,18 @@ static void pass_minutes(unsigned count)
 {
 	for (unsigned passed = 0; passed < count; passed += 5)
 		tick_after(5 * MINUTE_MS);
+}
+
+static void set_quota(uint64_t objects_max)
+{
+	Craton__SlotSet change = CRATON__SLOT_SET__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	change.slot = 1;
+	change.sets_objects_max = true;
+	change.objects_max = objects_max;
+	event.change_case = CRATON__EVENT__CHANGE_SLOT_SET;
+	event.slot_set = &change;
+	CHECK_EQUAL(world_do(&world, &event, NULL), OUTCOME_DONE);
 }
 
 static Craton__GraceStatus read_status(void)
@@ -187,17 +206,10 @@ static void repeated_destroy_request_does_not_destroy_an_undeleted_object(void)
 
 static void kept_objects_count_towards_the_quota_until_they_are_purged_or_expire(void)
 {
-	Craton__SlotSet change = CRATON__SLOT_SET__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
 	begin_with_period("20m");
 	create_objects(1, 3, "key");
 	uint64_t first = destroy_object(1);
-	change.slot = 1;
-	change.sets_objects_max = true;
-	change.objects_max = 3;
-	event.change_case = CRATON__EVENT__CHANGE_SLOT_SET;
-	event.slot_set = &change;
-	world_do(&world, &event, NULL);
+	set_quota(3);
 	destroy_object(2);
 	initialise_slot();
 	CHECK_EQUAL(world_create(&world, object_make(1, 4, "key", CKO_DATA, false)), OUTCOME_OVER_QUOTA);
@@ -450,10 +462,210 @@ static void period_is_a_whole_number_with_a_unit_within_its_limits(void)
 	CU_ASSERT_FALSE(quantity_setting_parse(&quantity_settings[SETTING_AUDIT_RETENTION], "off", &value));
 }
 
+/* ---- what must not come back, or go early */
+
+static void partly_purged_slot_stays_purged_after_a_restore(void)
+{
+	unsigned listed = 0;
+	begin_with_period("1h");
+	create_objects(1, DESTROYED_PRUNE_MAX + 3, "key");
+	uint64_t number = remove_slot();
+	send_purge(1, 0, UINT64_MAX, false);
+	begin_new_era();
+	CHECK_EQUAL(directory_destroyed_slots(world.directory, 0, count_visit, &listed), ERR_OK);
+	CHECK_EQUAL(listed, 0);
+	CHECK_EQUAL(undelete_slot(number), OUTCOME_NOT_FOUND);
+	tick_after(0);
+	CHECK_EQUAL(read_status().objects, 0);
+	end_checked();
+}
+
+static void purge_removes_only_the_numbers_that_it_names(void)
+{
+	begin_with_period("1h");
+	create_objects(1, 5, "key");
+	uint64_t first = destroy_object(1);
+	for (unsigned number = 2; number <= 5; number++)
+		destroy_object(number);
+	send_purge(1, first + 1, first + 1, false);
+	send_purge(0, first + 3, first + 3, false);
+	send_purge(0, UINT64_MAX, UINT64_MAX, false);
+	for (uint64_t i = 0; i < 5; i++)
+		CHECK_EQUAL(undelete_object(first + i), i % 2 ? OUTCOME_NOT_FOUND : OUTCOME_DONE);
+	end_checked();
+}
+
+static void object_comes_back_only_by_its_slot_as_an_object_and_to_a_free_id(void)
+{
+	begin_with_period("1h");
+	uint32_t other = world_slot(&world, "other");
+	create_objects(1, 1, "old");
+	uint64_t number = destroy_object(1);
+	CHECK_EQUAL(send_undelete_for(other, &number, 1, false, ""), OUTCOME_NOT_FOUND);
+	CHECK_EQUAL(undelete_slot(number), OUTCOME_NOT_FOUND);
+	create_objects(1, 1, "new");
+	CHECK_EQUAL(undelete_object(number), OUTCOME_CONFLICT);
+	CHECK_EQUAL(world_find(&world, 1, "old", true), 0);
+	end_checked();
+}
+
+static void invalid_undelete_changes_nothing(void)
+{
+	uint64_t numbers[UNDELETE_NUMBERS_MAX + 1] = { 0 };
+	world_begin_with_slot(&world);
+	CHECK_EQUAL(undelete_object(1), OUTCOME_MALFORMED);
+	world_end(&world);
+	begin_with_period("1h");
+	numbers[0] = remove_slot();
+	CHECK_EQUAL(send_undelete(numbers, 0, false, ""), OUTCOME_MALFORMED);
+	CHECK_EQUAL(send_undelete(numbers, COUNT(numbers), false, ""), OUTCOME_MALFORMED);
+	CHECK_EQUAL(send_undelete(numbers, 2, true, ""), OUTCOME_MALFORMED);
+	CHECK_EQUAL(send_undelete(numbers, 1, true, "a\nb"), OUTCOME_MALFORMED);
+	CHECK_EQUAL(read_status().slots, 1);
+	world_end(&world);
+}
+
+static void undeleted_slot_takes_no_earlier_pin_change_and_is_counted_again(void)
+{
+	begin_with_period("1h");
+	set_quota(5);
+	create_objects(1, 2, "key");
+	uint64_t key = destroy_object(1), generation = world_slot_record(&world, 1).generation, number = remove_slot();
+	send_purge(1, key, key, false);
+	CHECK_EQUAL(undelete_slot(number), OUTCOME_DONE);
+	CHECK_EQUAL(world_slot_record(&world, 1).usage.objects, 1);
+	CHECK_EQUAL(world_pin(&world, 1, CRATON__ROLE__ROLE_USER, false, generation), OUTCOME_STALE);
+	end_checked();
+}
+
+static void restore_without_a_period_keeps_what_is_kept_for_a_day(void)
+{
+	begin_with_period("10m");
+	create_objects(1, 2, "key");
+	uint64_t first = destroy_object(1), second = destroy_object(2);
+	world_setting(&world, "keep-destroyed", "off");
+	send_purge(0, 0, 0, true);
+	begin_new_era();
+	pass_minutes(24 * 60 + 5);
+	CHECK_EQUAL(undelete_object(first), OUTCOME_DONE);
+	pass_minutes(10);
+	CHECK_EQUAL(undelete_object(second), OUTCOME_NOT_FOUND);
+	end_checked();
+}
+
+static void end_of_a_longer_period_leaves_the_period_of_a_restore(void)
+{
+	begin_with_period("1h");
+	create_objects(1, 1, "key");
+	uint64_t key = destroy_object(1);
+	pass_minutes(55);
+	begin_new_era();
+	world_setting(&world, "keep-destroyed", "1s");
+	send_purge(0, 0, 0, true);
+	pass_minutes(30);
+	CHECK_EQUAL(undelete_object(key), OUTCOME_DONE);
+	end_checked();
+}
+
+static void number_beyond_the_log(Craton__Destroyed *destroyed)
+{
+	destroyed->number += world.index;
+}
+
+static void number_alike(Craton__Destroyed *destroyed)
+{
+	destroyed->number = 1;
+}
+
+static void expire_before_the_clock(Craton__Destroyed *destroyed)
+{
+	destroyed->expires_ms = -1;
+}
+
+static void expire_never(Craton__Destroyed *destroyed)
+{
+	destroyed->expires_ms = INT64_MAX;
+}
+
+static void take_object_from_slot_2(Craton__Destroyed *destroyed)
+{
+	if (destroyed->object)
+		destroyed->object->slot = 2;
+}
+
+static void shelve_in_slot_3(Craton__Destroyed *destroyed)
+{
+	destroyed->shelf = destroyed->object ? 0 : 3;
+}
+
+static void backup_with_an_impossible_destroyed_row_is_refused(void)
+{
+	destroyed_edit *const edits[] = { number_beyond_the_log, number_alike, expire_before_the_clock, expire_never, take_object_from_slot_2, shelve_in_slot_3 };
+	struct world target;
+	begin_with_period("1h");
+	world_slot(&world, "other");
+	create_objects(1, 1, "key");
+	destroy_object(1);
+	remove_slot();
+	world_begin(&target);
+	world_close(&target);
+	for (size_t i = 0; i < COUNT(edits); i++)
+		CHECK_EQUAL(copy_directory(target.folder, edits[i]), ERR_MALFORMED);
+	CHECK_EQUAL(copy_directory(target.folder, NULL), ERR_OK);
+	world_reopen(&target);
+	world_end(&target);
+	world_end(&world);
+}
+
+static void check_records_after(uint64_t after, const char *expected)
+{
+	char text[1024] = "";
+	Craton__AuditPage *page;
+	CU_ASSERT_EQUAL_FATAL(directory_audit_query(world.directory, &(struct audit_query){ .after = after }, &page), ERR_OK);
+	for (size_t i = 0; i < page->n_records; i++)
+		snprintf(text + strlen(text), sizeof text - strlen(text), "%s %s\n", page->records[i]->action, page->records[i]->outcome);
+	craton__audit_page__free_unpacked(page, NULL);
+	CU_ASSERT_STRING_EQUAL(text, expected);
+}
+
+static uint64_t get_last_record(void)
+{
+	struct audit_extent extents[AUDIT_CHAIN_COUNT];
+	CU_ASSERT_EQUAL_FATAL(directory_audit_extents(world.directory, extents, NULL), ERR_OK);
+	return extents[CRATON__AUDIT_CHAIN__AUDIT_CHANGES].last;
+}
+
+static void undelete_purge_and_expiry_are_recorded(void)
+{
+	begin_with_period("10m");
+	create_objects(1, 4, "key");
+	uint64_t first = destroy_object(1), second = destroy_object(2);
+	destroy_object(3);
+	world_setting(&world, "keep-destroyed", "5m");
+	uint64_t after = get_last_record();
+	undelete_object(first);
+	send_purge(0, second, second, true);
+	undelete_object(second);
+	pass_minutes(15);
+	undelete_slot(remove_slot());
+	check_records_after(after, "object.undelete ok\ncluster.purge ok\nobject.purge ok\nobject.undelete not-found\nobject.expire ok\n"
+	                           "object.destroy ok\nobject.destroy ok\nslot.remove ok\nobject.undelete ok\nobject.undelete ok\nslot.undelete ok\n");
+	end_checked();
+}
+
 TESTS("store destroyed", SAY(destroyed_objects_vanish_and_come_back_together_with_their_history),
       SAY(repeated_destroy_request_does_not_destroy_an_undeleted_object), SAY(kept_objects_count_towards_the_quota_until_they_are_purged_or_expire),
       SAY(wrong_clocks_advance_the_period_by_one_step_for_each_leap), SAY(shorter_period_takes_effect_after_the_earlier_one),
       SAY(purge_of_the_cluster_lets_a_shorter_period_take_effect), SAY(removed_slot_is_closed_to_events_and_comes_back_with_its_logins_ended),
       SAY(new_owner_of_a_slot_gets_no_key_of_the_old_one), SAY(empty_slot_is_not_kept_when_it_is_initialised),
       SAY(large_slot_is_purged_in_bounded_steps_that_ticks_complete), SAY(restore_of_an_old_backup_gives_all_that_is_kept_a_whole_period),
-      SAY(altered_expiry_is_found_at_start), SAY(period_is_a_whole_number_with_a_unit_within_its_limits))
+      SAY(altered_expiry_is_found_at_start), SAY(period_is_a_whole_number_with_a_unit_within_its_limits),
+      SAY(partly_purged_slot_stays_purged_after_a_restore),
+      SAY(purge_removes_only_the_numbers_that_it_names),
+      SAY(object_comes_back_only_by_its_slot_as_an_object_and_to_a_free_id),
+      SAY(invalid_undelete_changes_nothing),
+      SAY(undeleted_slot_takes_no_earlier_pin_change_and_is_counted_again),
+      SAY(restore_without_a_period_keeps_what_is_kept_for_a_day),
+      SAY(end_of_a_longer_period_leaves_the_period_of_a_restore),
+      SAY(backup_with_an_impossible_destroyed_row_is_refused),
+      SAY(undelete_purge_and_expiry_are_recorded))

@@ -138,6 +138,7 @@ static void invalid_settings_are_refused(void)
 		{ "level", "4000000000" },
 		{ "era", "4000000000" }, /* begins above the backup's index */
 		{ "era", "-1" },
+		{ "certificate..0", "\1" },
 		{ "guesses.1.user", "\1" },
 		{ "member.1", "" },
 		{ "member.1", "\1" },

@@ -62,6 +62,31 @@ static void a_setting_is_ruled_out_by_the_others_as_they_are_when_it_is_applied(
 	world_end(&world);
 }
 
+static enum err list_spare(void *context, const char *key, void *message)
+{
+	Craton__SpareToken *spare = message;
+	snprintf((char *)context + strlen(context), 20, "%s=%s ", key, spare->name);
+	craton__spare_token__free_unpacked(spare, NULL);
+	return ERR_OK;
+}
+
+static void records_of_a_type_are_unpacked_without_empty_ones_and_other_names(void)
+{
+	struct world world;
+	char list[100] = "";
+	world_begin(&world);
+	world_setting(&world, "spare.a", "\n\1A"); /* the first field, of one byte */
+	world_setting(&world, "spare.b", "");
+	world_setting(&world, "spare.c", "\n\1C");
+	world_setting(&world, "spares", "no message");
+	world_setting(&world, "meanings-of-a-later-release", "no message");
+	CHECK_EQUAL(directory_records(world.directory, SETTING_SPARE, list_spare, list), ERR_OK);
+	CHECK_EQUAL(directory_records(world.directory, SETTING_MEANINGS, list_spare, list), ERR_OK);
+	CU_ASSERT_STRING_EQUAL(list, "a=A c=C ");
+	world_end(&world);
+}
+
 TESTS("store: settings",
 	SAY(a_setting_is_what_was_said_last),
-	SAY(a_setting_is_ruled_out_by_the_others_as_they_are_when_it_is_applied))
+	SAY(a_setting_is_ruled_out_by_the_others_as_they_are_when_it_is_applied),
+	SAY(records_of_a_type_are_unpacked_without_empty_ones_and_other_names))
