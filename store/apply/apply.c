@@ -7,10 +7,8 @@
 #include "store/apply/event.h"
 #include "store/parts.h"
 #include "store/retention.h"
+#include "wire/transport/unpacking.h"
 #include <limits.h>
-#include <stdalign.h>
-#include <stddef.h>
-#include <stdlib.h>
 
 /* NULL: no change, or one of a later release that this node may ignore (EVENT_LEVEL). The switch has no default, so that a kind that the generated list
  * lacks does not compile. */
@@ -37,33 +35,6 @@ static enum err apply_and_record(struct directory *directory, const Craton__Even
 	return err == ERR_OK ? audit_prune_chains(directory, event->disk) : err;
 }
 
-/* An event has two small blocks for each attribute. They come from the stack as long as it lasts. */
-struct event_memory {
-	size_t used;
-	bool has_failed;
-	alignas(max_align_t) uint8_t bytes[16 << 10];
-};
-
-static void *allocate(void *context, size_t size)
-{
-	struct event_memory *memory = context;
-	if (size < sizeof memory->bytes - memory->used) {
-		void *block = memory->bytes + memory->used;
-		memory->used += (size + alignof(max_align_t) - 1) / alignof(max_align_t) * alignof(max_align_t);
-		return block;
-	}
-	void *block = malloc(size);
-	memory->has_failed |= !block;
-	return block;
-}
-
-static void release(void *context, void *block)
-{
-	const struct event_memory *memory = context;
-	if ((uintptr_t)block - (uintptr_t)memory->bytes >= sizeof memory->bytes)
-		free(block);
-}
-
 static enum err refuse_to_guess(const struct committed *entry, const Craton__Event *event)
 {
 	log_error("store", "log entry needs newer cratond index=%llu level=%u known=%u do=\"upgrade this node\"",
@@ -86,13 +57,11 @@ static enum err apply_in_time(struct directory *directory, const Craton__Event *
 static enum err apply_event(struct directory *directory, const struct committed *entry,
                             struct request_record *record)
 {
-	struct event_memory memory;
-	memory.used = 0;
-	memory.has_failed = false;
-	ProtobufCAllocator allocator = { allocate, release, &memory };
-	Craton__Event *event = craton__event__unpack(&allocator, entry->size, entry->data);
+	struct unpacking unpacking;
+	unpacking_begin(&unpacking, SIZE_MAX);
+	Craton__Event *event = craton__event__unpack(&unpacking.allocator, entry->size, entry->data);
 	/* An event that does not parse is ignored on all nodes. A lack of memory on this one must not look the same. */
-	enum err err = memory.has_failed ? ERR_NO_MEMORY : ERR_OK;
+	enum err err = !event && unpacking_failure(&unpacking) == ERR_NO_MEMORY ? ERR_NO_MEMORY : ERR_OK;
 	directory->source = event ? event->source : NULL;
 	if (event && event->level > EVENT_LEVEL)
 		err = refuse_to_guess(entry, event);
@@ -102,8 +71,7 @@ static enum err apply_event(struct directory *directory, const struct committed 
 		log_warn("store", "invalid log entry ignored index=%llu kind=%d",
 		         (unsigned long long)entry->index, event ? (int)event->change_case : -1);
 	directory->source = NULL;
-	if (event)
-		craton__event__free_unpacked(event, &allocator);
+	craton__event__free_unpacked(event, NULL);
 	return err;
 }
 
