@@ -674,6 +674,30 @@ static void backup_with_an_impossible_audit_head_is_refused(void)
 	end_world();
 }
 
+static void refusals_of_a_client_with_a_login_are_recorded_but_no_retries(void)
+{
+	Craton__EventSource source = make_source(true);
+	for (enum outcome outcome = OUTCOME_DONE; outcome <= OUTCOME_OVER_QUOTA; outcome++)
+		CHECK_EQUAL(audit_is_recorded(&source, outcome), outcome != OUTCOME_CONFLICT && outcome != OUTCOME_STALE && outcome != OUTCOME_MALFORMED);
+}
+
+static void use_from_a_clock_that_is_ahead_gets_the_entrys_time(void)
+{
+	Craton__AuditRecord use = CRATON__AUDIT_RECORD__INIT;
+	Craton__UsageSum sum = CRATON__USAGE_SUM__INIT;
+	Craton__UsageCounted counted = CRATON__USAGE_COUNTED__INIT;
+	begin_world();
+	int64_t now_ms = world.time_ms;
+	use.chain = USES;
+	use.time_ms = now_ms + QUANTITY_DAY_MS;
+	sum.record = &use;
+	counted.sums = (Craton__UsageSum *[]){ &sum };
+	counted.n_sums = counted.number = 1;
+	CHECK_EQUAL(apply_change(CRATON__EVENT__CHANGE_USAGE_COUNTED, &counted), OUTCOME_DONE);
+	CHECK_EQUAL(get_extent(&world, USES).first_ms, now_ms);
+	end_world();
+}
+
 TESTS("audit", SAY(hash_of_a_record_never_changes), SAY(texts_are_printable_bounded_and_distinct), SAY(an_ipv4_origin_is_recorded_without_its_ipv6_form),
 	SAY(nothing_is_recorded_before_the_gate_opens),
       SAY(each_change_of_an_object_has_one_record), SAY(objects_are_recorded_when_they_go_with_their_slot),
@@ -687,4 +711,6 @@ TESTS("audit", SAY(hash_of_a_record_never_changes), SAY(texts_are_printable_boun
       SAY(changes_of_slots_and_certificates_are_recorded),
       SAY(a_remote_administrator_cannot_shrink_the_trail_or_shorten_the_wait),
       SAY(uses_prune_no_change_on_a_full_disk),
-      SAY(backup_with_an_impossible_audit_head_is_refused))
+      SAY(backup_with_an_impossible_audit_head_is_refused),
+      SAY(refusals_of_a_client_with_a_login_are_recorded_but_no_retries),
+      SAY(use_from_a_clock_that_is_ahead_gets_the_entrys_time))

@@ -387,6 +387,19 @@ static void revoked_member_stays_marked_when_a_key_is_revoked_or_it_is_invited_a
 	world_end(&world);
 }
 
+/* A node checks a connection's certificate again only when this number changes. */
+static void each_revocation_is_counted(void)
+{
+	begin_open();
+	revoke_key("client:web", 1);
+	revoke_key("client:web", 2);
+	CU_ASSERT_EQUAL(directory_revocations(world.directory), 2);
+	world_reopen(&world);
+	revoke_key("client:web", ALL_KEYS);
+	CU_ASSERT_EQUAL(directory_revocations(world.directory), 3);
+	world_end(&world);
+}
+
 TESTS("store: certificates",
 	SAY(nothing_is_stored_before_the_gate_is_open),
 	SAY(entry_needs_an_identity),
@@ -404,4 +417,5 @@ TESTS("store: certificates",
 	SAY(record_without_a_key_does_not_undo_the_revocation_of_an_identity),
 	SAY(revocation_holds_although_the_leaders_clock_shows_zero),
 	SAY(event_of_an_actor_whose_key_alone_is_revoked_changes_nothing),
-	SAY(revoked_member_stays_marked_when_a_key_is_revoked_or_it_is_invited_again))
+	SAY(revoked_member_stays_marked_when_a_key_is_revoked_or_it_is_invited_again),
+	SAY(each_revocation_is_counted))

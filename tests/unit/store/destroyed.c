@@ -653,6 +653,29 @@ static void undelete_purge_and_expiry_are_recorded(void)
 	end_checked();
 }
 
+static void swap_shelves(Craton__Destroyed *destroyed)
+{
+	destroyed->shelf ^= 1;
+}
+
+static void backup_that_gives_a_slot_the_shelf_of_another_is_refused(void)
+{
+	struct world target;
+	begin_with_period("1h");
+	world_slot(&world, "other");
+	for (uint32_t slot = 1; slot <= 2; slot++) {
+		CHECK_EQUAL(world_create(&world, object_make(slot, slot, "key", CKO_SECRET_KEY, true)), OUTCOME_DONE);
+		CHECK_EQUAL(world_init_token(&world, slot), OUTCOME_DONE);
+	}
+	world_begin(&target);
+	world_close(&target);
+	CHECK_EQUAL(copy_directory(target.folder, swap_shelves), ERR_MALFORMED);
+	CHECK_EQUAL(copy_directory(target.folder, NULL), ERR_OK);
+	world_reopen(&target);
+	world_end(&target);
+	world_end(&world);
+}
+
 TESTS("store destroyed", SAY(destroyed_objects_vanish_and_come_back_together_with_their_history),
       SAY(repeated_destroy_request_does_not_destroy_an_undeleted_object), SAY(kept_objects_count_towards_the_quota_until_they_are_purged_or_expire),
       SAY(wrong_clocks_advance_the_period_by_one_step_for_each_leap), SAY(shorter_period_takes_effect_after_the_earlier_one),
@@ -668,4 +691,5 @@ TESTS("store destroyed", SAY(destroyed_objects_vanish_and_come_back_together_wit
       SAY(restore_without_a_period_keeps_what_is_kept_for_a_day),
       SAY(end_of_a_longer_period_leaves_the_period_of_a_restore),
       SAY(backup_with_an_impossible_destroyed_row_is_refused),
-      SAY(undelete_purge_and_expiry_are_recorded))
+      SAY(undelete_purge_and_expiry_are_recorded),
+      SAY(backup_that_gives_a_slot_the_shelf_of_another_is_refused))
