@@ -3,12 +3,13 @@ power_scenario = static_library('power-scenario', 'scenario.c', fault_power_sour
 power_programs = {
   'model': [],
   'files': [cli_dep],
+  'commands': [cli_fakes_dep, cli_dep],
   'log': [raft_log_dep],
   'directory': [store_dep, sqlite, declare_dependency(link_with: store_world)],
 }
 foreach name, modules : power_programs
   test('power: ' + name, executable('test-power-' + name, name + '.c', include_directories: top, link_whole: power_scenario,
-    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name == 'directory' ? ['no-asan'] : []), timeout: 300)
+    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name in ['commands', 'directory'] ? ['no-asan'] : []), timeout: 300)
 endforeach
 
 power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'restore', 'recovery', 'founding']

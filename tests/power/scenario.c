@@ -1,6 +1,7 @@
 #include "tests/power/scenario.h"
 #include "tests/check.h"
 #include "tests/fault/disk/power_private.h"
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -12,10 +13,17 @@ struct complaint scenario_complaint;
 static char parent[PATH_MAX], circumstances[96];
 static unsigned *acknowledged; /* shared with the children */
 static bool is_child;
+static unsigned syncs_until_failure; /* in the child; 0: none fails */
+static bool *has_sync_failed;        /* shared with the children */
 
 /* SQLite calls these, too. Outside a child nothing has to be durable. */
 __attribute__((visibility("default"))) int fsync(int fd)
 {
+	if (is_child && syncs_until_failure && --syncs_until_failure == 0) {
+		*has_sync_failed = true;
+		errno = EIO;
+		return -1;
+	}
 	if (is_child)
 		power_sync(scenario_root, fd);
 	return 0;
@@ -40,13 +48,15 @@ void scenario_set_up(void)
 	REQUIRE(mkdtemp(pattern) && realpath(pattern, parent));
 	power_format_path(scenario_root, "%s/disk", parent);
 	acknowledged = mmap(NULL, sizeof *acknowledged, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	REQUIRE(acknowledged != MAP_FAILED);
+	has_sync_failed = mmap(NULL, sizeof *has_sync_failed, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	REQUIRE(acknowledged != MAP_FAILED && has_sync_failed != MAP_FAILED);
 }
 
 void scenario_tear_down(void)
 {
 	power_remove_tree(parent);
 	munmap(acknowledged, sizeof *acknowledged);
+	munmap(has_sync_failed, sizeof *has_sync_failed);
 }
 
 void scenario_acknowledge(unsigned step)
@@ -151,4 +161,19 @@ void scenario_cut_once(const struct scenario *scenario, enum power_survivors sur
 	if (!power_is_supported(parent))
 		CHECK_SKIP(UNSUPPORTED);
 	run_once(scenario, 0, survivors);
+}
+
+void scenario_fail_each_sync(const struct scenario *scenario)
+{
+	if (!power_is_supported(parent))
+		CHECK_SKIP(UNSUPPORTED);
+	for (syncs_until_failure = 1;; syncs_until_failure++) {
+		*has_sync_failed = false;
+		run_once(scenario, 0, POWER_NOTHING);
+		CHECK_EQUAL(*acknowledged != 0, !*has_sync_failed);
+		if (!*has_sync_failed)
+			break;
+	}
+	CU_ASSERT_NOT_EQUAL(syncs_until_failure, 1);
+	syncs_until_failure = 0;
 }

@@ -27,6 +27,8 @@ void scenario_cut_everywhere(const struct scenario *scenario);
 void scenario_cut_at_end(const struct scenario *scenario);
 /* Only after the work, and with one kind of survivors: for work that is expensive. */
 void scenario_cut_once(const struct scenario *scenario, enum power_survivors survivors);
+/* No cut: each sync of the work fails in turn with EIO, and the power fails afterwards. The work must acknowledge exactly if none has failed. */
+void scenario_fail_each_sync(const struct scenario *scenario);
 /* For the child: the product has reported that this step is durable. */
 void scenario_acknowledge(unsigned step);
 

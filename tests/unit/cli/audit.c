@@ -1,126 +1,26 @@
 /* `craton audit` and its commands, against two nodes that share a trail in memory. */
-#include "audit/filter.h"
 #include "cli/audit/head.h"
 #include "cli/audit/times.h"
 #include "cli/command.h"
 #include "tests/check.h"
-#include "tests/support/fake_node.h"
+#include "tests/unit/cli/fake_trail.h"
 #include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#define CHANGES CRATON__AUDIT_CHAIN__AUDIT_CHANGES
-#define USES CRATON__AUDIT_CHAIN__AUDIT_USES
-#define RECORDS_MAX 16
-#define PAGE_SIZE 2
 #define LINES_MAX 32
 #define TEXT_SIZE 16384
-#define START_MS INT64_C(1772442847512) /* 2026-03-02T09:14:07.512Z */
 #define MINUTE_START_MS (START_MS - START_MS % TIME_MINUTE_MS)
-
-/* Only one command runs at a time, and it waits for each reply. */
-static struct {
-	Craton__AuditRecord records[AUDIT_CHAIN_COUNT][RECORDS_MAX]; /* by number */
-	uint8_t hashes[AUDIT_CHAIN_COUNT][RECORDS_MAX][SHA256_SIZE];
-	uint64_t pruned[AUDIT_CHAIN_COUNT], last[AUDIT_CHAIN_COUNT], index, era;
-	unsigned pages_of_a_max; /* then a breaks every connection; 0: never */
-	unsigned pages[2], cuts;
-} trail;
 
 static struct fake_node *nodes[2];
 static char folder[32], printed[TEXT_SIZE];
-
-static void hash_record(Craton__AuditChain chain, uint64_t number)
-{
-	CU_ASSERT_TRUE_FATAL(audit_hash_record(&trail.records[chain][number], trail.hashes[chain][number]));
-}
-
-static Craton__AuditRecord *append_record(Craton__AuditChain chain, char *label)
-{
-	uint64_t number = ++trail.last[chain];
-	Craton__AuditRecord *record = &trail.records[chain][number];
-	craton__audit_record__init(record);
-	record->chain = chain;
-	record->number = number;
-	record->index = ++trail.index;
-	record->time_ms = START_MS + (int64_t)trail.index * 1000;
-	record->client = "craton:client:web";
-	record->action = chain == USES ? "sign" : "object.generate";
-	record->label = label;
-	record->outcome = "ok";
-	record->count = record->slot = 1;
-	record->previous = (ProtobufCBinaryData){ SHA256_SIZE, trail.hashes[chain][number - 1] };
-	record->hash = (ProtobufCBinaryData){ SHA256_SIZE, trail.hashes[chain][number] };
-	hash_record(chain, number);
-	return record;
-}
-
-static void append_pairs(unsigned count)
-{
-	while (count--) {
-		append_record(CHANGES, "tls");
-		append_record(USES, "tls");
-	}
-}
-
-/* ---- the nodes */
-
-static void reply_page(struct fake_call *call, const Craton__AuditRead *query, Craton__Reply *reply)
-{
-	struct audit_filter filter;
-	Craton__AuditPage *page = reply->audit_page = fake_alloc(call, sizeof *page);
-	reply->body_case = CRATON__REPLY__BODY_AUDIT_PAGE;
-	craton__audit_page__init(page);
-	page->records = fake_alloc(call, PAGE_SIZE * sizeof(Craton__AuditRecord *));
-	page->first = trail.pruned[query->chain] + 1;
-	page->after = query->after < page->first ? page->first - 1 : query->after;
-	audit_filter_init(&filter, query->filter);
-	while (page->n_records < PAGE_SIZE && page->after < trail.last[query->chain]) {
-		page->records[page->n_records] = &trail.records[query->chain][++page->after];
-		page->n_records += audit_filter_matches(&filter, page->records[page->n_records]);
-	}
-}
-
-static void reply_extents(struct fake_call *call, Craton__Reply *reply)
-{
-	Craton__AuditExtents *extents = reply->audit_extents = fake_alloc(call, sizeof *extents);
-	reply->body_case = CRATON__REPLY__BODY_AUDIT_EXTENTS;
-	craton__audit_extents__init(extents);
-	extents->index = trail.index;
-	extents->era = trail.era;
-	extents->chains = fake_alloc(call, AUDIT_CHAIN_COUNT * sizeof(Craton__AuditExtent *));
-	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++) {
-		Craton__AuditExtent *extent = extents->chains[extents->n_chains++] = fake_alloc(call, sizeof *extent);
-		craton__audit_extent__init(extent);
-		extent->first = trail.pruned[i] + 1;
-		extent->last = trail.last[i];
-		extent->hash = (ProtobufCBinaryData){ SHA256_SIZE, trail.hashes[i][trail.last[i]] };
-	}
-}
-
-static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
-{
-	unsigned *pages = context;
-	reply->index = trail.index;
-	if (pages == trail.pages && trail.pages_of_a_max && *pages == trail.pages_of_a_max) {
-		trail.cuts++;
-		fake_connection_cut(call);
-	} else if (request->body_case == CRATON__REQUEST__BODY_AUDIT_READ) {
-		++*pages;
-		reply_page(call, request->audit_read, reply);
-	} else if (request->body_case == CRATON__REQUEST__BODY_AUDIT_EXTENTS) {
-		reply_extents(call, reply);
-	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
-		reply->body_case = CRATON__REPLY__BODY_MEMBER_LIST;
-		craton__member_list_reply__init(reply->member_list = fake_alloc(call, sizeof *reply->member_list));
-	} else {
-		reply->body_case = CRATON__REPLY__BODY_DONE;
-		craton__done__init(reply->done = fake_alloc(call, sizeof *reply->done));
-	}
-}
 
 /* ---- files and commands */
 
@@ -241,7 +141,7 @@ static void set_up(void)
 	char settings[256], paths[2][64];
 	for (size_t i = 0; i < 2; i++) {
 		snprintf(paths[i], sizeof paths[i], "%s/%s", folder, i ? "b" : "a");
-		nodes[i] = fake_node_start(i ? "b" : "a", paths[i], answer_request, &trail.pages[i]);
+		nodes[i] = fake_node_start(i ? "b" : "a", paths[i], answer_from_trail, &trail.pages[i]);
 	}
 	snprintf(settings, sizeof settings, "[member a]\naddress = unix:%s\n[member b]\naddress = unix:%s\n[members]\nlearn = no\n", paths[0], paths[1]);
 	write_file("conf", settings);
@@ -494,6 +394,115 @@ static void csv_keeps_formulas_as_text(void)
 	check_command("verify edited --head head", 1, "edited:2: the row does not have");
 }
 
+static void export_has_its_head_to_itself_and_replaces_no_link(void)
+{
+	begin_trail();
+	int lock = open("head.lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+	CHECK_EQUAL(flock(lock, LOCK_SH), 0);
+	check_command("export --head head --output trail", 1, "another export is using this head");
+	close(lock);
+	CHECK_EQUAL(symlink("old", "next.lock"), 0);
+	check_command("export --head next --output trail", 1, "the head cannot be saved there");
+	CHECK_EQUAL(symlink("old", "head"), 0);
+	check_command("export --head head --output trail", 1, "must be a regular one");
+	CU_ASSERT_TRUE(access("old", F_OK) != 0 && access("trail", F_OK) != 0);
+}
+
+static mode_t read_mode(const char *path)
+{
+	struct stat status;
+	return stat(path, &status) == 0 ? status.st_mode & ALLPERMS : 0;
+}
+
+static void export_is_hidden_from_others_and_the_head_keeps_its_mode(void)
+{
+	begin_trail();
+	mode_t mask = umask(0);
+	export_trail();
+	umask(mask);
+	CHECK_EQUAL(read_mode("trail"), 0640);
+	CHECK_EQUAL(read_mode("head"), 0644);
+	CHECK_EQUAL(chmod("head", 0600), 0);
+	export_trail();
+	CHECK_EQUAL(read_mode("head"), 0600);
+}
+
+static void head_of_another_cluster_is_refused(void)
+{
+	begin_trail();
+	export_trail();
+	replace_text("head", "\"cluster\":\"66", "\"cluster\":\"77");
+	copy_file("edited", "next");
+	check_command("export --head next", 1, "is the head of another cluster");
+	check_command("verify trail --head head --after next", 1, "heads of different clusters");
+}
+
+static void export_adopts_no_lines_of_another_chain(void)
+{
+	begin_trail();
+	export_trail();
+	trail.records[USES][2].label = "other";
+	hash_record(USES, 2);
+	hash_record(USES, 3);
+	check_command("export --output next", 0, "");
+	copy_file("trail", "old");
+	copy_file("next", "trail");
+	pick_lines("6");
+	char text[TEXT_SIZE], line[TEXT_SIZE];
+	read_file("edited", line);
+	copy_file("old", "trail");
+	pick_lines("12345");
+	write_file("trail", strncat(read_file("edited", text), line, TEXT_SIZE / 2));
+	unlink("head");
+	check_command("export --head head --output trail", 1, "does not belong to the head");
+}
+
+static void export_to_a_rotated_file_first_saves_where_it_begins(void)
+{
+	char text[TEXT_SIZE];
+	begin_trail();
+	export_trail();
+	CHECK_EQUAL(rename("trail", "old"), 0);
+	append_pairs(1);
+	struct rlimit usual;
+	getrlimit(RLIMIT_FSIZE, &usual);
+	signal(SIGXFSZ, SIG_IGN);
+	fflush(NULL);
+	setrlimit(RLIMIT_FSIZE, &(struct rlimit){ strlen(read_file("head", text)), usual.rlim_max });
+	int status = run_into(-1, "export --head head --output trail");
+	setrlimit(RLIMIT_FSIZE, &usual);
+	CHECK_EQUAL(status, 1);
+	CU_ASSERT_PTR_NULL(strstr(read_file("head", text), "output_size")); /* the next run looks for lines from the start of the new file */
+}
+
+static void *close_unread(void *end)
+{
+	poll(&(struct pollfd){ .fd = *(int *)end, .events = POLLIN }, 1, PATIENCE_MS);
+	close(*(int *)end);
+	return NULL;
+}
+
+static void export_saves_no_head_for_lines_that_stayed_in_the_pipe(void)
+{
+	int ends[2];
+	pthread_t reader;
+	begin_trail();
+	CU_ASSERT_TRUE_FATAL(pipe2(ends, O_CLOEXEC) == 0 && pthread_create(&reader, NULL, close_unread, &ends[0]) == 0);
+	CHECK_EQUAL(run_into(ends[1], "export --head head"), 1);
+	close(ends[1]);
+	AWAIT_THREAD(reader, NULL);
+	CHECK_EQUAL(access("head", F_OK), -1);
+}
+
+static void head_that_cannot_be_written_fails_the_command(void)
+{
+	begin_trail();
+	int full = open("/dev/full", O_WRONLY | O_CLOEXEC);
+	CHECK_EQUAL(run_into(full, "head"), 1);
+	clearerr(stdout);
+	close(full);
+}
+
 /* ---- craton audit verify */
 
 static void verify_names_the_line_of_a_removed_repeated_or_moved_record(void)
@@ -548,6 +557,62 @@ static void only_the_head_reveals_a_recomputed_chain(void)
 	check_command("verify next --head head --allow-gaps", 1, "next:5: record 3 of changes has another hash than the head");
 }
 
+/* The forged record has a right hash of its own, and the last record still has the head's. Only the link between them shows the change. */
+static void verify_notices_a_record_that_was_replaced_with_its_hash(void)
+{
+	char forged[TEXT_SIZE], genuine[TEXT_SIZE];
+	begin_trail();
+	export_trail();
+	pick_lines("3");
+	read_file("edited", genuine);
+	trail.records[CHANGES][2].client = "craton:client:other";
+	hash_record(CHANGES, 2);
+	hash_record(CHANGES, 3);
+	check_command("export --output next", 0, "");
+	copy_file("trail", "old");
+	copy_file("next", "trail");
+	pick_lines("3");
+	replace_text("old", genuine, read_file("edited", forged));
+	check_command("verify edited --head head", 1, "edited:5: record 3 of changes does not continue the one at edited:3");
+	check_command("verify edited --head head --allow-gaps", 1, "does not continue");
+	check_command("verify edited", 1, "does not continue");
+}
+
+static void verify_links_the_first_record_to_the_head_of_after(void)
+{
+	begin_trail();
+	export_trail();
+	copy_file("head", "old");
+	trail.records[USES][3].label = "other";
+	hash_record(USES, 3);
+	append_pairs(1);
+	unlink("trail");
+	check_command("export --output trail", 0, "");
+	pick_lines("78");
+	check_command("verify edited --after old", 1, "record 4 of uses does not continue the start of the chain, or the head of --after");
+}
+
+static void verify_fails_without_a_record_or_with_an_unreadable_file(void)
+{
+	begin_trail();
+	export_trail();
+	write_file("edited", "\n");
+	check_command("verify edited", 1, "there is no record to verify");
+	check_command("verify trail . --head head", 1, "Is a directory");
+	check_command("verify missing trail --head head", 1, "No such file");
+	check_command("verify trail --head missing", 1, "No such file");
+}
+
+static void verify_compares_the_whole_hash_of_the_head(void)
+{
+	begin_trail();
+	export_trail();
+	trail.hashes[CHANGES][3][SHA256_SIZE - 1] ^= 1;
+	CHECK_EQUAL(run_into(-1, "head"), 0);
+	write_file("old", printed);
+	check_command("verify trail --head old", 1, "record 3 of changes has another hash than the head");
+}
+
 static void verify_takes_several_files_and_says_what_follows_the_head(void)
 {
 	begin_trail();
@@ -596,4 +661,15 @@ TESTS_WITH("cli: audit", set_up, tear_down,
 	SAY(verify_names_the_line_of_a_changed_record),
 	SAY(only_the_head_reveals_a_recomputed_chain),
 	SAY(verify_takes_several_files_and_says_what_follows_the_head),
-	SAY(verify_takes_files_that_were_saved_again))
+	SAY(verify_takes_files_that_were_saved_again),
+	SAY(export_has_its_head_to_itself_and_replaces_no_link),
+	SAY(export_is_hidden_from_others_and_the_head_keeps_its_mode),
+	SAY(head_of_another_cluster_is_refused),
+	SAY(export_adopts_no_lines_of_another_chain),
+	SAY(export_to_a_rotated_file_first_saves_where_it_begins),
+	SAY(export_saves_no_head_for_lines_that_stayed_in_the_pipe),
+	SAY(head_that_cannot_be_written_fails_the_command),
+	SAY(verify_notices_a_record_that_was_replaced_with_its_hash),
+	SAY(verify_links_the_first_record_to_the_head_of_after),
+	SAY(verify_fails_without_a_record_or_with_an_unreadable_file),
+	SAY(verify_compares_the_whole_hash_of_the_head))

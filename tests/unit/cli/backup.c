@@ -1,5 +1,6 @@
 /* `craton backup` against a cluster of two nodes, each of which writes backups of its own. */
 #include "backup/file.h"
+#include "cli/backup/backup_file.h"
 #include "cli/backup/backup_folder.h"
 #include "cli/command.h"
 #include "tests/check.h"
@@ -45,6 +46,8 @@ static struct node {
 	bool was_cut;
 	bool is_taken;               /* the backup is there already */
 	Craton__Fault fault;         /* of BackupBegin */
+	bool is_cut_off;             /* from the majority */
+	uint32_t stray_slot;         /* of the last object in its backup; 0: the usual one */
 	int64_t noted_ms;
 } nodes[2] = { { .name = "a" }, { .name = "b" } };
 
@@ -56,7 +59,7 @@ static void write_record(struct backup_writer *writer, Craton__BackupRecord__Con
 	CU_ASSERT_EQUAL_FATAL(backup_writer_add(writer, &record, NULL), ERR_OK);
 }
 
-static void write_slot(struct backup_writer *writer)
+static void write_slot(struct backup_writer *writer, uint32_t stray_slot)
 {
 	Craton__BackupSlot slot = CRATON__BACKUP_SLOT__INIT;
 	slot.slot = 7;
@@ -68,7 +71,7 @@ static void write_slot(struct backup_writer *writer)
 		Craton__BackupObject body = CRATON__BACKUP_OBJECT__INIT;
 		random_bytes(packed, sizeof packed);
 		body.object = (ProtobufCBinaryData){ sizeof packed, packed };
-		body.slot = 7;
+		body.slot = stray_slot && i == OBJECTS - 1 ? stray_slot : 7;
 		write_record(writer, CRATON__BACKUP_RECORD__CONTENT_OBJECT, &body);
 	}
 }
@@ -88,7 +91,7 @@ static void take_backup(struct node *node)
 	head.objects = OBJECTS;
 	head.slots = 1;
 	CU_ASSERT_EQUAL_FATAL(backup_writer_begin(fd, path, &head, &writer, NULL), ERR_OK);
-	write_slot(writer);
+	write_slot(writer, node->stray_slot);
 	CU_ASSERT_EQUAL_FATAL(backup_writer_close(writer, hash, NULL), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(backup_writer_seal(writer, hash, NULL), ERR_OK);
 	backup_writer_destroy(writer);
@@ -164,6 +167,7 @@ static void answer(void *context, struct fake_call *call, const Craton__Request 
 		fake_connection_cut(call);
 	} else if (request->body_case == CRATON__REQUEST__BODY_STATUS) {
 		reply_status(call, reply);
+		reply->status->in_contact = !node->is_cut_off;
 	} else if (request->body_case == CRATON__REQUEST__BODY_BACKUP_BEGIN) {
 		begin(node, call, &request->backup_begin->id, reply);
 	} else if (request->body_case == CRATON__REQUEST__BODY_BACKUP_READ) {
@@ -372,6 +376,12 @@ static void damaged_and_short_files_are_told_from_whole_ones(void)
 	CU_ASSERT_EQUAL(RUN("verify", file_name()), COMMAND_FAILED);
 }
 
+static void remove_tree(const char *path)
+{
+	snprintf(said, sizeof said, "rm -r '%s'", path);
+	CU_ASSERT_EQUAL(system(said), 0);
+}
+
 static void touch(const char *name, const char *text)
 {
 	FILE *file = fopen(in_folder(name), "we");
@@ -403,8 +413,7 @@ static void a_folder_keeps_the_newest_backups_and_every_other_file(void)
 	CU_ASSERT_EQUAL(count(many, ""), 3 + 2 + 2);
 	for (size_t i = 0; i < 3; i++)
 		CU_ASSERT_EQUAL(unlink(in_folder(others[i])), 0);
-	snprintf(said, sizeof said, "rm -r '%s'", many);
-	CU_ASSERT_EQUAL(system(said), 0);
+	remove_tree(many);
 }
 
 /* By their names two backups are of days to come. */
@@ -428,8 +437,7 @@ static void a_new_backup_stays_after_the_clock_was_set_back(void)
 	CU_ASSERT_EQUAL(RUN("save", path[0]), COMMAND_OK);
 	CU_ASSERT_EQUAL(RUN("save", "--folder", many, "--keep", "2", "--force"), COMMAND_OK);
 	CU_ASSERT_NOT_EQUAL(access(path[1], F_OK), 0);
-	snprintf(said, sizeof said, "rm -r '%s'", many);
-	CU_ASSERT_EQUAL(system(said), 0);
+	remove_tree(many);
 }
 
 static void an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent(void)
@@ -454,8 +462,107 @@ static void an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent(void)
 	CU_ASSERT_EQUAL(nodes[0].begun, 1);
 	CU_ASSERT_EQUAL(count(many, ".part"), 1);
 	CU_ASSERT_EQUAL(count(many, ".backup"), 2);
-	snprintf(said, sizeof said, "rm -r '%s'", many);
-	CU_ASSERT_EQUAL(system(said), 0);
+	remove_tree(many);
+}
+
+static void damaged_backup_gets_no_name_and_displaces_no_other(void)
+{
+	char many[160], name[BACKUP_NAME_SIZE], path[300];
+	snprintf(many, sizeof many, "%s", in_folder("many"));
+	CU_ASSERT_EQUAL(mkdir(many, 0700), 0);
+	backup_name(name, &cluster, TAKEN_MS);
+	snprintf(path, sizeof path, "%s/%s", many, name);
+	reset();
+	CU_ASSERT_EQUAL(RUN("save", path), COMMAND_OK);
+	reset();
+	nodes[0].is_taken = true;
+	take_backup(&nodes[0]);
+	nodes[0].data[nodes[0].size / 2] ^= 1;
+	CU_ASSERT_EQUAL(RUN("save", "--folder", many, "--keep", "1"), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(RUN("save", path, "--force"), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(count(many, ".backup"), 1);
+	CU_ASSERT_TRUE(is_whole(path));
+	CU_ASSERT_EQUAL(nodes[0].noted_ms, 0);
+	remove_tree(many);
+}
+
+static void backup_with_an_object_but_not_its_slot_is_refused(void)
+{
+	reset();
+	nodes[0].stray_slot = 8;
+	unlink(file_name());
+	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_FAILED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "but not the slot itself"));
+}
+
+static void backup_without_a_majority_warns_and_does_not_count_as_recent(void)
+{
+	reset();
+	nodes[0].is_cut_off = nodes[1].is_cut_off = true;
+	CU_ASSERT_EQUAL(RUN("save", file_name(), "--force"), COMMAND_OK);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "may lack the latest changes"));
+	CU_ASSERT_EQUAL(nodes[0].noted_ms + nodes[1].noted_ms, 0);
+	unlink(file_name());
+}
+
+static void partial_file_is_locked_and_no_link(void)
+{
+	struct backup_file first, second;
+	unlink(file_name());
+	CU_ASSERT_EQUAL_FATAL(backup_file_open(file_name(), false, &first, NULL), ERR_OK);
+	CU_ASSERT_EQUAL(backup_file_open(file_name(), false, &second, NULL), ERR_BUSY);
+	backup_file_discard(&first);
+	CU_ASSERT_EQUAL(symlink("victim", first.part), 0);
+	CU_ASSERT_EQUAL(backup_file_open(file_name(), false, &second, NULL), ERR_CONFIG);
+	CU_ASSERT_EQUAL(access(in_folder("victim"), F_OK), -1);
+	unlink(first.part);
+}
+
+static void file_that_appears_during_the_backup_is_not_replaced(void)
+{
+	struct backup_file file;
+	unlink(file_name());
+	CU_ASSERT_EQUAL_FATAL(backup_file_open(file_name(), false, &file, NULL), ERR_OK);
+	touch("file", "another");
+	CU_ASSERT_EQUAL(backup_file_complete(&file, NULL), ERR_CONFIG);
+	backup_file_discard(&file);
+	unlink(file_name());
+}
+
+static void partial_file_with_holes_is_fetched_again(void)
+{
+	struct backup_file file;
+	reset();
+	unlink(file_name());
+	take_backup(&nodes[0]);
+	CU_ASSERT_EQUAL_FATAL(backup_file_open(file_name(), false, &file, NULL), ERR_OK);
+	CU_ASSERT_EQUAL(backup_file_add(&file, nodes[0].data, PIECE, NULL), ERR_OK);
+	CU_ASSERT_EQUAL(ftruncate(file.fd, (off_t)2 * PIECE), 0);
+	nodes[0].id = file.id;
+	backup_file_close(&file);
+	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_OK);
+	CU_ASSERT_TRUE(is_whole(file_name()));
+	unlink(file_name());
+}
+
+static void rotation_keeps_the_saved_file_and_backups_of_a_cluster_with_the_same_prefix(void)
+{
+	static const struct id twin = { "fake twin" };
+	char many[160], name[BACKUP_NAME_SIZE], path[2][300];
+	unsigned removed = 0;
+	snprintf(many, sizeof many, "%s", in_folder("many"));
+	CU_ASSERT_EQUAL(mkdir(many, 0700), 0);
+	reset();
+	for (int day = 0; day < 2; day++) {
+		backup_name(name, &cluster, TAKEN_MS + day * INT64_C(86400000));
+		snprintf(path[day], sizeof path[day], "%s/%s", many, name);
+		CU_ASSERT_EQUAL(RUN("save", path[day]), COMMAND_OK);
+	}
+	CU_ASSERT_EQUAL(backup_folder_rotate(many, &twin, "", 1, &removed, NULL), ERR_OK);
+	CU_ASSERT_EQUAL(removed, 0);
+	CU_ASSERT_EQUAL(backup_folder_rotate(many, &cluster, path[0], 1, &removed, NULL), ERR_OK);
+	CU_ASSERT_TRUE(access(path[0], F_OK) == 0 && access(path[1], F_OK) != 0);
+	remove_tree(many);
 }
 
 static void start_nodes(void)
@@ -498,4 +605,11 @@ TESTS_WITH("cli backup", start_nodes, stop_nodes,
 	SAY(damaged_and_short_files_are_told_from_whole_ones),
 	SAY(a_folder_keeps_the_newest_backups_and_every_other_file),
 	SAY(a_new_backup_stays_after_the_clock_was_set_back),
-	SAY(an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent))
+	SAY(an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent),
+	SAY(damaged_backup_gets_no_name_and_displaces_no_other),
+	SAY(backup_with_an_object_but_not_its_slot_is_refused),
+	SAY(backup_without_a_majority_warns_and_does_not_count_as_recent),
+	SAY(partial_file_is_locked_and_no_link),
+	SAY(file_that_appears_during_the_backup_is_not_replaced),
+	SAY(partial_file_with_holes_is_fetched_again),
+	SAY(rotation_keeps_the_saved_file_and_backups_of_a_cluster_with_the_same_prefix))

@@ -84,6 +84,33 @@ static void commands_can_be_repeated_after_a_kill_at_each_step(void)
 	}
 }
 
+static void change_replaces_no_key_and_takes_only_a_valid_authority(void)
+{
+	struct test_authority *folder = test_authority_create(), *expired = test_authority_create();
+	struct authority_files files;
+	struct authority first;
+	struct changeover changeover;
+	pki_certificates *added = NULL, *leaf = NULL, *old = NULL;
+	CU_ASSERT_EQUAL(authority_locate(test_authority_folder(folder), &files, NULL), ERR_OK);
+	unlink(files.key);
+	CU_ASSERT_EQUAL_FATAL(authority_create(&files, NULL, &first, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(changeover_open(&files, NULL, &changeover, NULL), ERR_OK);
+	test_authority_issue_identity(expired, "leaf", &(struct identity){ IDENTITY_CLIENT, "web" });
+	test_authority_renew(expired, -60);
+	CU_ASSERT_EQUAL(changeover_prepare(&changeover, test_authority_file(expired, "leaf", "crt"), &leaf, NULL), ERR_CONFIG);
+	CU_ASSERT_EQUAL(changeover_prepare(&changeover, test_authority_file(expired, "authority", "crt"), &old, NULL), ERR_CONFIG);
+	CU_ASSERT_EQUAL(changeover_prepare(&changeover, NULL, &added, NULL), ERR_OK);
+	CU_ASSERT_EQUAL(link(changeover.next.key, changeover.previous.key), 0); /* the present key cannot move there */
+	CU_ASSERT_EQUAL(changeover_begin(&changeover, added, NULL), ERR_CONFIG);
+	changeover_close(&changeover);
+	pki_certificates_free(added);
+	pki_certificates_free(leaf);
+	pki_certificates_free(old);
+	authority_close(&first);
+	test_authority_destroy(folder);
+	test_authority_destroy(expired);
+}
+
 /* ---- revoked nodes */
 
 static void node_is_renewed_only_if_another_member_has_it_as_not_revoked(void)
@@ -104,4 +131,5 @@ static void node_is_renewed_only_if_another_member_has_it_as_not_revoked(void)
 	CU_ASSERT_EQUAL(trust_view_check_not_revoked(&view, view.members, &shown, NULL), ERR_REFUSED);
 }
 
-TESTS("cli: changeover", SAY(commands_can_be_repeated_after_a_kill_at_each_step), SAY(node_is_renewed_only_if_another_member_has_it_as_not_revoked))
+TESTS("cli: changeover", SAY(commands_can_be_repeated_after_a_kill_at_each_step), SAY(node_is_renewed_only_if_another_member_has_it_as_not_revoked),
+	SAY(change_replaces_no_key_and_takes_only_a_valid_authority))

@@ -318,6 +318,7 @@ static void weak_escrow_key_is_refused(void)
 	CHECK_EQUAL(recipient.modulus_size, 256);
 	CHECK_EQUAL(parse_rsa(2040, 1, &recipient), ERR_CONFIG);
 	CHECK_EQUAL(parse_rsa(2048, 0, &recipient), ERR_CONFIG);
+	CHECK_EQUAL(parse_rsa(2048, 2, &recipient), ERR_CONFIG);
 	CHECK_EQUAL(parse_rsa(ESCROW_BITS_MAX + 8, 1, &recipient), ERR_CONFIG);
 }
 

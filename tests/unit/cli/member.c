@@ -3,6 +3,7 @@
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
+#include "tests/unit/cli/runner.h"
 #include "wire/cryptoki.h"
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -22,7 +23,7 @@ static struct {
 	unsigned busy_for;   /* requests of any kind without a majority */
 	unsigned admissions, removals;
 	bool is_enrolled;
-	bool is_classical;
+	bool is_classical, is_weaker;
 	bool loses_admission; /* the reply to it; the host runs its node from then on */
 } cluster;
 
@@ -89,6 +90,7 @@ static void meet(struct fake_call *call, const char *node, Craton__Reply *reply)
 	reply->member_meet->is_post_quantum = !cluster.is_classical;
 	reply->member_meet->transport_key = fake_bytes(call, transport_key, sizeof transport_key);
 	reply->member_meet->token_label = text(call, node);
+	reply->member_meet->lower_level = text(call, cluster.is_weaker ? "user" : "");
 }
 
 static void admit(struct fake_call *call, const Craton__MemberAdmit *request, Craton__Reply *reply)
@@ -105,6 +107,19 @@ static void admit(struct fake_call *call, const Craton__MemberAdmit *request, Cr
 		fail(call, reply, CRATON__FAULT__FAULT_NOT_SERVING, "d ended the call while it took the keys");
 	else
 		reply_member(call, reply);
+}
+
+static void meet_spare(struct fake_call *call, const Craton__SpareAdmit *request, Craton__Reply *reply)
+{
+	if (request->so_pin.len) {
+		cluster.admissions++;
+		reply->rv = CKR_PIN_INCORRECT;
+		return;
+	}
+	reply->body_case = CRATON__REPLY__BODY_SPARE_ADMIT;
+	craton__spare_admit_reply__init(reply->spare_admit = fake_alloc(call, sizeof *reply->spare_admit));
+	craton__spare_token__init(reply->spare_admit->token = fake_alloc(call, sizeof *reply->spare_admit->token));
+	reply->spare_admit->transport_key = fake_bytes(call, transport_key, sizeof transport_key);
 }
 
 static void answer(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
@@ -124,6 +139,8 @@ static void answer(void *context, struct fake_call *call, const Craton__Request 
 		meet(call, context, reply);
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_ADMIT) {
 		admit(call, request->member_admit, reply);
+	} else if (request->body_case == CRATON__REQUEST__BODY_SPARE_ADMIT) {
+		meet_spare(call, request->spare_admit, reply);
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_REMOVE) {
 		cluster.removals++;
 		cluster.stage = CRATON__MEMBER_STAGE__MEMBER_REMOVED;
@@ -209,6 +226,48 @@ static void no_key_is_given_for_another_fingerprint(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "craton: this is not the fingerprint"));
 	CU_ASSERT_PTR_NULL(strstr(said, "89abcdef"));
 	CU_ASSERT_EQUAL(cluster.admissions, 0);
+}
+
+static void no_key_is_given_at_a_lower_level_than_was_accepted(void)
+{
+	reset();
+	cluster.is_weaker = true;
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT, "--accept-level", "trusted"), COMMAND_FAILED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "say --accept-level user"));
+	CU_ASSERT_EQUAL(cluster.admissions, 0);
+}
+
+static void no_key_is_given_for_a_short_fingerprint(void)
+{
+	reset();
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", "01234567"), COMMAND_FAILED);
+	CU_ASSERT_EQUAL(cluster.admissions, 0);
+}
+
+static void admit_spare(const char *fingerprint)
+{
+	char words[256];
+	runner_write(out_path, "-----END REQUEST-----\n");
+	snprintf(words, sizeof words, "-c %s spare admit --fingerprint %s <%s", conf, fingerprint, out_path);
+	CHECK_EQUAL(runner_run(words), COMMAND_FAILED);
+}
+
+static void spare_gets_the_pin_only_for_its_whole_fingerprint(void)
+{
+	reset();
+	admit_spare("0123456789abcdef0000000000000001");
+	admit_spare("0123456789abcdef");
+	CHECK_EQUAL(cluster.admissions, 0);
+	admit_spare("0123456789abcdef0000000000000000");
+	CHECK_EQUAL(cluster.admissions, 1);
+}
+
+static void admission_wipes_the_so_pin(void)
+{
+	char words[160];
+	reset();
+	snprintf(words, sizeof words, "-c %s member add d --address hsm-d:7410 --fingerprint 0123456789abcdef", conf);
+	CHECK_EQUAL(runner_run(words), COMMAND_OK);
 }
 
 static void a_wrong_so_pin_is_tried_once(void)
@@ -350,4 +409,8 @@ TESTS_WITH("cli member", start_nodes, stop_nodes,
 	SAY(admission_warns_of_a_classical_connection),
 	SAY(a_member_is_removed_once),
 	SAY(an_address_is_checked_before_any_node_is_asked),
-	SAY(commands_go_on_with_the_member_that_is_left))
+	SAY(commands_go_on_with_the_member_that_is_left),
+	SAY(no_key_is_given_at_a_lower_level_than_was_accepted),
+	SAY(no_key_is_given_for_a_short_fingerprint),
+	SAY(spare_gets_the_pin_only_for_its_whole_fingerprint),
+	SAY(admission_wipes_the_so_pin))

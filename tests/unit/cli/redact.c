@@ -1,7 +1,8 @@
-/* The settings that `craton debug` copies, compared with the tables of craton.conf and cratond.conf. */
-#include "cli/debug/redact.h"
+/* The settings that `craton debug` copies, compared with the tables of craton.conf and cratond.conf, and the secrets that it removes. */
+#include "cli/debug/archive.h"
 #include "node/config/config.h"
 #include "tests/check.h"
+#include "tests/unit/cli/runner.h"
 #include "wire/client_config.h"
 #include <inttypes.h>
 #include <string.h>
@@ -84,4 +85,105 @@ static void defaults_choices_numbers_and_paths_are_copied(void)
 	visit_settings(check_values);
 }
 
-TESTS("cli: redact", SAY(every_setting_has_one_form), SAY(every_listed_key_is_a_setting), SAY(defaults_choices_numbers_and_paths_are_copied))
+/* ---- secrets: each has "Hidden" in it */
+
+static void check_hidden(const char *text)
+{
+	CU_ASSERT_STRING_EQUAL(strstr(text, "Hidden") ? text : "", "");
+}
+
+static void check_settings(struct redactor *redactor, const char *text)
+{
+	char copy[TEXT_SIZE] = "";
+	FILE *out = fmemopen(copy, sizeof copy, "w");
+	redact_settings(redactor, ".", text, strlen(text), out);
+	fclose(out);
+	check_hidden(copy);
+}
+
+static void check_message(const struct redactor *redactor, const char *message)
+{
+	char line[TEXT_SIZE];
+	snprintf(line, sizeof line, "%s", message);
+	redact_message(redactor, line, sizeof line);
+	check_hidden(line);
+}
+
+static void secret_that_was_pasted_into_settings_is_not_copied(void)
+{
+	static const char *const texts[] = {
+		"pin = Hidden", "pin_file = Hidden", "id = Hidden", "level = Hidden", "address = Hidden", "name = Hidden!", "init_arguments = Hidden",
+		"uri = pkcs11:token=a?pin-value=Hidden", "uri = pkcs11:token=a;pin-value=Hidden", "Hidden = 1", "[Hidden]", "Hidden", "# Hidden",
+		"state = /var/lib/craton # Hidden",
+	};
+	struct redactor *redactor = redactor_create();
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		check_settings(redactor, texts[i]);
+	check_hidden(redact_path(redactor, "Hidden-path"));
+	redactor_destroy(redactor);
+}
+
+static void removed_values_and_the_contents_of_secret_files_leave_every_text(void)
+{
+	struct redactor *redactor = redactor_create();
+	runner_enter_folder();
+	runner_write("token.pin", "Hidden-pin\r\n");
+	runner_write("cluster.secret", "Hidden-secret, which is longer than forty bytes");
+	check_settings(redactor, "pin_file = token.pin\nsecret_file = cluster.secret\npin = Hidden-value\n");
+	redact_path(redactor, "Hidden-path");
+	redactor_add(redactor, "Hidden\"quote", strlen("Hidden\"quote"));
+	redactor_add(redactor, "Hidden\x01", strlen("Hidden\x01"));
+	check_message(redactor, "a Hidden-pin b Hidden-value c Hidden-path d Hidden-secret, which is longer than forty by");
+	check_message(redactor, "Hidden\\\"quote Hidden\\x01 Hidden\\u0001");
+	redactor_destroy(redactor);
+	runner_leave_folder();
+}
+
+static void message_loses_what_it_quotes(void)
+{
+	struct redactor *redactor = redactor_create();
+	check_message(redactor, "/etc/craton/cratond.conf:7: Hidden is no key");
+	check_message(redactor, "uri pkcs11:token=a?pin-value=Hidden");
+	check_message(redactor, "file Hidden: cannot be opened: No such file or directory");
+	check_message(redactor, "key MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawHidden");
+	redactor_destroy(redactor);
+}
+
+static void archive_is_private_and_lacks_secrets_that_were_noted_later(void)
+{
+	static struct debug_archive archive;
+	char tar[4096] = "";
+	archive = (struct debug_archive){ .redactor = redactor_create() };
+	runner_enter_folder();
+	FILE *out = archive_add(&archive, "log");
+	fputs("label Hidden-pin \x1b[2J", out);
+	fclose(out);
+	redactor_add(archive.redactor, "Hidden-pin", strlen("Hidden-pin"));
+	CHECK_EQUAL(archive_write(&archive, "debug.tar", NULL), ERR_OK);
+	CHECK_EQUAL(runner_read_mode("debug.tar"), 0600);
+	FILE *in = fopen("debug.tar", "re");
+	CU_ASSERT_TRUE(in && fread(tar, 1, sizeof tar - 1, in) > 512 && fclose(in) == 0);
+	CU_ASSERT_STRING_EQUAL(tar + 512, "label [removed] \\x1b[2J");
+	archive_finish(&archive);
+	runner_leave_folder();
+}
+
+static void no_archive_is_written_if_a_secret_could_not_be_noted(void)
+{
+	static struct debug_archive archive;
+	archive = (struct debug_archive){ .redactor = redactor_create() };
+	runner_enter_folder();
+	for (int i = 0; i < 1025; i++)
+		redactor_add(archive.redactor, "Hidden", strlen("Hidden"));
+	CHECK_EQUAL(archive_write(&archive, "debug.tar", NULL), ERR_TOO_BIG);
+	CHECK_EQUAL(runner_read_mode("debug.tar"), -1);
+	archive_finish(&archive);
+	runner_leave_folder();
+}
+
+TESTS("cli: redact", SAY(every_setting_has_one_form), SAY(every_listed_key_is_a_setting), SAY(defaults_choices_numbers_and_paths_are_copied),
+	SAY(secret_that_was_pasted_into_settings_is_not_copied),
+	SAY(removed_values_and_the_contents_of_secret_files_leave_every_text),
+	SAY(message_loses_what_it_quotes),
+	SAY(archive_is_private_and_lacks_secrets_that_were_noted_later),
+	SAY(no_archive_is_written_if_a_secret_could_not_be_noted))

@@ -1,0 +1,56 @@
+/* A PKCS#11 module in memory, for `craton key --module`. It stores exactly the attributes that it is given and has no defaults, so a test sees what a
+ * command asks for. AES is real; wrapping a key is not. The state is shared with child processes.
+ *
+ * A read-only session sees a second token: the source of `craton key import --from-module`. */
+#pragma once
+#include "wire/cryptoki.h"
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define FAKE_OBJECTS_MAX 32
+#define FAKE_ATTRIBUTES_MAX 40
+#define FAKE_VALUE_SIZE_MAX 640
+#define FAKE_KEY_SIZE 32
+#define FAKE_SLOT 1   /* the session of the slot */
+#define FAKE_SOURCE 2 /* the session of the second token */
+/* The type under which an attribute of a CKA_WRAP_TEMPLATE is stored. */
+#define FAKE_WRAPS_ONLY(type) (CKA_VENDOR_DEFINED | (type))
+
+struct fake_attribute {
+	CK_ATTRIBUTE_TYPE type;
+	size_t size;
+	uint8_t value[FAKE_VALUE_SIZE_MAX];
+};
+
+struct fake_object {
+	CK_SESSION_HANDLE session;
+	bool is_destroyed;
+	size_t count;
+	struct fake_attribute attributes[FAKE_ATTRIBUTES_MAX];
+};
+
+enum fake_iv { FAKE_IV_GIVEN, FAKE_IV_OWN, FAKE_IV_ZEROS }; /* the last two take only zeros, and replace or use them */
+
+struct fake_slot {
+	const char *manufacturer;
+	enum fake_iv iv;
+	bool garbles_plaintext, shortens_wrapped_keys, has_two_sources;
+	unsigned changes_until_failure; /* 1: every creation, change and destruction fails; 0: none will */
+	unsigned logins[FAKE_SOURCE + 1];
+	size_t count;
+	struct fake_object objects[FAKE_OBJECTS_MAX + 1]; /* by handle, which counts from 1 in the order of creation */
+};
+
+extern struct fake_slot *fake_slot;
+
+/* Begins with empty tokens, and points $CRATON_MODULE at this module. */
+void fake_slot_reset(void);
+CK_OBJECT_HANDLE fake_slot_add(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *template, size_t count);
+void fake_slot_set(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, const void *value, size_t size);
+/* NULL if the object lacks it. */
+const struct fake_attribute *fake_slot_get(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
+/* CK_TRUE, CK_FALSE, or -1 if the object lacks it. */
+int fake_slot_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
+/* The token objects that are not destroyed, in both tokens. */
+size_t fake_slot_count_stored(void);
