@@ -3,7 +3,7 @@
 #include "base/id.h"
 #include "wire/transport/call.h"
 
-/* A pointer to a request that lasts until the end of the block: REQUEST_FOR(slot_logout, &body). `field` is that of the body in craton.proto.
+/* A pointer to a request that lasts until the end of the block: REQUEST_FOR(transfer, &body). `field` is that of the body in craton.proto.
  * A `body` of NULL has only default values. */
 #define REQUEST_FOR(field, body) \
 	request_complete(&(Craton__Request){ .base = PROTOBUF_C_MESSAGE_INIT(&craton__request__descriptor), .field = (body) }, #field)
