@@ -172,7 +172,7 @@ static struct retry_result attempt_request(void *data, size_t position, struct c
 		call->has_census = false;
 	}
 	enum err err = connect_next(call, &connection, complaint);
-	struct retry_result result = err == ERR_OK ? send_request(call, &connection, complaint) : (struct retry_result){ err, err == ERR_REFUSED };
+	struct retry_result result = connection.channel ? send_request(call, &connection, complaint) : (struct retry_result){ err, err == ERR_REFUSED };
 	admin_disconnect(&connection);
 	return result;
 }
