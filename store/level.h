@@ -13,6 +13,7 @@
  *   - in apply functions `directory->level` is the cluster's level as of the entry being applied: the same on every node. */
 #pragma once
 #include "base/crypto/digest.h"
+#include "store/setting_types.h"
 #include "store/sql/database.h"
 #include "wire/levels.h"
 #include <inttypes.h>

@@ -655,7 +655,7 @@ static void undelete_purge_and_expiry_are_recorded(void)
 
 static void swap_shelves(Craton__Destroyed *destroyed)
 {
-	destroyed->shelf ^= 1;
+	destroyed->shelf ^= destroyed->shelf >= SHELF_FIRST;
 }
 
 static void backup_that_gives_a_slot_the_shelf_of_another_is_refused(void)
@@ -666,6 +666,7 @@ static void backup_that_gives_a_slot_the_shelf_of_another_is_refused(void)
 	for (uint32_t slot = 1; slot <= 2; slot++) {
 		CHECK_EQUAL(world_create(&world, object_make(slot, slot, "key", CKO_SECRET_KEY, true)), OUTCOME_DONE);
 		CHECK_EQUAL(world_init_token(&world, slot), OUTCOME_DONE);
+		CHECK_EQUAL(world_remove(&world, slot), OUTCOME_DONE); /* frees the label */
 	}
 	world_begin(&target);
 	world_close(&target);
