@@ -485,7 +485,7 @@ static void *close_unread(void *end)
 static void export_saves_no_head_for_lines_that_stayed_in_the_pipe(void)
 {
 	int ends[2];
-	pthread_t reader;
+	pthread_t reader = 0;
 	begin_trail();
 	CU_ASSERT_TRUE_FATAL(pipe2(ends, O_CLOEXEC) == 0 && pthread_create(&reader, NULL, close_unread, &ends[0]) == 0);
 	CHECK_EQUAL(run_into(ends[1], "export --head head"), 1);

@@ -575,7 +575,7 @@ static void *replace_when_awaited(void *folder)
 
 static void rewrap_reads_the_file_only_when_it_has_the_lock(void)
 {
-	pthread_t holder;
+	pthread_t holder = 0;
 	void *result = NULL;
 	begin_with_file();
 	runner_write("plain", "newer");
@@ -664,7 +664,7 @@ static void part_that_another_key_shares_is_not_destroyed(void)
 static void write_key_files(void)
 {
 	struct authority_files files;
-	struct authority authority;
+	struct authority authority = { .key = NULL };
 	pki_certificates *chain = NULL;
 	const struct identity identity = { IDENTITY_CLIENT, "a" };
 	CU_ASSERT_TRUE_FATAL(authority_locate("ca", &files, NULL) == ERR_OK && authority_create(&files, NULL, &authority, NULL) == ERR_OK);
