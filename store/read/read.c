@@ -144,6 +144,26 @@ enum err directory_carried(struct directory *directory, const struct id *request
 	return err;
 }
 
+enum err directory_setting(struct directory *directory, const char *name, struct buf *out)
+{
+	struct database *reader = NULL;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = setting_read(reader, name, out);
+	readers_return(directory->readers, reader);
+	return err == ERR_NO_MEMORY && out->failed ? ERR_TOO_BIG : err;
+}
+
+enum err directory_settings(struct directory *directory, const char *prefix, setting_visitor *visit, void *context)
+{
+	struct database *reader = NULL;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = settings_visit(reader, prefix, visit, context);
+	readers_return(directory->readers, reader);
+	return err;
+}
+
 enum err directory_digest(struct directory *directory, uint8_t digest[DIRECTORY_DIGEST_SIZE],
                           uint64_t *index, uint64_t *object_count)
 {

@@ -1,27 +1,7 @@
-/* Reading the settings (store/setting_types.h), from any thread. */
+/* The settings as their types have them (store/setting_types.h), read from any thread. */
 #include "store/old_tickets.h"
 #include "store/parts.h"
 #include <string.h>
-
-enum err directory_setting(struct directory *directory, const char *name, struct buf *out)
-{
-	struct database *reader = NULL;
-	enum err err = readers_borrow(directory->readers, &reader);
-	if (err == ERR_OK)
-		err = setting_read(reader, name, out);
-	readers_return(directory->readers, reader);
-	return err == ERR_NO_MEMORY && out->failed ? ERR_TOO_BIG : err;
-}
-
-enum err directory_settings(struct directory *directory, const char *prefix, setting_visitor *visit, void *context)
-{
-	struct database *reader = NULL;
-	enum err err = readers_borrow(directory->readers, &reader);
-	if (err == ERR_OK)
-		err = settings_visit(reader, prefix, visit, context);
-	readers_return(directory->readers, reader);
-	return err;
-}
 
 enum err directory_guesses(struct directory *directory, uint32_t slot, Craton__Role role, struct guesses *out)
 {
