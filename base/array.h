@@ -2,6 +2,7 @@
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
@@ -12,3 +13,7 @@
 #define ARRAY_APPEND(items, count, ...) (ARRAY_RESERVE(items, (count) + 1) && ((items)[count] = (__VA_ARGS__), ++(count)))
 
 bool array_reserve(void *address_of_items, size_t count, size_t item_size);
+
+/* For items that begin with a uint64_t key, and are sorted by it: the order for qsort and bsearch, and the index of the first whose key is not below `key`. */
+int array_compare_keys(const void *first, const void *second);
+size_t array_find_key(const void *items, size_t count, size_t item_size, uint64_t key);

@@ -1,6 +1,7 @@
 #include "base/routine.h"
 #include "base/thread_name.h"
 #include "base/wait.h"
+#include <signal.h>
 #include <stdlib.h>
 
 struct routine {
@@ -77,4 +78,14 @@ void routine_destroy(struct routine *routine)
 	pthread_cond_destroy(&routine->changed);
 	pthread_mutex_destroy(&routine->lock);
 	free(routine);
+}
+
+bool quiet_thread_start(pthread_t *thread, void *(*work)(void *), void *argument)
+{
+	sigset_t all, before;
+	sigfillset(&all);
+	pthread_sigmask(SIG_BLOCK, &all, &before);
+	bool is_started = pthread_create(thread, NULL, work, argument) == 0;
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return is_started;
 }

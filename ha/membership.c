@@ -1,4 +1,5 @@
 #include "ha/membership.h"
+#include "base/routine.h"
 #include "base/thread_name.h"
 #include "ha/connection.h"
 #include "ha/group_private.h"

@@ -1,5 +1,4 @@
 #include "ha/wake.h"
-#include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -51,14 +50,4 @@ void wake_drain(const struct wake *wake)
 int wake_fd(const struct wake *wake)
 {
 	return wake->cookies[0] ? wake->fds[0] : -1;
-}
-
-bool quiet_thread_start(pthread_t *thread, void *(*run)(void *), void *argument)
-{
-	sigset_t all, before;
-	sigfillset(&all);
-	pthread_sigmask(SIG_BLOCK, &all, &before);
-	bool is_started = pthread_create(thread, NULL, run, argument) == 0;
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return is_started;
 }

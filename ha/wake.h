@@ -1,10 +1,6 @@
-/* Starts and wakes the threads of the library in the application's process. */
+/* Wakes the threads of the library in the application's process. */
 #pragma once
 #include "wire/transport/descriptors.h"
-#include <pthread.h>
-
-/* The application's signals are not delivered to it. False if it cannot be started. */
-bool quiet_thread_start(pthread_t *thread, void *(*run)(void *), void *argument);
 
 /* Wakes a thread that waits in poll. The application may close the descriptors at any time: wake_open then opens new ones, and a thread that is
  * polling the old ones wakes up. Callers hold the lock that guards it. */

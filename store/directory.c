@@ -27,17 +27,6 @@ static int committed(void *context, sqlite3 *db, const char *name, int pages)
 	return checkpoint_consider(directory->checkpoint, &directory->writer, pages) == ERR_OK ? SQLITE_OK : SQLITE_IOERR;
 }
 
-/* Without its WAL mode a reader would see something else than the writer. */
-static bool is_wal(struct database *database)
-{
-	sqlite3_stmt *statement = NULL;
-	bool wal = sqlite3_prepare_v2(database->db, "PRAGMA journal_mode", -1, &statement, NULL) == SQLITE_OK
-	           && sqlite3_step(statement) == SQLITE_ROW
-	           && !strcmp((const char *)sqlite3_column_text(statement, 0), "wal");
-	sqlite3_finalize(statement);
-	return wal;
-}
-
 static enum err open_file(struct directory *directory, bool fresh, struct complaint *complaint)
 {
 	struct state_row state;
@@ -55,7 +44,8 @@ static enum err open_file(struct directory *directory, bool fresh, struct compla
 	if (err != ERR_OK)
 		return err == ERR_DAMAGED ? complain_of_damage(complaint, directory->path, "not a database") : err;
 	err = schema_check(&directory->writer, directory->path, &directory->key, ADVICE_DAMAGED_FOLDER, &state, complaint);
-	if (err == ERR_OK && !is_wal(&directory->writer))
+	/* Without its WAL mode a reader would see something else than the writer. */
+	if (err == ERR_OK && !database_pragma_is(&directory->writer, "PRAGMA journal_mode", "wal"))
 		err = complain_of_damage(complaint, directory->path, "not in WAL mode any more");
 	if (err == ERR_OK)
 		err = directory_take_state(directory, &state);

@@ -21,7 +21,7 @@ void capabilities_finish(struct capabilities *capabilities)
 	*capabilities = (struct capabilities){ 0 };
 }
 
-static int compare_types(const void *a, const void *b)
+int capabilities_compare_types(const void *a, const void *b)
 {
 	uint64_t left = ((const Craton__MechanismInfo *)a)->type, right = ((const Craton__MechanismInfo *)b)->type;
 	return left < right ? -1 : left > right;
@@ -30,7 +30,7 @@ static int compare_types(const void *a, const void *b)
 const Craton__MechanismInfo *capabilities_find(const struct capabilities *capabilities, CK_MECHANISM_TYPE type)
 {
 	Craton__MechanismInfo wanted = { .type = type };
-	return capabilities->count ? bsearch(&wanted, capabilities->list, capabilities->count, sizeof *capabilities->list, compare_types) : NULL;
+	return capabilities->count ? bsearch(&wanted, capabilities->list, capabilities->count, sizeof *capabilities->list, capabilities_compare_types) : NULL;
 }
 
 bool capabilities_take_bytes(const struct capabilities *capabilities, CK_MECHANISM_TYPE type)

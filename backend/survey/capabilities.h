@@ -63,3 +63,5 @@ void capabilities_set(struct capabilities *capabilities, const Craton__Mechanism
 void capabilities_write(const struct capabilities *capabilities, struct buf *out);
 /* ERR_DAMAGED, also without memory: there is nothing to finish. */
 enum err capabilities_read(struct cursor *cursor, struct capabilities *out);
+/* The order of Craton__MechanismInfo by type, for qsort and bsearch. */
+int capabilities_compare_types(const void *a, const void *b);

@@ -1,6 +1,7 @@
 /* A key in words, as a row of a table, and as JSON. */
 #pragma once
 #include "base/text/format.h"
+#include "base/text/json_output.h"
 #include "cli/key/lookup.h"
 #include "cli/print.h"
 
@@ -31,3 +32,8 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 void key_describe_print_json(const struct catalog *catalog, const struct found_keys *keys, enum key_state state);
 /* A label as a JSON string. */
 json_t *key_describe_label_json(const struct key_object *object);
+
+/* The records of a key's changes, for `craton key show`. */
+
+/* Prints the latest ones, or puts them into `document` if that is not NULL. Does nothing for a client, or while the version gate is closed. */
+enum err show_records(struct catalog *catalog, const struct found_keys *keys, json_t *document, struct complaint *complaint);

@@ -2,7 +2,6 @@
 #include "base/array.h"
 #include "cli/key/describe.h"
 #include "cli/key/public.h"
-#include "cli/key/show_records.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "cli/key/show_records.h"
+#include "cli/key/describe.h"
 #include "audit/filter.h"
 #include "cli/audit/line.h"
 #include "cli/audit/reader.h"

@@ -1,6 +1,5 @@
 /* Brings the domain keys into the token of a further node. The operator authenticates its host by the join code, or by the fingerprint of
  * the transport key. Both come from the host's own screen, and neither is shown here. */
-#include "base/terminal/accept_level.h"
 #include "base/crypto/fingerprint.h"
 #include "base/terminal/prompt.h"
 #include "cli/member/member.h"

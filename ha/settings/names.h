@@ -20,3 +20,11 @@ enum err names_result(struct names *names, struct resolved *out);
 int names_fd(struct names *names);
 /* This address has worked: it comes first from now on, also after a look-up. */
 void names_prefer(struct names *names, const struct place *place);
+
+/* The addresses that a parent process has looked up, for a forked worker that cannot: in a chroot it has no hosts file and no name server. Safe from
+ * many threads. */
+
+/* Notes the result of a look-up for children of this process. The last 64 hosts are kept. */
+void names_keep_result(const struct address *address, const struct resolved *found);
+/* False: no ancestor has looked this address up. */
+bool names_find_inherited(const struct address *address, struct resolved *out);

@@ -1,4 +1,4 @@
-#include "ha/settings/names_inherited.h"
+#include "ha/settings/names.h"
 #include <pthread.h>
 #include <string.h>
 #include <time.h>

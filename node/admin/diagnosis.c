@@ -1,4 +1,4 @@
-#include "node/admin/diagnosis.h"
+#include "node/admin/status.h"
 #include "base/log/log_history.h"
 #include "node/admin/admin_private.h"
 #include "status/view.h"

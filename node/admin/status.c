@@ -5,7 +5,6 @@
 #include "node/backup/backups.h"
 #include "base/log/log.h"
 #include "node/admin/certificate.h"
-#include "node/admin/diagnosis.h"
 #include "node/reconcile/gate.h"
 #include "node/admin/settings.h"
 #include "node/pin/pin_watch.h"

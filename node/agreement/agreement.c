@@ -1,7 +1,7 @@
 /* The judgement by which requests are served, kept until a setting changes. */
 #include "backend/token/module.h"
 #include "node/agreement/agreement_private.h"
-#include "node/agreement/report.h"
+#include "node/agreement/judge.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -156,12 +156,6 @@ bool agreement_translates(struct agreement *agreement, CK_MECHANISM_TYPE mechani
 	return translates;
 }
 
-static int compare_types(const void *a, const void *b)
-{
-	uint64_t left = ((const Craton__MechanismInfo *)a)->type, right = ((const Craton__MechanismInfo *)b)->type;
-	return left < right ? -1 : left > right;
-}
-
 /* Adds the mechanisms that stand for each other and are missing, without uses. `list` has room for them. */
 static size_t add_translated(Craton__MechanismInfo *list, size_t count)
 {
@@ -171,10 +165,10 @@ static size_t add_translated(Craton__MechanismInfo *list, size_t count)
 		info.type = type;
 		info.key_size_min = 16;
 		info.key_size_max = 32;
-		if (!bsearch(&info, list, count, sizeof *list, compare_types))
+		if (!bsearch(&info, list, count, sizeof *list, capabilities_compare_types))
 			list[total++] = info;
 	}
-	qsort(list, total, sizeof *list, compare_types);
+	qsort(list, total, sizeof *list, capabilities_compare_types);
 	return total;
 }
 

@@ -1,4 +1,5 @@
 #include "node/agreement/judge.h"
+#include "base/array.h"
 #include "node/agreement/meanings.h"
 #include <stdlib.h>
 
@@ -15,23 +16,9 @@ uint32_t ruling_find_servers(const struct ruling *ruling)
 	return join_ways(ruling->servers);
 }
 
-/* The index of the first ruling whose id is not below `id`. */
-static size_t find_index(const struct rulings *rulings, uint64_t id)
-{
-	size_t low = 0, high = rulings->count;
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		if (rulings->list[middle].id < id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
 const struct ruling *rulings_find(const struct rulings *rulings, uint64_t id)
 {
-	size_t index = find_index(rulings, id);
+	size_t index = array_find_key(rulings->list, rulings->count, sizeof *rulings->list, id);
 	return index < rulings->count && rulings->list[index].id == id ? &rulings->list[index] : NULL;
 }
 
@@ -140,7 +127,7 @@ struct ruled_uses rulings_find_uses(const struct rulings *rulings, CK_MECHANISM_
 {
 	struct ruled_uses uses = { 0, 0 };
 	CK_FLAGS served = 0;
-	for (size_t i = find_index(rulings, question_with_mechanism(0, mechanism)); i < rulings->count; i++) {
+	for (size_t i = array_find_key(rulings->list, rulings->count, sizeof *rulings->list, question_with_mechanism(0, mechanism)); i < rulings->count; i++) {
 		const struct ruling *ruling = &rulings->list[i];
 		struct question question = question_from_id(ruling->id);
 		uint32_t servers = ruling_find_servers(ruling);

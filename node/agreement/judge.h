@@ -54,3 +54,10 @@ struct route_call {
 void route_classify(const struct question_call *call, bool is_trial, struct route_call *out);
 struct route route_direct(CK_MECHANISM_TYPE mechanism);
 struct route route_find(const struct rulings *rulings, const struct agreement_view *view, size_t member, const struct route_call *call);
+
+/* Tells operators which calls the members leave to each other, and what they have to decide. Pure. */
+
+/* Both fill status->call_notes, which is empty before, and to be freed also after ERR_NO_MEMORY. */
+enum err report_cluster(const struct rulings *rulings, const struct agreement_view *view, Craton__Status *status);
+/* Of a token by itself: the calls that it refuses, or answers otherwise than the standard. */
+enum err report_token(const struct question_answers *survey, Craton__Status *status);

@@ -1,4 +1,4 @@
-#include "node/agreement/report.h"
+#include "node/agreement/judge.h"
 #include "base/array.h"
 #include "node/agreement/meanings.h"
 #include <stdio.h>

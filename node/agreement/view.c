@@ -185,12 +185,6 @@ void agreement_view_free(struct agreement_view *view)
 	free(view);
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-	uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-	return left < right ? -1 : left > right;
-}
-
 uint64_t *agreement_view_list_questions(const struct agreement_view *view, size_t *count)
 {
 	const struct question_answers *recorded = &view->meanings.lists[0];
@@ -207,7 +201,7 @@ uint64_t *agreement_view_list_questions(const struct agreement_view *view, size_
 		for (size_t j = 0; j < view->members[i].answers.count; j++)
 			if (!question_answers_find(recorded, view->members[i].answers.list[j].id))
 				ids[filled++] = view->members[i].answers.list[j].id;
-	qsort(ids, filled, sizeof *ids, compare_ids);
+	qsort(ids, filled, sizeof *ids, array_compare_keys);
 	for (size_t i = 0; i < filled; i++)
 		if (!*count || ids[*count - 1] != ids[i])
 			ids[(*count)++] = ids[i];

@@ -5,7 +5,6 @@
 #include "node/reconcile/founders.h"
 #include "node/config/config_private.h"
 #include "node/commands/refound.h"
-#include "node/commands/running_member.h"
 #include "node/left_behind.h"
 #include "raft/refounding.h"
 #include "store/members.h"

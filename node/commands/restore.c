@@ -8,7 +8,6 @@
 #include "node/commands/commands_private.h"
 #include "node/config/config_private.h"
 #include "node/commands/refound.h"
-#include "node/commands/running_member.h"
 #include "node/node_secrets.h"
 #include "store/transfer/transfer.h"
 #include <dirent.h>

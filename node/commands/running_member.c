@@ -1,4 +1,4 @@
-#include "node/commands/running_member.h"
+#include "node/commands/refound.h"
 #include "base/terminal/progress.h"
 #include "node/node_secrets.h"
 #include "raft/peer/introduction.h"

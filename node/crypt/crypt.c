@@ -1,6 +1,6 @@
 /* The walk of a signature: key, rules, token session, answer. */
 #include "node/crypt/crypt.h"
-#include "backend/key/use/unpad.h"
+#include "backend/key/use/operate.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/multipart.h"
 #include "node/crypt/routing.h"

@@ -1,7 +1,6 @@
 #include "node/crypt/key_call.h"
 #include "backend/key/use/control.h"
 #include "backend/key/use/parts.h"
-#include "backend/key/use/rsa_signature.h"
 #include "backend/survey/question/question_answers.h"
 #include "backend/token/answer.h"
 #include "node/proof/proof.h"

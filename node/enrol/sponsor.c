@@ -1,6 +1,6 @@
 #include "node/enrol/sponsor.h"
 #include "backend/worker/worker.h"
-#include "base/terminal/accept_level.h"
+#include "base/terminal/prompt.h"
 #include "base/log/log.h"
 #include "node/health/health.h"
 #include "node/node_secrets.h"

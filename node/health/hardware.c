@@ -1,4 +1,4 @@
-#include "node/health/hardware.h"
+#include "node/health/health.h"
 #include "node/proof/proof_view.h"
 
 /* node->hardware_verdict is one of these plus VERDICT_COUNT times the directory's index at which it was found. */

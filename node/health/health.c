@@ -1,3 +1,4 @@
+#include "base/routine.h"
 #include "base/thread_name.h"
 #include "node/agreement/agreement.h"
 #include "node/health/health_private.h"
@@ -7,7 +8,6 @@
 #include "node/restart.h"
 #include "node/signals.h"
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -199,17 +199,6 @@ bool health_await(struct health *health, deadline_ms deadline)
 	return node_token_state(health->node) != NODE_STARTING && !is_told_to_stop(health);
 }
 
-/* Signals are for the main thread. */
-static bool start_thread(pthread_t *thread, void *(*run)(void *), struct health *health)
-{
-	sigset_t all, before;
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	bool ok = pthread_create(thread, NULL, run, health) == 0;
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return ok;
-}
-
 struct health *health_start(struct node *node)
 {
 	struct health *health = calloc(1, sizeof *health);
@@ -218,8 +207,8 @@ struct health *health_start(struct node *node)
 	health->node = node;
 	pthread_mutex_init(&health->lock, NULL);
 	pthread_cond_init(&health->changed, NULL);
-	health->is_watched = start_thread(&health->watch_thread, watch, health);
-	health->is_cared_for = health->is_watched && start_thread(&health->care_thread, health_care, health);
+	health->is_watched = quiet_thread_start(&health->watch_thread, watch, health);
+	health->is_cared_for = health->is_watched && quiet_thread_start(&health->care_thread, health_care, health);
 	if (health->is_cared_for)
 		return health;
 	health_stop(health, DEADLINE_NEVER);

@@ -42,3 +42,9 @@ void health_destroy(struct health *health); /* accepts NULL */
 enum err node_check_domain(struct node *node, struct complaint *complaint);
 /* The same while running: a token of another domain stops serving, with one line. From any thread. */
 bool node_learn_domain(struct node *node);
+
+/* Whether virtual slots have CKF_HW_SLOT: they do if the slots of all members' tokens have it. The answer comes from the members' records in the
+ * directory, so every member gives the same. Before the version gate opens it is no. */
+
+/* Reads all records, unless the directory is unchanged since the last call. ERR_NO_MEMORY, ERR_IO. */
+enum err hardware_read_flags(struct node *node, CK_FLAGS *out);

@@ -1,6 +1,6 @@
 /* Virtual slots: what they look like, and who sees them. */
 #include "node/access.h"
-#include "node/health/hardware.h"
+#include "node/health/health.h"
 #include "node/login/guess.h"
 #include "store/destroyed.h"
 #include <stdlib.h>

@@ -46,8 +46,8 @@ static CK_RV make_object(struct creation *creation)
 		rv = creation_add(creation, &id, &attributes, &object);
 	if (rv == CKR_OK)
 		rv = seal_if_needed(creation->context, &secret, object);
-	rules_wipe(&attributes);
-	rules_wipe(&secret);
+	attribute_list_finish(&attributes);
+	attribute_list_finish(&secret);
 	return rv;
 }
 
@@ -78,8 +78,8 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original, con
 		object->defers_check_value = check_value_is_deferred(complete);
 		rv = object_seal_anew(context, original, &secret, object);
 	}
-	rules_wipe(&attributes);
-	rules_wipe(&secret);
+	attribute_list_finish(&attributes);
+	attribute_list_finish(&secret);
 	return rv;
 }
 

@@ -321,7 +321,7 @@ CK_RV creation_run(struct context *context, const struct creation_kind *kind, co
 	destroy_objects(&creation);
 	buf_finish(&creation.ciphertext);
 	for (size_t i = 0; i < count; i++)
-		rules_wipe(&creation.templates[i]);
+		attribute_list_finish(&creation.templates[i]);
 	return rv;
 }
 

@@ -46,14 +46,14 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 		rv = rules_take_secret(&attributes, &secret);
 	object_destroy(complete);
 	if (rv != CKR_OK) {
-		rules_wipe(&attributes);
+		attribute_list_finish(&attributes);
 		return rv;
 	}
 	*out = object_create(context->request->slot, id, &attributes);
 	if (*out)
 		(*out)->defers_check_value = is_deferred;
 	rv = *out ? object_seal_anew(context, found->object, &secret, *out) : CKR_HOST_MEMORY;
-	rules_wipe(&secret);
+	attribute_list_finish(&secret);
 	return rv;
 }
 
@@ -170,7 +170,7 @@ CK_RV answer_set_attributes(struct context *context)
 	}
 	if (rv == CKR_OK)
 		count_one(&context->node->counters, COUNTER_CHANGE);
-	rules_wipe(&changes);
+	attribute_list_finish(&changes);
 	return rv;
 }
 

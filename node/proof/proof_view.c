@@ -172,17 +172,11 @@ struct proof_kind proof_judge(const struct proof_view *view, size_t kind)
 
 /* ---- mechanisms */
 
-static int compare_types(const void *a, const void *b)
-{
-	uint64_t x = ((const Craton__MechanismInfo *)a)->type, y = ((const Craton__MechanismInfo *)b)->type;
-	return x < y ? -1 : x > y;
-}
-
 /* Sorted by type, one for each type with the uses and sizes of all. */
 static size_t merge_mechanisms(Craton__MechanismInfo *list, size_t count)
 {
 	size_t kept = 0;
-	qsort(list, count, sizeof *list, compare_types);
+	qsort(list, count, sizeof *list, capabilities_compare_types);
 	for (size_t i = 0; i < count; i++) {
 		Craton__MechanismInfo *last = kept ? &list[kept - 1] : NULL;
 		if (!last || last->type != list[i].type) {

@@ -4,7 +4,6 @@
 #include "node/reconcile/founding.h"
 #include "node/reconcile/gate.h"
 #include "node/reconcile/membership.h"
-#include "node/reconcile/tick.h"
 #include <stdlib.h>
 
 #define FOUNDING_RETRY_MS 100

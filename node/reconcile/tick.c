@@ -1,4 +1,4 @@
-#include "node/reconcile/tick.h"
+#include "node/reconcile/reconciler.h"
 #include "node/propose.h"
 
 #define PROPOSAL_MS 1000 /* the longest that a proposal holds up the reconciler */
@@ -18,10 +18,8 @@ int64_t tick_next(struct retention_time last, int64_t due_ms, int64_t wall_ms)
 static enum err propose_tick(struct node *node)
 {
 	Craton__Tick tick = CRATON__TICK__INIT;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(TICK, tick, &tick);
 	event.level = RETENTION_LEVEL;
-	event.change_case = CRATON__EVENT__CHANGE_TICK;
-	event.tick = &tick;
 	return node_propose(node, NULL, &event, deadline_in(PROPOSAL_MS));
 }
 

@@ -48,7 +48,7 @@ struct audit {
 
 /* Whether the client's quota has room for a line about a refusal. */
 bool audit_claim_line(struct audit *audit);
-/* For a change that does not go through the log, and so has no record in the audit trail yet. Refusals are counted instead (node/server/count.h). */
+/* For a change that does not go through the log, and so has no record in the audit trail yet. Refusals are counted instead (node/server/count.c). */
 void audit_note_change(const struct audit *audit, const char *action, const char *label, const char *detail);
 
 /* `size` is at least 4. */

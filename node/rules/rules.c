@@ -98,13 +98,8 @@ CK_RV rules_take_secret(struct attribute_list *attributes, struct attribute_list
 			rv = move(attributes, i, secret);
 	}
 	if (rv != CKR_OK)
-		rules_wipe(secret);
+		attribute_list_finish(secret);
 	return rv;
-}
-
-void rules_wipe(struct attribute_list *secret)
-{
-	attribute_list_finish(secret); /* wipes each value */
 }
 
 static bool is_revealed(const struct attribute_list *object)

@@ -56,9 +56,8 @@ CK_RV rules_copy(const struct asker *asker, const struct attribute_list *before,
                  struct attribute_list *out);
 
 /* The part of a new object that must not be stored in the clear (a key's secret parts, private data's value): moved from
- * `attributes` into `secret`, which is set up here and empty if there is none. Its owner wipes it: rules_wipe. */
+ * `attributes` into `secret`, which is set up here and empty if there is none. Its owner wipes it: attribute_list_finish. */
 CK_RV rules_take_secret(struct attribute_list *attributes, struct attribute_list *secret);
-void rules_wipe(struct attribute_list *secret); /* wipes the values, then finishes the list */
 /* Is this object's material sealed (private and secret keys, private data)? */
 bool rules_is_sealed(const struct attribute_list *attributes);
 

@@ -61,7 +61,7 @@ CK_RV rules_change(const struct asker *asker, const struct attribute_list *befor
 	if (rv == CKR_OK)
 		rv = apply(asker, before, changes, false, out);
 	if (rv != CKR_OK)
-		rules_wipe(out);
+		attribute_list_finish(out);
 	return rv;
 }
 
@@ -82,6 +82,6 @@ CK_RV rules_copy(const struct asker *asker, const struct attribute_list *before,
 	if (rv == CKR_OK)
 		rv = rules_set_unique_id(out, id);
 	if (rv != CKR_OK)
-		rules_wipe(out);
+		attribute_list_finish(out);
 	return rv;
 }

@@ -133,7 +133,7 @@ static CK_RV make(const struct asker *asker, const struct origin *origin, const 
 static CK_RV made(CK_RV rv, struct attribute_list *out)
 {
 	if (rv != CKR_OK)
-		rules_wipe(out);
+		attribute_list_finish(out);
 	return rv;
 }
 
@@ -424,9 +424,9 @@ CK_RV rules_make_shared_secret(const struct asker *asker, const struct attribute
 	CK_RV rv = merge_templates(key, use, wanted, &merged);
 	if (rv == CKR_OK)
 		rv = rules_unwrap(asker, &no_key, &merged, id, out);
-	rules_wipe(&merged);
+	attribute_list_finish(&merged);
 	if (rv != CKR_OK || takes_whole_secret(out))
 		return rv;
-	rules_wipe(out);
+	attribute_list_finish(out);
 	return CKR_TEMPLATE_INCONSISTENT;
 }

@@ -1,4 +1,4 @@
-#include "node/server/audit.h"
+#include "node/server/dispatch.h"
 #include "backend/token/answer.h"
 #include "node/request/audit.h"
 

@@ -1,4 +1,4 @@
-#include "node/server/count.h"
+#include "node/server/dispatch.h"
 #include "backend/token/answer.h"
 #include "node/usage/usage.h"
 #include <stdio.h>

@@ -2,8 +2,6 @@
 #include "node/request/change.h"
 #include "node/request/contact.h"
 #include "node/request/credentials.h"
-#include "node/server/audit.h"
-#include "node/server/count.h"
 #include "store/members.h"
 #include <stdlib.h>
 

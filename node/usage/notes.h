@@ -1,5 +1,5 @@
 /* The objects that a connection's current operation has looked up. Handlers note them, and the server counts the operation when it has ended
- * (node/server/count.h). Owned by the connection's thread. */
+ * (node/server/count.c). Owned by the connection's thread. */
 #pragma once
 #include "audit/record.h"
 #include "wire/encoding/attributes.h"

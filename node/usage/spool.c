@@ -4,9 +4,7 @@
 #include "node/usage/batch.h"
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -89,17 +87,6 @@ enum err spool_find_first(const char *state_folder, char **path)
 	*path = err == ERR_OK ? file_path(folder, listing.first) : NULL;
 	free(folder);
 	return err == ERR_OK && !*path ? ERR_NO_MEMORY : err;
-}
-
-enum err spool_remove(const char *path)
-{
-	char *copy = strdup(path);
-	int folder = copy ? open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-	bool is_removed = folder >= 0 && (unlink(path) == 0 || errno == ENOENT) && fsync(folder) == 0;
-	if (folder >= 0)
-		close(folder);
-	free(copy);
-	return is_removed ? ERR_OK : ERR_IO;
 }
 
 void spool_sweep(const char *state_folder)

@@ -16,7 +16,5 @@ enum err spool_add(const char *state_folder, int64_t order_us, const struct buf 
 enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record);
 /* The path of the first file; free(). ERR_NOT_FOUND: there is none. ERR_IO, ERR_NO_MEMORY. */
 enum err spool_find_first(const char *state_folder, char **path);
-/* Durable when it returns. ERR_IO. */
-enum err spool_remove(const char *path);
 /* Removes the files of interrupted writes. */
 void spool_sweep(const char *state_folder);

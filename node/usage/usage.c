@@ -116,7 +116,7 @@ static enum err propose_next_event(struct usage *usage, deadline_ms deadline)
 static enum err drop_file(struct usage *usage, enum err why)
 {
 	log_warn("node", "pending audit records dropped file=%s err=%s", usage->file, err_name(why));
-	return spool_remove(usage->file);
+	return file_unlink(usage->file);
 }
 
 static enum err finish_batch(struct usage *usage, deadline_ms deadline)
@@ -127,7 +127,7 @@ static enum err finish_batch(struct usage *usage, deadline_ms deadline)
 	if (usage->file && (err == ERR_DAMAGED || err == ERR_TOO_BIG))
 		err = drop_file(usage, err);
 	else if (usage->file && err == ERR_OK)
-		err = spool_remove(usage->file);
+		err = file_unlink(usage->file);
 	if (err == ERR_OK)
 		clear_batch(usage);
 	return err;

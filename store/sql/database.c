@@ -184,3 +184,13 @@ bool column_id(sqlite3_stmt *statement, int column, struct id *id)
 {
 	return column_exactly(statement, column, id->bytes, ID_SIZE);
 }
+
+bool database_pragma_is(struct database *database, const char *pragma, const char *answer)
+{
+	sqlite3_stmt *statement = NULL;
+	bool same = sqlite3_prepare_v2(database->db, pragma, -1, &statement, NULL) == SQLITE_OK
+	            && sqlite3_step(statement) == SQLITE_ROW
+	            && !strcmp((const char *)sqlite3_column_text(statement, 0), answer);
+	sqlite3_finalize(statement);
+	return same;
+}

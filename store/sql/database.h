@@ -99,3 +99,5 @@ enum err readers_borrow(struct readers *readers, struct database **out);
 /* The same with a read transaction, which readers_return ends. *out is NULL, or to be returned, also after an error. */
 enum err readers_begin(struct readers *readers, struct database **out);
 void readers_return(struct readers *readers, struct database *database); /* accepts NULL */
+/* Whether the first row of the pragma has this text. */
+bool database_pragma_is(struct database *database, const char *pragma, const char *answer);

@@ -5,7 +5,6 @@
 #include "store/level.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -80,17 +79,6 @@ static enum err remove_if_there(const char *path, const char *suffix)
 	return err;
 }
 
-static enum err force_folder(const char *path)
-{
-	char *copy = strdup(path);
-	int fd = copy ? open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-	enum err err = fd >= 0 && fsync(fd) == 0 ? ERR_OK : ERR_IO;
-	if (fd >= 0)
-		close(fd);
-	free(copy);
-	return err;
-}
-
 /* An empty file of mode 0600 for SQLite to fill: its companions get the same mode. */
 static enum err make_file(const char *path)
 {
@@ -124,22 +112,12 @@ enum err schema_create(const char *path, const struct row_key *key, struct compl
 	if (err == ERR_OK)
 		err = remove_if_there(path, "-wal");
 	if (err == ERR_OK)
-		err = rename(beside, path) == 0 ? force_folder(path) : ERR_IO;
+		err = file_rename(beside, path);
 	if (err != ERR_OK)
 		complain(complaint, err, "%s can't be made: %s; is the folder there, writable, and the disk not full?",
 		         path, strerror(errno));
 	free(beside);
 	return err;
-}
-
-static bool pragma_says(struct database *database, const char *pragma, const char *answer)
-{
-	sqlite3_stmt *statement = NULL;
-	bool same = sqlite3_prepare_v2(database->db, pragma, -1, &statement, NULL) == SQLITE_OK
-	            && sqlite3_step(statement) == SQLITE_ROW
-	            && !strcmp((const char *)sqlite3_column_text(statement, 0), answer);
-	sqlite3_finalize(statement);
-	return same;
 }
 
 /* Everything the file calls a table or an index, as one text; sqlite3_free. */
@@ -195,7 +173,7 @@ static bool tables_are_ours(struct database *database, uint32_t level)
 
 bool schema_is_intact(struct database *database)
 {
-	return sqlite3_exec(database->db, CHECK_CACHE, NULL, NULL, NULL) == SQLITE_OK && pragma_says(database, "PRAGMA integrity_check(1)", "ok");
+	return sqlite3_exec(database->db, CHECK_CACHE, NULL, NULL, NULL) == SQLITE_OK && database_pragma_is(database, "PRAGMA integrity_check(1)", "ok");
 }
 
 static bool read_version(struct database *database, uint32_t *version)
@@ -221,7 +199,7 @@ enum err schema_check(struct database *database, const char *path, const struct 
 	const char *wrong = NULL;
 	char detail[160] = "";
 	uint32_t version = 0;
-	if (!pragma_says(database, "PRAGMA application_id", APPLICATION_ID))
+	if (!database_pragma_is(database, "PRAGMA application_id", APPLICATION_ID))
 		wrong = "is not a Craton database";
 	else if (!read_version(database, &version) || !is_of_its_level(database, version))
 		wrong = "has a schema version that does not match its settings";

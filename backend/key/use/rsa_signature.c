@@ -1,4 +1,4 @@
-#include "backend/key/use/rsa_signature.h"
+#include "backend/key/use/control.h"
 #include "wire/encoding/mechanism_table.h"
 #include <openssl/bn.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "backend/key/use/unpad.h"
+#include "backend/key/use/operate.h"
 #include "base/secret.h"
 
 CK_MECHANISM_TYPE unpad_find_mechanism(CK_MECHANISM_TYPE type)

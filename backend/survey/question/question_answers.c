@@ -28,29 +28,15 @@ void question_answers_finish(struct question_answers *answers)
 	*answers = (struct question_answers){ 0 };
 }
 
-/* The index of the first answer whose id is not below `id`. */
-static size_t find_index(const struct question_answers *answers, uint64_t id)
-{
-	size_t low = 0, high = answers->count;
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		if (answers->list[middle].id < id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
 const struct question_answer *question_answers_find(const struct question_answers *answers, uint64_t id)
 {
-	size_t index = find_index(answers, id);
+	size_t index = array_find_key(answers->list, answers->count, sizeof *answers->list, id);
 	return index < answers->count && answers->list[index].id == id ? &answers->list[index] : NULL;
 }
 
 enum err question_answers_set(struct question_answers *answers, const struct question_answer *answer)
 {
-	size_t index = find_index(answers, answer->id);
+	size_t index = array_find_key(answers->list, answers->count, sizeof *answers->list, answer->id);
 	if (index == answers->count || answers->list[index].id != answer->id) {
 		if (answers->count == QUESTION_ANSWERS_MAX || !ARRAY_RESERVE(answers->list, answers->count + 1))
 			return ERR_NO_MEMORY;

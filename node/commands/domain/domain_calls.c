@@ -1,6 +1,6 @@
 #include "node/commands/domain/domain_calls.h"
 #include "client/request.h"
-#include "node/agreement/report.h"
+#include "node/agreement/judge.h"
 #include "status/call_note.h"
 #include "status/view.h"
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* With the exponent 1, a signature is its own encoded block. */
-#include "backend/key/use/rsa_signature.h"
+#include "backend/key/use/control.h"
 #include "tests/check.h"
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* Which meaning a cluster records, and which member then serves a call. Pure: the members' answers are made up. */
 #include "node/agreement/meanings.h"
-#include "node/agreement/report.h"
+#include "node/agreement/judge.h"
 #include "tests/check.h"
 #include "status/call_note.h"
 

@@ -1,7 +1,7 @@
 /* A node makes only keys that another member can open, too. A real node; the other member is a record in the directory. */
 #include "node/reconcile/member.h"
 #include "node/admin/settings.h"
-#include "node/health/hardware.h"
+#include "node/health/health.h"
 #include "node/proof/proof.h"
 #include "node/proof/proof_view.h"
 #include "tests/unit/node/asks.h"

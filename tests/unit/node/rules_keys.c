@@ -139,7 +139,7 @@ static void a_vendors_private_key_has_its_secrets_sealed(void)
 	CU_ASSERT_EQUAL(secret.count, sizeof secrets / sizeof *secrets);
 	for (size_t i = 0; i < sizeof secrets / sizeof *secrets; i++)
 		CU_ASSERT(!has(&key, secrets[i]));
-	rules_wipe(&secret);
+	attribute_list_finish(&secret);
 	attribute_list_finish(&key);
 }
 

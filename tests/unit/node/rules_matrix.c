@@ -42,7 +42,7 @@ static void check_secret_part(struct attribute_list *key, CK_ATTRIBUTE_TYPE type
 	CU_ASSERT_TRUE(has(&secret, type));
 	CU_ASSERT_FALSE(has(key, type));
 	CU_ASSERT_TRUE(rules_is_sealed(key));
-	rules_wipe(&secret);
+	attribute_list_finish(&secret);
 }
 
 static void check_secret_parts(struct attribute_list *key)

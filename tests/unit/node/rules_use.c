@@ -11,7 +11,7 @@ static void secret_parts_leave_the_list(void)
 	CU_ASSERT(has(&secret, CKA_VALUE) && !has(&key, CKA_VALUE));
 	CU_ASSERT(has(&key, CKA_EC_PARAMS));
 	CU_ASSERT(rules_is_sealed(&key));
-	rules_wipe(&secret);
+	attribute_list_finish(&secret);
 	attribute_list_finish(&key);
 	struct attribute_list certificate = made(&user, certificate_to_create());
 	CU_ASSERT_EQUAL(rules_take_secret(&certificate, &secret), CKR_OK);
@@ -28,7 +28,7 @@ static void private_data_is_sealed_unless_there_is_none(void)
 	CU_ASSERT(has(&secret, CKA_VALUE) && rules_is_sealed(&data));
 	CU_ASSERT_EQUAL(rules_read(&data, CKA_VALUE, &value), CKR_OK);
 	CU_ASSERT_PTR_NULL(value); /* unseal, then */
-	rules_wipe(&secret);
+	attribute_list_finish(&secret);
 	attribute_list_finish(&data);
 	struct attribute_list wanted = data_to_create();
 	set(&wanted, CKA_VALUE, "", 0);
@@ -60,7 +60,7 @@ static void what_is_sensitive_or_not_extractable_is_not_revealed(void)
 		CU_ASSERT_PTR_NULL(value);
 		CU_ASSERT_EQUAL(rules_read(&key, CKA_VALUE_LEN, &value), CKR_OK);
 		CU_ASSERT(value && value->value.len == 8);
-		rules_wipe(&secret);
+		attribute_list_finish(&secret);
 		attribute_list_finish(&key);
 	}
 }

@@ -1,6 +1,6 @@
 /* What the cluster has agreed on for all members, and for each. A real token, consensus of one. */
 #include "node/admin/settings.h"
-#include "node/reconcile/tick.h"
+#include "node/reconcile/reconciler.h"
 #include "tests/unit/node/asks.h"
 #include <string.h>
 

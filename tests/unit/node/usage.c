@@ -4,7 +4,7 @@
 #include "node/commands/command_audit.h"
 #include "node/crypt/crypt.h"
 #include "node/propose.h"
-#include "node/server/count.h"
+#include "node/server/dispatch.h"
 #include "node/usage/batch.h"
 #include "node/usage/spool.h"
 #include "store/audit.h"
