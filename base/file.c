@@ -75,15 +75,6 @@ bool file_sync_folder_of(const char *path)
 	return synced;
 }
 
-bool file_sync_output(int fd, const char *path)
-{
-	struct stat status;
-	char real[PATH_MAX];
-	if (fstat(fd, &status) == 0 && !S_ISREG(status.st_mode))
-		return true;
-	return fsync(fd) == 0 && (!realpath(path, real) || file_sync_folder_of(real) || errno == EACCES || errno == EINVAL);
-}
-
 bool file_fill(int fd, const void *data, size_t size, unsigned mode, uid_t user, gid_t group)
 {
 	bool keeps_owner = user == (uid_t)-1 && group == (gid_t)-1;

@@ -15,8 +15,6 @@ bool file_write_all(int fd, const uint8_t *data, size_t size);
 /* The steps of file_write_owned before and after its rename, for a caller that names its drafts itself. False with errno. */
 bool file_fill(int fd, const void *data, size_t size, unsigned mode, uid_t user, gid_t group);
 bool file_sync_folder_of(const char *path);
-/* Syncs an output that is a regular file, and its name unless the folder is out of reach. `path` may be a link, such as /dev/stdout. False with errno. */
-bool file_sync_output(int fd, const char *path);
 /* Renames within one folder, durably. ERR_IO. */
 enum err file_rename(const char *from, const char *to);
 /* Removes a file, durably. A missing one is no error. ERR_IO. */

@@ -1,4 +1,5 @@
 #include "client/request.h"
+#include "wire/requests.h"
 #include "wire/transport/census.h"
 #include <stdio.h>
 
@@ -12,25 +13,19 @@ Craton__Request *request_complete(Craton__Request *request, const char *field)
 	return request;
 }
 
-static const char *name_reply_field(const Craton__Request *request)
-{
-	switch (request->body_case) {
-	case CRATON__REQUEST__BODY_MEMBER_ADD:
-	case CRATON__REQUEST__BODY_MEMBER_MOVE:
-	case CRATON__REQUEST__BODY_MEMBER_PROMOTE:
-	case CRATON__REQUEST__BODY_MEMBER_REMOVE: return "member";
-	case CRATON__REQUEST__BODY_TLS_REQUEST:
-	case CRATON__REQUEST__BODY_TLS_SHOW: return "tls_state";
-	case CRATON__REQUEST__BODY_AUDIT_READ: return "audit_page";
-	case CRATON__REQUEST__BODY_BACKUP_BEGIN: return "backup_state";
-	case CRATON__REQUEST__BODY_BACKUP_READ: return "backup_piece";
-	default: return protobuf_c_message_descriptor_get_field(&craton__request__descriptor, request->body_case)->name;
-	}
-}
+/* The requests whose reply has a field of another name. */
+static const char *const reply_fields[REQUEST_NUMBERS] = {
+	[BODY(MEMBER_ADD)] = "member", [BODY(MEMBER_MOVE)] = "member", [BODY(MEMBER_PROMOTE)] = "member", [BODY(MEMBER_REMOVE)] = "member",
+	[BODY(TLS_REQUEST)] = "tls_state", [BODY(TLS_SHOW)] = "tls_state", [BODY(AUDIT_READ)] = "audit_page",
+	[BODY(BACKUP_BEGIN)] = "backup_state", [BODY(BACKUP_READ)] = "backup_piece",
+};
 
 bool request_matches_reply(const Craton__Request *request, const Craton__Reply *reply)
 {
-	const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field_by_name(&craton__reply__descriptor, name_reply_field(request));
+	const char *name = reply_fields[request_number(request)];
+	if (!name)
+		name = protobuf_c_message_descriptor_get_field(&craton__request__descriptor, request->body_case)->name;
+	const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field_by_name(&craton__reply__descriptor, name);
 	return !field || field->id == reply->body_case;
 }
 

@@ -1,7 +1,12 @@
 #include "base/terminal/output.h"
 #include "base/escape.h"
+#include "base/file.h"
+#include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define LAYOUT "\n\t"   /* the control characters that a format may contain */
 #define SMALL_SIZE 1024 /* bytes of a text that can be printed without free memory */
@@ -91,4 +96,13 @@ int output_lines(const char *text, FILE *out)
 		return fputs(text, out);
 	escape_write(out, text, strlen(text), LAYOUT);
 	return ferror(out) ? EOF : 0;
+}
+
+bool output_sync(int fd, const char *path)
+{
+	struct stat status;
+	char real[PATH_MAX];
+	if (fstat(fd, &status) == 0 && !S_ISREG(status.st_mode))
+		return true;
+	return fsync(fd) == 0 && (!realpath(path, real) || file_sync_folder_of(real) || errno == EACCES || errno == EINVAL);
 }

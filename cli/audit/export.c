@@ -1,5 +1,6 @@
 /* craton audit export | head. */
 #include "base/file.h"
+#include "base/terminal/output.h"
 #include "base/text/json_output.h"
 #include "cli/audit/session.h"
 #include "cli/audit/target.h"
@@ -132,7 +133,7 @@ static enum err print_head(struct audit_reader *reader, void *data, struct compl
 		memcpy(span->hash, reader->chains[i].hash, SHA256_SIZE);
 	}
 	json_print(head_to_json(&head));
-	bool is_written = fflush(stdout) == 0 && !ferror(stdout) && (file_sync_output(fileno(stdout), "/dev/stdout") || errno == EINVAL);
+	bool is_written = fflush(stdout) == 0 && !ferror(stdout) && (output_sync(fileno(stdout), "/dev/stdout") || errno == EINVAL);
 	return is_written ? ERR_OK : complain(complaint, ERR_CONFIG, "stdout: %s", strerror(errno));
 }
 

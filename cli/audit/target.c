@@ -1,6 +1,7 @@
 #include "cli/audit/target.h"
 #include "base/array.h"
 #include "base/file.h"
+#include "base/terminal/output.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -166,7 +167,7 @@ static bool sync_output(const struct export_target *target, const struct stat *b
 {
 	if (!S_ISREG(before->st_mode))
 		return !S_ISFIFO(before->st_mode) || !target->head_path || await_reading(target->fd);
-	return file_sync_output(target->fd, target->path ? target->path : "/dev/stdout");
+	return output_sync(target->fd, target->path ? target->path : "/dev/stdout");
 }
 
 static enum err write_batch(struct export_target *target, const struct stat *before, struct complaint *complaint)

@@ -137,7 +137,7 @@ system_tests = {
   'minority': { 'env': plain_env, 'waits': 50 },
   'no-timeouts': {},
   'nss-member': { 'waits': 20 },
-  'one-answer': { 'waits': 15 },
+  'one-answer': { 'in': ['upgrade', 'integration'], 'waits': 15 }, # upgrades from 0.2.0
   'p11-kit': { 'env': plain_env },
   'post-quantum': { 'waits': 10 },
   'process': { 'env': plain_env, 'waits': 20 },

@@ -1,5 +1,6 @@
 /* craton key wrap and unwrap. The input is read before the PIN is asked for, so that the commands of a pipeline take turns at the terminal. */
 #include "base/file.h"
+#include "base/terminal/output.h"
 #include "cli/key/version_search.h"
 #include "cli/key/wrapped/wrapped_file.h"
 #include <assert.h>
@@ -48,7 +49,7 @@ static enum err write_output(const uint8_t *data, size_t size, struct complaint 
 {
 	if (!file_write_all(STDOUT_FILENO, data, size))
 		return complain(complaint, ERR_IO, "standard output: %s; the output is incomplete", strerror(errno));
-	if (!file_sync_output(STDOUT_FILENO, "/dev/stdout") && errno != EINVAL)
+	if (!output_sync(STDOUT_FILENO, "/dev/stdout") && errno != EINVAL)
 		return complain(complaint, ERR_IO, "standard output: %s; the output may be incomplete", strerror(errno));
 	return ERR_OK;
 }
