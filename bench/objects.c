@@ -130,7 +130,7 @@ static Craton__Object *copy_object(const Craton__Object *original, const char *n
 	free(packed);
 	if (!object)
 		must(ERR_NO_MEMORY, "copy", NULL);
-	struct attribute_list attributes = object_attributes(object);
+	struct attribute_list attributes = object_list(object);
 	struct id id = make_id(name, which);
 	char text[ID_TEXT_SIZE];
 	id_text(&id, text);

@@ -1,5 +1,4 @@
 #include "ha/call.h"
-#include "ha/leader_route.h"
 #include "wire/cryptoki.h"
 #include "wire/transport/call.h"
 #include <assert.h>

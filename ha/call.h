@@ -5,6 +5,7 @@
 #pragma once
 #include "ha/demand.h"
 #include "ha/group_private.h"
+#include "ha/member.h"
 
 #define HEARTBEAT_FIRST_MS 200   /* a node sends its first heartbeat so long after a request has come, */
 #define HEARTBEAT_DUE_MS 225     /* so it should be here by then, but for the way; */
@@ -112,3 +113,14 @@ struct member_change call_lost(struct call *call, struct attempt *attempt, enum 
 struct member_change call_abandon(struct call *call, struct attempt *attempt, int64_t now_us);
 /* After CALL_RECOVER. */
 void call_recovered(struct call *call, bool is_recovered, int64_t now_ms);
+
+/* Creations go to the leader first while it says that it makes them quickly (Created.is_quick_leader). That saves three messages between nodes.
+ * Work that takes a token longer stays spread over the members. Pure; the group's lock is held. */
+#define LEADER_ROUTE_MS 100      /* for which a reply counts */
+#define LEADER_BACKLOG_US 10000  /* the mean age of its outstanding requests, above which the leader is not preferred */
+
+/* The same number for requests that create objects in the same way; 0 for all others. */
+uint64_t leader_route_classify(const Craton__Request *request);
+void leader_route_learn(struct member *member, uint64_t creation, const Craton__Reply *reply, int64_t now_ms);
+/* members_pick for a creation. */
+struct member *leader_route_pick(struct member *const *members, size_t count, const struct picking *picking, uint64_t creation);

@@ -1,4 +1,4 @@
-#include "ha/leader_route.h"
+#include "ha/call.h"
 #include "wire/requests.h"
 
 uint64_t leader_route_classify(const Craton__Request *request)

@@ -99,7 +99,7 @@ struct member {
 	int64_t latency_at_ms;        /* when it was last measured; 0: never */
 	struct member_pace pace;
 
-	/* leader_route.h */
+	/* leader_route.c */
 	uint64_t quick_creation;      /* the kind of creation that it last made quickly, as the leader */
 	int64_t quick_until_ms;
 

@@ -1,4 +1,3 @@
-#include "status/expiry.h"
 #include "status/findings.h"
 #include <stdlib.h>
 #include <string.h>

@@ -2,6 +2,7 @@
  * conditions. All of it is pure. docs/monitoring.md lists the codes, and monitoring/craton.rules.yml has the same thresholds. */
 #pragma once
 #include "status/view.h"
+#include "wire/craton.pb-c.h"
 
 #define STATUS_DAY_S    INT64_C(86400)
 #define STATUS_EXPIRY_S (14 * STATUS_DAY_S) /* a certificate with less time left is reported */
@@ -131,3 +132,9 @@ void status_count_findings(const struct cluster_view *view, size_t counts[FINDIN
 bool status_has_failure(const struct cluster_view *view);
 /* The number of members whose tokens do not open keys that other members make. */
 size_t status_count_odd_tokens(const Craton__Status *facts);
+
+/* The recorded certificates of clients, administrators and backups that need renewal. Pure. */
+
+/* Keeps for each identity the certificate that was recorded last and is not revoked, if it has less than STATUS_EXPIRY_S left; frees all other entries.
+ * The earliest expiry comes first. Nodes are left out: each reports the certificate that it uses. */
+void expiry_keep_due(Craton__CertificateListReply *list, int64_t wall_ms);

@@ -113,7 +113,6 @@ enum err slot_pack(const struct slot_record *slot, const struct slot_access *acc
 bool object_is_private(const Craton__Object *object);
 /* May a directory hold it? Its id in *id. */
 bool object_is_well_formed(const Craton__Object *object, struct id *id);
-struct attribute_list object_attributes(const Craton__Object *object); /* a view */
 
 /* slots.c, for what is done to one: the slot if it is there and of that generation (0: any); else the outcome says so, and *found is false. */
 enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generation,

@@ -64,11 +64,6 @@ void physical_from(struct physical *physical, const Craton__Object *object, CK_A
 		physical_bytes(physical, type, attribute->value.data, attribute->value.len);
 }
 
-struct attribute_list object_list(const Craton__Object *object)
-{
-	return (struct attribute_list){ .items = object->attributes, .count = object->n_attributes };
-}
-
 Craton__Object *object_copy(const Craton__Object *object)
 {
 	return wire_copy(&object->base);

@@ -26,8 +26,6 @@ void physical_readable_secret(struct physical *physical, CK_KEY_TYPE type);
 /* The object's value of `type`, if it has one, byte by byte. */
 void physical_from(struct physical *physical, const Craton__Object *object, CK_ATTRIBUTE_TYPE type);
 
-/* A view of an object's attributes as a list; the memory stays the object's. */
-struct attribute_list object_list(const Craton__Object *object);
 Craton__Object *object_copy(const Craton__Object *object); /* NULL without memory */
 /* After the list has grown or shrunk. */
 void object_take_list(Craton__Object *object, const struct attribute_list *list);

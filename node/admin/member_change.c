@@ -2,7 +2,7 @@
  * is done once, and a change that another one comes before is judged again. */
 #include "node/admin/admin_private.h"
 #include "node/reconcile/member.h"
-#include "node/reconcile/moves.h"
+#include "node/reconcile/membership.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include <inttypes.h>

@@ -11,7 +11,7 @@
 #include "node/request/audit.h"
 #include "node/request/context.h"
 #include "node/request/ticket_keys.h"
-#include "status/expiry.h"
+#include "status/findings.h"
 #include "store/destroyed.h"
 #include "store/certificates.h"
 #include "store/transfer/refounding.h"

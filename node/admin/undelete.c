@@ -2,7 +2,6 @@
 #include "node/admin/admin_private.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include "node/request/credentials.h"
 #include "store/destroyed.h"
 
 static const char *explain_refusal(const Craton__Undelete *body, enum outcome outcome)

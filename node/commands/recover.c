@@ -2,7 +2,7 @@
 #include "base/terminal/advice.h"
 #include "base/state/state_folder.h"
 #include "base/state/state_next.h"
-#include "node/reconcile/founders.h"
+#include "node/reconcile/founding.h"
 #include "node/config/config_private.h"
 #include "node/commands/refound.h"
 #include "node/left_behind.h"

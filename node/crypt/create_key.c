@@ -20,7 +20,7 @@ static CK_RV check_generated(struct context *context, CK_RV rv)
 
 static CK_RV fold_generated(const Craton__Object *object, CK_RV rv)
 {
-	return input_fold_code(&(struct key_call){ .use = CKF_GENERATE, .other = rules_view(object) }, rv);
+	return input_fold_code(&(struct key_call){ .use = CKF_GENERATE, .other = object_list(object) }, rv);
 }
 
 /* ---- C_GenerateKey */
@@ -173,7 +173,7 @@ static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys
 	struct attribute_list views[BASE_KEYS_MAX];
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < keys->count; i++) {
-		views[i] = rules_view(keys->list[i]->object);
+		views[i] = object_list(keys->list[i]->object);
 		rv = rules_use(asker, &views[i], CKF_DERIVE, creation->context->mechanism);
 		if (rv == CKR_OK)
 			rv = key_check_length(creation->context, keys->list[i]);
@@ -184,7 +184,7 @@ static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys
 static void obey_bases(struct creation *creation, const struct base_keys *keys)
 {
 	for (size_t i = 0; i < keys->count; i++) {
-		struct attribute_list view = rules_view(keys->list[i]->object);
+		struct attribute_list view = object_list(keys->list[i]->object);
 		creation_obey(creation, &view, CKA_DERIVE_TEMPLATE);
 	}
 }
@@ -201,7 +201,7 @@ static CK_RV derive_into(struct context *context, const struct base_keys *keys, 
 	rv = derive_key(context->node->domain, mechanism, keys->list[0], object);
 	if (rv != CKR_OK && wrong != CKR_OK)
 		return wrong;
-	call.other = rules_view(object);
+	call.other = object_list(object);
 	return key_call_judge(context, &call, &(struct call_keys){ keys->list, keys->count, mechanism }, rv);
 }
 

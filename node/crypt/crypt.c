@@ -16,7 +16,7 @@
 
 static bool is_key(const Craton__Object *object)
 {
-	struct attribute_list view = rules_view(object);
+	struct attribute_list view = object_list(object);
 	switch (attribute_list_ulong(&view, CKA_CLASS, CKO_DATA)) {
 	case CKO_PUBLIC_KEY:
 	case CKO_PRIVATE_KEY:

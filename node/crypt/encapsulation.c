@@ -53,14 +53,14 @@ static CK_RV fill_secret(struct creation *creation, const struct kem_request *re
 	if (rv != CKR_OK)
 		return rv;
 	rv = call_token(creation, request, mechanism, key);
-	call.other = rules_view(creation->objects[0]); /* the list has changed */
+	call.other = object_list(creation->objects[0]); /* the list has changed */
 	return key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
 }
 
 static CK_RV make_with_key(struct creation *creation, const struct kem_request *request, struct loaded_key *key)
 {
 	struct context *context = creation->context;
-	struct attribute_list view = rules_view(key->object), attributes = { NULL, 0 };
+	struct attribute_list view = object_list(key->object), attributes = { NULL, 0 };
 	creation_obey(creation, &view, rules_get_kem_template(request->use));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;

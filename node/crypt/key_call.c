@@ -10,9 +10,9 @@ struct key_call key_call_make(const struct context *context, CK_FLAGS use, const
 {
 	struct key_call call = { .use = use, .row = context->mechanism, .wire = wire };
 	if (key)
-		call.key = rules_view(key->object);
+		call.key = object_list(key->object);
 	if (other)
-		call.other = rules_view(other);
+		call.other = object_list(other);
 	return call;
 }
 

@@ -31,7 +31,7 @@ CK_RV key_check_length(struct context *context, const struct loaded_key *key)
 /* A part is not the whole: what a digest looks like can only be told of all of it. */
 CK_RV key_may(struct context *context, const struct loaded_key *key, const Craton__Crypt *crypt)
 {
-	struct attribute_list view = rules_view(key->object);
+	struct attribute_list view = object_list(key->object);
 	struct bytes data = { crypt->data.data, crypt->stage == CRATON__CRYPT_STAGE__WHOLE ? crypt->data.len : 0 };
 	CK_RV rv = rules_use_data(&context->asker, &view, rules_use_of(crypt->kind), context->mechanism, data);
 	if (rv == CKR_OK)

@@ -184,7 +184,7 @@ static struct multipart *multipart_create(struct loaded_key *key, CK_MECHANISM *
 	multipart->mechanism = mechanism;
 	multipart->state = MULTIPART_AT_WORK;
 	buf_init(&multipart->result, RESULT_SIZE_MAX);
-	struct attribute_list view = rules_view(key->object);
+	struct attribute_list view = object_list(key->object);
 	multipart->is_stored = attribute_list_bool(&view, CKA_TOKEN, false);
 	id_from_bytes(&multipart->id, key->object->id.data, key->object->id.len);
 	return multipart;
@@ -207,7 +207,7 @@ static void multipart_free(struct multipart *multipart)
 
 static struct key_call describe_call(const struct multipart *multipart, Craton__CryptKind kind)
 {
-	return (struct key_call){ .use = rules_use_of(kind), .row = multipart->row, .wire = multipart->wire, .key = rules_view(multipart->key->object),
+	return (struct key_call){ .use = rules_use_of(kind), .row = multipart->row, .wire = multipart->wire, .key = object_list(multipart->key->object),
 	                          .data = { NULL, multipart->input_size }, .is_unfinished = true };
 }
 
@@ -291,7 +291,7 @@ static void end_work(struct multiparts *multiparts, struct multipart *multipart)
 /* Is the key still what it was? A key in use stays in the token though the directory knows it no more. */
 static CK_RV check_key(struct context *context, const struct multipart *multipart)
 {
-	struct attribute_list view = rules_view(multipart->key->object);
+	struct attribute_list view = object_list(multipart->key->object);
 	Craton__Object *object = NULL;
 	uint64_t version;
 	if (multipart->key->object->slot != context->request->slot)

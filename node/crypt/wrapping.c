@@ -32,12 +32,12 @@ static bool has_no_common_format(const struct context *context, const Craton__Ob
 
 static CK_RV may_wrap(struct context *context, struct loaded_key *const keys[2])
 {
-	struct attribute_list wrapper = rules_view(keys[0]->object);
+	struct attribute_list wrapper = object_list(keys[0]->object);
 	Craton__Object *complete = NULL;
 	CK_RV rv = of_wrapping_key(rules_use(&context->asker, &wrapper, CKF_WRAP, context->mechanism));
 	if (rv == CKR_OK)
 		rv = deferred_check_prepare_wrap(context, keys[1]->object, &wrapper, &complete);
-	struct attribute_list target = rules_view(complete ? complete : keys[1]->object);
+	struct attribute_list target = object_list(complete ? complete : keys[1]->object);
 	if (rv == CKR_OK)
 		rv = rules_wrap(&context->asker, &wrapper, &target);
 	object_destroy(complete);
@@ -99,7 +99,7 @@ static CK_RV unwrap_into(struct context *context, struct loaded_key *key, CK_MEC
 	if (rv != CKR_OK)
 		return rv;
 	rv = routing_unwrap(context, &route, mechanism, key, object);
-	call.other = rules_view(object); /* the list has changed */
+	call.other = object_list(object); /* the list has changed */
 	return routing_pass_unwrap(context, &route, key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv));
 }
 
@@ -107,7 +107,7 @@ static CK_RV unwrap(struct creation *creation, struct loaded_key *key)
 {
 	struct context *context = creation->context;
 	const Craton__UnwrapKey *body = context->request->unwrap_key;
-	struct attribute_list view = rules_view(key->object), attributes = { NULL, 0 };
+	struct attribute_list view = object_list(key->object), attributes = { NULL, 0 };
 	creation_obey(creation, &view, CKA_UNWRAP_TEMPLATE);
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;

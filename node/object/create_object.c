@@ -14,7 +14,7 @@ static CK_RV set_key_info(struct attribute_list *attributes)
 /* The survey could not generate and seal a key of this type. */
 static bool is_type_unsupported(const struct context *context, const Craton__Object *object)
 {
-	struct attribute_list view = rules_view(object);
+	struct attribute_list view = object_list(object);
 	const struct key_type *type = key_type_of(&view);
 	return type->examples[0].name && !capabilities_find(&context->node->capabilities, type->generation);
 }
@@ -22,12 +22,12 @@ static bool is_type_unsupported(const struct context *context, const Craton__Obj
 /* Key material and private data must not be stored in the clear: the token seals them. */
 static CK_RV seal_if_needed(struct context *context, const struct attribute_list *secret, Craton__Object *object)
 {
-	struct attribute_list view = rules_view(object);
+	struct attribute_list view = object_list(object);
 	if (!rules_is_sealed(&view))
 		return CKR_OK;
 	struct domain *domain = context->node->domain;
 	CK_RV rv = attribute_list_bool(&view, CKA_TOKEN, false) ? seal_import(domain, secret, object) : seal_import_for_use(domain, secret, object);
-	rv = context_check_sealed(context, input_fold_code(&(struct key_call){ .use = USE_IMPORT, .other = rules_view(object) }, rv));
+	rv = context_check_sealed(context, input_fold_code(&(struct key_call){ .use = USE_IMPORT, .other = object_list(object) }, rv));
 	bool has_no_reason = rv == CKR_DEVICE_ERROR || answer_classify(rv) == ANSWER_AMBIGUOUS;
 	return has_no_reason && is_type_unsupported(context, object) ? CKR_ATTRIBUTE_VALUE_INVALID : rv;
 }
@@ -63,7 +63,7 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original, con
 {
 	struct context *context = creation->context;
 	const struct attribute_list *wanted = &creation->templates[0];
-	struct attribute_list view = rules_view(complete), attributes = { NULL, 0 }, secret = { NULL, 0 };
+	struct attribute_list view = object_list(complete), attributes = { NULL, 0 }, secret = { NULL, 0 };
 	Craton__Object *object;
 	creation->has_token_objects = attribute_list_bool(wanted, CKA_TOKEN, attribute_list_bool(&view, CKA_TOKEN, false));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);

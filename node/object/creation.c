@@ -32,7 +32,7 @@ static CK_RV add_ciphertext(Craton__Created *created, const uint8_t *ciphertext,
 /* Takes `object`, which store_with_ciphertext has made. */
 static CK_RV add_stored_ciphertext(Craton__Created *created, Craton__Object *object)
 {
-	struct attribute_list view = rules_view(object);
+	struct attribute_list view = object_list(object);
 	const Craton__Attribute *value = attribute_list_get(&view, CKA_VALUE);
 	CK_RV rv = value ? add_ciphertext(created, value->value.data, value->value.len) : CKR_OK;
 	object_destroy(object);
@@ -141,7 +141,7 @@ static void destroy_objects(struct creation *creation)
 
 static bool is_stored(const Craton__Object *object)
 {
-	struct attribute_list view = rules_view(object);
+	struct attribute_list view = object_list(object);
 	return attribute_list_bool(&view, CKA_TOKEN, false);
 }
 

@@ -86,7 +86,7 @@ static CK_RV check_mac(struct node *node, const Craton__Object *object)
 
 static bool is_session_object_of(const Craton__Object *object, const struct context *context, const Craton__ObjectRef *ref)
 {
-	struct attribute_list view = rules_view(object);
+	struct attribute_list view = object_list(object);
 	return object->slot == context->request->slot && object->sealed && object->id.len == ID_SIZE &&
 	       ref->id.len == ID_SIZE && memcmp(object->id.data, ref->id.data, ID_SIZE) == 0 &&
 	       !attribute_list_bool(&view, CKA_TOKEN, true);
@@ -138,7 +138,7 @@ CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct 
 	CK_RV rv = ref->carried ? find_session_object(context, ref, out) : find_stored(context, &id, out);
 	if (rv != CKR_OK)
 		return rv;
-	struct attribute_list view = rules_view(out->object);
+	struct attribute_list view = object_list(out->object);
 	usage_note_object(&context->client->usage, out->object);
 	rv = rules_visible(&context->asker, &view) ? context_claim_memory(context, craton__object__get_packed_size(out->object)) : CKR_OBJECT_HANDLE_INVALID;
 	if (rv == CKR_OK)

@@ -10,7 +10,7 @@ CK_RV object_seal_anew(struct context *context, const Craton__Object *before, co
                        Craton__Object *after)
 {
 	struct domain *domain = context->node->domain;
-	struct attribute_list view = rules_view(after);
+	struct attribute_list view = object_list(after);
 	if (!rules_is_sealed(&view))
 		return CKR_OK;
 	if (secret->count && attribute_list_ulong(&view, CKA_CLASS, CKO_DATA) == CKO_DATA) /* a key only sheds a CKA_SEED that an earlier release stored unsealed */
@@ -37,7 +37,7 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 	Craton__Object *complete = NULL;
 	CK_RV rv = deferred_check_prepare_change(context, found->object, changes, &complete);
 	bool is_deferred = !complete && check_value_is_deferred(found->object);
-	struct attribute_list view = rules_view(complete ? complete : found->object), attributes = { NULL, 0 }, secret = { NULL, 0 };
+	struct attribute_list view = object_list(complete ? complete : found->object), attributes = { NULL, 0 }, secret = { NULL, 0 };
 	if (rv == CKR_OK)
 		rv = rules_change(&context->asker, &view, changes, &attributes);
 	if (rv == CKR_OK)

@@ -15,7 +15,7 @@ static CK_RV destroy_found(struct context *context, const struct id *key, struct
 	CK_RV rv = object_find(context, &ref, &found);
 	if (rv != CKR_OK)
 		return rv;
-	struct attribute_list view = rules_view(found.object);
+	struct attribute_list view = object_list(found.object);
 	rv = rules_destroy(&context->asker, &view);
 	object_destroy(found.object);
 	if (rv != CKR_OK)
@@ -51,7 +51,7 @@ void audit_destroy_object(struct audit *audit)
 static CK_RV answer_value(struct context *context, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
                           Craton__AttributeAnswer *answer)
 {
-	struct attribute_list view = rules_view(object);
+	struct attribute_list view = object_list(object);
 	const Craton__Attribute *found = NULL;
 	struct buf value;
 	CK_RV rv = rules_read(&view, type, &found);

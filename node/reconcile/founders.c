@@ -1,4 +1,4 @@
-#include "node/reconcile/founders.h"
+#include "node/reconcile/founding.h"
 #include "base/log/log.h"
 #include <string.h>
 #include <strings.h>

@@ -3,7 +3,6 @@
 #include "base/log/log.h"
 #include "node/health/health.h"
 #include "node/propose.h"
-#include "node/reconcile/founders.h"
 #include "store/level.h"
 #include <stdio.h>
 #include <string.h>

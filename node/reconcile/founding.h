@@ -1,6 +1,8 @@
 /* A cluster's first agreement: its id, and the domain of its keys. Every node proposes both, under the same request ids, so that exactly one proposal counts. */
 #pragma once
 #include "base/id.h"
+#include "node/config/config.h"
+#include "raft/consensus.h"
 #include "store/transfer/refounding.h"
 #include <stdbool.h>
 
@@ -24,3 +26,13 @@ enum founding_step founding_next(const struct founding_view *view);
 bool founding_take_turn(struct node *node);
 /* False while the cluster has not agreed yet. */
 bool founding_cluster_id(struct node *node, struct id *out);
+
+/* [founder NAME] of a running cluster: the nodes know one another by the cluster's configuration, and the settings are only compared with it. */
+
+/* [founder NAME] as consensus takes them: config->founder_count. */
+void founders_list(const struct node_config *config, struct consensus_node founders[FOUNDERS_MAX]);
+/* ERR_OK, or ERR_CONFIG with what has no effect and which command would change the cluster. Pure. */
+enum err founder_compare(const struct node_config *config, const struct node_founder *founder, const struct consensus_status *status,
+                         struct complaint *complaint);
+/* Logs the differences. */
+void founders_compare(const struct node_config *config, const struct consensus_status *status);

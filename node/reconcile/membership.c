@@ -2,7 +2,6 @@
 #include "base/log/log.h"
 #include "base/log/reminder.h"
 #include "node/reconcile/member.h"
-#include "node/reconcile/moves.h"
 #include "node/node.h"
 #include <inttypes.h>
 #include <pthread.h>

@@ -1,4 +1,4 @@
-#include "node/reconcile/moves.h"
+#include "node/reconcile/membership.h"
 #include "base/log/log.h"
 #include "node/reconcile/member.h"
 #include "node/node.h"

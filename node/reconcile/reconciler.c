@@ -1,6 +1,7 @@
 #include "node/reconcile/reconciler.h"
 #include "base/routine.h"
 #include "node/node.h"
+#include "node/propose.h"
 #include "node/reconcile/founding.h"
 #include "node/reconcile/gate.h"
 #include "node/reconcile/membership.h"
@@ -65,4 +66,38 @@ void reconciler_stop(struct reconciler *reconciler)
 void reconciler_wake(struct reconciler *reconciler)
 {
 	routine_wake(reconciler->routine);
+}
+
+#define PROPOSAL_MS 1000 /* the longest that a proposal holds up the reconciler */
+#define LOOK_MS 10000    /* nothing wakes the reconciler when a row begins to wait */
+#define BACKLOG_PAUSE_MS 10
+
+/* A wall clock that is behind the log counts too: the Tick takes the log's time back to it. */
+int64_t tick_next(struct retention_time last, int64_t due_ms, int64_t wall_ms)
+{
+	if (due_ms == RETENTION_NEVER)
+		return RETENTION_NEVER;
+	int64_t idle_ms = wall_ms > last.log_ms ? wall_ms - last.log_ms : last.log_ms - wall_ms;
+	int64_t interval_ms = due_ms - last.now_ms < TICK_INTERVAL_MS ? due_ms - last.now_ms : TICK_INTERVAL_MS;
+	return interval_ms > idle_ms ? interval_ms - idle_ms : 0;
+}
+
+static enum err propose_tick(struct node *node)
+{
+	Craton__Tick tick = CRATON__TICK__INIT;
+	Craton__Event event = EVENT_OF(TICK, tick, &tick);
+	event.level = RETENTION_LEVEL;
+	return node_propose(node, NULL, &event, deadline_in(PROPOSAL_MS));
+}
+
+int64_t tick_take_turn(struct node *node)
+{
+	struct retention_time last;
+	int64_t due_ms;
+	if (directory_level(node->directory) < RETENTION_LEVEL || !node_leads(node) || directory_retention(node->directory, &last, &due_ms) != ERR_OK)
+		return LOOK_MS;
+	int64_t pause_ms = tick_next(last, due_ms, clock_wall_ms());
+	if (pause_ms)
+		return pause_ms < LOOK_MS ? pause_ms : LOOK_MS;
+	return propose_tick(node) == ERR_OK ? BACKLOG_PAUSE_MS : PROPOSAL_MS;
 }

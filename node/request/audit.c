@@ -97,7 +97,7 @@ static void read_object(struct directory *directory, const ProtobufCBinaryData *
 	audit_format_hex(out->object, sizeof out->object, object_id);
 	if (!id_from_bytes(&key, object_id->data, object_id->len) || directory_object(directory, out->slot, &key, &object, &version) != ERR_OK)
 		return;
-	struct attribute_list view = rules_view(object);
+	struct attribute_list view = object_list(object);
 	const Craton__Attribute *label = attribute_list_get(&view, CKA_LABEL), *id = attribute_list_get(&view, CKA_ID);
 	if (label)
 		format_label(out->label, sizeof out->label, &label->value);

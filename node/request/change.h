@@ -31,3 +31,14 @@ CK_RV change_spread(struct context *context, const struct request_record *record
 CK_RV change_once(struct context *context, const Craton__Event *event, CK_RV not_found, struct request_record *out);
 /* What an outcome is called in PKCS#11; `not_found` is for OUTCOME_NOT_FOUND. */
 CK_RV change_rv(const struct request_record *record, CK_RV not_found);
+
+/* What an asker brings along: a name that its slot must allow, and a ticket. Judged with every request; what was found is
+ * remembered with the connection for as long as the directory has not changed. */
+
+/* May this client see the slot it names? If not the reply says what it says of a slot that does not exist. */
+bool credentials_slot(struct context *context);
+/* No ticket, or a good one: then context->asker and context->ticket are set. `voids`: when done, the request makes its own
+ * ticket void, so that its retry comes with one. false: FAULT_TICKET. */
+bool credentials_ticket(struct context *context, bool voids);
+/* Counted, and told once per connection and not more often than once a second: what an honest client does not do. */
+void credentials_refused(struct context *context, const char *reason);

@@ -1,4 +1,3 @@
-#include "node/request/credentials.h"
 #include "base/log/log.h"
 #include "base/log/reminder.h"
 #include "node/access.h"

@@ -6,11 +6,6 @@
 #include "wire/encoding/key_types.h"
 #include <string.h>
 
-struct attribute_list rules_view(const Craton__Object *object)
-{
-	return (struct attribute_list){ object->attributes, object->n_attributes };
-}
-
 bool rules_is_true(const Craton__Attribute *attribute)
 {
 	return attribute && attribute->value.len && attribute->value.data[0];

@@ -18,9 +18,6 @@ struct asker {
 	bool read_only;          /* a session without CKF_RW_SESSION: it changes no token object */
 };
 
-/* An object's attributes as a list, without a copy; not to be finished. */
-struct attribute_list rules_view(const Craton__Object *object);
-
 /* Making. Each gives the whole list of virtual attributes of a new object: template, defaults, and what
  * we compute (CKA_LOCAL, CKA_ALWAYS_SENSITIVE, CKA_NEVER_EXTRACTABLE, CKA_KEY_GEN_MECHANISM, CKA_UNIQUE_ID). What only a
  * token can tell (modulus, point, CKA_VALUE_LEN of a derived key, CKA_CHECK_VALUE, CKA_PUBLIC_KEY_INFO) is not in it yet.

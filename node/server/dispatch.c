@@ -1,7 +1,6 @@
 #include "node/server/dispatch.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"
-#include "node/request/credentials.h"
 #include "store/members.h"
 #include <stdlib.h>
 

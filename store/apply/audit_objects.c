@@ -24,7 +24,7 @@ static const struct {
 
 static uint64_t get_class(const Craton__Object *object)
 {
-	struct attribute_list attributes = object_attributes(object);
+	struct attribute_list attributes = object_list(object);
 	return attribute_list_ulong(&attributes, CKA_CLASS, CKO_VENDOR_DEFINED);
 }
 
@@ -74,7 +74,7 @@ static bool has_changed(const struct attribute_list *before, const struct attrib
 
 static void add_changed_names(struct audit_detail *detail, const Craton__Object *before, const Craton__Object *after)
 {
-	struct attribute_list old = object_attributes(before), now = object_attributes(after);
+	struct attribute_list old = object_list(before), now = object_list(after);
 	for (size_t i = 0; i < now.count; i++)
 		if (has_changed(&old, &now, now.items[i]->type))
 			add_attribute_name(detail, now.items[i]->type);
@@ -88,7 +88,7 @@ static void add_changed_names(struct audit_detail *detail, const Craton__Object 
 /* The label is last, because it may hold blanks. */
 static void add_old_names(struct audit_detail *detail, const Craton__Object *before, const Craton__Object *after)
 {
-	struct attribute_list old = object_attributes(before), now = object_attributes(after);
+	struct attribute_list old = object_list(before), now = object_list(after);
 	const Craton__Attribute *id = attribute_list_get(&old, CKA_ID), *label = attribute_list_get(&old, CKA_LABEL);
 	uint8_t bounded[AUDIT_KEY_ID_SIZE_MAX];
 	char text[AUDIT_NAME_SIZE];

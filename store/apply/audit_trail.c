@@ -55,7 +55,7 @@ static char *as_field(const char *text)
 
 static void name_object(Craton__AuditRecord *record, const Craton__Object *object, char label[AUDIT_NAME_SIZE])
 {
-	struct attribute_list attributes = object_attributes(object);
+	struct attribute_list attributes = object_list(object);
 	const Craton__Attribute *found = attribute_list_get(&attributes, CKA_LABEL);
 	audit_escape_text(label, AUDIT_NAME_SIZE, found ? found->value.data : NULL, found ? found->value.len : 0);
 	record->label = label;

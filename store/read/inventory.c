@@ -1,5 +1,4 @@
 #include "base/array.h"
-#include "store/inventory.h"
 #include "store/destroyed.h"
 #include "store/history.h"
 #include "store/parts.h"
@@ -79,7 +78,7 @@ static bool is_full(const struct inventory *inventory)
 
 static bool compare_object(struct inventory *inventory, const Craton__Object *object)
 {
-	struct attribute_list attributes = object_attributes(object);
+	struct attribute_list attributes = object_list(object);
 	inventory->work += OBJECT_WORK;
 	return attributes_match(&attributes, &inventory->match, &inventory->cache);
 }

@@ -186,7 +186,7 @@ enum err history_note_change(struct directory *directory, const Craton__Object *
 {
 	struct step step;
 	struct id id;
-	struct attribute_list old_attributes = object_attributes(before), attributes = object_attributes(after);
+	struct attribute_list old_attributes = object_list(before), attributes = object_list(after);
 	bool is_producing = key_is_producing(&attributes);
 	if (is_producing == key_is_producing(&old_attributes) || !id_from_bytes(&id, after->id.data, after->id.len))
 		return ERR_OK;

@@ -6,14 +6,9 @@
 
 #define SLOT_BODY_MAX (1024 + SLOT_ACCESS_MAX * (SLOT_ACCESS_NAME_MAX + 16))
 
-struct attribute_list object_attributes(const Craton__Object *object)
-{
-	return (struct attribute_list){ object->attributes, object->n_attributes };
-}
-
 bool object_is_private(const Craton__Object *object)
 {
-	struct attribute_list attributes = object_attributes(object);
+	struct attribute_list attributes = object_list(object);
 	return attribute_list_bool(&attributes, CKA_PRIVATE, false);
 }
 
@@ -55,7 +50,7 @@ static enum err write_object(struct directory *directory, enum statement which, 
 /* Adds or removes the rows that the object is found by. */
 static enum err write_search(struct directory *directory, enum statement which, uint32_t slot, const Craton__Object *object)
 {
-	struct attribute_list attributes = object_attributes(object);
+	struct attribute_list attributes = object_list(object);
 	struct search_key keys[SEARCH_KEYS_MAX];
 	size_t count = search_keys(&attributes, keys);
 	enum err err = ERR_OK;

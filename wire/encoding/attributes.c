@@ -296,3 +296,8 @@ enum err attribute_list_copy(struct attribute_list *list, Craton__Attribute *con
 		attribute_list_finish(list);
 	return err;
 }
+
+struct attribute_list object_list(const Craton__Object *object)
+{
+	return (struct attribute_list){ .items = object->attributes, .count = object->n_attributes };
+}

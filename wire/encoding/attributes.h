@@ -73,3 +73,5 @@ uint64_t canonical_widen(CK_ULONG value);
 CK_ULONG canonical_narrow(uint64_t value);
 /* The attributes in a template's value, memory bounded; craton__attributes__free_unpacked(it, NULL). NULL if it is none. */
 Craton__Attributes *canonical_template(const void *value, size_t size);
+/* A view of the object's attributes, valid as long as they are. */
+struct attribute_list object_list(const Craton__Object *object);

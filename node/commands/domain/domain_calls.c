@@ -1,4 +1,4 @@
-#include "node/commands/domain/domain_calls.h"
+#include "node/commands/domain/domain_private.h"
 #include "client/request.h"
 #include "node/agreement/judge.h"
 #include "status/call_note.h"

@@ -1,8 +1,10 @@
 /* Shared by the commands on a token: cratond domain enroll and admit (domain_enrolment.c), and the others (domain_command.c). */
 #pragma once
 #include "backend/domain/domain.h"
+#include "backend/survey/question/question_answers.h"
 #include "base/state/state_folder.h"
 #include "node/commands/domain/domain_command.h"
+#include "node/config/config.h"
 #include <stdio.h>
 
 /* One command on the token of the settings. */
@@ -33,3 +35,12 @@ enum err domain_take_so_pin(struct domain_task *task);
 
 /* cratond -c FILE domain enroll --from FILE: connects a process that enrolls with one that admits. The exit status. */
 int domain_pair_run(const char *file, const struct domain_options *options);
+
+/* The calls that `cratond domain check` reports: those that the token refuses or answers otherwise than the standard, and, if its node runs, those that
+ * the node leaves to other members. */
+
+/* Only call_notes is set. NULL without memory, which the others accept. */
+Craton__Status *domain_calls_find(const struct node_config *config, const struct question_answers *answers);
+void domain_calls_free(Craton__Status *calls);
+/* To stdout. */
+void domain_calls_show(const Craton__Status *calls);

@@ -1,6 +1,5 @@
 /* Which member gets a creation. */
 #include "ha/call.h"
-#include "ha/leader_route.h"
 #include "tests/check.h"
 #include "tests/unit/ha/requests.h"
 

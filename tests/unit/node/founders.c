@@ -1,5 +1,5 @@
 /* [founder NAME] compared with the configuration of a running cluster. */
-#include "node/reconcile/founders.h"
+#include "node/reconcile/founding.h"
 #include "tests/check.h"
 #include <string.h>
 

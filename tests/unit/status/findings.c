@@ -1,5 +1,5 @@
 /* Each finding, from a view of the cluster. */
-#include "status/expiry.h"
+#include "status/findings.h"
 #include "status/onsets.h"
 #include "tests/check.h"
 #include "tests/unit/status/cluster.h"
