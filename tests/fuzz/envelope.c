@@ -6,43 +6,50 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void check_equal(const ProtobufCMessage *message, const ProtobufCMessage *reference)
+static ProtobufCBinaryData pack_by_protobuf_c(const ProtobufCMessage *message)
 {
-	ProtobufCBinaryData ours;
-	ProtobufCBinaryData theirs;
-	if (!wire_pack(message, &ours) || !wire_pack(reference, &theirs))
+	ProtobufCBinaryData packed;
+	if (!wire_pack(message, &packed))
 		abort();
+	return packed;
+}
+
+/* Both are NULL, or they are equal. Frees both. */
+static void check_equal(ProtobufCMessage *message, ProtobufCMessage *reference)
+{
+	assert(!message == !reference);
+	if (!message || !reference)
+		return;
+	ProtobufCBinaryData ours = pack_by_protobuf_c(message);
+	ProtobufCBinaryData theirs = pack_by_protobuf_c(reference);
 	assert(ours.len == theirs.len && memcmp(ours.data, theirs.data, ours.len) == 0);
 	free(ours.data);
 	free(theirs.data);
+	envelope_free(message, NULL);
+	protobuf_c_message_free_unpacked(reference, NULL);
 }
 
+/* protobuf-c keeps an unknown field of number 0 if its tag is too long, and then refuses its own bytes. */
 static void check_packing(const ProtobufCMessage *message)
 {
+	const ProtobufCMessageDescriptor *type = message->descriptor;
+	ProtobufCBinaryData theirs = pack_by_protobuf_c(message);
 	struct envelope envelope;
 	envelope_init(&envelope, message);
-	size_t size = envelope.size;
-	uint8_t *packed = malloc(size ? size : 1);
-	assert(packed);
-	envelope_pack(&envelope, packed);
-	ProtobufCMessage *back = protobuf_c_message_unpack(message->descriptor, NULL, size, packed);
-	assert(back);
-	check_equal(back, message);
-	envelope_free(back, NULL);
-	free(packed);
+	uint8_t *ours = malloc(envelope.size ? envelope.size : 1);
+	assert(ours && envelope.size == theirs.len);
+	envelope_pack(&envelope, ours);
+	check_equal(protobuf_c_message_unpack(type, NULL, envelope.size, ours), protobuf_c_message_unpack(type, NULL, theirs.len, theirs.data));
+	free(ours);
+	free(theirs.data);
 }
 
 static void check_unpacking(const ProtobufCMessageDescriptor *type, const uint8_t *data, size_t size)
 {
-	ProtobufCMessage *reference = protobuf_c_message_unpack(type, NULL, size, data);
 	ProtobufCMessage *message = envelope_unpack(type, NULL, size, data);
-	assert(!message == !reference);
-	if (message) {
-		check_equal(message, reference);
+	if (message)
 		check_packing(message);
-	}
-	protobuf_c_message_free_unpacked(reference, NULL);
-	envelope_free(message, NULL);
+	check_equal(message, protobuf_c_message_unpack(type, NULL, size, data));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
