@@ -60,10 +60,12 @@ static void stop_clocks(void)
 	is_stopped = true;
 }
 
+/* A wait that began before the stop goes on without its timeout. */
 EXPORTED int poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
 	struct timespec timeout = { timeout_ms / 1000, timeout_ms % 1000 * 1000000L };
-	return ppoll(fds, count, timeout_ms < 0 || (is_stopped && timeout_ms) ? NULL : &timeout, NULL);
+	int ready = ppoll(fds, count, timeout_ms < 0 || (is_stopped && timeout_ms) ? NULL : &timeout, NULL);
+	return !ready && is_stopped && timeout_ms ? ppoll(fds, count, NULL, NULL) : ready;
 }
 
 /* The name of poll in a program built with _FORTIFY_SOURCE. */

@@ -2,8 +2,10 @@
 
 Both processes run with stopped clocks (callgrind_control.c), so a count does not depend on the host's load. It covers all their threads."""
 import contextlib
+import glob
 import json
 import os
+import pathlib
 import re
 import shutil
 import socket
@@ -32,9 +34,11 @@ CALLS = [
 ]
 TRANSPORTS = {"Unix": "one", "TLS": "one-tls"}  # and their layers
 SIDES = ("library", "node")
-BATCHES = 2  # after one that fills the caches. The lowest counts: a timeout that was running when the clocks stopped may still expire
+BATCHES = 2  # after one that fills the caches. The lowest counts: a thread whose wait began before the clocks stopped may still wake once
 GROWTH_PERCENT_MAX = 3
+IDLE_INSTRUCTIONS_MAX = 1000  # between two profiles, whose commands take some
 PATIENCE_SECONDS = 300
+POLL_SECONDS = 0.2
 # Callgrind counts `rep stosb` and `rep movsb` once for each byte, so memset and memcpy are made to use their loops.
 NO_REP_INSTRUCTIONS = "glibc.cpu.x86_rep_stosb_threshold=0x1000000:glibc.cpu.x86_rep_movsb_threshold=0x1000000"
 AUDIT_FUNCTION = "sums_add"
@@ -78,8 +82,8 @@ def build_commit(commit: str, model: str, folder: str) -> str:
     with open(os.path.join(model, "meson-info", "intro-buildoptions.json"), encoding="utf-8") as file:
         options = [f"-D{option['name']}={str(value).lower() if isinstance(value, bool) else value}"
                    for option in json.load(file) for value in [option["value"]] if option["name"] in BUILD_OPTIONS]
-    with open(os.path.join(model, "meson-info", "intro-compilers.json"), encoding="utf-8") as file:
-        compiler = " ".join(json.load(file)["host"]["c"]["exelist"])
+    with open(os.path.join(model, "compile_commands.json"), encoding="utf-8") as file:
+        compiler = json.load(file)[0]["command"].partition(" -")[0]
     archive, build = os.path.join(folder, "sources.tar"), os.path.join(folder, "build")
     run_quietly("git", "-c", "safe.directory=*", "-C", TOP, "archive", "-o", archive, commit)
     run_quietly("tar", "-xf", archive, "-C", folder, "--exclude=tests")
@@ -153,6 +157,23 @@ class CountedProcess:
             raise self.fail("has counted nothing")
         return int(total[1]), profile
 
+    def is_asleep(self) -> bool:
+        """Whether all its threads wait, and none has a child process."""
+        try:
+            threads = [pathlib.Path(path) for path in glob.glob(f"/proc/{self.process.pid}/task/*")]
+            return all((thread / "stat").read_text().rpartition(")")[2].split()[0] == "S" and
+                       not any(file.read_text() for file in thread.glob("children")) for thread in threads)
+        except OSError:  # a thread has just ended
+            return False
+
+    def await_idleness(self) -> None:
+        """Work that began before the clocks stopped runs to its end, however long that takes on this host."""
+        end = time.monotonic() + PATIENCE_SECONDS
+        while not self.is_asleep() or self.dump_profile()[0] > IDLE_INSTRUCTIONS_MAX:
+            if time.monotonic() > end:
+                raise self.fail("does not become idle")
+            time.sleep(POLL_SECONDS)
+
 
 def start_node(layers: Layers, stack: contextlib.ExitStack) -> CountedProcess:
     """Counting is switched off inside the functions of PKCS#11, which only the token's module has."""
@@ -163,7 +184,7 @@ def start_node(layers: Layers, stack: contextlib.ExitStack) -> CountedProcess:
     while subprocess.run([layers.build + "/bench/bench", "repeat"], env=environment, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode:
         if node.process.poll() is not None or time.monotonic() > end:
             raise node.fail("does not start")
-        time.sleep(0.2)
+        time.sleep(POLL_SECONDS)
     return node
 
 
@@ -191,6 +212,7 @@ def count_calls(build: str, product: str) -> tuple[Counts, dict[Place, str]]:
             applications[transport].run_calls(CALLS[0][0], 1)
         for process in (node, *applications.values()):
             process.start_counting()
+        node.await_idleness()
         for transport, application in applications.items():
             for task, _, calls in CALLS:
                 for side, result in count_call({"library": application, "node": node}, task, calls).items():
