@@ -4,11 +4,6 @@
 
 #define RAW_SIZE_MAX 4096 /* bytes, with the additions */
 
-static bool has_prefix(const struct secret *text, const char *prefix)
-{
-	return text->size >= strlen(prefix) && memcmp(text->data, prefix, strlen(prefix)) == 0;
-}
-
 /* ---- UTF-16 */
 
 enum byte_order { NOT_UTF16, UTF16_LITTLE, UTF16_BIG };
@@ -24,9 +19,9 @@ static bool has_zero_bytes(const struct secret *raw, size_t first)
 /* Without a byte-order mark, only Latin text is recognised. */
 static enum byte_order find_byte_order(const struct secret *raw)
 {
-	if (has_prefix(raw, "\xff\xfe") || has_zero_bytes(raw, 1))
+	if (text_has_prefix(raw->data, raw->size, "\xff\xfe") || has_zero_bytes(raw, 1))
 		return UTF16_LITTLE;
-	return has_prefix(raw, "\xfe\xff") || has_zero_bytes(raw, 0) ? UTF16_BIG : NOT_UTF16;
+	return text_has_prefix(raw->data, raw->size, "\xfe\xff") || has_zero_bytes(raw, 0) ? UTF16_BIG : NOT_UTF16;
 }
 
 /* secret_load has removed a last byte 0x0a, which was half of a unit. */

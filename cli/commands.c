@@ -13,7 +13,8 @@ const struct option command_options[] = {
 	OPTION(certificate, "certificate", "FILE", "use this certificate from a company's PKI; with any intermediate certificates"),
 	OPTION(client, "client", "NAME", "only records of this client; such as web, admin:alice or uid:0"),
 	OPTION(code_file, "code-file", "FILE", "read the code that `cratond join` shows from this file; - is stdin"),
-	OPTION(conf, "conf", "FILE", "the craton.conf to use; also -c FILE; default: $CRATON_ADMIN_CONF (not for doctor), $CRATON_CONF, admin.conf in the authority's folder, then the file that the library uses"),
+	OPTION(conf, "conf", "FILE", "the craton.conf to use; also -c FILE; default: $CRATON_ADMIN_CONF (not for doctor), $CRATON_CONF, "
+	                             "admin.conf in the authority's folder, then the file that the library uses"),
 	OPTION(csr, "csr", "FILE", "issue for the key of this certificate request; the key stays on its host"),
 	OPTION(date, "date", "YYYY-MM-DD", "the day of the check; default: today"),
 	OPTION(days, "days", "N", "how long the certificate is valid; default: 825"),
@@ -111,9 +112,11 @@ const struct option_text command_option_texts[] = {
 	ROW(slot_list_run, ANY_VIEW, "slot list", NULL, "conf json", "list the virtual slots and the clients that may use them", NULL) \
 	ROW(slot_access_run, CURRENT_VIEW, "slot access", "SLOT", "allow conf", "replace the list of clients that may use SLOT (an id or a label)", \
 	  "Clients that --allow does not name lose access. If any client loses access, all logins of the slot end.") \
-	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", "conf max-bytes max-objects require-login", "set the quota of SLOT (an id or a label), or require a login for changes", \
+	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", "conf max-bytes max-objects require-login", \
+	  "set the quota of SLOT (an id or a label), or require a login for changes", \
 	  "Limits that are not named stay as they are. Beyond the quota applications get CKR_DEVICE_MEMORY; no object is removed.") \
-	ROW(slot_pin_run, CURRENT_VIEW, "slot pin", "SLOT", "conf json new-pin-file pin-file reset so so-pin-file", "change the user PIN of SLOT (an id or a label), or the security officer's", \
+	ROW(slot_pin_run, CURRENT_VIEW, "slot pin", "SLOT", "conf json new-pin-file pin-file reset so so-pin-file", \
+	  "change the user PIN of SLOT (an id or a label), or the security officer's", \
 	  "Needs the current PIN: from its file, from $CRATON_PIN or $CRATON_SO_PIN, or from the terminal. The new one comes from\n" \
 	  "--new-pin-file, $CRATON_NEW_PIN or the terminal. Applications stay logged in, except after --reset.") \
 	ROW(slot_unlock_run, CURRENT_VIEW, "slot unlock", "SLOT", "conf json", "unlock the PINs of SLOT (an id or a label) for all clients", \
@@ -122,7 +125,8 @@ const struct option_text command_option_texts[] = {
 	  "Applications that use its private keys must log in again.") \
 	ROW(slot_remove_run, CURRENT_VIEW, "slot remove", "SLOT", "conf yes", "remove SLOT (an id or a label) and destroy all its keys", \
 	  "Asks for confirmation on the terminal. This can be undone only during the period of `craton cluster set keep-destroyed`.") \
-	ROW(slot_undelete_run, CURRENT_VIEW, "slot undelete", "SLOT", "conf label number", "bring back a removed SLOT (an id or a label) with its keys, PINs and access list", \
+	ROW(slot_undelete_run, CURRENT_VIEW, "slot undelete", "SLOT", "conf label number", \
+	  "bring back a removed SLOT (an id or a label) with its keys, PINs and access list", \
 	  "Works during the period of `craton cluster set keep-destroyed`, also for a slot as it was before C_InitToken.\n" \
 	  "If another slot has taken its label, --label gives it a new one.") \
 	ROW(slots_purge_run, PLAIN, "slot purge", "SLOT", "conf socket yes", "erase the destroyed keys of SLOT (an id or a label) before their grace period ends", \
@@ -140,7 +144,8 @@ const struct option_text command_option_texts[] = {
 	  "Prints nothing unless the file is authentic. With LABEL, a file of another key is refused. Also reads the files of slot-secret.") \
 	ROW(key_rewrap_run, PLAIN, "key rewrap", "LABEL FILE...", KEY_OPTIONS " json", "move wrapped files to the newest version of their master key", \
 	  "Replaces each file atomically, and converts those of slot-secret. Exits with 1 if any file failed.") \
-	ROW(key_import_run, PLAIN, "key import", "FILE", KEY_OPTIONS " certificate extractable force from-module from-pin-file from-token id json label passphrase-file", \
+	ROW(key_import_run, PLAIN, "key import", "FILE", \
+	  KEY_OPTIONS " certificate extractable force from-module from-pin-file from-token id json label passphrase-file", \
 	  "import a private key with its certificates, or move a key from another token", \
 	  "FILE is PEM, DER, PKCS#12 or a key of OpenSSH; - is stdin. A certificate alone joins its key in the slot, and replaces an earlier one.\n" \
 	  "The key is sensitive and not extractable. If the command is interrupted, run it again.") \
@@ -167,10 +172,12 @@ const struct option_text command_option_texts[] = {
 	ROW(certificate_issue_run, PLAIN, "certificate issue", "[KIND:NAME]", "authority certificate conf csr days force key output passphrase-file user", \
 	  "issue a certificate for a node, a client, an administrator, an auditor or the backup", \
 	  "KIND is node, client, admin, auditor or backup. All but a node also get a settings file. It works while no node answers.") \
-	ROW(certificate_renew_run, PLAIN, "certificate renew", "[NODE]", "authority conf days force install output passphrase-file", "give all nodes and yourself, or NODE, a new key and certificate", \
+	ROW(certificate_renew_run, PLAIN, "certificate renew", "[NODE]", "authority conf days force install output passphrase-file", \
+	  "give all nodes and yourself, or NODE, a new key and certificate", \
 	  "Applications keep working, and no key leaves its host. Exits with 1 if a node was left out; repeat the command then.\n" \
 	  "For a company's PKI, --output writes signing requests to a folder, and --install takes the certificates.") \
-	ROW(authority_add_run, ANY_VIEW, "authority add", "[FILE]", "authority conf passphrase-file", "begin a change of authority: trust a new one, or the company's in FILE", \
+	ROW(authority_add_run, ANY_VIEW, "authority add", "[FILE]", "authority conf passphrase-file", \
+	  "begin a change of authority: trust a new one, or the company's in FILE", \
 	  "Then give all clients new files, and run `craton certificate renew` and `craton authority remove`.") \
 	ROW(authority_remove_run, ANY_VIEW, "authority remove", "[FILE]", "authority conf force passphrase-file", "withdraw the old authority, or those in FILE", \
 	  "Refuses if a node or you would be cut off, and without --force if a client would.") \
@@ -192,16 +199,19 @@ const struct option_text command_option_texts[] = {
 	ROW(cluster_end_old_logins_run, CURRENT_VIEW, "cluster end-old-logins", NULL, "conf", "refuse login tickets of release 0.1.0 from now on", \
 	  "For a cluster that 0.1.0 founded: such tickets can be forged with the cluster secret. Applications that logged in\n" \
 	  "before the upgrade from 0.1.0 was finished must log in again. This cannot be undone.") \
-	ROW(cluster_choose_run, CURRENT_VIEW, "cluster choose", "MECHANISM NODE", "conf force", "decide that the slot gives the results of NODE's token for MECHANISM (a name, a number, or all)", \
+	ROW(cluster_choose_run, CURRENT_VIEW, "cluster choose", "MECHANISM NODE", "conf force", \
+	  "decide that the slot gives the results of NODE's token for MECHANISM (a name, a number, or all)", \
 	  "For the calls that `craton status` lists as having two results, or as refused because no member gives the recorded one.\n" \
 	  "With --force also for calls that have one result. Applications may then get other keys or ciphertexts than before.") \
 	ROW(member_list_run, ANY_VIEW, "member list", NULL, "conf json", "list the cluster's members, including removed ones", NULL) \
-	ROW(member_add_run, CURRENT_VIEW, "member add", "NAME", "accept-level address authority certificate code-file conf fingerprint json learner passphrase-file pin-file so-pin-file through", \
+	ROW(member_add_run, CURRENT_VIEW, "member add", "NAME", \
+	  "accept-level address authority certificate code-file conf fingerprint json learner passphrase-file pin-file so-pin-file through", \
 	  "add a node to the cluster", \
 	  "Needs --address. Run `cratond join` on the new host, and paste here the code that it shows. A host without a certificate\n" \
 	  "gets one from the authority. A host that has its certificate and the cluster secret shows a fingerprint instead.\n" \
 	  "Returns when the node is a member. If the command is interrupted, run it again to continue." TOKEN_PINS) \
-	ROW(member_admit_run, ANY_VIEW, "member admit", "NAME", "accept-level conf fingerprint json pin-file so-pin-file through", "give the domain keys to a member's new token", \
+	ROW(member_admit_run, ANY_VIEW, "member admit", "NAME", "accept-level conf fingerprint json pin-file so-pin-file through", \
+	  "give the domain keys to a member's new token", \
 	  "Run `cratond -c FILE domain enroll` on its host, and type here the fingerprint that it shows." TOKEN_PINS) \
 	ROW(member_promote_run, CURRENT_VIEW, "member promote", "NAME", "conf json", "make a learner a voter", NULL) \
 	ROW(member_move_run, ANY_VIEW, "member move", "NAME", "address conf force json", "change the address at which the other nodes reach a member", \
@@ -213,7 +223,8 @@ const struct option_text command_option_texts[] = {
 	  "active      serves\n" \
 	  "standby     serves when no active member is left\n" \
 	  "draining    finishes its current operations and gets no new ones") \
-	ROW(certificate_list_run, ANY_VIEW, "certificate list", NULL, "conf json", "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL) \
+	ROW(certificate_list_run, ANY_VIEW, "certificate list", NULL, "conf json", \
+	  "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL) \
 	ROW(certificate_revoke_run, CURRENT_VIEW, "certificate revoke", "WHAT", "conf yes", "revoke an identity or one key on all members, open connections included", \
 	  "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that identity, recorded or not\n" \
 	  "a certificate's file, a serial or a key hash        every certificate for that key\n" \
@@ -247,7 +258,8 @@ const struct option_text command_option_texts[] = {
 	  "The domain keys in the token stay valid.") \
 	ROW(snapshot_run, ANY_VIEW, "snapshot", "[NODE]", "conf", "write a snapshot and shorten the Raft log, on NODE or on every member", NULL) \
 	ROW(transfer_run, CURRENT_VIEW, "transfer", "NODE", "conf", "make NODE the leader", NULL) \
-	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", "dir nodes module token transport", "create a cluster on this machine, or start an existing one (or one node of it)", \
+	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", "dir nodes module token transport", \
+	  "create a cluster on this machine, or start an existing one (or one node of it)", \
 	  "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, so\n" \
 	  "`cratond -c DIR/NODE/cratond.conf` also runs a node. Source DIR/env to use the cluster from a shell.\n" \
 	  "One of the nodes serves a status page at http://localhost:9740/, if that port is free.") \

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #define ELECTION_MS 1000 /* a read waits so long for members that are connected to a majority to get their leases */
-#define SLOW_MS 500      /* a reply that took longer may have waited in vain for the leader ([limits] catch_up) */
+#define SLOW_MS 500      /* a reply that took longer may have waited for a leader that it cannot reach ([limits] catch_up) */
 #define STALE_TEXT "is out of contact with the majority, or behind it"
 
 struct admin_call {

@@ -66,7 +66,8 @@ enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE sess
 		if (rv != CKR_OK)
 			return module_complain(module, complaint, "its objects can't be listed", rv);
 		if (count > 1 && level == DOMAIN_ADOPTED)
-			return complain(complaint, ERR_CONFIG, "the token holds more than one key labelled \"%s\": remove all but the domain's", labels[i][level]);
+			return complain(complaint, ERR_CONFIG, "the token holds more than one key labelled \"%s\": remove all but the domain's",
+			                labels[i][level]);
 		if (count > 1)
 			return complain(complaint, ERR_CONFIG, "the token holds more than one key labelled \"%s\": it was enrolled twice; "
 			                "remove all objects labelled \"%s\" and enrol it again", labels[i][level], domain_key_labels(level));
@@ -128,7 +129,8 @@ static CK_ATTRIBUTE wrap_template[] = { YES(CKA_MODIFIABLE) };
 static void append_uses(struct new_domain_key *key)
 {
 	bool is_mac = key->which == DOMAIN_MAC;
-	APPEND(&key->template_, { CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, is_mac ? &key_generic : &key_aes, sizeof key_aes }, NO(CKA_DERIVE));
+	APPEND(&key->template_, { CKA_CLASS, &secret_class, sizeof secret_class }, { CKA_KEY_TYPE, is_mac ? &key_generic : &key_aes, sizeof key_aes },
+	       NO(CKA_DERIVE));
 	if (is_mac)
 		APPEND(&key->template_, YES(CKA_SIGN), YES(CKA_VERIFY));
 	else

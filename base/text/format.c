@@ -53,13 +53,17 @@ struct date_text date_format(int64_t wall_ms, const char *format, const char *fa
 	return out;
 }
 
+bool text_has_prefix(const void *text, size_t size, const char *prefix)
+{
+	return size >= strlen(prefix) && memcmp(text, prefix, strlen(prefix)) == 0;
+}
+
 size_t bom_size(const void *text, size_t size)
 {
-	size_t mark_size = strlen(BOM_UTF8);
-	return size >= mark_size && memcmp(text, BOM_UTF8, mark_size) == 0 ? mark_size : 0;
+	return text_has_prefix(text, size, BOM_UTF8) ? strlen(BOM_UTF8) : 0;
 }
 
 bool bom_is_utf16(const void *text, size_t size)
 {
-	return size >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0);
+	return text_has_prefix(text, size, "\xff\xfe") || text_has_prefix(text, size, "\xfe\xff");
 }

@@ -1,4 +1,4 @@
-/* Bytes and times as text, and the byte-order marks with which a text may begin. */
+/* Bytes and times as text, and what a text may begin with. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,6 +22,8 @@ struct date_text {
 };
 /* A time in UTC, by a format of strftime. The text is `fallback` if the year is out of range. */
 struct date_text date_format(int64_t wall_ms, const char *format, const char *fallback);
+
+bool text_has_prefix(const void *text, size_t size, const char *prefix);
 
 #define BOM_UTF8 "\xef\xbb\xbf"
 /* The size of UTF-8's mark if the text begins with it, else 0. */

@@ -78,7 +78,8 @@ static bool has_key_entry(const Craton__CertificateListReply *list, const char *
 static void warn_if_unknown(struct certificate_task *task, const char *identity)
 {
 	Craton__Reply *reply = NULL;
-	if (!has_key_entry(task->inventory.list, identity) && records_fetch(task->admin, &reply, NULL) == ERR_OK && !has_key_entry(reply->certificate_list, identity))
+	if (!has_key_entry(task->inventory.list, identity) && records_fetch(task->admin, &reply, NULL) == ERR_OK &&
+	    !has_key_entry(reply->certificate_list, identity))
 		fprintf(stderr, "craton: no certificate of %s was recorded; check the spelling\n", identity);
 	reply_free(reply);
 }
@@ -107,7 +108,8 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	if (!identity_parse_short(&identity, target.certificate.identity))
 		return complain(complaint, ERR_MALFORMED, "the cluster lists this certificate without an identity; compare the versions of craton and cratond");
 	enum revocation_risk risk =
-		revocation_assess(&task->inventory, &target, certificate_summarise_own(task->admin->tls, &own) ? &own : NULL, has_member(task, &identity), clock_wall_ms());
+		revocation_assess(&task->inventory, &target, certificate_summarise_own(task->admin->tls, &own) ? &own : NULL, has_member(task, &identity),
+		                  clock_wall_ms());
 	if (risk != REVOCATION_ROUTINE && !task->options->yes && (err = confirm_risk(risk, target.certificate.identity, complaint)) != ERR_OK)
 		return err;
 	Craton__CertificateInfo message = certificate_summary_message(&target.certificate), whole = CRATON__CERTIFICATE_INFO__INIT;

@@ -424,7 +424,8 @@ int key_lookup_change(const struct options *options, bool takes_versions, key_ch
 	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	enum err err = catalog_open_module(options, &name, &catalog, &complaint);
-	const struct key_search search = { .name = &name, .slot = (uint32_t)catalog.session.slot, .version = options->version, .takes_versions = takes_versions };
+	const struct key_search search = { .name = &name, .slot = (uint32_t)catalog.session.slot, .version = options->version,
+	                                   .takes_versions = takes_versions };
 	if (err == ERR_OK)
 		err = key_lookup(&catalog, &search, &keys, &complaint);
 	if (err == ERR_OK)

@@ -32,7 +32,8 @@ ADMIN_COMMAND(spare_list_run)(struct admin *admin, const struct options *options
 	Craton__Reply *reply = NULL;
 	enum err err = ERR_OK;
 	if (cluster_facts_fetch(admin, &reply, NULL) != ERR_OK || reply->status->level < SPARE_LEVEL)
-		err = complain(complaint, ERR_CLOSED, "no reachable member supports spare tokens; see `craton status`, and run `craton cluster upgrade` after an upgrade");
+		err = complain(complaint, ERR_CLOSED,
+		               "no reachable member supports spare tokens; see `craton status`, and run `craton cluster upgrade` after an upgrade");
 	else if (options->json)
 		json_print(status_spares_to_json(reply->status, clock_wall_ms()));
 	else

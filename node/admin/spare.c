@@ -15,26 +15,21 @@
 
 /* ------------------------------------------------------------------ reading */
 
-static enum err add_spare(void *context, const char *name, const struct bytes *value)
+static enum err add_spare(void *context, const char *name, void *spare)
 {
 	Craton__Status *status = context;
 	(void)name;
-	if (!value->size)
+	if (ARRAY_APPEND(status->spares, status->n_spares, spare))
 		return ERR_OK;
-	if (!ARRAY_RESERVE(status->spares, status->n_spares + 1))
-		return ERR_NO_MEMORY;
-	status->spares[status->n_spares] = craton__spare_token__unpack(NULL, value->size, value->data);
-	if (!status->spares[status->n_spares])
-		return ERR_NO_MEMORY; /* it was packed by a node */
-	status->n_spares++;
-	return ERR_OK;
+	craton__spare_token__free_unpacked(spare, NULL);
+	return ERR_NO_MEMORY;
 }
 
 enum err spares_describe(struct node *node, Craton__Status *status)
 {
 	if (!wire_set_bytes(&status->domain, domain_id(node->domain), DOMAIN_ID_SIZE))
 		return ERR_NO_MEMORY;
-	return directory_settings(node->directory, SETTING_SPARE, add_spare, status);
+	return directory_records(node->directory, SETTING_SPARE, add_spare, status);
 }
 
 /* ------------------------------------------------------------------ changing */

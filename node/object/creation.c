@@ -117,7 +117,8 @@ CK_RV creation_add(struct creation *creation, const struct id *id, struct attrib
 static CK_RV check_usable(struct context *context, const Craton__Object *object)
 {
 	static const enum key_origin origins[] = {
-		[CREATION_GENERATE] = ORIGIN_GENERATED, [CREATION_IMPORT] = ORIGIN_IMPORTED, [CREATION_UNWRAP] = ORIGIN_UNWRAPPED, [CREATION_DERIVE] = ORIGIN_DERIVED,
+		[CREATION_GENERATE] = ORIGIN_GENERATED, [CREATION_IMPORT] = ORIGIN_IMPORTED, [CREATION_UNWRAP] = ORIGIN_UNWRAPPED,
+		[CREATION_DERIVE] = ORIGIN_DERIVED,
 	};
 	enum request_creation creation = request_type(context->request)->creation;
 	if (creation == CREATION_COPY)

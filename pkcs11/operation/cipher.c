@@ -50,7 +50,8 @@ static CK_RV send_piece(struct session *session, struct operation *operation, co
 static bool counts_otherwise(const struct operation *operation)
 {
 	const struct continuation *continuation = &operation->continuation;
-	return stream_has_counter(&operation->stream) && continuation->unlike & continuation->source && operation->stream.done_size <= 2 * (uint64_t)PIECE_SIZE_MAX;
+	return stream_has_counter(&operation->stream) && continuation->unlike & continuation->source &&
+	       operation->stream.done_size <= 2 * (uint64_t)PIECE_SIZE_MAX;
 }
 
 /* The rest of the data is not cut. `in`: the piece that has failed. */

@@ -102,7 +102,8 @@ struct der_set_key der_read_set_key(const struct parameter_set *set, struct curs
 		seed = der_take(&both, DER_OCTETS);
 		value = der_take(&both, DER_OCTETS);
 	}
-	struct der_set_key out = { { seed.data, seed.size == set->seed_size ? seed.size : 0 }, { value.data, value.size == set->private_size ? value.size : 0 }, false };
+	struct der_set_key out = { { seed.data, seed.size == set->seed_size ? seed.size : 0 },
+	                           { value.data, value.size == set->private_size ? value.size : 0 }, false };
 	size_t size = set->seed_size ? measure_value(out.seed.size) + measure_value(out.value.size) : out.value.size;
 	out.is_exact = size && given_size == (out.seed.size && out.value.size ? measure_value(size) : size);
 	return out;

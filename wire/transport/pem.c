@@ -13,11 +13,6 @@
 
 /* ---- blocks */
 
-static bool has_prefix(struct bytes text, const char *prefix)
-{
-	return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
-}
-
 static struct bytes skip_bytes(struct bytes text, size_t count)
 {
 	return (struct bytes){ (const char *)text.data + count, text.size - count };
@@ -35,7 +30,7 @@ static bool take_block(struct bytes *rest, struct bytes *block)
 {
 	for (; rest->size; *rest = skip_past(*rest, "\n")) {
 		*rest = skip_bytes(*rest, bom_size(rest->data, rest->size));
-		if (!has_prefix(*rest, BEGIN_LINE))
+		if (!text_has_prefix(rest->data, rest->size, BEGIN_LINE))
 			continue;
 		struct bytes behind = skip_past(skip_past(*rest, END_LINE), DASHES);
 		*block = (struct bytes){ rest->data, rest->size - behind.size };
@@ -74,7 +69,7 @@ static enum err complain_of_format(struct bytes text, const char *name, bool is_
 	if (is_der(text))
 		return complain(complaint, ERR_CONFIG, "%s: holds no %s in PEM form, but DER; convert it: openssl %s -inform der -in %s -out FILE", name, wanted,
 		                is_key ? "pkey" : "x509", shell_word_quote(name).text);
-	if (has_prefix(text, "\xff\xfe") || has_prefix(text, "\xfe\xff"))
+	if (bom_is_utf16(text.data, text.size))
 		return complain(complaint, ERR_CONFIG, "%s: holds no %s in PEM form, but UTF-16; convert it: iconv -f utf-16 -t utf-8 %s >FILE", name, wanted,
 		                shell_word_quote(name).text);
 	if (!is_key && has_word(text, BEGIN_LINE "PKCS7"))
@@ -184,7 +179,7 @@ enum err pem_read_key(struct bytes text, const char *name, const char *likely_ty
 	*out = NULL;
 	if (!find_key_block(text, &block))
 		return complain_of_format(text, name, true, complaint);
-	if (has_prefix(block, BEGIN_LINE "ENCRYPTED") || has_word(block, "Proc-Type: 4,ENCRYPTED"))
+	if (text_has_prefix(block.data, block.size, BEGIN_LINE "ENCRYPTED") || has_word(block, "Proc-Type: 4,ENCRYPTED"))
 		return complain(complaint, ERR_CONFIG, "%s: the key is encrypted; remove its passphrase: openssl pkey -in %s -out FILE", name,
 		                shell_word_quote(name).text);
 	ERR_set_mark();

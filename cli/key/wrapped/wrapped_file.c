@@ -20,11 +20,6 @@ void wrapped_file_finish(struct wrapped_file *file)
 
 /* ---- reading */
 
-static bool begins_with(struct cursor text, const char *prefix)
-{
-	return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
-}
-
 static struct cursor take_span(struct cursor *text, const char *characters, bool is_member)
 {
 	struct cursor span = { .data = text->data };
@@ -86,10 +81,10 @@ enum err wrapped_file_parse(struct bytes text, struct wrapped_file *out, struct 
 	struct cursor first = take_field(&rest);
 	if (!first.size)
 		return complain(complaint, ERR_MALFORMED, "it is empty; give a file that `craton key wrap` has written");
-	out->is_slot_secret = !begins_with(first, MAGIC_STEM);
+	out->is_slot_secret = !text_has_prefix(first.data, first.size, MAGIC_STEM);
 	if (out->is_slot_secret) /* the script reads only the first line */
 		return parse_fields(first, &rest, out) ? ERR_OK : complain(complaint, ERR_MALFORMED, "it was not written by `craton key wrap` or slot-secret, or is damaged");
-	if (first.size != strlen(WRAPPED_MAGIC) || !begins_with(first, WRAPPED_MAGIC))
+	if (first.size != strlen(WRAPPED_MAGIC) || !text_has_prefix(first.data, first.size, WRAPPED_MAGIC))
 		return complain(complaint, ERR_MALFORMED, "its format is not " WRAPPED_MAGIC "; upgrade craton");
 	bool is_whole = parse_fields(take_field(&rest), &rest, out);
 	take_span(&rest, BLANKS "\n", true);
