@@ -159,7 +159,7 @@ static enum err plan_token_list(const struct options *options, int tokens[DEV_NO
 /* With the next letter as its name, and free ports. */
 static enum err append_node(struct dev *dev, enum dev_origin origin, int token, struct complaint *complaint)
 {
-	struct dev_node node = { NULL, find_port(dev), find_port(dev), origin, token };
+	struct dev_node node = { NULL, find_port(dev), find_port(dev), (int)origin, token };
 	if (!node.peer_port || !node.client_port)
 		return complain(complaint, ERR_BUSY, "no free ports on 127.0.0.1");
 	node.name = strdup((char[]){ (char)('a' + dev->node_count), '\0' });

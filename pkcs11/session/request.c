@@ -15,15 +15,6 @@ CK_RV check_bytes(const void *data, CK_ULONG size)
 	return (data || size == 0) && size < SIZE_ABSURD ? CKR_OK : CKR_ARGUMENTS_BAD;
 }
 
-bool report_length(size_t needed, const void *out, CK_ULONG_PTR size, CK_RV *rv)
-{
-	bool is_short = out && *size < needed;
-	*rv = is_short ? CKR_BUFFER_TOO_SMALL : CKR_OK;
-	if (!out || is_short)
-		*size = needed;
-	return !out || is_short;
-}
-
 CK_RV copy_output(const void *items, size_t count, size_t item_size, void *out, CK_ULONG_PTR size)
 {
 	CK_RV rv;

@@ -13,7 +13,15 @@
 CK_RV check_bytes(const void *data, CK_ULONG size);
 /* PKCS#11 5.2. Returns true if the call ends with the length in *size: the output buffer is NULL, which requests the length, or it is too small. *rv is
  * CKR_BUFFER_TOO_SMALL or CKR_OK. */
-bool report_length(size_t needed, const void *out, CK_ULONG_PTR size, CK_RV *rv);
+static inline bool report_length(size_t needed, const void *out, CK_ULONG_PTR size, CK_RV *rv)
+{
+	bool is_short = out && *size < needed;
+	*rv = is_short ? CKR_BUFFER_TOO_SMALL : CKR_OK;
+	if (!out || is_short)
+		*size = needed;
+	return !out || is_short;
+}
+
 /* Copies the items if they fit, and sets *size to their number in any case. CKR_BUFFER_TOO_SMALL. */
 CK_RV copy_output(const void *items, size_t count, size_t item_size, void *out, CK_ULONG_PTR size);
 
