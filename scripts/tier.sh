@@ -5,6 +5,8 @@ processes=$(($(nproc) * 2 + 2)) # many tests wait, mostly for elections
 prime_pool=$PWD/build/tests/support/libprime-pool.so
 # The sanitizers guess the size of a loaded library's thread-local block from its address, and crash if that is 16 bytes into a page.
 export {ASAN,TSAN}_OPTIONS=intercept_tls_get_addr=0
+# The tests start Python hundreds of times, and a version manager's wrapper takes longer than Python itself.
+python=$(python3 -ISc 'import sys; print(sys.executable)' 2>/dev/null) && [[ ${python%/*} != /usr/bin ]] && PATH=${python%/*}:$PATH
 scratch=$(mktemp -d)
 memory=
 trap 'rm -rf "$scratch" $memory' EXIT

@@ -42,7 +42,7 @@ fault_runs = {
   'network, disks, clocks and members': [[], 0, 20261222, ['partition-leader', 'half-open', 'fsync-error', 'disk-full', 'clock', 'member-replaced'], []],
   'all disks full': [['integration'], 0, 20261226, ['disk-full-all'], []],
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
-  'greedy client': [[], 0, 20261227, ['greedy-client'], []],
+  'greedy client': [['integration'], 0, 20261227, ['greedy-client'], []],
   'mix': [['soak'], 300, 20261122, fault_kinds, []],
   'power mix': [['soak'], 90, 20261225, ['power-one', 'power-all', 'kill', 'kill-all'], []],
   'cut off, refuse and linearizable': [['soak'], 90, 20261123, fault_cutting, ['--minority', 'refuse', '--reads', 'linearizable']],

@@ -133,7 +133,7 @@ system_tests = {
   'makers, replayed': { 'run': ['../standin/report', 'cloudhsm', 'real-nss'] },
   'life on cloudhsm': { 'run': ['../standin/life', 'cloudhsm'], 'waits': 10 },
   'member-changes': { 'waits': 40 },
-  'members-differ': { 'waits': 20 },
+  'members-differ': { 'in': ['integration'], 'waits': 20 },
   'minority': { 'env': plain_env, 'waits': 50 },
   'no-timeouts': {},
   'nss-member': { 'waits': 20 },
