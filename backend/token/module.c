@@ -100,8 +100,9 @@ static enum err use_entry_point(struct module *module, struct complaint *complai
 		return ERR_OK;
 	}
 	module_close(module);
-	return complain(complaint, ERR_CONFIG, "the PKCS#11 module %s has no function %s that gives a function list; check entry_point in [token]", module->path,
-	                module->entry_point);
+	complain(complaint, ERR_CONFIG, "the PKCS#11 module %s has no function %s that gives a function list; check entry_point in [token]", module->path,
+	         module->entry_point);
+	return ERR_CONFIG;
 }
 
 static enum err load(struct module *module, struct complaint *complaint)

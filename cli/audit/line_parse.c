@@ -144,7 +144,7 @@ static bool remove_guards(const char *text, char cell[CELL_SIZE])
 	for (bool is_start = true; *text; is_start = *text++ == ';') {
 		bool is_guarded = is_start && *text == CSV_GUARD;
 		text += is_guarded;
-		if (size + 1 == CELL_SIZE || (is_start && is_guarded != line_needs_guard(text)))
+		if (!*text || size + 1 == CELL_SIZE || (is_start && is_guarded != line_needs_guard(text)))
 			return false;
 		cell[size++] = *text;
 	}

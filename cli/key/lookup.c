@@ -407,7 +407,7 @@ enum err key_lookup(struct catalog *catalog, const struct key_search *search, st
 	found_keys_finish(&lookup.others);
 	if (err != ERR_OK)
 		return err;
-	if (out->count == 0)
+	if (lookup.keys->count == 0)
 		return report_missing(&lookup, complaint);
 	qsort(out->list, out->count, sizeof *out->list, compare_keys);
 	if (lookup.is_cut || (out->count > 1 && !(wants_all_versions(search) && is_one_master_key(out))))

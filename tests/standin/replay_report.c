@@ -143,8 +143,9 @@ static bool read_line(struct reading *reading, const char *line)
 		return read_answer(reading->report, skip_words(line, "answer"));
 	if (skip_words(line, "mechanism"))
 		return read_mechanism(reading->report, skip_words(line, "mechanism"));
-	if (skip_words(line, "key unserved"))
-		return read_unserved(reading->report, skip_words(line, "key unserved"));
+	const char *unserved = skip_words(line, "key unserved");
+	if (unserved)
+		return read_unserved(reading->report, unserved);
 	if (skip_words(line, "token"))
 		read_token(reading->report, skip_words(line, "token"));
 	read_habit(reading, line);

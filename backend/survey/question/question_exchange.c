@@ -135,7 +135,7 @@ static struct question_answer judge_forth(const struct exchange *exchange)
 	if (is_signature(exchange))
 		return judge_result(exchange, reference_check_signature(&exchange->input, &exchange->key->fixed, &reply->output), &reply->output);
 	enum verdict verdict = check_ciphertext(exchange, &reply->output);
-	if (verdict != VERDICT_RIGHT && wraps_private_key(exchange) && question_is_answered(plain) && plain->outcome != OUTCOME_STANDARD)
+	if (verdict != VERDICT_RIGHT && wraps_private_key(exchange) && plain && question_is_answered(plain) && plain->outcome != OUTCOME_STANDARD)
 		return make_answer(plain->outcome, plain->meaning);
 	return judge_result(exchange, verdict, &reply->output);
 }

@@ -148,7 +148,7 @@ static bool keeps_new_block(const struct power_failure *failure, const char *nam
 static void restore_contents(const struct power_failure *failure, const struct folder_entry *entry, int fd)
 {
 	char record[PATH_MAX];
-	struct stat present, synced = { 0 };
+	struct stat present = { 0 }, synced = { 0 };
 	power_record_path(record, failure->root, entry->inode);
 	int from = open(record, O_RDONLY | O_CLOEXEC);
 	power_require((from >= 0 ? fstat(from, &synced) == 0 : errno == ENOENT) && fstat(fd, &present) == 0, "open", record);
