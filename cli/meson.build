@@ -15,7 +15,7 @@ cli_sources = files(
   'key/public.c',
   'key/name.c',
   'key/module/module.c', 'key/module/module_settings.c', 'key/module/session.c',
-  'key/create.c', 'key/escrow.c', 'key/kind.c', 'key/require.c', 'key/version.c', 'key/version_search.c',
+  'key/create.c', 'key/escrow.c', 'key/kind.c', 'key/require.c', 'key/version_search.c',
   'key/wrapped/rewrap.c', 'key/wrapped/wrap.c', 'key/wrapped/wrap_cipher.c', 'key/wrapped/wrapped_file.c',
   'key/import/chain.c', 'key/import/command.c', 'key/import/import.c', 'key/import/key_file.c', 'key/import/key_parts.c', 'key/import/neighbours.c',
   'key/import/objects.c', 'key/import/openssh.c', 'key/import/pem_block.c', 'key/import/pkcs12.c', 'key/import/placement.c', 'key/import/source_token.c',
@@ -26,10 +26,10 @@ cli_sources = files(
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c',
   'key/undelete.c', 'purge.c', 'slot/removed.c', 'slot/slot_changes.c', 'slot/slot_create.c', 'slot/slot_pin.c', 'slot/slots.c',
 )
-cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, pki_dep, cc.find_library('dl')],
+cli_lib = static_library('cli', cli_sources, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, keys_dep, pki_dep, cc.find_library('dl')],
   c_args: escaped_output + [
     '-DCRATON_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir')),
     '-DCRATON_LIBDIR="@0@"'.format(get_option('prefix') / get_option('libdir') / 'pkcs11'),
     '-DCRATON_SOFTHSM="@0@"'.format(softhsm),
   ])
-cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, pki_dep])
+cli_dep = declare_dependency(link_with: cli_lib, include_directories: top, dependencies: [audit_dep, command_dep, backup_dep, client_dep, keys_dep, pki_dep])

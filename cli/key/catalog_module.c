@@ -11,7 +11,7 @@ static CK_RV prepare_template(const struct key_session *session, CK_OBJECT_HANDL
 {
 	for (size_t i = 0; i < TYPE_COUNT; i++)
 		template[i] = (CK_ATTRIBUTE){ read_types[i], NULL, 0 };
-	CK_RV rv = key_session_read_fixed(session, handle, template, TYPE_COUNT);
+	CK_RV rv = key_slot_read(KEY_SLOT(session), handle, template, TYPE_COUNT);
 	for (size_t i = 0; rv == CKR_OK && i < TYPE_COUNT; i++) {
 		if (template[i].ulValueLen == CK_UNAVAILABLE_INFORMATION)
 			continue;
@@ -53,7 +53,7 @@ static CK_RV find_handles(const struct key_session *session, const struct attrib
 	CK_ULONG count = 0;
 	CK_RV rv = match ? attributes_to_template(match, &template, &count) : CKR_OK;
 	if (rv == CKR_OK)
-		rv = key_session_find(session, template, count, out);
+		rv = key_slot_find(KEY_SLOT(session), template, count, out);
 	free(template);
 	return rv;
 }

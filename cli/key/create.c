@@ -1,4 +1,4 @@
-/* craton key create and rotate: they perform the steps of cli/key/version.h. */
+/* craton key create and rotate: they perform the steps of keys/version.h. */
 #include "base/text/json_output.h"
 #include "base/text/shell_word.h"
 #include "cli/key/escrow.h"

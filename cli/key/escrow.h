@@ -2,7 +2,7 @@
  * `openssl pkeyutl -decrypt` takes it. */
 #pragma once
 #include "cli/key/module/session.h"
-#include "cli/key/version.h"
+#include "keys/version.h"
 #include <limits.h>
 
 #define ESCROW_BITS_MIN 2048

@@ -1,7 +1,7 @@
 /* The kinds of keys that `craton key create` makes, and their attributes. */
 #pragma once
 #include "cli/key/module/session.h"
-#include "cli/key/version.h"
+#include "keys/version.h"
 #include "wire/encoding/parameter_set.h"
 
 #define KEY_KIND_DEFAULT "aes-256"

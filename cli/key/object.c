@@ -1,7 +1,7 @@
 #include "cli/key/object.h"
 #include "base/clock.h"
 #include "base/text/format.h"
-#include "cli/key/version.h"
+#include "keys/version.h"
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/bytes.h"
 #include <string.h>

@@ -23,7 +23,7 @@ static CK_RV read_version(const struct key_session *session, CK_OBJECT_HANDLE ha
 		KEY_ATTRIBUTE(CKA_MODIFIABLE, is_modifiable), KEY_ATTRIBUTE(CKA_LOCAL, is_local), KEY_ATTRIBUTE(CKA_NEVER_EXTRACTABLE, was_never_extractable),
 		KEY_ATTRIBUTE(CKA_ENCRYPT, encrypts), KEY_ATTRIBUTE(CKA_DECRYPT, decrypts), KEY_ATTRIBUTE(CKA_SIGN, signs), KEY_ATTRIBUTE(CKA_DECAPSULATE, decapsulates),
 	};
-	CK_RV rv = key_session_read_fixed(session, handle, KEY_TEMPLATE(wanted));
+	CK_RV rv = key_slot_read(KEY_SLOT(session), handle, KEY_TEMPLATE(wanted));
 	bool has_date = find_length(&wanted[1]) || find_length(&wanted[2]), is_master = out->class == CKO_SECRET_KEY && out->type == CKK_AES;
 	out->id.size = find_length(&wanted[0]);
 	out->number = version_id_number(&out->id);
@@ -77,7 +77,7 @@ enum err version_search(const struct key_session *session, const char *label, en
 		struct key_handles found;
 		free(out->list);
 		*out = (struct key_versions){ .list = NULL };
-		rv = key_session_find(session, template, attribute_counts[scope], &found);
+		rv = key_slot_find(KEY_SLOT(session), template, attribute_counts[scope], &found);
 		if (rv == CKR_OK)
 			rv = read_versions(session, &found, out);
 		free(found.list);
@@ -122,7 +122,7 @@ enum err version_explain_missing(const struct key_session *session, const char *
 CK_RV version_read_label(const struct key_session *session, CK_OBJECT_HANDLE object, struct name_part *out)
 {
 	CK_ATTRIBUTE label = { CKA_LABEL, out->data, KEY_NAME_SIZE_MAX };
-	CK_RV rv = key_session_read_fixed(session, object, &label, 1);
+	CK_RV rv = key_slot_read(KEY_SLOT(session), object, &label, 1);
 	out->is_set = true;
 	out->size = rv == CKR_OK ? find_length(&label) : 0;
 	out->data[out->size] = '\0';
@@ -139,7 +139,7 @@ static enum err collect_label(const struct key_session *session, const struct ke
 	bool is_ambiguous = false;
 	key_name_fill_template(name, filter, &template);
 	template.attributes[template.count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true);
-	CK_RV rv = key_session_find(session, template.attributes, template.count, &found);
+	CK_RV rv = key_slot_find(KEY_SLOT(session), template.attributes, template.count, &found);
 	for (size_t i = 0; rv == CKR_OK && !is_ambiguous && i < found.count; i++) {
 		rv = version_read_label(session, found.list[i], &next);
 		is_ambiguous = rv == CKR_OK && label->is_set && strcmp(label->data, next.data) != 0;

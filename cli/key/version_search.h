@@ -3,7 +3,7 @@
  * Only private objects count as versions: a client needs no PIN to create a public one with any label, id and value. */
 #pragma once
 #include "cli/key/module/session.h"
-#include "cli/key/version.h"
+#include "keys/version.h"
 
 enum version_scope {
 	VERSIONS_OF_ANY_TYPE, /* all keys and certificates */

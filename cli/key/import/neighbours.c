@@ -99,7 +99,7 @@ static CK_RV add_neighbour(struct neighbours *neighbours, const struct key_sessi
 CK_RV neighbours_search(struct neighbours *neighbours, const struct key_session *session, CK_ATTRIBUTE *template, size_t count, const struct key_mark *mark)
 {
 	struct key_handles found;
-	CK_RV rv = key_session_find(session, template, count, &found);
+	CK_RV rv = key_slot_find(KEY_SLOT(session), template, count, &found);
 	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
 		rv = add_neighbour(neighbours, session, found.list[i], mark);
 	free(found.list);

@@ -23,7 +23,7 @@ static void add_attributes(struct object_template *template, const CK_ATTRIBUTE 
 static CK_RV yield_to_older(const struct key_session *session, CK_OBJECT_HANDLE own, CK_ATTRIBUTE *place, size_t count, bool *is_beaten)
 {
 	struct key_handles found;
-	CK_RV rv = key_session_find(session, place, count, &found);
+	CK_RV rv = key_slot_find(KEY_SLOT(session), place, count, &found);
 	*is_beaten = rv == CKR_OK && found.count && found.list[0] != own;
 	free(found.list);
 	if (*is_beaten)
@@ -163,7 +163,7 @@ static CK_RV create_once(const struct key_session *session, CK_ATTRIBUTE *templa
 	struct key_handles found;
 	CK_OBJECT_HANDLE object = 0;
 	bool is_beaten = false;
-	CK_RV rv = key_session_find(session, template, place_count, &found);
+	CK_RV rv = key_slot_find(KEY_SLOT(session), template, place_count, &found);
 	free(found.list);
 	if (rv != CKR_OK || found.count)
 		return rv;

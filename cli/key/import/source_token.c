@@ -206,7 +206,7 @@ static CK_RV read_certificates(struct source_token *token, CK_ATTRIBUTE_TYPE typ
 	struct key_handles found;
 	struct buf value;
 	buf_init(&value, KEY_FILE_SIZE_MAX);
-	CK_RV rv = key_session_find(&token->session, KEY_TEMPLATE(template), &found);
+	CK_RV rv = key_slot_find(KEY_SLOT(&token->session), KEY_TEMPLATE(template), &found);
 	for (size_t i = 0; rv == CKR_OK && i < found.count; i++) {
 		rv = key_session_read(&token->session, found.list[i], CKA_VALUE, &value);
 		X509 *certificate = value.size ? d2i_X509(NULL, &(const unsigned char *){ value.data }, (long)value.size) : NULL;

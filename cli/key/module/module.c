@@ -23,6 +23,7 @@ static const struct reason {
 	REASON(CKR_DEVICE_ERROR, NO_SERVICE),
 	REASON(CKR_DEVICE_REMOVED, NO_SERVICE),
 	REASON(CKR_TOKEN_NOT_PRESENT, NO_SERVICE),
+	REASON(CKR_CRATON_NOT_CURRENT, "no member is in contact with a majority, so its keys may be out of date", "see `craton status`, then repeat the command"),
 	REASON(CKR_FUNCTION_FAILED, "a change found no majority, or a token failed", "see `craton status` or `craton doctor`, then repeat the command"),
 	REASON(CKR_GENERAL_ERROR, "the library or the token gave no reason", "CRATON_DEBUG=stderr shows the library's log"),
 	REASON(CKR_HOST_MEMORY, "out of memory", NULL),
@@ -90,7 +91,7 @@ static const char *find_library(const char *given, char path[PATH_MAX])
 	return installation_find_library(path, PATH_MAX) ? path : "/usr/lib/craton/" LIBRARY_NAME; /* the package's */
 }
 
-enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, struct complaint *complaint)
+static enum err open_library(const char *path, CK_FUNCTION_LIST **out, const struct craton_functions **craton, struct complaint *complaint)
 {
 	CK_C_GetFunctionList get_list = NULL;
 	void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
@@ -99,7 +100,14 @@ enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, struct compla
 	*(void **)&get_list = dlsym(library, "C_GetFunctionList");
 	if (!get_list || get_list(out) != CKR_OK)
 		return complain(complaint, ERR_CONFIG, "%s is not a PKCS#11 module", path);
+	if (craton)
+		*craton = key_slot_find_interface(library);
 	return ERR_OK;
+}
+
+enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, struct complaint *complaint)
+{
+	return open_library(path, out, NULL, complaint);
 }
 
 static enum err initialise_library(CK_FUNCTION_LIST *functions, const struct module_settings *settings, struct complaint *complaint)
@@ -125,12 +133,13 @@ static bool is_our_library(CK_FUNCTION_LIST *functions)
 	return functions->C_GetInfo(&info) == CKR_OK && memcmp(info.manufacturerID, "Craton", strlen("Craton")) == 0;
 }
 
-enum err key_module_load(const char *given, const struct module_settings *settings, CK_FUNCTION_LIST **out, struct complaint *complaint)
+enum err key_module_load(const char *given, const struct module_settings *settings, CK_FUNCTION_LIST **out, const struct craton_functions **craton,
+                         struct complaint *complaint)
 {
 	char beside[PATH_MAX];
 	const char *path = find_library(given, beside);
 	CK_FUNCTION_LIST *functions = NULL;
-	enum err err = key_module_open(path, &functions, complaint);
+	enum err err = open_library(path, &functions, craton, complaint);
 	if (err != ERR_OK || !functions)
 		return complain(complaint, ERR_CONFIG, "%s; install " LIBRARY_NAME ", or name it with --module", complaint->text);
 	err = initialise_library(functions, settings, complaint);

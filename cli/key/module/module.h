@@ -1,11 +1,13 @@
 /* libcraton-pkcs11.so, loaded as an application loads it. */
 #pragma once
 #include "cli/key/module/module_settings.h"
+#include "keys/slot.h"
 #include "wire/cryptoki.h"
 
 /* Loads and initialises the first of: `given` (--module), $CRATON_MODULE, the library beside this program, the installed one. It stays
- * loaded; C_Finalize is the caller's. The environment is as before afterwards. */
-enum err key_module_load(const char *given, const struct module_settings *settings, CK_FUNCTION_LIST **out, struct complaint *complaint);
+ * loaded; C_Finalize is the caller's. The environment is as before afterwards. *craton is NULL for a library of release 0.3.0 or earlier. */
+enum err key_module_load(const char *given, const struct module_settings *settings, CK_FUNCTION_LIST **out, const struct craton_functions **craton,
+                         struct complaint *complaint);
 /* Loads any module, and does not initialise it. ERR_CONFIG. */
 enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, struct complaint *complaint);
 

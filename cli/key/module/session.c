@@ -1,5 +1,4 @@
 #include "cli/key/module/session.h"
-#include "base/array.h"
 #include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include <stdlib.h>
@@ -8,7 +7,6 @@
 #define PIN_SIZE_MIN 4
 #define PIN_SIZE_MAX 255
 #define PIN_FILE_SIZE_MAX 4096 /* bytes, with an editor's additions */
-#define FIND_STEP 256          /* handles */
 
 /* ---- opening */
 
@@ -65,7 +63,7 @@ static enum err open_without_login(const struct options *options, const char *sl
 	*out = (struct key_session){ .p11 = NULL };
 	enum err err = module_settings_find(options, slot_name, &out->settings, complaint);
 	if (err == ERR_OK)
-		err = key_module_load(options->module, &out->settings, &out->p11, complaint);
+		err = key_module_load(options->module, &out->settings, &out->p11, &out->craton, complaint);
 	return err == ERR_OK ? open_slot(out, complaint) : err;
 }
 
@@ -104,6 +102,19 @@ void key_session_close(struct key_session *session)
 	module_settings_close(&session->settings);
 }
 
+enum err key_session_require_current(const struct key_session *session, struct complaint *complaint)
+{
+	if (!session->craton)
+		fprintf(stderr, "craton: warning: the library cannot tell whether its member is out of date; upgrade libcraton-pkcs11.so\n");
+	return key_explain(key_slot_synchronize(KEY_SLOT(session), true), complaint, "the present keys of slot %lu cannot be read", session->slot);
+}
+
+void key_session_warn_if_stale(const struct key_session *session)
+{
+	if (key_slot_synchronize(KEY_SLOT(session), false) == CKR_CRATON_NOT_CURRENT)
+		fprintf(stderr, "craton: warning: no member is in contact with a majority, so this may be out of date\n");
+}
+
 enum err key_label_check(const char *label, struct complaint *complaint)
 {
 	if (!*label || strlen(label) > KEY_LABEL_SIZE_MAX)
@@ -118,34 +129,6 @@ enum err key_label_check(const char *label, struct complaint *complaint)
 
 /* ---- objects */
 
-static CK_RV fetch_handles(const struct key_session *session, struct key_handles *out)
-{
-	for (;;) {
-		CK_ULONG found = 0;
-		if (!ARRAY_RESERVE(out->list, out->count + FIND_STEP))
-			return CKR_HOST_MEMORY;
-		CK_RV rv = session->p11->C_FindObjects(session->handle, out->list + out->count, FIND_STEP, &found);
-		if (rv != CKR_OK || !found)
-			return rv;
-		out->count += found;
-	}
-}
-
-CK_RV key_session_find(const struct key_session *session, CK_ATTRIBUTE *template, size_t count, struct key_handles *out)
-{
-	*out = (struct key_handles){ .list = NULL };
-	CK_RV rv = session->p11->C_FindObjectsInit(session->handle, template, count);
-	if (rv != CKR_OK)
-		return rv;
-	rv = fetch_handles(session, out);
-	session->p11->C_FindObjectsFinal(session->handle);
-	if (rv != CKR_OK) {
-		free(out->list);
-		*out = (struct key_handles){ .list = NULL };
-	}
-	return rv;
-}
-
 CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, struct buf *out)
 {
 	CK_ATTRIBUTE attribute = { type, NULL, 0 };
@@ -158,10 +141,4 @@ CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE objec
 	rv = session->p11->C_GetAttributeValue(session->handle, object, &attribute, 1);
 	out->size = rv == CKR_OK ? attribute.ulValueLen : 0;
 	return rv;
-}
-
-CK_RV key_session_read_fixed(const struct key_session *session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template, size_t count)
-{
-	CK_RV rv = session->p11->C_GetAttributeValue(session->handle, object, template, count);
-	return rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE || rv == CKR_BUFFER_TOO_SMALL ? CKR_OK : rv;
 }

@@ -97,7 +97,7 @@ enum err wrap_decrypt(const struct key_session *session, const char *label, cons
 		{ CKA_ID, (void *)file->id.bytes, file->id.size }, KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), KEY_ATTRIBUTE_NUMBER(CKA_KEY_TYPE, CKK_AES),
 		KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true), /* see version_search.h */
 	};
-	enum err err = key_explain(key_session_find(session, KEY_TEMPLATE(template), &keys), complaint, "its key cannot be looked up");
+	enum err err = key_explain(key_slot_find(KEY_SLOT(session), KEY_TEMPLATE(template), &keys), complaint, "its key cannot be looked up");
 	if (err == ERR_OK && !keys.count)
 		err = complain(complaint, ERR_NOT_FOUND, "slot %lu \"%s\" has no master key with its id %s; choose its slot with --slot, or see `craton key undelete`",
 		               session->slot, session->slot_label, key_id_format(&file->id).text);

@@ -3,7 +3,7 @@
 #include "base/buf.h"
 #include "base/secret.h"
 #include "cli/key/module/session.h"
-#include "cli/key/version.h"
+#include "keys/version.h"
 
 #define WRAPPED_MAGIC "craton-wrapped-1"
 #define WRAPPED_IV_SIZE 12

@@ -1,31 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
 /* The versions of a key, and the protocol by which `craton key create` and `rotate` make one. Pure: no session, no clock.
  *
  * All versions have the same label. A new one is made pending, which means without any use. The first of its number in creation order wins.
  * The others are destroyed, the winner is switched on, and earlier versions are switched off. A run lists the versions again after each
  * step, so any run can complete the work of another, and none needs a lock. */
 #pragma once
-#include "wire/cryptoki.h"
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#define VERSION_ID_SIZE 16  /* CKA_ID: "ck", the number in 4 bytes (big endian), 10 random bytes */
-#define KEY_ID_SIZE_MAX 128 /* bytes, of the CKA_ID of any key that wraps a file */
-
-struct key_id {
-	uint8_t bytes[KEY_ID_SIZE_MAX];
-	size_t size;
-};
-
-struct key_id_text {
-	char text[2 * KEY_ID_SIZE_MAX + 1]; /* lower-case hex digits */
-};
-
-struct key_id version_id_create(uint32_t number);
-/* 0 for an id of another form. */
-uint32_t version_id_number(const struct key_id *id);
-bool key_id_equal(const struct key_id *a, const struct key_id *b);
-struct key_id_text key_id_format(const struct key_id *id);
+#include "keys/naming.h"
+#include <p11-kit/pkcs11.h>
 
 enum version_state {
 	VERSION_PENDING, /* it has never had a use */

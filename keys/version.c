@@ -1,37 +1,5 @@
-#include "cli/key/version.h"
-#include "base/buf.h"
-#include "base/id.h"
-#include "base/text/format.h"
-#include <string.h>
-
-/* ---- ids */
-
-struct key_id version_id_create(uint32_t number)
-{
-	struct key_id id = { { 'c', 'k', (uint8_t)(number >> 24), (uint8_t)(number >> 16), (uint8_t)(number >> 8), (uint8_t)number }, VERSION_ID_SIZE };
-	random_bytes(id.bytes + 6, VERSION_ID_SIZE - 6);
-	return id;
-}
-
-uint32_t version_id_number(const struct key_id *id)
-{
-	struct cursor number = cursor_over(id->bytes + 2, 4);
-	return id->size == VERSION_ID_SIZE && memcmp(id->bytes, "ck", 2) == 0 ? cursor_u32(&number) : 0;
-}
-
-bool key_id_equal(const struct key_id *a, const struct key_id *b)
-{
-	return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
-}
-
-struct key_id_text key_id_format(const struct key_id *id)
-{
-	struct key_id_text out;
-	hex_write(out.text, id->bytes, id->size);
-	return out;
-}
-
-/* ---- the protocol */
+/* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
+#include "keys/version.h"
 
 #define STATE(state) (1u << VERSION_##state)
 #define SETTLED (STATE(ON) | STATE(OFF))

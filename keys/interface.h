@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
+/* The vendor interface of libcraton-pkcs11.so, for what PKCS#11 cannot say (docs/functions.md). C_GetInterface returns it for this name.
+ * Functions are only ever added at the end, with a higher minor version. */
+#pragma once
+#include <p11-kit/pkcs11.h>
+
+#define CRATON_INTERFACE_NAME "Vendor Craton"
+
+/* No member is in contact with a majority. */
+#define CKR_CRATON_NOT_CURRENT (CKR_VENDOR_DEFINED | 0x43720001UL)
+
+/* A token object and the cluster's latest backup. */
+#define CK_CRATON_BACKUP_UNKNOWN 0UL /* the cluster or the library cannot tell */
+#define CK_CRATON_BACKUP_LACKS 1UL   /* the backup does not have the object, or there is no backup */
+#define CK_CRATON_BACKUP_OLDER 2UL   /* it has the object, which was changed afterwards */
+#define CK_CRATON_BACKUP_HAS 3UL     /* it has the object as it is now */
+
+struct craton_functions {
+	CK_VERSION version; /* 1.0 */
+	/* After CKR_OK, every call of this process sees all changes that had returned when this call began. With `waits` it waits for a majority as long
+	 * as a change does; otherwise it tries each member once. CKR_CRATON_NOT_CURRENT, or the errors of C_FindObjectsInit. */
+	CK_RV (*synchronize)(CK_SESSION_HANDLE session, CK_BBOOL waits);
+	/* One of CK_CRATON_BACKUP_*. The errors of C_GetAttributeValue. */
+	CK_RV (*get_backup_state)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ULONG *state);
+};

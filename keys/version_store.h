@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
+/* The versions of a key as the slot has them, and the changes that keys/version.h plans.
+ *
+ * Only private objects count as versions: a client needs no PIN to create a public one with any label, id and value. */
+#pragma once
+#include "keys/slot.h"
+#include "keys/version.h"
+
+enum version_scope {
+	VERSIONS_OF_ANY_TYPE, /* all keys and certificates */
+	VERSIONS_OF_MASTER,   /* AES keys */
+	VERSIONS_THAT_WRAP,   /* AES keys that encrypt at the moment of the search; their state is VERSION_ON */
+};
+
+/* Finds renamed versions too. out->list is the caller's, also after an error. */
+CK_RV version_search(const struct key_slot *slot, const char *name, enum version_scope scope, struct key_versions *out);
+/* The label of a key, without the ending of a renamed version. A label that is too long, or has a NUL, reads as empty. */
+CK_RV version_read_name(const struct key_slot *slot, CK_OBJECT_HANDLE key, struct version_label *out);
+
+/* Gives a pending version its uses. */
+CK_RV version_switch_on(const struct key_slot *slot, const struct key_version *version);
+/* The version goes on decrypting, and is renamed if `versions->renames`. A pending one is left without a use for good. */
+CK_RV version_switch_off(const struct key_slot *slot, const char *name, const struct key_versions *versions, const struct key_version *version);
+/* Makes the key one that renames its versions. It cannot be undone. */
+CK_RV version_mark_renaming(const struct key_slot *slot, const struct key_version *version);
+CK_RV version_destroy(const struct key_slot *slot, const struct key_version *version);
+
+/* A number is never given twice. While the highest version exists, it is its own record; otherwise a private data object holds the number. */
+
+/* 0: there is no such object. */
+CK_RV version_read_last_number(const struct key_slot *slot, const char *name, uint32_t *out);
+/* Call it before the highest version is destroyed while others stay. The record only grows, but 0 removes it, for a key whose versions are all gone. */
+CK_RV version_write_last_number(const struct key_slot *slot, const char *name, uint32_t number);
