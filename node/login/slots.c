@@ -71,6 +71,7 @@ static bool describe_slot(Craton__SlotInfo *info, const struct slot_record *slot
 	info->manufacturer = strdup(MANUFACTURER);
 	info->model = strdup(MODEL);
 	info->token_flags = flags;
+	info->pin_generation = slot->generation + 1;
 	info->pin_size_min = PIN_SIZE_MIN;
 	info->pin_size_max = PIN_SIZE_MAX;
 	info->objects_max = slot->limits.objects_max;
