@@ -50,6 +50,8 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->kind = request_kind(&request->message);
 	call->is_hedged = timings[call->kind].is_hedged && !multipart && group->settings.may_hedge;
 	call->is_search = request_is_search(&request->message);
+	call->is_barrier = request_is_barrier(&request->message);
+	call->is_look = request->is_look;
 	call->bound = multipart ? multipart->member : NULL;
 	call->is_repeatable = multipart && multipart->is_repeatable;
 	call->index_min = find_index_min(group, request);
@@ -586,8 +588,12 @@ static void forget_refusals(struct call *call)
 
 struct member_change call_replied(struct call *call, struct attempt *attempt, Craton__Reply *reply, bool is_refused, int64_t now_us)
 {
-	const struct fault_rule *rule = fault_rule(reply->fault);
 	struct attempt ended = end_attempt(call, attempt);
+	if (call->is_barrier && (reply->may_be_stale || reply->fault == CRATON__FAULT__FAULT_BEHIND))
+		reply->fault = CRATON__FAULT__FAULT_NO_MAJORITY;
+	if (call->is_barrier && call->is_look && reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY)
+		return keep_stale(call, &ended, reply, now_us);
+	const struct fault_rule *rule = fault_rule(reply->fault);
 	if (call->is_search && reply->may_be_stale && reply->fault == CRATON__FAULT__FAULT_NONE)
 		return keep_stale(call, &ended, reply, now_us);
 	/* One node may have no room for an object while another attempt, still under way, stores it. */

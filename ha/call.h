@@ -44,6 +44,8 @@ struct call {
 	enum request_kind kind;
 	bool is_hedged;          /* a slow member is reason enough to ask a second one */
 	bool is_search;          /* so is a reply that may be stale */
+	bool is_barrier;         /* a reply that may be stale counts as FAULT_NO_MAJORITY */
+	bool is_look;            /* as in struct request */
 	struct member *bound;    /* no other member can serve: it has the operation in parts */
 	bool is_repeatable;      /* but the caller can begin that again */
 	uint64_t index_min;      /* that a member must have applied */
@@ -70,7 +72,7 @@ struct call {
 
 	bool is_done;
 	Craton__Reply *reply;    /* the call's, once that is done; before, the last member's word that it can't serve */
-	Craton__Reply *stale;    /* of a search: the newest reply from a member out of contact; the result if no other member has one */
+	Craton__Reply *stale;    /* of a search or barrier: the newest reply from a member out of contact; the result if no other member has one */
 	Craton__Reply *refusal;  /* the most telling one; the result if no other member has one */
 	bool is_ambiguous;       /* REQUEST_ONCE may have been done, and its reply is lost */
 	CK_RV rv;                /* the result without a reply, if only outdated members could be reached; else CKR_OK */

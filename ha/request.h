@@ -56,6 +56,11 @@ enum request_kind request_kind(const Craton__Request *request);
 bool request_is_mutation(enum request_kind kind);
 /* It looks for objects or slots that the process may not know yet, so index_min cannot tell that a member lacks them. */
 bool request_is_search(const Craton__Request *request);
+/* Only a member in contact with the majority may answer it. With `is_look` each member is tried once. */
+static inline bool request_is_barrier(const Craton__Request *request)
+{
+	return request->body_case == BODY(SLOT_INFO) && request->slot_info && request->slot_info->is_barrier;
+}
 /* Whether an operation with this mechanism is REQUEST_ONCE, in one request or in parts. */
 bool crypt_is_once(Craton__CryptKind kind, uint64_t mechanism);
 

@@ -2,6 +2,7 @@
  * the same functions. */
 #include "pkcs11/operation/operations.h"
 #include "base/array.h"
+#include "pkcs11/c_vendor.h"
 #include "pkcs11/session/gate.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/text.h"
@@ -104,11 +105,12 @@ CK_RV C_GetFunctionList(CK_FUNCTION_LIST_PTR_PTR list)
 /* The first interface is the default. None has CKF_INTERFACE_FORK_SAFE, which means that "when the application forks, each
  * process will get its own copy of all session objects, session states, login states": here a child process has to call
  * C_Initialize, and starts without sessions and logged out. */
-static char interface_name[] = "PKCS 11";
+static char interface_name[] = "PKCS 11", vendor_name[] = CRATON_INTERFACE_NAME;
 static CK_INTERFACE interfaces[] = {
 	{ interface_name, &functions_3_2, 0 },
 	{ interface_name, &functions_3_0, 0 },
 	{ interface_name, &functions, 0 },
+	{ vendor_name, &vendor_functions, 0 },
 };
 
 CK_RV C_GetInterfaceList(CK_INTERFACE_PTR list, CK_ULONG_PTR count)
@@ -116,11 +118,11 @@ CK_RV C_GetInterfaceList(CK_INTERFACE_PTR list, CK_ULONG_PTR count)
 	return count ? copy_output(interfaces, COUNT(interfaces), sizeof *interfaces, list, count) : CKR_ARGUMENTS_BAD;
 }
 
-/* Every function list begins with its version. */
+/* Every function list begins with its version. A caller that gives no name expects the functions of the standard. */
 static bool is_wanted(const CK_INTERFACE *interface, const CK_UTF8CHAR *name, const CK_VERSION *version, CK_FLAGS flags)
 {
 	const CK_VERSION *offered = interface->pFunctionList;
-	bool has_name = !name || strcmp((const char *)name, interface->pInterfaceName) == 0;
+	bool has_name = strcmp(name ? (const char *)name : interface_name, interface->pInterfaceName) == 0;
 	bool has_version = !version || (version->major == offered->major && version->minor == offered->minor);
 	return has_name && has_version && (flags & interface->flags) == flags;
 }

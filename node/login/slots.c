@@ -2,6 +2,7 @@
 #include "node/access.h"
 #include "node/health/health.h"
 #include "node/login/guess.h"
+#include "node/request/contact.h"
 #include "store/destroyed.h"
 #include <stdlib.h>
 #include <string.h>
@@ -93,6 +94,11 @@ static void tell_access(Craton__SlotInfo *info, struct slot_access *access)
 CK_RV answer_slot_info(struct context *context)
 {
 	struct slot_record slot;
+	if (context->request->slot_info && context->request->slot_info->is_barrier) {
+		if (!contact_confirm(context)) /* a lease is not enough: a creation does not wait for a node whose connections have closed */
+			return CKR_FUNCTION_FAILED;
+		context->reply->may_be_stale = false;
+	}
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID : context_fail_err(context, err, "reading the slot");

@@ -34,8 +34,7 @@ void contact_note_timeout(struct node *node)
 		atomic_store(&node->is_cut_off, true);
 }
 
-/* A majority confirms its leader, and all that it had agreed on by then is applied here. */
-static bool confirm(struct context *context)
+bool contact_confirm(struct context *context)
 {
 	struct node *node = context->node;
 	uint64_t index;
@@ -87,11 +86,11 @@ bool contact_may_answer(struct context *context)
 {
 	struct node *node = context->node;
 	if (atomic_load(&node->settings.reads) == READS_LINEARIZABLE)
-		return confirm(context);
+		return contact_confirm(context);
 	if (consensus_in_contact(node->consensus) || ask_leader(context))
 		return true;
 	if (atomic_load(&node->settings.minority) == MINORITY_REFUSE)
-		return confirm(context);
+		return contact_confirm(context);
 	if (consensus_defers(node->consensus))
 		return defer_to_peer(context);
 	context->reply->may_be_stale = true;

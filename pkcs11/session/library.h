@@ -35,6 +35,7 @@ struct library {
 	const struct operation_functions *operation_functions;
 	struct shared_operations *shared_operations;
 	atomic_uint_fast64_t changes_seen; /* changes of the group (group_changes) that C_WaitForSlotEvent has reported */
+	atomic_uint_fast64_t barrier_index; /* the log index of the latest barrier (c_vendor.c): no call sees an older state */
 	atomic_ulong slot;           /* slot id; 0: craton.conf gives the label, and the id has not been looked up yet */
 	atomic_ulong slot_flags;     /* of CK_SLOT_INFO; 0: no member has told them yet */
 	pthread_mutex_t slot_lock;   /* held while the slot id is looked up */

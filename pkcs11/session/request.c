@@ -171,6 +171,8 @@ CK_RV request_send(struct library *library, struct request *request, Craton__Rep
 	if (rv != CKR_OK)
 		return rv;
 	request->objects = library->objects;
+	if (request->index_min && request->index_min < atomic_load(&library->barrier_index))
+		request->index_min = atomic_load(&library->barrier_index);
 	do {
 		reply_free(*reply);
 		*reply = NULL;

@@ -249,7 +249,8 @@ void session_keep_reply(struct session *session, struct object *object, Craton__
 
 bool session_has_reply(const struct session *session)
 {
-	return session->kept.reply && clock_ms() - session->kept.kept_at_ms <= KEPT_REPLY_MS;
+	const Craton__Reply *reply = session->kept.reply;
+	return reply && reply->index >= atomic_load(&session->library->barrier_index) && clock_ms() - session->kept.kept_at_ms <= KEPT_REPLY_MS;
 }
 
 Craton__Reply *session_take_reply(struct session *session, bool is_wanted)

@@ -72,9 +72,17 @@ CK_OBJECT_HANDLE fake_slot_add(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *te
 	CK_OBJECT_HANDLE object = ++fake_slot->count;
 	assert(object <= FAKE_OBJECTS_MAX);
 	fake_slot->objects[object].session = session;
+	fake_slot->objects[object].backup_state = fake_slot->new_backup_state;
 	apply_template(object, template, count);
 	fake_slot_set(object, CKA_UNIQUE_ID, unique_id, (size_t)snprintf(unique_id, sizeof unique_id, "%032lx", object));
 	return object;
+}
+
+void fake_slot_back_up(void)
+{
+	for (CK_OBJECT_HANDLE object = 1; object <= fake_slot->count; object++)
+		fake_slot->objects[object].backup_state = CK_CRATON_BACKUP_HAS;
+	fake_slot->new_backup_state = CK_CRATON_BACKUP_LACKS;
 }
 
 size_t fake_slot_count_stored(void)
@@ -107,6 +115,7 @@ static CK_RV copy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_
 	if (rv != CKR_OK)
 		return rv;
 	fake_slot->objects[*out] = fake_slot->objects[object];
+	fake_slot->objects[*out].backup_state = fake_slot->new_backup_state;
 	apply_template(*out, template, count);
 	return CKR_OK;
 }
@@ -125,6 +134,8 @@ static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, 
 		return CKR_ACTION_PROHIBITED;
 	if (session != fake_slot->objects[object].session || !admit_change())
 		return CKR_DEVICE_ERROR;
+	if (fake_slot->objects[object].backup_state == CK_CRATON_BACKUP_HAS)
+		fake_slot->objects[object].backup_state = CK_CRATON_BACKUP_OLDER;
 	apply_template(object, template, count);
 	return CKR_OK;
 }
@@ -361,5 +372,33 @@ CK_RV C_GetFunctionList(CK_FUNCTION_LIST **out)
 		.C_EncryptInit = begin_encryption, .C_Encrypt = encrypt_data, .C_DecryptInit = begin_decryption, .C_Decrypt = decrypt_data,
 	};
 	*out = &functions;
+	return CKR_OK;
+}
+
+/* ---- the vendor interface */
+
+static CK_RV synchronize_view(CK_SESSION_HANDLE session, CK_BBOOL waits)
+{
+	(void)session;
+	fake_slot->barriers[waits != CK_FALSE]++;
+	return fake_slot->is_stale ? CKR_CRATON_NOT_CURRENT : CKR_OK;
+}
+
+static CK_RV get_backup_state(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ULONG *state)
+{
+	if (!object || object > fake_slot->count || session != fake_slot->objects[object].session || fake_slot->objects[object].is_destroyed)
+		return CKR_OBJECT_HANDLE_INVALID;
+	*state = fake_slot->objects[object].backup_state;
+	return CKR_OK;
+}
+
+CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_PTR_PTR out, CK_FLAGS flags)
+{
+	static char vendor_name[] = CRATON_INTERFACE_NAME;
+	static struct craton_functions functions = { { 1, 0 }, synchronize_view, get_backup_state };
+	static CK_INTERFACE interface = { vendor_name, &functions, 0 };
+	if (fake_slot->lacks_interface || !name || strcmp((const char *)name, vendor_name) != 0 || flags || (version && version->major != 1))
+		return CKR_FUNCTION_FAILED;
+	*out = &interface;
 	return CKR_OK;
 }

@@ -3,6 +3,7 @@
  *
  * A read-only session sees a second token: the source of `craton key import --from-module`. */
 #pragma once
+#include "keys/interface.h"
 #include "wire/cryptoki.h"
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,6 +27,7 @@ struct fake_attribute {
 struct fake_object {
 	CK_SESSION_HANDLE session;
 	bool is_destroyed;
+	CK_ULONG backup_state; /* CK_CRATON_BACKUP_*. A new object begins with fake_slot.new_backup_state, and a change turns HAS into OLDER */
 	size_t count;
 	struct fake_attribute attributes[FAKE_ATTRIBUTES_MAX];
 };
@@ -37,6 +39,10 @@ struct fake_slot {
 	enum fake_iv iv;
 	bool garbles_plaintext, shortens_wrapped_keys, has_two_sources;
 	unsigned changes_until_failure; /* 1: every creation, change and destruction fails; 0: none will */
+	bool lacks_interface;           /* like the library of 0.3.0, it has no vendor interface */
+	bool is_stale;                  /* `synchronize` returns CKR_CRATON_NOT_CURRENT */
+	unsigned barriers[2];           /* calls of `synchronize`, by `waits` */
+	CK_ULONG new_backup_state;      /* CK_CRATON_BACKUP_UNKNOWN at first */
 	unsigned logins[FAKE_SOURCE + 1];
 	size_t count;
 	struct fake_object objects[FAKE_OBJECTS_MAX + 1]; /* by handle, which counts from 1 in the order of creation */
@@ -52,5 +58,7 @@ void fake_slot_set(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, const void *
 const struct fake_attribute *fake_slot_get(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
 /* CK_TRUE, CK_FALSE, or -1 if the object lacks it. */
 int fake_slot_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
+/* As after a backup: it has all present objects, and lacks those that are created later. */
+void fake_slot_back_up(void);
 /* The token objects that are not destroyed, in both tokens. */
 size_t fake_slot_count_stored(void);

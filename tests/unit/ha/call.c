@@ -437,6 +437,38 @@ static void use_of_a_key_takes_a_stale_reply_at_once(void)
 	expect_result(true, 5);
 }
 
+static void begin_barrier(size_t member_count, bool is_look)
+{
+	static Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
+	struct request request = REQUEST_INIT;
+	body.is_barrier = true;
+	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
+	request.message.slot_info = &body;
+	request.is_look = is_look;
+	start(member_count);
+	begin(request);
+}
+
+static void barrier_waits_for_a_member_in_contact(void)
+{
+	begin_barrier(1, false);
+	replies_stale(sends_to(&members[0], CONNECTION_FRESH), 0);
+	CU_ASSERT(waits() > 0);
+	replies(sends_to(&members[0], CONNECTION_FRESH), CRATON__FAULT__FAULT_NONE);
+	expect_result(false, 0);
+}
+
+static void barrier_that_does_not_wait_tries_each_member_once(void)
+{
+	begin_barrier(3, true);
+	replies_stale(sends_to(&members[0], CONNECTION_FRESH), 0);
+	replies(sends_to(&members[1], CONNECTION_FRESH), CRATON__FAULT__FAULT_BEHIND);
+	replies(sends_to(&members[2], CONNECTION_FRESH), CRATON__FAULT__FAULT_NO_MAJORITY);
+	CU_ASSERT_EQUAL_FATAL(next().action, CALL_END);
+	CU_ASSERT_EQUAL(one.reply->fault, CRATON__FAULT__FAULT_NO_MAJORITY);
+	finish();
+}
+
 /* ---- tokens that differ */
 
 static void member_whose_token_is_unable_is_asked_once(void)
@@ -607,6 +639,7 @@ static void member_of_an_earlier_era_or_with_another_cluster_id_is_refused(void)
 TESTS("ha call", SAY(loss_of_all_members_extends_the_deadline_once),
 	SAY(stale_reply_to_a_hedge_does_not_end_a_search),
       SAY(search_without_a_member_in_contact_takes_the_newest_reply), SAY(search_takes_a_stale_reply_when_other_members_fail),
+      SAY(barrier_waits_for_a_member_in_contact), SAY(barrier_that_does_not_wait_tries_each_member_once),
       SAY(use_of_a_key_takes_a_stale_reply_at_once), SAY(member_whose_token_is_unable_is_asked_once), SAY(call_ends_at_once_when_no_member_is_able), SAY(each_kind_of_request_has_its_time), SAY(recent_slow_replies_delay_a_hedge), SAY(distance_is_no_silence),
 	SAY(code_of_unable_members_is_the_result_once_all_have_replied),
 	SAY(call_that_one_token_refuses_goes_to_another), SAY(most_telling_refusal_is_the_result_in_any_order), SAY(lack_of_room_waits_for_the_other_attempt), SAY(refusal_waits_for_no_member_that_cannot_serve),

@@ -1,4 +1,5 @@
 /* Versions of the standard, and what 3.0 adds besides messages. */
+#include "keys/interface.h"
 #include "tests/unit/pkcs11/module.h"
 
 static CK_VERSION old = { 2, 40 }, new = { 3, 0 }, newest = { 3, 2 }, unknown = { 3, 1 };
@@ -12,11 +13,11 @@ static CK_FUNCTION_LIST_3_0 *functions_3_0(void)
 
 static void three_versions_are_on_offer_and_3_2_is_the_default(void)
 {
-	CK_INTERFACE list[3], *found = NULL;
-	CK_ULONG count = 2;
+	CK_INTERFACE list[4], *found = NULL;
+	CK_ULONG count = 3;
 	EXPECT(C_GetInterfaceList(NULL, NULL), CKR_ARGUMENTS_BAD);
 	EXPECT(C_GetInterfaceList(list, &count), CKR_BUFFER_TOO_SMALL);
-	CHECK_EQUAL(count, 3);
+	CHECK_EQUAL(count, 4);
 	EXPECT(C_GetInterfaceList(list, &count), CKR_OK);
 	for (size_t i = 0; i < 3; i++)
 		CU_ASSERT_STRING_EQUAL(list[i].pInterfaceName, "PKCS 11");
@@ -28,6 +29,21 @@ static void three_versions_are_on_offer_and_3_2_is_the_default(void)
 	EXPECT(C_GetInterface(BYTES("PKCS 11"), &unknown, &found, 0), CKR_FUNCTION_FAILED);
 	EXPECT(C_GetInterface(BYTES("Vendor"), NULL, &found, 0), CKR_FUNCTION_FAILED);
 	EXPECT(C_GetInterface(NULL, NULL, NULL, 0), CKR_ARGUMENTS_BAD);
+}
+
+static void vendor_interface_is_found_only_by_its_name(void)
+{
+	CK_INTERFACE list[4], *found = NULL;
+	CK_ULONG count = 4;
+	CK_VERSION first = { 1, 0 };
+	EXPECT(C_GetInterfaceList(list, &count), CKR_OK);
+	CU_ASSERT_STRING_EQUAL(list[3].pInterfaceName, CRATON_INTERFACE_NAME);
+	EXPECT(C_GetInterface(NULL, &first, &found, 0), CKR_FUNCTION_FAILED);
+	EXPECT(C_GetInterface(BYTES(CRATON_INTERFACE_NAME), &first, &found, 0), CKR_OK);
+	CU_ASSERT_PTR_EQUAL_FATAL(found->pFunctionList, list[3].pFunctionList);
+	const struct craton_functions *vendor = found->pFunctionList;
+	EXPECT(vendor->synchronize(1, CK_TRUE), CKR_CRYPTOKI_NOT_INITIALIZED);
+	EXPECT(vendor->get_backup_state(1, 1, &count), CKR_CRYPTOKI_NOT_INITIALIZED);
 }
 
 /* A child of ours starts afresh, so none is fork safe in the standard's sense. */
@@ -161,5 +177,6 @@ static void what_is_cancelled_is_over_and_the_rest_goes_on(void)
 }
 
 TESTS("pkcs11 interfaces", SAY(three_versions_are_on_offer_and_3_2_is_the_default), SAY(no_interface_claims_to_survive_a_fork),
+	SAY(vendor_interface_is_found_only_by_its_name),
 	SAY(every_function_of_3_0_is_in_its_list), SAY(each_list_says_its_own_version), SAY(a_user_without_a_name_logs_in_as_ever),
 	SAY(nothing_works_without_a_session), SAY(what_is_cancelled_is_over_and_the_rest_goes_on))

@@ -1,0 +1,70 @@
+#include "pkcs11/c_vendor.h"
+#include "pkcs11/session/request.h"
+
+static void raise_barrier_index(struct library *library, uint64_t index)
+{
+	uint_fast64_t known = atomic_load(&library->barrier_index);
+	while (index > known && !atomic_compare_exchange_weak(&library->barrier_index, &known, index))
+		;
+}
+
+/* SlotInfo needs neither the token nor a login, and nodes of every release know it. */
+static CK_RV send_barrier(struct library *library, bool waits)
+{
+	struct request request = REQUEST_INIT;
+	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
+	Craton__Reply *reply;
+	body.is_barrier = true;
+	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
+	request.message.slot_info = &body;
+	request.is_look = !waits;
+	CK_RV rv = request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, &reply);
+	if (rv == CKR_OK)
+		raise_barrier_index(library, reply->index);
+	reply_free(reply);
+	return rv == CKR_FUNCTION_FAILED ? CKR_CRATON_NOT_CURRENT : rv; /* FAULT_NO_MAJORITY */
+}
+
+static CK_RV vendor_synchronize(CK_SESSION_HANDLE handle, CK_BBOOL waits)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	return session_leave(session, send_barrier(session->library, waits != CK_FALSE));
+}
+
+static CK_RV request_backup_state(struct library *library, struct object *object, CK_ULONG *state)
+{
+	struct request request = REQUEST_INIT;
+	Craton__GetAttributes body = CRATON__GET_ATTRIBUTES__INIT;
+	Craton__ObjectRef ref;
+	Craton__Reply *reply;
+	request_set_object(&request, object, &ref);
+	body.object = &ref;
+	body.wants_in_backup = true;
+	request.message.body_case = CRATON__REQUEST__BODY_GET_ATTRIBUTES;
+	request.message.get_attributes = &body;
+	CK_RV rv = request_send(library, &request, CRATON__REPLY__BODY_ATTRIBUTES, &reply);
+	if (rv == CKR_OK) /* a later release may know further states */
+		*state = (CK_ULONG)reply->attributes->in_backup <= CK_CRATON_BACKUP_HAS ? (CK_ULONG)reply->attributes->in_backup : CK_CRATON_BACKUP_UNKNOWN;
+	reply_free(reply);
+	return rv;
+}
+
+static CK_RV vendor_get_backup_state(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object_handle, CK_ULONG *state)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	struct object *object = state ? session_object(session, object_handle) : NULL;
+	if (!object)
+		return session_leave(session, state ? CKR_OBJECT_HANDLE_INVALID : CKR_ARGUMENTS_BAD);
+	*state = object->carried ? CK_CRATON_BACKUP_LACKS : CK_CRATON_BACKUP_UNKNOWN;
+	rv = object->carried ? CKR_OK : request_backup_state(session->library, object, state);
+	object_release(object);
+	return session_leave(session, rv);
+}
+
+struct craton_functions vendor_functions = { { 1, 0 }, vendor_synchronize, vendor_get_backup_state };
