@@ -2,6 +2,7 @@
 #include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include "pki/pki_private.h"
+#include "wire/encoding/parameter_set.h"
 #include "wire/transport/pem.h"
 #include "wire/transport/tls_texts.h"
 #include <errno.h>
@@ -157,6 +158,15 @@ enum err pki_key_check(const EVP_PKEY *key, const char *source, struct complaint
 	const char *type = EVP_PKEY_get0_type_name(key);
 	return complain(complaint, ERR_CONFIG, "%s: the key (%s, %d bits) is too weak or not for TLS 1.3; use P-256, P-384, Ed25519, or RSA of %d to %d bits",
 	                source, type ? type : "unknown", bits, RSA_BITS_MIN, RSA_BITS_MAX);
+}
+
+const struct parameter_set *pki_key_find_set(const X509_ALGOR *algorithm)
+{
+	unsigned char *oid = NULL;
+	int size = i2d_ASN1_OBJECT(algorithm->algorithm, &oid);
+	const struct parameter_set *set = size > 0 ? parameter_set_find_oid(oid, (size_t)size) : NULL;
+	OPENSSL_free(oid);
+	return set;
 }
 
 bool pki_key_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE])

@@ -29,6 +29,8 @@ int pki_give_passphrase(char *out, int size, int is_writing, void *passphrase);
 
 /* ERR_CONFIG unless the key is on P-256, P-384 or P-521, is Ed25519 or Ed448, or is RSA of 2048 to 16384 bits. */
 enum err pki_key_check(const EVP_PKEY *key, const char *source, struct complaint *complaint);
+/* NULL unless the algorithm is ML-DSA, ML-KEM or SLH-DSA. */
+const struct parameter_set *pki_key_find_set(const X509_ALGOR *algorithm);
 /* SHA-256 of the SubjectPublicKeyInfo in DER (RFC 5280, 4.1.2.7). False without memory. */
 bool pki_key_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE]);
 /* Appends a signature to `out`, or checks one. `digest` is the name of a hash, or NULL for EdDSA. */

@@ -72,6 +72,8 @@ static enum err take_numbers(const EVP_PKEY *key, const char *source, struct esc
 	if (err == ERR_OK) {
 		out->modulus_size = (size_t)BN_bn2bin(modulus, out->modulus);
 		out->exponent_size = (size_t)BN_bn2bin(exponent, out->exponent);
+		snprintf(out->description, sizeof out->description, "the key in %.200s (RSA, %d bits, SHA-256 %s)", source, BN_num_bits(modulus),
+		         hex_format(out->hash, sizeof out->hash).text);
 	}
 	BN_free(modulus);
 	BN_free(exponent);

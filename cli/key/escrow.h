@@ -12,6 +12,7 @@ struct escrow_recipient {
 	uint8_t modulus[ESCROW_BITS_MAX / 8], exponent[8];
 	size_t modulus_size, exponent_size;
 	uint8_t hash[SHA256_SIZE]; /* SHA-256 of the SubjectPublicKeyInfo */
+	char description[384];     /* for the operator: "CN=Escrow (RSA, 4096 bits, SHA-256 8f3a…)" */
 };
 
 /* An RSA public key or certificate, in PEM or DER. `source` names it in the complaint. ERR_CONFIG, also for a weak key. */

@@ -1,5 +1,6 @@
 #include "cli/key/public.h"
 #include "base/escape.h"
+#include "pki/key.h"
 #include "wire/encoding/der.h"
 #include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
@@ -23,21 +24,12 @@ static bool fill_value(const struct parameter_set *set, const void *bytes, size_
 	return true;
 }
 
-const struct parameter_set *public_value_find_set(const X509_ALGOR *algorithm)
-{
-	unsigned char *oid = NULL;
-	int size = i2d_ASN1_OBJECT(algorithm->algorithm, &oid);
-	const struct parameter_set *set = size > 0 ? parameter_set_find_oid(oid, (size_t)size) : NULL;
-	OPENSSL_free(oid);
-	return set;
-}
-
 static bool read_info(const X509_PUBKEY *info, struct public_value *out)
 {
 	const unsigned char *bytes = NULL;
 	X509_ALGOR *algorithm = NULL;
 	int size = 0;
-	return info && X509_PUBKEY_get0_param(NULL, &bytes, &size, &algorithm, info) && fill_value(public_value_find_set(algorithm), bytes, (size_t)size, out);
+	return info && X509_PUBKEY_get0_param(NULL, &bytes, &size, &algorithm, info) && fill_value(pki_key_find_set(algorithm), bytes, (size_t)size, out);
 }
 
 bool public_value_read_certificate(const X509 *certificate, struct public_value *out)

@@ -35,6 +35,3 @@ bool public_value_read_object(const struct attribute_list *object, struct public
 bool public_value_read_certificate(const X509 *certificate, struct public_value *out);
 /* `key` may be NULL. */
 bool public_value_read_key(const EVP_PKEY *key, struct public_value *out);
-
-/* NULL if the algorithm is none of the three. */
-const struct parameter_set *public_value_find_set(const X509_ALGOR *algorithm);

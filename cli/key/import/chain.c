@@ -1,5 +1,4 @@
 #include "cli/key/import/chain.h"
-#include "cli/key/import/key_parts.h"
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <string.h>

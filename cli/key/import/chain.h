@@ -1,6 +1,7 @@
 /* A key's certificate and the authorities above it, picked from certificates in any order. */
 #pragma once
-#include "cli/key/import/key_file.h"
+#include "cli/key/import/key_parts.h"
+#include "pki/reader/key_file.h"
 
 #define CHAIN_LENGTH_MAX 16
 

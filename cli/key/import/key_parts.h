@@ -1,26 +1,11 @@
 /* An OpenSSL key as PKCS#11 attributes (PKCS#11 3.1, chapter 6). `source` names the key in a complaint. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "base/secret.h"
 #include "cli/key/public.h"
+#include "pki/reader/private_value.h"
 #include "wire/encoding/attributes.h"
 
 #define KEY_SECRETS_MAX 6 /* an RSA key has the most */
 #define KEY_DEFAULT_ID_SIZE 20
-
-/* A private key of ML-DSA, ML-KEM or SLH-DSA from a file: its seed, its expanded form, or both (RFC 9881, 6). */
-struct private_value {
-	const struct parameter_set *set; /* NULL: no key */
-	struct secret *seed, *expanded;  /* at least one of them */
-};
-
-/* From the content of the privateKey of PKCS #8, for a key that OpenSSL cannot decode. False if it has none of the forms. */
-bool private_value_parse(const struct parameter_set *set, struct bytes content, struct private_value *out);
-/* False for a key of another type. */
-bool private_value_read_key(const EVP_PKEY *key, struct private_value *out);
-bool private_value_is_equal(const struct private_value *a, const struct private_value *b);
-/* Call it after a failure, too. */
-void private_value_finish(struct private_value *value);
 
 /* The secret attributes of a private key. Their values are in `memory`. */
 struct key_secrets {

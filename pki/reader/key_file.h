@@ -1,11 +1,11 @@
 /* A file with a private key, certificates, or both: PEM, DER, PKCS #7, PKCS #12 or OpenSSH's own form. The content tells the form, not the name. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "cli/key/import/key_parts.h"
+#include "pki/reader/private_value.h"
 
 #define KEY_FILE_SIZE_MAX (1 << 20) /* bytes */
 #define KEY_FILE_CERTIFICATES_MAX 256
 #define KEY_FILE_ALIAS_SIZE 256
+#define KEY_FILE_OTHERS_MAX 16
 #define KEY_FILE_ITERATIONS_MAX 10000000 /* summed over all derivations from a passphrase */
 
 struct key_file {
@@ -19,12 +19,15 @@ struct key_file {
 	char alias[KEY_FILE_ALIAS_SIZE]; /* the key's friendlyName in PKCS #12, or empty */
 	X509 *certificates[KEY_FILE_CERTIFICATES_MAX]; /* each once */
 	size_t certificate_count;
+	char others[KEY_FILE_OTHERS_MAX][128]; /* the first parts that are in none of these fields, in words: the secret key "records" */
+	size_t other_count;                    /* of all such parts */
 	uint64_t iterations;
 };
 
 /* ERR_CONFIG unless the file has one private key or a certificate, and nothing in it is damaged. Finish the file after an error, too. */
 enum err key_file_read(struct key_file *file, struct complaint *complaint);
-/* The same for the file's bytes. */
+/* Its two steps: the bytes of a file, a pipe or "-", and their meaning. */
+enum err key_file_load(const char *path, struct secret **out, struct complaint *complaint);
 enum err key_file_parse(struct key_file *file, struct bytes content, struct complaint *complaint);
 bool key_file_has_key(const struct key_file *file);
 void key_file_finish(struct key_file *file);

@@ -1,7 +1,7 @@
 /* The ssh-keygen of OpenSSH 9.2 cannot convert an Ed25519 key to PEM, so its own form is read here. OpenSSL lacks the bcrypt of its encrypted form. */
 #include "base/buf.h"
 #include "base/text/shell_word.h"
-#include "cli/key/import/key_file.h"
+#include "pki/reader/key_file.h"
 #include "wire/encoding/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>

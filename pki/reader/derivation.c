@@ -1,5 +1,5 @@
 /* The work of deriving keys from a passphrase. The file chooses it, so a small one could keep the command busy for hours. */
-#include "cli/key/import/key_file.h"
+#include "pki/reader/key_file.h"
 #include <openssl/x509.h>
 
 #define TOO_MANY ((uint64_t)KEY_FILE_ITERATIONS_MAX + 1)

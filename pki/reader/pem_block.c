@@ -1,4 +1,4 @@
-#include "cli/key/import/pem_block.h"
+#include "pki/reader/pem_block.h"
 #include <ctype.h>
 #include <openssl/evp.h>
 #include <stdio.h>

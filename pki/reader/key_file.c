@@ -1,7 +1,7 @@
-#include "cli/key/import/key_file.h"
+#include "pki/reader/key_file.h"
 #include "base/text/shell_word.h"
-#include "cli/key/import/pem_block.h"
 #include "pki/key.h"
+#include "pki/reader/pem_block.h"
 #include "wire/encoding/der.h"
 #include <ctype.h>
 #include <errno.h>
@@ -38,7 +38,7 @@ enum err key_file_add_key(struct key_file *file, EVP_PKEY *key, struct complaint
 const struct parameter_set *key_file_find_unknown_set(const PKCS8_PRIV_KEY_INFO *info)
 {
 	const X509_ALGOR *algorithm = NULL;
-	const struct parameter_set *set = info && PKCS8_pkey_get0(NULL, NULL, NULL, &algorithm, info) ? public_value_find_set(algorithm) : NULL;
+	const struct parameter_set *set = info && PKCS8_pkey_get0(NULL, NULL, NULL, &algorithm, info) ? pki_key_find_set(algorithm) : NULL;
 	EVP_KEYMGMT *manager = set ? EVP_KEYMGMT_fetch(digest_context(), set->name, NULL) : NULL;
 	if (!manager)
 		return set;
@@ -337,14 +337,22 @@ static struct secret *read_content(int fd)
 	return content;
 }
 
-enum err key_file_read(struct key_file *file, struct complaint *complaint)
+enum err key_file_load(const char *path, struct secret **out, struct complaint *complaint)
 {
-	int fd = strcmp(file->path, "-") == 0 ? dup(STDIN_FILENO) : open(file->path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-	struct secret *content = fd >= 0 ? read_content(fd) : NULL;
-	enum err err = content ? key_file_parse(file, (struct bytes){ content->data, content->size }, complaint)
-	                       : complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", file->path, strerror(errno));
-	secret_destroy(content);
+	int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+	*out = fd >= 0 ? read_content(fd) : NULL;
+	enum err err = *out ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
 	if (fd >= 0)
 		close(fd);
+	return err;
+}
+
+enum err key_file_read(struct key_file *file, struct complaint *complaint)
+{
+	struct secret *content = NULL;
+	enum err err = key_file_load(file->path, &content, complaint);
+	if (content)
+		err = key_file_parse(file, (struct bytes){ content->data, content->size }, complaint);
+	secret_destroy(content);
 	return err;
 }

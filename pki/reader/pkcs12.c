@@ -1,6 +1,6 @@
 /* PKCS12_parse would keep the first key of a Java key store and drop the others without a word, so the bags are read one by one. */
-#include "cli/key/import/key_file.h"
 #include "pki/key.h"
+#include "pki/reader/key_file.h"
 #include <openssl/pkcs12.h>
 #include <string.h>
 #include <strings.h>
