@@ -2,11 +2,8 @@
 #include "base/array.h"
 #include "base/text/format.h"
 #include "cli/key/module/session.h"
-#include "pki/authority.h"
 #include "tests/check.h"
-#include "tests/support/fake_node.h"
-#include "tests/unit/cli/fake_slot.h"
-#include "tests/unit/cli/runner.h"
+#include "tests/unit/cli/key_case.h"
 #include <fcntl.h>
 #include <limits.h>
 #include <openssl/evp.h>
@@ -19,64 +16,10 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#define SECRET "the database's password"
 #define VERSION_ID(number) "ck\0\0\0" number "0123456789"
 #define ID_AT (sizeof "craton-wrapped-1") /* in a wrapped file */
 #define IV_AT (ID_AT + 32 + 1)
 #define DATA_AT (IV_AT + 24 + 1)
-#define CHECK_FLAGS(object, value, ...) check_flags(object, value, (const CK_ATTRIBUTE_TYPE[]){ __VA_ARGS__, CKA_CLASS }, __LINE__)
-
-static struct fake_node *node;
-
-/* ---- the slot */
-
-/* The cluster lists one slot, and one member that has not finished joining. It refuses all else. */
-static void answer_request(void *context, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
-{
-	static Craton__SlotInfo slot, *slots[] = { &slot };
-	static Craton__Member member = CRATON__MEMBER__INIT, *members[] = { &member };
-	(void)context;
-	if (request->body_case == CRATON__REQUEST__BODY_SLOT_LIST) {
-		craton__slot_info__init(&slot);
-		slot.slot = 1;
-		reply->body_case = CRATON__REPLY__BODY_SLOT_LIST;
-		craton__slot_list_reply__init(reply->slot_list = fake_alloc(call, sizeof *reply->slot_list));
-		reply->slot_list->list = slots;
-		reply->slot_list->n_list = 1;
-	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
-		reply->body_case = CRATON__REPLY__BODY_MEMBER_LIST;
-		craton__member_list_reply__init(reply->member_list = fake_alloc(call, sizeof *reply->member_list));
-		reply->member_list->members = members;
-		reply->member_list->n_members = 1;
-	} else {
-		reply->fault = CRATON__FAULT__FAULT_REFUSED;
-	}
-}
-
-static void tear_down(void)
-{
-	if (node)
-		fake_node_stop(node);
-	node = NULL;
-	runner_leave_folder();
-}
-
-static void begin_case(void)
-{
-	char socket[64], settings[128];
-	tear_down();
-	runner_enter_folder();
-	fake_slot_reset();
-	snprintf(socket, sizeof socket, "%s/socket", getenv("HOME"));
-	snprintf(settings, sizeof settings, "[member a]\naddress = unix:%s\n[slot]\nid = 1\n", socket);
-	node = fake_node_start("a", socket, answer_request, NULL);
-	runner_write("conf", settings);
-	runner_write("plain", SECRET);
-	runner_write_recipient("recipient", 1);
-	setenv("CRATON_ADMIN_CONF", "conf", 1);
-	setenv("CRATON_CONF", "conf", 1);
-	setenv("CRATON_PIN", "1234", 1);
-}
 
 /* Object 1 is the key "master", and "wrapped" has SECRET under it. */
 static void begin_with_file(void)
@@ -84,33 +27,6 @@ static void begin_with_file(void)
 	begin_case();
 	runner_check("key create master", 0, "created");
 	runner_check("key wrap master <plain >wrapped", 0, "");
-}
-
-/* `types` ends with CKA_CLASS. */
-static void check_flags(CK_OBJECT_HANDLE object, int value, const CK_ATTRIBUTE_TYPE *types, int line)
-{
-	for (; *types != CKA_CLASS; types++) {
-		if (fake_slot_flag(object, *types) != value)
-			fprintf(stderr, "line %d: attribute 0x%lx of object %lu\n", line, *types, object);
-		CHECK_EQUAL(fake_slot_flag(object, *types), value);
-	}
-}
-
-static void set_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, CK_BBOOL value)
-{
-	fake_slot_set(object, type, &value, sizeof value);
-}
-
-/* A private AES key of another program, which encrypts and decrypts. `id` has 16 bytes. */
-static CK_OBJECT_HANDLE add_key(CK_SESSION_HANDLE session, const char *label, const char *id)
-{
-	static const uint8_t value[FAKE_KEY_SIZE] = { 7 };
-	CK_ATTRIBUTE template[] = {
-		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), KEY_ATTRIBUTE_NUMBER(CKA_KEY_TYPE, CKK_AES), KEY_ATTRIBUTE(CKA_VALUE, value),
-		KEY_ATTRIBUTE_TEXT(CKA_LABEL, label), { CKA_ID, (void *)id, 16 }, KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true),
-		KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, true), KEY_ATTRIBUTE_BOOL(CKA_DECRYPT, true),
-	};
-	return fake_slot_add(session, KEY_TEMPLATE(template));
 }
 
 static const char *format_id(CK_OBJECT_HANDLE key, char text[33])
@@ -167,12 +83,6 @@ static void commands_that_set_pins_wipe_them(void)
 }
 
 /* ---- create and rotate */
-
-static void check_protected(CK_OBJECT_HANDLE key)
-{
-	CHECK_FLAGS(key, CK_TRUE, CKA_TOKEN, CKA_PRIVATE, CKA_SENSITIVE);
-	CHECK_FLAGS(key, CK_FALSE, CKA_EXTRACTABLE);
-}
 
 static void check_master(CK_OBJECT_HANDLE key)
 {
@@ -658,92 +568,7 @@ static void part_that_another_key_shares_is_not_destroyed(void)
 	CHECK_EQUAL(fake_slot_count_stored(), 2);
 }
 
-/* ---- import */
-
-/* a.key, with the certificates a.pem and, from a day earlier, earlier.pem; and other.key with other.pem. */
-static void write_key_files(void)
-{
-	struct authority_files files;
-	struct authority authority = { .key = NULL };
-	pki_certificates *chain = NULL;
-	const struct identity identity = { IDENTITY_CLIENT, "a" };
-	CU_ASSERT_TRUE_FATAL(authority_locate("ca", &files, NULL) == ERR_OK && authority_create(&files, NULL, &authority, NULL) == ERR_OK);
-	CHECK_EQUAL(authority_issue_files(&authority, &identity, 0, "a.pem", "a.key", NULL), ERR_OK);
-	CHECK_EQUAL(authority_issue_files(&authority, &identity, 0, "other.pem", "other.key", NULL), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(pki_certificates_read("a.pem", &chain, NULL), ERR_OK);
-	X509 *earlier = sk_X509_value(chain, 0);
-	CU_ASSERT_TRUE(X509_gmtime_adj(X509_getm_notBefore(earlier), -86400) && X509_sign(earlier, authority.key, EVP_sha256()));
-	CHECK_EQUAL(pki_certificates_save(chain, "earlier.pem", NULL), ERR_OK);
-	pki_certificates_free(chain);
-	authority_close(&authority);
-}
-
-static void imported_key_is_extractable_only_on_request(void)
-{
-	begin_case();
-	write_key_files();
-	runner_check("key import a.key", 0, "created");
-	check_protected(fake_slot->count);
-	CHECK_EQUAL(fake_slot_count_stored(), 2);
-	runner_check("key import other.key --extractable", 0, "created");
-	CHECK_FLAGS(fake_slot->count, CK_TRUE, CKA_EXTRACTABLE, CKA_SENSITIVE, CKA_PRIVATE);
-	runner_check("key import other.key", 0, "stays extractable");
-}
-
-static void import_takes_no_foreign_name_and_no_foreign_or_earlier_certificate(void)
-{
-	begin_case();
-	write_key_files();
-	runner_check("key import a.key --certificate other.pem", 1, "is for another key");
-	runner_check("key import a.key --certificate a.pem --id 01", 0, "created");
-	runner_check("key import other.key --label a", 1, "has the label");
-	runner_check("key import other.key --id 01", 1, "has the same id");
-	runner_check("key import earlier.pem", 1, "has a newer certificate");
-	fake_slot->changes_until_failure = 1;
-	CHECK_EQUAL(runner_run("key import earlier.pem --force"), 1);
-	fake_slot->changes_until_failure = 2;
-	CHECK_EQUAL(runner_run("key import earlier.pem --force"), 1);
-	CHECK_EQUAL(fake_slot_count_stored(), 4); /* the replaced certificate goes last */
-}
-
-static const char *compose_move(const char *options)
-{
-	static char words[PATH_MAX];
-	snprintf(words, sizeof words, "key import moved --from-module %s --from-pin-file pin%s", getenv("CRATON_MODULE"), options);
-	runner_write("pin", "1234");
-	return words;
-}
-
-static void moved_key_is_never_readable_on_its_way(void)
-{
-	enum { SOURCE = 1, PUBLIC_HALF, PRIVATE_HALF, SOURCE_PUBLIC, SOURCE_TRANSPORT, SLOT_TRANSPORT, TRIAL, STORED };
-	begin_case();
-	set_flag(add_key(FAKE_SOURCE, "moved", "an id of its own"), CKA_EXTRACTABLE, CK_TRUE);
-	set_flag(SOURCE, CKA_DERIVE, CK_FALSE);
-	set_flag(SOURCE, CKA_WRAP, CK_FALSE);
-	runner_check(compose_move(""), 0, "created");
-	CU_ASSERT_EQUAL_FATAL(fake_slot->count, STORED);
-	CHECK_FLAGS(PRIVATE_HALF, CK_TRUE, CKA_SENSITIVE);
-	CHECK_FLAGS(PRIVATE_HALF, CK_FALSE, CKA_EXTRACTABLE, CKA_DECRYPT, CKA_SIGN, CKA_SIGN_RECOVER);
-	CHECK_FLAGS(SOURCE_TRANSPORT, CK_TRUE, CKA_SENSITIVE, CKA_PRIVATE);
-	CHECK_FLAGS(SOURCE_TRANSPORT, CK_FALSE, CKA_DECRYPT);
-	CHECK_FLAGS(SLOT_TRANSPORT, CK_TRUE, CKA_SENSITIVE);
-	CHECK_FLAGS(SLOT_TRANSPORT, CK_FALSE, CKA_EXTRACTABLE, CKA_DECRYPT, CKA_ENCRYPT);
-	check_protected(STORED);
-	CHECK_FLAGS(STORED, CK_FALSE, CKA_DERIVE, CKA_WRAP);
-	CHECK_EQUAL(fake_slot_count_stored(), 2);
-}
-
-static void pin_of_the_source_goes_only_to_a_token_that_is_named(void)
-{
-	begin_case();
-	fake_slot->has_two_sources = true;
-	runner_check(compose_move(""), 1, "must name exactly one token");
-	runner_check(compose_move(" --from-token 3"), 1, "must name exactly one token");
-	CHECK_EQUAL(fake_slot->logins[FAKE_SOURCE], 0);
-}
-
-TESTS_WITH("cli: key commands", NULL, tear_down,
+TESTS_WITH("cli: key commands", NULL, end_case,
 	SAY(pin_goes_only_to_our_library_and_the_named_slot),
 	SAY(wrong_pin_is_tried_once_and_ends_the_command),
 	SAY(commands_that_set_pins_wipe_them),
@@ -779,8 +604,4 @@ TESTS_WITH("cli: key commands", NULL, tear_down,
 	SAY(version_that_forbids_it_stops_a_command_before_any_change),
 	SAY(destruction_takes_only_the_version_that_was_named),
 	SAY(pair_is_destroyed_only_by_its_private_name_and_that_half_last),
-	SAY(part_that_another_key_shares_is_not_destroyed),
-	SAY(imported_key_is_extractable_only_on_request),
-	SAY(import_takes_no_foreign_name_and_no_foreign_or_earlier_certificate),
-	SAY(moved_key_is_never_readable_on_its_way),
-	SAY(pin_of_the_source_goes_only_to_a_token_that_is_named))
+	SAY(part_that_another_key_shares_is_not_destroyed))
