@@ -62,6 +62,7 @@ struct slot_record {
 	uint64_t generation;     /* grows with every C_InitToken and PIN change */
 	uint64_t so_logins, user_logins; /* part of a ticket of that role; grows when all logins of the role are ended */
 	uint64_t life;           /* the index of its creation or last C_InitToken: ObjectCreated.life */
+	uint64_t undeleted_index; /* of its last undelete; 0: none since BACKUP_MARK_LEVEL */
 	struct pin_record so, user;
 	struct slot_limits limits;
 	struct slot_usage usage; /* counted only while the slot has a quota */

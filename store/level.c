@@ -1,5 +1,6 @@
 #include "store/level.h"
 #include "base/log/log.h"
+#include "store/backup_mark.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include <stdio.h>
@@ -59,7 +60,8 @@ enum err apply_level(struct directory *directory, const struct bytes *text, stru
 		err = schema_add_tables(&directory->writer, level);
 	if (err != ERR_OK)
 		return err;
+	bool has_mark = directory->level >= BACKUP_MARK_LEVEL;
 	directory->level = level;
 	log_info("store", "version gate open level=%u", level);
-	return ERR_OK;
+	return has_mark ? ERR_OK : backup_mark_begin(directory);
 }

@@ -19,7 +19,7 @@
 #include <inttypes.h>
 
 #define LEVEL_FIRST 1 /* the first release; its events have Event.level 0 */
-#define LEVEL_KNOWN 3 /* the highest that this program knows */
+#define LEVEL_KNOWN 4 /* the highest that this program knows */
 
 struct directory;
 

@@ -34,6 +34,7 @@ struct directory {
 	uint64_t certificates, revocations; /* entries and revocations so far (certificates.h) */
 	_Atomic uint64_t open_revocations; /* as of the last commit */
 	_Atomic uint64_t open_era; /* the cluster's (refounding.h) */
+	uint64_t index;           /* of the entry being applied */
 	int64_t now_ms;           /* when the entry being applied was proposed, by its leader's clock */
 	const Craton__EventSource *source; /* the source of the event being applied, or NULL */
 	struct news news;

@@ -35,3 +35,7 @@
 #define SEAL_KEY_WRAP_AND_OAEP_LEVEL 3 /* every node knows the format SEAL_KEY_WRAP_AND_OAEP */
 #define SPARE_PASSED_LEVEL           3 /* every node keeps SpareToken.passed_ms */
 #define TIME_LEVEL                   3 /* the directory's time follows the leader's clock back, too */
+
+/* The release after 0.3.0 */
+#define BACKUP_MARK_LEVEL            4 /* the directory knows which changes are in the latest backup (store/backup_mark.h) */
+#define COPY_SOURCE_LEVEL            4 /* a session copy names its source (node/usage/notes.h) */

@@ -127,8 +127,21 @@ void audit_backup_read(struct audit *audit)
 	audit_note_change(audit, "backup.read", id, NULL);
 }
 
+/* The log index of the client's file; 0: unknown, or of another era. Earlier releases do not send it. Their file may be older than this node's backup of
+ * that id, which is written again after a restart of the node. */
+static uint64_t find_index(struct context *context, const struct id *id)
+{
+	const Craton__BackupEnd *request = context->request->backup_end;
+	struct backup_state state;
+	struct complaint ignored;
+	if (request->index)
+		return request->era == directory_era(context->node->directory) ? request->index : 0;
+	bool is_known = backups_look(context->node->backups, id, &state, &ignored) == ERR_OK;
+	return is_known && state.size && state.taken_ms == request->taken_ms ? state.index : 0;
+}
+
 /* A cluster that still works as an older program did keeps no such time. */
-static CK_RV note_time(struct context *context, int64_t taken_ms)
+static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index)
 {
 	struct setting_event event;
 	char text[24];
@@ -136,7 +149,8 @@ static CK_RV note_time(struct context *context, int64_t taken_ms)
 		return context_set_done(context);
 	snprintf(text, sizeof text, "%" PRId64, taken_ms);
 	setting_event_init(&event, SETTING_BACKUP, text, strlen(text));
-	event.event.level = BACKUP_LEVEL;
+	event.change.backup_index = directory_level(context->node->directory) >= BACKUP_MARK_LEVEL ? index : 0;
+	event.event.level = event.change.backup_index ? BACKUP_MARK_LEVEL : BACKUP_LEVEL;
 	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);
 }
 
@@ -146,12 +160,13 @@ CK_RV answer_backup_end(struct context *context)
 	struct id id;
 	if (!read_id(context, &request->id, &id))
 		return CKR_FUNCTION_FAILED;
+	uint64_t index = find_index(context, &id);
 	backups_remove(context->node->backups, &id);
 	if (!request->is_complete)
 		return context_set_done(context);
 	if (request->taken_ms <= 0)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the request lacks the time at which the backup was taken");
-	return note_time(context, request->taken_ms);
+	return note_time(context, request->taken_ms, index);
 }
 
 void audit_backup_end(struct audit *audit)

@@ -12,6 +12,7 @@
 #include "node/request/context.h"
 #include "node/request/ticket_keys.h"
 #include "status/findings.h"
+#include "store/backup_mark.h"
 #include "store/destroyed.h"
 #include "store/certificates.h"
 #include "store/transfer/refounding.h"
@@ -171,6 +172,17 @@ static bool add_self(struct node *node, const struct consensus_status *consensus
 	return body->node && body->role && body->state && body->leader && body->waits_for && body->token_label && body->token_serial;
 }
 
+static bool add_backup_mark(struct node *node, Craton__Status *body)
+{
+	struct backup_mark mark;
+	if (directory_backup_mark(node->directory, &mark) != ERR_OK)
+		return false;
+	body->change_index = mark.change_index;
+	body->backup_index = mark.backup_index;
+	body->unsaved_since_ms = mark.unsaved_ms;
+	return true;
+}
+
 static bool add_level(struct node *node, Craton__Status *body)
 {
 	struct gate_view view;
@@ -249,7 +261,8 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	if (!body)
 		return NULL;
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
-	    add_level(node, body) && add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
+	    add_level(node, body) && add_backup_mark(node, body) &&
+	    add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
 	    trail_describe(node, body) == ERR_OK &&
 	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body) && add_due_certificates(node, body) &&
 	    add_grace(node, body))
@@ -272,7 +285,7 @@ static CK_RV answer_full_status(struct context *context)
 	return !context->request->status->wants_events || diagnosis_add_events(body) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* The status that the role `backup` gets: only what `craton backup save` needs to choose a member. */
+/* The status that the role `backup` gets: only what `craton backup save` needs to choose a member, and the backup mark. */
 static CK_RV answer_backup_status(struct context *context)
 {
 	struct node *node = context->node;
@@ -286,9 +299,10 @@ static CK_RV answer_backup_status(struct context *context)
 	status->role = strdup(consensus_leads(node->consensus) ? "leader" : "follower");
 	status->state = strdup(node_state_name(node_state(node)));
 	status->in_contact = consensus_has_majority(node->consensus);
+	status->level = directory_level(node->directory);
 	status->era = directory_era(node->directory);
 	status->applied_index = consensus_applied(node->consensus);
-	return status->leader && status->node && status->role && status->state ? CKR_OK : CKR_HOST_MEMORY;
+	return status->leader && status->node && status->role && status->state && add_backup_mark(node, status) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 CK_RV answer_status(struct context *context)

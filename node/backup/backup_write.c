@@ -32,14 +32,14 @@ static enum err check_room(int fd, uint64_t needed, struct complaint *complaint)
 	                (unsigned long long)(room >> 20), (unsigned long long)(needed >> 20));
 }
 
-static enum err add_records(struct directory_export *export, struct backup_writer *writer, int fd, uint64_t room_left, backup_progress *progress,
-                            void *context, struct complaint *complaint)
+static enum err add_records(struct directory_export *export, const Craton__BackupHead *head, struct backup_writer *writer, int fd, uint64_t room_left,
+                            backup_progress *progress, void *context, struct complaint *complaint)
 {
 	const Craton__BackupRecord *record;
-	uint64_t objects = directory_export_head(export)->objects, written = 0;
+	uint64_t written = 0;
 	for (unsigned count = 0;; count++) {
 		enum err err = count % LOOK_EVERY ? ERR_OK : check_room(fd, room_left, complaint);
-		if (err == ERR_OK && count % LOOK_EVERY == 0 && !progress(context, objects, written))
+		if (err == ERR_OK && count % LOOK_EVERY == 0 && !progress(context, head, written))
 			err = ERR_CLOSED;
 		if (err == ERR_OK)
 			err = directory_export_next(export, &record, complaint);
@@ -99,7 +99,7 @@ static enum err write_records(struct node *node, int fd, uint32_t format_max, co
 	}
 	err = backup_writer_begin(fd, "the backup", &head, writer, complaint);
 	if (err == ERR_OK)
-		err = add_records(export, *writer, fd, measure_room_left(node), progress, context, complaint);
+		err = add_records(export, &head, *writer, fd, measure_room_left(node), progress, context, complaint);
 	directory_export_end(export);
 	return err;
 }

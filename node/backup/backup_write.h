@@ -1,5 +1,6 @@
 /* One backup, from the directory into a file. */
 #pragma once
+#include "backup/backup.pb-c.h"
 #include "base/err.h"
 #include "wire/craton.pb-c.h"
 #include <stdbool.h>
@@ -15,7 +16,7 @@ enum err backup_list_nodes(struct node *node, Craton__MemberListReply *out);
 void backup_release_nodes(Craton__MemberListReply *nodes);
 
 /* Called now and then; false ends it with ERR_CLOSED. */
-typedef bool backup_progress(void *context, uint64_t objects, uint64_t objects_written);
+typedef bool backup_progress(void *context, const Craton__BackupHead *head, uint64_t objects_written);
 
 /* ERR_BUSY: the disk is nearly full; ERR_NOT_YET: the token does not authenticate it; ERR_CLOSED, ERR_NO_MEMORY, ERR_IO. `fd` stays the caller's.
  * `nodes` are for a cluster that has no records of its members yet: a restore must know their ids and names, too. */

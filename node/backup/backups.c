@@ -89,12 +89,12 @@ static int open_file(struct node *node, struct complaint *complaint)
 	return fd;
 }
 
-static bool note_progress(void *context, uint64_t objects, uint64_t objects_written)
+static bool note_progress(void *context, const Craton__BackupHead *head, uint64_t objects_written)
 {
 	struct backups *backups = context;
 	pthread_mutex_lock(&backups->lock);
 	struct backup *backup = find_step_locked(backups, BACKUP_IS_WRITTEN);
-	backup->state = (struct backup_state){ .objects = objects, .objects_written = objects_written };
+	backup->state = (struct backup_state){ .objects = head->objects, .objects_written = objects_written, .index = head->index, .taken_ms = head->taken_ms };
 	bool goes_on = !backup->is_unwanted && !backups->is_stopping;
 	pthread_mutex_unlock(&backups->lock);
 	return goes_on;

@@ -19,6 +19,8 @@ int64_t backup_last_ms(struct node *node); /* 0: none is known */
 struct backup_state {
 	uint64_t objects, objects_written;
 	uint64_t size; /* 0: it is still being written */
+	uint64_t index;   /* this and the next: of its head; 0 until its writing has begun */
+	int64_t taken_ms;
 };
 
 struct backups *backups_create(struct node *node); /* NULL without memory */

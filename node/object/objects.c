@@ -1,6 +1,7 @@
 /* Objects as such: destroyed, read, measured, found. */
 #include "node/object/object.h"
 #include "node/request/audit.h"
+#include "store/backup_mark.h"
 #include <stdlib.h>
 
 static CK_RV destroy_found(struct context *context, const struct id *key, struct request_record *record)
@@ -127,6 +128,14 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
 	return CKR_OK;
 }
 
+static CK_RV answer_in_backup(struct context *context, const Craton__Object *object, Craton__GetAttributesReply *body)
+{
+	struct id id;
+	id_from_bytes(&id, object->id.data, object->id.len);
+	enum err err = directory_find_in_backup(context->node->directory, object->slot, &id, &body->in_backup);
+	return err == ERR_NOT_FOUND ? CKR_OBJECT_HANDLE_INVALID : context_fail_err(context, err, "reading an object");
+}
+
 CK_RV answer_get_attributes(struct context *context)
 {
 	const Craton__GetAttributes *asked = context->request->get_attributes;
@@ -138,6 +147,8 @@ CK_RV answer_get_attributes(struct context *context)
 		return rv;
 	Craton__GetAttributesReply *body = REPLY_BODY(context->reply, ATTRIBUTES, attributes);
 	rv = body ? answer_values(context, found.object, body) : CKR_HOST_MEMORY;
+	if (rv == CKR_OK && asked->wants_in_backup && !found.is_carried)
+		rv = answer_in_backup(context, found.object, body);
 	object_destroy(found.object);
 	return rv;
 }

@@ -5,6 +5,7 @@
 #include "base/log/log.h"
 #include "store/apply/audit_trail.h"
 #include "store/apply/event.h"
+#include "store/backup_mark.h"
 #include "store/parts.h"
 #include "store/retention.h"
 #include "wire/transport/unpacking.h"
@@ -32,6 +33,8 @@ static enum err apply_and_record(struct directory *directory, const Craton__Even
 		directory->revoked = record->index;
 	audit_begin_entry(directory, record->index);
 	enum err err = kind ? audit_apply_event(directory, kind, event, record) : ERR_OK;
+	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
+		err = backup_mark_note_event(directory, event);
 	return err == ERR_OK ? audit_prune_chains(directory, event->disk) : err;
 }
 
@@ -106,6 +109,7 @@ enum err directory_apply(void *machine, const struct committed *entry)
 	if (entry->index <= directory->state.applied) /* told again after a restart */
 		return ERR_OK;
 	enum err err = begin(directory);
+	directory->index = entry->index;
 	directory->now_ms = entry->time_ms;
 	if (err == ERR_OK && (entry->time_ms > directory->state.time_ms || (directory->level >= TIME_LEVEL && entry->time_ms > 0)))
 		err = retention_advance(directory, entry->time_ms);

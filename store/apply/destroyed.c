@@ -150,7 +150,7 @@ static enum err restore_object(struct directory *directory, uint64_t index, uint
 	if (err == ERR_OK)
 		err = table_object_add(directory, destroyed->object, index);
 	if (err == ERR_OK)
-		err = history_put(directory, destroyed->slot, id, &(struct bytes){ destroyed->history.data, destroyed->history.len });
+		err = history_note_undelete(directory, destroyed->slot, id, &(struct bytes){ destroyed->history.data, destroyed->history.len });
 	if (err == ERR_OK)
 		err = destroyed_record(directory, destroyed, "undelete", false);
 	destroyed_free(destroyed);
@@ -200,6 +200,7 @@ static enum err restore_slot(struct directory *directory, uint64_t index, const 
 	Craton__Destroyed labelled = *destroyed;
 	labelled.label = slot->label;
 	slot->generation = slot->so_logins = slot->user_logins = index;
+	slot->undeleted_index = directory->level >= BACKUP_MARK_LEVEL ? index : 0;
 	enum err err = destroyed->shelf == slot->slot ? ERR_OK : vacate_slot_id(directory, slot->slot);
 	if (err == ERR_OK)
 		err = table_destroyed_remove(directory, destroyed->number);

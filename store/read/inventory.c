@@ -1,4 +1,5 @@
 #include "base/array.h"
+#include "store/backup_mark.h"
 #include "store/destroyed.h"
 #include "store/history.h"
 #include "store/parts.h"
@@ -22,6 +23,7 @@ struct inventory {
 	struct slot_record *slots; /* by id */
 	size_t slot_count;
 	struct database *reader;
+	struct backup_view backup;
 	size_t count_max, size, work;
 	Craton__InventoryPage *page;
 };
@@ -99,7 +101,7 @@ static enum err mark_if_alone(const struct inventory *inventory, Craton__Invento
 	return err;
 }
 
-static enum err add_object(struct inventory *inventory, const Craton__Object *object, uint64_t place)
+static enum err add_object(struct inventory *inventory, const struct slot_record *slot, const Craton__Object *object, uint64_t place, uint64_t version)
 {
 	struct packed_history history;
 	Craton__InventoryEntry *entry = NULL;
@@ -110,7 +112,8 @@ static enum err add_object(struct inventory *inventory, const Craton__Object *ob
 	if (err != ERR_OK)
 		return err;
 	entry->place = place;
-	return mark_if_alone(inventory, entry);
+	err = backup_view_judge(&inventory->backup, slot, version, entry->history, &entry->in_backup);
+	return err == ERR_OK ? mark_if_alone(inventory, entry) : err;
 }
 
 static int compare_slot(const void *id, const void *record)
@@ -120,23 +123,24 @@ static int compare_slot(const void *id, const void *record)
 }
 
 /* During a grace period the table also has the objects of removed slots. */
-static bool is_slot_listed(const struct inventory *inventory, uint64_t slot)
+static const struct slot_record *find_listed_slot(const struct inventory *inventory, uint64_t slot)
 {
-	if (inventory->request->slot && inventory->request->slot != slot)
-		return false;
-	return inventory->slot_count && bsearch(&slot, inventory->slots, inventory->slot_count, sizeof *inventory->slots, compare_slot);
+	if (!inventory->slot_count || (inventory->request->slot && inventory->request->slot != slot))
+		return NULL;
+	return bsearch(&slot, inventory->slots, inventory->slot_count, sizeof *inventory->slots, compare_slot);
 }
 
-/* The columns are place, id, slot and body. */
+/* The columns are place, id, slot, body and version. */
 static enum err visit_row(struct inventory *inventory, sqlite3_stmt *statement)
 {
 	inventory->work++;
-	if (!is_slot_listed(inventory, column_u64(statement, 2)))
+	const struct slot_record *slot = find_listed_slot(inventory, column_u64(statement, 2));
+	if (!slot)
 		return ERR_OK;
 	Craton__Object *object = column_unpack(statement, 3, &craton__object__descriptor);
 	if (!object)
 		return ERR_NO_MEMORY;
-	enum err err = compare_object(inventory, object) ? add_object(inventory, object, column_u64(statement, 0)) : ERR_OK;
+	enum err err = compare_object(inventory, object) ? add_object(inventory, slot, object, column_u64(statement, 0), column_u64(statement, 4)) : ERR_OK;
 	craton__object__free_unpacked(object, NULL);
 	return err;
 }
@@ -175,6 +179,8 @@ static enum err walk_rows(struct inventory *inventory)
 static enum err list_objects(struct inventory *inventory, struct directory *directory)
 {
 	enum err err = readers_begin(directory->readers, &inventory->reader);
+	if (err == ERR_OK)
+		err = backup_view_read(inventory->reader, &inventory->backup);
 	if (err == ERR_OK)
 		err = walk_rows(inventory);
 	readers_return(directory->readers, inventory->reader);
@@ -244,8 +250,8 @@ static enum err fill_page(struct inventory *inventory, struct directory *directo
 	case CRATON__INVENTORY_SUBJECT__INVENTORY_OBJECTS:
 		return list_objects(inventory, directory);
 	case CRATON__INVENTORY_SUBJECT__INVENTORY_DESTROYED:
-		return is_slot_listed(inventory, request->slot) ? directory_destroyed_objects(directory, request->slot, request->after, visit_destroyed, inventory)
-		                                                : ERR_OK;
+		return find_listed_slot(inventory, request->slot) ? directory_destroyed_objects(directory, request->slot, request->after, visit_destroyed, inventory)
+		                                                  : ERR_OK;
 	case CRATON__INVENTORY_SUBJECT__INVENTORY_SLOTS:
 		return list_slots(inventory);
 	default:

@@ -132,6 +132,7 @@ enum err history_note_creation(struct directory *directory, uint64_t place)
 	struct packed_history packed;
 	Craton__ObjectHistory history = CRATON__OBJECT_HISTORY__INIT;
 	history.created = fill_step_of_entry(&step, directory);
+	history.added_index = directory->level >= BACKUP_MARK_LEVEL ? directory->index : 0;
 	enum err err = pack_history(&history, &packed);
 	return err == ERR_OK ? history_add_at(directory, place, &(struct bytes){ packed.data, packed.size }) : err;
 }
@@ -173,6 +174,19 @@ enum err history_note_use(struct directory *directory, uint32_t slot, const stru
 {
 	struct step step;
 	return edit_history(directory, slot, id, edit_use, fill_step(&step, time_ms, client, action));
+}
+
+static bool edit_undelete(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step)
+{
+	(void)step;
+	history->added_index = directory->index;
+	return directory->level >= BACKUP_MARK_LEVEL;
+}
+
+enum err history_note_undelete(struct directory *directory, uint32_t slot, const struct id *id, const struct bytes *packed)
+{
+	enum err err = history_put(directory, slot, id, packed);
+	return err == ERR_OK ? edit_history(directory, slot, id, edit_undelete, NULL) : err;
 }
 
 static bool edit_retirement(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step)

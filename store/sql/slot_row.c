@@ -36,6 +36,7 @@ enum err slot_pack(const struct slot_record *slot, const struct slot_access *acc
 	state.serial = (char *)(uintptr_t)slot->serial;
 	state.generation = slot->generation;
 	state.life = slot->life;
+	state.undeleted_index = slot->undeleted_index;
 	state.so = slot->so.is_set ? &so : NULL;
 	state.user = slot->user.is_set ? &user : NULL;
 	state.allowed = access->allowed;
@@ -65,6 +66,7 @@ bool slot_unpack(const void *body, size_t size, struct slot_record *out, struct 
 		strcpy(out->serial, state->serial);
 		out->generation = state->generation;
 		out->life = state->life;
+		out->undeleted_index = state->undeleted_index;
 		out->limits = (struct slot_limits){ state->objects_max, state->bytes_max, state->requires_login };
 		out->usage = (struct slot_usage){ state->objects, state->bytes };
 		out->so_logins = state->so_logins ? state->so_logins : state->generation;

@@ -1,5 +1,6 @@
 #include "store/transfer/refounding.h"
 #include "base/log/log.h"
+#include "store/backup_mark.h"
 #include "store/destroyed_private.h"
 #include "store/members.h"
 #include "store/old_tickets.h"
@@ -125,8 +126,12 @@ static enum err write_all(struct directory *directory, const struct members *mem
 {
 	enum err err = database_do(&directory->writer, BEGIN_WRITE);
 	directory->in_batch = err == ERR_OK;
+	directory->index = refounding->era;
+	directory->now_ms = refounding->now_ms;
 	if (err == ERR_OK)
 		err = open_gate(directory);
+	if (err == ERR_OK && refounding->backup_ms)
+		err = backup_mark_note_restore(directory);
 	if (err == ERR_OK)
 		err = write_decimal(directory, SETTING_ERA, refounding->era);
 	if (err == ERR_OK)

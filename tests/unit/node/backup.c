@@ -174,6 +174,62 @@ static void a_fetched_backup_is_forgotten_and_its_time_noted(void)
 	CU_ASSERT_EQUAL(last_ms(), 1766000001000);
 }
 
+/* As the role `backup` sees it. */
+static uint64_t read_backup_index(void)
+{
+	Craton__StatusRequest body = CRATON__STATUS_REQUEST__INIT;
+	struct client admin = talk.client;
+	REQUEST(STATUS, status, body);
+	talk.client.may_administer = false;
+	talk.client.identity.kind = IDENTITY_BACKUP;
+	Craton__Reply *reply = talk_ask(&talk, &request);
+	talk.client = admin;
+	CU_ASSERT_EQUAL_FATAL(reply->body_case, CRATON__REPLY__BODY_STATUS);
+	uint64_t index = reply->status->backup_index;
+	reply_free(reply);
+	return index;
+}
+
+static void end_with_index(uint64_t index, uint64_t era)
+{
+	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
+	struct id id = id_random();
+	body.id = data_of(&id);
+	body.is_complete = true;
+	body.taken_ms = clock_wall_ms();
+	body.index = index;
+	body.era = era;
+	REQUEST(BACKUP_END, backup_end, body);
+	CU_ASSERT_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
+}
+
+static void index_is_recorded_only_for_the_present_era(void)
+{
+	begin_without_backups();
+	uint64_t index = directory_applied(house.node->directory);
+	end_with_index(index, 1);
+	CHECK_EQUAL(read_backup_index(), 0);
+	end_with_index(index, 0);
+	CHECK_EQUAL(read_backup_index(), index);
+}
+
+static void node_supplies_the_index_for_an_earlier_client_that_has_its_file(void)
+{
+	struct id id = id_random(), none = id_random();
+	struct backup_reader *reader = NULL;
+	uint64_t size;
+	begin_without_backups();
+	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_EQUAL(end(&id, 1766000000000, NULL), CKR_OK); /* the time of another file */
+	CHECK_EQUAL(read_backup_index(), 0);
+	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_FALSE(holds(fetch(&id, size), &none, &reader));
+	generate_token_key("later");
+	CU_ASSERT_EQUAL(end(&id, backup_reader_head(reader)->taken_ms, NULL), CKR_OK);
+	CHECK_EQUAL(read_backup_index(), backup_reader_head(reader)->index);
+	backup_reader_close(reader);
+}
+
 static void backup_time_of_the_future_counts_as_none(void)
 {
 	struct id id = id_random();
@@ -307,6 +363,8 @@ static void tear_down(void)
 TESTS_WITH("node backup", NULL, tear_down,
       SAY(a_fetched_backup_is_forgotten_and_its_time_noted),
       SAY(a_backup_holds_the_keys_and_is_authenticated_by_the_token),
+      SAY(index_is_recorded_only_for_the_present_era),
+      SAY(node_supplies_the_index_for_an_earlier_client_that_has_its_file),
       SAY(backup_time_of_the_future_counts_as_none),
       SAY(too_many_backups_are_refused_until_one_has_gone),
       SAY(a_backup_leaves_the_node_room_on_its_disk),

@@ -130,6 +130,28 @@ static void whoever_waits_for_contact_is_answered_as_of_now(void)
 	set("minority", "serve");
 }
 
+static Craton__Fault send_barrier(void)
+{
+	Craton__Fault fault;
+	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
+	body.is_barrier = true;
+	REQUEST(SLOT_INFO, slot_info, body);
+	talk_rv(&talk, &request, &fault);
+	return fault;
+}
+
+static void barrier_needs_a_majority_also_with_a_lease(void)
+{
+	begin();
+	CHECK_EQUAL(find_fault(), CRATON__FAULT__FAULT_NONE);
+	unsigned before = fake_barriers();
+	CHECK_EQUAL(send_barrier(), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(fake_barriers(), before + 1);
+	fake_majority(false);
+	CHECK_EQUAL(send_barrier(), CRATON__FAULT__FAULT_NO_MAJORITY);
+	fake_majority(true);
+}
+
 /* Under `linearizable` each request is, under `session` the first of a connection. */
 static void linearizable_questions_are_answered_as_of_now(void)
 {
@@ -298,6 +320,7 @@ static void tear_down(void)
 }
 
 TESTS_WITH("node contact", NULL, tear_down, SAY(a_minority_that_serves_uses_its_keys_and_makes_none),
+      SAY(barrier_needs_a_majority_also_with_a_lease),
       SAY(a_minority_that_refuses_answers_nothing_until_it_is_back), SAY(a_minority_that_refuses_still_tells_how_it_is),
       SAY(suspended_node_serves_as_a_minority_unless_it_defers),
       SAY(contact_is_waited_for_once), SAY(whoever_waits_for_contact_is_answered_as_of_now),

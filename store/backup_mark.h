@@ -1,0 +1,37 @@
+/* The backup mark: how far the cluster's latest backup goes in the log, and which changes came after it. A *change* here is one to an object, a slot or a
+ * PIN. Counts of uses, wrong PINs, settings, members and certificates are none. The mark is kept from BACKUP_MARK_LEVEL on, and is all zero before. */
+#pragma once
+#include "store/directory.h"
+
+struct backup_mark {
+	uint64_t first_index;  /* the gate opened here. Earlier objects have no index of their creation, so an earlier backup is not recorded */
+	uint64_t backup_index; /* BackupHead.index of the latest complete backup; it never goes back. 0: none is recorded */
+	uint64_t change_index; /* of the last change. The opening of the gate counts as one, if there ever was a slot */
+	int64_t unsaved_ms;    /* the leader's time of the oldest change after backup_index, or an earlier time; 0: there is no such change */
+};
+
+/* ---- any thread */
+
+enum err directory_backup_mark(struct directory *directory, struct backup_mark *out);
+/* Whether the latest backup has this object. HAS and OLDER are certain. LACKS is also the answer for an object that was undeleted after the backup.
+ * Without a recorded index it goes by times, and is UNKNOWN where they are close or no longer known. ERR_NOT_FOUND. */
+enum err directory_find_in_backup(struct directory *directory, uint32_t slot, const struct id *id, Craton__InBackup *out);
+
+/* The same for many objects, within one read transaction. */
+struct backup_view {
+	struct database *reader;
+	uint32_t level;
+	struct backup_mark mark;
+	int64_t taken_ms; /* SETTING_BACKUP; 0: not set */
+};
+enum err backup_view_read(struct database *reader, struct backup_view *out);
+enum err backup_view_judge(const struct backup_view *view, const struct slot_record *slot, uint64_t version, const Craton__ObjectHistory *history,
+                           Craton__InBackup *out);
+
+/* ---- the raft thread, inside a batch. Each does nothing below the level. */
+
+enum err backup_mark_begin(struct directory *directory);
+/* After an event whose outcome is OUTCOME_DONE. */
+enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event);
+/* The directory was just restored: the backup has all of it. */
+enum err backup_mark_note_restore(struct directory *directory);

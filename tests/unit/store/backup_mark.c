@@ -1,0 +1,273 @@
+/* Which objects and changes the latest backup has. */
+#include "store/backup_mark.h"
+#include "store/history.h"
+#include "store/parts.h"
+#include "store/transfer/refounding.h"
+#include "tests/check.h"
+#include "tests/unit/store/world.h"
+#include <stdio.h>
+#include <string.h>
+
+#define HOUR_MS INT64_C(3600000)
+#define UNKNOWN CRATON__IN_BACKUP__IN_BACKUP_UNKNOWN
+#define LACKS CRATON__IN_BACKUP__IN_BACKUP_LACKS
+#define OLDER CRATON__IN_BACKUP__IN_BACKUP_OLDER
+#define HAS CRATON__IN_BACKUP__IN_BACKUP_HAS
+
+static struct world world;
+
+/* The log begins a day ago, so no time that a test reaches is in the future. */
+static void begin_at_level(const char *level)
+{
+	world_begin_with_slot(&world);
+	world.time_ms = clock_wall_ms() - 24 * HOUR_MS;
+	CHECK_EQUAL(world_setting(&world, SETTING_LEVEL, level), OUTCOME_DONE);
+}
+
+static void create_key(unsigned number)
+{
+	CHECK_EQUAL(world_create(&world, object_make(1, number, "key", CKO_SECRET_KEY, true)), OUTCOME_DONE);
+}
+
+static void change_key(unsigned number)
+{
+	struct id id = id_of(number);
+	Craton__Object *object;
+	uint64_t version;
+	CU_ASSERT_EQUAL_FATAL(directory_object(world.directory, 1, &id, &object, &version), ERR_OK);
+	object_set(object, CKA_LABEL, "renamed", strlen("renamed"));
+	CHECK_EQUAL(world_update(&world, object, version), OUTCOME_DONE);
+}
+
+static void undelete_number(uint64_t number, bool is_slot)
+{
+	Craton__Undelete change = CRATON__UNDELETE__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	change.slot = 1;
+	change.numbers = &number;
+	change.n_numbers = 1;
+	change.is_slot = is_slot;
+	event.change_case = CRATON__EVENT__CHANGE_UNDELETE;
+	event.undelete = &change;
+	CHECK_EQUAL(world_do(&world, &event, NULL), OUTCOME_DONE);
+}
+
+/* A backup that was taken now. With index 0 only its time is known. */
+static void record_backup(uint64_t index)
+{
+	char name[] = SETTING_BACKUP, text[24];
+	Craton__SettingChanged change = CRATON__SETTING_CHANGED__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	change.name = name;
+	change.value = (ProtobufCBinaryData){ (size_t)snprintf(text, sizeof text, "%" PRId64, world.time_ms), (uint8_t *)text };
+	change.backup_index = index;
+	event.change_case = CRATON__EVENT__CHANGE_SETTING_CHANGED;
+	event.setting_changed = &change;
+	CHECK_EQUAL(world_do(&world, &event, NULL), OUTCOME_DONE);
+}
+
+static struct backup_mark read_mark(void)
+{
+	struct backup_mark mark;
+	CU_ASSERT_EQUAL_FATAL(directory_backup_mark(world.directory, &mark), ERR_OK);
+	return mark;
+}
+
+/* The inventory must agree. */
+static Craton__InBackup find_state(unsigned number)
+{
+	Craton__InventoryRequest request = CRATON__INVENTORY_REQUEST__INIT;
+	Craton__InventoryPage *page;
+	Craton__InBackup state;
+	struct id id = id_of(number);
+	unsigned agreeing = 0;
+	CU_ASSERT_EQUAL_FATAL(directory_find_in_backup(world.directory, 1, &id, &state), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_inventory(world.directory, &request, &page), ERR_OK);
+	for (size_t i = 0; i < page->n_entries; i++)
+		agreeing += memcmp(page->entries[i]->id.data, id.bytes, ID_SIZE) == 0 && page->entries[i]->in_backup == state;
+	CHECK_EQUAL(agreeing, 1);
+	craton__inventory_page__free_unpacked(page, NULL);
+	return state;
+}
+
+static uint64_t refound_cluster(bool is_restore)
+{
+	char name[] = "a", address[] = "h:1";
+	Craton__Member self = CRATON__MEMBER__INIT;
+	struct directory_place last = directory_last_place(world.directory);
+	struct refounding refounding;
+	struct complaint complaint;
+	uint64_t id;
+	self.name = name;
+	self.address = address;
+	refounding_begin(&refounding, &last, clock_wall_ms() * 1000);
+	refounding.self = &self;
+	refounding.backup_ms = is_restore ? world.time_ms : 0;
+	CU_ASSERT_EQUAL_FATAL(directory_refound(world.directory, &refounding, &id, &complaint), ERR_OK);
+	return world.index = refounding.era;
+}
+
+static void object_is_compared_by_its_creation_and_last_change(void)
+{
+	begin_at_level("4");
+	create_key(1);
+	create_key(2);
+	CHECK_EQUAL(find_state(1), LACKS);
+	record_backup(world.index);
+	create_key(3);
+	change_key(2);
+	change_key(3);
+	world_reopen(&world);
+	CHECK_EQUAL(find_state(1), HAS);
+	CHECK_EQUAL(find_state(2), OLDER);
+	CHECK_EQUAL(find_state(3), LACKS);
+	world_end(&world);
+}
+
+static void index_stays_within_the_gate_and_the_log_and_never_goes_back(void)
+{
+	begin_at_level("3");
+	create_key(1);
+	record_backup(world.index);
+	CHECK_EQUAL(directory_find_setting(world.directory, SETTING_BACKUP_MARK), ERR_NOT_FOUND);
+	uint64_t early = world.index;
+	CHECK_EQUAL(world_setting(&world, SETTING_LEVEL, "4"), OUTCOME_DONE);
+	CHECK_EQUAL(read_mark().change_index, world.index);
+	record_backup(early);
+	record_backup(world.index + 1);
+	CHECK_EQUAL(read_mark().backup_index, 0);
+	uint64_t index = world.index;
+	record_backup(index);
+	record_backup(index - 1);
+	CHECK_EQUAL(read_mark().backup_index, index);
+	change_key(1);
+	CHECK_EQUAL(find_state(1), OLDER);
+	world_end(&world);
+}
+
+static void undeleted_object_and_slot_are_in_no_earlier_backup(void)
+{
+	begin_at_level("4");
+	CHECK_EQUAL(world_setting(&world, "keep-destroyed", "7d"), OUTCOME_DONE);
+	create_key(1);
+	CHECK_EQUAL(world_destroy(&world, 1, 1), OUTCOME_DONE);
+	uint64_t number = world.index;
+	record_backup(world.index);
+	undelete_number(number, false);
+	CHECK_EQUAL(find_state(1), LACKS);
+	CHECK_EQUAL(world_remove(&world, 1), OUTCOME_DONE);
+	number = world.index;
+	record_backup(world.index);
+	undelete_number(number, true);
+	CHECK_EQUAL(find_state(1), LACKS);
+	record_backup(world.index);
+	CHECK_EQUAL(find_state(1), HAS);
+	world_end(&world);
+}
+
+static void only_objects_slots_and_pins_count_as_changes(void)
+{
+	begin_at_level("4");
+	record_backup(world.index);
+	uint64_t index = read_mark().change_index;
+	CHECK_EQUAL(world_login(&world, 1, CRATON__ROLE__ROLE_USER, 0, false), OUTCOME_DONE);
+	CHECK_EQUAL(world_setting(&world, "minority", "refuse"), OUTCOME_DONE);
+	CHECK_EQUAL(world_destroy(&world, 1, 9), OUTCOME_NOT_FOUND);
+	CHECK_EQUAL(read_mark().change_index, index);
+	CHECK_EQUAL(read_mark().unsaved_ms, 0);
+	CHECK_EQUAL(world_pin(&world, 1, CRATON__ROLE__ROLE_USER, true, 0), OUTCOME_DONE);
+	CHECK_EQUAL(read_mark().change_index, world.index);
+	world_slot(&world, "second");
+	CHECK_EQUAL(read_mark().change_index, world.index);
+	world_end(&world);
+}
+
+static void backup_that_raced_leaves_the_time_of_the_first_change_after_it(void)
+{
+	begin_at_level("4");
+	record_backup(world.index);
+	int64_t first_ms = world.time_ms;
+	create_key(1);
+	uint64_t index = world.index;
+	world.time_ms += HOUR_MS;
+	int64_t second_ms = world.time_ms;
+	create_key(2);
+	world.time_ms += HOUR_MS;
+	create_key(3);
+	CHECK_EQUAL(read_mark().unsaved_ms, first_ms);
+	record_backup(index);
+	world_reopen(&world);
+	CHECK_EQUAL(read_mark().unsaved_ms, second_ms);
+	record_backup(world.index);
+	CHECK_EQUAL(read_mark().unsaved_ms, 0);
+	world_end(&world);
+}
+
+static void pruned_requests_do_not_understate_the_age(void)
+{
+	Craton__Tick tick = CRATON__TICK__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	event.change_case = CRATON__EVENT__CHANGE_TICK;
+	event.tick = &tick;
+	begin_at_level("4");
+	uint64_t index = world.index;
+	create_key(1);
+	int64_t changed_ms = world.time_ms;
+	world.time_ms += 2 * HOUR_MS;
+	for (unsigned i = 0; i < REQUESTS_MIN + 8; i++)
+		world_apply(&world, &event, NULL);
+	record_backup(index);
+	CHECK_EQUAL(read_mark().backup_index, index);
+	CU_ASSERT(read_mark().unsaved_ms > 0 && read_mark().unsaved_ms <= changed_ms);
+	world_end(&world);
+}
+
+static void recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup(void)
+{
+	begin_at_level("4");
+	create_key(1);
+	record_backup(world.index);
+	create_key(2);
+	refound_cluster(false);
+	CHECK_EQUAL(find_state(1), HAS);
+	CHECK_EQUAL(find_state(2), LACKS);
+	CU_ASSERT(read_mark().unsaved_ms > 0);
+	uint64_t era = refound_cluster(true);
+	CHECK_EQUAL(read_mark().backup_index, era);
+	CHECK_EQUAL(read_mark().unsaved_ms, 0);
+	create_key(3);
+	CHECK_EQUAL(find_state(2), HAS);
+	CHECK_EQUAL(find_state(3), LACKS);
+	world_end(&world);
+}
+
+static void times_decide_without_an_index_unless_they_are_close(void)
+{
+	begin_at_level("3");
+	CHECK_EQUAL(world_setting(&world, "keep-destroyed", "7d"), OUTCOME_DONE);
+	for (unsigned number = 1; number <= 3; number++)
+		create_key(number);
+	CHECK_EQUAL(world_destroy(&world, 1, 3), OUTCOME_DONE);
+	uint64_t number = world.index;
+	CHECK_EQUAL(find_state(1), LACKS);
+	world.time_ms += HOUR_MS;
+	create_key(4);
+	record_backup(0);
+	world.time_ms += HOUR_MS;
+	change_key(2);
+	undelete_number(number, false);
+	create_key(5);
+	CHECK_EQUAL(find_state(1), HAS);
+	for (unsigned key = 2; key <= 4; key++)
+		CHECK_EQUAL(find_state(key), UNKNOWN);
+	CHECK_EQUAL(find_state(5), LACKS);
+	world.time_ms = clock_wall_ms() + HOUR_MS;
+	record_backup(0);
+	CHECK_EQUAL(find_state(5), UNKNOWN);
+	world_end(&world);
+}
+
+TESTS("store backup mark", SAY(object_is_compared_by_its_creation_and_last_change), SAY(index_stays_within_the_gate_and_the_log_and_never_goes_back),
+      SAY(undeleted_object_and_slot_are_in_no_earlier_backup), SAY(only_objects_slots_and_pins_count_as_changes),
+      SAY(backup_that_raced_leaves_the_time_of_the_first_change_after_it), SAY(pruned_requests_do_not_understate_the_age),
+      SAY(recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup), SAY(times_decide_without_an_index_unless_they_are_close))
