@@ -34,6 +34,7 @@ struct options {
 	const char *label;       /* --label TEXT */
 	const char *max_bytes;   /* --max-bytes SIZE */
 	const char *max_objects; /* --max-objects N */
+	const char *mechanisms;  /* --mechanisms NAME[,NAME...] */
 	const char *module;      /* --module FILE */
 	const char *new_pin_file; /* --new-pin-file FILE */
 	const char *nodes;       /* --nodes N */

@@ -41,6 +41,7 @@ const struct option command_options[] = {
 	OPTION(login, "login", NULL, "try the user PIN once; from --pin-file, $CRATON_PIN or the terminal"),
 	OPTION(max_bytes, "max-bytes", "SIZE", "the most bytes that the slot's objects may take; such as 50000, 64KiB, 10MiB, or none"),
 	OPTION(max_objects, "max-objects", "N", "the most objects that the slot may hold; a number or none"),
+	OPTION(mechanisms, "mechanisms", "NAME[,NAME...]", "limit the key and its later versions to these mechanisms, such as aes-gcm"),
 	OPTION(module, "module", "FILE", "the PKCS#11 module for the nodes' tokens; default: SoftHSM; with --token nss, another libsoftokn3.so"),
 	OPTION(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600"),
 	OPTION(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3"),
@@ -75,6 +76,7 @@ const struct option_text command_option_texts[] = {
 	{ "key", "module", "FILE", "the path of libcraton-pkcs11.so; default: $CRATON_MODULE, then the installed one" },
 	{ "key", "pin-file", "FILE", "read the slot's user PIN from this file; mode 0600, default: $CRATON_PIN, then ask" },
 	{ "key", "slot", "SLOT", "the slot, by id or label; default: that of the URI or the settings, or the only one" },
+	{ "key wrap", "force", NULL, "wrap without a majority, perhaps under a version that was replaced or destroyed" },
 	{ "key import", "certificate", "FILE", "the key's certificate, its authorities, or both" },
 	{ "key import", "force", NULL, "replace the key's certificate by an older one" },
 	{ "key import", "label", "TEXT", "the label of the key and its certificate; default: its name in a PKCS#12 file or the other token, or the file's name" },
@@ -131,19 +133,23 @@ const struct option_text command_option_texts[] = {
 	  "If another slot has taken its label, --label gives it a new one.") \
 	ROW(slots_purge_run, PLAIN, "slot purge", "SLOT", "conf socket yes", "erase the destroyed keys of SLOT (an id or a label) before their grace period ends", \
 	  "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the terminal.") \
-	ROW(key_create_run, PLAIN, "key create", "LABEL", KEY_OPTIONS " escrow folder json require type", "create a master key, or a key of another type", \
+	ROW(key_create_run, PLAIN, "key create", "LABEL", KEY_OPTIONS " escrow folder json mechanisms require type", "create a master key, or a key of another type", \
 	  "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, rsa-3072, rsa-4096;\n" \
 	  "ec-p256, ec-p384, ec-p521, ec-secp256k1; ed25519, ed448; ml-dsa-44, ml-dsa-65, ml-dsa-87; ml-kem-512, ml-kem-768, ml-kem-1024;\n" \
 	  "slh-dsa-sha2-SIZE and slh-dsa-shake-SIZE, where SIZE is 128s, 128f, 192s, 192f, 256s or 256f.\n" \
 	  "The key is not extractable. A label that is in use is refused.") \
-	ROW(key_rotate_run, PLAIN, "key rotate", "LABEL", KEY_OPTIONS " escrow folder json require", "give a master key a new version; the old ones go on decrypting", \
+	ROW(key_rotate_run, PLAIN, "key rotate", "LABEL", KEY_OPTIONS " escrow folder json mechanisms require", "give a master key a new version; the old ones go on decrypting", \
 	  "If the command is interrupted, run it again. A key in escrow needs --escrow.") \
-	ROW(key_wrap_run, PLAIN, "key wrap", "LABEL", KEY_OPTIONS, "encrypt standard input with a master key", \
-	  "Takes up to 1 MiB, and prints one line of text. The encryption is authenticated.") \
+	ROW(key_convert_run, PLAIN, "key convert", "LABEL", KEY_OPTIONS, "leave a master key's label to its newest version, as Java needs it", \
+	  "Earlier versions get the label \"LABEL (version N)\", now and at each rotation. Keys from `craton key create` need no conversion.\n" \
+	  "`craton key unwrap LABEL` and `rewrap` of release 0.3.0 then refuse the files of earlier versions. Its MariaDB plugin still works.") \
+	ROW(key_wrap_run, PLAIN, "key wrap", "LABEL", KEY_OPTIONS " force", "encrypt standard input with a master key", \
+	  "Takes up to 1 MiB, and prints one line of text. The encryption is authenticated. It needs a majority of the members.") \
 	ROW(key_unwrap_run, PLAIN, "key unwrap", "[LABEL]", KEY_OPTIONS, "decrypt a wrapped file from standard input", \
 	  "Prints nothing unless the file is authentic. With LABEL, a file of another key is refused. Also reads the files of slot-secret.") \
 	ROW(key_rewrap_run, PLAIN, "key rewrap", "LABEL FILE...", KEY_OPTIONS " json", "move wrapped files to the newest version of their master key", \
-	  "Replaces each file atomically, and converts those of slot-secret. Exits with 1 if any file failed.") \
+	  "Replaces each file atomically, and converts those of slot-secret. Exits with 1 if any file failed.\n" \
+	  "While no backup has the newest version, FILE.earlier keeps the earlier envelope; a later run removes it.") \
 	ROW(key_import_run, PLAIN, "key import", "FILE", \
 	  KEY_OPTIONS " certificate extractable force from-module from-pin-file from-token id json label passphrase-file", \
 	  "import a private key with its certificates, or move a key from another token", \

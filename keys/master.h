@@ -40,7 +40,7 @@ enum earlier_action {
 struct earlier_facts {
 	CK_ULONG newest, present; /* CK_CRATON_BACKUP_* of the newest version, and of the version that the file has now */
 	bool is_replaced;         /* the file is about to move to the newest version */
-	bool exists, opens;       /* of FILE.earlier; `opens` counts only where the state of backups is unknown */
+	bool exists, opens;       /* of FILE.earlier; `opens`: it unwraps now, to the same secret as the file */
 };
 
 /* Pure. */

@@ -17,9 +17,11 @@ CK_RV version_search(const struct key_slot *slot, const char *name, enum version
 /* The label of a key, without the ending of a renamed version. A label that is too long, or has a NUL, reads as empty. */
 CK_RV version_read_name(const struct key_slot *slot, CK_OBJECT_HANDLE key, struct version_label *out);
 
-/* Gives a pending version its uses. */
-CK_RV version_switch_on(const struct key_slot *slot, const struct key_version *version);
-/* The version goes on decrypting, and is renamed if `versions->renames`. A pending one is left without a use for good. */
+/* Gives a pending version its uses, and in the same step the CKA_ID `id`, unless that is NULL. */
+CK_RV version_switch_on(const struct key_slot *slot, const struct key_version *version, const struct key_id *id);
+/* The version is no longer pending. It keeps any use that another run has just given it. */
+CK_RV version_abandon(const struct key_slot *slot, const struct key_version *version);
+/* The version goes on decrypting, and is renamed if `versions->renames`. */
 CK_RV version_switch_off(const struct key_slot *slot, const char *name, const struct key_versions *versions, const struct key_version *version);
 /* Makes the key one that renames its versions. It cannot be undone. */
 CK_RV version_mark_renaming(const struct key_slot *slot, const struct key_version *version);

@@ -1,7 +1,8 @@
 #include "cli/key/kind.h"
 #include "base/array.h"
-#include "cli/key/object.h"
+#include "cli/key/import/key_parts.h"
 #include "wire/encoding/key_types.h"
+#include "wire/encoding/mechanism_table.h"
 #include <ctype.h>
 #include <string.h>
 
@@ -51,11 +52,14 @@ enum err key_kind_find(const char *name, struct key_kind *out, struct complaint 
 	return complain(complaint, ERR_CONFIG, "--type %.64s: no such type; there are %s", name, names);
 }
 
-struct key_kind key_kind_continue(const struct key_version *version)
+struct key_kind key_kind_continue(const struct key_versions *versions)
 {
 	struct key_kind kind;
-	for (size_t i = 0; version->number && i < COUNT(kinds); i++)
-		if (kinds[i].type == CKK_AES && kinds[i].size == version->size)
+	CK_ULONG size = 0;
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
+		size = version->number && version->size > size ? version->size : size;
+	for (size_t i = 0; i < COUNT(kinds); i++)
+		if (kinds[i].type == CKK_AES && kinds[i].size == size)
 			return kinds[i];
 	key_kind_find(KEY_KIND_DEFAULT, &kind, NULL);
 	return kind;
@@ -71,26 +75,85 @@ bool key_kind_is_pair(const struct key_kind *kind)
 	return key_type_is_pair(key_type_find(kind->type));
 }
 
+/* ---- mechanisms */
+
+/* CKM_AES_GCM becomes aes-gcm. */
+static void spell_mechanism(const char *name, size_t size, char *out, size_t out_size)
+{
+	size_t skipped = size > 4 && strncasecmp(name, "CKM_", 4) == 0 ? 4 : 0;
+	snprintf(out, out_size, "%.*s", (int)(size - skipped), name + skipped);
+	for (char *at = out; *at; at++)
+		*at = (char)(*at == '_' ? '-' : tolower((unsigned char)*at));
+}
+
+static const struct mechanism_facts *find_mechanism(const char *word, size_t size)
+{
+	char wanted[64], name[64];
+	size_t count;
+	const struct mechanism_facts *all = mechanism_facts_all(&count);
+	spell_mechanism(word, size, wanted, sizeof wanted);
+	for (size_t i = 0; i < count; i++) {
+		spell_mechanism(all[i].name, strlen(all[i].name), name, sizeof name);
+		if (strcmp(name, wanted) == 0)
+			return &all[i];
+	}
+	return NULL;
+}
+
+enum err key_kind_parse_mechanisms(const struct key_kind *kind, const char *text, struct key_mechanisms *out, struct complaint *complaint)
+{
+	out->count = 0;
+	for (const char *word = text; word; word = strchr(word, ',') ? strchr(word, ',') + 1 : NULL) {
+		word += strspn(word, " ");
+		size_t size = strcspn(word, ",");
+		const struct mechanism_facts *facts = find_mechanism(word, size);
+		if (!facts)
+			return complain(complaint, ERR_CONFIG, "--mechanisms: \"%.*s\" is no mechanism; give names such as aes-gcm or CKM_AES_GCM, between commas", (int)size, word);
+		if (facts->key_type == KEY_TYPE_NONE || !facts_take_key_type(facts, kind->type) || facts->uses & (CKF_GENERATE | CKF_GENERATE_KEY_PAIR))
+			return complain(complaint, ERR_CONFIG, "--mechanisms: %s is no use of a key of the type %s", facts->name, kind->name);
+		if (out->count == KEY_MECHANISMS_MAX)
+			return complain(complaint, ERR_CONFIG, "--mechanisms takes at most %d names", KEY_MECHANISMS_MAX);
+		out->list[out->count++] = facts->type;
+	}
+	return ERR_OK;
+}
+
+struct key_mechanisms_text key_kind_format_mechanisms(const struct key_mechanisms *mechanisms)
+{
+	struct key_mechanisms_text out = { "" };
+	for (size_t i = 0; i < mechanisms->count; i++) {
+		char word[39];
+		const char *name = mechanism_name(mechanisms->list[i]);
+		snprintf(word, sizeof word, "0x%lx", mechanisms->list[i]);
+		if (name)
+			spell_mechanism(name, strlen(name), word, sizeof word);
+		size_t used = strlen(out.text);
+		snprintf(out.text + used, sizeof out.text - used, "%s%s", i ? "," : "", word);
+	}
+	return out;
+}
+
 /* ---- generating */
 
 #define OFF(type) KEY_ATTRIBUTE_BOOL(type, false)
 #define ON(type) KEY_ATTRIBUTE_BOOL(type, true)
-#define NAME(label, id) KEY_ATTRIBUTE_TEXT(CKA_LABEL, label), { CKA_ID, (void *)(id)->bytes, (id)->size }
+#define NAME(order) KEY_ATTRIBUTE_TEXT(CKA_LABEL, (order)->label), { CKA_ID, (void *)(order)->id.bytes, (order)->id.size }
+#define LIMITS(order) { CKA_ALLOWED_MECHANISMS, (void *)(order)->mechanisms.list, (order)->mechanisms.count * sizeof(CK_MECHANISM_TYPE) }
 
 /* A key that decrypts would reveal what it wraps, and any user can set CKA_WRAP again. So the wrap template, which cannot be changed, admits
  * only keys that cannot be wrapped. */
-static CK_RV generate_secret(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id,
-                             CK_OBJECT_HANDLE *exportable)
+static CK_RV generate_secret(const struct key_session *session, const struct key_order *order, bool exportable, CK_OBJECT_HANDLE *out)
 {
+	const struct key_kind *kind = &order->kind;
 	CK_MECHANISM mechanism = { key_type_find(kind->type)->generation, NULL, 0 };
-	CK_OBJECT_HANDLE key;
 	CK_ATTRIBUTE wrappable[] = { OFF(CKA_EXTRACTABLE) };
 	CK_ATTRIBUTE template[] = {
-		NAME(label, id), KEY_ATTRIBUTE(CKA_VALUE_LEN, kind->size), ON(CKA_PRIVATE), ON(CKA_SENSITIVE), KEY_ATTRIBUTE_BOOL(CKA_TOKEN, !exportable),
+		NAME(order), KEY_ATTRIBUTE(CKA_VALUE_LEN, kind->size), ON(CKA_PRIVATE), ON(CKA_SENSITIVE), KEY_ATTRIBUTE_BOOL(CKA_TOKEN, !exportable),
 		KEY_ATTRIBUTE_BOOL(CKA_EXTRACTABLE, exportable), KEY_ATTRIBUTE_BOOL(CKA_COPYABLE, exportable), KEY_ATTRIBUTE(CKA_WRAP_TEMPLATE, wrappable),
-		OFF(CKA_ENCRYPT), OFF(CKA_DECRYPT), OFF(CKA_SIGN), OFF(CKA_VERIFY), OFF(CKA_WRAP), OFF(CKA_UNWRAP), OFF(CKA_DERIVE),
+		OFF(CKA_ENCRYPT), OFF(CKA_DECRYPT), OFF(CKA_SIGN), OFF(CKA_VERIFY), OFF(CKA_WRAP), OFF(CKA_UNWRAP), OFF(CKA_DERIVE), LIMITS(order),
+		KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED, order->marks_renaming && !exportable),
 	};
-	return session->p11->C_GenerateKey(session->handle, &mechanism, KEY_TEMPLATE(template), exportable ? exportable : &key);
+	return session->p11->C_GenerateKey(session->handle, &mechanism, KEY_TEMPLATE(template), out);
 }
 
 static CK_ATTRIBUTE describe_group(const struct key_kind *kind)
@@ -103,52 +166,66 @@ static CK_ATTRIBUTE describe_group(const struct key_kind *kind)
 }
 
 /* The last attribute of each template is for ML-KEM alone, since earlier releases refuse it. */
-static CK_RV generate_pair(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id)
+static CK_RV generate_pair(const struct key_session *session, const struct key_order *order, CK_OBJECT_HANDLE *private_key)
 {
+	const struct key_kind *kind = &order->kind;
 	CK_MECHANISM mechanism = { key_type_find(kind->type)->generation, NULL, 0 };
-	CK_OBJECT_HANDLE public_key, private_key;
+	CK_OBJECT_HANDLE public_key;
 	bool is_kem = kind->type == CKK_ML_KEM;
 	CK_ATTRIBUTE public_template[] = {
-		NAME(label, id), describe_group(kind), ON(CKA_TOKEN), KEY_ATTRIBUTE_BOOL(CKA_VERIFY, !is_kem), KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, kind->type == CKK_RSA),
+		NAME(order), describe_group(kind), ON(CKA_TOKEN), KEY_ATTRIBUTE_BOOL(CKA_VERIFY, !is_kem), KEY_ATTRIBUTE_BOOL(CKA_ENCRYPT, kind->type == CKK_RSA),
 		OFF(CKA_VERIFY_RECOVER), OFF(CKA_WRAP), ON(CKA_ENCAPSULATE),
 	};
 	CK_ATTRIBUTE private_template[] = {
-		NAME(label, id), ON(CKA_TOKEN), ON(CKA_PRIVATE), ON(CKA_SENSITIVE), OFF(CKA_EXTRACTABLE),
+		NAME(order), ON(CKA_TOKEN), ON(CKA_PRIVATE), ON(CKA_SENSITIVE), OFF(CKA_EXTRACTABLE), LIMITS(order),
 		OFF(CKA_SIGN), OFF(CKA_SIGN_RECOVER), OFF(CKA_DECRYPT), OFF(CKA_UNWRAP), OFF(CKA_DERIVE), OFF(CKA_DECAPSULATE),
 	};
 	CK_ULONG left_out = is_kem ? 0 : 1;
 	return session->p11->C_GenerateKeyPair(session->handle, &mechanism, public_template, COUNT(public_template) - left_out, private_template,
-	                                       COUNT(private_template) - left_out, &public_key, &private_key);
+	                                       COUNT(private_template) - left_out, &public_key, private_key);
 }
 
-CK_RV key_kind_generate(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id,
-                        CK_OBJECT_HANDLE *exportable)
+CK_RV key_kind_generate(const struct key_session *session, const struct key_order *order, bool is_exportable, CK_OBJECT_HANDLE *out)
 {
-	return key_kind_is_pair(kind) ? generate_pair(session, kind, label, id) : generate_secret(session, kind, label, id, exportable);
+	return key_kind_is_pair(&order->kind) ? generate_pair(session, order, out) : generate_secret(session, order, is_exportable, out);
 }
 
-CK_RV key_kind_store(const struct key_session *session, CK_OBJECT_HANDLE exportable)
+CK_RV key_kind_store(const struct key_session *session, const struct key_order *order, CK_OBJECT_HANDLE exportable, CK_OBJECT_HANDLE *out)
 {
-	CK_OBJECT_HANDLE key;
-	CK_ATTRIBUTE template[] = { ON(CKA_TOKEN), OFF(CKA_EXTRACTABLE), OFF(CKA_COPYABLE) };
-	return session->p11->C_CopyObject(session->handle, exportable, KEY_TEMPLATE(template), &key);
+	CK_ATTRIBUTE template[] = { ON(CKA_TOKEN), OFF(CKA_EXTRACTABLE), OFF(CKA_COPYABLE), KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED, order->marks_renaming) };
+	return session->p11->C_CopyObject(session->handle, exportable, KEY_TEMPLATE(template), out);
 }
 
-/* ---- switching */
+/* ---- the id of a pair */
 
-CK_RV key_kind_switch_on(const struct key_session *session, const struct key_version *version)
+static CK_RV choose_pair_id(const struct key_session *session, CK_OBJECT_HANDLE public_key, CK_KEY_TYPE type, struct key_id *out)
 {
-	CK_DATE today = key_object_format_today();
-	bool is_master = version->type == CKK_AES;
-	CK_ATTRIBUTE template[] = {
-		KEY_ATTRIBUTE(CKA_START_DATE, today), ON(is_master ? CKA_ENCRYPT : version->type == CKK_ML_KEM ? CKA_DECAPSULATE : CKA_SIGN),
-		KEY_ATTRIBUTE_BOOL(CKA_DECRYPT, is_master || version->type == CKK_RSA), ON(CKA_VERIFY),
-	};
-	return session->p11->C_SetAttributeValue(session->handle, version->handle, template, version->type == CKK_GENERIC_SECRET ? 4 : 3);
+	enum key_layout layout = key_type_find(type)->layout;
+	CK_ATTRIBUTE_TYPE part = layout == KEY_LAYOUT_RSA ? CKA_MODULUS : layout == KEY_LAYOUT_CURVE ? CKA_EC_POINT : CKA_VALUE;
+	struct attribute_list attributes = { 0 };
+	struct buf value;
+	buf_init(&value, ATTRIBUTE_SIZE_MAX);
+	CK_RV rv = key_session_read(session, public_key, part, &value);
+	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE(CKA_KEY_TYPE, type), { part, value.data, value.size } };
+	if (rv == CKR_OK)
+		rv = value.size > 3 ? attributes_from_template(KEY_TEMPLATE(template), &attributes) : CKR_ATTRIBUTE_VALUE_INVALID;
+	out->size = KEY_DEFAULT_ID_SIZE;
+	if (rv == CKR_OK)
+		key_parts_choose_id(&attributes, out->bytes);
+	attribute_list_finish(&attributes);
+	buf_finish(&value);
+	return rv;
 }
 
-CK_RV key_kind_switch_off(const struct key_session *session, const struct key_version *version)
+/* The halves are created in one step, so the public one directly precedes the private one, whatever its id is by now. It is changed first: while the
+ * private key is pending, the next run repeats both steps. */
+CK_RV key_kind_switch_on_pair(const struct key_session *session, const struct key_versions *versions, const struct key_version *version)
 {
-	CK_ATTRIBUTE template[] = { OFF(CKA_ENCRYPT), OFF(CKA_WRAP), OFF(CKA_SIGN) };
-	return session->p11->C_SetAttributeValue(session->handle, version->handle, KEY_TEMPLATE(template));
+	struct key_id id;
+	if (version == versions->list || version[-1].class != CKO_PUBLIC_KEY || version[-1].type != version->type || !key_type_find(version->type))
+		return version_switch_on(KEY_SLOT(session), version, NULL);
+	CK_RV rv = choose_pair_id(session, version[-1].handle, version->type, &id);
+	if (rv == CKR_OK)
+		rv = session->p11->C_SetAttributeValue(session->handle, version[-1].handle, &(CK_ATTRIBUTE){ CKA_ID, id.bytes, id.size }, 1);
+	return rv == CKR_OK ? version_switch_on(KEY_SLOT(session), version, &id) : rv;
 }

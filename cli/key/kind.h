@@ -1,7 +1,7 @@
 /* The kinds of keys that `craton key create` makes, and their attributes. */
 #pragma once
 #include "cli/key/module/session.h"
-#include "keys/version.h"
+#include "keys/version_store.h"
 #include "wire/encoding/parameter_set.h"
 
 #define KEY_KIND_DEFAULT "aes-256"
@@ -16,16 +16,31 @@ struct key_kind {
 /* ERR_CONFIG with a complaint that lists all names. */
 enum err key_kind_find(const char *name, struct key_kind *out, struct complaint *complaint);
 struct key_kind key_kind_from_set(const struct parameter_set *set);
-/* The kind of a further version of this master key. */
-struct key_kind key_kind_continue(const struct key_version *version);
+/* The kind of a further version of this master key: that of its longest version. */
+struct key_kind key_kind_continue(const struct key_versions *versions);
 bool key_kind_is_pair(const struct key_kind *kind);
 bool key_kind_is_post_quantum(const struct key_kind *kind);
 
-/* Generates a pending version. With `exportable` it is an extractable session object, and *exportable is its handle; only for a secret key. */
-CK_RV key_kind_generate(const struct key_session *session, const struct key_kind *kind, const char *label, const struct key_id *id,
-                        CK_OBJECT_HANDLE *exportable);
+/* The value of --mechanisms: names such as aes-gcm or CKM_AES_GCM, between commas. NULL: no limit. ERR_CONFIG, also for one that takes another type of key. */
+enum err key_kind_parse_mechanisms(const struct key_kind *kind, const char *text, struct key_mechanisms *out, struct complaint *complaint);
+struct key_mechanisms_text {
+	char text[KEY_MECHANISMS_MAX * 40];
+};
+/* As that option takes them. */
+struct key_mechanisms_text key_kind_format_mechanisms(const struct key_mechanisms *mechanisms);
+
+/* A version that is to be made. */
+struct key_order {
+	struct key_kind kind;
+	const char *label;
+	struct key_id id;
+	struct key_mechanisms mechanisms;
+	bool marks_renaming;
+};
+
+/* Generates a pending version; *out is its secret or private key. If `is_exportable`, it is an extractable session object; only for a secret key. */
+CK_RV key_kind_generate(const struct key_session *session, const struct key_order *order, bool is_exportable, CK_OBJECT_HANDLE *out);
 /* Copies such a session object into the slot, as not extractable. */
-CK_RV key_kind_store(const struct key_session *session, CK_OBJECT_HANDLE exportable);
-CK_RV key_kind_switch_on(const struct key_session *session, const struct key_version *version);
-/* The version still decrypts. */
-CK_RV key_kind_switch_off(const struct key_session *session, const struct key_version *version);
+CK_RV key_kind_store(const struct key_session *session, const struct key_order *order, CK_OBJECT_HANDLE exportable, CK_OBJECT_HANDLE *out);
+/* Switches a pending pair on. Both halves get the id by which NSS finds a certificate's key. */
+CK_RV key_kind_switch_on_pair(const struct key_session *session, const struct key_versions *versions, const struct key_version *version);

@@ -1,164 +1,167 @@
-/* craton key rewrap. The folder of each file is locked (flock) from reading to renaming, as the MariaDB plugin locks it to add a key. */
-#include "base/file.h"
+/* craton key rewrap. While the latest backup lacks the newest version, FILE.earlier keeps an envelope that this backup opens (keys/master.h). */
 #include "base/text/json_output.h"
-#include "cli/key/version_search.h"
-#include "cli/key/wrapped/wrapped_file.h"
+#include "cli/key/wrapped/locked_file.h"
+#include "cli/key/wrapped/wrap_cipher.h"
 #include <errno.h>
-#include <fcntl.h>
-#include <linux/limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
-#define DRAFT_NAME ".craton-rewrap" /* the lock makes one name enough, and the next run removes what a killed one has left */
-#define ACL_ATTRIBUTE "system.posix_acl_access"
-
-struct locked_file {
-	char folder_path[PATH_MAX];
-	const char *name; /* within folder_path's bytes */
-	int folder, fd;
-	struct stat status;
+struct rewrapping {
+	const struct key_session *session;
+	const char *key_name;
+	struct locked_file file;
+	char earlier_name[NAME_MAX + sizeof EARLIER_SUFFIX];
+	struct buf old_text;
+	struct unwrapped old;
+	char *new_text; /* NULL: the file is current */
+	struct key_version newest;
+	struct earlier_facts facts;
+	bool is_earlier_foreign;   /* the name is taken by something that is no wrapped file */
+	bool is_earlier_different; /* it may hold a secret that the file does not */
 };
 
-/* ---- the old file */
+/* ---- reading */
 
-static bool lock_folder(const struct locked_file *file)
+static enum err prepare_text(struct rewrapping *job, struct complaint *complaint)
 {
-	if (flock(file->folder, LOCK_EX | LOCK_NB) == 0)
-		return true;
-	if (errno == EWOULDBLOCK)
-		fprintf(stderr, "craton: waiting for another process, which has locked the folder %s/\n", file->folder_path);
-	return flock(file->folder, LOCK_EX) == 0;
-}
-
-static enum err lock_file(const char *path, struct locked_file *file, struct complaint *complaint)
-{
-	if (!realpath(path, file->folder_path))
-		return complain(complaint, ERR_IO, "%s", strerror(errno));
-	char *slash = strrchr(file->folder_path, '/');
-	*slash = '\0';
-	file->name = slash + 1;
-	file->folder = open(*file->folder_path ? file->folder_path : "/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (file->folder < 0 || !lock_folder(file))
-		return complain(complaint, ERR_IO, "its folder cannot be locked: %s", strerror(errno));
-	file->fd = openat(file->folder, file->name, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
-	if (file->fd < 0 || fstat(file->fd, &file->status) != 0)
-		return complain(complaint, ERR_IO, "%s", strerror(errno));
-	if (!S_ISREG(file->status.st_mode) || file->status.st_size > WRAPPED_TEXT_SIZE_MAX)
-		return complain(complaint, ERR_CONFIG, "it is not a file that `craton key wrap` has written");
-	return ERR_OK;
-}
-
-static enum err read_wrapped(const struct locked_file *file, struct wrapped_file *out, struct complaint *complaint)
-{
-	static uint8_t text[WRAPPED_TEXT_SIZE_MAX];
-	size_t size = 0;
-	ssize_t got;
-	while ((got = read(file->fd, text + size, sizeof text - size)) > 0)
-		size += (size_t)got;
-	return got < 0 ? complain(complaint, ERR_IO, "%s", strerror(errno)) : wrapped_file_parse((struct bytes){ text, size }, out, complaint);
-}
-
-/* ---- the new file */
-
-/* An access control list must be copied: without it the same mode would grant other rights. Other attributes, such as a label of SELinux, are
- * copied where this user may. */
-static bool copy_extended_attributes(int from, int to)
-{
-	static char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX];
-	ssize_t names_size = flistxattr(from, names, sizeof names);
-	fremovexattr(to, ACL_ATTRIBUTE); /* the folder's default */
-	for (const char *name = names; names_size > 0 && name < names + names_size; name += strlen(name) + 1) {
-		ssize_t size = fgetxattr(from, name, value, sizeof value);
-		if ((size < 0 || fsetxattr(to, name, value, (size_t)size, 0) != 0) && strcmp(name, ACL_ATTRIBUTE) == 0)
-			return false;
-	}
-	return true;
-}
-
-static enum err fill_draft(const struct locked_file *file, int draft, const struct buf *text, struct complaint *complaint)
-{
-	if (fchown(draft, file->status.st_uid, file->status.st_gid) != 0)
-		return complain(complaint, ERR_IO, "its owner and group cannot be kept: %s; run this as its owner or as root", strerror(errno));
-	if (!copy_extended_attributes(file->fd, draft) || !file_fill(draft, text->data, text->size, file->status.st_mode & ALLPERMS, (uid_t)-1, (gid_t)-1) ||
-	    renameat(file->folder, DRAFT_NAME, file->folder, file->name) != 0)
-		return complain(complaint, ERR_IO, "it is unchanged, because the new file cannot be written: %s", strerror(errno));
-	return ERR_OK;
-}
-
-static enum err replace_file(const struct locked_file *file, const struct buf *text, struct complaint *complaint)
-{
-	unlinkat(file->folder, DRAFT_NAME, 0);
-	int draft = openat(file->folder, DRAFT_NAME, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	if (draft < 0)
-		return complain(complaint, ERR_IO, "it is unchanged, because no file can be created in its folder: %s", strerror(errno));
-	enum err err = fill_draft(file, draft, text, complaint);
-	close(draft);
-	if (err != ERR_OK)
-		unlinkat(file->folder, DRAFT_NAME, 0);
-	return err;
-}
-
-/* ---- the command */
-
-/* The folder is synced for a current file, too: an earlier run may have been killed just after it had renamed it. */
-static enum err rewrap_locked(const struct key_session *session, const char *label, const struct locked_file *file, bool *is_current,
-                              struct complaint *complaint)
-{
-	struct wrapped_file old;
-	struct secret *plain = NULL;
-	struct key_id newest;
-	struct buf text;
-	wrapped_file_init(&old);
-	buf_init(&text, WRAPPED_TEXT_SIZE_MAX);
-	enum err err = read_wrapped(file, &old, complaint);
+	struct wrapped_file old = { .size = 0 };
+	enum err err = locked_file_read(&job->file, job->file.name, &job->old_text, complaint);
 	if (err == ERR_OK)
-		err = wrap_decrypt(session, label, &old, &plain, complaint);
+		err = wrap_parse(job->old_text.data, job->old_text.size, &old, complaint);
 	if (err == ERR_OK)
-		err = wrap_find_newest(session, label, &newest, complaint);
-	*is_current = err == ERR_OK && !old.is_slot_secret && key_id_equal(&old.id, &newest);
-	if (err == ERR_OK && !*is_current)
-		err = wrap_encrypt(session, label, plain, &text, complaint);
-	if (err == ERR_OK && !*is_current)
-		err = replace_file(file, &text, complaint);
-	if (err == ERR_OK && fsync(file->folder) != 0)
-		err = complain(complaint, ERR_IO, "its folder cannot be synced: %s; keep the earlier version of the key, and repeat the command", strerror(errno));
-	secret_destroy(plain);
-	buf_finish(&text);
+		err = key_explain(key_slot_synchronize(KEY_SLOT(job->session), true), complaint, "the newest version cannot be found");
+	if (err == ERR_OK)
+		err = wrap_decrypt(job->session, job->key_name, &old, &job->old, complaint);
+	if (err == ERR_OK)
+		err = wrap_find_newest(job->session, job->key_name, &job->newest, complaint);
+	if (err == ERR_OK && (old.is_slot_secret || job->old.key != job->newest.handle))
+		err = wrap_encrypt(job->session, job->key_name, job->old.plain, &job->new_text, &job->newest, complaint);
 	wrapped_file_finish(&old);
 	return err;
 }
 
-/* "rewrapped" or "current"; NULL with a complaint. */
-static const char *rewrap_file(const struct key_session *session, const char *label, const char *path, struct complaint *complaint)
+/* Only a failure of the cluster is an error. */
+static enum err examine_earlier(struct rewrapping *job, struct complaint *complaint)
 {
-	struct locked_file file = { .folder = -1, .fd = -1 };
-	bool is_current = false;
-	enum err err = lock_file(path, &file, complaint);
-	if (err == ERR_OK)
-		err = rewrap_locked(session, label, &file, &is_current, complaint);
-	if (err == ERR_OK && !is_current && file.status.st_nlink > 1)
-		fprintf(stderr, "craton: warning: %s had other hard links, which still need the earlier version of the key\n", path);
-	if (file.fd >= 0)
-		close(file.fd);
-	if (file.folder >= 0)
-		close(file.folder);
-	return err != ERR_OK ? NULL : is_current ? "current" : "rewrapped";
+	struct buf text;
+	struct wrapped_file earlier = { .size = 0 };
+	struct unwrapped result = { .plain = NULL };
+	buf_init(&text, WRAPPED_TEXT_SIZE_MAX);
+	enum err err = locked_file_read(&job->file, job->earlier_name, &text, complaint);
+	job->facts.exists = err == ERR_OK && wrap_parse(text.data, text.size, &earlier, complaint) == ERR_OK;
+	job->is_earlier_foreign = err != ERR_NOT_FOUND && !job->facts.exists;
+	err = job->facts.exists ? wrap_decrypt(job->session, job->key_name, &earlier, &result, complaint) : ERR_OK;
+	job->facts.opens = result.plain && secret_equal(result.plain->data, result.plain->size, job->old.plain->data, job->old.plain->size);
+	job->is_earlier_different = !job->facts.opens && !result.lacks_key;
+	secret_destroy(result.plain);
+	wrapped_file_finish(&earlier);
+	buf_finish(&text);
+	return err == ERR_NOT_FOUND || err == ERR_DAMAGED || result.lacks_key ? ERR_OK : err;
 }
 
-static enum err rewrap_files(const struct key_session *session, const char *label, const struct options *options, struct complaint *complaint)
+static enum err gather_facts(struct rewrapping *job, struct complaint *complaint)
+{
+	job->facts.is_replaced = job->new_text != NULL;
+	CK_RV rv = key_slot_get_backup_state(KEY_SLOT(job->session), job->newest.handle, &job->facts.newest);
+	if (rv == CKR_OK)
+		rv = key_slot_get_backup_state(KEY_SLOT(job->session), job->old.key, &job->facts.present);
+	snprintf(job->earlier_name, sizeof job->earlier_name, "%s" EARLIER_SUFFIX, job->file.name);
+	return rv == CKR_OK ? examine_earlier(job, complaint) : key_explain(rv, complaint, "the state of the backups cannot be read");
+}
+
+/* ---- writing */
+
+static enum err sync_folder(const struct rewrapping *job, struct complaint *complaint)
+{
+	if (fsync(job->file.folder) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_IO, "its folder cannot be synced: %s; keep the earlier version of the key, and repeat the command", strerror(errno));
+}
+
+static enum err save_earlier(struct rewrapping *job, struct complaint *complaint)
+{
+	if (job->is_earlier_foreign)
+		return complain(complaint, ERR_REFUSED, "it is unchanged, because %s cannot take its earlier envelope; move that file away, or run `craton backup save` first",
+		                job->earlier_name);
+	enum err err = locked_file_write(&job->file, job->earlier_name, (struct bytes){ job->old_text.data, job->old_text.size }, complaint);
+	job->facts.exists |= err == ERR_OK;
+	return err;
+}
+
+/* The folder is also synced where nothing was written: an earlier run may have been killed just after it had renamed a file. */
+static enum err write_files(struct rewrapping *job, struct complaint *complaint)
+{
+	enum earlier_action action = master_plan_earlier(&job->facts);
+	enum err err = action == EARLIER_SAVE ? save_earlier(job, complaint) : ERR_OK;
+	if (err == ERR_OK && job->new_text && job->facts.exists)
+		err = sync_folder(job, complaint);
+	if (err == ERR_OK && job->new_text)
+		err = locked_file_write(&job->file, job->file.name, (struct bytes){ job->new_text, strlen(job->new_text) }, complaint);
+	if (err == ERR_OK)
+		err = sync_folder(job, complaint);
+	if (err != ERR_OK || action != EARLIER_REMOVE)
+		return err;
+	if (job->is_earlier_different)
+		fprintf(stderr, "craton: %s/%s stays, because it has another secret than its file\n", job->file.folder_path, job->earlier_name);
+	else if (unlinkat(job->file.folder, job->earlier_name, 0) != 0)
+		fprintf(stderr, "craton: warning: %s/%s cannot be removed: %s\n", job->file.folder_path, job->earlier_name, strerror(errno));
+	job->facts.exists = false;
+	return ERR_OK;
+}
+
+/* ---- the command */
+
+/* "rewrapped" or "current"; NULL with a complaint. */
+static const char *rewrap_file(const struct key_session *session, const char *key_name, const char *path, bool *keeps_earlier, struct complaint *complaint)
+{
+	struct rewrapping job = { .session = session, .key_name = key_name };
+	buf_init(&job.old_text, WRAPPED_TEXT_SIZE_MAX);
+	enum err err = locked_file_open(path, &job.file, complaint);
+	if (err == ERR_OK)
+		err = prepare_text(&job, complaint);
+	if (job.old.lacks_key)
+		wrap_advise_earlier(realpath(path, (char[PATH_MAX]){ "" }), complaint);
+	if (err == ERR_OK)
+		err = gather_facts(&job, complaint);
+	if (err == ERR_OK)
+		err = write_files(&job, complaint);
+	if (err == ERR_OK && job.new_text && job.file.status.st_nlink > 1)
+		fprintf(stderr, "craton: warning: %s had other hard links, which still need the earlier version of the key\n", path);
+	const char *result = err != ERR_OK ? NULL : job.new_text ? "rewrapped" : "current";
+	*keeps_earlier = result && job.facts.exists;
+	free(job.new_text);
+	secret_destroy(job.old.plain);
+	buf_finish(&job.old_text);
+	locked_file_close(&job.file);
+	return result;
+}
+
+/* A pattern such as `*` also names the earlier envelopes, which must keep their version. */
+static bool is_earlier_envelope(const char *path)
+{
+	char file[PATH_MAX];
+	size_t size = strlen(path), suffix_size = strlen(EARLIER_SUFFIX);
+	if (size <= suffix_size || strcmp(path + size - suffix_size, EARLIER_SUFFIX) != 0)
+		return false;
+	snprintf(file, sizeof file, "%.*s", (int)(size - suffix_size), path);
+	return access(file, F_OK) == 0;
+}
+
+static enum err rewrap_files(const struct key_session *session, const char *name, const struct options *options, struct complaint *complaint)
 {
 	json_t *document = json_object(), *files = json_put(document, "files", json_array());
-	size_t failures = 0;
+	size_t failures = 0, earlier_count = 0;
 	for (size_t i = 1; i < options->operand_count; i++) {
-		const char *path = options->operands[i], *result = rewrap_file(session, label, path, complaint);
+		bool keeps_earlier = false;
+		const char *path = options->operands[i];
+		const char *result = is_earlier_envelope(path) ? "skipped" : rewrap_file(session, name, path, &keeps_earlier, complaint);
 		json_t *file = json_append(files, json_object());
 		json_put_text(file, "file", path);
 		json_put_text(file, "result", result ? result : "failed");
+		json_put(file, "keeps_earlier", json_boolean(keeps_earlier));
 		failures += !result;
+		earlier_count += keeps_earlier;
 		if (!result)
 			fprintf(stderr, "craton: %s: %s\n", path, complaint->text);
 		else if (!options->json)
@@ -169,8 +172,11 @@ static enum err rewrap_files(const struct key_session *session, const char *labe
 	else
 		json_decref(document);
 	fflush(stdout);
+	if (earlier_count && !options->json)
+		fprintf(stderr, "craton: no backup is known to have the newest version, so FILE" EARLIER_SUFFIX " keeps what a restored cluster can open; "
+		        "run `craton backup save`, then this command again\n");
 	if (failures)
-		return complain(complaint, ERR_REFUSED, "%zu of %zu files failed; keep the earlier versions of \"%s\"", failures, options->operand_count - 1, label);
+		return complain(complaint, ERR_REFUSED, "%zu of %zu files failed; keep the earlier versions of \"%s\"", failures, options->operand_count - 1, name);
 	return ERR_OK;
 }
 
@@ -178,12 +184,12 @@ COMMAND(key_rewrap_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct key_session session;
-	struct name_part label;
-	enum err err = version_open_named(options, options->operand, &session, &label, &complaint);
+	struct name_part name;
+	enum err err = master_name_open(options, options->operand, true, &session, &name, &complaint);
 	if (err == ERR_OK)
-		err = wrap_find_newest(&session, label.data, &(struct key_id){ .size = 0 }, &complaint);
+		err = wrap_find_newest(&session, name.data, &(struct key_version){ .handle = 0 }, &complaint);
 	if (err == ERR_OK)
-		err = rewrap_files(&session, label.data, options, &complaint);
+		err = rewrap_files(&session, name.data, options, &complaint);
 	key_session_close(&session);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

@@ -1,12 +1,14 @@
 /* craton key wrap and unwrap. The input is read before the PIN is asked for, so that the commands of a pipeline take turns at the terminal. */
 #include "base/file.h"
 #include "base/terminal/output.h"
-#include "cli/key/version_search.h"
-#include "cli/key/wrapped/wrapped_file.h"
+#include "cli/key/wrapped/wrap_cipher.h"
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define FIRST_READ_SIZE 4000 /* bytes; a user may lock little memory, and most secrets fit into one page */
@@ -60,18 +62,19 @@ static enum err wrap_input(const struct options *options, const struct secret *p
 {
 	struct key_session session;
 	struct name_part label;
-	struct buf text;
+	char *line = NULL;
 	assert(plain);
-	buf_init(&text, WRAPPED_TEXT_SIZE_MAX);
-	enum err err = version_open_named(options, options->operand, &session, &label, complaint);
+	enum err err = master_name_open(options, options->operand, !options->force, &session, &label, complaint);
+	if (err == ERR_OK && options->force)
+		key_session_warn_if_stale(&session);
 	if (err == ERR_OK)
-		err = wrap_encrypt(&session, label.data, plain, &text, complaint);
+		err = wrap_encrypt(&session, label.data, plain, &line, &(struct key_version){ .handle = 0 }, complaint);
 	key_session_close(&session);
 	if (err == ERR_OK && !plain->size)
 		fprintf(stderr, "craton: warning: standard input was empty\n");
-	if (err == ERR_OK)
-		err = write_output(text.data, text.size, complaint);
-	buf_finish(&text);
+	if (line)
+		err = write_output((const uint8_t *)line, strlen(line), complaint);
+	free(line);
 	return err;
 }
 
@@ -91,19 +94,28 @@ static enum err name_input(enum err err, struct complaint *complaint)
 	return err == ERR_OK ? err : complain(complaint, err, "standard input: %s", complaint->text);
 }
 
+static void advise_earlier(struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	struct stat status;
+	wrap_advise_earlier(fstat(STDIN_FILENO, &status) == 0 && S_ISREG(status.st_mode) ? realpath("/dev/stdin", path) : NULL, complaint);
+}
+
 static enum err unwrap_file(const struct options *options, const struct wrapped_file *file, struct complaint *complaint)
 {
 	struct key_session session;
 	struct name_part label;
-	struct secret *plain = NULL;
-	enum err err = options->operand ? version_open_named(options, options->operand, &session, &label, complaint)
+	struct unwrapped result = { .plain = NULL };
+	enum err err = options->operand ? master_name_open(options, options->operand, false, &session, &label, complaint)
 	                                : key_session_open(options, options->slot, &session, complaint);
 	if (err == ERR_OK)
-		err = name_input(wrap_decrypt(&session, options->operand ? label.data : NULL, file, &plain, complaint), complaint);
+		err = name_input(wrap_decrypt(&session, options->operand ? label.data : NULL, file, &result, complaint), complaint);
 	key_session_close(&session);
-	if (plain)
-		err = write_output(plain->data, plain->size, complaint);
-	secret_destroy(plain);
+	if (result.lacks_key)
+		advise_earlier(complaint);
+	if (result.plain)
+		err = write_output(result.plain->data, result.plain->size, complaint);
+	secret_destroy(result.plain);
 	return err;
 }
 
@@ -111,11 +123,10 @@ COMMAND(key_unwrap_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct secret *text = NULL;
-	struct wrapped_file file;
-	wrapped_file_init(&file);
+	struct wrapped_file file = { .size = 0 };
 	enum err err = read_input(WRAPPED_TEXT_SIZE_MAX, &text, &complaint);
 	if (err == ERR_OK && text)
-		err = name_input(wrapped_file_parse((struct bytes){ text->data, text->size }, &file, &complaint), &complaint);
+		err = name_input(wrap_parse(text->data, text->size, &file, &complaint), &complaint);
 	secret_destroy(text);
 	if (err == ERR_OK)
 		err = unwrap_file(options, &file, &complaint);

@@ -1,18 +1,19 @@
+#include "cli/key/wrapped/wrap_cipher.h"
 #include "base/text/shell_word.h"
-#include "cli/key/version_search.h"
-#include "cli/key/wrapped/wrapped_file.h"
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#define SLOT_SECRET_LABEL "database-master-" /* and the key's id */
 #define CHECKSUM_SIZE (2 * (size_t)SHA256_SIZE)
 
-static CK_GCM_PARAMS describe_gcm(uint8_t *iv, struct wrapped_header *header)
-{
-	return (CK_GCM_PARAMS){ iv, WRAPPED_IV_SIZE, 8UL * WRAPPED_IV_SIZE, (uint8_t *)header->text, strlen(header->text), 8UL * WRAPPED_TAG_SIZE };
-}
-
 /* ---- unwrapping */
+
+enum err wrap_parse(const void *text, size_t size, struct wrapped_file *out, struct complaint *complaint)
+{
+	const char *refusal = wrapped_file_parse(text, size, out);
+	return refusal ? complain(complaint, ERR_MALFORMED, "%s", refusal) : ERR_OK;
+}
 
 static bool strip_checksum(struct secret *plain)
 {
@@ -31,180 +32,85 @@ static bool strip_checksum(struct secret *plain)
 	return is_right;
 }
 
-static CK_RV decrypt_with(const struct key_session *session, CK_OBJECT_HANDLE key, const struct wrapped_file *file, struct secret **out)
+static enum err explain_decryption(const struct key_session *session, CK_RV rv, const char *wanted, const char *name, const struct wrapped_file *file,
+                                   struct complaint *complaint)
 {
-	struct wrapped_header header = wrapped_file_header(&file->id);
-	CK_GCM_PARAMS gcm = describe_gcm((uint8_t *)file->iv, &header);
-	CK_MECHANISM mechanism = file->is_slot_secret ? (CK_MECHANISM){ CKM_AES_CBC_PAD, (void *)file->iv, sizeof file->iv }
-	                                              : (CK_MECHANISM){ CKM_AES_GCM, &gcm, sizeof gcm };
-	CK_ULONG size = file->ciphertext.size;
-	struct secret *plain = secret_create(NULL, size);
-	if (!plain)
-		return CKR_HOST_MEMORY;
-	CK_RV rv = session->p11->C_DecryptInit(session->handle, &mechanism, key);
-	if (rv == CKR_OK)
-		rv = session->p11->C_Decrypt(session->handle, file->ciphertext.data, file->ciphertext.size, plain->data, &size);
-	if (rv == CKR_OK)
-		plain->size = size;
-	if (rv == CKR_OK && file->is_slot_secret && !strip_checksum(plain))
-		rv = CKR_ENCRYPTED_DATA_INVALID;
-	if (rv == CKR_OK)
-		*out = plain;
-	else
-		secret_destroy(plain);
-	return rv;
-}
-
-static bool is_label_accepted(const char *wanted, const char *label, const struct wrapped_file *file)
-{
-	size_t size = strlen(SLOT_SECRET_LABEL);
-	if (!wanted || strcmp(wanted, label) == 0)
-		return true;
-	return file->is_slot_secret && strncmp(label, SLOT_SECRET_LABEL, size) == 0 && strcmp(label + size, key_id_format(&file->id).text) == 0;
-}
-
-static enum err explain_decryption(CK_RV rv, const char *label, struct complaint *complaint)
-{
+	if (rv == MASTER_NO_KEY)
+		return complain(complaint, ERR_NOT_FOUND, "slot %lu \"%s\" has no master key with its id %s; choose its slot with --slot, or see `craton key undelete`. "
+		                "Or the cluster was restored from a backup that is older than the key", session->slot, session->slot_label, key_id_format(&file->id).text);
+	if (rv == MASTER_OTHER_KEY)
+		return complain(complaint, ERR_NOT_FOUND, "it belongs to the key \"%s\", not to \"%s\"; `craton key unwrap %s` opens it", name, wanted,
+		                shell_word_quote(name).text);
 	if (rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_AEAD_DECRYPT_FAILED)
-		return complain(complaint, ERR_DAMAGED, "it was changed, or was not wrapped with this slot's key \"%s\"; restore the file from a copy", label);
-	return key_explain(rv, complaint, "the key \"%s\" cannot decrypt it", label);
+		return complain(complaint, ERR_DAMAGED, "it was changed, or was not wrapped with this slot's key \"%s\"; restore the file from a copy", name);
+	return *name ? key_explain(rv, complaint, "the key \"%s\" cannot decrypt it", name) : key_explain(rv, complaint, "its key cannot be looked up");
 }
 
-/* Other programs may give one id to several keys, so each is tried. */
-static enum err try_keys(const struct key_session *session, const struct key_handles *keys, const char *wanted, const struct wrapped_file *file,
-                         struct secret **out, struct complaint *complaint)
-{
-	enum err err = ERR_NOT_FOUND;
-	for (size_t i = 0; err != ERR_OK && i < keys->count; i++) {
-		struct name_part label;
-		CK_RV rv = version_read_label(session, keys->list[i], &label);
-		if (rv != CKR_OK)
-			return key_explain(rv, complaint, "its key cannot be read");
-		if (is_label_accepted(wanted, label.data, file))
-			err = explain_decryption(decrypt_with(session, keys->list[i], file, out), label.data, complaint);
-		else if (err == ERR_NOT_FOUND)
-			complain(complaint, err, "it belongs to the key \"%s\", not to \"%s\"; `craton key unwrap %s` opens it", label.data, wanted,
-			         shell_word_quote(label.data).text);
-	}
-	return err;
-}
-
-enum err wrap_decrypt(const struct key_session *session, const char *label, const struct wrapped_file *file, struct secret **out,
+enum err wrap_decrypt(const struct key_session *session, const char *name, const struct wrapped_file *file, struct unwrapped *out,
                       struct complaint *complaint)
 {
-	struct key_handles keys;
-	CK_ATTRIBUTE template[] = {
-		{ CKA_ID, (void *)file->id.bytes, file->id.size }, KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), KEY_ATTRIBUTE_NUMBER(CKA_KEY_TYPE, CKK_AES),
-		KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true), /* see version_search.h */
-	};
-	enum err err = key_explain(key_slot_find(KEY_SLOT(session), KEY_TEMPLATE(template), &keys), complaint, "its key cannot be looked up");
-	if (err == ERR_OK && !keys.count)
-		err = complain(complaint, ERR_NOT_FOUND, "slot %lu \"%s\" has no master key with its id %s; choose its slot with --slot, or see `craton key undelete`",
-		               session->slot, session->slot_label, key_id_format(&file->id).text);
-	else if (err == ERR_OK)
-		err = try_keys(session, &keys, label, file, out, complaint);
-	free(keys.list);
-	return err;
+	struct master_unwrapped result = { .size = 0 };
+	struct secret *plain = secret_create(NULL, file->size);
+	CK_RV rv = plain ? master_unwrap(KEY_SLOT(session), name, file, plain->data, &result) : CKR_HOST_MEMORY;
+	if (rv == CKR_OK)
+		plain->size = result.size;
+	if (rv == CKR_OK && file->is_slot_secret && !strip_checksum(plain))
+		rv = CKR_ENCRYPTED_DATA_INVALID;
+	*out = (struct unwrapped){ rv == CKR_OK ? plain : NULL, result.key, rv == MASTER_NO_KEY || rv == CKR_KEY_FUNCTION_NOT_PERMITTED };
+	if (rv != CKR_OK)
+		secret_destroy(plain);
+	return explain_decryption(session, rv, name, result.name.text, file, complaint);
+}
+
+void wrap_advise_earlier(const char *path, struct complaint *complaint)
+{
+	char earlier[PATH_MAX + sizeof EARLIER_SUFFIX];
+	snprintf(earlier, sizeof earlier, "%s" EARLIER_SUFFIX, path ? path : "FILE");
+	if (!path || access(earlier, F_OK) == 0)
+		complain(complaint, ERR_NOT_FOUND, "%s. After a restore, unwrap %s, which `craton key rewrap` keeps, and copy it over the file", complaint->text,
+		         shell_word_quote(earlier).text);
 }
 
 /* ---- wrapping */
 
-static enum err find_newest(const struct key_session *session, const char *label, struct key_version *out, struct complaint *complaint)
+enum err wrap_find_newest(const struct key_session *session, const char *name, struct key_version *out, struct complaint *complaint)
 {
-	struct key_versions versions;
-	enum err err = version_search(session, label, VERSIONS_THAT_WRAP, &versions, complaint);
-	const struct key_version *newest = err == ERR_OK ? version_find_newest(&versions) : NULL;
-	*out = newest ? *newest : (struct key_version){ .handle = 0 };
-	if (newest && !newest->number)
-		err = version_check_origin(&versions, label, complaint);
-	free(versions.list);
-	if (err != ERR_OK)
-		return err;
-	if (!out->handle)
-		return version_explain_missing(session, label, complaint);
-	if (!out->id.size)
-		return complain(complaint, ERR_CONFIG, "\"%s\" has no CKA_ID by which a file could name it; `craton key rotate %s` makes a version that has", label,
-		                shell_word_quote(label).text);
-	return ERR_OK;
+	CK_RV rv = master_find_newest(KEY_SLOT(session), name, out);
+	if (rv == MASTER_NO_KEY || rv == MASTER_AMBIGUOUS)
+		return master_name_explain_missing(session, name, complaint);
+	if (rv == MASTER_NO_ID)
+		return complain(complaint, ERR_CONFIG, "\"%s\" has no CKA_ID by which a file could name it; `craton key rotate %s` makes a version that has", name,
+		                shell_word_quote(name).text);
+	return key_explain(rv, complaint, "the keys with the label \"%s\" cannot be read", name);
 }
 
-enum err wrap_find_newest(const struct key_session *session, const char *label, struct key_id *out, struct complaint *complaint)
+static CK_RV encrypt_to_line(const struct key_session *session, const struct key_version *key, const struct secret *plain, char **line)
 {
-	struct key_version newest;
-	enum err err = find_newest(session, label, &newest, complaint);
-	*out = newest.id;
-	return err;
-}
-
-static CK_RV encrypt_with_iv(const struct key_session *session, CK_OBJECT_HANDLE key, const struct secret *plain, struct wrapped_file *file)
-{
-	struct wrapped_header header = wrapped_file_header(&file->id);
-	CK_GCM_PARAMS gcm = describe_gcm(file->iv, &header);
-	CK_ULONG size = plain->size + WRAPPED_TAG_SIZE;
-	buf_reset(&file->ciphertext);
-	if (!buf_extend(&file->ciphertext, size))
-		return CKR_HOST_MEMORY;
-	CK_RV rv = session->p11->C_EncryptInit(session->handle, &(CK_MECHANISM){ CKM_AES_GCM, &gcm, sizeof gcm }, key);
-	return rv == CKR_OK ? session->p11->C_Encrypt(session->handle, plain->data, plain->size, file->ciphertext.data, &size) : rv;
-}
-
-/* Some tokens (CloudHSM) take only an IV of zeros, and replace it with their own. Others would use the zeros, so that result is discarded. */
-static CK_RV encrypt_with(const struct key_session *session, const struct key_version *key, const struct secret *plain, struct wrapped_file *file)
-{
-	static const uint8_t zeros[WRAPPED_IV_SIZE];
-	file->id = key->id;
-	random_bytes(file->iv, WRAPPED_IV_SIZE);
-	CK_RV rv = encrypt_with_iv(session, key->handle, plain, file);
-	if (rv != CKR_MECHANISM_PARAM_INVALID)
-		return rv;
-	memset(file->iv, 0, WRAPPED_IV_SIZE);
-	rv = encrypt_with_iv(session, key->handle, plain, file);
-	return rv == CKR_OK && memcmp(file->iv, zeros, WRAPPED_IV_SIZE) == 0 ? CKR_MECHANISM_PARAM_INVALID : rv;
+	struct wrapped_file file = { .size = 0 };
+	struct secret *scratch = secret_create(NULL, plain->size + WRAPPED_TAG_SIZE);
+	CK_RV rv = scratch ? master_wrap(KEY_SLOT(session), key, plain->data, plain->size, scratch->data, &file) : CKR_HOST_MEMORY;
+	*line = rv == CKR_OK ? wrapped_file_format(&file) : NULL;
+	secret_destroy(scratch);
+	wrapped_file_finish(&file);
+	return rv == CKR_OK && !*line ? CKR_HOST_MEMORY : rv;
 }
 
 /* A rotation may switch the version off after the search. Then the next search finds another. */
-static enum err encrypt_with_newest(const struct key_session *session, const char *label, const struct secret *plain, struct wrapped_file *file,
-                                    struct complaint *complaint)
+enum err wrap_encrypt(const struct key_session *session, const char *name, const struct secret *plain, char **line, struct key_version *key,
+                      struct complaint *complaint)
 {
-	struct key_version newest = { .handle = 0 };
 	CK_RV rv = CKR_KEY_FUNCTION_NOT_PERMITTED;
-	while (rv == CKR_KEY_FUNCTION_NOT_PERMITTED) {
-		CK_OBJECT_HANDLE refused = newest.handle;
-		enum err err = find_newest(session, label, &newest, complaint);
+	*line = NULL;
+	for (CK_OBJECT_HANDLE refused = 0; rv == CKR_KEY_FUNCTION_NOT_PERMITTED; refused = key->handle) {
+		enum err err = wrap_find_newest(session, name, key, complaint);
 		if (err != ERR_OK)
 			return err;
-		if (newest.handle == refused)
+		if (key->handle == refused)
 			break;
-		rv = encrypt_with(session, &newest, plain, file);
+		rv = encrypt_to_line(session, key, plain, line);
 	}
-	return key_explain(rv, complaint, "the key \"%s\" cannot encrypt %zu bytes with AES-GCM", label, plain->size);
-}
-
-static enum err check_text(const struct key_session *session, const char *label, const struct buf *text, const struct secret *plain,
-                           struct complaint *complaint)
-{
-	struct wrapped_file file;
-	struct secret *again = NULL;
-	wrapped_file_init(&file);
-	enum err err = wrapped_file_parse((struct bytes){ text->data, text->size }, &file, complaint);
-	if (err == ERR_OK)
-		err = wrap_decrypt(session, label, &file, &again, complaint);
-	if (err == ERR_OK && !(again && secret_equal(again->data, again->size, plain->data, plain->size)))
-		err = complain(complaint, ERR_DAMAGED, "it gives other bytes; `craton status` shows whether the tokens differ");
-	secret_destroy(again);
-	wrapped_file_finish(&file);
-	return err == ERR_OK ? err : complain(complaint, err, "the result was discarded, because it does not unwrap: %s", complaint->text);
-}
-
-enum err wrap_encrypt(const struct key_session *session, const char *label, const struct secret *plain, struct buf *out, struct complaint *complaint)
-{
-	struct wrapped_file file;
-	wrapped_file_init(&file);
-	enum err err = encrypt_with_newest(session, label, plain, &file, complaint);
-	if (err == ERR_OK)
-		wrapped_file_format(&file, out);
-	wrapped_file_finish(&file);
-	if (err == ERR_OK && out->failed)
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	return err == ERR_OK ? check_text(session, label, out, plain, complaint) : err;
+	if (rv == MASTER_GARBLED || rv == MASTER_NO_KEY)
+		return complain(complaint, ERR_DAMAGED, "the result was discarded, because it does not unwrap: %s",
+		                rv == MASTER_GARBLED ? "it gives other bytes; `craton status` shows whether the tokens differ" : "its key has just been destroyed");
+	return key_explain(rv, complaint, "the key \"%s\" cannot encrypt %zu bytes with AES-GCM", name, plain->size);
 }
