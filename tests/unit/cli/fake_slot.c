@@ -204,6 +204,7 @@ static void mark_generated(CK_OBJECT_HANDLE key, CK_OBJECT_CLASS class, CK_KEY_T
 	fake_slot_set(key, CKA_CLASS, &class, sizeof class);
 	fake_slot_set(key, CKA_KEY_TYPE, &type, sizeof type);
 	fake_slot_set(key, CKA_LOCAL, &(CK_BBOOL){ CK_TRUE }, 1);
+	fake_slot_set(key, CKA_ALWAYS_SENSITIVE, &(CK_BBOOL){ fake_slot_flag(key, CKA_SENSITIVE) == CK_TRUE }, 1);
 	fake_slot_set(key, CKA_NEVER_EXTRACTABLE, &(CK_BBOOL){ fake_slot_flag(key, CKA_EXTRACTABLE) == CK_FALSE }, 1);
 }
 

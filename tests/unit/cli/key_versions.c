@@ -1,0 +1,240 @@
+/* Master keys against the rest, on a slot in memory: backups, a member that is out of date, other programs, and planted keys. */
+#include "cli/key/module/session.h"
+#include "tests/check.h"
+#include "tests/unit/cli/key_case.h"
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define VERSION_ID(number) "ck\0\0\0" number "0123456789"
+
+/* Object 1 is the key "master", "wrapped" has SECRET under it, and a backup has both. */
+static void begin_with_backup(void)
+{
+	begin_case();
+	runner_check("key create master", 0, "in no backup");
+	runner_check("key wrap master <plain >wrapped", 0, "");
+	fake_slot_back_up();
+}
+
+static void begin_with_key_of_release_3(void)
+{
+	begin_with_backup();
+	set_flag(1, CKA_WRAP_WITH_TRUSTED, CK_FALSE);
+}
+
+static void rotate_and_rewrap(int count)
+{
+	for (int i = 0; i < count; i++) {
+		runner_check("key rotate master", 0, "in no backup");
+		runner_check("key rewrap master wrapped", 0, "wrapped: rewrapped");
+	}
+}
+
+static unsigned long read_version(const char *path)
+{
+	char digits[9];
+	snprintf(digits, sizeof digits, "%.8s", runner_read(path) + strlen("craton-wrapped-1 636b"));
+	return strtoul(digits, NULL, 16);
+}
+
+static void check_label(CK_OBJECT_HANDLE key, const char *expected)
+{
+	CU_ASSERT_STRING_EQUAL((const char *)fake_slot_get(key, CKA_LABEL)->value, expected);
+}
+
+/* ---- backups */
+
+static void last_backup_opens_the_earlier_envelope_after_several_rotations(void)
+{
+	begin_with_backup();
+	CHECK_EQUAL(chmod("wrapped", 0440), 0);
+	rotate_and_rewrap(1);
+	fake_slot->objects[1].is_destroyed = true;
+	rotate_and_rewrap(2);
+	CHECK_EQUAL(read_version("wrapped"), 4);
+	CHECK_EQUAL(runner_read_mode("wrapped.earlier"), 0440);
+	runner_check("key rewrap master wrapped wrapped.earlier", 0, "wrapped.earlier: skipped");
+	for (CK_OBJECT_HANDLE key = 1; key <= 4; key++)
+		fake_slot->objects[key].is_destroyed = key > 1;
+	runner_check("key unwrap master <wrapped", 1, "wrapped.earlier");
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_printed, "restored"));
+	runner_check("key unwrap master <wrapped.earlier", 0, SECRET);
+}
+
+static void earlier_envelope_follows_the_backups(void)
+{
+	begin_with_backup();
+	rotate_and_rewrap(1);
+	fake_slot->objects[1].is_destroyed = true;
+	fake_slot_back_up();
+	rotate_and_rewrap(1);
+	CHECK_EQUAL(read_version("wrapped.earlier"), 2);
+	fake_slot_back_up();
+	runner_check("key rewrap master wrapped", 0, "wrapped: current");
+	CU_ASSERT_STRING_EQUAL(runner_list("wrapped*"), "wrapped");
+	runner_check("key rotate master", 0, "");
+	fake_slot_back_up();
+	runner_check("key rewrap master wrapped", 0, "wrapped: rewrapped");
+	CU_ASSERT_STRING_EQUAL(runner_list("wrapped*"), "wrapped");
+}
+
+static void other_file_under_the_name_of_the_earlier_envelope_is_not_lost(void)
+{
+	begin_with_backup();
+	runner_write("wrapped.earlier", "notes");
+	runner_check("key rotate master", 0, "");
+	runner_check("key rewrap master wrapped", 1, "move that file away");
+	CHECK_EQUAL(read_version("wrapped"), 1);
+	CU_ASSERT_STRING_EQUAL(runner_read("wrapped.earlier"), "notes");
+	runner_check("key wrap master <recipient >wrapped.earlier", 0, "");
+	fake_slot_back_up();
+	runner_check("key rewrap master wrapped", 0, "another secret");
+	CHECK_EQUAL(read_version("wrapped.earlier"), 2);
+}
+
+/* ---- a member that is out of date */
+
+static void only_unwrapping_works_without_a_current_view(void)
+{
+	static const char *const refused[] = { "key create master", "key rotate master", "key convert master", "key wrap master <plain", "key rewrap master wrapped" };
+	begin_with_backup();
+	fake_slot->is_stale = true;
+	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+		runner_check(refused[i], 1, "may be out of date");
+	CHECK_EQUAL(fake_slot->count, 1);
+	runner_check("key unwrap master <wrapped", 0, SECRET);
+	runner_check("key wrap master --force <plain >forced", 0, "may be out of date");
+	fake_slot->objects[1].is_destroyed = true;
+	runner_check("key unwrap master <wrapped", 1, "may be out of date");
+	runner_check("key unwrap pkcs11:id=%01 <wrapped", 1, "may be out of date");
+}
+
+static void older_library_gives_a_warning_and_keeps_the_earlier_envelope(void)
+{
+	begin_with_backup();
+	fake_slot->lacks_interface = true;
+	runner_check("key rotate master", 0, "cannot tell");
+	fake_slot_back_up();
+	runner_check("key rewrap master wrapped", 0, "cannot tell");
+	CHECK_EQUAL(read_version("wrapped.earlier"), 1);
+}
+
+/* ---- one label, one key */
+
+static void new_key_leaves_its_label_to_the_newest_version(void)
+{
+	begin_with_backup();
+	runner_check("key rotate master", 0, "version 2");
+	runner_check("key rotate master", 0, "version 3");
+	check_label(1, "master (version 1)");
+	check_label(2, "master (version 2)");
+	check_label(3, "master");
+	runner_check("key unwrap master <wrapped", 0, SECRET);
+	fake_slot->objects[3].is_destroyed = true;
+	runner_check("key create master", 1, "already has a key");
+	runner_check("key wrap master <plain", 1, "no version of \"master\" encrypts");
+	runner_check("key rotate master", 0, "version 4");
+	fake_slot->objects[4].is_destroyed = true;
+	runner_check("key rotate master", 0, "version 5");
+}
+
+static void existing_key_keeps_its_labels_until_it_is_converted(void)
+{
+	begin_with_key_of_release_3();
+	runner_check("key rotate master", 0, "craton key convert");
+	check_label(1, "master");
+	runner_check("key convert master", 0, "release 0.3.0");
+	check_label(1, "master (version 1)");
+	CHECK_FLAGS(2, CK_TRUE, CKA_ENCRYPT);
+	fake_slot->objects[1].is_destroyed = true;
+	runner_check("key rotate master", 0, "version 3");
+	check_label(2, "master (version 2)");
+}
+
+static void conversion_tells_versions_of_one_number_apart(void)
+{
+	begin_case();
+	add_key(FAKE_SLOT, "master", "another program.");
+	runner_check("key wrap master <plain >wrapped", 0, "");
+	runner_check("key convert master", 1, "craton key rotate");
+	runner_check("key rotate master", 0, "version 1");
+	add_key(FAKE_SLOT, "master", VERSION_ID("\1"));
+	runner_check("key rotate master", 0, "version 2");
+	runner_check("key convert master", 0, "one key");
+	check_label(1, "master (version 0)");
+	check_label(2, "master (version 1)");
+	check_label(3, "master (version 1, id 636b0000000130313233343536373839)");
+	runner_check("key unwrap master <wrapped", 0, SECRET);
+}
+
+static void pair_gets_the_hash_of_its_public_value_as_its_id(void)
+{
+	for (unsigned changes = 2; changes <= 4; changes++) {
+		uint8_t hash[20];
+		begin_case();
+		fake_slot->changes_until_failure = changes;
+		CHECK_EQUAL(runner_run("key create signer --type rsa-2048"), changes < 4);
+		fake_slot->changes_until_failure = 0;
+		runner_check("key create signer --type rsa-2048", 1, "already has a key");
+		const struct fake_attribute *modulus = fake_slot_get(1, CKA_MODULUS);
+		CU_ASSERT_TRUE(EVP_Q_digest(NULL, "SHA1", NULL, modulus->value, modulus->size, hash, NULL));
+		for (CK_OBJECT_HANDLE key = 1; key <= 2; key++)
+			CU_ASSERT_TRUE(fake_slot_get(key, CKA_ID)->size == sizeof hash && memcmp(fake_slot_get(key, CKA_ID)->value, hash, sizeof hash) == 0);
+		CHECK_FLAGS(2, CK_TRUE, CKA_SIGN);
+	}
+}
+
+/* ---- planted keys */
+
+/* Each of these attributes, with its other value, takes away the proof of a pending version's origin. */
+static void rotation_adopts_only_a_pending_version_of_proven_origin(void)
+{
+	static const CK_ATTRIBUTE_TYPE doubts[] = { CKA_LOCAL, CKA_NEVER_EXTRACTABLE, CKA_ALWAYS_SENSITIVE, CKA_DERIVE, CKA_CLASS /* none */ };
+	for (const CK_ATTRIBUTE_TYPE *doubt = doubts; doubt < doubts + sizeof doubts / sizeof *doubts; doubt++) {
+		begin_with_backup();
+		fake_slot->changes_until_failure = 2;
+		runner_check("key rotate master", 1, "unfinished");
+		fake_slot->changes_until_failure = 0;
+		if (*doubt != CKA_CLASS)
+			set_flag(2, *doubt, !fake_slot_flag(2, *doubt));
+		runner_check("key rotate master", 0, *doubt == CKA_CLASS ? "version 2" : "cannot be proven");
+		runner_check("key wrap master <plain >wrapped", 0, "");
+		CHECK_EQUAL(read_version("wrapped"), *doubt == CKA_CLASS ? 2 : 3);
+		CHECK_FLAGS(2, *doubt == CKA_CLASS, CKA_ENCRYPT, CKA_DECRYPT);
+	}
+}
+
+static void imported_key_with_a_higher_id_never_wraps(void)
+{
+	begin_with_backup();
+	set_flag(add_key(FAKE_SLOT, "master", "ck\xff\xff\xff\xff" "0123456789"), CKA_MODIFIABLE, CK_FALSE);
+	add_key(FAKE_SLOT, "master", (const char *)fake_slot_get(1, CKA_ID)->value);
+	runner_check("key rewrap master wrapped", 0, "current");
+	runner_check("key rotate master", 0, "version 2");
+	runner_check("key rewrap master wrapped", 0, "rewrapped");
+	CHECK_EQUAL(read_version("wrapped"), 2);
+	fake_slot->objects[4].is_destroyed = true;
+	runner_check("key wrap master <plain", 1, "no version of \"master\" encrypts");
+}
+
+static void later_versions_inherit_the_mechanisms(void)
+{
+	begin_case();
+	runner_check("key create master --mechanisms aes-gmc", 1, "is no mechanism");
+	runner_check("key create master --mechanisms ecdsa", 1, "is no use of a key");
+	runner_check("key create master --mechanisms CKM_AES_CBC_PAD,aes-gcm", 0, "created");
+	runner_check("key rotate master --mechanisms aes-gcm", 0, "version 2");
+	runner_check("key rotate master --mechanisms aes-ecb", 1, "limited to aes-gcm");
+	runner_check("key rotate master --escrow recipient", 0, "version 3");
+	const struct fake_attribute *allowed = fake_slot_get(fake_slot->count, CKA_ALLOWED_MECHANISMS);
+	CU_ASSERT_TRUE(allowed->size == sizeof(CK_ULONG) && memcmp(allowed->value, &(CK_ULONG){ CKM_AES_GCM }, allowed->size) == 0);
+}
+
+TESTS_WITH("cli key versions", NULL, end_case, SAY(last_backup_opens_the_earlier_envelope_after_several_rotations), SAY(earlier_envelope_follows_the_backups),
+      SAY(other_file_under_the_name_of_the_earlier_envelope_is_not_lost), SAY(only_unwrapping_works_without_a_current_view),
+      SAY(older_library_gives_a_warning_and_keeps_the_earlier_envelope), SAY(new_key_leaves_its_label_to_the_newest_version),
+      SAY(existing_key_keeps_its_labels_until_it_is_converted), SAY(conversion_tells_versions_of_one_number_apart),
+      SAY(pair_gets_the_hash_of_its_public_value_as_its_id), SAY(rotation_adopts_only_a_pending_version_of_proven_origin),
+      SAY(imported_key_with_a_higher_id_never_wraps), SAY(later_versions_inherit_the_mechanisms))
