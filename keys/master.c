@@ -135,7 +135,8 @@ static CK_RV check_file(const struct key_slot *slot, const struct wrapped_file *
 	struct master_unwrapped unwrapped = { .size = 0 };
 	char *line = wrapped_file_format(file);
 	CK_RV rv = !line ? CKR_HOST_MEMORY : wrapped_file_parse(line, strlen(line), &again) ? MASTER_GARBLED : try_keys(slot, NULL, &again, scratch, &unwrapped);
-	if (rv == CKR_ENCRYPTED_DATA_INVALID || (rv == CKR_OK && (unwrapped.size != size || !is_same_secret(plain, scratch, size))))
+	if (rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_KEY_FUNCTION_NOT_PERMITTED ||
+	    (rv == CKR_OK && (unwrapped.size != size || !is_same_secret(plain, scratch, size))))
 		rv = MASTER_GARBLED;
 	wrapped_file_finish(&again);
 	free(line);

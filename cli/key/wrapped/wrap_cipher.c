@@ -111,6 +111,7 @@ enum err wrap_encrypt(const struct key_session *session, const char *name, const
 	}
 	if (rv == MASTER_GARBLED || rv == MASTER_NO_KEY)
 		return complain(complaint, ERR_DAMAGED, "the result was discarded, because it does not unwrap: %s",
-		                rv == MASTER_GARBLED ? "it gives other bytes; `craton status` shows whether the tokens differ" : "its key has just been destroyed");
+		                rv == MASTER_GARBLED ? "it gives other bytes or none; `craton key show` has the key's uses, and `craton status` shows whether the tokens differ"
+		                                     : "its key has just been destroyed");
 	return key_explain(rv, complaint, "the key \"%s\" cannot encrypt %zu bytes with AES-GCM", name, plain->size);
 }

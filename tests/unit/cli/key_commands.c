@@ -174,6 +174,8 @@ static void rotation_destroys_only_a_version_that_never_had_a_use(void)
 	for (size_t i = 0; i < COUNT(marks); i++) {
 		begin_with_file();
 		CK_OBJECT_HANDLE key = add_key(FAKE_SLOT, "master", marks[i] == CKA_ID ? "another program." : VERSION_ID("\1"));
+		set_flag(key, CKA_LOCAL, CK_TRUE);
+		set_flag(key, CKA_SENSITIVE, CK_TRUE);
 		set_flag(key, CKA_ENCRYPT, CK_FALSE);
 		set_flag(key, CKA_DECRYPT, marks[i] == CKA_DECRYPT);
 		set_flag(key, CKA_SIGN, marks[i] == CKA_SIGN);

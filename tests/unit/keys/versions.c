@@ -160,10 +160,11 @@ static void check_repair(struct model model)
 
 static void check_end(const struct model *model)
 {
-	size_t creations = 0, successes = 0;
+	size_t creations = 0, successes = 0, refusals = 0;
 	for (size_t i = 0; i < model->run_count; i++) {
 		const struct model_run *run = &model->runs[i];
 		const struct model_object *result = &model->objects[run->target];
+		refusals += run->action == VERSION_NEEDS_ESCROW;
 		creations += !run->is_rotation;
 		successes += !run->is_rotation && run->action == VERSION_DONE;
 		if (run->is_rotation && run->action == VERSION_DONE)
@@ -172,7 +173,7 @@ static void check_end(const struct model *model)
 			CU_ASSERT_FATAL(run->action == VERSION_NEEDS_ESCROW && run->escrow == ESCROW_UNSAID);
 	}
 	CU_ASSERT_EQUAL_FATAL(successes, creations > 0);
-	CU_ASSERT_EQUAL_FATAL(count_objects(model, VERSION_PENDING), 0);
+	CU_ASSERT_FATAL(count_objects(model, VERSION_PENDING) <= refusals); /* a refused run is repeated, and check_repair covers that */
 	CU_ASSERT_EQUAL_FATAL(count_objects(model, VERSION_ON), 1);
 	end_count++;
 }
