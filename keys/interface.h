@@ -22,4 +22,12 @@ struct craton_functions {
 	CK_RV (*synchronize)(CK_SESSION_HANDLE session, CK_BBOOL waits);
 	/* One of CK_CRATON_BACKUP_*. The errors of C_GetAttributeValue. */
 	CK_RV (*get_backup_state)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ULONG *state);
+
+	/* These three tell a process that stays logged in whether its successor could log in. */
+	/* A number that changes with each change of the slot's PINs; 0 from a node of release 0.3.0 or earlier. It leaves no audit record. */
+	CK_RV (*get_pin_generation)(CK_SESSION_HANDLE session, CK_ULONG *generation);
+	/* As C_Login of the user, also in the count of wrong PINs and the audit trail, but the application's login stays as it is. */
+	CK_RV (*check_pin)(CK_SESSION_HANDLE session, CK_UTF8CHAR *pin, CK_ULONG size);
+	/* CKR_GENERAL_ERROR, with the cause as a string in `reason`, if C_Initialize would now refuse craton.conf or its TLS files. It sends no request. */
+	CK_RV (*check_settings)(char *reason, CK_ULONG reason_size);
 };

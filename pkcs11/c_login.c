@@ -2,6 +2,7 @@
  * keeps only the ticket that a login returns. The PIN of a context-specific login is the exception: it is kept until the key is
  * used (operations.h). */
 #include "pkcs11/operation/operations.h"
+#include "pkcs11/c_vendor.h"
 #include "pkcs11/session/gate.h"
 #include "pkcs11/session/text.h"
 #include "pkcs11/session/request.h"
@@ -92,6 +93,18 @@ CK_RV C_Login(CK_SESSION_HANDLE handle, CK_USER_TYPE user, CK_UTF8CHAR_PTR pin, 
 	if (rv != CKR_OK)
 		return rv;
 	return session_leave(session, log_in_by_type(session, user, pin, size));
+}
+
+CK_RV vendor_check_pin(CK_SESSION_HANDLE handle, CK_UTF8CHAR *pin, CK_ULONG size)
+{
+	struct session *session;
+	Craton__Reply *reply = NULL;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = !pin ? CKR_ARGUMENTS_BAD : size > PIN_SIZE_LIMIT ? CKR_PIN_INCORRECT : send_login(session, CRATON__ROLE__ROLE_USER, pin_bytes(pin, size), &reply);
+	reply_free(reply);
+	return session_leave(session, rv);
 }
 
 static CK_RV log_out_application(struct library *library)

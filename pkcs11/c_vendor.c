@@ -1,5 +1,7 @@
 #include "pkcs11/c_vendor.h"
 #include "pkcs11/session/request.h"
+#include "wire/transport/tls.h"
+#include <stdio.h>
 
 static void raise_barrier_index(struct library *library, uint64_t index)
 {
@@ -67,4 +69,39 @@ static CK_RV vendor_get_backup_state(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE 
 	return session_leave(session, rv);
 }
 
-struct craton_functions vendor_functions = { { 1, 0 }, vendor_synchronize, vendor_get_backup_state };
+static CK_RV vendor_get_pin_generation(CK_SESSION_HANDLE handle, CK_ULONG *generation)
+{
+	struct session *session;
+	struct request request = REQUEST_INIT;
+	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
+	Craton__Reply *reply = NULL;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
+	request.message.slot_info = &body;
+	rv = generation ? request_send(session->library, &request, CRATON__REPLY__BODY_SLOT_INFO, &reply) : CKR_ARGUMENTS_BAD;
+	if (rv == CKR_OK)
+		*generation = (CK_ULONG)reply->slot_info->pin_generation;
+	reply_free(reply);
+	return session_leave(session, rv);
+}
+
+static CK_RV vendor_check_settings(char *reason, CK_ULONG reason_size)
+{
+	struct client_config config;
+	struct complaint complaint;
+	struct tls *tls = NULL;
+	enum err err = client_config_read(NULL, &config, &(struct config_warnings){ .count = 0 }, &complaint);
+	if (err == ERR_OK && config.authority_file)
+		err = tls_create(config.authority_file, config.certificate_file, config.key_file, NULL, &tls, &complaint);
+	tls_destroy(tls);
+	client_config_release(&config);
+	if (err != ERR_OK && reason)
+		snprintf(reason, reason_size, "%s", complaint.text);
+	return err == ERR_OK ? CKR_OK : CKR_GENERAL_ERROR;
+}
+
+struct craton_functions vendor_functions = {
+	{ 1, 0 }, vendor_synchronize, vendor_get_backup_state, vendor_get_pin_generation, vendor_check_pin, vendor_check_settings,
+};

@@ -3,4 +3,6 @@
 #include "keys/interface.h"
 #include "wire/cryptoki.h"
 
+/* In c_login.c. */
+__attribute__((visibility("hidden"))) CK_RV vendor_check_pin(CK_SESSION_HANDLE handle, CK_UTF8CHAR *pin, CK_ULONG size);
 __attribute__((visibility("hidden"))) extern struct craton_functions vendor_functions;

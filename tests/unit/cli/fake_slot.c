@@ -396,7 +396,7 @@ static CK_RV get_backup_state(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object
 CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_PTR_PTR out, CK_FLAGS flags)
 {
 	static char vendor_name[] = CRATON_INTERFACE_NAME;
-	static struct craton_functions functions = { { 1, 0 }, synchronize_view, get_backup_state };
+	static struct craton_functions functions = { .version = { 1, 0 }, .synchronize = synchronize_view, .get_backup_state = get_backup_state };
 	static CK_INTERFACE interface = { vendor_name, &functions, 0 };
 	if (fake_slot->lacks_interface || !name || strcmp((const char *)name, vendor_name) != 0 || flags || (version && version->major != 1))
 		return CKR_FUNCTION_FAILED;

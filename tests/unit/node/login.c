@@ -267,6 +267,30 @@ static void a_right_pin_needs_no_majority(void)
 	fake_majority(true);
 }
 
+static uint64_t read_pin_generation(void)
+{
+	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
+	request.slot_info = &body;
+	Craton__Reply *reply = talk_ask(&talk, &request);
+	uint64_t generation = reply->body_case == CRATON__REPLY__BODY_SLOT_INFO ? reply->slot_info->pin_generation : 0;
+	reply_free(reply);
+	return generation;
+}
+
+static void pin_generation_changes_with_the_pin_and_not_with_logins(void)
+{
+	begin();
+	uint64_t first = read_pin_generation();
+	CU_ASSERT_NOT_EQUAL(first, 0);
+	CU_ASSERT_EQUAL(talk_login(&talk, USER, "wrong"), CKR_PIN_INCORRECT);
+	CU_ASSERT_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_OK);
+	CU_ASSERT_EQUAL(read_pin_generation(), first);
+	CU_ASSERT_EQUAL(set_pin(USER, USER_PIN, "the next pin"), CKR_OK);
+	CU_ASSERT_NOT_EQUAL(read_pin_generation(), first);
+}
+
 static void a_login_outlives_a_change_of_pin(void)
 {
 	begin();
@@ -462,5 +486,6 @@ TESTS_WITH("node login", NULL, tear_down, SAY(a_label_is_printable_and_short), S
       SAY(initialising_the_token_needs_the_so_pin_and_forgets_the_user), SAY(an_so_pin_that_is_replaced_meanwhile_initialises_nothing),
       SAY(the_users_may_be_changed_meanwhile), SAY(a_ticket_of_one_slot_is_no_use_in_another),
       SAY(a_slot_that_is_not_there_has_no_login),
+	SAY(pin_generation_changes_with_the_pin_and_not_with_logins),
 	SAY(token_without_a_user_pin_is_initialised_only_with_the_so_pin),
 	SAY(ticket_from_a_change_of_pin_has_the_role_of_the_login))
