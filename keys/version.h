@@ -49,14 +49,14 @@ struct key_version {
 	CK_KEY_TYPE type;
 	CK_ULONG size;                          /* bytes of a secret key */
 	bool is_proven;                         /* generated, always sensitive, never extractable, and without a use that no version gets */
-	bool marks_renaming;                    /* it has a number and CKA_WRAP_WITH_TRUSTED, which a key that is not extractable has no other use for */
+	bool marks_renaming;                    /* it has CKA_WRAP_WITH_TRUSTED, which a key that is not extractable has no other use for */
 	struct key_mechanisms mechanisms;
 };
 
 struct key_versions {
 	struct key_version *list; /* in creation order, but renamed ones last; not NULL after a search; free() */
 	size_t count;
-	bool renames;             /* one of them marks the key as renaming its versions */
+	bool renames;             /* a numbered version marks the key as one that renames its versions */
 	uint32_t last_number;     /* version_read_last_number; a search leaves it 0 */
 };
 

@@ -37,7 +37,7 @@ static void judge_version(const struct version_flags *flags, bool has_date, stru
 	version->is_escrowed = version->is_generated && !flags->was_never_extractable;
 	version->is_proven = version->is_generated && flags->was_never_extractable && flags->was_always_sensitive && flags->is_destroyable &&
 	                     !flags->derives && !flags->wraps && !flags->unwraps;
-	version->marks_renaming = is_master && version->number && flags->is_private && flags->is_marked;
+	version->marks_renaming = is_master && flags->is_private && flags->is_marked;
 	if (!flags->is_private || (version->class != CKO_SECRET_KEY && version->class != CKO_PRIVATE_KEY))
 		version->state = VERSION_FOREIGN;
 	else if (is_master ? flags->encrypts : flags->signs || flags->decapsulates)
@@ -102,7 +102,7 @@ static CK_RV add_version(const struct key_slot *slot, CK_OBJECT_HANDLE handle, b
 	if (rv != CKR_OK)
 		return rv;
 	version->is_renamed = is_renamed;
-	versions->renames |= version->marks_renaming && (version->is_generated || !is_renamed); /* an import may bring a marked version back */
+	versions->renames |= version->marks_renaming && version->number && (version->is_generated || !is_renamed); /* not one that was brought back */
 	versions->count += version->class != CKO_DATA && version->class != CKO_DOMAIN_PARAMETERS;
 	return CKR_OK;
 }
@@ -222,13 +222,14 @@ static bool has_renamed_twin(const struct key_versions *versions, const struct k
 	return false;
 }
 
-/* Version 0 is another program's key and may be extractable, so it gets the mark only if its label alone would not find it. */
+/* Version 0 is another program's key and may be extractable, so it gets the mark only if its label alone would not find it. A mark cannot be
+ * set twice. */
 CK_RV version_switch_off(const struct key_slot *slot, const char *name, const struct key_versions *versions, const struct key_version *version)
 {
 	bool has_twin = has_renamed_twin(versions, version);
 	struct version_label label = version_label_format(name, version->number, has_twin ? &version->id : NULL);
 	CK_ATTRIBUTE template[] = { OFF(CKA_ENCRYPT), OFF(CKA_WRAP), OFF(CKA_SIGN), KEY_ATTRIBUTE_TEXT(CKA_LABEL, label.text), ON(CKA_WRAP_WITH_TRUSTED) };
-	CK_ULONG count = !versions->renames ? 3 : version->number || has_twin ? 5 : 4;
+	CK_ULONG count = !versions->renames ? 3 : (version->number || has_twin) && !version->marks_renaming ? 5 : 4;
 	return slot->p11->C_SetAttributeValue(slot->session, version->handle, template, count);
 }
 
