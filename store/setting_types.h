@@ -18,6 +18,7 @@
 #define SETTING_ERA         "era"         /* decimal (transfer/refounding.h); not set: 0 */
 #define SETTING_BACKUP      "backup"      /* when the last backup that was fetched or restored was taken: wall clock in ms, decimal */
 #define SETTING_BACKUP_MARK "backup-mark" /* the fields of struct backup_mark (backup_mark.h), each a u64 */
+#define SETTING_FOLLOWERS   "followers"   /* u64 hash of a follower ‖ u64 time of its last audit record, newest first (node/admin/followers.h) */
 #define SETTING_LEVEL       "level"       /* decimal (level.h); not set: LEVEL_FIRST */
 #define SETTING_FOUNDED     "founded"     /* the level of the program that founded it; not set: LEVEL_FIRST */
 #define SETTING_OLD_TICKETS "old-tickets" /* set once, to OLD_TICKETS_REFUSED (old_tickets.h) */

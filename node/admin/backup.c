@@ -1,5 +1,6 @@
 /* What administrators ask about backups. */
 #include "node/backup/backups.h"
+#include "node/admin/followers.h"
 #include "node/admin/settings.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
@@ -21,11 +22,12 @@ static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, s
 	return false;
 }
 
-/* With all that any client was told of by now. A node that knows to be cut off gives what it has: it may be the last one. */
+/* With all that any client was told of by now. A node that knows to be cut off gives what it has: it may be the last one. Only a follower
+ * is refused then, because it takes each backup for the current state. */
 static bool catch_up(struct context *context)
 {
 	struct node *node = context->node;
-	if (contact_is_lost(node) || !node_has_leader(node))
+	if (!context->request->backup_begin->is_follower && (contact_is_lost(node) || !node_has_leader(node)))
 		return true;
 	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(node));
 	if (err == ERR_TIMEOUT)
@@ -36,6 +38,7 @@ static bool catch_up(struct context *context)
 /* Only a new backup needs the token. */
 static bool begin(struct context *context, const struct id *id)
 {
+	const Craton__BackupBegin *request = context->request->backup_begin;
 	enum node_state state = node_state(context->node);
 	bool is_new;
 	if (state != NODE_SERVING) {
@@ -45,7 +48,9 @@ static bool begin(struct context *context, const struct id *id)
 	}
 	if (!catch_up(context))
 		return false;
-	if (backups_add(context->node->backups, id, context->request->backup_begin->format_max, &is_new) == ERR_OK)
+	if (request->is_follower && followers_record(context) != CKR_OK)
+		return false;
+	if (backups_add(context->node->backups, id, request->format_max, request->is_follower, &is_new) == ERR_OK)
 		return true;
 	context_fail(context, CRATON__FAULT__FAULT_BUSY, "%d backups on this node have not been fetched yet; try again when they are fetched or have expired",
 	             BACKUPS_MAX);
@@ -78,6 +83,12 @@ CK_RV answer_backup_begin(struct context *context)
 	return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "no backup: %s", *why.text ? why.text : err_name(err));
 }
 
+/* The follower's hourly record stands for such a request, in the log too. */
+static bool is_covered(const struct audit *audit, bool is_follower)
+{
+	return is_follower && audit->result == AUDIT_OK;
+}
+
 /* A backup is polled, and read in pieces. Of the successful requests only the first on a connection is logged; `last` remembers it. */
 static bool claim_backup_line(const struct audit *audit, const ProtobufCBinaryData *backup, char id[ID_TEXT_SIZE], char last[ID_TEXT_SIZE])
 {
@@ -92,7 +103,8 @@ static bool claim_backup_line(const struct audit *audit, const ProtobufCBinaryDa
 void audit_backup_begin(struct audit *audit)
 {
 	char id[ID_TEXT_SIZE];
-	if (!claim_backup_line(audit, &audit->request->backup_begin->id, id, audit->client->backup_begun))
+	const Craton__BackupBegin *request = audit->request->backup_begin;
+	if (is_covered(audit, request->is_follower) || !claim_backup_line(audit, &request->id, id, audit->client->backup_begun))
 		return;
 	log_audit(audit, "begin backup backup=%s", id);
 	audit_note_change(audit, "backup.begin", id, NULL);
@@ -108,6 +120,8 @@ CK_RV answer_backup_read(struct context *context)
 		return CKR_HOST_MEMORY;
 	if (!read_id(context, &request->id, &id))
 		return CKR_FUNCTION_FAILED;
+	if (request->is_follower && followers_record(context) != CKR_OK)
+		return CKR_FUNCTION_FAILED;
 	body->data.data = malloc(size + 1);
 	if (!body->data.data)
 		return CKR_HOST_MEMORY;
@@ -121,7 +135,8 @@ CK_RV answer_backup_read(struct context *context)
 void audit_backup_read(struct audit *audit)
 {
 	char id[ID_TEXT_SIZE];
-	if (!claim_backup_line(audit, &audit->request->backup_read->id, id, audit->client->backup_read))
+	const Craton__BackupRead *request = audit->request->backup_read;
+	if (is_covered(audit, request->is_follower) || !claim_backup_line(audit, &request->id, id, audit->client->backup_read))
 		return;
 	log_audit(audit, "download backup backup=%s", id);
 	audit_note_change(audit, "backup.read", id, NULL);
@@ -140,6 +155,15 @@ static uint64_t find_index(struct context *context, const struct id *id)
 	return is_known && state.size && state.taken_ms == request->taken_ms ? state.index : 0;
 }
 
+/* An event without a source has no audit record. Applying this one twice does no harm. */
+static CK_RV propose_for_follower(struct context *context, const Craton__Event *event)
+{
+	CK_RV rv = followers_record(context);
+	if (rv == CKR_OK)
+		rv = context_fail_err(context, node_propose(context->node, NULL, event, context->deadline), "recording the backup");
+	return rv == CKR_OK ? context_set_done(context) : rv;
+}
+
 /* A cluster that still works as an older program did keeps no such time. */
 static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index)
 {
@@ -151,6 +175,8 @@ static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index
 	setting_event_init(&event, SETTING_BACKUP, text, strlen(text));
 	event.change.backup_index = directory_level(context->node->directory) >= BACKUP_MARK_LEVEL ? index : 0;
 	event.event.level = event.change.backup_index ? BACKUP_MARK_LEVEL : BACKUP_LEVEL;
+	if (context->request->backup_end->is_follower)
+		return propose_for_follower(context, &event.event);
 	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);
 }
 
@@ -172,6 +198,8 @@ CK_RV answer_backup_end(struct context *context)
 void audit_backup_end(struct audit *audit)
 {
 	char id[ID_TEXT_SIZE];
+	if (is_covered(audit, audit->request->backup_end->is_follower))
+		return;
 	audit_format_hex(id, sizeof id, &audit->request->backup_end->id);
 	log_audit(audit, "finish backup backup=%s complete=%s", id, audit->request->backup_end->is_complete ? "yes" : "no");
 }

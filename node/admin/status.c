@@ -5,6 +5,7 @@
 #include "node/backup/backups.h"
 #include "base/log/log.h"
 #include "node/admin/certificate.h"
+#include "node/admin/followers.h"
 #include "node/reconcile/gate.h"
 #include "node/admin/settings.h"
 #include "node/pin/pin_watch.h"
@@ -169,6 +170,7 @@ static bool add_self(struct node *node, const struct consensus_status *consensus
 	body->certificate_seconds = certificate_seconds(node);
 	body->authority_seconds = certificate_authority_seconds(node);
 	body->backup_ms = backup_last_ms(node);
+	body->follower_ms = followers_get_last_ms(node);
 	return body->node && body->role && body->state && body->leader && body->waits_for && body->token_label && body->token_serial;
 }
 

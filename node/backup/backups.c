@@ -26,6 +26,7 @@ struct backup {
 	int fd;                     /* once complete */
 	struct backup_state state;
 	int64_t asked_ms;           /* when its client was heard last */
+	bool is_followed;           /* for `craton backup follow`: too frequent for the log */
 	bool is_unwanted;           /* its thread is to end it */
 	enum err err;
 	struct complaint complaint;
@@ -131,13 +132,14 @@ static enum err write_file(struct backups *backups, uint32_t format_max, int *fd
 }
 
 /* The next one, if one waits. */
-static bool begin_next(struct backups *backups, uint32_t *format_max)
+static bool begin_next(struct backups *backups, uint32_t *format_max, bool *is_followed)
 {
 	pthread_mutex_lock(&backups->lock);
 	struct backup *next = backups->is_stopping ? NULL : find_step_locked(backups, BACKUP_WAITS);
 	if (next) {
 		next->step = BACKUP_IS_WRITTEN;
 		*format_max = next->format_max;
+		*is_followed = next->is_followed;
 	}
 	pthread_mutex_unlock(&backups->lock);
 	return next;
@@ -163,15 +165,16 @@ static int64_t take_turn(void *context)
 	struct backups *backups = context;
 	setpriority(PRIO_PROCESS, 0, NICENESS); /* of this thread: calls come first */
 	backups_expire(backups, clock_ms());
-	for (uint32_t format_max = 0; begin_next(backups, &format_max);) {
+	bool is_followed = false;
+	for (uint32_t format_max = 0; begin_next(backups, &format_max, &is_followed);) {
 		struct complaint complaint = { "" };
 		uint64_t size = 0;
 		int64_t begun_ms = clock_ms();
 		int fd = -1;
 		enum err err = write_file(backups, format_max, &fd, &size, &complaint);
-		if (err == ERR_OK)
+		if (err == ERR_OK && !is_followed)
 			log_info("node", "backup written size=%" PRIu64 " ms=%" PRId64, size, clock_ms() - begun_ms);
-		else if (err != ERR_CLOSED)
+		else if (err != ERR_OK && err != ERR_CLOSED)
 			log_warn("node", "backup not written err=%s reason=\"%s\"", err_name(err), complaint.text);
 		end_one(backups, err, fd, size, &complaint);
 	}
@@ -180,14 +183,15 @@ static int64_t take_turn(void *context)
 
 /* ------------------------------------------------------------------ for its clients */
 
-enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool *is_new)
+enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool is_followed, bool *is_new)
 {
 	enum err err = ERR_OK;
+	backups_expire(backups, clock_ms());
 	pthread_mutex_lock(&backups->lock);
 	*is_new = !find_locked(backups, id);
 	struct backup *place = *is_new ? find_step_locked(backups, BACKUP_NONE) : NULL;
 	if (place)
-		*place = (struct backup){ .step = BACKUP_WAITS, .id = *id, .format_max = format_max, .asked_ms = clock_ms() };
+		*place = (struct backup){ .step = BACKUP_WAITS, .id = *id, .format_max = format_max, .asked_ms = clock_ms(), .is_followed = is_followed };
 	else if (*is_new)
 		err = ERR_BUSY;
 	pthread_mutex_unlock(&backups->lock);
@@ -242,9 +246,9 @@ void backups_remove(struct backups *backups, const struct id *id)
 void backups_expire(struct backups *backups, int64_t now_ms)
 {
 	pthread_mutex_lock(&backups->lock);
-	for (size_t i = 0; i < BACKUPS_MAX; i++)
-		if (backups->list[i].step != BACKUP_NONE && now_ms - backups->list[i].asked_ms > BACKUP_KEPT_MS)
-			forget_locked(&backups->list[i]);
+	for (struct backup *backup = backups->list; backup < backups->list + BACKUPS_MAX; backup++)
+		if (backup->step != BACKUP_NONE && now_ms - backup->asked_ms > (backup->is_followed ? BACKUP_FOLLOWED_KEPT_MS : BACKUP_KEPT_MS))
+			forget_locked(backup);
 	pthread_mutex_unlock(&backups->lock);
 }
 

@@ -14,6 +14,7 @@ int64_t backup_last_ms(struct node *node); /* 0: none is known */
 
 #define BACKUPS_MAX 4                     /* written and not yet fetched */
 #define BACKUP_KEPT_MS (30 * 60 * 1000ll) /* without a request for it */
+#define BACKUP_FOLLOWED_KEPT_MS 10000ll   /* the same for `craton backup follow`, which never resumes one */
 #define BACKUP_PIECE_MAX (1u << 20)       /* bytes */
 
 struct backup_state {
@@ -31,7 +32,7 @@ void backups_destroy(struct backups *backups);     /* accepts NULL; waits for th
 /* Any thread. None of them waits for a backup. */
 
 /* Has one written; *is_new is false if there is one of this id. ERR_BUSY: too many wait to be fetched. */
-enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool *is_new);
+enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool is_followed, bool *is_new);
 /* ERR_NOT_FOUND. Any other error is the one that ended its writing: it is forgotten with this call. */
 enum err backups_look(struct backups *backups, const struct id *id, struct backup_state *out, struct complaint *complaint);
 /* Up to `size` bytes, which go to *got: 0 at the end, and while it is being written. ERR_NOT_FOUND, ERR_IO. */

@@ -1,8 +1,12 @@
 /* Backups as an administrator asks for them. A real token, consensus of one. */
 #include "node/backup/backups.h"
 #include "backup/file.h"
+#include "node/admin/followers.h"
 #include "node/backup/backup_write.h"
 #include "node/request/ticket.h"
+#include "node/usage/usage.h"
+#include "store/audit.h"
+#include "store/setting_types.h"
 #include "tests/unit/node/asks.h"
 #include <fcntl.h>
 #include <string.h>
@@ -23,9 +27,12 @@ int __wrap_fstatvfs64(int fd, struct statvfs64 *about)
 	return result;
 }
 
+static bool is_follower; /* of the requests below */
+
 /* With the thread that writes them: a turn lowers the priority of the thread that runs it. */
 static void begin_without_backups(void)
 {
+	is_follower = false;
 	house_renew(&house);
 	begin();
 	routines_start_thread(house.node->backups);
@@ -40,6 +47,7 @@ static Craton__Reply *ask_begin(struct id *id)
 {
 	Craton__BackupBegin body = CRATON__BACKUP_BEGIN__INIT;
 	body.id = data_of(id);
+	body.is_follower = is_follower;
 	REQUEST(BACKUP_BEGIN, backup_begin, body);
 	return talk_ask(&talk, &request);
 }
@@ -67,6 +75,7 @@ static Craton__Reply *ask_read(struct id *id, uint64_t offset, uint32_t size)
 	body.id = data_of(id);
 	body.offset = offset;
 	body.size = size;
+	body.is_follower = is_follower;
 	REQUEST(BACKUP_READ, backup_read, body);
 	return talk_ask(&talk, &request);
 }
@@ -83,6 +92,7 @@ static CK_RV end(struct id *id, int64_t taken_ms, Craton__Fault *fault)
 {
 	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
 	body.id = data_of(id);
+	body.is_follower = is_follower;
 	body.is_complete = taken_ms != 0;
 	body.taken_ms = taken_ms;
 	REQUEST(BACKUP_END, backup_end, body);
@@ -355,6 +365,131 @@ static void a_cluster_of_an_older_version_is_backed_up_without_a_note(void)
 	CHECK_EQUAL(take_format(BACKUP_FORMAT), BACKUP_FORMAT_FIRST);
 }
 
+/* ---- `craton backup follow` */
+
+static void become_follower(const char *name, const char *origin)
+{
+	is_follower = true;
+	snprintf(talk.client.name, sizeof talk.client.name, "%s", name);
+	snprintf(talk.client.origin, sizeof talk.client.origin, "%s", origin);
+}
+
+static void save_backup(void)
+{
+	struct id id = id_random();
+	uint64_t size;
+	Craton__Fault fault;
+	CHECK_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
+	fetch(&id, size);
+	CHECK_EQUAL(end(&id, clock_wall_ms(), &fault), CKR_OK);
+}
+
+/* The records of both chains that name the client. */
+static unsigned count_records(const char *client)
+{
+	unsigned count = 0;
+	CHECK_EQUAL(usage_flush(house.node->usage, deadline_in(PATIENCE_MS)), ERR_OK);
+	for (Craton__AuditChain chain = 0; chain < AUDIT_CHAIN_COUNT; chain++) {
+		Craton__AuditPage *page = NULL;
+		CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &(struct audit_query){ .chain = chain }, &page), ERR_OK);
+		for (size_t i = 0; i < page->n_records; i++)
+			count += strcmp(page->records[i]->client, client) == 0;
+		craton__audit_page__free_unpacked(page, NULL);
+	}
+	return count;
+}
+
+/* Of the follower that was recorded last. */
+static void move_record_time(int64_t by_ms)
+{
+	struct buf list, moved;
+	struct setting_event event;
+	buf_init(&list, SETTING_SIZE_MAX);
+	buf_init(&moved, SETTING_SIZE_MAX);
+	CU_ASSERT_EQUAL_FATAL(directory_setting(house.node->directory, SETTING_FOLLOWERS, &list), ERR_OK);
+	buf_add(&moved, list.data, sizeof(uint64_t));
+	buf_add_u64(&moved, (uint64_t)(followers_get_last_ms(house.node) + by_ms));
+	setting_event_init(&event, SETTING_FOLLOWERS, moved.data, moved.size);
+	CHECK_EQUAL(node_propose(house.node, NULL, &event.event, deadline_in(PATIENCE_MS)), ERR_OK);
+	buf_finish(&moved);
+	buf_finish(&list);
+}
+
+static void follower_gets_one_record_an_hour_and_save_gets_three(void)
+{
+	begin_without_backups();
+	log_listen();
+	become_follower("backup:one", "192.0.2.1:4000");
+	save_backup();
+	CHECK_EQUAL(count_records("backup:one"), 1);
+	CU_ASSERT_NOT_EQUAL(last_ms(), 0);
+	become_follower("backup:one", "192.0.2.1:4001");
+	move_record_time(-FOLLOWER_RECORD_MS / 2);
+	save_backup();
+	CHECK_EQUAL(count_records("backup:one"), 1);
+	CHECK_EQUAL(log_heard("client=backup:one"), 1);
+	CHECK_EQUAL(log_heard("backup written"), 0);
+	move_record_time(-FOLLOWER_RECORD_MS / 2);
+	save_backup();
+	CHECK_EQUAL(count_records("backup:one"), 2);
+	move_record_time(2 * FOLLOWER_RECORD_MS);
+	save_backup();
+	CHECK_EQUAL(count_records("backup:one"), 3);
+	is_follower = false;
+	save_backup();
+	CHECK_EQUAL(count_records("backup:one"), 6);
+}
+
+static void other_client_or_host_is_recorded_at_any_request(void)
+{
+	struct id id = id_random();
+	uint64_t size;
+	Craton__Fault fault;
+	begin_without_backups();
+	become_follower("backup:one", "192.0.2.1:4000");
+	CHECK_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(count_records("backup:one"), 1);
+	become_follower("backup:one", "192.0.2.2:4000");
+	CHECK_EQUAL(read_fault(&id), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(count_records("backup:one"), 2);
+	become_follower("backup:two", "192.0.2.1:4000");
+	CHECK_EQUAL(end(&id, clock_wall_ms(), &fault), CKR_OK);
+	CHECK_EQUAL(count_records("backup:two"), 1);
+	for (int i = 0; i < FOLLOWERS_MAX; i++) {
+		become_follower("backup:many", "x:1");
+		talk.client.origin[0] = (char)('a' + i);
+		read_fault(&id);
+		read_fault(&id);
+	}
+	CHECK_EQUAL(count_records("backup:many"), FOLLOWERS_MAX);
+}
+
+static void node_that_is_cut_off_gives_a_follower_nothing(void)
+{
+	struct id id = id_random(), later = id_random();
+	uint64_t size;
+	begin_without_backups();
+	become_follower("backup:one", "192.0.2.1:4000");
+	CHECK_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
+	fake_majority(false);
+	CHECK_EQUAL(take(&later, &size), CRATON__FAULT__FAULT_NO_MAJORITY);
+	CHECK_EQUAL(take(&later, &size), CRATON__FAULT__FAULT_NO_MAJORITY);
+	become_follower("backup:two", "192.0.2.1:4000");
+	CHECK_EQUAL(read_fault(&id), CRATON__FAULT__FAULT_NO_MAJORITY);
+	fake_majority(true);
+}
+
+static void backup_of_a_killed_follower_expires_soon(void)
+{
+	struct id id = id_random();
+	uint64_t size;
+	begin_without_backups();
+	become_follower("backup:one", "192.0.2.1:4000");
+	CHECK_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
+	backups_expire(house.node->backups, clock_ms() + BACKUP_FOLLOWED_KEPT_MS + 1);
+	CHECK_EQUAL(read_fault(&id), CRATON__FAULT__FAULT_UNKNOWN_OBJECT);
+}
+
 static void tear_down(void)
 {
 	house_close(&house);
@@ -371,6 +506,10 @@ TESTS_WITH("node backup", NULL, tear_down,
       SAY(a_node_without_its_token_takes_no_backup_but_gives_one),
       SAY(only_administrators_take_backups),
       SAY(a_node_that_is_cut_off_gives_what_it_has),
+      SAY(follower_gets_one_record_an_hour_and_save_gets_three),
+      SAY(other_client_or_host_is_recorded_at_any_request),
+      SAY(node_that_is_cut_off_gives_a_follower_nothing),
+      SAY(backup_of_a_killed_follower_expires_soon),
       SAY(a_node_that_stops_ends_its_backups),
       SAY(backup_has_the_format_that_its_client_reads),
       SAY(a_cluster_of_an_older_version_is_backed_up_without_a_note))

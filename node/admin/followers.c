@@ -1,0 +1,97 @@
+#include "node/admin/followers.h"
+#include "base/crypto/digest.h"
+#include "base/log/log.h"
+#include "node/admin/admin_private.h"
+#include "node/request/change.h"
+#include "node/request/source.h"
+#include "store/setting_types.h"
+#include "store/transfer/refounding.h"
+#include "wire/levels.h"
+#include <string.h>
+
+#define ENTRY_SIZE ((size_t)16) /* of SETTING_FOLLOWERS */
+
+/* The port or process changes with each connection. The era counts because a restore keeps the setting, but not the records. */
+static uint64_t hash_follower(const struct context *context)
+{
+	const struct client *client = context->client;
+	const char *port = strrchr(client->origin, ':');
+	uint8_t digest[SHA256_SIZE];
+	sha256((struct bytes[]){ { client->name, strlen(client->name) + 1 }, { client->origin, port ? (size_t)(port - client->origin) : 0 } }, 2, digest);
+	struct cursor cursor = cursor_over(digest, sizeof digest);
+	return cursor_u64(&cursor) ^ directory_era(context->node->directory);
+}
+
+/* An unreadable list counts as empty, which only causes more records. */
+static void read_list(struct node *node, struct buf *list)
+{
+	buf_init(list, FOLLOWERS_MAX * ENTRY_SIZE);
+	if (directory_setting(node->directory, SETTING_FOLLOWERS, list) != ERR_OK)
+		buf_reset(list);
+}
+
+/* Writes the list with a new entry of the follower. False if its old entry is recent enough. */
+static bool renew_entry(const struct buf *list, uint64_t follower, int64_t now_ms, struct buf *out)
+{
+	buf_add_u64(out, follower);
+	buf_add_u64(out, (uint64_t)now_ms);
+	for (struct cursor cursor = cursor_over(list->data, list->size); cursor.size >= ENTRY_SIZE;) {
+		uint64_t other = cursor_u64(&cursor);
+		int64_t time_ms = (int64_t)cursor_u64(&cursor);
+		if (other == follower && time_ms > now_ms - FOLLOWER_RECORD_MS && time_ms < now_ms + FOLLOWER_RECORD_MS)
+			return false;
+		if (other == follower || out->size == out->size_max)
+			continue;
+		buf_add_u64(out, other);
+		buf_add_u64(out, (uint64_t)time_ms);
+	}
+	return true;
+}
+
+/* The request's key follows from the list that is replaced, so several nodes that find a record due commit it once. */
+static CK_RV commit_record(struct context *context, const struct buf *list, const struct buf *renewed)
+{
+	static char action[] = "backup.follow";
+	struct request_source source;
+	struct setting_event event;
+	struct request_record record;
+	uint8_t digest[SHA256_SIZE];
+	sha256((struct bytes[]){ { renewed->data, sizeof(uint64_t) }, { list->data, list->size } }, 2, digest);
+	struct id key = change_key(0, &(ProtobufCBinaryData){ sizeof digest, digest }, 0);
+	setting_event_init(&event, SETTING_FOLLOWERS, renewed->data, renewed->size);
+	event.event.level = BACKUP_MARK_LEVEL;
+	event.event.source = source_describe(context, &source);
+	event.event.source->action = action;
+	CK_RV rv = change_commit(context, &key, &event.event, context->deadline, &record);
+	if (rv == CKR_OK)
+		rv = change_rv(&record, CKR_FUNCTION_FAILED);
+	if (rv == CKR_OK)
+		log_info("node", "backup follower recorded client=%s origin=%s", context->client->name, context->client->origin);
+	return rv;
+}
+
+CK_RV followers_record(struct context *context)
+{
+	struct buf list, renewed;
+	CK_RV rv = gate_require(context, BACKUP_MARK_LEVEL);
+	if (rv != CKR_OK)
+		return rv;
+	read_list(context->node, &list);
+	buf_init(&renewed, FOLLOWERS_MAX * ENTRY_SIZE);
+	if (renew_entry(&list, hash_follower(context), clock_wall_ms(), &renewed))
+		rv = renewed.failed ? CKR_HOST_MEMORY : commit_record(context, &list, &renewed);
+	buf_finish(&renewed);
+	buf_finish(&list);
+	return rv;
+}
+
+int64_t followers_get_last_ms(struct node *node)
+{
+	struct buf list;
+	read_list(node, &list);
+	struct cursor cursor = cursor_over(list.data, list.size);
+	cursor_u64(&cursor);
+	int64_t time_ms = (int64_t)cursor_u64(&cursor);
+	buf_finish(&list);
+	return time_ms;
+}
