@@ -193,3 +193,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no backup of the last 8 days"
           description: "Run `craton backup save FILE`, and see `systemctl status craton-backup`."
+
+      # The finding has the thresholds: 10 minutes for a cluster with `craton backup follow`, otherwise 2 days.
+      - alert: CratonBackupBehind
+        expr: >-
+          max by (job) (craton_backup_lag_seconds
+          and on (job, instance) craton_findings{code="backup_behind"} > 0 and on (job, instance) craton_raft_contact == 1)
+        labels: {severity: warning}
+        annotations:
+          summary: "A change to {{ $labels.job }} has been in no backup for {{ $value | humanizeDuration }}"
+          description: "On the host that takes the backups, see `journalctl -u 'craton-backup*'`: the service may have stopped, or its folder may be full."

@@ -9,6 +9,9 @@
 #define DAY_MS            (24 * HOUR_MS)
 #define BACKUP_AGE_MS_MAX (8 * DAY_MS)   /* weekly backups need no reminder */
 #define CHECK_AGE_MS_MAX  (400 * DAY_MS) /* nor do yearly checks of a spare token */
+#define LAG_MS_MAX        (2 * DAY_MS)   /* for a change in no backup: nightly backups stay below it */
+#define FOLLOW_LAG_MS_MAX (HOUR_MS / 6)  /* the same with `craton backup follow` */
+#define FOLLOW_EXPECTED_MS (3 * DAY_MS)  /* after its last audit record; it has one at least each day */
 
 struct status_words status_format_number(uint64_t number)
 {
@@ -76,6 +79,20 @@ int64_t status_measure_backup_age_ms(const struct cluster_view *view)
 bool status_is_backup_due(const struct cluster_view *view)
 {
 	return view->facts->objects && (!view->facts->backup_ms || status_measure_backup_age_ms(view) > BACKUP_AGE_MS_MAX);
+}
+
+int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_ms)
+{
+	return facts->unsaved_since_ms > 0 && facts->unsaved_since_ms < wall_ms ? wall_ms - facts->unsaved_since_ms : 0;
+}
+
+/* Without a follower, a missing or old backup is reported as such. */
+bool status_is_backup_behind(const struct cluster_view *view)
+{
+	int64_t lag_ms = status_measure_backup_lag_ms(view->facts, view->wall_ms);
+	if (view->facts->follower_ms > view->wall_ms - FOLLOW_EXPECTED_MS)
+		return lag_ms > FOLLOW_LAG_MS_MAX;
+	return lag_ms > LAG_MS_MAX && !status_is_backup_due(view);
 }
 
 bool status_is_nearly_full(const Craton__Status *facts)

@@ -83,6 +83,7 @@ enum finding_id {
 	FINDING_AUDIT_LOWERED,
 	FINDING_BACKUP_MISSING,
 	FINDING_BACKUP_OLD,
+	FINDING_BACKUP_BEHIND,
 	FINDING_SPARE_MISSING,
 	FINDING_SPARE_IN_USE,
 	FINDING_SPARE_NEVER_CHECKED,
@@ -132,6 +133,9 @@ void status_count_findings(const struct cluster_view *view, size_t counts[FINDIN
 bool status_has_failure(const struct cluster_view *view);
 /* The number of members whose tokens do not open keys that other members make. */
 size_t status_count_odd_tokens(const Craton__Status *facts);
+
+/* The age of the oldest change that is in no backup; 0: there is none. */
+int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_ms);
 
 /* The recorded certificates of clients, administrators and backups that need renewal. Pure. */
 

@@ -203,6 +203,8 @@ static void add_facts(json_t *document, const struct cluster_view *view, const C
 		add_openers(json_append(kinds, json_object()), openers->post_quantum_keys[i]);
 	if (facts->level >= BACKUP_LEVEL)
 		add_backup(json_put(document, "backup", json_object()), view);
+	if (facts->level >= BACKUP_MARK_LEVEL)
+		json_put_signed(document, "backup_lag_seconds", status_measure_backup_lag_ms(facts, view->wall_ms) / 1000);
 	if (facts->grace)
 		add_grace(json_put(document, "keep_destroyed", json_object()), facts->grace);
 }

@@ -144,6 +144,8 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 	if (facts->level >= BACKUP_LEVEL && status_is_backup_due(judging->view))
 		judge_report(judging, facts->backup_ms ? FINDING_BACKUP_OLD : FINDING_BACKUP_MISSING, CLUSTER,
 		             DETAILS(status_format_age(status_measure_backup_age_ms(judging->view)).text));
+	if (status_is_backup_behind(judging->view))
+		judge_report(judging, FINDING_BACKUP_BEHIND, CLUSTER, DETAILS(status_format_age(status_measure_backup_lag_ms(facts, judging->view->wall_ms)).text));
 	if (facts->level >= SPARE_LEVEL)
 		judge_spares(judging, facts);
 }

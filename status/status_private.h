@@ -15,6 +15,7 @@ struct status_words status_join_texts(char *const *texts, size_t count, const ch
 /* At least 0: the clock of the node that took it may be ahead. */
 int64_t status_measure_backup_age_ms(const struct cluster_view *view);
 bool status_is_backup_due(const struct cluster_view *view);
+bool status_is_backup_behind(const struct cluster_view *view);
 bool status_is_nearly_full(const Craton__Status *facts);
 bool status_is_check_due(const Craton__SpareToken *spare, int64_t wall_ms);
 /* The member that uses the token by now, as after a disaster; NULL: it is spare. */

@@ -200,6 +200,9 @@ static void write_resources(struct exposition *to, const struct overview *overvi
 	write_gauge(to, "destroyed_objects", (int64_t)overview->status->grace->objects, "Destroyed objects that can be undeleted.");
 	if (overview->status->level >= BACKUP_LEVEL)
 		write_gauge(to, "backup_timestamp_seconds", overview->status->backup_ms / 1000, "When the cluster's last complete backup was taken; 0: never.");
+	if (overview->status->level >= BACKUP_MARK_LEVEL)
+		write_gauge(to, "backup_lag_seconds", status_measure_backup_lag_ms(overview->status, overview->view.wall_ms) / 1000,
+		            "Age of the oldest change to a key, slot or PIN that is in no backup; 0: none.");
 }
 
 static void write_usage(struct exposition *to, struct node *node)

@@ -380,6 +380,25 @@ static void backup_is_due_after_eight_days_if_there_are_objects(void)
 	CHECK_BOTH("");
 }
 
+static void change_in_no_backup_is_reported_sooner_with_a_follower(void)
+{
+	cluster_reset(3);
+	a->status.unsaved_since_ms = NOW_MS - 2 * DAY_MS;
+	CHECK_BOTH("");
+	a->status.unsaved_since_ms--;
+	CHECK_BOTH("backup_behind");
+	a->status.unsaved_since_ms = NOW_MS - 600000;
+	a->status.follower_ms = NOW_MS - 2 * DAY_MS;
+	CHECK_BOTH("");
+	a->status.unsaved_since_ms--;
+	CHECK_BOTH("backup_behind");
+	a->status.follower_ms = NOW_MS - 3 * DAY_MS;
+	CHECK_BOTH("");
+	a->status.unsaved_since_ms = NOW_MS - 9 * DAY_MS;
+	a->status.backup_ms = 0;
+	CHECK_BOTH("backup_missing");
+}
+
 static void spare_token_is_missing_in_use_or_unchecked(void)
 {
 	cluster_reset(3);
@@ -489,6 +508,7 @@ TESTS("status findings",
       SAY(directory_is_nearly_full_at_four_fifths),
       SAY(unfinished_upgrade_is_noted_without_reminders),
       SAY(backup_is_due_after_eight_days_if_there_are_objects),
+      SAY(change_in_no_backup_is_reported_sooner_with_a_follower),
       SAY(spare_token_is_missing_in_use_or_unchecked),
       SAY(details_stay_text_and_are_cut_to_fit),
       SAY(manual_lists_each_code_with_its_severity),
