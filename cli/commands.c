@@ -250,6 +250,8 @@ const struct option_text command_option_texts[] = {
 	ROW(backup_save_run, PLAIN, "backup save", "[FILE]", "conf folder force json keep", "back up all keys and settings while the cluster serves", \
 	  "FILE appears when the backup is complete and verified. If the command is interrupted, run it again to continue.\n" \
 	  "The keys in it are encrypted: `cratond -c FILE restore` needs the backup and a token of the cluster's domain.") \
+	ROW(backup_follow_run, PLAIN, "backup follow", "FOLDER", "conf keep", "save a backup within seconds of each change to a key, slot or PIN", \
+	  "Runs until it is stopped. Older backups are thinned to one an hour, and then to one a day; --keep counts the daily ones.") \
 	ROW(backup_verify_run, PLAIN, "backup verify", "FILE", "json", "check a backup file and show what it contains", \
 	  "Needs no node, no token and no secret. Exits with 1 if the file is damaged or truncated.") \
 	ROW(spare_list_run, ANY_VIEW, "spare list", NULL, "conf json", "list the spare tokens; they hold the domain keys but belong to no node", NULL) \

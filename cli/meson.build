@@ -3,6 +3,7 @@ cli_sources = files(
   'audit/check.c', 'audit/export.c', 'audit/flush.c', 'audit/head.c', 'audit/line.c', 'audit/line_parse.c', 'audit/list.c', 'audit/reader.c',
   'audit/selection.c', 'audit/session.c', 'audit/target.c', 'audit/text.c', 'audit/times.c', 'audit/verify.c',
   'backup/backup_commands.c', 'backup/backup_contents.c', 'backup/backup_fetch.c', 'backup/backup_file.c', 'backup/backup_folder.c',
+  'backup/backup_follow.c', 'backup/backup_plan.c',
   'certificate/inventory.c', 'certificate/list_command.c', 'certificate/records.c', 'certificate/revocation.c', 'certificate/revoke_command.c',
   'certificate/authority_commands.c', 'certificate/changeover.c', 'certificate/renew.c', 'certificate/renew_admin.c', 'certificate/trust_view.c',
   'certificate/client_changes.c', 'certificate/client_facts.c', 'certificate/client_list.c', 'certificate/issue.c', 'certificate/issue_advice.c',

@@ -16,8 +16,9 @@ configure_file(input: 'craton.module.in', output: 'craton.module', configuration
 install_symlink('libcraton-pkcs11.so', pointing_to: paths.get('libdir') / 'pkcs11/libcraton-pkcs11.so', install_dir: 'lib/craton')
 configure_file(input: 'cratond@.service.in', output: 'cratond@.service', configuration: paths,
   install_dir: get_option('prefix') / 'lib/systemd/system')
-configure_file(input: 'craton-backup.service.in', output: 'craton-backup.service', configuration: paths,
-  install_dir: get_option('prefix') / 'lib/systemd/system')
+foreach unit : ['craton-backup.service', 'craton-backup-follow.service']
+  configure_file(input: unit + '.in', output: unit, configuration: paths, install_dir: get_option('prefix') / 'lib/systemd/system')
+endforeach
 install_data('craton-backup.timer', install_dir: get_option('prefix') / 'lib/systemd/system')
 # Settings that are there already stay.
 settings = is_system_prefix ? '/etc/default' : get_option('prefix') / 'etc/default'

@@ -1,7 +1,8 @@
-/* craton backup save | verify. */
+/* craton backup save | follow | verify. */
 #include "cli/backup/backup_contents.h"
 #include "cli/backup/backup_fetch.h"
 #include "cli/backup/backup_folder.h"
+#include "cli/backup/backup_follow.h"
 #include "cli/command.h"
 #include <pwd.h>
 #include <signal.h>
@@ -76,8 +77,7 @@ static enum err fetch(struct save *save, struct backup_fetch *fetch, struct back
 static void note_time(struct save *save, struct backup_fetch *fetch, const struct backup_contents *contents)
 {
 	struct complaint why = { "" };
-	int64_t taken_ms = save->members.is_cut_off ? 0 : contents->head->taken_ms;
-	if (backup_fetch_end(fetch, taken_ms, &why) != ERR_OK)
+	if (backup_fetch_end(fetch, save->members.is_cut_off ? NULL : contents->head, &why) != ERR_OK)
 		fprintf(stderr, "craton: the backup is complete, but its time could not be recorded for `craton status`: %s\n", why.text);
 }
 
@@ -93,7 +93,7 @@ static void give_up(struct save *save, struct backup_fetch *fetch, enum err err)
 	}
 	backup_file_discard(&save->file);
 	if (fetch->connection.member)
-		backup_fetch_end(fetch, 0, &unheeded);
+		backup_fetch_end(fetch, NULL, &unheeded);
 }
 
 static void show(const struct save *save, const struct backup_contents *contents)
@@ -165,6 +165,19 @@ COMMAND(backup_save_run)(const struct options *options)
 		err = save_backup(&save, &complaint);
 	admin_close(&save.admin);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+}
+
+COMMAND(backup_follow_run)(const struct options *options)
+{
+	struct complaint complaint = { "" };
+	uint64_t days = 0;
+	signal(SIGXFSZ, SIG_IGN);
+	if (options->keep && parse_keep(options->keep, &days, &complaint) != ERR_OK) {
+		command_failed(&complaint);
+		return COMMAND_USAGE;
+	}
+	backup_follow(choose_settings(options), options->operand, days, &complaint);
+	return command_failed(&complaint);
 }
 
 COMMAND(backup_verify_run)(const struct options *options)

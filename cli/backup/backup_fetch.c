@@ -1,5 +1,4 @@
 #include "cli/backup/backup_fetch.h"
-#include "backup/file.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -70,6 +69,7 @@ static enum err fetch_state(struct backup_fetch *fetch, uint64_t *objects, uint6
 	Craton__Reply *reply = NULL;
 	body.id = id_data(fetch);
 	body.format_max = BACKUP_FORMAT;
+	body.is_follower = fetch->is_follower;
 	enum err err = send_request(fetch, REQUEST_FOR(backup_begin, &body), &reply, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -87,6 +87,7 @@ static enum err read_piece(struct backup_fetch *fetch, uint32_t size, Craton__Re
 	body.id = id_data(fetch);
 	body.offset = fetch->file->size;
 	body.size = size;
+	body.is_follower = fetch->is_follower;
 	return send_request(fetch, REQUEST_FOR(backup_read, &body), out, complaint);
 }
 
@@ -104,7 +105,7 @@ static enum err try_to_continue(struct backup_fetch *fetch, struct complaint *co
 /* The members in contact may have failed since they were ranked. */
 static void warn_if_cut_off(struct backup_fetch *fetch)
 {
-	if (fetch->members->is_cut_off || fetch->connection.standing == STANDING_IN_CONTACT)
+	if (fetch->is_follower || fetch->members->is_cut_off || fetch->connection.standing == STANDING_IN_CONTACT)
 		return;
 	fetch->members->is_cut_off = true;
 	fprintf(stderr, "craton: %s is not in contact with a majority: the backup may lack the latest changes\n", fetch->connection.member->name);
@@ -118,6 +119,7 @@ static enum err try_to_begin(struct backup_fetch *fetch, struct complaint *compl
 	enum err err = fetch_state(fetch, &objects, &written, complaint);
 	if (err != ERR_OK)
 		return err;
+	fetch->begun_ms = clock_ms();
 	warn_if_cut_off(fetch);
 	return backup_file_restart(fetch->file, &fetch->id, complaint);
 }
@@ -164,7 +166,7 @@ static enum err find_member(struct backup_fetch *fetch, struct complaint *compla
 static enum err await_written(struct backup_fetch *fetch, struct complaint *complaint)
 {
 	uint64_t objects = 0, written = 0;
-	for (int pause_ms = LOOK_FIRST_MS;; pause_ms = pause_ms * 2 < LOOK_LAST_MS ? pause_ms * 2 : LOOK_LAST_MS) {
+	for (int pause_ms = LOOK_FIRST_MS;; pause_ms += pause_ms < LOOK_LAST_MS ? pause_ms / 8 : 0) {
 		enum err err = fetch_state(fetch, &objects, &written, complaint);
 		if (err != ERR_OK || fetch->size)
 			return err;
@@ -217,24 +219,29 @@ enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complain
 			deadline = deadline_in(patience_ms);
 		}
 		bool is_forgotten = err == ERR_NOT_FOUND; /* the node has removed it */
-		if ((!retry_is_transient(err) && !is_forgotten) || deadline_passed(deadline))
+		if ((!retry_is_transient(err) && !is_forgotten) || deadline_passed(deadline) || fetch->is_follower)
 			return err;
 		poll(NULL, 0, RETRY_PAUSE_MS);
 	}
 }
 
 /* The member that has it comes first, so that it forgets it. That alone needs no majority. */
-enum err backup_fetch_end(struct backup_fetch *fetch, int64_t taken_ms, struct complaint *complaint)
+enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *head, struct complaint *complaint)
 {
 	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
 	Craton__Request *request = REQUEST_FOR(backup_end, &body);
 	struct id request_id = id_random();
 	body.id = id_data(fetch);
-	body.is_complete = taken_ms != 0;
-	body.taken_ms = taken_ms;
+	body.is_follower = fetch->is_follower;
+	if (head) {
+		body.is_complete = true;
+		body.taken_ms = head->taken_ms;
+		body.index = head->index;
+		body.era = head->era;
+	}
 	request->request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
 	const struct client_member *holder = fetch->connection.member;
-	if (!taken_ms && admin_call_member(fetch->admin, holder, request, fetch->admin->config.command_ms, NULL, complaint) == ERR_OK)
+	if (!head && admin_call_member(fetch->admin, holder, request, fetch->admin->config.command_ms, NULL, complaint) == ERR_OK)
 		return ERR_OK;
 	fetch->admin->member = (size_t)(holder - fetch->admin->config.members);
 	return admin_mutate_retrying(fetch->admin, request, NULL, complaint);

@@ -1,6 +1,7 @@
 /* Brings a backup from a node to this disk. Goes on while members fail: where it was if its node still has the backup, otherwise from the start with
  * another node. */
 #pragma once
+#include "backup/file.h"
 #include "base/terminal/progress.h"
 #include "cli/command.h"
 #include "cli/backup/backup_file.h"
@@ -24,8 +25,10 @@ struct backup_fetch {
 	struct id id;                       /* of the backup */
 	size_t first;                       /* place in members->list of the one that is asked first */
 	uint64_t size;                      /* of the backup */
+	int64_t begun_ms;                   /* when a member has begun it; 0: none has */
+	bool is_follower;                   /* for `craton backup follow`, which also retries by itself */
 };
 /* All of it is in the file then. ERR_TOO_BIG: this disk has no room; ERR_REFUSED; or the error of the last member after [timeouts] command without progress. */
 enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complaint);
-/* The node may forget it; *taken_ms not 0: the cluster notes when its last complete backup was taken. */
-enum err backup_fetch_end(struct backup_fetch *fetch, int64_t taken_ms, struct complaint *complaint);
+/* The node may forget it; with a `head`, the cluster records it as a complete backup. */
+enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *head, struct complaint *complaint);

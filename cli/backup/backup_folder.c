@@ -1,18 +1,21 @@
 #include "cli/backup/backup_folder.h"
-#include "backup/file.h"
 #include "base/array.h"
 #include "base/clock.h"
 #include "base/text/format.h"
 #include "cli/backup/backup_file.h"
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #define TIME_FORM "99999999T999999Z" /* 9: a digit */
 #define SUFFIX ".backup"
+#define SUFFIX_FOLLOWED "-follow" SUFFIX
+#define FOLDER_ADVICE "the folder must exist, and this user must be able to write to it"
 #define RECENT_MS (INT64_C(60) * 60 * 1000)   /* an unfinished backup may go on: its name tells its time, and nodes soon forget it */
 #define OLD_MS (INT64_C(24) * 60 * 60 * 1000) /* no command is at it any more */
 
@@ -22,14 +25,19 @@ static size_t prefix(char out[BACKUP_NAME_SIZE], const struct id *cluster)
 	return (size_t)snprintf(out, BACKUP_NAME_SIZE, "craton-%.8s-", hex_format(cluster->bytes, ID_SIZE).text);
 }
 
-void backup_name(char name[BACKUP_NAME_SIZE], const struct id *cluster, int64_t time_ms)
+static void format_name(char name[BACKUP_NAME_SIZE], const struct id *cluster, int64_t time_ms, const char *suffix)
 {
 	size_t size = prefix(name, cluster);
-	snprintf(name + size, BACKUP_NAME_SIZE - size, "%.22s" SUFFIX, date_format(time_ms, "%Y%m%dT%H%M%SZ", "").text);
+	snprintf(name + size, BACKUP_NAME_SIZE - size, "%.16s%.14s", date_format(time_ms, "%Y%m%dT%H%M%SZ", "").text, suffix);
+}
+
+void backup_name(char name[BACKUP_NAME_SIZE], const struct id *cluster, int64_t time_ms)
+{
+	format_name(name, cluster, time_ms, SUFFIX);
 }
 
 /* Whether it is the name of a backup of this cluster. */
-static bool backup_name_is_of(const char *name, const struct id *cluster)
+static bool backup_name_is_of(const char *name, const struct id *cluster, const char *suffix)
 {
 	char start[BACKUP_NAME_SIZE];
 	size_t size = prefix(start, cluster);
@@ -38,13 +46,13 @@ static bool backup_name_is_of(const char *name, const struct id *cluster)
 	for (const char *form = TIME_FORM; *form; form++, size++)
 		if (*form == '9' ? name[size] < '0' || name[size] > '9' : name[size] != *form)
 			return false;
-	return strcmp(name + size, SUFFIX) == 0;
+	return strcmp(name + size, suffix) == 0;
 }
 
 static enum err open_folder(const char *folder, DIR **out, struct complaint *complaint)
 {
 	*out = opendir(folder);
-	return *out ? ERR_OK : complain(complaint, ERR_IO, "%s: %s; the folder must exist, and this user must be able to write to it", folder, strerror(errno));
+	return *out ? ERR_OK : complain(complaint, ERR_IO, "%s: %s; " FOLDER_ADVICE, folder, strerror(errno));
 }
 
 static enum err join(const char *folder, const char *name, char path[PATH_MAX], struct complaint *complaint)
@@ -62,7 +70,7 @@ static bool find_unfinished(const struct dirent *entry, const struct id *cluster
 	if (!backup_file_parse(entry->d_name, &size, &id) || size >= BACKUP_NAME_SIZE)
 		return false;
 	snprintf(name, BACKUP_NAME_SIZE, "%.*s", (int)size, entry->d_name);
-	return backup_name_is_of(name, cluster);
+	return backup_name_is_of(name, cluster, SUFFIX);
 }
 
 enum err backup_folder_next(const char *folder, const struct id *cluster, int64_t time_ms, char path[PATH_MAX], struct complaint *complaint)
@@ -90,13 +98,18 @@ enum err backup_folder_next(const char *folder, const struct id *cluster, int64_
 
 /* ------------------------------------------------------------------ rotation */
 
-struct names {
-	char (*list)[BACKUP_NAME_SIZE];
+struct entries {
+	struct backup_entry *list;
 	size_t count;
 };
 
+struct backup_entry backup_folder_describe(const Craton__BackupHead *head)
+{
+	return (struct backup_entry){ .era = head->era, .index = head->index, .taken_ms = head->taken_ms > 0 ? head->taken_ms : 1 };
+}
+
 /* The name may be an accident: what goes for good is looked into. */
-static bool is_backup_of(const char *path, const struct id *cluster)
+static bool read_entry(const char *path, const struct id *cluster, struct backup_entry *out)
 {
 	struct backup_reader *reader = NULL;
 	struct complaint unheeded;
@@ -105,55 +118,103 @@ static bool is_backup_of(const char *path, const struct id *cluster)
 		return false;
 	const Craton__BackupHead *head = backup_reader_head(reader);
 	bool is_of = id_from_bytes(&id, head->cluster.data, head->cluster.len) && id_equal(&id, cluster);
+	*out = backup_folder_describe(head);
 	backup_reader_close(reader);
 	return is_of;
 }
 
-static enum err gather(DIR *list, const char *folder, const struct id *cluster, const char *saved, struct names *names, struct complaint *complaint)
+/* The cluster's backups with this suffix, but for the path `saved`. */
+static enum err gather(const char *folder, const struct id *cluster, const char *suffix, const char *saved, struct entries *out, struct complaint *complaint)
 {
 	char path[PATH_MAX];
-	for (struct dirent *entry; (entry = readdir(list));) {
-		if (!backup_name_is_of(entry->d_name, cluster))
+	struct backup_entry found;
+	DIR *list;
+	enum err err = open_folder(folder, &list, complaint);
+	if (err != ERR_OK)
+		return err;
+	for (struct dirent *entry; err == ERR_OK && (entry = readdir(list));) {
+		if (!backup_name_is_of(entry->d_name, cluster, suffix))
 			continue;
-		enum err err = join(folder, entry->d_name, path, complaint);
-		if (err != ERR_OK)
-			return err;
-		if (strcmp(path, saved) == 0 || !is_backup_of(path, cluster))
+		err = join(folder, entry->d_name, path, complaint);
+		if (err != ERR_OK || strcmp(path, saved) == 0 || !read_entry(path, cluster, &found))
 			continue;
-		if (!ARRAY_RESERVE(names->list, names->count + 1))
-			return complain(complaint, ERR_NO_MEMORY, "out of memory");
-		memcpy(names->list[names->count++], entry->d_name, strlen(entry->d_name) + 1); /* as long as any of them */
+		memcpy(found.name, entry->d_name, strlen(entry->d_name) + 1); /* as long as any of them */
+		if (ARRAY_RESERVE(out->list, out->count + 1))
+			out->list[out->count++] = found;
+		else
+			err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
-	return ERR_OK;
+	closedir(list);
+	return err;
+}
+
+static enum err remove_entry(const char *folder, const struct backup_entry *entry, struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	enum err err = join(folder, entry->name, path, complaint);
+	return err == ERR_OK && unlink(path) != 0 ? complain(complaint, ERR_IO, "%s: cannot remove: %s", path, strerror(errno)) : err;
 }
 
 /* Names after `soon` come from a clock that was ahead. They count as the oldest, or they would displace every later backup. */
-static int compare(const void *a, const void *b, void *soon)
+static int compare(const void *left, const void *right, void *soon)
 {
+	const char *a = ((const struct backup_entry *)left)->name, *b = ((const struct backup_entry *)right)->name;
 	int order = (strcmp(b, soon) > 0) - (strcmp(a, soon) > 0);
 	return order ? order : strcmp(a, b); /* all begin alike, and the time follows */
 }
 
 enum err backup_folder_rotate(const char *folder, const struct id *cluster, const char *saved, uint64_t keep, unsigned *removed, struct complaint *complaint)
 {
-	struct names names = { NULL, 0 };
+	struct entries entries = { NULL, 0 };
 	char soon[BACKUP_NAME_SIZE];
-	DIR *list;
 	*removed = 0;
-	enum err err = open_folder(folder, &list, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = gather(list, folder, cluster, saved, &names, complaint);
-	closedir(list);
+	enum err err = gather(folder, cluster, SUFFIX, saved, &entries, complaint);
 	backup_name(soon, cluster, clock_wall_ms() + RECENT_MS);
-	if (names.count)
-		qsort_r(names.list, names.count, sizeof *names.list, compare, soon);
-	for (size_t i = 0; err == ERR_OK && names.count - i + 1 > keep; i++, ++*removed) {
-		char path[PATH_MAX];
-		err = join(folder, names.list[i], path, complaint);
-		if (err == ERR_OK && unlink(path) != 0)
-			err = complain(complaint, ERR_IO, "%s: cannot remove: %s", path, strerror(errno));
+	if (entries.count)
+		qsort_r(entries.list, entries.count, sizeof *entries.list, compare, soon);
+	for (size_t i = 0; err == ERR_OK && entries.count - i + 1 > keep; i++, ++*removed)
+		err = remove_entry(folder, &entries.list[i], complaint);
+	free(entries.list);
+	return err;
+}
+
+/* ------------------------------------------------------------------ a follower's backups */
+
+/* A file system without locks is accepted. */
+enum err backup_folder_lock(const char *folder, int *fd, struct complaint *complaint)
+{
+	*fd = access(folder, W_OK) == 0 ? open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	if (*fd < 0)
+		return complain(complaint, ERR_IO, "%s: %s; " FOLDER_ADVICE, folder, strerror(errno));
+	if (flock(*fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+		return ERR_OK;
+	close(*fd);
+	return complain(complaint, ERR_BUSY, "%s: another `craton backup follow` saves to this folder; stop it, or choose another folder", folder);
+}
+
+enum err backup_folder_name_followed(const char *folder, const struct id *cluster, int64_t time_ms, char path[PATH_MAX], struct complaint *complaint)
+{
+	char name[BACKUP_NAME_SIZE];
+	for (;; time_ms += 1000) {
+		format_name(name, cluster, time_ms, SUFFIX_FOLLOWED);
+		if (!backup_name_is_of(name, cluster, SUFFIX_FOLLOWED))
+			return complain(complaint, ERR_CONFIG, "the backup's time is out of range; correct the clocks of the nodes");
+		enum err err = join(folder, name, path, complaint);
+		if (err != ERR_OK || access(path, F_OK) != 0)
+			return err;
 	}
-	free(names.list);
+}
+
+/* A file that cannot be removed does not keep the others. */
+enum err backup_folder_thin(const char *folder, const struct id *cluster, uint64_t days, struct complaint *complaint)
+{
+	struct entries entries = { NULL, 0 };
+	enum err err = gather(folder, cluster, SUFFIX_FOLLOWED, "", &entries, complaint);
+	size_t count = err == ERR_OK ? entries.count : 0;
+	backup_plan_thinning(entries.list, count, clock_wall_ms(), days);
+	for (size_t i = 0; i < count; i++)
+		if (!entries.list[i].is_kept && remove_entry(folder, &entries.list[i], complaint) != ERR_OK)
+			err = ERR_IO;
+	free(entries.list);
 	return err;
 }

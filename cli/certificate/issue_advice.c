@@ -135,7 +135,8 @@ static void advise_backup(const struct issuance *issuance, const struct destinat
 		return;
 	}
 	printf("    systemctl enable --now craton-backup.timer && systemctl start craton-backup\n"
-	       "It uses backup.conf, unless /etc/default/craton-backup sets CRATON_ADMIN_CONF.\n");
+	       "It uses backup.conf, unless /etc/default/craton-backup sets CRATON_ADMIN_CONF.\n"
+	       "For a backup after each change, also enable craton-backup-follow.\n");
 }
 
 static void advise_node(const struct issuance *issuance, const struct destination *place)

@@ -100,6 +100,8 @@ system_tests = {
   'audit-trail': {},
   'audit-trail, through failures': { 'run': ['audit-trail', '--all'], 'in': ['integration'], 'waits': 30 },
   'backup': {},
+  'backup-follow': {},
+  'backup-follow, through failures': { 'run': ['backup-follow', '--all'], 'in': ['integration'], 'waits': 30 },
   'bench': {},
   'big-data': { 'run': ['big-data', '1'] },
   'clients': {},

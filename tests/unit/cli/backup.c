@@ -168,6 +168,8 @@ static void answer(void *context, struct fake_call *call, const Craton__Request 
 	} else if (request->body_case == CRATON__REQUEST__BODY_STATUS) {
 		reply_status(call, reply);
 		reply->status->in_contact = !node->is_cut_off;
+	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
+		fail(call, reply, CRATON__FAULT__FAULT_REFUSED, "no list");
 	} else if (request->body_case == CRATON__REQUEST__BODY_BACKUP_BEGIN) {
 		begin(node, call, &request->backup_begin->id, reply);
 	} else if (request->body_case == CRATON__REQUEST__BODY_BACKUP_READ) {
@@ -545,6 +547,44 @@ static void partial_file_with_holes_is_fetched_again(void)
 	unlink(file_name());
 }
 
+static void thinning_and_rotation_remove_only_their_own_files(void)
+{
+	static const struct id twin = { "fake twin" }; /* the same first eight digits */
+	char shared[160], nightly[PATH_MAX], followed[5][PATH_MAX];
+	int lock = -1, second = -1;
+	unsigned removed;
+	snprintf(shared, sizeof shared, "%s", in_folder("shared"));
+	CU_ASSERT_EQUAL_FATAL(mkdir(shared, 0700), 0);
+	CHECK_EQUAL(backup_folder_lock(shared, &lock, NULL), ERR_OK);
+	CHECK_EQUAL(backup_folder_lock(shared, &second, NULL), ERR_BUSY);
+	close(lock);
+	reset();
+	CHECK_EQUAL(backup_folder_next(shared, &cluster, TAKEN_MS, nightly, NULL), ERR_OK);
+	CHECK_EQUAL(RUN("save", nightly), COMMAND_OK);
+	for (int i = 0; i < 5; i++) { /* each gets the next second; the last is no backup */
+		CHECK_EQUAL(backup_folder_name_followed(shared, &cluster, TAKEN_MS, followed[i], NULL), ERR_OK);
+		CHECK_EQUAL(i < 4 ? link(nightly, followed[i]) : close(creat(followed[i], 0600)), 0);
+	}
+	CHECK_EQUAL(backup_folder_rotate(shared, &cluster, nightly, 1, &removed, NULL), ERR_OK);
+	CHECK_EQUAL(backup_folder_thin(shared, &twin, 1, NULL), ERR_OK);
+	CHECK_EQUAL(count(shared, "-follow.backup"), 5);
+	CHECK_EQUAL(backup_folder_thin(shared, &cluster, 1, NULL), ERR_OK);
+	CU_ASSERT_TRUE(count(shared, "-follow.backup") <= 3 && count(shared, "-follow.backup") >= 2);
+	CHECK_EQUAL(unlink(nightly), 0);
+	CHECK_EQUAL(unlink(followed[4]), 0);
+	for (int i = 0; i < 4; i++)
+		unlink(followed[i]);
+	CHECK_EQUAL(rmdir(shared), 0);
+}
+
+static void follower_refuses_a_cluster_that_reports_no_changes(void)
+{
+	reset();
+	CHECK_EQUAL(RUN("follow", folder), COMMAND_FAILED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "craton cluster upgrade"));
+	CHECK_EQUAL(nodes[0].begun + nodes[1].begun, 0);
+}
+
 static void rotation_keeps_the_saved_file_and_backups_of_a_cluster_with_the_same_prefix(void)
 {
 	static const struct id twin = { "fake twin" };
@@ -609,6 +649,8 @@ TESTS_WITH("cli backup", start_nodes, stop_nodes,
 	SAY(damaged_backup_gets_no_name_and_displaces_no_other),
 	SAY(backup_with_an_object_but_not_its_slot_is_refused),
 	SAY(backup_without_a_majority_warns_and_does_not_count_as_recent),
+	SAY(thinning_and_rotation_remove_only_their_own_files),
+	SAY(follower_refuses_a_cluster_that_reports_no_changes),
 	SAY(partial_file_is_locked_and_no_link),
 	SAY(file_that_appears_during_the_backup_is_not_replaced),
 	SAY(partial_file_with_holes_is_fetched_again),

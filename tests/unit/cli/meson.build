@@ -8,7 +8,7 @@ unit_programs += { 'cli': { 'needs': [cli_fakes_dep, cli_dep, node_state_dep, ma
   'issue', 'key_commands', 'key_import', 'key_lookup', 'key_versions', 'manual', 'master_key', 'print', 'redact', 'revocation', 'slots',
 ] } }
 unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, stepped_clock_dep], 'files': [
-  'backup', 'member', 'member_code', 'stale',
+  'backup', 'backup_plan', 'member', 'member_code', 'stale',
 ] } }
 test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename',
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
