@@ -5,11 +5,14 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 
 #define LINE_SIZE_MIN (sizeof "key 1 " + 32)
-#define LINE_SIZE_MAX (sizeof "version 4294967294  \n" + 2 * (size_t)(DATA_KEY_SIZE_MAX + ENVELOPE_ID_SIZE_MAX))
-#define DERIVATION_LABEL "craton-mariadb-keys-1"
+#define LINE_SIZE_MAX (sizeof "version 4294967294  \n" + 2 * (size_t)(DATA_KEY_SIZE_MAX + KEY_ID_SIZE_MAX))
+#define KEY_LABEL "craton-mariadb-keys-1"
+#define SECRET_LABEL "craton-mariadb-next-1"
+_Static_assert(sizeof KEY_LABEL == sizeof SECRET_LABEL && SERVER_HASH_SIZE == DATA_KEY_SIZE_MAX, "one derivation serves keys and secrets");
 
 static const struct data_key *find_import(const struct data_keys *keys, uint32_t id)
 {
@@ -43,7 +46,7 @@ static bool parse_version(struct scan *scan, struct data_keys *keys)
 	secret->size = (uint32_t)scan_hex(scan, secret->bytes, DATA_KEY_SIZE_MAX);
 	if (secret->size != DATA_KEY_SIZE_MAX || !scan_literal(scan, " "))
 		return false;
-	keys->master.size = scan_hex(scan, keys->master.bytes, ENVELOPE_ID_SIZE_MAX);
+	keys->master.size = scan_hex(scan, keys->master.bytes, KEY_ID_SIZE_MAX);
 	return keys->master.size && scan_literal(scan, "\n");
 }
 
@@ -66,8 +69,8 @@ static bool parse_lines(struct data_keys *keys)
 
 struct data_keys *data_keys_parse(const char *text, size_t size, struct failure *failure)
 {
-	if (size > ENVELOPE_CLEAR_SIZE_MAX) {
-		failure_set(failure, "it is full: it holds at most %d bytes; see FILES in craton-mariadb-setup(8)", ENVELOPE_CLEAR_SIZE_MAX);
+	if (size > DATA_KEYS_SIZE_MAX) {
+		failure_set(failure, "it is full: it holds at most %d bytes; see FILES in craton-mariadb-setup(8)", DATA_KEYS_SIZE_MAX);
 		return NULL;
 	}
 	size_t head_size = sizeof(struct data_keys) + (size / LINE_SIZE_MIN + 1) * sizeof(struct data_key);
@@ -83,51 +86,94 @@ struct data_keys *data_keys_parse(const char *text, size_t size, struct failure 
 	return NULL;
 }
 
-static char *format_version(char *line, uint32_t version, const struct master_id *master)
+/* The one-step derivation of NIST SP 800-56C, section 4.1: SHA-256 of the counter 1, the secret, a label and a number. Numbers are big endian. */
+static void derive_value(const uint8_t *secret, const char *label, uint32_t number, uint8_t out[SERVER_HASH_SIZE])
 {
-	uint8_t secret[DATA_KEY_SIZE_MAX];
-	if (getrandom(secret, sizeof secret, 0) != sizeof secret)
-		return NULL;
-	char *end = scan_format_hex(line + sprintf(line, "version %u ", version), secret, sizeof secret);
-	explicit_bzero(secret, sizeof secret);
-	return stpcpy(scan_format_hex(stpcpy(end, " "), master->bytes, master->size), "\n");
+	uint8_t input[4 + DATA_KEY_SIZE_MAX + sizeof KEY_LABEL - 1 + 4] = { 0, 0, 0, 1 };
+	uint8_t *end = mempcpy(mempcpy(input + 4, secret, DATA_KEY_SIZE_MAX), label, sizeof KEY_LABEL - 1);
+	for (int shift = 24; shift >= 0; shift -= 8)
+		*end++ = (uint8_t)(number >> shift);
+	server_hash(input, sizeof input, out);
+	explicit_bzero(input, sizeof input);
 }
 
-struct data_keys *data_keys_add_version(const struct data_keys *keys, const struct master_id *master, struct failure *failure)
+static const uint8_t *get_secret(const struct data_keys *keys, uint32_t version)
 {
-	char *text = locked_allocate(keys->text_size + LINE_SIZE_MAX, failure);
-	if (!text)
-		return NULL;
-	const char *end = format_version(mempcpy(text, keys->text, keys->text_size), keys->latest_version + DATA_KEY_VERSION_STEP, master);
-	if (!end)
-		failure_set(failure, "cannot get random bytes: %s", strerror(errno));
-	struct data_keys *extended = end ? data_keys_parse(text, (size_t)(end - text), failure) : NULL;
+	return keys->entries[get_index(keys, version)].bytes;
+}
+
+/* The first new version has `secret`, and each further one is derived. Wipes `secret`. */
+static struct data_keys *append_versions(const struct data_keys *keys, uint8_t secret[DATA_KEY_SIZE_MAX], uint32_t count, const struct key_id *master,
+                                         struct failure *failure)
+{
+	size_t size_max = MIN(keys->text_size + (uint64_t)count * LINE_SIZE_MAX, DATA_KEYS_SIZE_MAX); /* one line more makes the text too long */
+	char *text = locked_allocate(size_max + LINE_SIZE_MAX, failure), *end = text ? mempcpy(text, keys->text, keys->text_size) : NULL;
+	for (uint32_t version = keys->latest_version + DATA_KEY_VERSION_STEP; text && count > 0 && end <= text + size_max; count--) {
+		end = scan_format_hex(end + sprintf(end, "version %u ", version), secret, DATA_KEY_SIZE_MAX);
+		end += sprintf(end, " %s\n", key_id_format(master).text);
+		version += DATA_KEY_VERSION_STEP;
+		derive_value(secret, SECRET_LABEL, version, secret);
+	}
+	explicit_bzero(secret, DATA_KEY_SIZE_MAX);
+	struct data_keys *extended = text ? data_keys_parse(text, (size_t)(end - text), failure) : NULL;
 	locked_free(text);
 	return extended;
 }
 
-bool data_keys_include(const struct data_keys *keys, const struct data_keys *other)
+struct data_keys *data_keys_add_random(const struct data_keys *keys, const struct key_id *master, struct failure *failure)
 {
-	if (keys->text_size < other->text_size)
-		return false;
+	uint8_t secret[DATA_KEY_SIZE_MAX];
+	if (getrandom(secret, sizeof secret, 0) == sizeof secret)
+		return append_versions(keys, secret, 1, master, failure);
+	failure_set(failure, "cannot get random bytes: %s", strerror(errno));
+	return NULL;
+}
+
+struct data_keys *data_keys_add_derived(const struct data_keys *keys, uint32_t count, const struct key_id *master, struct failure *failure)
+{
+	uint8_t secret[DATA_KEY_SIZE_MAX];
+	derive_value(get_secret(keys, keys->latest_version), SECRET_LABEL, keys->latest_version + DATA_KEY_VERSION_STEP, secret);
+	return append_versions(keys, secret, count, master, failure);
+}
+
+/* In constant time. */
+static bool is_same_secret(const void *a, const void *b, size_t size)
+{
 	unsigned difference = 0;
-	for (size_t i = 0; i < other->text_size; i++)
-		difference |= (uint8_t)(keys->text[i] ^ other->text[i]);
+	for (size_t i = 0; i < size; i++)
+		difference |= ((const uint8_t *)a)[i] ^ ((const uint8_t *)b)[i];
 	return difference == 0;
 }
 
-/* The one-step derivation of NIST SP 800-56C, section 4.1: SHA-256 of the counter 1, the secret, a label and the id. Numbers are big endian. */
+bool data_keys_are_derived(const struct data_keys *keys)
+{
+	if (keys->latest_version == 1)
+		return false;
+	uint8_t secret[DATA_KEY_SIZE_MAX];
+	derive_value(get_secret(keys, keys->latest_version - DATA_KEY_VERSION_STEP), SECRET_LABEL, keys->latest_version, secret);
+	bool is_derived = is_same_secret(secret, get_secret(keys, keys->latest_version), sizeof secret);
+	explicit_bzero(secret, sizeof secret);
+	return is_derived;
+}
+
+bool data_keys_have_master(const struct data_keys *keys, const struct key_id *master)
+{
+	char ending[sizeof(struct key_id_text) + 2];
+	size_t size = (size_t)snprintf(ending, sizeof ending, " %s\n", key_id_format(master).text);
+	return key_id_equal(&keys->master, master) || memmem(keys->text, keys->text_size, ending, size);
+}
+
+bool data_keys_include(const struct data_keys *keys, const struct data_keys *other)
+{
+	return keys->uses_cbc == other->uses_cbc && keys->import_count == other->import_count && keys->latest_version >= other->latest_version &&
+	       is_same_secret(keys->entries, other->entries, (get_index(other, other->latest_version) + 1) * sizeof *other->entries);
+}
+
 static bool derive_key(const struct data_keys *keys, uint32_t id, uint32_t version, uint8_t key[SERVER_HASH_SIZE])
 {
 	if (version % DATA_KEY_VERSION_STEP != 1 || version > keys->latest_version)
 		return false;
-	uint8_t input[4 + DATA_KEY_SIZE_MAX + sizeof DERIVATION_LABEL - 1 + 4] = { 0, 0, 0, 1 };
-	uint8_t *end = mempcpy(input + 4, keys->entries[get_index(keys, version)].bytes, DATA_KEY_SIZE_MAX);
-	end = mempcpy(end, DERIVATION_LABEL, sizeof DERIVATION_LABEL - 1);
-	for (int shift = 24; shift >= 0; shift -= 8)
-		*end++ = (uint8_t)(id >> shift);
-	server_hash(input, sizeof input, key);
-	explicit_bzero(input, sizeof input);
+	derive_value(get_secret(keys, version), KEY_LABEL, id, key);
 	return true;
 }
 

@@ -3,7 +3,16 @@
 #pragma once
 #include <stdbool.h>
 
+/* The causes for which the earlier envelope is tried. */
+enum failure_cause {
+	CAUSE_OTHER,
+	CAUSE_VIEW_OUTDATED,  /* no member is in contact with a majority */
+	CAUSE_MASTER_LACKING, /* by a current view */
+	CAUSE_NOT_AUTHENTIC,  /* the file is damaged, or another key has the id of its master version */
+};
+
 struct failure {
+	enum failure_cause cause;
 	bool is_transient; /* the step may succeed later without an administrator */
 	char text[480];    /* MariaDB cuts a message at 512 bytes */
 };

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 #include "integrations/mariadb/key_service.h"
-#include "integrations/mariadb/key_file.h"
 #include "integrations/mariadb/locked.h"
 #include "integrations/mariadb/receipt.h"
 #include <errno.h>
@@ -30,6 +29,7 @@ static struct {
 	struct data_keys *keys;
 	struct key_service_status status;
 	unsigned interval_s;
+	enum choice wait_for_backup;
 	bool is_requested, is_checking, is_stopping;
 } service = { .lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER };
 
@@ -80,6 +80,7 @@ static bool await_turn(void)
 			break;
 	}
 	service.is_requested = false;
+	file.wait_for_backup = service.wait_for_backup;
 	bool goes_on = service.is_checking = !service.is_stopping;
 	pthread_mutex_unlock(&service.lock);
 	return goes_on;
@@ -91,12 +92,13 @@ static void record_check(const struct failure *failure)
 	bool is_new = !service.is_stopping && strcmp(failure->text, service.status.failure.text) != 0;
 	pthread_mutex_unlock(&service.lock);
 	if (is_new && *failure->text)
-		server_log(SERVER_ERROR, "%s", failure->text);
+		server_log(failure->cause == CAUSE_VIEW_OUTDATED ? SERVER_WARNING : SERVER_ERROR, "%s", failure->text); /* also in an election */
 	else if (is_new)
 		server_log(SERVER_NOTE, "key check succeeds again");
 	pthread_mutex_lock(&service.lock);
 	service.status.failure = *failure;
-	service.status.master_version = master_id_get_version(&file.stored.master);
+	service.status.master_version = version_id_number(&file.stored.id);
+	service.status.is_waiting = file.is_waiting;
 	service.status.key_version = service.latest_version;
 	service.status.check_count++;
 	service.is_checking = false;
@@ -184,7 +186,9 @@ static bool set_paths(const struct key_service_settings *settings, struct failur
 static bool start_thread(const struct key_service_settings *settings, struct failure *failure)
 {
 	file.is_read_only = settings->is_backup;
+	file.shared_keys = settings->shared_keys;
 	file.publish = publish_keys;
+	service.wait_for_backup = settings->wait_for_backup;
 	service.interval_s = settings->interval_s;
 	service.is_requested = true;
 	if (!set_paths(settings, failure) || !master_key_load(&settings->master, failure))
@@ -219,6 +223,7 @@ void key_service_stop(void)
 		return;
 	master_key_unload();
 	pthread_join(service.thread, NULL);
+	wrapped_file_finish(&file.stored);
 	pthread_mutex_lock(&service.lock);
 	locked_free(service.keys);
 	service.keys = NULL;
@@ -229,6 +234,14 @@ void key_service_set_interval(unsigned interval_s)
 {
 	pthread_mutex_lock(&service.lock);
 	service.interval_s = interval_s;
+	wake_and_unlock();
+}
+
+void key_service_set_wait_for_backup(enum choice choice)
+{
+	pthread_mutex_lock(&service.lock);
+	service.wait_for_backup = choice;
+	service.is_requested = true;
 	wake_and_unlock();
 }
 

@@ -1,31 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 #include "integrations/mariadb/master_key.h"
+#include "integrations/mariadb/locked.h"
 #include "integrations/mariadb/login.h"
-#include "integrations/mariadb/scan.h"
-#include <errno.h>
-#include <string.h>
-#include <sys/random.h>
-
-#define KEYS_MAX 1024
-
-struct found_keys {
-	CK_ULONG count;
-	CK_OBJECT_HANDLE handles[KEYS_MAX];
-};
-
-struct gcm_call {
-	CK_MECHANISM mechanism;
-	CK_GCM_PARAMS parameters;
-	uint8_t iv[ENVELOPE_IV_SIZE];
-	char header[ENVELOPE_HEADER_SIZE_MAX];
-};
+#include <dlfcn.h>
+#include <stdlib.h>
 
 static struct slot_login slot;
+static const struct craton_functions *vendor_functions;
 
 bool master_key_load(const struct master_settings *settings, struct failure *failure)
 {
 	slot = (struct slot_login){ .settings = *settings };
-	return login_load_module(&slot, failure);
+	if (!login_load_module(&slot, failure))
+		return false;
+	vendor_functions = key_slot_find_interface(dlopen(settings->module, RTLD_NOW | RTLD_NOLOAD));
+	return true;
 }
 
 void master_key_unload(void)
@@ -33,130 +22,119 @@ void master_key_unload(void)
 	slot.module->C_Finalize(NULL);
 }
 
-static bool fetch_handles(struct found_keys *found, struct failure *failure)
+bool master_key_reports_backups(void)
 {
-	CK_RV rv = CKR_OK;
-	found->count = 0;
-	for (CK_ULONG count = 1; rv == CKR_OK && count > 0 && found->count < KEYS_MAX; found->count += count)
-		rv = slot.module->C_FindObjects(slot.session, found->handles + found->count, KEYS_MAX - found->count, &count);
-	slot.module->C_FindObjectsFinal(slot.session);
-	if (!login_check_result(&slot, "C_FindObjects", rv, failure))
-		return false;
-	return found->count < KEYS_MAX || FAIL(failure, "the slot has %d or more versions of the master key; destroy old ones", KEYS_MAX);
+	return vendor_functions != NULL;
 }
 
-/* The AES keys with this attribute; with `must_encrypt`, only those that encrypt. Only private keys count: a public one can be made without the PIN. */
-static bool find_keys(CK_ATTRIBUTE name, bool must_encrypt, struct found_keys *found, struct failure *failure)
+static bool open_slot(struct key_slot *out, struct failure *failure)
 {
-	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
-	CK_KEY_TYPE type = CKK_AES;
-	CK_BBOOL yes = CK_TRUE;
+	bool is_open = login_open(&slot, failure);
+	*out = (struct key_slot){ .p11 = slot.module, .craton = vendor_functions, .session = slot.session };
+	return is_open;
+}
+
+static bool check_result(const char *step, CK_RV rv, struct failure *failure)
+{
+	const char *name = slot.settings.label;
+	switch (rv) {
+	case CKR_CRATON_NOT_CURRENT:
+		failure_set(failure, "the slot is not available for a check: no member is in contact with a majority, so a rotation may have been missed; "
+		                     "see `craton status`");
+		failure->is_transient = true;
+		failure->cause = CAUSE_VIEW_OUTDATED;
+		return false;
+	case CKR_OBJECT_HANDLE_INVALID:
+	case CKR_KEY_HANDLE_INVALID:
+		failure_set(failure, "a version of the master key was destroyed during the check");
+		failure->is_transient = true;
+		return false;
+	case MASTER_NO_KEY: return FAIL(failure, "the slot has no master key '%s' that encrypts; check craton_master_key and `craton key list`", name);
+	case MASTER_AMBIGUOUS: return FAIL(failure, "several keys with the label '%s' encrypt, and none is a version; see `craton key list`", name);
+	case MASTER_NO_ID: return FAIL(failure, "the master key '%s' has no CKA_ID; run `craton key rotate`", name);
+	case MASTER_GARBLED: return FAIL(failure, "the token wraps the keys into a damaged file; keep the old master version");
+	default: return login_check_result(&slot, step, rv, failure);
+	}
+}
+
+bool master_key_find_newest(struct newest_master *newest, struct failure *failure)
+{
+	struct key_slot session;
+	return open_slot(&session, failure) && check_result("the check for a majority", key_slot_synchronize(&session, false), failure) &&
+	       check_result("the search", master_find_newest(&session, slot.settings.label, &newest->version), failure) &&
+	       check_result("the check for a backup", key_slot_get_backup_state(&session, newest->version.handle, &newest->backup_state), failure);
+}
+
+/* The oldest private key with this id, because a planted one comes after the version that it imitates. CK_INVALID_HANDLE if there is none. */
+static bool find_by_id(const struct key_slot *session, const struct key_id *id, CK_OBJECT_HANDLE *key, struct failure *failure)
+{
+	struct key_handles found;
 	CK_ATTRIBUTE template[] = {
-		name,
-		{ CKA_CLASS, &class, sizeof class },
-		{ CKA_KEY_TYPE, &type, sizeof type },
-		{ CKA_TOKEN, &yes, sizeof yes },
-		{ CKA_PRIVATE, &yes, sizeof yes },
-		{ CKA_ENCRYPT, &yes, sizeof yes },
+		{ CKA_ID, (void *)id->bytes, id->size },
+		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY),
+		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
+		KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true),
 	};
-	return login_open(&slot, failure) &&
-	       login_check_result(&slot, "C_FindObjectsInit", slot.module->C_FindObjectsInit(slot.session, template, must_encrypt ? 6 : 5), failure) &&
-	       fetch_handles(found, failure);
+	CK_RV rv = key_slot_find(session, KEY_TEMPLATE(template), &found);
+	*key = found.count ? found.list[0] : CK_INVALID_HANDLE;
+	free(found.list);
+	return check_result("the search", rv, failure);
 }
 
-bool master_key_find_newest(struct master_id *id, struct failure *failure)
+bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *failure)
 {
-	const char *label = slot.settings.label;
-	struct found_keys found;
-	if (!find_keys((CK_ATTRIBUTE){ CKA_LABEL, (void *)label, strlen(label) }, true, &found, failure))
-		return false;
-	id->size = 0;
-	for (CK_ULONG i = 0; i < found.count; i++) {
-		struct master_id next;
-		CK_ATTRIBUTE attribute = { CKA_ID, next.bytes, sizeof next.bytes };
-		CK_RV rv = slot.module->C_GetAttributeValue(slot.session, found.handles[i], &attribute, 1);
-		if (rv == CKR_OBJECT_HANDLE_INVALID || rv == CKR_BUFFER_TOO_SMALL)
-			continue; /* destroyed since the search, or no file can name it */
-		if (!login_check_result(&slot, "C_GetAttributeValue", rv, failure))
-			return false;
-		next.size = attribute.ulValueLen;
-		if (id->size == 0 || master_id_get_version(&next) > master_id_get_version(id))
-			*id = next;
-	}
-	return id->size > 0 || FAIL(failure, "the slot has no master key '%s' that encrypts; check craton_master_key and `craton key list`", label);
+	struct key_slot session;
+	CK_OBJECT_HANDLE key;
+	*state = MASTER_KEY_ABSENT;
+	return open_slot(&session, failure) && find_by_id(&session, id, &key, failure) &&
+	       (key == CK_INVALID_HANDLE || check_result("the check for a backup", key_slot_get_backup_state(&session, key, state), failure));
 }
 
-static bool find_by_id(const struct master_id *id, CK_OBJECT_HANDLE *key, struct failure *failure)
+bool master_key_wrap(const struct key_version *version, const char *clear, size_t size, struct wrapped_file *envelope, struct failure *failure)
 {
-	struct found_keys found;
-	if (!find_keys((CK_ATTRIBUTE){ CKA_ID, (void *)id->bytes, id->size }, false, &found, failure))
+	struct key_slot session;
+	uint8_t *scratch = open_slot(&session, failure) ? locked_allocate(size + WRAPPED_TAG_SIZE, failure) : NULL;
+	if (!scratch)
 		return false;
-	if (found.count == 1) {
-		*key = found.handles[0];
+	CK_RV rv = master_wrap(&session, version, (const uint8_t *)clear, size, scratch, envelope);
+	locked_free(scratch);
+	if (check_result("C_Encrypt", rv, failure))
 		return true;
-	}
-	char hex[2 * ENVELOPE_ID_SIZE_MAX + 1];
-	scan_format_hex(hex, id->bytes, id->size);
-	if (found.count > 1)
-		return FAIL(failure, "the slot has %lu AES keys with the id %s; give the others another id", found.count, hex);
-	return FAIL(failure, "the slot lacks version %u of the master key (id %s); use a newer key file, or `craton key undelete`", master_id_get_version(id),
-	            hex);
+	failure->is_transient |= rv == CKR_KEY_FUNCTION_NOT_PERMITTED; /* a rotation since the search */
+	return false;
 }
 
-/* call->iv stays as it is. */
-static void prepare_call(struct gcm_call *call, const struct master_id *id)
+static bool fail_lacking(const struct key_id *id, const char *verb, struct failure *failure)
 {
-	size_t header_size = envelope_format_header(id, call->header);
-	call->parameters = (CK_GCM_PARAMS){ call->iv, ENVELOPE_IV_SIZE, 8UL * ENVELOPE_IV_SIZE, (CK_BYTE *)call->header, header_size, 8UL * ENVELOPE_TAG_SIZE };
-	call->mechanism = (CK_MECHANISM){ CKM_AES_GCM, &call->parameters, sizeof call->parameters };
+	failure_set(failure, "the slot %s version %u of the master key (id %s): it was destroyed, or the cluster was restored from an earlier backup; "
+	                     "use a newer key file, `craton key undelete`, or a later backup", verb, version_id_number(id), key_id_format(id).text);
+	failure->cause = CAUSE_MASTER_LACKING;
+	return false;
 }
 
-static CK_RV encrypt_once(struct gcm_call *call, CK_OBJECT_HANDLE key, const char *clear, size_t size, struct envelope *envelope)
+/* master_unwrap would wait for a majority before it calls a version missing. */
+static bool require_version(const struct key_slot *session, const struct key_id *id, struct failure *failure)
 {
-	CK_ULONG wrapped_size = sizeof envelope->ciphertext;
-	prepare_call(call, &envelope->master);
-	CK_RV rv = slot.module->C_EncryptInit(slot.session, &call->mechanism, key);
-	if (rv == CKR_OK)
-		rv = slot.module->C_Encrypt(slot.session, (CK_BYTE *)clear, size, envelope->ciphertext, &wrapped_size);
-	memcpy(envelope->iv, call->iv, sizeof call->iv); /* the token may have made its own */
-	envelope->size = wrapped_size;
-	return rv;
-}
-
-bool master_key_wrap(const char *clear, size_t size, struct envelope *envelope, struct failure *failure)
-{
-	static const uint8_t zeros[ENVELOPE_IV_SIZE];
-	struct gcm_call call;
 	CK_OBJECT_HANDLE key;
-	if (getrandom(call.iv, sizeof call.iv, 0) != sizeof call.iv)
-		return FAIL(failure, "cannot get random bytes: %s", strerror(errno));
-	if (!find_by_id(&envelope->master, &key, failure))
+	if (!find_by_id(session, id, &key, failure))
 		return false;
-	CK_RV rv = encrypt_once(&call, key, clear, size, envelope);
-	if (rv == CKR_MECHANISM_PARAM_INVALID) { /* CloudHSM takes only zeros, and replaces them */
-		memset(call.iv, 0, sizeof call.iv);
-		rv = encrypt_once(&call, key, clear, size, envelope);
-	}
-	if (!login_check_result(&slot, "C_Encrypt", rv, failure)) {
-		failure->is_transient |= rv == CKR_KEY_FUNCTION_NOT_PERMITTED; /* a rotation since the search */
-		return false;
-	}
-	return memcmp(envelope->iv, zeros, sizeof zeros) != 0 || FAIL(failure, "the token neither takes an IV nor makes one");
+	return key != CK_INVALID_HANDLE || check_result("the check for a majority", key_slot_synchronize(session, false), failure);
 }
 
-bool master_key_unwrap(const struct envelope *envelope, char *clear, size_t *size, struct failure *failure)
+bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t *size, struct failure *failure)
 {
-	struct gcm_call call;
-	CK_OBJECT_HANDLE key;
-	CK_ULONG clear_size = envelope->size;
-	memcpy(call.iv, envelope->iv, sizeof call.iv);
-	prepare_call(&call, &envelope->master);
-	if (!find_by_id(&envelope->master, &key, failure) ||
-	    !login_check_result(&slot, "C_DecryptInit", slot.module->C_DecryptInit(slot.session, &call.mechanism, key), failure))
+	struct key_slot session;
+	struct master_unwrapped result = { .size = 0 };
+	if (!open_slot(&session, failure) || !require_version(&session, &envelope->id, failure))
 		return false;
-	CK_RV rv = slot.module->C_Decrypt(slot.session, (CK_BYTE *)envelope->ciphertext, envelope->size, (CK_BYTE *)clear, &clear_size);
-	if (rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_ENCRYPTED_DATA_LEN_RANGE)
-		return FAIL(failure, "it is damaged; restore it from a backup");
-	*size = clear_size;
-	return login_check_result(&slot, "C_Decrypt", rv, failure);
+	CK_RV rv = master_unwrap(&session, NULL, envelope, (uint8_t *)clear, &result);
+	*size = result.size;
+	/* A backup that was made during a rotation has the new version without any use. */
+	if (rv == MASTER_NO_KEY || rv == CKR_KEY_FUNCTION_NOT_PERMITTED)
+		return fail_lacking(&envelope->id, rv == MASTER_NO_KEY ? "lacks" : "cannot decrypt with", failure);
+	if (rv != CKR_ENCRYPTED_DATA_INVALID)
+		return check_result("C_Decrypt", rv, failure);
+	failure_set(failure, "it is damaged; restore it from a backup");
+	failure->cause = CAUSE_NOT_AUTHENTIC;
+	return false;
 }

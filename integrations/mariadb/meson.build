@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-only
-# A program of its own, under the licence of MariaDB's headers: it links no other part of Craton HA, and no OpenSSL.
+# A program of its own, under the licence of MariaDB's headers: of Craton HA it links only keys/, and no OpenSSL.
 # Only plugin.c needs these headers, so the tests of the other files run everywhere.
-mariadb_keys_lib = static_library('mariadb-keys', 'data_keys.c', 'disk.c', 'envelope.c', 'failure.c', 'key_file.c', 'locked.c', 'receipt.c', 'scan.c',
-  include_directories: top)
-mariadb_keys_dep = declare_dependency(link_with: mariadb_keys_lib, include_directories: top)
+mariadb_keys_lib = static_library('mariadb-keys', 'data_keys.c', 'disk.c', 'failure.c', 'key_file.c', 'locked.c', 'receipt.c', 'scan.c',
+  dependencies: keys_dep)
+mariadb_keys_dep = declare_dependency(link_with: mariadb_keys_lib, dependencies: keys_dep)
 
 mariadb_headers = get_option('mariadb_headers')
 has_mariadb = get_option('mariadb').require(fs.exists(mariadb_headers / 'mysql/plugin_encryption.h'),

@@ -8,13 +8,16 @@
 #define HAVE_EncryptAes128Ctr 1
 #define HAVE_EncryptAes128Gcm 1
 #pragma GCC visibility push(default)
+#include <my_global.h>
 #include <mysql/plugin_encryption.h>
 #include <mysqld_error.h>
+#include <typelib.h>
 
-/* The plugin interface has no service for these. Only mariadb-backup has the last. */
+/* The plugin interface has no service for these. A server without Galera lacks WSREP_ON_, and only mariadb-backup has the last. */
 extern char mysql_real_data_home[];
 extern int mysqld_server_started;
 extern volatile bool abort_loop;
+extern bool WSREP_ON_ __attribute__((weak));
 extern char xtrabackup_prepare __attribute__((weak));
 #pragma GCC visibility pop
 
@@ -22,6 +25,7 @@ extern char xtrabackup_prepare __attribute__((weak));
 
 static char *module, *conf, *slot, *master_key, *pin_file, *key_file;
 static unsigned check_interval_s;
+static unsigned long wait_for_backup, shared_keys; /* enum choice */
 static char check_now;
 
 static bool is_backup_program(void)
@@ -29,8 +33,14 @@ static bool is_backup_program(void)
 	return &xtrabackup_prepare != NULL;
 }
 
+static bool is_galera_server(void)
+{
+	return &WSREP_ON_ != NULL && WSREP_ON_;
+}
+
 void server_log(enum server_severity severity, const char *format, ...)
 {
+	static const unsigned long flags[] = { [SERVER_NOTE] = ME_NOTE, [SERVER_WARNING] = ME_WARNING, [SERVER_ERROR] = 0 };
 	char text[512];
 	va_list arguments;
 	va_start(arguments, format);
@@ -39,7 +49,7 @@ void server_log(enum server_severity severity, const char *format, ...)
 	if (is_backup_program()) /* it drops the messages of plugins */
 		fprintf(stderr, "craton: %s\n", text);
 	else
-		my_printf_error(ER_UNKNOWN_ERROR, "craton: %s", ME_ERROR_LOG_ONLY | (severity == SERVER_NOTE ? ME_NOTE : 0), text);
+		my_printf_error(ER_UNKNOWN_ERROR, "craton: %s", ME_ERROR_LOG_ONLY | flags[severity], text);
 }
 
 void server_hash(const void *data, size_t size, uint8_t hash[SERVER_HASH_SIZE])
@@ -69,12 +79,22 @@ static void set_interval(MYSQL_THD thd, struct st_mysql_sys_var *variable, void 
 	key_service_set_interval(*(const unsigned *)value);
 }
 
+static void set_wait_for_backup(MYSQL_THD thd, struct st_mysql_sys_var *variable, void *target, const void *value)
+{
+	(void)thd, (void)variable;
+	*(unsigned long *)target = *(const unsigned long *)value;
+	key_service_set_wait_for_backup((enum choice)wait_for_backup);
+}
+
 static void request_check(MYSQL_THD thd, struct st_mysql_sys_var *variable, void *target, const void *value)
 {
 	(void)thd, (void)variable, (void)target;
 	if (*(const char *)value)
 		key_service_request_check();
 }
+
+static const char *choice_names[] = { [CHOICE_OFF] = "OFF", [CHOICE_ON] = "ON", [CHOICE_AUTO] = "AUTO", NULL };
+static TYPELIB choices = { .count = CHOICE_AUTO + 1, .name = "", .type_names = choice_names };
 
 #define FIXED (PLUGIN_VAR_RQCMDARG | PLUGIN_VAR_READONLY)
 static MYSQL_SYSVAR_STR(module, module, FIXED, "The PKCS#11 module", NULL, NULL, CRATON_MODULE_PATH);
@@ -86,15 +106,19 @@ static MYSQL_SYSVAR_STR(key_file, key_file, FIXED, "The file with the wrapped da
 static MYSQL_SYSVAR_UINT(check_interval, check_interval_s, PLUGIN_VAR_RQCMDARG, "Seconds between checks for a new master version; 0 for none", NULL,
                          set_interval, 60, 0, INTERVAL_S_MAX, 0);
 static MYSQL_SYSVAR_BOOL(check_now, check_now, PLUGIN_VAR_OPCMDARG, "Set it to start a check in the background", NULL, request_check, 0);
+static MYSQL_SYSVAR_ENUM(wait_for_backup, wait_for_backup, PLUGIN_VAR_RQCMDARG, "Use new data keys only once a backup has their master version", NULL,
+                         set_wait_for_backup, CHOICE_AUTO, &choices);
+static MYSQL_SYSVAR_ENUM(shared_keys, shared_keys, FIXED, "Derive new data keys, so that copies of one key file stay equal", NULL, NULL, CHOICE_AUTO, &choices);
 
 static struct st_mysql_sys_var *settings[] = {
 	MYSQL_SYSVAR(module),         MYSQL_SYSVAR(conf),      MYSQL_SYSVAR(slot),
 	MYSQL_SYSVAR(master_key),     MYSQL_SYSVAR(pin_file),  MYSQL_SYSVAR(key_file),
-	MYSQL_SYSVAR(check_interval), MYSQL_SYSVAR(check_now), NULL,
+	MYSQL_SYSVAR(check_interval), MYSQL_SYSVAR(check_now), MYSQL_SYSVAR(wait_for_backup),
+	MYSQL_SYSVAR(shared_keys),    NULL,
 };
 
 struct shown_status {
-	struct st_mysql_show_var rows[5];
+	struct st_mysql_show_var rows[6];
 	struct key_service_status status;
 };
 _Static_assert(sizeof(struct shown_status) <= SHOW_VAR_FUNC_BUFF_SIZE, "the server's buffer holds the rows");
@@ -108,6 +132,7 @@ static int show_status(MYSQL_THD thd, struct st_mysql_show_var *variable, void *
 						{ "key_version", &shown->status.key_version, SHOW_UINT },
 						{ "last_error", shown->status.failure.text, SHOW_CHAR },
 						{ "master_version", &shown->status.master_version, SHOW_UINT },
+						{ "waiting_for_backup", &shown->status.is_waiting, SHOW_BOOL },
 					} };
 	key_service_get_status(&shown->status);
 	variable->type = SHOW_ARRAY;
@@ -193,6 +218,8 @@ static int start_plugin(void *plugin)
 		.key_file = key_file,
 		.data_directory = find_data_directory(),
 		.interval_s = check_interval_s,
+		.wait_for_backup = (enum choice)wait_for_backup,
+		.shared_keys = shared_keys == CHOICE_AUTO && is_galera_server() ? CHOICE_ON : (enum choice)shared_keys,
 		.is_backup = is_backup_program(),
 	});
 }

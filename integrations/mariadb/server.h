@@ -7,7 +7,7 @@
 
 #define SERVER_HASH_SIZE 32
 
-enum server_severity { SERVER_NOTE, SERVER_ERROR };
+enum server_severity { SERVER_NOTE, SERVER_WARNING, SERVER_ERROR };
 
 /* Writes one line to the server's error log. */
 void server_log(enum server_severity severity, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -19,21 +19,31 @@
 #define OTHER_SECRET "ff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 #define SHORT_KEY "00112233445566778899aabbccddeeff"
 #define MASTER_1 " 636b0000000100000000000000000000\n"
+#define LOST_SECOND "keys.lost-636b0000000200000000000000000000"
 #define FIRST_KEYS HEAD "version 1 " SECRET MASTER_1
 
 static char folder[256];
 static struct key_file file;
 static struct failure failure;
 static struct data_keys *published;
+static unsigned warning_count;
+static struct {
+	enum choice wait_for_backup, shared_keys;
+} settings;
 static struct {
 	uint8_t oldest, newest; /* the versions that exist */
+	uint8_t first_saved, last_saved; /* the versions in the latest backup */
+	uint8_t restores[256];  /* for each number, how many versions with it were lost in a restore */
+	uint32_t number_offset; /* added to the number of the newest version */
+	bool is_outdated, hides_backups, is_foreign;
 	bool garbles;
 	size_t size_max; /* the longest text that it wraps */
 } token;
 
 void server_log(enum server_severity severity, const char *format, ...)
 {
-	(void)severity, (void)format;
+	(void)format;
+	warning_count += severity == SERVER_WARNING;
 }
 
 void server_hash(const void *data, size_t size, uint8_t hash[SERVER_HASH_SIZE])
@@ -41,37 +51,71 @@ void server_hash(const void *data, size_t size, uint8_t hash[SERVER_HASH_SIZE])
 	SHA256(data, size, hash);
 }
 
-static struct master_id make_master_id(uint8_t version)
+static struct key_id make_master_id(uint8_t version)
 {
-	return (struct master_id){ 16, { 'c', 'k', 0, 0, 0, version } };
+	return (struct key_id){ { 'c', 'k', 0, 0, 0, version, token.restores[version] }, VERSION_ID_SIZE };
 }
 
-bool master_key_find_newest(struct master_id *id, struct failure *why)
+static bool has_master(const struct key_id *id)
 {
-	*id = make_master_id(token.newest);
-	return token.newest || FAIL(why, "no master key");
+	uint32_t version = version_id_number(id);
+	return version >= token.oldest && version <= token.newest && id->bytes[6] == token.restores[version];
 }
 
-bool master_key_wrap(const char *clear, size_t size, struct envelope *envelope, struct failure *why)
+static bool fail_because(enum failure_cause cause, const char *text, struct failure *why)
 {
-	if (size > token.size_max)
-		return FAIL(why, "too long for the token");
-	uint8_t hash[SERVER_HASH_SIZE];
-	server_hash(clear, size, hash);
-	hash[0] ^= token.garbles;
-	memcpy(mempcpy(envelope->ciphertext, clear, size), hash, ENVELOPE_TAG_SIZE);
-	envelope->size = size + ENVELOPE_TAG_SIZE;
+	failure_set(why, "%s", text);
+	why->cause = cause;
+	why->is_transient = cause == CAUSE_VIEW_OUTDATED;
+	return false;
+}
+
+bool master_key_reports_backups(void)
+{
+	return !token.is_foreign;
+}
+
+bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *why)
+{
+	(void)why;
+	uint32_t version = version_id_number(id);
+	*state = version >= token.first_saved && version <= token.last_saved ? CK_CRATON_BACKUP_HAS : CK_CRATON_BACKUP_LACKS;
+	if (token.hides_backups || token.is_foreign)
+		*state = CK_CRATON_BACKUP_UNKNOWN;
+	if (!has_master(id))
+		*state = MASTER_KEY_ABSENT;
 	return true;
 }
 
-bool master_key_unwrap(const struct envelope *envelope, char *clear, size_t *size, struct failure *why)
+bool master_key_find_newest(struct newest_master *newest, struct failure *why)
+{
+	if (token.is_outdated)
+		return fail_because(CAUSE_VIEW_OUTDATED, "no majority", why);
+	newest->version = (struct key_version){ .id = make_master_id(token.newest), .number = token.newest + token.number_offset };
+	return master_key_get_backup_state(&newest->version.id, &newest->backup_state, why);
+}
+
+bool master_key_wrap(const struct key_version *version, const char *clear, size_t size, struct wrapped_file *envelope, struct failure *why)
+{
+	if (size > token.size_max || token.garbles)
+		return FAIL(why, token.garbles ? "damaged" : "too long for the token");
+	uint8_t hash[SERVER_HASH_SIZE];
+	server_hash(clear, size, hash);
+	*envelope = (struct wrapped_file){ .id = version->id, .ciphertext = malloc(size + WRAPPED_TAG_SIZE), .size = size + WRAPPED_TAG_SIZE };
+	if (!envelope->ciphertext)
+		abort();
+	memcpy(mempcpy(envelope->ciphertext, clear, size), hash, WRAPPED_TAG_SIZE);
+	return true;
+}
+
+bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t *size, struct failure *why)
 {
 	uint8_t hash[SERVER_HASH_SIZE];
-	*size = envelope->size - ENVELOPE_TAG_SIZE;
+	*size = envelope->size - WRAPPED_TAG_SIZE;
 	server_hash(memcpy(clear, envelope->ciphertext, *size), *size, hash);
-	if (master_id_get_version(&envelope->master) < token.oldest)
-		return FAIL(why, "destroyed");
-	return memcmp(hash, envelope->ciphertext + *size, ENVELOPE_TAG_SIZE) == 0 || FAIL(why, "damaged");
+	if (!has_master(&envelope->id))
+		return token.is_outdated ? fail_because(CAUSE_VIEW_OUTDATED, "no majority", why) : fail_because(CAUSE_MASTER_LACKING, "slot lacks", why);
+	return memcmp(hash, envelope->ciphertext + *size, WRAPPED_TAG_SIZE) == 0 || fail_because(CAUSE_NOT_AUTHENTIC, "damaged", why);
 }
 
 static void receive_keys(struct data_keys *keys)
@@ -89,8 +133,11 @@ static bool refresh_file(void)
 static void stop_server(void)
 {
 	receive_keys(NULL);
+	wrapped_file_finish(&file.stored);
 	memset(&file, 0, sizeof file);
 	file.publish = receive_keys;
+	file.wait_for_backup = settings.wait_for_backup;
+	file.shared_keys = settings.shared_keys;
 	snprintf(file.path, sizeof file.path, "%s/keys", folder);
 	snprintf(file.receipt, sizeof file.receipt, "%s/receipt", folder);
 }
@@ -101,24 +148,78 @@ static bool restart_server(void)
 	return refresh_file();
 }
 
+struct file_path {
+	char text[PATH_MAX];
+};
+
+static struct file_path get_path(const char *name)
+{
+	struct file_path path;
+	snprintf(path.text, sizeof path.text, "%s/%s", folder, name);
+	return path;
+}
+
+static bool has_file(const char *name)
+{
+	return access(get_path(name).text, F_OK) == 0;
+}
+
+static void copy_file(const char *from, const char *to)
+{
+	static char text[2 * KEY_FILE_SIZE_MAX];
+	size_t size = 0;
+	CHECK_EQUAL(disk_read(get_path(from).text, text, sizeof text, &size), 0);
+	CHECK_EQUAL(disk_replace(get_path(to).text, text, size), 0);
+}
+
 static void store_text(const char *text, uint8_t master_version)
 {
-	static struct envelope envelope;
-	static char line[ENVELOPE_LINE_SIZE_MAX];
-	envelope.master = make_master_id(master_version);
-	master_key_wrap(text, strlen(text), &envelope, &failure);
-	CHECK_EQUAL(disk_replace(file.path, line, envelope_format(&envelope, line)), 0);
+	struct wrapped_file envelope = { .size = 0 };
+	master_key_wrap(&(struct key_version){ .id = make_master_id(master_version) }, text, strlen(text), &envelope, &failure);
+	char *line = wrapped_file_format(&envelope);
+	CHECK_EQUAL(line ? disk_replace(file.path, line, strlen(line)) : -1, 0);
+	free(line);
+	wrapped_file_finish(&envelope);
+}
+
+static void start_with_settings(const char *text, enum choice wait_for_backup, enum choice shared_keys)
+{
+	memset(&token, 0, sizeof token);
+	token.oldest = token.newest = 1;
+	token.size_max = SIZE_MAX;
+	settings.wait_for_backup = wait_for_backup;
+	settings.shared_keys = shared_keys;
+	warning_count = 0;
+	stop_server();
+	unlink(file.receipt);
+	unlink(get_path("keys.earlier").text);
+	unlink(get_path("keys.wait-for-backup").text);
+	store_text(text, 1);
+	CU_ASSERT_TRUE_FATAL(refresh_file());
 }
 
 static void start_with(const char *text)
 {
-	token.oldest = token.newest = 1;
-	token.garbles = false;
-	token.size_max = SIZE_MAX;
-	stop_server();
-	unlink(file.receipt);
-	store_text(text, 1);
-	CU_ASSERT_TRUE_FATAL(refresh_file());
+	start_with_settings(text, CHOICE_AUTO, CHOICE_AUTO);
+}
+
+static void save_backup(void)
+{
+	token.first_saved = token.oldest;
+	token.last_saved = token.newest;
+}
+
+static void restore_backup(void)
+{
+	for (; token.newest > token.last_saved; token.newest--)
+		token.restores[token.newest]++;
+	token.oldest = token.first_saved;
+}
+
+static bool rotate_master(void)
+{
+	token.newest++;
+	return refresh_file();
 }
 
 struct key_text {
@@ -290,7 +391,7 @@ static void version_is_not_used_before_it_is_stored(void)
 	token.garbles = true;
 	check_refused(refresh_file(), "damaged");
 	CHECK_EQUAL(get_latest_version(), 1);
-	CHECK_EQUAL(master_id_get_version(&file.stored.master), 1);
+	CHECK_EQUAL(version_id_number(&file.stored.id), 1);
 	token.garbles = false;
 	CU_ASSERT_TRUE(refresh_file());
 	CHECK_EQUAL(get_latest_version(), 3);
@@ -298,7 +399,7 @@ static void version_is_not_used_before_it_is_stored(void)
 
 static void full_key_file_still_moves_to_the_new_master(void)
 {
-	static char text[ENVELOPE_CLEAR_SIZE_MAX + 1] = HEAD;
+	static char text[DATA_KEYS_SIZE_MAX + 1] = HEAD;
 	uint32_t count = 0;
 	for (size_t size = strlen(HEAD); size + sizeof "version 1001 " SECRET MASTER_1 <= sizeof text;)
 		size += (size_t)sprintf(text + size, "version %u " SECRET MASTER_1, 2 * count++ + 1);
@@ -343,6 +444,222 @@ static void backup_program_writes_nothing(void)
 	CHECK_EQUAL(access(file.receipt, F_OK), -1);
 }
 
+static void start_after_backup(enum choice wait_for_backup, enum choice shared_keys)
+{
+	start_with_settings(FIRST_KEYS, wait_for_backup, shared_keys);
+	save_backup();
+}
+
+static void new_keys_wait_for_a_backup_of_their_master(void)
+{
+	start_after_backup(CHOICE_ON, CHOICE_OFF);
+	CU_ASSERT_TRUE(rotate_master() && restart_server());
+	CU_ASSERT_TRUE(file.is_waiting && has_file("keys.earlier"));
+	CHECK_EQUAL(version_id_number(&file.stored.id), 2);
+	CHECK_EQUAL(get_latest_version(), 1);
+	save_backup();
+	CU_ASSERT_TRUE(refresh_file());
+	CU_ASSERT_FALSE(file.is_waiting || has_file("keys.earlier"));
+	CHECK_EQUAL(get_latest_version(), 3);
+	CHECK_EQUAL(warning_count, 0);
+}
+
+static void only_a_new_installation_waits_by_default(void)
+{
+	start_after_backup(CHOICE_AUTO, CHOICE_OFF);
+	CU_ASSERT_TRUE(rotate_master());
+	CHECK_EQUAL(get_latest_version(), 3);
+	CHECK_EQUAL(warning_count, 1);
+	save_backup();
+	copy_file("keys", "keys.wait-for-backup");
+	CU_ASSERT_TRUE(rotate_master() && file.is_waiting);
+	file.wait_for_backup = CHOICE_OFF;
+	CU_ASSERT_TRUE(refresh_file());
+	CHECK_EQUAL(get_latest_version(), 5);
+}
+
+static void cluster_without_any_backup_is_not_waited_for(void)
+{
+	start_with_settings(FIRST_KEYS, CHOICE_ON, CHOICE_OFF);
+	CU_ASSERT_TRUE(rotate_master());
+	CHECK_EQUAL(get_latest_version(), 3);
+	CHECK_EQUAL(warning_count, 1);
+}
+
+static void unknown_state_of_backups_is_reported(void)
+{
+	start_after_backup(CHOICE_AUTO, CHOICE_OFF);
+	copy_file("keys", "keys.wait-for-backup");
+	token.hides_backups = true;
+	check_refused(rotate_master(), "cannot tell");
+	CHECK_EQUAL(get_latest_version(), 1);
+	token.is_foreign = true;
+	CU_ASSERT_TRUE(refresh_file() && has_file("keys.earlier"));
+	CHECK_EQUAL(get_latest_version(), 3);
+	CHECK_EQUAL(warning_count, 1);
+}
+
+static void server_starts_after_a_restore_that_undoes_several_rotations(void)
+{
+	start_after_backup(CHOICE_ON, CHOICE_OFF);
+	CU_ASSERT_TRUE(rotate_master() && restart_server() && rotate_master());
+	token.oldest = token.newest + 1;
+	CU_ASSERT_TRUE(rotate_master() && restart_server());
+	restore_backup();
+	stop_server();
+	file.is_read_only = true;
+	CU_ASSERT_TRUE(refresh_file());
+	CU_ASSERT_TRUE(restart_server());
+	CU_ASSERT_TRUE(has_file("keys.lost-636b0000000400000000000000000000"));
+	CU_ASSERT_FALSE(has_file("keys.earlier"));
+	CU_ASSERT_TRUE(restart_server());
+	CHECK_EQUAL(get_latest_version(), 1);
+}
+
+static void earlier_envelope_is_renewed_after_a_backup_that_no_check_saw(void)
+{
+	start_with_settings(FIRST_KEYS, CHOICE_ON, CHOICE_OFF);
+	CU_ASSERT_TRUE(rotate_master());
+	save_backup();
+	CU_ASSERT_TRUE(rotate_master());
+	restore_backup();
+	CU_ASSERT_TRUE(restart_server());
+	CHECK_EQUAL(get_latest_version(), 3);
+}
+
+static void shared_keys_survive_a_restore_without_a_wait(void)
+{
+	start_after_backup(CHOICE_AUTO, CHOICE_ON);
+	copy_file("keys", "keys.wait-for-backup");
+	CU_ASSERT_TRUE(rotate_master() && rotate_master());
+	struct key_text third = get_key(1, 5);
+	restore_backup();
+	CU_ASSERT_TRUE(restart_server());
+	CHECK_EQUAL(get_latest_version(), 5);
+	CU_ASSERT_STRING_EQUAL(get_key(1, 5).hex, third.hex);
+}
+
+static void file_rewrapped_by_the_command_waits_and_recovers(void)
+{
+	start_after_backup(CHOICE_ON, CHOICE_OFF);
+	copy_file("keys", "keys.earlier");
+	store_text(FIRST_KEYS, token.oldest = token.newest = 2);
+	CU_ASSERT_TRUE(restart_server() && file.is_waiting);
+	restore_backup();
+	CU_ASSERT_TRUE(restart_server());
+}
+
+static void earlier_envelope_without_the_keys_of_the_data_is_refused(void)
+{
+	start_after_backup(CHOICE_OFF, CHOICE_OFF);
+	CU_ASSERT_TRUE(rotate_master());
+	restore_backup();
+	check_refused(restart_server(), "slot lacks");
+	CHECK_EQUAL(get_latest_version(), 0);
+}
+
+static void running_server_keeps_its_newest_keys_through_a_restore(void)
+{
+	start_after_backup(CHOICE_OFF, CHOICE_OFF);
+	CU_ASSERT_TRUE(rotate_master());
+	struct key_text second = get_key(1, 3);
+	restore_backup();
+	CU_ASSERT_TRUE(refresh_file() && restart_server());
+	CHECK_EQUAL(get_latest_version(), 3);
+	CU_ASSERT_TRUE(rotate_master() && restart_server());
+	CHECK_EQUAL(get_latest_version(), 5);
+	CU_ASSERT_STRING_EQUAL(get_key(1, 3).hex, second.hex);
+}
+
+static void running_server_mends_a_file_that_was_rewrapped_just_before_a_restore(void)
+{
+	start_after_backup(CHOICE_ON, CHOICE_OFF);
+	store_text(FIRST_KEYS, token.newest = 2);
+	restore_backup();
+	CU_ASSERT_TRUE(refresh_file() && restart_server());
+}
+
+static void outdated_view_starts_the_server_and_changes_no_file(void)
+{
+	start_after_backup(CHOICE_ON, CHOICE_OFF);
+	CU_ASSERT_TRUE(rotate_master());
+	token.newest = 1;
+	token.is_outdated = true;
+	check_refused(refresh_file(), "no majority");
+	unlink(get_path(LOST_SECOND).text);
+	check_refused(restart_server(), "no majority");
+	CHECK_EQUAL(get_latest_version(), 1);
+	CU_ASSERT_FALSE(has_file(LOST_SECOND));
+	unlink(get_path("keys.earlier").text);
+	check_refused(restart_server(), "no majority");
+	CU_ASSERT_TRUE(failure.is_transient);
+	CHECK_EQUAL(get_latest_version(), 0);
+}
+
+/* The value is from Python's hashlib. Servers of different releases must agree on it. */
+static void shared_secret_is_derived_as_the_manual_says(void)
+{
+	start_with_settings(FIRST_KEYS, CHOICE_OFF, CHOICE_ON);
+	CU_ASSERT_TRUE_FATAL(rotate_master());
+	CU_ASSERT_PTR_NOT_NULL(strstr(published->text, "version 3 8ca94a6eeaa604923f2c751f4e5d466943a3dc9d159982d53e938913a8b443b6 "));
+}
+
+static void shared_keys_are_equal_after_missed_rotations(void)
+{
+	start_with_settings(FIRST_KEYS, CHOICE_OFF, CHOICE_ON);
+	CU_ASSERT_TRUE(rotate_master());
+	file.shared_keys = CHOICE_AUTO;
+	CU_ASSERT_TRUE(rotate_master());
+	struct key_text third = get_key(1, 5);
+	copy_file("keys", "other");
+	store_text(FIRST_KEYS, token.oldest = 3);
+	unlink(file.receipt);
+	CU_ASSERT_TRUE(restart_server());
+	CHECK_EQUAL(get_latest_version(), 5);
+	CU_ASSERT_STRING_EQUAL(get_key(1, 5).hex, third.hex);
+	copy_file("other", "keys");
+	CU_ASSERT_TRUE(refresh_file());
+}
+
+static void data_that_is_ahead_of_a_shared_key_file_opens(void)
+{
+	start_with_settings(FIRST_KEYS, CHOICE_OFF, CHOICE_ON);
+	CU_ASSERT_TRUE(rotate_master() && rotate_master());
+	struct key_text third = get_key(1, 5);
+	settings.shared_keys = CHOICE_OFF;
+	store_text(FIRST_KEYS, 1);
+	stop_server();
+	file.is_read_only = true;
+	CU_ASSERT_TRUE(refresh_file());
+	CU_ASSERT_STRING_EQUAL(get_key(1, 5).hex, third.hex);
+	CU_ASSERT_TRUE(restart_server());
+	unlink(file.receipt);
+	CU_ASSERT_TRUE(restart_server());
+	CHECK_EQUAL(get_latest_version(), 5);
+	CU_ASSERT_STRING_EQUAL(get_key(1, 5).hex, third.hex);
+}
+
+static void diverged_shared_file_is_refused(void)
+{
+	start_with_settings(FIRST_KEYS, CHOICE_OFF, CHOICE_ON);
+	CU_ASSERT_TRUE(rotate_master() && rotate_master());
+	store_text(FIRST_KEYS "version 3 " OTHER_SECRET MASTER_1, 1);
+	check_refused(refresh_file(), "other keys");
+	check_refused(restart_server(), "another server");
+	CHECK_EQUAL(get_latest_version(), 0);
+}
+
+static void huge_version_numbers_cost_little(void)
+{
+	static const char receipt[] = "4294967293 " SECRET "\n";
+	start_with_settings(FIRST_KEYS, CHOICE_OFF, CHOICE_ON);
+	token.number_offset = 4000000000;
+	CU_ASSERT_TRUE(rotate_master());
+	CHECK_EQUAL(get_latest_version(), 3);
+	CHECK_EQUAL(disk_replace(file.receipt, receipt, strlen(receipt)), 0);
+	check_refused(restart_server(), "older than the data");
+}
+
 static void refresh_in_child(void *unused)
 {
 	(void)unused;
@@ -362,6 +679,21 @@ static void kill_at_any_step_of_a_rotation_loses_no_key(void)
 		CU_ASSERT_TRUE(restart_server());
 		CHECK_EQUAL(get_latest_version(), 3);
 		CU_ASSERT_STRING_EQUAL(get_key(1, 1).hex, first.hex);
+	} while (WIFSIGNALED(status));
+	CU_ASSERT(call > 8);
+}
+
+static void kill_at_any_step_of_a_rotation_survives_a_restore(void)
+{
+	int status;
+	unsigned call = 0;
+	do {
+		start_after_backup(CHOICE_ON, CHOICE_OFF);
+		token.newest = 2;
+		if (!kill_at(++call, refresh_in_child, NULL, &status))
+			CHECK_SKIP("processes cannot be traced here");
+		restore_backup();
+		CU_ASSERT_TRUE(restart_server());
 	} while (WIFSIGNALED(status));
 	CU_ASSERT(call > 8);
 }
@@ -390,4 +722,12 @@ TESTS_WITH("key_file", make_folder, remove_folder, SAY(keys_are_derived_as_the_m
            SAY(older_or_foreign_file_stops_the_start), SAY(running_server_repairs_a_removed_or_older_file), SAY(running_server_keeps_a_foreign_file),
            SAY(version_of_a_server_that_shares_the_file_is_adopted), SAY(version_is_not_used_before_it_is_stored),
            SAY(full_key_file_still_moves_to_the_new_master), SAY(key_file_at_the_limit_of_the_token_still_moves_to_the_new_master),
-           SAY(backup_program_refuses_the_keys_of_another_server), SAY(backup_program_writes_nothing), SAY(kill_at_any_step_of_a_rotation_loses_no_key))
+           SAY(backup_program_refuses_the_keys_of_another_server), SAY(backup_program_writes_nothing), SAY(new_keys_wait_for_a_backup_of_their_master),
+           SAY(only_a_new_installation_waits_by_default), SAY(cluster_without_any_backup_is_not_waited_for), SAY(unknown_state_of_backups_is_reported),
+           SAY(server_starts_after_a_restore_that_undoes_several_rotations), SAY(file_rewrapped_by_the_command_waits_and_recovers),
+           SAY(earlier_envelope_without_the_keys_of_the_data_is_refused), SAY(running_server_keeps_its_newest_keys_through_a_restore),
+           SAY(running_server_mends_a_file_that_was_rewrapped_just_before_a_restore), SAY(outdated_view_starts_the_server_and_changes_no_file),
+           SAY(shared_secret_is_derived_as_the_manual_says), SAY(shared_keys_are_equal_after_missed_rotations),
+           SAY(data_that_is_ahead_of_a_shared_key_file_opens), SAY(diverged_shared_file_is_refused), SAY(huge_version_numbers_cost_little),
+           SAY(kill_at_any_step_of_a_rotation_loses_no_key), SAY(kill_at_any_step_of_a_rotation_survives_a_restore),
+           SAY(earlier_envelope_is_renewed_after_a_backup_that_no_check_saw), SAY(shared_keys_survive_a_restore_without_a_wait))
