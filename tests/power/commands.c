@@ -87,8 +87,13 @@ static void output_of_wrap_and_unwrap_survives(void)
 	scenario_cut_once(&(struct scenario){ .prepare = prepare_old_file, .work = run_command, .check = check_unwrapped_output }, POWER_NOTHING);
 }
 
+/* Both a restore, which loses version 2, and the destruction of version 1 leave a file that opens. */
 static void check_rewrapped(unsigned acknowledged)
 {
+	fake_slot->objects[2].is_destroyed = true;
+	if (runner_run("key unwrap <wrapped") != 0)
+		runner_check("key unwrap <wrapped.earlier", 0, SECRET);
+	fake_slot->objects[2].is_destroyed = false;
 	fake_slot->objects[1].is_destroyed = acknowledged;
 	runner_check("key unwrap <wrapped", 0, SECRET);
 }

@@ -132,6 +132,9 @@ static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, 
 {
 	if (fake_slot_flag(object, CKA_MODIFIABLE) == CK_FALSE)
 		return CKR_ACTION_PROHIBITED;
+	for (size_t i = 0; i < count; i++)
+		if (template[i].type == CKA_WRAP_WITH_TRUSTED && fake_slot_flag(object, CKA_WRAP_WITH_TRUSTED) == CK_TRUE)
+			return CKR_ATTRIBUTE_READ_ONLY;
 	if (session != fake_slot->objects[object].session || !admit_change())
 		return CKR_DEVICE_ERROR;
 	if (fake_slot->objects[object].backup_state == CK_CRATON_BACKUP_HAS)
