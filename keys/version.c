@@ -34,9 +34,15 @@ const struct key_version *version_find_newest(const struct key_versions *version
 	return find_highest(versions, STATE(ON), version_count_rivals(versions, true) != 1);
 }
 
+const struct key_version *version_find_current(const struct key_versions *versions)
+{
+	const struct key_version *newest = version_find_newest(versions);
+	return newest ? newest : find_highest(versions, SETTLED, true);
+}
+
 const struct key_version *version_find_superseded(const struct key_versions *versions)
 {
-	const struct key_version *newest = version_find_newest(versions), *kept = newest ? newest : find_highest(versions, SETTLED, true);
+	const struct key_version *kept = version_find_current(versions);
 	EACH_VERSION(version, versions) {
 		bool needs_name = versions->renames && !version->is_renamed && (STATE(OFF) | STATE(UNUSED)) & 1u << version->state;
 		if (kept && version != kept && !version->is_fixed && (version->state == VERSION_ON || needs_name))

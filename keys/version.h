@@ -63,6 +63,8 @@ struct key_versions {
 /* The version that wraps: the highest generated one that is on, and of two with one number the first. Another key wraps only if no generated version
  * has been in use, and it alone is on. NULL if none does. */
 const struct key_version *version_find_newest(const struct key_versions *versions);
+/* The version that keeps the label: the one that wraps, or else the highest generated one. May be NULL. */
+const struct key_version *version_find_current(const struct key_versions *versions);
 /* The keys that are on while no generated version has been in use. With `counts_numbered` false, only those of number 0. */
 size_t version_count_rivals(const struct key_versions *versions, bool counts_numbered);
 /* A version that must be switched off or renamed, so that the name leads to the newest alone. NULL if there is none that can be changed. */

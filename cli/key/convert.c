@@ -4,19 +4,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* The highest numbered version that can take the mark. It outlives the others. */
-static const struct key_version *find_bearer(const struct key_versions *versions)
-{
-	const struct key_version *bearer = version_find_newest(versions);
-	if (bearer && bearer->number && !bearer->is_fixed)
-		return bearer;
-	bearer = NULL;
-	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
-		if (version->is_generated && version->state != VERSION_PENDING && !version->is_fixed && (!bearer || version->number > bearer->number))
-			bearer = version;
-	return bearer;
-}
-
 static enum err report_result(const char *name, const struct key_versions *versions, struct complaint *complaint)
 {
 	size_t count = 0;
@@ -36,11 +23,11 @@ static enum err report_result(const char *name, const struct key_versions *versi
 static enum err convert_step(const struct key_session *session, const char *name, const struct key_versions *versions, bool *has_ended,
                              struct complaint *complaint)
 {
-	const struct key_version *bearer = find_bearer(versions), *superseded = version_find_superseded(versions);
+	const struct key_version *bearer = version_find_current(versions), *superseded = version_find_superseded(versions);
 	if (!versions->count || version_count_rivals(versions, true) > 1)
 		return master_name_explain_missing(session, name, complaint);
-	if (!bearer)
-		return complain(complaint, ERR_REFUSED, "\"%s\" has no version from `craton key create` or `rotate` that can be changed; run `craton key rotate %s` first",
+	if (!bearer || !bearer->number || bearer->is_fixed)
+		return complain(complaint, ERR_REFUSED, "the newest version of \"%s\" is another program's, or cannot be changed; run `craton key rotate %s` first",
 		                name, shell_word_quote(name).text);
 	*has_ended = bearer->marks_renaming && !superseded;
 	if (*has_ended)

@@ -252,8 +252,7 @@ static enum err inherit_order(struct creation *creation, struct key_versions *ve
 		return master_name_explain_missing(&creation->session, order->label, complaint);
 	struct key_mechanisms limits = version_find_limits(versions);
 	if (creation->asked.count && !key_mechanisms_within(&creation->asked, &limits))
-		return complain(complaint, ERR_REFUSED, "\"%s\" is limited to %s, and --mechanisms can only narrow that; create a key with another label", order->label,
-		                key_kind_format_mechanisms(&limits).text);
+		return complain(complaint, ERR_REFUSED, "\"%s\" is limited to fewer mechanisms, and a rotation cannot add one; create a key with another label", order->label);
 	order->mechanisms = creation->asked.count ? creation->asked : limits;
 	order->kind = key_kind_continue(versions);
 	order->marks_renaming = versions->renames;

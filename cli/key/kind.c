@@ -118,21 +118,6 @@ enum err key_kind_parse_mechanisms(const struct key_kind *kind, const char *text
 	return ERR_OK;
 }
 
-struct key_mechanisms_text key_kind_format_mechanisms(const struct key_mechanisms *mechanisms)
-{
-	struct key_mechanisms_text out = { "" };
-	for (size_t i = 0; i < mechanisms->count; i++) {
-		char word[39];
-		const char *name = mechanism_name(mechanisms->list[i]);
-		snprintf(word, sizeof word, "0x%lx", mechanisms->list[i]);
-		if (name)
-			spell_mechanism(name, strlen(name), word, sizeof word);
-		size_t used = strlen(out.text);
-		snprintf(out.text + used, sizeof out.text - used, "%s%s", i ? "," : "", word);
-	}
-	return out;
-}
-
 /* ---- generating */
 
 #define OFF(type) KEY_ATTRIBUTE_BOOL(type, false)

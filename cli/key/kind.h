@@ -23,11 +23,6 @@ bool key_kind_is_post_quantum(const struct key_kind *kind);
 
 /* The value of --mechanisms: names such as aes-gcm or CKM_AES_GCM, between commas. NULL: no limit. ERR_CONFIG, also for one that takes another type of key. */
 enum err key_kind_parse_mechanisms(const struct key_kind *kind, const char *text, struct key_mechanisms *out, struct complaint *complaint);
-struct key_mechanisms_text {
-	char text[KEY_MECHANISMS_MAX * 40];
-};
-/* As that option takes them. */
-struct key_mechanisms_text key_kind_format_mechanisms(const struct key_mechanisms *mechanisms);
 
 /* A version that is to be made. */
 struct key_order {

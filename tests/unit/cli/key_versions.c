@@ -226,7 +226,7 @@ static void later_versions_inherit_the_mechanisms(void)
 	runner_check("key create master --mechanisms ecdsa", 1, "is no use of a key");
 	runner_check("key create master --mechanisms CKM_AES_CBC_PAD,aes-gcm", 0, "created");
 	runner_check("key rotate master --mechanisms aes-gcm", 0, "version 2");
-	runner_check("key rotate master --mechanisms aes-ecb", 1, "limited to aes-gcm");
+	runner_check("key rotate master --mechanisms aes-ecb", 1, "limited to fewer");
 	runner_check("key rotate master --escrow recipient", 0, "version 3");
 	const struct fake_attribute *allowed = fake_slot_get(fake_slot->count, CKA_ALLOWED_MECHANISMS);
 	CU_ASSERT_TRUE(allowed->size == sizeof(CK_ULONG) && memcmp(allowed->value, &(CK_ULONG){ CKM_AES_GCM }, allowed->size) == 0);
