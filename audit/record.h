@@ -11,6 +11,7 @@
 
 #define AUDIT_CHAIN_COUNT 2
 #define AUDIT_OUTCOME_OK "ok"
+#define AUDIT_DETAIL_COPY "session copy" /* of a use that is counted under the copy's source */
 
 /* Bytes; those of texts include the NUL. */
 #define AUDIT_WORD_SIZE 64    /* program, action, outcome */

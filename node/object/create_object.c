@@ -70,6 +70,8 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original, con
 	CK_RV rv = rules_copy(&context->asker, &view, wanted, &id, &attributes);
 	if (rv == CKR_OK)
 		rv = object_check_key_info(&view, wanted, &attributes);
+	if (rv == CKR_OK && directory_level(context->node->directory) >= COPY_SOURCE_LEVEL)
+		rv = attribute_list_rv(usage_set_copy_source(&attributes, original));
 	if (rv == CKR_OK)
 		rv = rules_take_secret(&attributes, &secret);
 	if (rv == CKR_OK)

@@ -15,7 +15,7 @@ static CK_RV check_said(const struct asker *asker, const struct origin *origin, 
 {
 	for (size_t i = 0; i < wanted->count; i++) {
 		const struct attribute_rule *rule = family_rule(family, wanted->items[i]->type);
-		if (!rule && !family->open)
+		if (!rule && (!family->open || wanted->items[i]->type == CKA_CRATON_COPY_SOURCE))
 			return CKR_ATTRIBUTE_TYPE_INVALID;
 		if (!rule)
 			continue;

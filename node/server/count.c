@@ -42,6 +42,8 @@ static void count_object(struct node *node, struct usage_call call, const struct
 		call.object = object;
 	else if (object)
 		call.detail = "session object";
+	if (object && object->is_copy && !call.detail)
+		call.detail = AUDIT_DETAIL_COPY;
 	usage_count(node->usage, &call);
 }
 

@@ -9,7 +9,9 @@
 
 struct usage_object {
 	struct id id;
-	bool is_token; /* a session object has no label and no CKA_ID here */
+	struct id own_id; /* differs from `id` for a copy */
+	bool is_token;    /* a session object has no label and no CKA_ID here */
+	bool is_copy;     /* a session copy: the other fields are those of its source when it was copied */
 	size_t label_size, key_id_size;
 	char label[AUDIT_NAME_SIZE]; /* any bytes */
 	uint8_t key_id[AUDIT_KEY_ID_SIZE_MAX];
@@ -25,3 +27,7 @@ struct usage_notes {
 
 void usage_object_init(struct usage_object *out, const ProtobufCBinaryData *id, const struct attribute_list *attributes);
 void usage_note_object(struct usage_notes *notes, const Craton__Object *object);
+
+/* Gives the attributes of a new session copy their CKA_CRATON_COPY_SOURCE: id (16) ‖ u8 size ‖ CKA_ID ‖ label of the token object `original`, bounded as in
+ * a record. A copy of a copy has it already, and a token object loses it. ERR_NO_MEMORY, ERR_TOO_BIG. */
+enum err usage_set_copy_source(struct attribute_list *copy, const Craton__Object *original);

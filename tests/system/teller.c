@@ -10,7 +10,9 @@
  * of this host. */
 #include "base/array.h"
 #include "bench/module.h"
+#include "keys/interface.h"
 #include "tests/support/await.h"
+#include <dlfcn.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <string.h>
@@ -156,6 +158,44 @@ static CK_RV run_count(char **words)
 	CK_ULONG count;
 	CK_RV rv = find_keys(CKO_PRIVATE_KEY, words[0], &first, &count);
 	snprintf(result, sizeof result, "%lu", count);
+	return rv;
+}
+
+static CK_RV run_copy(char **words)
+{
+	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_TOKEN, no), { CKA_LABEL, TEXT(words[1]) } };
+	CK_OBJECT_HANDLE key, copy;
+	CK_RV rv = find_pair(words[0], &key);
+	if (rv == CKR_OK)
+		rv = module.p11->C_CopyObject(module.session, key, list, COUNT(list), &copy);
+	if (rv == CKR_OK)
+		remember_pair(words[1], copy);
+	return rv;
+}
+
+/* ---- the vendor interface */
+
+static const struct craton_functions *find_vendor_functions(void)
+{
+	CK_UTF8CHAR name[] = CRATON_INTERFACE_NAME;
+	CK_INTERFACE *interface;
+	CK_C_GetInterface get = (CK_C_GetInterface)dlsym(dlopen(getenv("CRATON_MODULE"), RTLD_NOW | RTLD_NOLOAD), "C_GetInterface");
+	module_must(get(name, NULL, &interface, 0), "C_GetInterface");
+	return interface->pFunctionList;
+}
+
+static CK_RV run_synchronize(char **words) { return find_vendor_functions()->synchronize(module.session, strcmp(words[0], "wait") == 0); }
+
+static CK_RV run_in_backup(char **words)
+{
+	static const char *const names[] = { "unknown", "lacks", "older", "has" };
+	CK_OBJECT_HANDLE key;
+	CK_ULONG state;
+	CK_RV rv = find_pair(words[0], &key);
+	if (rv == CKR_OK)
+		rv = find_vendor_functions()->get_backup_state(module.session, key, &state);
+	if (rv == CKR_OK)
+		snprintf(result, sizeof result, "%s", names[state]);
 	return rv;
 }
 
@@ -396,6 +436,9 @@ static const struct command {
 	{ "sign", 1, run_sign },                 /* LABEL */
 	{ "destroy", 1, run_destroy },           /* LABEL: the private key */
 	{ "count", 1, run_count },               /* LABEL: gives the number of private keys with it */
+	{ "copy", 2, run_copy },                 /* LABEL NEW-LABEL: a session copy of the private key */
+	{ "synchronize", 1, run_synchronize },   /* wait|once */
+	{ "in-backup", 1, run_in_backup },       /* LABEL: gives unknown, lacks, older or has */
 	{ "sign-beside", 2, run_sign_beside },   /* LABEL THREADS: they sign while an RSA-4096 session pair is generated; gives the number of signatures */
 	{ "login", 2, run_login },               /* user|so PIN */
 	{ "logout", 0, run_logout },

@@ -1,5 +1,6 @@
 /* The attribute rules of what is made: what templates must say, may say, and give. */
 #include "tests/unit/node/rules_asks.h"
+#include "wire/encoding/key_state.h"
 
 static void a_generated_key_has_everything_the_standard_lists(void)
 {
@@ -163,6 +164,10 @@ static void a_mechanism_that_makes_no_such_key_is_refused(void)
 	set_ulong(&wanted, CKA_KEY_TYPE, CKK_VENDOR_DEFINED | 7);
 	set(&wanted, CKA_VENDOR_DEFINED | 9, "x", 1);
 	CU_ASSERT_EQUAL(generating(&user, CKM_VENDOR_DEFINED | 7, wanted), CKR_OK);
+	wanted = aes_to_generate();
+	set_ulong(&wanted, CKA_KEY_TYPE, CKK_VENDOR_DEFINED | 7);
+	set(&wanted, CKA_CRATON_COPY_SOURCE, "x", 1);
+	CU_ASSERT_EQUAL(generating(&user, CKM_VENDOR_DEFINED | 7, wanted), CKR_ATTRIBUTE_TYPE_INVALID);
 }
 
 /* A later standard's key may have a secret, such as CKA_SEED, that would be stored in the clear. */

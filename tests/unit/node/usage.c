@@ -11,6 +11,7 @@
 #include "store/history.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
+#include "wire/encoding/key_state.h"
 #include <string.h>
 #include <unistd.h>
 
@@ -102,6 +103,53 @@ static int64_t read_last_use(const struct id *id)
 	int64_t time_ms = history && history->used ? history->used->time_ms : 0;
 	craton__object_history__free_unpacked(history, NULL);
 	return time_ms;
+}
+
+static void uses_of_session_copies_count_under_their_source(void)
+{
+	struct id first_id, second_id, stored_id;
+	int64_t minute_ms = begin_test();
+	struct id id = generate_token_key("tls");
+	Craton__ObjectRef source = CRATON__OBJECT_REF__INIT;
+	source.id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
+	Craton__Reply *first = copy(&source, FLAGS({ CKA_TOKEN, false }));
+	Craton__ObjectRef first_ref = made_in(first);
+	Craton__Reply *second = copy(&first_ref, FLAGS({ CKA_TOKEN, false })), *stored = copy(&first_ref, FLAGS({ CKA_TOKEN, true }));
+	id_from_bytes(&first_id, first_ref.id.data, ID_SIZE);
+	id_from_bytes(&second_id, made_in(second).id.data, ID_SIZE);
+	id_from_bytes(&stored_id, made_in(stored).id.data, ID_SIZE);
+	stepped_clock_advance(5);
+	sign_times(&first_id, first_ref.carried, 1);
+	sign_times(&first_id, NULL, 1);
+	sign_times(&second_id, made_in(second).carried, 1);
+	sign_times(&stored_id, NULL, 1);
+	flush_sums();
+	CHECK_EQUAL(CALLS(.action = "sign", "ok", .object = id.bytes, .label = "tls", .detail = "session copy"), 3);
+	CHECK_EQUAL(CALLS(.action = "sign", "ok", .object = stored_id.bytes, .detail = ""), 1);
+	CHECK_EQUAL(CALLS(.action = "sign"), 4);
+	CHECK_EQUAL(CALLS(.action = "copy", "ok", .object = id.bytes), 3);
+	CHECK_EQUAL(read_last_use(&id), minute_ms + 5);
+	reply_free(first);
+	reply_free(second);
+	reply_free(stored);
+}
+
+static void source_of_a_copy_cannot_be_changed_or_removed(void)
+{
+	begin_test();
+	struct key key = loose_key(true);
+	Craton__Reply *reply = copy(&key.ref, FLAGS({ CKA_TOKEN, false }));
+	Craton__ObjectRef ref = made_in(reply);
+	Craton__Attribute *source = ref.carried->attributes[ref.carried->n_attributes - 1];
+	CU_ASSERT_EQUAL_FATAL(source->type, CKA_CRATON_COPY_SOURCE);
+	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_CRATON_COPY_SOURCE, false }))), CKR_ATTRIBUTE_TYPE_INVALID);
+	ref.carried->n_attributes--;
+	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_TOKEN, false }))), CKR_OBJECT_HANDLE_INVALID);
+	ref.carried->n_attributes++;
+	source->value.data[0] ^= 1;
+	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_TOKEN, false }))), CKR_OBJECT_HANDLE_INVALID);
+	reply_free(reply);
+	reply_free(key.reply);
 }
 
 static void restart_node(void)
@@ -485,6 +533,8 @@ TESTS_WITH("node/usage", begin, close_house,
 	SAY(logins_and_refused_changes_are_counted_among_the_uses),
 	SAY(refused_undelete_is_recorded_for_the_slot_that_it_names),
 	SAY(refused_purge_is_recorded_for_the_slot_that_it_names),
+	SAY(uses_of_session_copies_count_under_their_source),
+	SAY(source_of_a_copy_cannot_be_changed_or_removed),
 	SAY(sums_outlast_a_lost_majority_and_a_restart_exactly_once),
 	SAY(event_under_another_request_id_is_applied_once_and_revokes_nothing),
 	SAY(changes_outside_the_log_need_no_majority_and_pass_a_damaged_file),
