@@ -13,6 +13,7 @@ cli_sources = files(
   'dev/dev_status.c', 'dev/dev_tokens.c', 'dev/spawn.c', 'dev/supervisor.c',
   'doctor/check_cluster.c', 'doctor/check_settings.c', 'doctor/check_slot.c', 'doctor/command.c', 'doctor/doctor.c', 'doctor/exam.c', 'doctor/findings.c',
   'doctor/reach.c',
+  'key/copies.c',
   'key/public.c',
   'key/name.c',
   'key/module/module.c', 'key/module/module_settings.c', 'key/module/session.c',

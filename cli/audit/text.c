@@ -57,9 +57,14 @@ static void format_name(const Craton__AuditRecord *record, char *cell)
 		hex_write(stpcpy(cell, id->len ? "id=" : "-"), id->data, id->len < size_max ? id->len : size_max);
 }
 
+const char *audit_shorten_client(const char *client)
+{
+	return client + (strncmp(client, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) == 0 ? strlen(CLIENT_PREFIX) : 0);
+}
+
 static void fill_row(const Craton__AuditRecord *record, struct audit_row *row)
 {
-	const char *client = record->client + (strncmp(record->client, CLIENT_PREFIX, strlen(CLIENT_PREFIX)) == 0 ? strlen(CLIENT_PREFIX) : 0);
+	const char *client = audit_shorten_client(record->client);
 	time_format_short(record->time_ms, row->cells[CELL_TIME]);
 	if (record->chain == CRATON__AUDIT_CHAIN__AUDIT_USES) /* a sum is of a whole minute */
 		row->cells[CELL_TIME][strlen(row->cells[CELL_TIME]) - strlen(":00")] = '\0';

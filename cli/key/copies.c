@@ -1,6 +1,7 @@
 #include "cli/key/copies.h"
 #include "audit/filter.h"
 #include "cli/audit/reader.h"
+#include "cli/audit/text.h"
 #include <string.h>
 
 #define CLIENTS_NAMED_MAX 16
@@ -34,7 +35,7 @@ static enum err read_matches(struct audit_reader *reader, const Craton__AuditFil
 	while ((err = audit_reader_peek(reader, chain, &record, complaint)) == ERR_OK && record) {
 		bool is_of_copy = strcmp(record->action, "copy") == 0 || strcmp(record->detail, AUDIT_DETAIL_COPY) == 0;
 		if (is_of_copy && strcmp(record->outcome, AUDIT_OUTCOME_OK) == 0)
-			add_copier(out, record->client);
+			add_copier(out, audit_shorten_client(record->client));
 		craton__audit_record__free_unpacked(audit_reader_take(reader, chain), NULL);
 	}
 	return err;

@@ -1,5 +1,6 @@
 /* craton key destroy: shows what will be lost, asks, and destroys a key with all its parts through the module. */
 #include "base/terminal/prompt.h"
+#include "cli/key/copies.h"
 #include "cli/key/describe.h"
 #include "cli/slot/slots.h"
 #include <inttypes.h>
@@ -152,6 +153,8 @@ static enum err destroy_keys(const struct options *options, struct catalog *cata
 		err = destroy_key(session, &keys->list[i], options->json, complaint);
 	if (err == ERR_OK && options->json)
 		key_describe_print_json(catalog, keys, KEY_DESTROYED);
+	if (err == ERR_OK)
+		key_copies_report(options, keys);
 	return err;
 }
 

@@ -1,4 +1,5 @@
 /* craton key retire: turns off the uses that make something new, and sets CKA_END_DATE, by which a retired key differs from one that never had them. */
+#include "cli/key/copies.h"
 #include "cli/key/describe.h"
 
 static const CK_ATTRIBUTE_TYPE producing_uses[] = { KEY_PRODUCING_USES };
@@ -80,6 +81,8 @@ static enum err retire_keys(const struct options *options, struct catalog *catal
 		key_describe_print_json(catalog, keys, KEY_RETIRED);
 	else if (err == ERR_OK)
 		print_result(keys, has_changed);
+	if (err == ERR_OK)
+		key_copies_report(options, keys);
 	return err;
 }
 
