@@ -73,6 +73,7 @@ struct options {
 	const char *value;       /* the second operand: VALUE or DUTY */
 	char *const *operands;   /* all of them, for FILE... */
 	size_t operand_count;
+	const struct secret *pin; /* the slot's user PIN, if the command has read it already */
 };
 
 extern const struct option command_options[];

@@ -141,7 +141,7 @@ void doctor_check_slot(struct doctor *doctor, const struct secret *pin)
 	} else if (!exam->slot) {
 		describe_missing_slot(doctor, exam, finding);
 	} else {
-		const Craton__SlotInfo *slot = exam->slot->slot_info;
+		const Craton__SlotInfo *slot = doctor->slot = exam->slot->slot_info;
 		finding_set(finding, FINDING_OK, "id %" PRIu32 ", label \"%s\", serial %s", slot->slot, slot->label, slot->serial);
 		finding = findings_add(&doctor->findings, "pin", "");
 		check_pin(exam, pin, finding);

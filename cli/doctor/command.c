@@ -1,5 +1,4 @@
 /* craton doctor: the command and its output. */
-#include "cli/command.h"
 #include "base/escape.h"
 #include "base/terminal/prompt.h"
 #include "cli/doctor/doctor.h"
@@ -88,6 +87,8 @@ COMMAND(doctor_run)(const struct options *options)
 	if ((options->login || options->pin_file) && load_pin(options, &pin, &complaint) != ERR_OK)
 		return command_failed(&complaint);
 	struct doctor *doctor = doctor_examine(options->conf, pin);
+	if (doctor && doctor->is_usable && !findings_count(&doctor->findings, FINDING_ERROR))
+		doctor_check_labels(doctor, &(struct options){ .conf = options->conf, .pin = pin });
 	secret_destroy(pin);
 	if (!doctor)
 		return command_failed(&(struct complaint){ "out of memory" });

@@ -1,5 +1,6 @@
 /* An examination of the way from an application to its slot: settings, certificates, members, slot and PIN. */
 #pragma once
+#include "cli/command.h"
 #include "cli/doctor/exam.h"
 #include "status/findings.h"
 
@@ -12,6 +13,7 @@ struct doctor {
 	struct member_exam exams[EXAMS_MAX];
 	size_t exam_count;
 	const Craton__MemberListReply *members; /* the newest list that a member gave; NULL: none */
+	const Craton__SlotInfo *slot;           /* within an exam; NULL: it was not found */
 	struct findings findings;
 	bool is_usable;                         /* the application can use existing keys, as far as that was checked */
 	bool lacks_majority;
@@ -30,3 +32,5 @@ bool doctor_check_settings(struct doctor *doctor, const char *conf);
 /* Members, majority, clocks and versions, from the exams alone. */
 void doctor_check_cluster(struct doctor *doctor);
 void doctor_check_slot(struct doctor *doctor, const struct secret *pin);
+/* Not a part of doctor_examine. It needs a usable slot, and an administrator's settings or options->pin. */
+void doctor_check_labels(struct doctor *doctor, const struct options *options);

@@ -23,9 +23,9 @@ struct catalog {
 enum err catalog_open_inventory(const struct options *options, struct catalog *out, struct complaint *complaint);
 /* The same for a command that changes something: it never reads a stale page. */
 enum err catalog_open_current(const struct options *options, struct catalog *out, struct complaint *complaint);
-/* Logs in. */
+/* Logs in. The view may be out of date. */
 enum err catalog_open_module(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint);
-/* The inventory, or the module if that is refused. */
+/* The inventory, or the module if that is refused. For a command that only reads: an outdated view is reported on stderr. */
 enum err catalog_open(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint);
 /* Says on stderr if a stale page was read. */
 void catalog_close(struct catalog *catalog);
@@ -47,6 +47,11 @@ struct catalog_query {
 typedef enum err catalog_visitor(void *context, struct key_object *object, struct complaint *complaint);
 /* The inventory is read page by page, and goes on at another member after a failure. */
 enum err catalog_walk(struct catalog *catalog, const struct catalog_query *query, catalog_visitor *visit, void *context, struct complaint *complaint);
+/* Visits the object, which may be from another catalog, as this one has it now; not at all if it is destroyed. */
+enum err catalog_visit_object(struct catalog *catalog, const struct key_object *object, catalog_visitor *visit, void *context, struct complaint *complaint);
+/* A walk of the private AES keys that match `template` instead of query->match. */
+enum err catalog_walk_masters(struct catalog *catalog, struct catalog_query query, const CK_ATTRIBUTE *template, size_t count, catalog_visitor *visit,
+                              void *context, struct complaint *complaint);
 
 /* ---- for catalog.c */
 

@@ -54,7 +54,7 @@ static enum err visit_entry(const struct walk *walk, Craton__InventoryEntry *ent
 {
 	struct key_object object = { .slot = entry->slot, .place = entry->place, .attributes = { entry->attributes, entry->n_attributes }, .history = entry->history,
 		                     .is_destroyed = walk->query->is_destroyed, .destroyed_ms = entry->destroyed_ms, .expires_ms = entry->expires_ms,
-		                     .is_alone = entry->is_alone };
+		                     .is_alone = entry->is_alone, .backup_state = entry->in_backup };
 	id_from_bytes(&object.id, entry->id.data, entry->id.len);
 	entry->attributes = NULL;
 	entry->n_attributes = 0;

@@ -26,7 +26,7 @@ struct key_text key_describe_id(const struct key_object *object, bool wants_obje
 struct key_text key_describe_label(const struct key_object *object)
 {
 	struct key_text out = { "-" };
-	struct bytes label = key_object_bytes(object, CKA_LABEL);
+	struct bytes label = key_object_name(object);
 	if (label.size)
 		audit_escape_text(out.text, sizeof out.text, label.data, label.size);
 	return out;
@@ -129,6 +129,14 @@ const char *key_describe_state(enum key_state state)
 	return words[state];
 }
 
+const char *key_describe_backup(const struct key_object *object)
+{
+	static const char *const words[] = {
+		[CK_CRATON_BACKUP_UNKNOWN] = "unknown", [CK_CRATON_BACKUP_LACKS] = "none", [CK_CRATON_BACKUP_OLDER] = "older", [CK_CRATON_BACKUP_HAS] = "saved",
+	};
+	return words[object->backup_state < COUNT(words) ? object->backup_state : CK_CRATON_BACKUP_UNKNOWN];
+}
+
 /* ---- the history */
 
 struct date_text key_describe_time(int64_t wall_ms)
@@ -195,7 +203,7 @@ static const Craton__HistoryStep *find_creation(const struct found_key *key)
 
 void key_describe_begin_table(struct table *table)
 {
-	table_init(table, "SLOT LABEL ID TYPE VERSION STATE CREATED BY LAST-USE");
+	table_init(table, "SLOT LABEL ID TYPE VERSION STATE CREATED BY LAST-USE BACKUP");
 }
 
 void key_describe_add_row(struct table *table, const struct catalog *catalog, const struct found_key *key, bool wants_object)
@@ -218,11 +226,11 @@ void key_describe_add_row(struct table *table, const struct catalog *catalog, co
 	table_add(table, "%s", created ? key_describe_time(created->time_ms).text : "unknown");
 	table_add(table, "%s", created && *created->client ? shorten_client(created->client) : "unknown");
 	table_add(table, "%s", used ? key_describe_time(used->time_ms).text : key_has_whole_history(key) ? "never" : "unknown");
+	table_add(table, "%s", owner->is_destroyed ? "-" : key_describe_backup(owner));
 }
 
-json_t *key_describe_label_json(const struct key_object *object)
+json_t *key_describe_label_json(struct bytes label)
 {
-	struct bytes label = key_object_bytes(object, CKA_LABEL);
 	char *text = malloc(4 * label.size + 1), *end = text;
 	if (!text)
 		return NULL;
@@ -252,7 +260,9 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 	json_t *object = json_object();
 	json_put_unsigned(object, "slot", owner->slot);
 	json_put_text(object, "slot_label", catalog_get_slot_label(catalog, owner->slot));
-	json_put(object, "label", key_describe_label_json(owner));
+	json_put(object, "label", key_describe_label_json(key_object_name(owner)));
+	if (key_object_is_renamed(owner))
+		json_put(object, "stored_label", key_describe_label_json(key_object_bytes(owner, CKA_LABEL)));
 	json_put(object, "id", json_from_bytes(id.data, id.size));
 	json_put(object, "object", json_from_bytes(owner->id.bytes, ID_SIZE));
 	json_put_text(object, "class", key_describe_class(owner));
@@ -265,6 +275,8 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 	if (owner->is_destroyed) {
 		json_put_signed(object, "destroyed_ms", owner->destroyed_ms);
 		json_put_signed(object, "expires_ms", owner->expires_ms);
+	} else {
+		json_put(object, "in_backup", owner->backup_state ? json_boolean(owner->backup_state != CK_CRATON_BACKUP_LACKS) : json_null());
 	}
 	return object;
 }

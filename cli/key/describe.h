@@ -11,13 +11,15 @@ struct key_text {
 
 /* A name for the key in hex digits: its CKA_ID, or the object's id if that is empty or too long for a table, or `wants_object` is set. */
 struct key_text key_describe_id(const struct key_object *object, bool wants_object);
-/* Escaped, and cut if it is long. */
+/* Its name (key_object_name): escaped, and cut if it is long. */
 struct key_text key_describe_label(const struct key_object *object);
 /* "aes-256", "rsa-3072", "ec-p256": the words of `craton key create --type`, where it has one. */
 struct key_text key_describe_type(const struct found_key *key);
 /* "secret key", "certificate". */
 const char *key_describe_class(const struct key_object *object);
 const char *key_describe_state(enum key_state state);
+/* "saved", "older" (changed since the latest backup), "none" or "unknown". */
+const char *key_describe_backup(const struct key_object *object);
 /* In UTC, to the minute. */
 struct date_text key_describe_time(int64_t wall_ms);
 
@@ -31,9 +33,12 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 /* The result of a command that has brought the keys into this state, in the form of `craton key list --json`. */
 void key_describe_print_json(const struct catalog *catalog, const struct found_keys *keys, enum key_state state);
 /* A label as a JSON string. */
-json_t *key_describe_label_json(const struct key_object *object);
+json_t *key_describe_label_json(struct bytes label);
 
-/* The records of a key's changes, for `craton key show`. */
+/* ---- parts of `craton key show` */
 
-/* Prints the latest ones, or puts them into `document` if that is not NULL. Does nothing for a client, or while the version gate is closed. */
+/* For --public and --ssh. Says on stderr if the result is not proven to belong to a private key of the slot. */
+enum err show_public(struct catalog *catalog, const struct options *options, const struct key_name *name, const struct found_key *key,
+                     struct complaint *complaint);
+/* Prints the latest records of changes, or puts them into `document` if that is not NULL. Does nothing for a client, or while the version gate is closed. */
 enum err show_records(struct catalog *catalog, const struct found_keys *keys, json_t *document, struct complaint *complaint);

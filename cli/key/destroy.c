@@ -3,24 +3,87 @@
 #include "cli/key/copies.h"
 #include "cli/key/describe.h"
 #include "cli/slot/slots.h"
+#include "keys/version_store.h"
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* ---- checks */
 
-/* A public key needs no PIN to be made, with any label and id. So its name must not lead to the loss of a private key. */
+static bool is_destroyable(const struct key_object *object)
+{
+	return attribute_list_bool(&object->attributes, CKA_DESTROYABLE, true);
+}
+
 static enum err check_key(const struct found_key *key, struct complaint *complaint)
 {
 	const struct key_object *owner = &key->parts[0].object;
-	if (key->is_named_by_part)
-		return complain(complaint, ERR_REFUSED, "this is the name of a public key, but a pair is destroyed whole; to destroy the private key %s too, give its id %s",
-		                key_describe_label(owner).text, key_describe_id(owner, true).text);
-	for (size_t i = 0; i < key->count; i++) {
-		const struct key_object *object = &key->parts[i].object;
-		if (!key->parts[i].is_shared && !attribute_list_bool(&object->attributes, CKA_DESTROYABLE, true))
-			return complain(complaint, ERR_REFUSED, "the %s %s (id %s) cannot be destroyed (CKA_DESTROYABLE is false); nothing was done",
-			                key_describe_class(object), key_describe_label(object).text, key_describe_id(object, false).text);
+	if (!is_destroyable(owner))
+		return complain(complaint, ERR_REFUSED, "the %s %s (id %s) cannot be destroyed (CKA_DESTROYABLE is false); nothing was done",
+		                key_describe_class(owner), key_describe_label(owner).text, key_describe_id(owner, false).text);
+	return found_key_check_name(key, "destroy", complaint);
+}
+
+/* ---- the other versions of a master key */
+
+struct version_survey {
+	struct version_label name;  /* empty: it is no master key */
+	uint32_t highest_destroyed; /* among the generated versions */
+	bool has_others;
+	struct key_version highest_other; /* the generated version that stays with the highest number; 0: none */
+};
+
+static bool has_handle(const struct found_keys *keys, CK_OBJECT_HANDLE handle)
+{
+	for (size_t i = 0; i < keys->count; i++)
+		if (keys->list[i].parts[0].object.handle == handle)
+			return true;
+	return false;
+}
+
+static enum err survey_versions(const struct key_session *session, const struct found_keys *keys, struct version_survey *out, struct complaint *complaint)
+{
+	const struct found_key *last = &keys->list[keys->count - 1];
+	const struct key_object *owner = &last->parts[0].object;
+	struct key_versions versions = { .list = NULL };
+	*out = (struct version_survey){ .has_others = false };
+	if (!key_object_is_master(owner) || (!key_object_version(owner) && !key_object_is_renamed(owner) && last->state != KEY_OLD))
+		return ERR_OK;
+	snprintf(out->name.text, sizeof out->name.text, "%.*s", (int)key_object_name(owner).size, (const char *)key_object_name(owner).data);
+	CK_RV rv = version_search(KEY_SLOT(session), out->name.text, VERSIONS_OF_MASTER, &versions);
+	for (size_t i = 0; rv == CKR_OK && i < versions.count; i++) {
+		const struct key_version *version = &versions.list[i];
+		uint32_t number = version->is_generated && version->state != VERSION_PENDING ? version->number : 0;
+		bool stays = !has_handle(keys, version->handle);
+		out->has_others |= stays;
+		if (stays && number > out->highest_other.number)
+			out->highest_other = *version;
+		if (!stays && number > out->highest_destroyed)
+			out->highest_destroyed = number;
 	}
+	free(versions.list);
+	return key_explain(rv, complaint, "the versions of %s cannot be read", out->name.text);
+}
+
+static void warn_of_unsaved_successor(const struct key_session *session, const struct version_survey *survey, FILE *out)
+{
+	const struct key_version *successor = &survey->highest_other;
+	CK_ULONG state = CK_CRATON_BACKUP_UNKNOWN;
+	if (successor->number <= survey->highest_destroyed)
+		return;
+	key_slot_get_backup_state(KEY_SLOT(session), successor->handle, &state);
+	if (state == CK_CRATON_BACKUP_LACKS || state == CK_CRATON_BACKUP_UNKNOWN)
+		fprintf(out, "Version %" PRIu32 ", which replaces it, %s in no backup. A restore would lose the files under that version; run `craton backup save` first.\n",
+		        successor->number, state == CK_CRATON_BACKUP_LACKS ? "is" : "may be");
+}
+
+/* Any client can fill the quota, which must not keep a key alive. */
+static enum err record_number(const struct key_session *session, const char *name, uint32_t number, struct complaint *complaint)
+{
+	CK_RV rv = version_write_last_number(KEY_SLOT(session), name, number);
+	if (rv != CKR_DEVICE_MEMORY)
+		return key_explain(rv, complaint, "the last version number of %s cannot be %s", name, number ? "recorded" : "removed");
+	fprintf(stderr, "craton: warning: the slot is full, so a rotation may use the number %" PRIu32 " again\n", number);
 	return ERR_OK;
 }
 
@@ -38,18 +101,6 @@ static enum err take_history(void *context, struct key_object *object, struct co
 }
 
 /* An object's id is unique beyond its cluster, so the inventory of another cluster has no history for it. */
-static enum err read_history(struct catalog *inventory, struct key_object *object, struct complaint *complaint)
-{
-	char text[ID_TEXT_SIZE];
-	struct attribute_list match = { 0 };
-	id_text(&object->id, text);
-	enum err err = attribute_list_set(&match, CKA_UNIQUE_ID, text, strlen(text));
-	if (err == ERR_OK)
-		err = catalog_walk(inventory, &(struct catalog_query){ .slot = object->slot, .match = &match }, take_history, object, complaint);
-	attribute_list_finish(&match);
-	return err;
-}
-
 static void read_histories(const struct options *options, struct found_keys *keys)
 {
 	struct complaint complaint = { "out of memory" };
@@ -57,7 +108,7 @@ static void read_histories(const struct options *options, struct found_keys *key
 	enum err err = catalog_open_inventory(options, &inventory, &complaint);
 	for (size_t i = 0; i < keys->count; i++)
 		for (size_t k = 0; err == ERR_OK && k < keys->list[i].count; k++)
-			err = read_history(&inventory, &keys->list[i].parts[k].object, &complaint);
+			err = catalog_visit_object(&inventory, &keys->list[i].parts[k].object, take_history, &keys->list[i].parts[k].object, &complaint);
 	if (err == ERR_OK)
 		catalog_print_doubts(&inventory);
 	else if (err != ERR_REFUSED)
@@ -70,6 +121,7 @@ static void read_histories(const struct options *options, struct found_keys *key
 static enum err read_grace_period(struct key_session *session, int64_t *period_ms, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
+	session->settings.client.needs_current = true;
 	enum err err = slots_fetch(&session->settings.client, &reply, complaint);
 	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++)
 		if (reply->slot_list->list[i]->slot == session->slot)
@@ -87,20 +139,23 @@ static void print_key(const struct found_key *key)
 	printf("%s, id %s\n", key_describe_state(key->state), key_describe_id(owner, false).text);
 	for (size_t i = 1; i < key->count; i++) {
 		const struct key_member *part = &key->parts[i];
-		printf("  %s %s %s%s\n", part->is_shared ? "without the" : "with its", key_describe_class(&part->object), key_describe_label(&part->object).text,
-		       part->is_shared ? ", which another key of this id also has" : "");
+		const char *reason = part->is_shared ? ", which another key of this id also has" : is_destroyable(&part->object) ? "" : ", which forbids it";
+		printf("  %s %s %s%s\n", *reason ? "without the" : "with its", key_describe_class(&part->object), key_describe_label(&part->object).text, reason);
 	}
+	if (key->left_out)
+		printf("  without %zu more public keys and certificates of this id\n", key->left_out);
 	printf("  last use: ");
 	key_describe_print_last_use(key);
 	printf("\n");
 }
 
-static enum err confirm_destruction(const struct options *options, const struct key_session *session, const struct found_keys *keys, int64_t period_ms,
-                                    struct complaint *complaint)
+static enum err confirm_destruction(const struct options *options, const struct key_session *session, const struct found_keys *keys,
+                                    const struct version_survey *survey, int64_t period_ms, struct complaint *complaint)
 {
 	char question[128], subject[48] = "this key";
 	for (size_t i = 0; i < keys->count; i++)
 		print_key(&keys->list[i]);
+	warn_of_unsaved_successor(session, survey, stdout);
 	if (period_ms)
 		printf("An administrator can undo this with `craton key undelete` until %s.\n", key_describe_time(clock_wall_ms() + period_ms).text);
 	else
@@ -129,28 +184,47 @@ static enum err destroy_key(const struct key_session *session, const struct foun
 	const struct key_object *owner = &key->parts[0].object;
 	enum err err = ERR_OK;
 	for (size_t i = key->count; err == ERR_OK && i-- > 0;)
-		if (!key->parts[i].is_shared)
+		if (!key->parts[i].is_shared && is_destroyable(&key->parts[i].object))
 			err = destroy_object(session, &key->parts[i].object, complaint);
 	if (err == ERR_OK && !is_quiet)
 		printf("Key %s (id %s) is destroyed.\n", key_describe_label(owner).text, key_describe_id(owner, false).text);
 	return err;
 }
 
+/* Other versions may have come or gone while the question was open. */
+static enum err destroy_confirmed(const struct options *options, const struct key_session *session, const struct found_keys *keys,
+                                  struct version_survey *survey, struct complaint *complaint)
+{
+	enum err err = options->yes ? ERR_OK : key_session_require_current(session, complaint);
+	if (err == ERR_OK && !options->yes)
+		err = survey_versions(session, keys, survey, complaint);
+	if (err == ERR_OK && survey->has_others && survey->highest_destroyed > survey->highest_other.number)
+		err = record_number(session, survey->name.text, survey->highest_destroyed, complaint);
+	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
+		err = destroy_key(session, &keys->list[i], options->json, complaint);
+	return err == ERR_OK && *survey->name.text && !survey->has_others ? record_number(session, survey->name.text, 0, complaint) : err;
+}
+
 static enum err destroy_keys(const struct options *options, struct catalog *catalog, struct found_keys *keys, struct complaint *complaint)
 {
 	struct key_session *session = &catalog->session;
+	struct version_survey survey;
 	int64_t period_ms = 0;
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = check_key(&keys->list[i], complaint);
 	if (err == ERR_OK)
 		err = read_grace_period(session, &period_ms, complaint);
+	if (err == ERR_OK)
+		err = survey_versions(session, keys, &survey, complaint);
 	if (err != ERR_OK)
 		return err;
 	read_histories(options, keys);
-	err = options->json ? ERR_OK : confirm_destruction(options, session, keys, period_ms, complaint);
-	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
-		err = destroy_key(session, &keys->list[i], options->json, complaint);
+	if (options->json)
+		warn_of_unsaved_successor(session, &survey, stderr);
+	err = options->json ? ERR_OK : confirm_destruction(options, session, keys, &survey, period_ms, complaint);
+	if (err == ERR_OK)
+		err = destroy_confirmed(options, session, keys, &survey, complaint);
 	if (err == ERR_OK && options->json)
 		key_describe_print_json(catalog, keys, KEY_DESTROYED);
 	if (err == ERR_OK)

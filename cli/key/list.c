@@ -159,7 +159,7 @@ COMMAND(key_list_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct catalog catalog;
-	struct listing listing = { .catalog = &catalog, .is_json = options->json };
+	struct listing listing = { .catalog = &catalog, .is_json = options->json, .cache.is_listing = true };
 	uint32_t slot = 0;
 	enum err err = catalog_open(options, NULL, &catalog, &complaint);
 	if (err == ERR_OK)

@@ -1,6 +1,7 @@
 #include "cli/key/lookup.h"
 #include "base/array.h"
 #include "cli/key/describe.h"
+#include "wire/encoding/bytes.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,18 +29,17 @@ void found_keys_finish(struct found_keys *keys)
 	*keys = (struct found_keys){ .count = 0 };
 }
 
-bool found_key_is_producing(const struct found_key *key)
+enum err found_key_check_name(const struct found_key *key, const char *verb, struct complaint *complaint)
 {
-	for (size_t i = 0; i < key->count; i++)
-		if (!key->parts[i].is_shared && key_is_producing(&key->parts[i].object.attributes))
-			return true;
-	return false;
+	const struct key_object *owner = &key->parts[0].object;
+	if (!key->is_named_by_part)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED, "this is the name of a public key, but the command takes a pair whole; to %s the private key %s too, give its id %s",
+	                verb, key_describe_label(owner).text, key_describe_id(owner, true).text);
 }
 
 static enum err add_part(struct found_key *key, struct key_object *object, struct complaint *complaint)
 {
-	if (key->count == KEY_PARTS_KEPT_MAX)
-		return complain(complaint, ERR_TOO_BIG, "more than %d objects belong to this key; give them ids of their own", KEY_PARTS_KEPT_MAX);
 	return ARRAY_APPEND(key->parts, key->count, (struct key_member){ .object = key_object_move(object) }) ? ERR_OK : report_no_memory(complaint);
 }
 
@@ -56,8 +56,6 @@ static enum err add_key(struct found_keys *keys, struct key_object *owner, struc
 	return err;
 }
 
-/* ---- relatives and states */
-
 enum err key_lookup_relatives(struct catalog *catalog, const struct key_object *object, size_t count_max, catalog_visitor *visit, void *context,
                               struct complaint *complaint)
 {
@@ -69,67 +67,6 @@ enum err key_lookup_relatives(struct catalog *catalog, const struct key_object *
 	Craton__Attribute copy = *link, *items[] = { &copy };
 	const struct catalog_query query = { object->slot, &(struct attribute_list){ items, 1 }, object->is_destroyed, count_max };
 	return catalog_walk(catalog, &query, visit, context, complaint);
-}
-
-/* The newest version is the one that version_find_newest chooses. */
-static enum err note_version(void *context, struct key_object *object, struct complaint *complaint)
-{
-	struct version_cache *cache = context;
-	uint32_t version = key_object_version(object);
-	(void)complaint;
-	if (!key_object_shares_versions(&cache->sample, object) || !version || key_object_is_pending(object))
-		return ERR_OK;
-	cache->has_versions = true;
-	bool is_newer = version > cache->newest.version || (version == cache->newest.version && object->place < cache->newest.place);
-	if (is_newer && attribute_list_bool(&object->attributes, CKA_ENCRYPT, false)) {
-		cache->newest.version = version;
-		cache->newest.place = object->place;
-		cache->newest.id = object->id;
-	}
-	return ERR_OK;
-}
-
-static enum err look_for_versions(struct catalog *catalog, const struct key_object *object, struct version_cache *cache, struct complaint *complaint)
-{
-	if (key_object_shares_versions(&cache->sample, object))
-		return ERR_OK;
-	key_object_finish(&cache->sample);
-	*cache = (struct version_cache){ .sample = { .slot = object->slot } };
-	if (attribute_list_copy(&cache->sample.attributes, object->attributes.items, object->attributes.count) != ERR_OK)
-		return report_no_memory(complaint);
-	return key_lookup_relatives(catalog, object, KEY_MATCHES_MAX, note_version, cache, complaint);
-}
-
-/* A key that was made only to decrypt, verify or derive is active. */
-static enum key_state judge_state(const struct found_key *key)
-{
-	const struct key_object *owner = &key->parts[0].object;
-	if (owner->is_destroyed)
-		return KEY_DESTROYED;
-	if (key_object_is_pending(owner))
-		return KEY_PENDING;
-	if (found_key_is_producing(key))
-		return KEY_ACTIVE;
-	if (key_object_has_ended(owner))
-		return KEY_RETIRED;
-	if (key_object_version(owner) && key_object_is_master(owner))
-		return KEY_OLD;
-	return owner->history && owner->history->retired ? KEY_RETIRED : KEY_ACTIVE;
-}
-
-/* Only the other versions show that a key is version 0, or that one which still encrypts has been superseded. An interrupted rotation and an undelete
- * leave such a version. Other programs' keys that encrypt cost no search, since a slot may have millions. */
-enum err key_lookup_state(struct catalog *catalog, struct found_key *key, struct version_cache *cache, struct complaint *complaint)
-{
-	const struct key_object *owner = &key->parts[0].object;
-	uint32_t version = key_object_version(owner);
-	key->state = judge_state(key);
-	if (owner->is_destroyed || !key_object_is_master(owner) || (version ? key->state != KEY_ACTIVE : found_key_is_producing(key) || key_object_has_ended(owner)))
-		return ERR_OK;
-	enum err err = look_for_versions(catalog, owner, cache, complaint);
-	if (version ? cache->newest.version >= version && !id_equal(&cache->newest.id, &owner->id) : cache->has_versions)
-		key->state = KEY_OLD;
-	return err;
 }
 
 /* ---- the keys of a name */
@@ -150,32 +87,84 @@ static enum err add_match(void *context, struct key_object *object, struct compl
 	bool is_owner = class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY;
 	if (!key_object_is_key(object) && !lookup->search->is_destroyed)
 		return ERR_OK;
-	struct found_keys *keys = is_owner ? lookup->keys : &lookup->others;
-	if (keys->count < (is_owner ? KEY_MATCHES_MAX : PUBLIC_MATCHES_MAX))
-		return add_key(keys, object, complaint);
-	lookup->is_cut = true;
-	return ERR_TOO_BIG;
+	if (!is_owner)
+		return lookup->others.count < PUBLIC_MATCHES_MAX ? add_key(&lookup->others, object, complaint) : ERR_OK;
+	lookup->is_cut = lookup->keys->count == KEY_MATCHES_MAX;
+	return lookup->is_cut ? ERR_TOO_BIG : add_key(lookup->keys, object, complaint);
 }
 
-static enum err convert_filter(const struct key_name *name, size_t index, struct attribute_list *out, struct complaint *complaint)
-{
-	struct key_template template;
-	key_name_fill_template(name, index, &template);
-	return attributes_from_template(template.attributes, template.count, out) == CKR_OK ? ERR_OK : report_no_memory(complaint);
-}
-
-static enum err find_matches(struct lookup *lookup, struct complaint *complaint)
+static enum err walk_filters(struct lookup *lookup, size_t first, bool needs_pin, struct complaint *complaint)
 {
 	const struct key_search *search = lookup->search;
 	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < search->name->filter_count; i++) {
+	for (size_t i = first; err == ERR_OK && i < search->name->filter_count; i++) {
 		struct attribute_list match = { 0 };
-		err = convert_filter(search->name, i, &match, complaint);
+		struct key_template template;
+		key_name_fill_template(search->name, i, &template);
+		template.attributes[template.count] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true);
+		err = attributes_from_template(template.attributes, template.count + needs_pin, &match) == CKR_OK ? ERR_OK : report_no_memory(complaint);
 		if (err == ERR_OK)
 			err = catalog_walk(lookup->catalog, &(struct catalog_query){ search->slot, &match, search->is_destroyed, 0 }, add_match, lookup, complaint);
 		attribute_list_finish(&match);
 	}
-	return lookup->is_cut ? ERR_OK : err;
+	return err;
+}
+
+static bool has_name(const struct key_object *object, const struct key_name *name)
+{
+	return bytes_equal(key_object_name(object), (struct bytes){ name->filters[0].label.data, name->filters[0].label.size });
+}
+
+static enum err add_renamed(void *context, struct key_object *object, struct complaint *complaint)
+{
+	const struct lookup *lookup = context;
+	return has_name(object, lookup->search->name) ? add_match(context, object, complaint) : ERR_OK;
+}
+
+/* A node compares every AES key of the slot to find renamed versions. That is left out if the name has led to a key that no rotation has made. */
+static bool may_have_renamed(const struct lookup *lookup)
+{
+	const struct key_search *search = lookup->search;
+	if (!search->name->filters[0].label.size || (search->name->class != KEY_CLASS_ANY && search->name->class != CKO_SECRET_KEY))
+		return false;
+	for (size_t i = 0; i < lookup->keys->count; i++) {
+		const struct key_object *owner = &lookup->keys->list[i].parts[0].object;
+		if (key_object_is_master(owner) && has_name(owner, search->name) && (key_object_version(owner) || search->version || search->is_destroyed))
+			return true;
+	}
+	return lookup->keys->count == 0;
+}
+
+/* Unlike version_search, this also finds one that was switched on again, so that it can be retired. */
+static enum err walk_renamed(struct lookup *lookup, struct complaint *complaint)
+{
+	const struct key_filter *filter = &lookup->search->name->filters[0];
+	const struct catalog_query query = { .slot = lookup->search->slot, .is_destroyed = lookup->search->is_destroyed };
+	struct version_label first = version_label_format(filter->label.data, 0, NULL);
+	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_TEXT(CKA_LABEL, first.text), { CKA_ID, (void *)filter->id.data, filter->id.size } };
+	size_t count = filter->id.is_set ? 2 : 1;
+	enum err err = catalog_walk_masters(lookup->catalog, query, template, count, add_renamed, lookup, complaint);
+	template[0] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED, true);
+	return err == ERR_OK ? catalog_walk_masters(lookup->catalog, query, template, count, add_renamed, lookup, complaint) : err;
+}
+
+static enum err find_matches(struct lookup *lookup, struct complaint *complaint)
+{
+	const struct key_name *name = lookup->search->name;
+	size_t last = name->filter_count - 1;
+	enum err err = id_is_zero(&name->filters[last].object) ? ERR_OK : walk_filters(lookup, last, false, complaint);
+	if (err != ERR_OK || lookup->keys->count || lookup->others.count)
+		return err;
+	err = walk_filters(lookup, 0, true, complaint);
+	if (err == ERR_OK && may_have_renamed(lookup))
+		err = walk_renamed(lookup, complaint);
+	if (err == ERR_OK && !lookup->keys->count)
+		err = walk_filters(lookup, 0, false, complaint);
+	if (lookup->keys->count)
+		found_keys_finish(&lookup->others);
+	err = lookup->is_cut ? ERR_OK : err;
+	lookup->is_cut |= lookup->others.count == PUBLIC_MATCHES_MAX;
+	return err;
 }
 
 static enum err add_owner(void *context, struct key_object *object, struct complaint *complaint)
@@ -233,6 +222,7 @@ static bool wants_all_versions(const struct key_search *search)
 	return search->version ? strcmp(search->version, "all") == 0 : search->takes_versions;
 }
 
+/* A pair has only version 1. */
 static enum err keep_version(struct found_keys *keys, const char *text, struct complaint *complaint)
 {
 	char *end = NULL;
@@ -243,29 +233,14 @@ static enum err keep_version(struct found_keys *keys, const char *text, struct c
 		return complain(complaint, ERR_CONFIG, "--version takes a number or `all`, not \"%s\"", text);
 	for (size_t i = 0; i < keys->count; i++) {
 		const struct key_object *owner = &keys->list[i].parts[0].object;
-		if ((version || key_object_is_master(owner)) && key_object_version(owner) == version)
+		uint32_t number = key_object_class(owner) == CKO_PRIVATE_KEY && !key_object_version(owner) ? 1 : key_object_version(owner);
+		if ((version || key_object_is_master(owner)) && number == version)
 			keys->list[kept++] = keys->list[i];
 		else
 			finish_key(&keys->list[i]);
 	}
 	keys->count = kept;
 	return ERR_OK;
-}
-
-/* A client without the PIN may give a public object the same label. */
-static void drop_public_namesakes(struct found_keys *keys)
-{
-	size_t kept = 0;
-	bool has_versions = false;
-	for (size_t i = 0; i < keys->count; i++)
-		has_versions |= key_object_is_master(&keys->list[i].parts[0].object) && key_object_version(&keys->list[i].parts[0].object);
-	for (size_t i = 0; i < keys->count; i++) {
-		if (!has_versions || attribute_list_bool(&keys->list[i].parts[0].object.attributes, CKA_PRIVATE, false))
-			keys->list[kept++] = keys->list[i];
-		else
-			finish_key(&keys->list[i]);
-	}
-	keys->count = kept;
 }
 
 /* A label that was created again after its key was destroyed. The keys are sorted. */
@@ -290,10 +265,20 @@ static bool is_one_master_key(const struct found_keys *keys)
 
 /* ---- the parts of one key */
 
+/* Any client can add parts. Of too many, those stay that were created first, or destroyed last. */
 static enum err add_owned_part(void *context, struct key_object *object, struct complaint *complaint)
 {
 	struct found_key *key = context;
-	return key_object_owns(&key->parts[0].object, object) ? add_part(key, object, complaint) : ERR_OK;
+	if (!key_object_owns(&key->parts[0].object, object))
+		return ERR_OK;
+	if (key->count < KEY_PARTS_KEPT_MAX)
+		return add_part(key, object, complaint);
+	struct key_object *earliest = &key->parts[1 + key->left_out++ % (KEY_PARTS_KEPT_MAX - 1)].object;
+	if (object->is_destroyed) {
+		key_object_finish(earliest);
+		*earliest = key_object_move(object);
+	}
+	return ERR_OK;
 }
 
 static enum err mark_shared_parts(void *context, struct key_object *object, struct complaint *complaint)
@@ -330,7 +315,7 @@ static enum err complete_key(const struct lookup *lookup, struct found_key *key,
 
 static enum err complete_keys(const struct lookup *lookup, size_t count, struct complaint *complaint)
 {
-	struct version_cache cache = { .has_versions = false };
+	struct version_cache cache = { .is_listing = false };
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < count; i++) {
 		struct found_key *key = &lookup->keys->list[i];
@@ -380,8 +365,9 @@ static enum err report_missing(const struct lookup *lookup, struct complaint *co
 	char where[64] = "";
 	if (search->slot)
 		snprintf(where, sizeof where, " in slot %u \"%s\"", search->slot, catalog_get_slot_label(lookup->catalog, search->slot));
-	return complain(complaint, ERR_NOT_FOUND, "there is no %skey %s%s%s%s; `craton key list` shows all", search->is_destroyed ? "destroyed " : "",
-	                search->name->text, search->version ? " of version " : "", search->version ? search->version : "", where);
+	return complain(complaint, ERR_NOT_FOUND, "there is no %skey %s%s%s%s; `craton key list` shows all. After a restore, the keys that are newer than its "
+	                "backup are missing", search->is_destroyed ? "destroyed " : "", search->name->text,
+	                search->version ? " of version " : "", search->version ? search->version : "", where);
 }
 
 static enum err find_keys(struct lookup *lookup, struct complaint *complaint)
@@ -394,8 +380,7 @@ static enum err find_keys(struct lookup *lookup, struct complaint *complaint)
 		err = adopt_others(lookup, false, complaint);
 	if (err == ERR_OK && version && !wants_all_versions(lookup->search))
 		err = keep_version(lookup->keys, version, complaint);
-	else if (err == ERR_OK && wants_all_versions(lookup->search))
-		drop_public_namesakes(lookup->keys);
+	found_keys_finish(&lookup->others);
 	return err;
 }
 
@@ -404,7 +389,6 @@ enum err key_lookup(struct catalog *catalog, const struct key_search *search, st
 	struct lookup lookup = { .catalog = catalog, .search = search, .keys = out };
 	*out = (struct found_keys){ .count = 0 };
 	enum err err = find_keys(&lookup, complaint);
-	found_keys_finish(&lookup.others);
 	if (err != ERR_OK)
 		return err;
 	if (lookup.keys->count == 0)
@@ -426,6 +410,8 @@ int key_lookup_change(const struct options *options, bool takes_versions, key_ch
 	enum err err = catalog_open_module(options, &name, &catalog, &complaint);
 	const struct key_search search = { .name = &name, .slot = (uint32_t)catalog.session.slot, .version = options->version,
 	                                   .takes_versions = takes_versions };
+	if (err == ERR_OK)
+		err = key_session_require_current(&catalog.session, &complaint);
 	if (err == ERR_OK)
 		err = key_lookup(&catalog, &search, &keys, &complaint);
 	if (err == ERR_OK)

@@ -1,6 +1,10 @@
-/* From a name to keys. A pair with its certificates counts as one key; each version of a master key is a key of its own. */
+/* From a name to keys. A pair with its certificates counts as one key; each version of a master key is a key of its own.
+ *
+ * A client needs no PIN to give a public object any label and id. So a name means the first of these that exist: the object with this object id; the
+ * private and secret keys that need the PIN; the other private and secret keys; public keys. */
 #pragma once
 #include "cli/key/catalog.h"
+#include "keys/version.h"
 
 #define KEY_PARTS_KEPT_MAX 256   /* objects of one key */
 #define KEY_MATCHES_MAX 10000    /* keys of one name */
@@ -17,9 +21,10 @@ struct found_key {
 	size_t count;
 	enum key_state state;
 	bool is_named_by_part; /* the name that was looked up is not the private key's */
+	size_t left_out;       /* parts beyond KEY_PARTS_KEPT_MAX */
 };
-/* Whether one of its own parts makes ciphertexts, wraps or signatures. */
-bool found_key_is_producing(const struct found_key *key);
+/* ERR_REFUSED if is_named_by_part: any client can give a name to a public key. `verb` is "destroy", "retire" or "purge". */
+enum err found_key_check_name(const struct found_key *key, const char *verb, struct complaint *complaint);
 
 struct found_keys {
 	struct found_key *list; /* by slot, version and creation */
@@ -40,20 +45,19 @@ struct key_search {
 enum err key_lookup(struct catalog *catalog, const struct key_search *search, struct found_keys *out, struct complaint *complaint);
 
 typedef enum err key_change(const struct options *options, struct catalog *catalog, struct found_keys *keys, struct complaint *complaint);
-/* Runs a command on the keys that its operand names, through the module. Returns the exit status. */
+/* Runs a command on the keys that its operand names, through the module and in a current view. Returns the exit status. */
 int key_lookup_change(const struct options *options, bool takes_versions, key_change *change);
 
-/* The versions of the master key whose label was looked at last. All zero at first. */
+/* The versions of the master key whose name was looked at last. All zero at first. */
 struct version_cache {
+	bool is_listing; /* set by a caller that asks about all keys of a slot */
 	struct key_object sample;
-	bool has_versions;
-	struct {
-		uint32_t version; /* 0: none encrypts */
-		uint64_t place;
-		struct id id;
-	} newest;
+	bool has_generated;
+	struct key_version newest; /* number 0: no generated version encrypts */
+	uint64_t newest_place;
+	struct id newest_id;
 };
-/* Sets key->state. Finish cache->sample afterwards. */
+/* Sets key->state, and the backup_state of its first part. Finish cache->sample afterwards. */
 enum err key_lookup_state(struct catalog *catalog, struct found_key *key, struct version_cache *cache, struct complaint *complaint);
 /* Visits the objects that may be parts of the same key as `object`, itself among them. */
 enum err key_lookup_relatives(struct catalog *catalog, const struct key_object *object, size_t count_max, catalog_visitor *visit, void *context,

@@ -1,7 +1,7 @@
 #include "cli/key/object.h"
 #include "base/clock.h"
 #include "base/text/format.h"
-#include "keys/version.h"
+#include "keys/naming.h"
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/bytes.h"
 #include <string.h>
@@ -60,9 +60,16 @@ static bool may_own(CK_OBJECT_CLASS owner, CK_OBJECT_CLASS part)
 	return (owner == CKO_PRIVATE_KEY && part == CKO_PUBLIC_KEY) || ((owner == CKO_PRIVATE_KEY || owner == CKO_PUBLIC_KEY) && part == CKO_CERTIFICATE);
 }
 
+static bool is_created_after(const struct key_object *object, const struct key_object *other)
+{
+	return other->is_destroyed && object->history && object->history->created && object->history->created->time_ms > other->destroyed_ms;
+}
+
 bool key_object_owns(const struct key_object *owner, const struct key_object *part)
 {
 	if (owner->slot != part->slot || owner->is_destroyed != part->is_destroyed || !may_own(key_object_class(owner), key_object_class(part)))
+		return false;
+	if (is_created_after(part, owner) || is_created_after(owner, part))
 		return false;
 	if (!is_same(owner, part, CKA_ID) || (!key_object_bytes(owner, CKA_ID).size && !is_same(owner, part, CKA_LABEL)))
 		return false;
@@ -77,18 +84,38 @@ bool key_object_is_master(const struct key_object *object)
 	       attribute_list_bool(attributes, CKA_PRIVATE, false) && key_object_bytes(object, CKA_LABEL).size;
 }
 
+/* Empty unless it has the size of a version's. */
+static struct key_id read_version_id(const struct key_object *object)
+{
+	struct bytes bytes = key_object_bytes(object, CKA_ID);
+	struct key_id id = { .size = bytes.size == VERSION_ID_SIZE ? bytes.size : 0 };
+	memcpy(id.bytes, bytes.data, id.size);
+	return id;
+}
+
+struct bytes key_object_name(const struct key_object *object)
+{
+	struct bytes label = key_object_bytes(object, CKA_LABEL);
+	struct key_id id = read_version_id(object);
+	if (key_object_is_master(object))
+		label.size = version_label_measure_name(label.data, label.size, &id);
+	return label;
+}
+
+bool key_object_is_renamed(const struct key_object *object)
+{
+	return key_object_name(object).size != key_object_bytes(object, CKA_LABEL).size;
+}
+
 bool key_object_shares_versions(const struct key_object *a, const struct key_object *b)
 {
-	return key_object_is_master(a) && key_object_is_master(b) && a->slot == b->slot && is_same(a, b, CKA_LABEL);
+	return key_object_is_master(a) && key_object_is_master(b) && a->slot == b->slot && bytes_equal(key_object_name(a), key_object_name(b));
 }
 
 uint32_t key_object_version(const struct key_object *object)
 {
-	struct bytes bytes = key_object_bytes(object, CKA_ID);
-	bool is_version = bytes.size == VERSION_ID_SIZE && attribute_list_bool(&object->attributes, CKA_PRIVATE, false);
-	struct key_id id = { .size = is_version ? bytes.size : 0 };
-	memcpy(id.bytes, bytes.data, id.size);
-	return version_id_number(&id);
+	struct key_id id = read_version_id(object);
+	return attribute_list_bool(&object->attributes, CKA_PRIVATE, false) ? version_id_number(&id) : 0;
 }
 
 bool key_object_is_pending(const struct key_object *object)

@@ -10,6 +10,7 @@ struct key_object {
 	CK_OBJECT_HANDLE handle;          /* only through the module */
 	struct attribute_list attributes; /* KEY_INVENTORY_ATTRIBUTES */
 	Craton__ObjectHistory *history;   /* NULL through the module */
+	CK_ULONG backup_state;            /* CK_CRATON_BACKUP_*; through the module, key_lookup_state sets it */
 	bool is_destroyed;
 	int64_t destroyed_ms, expires_ms;
 	bool is_alone;                    /* known to share its link (key_find_link) with no other object */
@@ -24,10 +25,13 @@ bool key_object_is_key(const struct key_object *object);
 struct bytes key_object_bytes(const struct key_object *object, CK_ATTRIBUTE_TYPE type);
 
 /* Whether `part` is the public key or a certificate of the private key `owner`, or a certificate of the public key `owner`. They have the same CKA_ID,
- * without one the same label, and their public values do not differ. */
+ * without one the same label, their public values do not differ, and they have existed together. Any client can make an object that passes. */
 bool key_object_owns(const struct key_object *owner, const struct key_object *part);
 /* Whether it can be a version of a master key: a private AES key with a label. */
 bool key_object_is_master(const struct key_object *object);
+/* The label, without the ending of a renamed version (keys/naming.h). */
+struct bytes key_object_name(const struct key_object *object);
+bool key_object_is_renamed(const struct key_object *object);
 bool key_object_shares_versions(const struct key_object *a, const struct key_object *b);
 /* The version in the CKA_ID of a key from `craton key create` or `rotate`; 0 for any other key, and for one that needs no PIN to be made. */
 uint32_t key_object_version(const struct key_object *object);

@@ -10,23 +10,22 @@ static bool is_modifiable(const struct key_object *object)
 	return attribute_list_bool(&object->attributes, CKA_MODIFIABLE, true);
 }
 
+/* Any client can add a public key that forbids changes. */
 static bool needs_change(const struct found_key *key, size_t index)
 {
 	const struct key_member *part = &key->parts[index];
-	if (part->is_shared || !key_object_is_key(&part->object))
+	if (part->is_shared || !key_object_is_key(&part->object) || !is_modifiable(&part->object))
 		return false;
-	return key_is_producing(&part->object.attributes) || (index == 0 && is_modifiable(&part->object) && !key_object_has_ended(&part->object));
+	return key_is_producing(&part->object.attributes) || (index == 0 && !key_object_has_ended(&part->object));
 }
 
 static enum err check_key(const struct found_key *key, struct complaint *complaint)
 {
-	for (size_t i = 0; i < key->count; i++) {
-		const struct key_object *object = &key->parts[i].object;
-		if (needs_change(key, i) && !is_modifiable(object))
-			return complain(complaint, ERR_REFUSED, "the %s %s (id %s) is not modifiable (CKA_MODIFIABLE is false), so it cannot be retired; nothing was changed",
-			                key_describe_class(object), key_describe_label(object).text, key_describe_id(object, false).text);
-	}
-	return ERR_OK;
+	const struct key_object *owner = &key->parts[0].object;
+	if (key_is_producing(&owner->attributes) && !is_modifiable(owner))
+		return complain(complaint, ERR_REFUSED, "the %s %s (id %s) is not modifiable (CKA_MODIFIABLE is false), so it cannot be retired; nothing was changed",
+		                key_describe_class(owner), key_describe_label(owner).text, key_describe_id(owner, false).text);
+	return found_key_check_name(key, "retire", complaint);
 }
 
 static enum err retire_object(const struct key_session *session, const struct key_object *object, struct complaint *complaint)
@@ -38,21 +37,32 @@ static enum err retire_object(const struct key_session *session, const struct ke
 	for (size_t i = 0; i < USE_COUNT; i++)
 		if (attribute_list_bool(&object->attributes, producing_uses[i], false))
 			template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(producing_uses[i], off);
+	CK_ULONG use_count = count;
 	if (!key_object_has_ended(object))
 		template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_END_DATE, today);
 	CK_RV rv = session->p11->C_SetAttributeValue(session->handle, object->handle, template, count);
+	if (rv == CKR_DEVICE_MEMORY) { /* any client can fill the quota, and only the date needs space */
+		fprintf(stderr, "craton: warning: the slot is full, so object %s gets no end date\n", key_describe_id(object, true).text);
+		rv = use_count ? session->p11->C_SetAttributeValue(session->handle, object->handle, template, use_count) : CKR_OK;
+	}
 	return key_explain(rv, complaint, "the %s %s cannot be retired", key_describe_class(object), key_describe_label(object).text);
 }
 
+/* A public key that stays as it is does not stop the command: its value is public anyway. */
 static enum err retire_key(const struct key_session *session, const struct found_key *key, bool *has_changed, struct complaint *complaint)
 {
-	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < key->count; i++) {
-		if (!needs_change(key, i))
-			continue;
-		err = retire_object(session, &key->parts[i].object, complaint);
-		*has_changed = true;
+	enum err err = needs_change(key, 0) ? retire_object(session, &key->parts[0].object, complaint) : ERR_OK;
+	size_t left = 0;
+	*has_changed |= needs_change(key, 0);
+	for (size_t i = 1; err == ERR_OK && i < key->count; i++) {
+		const struct key_member *part = &key->parts[i];
+		if (needs_change(key, i) && retire_object(session, &part->object, &(struct complaint){ "" }) == ERR_OK)
+			*has_changed = true;
+		else
+			left += !part->is_shared && key_is_producing(&part->object.attributes);
 	}
+	if (left)
+		fprintf(stderr, "craton: warning: public keys with this id that could not be changed, and still encrypt: %zu\n", left);
 	return err;
 }
 

@@ -1,8 +1,6 @@
 /* craton key show: the attributes and history of a key, or its public part. */
 #include "base/array.h"
 #include "cli/key/describe.h"
-#include "cli/key/public.h"
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -91,14 +89,21 @@ static void print_flags(const char *title, const struct key_object *object, cons
 	printf("%s\n", *separator ? "" : "none");
 }
 
+static void print_label(const char *title, struct bytes label)
+{
+	print_title(title);
+	for (const char *at = label.data, *end = at + label.size; at < end; at += strnlen(at, (size_t)(end - at)) + 1)
+		printf("%.*s%s", (int)(end - at), at, memchr(at, '\0', (size_t)(end - at)) ? "\\x00" : "");
+	printf("\n");
+}
+
 static void print_names(const struct catalog *catalog, const struct key_object *owner)
 {
 	struct bytes label = key_object_bytes(owner, CKA_LABEL), id = key_object_bytes(owner, CKA_ID);
 	char *uri = format_uri(catalog, owner);
-	print_title("label:");
-	for (const char *at = label.data, *end = at + label.size; at < end; at += strnlen(at, (size_t)(end - at)) + 1)
-		printf("%.*s%s", (int)(end - at), at, memchr(at, '\0', (size_t)(end - at)) ? "\\x00" : "");
-	printf("\n");
+	print_label("label:", key_object_name(owner));
+	if (key_object_is_renamed(owner))
+		print_label("stored as:", label);
 	print_title("id:");
 	for (size_t i = 0; i < id.size; i++)
 		printf("%02x", ((const uint8_t *)id.data)[i]);
@@ -147,6 +152,9 @@ static void print_key(const struct catalog *catalog, const struct found_key *key
 	if (key_object_version(owner))
 		printf("%-12s%" PRIu32 "\n", "version:", key_object_version(owner));
 	printf("%-12s%s\n", "state:", key_describe_state(key->state));
+	if (!owner->is_destroyed)
+		printf("%-12s%s%s\n", "backup:", key_describe_backup(owner),
+		       owner->backup_state == CK_CRATON_BACKUP_LACKS ? "; the key is in no backup until `craton backup save` or `follow` makes one" : "");
 	for (size_t i = 0; i < COUNT(dates); i++)
 		if (*format_date(owner, dates[i].type).text)
 			printf("%-12s%s\n", dates[i].title, format_date(owner, dates[i].type).text);
@@ -188,7 +196,7 @@ static json_t *convert_part(const struct key_object *object)
 {
 	json_t *part = json_object();
 	json_put_text(part, "class", key_describe_class(object));
-	json_put(part, "label", key_describe_label_json(object));
+	json_put(part, "label", key_describe_label_json(key_object_name(object)));
 	json_put(part, "object", json_from_bytes(object->id.bytes, ID_SIZE));
 	json_put(part, "uses", convert_flags(object, use_flags, COUNT(use_flags)));
 	json_put(part, "flags", convert_flags(object, other_flags, COUNT(other_flags)));
@@ -220,38 +228,6 @@ static enum err show_json(struct catalog *catalog, const struct found_keys *keys
 	return err;
 }
 
-/* ---- the public part */
-
-static enum err print_public_text(const struct options *options, const struct buf *text, struct complaint *complaint)
-{
-	if (options->json) {
-		json_t *document = json_object();
-		json_put_text(document, options->ssh ? "ssh" : "pem", (const char *)text->data);
-		json_print(document);
-	} else {
-		fwrite(text->data, 1, text->size - 1, stdout);
-	}
-	return fflush(stdout) == 0 ? ERR_OK : complain(complaint, ERR_IO, "the public key cannot be written: %s", strerror(errno));
-}
-
-/* A public key that two private keys share may be the other one's. */
-static enum err show_public(const struct options *options, const struct found_key *key, struct complaint *complaint)
-{
-	struct buf text;
-	enum err err = ERR_NOT_FOUND;
-	if (key_object_class(&key->parts[0].object) == CKO_SECRET_KEY)
-		return complain(complaint, ERR_CONFIG, "%s is a secret key, which has no public part", key_describe_label(&key->parts[0].object).text);
-	buf_init(&text, PUBLIC_KEY_TEXT_SIZE_MAX);
-	for (size_t i = 0; err == ERR_NOT_FOUND && i < key->count; i++)
-		if (!key->parts[i].is_shared)
-			err = (options->ssh ? public_key_write_ssh : public_key_write_pem)(&key->parts[i].object.attributes, &text, complaint);
-	buf_add_u8(&text, 0);
-	if (err == ERR_OK)
-		err = text.failed ? complain(complaint, ERR_NO_MEMORY, "out of memory") : print_public_text(options, &text, complaint);
-	buf_finish(&text);
-	return err;
-}
-
 /* ---- the command */
 
 /* The public part of a destroyed key is not printed: a script would take it for one that works. */
@@ -275,8 +251,6 @@ static enum err find_keys(struct catalog *catalog, const struct options *options
 
 static enum err show_keys(struct catalog *catalog, const struct options *options, const struct found_keys *keys, struct complaint *complaint)
 {
-	if (options->public || options->ssh)
-		return show_public(options, choose_main_key(keys), complaint);
 	enum err err = (options->json ? show_json : show_text)(catalog, keys, complaint);
 	fflush(stdout);
 	catalog_print_doubts(catalog);
@@ -295,7 +269,8 @@ COMMAND(key_show_run)(const struct options *options)
 	if (err == ERR_OK)
 		err = find_keys(&catalog, options, &name, &keys, &complaint);
 	if (err == ERR_OK)
-		err = show_keys(&catalog, options, &keys, &complaint);
+		err = options->public || options->ssh ? show_public(&catalog, options, &name, choose_main_key(&keys), &complaint)
+		                                      : show_keys(&catalog, options, &keys, &complaint);
 	found_keys_finish(&keys);
 	catalog_close(&catalog);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);

@@ -1,4 +1,5 @@
 /* craton key undelete and craton key purge: a key in its grace period, with all its parts. */
+#include "base/text/shell_word.h"
 #include "cli/key/describe.h"
 #include "cli/purge.h"
 #include <inttypes.h>
@@ -15,7 +16,7 @@ static enum err act_on_keys(struct catalog *catalog, const struct options *optio
 	enum err err = catalog_choose_slot(catalog, options, name, &search.slot, complaint);
 	if (err == ERR_OK && (err = key_lookup(catalog, &search, &keys, complaint)) == ERR_NOT_FOUND)
 		complain(complaint, err, "no destroyed key %s is kept. `craton status` shows the grace period. The keys of a slot that was removed or "
-		         "initialised come back with `craton slot undelete`", options->operand);
+		         "initialised come back with `craton slot undelete`; a restore loses those that are newer than its backup", options->operand);
 	for (size_t i = 0; err == ERR_OK && i < keys.count; i++)
 		err = act(catalog, options, &keys.list[i], complaint);
 	found_keys_finish(&keys);
@@ -47,12 +48,21 @@ static void print_result(const struct found_key *key, const char *result)
 
 /* ---- undelete */
 
+struct namesakes {
+	const struct key_object *owner;
+	bool has_version; /* two keys with the label are versions of a master key */
+};
+
 static enum err warn_of_namesake(void *context, struct key_object *object, struct complaint *complaint)
 {
-	const struct key_object *owner = context;
+	struct namesakes *namesakes = context;
+	const struct key_object *owner = namesakes->owner;
 	(void)complaint;
-	bool is_other_version = key_object_shares_versions(owner, object) && key_object_version(object) != key_object_version(owner);
-	if (!id_equal(&object->id, &owner->id) && key_object_class(object) == key_object_class(owner) && !is_other_version)
+	if (id_equal(&object->id, &owner->id))
+		return ERR_OK;
+	bool is_version = key_object_shares_versions(owner, object) && (key_object_version(object) || key_object_version(owner));
+	namesakes->has_version |= is_version;
+	if (!is_version || key_object_version(object) == key_object_version(owner))
 		fprintf(stderr, "craton: the %s of id %s has the label %s too; an application that searches by label may find either\n", key_describe_class(object),
 		        key_describe_id(object, false).text, key_describe_label(object).text);
 	return ERR_OK;
@@ -61,13 +71,18 @@ static enum err warn_of_namesake(void *context, struct key_object *object, struc
 /* The label was free while the key was destroyed. */
 static void warn_of_namesakes(struct catalog *catalog, const struct key_object *owner)
 {
-	const Craton__Attribute *label = attribute_list_get(&owner->attributes, CKA_LABEL);
-	if (!label || !label->value.len)
+	const Craton__Attribute *label = attribute_list_get(&owner->attributes, CKA_LABEL), *class = attribute_list_get(&owner->attributes, CKA_CLASS);
+	if (!label || !label->value.len || !class)
 		return;
-	struct key_object view = *owner;
-	Craton__Attribute copy = *label, *items[] = { &copy };
-	const struct catalog_query query = { .slot = owner->slot, .match = &(struct attribute_list){ items, 1 }, .count_max = NAMESAKES_MAX };
-	catalog_walk(catalog, &query, warn_of_namesake, &view, &(struct complaint){ "" });
+	struct namesakes namesakes = { .owner = owner };
+	Craton__Attribute copies[] = { *class, *label }, *items[] = { &copies[0], &copies[1] };
+	const struct catalog_query query = { .slot = owner->slot, .match = &(struct attribute_list){ items, 2 }, .count_max = NAMESAKES_MAX };
+	catalog_walk(catalog, &query, warn_of_namesake, &namesakes, &(struct complaint){ "" });
+	char name[KEY_NAME_SIZE_MAX + 1];
+	snprintf(name, sizeof name, "%.*s", (int)key_object_name(owner).size, (const char *)label->value.data);
+	if (namesakes.has_version)
+		fprintf(stderr, "craton: several versions have one label, so Java cannot open the slot; `craton key convert %s` renames all but the newest\n",
+		        shell_word_quote(name).text);
 }
 
 struct certificate_search {
@@ -83,24 +98,19 @@ static enum err note_certificate(void *context, struct key_object *object, struc
 	return ERR_OK;
 }
 
-static bool is_created_after(const struct key_object *object, const struct key_object *destroyed)
+static int64_t get_creation_ms(const struct key_object *object)
 {
-	return object->history && object->history->created && object->history->created->time_ms > destroyed->destroyed_ms;
+	return object->history && object->history->created ? object->history->created->time_ms : 0;
 }
 
-/* A key that was imported or generated again has the CKA_ID of the earlier one, but the parts of the two never existed together. */
-static bool has_coexisted(const struct found_key *key, const struct key_object *part)
-{
-	return !is_created_after(part, &key->parts[0].object) && !is_created_after(&key->parts[0].object, part);
-}
-
-/* Whether `part` was destroyed nearer to the creation of a later certificate than to its destruction. */
+/* Whether a certificate has outlasted `part` by more than the time for which both existed: `part` was then renewed, or was another client's. */
 static bool is_replaced(const struct found_key *key, const struct key_object *part)
 {
 	for (size_t i = 1; i < key->count; i++) {
 		const struct key_object *later = &key->parts[i].object;
-		if (key_object_class(later) == CKO_CERTIFICATE && later->place > part->place && has_coexisted(key, later) && later->history &&
-		    later->history->created && part->destroyed_ms - later->history->created->time_ms < later->destroyed_ms - part->destroyed_ms)
+		int64_t together_since_ms = get_creation_ms(later) > get_creation_ms(part) ? get_creation_ms(later) : get_creation_ms(part);
+		if (key_object_class(later) == CKO_CERTIFICATE && later->place > part->place &&
+		    part->destroyed_ms - together_since_ms < later->destroyed_ms - part->destroyed_ms)
 			return true;
 	}
 	return false;
@@ -117,7 +127,7 @@ static enum err choose_parts(struct catalog *catalog, const struct found_key *ke
 	out->count = 1;
 	for (size_t i = 1; i < key->count; i++) {
 		const struct key_object *part = &key->parts[i].object;
-		if (has_coexisted(key, part) && (key_object_class(part) != CKO_CERTIFICATE || !(search.is_found || is_replaced(key, part))))
+		if (key_object_class(part) != CKO_CERTIFICATE || !(search.is_found || is_replaced(key, part)))
 			out->parts[out->count++] = key->parts[i];
 	}
 	return err;
@@ -145,7 +155,12 @@ static enum err undelete_key(struct catalog *catalog, const struct options *opti
 	struct found_key chosen = { .parts = parts };
 	(void)options;
 	enum err err = choose_parts(catalog, key, &chosen, complaint);
-	return err == ERR_OK ? undelete_parts(catalog, &chosen, complaint) : err;
+	if (err == ERR_OK)
+		err = undelete_parts(catalog, &chosen, complaint);
+	if (err != ERR_REFUSED || chosen.count < 2)
+		return err;
+	chosen.count = 1; /* a request takes all or none, and another client's part may have expired meanwhile */
+	return undelete_parts(catalog, &chosen, complaint);
 }
 
 COMMAND(key_undelete_run)(const struct options *options)
@@ -155,6 +170,12 @@ COMMAND(key_undelete_run)(const struct options *options)
 
 /* ---- purge */
 
+static enum err refuse_live_key(void *context, struct key_object *object, struct complaint *complaint)
+{
+	(void)context;
+	return complain(complaint, ERR_REFUSED, "the key %s was undeleted meanwhile, so it is not purged", key_describe_label(object).text);
+}
+
 /* A part that another destroyed key shares stays for that key. */
 static enum err purge_key(struct catalog *catalog, const struct options *options, const struct found_key *key, struct complaint *complaint)
 {
@@ -162,7 +183,11 @@ static enum err purge_key(struct catalog *catalog, const struct options *options
 	Craton__Purge purge = CRATON__PURGE__INIT;
 	char subject[256];
 	snprintf(subject, sizeof subject, "The destroyed key %s (id %s)", key_describe_label(owner).text, key_describe_id(owner, false).text);
-	enum err err = purge_confirm(&catalog->admin, options, subject, complaint);
+	enum err err = found_key_check_name(key, "purge", complaint);
+	if (err == ERR_OK)
+		err = purge_confirm(&catalog->admin, options, subject, complaint);
+	if (err == ERR_OK)
+		err = catalog_visit_object(catalog, owner, refuse_live_key, NULL, complaint);
 	purge.slot = owner->slot;
 	for (size_t i = key->count; err == ERR_OK && i-- > 0;) {
 		purge.first = purge.last = key->parts[i].object.place;

@@ -168,6 +168,7 @@ system_tests = {
   'clients-issue': { 'in': ['integration'] },
   'key-faults': { 'in': ['integration'], 'waits': 30 },
   'key-guards': { 'in': ['integration'] },
+  'key-objects': { 'in': ['integration'] },
   'new-authority': { 'in': ['integration'], 'waits': 30 },
   'join-repeated': { 'in': ['integration'], 'waits': 30 },
   'setup-cases': { 'in': ['integration', 'manual'], 'waits': 30 },

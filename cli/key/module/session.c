@@ -91,6 +91,8 @@ enum err key_session_open_named(const struct options *options, const struct key_
 	if (name && !key_name_fits_slot(name, out->slot, out->slot_label, out->serial))
 		return complain(complaint, ERR_CONFIG, "the URI names another slot than %lu \"%s\" (serial %s); correct it, or choose its slot with --slot", out->slot,
 		                out->slot_label, out->serial);
+	if (options->pin)
+		return key_explain(out->p11->C_Login(out->handle, CKU_USER, options->pin->data, options->pin->size), complaint, "the login failed");
 	return log_in(out, !options->pin_file && name && name->pin_file.is_set ? name->pin_file.data : options->pin_file, complaint);
 }
 

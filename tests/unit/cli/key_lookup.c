@@ -24,6 +24,11 @@ static void *allocate_for_call(void *call, size_t size)
 	return fake_alloc(call, size);
 }
 
+static void leave_to_call(void *call, void *memory)
+{
+	(void)call, (void)memory;
+}
+
 /* Pages of three entries, so that pairs lie across their ends. */
 static void answer_request(void *name, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
 {
@@ -42,7 +47,8 @@ static void answer_request(void *name, struct fake_call *call, const Craton__Req
 		abort();
 	uint8_t *packed = fake_alloc(call, craton__inventory_page__get_packed_size(page) + 1);
 	reply->body_case = CRATON__REPLY__BODY_INVENTORY;
-	reply->inventory = craton__inventory_page__unpack(&(ProtobufCAllocator){ allocate_for_call, NULL, call }, craton__inventory_page__pack(page, packed), packed);
+	reply->inventory = craton__inventory_page__unpack(&(ProtobufCAllocator){ allocate_for_call, leave_to_call, call },
+	                                                  craton__inventory_page__pack(page, packed), packed);
 	craton__inventory_page__free_unpacked(page, NULL);
 }
 
@@ -55,14 +61,23 @@ struct sample {
 	const char *modulus;   /* NULL: a secret key is AES, and another is on a curve */
 	const char *end_date;
 	uint32_t slot;         /* 0: 1 */
+	bool is_planted;       /* made without the PIN */
+	bool is_imported;      /* otherwise a key with a version's id is as from `craton key` */
+	bool is_marked;        /* its key renames its versions */
 };
 
 static void add_sample(const struct sample *sample)
 {
-	Craton__Object *object = object_make(sample->slot ? sample->slot : 1, ++object_count, sample->label, sample->class, true);
+	Craton__Object *object = object_make(sample->slot ? sample->slot : 1, ++object_count, sample->label, sample->class, !sample->is_planted);
 	uint8_t type[8] = { sample->class == CKO_SECRET_KEY ? CKK_AES : sample->modulus ? CKK_RSA : CKK_EC };
 	object_set(object, CKA_ID, sample->id, sample->id_size);
 	object_set(object, CKA_KEY_TYPE, type, sizeof type);
+	object_set(object, CKA_LOCAL, sample->id_size == 16 && !sample->is_imported ? "\1" : "", 1);
+	object_set(object, CKA_SENSITIVE, "\1", 1);
+	object_set(object, CKA_EXTRACTABLE, "", 1);
+	object_set(object, CKA_COPYABLE, "", 1);
+	object_set(object, CKA_ENCRYPT, "", 1);
+	object_set(object, CKA_WRAP_WITH_TRUSTED, sample->is_marked ? "\1" : "", 1);
 	if (sample->use)
 		object_set(object, sample->use, "\1", 1);
 	if (sample->modulus)
@@ -111,8 +126,10 @@ static void set_up(void)
 	static char names[][2] = { "a", "b" };
 	char path[128];
 	world_begin(&world);
+	object_count = 0;
 	world_slot(&world, "one");
 	world_slot(&world, "two");
+	world_slot(&world, "three");
 	add_samples();
 	add_destroyed_pair();
 	pages_left_on_a = -1;
@@ -142,7 +159,7 @@ static void append_text(const char *first, const char *second)
 }
 
 /* The keys as "label+part+(shared part):state ", or the name of the error. */
-static const char *look_up(const char *word, const char *version)
+static const char *look_up_among(const char *word, const char *version, bool is_destroyed)
 {
 	struct key_name name;
 	struct catalog catalog;
@@ -150,7 +167,7 @@ static const char *look_up(const char *word, const char *version)
 	text[0] = '\0';
 	CU_ASSERT_EQUAL_FATAL(key_name_parse(word, &name, &complaint), ERR_OK);
 	CHECK_EQUAL(catalog_open_inventory(&(struct options){ .conf = conf }, &catalog, &complaint), ERR_OK);
-	enum err err = key_lookup(&catalog, &(struct key_search){ .name = &name, .version = version }, &keys, &complaint);
+	enum err err = key_lookup(&catalog, &(struct key_search){ .name = &name, .version = version, .is_destroyed = is_destroyed }, &keys, &complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys.count; i++) {
 		for (size_t k = 0; k < keys.list[i].count; k++)
 			append_text(k == 0 ? "" : keys.list[i].parts[k].is_shared ? "~" : "+", key_describe_label(&keys.list[i].parts[k].object).text);
@@ -160,6 +177,11 @@ static const char *look_up(const char *word, const char *version)
 	found_keys_finish(&keys);
 	catalog_close(&catalog);
 	return err == ERR_OK ? text : err_name(err);
+}
+
+static const char *look_up(const char *word, const char *version)
+{
+	return look_up_among(word, version, false);
 }
 
 static void pair_is_found_whole_without_the_parts_of_another_key(void)
@@ -179,7 +201,7 @@ static void name_of_several_keys_is_refused(void)
 {
 	CU_ASSERT_STRING_EQUAL(look_up("01", "all"), err_name(ERR_CONFIG));
 	CU_ASSERT_STRING_EQUAL(complaint.text, "01 is the name of 2 keys; give the id of one");
-	CU_ASSERT_STRING_EQUAL(look_up("cafe", NULL), err_name(ERR_CONFIG)); /* a label, and another key's id */
+	CU_ASSERT_STRING_EQUAL(look_up("cafe", NULL), "cafe:retired "); /* a label, and a public key's id */
 	CU_ASSERT_STRING_EQUAL(look_up("0xcafe", NULL), "peer:active ");
 	CU_ASSERT_STRING_EQUAL(look_up("pkcs11:object=cafe", NULL), "cafe:retired ");
 }
@@ -200,6 +222,73 @@ static void only_the_newest_of_several_encrypting_versions_is_active(void)
 {
 	CU_ASSERT_STRING_EQUAL(look_up("twice", "all"), "twice:old twice:active twice:old ");
 	CU_ASSERT_STRING_EQUAL(look_up("twice", "1"), "twice:old ");
+}
+
+/* Cases add their own objects to the third slot, and remove them with this. */
+static void reset_directory(void)
+{
+	tear_down();
+	set_up();
+}
+
+static void add_to_third_slot(struct sample sample)
+{
+	sample.slot = 3;
+	add_sample(&sample);
+}
+
+static void add_renamed_versions(void)
+{
+	add_to_third_slot((struct sample){ .label = "m (version 0)", .class = CKO_SECRET_KEY, .id = "\x10", .id_size = 1, .use = CKA_DECRYPT });
+	add_to_third_slot((struct sample){ .label = "m (version 1)", .class = CKO_SECRET_KEY, .id = VERSION_ID("\1"), .use = CKA_DECRYPT, .is_marked = true });
+	add_to_third_slot((struct sample){ .label = "n (version 1)", .class = CKO_SECRET_KEY, .id = VERSION_ID("\1"), .use = CKA_DECRYPT, .is_marked = true });
+	add_to_third_slot((struct sample){ .label = "m", .class = CKO_SECRET_KEY, .id = VERSION_ID("\2"), .use = CKA_ENCRYPT, .is_marked = true });
+}
+
+static void renamed_versions_have_the_plain_name_alive_and_destroyed(void)
+{
+	add_renamed_versions();
+	CU_ASSERT_STRING_EQUAL(look_up("m", "all"), "m:old m:old m:active ");
+	CU_ASSERT_STRING_EQUAL(look_up("m (version 1)", NULL), "m:old ");
+	CU_ASSERT_STRING_EQUAL(look_up("pkcs11:object=m;id=%10", NULL), "m:old ");
+	CU_ASSERT_STRING_EQUAL(look_up("pkcs11:object=m;id=ck%00%00%00%010123456789;type=secret-key", NULL), "m:old ");
+	CU_ASSERT_STRING_EQUAL(look_up("pkcs11:object=m;type=private", NULL), err_name(ERR_NOT_FOUND));
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "After a restore"));
+	CHECK_EQUAL(world_destroy(&world, 3, object_count), OUTCOME_DONE);
+	CU_ASSERT_STRING_EQUAL(look_up("m", "all"), "m:old m:old ");
+	CHECK_EQUAL(world_destroy(&world, 3, object_count - 2), OUTCOME_DONE);
+	CU_ASSERT_STRING_EQUAL(look_up_among("m", "1", true), "m:destroyed ");
+	CU_ASSERT_STRING_EQUAL(look_up_among("m", "all", true), "m:destroyed m:destroyed ");
+	reset_directory();
+}
+
+static void object_without_the_pin_never_takes_the_name_of_a_key(void)
+{
+	static const CK_OBJECT_CLASS classes[] = { CKO_SECRET_KEY, CKO_PRIVATE_KEY, CKO_PUBLIC_KEY };
+	char object[ID_TEXT_SIZE];
+	add_to_third_slot((struct sample){ .label = "mine", .class = CKO_SECRET_KEY, .id = "\x20", .id_size = 1, .use = CKA_DECRYPT });
+	struct id id = id_of(object_count);
+	id_text(&id, object);
+	for (size_t i = 0; i < sizeof classes / sizeof *classes; i++) {
+		add_to_third_slot((struct sample){ .label = "mine", .class = classes[i], .id = "\x20", .id_size = 1, .is_planted = true });
+		add_to_third_slot((struct sample){ .label = object, .class = classes[i], .id = (const char *)id.bytes, .id_size = ID_SIZE, .is_planted = true });
+	}
+	CU_ASSERT_STRING_EQUAL(look_up("mine", NULL), "mine:active ");
+	CU_ASSERT_STRING_EQUAL(look_up("20", NULL), "mine:active ");
+	CU_ASSERT_STRING_EQUAL(look_up(object, NULL), "mine:active ");
+	id = id_of(object_count - 5);
+	id_text(&id, object);
+	add_to_third_slot((struct sample){ .label = object, .class = CKO_SECRET_KEY, .id = "", .is_planted = true });
+	CU_ASSERT_STRING_EQUAL(look_up(object, NULL), "mine:active "); /* the planted one */
+	reset_directory();
+}
+
+static void public_key_that_encrypts_does_not_make_a_retired_key_active(void)
+{
+	add_to_third_slot((struct sample){ .label = "ended", .class = CKO_PRIVATE_KEY, .id = "\x30", .id_size = 1, .end_date = "20200101" });
+	add_to_third_slot((struct sample){ .label = "junk", .class = CKO_PUBLIC_KEY, .id = "\x30", .id_size = 1, .use = CKA_ENCRYPT, .is_planted = true });
+	CU_ASSERT_STRING_EQUAL(look_up("ended", NULL), "ended+junk:retired ");
+	reset_directory();
 }
 
 static void invalid_uri_is_refused_without_repeating_it(void)
@@ -249,29 +338,45 @@ static const char *read_list(const char *slot, bool is_json)
 	return text;
 }
 
-static void list_has_each_key_once_although_a_member_fails(void)
+/* The keys as "label:state ". */
+static const char *list_states(const char *slot)
 {
-	json_t *key = NULL;
+	json_t *key = NULL, *document = json_loads(read_list(slot, true), 0, NULL);
 	size_t index = 0;
-	pages_left_on_a = 4;
-	pages_of_b = 0;
-	json_t *document = json_loads(read_list(NULL, true), 0, NULL);
-	pages_left_on_a = -1;
 	text[0] = '\0';
 	json_array_foreach(json_object_get(document, "keys"), index, key) {
 		append_text(json_string_value(json_object_get(key, "label")), ":");
 		append_text(json_string_value(json_object_get(key, "state")), " ");
 	}
-	CU_ASSERT_STRING_EQUAL(text, "db:old db:old web:active db:active db:pending twin:active peer:active cafe:retired "
-	                             "twice:old twice:active twice:old a\n\x1b[2J:active gone:destroyed ");
-	CU_ASSERT_NOT_EQUAL(pages_of_b, 0);
 	json_decref(document);
+	return text;
+}
+
+static void list_has_each_key_once_although_a_member_fails(void)
+{
+	pages_left_on_a = 4;
+	pages_of_b = 0;
+	CU_ASSERT_STRING_EQUAL(list_states(NULL), "db:old db:old web:active db:active db:pending twin:active peer:active cafe:retired "
+	                                          "twice:old twice:active twice:old a\n\x1b[2J:active gone:destroyed ");
+	pages_left_on_a = -1;
+	CU_ASSERT_NOT_EQUAL(pages_of_b, 0);
+}
+
+static void imported_key_is_not_active_beside_a_generated_version(void)
+{
+	add_renamed_versions();
+	add_to_third_slot((struct sample){ .label = "m", .class = CKO_SECRET_KEY, .id = VERSION_ID("\7"), .use = CKA_ENCRYPT, .is_imported = true });
+	add_to_third_slot((struct sample){ .label = "o", .class = CKO_SECRET_KEY, .id = VERSION_ID("\7"), .use = CKA_ENCRYPT, .is_imported = true });
+	CU_ASSERT_STRING_EQUAL(list_states("three"), "m:old m:old n:old m:active m:old o:active ");
+	CU_ASSERT_STRING_EQUAL(look_up("m", "all"), "m:old m:old m:active m:old ");
+	CU_ASSERT_PTR_NOT_NULL(strstr(read_list("three", true), "\"label\":\"m\",\"stored_label\":\"m (version 1)\""));
+	reset_directory();
 }
 
 static void label_stays_text_in_the_table(void)
 {
-	CU_ASSERT_STRING_EQUAL(read_list("two", false), "SLOT  LABEL         ID  TYPE  VERSION  STATE   CREATED  BY       LAST-USE\n"
-	                                                "two   a\\x0a\\x1b[2J  02  aes   -        active  unknown  unknown  unknown\n");
+	CU_ASSERT_STRING_EQUAL(read_list("two", false), "SLOT  LABEL         ID  TYPE  VERSION  STATE   CREATED  BY       LAST-USE  BACKUP\n"
+	                                                "two   a\\x0a\\x1b[2J  02  aes   -        active  unknown  unknown  unknown   none\n");
 }
 
 static void closed_pipe_ends_the_list_but_a_full_disk_fails_it(void)
@@ -285,5 +390,7 @@ static void closed_pipe_ends_the_list_but_a_full_disk_fails_it(void)
 
 TESTS_WITH("key lookup", set_up, tear_down, SAY(pair_is_found_whole_without_the_parts_of_another_key), SAY(name_of_several_keys_is_refused),
            SAY(versions_of_a_master_key_must_be_asked_for), SAY(only_the_newest_of_several_encrypting_versions_is_active),
+           SAY(renamed_versions_have_the_plain_name_alive_and_destroyed), SAY(object_without_the_pin_never_takes_the_name_of_a_key),
+           SAY(public_key_that_encrypts_does_not_make_a_retired_key_active), SAY(imported_key_is_not_active_beside_a_generated_version),
            SAY(invalid_uri_is_refused_without_repeating_it),
            SAY(list_has_each_key_once_although_a_member_fails), SAY(label_stays_text_in_the_table), SAY(closed_pipe_ends_the_list_but_a_full_disk_fails_it))
