@@ -149,17 +149,12 @@ static bool open_or_recover(struct key_file *file, struct wrapped_file *envelope
 	return has_keys && failure->cause != CAUSE_VIEW_OUTDATED && set_aside(file, envelope, failure);
 }
 
-static bool fail_missing(const struct key_file *file, struct failure *failure)
+static bool fail_to_read(const struct key_file *file, int error, struct failure *failure)
 {
-	if (access(file->receipt, F_OK) == 0)
+	if (error == ENOENT && access(file->receipt, F_OK) == 0)
 		return FAIL(failure, "it is missing, and the data needs it; restore it. The last line of %s is a copy", file->receipt);
-	return FAIL(failure, "it is missing; restore it, or run craton-mariadb-setup if nothing is encrypted yet");
-}
-
-static bool explain_read_error(const struct key_file *file, int error, struct failure *failure)
-{
 	if (error == ENOENT)
-		return fail_missing(file, failure);
+		return FAIL(failure, "it is missing; restore it, or run craton-mariadb-setup if nothing is encrypted yet");
 	if (error == EBADMSG)
 		return FAIL(failure, "it is damaged; %s", file->keys ? "move it away, and the server writes it again" : "restore it from a backup");
 	return FAIL(failure, "cannot read it: %s", strerror(error));
@@ -170,9 +165,11 @@ static bool read_keys(struct key_file *file, struct failure *failure)
 	struct wrapped_file envelope;
 	int error = read_envelope(file, file->path, &envelope);
 	file->is_complete = file->is_complete && !error && is_same_envelope(&envelope, &file->stored);
+	if (!error)
+		file->master_version = version_id_number(&envelope.id);
 	bool is_read = file->is_complete || (error == ENOENT && file->keys);
 	if (!is_read)
-		is_read = error ? explain_read_error(file, error, failure) : open_or_recover(file, &envelope, failure);
+		is_read = error ? fail_to_read(file, error, failure) : open_or_recover(file, &envelope, failure);
 	wrapped_file_finish(&envelope);
 	return is_read;
 }
@@ -188,6 +185,7 @@ static bool write_keys(struct key_file *file, const struct data_keys *keys, cons
 	}
 	take_envelope(file, &envelope);
 	file->is_complete = true;
+	file->master_version = master->number;
 	server_log(SERVER_NOTE, "key file written path=%s master_version=%u key_version=%u", file->path, master->number, keys->latest_version);
 	struct failure ignored; /* key_file_refresh tries again, and reports it */
 	receipt_update(file->receipt, keys, &file->stored, &ignored);
@@ -312,7 +310,7 @@ static bool refresh_locked(struct key_file *file, struct failure *failure)
 static bool fail_to_lock(const struct key_file *file, int error, struct failure *failure)
 {
 	if (error == ENOENT && !file->keys)
-		return fail_missing(file, failure);
+		return fail_to_read(file, error, failure);
 	if (error != EWOULDBLOCK)
 		return FAIL(failure, "cannot lock its folder: %s", strerror(error));
 	failure_set(failure, "another process has locked its folder");

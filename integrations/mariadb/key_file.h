@@ -24,6 +24,7 @@ struct key_file {
 
 	const struct data_keys *keys; /* the last that were published; NULL before */
 	struct wrapped_file stored;   /* the last envelope that was opened or written; the caller finishes it */
+	uint32_t master_version;      /* of the file, also while only PATH.earlier opens */
 	bool is_complete;             /* the file is `stored`, and has all of `keys` */
 	bool is_waiting;              /* for a backup of the newest master version, before it adds a version of the data keys */
 	char line[KEY_FILE_SIZE_MAX];

@@ -97,7 +97,7 @@ static void record_check(const struct failure *failure)
 		server_log(SERVER_NOTE, "key check succeeds again");
 	pthread_mutex_lock(&service.lock);
 	service.status.failure = *failure;
-	service.status.master_version = version_id_number(&file.stored.id);
+	service.status.master_version = file.master_version;
 	service.status.is_waiting = file.is_waiting;
 	service.status.key_version = service.latest_version;
 	service.status.check_count++;

@@ -44,6 +44,10 @@ static bool check_result(const char *step, CK_RV rv, struct failure *failure)
 		failure->is_transient = true;
 		failure->cause = CAUSE_VIEW_OUTDATED;
 		return false;
+	case CKR_ENCRYPTED_DATA_INVALID:
+		failure_set(failure, "it is damaged; restore it from a backup");
+		failure->cause = CAUSE_NOT_AUTHENTIC;
+		return false;
 	case CKR_OBJECT_HANDLE_INVALID:
 	case CKR_KEY_HANDLE_INVALID:
 		failure_set(failure, "a version of the master key was destroyed during the check");
@@ -65,29 +69,20 @@ bool master_key_find_newest(struct newest_master *newest, struct failure *failur
 	       check_result("the check for a backup", key_slot_get_backup_state(&session, newest->version.handle, &newest->backup_state), failure);
 }
 
-/* The oldest private key with this id, because a planted one comes after the version that it imitates. CK_INVALID_HANDLE if there is none. */
-static bool find_by_id(const struct key_slot *session, const struct key_id *id, CK_OBJECT_HANDLE *key, struct failure *failure)
-{
-	struct key_handles found;
-	CK_ATTRIBUTE template[] = {
-		{ CKA_ID, (void *)id->bytes, id->size },
-		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY),
-		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
-		KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true),
-	};
-	CK_RV rv = key_slot_find(session, KEY_TEMPLATE(template), &found);
-	*key = found.count ? found.list[0] : CK_INVALID_HANDLE;
-	free(found.list);
-	return check_result("the search", rv, failure);
-}
-
+/* Of several keys with the id it takes the oldest, because a planted one comes after the version that it imitates. */
 bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *failure)
 {
 	struct key_slot session;
-	CK_OBJECT_HANDLE key;
+	struct key_handles found;
+	CK_ATTRIBUTE template[] = { { CKA_ID, (void *)id->bytes, id->size }, KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true) };
 	*state = MASTER_KEY_ABSENT;
-	return open_slot(&session, failure) && find_by_id(&session, id, &key, failure) &&
-	       (key == CK_INVALID_HANDLE || check_result("the check for a backup", key_slot_get_backup_state(&session, key, state), failure));
+	if (!open_slot(&session, failure))
+		return false;
+	CK_RV rv = key_slot_find(&session, KEY_TEMPLATE(template), &found);
+	if (found.count)
+		rv = key_slot_get_backup_state(&session, found.list[0], state);
+	free(found.list);
+	return check_result("the check for a backup", rv, failure);
 }
 
 bool master_key_wrap(const struct key_version *version, const char *clear, size_t size, struct wrapped_file *envelope, struct failure *failure)
@@ -104,37 +99,29 @@ bool master_key_wrap(const struct key_version *version, const char *clear, size_
 	return false;
 }
 
-static bool fail_lacking(const struct key_id *id, const char *verb, struct failure *failure)
+/* A backup that was made during a rotation has the new version without any use. */
+static bool is_version_lacking(CK_RV rv)
 {
-	failure_set(failure, "the slot %s version %u of the master key (id %s): it was destroyed, or the cluster was restored from an earlier backup; "
-	                     "use a newer key file, `craton key undelete`, or a later backup", verb, version_id_number(id), key_id_format(id).text);
-	failure->cause = CAUSE_MASTER_LACKING;
-	return false;
-}
-
-/* master_unwrap would wait for a majority before it calls a version missing. */
-static bool require_version(const struct key_slot *session, const struct key_id *id, struct failure *failure)
-{
-	CK_OBJECT_HANDLE key;
-	if (!find_by_id(session, id, &key, failure))
-		return false;
-	return key != CK_INVALID_HANDLE || check_result("the check for a majority", key_slot_synchronize(session, false), failure);
+	return rv == MASTER_NO_KEY || rv == CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
 bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t *size, struct failure *failure)
 {
 	struct key_slot session;
-	struct master_unwrapped result = { .size = 0 };
-	if (!open_slot(&session, failure) || !require_version(&session, &envelope->id, failure))
+	struct master_unwrapped result;
+	if (!open_slot(&session, failure))
 		return false;
-	CK_RV rv = master_unwrap(&session, NULL, envelope, (uint8_t *)clear, &result);
+	/* With the vendor interface, master_unwrap would wait for a majority. */
+	struct key_slot plain = { .p11 = session.p11, .session = session.session };
+	CK_RV rv = master_unwrap(&plain, NULL, envelope, (uint8_t *)clear, &result);
+	if (is_version_lacking(rv) && (rv = key_slot_synchronize(&session, false)) == CKR_OK)
+		rv = master_unwrap(&plain, NULL, envelope, (uint8_t *)clear, &result);
 	*size = result.size;
-	/* A backup that was made during a rotation has the new version without any use. */
-	if (rv == MASTER_NO_KEY || rv == CKR_KEY_FUNCTION_NOT_PERMITTED)
-		return fail_lacking(&envelope->id, rv == MASTER_NO_KEY ? "lacks" : "cannot decrypt with", failure);
-	if (rv != CKR_ENCRYPTED_DATA_INVALID)
+	if (!is_version_lacking(rv))
 		return check_result("C_Decrypt", rv, failure);
-	failure_set(failure, "it is damaged; restore it from a backup");
-	failure->cause = CAUSE_NOT_AUTHENTIC;
+	failure_set(failure, "the slot %s version %u of the master key (id %s): it was destroyed, or the cluster was restored from an earlier backup; "
+	                     "use a newer key file, `craton key undelete`, or a later backup",
+	            rv == MASTER_NO_KEY ? "lacks" : "cannot decrypt with", version_id_number(&envelope->id), key_id_format(&envelope->id).text);
+	failure->cause = CAUSE_MASTER_LACKING;
 	return false;
 }

@@ -590,6 +590,7 @@ static void outdated_view_starts_the_server_and_changes_no_file(void)
 	check_refused(restart_server(), "no majority");
 	CHECK_EQUAL(get_latest_version(), 1);
 	CU_ASSERT_FALSE(has_file(LOST_SECOND));
+	CHECK_EQUAL(file.master_version, 2);
 	unlink(get_path("keys.earlier").text);
 	check_refused(restart_server(), "no majority");
 	CU_ASSERT_TRUE(failure.is_transient);
