@@ -164,6 +164,12 @@ static enum err judge_file(const struct source *source, int fd, const char *path
 	                shell_word_quote(path).text);
 }
 
+enum err secret_check_file(int fd, const char *path, struct complaint *complaint)
+{
+	struct stat st;
+	return fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode) ? ERR_OK : judge_file(&(struct source){ .what = path, .complaint = complaint }, fd, path);
+}
+
 static enum err load_file(const char *path, bool judged, struct source source, struct secret **out)
 {
 	char what[PATH_MAX + 8];

@@ -27,3 +27,5 @@ void secret_wipe(void *data, size_t size);
 enum err secret_load(const char *file, const char *variable, const char *credential,
                      size_t size_min, size_t size_max, struct secret **out,
                      struct complaint *complaint);
+/* ERR_CONFIG unless the open file is a pipe, or one that secret_load would take. */
+enum err secret_check_file(int fd, const char *path, struct complaint *complaint);

@@ -47,7 +47,7 @@ const struct option command_options[] = {
 	OPTION(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3"),
 	OPTION(number, "number", "N", "which one, if the slot is kept several times; `craton slot list` shows the numbers"),
 	OPTION(output, "output", "FILE", "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone"),
-	OPTION(passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key from this file; mode 0600, default: ask"),
+	OPTION(passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key or PKCS#12 from this file; mode 0600, default: ask"),
 	OPTION(pin_file, "pin-file", "FILE", "read the user PIN from this file; mode 0600"),
 	OPTION(public, "public", NULL, "print only the public key, as PEM"),
 	OPTION(require, "require", "all", "refuse unless every member is in contact and can open such keys"),
@@ -231,11 +231,11 @@ const struct option_text command_option_texts[] = {
 	  "draining    finishes its current operations and gets no new ones") \
 	ROW(certificate_list_run, ANY_VIEW, "certificate list", NULL, "conf json", \
 	  "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL) \
-	ROW(certificate_revoke_run, CURRENT_VIEW, "certificate revoke", "WHAT", "conf yes", "revoke an identity or one key on all members, open connections included", \
+	ROW(certificate_revoke_run, CURRENT_VIEW, "certificate revoke", "WHAT", "conf passphrase-file yes", "revoke an identity or one key on all members, open connections included", \
 	  "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that identity, recorded or not\n" \
 	  "a certificate's file, a serial or a key hash        every certificate for that key\n" \
 	  "This cannot be undone. Asks for confirmation for a member, your own certificate and the last administrator's.") \
-	ROW(certificate_record_run, CURRENT_VIEW, "certificate record", "FILE", "conf yes", "add a certificate that was issued elsewhere to the cluster's list", \
+	ROW(certificate_record_run, CURRENT_VIEW, "certificate record", "FILE", "conf passphrase-file yes", "add a certificate that was issued elsewhere to the cluster's list", \
 	  "Under an identity that was revoked, only certificates with a new key that are recorded afterwards are accepted.") \
 	ROW(audit_run, PLAIN, "audit", NULL, "client conf follow json key since slot until", "show who has changed or used keys, and who has administered the cluster", \
 	  "Uses are sums for each minute. Times are in UTC, also in options that name no zone. With --json each record is one line.\n" \

@@ -1,6 +1,7 @@
 #include "pki/certificate.h"
 #include "base/text/format.h"
 #include "pki/pki_private.h"
+#include "pki/reader/key_file.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/peer_certificate.h"
 #include "wire/transport/pem.h"
@@ -12,17 +13,6 @@
 #define SECURITY_LEVEL 2 /* as in wire/transport/tls.c: 112 bits */
 
 /* Files */
-
-static pki_certificates *decode_der(const unsigned char *data, long size)
-{
-	pki_certificates *certificates = sk_X509_new_null();
-	X509 *certificate = X509_new_ex(digest_context(), NULL);
-	if (certificates && certificate && d2i_X509(&certificate, &data, size) && sk_X509_push(certificates, certificate))
-		return certificates;
-	X509_free(certificate);
-	sk_X509_free(certificates);
-	return NULL;
-}
 
 /* Some authorities deliver a chain with the root first. */
 static void move_leaf_first(pki_certificates *certificates)
@@ -43,24 +33,36 @@ enum err pki_certificates_parse(const void *data, size_t size, const char *sourc
 	*out = NULL;
 	if (!size || size > PKI_CERTIFICATES_SIZE_MAX)
 		return complain(complaint, ERR_CONFIG, "%s: is empty, or larger than %d bytes", source, PKI_CERTIFICATES_SIZE_MAX);
-	*out = decode_der(data, (long)size);
-	ERR_clear_error();
-	enum err err = *out ? ERR_OK : pem_read_certificates((struct bytes){ data, size }, source, digest_context(), out, complaint);
+	enum err err = pem_read_certificates((struct bytes){ data, size }, source, digest_context(), out, complaint);
 	if (err == ERR_OK)
 		move_leaf_first(*out);
 	return err;
 }
 
-enum err pki_certificates_read(const char *path, pki_certificates **out, struct complaint *complaint)
+/* By way of PEM, so that a command checks exactly what TLS will read, without the settings of a TRUSTED CERTIFICATE. */
+enum err pki_certificates_load(const char *path, const char *passphrase_file, pki_certificates **out, struct complaint *complaint)
 {
+	struct key_file file = { .path = path, .passphrase_file = passphrase_file, .use = KEY_FILE_FOR_CERTIFICATES };
+	pki_certificates *found = sk_X509_new_null();
 	struct buf text;
-	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
+	buf_init(&text, (size_t)2 * PKI_CERTIFICATES_SIZE_MAX);
 	*out = NULL;
-	enum err err = pki_read_file(path, &text, complaint);
+	enum err err = key_file_read(&file, complaint);
+	for (size_t i = 0; i < file.certificate_count; i++)
+		text.failed |= sk_X509_push(found, file.certificates[i]) <= 0;
+	if (err == ERR_OK)
+		err = pki_certificates_encode(found, &text, complaint);
 	if (err == ERR_OK)
 		err = pki_certificates_parse(text.data, text.size, path, out, complaint);
+	sk_X509_free(found);
+	key_file_finish(&file);
 	buf_finish(&text);
 	return err;
+}
+
+enum err pki_certificates_read(const char *path, pki_certificates **out, struct complaint *complaint)
+{
+	return pki_certificates_load(path, NULL, out, complaint);
 }
 
 enum err pki_certificates_encode(const pki_certificates *certificates, struct buf *out, struct complaint *complaint)

@@ -1,5 +1,6 @@
 #include "pki/csr.h"
 #include "pki/pki_private.h"
+#include "pki/reader/key_file.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
@@ -19,24 +20,13 @@ enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct b
 	return is_made ? ERR_OK : pki_report_openssl(complaint, "making a certificate request");
 }
 
-static X509_REQ *decode_der(const unsigned char *data, long size)
-{
-	X509_REQ *request = X509_REQ_new_ex(digest_context(), NULL);
-	if (request && d2i_X509_REQ(&request, &data, size))
-		return request;
-	X509_REQ_free(request);
-	return NULL;
-}
-
 static X509_REQ *decode_request(const void *data, size_t size)
 {
+	OSSL_LIB_CTX *outer = OSSL_LIB_CTX_set0_default(digest_context());
 	BIO *bio = BIO_new_mem_buf(data, (int)size);
-	unsigned char *der = NULL;
-	long der_size = 0;
-	bool is_pem = bio && PEM_bytes_read_bio(&der, &der_size, NULL, PEM_STRING_X509_REQ, bio, pki_give_passphrase, NULL);
-	X509_REQ *request = is_pem ? decode_der(der, der_size) : decode_der(data, (long)size);
-	OPENSSL_free(der);
+	X509_REQ *request = bio ? PEM_read_bio_X509_REQ(bio, NULL, pki_give_passphrase, NULL) : NULL;
 	BIO_free(bio);
+	OSSL_LIB_CTX_set0_default(outer);
 	return request;
 }
 
@@ -44,7 +34,7 @@ static enum err check_request(X509_REQ *request, const char *source, struct comp
 {
 	EVP_PKEY *key = request ? X509_REQ_get0_pubkey(request) : NULL;
 	if (!key)
-		return complain(complaint, ERR_CONFIG, "%s: holds no certificate request in PEM or DER form; `openssl req -new` makes one", source);
+		return complain(complaint, ERR_CONFIG, "%s: holds no certificate request in PEM form", source);
 	enum err err = pki_key_check(key, source, complaint);
 	if (err == ERR_OK && X509_REQ_verify_ex(request, key, digest_context(), NULL) != 1)
 		return complain(complaint, ERR_CONFIG, "%s: the signature of the certificate request is wrong; make the request again", source);
@@ -86,12 +76,12 @@ bool pki_csr_is_for(const void *data, size_t size, const struct identity *identi
 
 enum err pki_csr_read(const char *path, EVP_PKEY **public_key, struct complaint *complaint)
 {
-	struct buf text;
-	buf_init(&text, PKI_CSR_SIZE_MAX);
-	*public_key = NULL;
-	enum err err = pki_read_file(path, &text, complaint);
+	struct key_file file = { .path = path, .use = KEY_FILE_FOR_REQUEST };
+	enum err err = key_file_read(&file, complaint);
 	if (err == ERR_OK)
-		err = pki_csr_parse(text.data, text.size, path, public_key, complaint);
-	buf_finish(&text);
+		err = check_request(file.request, path, complaint);
+	*public_key = err == ERR_OK ? X509_REQ_get_pubkey(file.request) : NULL;
+	key_file_finish(&file);
+	ERR_clear_error();
 	return err;
 }

@@ -2,17 +2,13 @@
 #include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include "pki/pki_private.h"
-#include "wire/encoding/parameter_set.h"
-#include "wire/transport/pem.h"
-#include "wire/transport/tls_texts.h"
-#include <errno.h>
+#include "pki/reader/key_file.h"
 #include <limits.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 #include <string.h>
-#include <unistd.h>
 
 #define PASSPHRASE_SIZE_MAX 1023 /* bytes; the limit of the openssl command */
 #define RSA_BITS_MIN 2048
@@ -58,11 +54,6 @@ enum err pki_key_save(const EVP_PKEY *key, const char *path, struct complaint *c
 	return err;
 }
 
-static bool has_text(const struct secret *text, const char *wanted)
-{
-	return memmem(text->data, text->size, wanted, strlen(wanted)) != NULL;
-}
-
 static enum err obtain_passphrase(const char *path, const char *passphrase_file, struct secret **out, struct complaint *complaint)
 {
 	if (passphrase_file)
@@ -72,7 +63,16 @@ static enum err obtain_passphrase(const char *path, const char *passphrase_file,
 	snprintf(question, sizeof question, "Passphrase of %s", path);
 	if (prompt_secret(question, 1, PASSPHRASE_SIZE_MAX, out, &cause) == ERR_OK)
 		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "%s: the key is encrypted; type its passphrase on a terminal, or give --passphrase-file FILE", path);
+	return complain(complaint, ERR_CONFIG, "%s: is encrypted; type its passphrase on a terminal, or give --passphrase-file FILE", path);
+}
+
+/* OpenSSL's first error, if it is about an algorithm. Its decoders also call the output of a wrong passphrase unsupported. */
+static const char *find_lack(void)
+{
+	unsigned long error = ERR_peek_error();
+	const char *reason = ERR_reason_error_string(error);
+	bool is_about_protection = ERR_GET_LIB(error) == ERR_LIB_EVP || ERR_GET_LIB(error) == ERR_LIB_PEM || ERR_GET_LIB(error) == ERR_LIB_PKCS12;
+	return reason && is_about_protection && (strstr(reason, "unsupported") || strstr(reason, "unknown") || strstr(reason, "limit")) ? reason : NULL;
 }
 
 enum err pki_passphrase_try(const char *path, const char *passphrase_file, pki_decrypter *decrypt, void *context, struct complaint *complaint)
@@ -81,44 +81,29 @@ enum err pki_passphrase_try(const char *path, const char *passphrase_file, pki_d
 	enum err err = obtain_passphrase(path, passphrase_file, &passphrase, complaint);
 	if (err != ERR_OK)
 		return err;
+	ERR_clear_error();
 	bool is_right = decrypt(context, passphrase);
+	const char *lack = find_lack();
 	struct secret *trimmed = is_right ? NULL : secret_text_trim(passphrase); /* second, since `openssl -passout file:` keeps a carriage return */
 	if (trimmed)
 		is_right = decrypt(context, trimmed);
 	secret_destroy(trimmed);
 	secret_destroy(passphrase);
 	ERR_clear_error();
+	if (!is_right && lack)
+		return complain(complaint, ERR_CONFIG, "%s: this host's OpenSSL lacks an algorithm that protects it (%s); export it again with AES-256-CBC, PBKDF2 "
+		                "and a MAC with SHA-256", path, lack);
 	return is_right ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: the passphrase is wrong", path);
-}
-
-struct encrypted_pem {
-	const struct secret *text;
-	EVP_PKEY **key;
-};
-
-static bool decrypt_pem(void *context, const struct secret *passphrase)
-{
-	const struct encrypted_pem *pem = context;
-	BIO *bio = BIO_new_mem_buf(pem->text->data, (int)pem->text->size);
-	*pem->key = bio ? PEM_read_bio_PrivateKey_ex(bio, NULL, pki_give_passphrase, (void *)passphrase, digest_context(), NULL) : NULL;
-	BIO_free(bio);
-	return *pem->key != NULL;
 }
 
 enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **out, struct complaint *complaint)
 {
-	*out = NULL;
-	if (access(path, F_OK) != 0 && errno == ENOENT)
-		return complain(complaint, ERR_NOT_FOUND, "%s: the key does not exist", path);
-	struct secret *text = NULL;
-	enum err err = secret_load(path, NULL, NULL, 1, TLS_KEY_SIZE_MAX, &text, complaint);
-	if (err != ERR_OK)
-		return err;
-	if (has_text(text, "BEGIN ENCRYPTED PRIVATE KEY") || has_text(text, "Proc-Type: 4,ENCRYPTED"))
-		err = pki_passphrase_try(path, passphrase_file, decrypt_pem, &(struct encrypted_pem){ text, out }, complaint);
-	else
-		err = pem_read_key((struct bytes){ text->data, text->size }, path, NULL, digest_context(), out, complaint);
-	secret_destroy(text);
+	struct key_file file = { .path = path, .passphrase_file = passphrase_file, .use = KEY_FILE_FOR_KEY };
+	enum err err = key_file_read(&file, complaint);
+	if (err == ERR_OK && !file.key)
+		err = complain(complaint, ERR_CONFIG, "%s: an %s key is not for TLS here; use P-256, P-384, Ed25519 or RSA", path, file.value.set->name);
+	*out = err == ERR_OK && EVP_PKEY_up_ref(file.key) ? file.key : NULL;
+	key_file_finish(&file);
 	return err;
 }
 

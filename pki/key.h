@@ -15,7 +15,7 @@ enum err pki_key_create_like(EVP_PKEY *model, EVP_PKEY **out, struct complaint *
 enum err pki_key_encode(const EVP_PKEY *key, struct secret **out, struct complaint *complaint);
 /* The same as a file with mode 0600, which is replaced atomically. */
 enum err pki_key_save(const EVP_PKEY *key, const char *path, struct complaint *complaint);
-/* A PEM key from a private file (secret_load). The passphrase of an encrypted key comes from `passphrase_file`, or if that is NULL from the
+/* A key in any form from a private file or a pipe (key_file_read). The passphrase of an encrypted key comes from `passphrase_file`, or if that is NULL from the
  * terminal. ERR_NOT_FOUND if the file does not exist, else ERR_CONFIG. */
 enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **out, struct complaint *complaint);
 /* The key at `path`, which is created if it does not exist: a repeated command keeps its key. */

@@ -12,16 +12,6 @@ enum err pki_report_openssl(struct complaint *complaint, const char *action)
 	return ERR_IO;
 }
 
-enum err pki_read_file(const char *path, struct buf *out, struct complaint *complaint)
-{
-	enum err err = file_read(path, out);
-	if (err == ERR_TOO_BIG)
-		return complain(complaint, ERR_CONFIG, "%s: is larger than %zu bytes; is it the right file?", path, out->size_max);
-	if (err != ERR_OK)
-		return complain(complaint, err == ERR_IO ? ERR_CONFIG : err, "%s: cannot be read: %s", path, strerror(errno));
-	return ERR_OK;
-}
-
 enum err pki_write_file(const char *path, const void *data, size_t size, unsigned mode, struct complaint *complaint)
 {
 	enum err err = file_write(path, data, size, mode);

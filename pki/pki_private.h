@@ -5,8 +5,7 @@
 
 /* Complains of `action` with OpenSSL's reason, and clears its error queue. Returns ERR_IO. */
 enum err pki_report_openssl(struct complaint *complaint, const char *action);
-/* file_read and file_write with complaints. */
-enum err pki_read_file(const char *path, struct buf *out, struct complaint *complaint);
+/* file_write with a complaint. */
 enum err pki_write_file(const char *path, const void *data, size_t size, unsigned mode, struct complaint *complaint);
 /* Appends the contents of a memory BIO. */
 bool pki_append_bio(struct buf *out, BIO *bio);

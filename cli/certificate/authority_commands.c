@@ -114,7 +114,7 @@ static enum err remove_authority(struct authority_job *job)
 		return ERR_OK;
 	}
 	const char *file = job->options->operand ? job->options->operand : job->changeover.previous.certificates;
-	enum err err = pki_certificates_read(file, &job->removed, &job->complaint);
+	enum err err = pki_certificates_load(file, job->options->passphrase_file, &job->removed, &job->complaint);
 	for (size_t i = 0; err == ERR_OK && i < job->view.count; i++)
 		err = check_remaining(job, job->view.members[i].authorities);
 	if (err == ERR_OK)

@@ -44,7 +44,7 @@ static enum err remove_file(const char *path, struct complaint *complaint)
 
 enum err changeover_open(const struct authority_files *files, const char *passphrase_file, struct changeover *out, struct complaint *complaint)
 {
-	*out = (struct changeover){ .present = *files };
+	*out = (struct changeover){ .present = *files, .passphrase_file = passphrase_file };
 	name_files(files, "next-authority", &out->next);
 	name_files(files, "previous-authority", &out->previous);
 	enum err err = pki_certificates_read(files->certificates, &out->trusted, complaint);
@@ -82,7 +82,7 @@ static enum err check_authorities(const pki_certificates *authorities, const cha
 
 static enum err read_added(const struct changeover *changeover, const char *file, pki_certificates **added, struct complaint *complaint)
 {
-	enum err err = pki_certificates_read(file, added, complaint);
+	enum err err = pki_certificates_load(file, changeover->passphrase_file, added, complaint);
 	if (err == ERR_OK)
 		err = check_authorities(*added, file, complaint);
 	if (err != ERR_OK || authority_list_has_all(changeover->trusted, *added))

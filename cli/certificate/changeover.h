@@ -12,6 +12,7 @@ struct changeover {
 	pki_certificates *trusted; /* authority.pem */
 	pki_certificates *old;     /* previous-authority.pem; NULL: no change is under way */
 	EVP_PKEY *signer;          /* the key that the nodes have known longest; NULL: the folder has none */
+	const char *passphrase_file;
 };
 
 /* Close `out` in any case. */

@@ -125,7 +125,7 @@ static void adopt_pending_key(struct issuance *issuance)
 static enum err take_certificate(struct issuance *issuance, const EVP_PKEY *public_key, struct complaint *complaint)
 {
 	const struct options *options = issuance->options;
-	enum err err = pki_certificates_read(options->certificate, &issuance->chain, complaint);
+	enum err err = pki_certificates_load(options->certificate, options->passphrase_file, &issuance->chain, complaint);
 	if (err == ERR_OK)
 		err = pki_chain_verify(issuance->chain, issuance->trusted, &issuance->identity, options->certificate, complaint);
 	if (err == ERR_OK && public_key && !pki_chain_has_key(issuance->chain, public_key))

@@ -35,11 +35,11 @@ enum err renew_save_request(const struct renew_job *job, const struct identity *
 enum err renew_read_chain(const struct renew_job *job, const struct identity *identity, const pki_certificates *authorities, pki_certificates **chain,
                           struct complaint *complaint)
 {
-	static const char *const suffixes[] = { "pem", "crt", "cer" };
+	static const char *const suffixes[] = { "pem", "crt", "cer", "der", "p7b", "p7c" };
 	char path[PATH_MAX];
 	for (size_t i = 0; i < COUNT(suffixes); i++) {
 		name_file(job->options->install, identity, suffixes[i], path);
-		enum err err = pki_certificates_read(path, chain, complaint);
+		enum err err = pki_certificates_load(path, job->options->passphrase_file, chain, complaint);
 		if (err != ERR_NOT_FOUND)
 			return err == ERR_OK ? pki_chain_verify(*chain, authorities, identity, path, complaint) : err;
 	}

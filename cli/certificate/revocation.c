@@ -25,11 +25,11 @@ static bool parse_identity(const char *text, struct revocation_target *out)
 	return !out->has_key || (OPENSSL_hexstr2buf_ex(out->certificate.key, SHA256_SIZE, &key_size, text + size + 1, ':') && key_size == SHA256_SIZE);
 }
 
-static enum err read_file(const char *path, struct revocation_target *out, struct complaint *complaint)
+static enum err read_file(const char *path, const char *passphrase_file, struct revocation_target *out, struct complaint *complaint)
 {
 	pki_certificates *chain = NULL;
 	struct pki_description description;
-	enum err err = pki_certificates_read(path, &chain, complaint);
+	enum err err = pki_certificates_load(path, passphrase_file, &chain, complaint);
 	if (err == ERR_OK)
 		err = pki_chain_describe(chain, path, &description, complaint);
 	if (err == ERR_OK && !certificate_summarise(sk_X509_value(chain, 0), &out->certificate))
@@ -47,15 +47,16 @@ static void copy_row(const Craton__CertificateInfo *from, struct certificate_sum
 		memcpy(out->serial, from->serial.data, out->serial_size);
 }
 
-enum err revocation_find_target(const struct inventory *inventory, const char *text, struct revocation_target *out, struct complaint *complaint)
+enum err revocation_find_target(const struct inventory *inventory, const char *text, const char *passphrase_file, struct revocation_target *out,
+                                struct complaint *complaint)
 {
 	const struct inventory_row *row;
 	*out = (struct revocation_target){ .has_key = false };
 	if (parse_identity(text, out))
 		return ERR_OK;
 	out->has_key = true;
-	if (access(text, F_OK) == 0)
-		return read_file(text, out, complaint);
+	if (strcmp(text, "-") == 0 || access(text, F_OK) == 0)
+		return read_file(text, passphrase_file, out, complaint);
 	enum err err = inventory_find_digits(inventory, text, &row, complaint);
 	if (err == ERR_OK)
 		copy_row(row->certificate, &out->certificate);

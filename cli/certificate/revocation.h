@@ -8,7 +8,8 @@ struct revocation_target {
 };
 
 /* `text`: an identity, IDENTITY/KEYHASH, a certificate's file, or a serial or key hash of the inventory. ERR_NOT_FOUND, ERR_CONFIG. */
-enum err revocation_find_target(const struct inventory *inventory, const char *text, struct revocation_target *out, struct complaint *complaint);
+enum err revocation_find_target(const struct inventory *inventory, const char *text, const char *passphrase_file, struct revocation_target *out,
+                                struct complaint *complaint);
 
 enum revocation_risk {
 	REVOCATION_ROUTINE,

@@ -102,7 +102,7 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	struct revocation_target target;
 	struct certificate_summary own;
 	struct identity identity;
-	enum err err = revocation_find_target(&task->inventory, task->options->operand, &target, complaint);
+	enum err err = revocation_find_target(&task->inventory, task->options->operand, task->options->passphrase_file, &target, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (!identity_parse_short(&identity, target.certificate.identity))
@@ -156,7 +156,7 @@ static enum err record_certificate(struct certificate_task *task, struct complai
 	pki_certificates *chain = NULL;
 	struct pki_description description;
 	char identity[IDENTITY_TEXT_SIZE];
-	enum err err = pki_certificates_read(path, &chain, complaint);
+	enum err err = pki_certificates_load(path, task->options->passphrase_file, &chain, complaint);
 	if (err == ERR_OK)
 		err = pki_chain_describe(chain, path, &description, complaint);
 	if (err == ERR_OK) {

@@ -1,20 +1,18 @@
 #include "cli/key/escrow.h"
 #include "base/file.h"
 #include "base/text/format.h"
+#include "cli/key/import/import.h"
 #include "pki/key.h"
-#include "wire/encoding/openssl_key.h"
 #include <ctype.h>
 #include <errno.h>
 #include <openssl/core_names.h>
-#include <openssl/decoder.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define RECIPIENT_SIZE_MAX (64u << 10) /* bytes of the file */
 #define EXPONENT_MIN 65537             /* FIPS 186-5, A.1.1 */
 #define NAME_LABEL_SIZE_MAX 48         /* bytes of the label in a file's name */
 #define MAKE_ONE "`openssl genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:4096` makes a key, and `openssl pkey -pubout` prints its public half"
@@ -28,31 +26,18 @@ static const struct oaep_hash {
 
 /* ---- the recipient */
 
-static EVP_PKEY *decode_der(const uint8_t *der, size_t size)
+/* Whether a certificate that is no issuer's has another key, which may encrypt. `openssl req -x509` marks every certificate as an authority's. */
+static bool has_rival(const struct key_file *file, const EVP_PKEY *key)
 {
-	EVP_PKEY *key = openssl_key_from_certificate((struct bytes){ der, size });
-	if (!key)
-		key = openssl_key_from_info((struct bytes){ der, size }, false);
-	OSSL_DECODER_CTX *pkcs1 = key ? NULL : OSSL_DECODER_CTX_new_for_pkey(&key, "DER", "type-specific", "RSA", EVP_PKEY_PUBLIC_KEY, digest_context(), NULL);
-	if (pkcs1)
-		OSSL_DECODER_from_data(pkcs1, &der, &size);
-	OSSL_DECODER_CTX_free(pkcs1);
-	return key;
-}
-
-/* Of a chain, the first certificate counts. */
-static EVP_PKEY *decode_key(struct bytes file)
-{
-	char *name = NULL, *header = NULL;
-	uint8_t *der = NULL;
-	long size = 0;
-	BIO *text = BIO_new_mem_buf(file.data, (int)file.size);
-	EVP_PKEY *key = text && PEM_read_bio(text, &name, &header, &der, &size) ? decode_der(der, (size_t)size) : decode_der(file.data, file.size);
-	OPENSSL_free(name);
-	OPENSSL_free(header);
-	OPENSSL_free(der);
-	BIO_free(text);
-	return key;
+	for (size_t i = 0; i < file->certificate_count; i++) {
+		X509 *other = file->certificates[i];
+		bool is_rival = (X509_get_key_usage(other) & KU_KEY_ENCIPHERMENT) && EVP_PKEY_eq(X509_get0_pubkey(other), key) != 1;
+		for (size_t below = 0; is_rival && below < file->certificate_count; below++)
+			is_rival = below == i || X509_check_issued(other, file->certificates[below]) != X509_V_OK;
+		if (is_rival)
+			return true;
+	}
+	return false;
 }
 
 static enum err take_numbers(const EVP_PKEY *key, const char *source, struct escrow_recipient *out, struct complaint *complaint)
@@ -72,37 +57,57 @@ static enum err take_numbers(const EVP_PKEY *key, const char *source, struct esc
 	if (err == ERR_OK) {
 		out->modulus_size = (size_t)BN_bn2bin(modulus, out->modulus);
 		out->exponent_size = (size_t)BN_bn2bin(exponent, out->exponent);
-		snprintf(out->description, sizeof out->description, "the key in %.200s (RSA, %d bits, SHA-256 %s)", source, BN_num_bits(modulus),
-		         hex_format(out->hash, sizeof out->hash).text);
 	}
 	BN_free(modulus);
 	BN_free(exponent);
 	return err;
 }
 
-enum err escrow_parse_recipient(struct bytes file, const char *source, struct escrow_recipient *out, struct complaint *complaint)
+/* A damaged part may be the recipient's certificate, so an authority does not take its place. */
+static enum err choose_recipient(const struct key_file *file, struct escrow_recipient *out, struct complaint *complaint)
 {
-	if (file.size && memmem(file.data, file.size, "PRIVATE KEY-----", strlen("PRIVATE KEY-----")))
-		return complain(complaint, ERR_CONFIG, "%s has a private key, which belongs offline; give its public half, from `openssl pkey -pubout`", source);
-	EVP_PKEY *key = file.size ? decode_key(file) : NULL;
-	enum err err = key ? take_numbers(key, source, out, complaint)
-	                   : complain(complaint, ERR_CONFIG, "%s is not a public key or certificate in PEM (UTF-8) or DER; " MAKE_ONE, source);
-	EVP_PKEY_free(key);
+	X509 *leaf = chain_find_leaf(file);
+	const EVP_PKEY *key = file->public_key ? file->public_key : X509_get0_pubkey(leaf);
+	if (!key || has_rival(file, key) || (leaf && EVP_PKEY_eq(X509_get0_pubkey(leaf), key) != 1))
+		return complain(complaint, ERR_CONFIG, "%s: holds several keys or certificates that are not one chain, or no RSA key; give the recipient's alone",
+		                file->path);
+	bool is_authority = !file->public_key && X509_check_ca(leaf);
+	if (is_authority && *file->warning.text)
+		return complain(complaint, ERR_CONFIG, "%s", file->warning.text);
+	out->warning = file->warning;
+	if (is_authority)
+		complain(&out->warning, ERR_OK, "%s: the certificate is marked as an authority's, and its holder can open the escrow file; if that is meant, give "
+		         "the output of `openssl x509 -pubkey -noout` instead", file->path);
+	enum err err = take_numbers(key, file->path, out, complaint);
+	snprintf(out->description, sizeof out->description, "%.255s (RSA, %d bits, SHA-256 %.64s)", leaf ? import_format_subject(leaf).text : file->path,
+	         EVP_PKEY_get_bits(key), hex_format(out->hash, sizeof out->hash).text);
+	return err;
+}
+
+enum err escrow_parse_recipient(struct bytes content, const char *source, struct escrow_recipient *out, struct complaint *complaint)
+{
+	struct key_file file = { .path = source, .use = KEY_FILE_FOR_RECIPIENT };
+	enum err err = key_file_parse(&file, content, complaint);
+	if (file.has_private_part)
+		err = complain(complaint, ERR_CONFIG, "%s has a private key, which belongs offline; give its public half, from `openssl pkey -pubout`, or the "
+		               "certificate alone, from `openssl x509` or `openssl pkcs12 -nokeys`", source);
+	else if (err == ERR_OK)
+		err = choose_recipient(&file, out, complaint);
+	key_file_finish(&file);
 	ERR_clear_error();
 	return err;
 }
 
 static enum err read_recipient(const char *path, struct escrow_recipient *out, struct complaint *complaint)
 {
-	static uint8_t file[RECIPIENT_SIZE_MAX + 1];
-	FILE *in = fopen(path, "re"); /* it may be a pipe */
-	size_t size = in ? fread(file, 1, sizeof file, in) : 0;
-	enum err err = !in || ferror(in) ? complain(complaint, ERR_CONFIG, "--escrow %s: %s", path, strerror(errno)) : ERR_OK;
-	if (in)
-		fclose(in);
-	if (err == ERR_OK && size > RECIPIENT_SIZE_MAX)
-		return complain(complaint, ERR_CONFIG, "--escrow %s: more than %u bytes; give a public key or a certificate", path, RECIPIENT_SIZE_MAX);
-	return err == ERR_OK ? escrow_parse_recipient((struct bytes){ file, size }, path, out, complaint) : err;
+	struct secret *content = NULL;
+	enum err err = key_file_load(path, &content, complaint);
+	if (content)
+		err = escrow_parse_recipient((struct bytes){ content->data, content->size }, path, out, complaint);
+	secret_destroy(content);
+	if (err == ERR_OK && *out->warning.text)
+		fprintf(stderr, "craton: warning: %s\n", out->warning.text);
+	return err == ERR_OK ? ERR_OK : ERR_CONFIG;
 }
 
 enum err escrow_open(const char *recipient_file, const char *folder, struct escrow *out, struct complaint *complaint)

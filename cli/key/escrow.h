@@ -13,10 +13,12 @@ struct escrow_recipient {
 	size_t modulus_size, exponent_size;
 	uint8_t hash[SHA256_SIZE]; /* SHA-256 of the SubjectPublicKeyInfo */
 	char description[384];     /* for the operator: "CN=Escrow (RSA, 4096 bits, SHA-256 8f3a…)" */
+	struct complaint warning;  /* a reason to doubt the choice, which escrow_open prints; or empty */
 };
 
-/* An RSA public key or certificate, in PEM or DER. `source` names it in the complaint. ERR_CONFIG, also for a weak key. */
-enum err escrow_parse_recipient(struct bytes file, const char *source, struct escrow_recipient *out, struct complaint *complaint);
+/* An RSA public key, or the end of a chain in any order. `source` names it in the complaint. ERR_CONFIG, also for a weak key, a private key, or
+ * several recipients. */
+enum err escrow_parse_recipient(struct bytes content, const char *source, struct escrow_recipient *out, struct complaint *complaint);
 
 struct escrow {
 	struct escrow_recipient recipient;

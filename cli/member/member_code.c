@@ -175,7 +175,7 @@ static enum err provide_certificate(struct member_task *task, const char *name, 
 	const char *given = task->options->certificate;
 	enum err err = ERR_OK;
 	if (!task->chain && given)
-		err = pki_certificates_read(given, &task->chain, complaint) == ERR_OK ? ERR_OK : ERR_CONFIG;
+		err = pki_certificates_load(given, task->options->passphrase_file, &task->chain, complaint) == ERR_OK ? ERR_OK : ERR_CONFIG;
 	else if (!task->chain)
 		err = issue_certificate(task, name, key, &(struct bytes){ met->csr.data, met->csr.len }, complaint);
 	if (err == ERR_OK)

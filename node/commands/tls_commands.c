@@ -1,9 +1,9 @@
 #include "node/commands/commands_private.h"
-#include "base/file.h"
 #include "node/config/config_private.h"
 #include "node/config/service_user.h"
 #include "node/tls/tls_files.h"
 #include "node/tls/tls_renewal.h"
+#include "pki/certificate.h"
 #include "pki/csr.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -51,11 +51,13 @@ int tls_install_run(const struct options *options)
 {
 	const char *path = options->line.operands[0];
 	struct complaint complaint = { "" };
+	pki_certificates *certificates = NULL;
 	struct buf chain;
 	buf_init(&chain, PKI_CERTIFICATES_SIZE_MAX);
-	enum err err = file_read(path, &chain);
-	if (err != ERR_OK)
-		err = complain(&complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(err == ERR_TOO_BIG ? EFBIG : errno));
+	enum err err = pki_certificates_load(path, options->setup.passphrase_file, &certificates, &complaint) == ERR_OK ? ERR_OK : ERR_CONFIG;
+	if (err == ERR_OK)
+		err = pki_certificates_encode(certificates, &chain, &complaint);
+	pki_certificates_free(certificates);
 	if (err == ERR_OK)
 		err = service_user_become(options->config, options->so_pin, &complaint);
 	if (err == ERR_OK)

@@ -4,6 +4,7 @@
 #include "base/id.h"
 #include "base/text/format.h"
 #include "node/setup/setup_private.h"
+#include "pki/authority_change.h"
 #include "pki/csr.h"
 #include <errno.h>
 #include <glob.h>
@@ -48,9 +49,7 @@ static struct path locate_in_authority(const struct setup *setup, const char *na
 static bool is_same_list(const pki_certificates *list, const char *file)
 {
 	pki_certificates *other = NULL;
-	bool is_same = list && pki_certificates_read(file, &other, &(struct complaint){ "" }) == ERR_OK && sk_X509_num(list) == sk_X509_num(other);
-	for (int i = 0; is_same && i < sk_X509_num(list); i++)
-		is_same = X509_cmp(sk_X509_value(list, i), sk_X509_value(other, i)) == 0;
+	bool is_same = list && pki_certificates_read(file, &other, NULL) == ERR_OK && authority_list_has_all(list, other) && authority_list_has_all(other, list);
 	pki_certificates_free(other);
 	return is_same;
 }
@@ -116,7 +115,7 @@ static enum err read_company(struct setup *setup)
 	const char *file = options->authority_file ? options->authority_file : path_exists(copy) ? copy.text : path_exists(listed) ? listed.text : NULL;
 	if (!file)
 		return complain(&setup->complaint, ERR_CONFIG, "the authority of the certificate is not known; give --authority-file FILE");
-	return pki_certificates_read(file, &setup->company, &setup->complaint);
+	return pki_certificates_load(file, options->passphrase_file, &setup->company, &setup->complaint);
 }
 
 static enum err read_given(struct setup *setup, struct holder holder, const char *file, const char *key, struct given_certificate *out)
@@ -127,7 +126,7 @@ static enum err read_given(struct setup *setup, struct holder holder, const char
 	if (!key && !path_exists(holder.key))
 		return complain(&setup->complaint, ERR_CONFIG, "the key of %s is not known; give %skey FILE", file, option);
 	key = key ? key : holder.key.text;
-	enum err err = pki_certificates_read(file, &out->chain, &setup->complaint);
+	enum err err = out->chain ? ERR_OK : pki_certificates_load(file, setup->options->passphrase_file, &out->chain, &setup->complaint);
 	if (err == ERR_OK)
 		err = pki_chain_verify(out->chain, setup->company, &holder.identity, file, &setup->complaint);
 	if (err == ERR_OK)
@@ -137,16 +136,17 @@ static enum err read_given(struct setup *setup, struct holder holder, const char
 	return err;
 }
 
-/* Without --admin, a given certificate names the administrator. */
+/* Without --admin, a given certificate names the administrator. It is read only once, since it may come from a pipe. */
 static enum err read_given_admin(struct setup *setup)
 {
 	const struct setup_options *options = setup->options;
+	const char *file = options->admin_certificate;
 	struct pki_description description;
-	pki_certificates *chain = NULL;
-	if (options->admin_certificate && !options->admin && pki_certificates_read(options->admin_certificate, &chain, &setup->complaint) == ERR_OK &&
-	    pki_chain_describe(chain, options->admin_certificate, &description, &setup->complaint) == ERR_OK)
+	enum err err = file ? pki_certificates_load(file, options->passphrase_file, &setup->given_admin.chain, &setup->complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return err;
+	if (file && !options->admin && pki_chain_describe(setup->given_admin.chain, file, &description, NULL) == ERR_OK)
 		memcpy(setup->admin, description.identity.name, sizeof setup->admin);
-	pki_certificates_free(chain);
 	return read_given(setup, locate_admin(setup), options->admin_certificate, options->admin_key, &setup->given_admin);
 }
 

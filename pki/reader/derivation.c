@@ -1,6 +1,6 @@
 /* The work of deriving keys from a passphrase. The file chooses it, so a small one could keep the command busy for hours. */
 #include "pki/reader/key_file.h"
-#include <openssl/x509.h>
+#include <openssl/provider.h>
 
 #define TOO_MANY ((uint64_t)KEY_FILE_ITERATIONS_MAX + 1)
 
@@ -60,11 +60,19 @@ static uint64_t count_scheme(const X509_ALGOR *scheme)
 	return count;
 }
 
+/* OpenSSL's legacy provider has RC2 and DES, which Windows and Java have long used for exports. */
+void derivation_load_ciphers(void)
+{
+	static OSSL_PROVIDER *legacy;
+	if (!legacy)
+		legacy = OSSL_PROVIDER_try_load(digest_context(), "legacy", 1);
+}
+
 enum err derivation_charge(struct key_file *file, const X509_ALGOR *scheme, const ASN1_INTEGER *iterations, struct complaint *complaint)
 {
 	file->iterations += count_scheme(scheme) + (iterations ? read_count(iterations) : 0);
 	if (file->iterations <= KEY_FILE_ITERATIONS_MAX)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "%s: asks for more than %d iterations of key derivation. If you trust it, decrypt it with `openssl pkey` or "
-	                "`openssl pkcs12 -noenc`, and pipe the result into `craton key import - --label LABEL`", file->path, KEY_FILE_ITERATIONS_MAX);
+	                "`openssl pkcs12 -noenc`, and give the result through a pipe, with - as the file's name", file->path, KEY_FILE_ITERATIONS_MAX);
 }

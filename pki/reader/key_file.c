@@ -1,4 +1,6 @@
 #include "pki/reader/key_file.h"
+#include "base/terminal/output.h"
+#include "base/text/format.h"
 #include "base/text/shell_word.h"
 #include "pki/key.h"
 #include "pki/reader/pem_block.h"
@@ -9,10 +11,45 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
-#include <openssl/provider.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+static const struct {
+	unsigned parts; /* a bit for each enum key_file_part */
+	const char *wanted, *remedy;
+} uses[] = {
+	[KEY_FILE_FOR_IMPORT] = { 1U << KEY_FILE_PRIVATE_KEY | 1U << KEY_FILE_CERTIFICATE, "private key or certificate", "give the file of the private key" },
+	[KEY_FILE_FOR_CERTIFICATES] = { 1U << KEY_FILE_CERTIFICATE, "certificate", "give the file that the authority has issued" },
+	[KEY_FILE_FOR_KEY] = { 1U << KEY_FILE_PRIVATE_KEY, "private key", "give the file of the private key" },
+	[KEY_FILE_FOR_REQUEST] = { 1U << KEY_FILE_REQUEST, "certificate request", "`openssl req -new` makes one" },
+	[KEY_FILE_FOR_RECIPIENT] = { 1U << KEY_FILE_CERTIFICATE | 1U << KEY_FILE_PUBLIC_KEY, "public key or certificate", "give that of the offline key" },
+};
+
+void key_file_note(struct key_file *file, const char *format, ...)
+{
+	char words[sizeof *file->others];
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(words, sizeof words, format, arguments);
+	va_end(arguments);
+	for (size_t i = 0; i < file->other_count && i < KEY_FILE_OTHERS_MAX; i++)
+		if (strcmp(file->others[i], words) == 0)
+			return;
+	if (file->other_count < KEY_FILE_OTHERS_MAX)
+		memcpy(file->others[file->other_count], words, sizeof words);
+	file->other_count++;
+}
+
+bool key_file_admit(struct key_file *file, enum key_file_part part)
+{
+	static const char *const names[] = { "a private key", "a certificate", "a certificate request", "a public key" };
+	bool is_taken = uses[file->use].parts & 1U << part;
+	file->has_private_part |= part == KEY_FILE_PRIVATE_KEY;
+	if (!is_taken)
+		key_file_note(file, "%s", names[part]);
+	return is_taken;
+}
 
 bool key_file_has_key(const struct key_file *file)
 {
@@ -26,13 +63,14 @@ static enum err report_several_keys(const struct key_file *file, struct complain
 
 enum err key_file_add_key(struct key_file *file, EVP_PKEY *key, struct complaint *complaint)
 {
-	if (!key_file_has_key(file)) {
+	bool is_taken = key_file_admit(file, KEY_FILE_PRIVATE_KEY);
+	if (is_taken && !key_file_has_key(file)) {
 		file->key = key;
 		return ERR_OK;
 	}
 	bool is_same = file->key && EVP_PKEY_eq(file->key, key) == 1;
 	EVP_PKEY_free(key);
-	return is_same ? ERR_OK : report_several_keys(file, complaint);
+	return is_same || !is_taken ? ERR_OK : report_several_keys(file, complaint);
 }
 
 const struct parameter_set *key_file_find_unknown_set(const PKCS8_PRIV_KEY_INFO *info)
@@ -68,23 +106,29 @@ static enum err add_value(struct key_file *file, const PKCS8_PRIV_KEY_INFO *info
 
 enum err key_file_add_certificate(struct key_file *file, X509 *certificate, struct complaint *complaint)
 {
-	bool is_known = false;
-	for (size_t i = 0; i < file->certificate_count; i++)
-		is_known |= X509_cmp(file->certificates[i], certificate) == 0;
-	if (!is_known && file->certificate_count < KEY_FILE_CERTIFICATES_MAX) {
+	bool is_for_tls = file->use == KEY_FILE_FOR_CERTIFICATES, is_needed = key_file_admit(file, KEY_FILE_CERTIFICATE);
+	size_t count_max = is_for_tls ? KEY_FILE_AUTHORITIES_MAX : KEY_FILE_CERTIFICATES_MAX;
+	if (is_for_tls && sk_ASN1_OBJECT_num(X509_get0_reject_objects(certificate)) > 0) { /* a system's list also has the authorities that it forbids */
+		complain(&file->warning, ERR_OK, "%s: a certificate is marked as rejected; `openssl x509` prints it without the mark", file->path);
+		is_needed = false;
+	}
+	for (size_t i = 0; is_needed && i < file->certificate_count; i++)
+		is_needed = X509_cmp(file->certificates[i], certificate) != 0;
+	if (is_needed && file->certificate_count < count_max) {
 		file->certificates[file->certificate_count++] = certificate;
 		return ERR_OK;
 	}
 	X509_free(certificate);
-	if (is_known)
-		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "%s: holds more than %d certificates; keep only the key's chain", file->path, KEY_FILE_CERTIFICATES_MAX);
+	return is_needed ? complain(complaint, ERR_CONFIG, "%s: holds more than %zu certificates; keep only the key's chain", file->path, count_max) : ERR_OK;
 }
 
 void key_file_finish(struct key_file *file)
 {
 	EVP_PKEY_free(file->key);
-	file->key = NULL;
+	EVP_PKEY_free(file->public_key);
+	X509_REQ_free(file->request);
+	file->key = file->public_key = NULL;
+	file->request = NULL;
 	private_value_finish(&file->value);
 	while (file->certificate_count)
 		X509_free(file->certificates[--file->certificate_count]);
@@ -116,6 +160,8 @@ static enum err decode_pkcs7(struct key_file *file, struct bytes der, size_t *si
 	enum err err = message && PKCS7_type_is_signed(message) && message->d.sign ? ERR_OK : ERR_MALFORMED;
 	while (err == ERR_OK && sk_X509_num(message->d.sign->cert) > 0)
 		err = key_file_add_certificate(file, sk_X509_shift(message->d.sign->cert), complaint);
+	if (err == ERR_OK && sk_X509_CRL_num(message->d.sign->crl) > 0)
+		key_file_note(file, "a revocation list");
 	PKCS7_free(message);
 	*size = measure_taken(der, at);
 	return err;
@@ -134,7 +180,7 @@ static enum err decode_plain_value(struct key_file *file, struct bytes der, size
 {
 	const unsigned char *at = der.data;
 	PKCS8_PRIV_KEY_INFO *info = d2i_PKCS8_PRIV_KEY_INFO(NULL, &at, (long)der.size);
-	enum err err = add_value(file, info, complaint);
+	enum err err = !info || key_file_admit(file, KEY_FILE_PRIVATE_KEY) ? add_value(file, info, complaint) : ERR_OK;
 	PKCS8_PRIV_KEY_INFO_free(info);
 	*size = measure_taken(der, at);
 	return err;
@@ -164,16 +210,49 @@ static enum err decode_encrypted_key(struct key_file *file, struct bytes der, si
 	struct encrypted_key encrypted = { .pkcs8 = pkcs8 };
 	const X509_ALGOR *scheme;
 	X509_SIG_get0(pkcs8, &scheme, NULL);
-	enum err err = derivation_charge(file, scheme, NULL, complaint);
-	if (err == ERR_OK && !decrypt_pkcs8(&encrypted, &(struct secret){ (uint8_t[]){ 0 }, 0 }))
+	bool is_taken = key_file_admit(file, KEY_FILE_PRIVATE_KEY);
+	enum err err = is_taken && file->use != KEY_FILE_FOR_KEY ? derivation_charge(file, scheme, NULL, complaint) : ERR_OK; /* the owner has chosen that work */
+	derivation_load_ciphers();
+	if (is_taken && err == ERR_OK && !decrypt_pkcs8(&encrypted, &(struct secret){ (uint8_t[]){ 0 }, 0 }))
 		err = pki_passphrase_try(file->path, file->passphrase_file, decrypt_pkcs8, &encrypted, complaint);
 	X509_SIG_free(pkcs8);
-	if (err != ERR_OK)
+	if (!encrypted.info)
 		return err;
 	EVP_PKEY *key = EVP_PKCS82PKEY_ex(encrypted.info, digest_context(), NULL);
 	err = key ? key_file_add_key(file, key, complaint) : add_value(file, encrypted.info, complaint);
 	PKCS8_PRIV_KEY_INFO_free(encrypted.info);
 	return err;
+}
+
+/* A SubjectPublicKeyInfo, or PKCS #1. */
+static enum err decode_public_key(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+{
+	const unsigned char *at = der.data;
+	EVP_PKEY *key = d2i_PUBKEY_ex(NULL, &at, (long)der.size, digest_context(), NULL);
+	if (!key && !(key = d2i_PublicKey(EVP_PKEY_RSA, NULL, &at, (long)der.size)))
+		return ERR_MALFORMED;
+	*size = measure_taken(der, at);
+	bool is_another = file->public_key && EVP_PKEY_eq(file->public_key, key) != 1;
+	if (key_file_admit(file, KEY_FILE_PUBLIC_KEY) && !file->public_key)
+		file->public_key = key;
+	else
+		EVP_PKEY_free(key);
+	return is_another ? complain(complaint, ERR_CONFIG, "%s: holds several public keys; keep only one in it", file->path) : ERR_OK;
+}
+
+static enum err decode_request(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+{
+	(void)complaint;
+	const unsigned char *at = der.data;
+	X509_REQ *request = d2i_X509_REQ(NULL, &at, (long)der.size);
+	if (!request)
+		return ERR_MALFORMED;
+	*size = measure_taken(der, at);
+	if (key_file_admit(file, KEY_FILE_REQUEST) && !file->request)
+		file->request = request;
+	else
+		X509_REQ_free(request);
+	return ERR_OK;
 }
 
 static bool is_padding(struct bytes rest)
@@ -188,7 +267,7 @@ static bool is_padding(struct bytes rest)
 static enum err decode_der(struct key_file *file, struct bytes der, struct complaint *complaint)
 {
 	static enum err (*const decoders[])(struct key_file *, struct bytes, size_t *, struct complaint *) = {
-		decode_certificate, pkcs12_decode, decode_pkcs7, decode_encrypted_key, decode_plain_key, decode_plain_value,
+		decode_certificate, pkcs12_decode, decode_pkcs7, decode_request, decode_encrypted_key, decode_plain_key, decode_plain_value, decode_public_key,
 	};
 	do {
 		enum err err = ERR_MALFORMED;
@@ -223,37 +302,64 @@ static bool has_suffix(const char *text, const char *suffix)
 	return strlen(text) >= strlen(suffix) && strcmp(text + strlen(text) - strlen(suffix), suffix) == 0;
 }
 
-/* Parameters, public keys and requests often stand beside a key, and are left out. */
+/* By its type alone, so that a part that is not needed may be damaged or encrypted. Microsoft's authority calls PKCS #7 a CERTIFICATE. */
+static bool admit_block(struct key_file *file, const struct pem_block *block)
+{
+	const char *type = block->type;
+	bool is_further_key = has_suffix(type, "PRIVATE KEY") && file->use == KEY_FILE_FOR_KEY && file->has_private_part;
+	if ((is_further_key || (has_suffix(type, "REQUEST") && file->request)) && !*file->warning.text)
+		complain(&file->warning, ERR_OK, "%s:%u: is a further %s, and only the first counts", file->path, block->line, type);
+	if (has_suffix(type, "PRIVATE KEY") || has_suffix(type, "CERTIFICATE"))
+		return !is_further_key && key_file_admit(file, has_suffix(type, "KEY") ? KEY_FILE_PRIVATE_KEY : KEY_FILE_CERTIFICATE);
+	if (has_suffix(type, "PUBLIC KEY") || has_suffix(type, "CERTIFICATE REQUEST"))
+		return key_file_admit(file, has_suffix(type, "KEY") ? KEY_FILE_PUBLIC_KEY : KEY_FILE_REQUEST);
+	if (strstr(type, "PKCS") || strcmp(type, "CMS") == 0)
+		return true;
+	if (strcmp(type, "EC PARAMETERS") != 0) /* they repeat the curve of the key */
+		key_file_note(file, "the block %s in line %u", type, block->line);
+	return false;
+}
+
 static enum err decode_block(struct key_file *file, const struct pem_block *block, struct complaint *complaint)
 {
 	struct bytes der = { block->der->data, block->der->size };
 	if (strcmp(block->type, "OPENSSH PRIVATE KEY") == 0)
 		return openssh_decode(file, der, complaint);
-	if (*block->cipher) {
-		struct encrypted_key encrypted = { .block = block };
-		enum err err = pki_passphrase_try(file->path, file->passphrase_file, decrypt_block, &encrypted, complaint);
-		return err == ERR_OK ? key_file_add_key(file, encrypted.key, complaint) : err;
-	}
-	bool is_wanted = has_suffix(block->type, "PRIVATE KEY") || has_suffix(block->type, "CERTIFICATE") || strstr(block->type, "PKCS") ||
-	                 strcmp(block->type, "CMS") == 0;
-	return is_wanted ? decode_der(file, der, complaint) : ERR_OK;
+	if (!*block->cipher || !has_suffix(block->type, "PRIVATE KEY"))
+		return decode_der(file, der, complaint);
+	struct encrypted_key encrypted = { .block = block };
+	derivation_load_ciphers();
+	enum err err = pki_passphrase_try(file->path, file->passphrase_file, decrypt_block, &encrypted, complaint);
+	return err == ERR_OK ? key_file_add_key(file, encrypted.key, complaint) : err;
+}
+
+/* An import is followed by the deletion of its file, so it takes all or nothing. Other uses go on, as TLS does with its files. */
+static enum err report_damage(struct key_file *file, const struct complaint *damage, struct complaint *complaint)
+{
+	if (file->use == KEY_FILE_FOR_IMPORT)
+		return complain(complaint, ERR_CONFIG, "%s", damage->text);
+	if (!*file->warning.text)
+		file->warning = *damage;
+	return ERR_OK;
 }
 
 static enum err decode_pem(struct key_file *file, struct bytes content, struct complaint *complaint)
 {
 	struct pem_text text = { .name = file->path, .all = content };
-	for (;;) {
-		struct pem_block block;
-		enum err err = pem_text_take_block(&text, &block, complaint);
-		if (err != ERR_OK)
-			return err == ERR_NOT_FOUND ? ERR_OK : err;
-		err = decode_block(file, &block, complaint);
+	struct pem_block block;
+	struct complaint damage;
+	enum err err = ERR_OK;
+	while (err == ERR_OK && pem_text_take_block(&text, &block, &damage) != ERR_NOT_FOUND) {
+		bool is_taken = admit_block(file, &block);
+		if (!block.der && (is_taken || file->use == KEY_FILE_FOR_IMPORT))
+			err = ERR_MALFORMED;
+		else if (is_taken && (err = decode_block(file, &block, complaint)) == ERR_MALFORMED)
+			complain(&damage, err, "%s:%u: the %s is damaged, or of a kind that OpenSSL does not know; copy the file again", file->path, block.line, block.type);
 		secret_destroy(block.der);
 		if (err == ERR_MALFORMED)
-			return complain(complaint, ERR_CONFIG, "%s:%u: the %s is damaged, or of a kind that OpenSSL does not know", file->path, block.line, block.type);
-		if (err != ERR_OK)
-			return err;
+			err = report_damage(file, &damage, complaint);
 	}
+	return err;
 }
 
 /* ---- the file */
@@ -263,24 +369,27 @@ static bool has_word(struct bytes content, const char *word)
 	return memmem(content.data, content.size, word, strlen(word)) != NULL;
 }
 
-static bool has_prefix(struct bytes content, const char *prefix)
-{
-	return content.size >= strlen(prefix) && memcmp(content.data, prefix, strlen(prefix)) == 0;
-}
-
-static enum err explain_other_form(const struct key_file *file, struct bytes content, struct complaint *complaint)
+static enum err explain_lack(const struct key_file *file, struct bytes content, struct complaint *complaint)
 {
 	struct shell_word path = shell_word_quote(file->path);
-	if (has_prefix(content, "\xfe\xed\xfe\xed") || has_prefix(content, "\xce\xce\xce\xce"))
+	char held[384] = "";
+	if (*file->warning.text)
+		return complain(complaint, ERR_CONFIG, "%s", file->warning.text);
+	for (size_t i = 0; i < file->other_count && i < KEY_FILE_OTHERS_MAX; i++)
+		snprintf(held + strlen(held), sizeof held - strlen(held), "%s%s", i ? " and " : "", file->others[i]);
+	if (*held)
+		return complain(complaint, ERR_CONFIG, "%s: holds no %s, only %s; %s", file->path, uses[file->use].wanted, held, uses[file->use].remedy);
+	if (text_has_prefix(content.data, content.size, "\xfe\xed\xfe\xed") || text_has_prefix(content.data, content.size, "\xce\xce\xce\xce"))
 		return complain(complaint, ERR_CONFIG, "%s: is a Java key store; convert it: keytool -importkeystore -srckeystore %s -destkeystore FILE.p12",
 		                file->path, path.text);
 	if (has_word(content, "PuTTY-User-Key-File"))
-		return complain(complaint, ERR_CONFIG, "%s: is a key of PuTTY; convert it: puttygen %s -O private-openssh -o FILE", file->path, path.text);
-	if (has_word(content, "PUBLIC KEY") || has_prefix(content, "ssh-") || has_prefix(content, "ecdsa-sha2-"))
-		return complain(complaint, ERR_CONFIG, "%s: holds only a public key; give the file of the private key", file->path);
-	if (has_word(content, "CERTIFICATE REQUEST"))
-		return complain(complaint, ERR_CONFIG, "%s: holds only a certificate request; give the private key or the certificate", file->path);
-	return complain(complaint, ERR_CONFIG, "%s: holds no private key or certificate as PEM, DER or PKCS#12, or is damaged", file->path);
+		return complain(complaint, ERR_CONFIG, "%s: is a key of PuTTY; convert it: puttygen %s -O %s-openssh -o FILE", file->path, path.text,
+		                file->use == KEY_FILE_FOR_RECIPIENT ? "public" : "private");
+	if (has_word(content, "ssh-") || has_word(content, "ecdsa-sha2-") || has_word(content, "SSH2 PUBLIC KEY"))
+		return complain(complaint, ERR_CONFIG, "%s: holds only a public key, in a form of SSH; for --escrow, convert an RSA key: %s %s | "
+		                "ssh-keygen -e -m PKCS8 -f /dev/stdin", file->path, has_word(content, "SSH2") ? "ssh-keygen -i -f" : "cat", path.text);
+	return complain(complaint, ERR_CONFIG, "%s: is cut off or damaged, or holds no %s in a form that this host's OpenSSL knows%s", file->path,
+	                uses[file->use].wanted, file->use == KEY_FILE_FOR_IMPORT ? "; for an AES or HMAC key, give --type" : "");
 }
 
 static enum err decode_content(struct key_file *file, struct bytes content, struct complaint *complaint)
@@ -289,8 +398,10 @@ static enum err decode_content(struct key_file *file, struct bytes content, stru
 	if (!narrow)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	struct bytes text = { narrow->data, narrow->size };
+	/* An extension of a certificate in DER may quote a block. */
+	bool is_binary = text_has_prefix(content.data, content.size, "\x30\x81") || text_has_prefix(content.data, content.size, "\x30\x82");
 	enum err err = ERR_MALFORMED;
-	if (pem_text_has_block(text))
+	if (pem_text_has_block(text) && !is_binary)
 		err = decode_pem(file, text, complaint);
 	else if (*(const uint8_t *)content.data == DER_SEQUENCE)
 		err = decode_der(file, content, complaint);
@@ -301,22 +412,23 @@ static enum err decode_content(struct key_file *file, struct bytes content, stru
 	return err;
 }
 
-/* Several of OpenSSL's decoders take no context. Its legacy provider has RC2 and DES, which Windows and Java have long used for exports. */
+/* Several of OpenSSL's decoders take no context. */
 enum err key_file_parse(struct key_file *file, struct bytes content, struct complaint *complaint)
 {
-	static OSSL_PROVIDER *legacy;
 	if (!content.size)
-		return complain(complaint, ERR_CONFIG, "%s: is empty", file->path);
+		return complain(complaint, ERR_CONFIG, "%s: is empty%s", file->path, strcmp(file->path, "-") == 0 ? "; only one option can read stdin" : "");
 	if (content.size > KEY_FILE_SIZE_MAX)
 		return complain(complaint, ERR_CONFIG, "%s: is larger than %d bytes; is it the right file?", file->path, KEY_FILE_SIZE_MAX);
-	if (!legacy)
-		legacy = OSSL_PROVIDER_try_load(digest_context(), "legacy", 1);
 	OSSL_LIB_CTX *previous = OSSL_LIB_CTX_set0_default(digest_context());
 	enum err err = decode_content(file, content, complaint);
 	OSSL_LIB_CTX_set0_default(previous);
 	ERR_clear_error();
-	bool is_empty = err == ERR_OK && !key_file_has_key(file) && !file->certificate_count;
-	return err == ERR_MALFORMED || is_empty ? explain_other_form(file, content, complaint) : err;
+	if (!key_file_has_key(file) && !file->certificate_count && !file->request && !file->public_key)
+		return err == ERR_OK || err == ERR_MALFORMED ? explain_lack(file, content, complaint) : err;
+	if (err != ERR_MALFORMED)
+		return err;
+	complain(&file->warning, err, "%s: its end is cut off or damaged; copy the file again", file->path);
+	return report_damage(file, &file->warning, complaint);
 }
 
 /* A pipe is read too, so that a key need not touch a disk. NULL with errno. */
@@ -337,22 +449,33 @@ static struct secret *read_content(int fd)
 	return content;
 }
 
+static enum err load_content(const char *path, bool is_private, struct secret **out, struct complaint *complaint)
+{
+	bool is_input = strcmp(path, "-") == 0;
+	int fd = is_input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+	*out = NULL;
+	if (fd < 0)
+		return complain(complaint, errno == ENOENT || errno == ENOTDIR ? ERR_NOT_FOUND : ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
+	enum err err = is_private && !is_input ? secret_check_file(fd, path, complaint) : ERR_OK;
+	if (err == ERR_OK && !(*out = read_content(fd)))
+		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
+	close(fd);
+	return err;
+}
+
 enum err key_file_load(const char *path, struct secret **out, struct complaint *complaint)
 {
-	int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-	*out = fd >= 0 ? read_content(fd) : NULL;
-	enum err err = *out ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path, strerror(errno));
-	if (fd >= 0)
-		close(fd);
-	return err;
+	return load_content(path, false, out, complaint);
 }
 
 enum err key_file_read(struct key_file *file, struct complaint *complaint)
 {
 	struct secret *content = NULL;
-	enum err err = key_file_load(file->path, &content, complaint);
+	enum err err = load_content(file->path, file->use == KEY_FILE_FOR_KEY, &content, complaint);
 	if (content)
 		err = key_file_parse(file, (struct bytes){ content->data, content->size }, complaint);
 	secret_destroy(content);
+	if (err == ERR_OK && *file->warning.text)
+		output_printf(stderr, "%s: a part of a file is left out: %s\n", program_invocation_short_name, file->warning.text);
 	return err;
 }

@@ -110,7 +110,7 @@ static enum err decode_private_part(struct key_file *file, struct bytes part, st
 	if (cursor.failed)
 		return ERR_MALFORMED;
 	if (!is_rsa && !is_ecdsa && !is_ed25519)
-		return complain(complaint, ERR_CONFIG, "%s: of OpenSSH's keys, only RSA, ECDSA and Ed25519 can be imported, and none of a FIDO device", file->path);
+		return complain(complaint, ERR_CONFIG, "%s: of OpenSSH's keys, only RSA, ECDSA and Ed25519 can be read, and none of a FIDO device", file->path);
 	EVP_PKEY *key = is_ed25519 ? take_ed25519(&cursor) : take_key_of_numbers(&cursor, is_rsa);
 	return key ? key_file_add_key(file, key, complaint) : ERR_MALFORMED;
 }
@@ -128,7 +128,7 @@ enum err openssh_decode(struct key_file *file, struct bytes content, struct comp
 	if (cursor.failed || memcmp(magic, MAGIC, sizeof MAGIC) != 0 || key_count != 1)
 		return ERR_MALFORMED;
 	if (!is_text(cipher, "none"))
-		return complain(complaint, ERR_CONFIG, "%s: OpenSSH has encrypted the key; import a copy without the passphrase, and delete it afterwards: "
+		return complain(complaint, ERR_CONFIG, "%s: OpenSSH has encrypted the key; use a copy without the passphrase, and delete it afterwards: "
 		                "install -m 600 %s COPY && ssh-keygen -p -N '' -f COPY", file->path, shell_word_quote(file->path).text);
 	return decode_private_part(file, private_part, complaint);
 }

@@ -1,4 +1,5 @@
 #include "pki/reader/pem_block.h"
+#include "base/text/format.h"
 #include <ctype.h>
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -116,9 +117,10 @@ enum err pem_text_take_block(struct pem_text *text, struct pem_block *out, struc
 	out->line = count_line(text, begin);
 	const char *type = begin + strlen(BEGIN_LINE), *dashes = find_word(type, end, DASHES);
 	const char *body = dashes ? dashes + strlen(DASHES) : end, *body_end = find_word(body, end, DASHES);
-	if (!body_end || find_word(body_end, end, END_LINE) != body_end)
+	snprintf(out->type, sizeof out->type, "%.*s", dashes ? (int)(dashes - type) : 0, type);
+	text->at = (size_t)(type - all);
+	if (!body_end || !text_has_prefix(body_end, (size_t)(end - body_end), END_LINE))
 		return complain(complaint, ERR_CONFIG, "%s:%u: the block has no END line; copy the file again", text->name, out->line);
-	snprintf(out->type, sizeof out->type, "%.*s", (int)(dashes - type), type);
 	text->at = (size_t)(body_end - all) + strlen(END_LINE);
 	body = take_cipher(body, body_end, out);
 	out->der = pem_text_decode((struct bytes){ body, (size_t)(body_end - body) });

@@ -22,7 +22,7 @@ struct pem_block {
 /* A copy without byte-order marks and zero bytes, which turns the ASCII characters of UTF-16 into bytes. NULL without memory. */
 struct secret *pem_text_narrow(struct bytes raw);
 bool pem_text_has_block(struct bytes text);
-/* ERR_NOT_FOUND at the end; ERR_CONFIG for a damaged block. */
+/* ERR_NOT_FOUND at the end; ERR_CONFIG for a damaged block, which has no `der`; the next call goes on behind it. */
 enum err pem_text_take_block(struct pem_text *text, struct pem_block *out, struct complaint *complaint);
 /* NULL if the text is not Base64 (RFC 4648, 4), or there is no memory. */
 struct secret *pem_text_decode(struct bytes text);

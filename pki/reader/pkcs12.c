@@ -1,4 +1,5 @@
 /* PKCS12_parse would keep the first key of a Java key store and drop the others without a word, so the bags are read one by one. */
+#include "base/text/shell_word.h"
 #include "pki/key.h"
 #include "pki/reader/key_file.h"
 #include <openssl/pkcs12.h>
@@ -18,6 +19,7 @@ struct archive {
 	size_t key_count;
 	char aliases[384];    /* the aliases of all keys, for a complaint */
 	bool has_wanted_key;
+	bool has_wrong_mac, has_decrypted; /* with the password that is being tried */
 	enum err err;
 	struct complaint *complaint;
 };
@@ -28,6 +30,8 @@ static void keep_key(struct archive *archive, EVP_PKEY *key, const char *alias)
 	size_t size = strlen(archive->aliases);
 	snprintf(archive->aliases + size, sizeof archive->aliases - size, "%s\"%s\"", size ? ", " : "", alias);
 	archive->key_count++;
+	if (file->key)
+		key_file_note(file, "the private key \"%s\"", archive->has_wanted_key ? alias : file->alias);
 	if (archive->has_wanted_key) {
 		EVP_PKEY_free(key);
 		return;
@@ -60,6 +64,7 @@ static bool read_key(struct archive *archive, PKCS12_SAFEBAG *bag)
 	const PKCS8_PRIV_KEY_INFO *info = is_plain ? PKCS12_SAFEBAG_get0_p8inf(bag) : decrypted;
 	EVP_PKEY *key = info ? EVP_PKCS82PKEY(info) : NULL;
 	const struct parameter_set *unknown = key_file_find_unknown_set(info);
+	archive->has_decrypted |= decrypted != NULL;
 	PKCS8_PRIV_KEY_INFO_free(decrypted);
 	if (unknown)
 		archive->err = complain(archive->complaint, ERR_CONFIG, "%s: holds an %s key, which only OpenSSL 3.5 or later takes from PKCS#12; convert the "
@@ -82,18 +87,27 @@ static bool read_certificate(struct archive *archive, const PKCS12_SAFEBAG *bag)
 	return certificate != NULL;
 }
 
+static void note_bag(struct key_file *file, PKCS12_SAFEBAG *bag, int type)
+{
+	char *alias = PKCS12_get_friendlyname(bag);
+	key_file_note(file, "the %s \"%s\"", type == NID_secretBag ? "secret key" : type == NID_crlBag ? "revocation list" : "unknown entry", alias ? alias : "");
+	OPENSSL_free(alias);
+}
+
 static bool read_bags(struct archive *archive, const bag_list *bags, unsigned depth)
 {
 	bool is_read = bags && depth < NESTING_MAX;
 	for (int i = 0; is_read && i < sk_PKCS12_SAFEBAG_num(bags); i++) {
 		PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(bags, i);
 		int type = PKCS12_SAFEBAG_get_nid(bag);
-		if (type == NID_keyBag || type == NID_pkcs8ShroudedKeyBag)
-			is_read = read_key(archive, bag);
+		if (type == NID_keyBag || type == NID_pkcs8ShroudedKeyBag) /* if the MAC fails, a key may be the only proof of the password */
+			is_read = (!key_file_admit(archive->file, KEY_FILE_PRIVATE_KEY) && !archive->has_wrong_mac) || read_key(archive, bag);
 		else if (type == NID_certBag && PKCS12_SAFEBAG_get_bag_nid(bag) == NID_x509Certificate)
 			is_read = read_certificate(archive, bag);
 		else if (type == NID_safeContentsBag)
 			is_read = read_bags(archive, PKCS12_SAFEBAG_get0_safes(bag), depth + 1);
+		else
+			note_bag(archive->file, bag, type);
 	}
 	return is_read;
 }
@@ -109,10 +123,11 @@ static bool read_safes(struct archive *archive)
 {
 	STACK_OF(PKCS7) *safes = PKCS12_unpack_authsafes(archive->pkcs12);
 	bool is_read = safes != NULL;
-	for (int i = 0; is_read && i < sk_PKCS7_num(safes); i++) {
+	for (int i = 0; archive->err == ERR_OK && i < sk_PKCS7_num(safes); i++) {
 		PKCS7 *safe = sk_PKCS7_value(safes, i);
 		bag_list *bags = PKCS7_type_is_data(safe) ? PKCS12_unpack_p7data(safe) : decrypt_safe(archive, safe);
-		is_read = read_bags(archive, bags, 0);
+		archive->has_decrypted |= bags && !PKCS7_type_is_data(safe);
+		is_read &= read_bags(archive, bags, 0);
 		sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
 	}
 	sk_PKCS7_pop_free(safes, PKCS7_free);
@@ -127,7 +142,18 @@ static bool verify_mac(struct archive *archive)
 	return charge_scheme(archive, scheme, iterations) && PKCS12_verify_mac(archive->pkcs12, archive->password, archive->password_size);
 }
 
-/* Whether the password is right, or archive->err is set. Without a MAC, only decrypting tells. */
+static enum err report_failure(const struct archive *archive)
+{
+	const char *path = archive->file->path;
+	if (archive->has_wrong_mac)
+		return complain(archive->complaint, ERR_CONFIG, "%s: the passphrase is right, but the integrity check fails: the file is damaged, or has PBMAC1, which "
+		                "needs OpenSSL 3.4. If you trust it, give it as - through a pipe from: openssl pkcs12 -nomacver -noenc -in %s", path,
+		                shell_word_quote(path).text);
+	return complain(archive->complaint, ERR_CONFIG, "%s: the passphrase is right, but a part cannot be read: it has a passphrase of its own, or a cipher or "
+	                "type of key that this host's OpenSSL lacks; export it again with one passphrase and AES", path);
+}
+
+/* Whether the password is right, or archive->err is set. Without a MAC that is right, only decrypting tells. */
 static bool open_archive(void *context, const struct secret *password)
 {
 	struct archive *archive = context;
@@ -137,28 +163,34 @@ static bool open_archive(void *context, const struct secret *password)
 	archive->key_count = 0;
 	archive->aliases[0] = '\0';
 	archive->file->iterations = archive->iterations;
-	if (has_mac && !verify_mac(archive))
+	archive->has_wrong_mac = has_mac && !verify_mac(archive);
+	if (archive->has_wrong_mac && password->data && !password->size) /* NULL is tried next */
 		return archive->err != ERR_OK;
-	if (read_safes(archive) || archive->err != ERR_OK)
+	if ((read_safes(archive) && !archive->has_wrong_mac) || archive->err != ERR_OK)
 		return true;
-	if (has_mac)
-		archive->err = complain(archive->complaint, ERR_CONFIG,
-		                        "%s: the passphrase is right, but a part cannot be decrypted: it has a passphrase of its own, or a cipher that this "
-		                        "host's OpenSSL lacks; export it again with one passphrase and AES", archive->file->path);
-	return has_mac;
+	if (archive->has_decrypted || (has_mac && !archive->has_wrong_mac))
+		archive->err = report_failure(archive);
+	EVP_PKEY_free(archive->file->key);
+	archive->file->key = NULL;
+	archive->has_wanted_key = false;
+	return archive->err != ERR_OK;
 }
 
 static enum err read_archive(struct archive *archive)
 {
 	const struct key_file *file = archive->file;
 	static uint8_t empty[1];
+	derivation_load_ciphers();
 	bool is_open = open_archive(archive, &(struct secret){ empty, 0 }) || open_archive(archive, &(struct secret){ NULL, 0 });
+	if (!is_open && (file->use == KEY_FILE_FOR_RECIPIENT || file->use == KEY_FILE_FOR_REQUEST))
+		return complain(archive->complaint, ERR_CONFIG, "%s: is PKCS#12 with a passphrase, which this option does not take; this prints its certificates: "
+		                "openssl pkcs12 -legacy -nokeys -in %s", file->path, shell_word_quote(file->path).text);
 	enum err err = is_open ? ERR_OK : pki_passphrase_try(file->path, file->passphrase_file, open_archive, archive, archive->complaint);
 	if (err != ERR_OK || archive->err != ERR_OK)
 		return err != ERR_OK ? err : archive->err;
 	if (archive->key_count > 1 && !archive->has_wanted_key)
-		return complain(archive->complaint, ERR_CONFIG, "%s: holds %zu private keys; choose one with --label: %s", file->path, archive->key_count,
-		                archive->aliases);
+		return complain(archive->complaint, ERR_CONFIG, "%s: holds %zu private keys; choose one with %s: %s", file->path, archive->key_count,
+		                file->use == KEY_FILE_FOR_KEY ? "`keytool -importkeystore -srcalias`" : "--label", archive->aliases);
 	return ERR_OK;
 }
 

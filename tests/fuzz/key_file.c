@@ -1,10 +1,23 @@
-/* The bytes of a file for `craton key import`. */
+/* The bytes of a user's file, for `craton key import` and for one other use. */
+#include "base/array.h"
 #include "cli/key/import/chain.h"
 #include "cli/key/import/key_parts.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 
 #define ITERATIONS_LEFT 10000 /* keeps each input quick */
+
+/* KEY_FILE_FOR_KEY is left out: it derives without a limit, and has no decoder of its own. */
+static void parse_for_other_use(struct bytes content)
+{
+	static const enum key_file_use uses[] = { KEY_FILE_FOR_CERTIFICATES, KEY_FILE_FOR_REQUEST, KEY_FILE_FOR_RECIPIENT };
+	struct key_file file = { .path = "input", .passphrase_file = "", .use = uses[content.size % COUNT(uses)] };
+	struct complaint complaint = { "" };
+	file.iterations = KEY_FILE_ITERATIONS_MAX - ITERATIONS_LEFT;
+	enum err err = key_file_parse(&file, content, &complaint);
+	assert(err == ERR_OK ? !key_file_has_key(&file) && (file.certificate_count || file.request || file.public_key) : complaint.text[0]);
+	key_file_finish(&file);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -23,5 +36,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	chain_find_leaf(&file);
 	attribute_list_finish(&public_key);
 	key_file_finish(&file);
+	parse_for_other_use((struct bytes){ data, size });
 	return 0;
 }

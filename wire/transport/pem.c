@@ -10,6 +10,8 @@
 #define BEGIN_LINE "-----BEGIN "
 #define END_LINE "-----END "
 #define DASHES "-----"
+#define SIGNED_DATA_OID "\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02"
+#define SIGNED_DATA_BASE64 "JKoZIhvcNAQcC" /* Microsoft's authority puts PKCS #7 under BEGIN CERTIFICATE */
 
 /* ---- blocks */
 
@@ -66,15 +68,16 @@ static enum err complain_of_format(struct bytes text, const char *name, bool is_
 	if (is_pkcs12(text))
 		return complain(complaint, ERR_CONFIG, "%s: holds no %s in PEM form, but PKCS #12; convert it: openssl pkcs12 %s -in %s -out FILE", name, wanted,
 		                is_key ? "-nocerts -noenc" : "-nokeys", shell_word_quote(name).text);
+	bool is_pkcs7 = has_word(text, BEGIN_LINE "PKCS7") || has_word(text, SIGNED_DATA_OID) || has_word(text, SIGNED_DATA_BASE64);
+	if (!is_key && is_pkcs7)
+		return complain(complaint, ERR_CONFIG, "%s: holds no %s in PEM form, but PKCS #7; convert it: openssl pkcs7%s -print_certs -in %s -out FILE", name,
+		                wanted, is_der(text) ? " -inform der" : "", shell_word_quote(name).text);
 	if (is_der(text))
 		return complain(complaint, ERR_CONFIG, "%s: holds no %s in PEM form, but DER; convert it: openssl %s -inform der -in %s -out FILE", name, wanted,
 		                is_key ? "pkey" : "x509", shell_word_quote(name).text);
 	if (bom_is_utf16(text.data, text.size))
 		return complain(complaint, ERR_CONFIG, "%s: holds no %s in PEM form, but UTF-16; convert it: iconv -f utf-16 -t utf-8 %s >FILE", name, wanted,
 		                shell_word_quote(name).text);
-	if (!is_key && has_word(text, BEGIN_LINE "PKCS7"))
-		return complain(complaint, ERR_CONFIG, "%s: holds no %s in PEM form, but PKCS #7; convert it: openssl pkcs7 -print_certs -in %s -out FILE", name,
-		                wanted, shell_word_quote(name).text);
 	return complain(complaint, ERR_CONFIG, "%s: holds no %s in PEM form", name, wanted);
 }
 

@@ -109,6 +109,7 @@ static enum err parse_pkcs12(PKCS12 *pkcs12, const char *passphrase, const char 
 /* As Windows exports it. */
 static PKCS12 *create_old_pkcs12(const char *password)
 {
+	derivation_load_ciphers();
 	OSSL_LIB_CTX *previous = OSSL_LIB_CTX_set0_default(digest_context());
 	PKCS12 *pkcs12 = PKCS12_create(password, "web", sample.key, sample.certificates[0], NULL, NID_pbe_WithSHA1And3_Key_TripleDES_CBC,
 	                               NID_pbe_WithSHA1And40BitRC2_CBC, 1, 1, 0);

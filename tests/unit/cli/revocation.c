@@ -61,7 +61,7 @@ static void merge_inventory(void)
 static void check_target(const char *text, const char *identity, uint8_t key)
 {
 	struct revocation_target target;
-	CU_ASSERT_EQUAL_FATAL(revocation_find_target(&inventory, text, &target, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(revocation_find_target(&inventory, text, NULL, &target, NULL), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(target.certificate.identity, identity);
 	CU_ASSERT_EQUAL(target.has_key ? target.certificate.key[SHA256_SIZE - 1] : 0, key);
 }
@@ -69,7 +69,7 @@ static void check_target(const char *text, const char *identity, uint8_t key)
 static enum err find_target(const char *text)
 {
 	struct revocation_target target;
-	return revocation_find_target(&inventory, text, &target, NULL);
+	return revocation_find_target(&inventory, text, NULL, &target, NULL);
 }
 
 static void operand_is_an_identity_a_serial_or_a_key_hash(void)
