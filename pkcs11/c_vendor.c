@@ -10,30 +10,30 @@ static void raise_barrier_index(struct library *library, uint64_t index)
 		;
 }
 
-/* SlotInfo needs neither the token nor a login, and nodes of every release know it. */
-static CK_RV send_barrier(struct library *library, bool waits)
+static CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look, Craton__Reply **reply)
 {
 	struct request request = REQUEST_INIT;
 	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
-	Craton__Reply *reply;
-	body.is_barrier = true;
+	body.is_barrier = is_barrier;
 	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
 	request.message.slot_info = &body;
-	request.is_look = !waits;
-	CK_RV rv = request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, &reply);
-	if (rv == CKR_OK)
-		raise_barrier_index(library, reply->index);
-	reply_free(reply);
-	return rv == CKR_FUNCTION_FAILED ? CKR_CRATON_NOT_CURRENT : rv; /* FAULT_NO_MAJORITY */
+	request.is_look = is_look;
+	return request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, reply);
 }
 
+/* SlotInfo needs neither the token nor a login, and nodes of every release know it. */
 static CK_RV vendor_synchronize(CK_SESSION_HANDLE handle, CK_BBOOL waits)
 {
 	struct session *session;
+	Craton__Reply *reply;
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	return session_leave(session, send_barrier(session->library, waits != CK_FALSE));
+	rv = request_slot_info(session->library, true, waits == CK_FALSE, &reply);
+	if (rv == CKR_OK)
+		raise_barrier_index(session->library, reply->index);
+	reply_free(reply);
+	return session_leave(session, rv == CKR_FUNCTION_FAILED ? CKR_CRATON_NOT_CURRENT : rv); /* FAULT_NO_MAJORITY */
 }
 
 static CK_RV request_backup_state(struct library *library, struct object *object, CK_ULONG *state)
@@ -72,15 +72,11 @@ static CK_RV vendor_get_backup_state(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE 
 static CK_RV vendor_get_pin_generation(CK_SESSION_HANDLE handle, CK_ULONG *generation)
 {
 	struct session *session;
-	struct request request = REQUEST_INIT;
-	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
 	Craton__Reply *reply = NULL;
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
-	request.message.slot_info = &body;
-	rv = generation ? request_send(session->library, &request, CRATON__REPLY__BODY_SLOT_INFO, &reply) : CKR_ARGUMENTS_BAD;
+	rv = generation ? request_slot_info(session->library, false, false, &reply) : CKR_ARGUMENTS_BAD;
 	if (rv == CKR_OK)
 		*generation = (CK_ULONG)reply->slot_info->pin_generation;
 	reply_free(reply);

@@ -1,10 +1,7 @@
 #include "store/backup_mark.h"
 #include "base/array.h"
-#include "store/history.h"
 #include "store/parts.h"
 #include <string.h>
-
-#define CLOCKS_APART_MS (10 * 60 * 1000LL) /* the margin between a leader's time and that of the node that took the backup */
 
 static enum err read_mark(struct database *database, struct backup_mark *out)
 {
@@ -13,17 +10,6 @@ static enum err read_mark(struct database *database, struct backup_mark *out)
 	*out = (struct backup_mark){ numbers[0], numbers[1], numbers[2], (int64_t)numbers[3] };
 	return err;
 }
-
-/* The leader's time of the first request at or after this index that still has a record. ERR_NOT_FOUND. */
-static enum err find_request_time(struct database *database, uint64_t index, int64_t *time_ms)
-{
-	uint64_t number = 0;
-	enum err err = database_read_number(database, DATABASE_BIND(database, REQUEST_TIME_FROM, SQL_INT(index)), &number);
-	*time_ms = (int64_t)number;
-	return err;
-}
-
-/* ---- writing */
 
 static enum err write_mark(struct directory *directory, const struct backup_mark *mark)
 {
@@ -60,12 +46,12 @@ static enum err note_change(struct directory *directory)
 static enum err advance_unsaved_time(struct directory *directory, struct backup_mark *mark)
 {
 	bool is_pruned;
-	int64_t time_ms = 0;
+	uint64_t time_ms = 0;
 	enum err err = table_request_forgotten(directory, mark->backup_index, &is_pruned);
 	if (err == ERR_OK && !is_pruned)
-		err = find_request_time(&directory->writer, mark->backup_index + 1, &time_ms);
-	if (time_ms > mark->unsaved_ms)
-		mark->unsaved_ms = time_ms;
+		err = database_read_number(&directory->writer, DATABASE_BIND(&directory->writer, REQUEST_TIME_AFTER, SQL_INT(mark->backup_index)), &time_ms);
+	if ((int64_t)time_ms > mark->unsaved_ms)
+		mark->unsaved_ms = (int64_t)time_ms;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -100,90 +86,12 @@ enum err backup_mark_note_event(struct directory *directory, const Craton__Event
 	}
 }
 
-/* ---- reading */
-
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out)
 {
 	struct database *reader = NULL;
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = read_mark(reader, out);
-	readers_return(directory->readers, reader);
-	return err;
-}
-
-enum err backup_view_read(struct database *reader, struct backup_view *out)
-{
-	uint64_t taken_ms = 0;
-	*out = (struct backup_view){ .reader = reader };
-	enum err err = level_read(reader, &out->level);
-	if (err == ERR_OK)
-		err = read_mark(reader, &out->mark);
-	if (err == ERR_OK) /* SQLite converts the decimal text */
-		err = database_read_number(reader, DATABASE_BIND(reader, SETTING_READ, SQL_TEXT(SETTING_BACKUP)), &taken_ms);
-	out->taken_ms = (int64_t)taken_ms;
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-/* The history has no time of the last change, and hides an undelete. The records of requests bound both: undeleting an object sets its version, and
- * undeleting a slot its generation. A backup that is dated in the future tells nothing. */
-static enum err judge_by_time(const struct backup_view *view, const struct slot_record *slot, uint64_t version, const Craton__HistoryStep *created,
-                              Craton__InBackup *out)
-{
-	int64_t changed_ms;
-	if (view->taken_ms < 0 || view->taken_ms - CLOCKS_APART_MS > clock_wall_ms())
-		return ERR_OK;
-	enum err err = find_request_time(view->reader, version > slot->generation ? version : slot->generation, &changed_ms);
-	if (err == ERR_OK && changed_ms < view->taken_ms - CLOCKS_APART_MS)
-		*out = CRATON__IN_BACKUP__IN_BACKUP_HAS;
-	else if (created && created->time_ms > view->taken_ms + CLOCKS_APART_MS)
-		*out = CRATON__IN_BACKUP__IN_BACKUP_LACKS;
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-enum err backup_view_judge(const struct backup_view *view, const struct slot_record *slot, uint64_t version, const Craton__ObjectHistory *history,
-                           Craton__InBackup *out)
-{
-	uint64_t index = view->mark.backup_index;
-	*out = CRATON__IN_BACKUP__IN_BACKUP_UNKNOWN;
-	if (history->added_index > index || slot->undeleted_index > index)
-		*out = CRATON__IN_BACKUP__IN_BACKUP_LACKS;
-	else if (index)
-		*out = version > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER : CRATON__IN_BACKUP__IN_BACKUP_HAS;
-	else if (view->taken_ms)
-		return judge_by_time(view, slot, version, history->created, out);
-	else if (view->level >= BACKUP_LEVEL) /* below it, the cluster does not note its backups */
-		*out = CRATON__IN_BACKUP__IN_BACKUP_LACKS;
-	return ERR_OK;
-}
-
-static enum err judge_row(const struct backup_view *view, const struct slot_record *slot, uint64_t place, uint64_t version, Craton__InBackup *out)
-{
-	struct packed_history packed = { .size = 0 };
-	enum err err = view->level >= HISTORY_LEVEL ? history_read_at(view->reader, place, &packed) : ERR_OK;
-	if (err != ERR_OK)
-		return err;
-	Craton__ObjectHistory *history = craton__object_history__unpack(NULL, packed.size, packed.data);
-	err = history ? backup_view_judge(view, slot, version, history, out) : ERR_NO_MEMORY;
-	craton__object_history__free_unpacked(history, NULL);
-	return err;
-}
-
-enum err directory_find_in_backup(struct directory *directory, uint32_t slot, const struct id *id, Craton__InBackup *out)
-{
-	struct database *reader = NULL;
-	struct slot_record record;
-	struct backup_view view;
-	enum err err = directory_slot(directory, slot, &record);
-	if (err == ERR_OK)
-		err = readers_begin(directory->readers, &reader);
-	if (err == ERR_OK)
-		err = backup_view_read(reader, &view);
-	sqlite3_stmt *row = err == ERR_OK ? DATABASE_BIND(reader, HISTORY_PLACE, SQL_INT(slot), SQL_ID(id)) : NULL;
-	if (err == ERR_OK)
-		err = database_step(reader, row);
-	if (err == ERR_OK)
-		err = judge_row(&view, &record, column_u64(row, 0), column_u64(row, 1), out);
 	readers_return(directory->readers, reader);
 	return err;
 }

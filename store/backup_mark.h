@@ -10,23 +10,8 @@ struct backup_mark {
 	int64_t unsaved_ms;    /* the leader's time of the oldest change after backup_index, or an earlier time; 0: there is no such change */
 };
 
-/* ---- any thread */
-
+/* Any thread. */
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out);
-/* Whether the latest backup has this object. HAS and OLDER are certain. LACKS is also the answer for an object that was undeleted after the backup.
- * Without a recorded index it goes by times, and is UNKNOWN where they are close or no longer known. ERR_NOT_FOUND. */
-enum err directory_find_in_backup(struct directory *directory, uint32_t slot, const struct id *id, Craton__InBackup *out);
-
-/* The same for many objects, within one read transaction. */
-struct backup_view {
-	struct database *reader;
-	uint32_t level;
-	struct backup_mark mark;
-	int64_t taken_ms; /* SETTING_BACKUP; 0: not set */
-};
-enum err backup_view_read(struct database *reader, struct backup_view *out);
-enum err backup_view_judge(const struct backup_view *view, const struct slot_record *slot, uint64_t version, const Craton__ObjectHistory *history,
-                           Craton__InBackup *out);
 
 /* ---- the raft thread, inside a batch. Each does nothing below the level. */
 

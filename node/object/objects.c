@@ -1,7 +1,7 @@
 /* Objects as such: destroyed, read, measured, found. */
 #include "node/object/object.h"
 #include "node/request/audit.h"
-#include "store/backup_mark.h"
+#include "store/history.h"
 #include <stdlib.h>
 
 static CK_RV destroy_found(struct context *context, const struct id *key, struct request_record *record)
@@ -128,12 +128,18 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
 	return CKR_OK;
 }
 
+/* From the object's entry in the inventory. */
 static CK_RV answer_in_backup(struct context *context, const Craton__Object *object, Craton__GetAttributesReply *body)
 {
-	struct id id;
-	id_from_bytes(&id, object->id.data, object->id.len);
-	enum err err = directory_find_in_backup(context->node->directory, object->slot, &id, &body->in_backup);
-	return err == ERR_NOT_FOUND ? CKR_OBJECT_HANDLE_INVALID : context_fail_err(context, err, "reading an object");
+	struct attribute_list view = object_list(object);
+	Craton__Attribute *unique_id = (Craton__Attribute *)(uintptr_t)attribute_list_get(&view, CKA_UNIQUE_ID); /* read only */
+	Craton__InventoryRequest request = { .slot = object->slot, .match = &unique_id, .n_match = 1 };
+	Craton__InventoryPage *page = NULL;
+	enum err err = unique_id ? directory_inventory(context->node->directory, &request, &page) : ERR_OK;
+	if (page && page->n_entries == 1)
+		body->in_backup = page->entries[0]->in_backup;
+	craton__inventory_page__free_unpacked(page, NULL);
+	return context_fail_err(context, err, "reading an object");
 }
 
 CK_RV answer_get_attributes(struct context *context)

@@ -2,8 +2,6 @@
 #include "wire/encoding/key_state.h"
 #include <string.h>
 
-#define SOURCE_HEAD_SIZE (ID_SIZE + 1)
-
 /* Escaping waits until a sum is created, unless the label does not fit. */
 static void copy_label(struct usage_object *out, const ProtobufCBinaryData *label)
 {
@@ -16,32 +14,18 @@ static void copy_label(struct usage_object *out, const ProtobufCBinaryData *labe
 	}
 }
 
-static void read_copy_source(struct usage_object *out, const Craton__Attribute *source)
-{
-	const ProtobufCBinaryData *value = source ? &source->value : NULL;
-	if (!value || value->len < SOURCE_HEAD_SIZE)
-		return;
-	size_t key_id_size = value->data[ID_SIZE], label_at = SOURCE_HEAD_SIZE + key_id_size;
-	if (key_id_size > sizeof out->key_id || label_at > value->len)
-		return;
-	out->is_token = out->is_copy = true;
-	memcpy(out->id.bytes, value->data, ID_SIZE);
-	memcpy(out->key_id, value->data + SOURCE_HEAD_SIZE, key_id_size);
-	out->key_id_size = key_id_size;
-	copy_label(out, &(ProtobufCBinaryData){ value->len - label_at, value->data + label_at });
-}
-
 void usage_object_init(struct usage_object *out, const ProtobufCBinaryData *id, const struct attribute_list *attributes)
 {
 	out->label_size = out->key_id_size = 0;
 	out->is_token = id_from_bytes(&out->id, id->data, id->len) && attribute_list_bool(attributes, CKA_TOKEN, false);
 	out->own_id = out->id;
-	out->is_copy = false;
-	if (!out->is_token) {
-		read_copy_source(out, attribute_list_get(attributes, CKA_CRATON_COPY_SOURCE));
+	const Craton__Attribute *source = out->is_token ? NULL : attribute_list_get(attributes, CKA_CRATON_COPY_SOURCE);
+	out->is_copy = source && id_from_bytes(&out->id, source->value.data, source->value.len);
+	out->is_token |= out->is_copy;
+	if (!out->is_token)
 		return;
-	}
-	const Craton__Attribute *label = attribute_list_get(attributes, CKA_LABEL), *key_id = attribute_list_get(attributes, CKA_ID);
+	const Craton__Attribute *label = attribute_list_get(attributes, out->is_copy ? CKA_CRATON_SOURCE_LABEL : CKA_LABEL);
+	const Craton__Attribute *key_id = attribute_list_get(attributes, out->is_copy ? CKA_CRATON_SOURCE_ID : CKA_ID);
 	if (label)
 		copy_label(out, &label->value);
 	if (key_id)
@@ -62,17 +46,13 @@ enum err usage_set_copy_source(struct attribute_list *copy, const Craton__Object
 {
 	struct attribute_list attributes = object_list(original);
 	struct usage_object source = { .is_token = false };
-	uint8_t value[SOURCE_HEAD_SIZE + sizeof source.key_id + sizeof source.label];
-	if (attribute_list_bool(copy, CKA_TOKEN, false)) {
-		attribute_list_remove(copy, CKA_CRATON_COPY_SOURCE);
-		return ERR_OK;
-	}
 	usage_object_init(&source, &original->id, &attributes);
-	if (!source.is_token || source.is_copy)
+	for (CK_ATTRIBUTE_TYPE type = CKA_CRATON_COPY_SOURCE; source.is_copy && type <= CKA_CRATON_SOURCE_ID; type++)
+		attribute_list_remove(copy, type);
+	if (!source.is_token || attribute_list_bool(copy, CKA_TOKEN, false))
 		return ERR_OK;
-	memcpy(value, source.id.bytes, ID_SIZE);
-	value[ID_SIZE] = (uint8_t)source.key_id_size;
-	memcpy(value + SOURCE_HEAD_SIZE, source.key_id, source.key_id_size);
-	memcpy(value + SOURCE_HEAD_SIZE + source.key_id_size, source.label, source.label_size);
-	return attribute_list_set(copy, CKA_CRATON_COPY_SOURCE, value, SOURCE_HEAD_SIZE + source.key_id_size + source.label_size);
+	enum err err = attribute_list_set(copy, CKA_CRATON_COPY_SOURCE, source.id.bytes, ID_SIZE);
+	if (err == ERR_OK)
+		err = attribute_list_set(copy, CKA_CRATON_SOURCE_LABEL, source.label, source.label_size);
+	return err == ERR_OK ? attribute_list_set(copy, CKA_CRATON_SOURCE_ID, source.key_id, source.key_id_size) : err;
 }

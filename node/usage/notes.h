@@ -28,6 +28,5 @@ struct usage_notes {
 void usage_object_init(struct usage_object *out, const ProtobufCBinaryData *id, const struct attribute_list *attributes);
 void usage_note_object(struct usage_notes *notes, const Craton__Object *object);
 
-/* Gives the attributes of a new session copy their CKA_CRATON_COPY_SOURCE: id (16) ‖ u8 size ‖ CKA_ID ‖ label of the token object `original`, bounded as in
- * a record. A copy of a copy has it already, and a token object loses it. ERR_NO_MEMORY, ERR_TOO_BIG. */
+/* Names the source in the attributes of a new session copy (CKA_CRATON_COPY_SOURCE), and in no token object. ERR_NO_MEMORY, ERR_TOO_BIG. */
 enum err usage_set_copy_source(struct attribute_list *copy, const Craton__Object *original);

@@ -23,7 +23,8 @@ struct inventory {
 	struct slot_record *slots; /* by id */
 	size_t slot_count;
 	struct database *reader;
-	struct backup_view backup;
+	uint64_t backup_index; /* as in struct backup_mark */
+	bool has_no_backup;
 	size_t count_max, size, work;
 	Craton__InventoryPage *page;
 };
@@ -101,6 +102,17 @@ static enum err mark_if_alone(const struct inventory *inventory, Craton__Invento
 	return err;
 }
 
+/* An object without added_index is older than every backup whose index is recorded. */
+static Craton__InBackup compare_with_backup(const struct inventory *inventory, const struct slot_record *slot, uint64_t added_index, uint64_t version)
+{
+	uint64_t index = inventory->backup_index;
+	if (inventory->has_no_backup || added_index > index || slot->undeleted_index > index)
+		return CRATON__IN_BACKUP__IN_BACKUP_LACKS;
+	if (!index)
+		return CRATON__IN_BACKUP__IN_BACKUP_UNKNOWN;
+	return version > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER : CRATON__IN_BACKUP__IN_BACKUP_HAS;
+}
+
 static enum err add_object(struct inventory *inventory, const struct slot_record *slot, const Craton__Object *object, uint64_t place, uint64_t version)
 {
 	struct packed_history history;
@@ -112,8 +124,8 @@ static enum err add_object(struct inventory *inventory, const struct slot_record
 	if (err != ERR_OK)
 		return err;
 	entry->place = place;
-	err = backup_view_judge(&inventory->backup, slot, version, entry->history, &entry->in_backup);
-	return err == ERR_OK ? mark_if_alone(inventory, entry) : err;
+	entry->in_backup = compare_with_backup(inventory, slot, entry->history->added_index, version);
+	return mark_if_alone(inventory, entry);
 }
 
 static int compare_slot(const void *id, const void *record)
@@ -178,9 +190,12 @@ static enum err walk_rows(struct inventory *inventory)
 
 static enum err list_objects(struct inventory *inventory, struct directory *directory)
 {
-	enum err err = readers_begin(directory->readers, &inventory->reader);
+	struct backup_mark mark = { .backup_index = 0 };
+	enum err err = directory_backup_mark(directory, &mark);
+	inventory->backup_index = mark.backup_index;
+	inventory->has_no_backup = directory_level(directory) >= BACKUP_LEVEL && directory_find_setting(directory, SETTING_BACKUP) == ERR_NOT_FOUND;
 	if (err == ERR_OK)
-		err = backup_view_read(inventory->reader, &inventory->backup);
+		err = readers_begin(directory->readers, &inventory->reader);
 	if (err == ERR_OK)
 		err = walk_rows(inventory);
 	readers_return(directory->readers, inventory->reader);

@@ -49,7 +49,7 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 	                   " WHERE rowid > ?1 ORDER BY rowid",
 	[INVENTORY_SEARCH] = "SELECT o.rowid, o.id, o.slot, o.body, o.version FROM search s CROSS JOIN objects o ON o.slot = s.slot AND o.id = s.id"
 	                     " WHERE s.slot = ?1 AND s.type = ?2 AND s.value = ?3 AND s.id > ?4 ORDER BY s.id",
-	[HISTORY_PLACE] = "SELECT rowid, version FROM objects WHERE slot = ?1 AND id = ?2",
+	[HISTORY_PLACE] = "SELECT rowid FROM objects WHERE slot = ?1 AND id = ?2",
 	[HISTORY_READ] = "SELECT body FROM history WHERE place = ?1",
 	[HISTORY_ADD] = "INSERT INTO history(place, body, hash) VALUES (?1, ?2, ?3)",
 	[HISTORY_HASH] = "SELECT hash FROM history WHERE place = ?1",
@@ -104,7 +104,7 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 	[REQUEST_ADD] = "INSERT INTO requests(applied, id, time, slot, outcome, objects, carried, hash)"
 	                " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
 	[REQUEST_OLDEST] = "SELECT applied, time, hash FROM requests ORDER BY applied LIMIT 1",
-	[REQUEST_TIME_FROM] = "SELECT time FROM requests WHERE applied >= ?1 ORDER BY applied LIMIT 1",
+	[REQUEST_TIME_AFTER] = "SELECT time FROM requests WHERE applied > ?1 ORDER BY applied LIMIT 1",
 	[REQUEST_REMOVE] = "DELETE FROM requests WHERE applied = ?1",
 	[REQUEST_CARRYING] = "SELECT applied, id, time, slot, outcome, objects, hash FROM requests INDEXED BY carrying"
 	                     " WHERE carried <> x'' AND applied > ?1 ORDER BY applied LIMIT 1",

@@ -9,8 +9,10 @@ extern const struct key_use_flag {
 	CK_ATTRIBUTE_TYPE type;
 } key_use_flags[KEY_USE_FLAG_COUNT];
 
-/* Of a session copy, from COPY_SOURCE_LEVEL on: the token object that it comes from (node/usage/notes.h). Only a node sets it, and the seal covers it. */
-#define CKA_CRATON_COPY_SOURCE (CKA_VENDOR_DEFINED | 0x03720001UL)
+/* Of a session copy, from COPY_SOURCE_LEVEL on: the id, label and CKA_ID of the token object that it comes from. Only a node sets them, under the seal. */
+#define CKA_CRATON_COPY_SOURCE  (CKA_VENDOR_DEFINED | 0x03720001UL)
+#define CKA_CRATON_SOURCE_LABEL (CKA_VENDOR_DEFINED | 0x03720002UL)
+#define CKA_CRATON_SOURCE_ID    (CKA_VENDOR_DEFINED | 0x03720003UL)
 
 /* The attributes that allow new ciphertexts, wraps and signatures. Retiring a key turns them off. */
 #define KEY_PRODUCING_USES CKA_ENCRYPT, CKA_WRAP, CKA_SIGN, CKA_SIGN_RECOVER, CKA_ENCAPSULATE

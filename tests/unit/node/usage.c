@@ -140,12 +140,12 @@ static void source_of_a_copy_cannot_be_changed_or_removed(void)
 	struct key key = loose_key(true);
 	Craton__Reply *reply = copy(&key.ref, FLAGS({ CKA_TOKEN, false }));
 	Craton__ObjectRef ref = made_in(reply);
-	Craton__Attribute *source = ref.carried->attributes[ref.carried->n_attributes - 1];
+	Craton__Attribute *source = ref.carried->attributes[ref.carried->n_attributes - 3]; /* before its label and CKA_ID */
 	CU_ASSERT_EQUAL_FATAL(source->type, CKA_CRATON_COPY_SOURCE);
 	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_CRATON_COPY_SOURCE, false }))), CKR_ATTRIBUTE_TYPE_INVALID);
-	ref.carried->n_attributes--;
+	ref.carried->n_attributes -= 3;
 	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_TOKEN, false }))), CKR_OBJECT_HANDLE_INVALID);
-	ref.carried->n_attributes++;
+	ref.carried->n_attributes += 3;
 	source->value.data[0] ^= 1;
 	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_TOKEN, false }))), CKR_OBJECT_HANDLE_INVALID);
 	reply_free(reply);

@@ -1,3 +1,4 @@
+#include "pkcs11/c_vendor.h"
 #include "tests/unit/pkcs11/module.h"
 
 static size_t count_found(CK_SESSION_HANDLE session, CK_ATTRIBUTE *wanted, CK_ULONG wanted_count, CK_OBJECT_HANDLE *first)
@@ -113,6 +114,21 @@ static void asking_for_lengths_and_then_for_values_is_one_round_trip(void)
 	module_stop();
 }
 
+static void barrier_discards_the_kept_replies_of_other_sessions(void)
+{
+	CK_SESSION_HANDLE session = module_start();
+	CK_OBJECT_HANDLE object = make_data(session, true, "twice");
+	char label[16];
+	CK_ATTRIBUTE wanted = { CKA_LABEL, NULL, 0 };
+	EXPECT(C_GetAttributeValue(session, object, &wanted, 1), CKR_OK);
+	module.toy.index++;
+	EXPECT(vendor_functions.synchronize(open_session(RO), CK_TRUE), CKR_OK);
+	wanted.pValue = label;
+	EXPECT(C_GetAttributeValue(session, object, &wanted, 1), CKR_OK);
+	CHECK_EQUAL(module.toy.reads, 2);
+	module_stop();
+}
+
 static void a_change_is_seen_by_the_next_reading(void)
 {
 	CK_SESSION_HANDLE session = module_start();
@@ -210,6 +226,6 @@ static void a_pair_of_which_a_half_is_gone_already_was_made(void)
 TESTS("pkcs11 objects", SAY(a_pair_of_which_a_half_is_gone_already_was_made), SAY(an_object_is_found_under_the_handle_it_was_given),
 	SAY(a_search_is_one_round_trip_up_to_a_thousand_objects), SAY(pages_of_a_search_grow), SAY(session_objects_are_found_beside_the_others),
 	SAY(private_objects_are_nobodys_without_a_login), SAY(asking_for_lengths_and_then_for_values_is_one_round_trip),
-	SAY(a_change_is_seen_by_the_next_reading), SAY(each_attribute_is_answered_for_itself),
+	SAY(barrier_discards_the_kept_replies_of_other_sessions), SAY(a_change_is_seen_by_the_next_reading), SAY(each_attribute_is_answered_for_itself),
 	SAY(a_read_only_session_changes_no_token_object), SAY(a_mechanism_that_makes_no_keys_makes_none),
 	SAY(a_search_is_begun_and_ended))

@@ -73,19 +73,17 @@ static struct backup_mark read_mark(void)
 	return mark;
 }
 
-/* The inventory must agree. */
 static Craton__InBackup find_state(unsigned number)
 {
 	Craton__InventoryRequest request = CRATON__INVENTORY_REQUEST__INIT;
 	Craton__InventoryPage *page;
-	Craton__InBackup state;
 	struct id id = id_of(number);
-	unsigned agreeing = 0;
-	CU_ASSERT_EQUAL_FATAL(directory_find_in_backup(world.directory, 1, &id, &state), ERR_OK);
+	size_t at = 0;
 	CU_ASSERT_EQUAL_FATAL(directory_inventory(world.directory, &request, &page), ERR_OK);
-	for (size_t i = 0; i < page->n_entries; i++)
-		agreeing += memcmp(page->entries[i]->id.data, id.bytes, ID_SIZE) == 0 && page->entries[i]->in_backup == state;
-	CHECK_EQUAL(agreeing, 1);
+	while (at < page->n_entries && memcmp(page->entries[at]->id.data, id.bytes, ID_SIZE) != 0)
+		at++;
+	CU_ASSERT_FATAL(at < page->n_entries);
+	Craton__InBackup state = page->entries[at]->in_backup;
 	craton__inventory_page__free_unpacked(page, NULL);
 	return state;
 }
@@ -241,33 +239,21 @@ static void recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup(vo
 	world_end(&world);
 }
 
-static void times_decide_without_an_index_unless_they_are_close(void)
+static void backup_without_an_index_leaves_earlier_objects_unknown(void)
 {
 	begin_at_level("3");
-	CHECK_EQUAL(world_setting(&world, "keep-destroyed", "7d"), OUTCOME_DONE);
-	for (unsigned number = 1; number <= 3; number++)
-		create_key(number);
-	CHECK_EQUAL(world_destroy(&world, 1, 3), OUTCOME_DONE);
-	uint64_t number = world.index;
+	create_key(1);
 	CHECK_EQUAL(find_state(1), LACKS);
-	world.time_ms += HOUR_MS;
-	create_key(4);
 	record_backup(0);
-	world.time_ms += HOUR_MS;
-	change_key(2);
-	undelete_number(number, false);
-	create_key(5);
-	CHECK_EQUAL(find_state(1), HAS);
-	for (unsigned key = 2; key <= 4; key++)
-		CHECK_EQUAL(find_state(key), UNKNOWN);
-	CHECK_EQUAL(find_state(5), LACKS);
-	world.time_ms = clock_wall_ms() + HOUR_MS;
-	record_backup(0);
-	CHECK_EQUAL(find_state(5), UNKNOWN);
+	CHECK_EQUAL(find_state(1), UNKNOWN);
+	CHECK_EQUAL(world_setting(&world, SETTING_LEVEL, "4"), OUTCOME_DONE);
+	create_key(2);
+	CHECK_EQUAL(find_state(1), UNKNOWN);
+	CHECK_EQUAL(find_state(2), LACKS);
 	world_end(&world);
 }
 
 TESTS("store backup mark", SAY(object_is_compared_by_its_creation_and_last_change), SAY(index_stays_within_the_gate_and_the_log_and_never_goes_back),
       SAY(undeleted_object_and_slot_are_in_no_earlier_backup), SAY(only_objects_slots_and_pins_count_as_changes),
       SAY(backup_that_raced_leaves_the_time_of_the_first_change_after_it), SAY(pruned_requests_do_not_understate_the_age),
-      SAY(recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup), SAY(times_decide_without_an_index_unless_they_are_close))
+      SAY(recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup), SAY(backup_without_an_index_leaves_earlier_objects_unknown))
