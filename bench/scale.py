@@ -1,8 +1,10 @@
 """A cluster with many keys: how long each step of its life takes, how much memory its processes need at most, and how much disk."""
 import contextlib
+import glob
 import json
 import os
 import shutil
+import statistics
 import subprocess
 import sys
 import time
@@ -12,6 +14,8 @@ from layers import Layers
 
 HEAD = ["step", "time", "memory", "disk"]
 TRIED = 100  # pairs that sign and decrypt after a step
+FOLLOWED_CHANGES = 5
+FOLLOW_PATIENCE_SECONDS = 600
 
 
 class Scale(Layers):
@@ -141,7 +145,46 @@ class Scale(Layers):
         self.step(f"{TRIED} pairs sign and decrypt", self.try_keys)
         return tables.table(HEAD, self.rows)
 
+    # ---- `craton backup follow`
 
-def measure(build, folder, objects, originals):
+    def await_followed(self, slots: int) -> tuple[float, float]:
+        """When the first backup with so many slots was begun, and when it got its name."""
+        seen: set[str] = set()
+        deadline = time.monotonic() + FOLLOW_PATIENCE_SECONDS
+        while time.monotonic() < deadline:
+            newest = max(glob.glob(self.path("followed", "*.backup")), default="")
+            if newest and newest not in seen:
+                seen.add(newest)
+                backup = json.loads(self.craton("backup", "verify", "--json", newest))
+                if len(backup["slots"]) >= slots:
+                    return backup["taken_ms"] / 1000, os.stat(newest).st_ctime
+            time.sleep(0.01)
+        raise SystemExit("scale: the follower has not saved the change")
+
+    def run_follower(self) -> str:
+        """Each change comes just after a backup, so it waits for the whole rest."""
+        self.make_originals()
+        self.make_copies()
+        self.recover()
+        self.start("many", None)
+        os.mkdir(self.path("followed"))
+        admin = ("-c", self.path("many", "admin.conf"))
+        with subprocess.Popen([self.build + "/craton", *admin, "backup", "follow", self.path("followed")], stdout=subprocess.DEVNULL) as follower:
+            try:
+                backups, delays = [self.await_followed(1)], []
+                for i in range(FOLLOWED_CHANGES):
+                    changed = time.time()
+                    self.run_program(self.build + "/craton", *admin, "slot", "create", "--label", f"change-{i}")
+                    backups.append(self.await_followed(i + 2))
+                    delays.append(backups[-1][1] - changed)
+            finally:
+                follower.terminate()
+        works = [named - begun for begun, named in backups[:-1]]
+        row = [tables.duration(seconds * 1e6) for seconds in (statistics.median(works), statistics.median(delays), max(delays))]
+        share = sum(works) / (backups[-1][0] - backups[0][0])
+        return tables.table(["one backup", "change to backup, median", "longest", "share of the time"], [[*row, f"{100 * share:.1f} %"]])
+
+
+def measure(build, folder, objects, originals, follows):
     with Scale(build, folder, objects, originals) as scale:
-        return scale.run_all() + f"\n{objects:,} objects on {scale.machine()}.\n"
+        return (scale.run_follower() if follows else scale.run_all()) + f"\n{objects:,} objects on {scale.machine()}.\n"
