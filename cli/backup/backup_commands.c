@@ -1,5 +1,4 @@
 /* craton backup save | follow | verify. */
-#include "cli/backup/backup_contents.h"
 #include "cli/backup/backup_fetch.h"
 #include "cli/backup/backup_folder.h"
 #include "cli/backup/backup_follow.h"
@@ -54,21 +53,15 @@ static enum err open_file(struct save *save, struct complaint *complaint)
 	return err == ERR_OK ? backup_file_open(path, options->force, &save->file, complaint) : err;
 }
 
-static enum err fetch_and_check(struct save *save, struct backup_fetch *fetch, struct backup_contents *contents, struct complaint *complaint)
-{
-	enum err err = backup_fetch_run(fetch, complaint);
-	return err == ERR_OK ? backup_contents_read(save->file.part, &save->progress, contents, complaint) : err;
-}
-
 static enum err fetch(struct save *save, struct backup_fetch *fetch, struct backup_contents *contents, struct complaint *complaint)
 {
 	bool is_resumed = save->file.size > 0;
-	enum err err = fetch_and_check(save, fetch, contents, complaint);
+	enum err err = backup_fetch_read(fetch, contents, complaint);
 	if (err == ERR_DAMAGED && is_resumed) { /* the part was never synced, so a power failure may have left holes in it */
 		backup_contents_release(contents);
 		err = backup_file_restart(&save->file, &fetch->id, complaint);
 		if (err == ERR_OK)
-			err = fetch_and_check(save, fetch, contents, complaint);
+			err = backup_fetch_read(fetch, contents, complaint);
 	}
 	return err == ERR_OK ? backup_file_complete(&save->file, complaint) : err;
 }

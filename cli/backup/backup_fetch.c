@@ -203,7 +203,7 @@ static enum err fetch_pieces(struct backup_fetch *fetch, struct complaint *compl
 	return err;
 }
 
-enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complaint)
+enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *contents, struct complaint *complaint)
 {
 	int64_t patience_ms = fetch->admin->config.command_ms;
 	deadline_ms deadline = deadline_in(patience_ms);
@@ -220,7 +220,7 @@ enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complain
 		}
 		bool is_forgotten = err == ERR_NOT_FOUND; /* the node has removed it */
 		if ((!retry_is_transient(err) && !is_forgotten) || deadline_passed(deadline) || fetch->is_follower)
-			return err;
+			return err == ERR_OK ? backup_contents_read(fetch->file->part, fetch->progress, contents, complaint) : err;
 		poll(NULL, 0, RETRY_PAUSE_MS);
 	}
 }

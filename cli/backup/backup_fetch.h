@@ -1,9 +1,9 @@
 /* Brings a backup from a node to this disk. Goes on while members fail: where it was if its node still has the backup, otherwise from the start with
  * another node. */
 #pragma once
-#include "backup/file.h"
 #include "base/terminal/progress.h"
 #include "cli/command.h"
+#include "cli/backup/backup_contents.h"
 #include "cli/backup/backup_file.h"
 
 /* The members, in the order in which they are asked: those that are in contact with a majority first, the leader last of them. */
@@ -28,7 +28,8 @@ struct backup_fetch {
 	int64_t begun_ms;                   /* when a member has begun it; 0: none has */
 	bool is_follower;                   /* for `craton backup follow`, which also retries by itself */
 };
-/* All of it is in the file then. ERR_TOO_BIG: this disk has no room; ERR_REFUSED; or the error of the last member after [timeouts] command without progress. */
-enum err backup_fetch_run(struct backup_fetch *fetch, struct complaint *complaint);
+/* All of it is in the file then, and checked as by backup_contents_read. ERR_TOO_BIG: this disk has no room; ERR_REFUSED; or the error of the last member after
+ * [timeouts] command without progress. */
+enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *contents, struct complaint *complaint);
 /* The node may forget it; with a `head`, the cluster records it as a complete backup. */
 enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *head, struct complaint *complaint);

@@ -1,4 +1,5 @@
 #include "cli/backup/backup_folder.h"
+#include "backup/file.h"
 #include "base/array.h"
 #include "base/clock.h"
 #include "base/text/format.h"
@@ -103,11 +104,6 @@ struct entries {
 	size_t count;
 };
 
-struct backup_entry backup_folder_describe(const Craton__BackupHead *head)
-{
-	return (struct backup_entry){ .era = head->era, .index = head->index, .taken_ms = head->taken_ms > 0 ? head->taken_ms : 1 };
-}
-
 /* The name may be an accident: what goes for good is looked into. */
 static bool read_entry(const char *path, const struct id *cluster, struct backup_entry *out)
 {
@@ -118,7 +114,7 @@ static bool read_entry(const char *path, const struct id *cluster, struct backup
 		return false;
 	const Craton__BackupHead *head = backup_reader_head(reader);
 	bool is_of = id_from_bytes(&id, head->cluster.data, head->cluster.len) && id_equal(&id, cluster);
-	*out = backup_folder_describe(head);
+	*out = (struct backup_entry){ .era = head->era, .index = head->index, .taken_ms = head->taken_ms > 0 ? head->taken_ms : 0 };
 	backup_reader_close(reader);
 	return is_of;
 }
@@ -195,14 +191,8 @@ enum err backup_folder_lock(const char *folder, int *fd, struct complaint *compl
 enum err backup_folder_name_followed(const char *folder, const struct id *cluster, int64_t time_ms, char path[PATH_MAX], struct complaint *complaint)
 {
 	char name[BACKUP_NAME_SIZE];
-	for (;; time_ms += 1000) {
-		format_name(name, cluster, time_ms, SUFFIX_FOLLOWED);
-		if (!backup_name_is_of(name, cluster, SUFFIX_FOLLOWED))
-			return complain(complaint, ERR_CONFIG, "the backup's time is out of range; correct the clocks of the nodes");
-		enum err err = join(folder, name, path, complaint);
-		if (err != ERR_OK || access(path, F_OK) != 0)
-			return err;
-	}
+	format_name(name, cluster, time_ms, SUFFIX_FOLLOWED);
+	return join(folder, name, path, complaint);
 }
 
 /* A file that cannot be removed does not keep the others. */

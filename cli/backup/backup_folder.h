@@ -1,7 +1,6 @@
 /* A folder of backups, a file each, named by cluster and time: craton-CLUSTER-YYYYMMDDTHHMMSSZ.backup, where CLUSTER is the first 8 digits of its id.
  * Those of `craton backup follow` end in Z-follow.backup, so neither command removes the files of the other. */
 #pragma once
-#include "backup/file.h"
 #include "base/err.h"
 #include "base/id.h"
 #include "cli/backup/backup_plan.h"
@@ -21,9 +20,7 @@ enum err backup_folder_rotate(const char *folder, const struct id *cluster, cons
 
 /* Until *fd is closed. ERR_BUSY: another follower has the lock. ERR_IO. */
 enum err backup_folder_lock(const char *folder, int *fd, struct complaint *complaint);
-/* A path that no file has: for this time, or the first free second after it. ERR_CONFIG. */
+/* The path of a backup that was taken at this time. ERR_CONFIG. */
 enum err backup_folder_name_followed(const char *folder, const struct id *cluster, int64_t time_ms, char path[PATH_MAX], struct complaint *complaint);
-/* Without a name. */
-struct backup_entry backup_folder_describe(const Craton__BackupHead *head);
 /* Removes the follower's backups of this cluster that backup_plan_thinning does not keep, and no other file. ERR_IO. */
 enum err backup_folder_thin(const char *folder, const struct id *cluster, uint64_t days, struct complaint *complaint);

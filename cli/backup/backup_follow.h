@@ -3,6 +3,6 @@
 #include "base/err.h"
 #include <stdint.h>
 
-/* `conf`: as for admin_conf_open. `days`: as for backup_plan_thinning. SIGTERM and SIGINT end the process with status 0. It returns only for unusable
+/* `conf`: as for admin_conf_open. `days`: as for backup_plan_thinning. A signal may end the process at any point. It returns only for unusable
  * settings or folder at its start, or if the cluster's version gate is closed. Any other error is printed, and retried. */
 enum err backup_follow(const char *conf, const char *folder, uint64_t days, struct complaint *complaint);

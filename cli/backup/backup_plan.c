@@ -2,8 +2,7 @@
 #include <stdlib.h>
 
 #define REST_FACTOR 9
-#define REST_MIN_MS 1000 /* a name tells the second */
-#define BACKOFF_MAX_MS 30000
+#define RETRY_MS 5000
 #define MINUTE_MS (INT64_C(60) * 1000)
 #define HOUR_MS (60 * MINUTE_MS)
 
@@ -14,15 +13,13 @@ bool backup_plan_is_due(const struct backup_plan *plan, uint64_t era, uint64_t c
 	return now_ms >= plan->rest_until && (now_ms >= plan->due || era != plan->era || change_index > plan->index);
 }
 
-void backup_plan_note_attempt(struct backup_plan *plan, const struct backup_entry *saved, int64_t work_ms, int64_t now_ms)
+struct backup_plan backup_plan_next(const Craton__BackupHead *saved, int64_t work_ms, int64_t now_ms)
 {
-	int64_t backoff_ms = 2 * plan->backoff_ms + REST_MIN_MS;
-	if (saved)
-		*plan = (struct backup_plan){ .era = saved->era, .index = saved->index, .due = now_ms + BACKUP_DAY_MS - saved->taken_ms % BACKUP_DAY_MS };
-	else
-		*plan = (struct backup_plan){ .backoff_ms = backoff_ms < BACKOFF_MAX_MS ? backoff_ms : BACKOFF_MAX_MS };
-	int64_t least_ms = saved ? REST_MIN_MS : plan->backoff_ms;
-	plan->rest_until = now_ms + (REST_FACTOR * work_ms > least_ms ? REST_FACTOR * work_ms : least_ms);
+	int64_t least_ms = saved ? BACKUP_REST_MIN_MS : RETRY_MS;
+	deadline_ms rest_until = now_ms + (REST_FACTOR * work_ms > least_ms ? REST_FACTOR * work_ms : least_ms);
+	if (!saved)
+		return (struct backup_plan){ .rest_until = rest_until };
+	return (struct backup_plan){ saved->era, saved->index, now_ms + BACKUP_DAY_MS - saved->taken_ms % BACKUP_DAY_MS, rest_until };
 }
 
 /* ---- which backups to keep */

@@ -1,16 +1,17 @@
 /* The decisions of `craton backup follow`: when to save, and which backups to keep. Pure: no clock, no file, no socket. */
 #pragma once
+#include "backup/backup.pb-c.h"
 #include "base/clock.h"
-#include <stddef.h>
 
 #define BACKUP_NAME_SIZE 48
+#define BACKUP_REST_MIN_MS 1000 /* also at the start: a name tells only the second */
 #define BACKUP_DAY_MS (INT64_C(24) * 60 * 60 * 1000)
 
 /* A backup in a folder. The numbers are those of its head. */
 struct backup_entry {
 	char name[BACKUP_NAME_SIZE];
 	uint64_t era, index;
-	int64_t taken_ms; /* above 0 */
+	int64_t taken_ms; /* at least 0 */
 	bool is_kept;
 };
 
@@ -19,13 +20,12 @@ struct backup_plan {
 	uint64_t era, index;    /* of the last backup */
 	deadline_ms due;        /* of the next one, if nothing changes */
 	deadline_ms rest_until; /* none begins earlier */
-	int64_t backoff_ms;     /* after the last failure; 0 after a success */
 };
 
 /* `era` and `change_index` are from a member's status. */
 bool backup_plan_is_due(const struct backup_plan *plan, uint64_t era, uint64_t change_index, int64_t now_ms);
-/* Records an attempt that has just ended after `work_ms`. `saved` is NULL if it failed. The rest that follows keeps the work to a tenth of the time. */
-void backup_plan_note_attempt(struct backup_plan *plan, const struct backup_entry *saved, int64_t work_ms, int64_t now_ms);
+/* The plan after an attempt that has just ended after `work_ms`. `saved` is NULL if it failed. The rest keeps the work to a tenth of the time. */
+struct backup_plan backup_plan_next(const Craton__BackupHead *saved, int64_t work_ms, int64_t now_ms);
 
 /* Sorts the list by time, and sets is_kept for:
  *   - all of the last minute; the first of every five minutes for an hour, of every hour for a day, and of every day (UTC);

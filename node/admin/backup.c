@@ -40,7 +40,6 @@ static bool begin(struct context *context, const struct id *id)
 {
 	const Craton__BackupBegin *request = context->request->backup_begin;
 	enum node_state state = node_state(context->node);
-	bool is_new;
 	if (state != NODE_SERVING) {
 		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's state is \"%s\", and a backup needs a working token; see craton status",
 		             node_state_name(state));
@@ -50,7 +49,7 @@ static bool begin(struct context *context, const struct id *id)
 		return false;
 	if (request->is_follower && followers_record(context) != CKR_OK)
 		return false;
-	if (backups_add(context->node->backups, id, request->format_max, request->is_follower, &is_new) == ERR_OK)
+	if (backups_add(context->node->backups, id, request->format_max, request->is_follower) == ERR_OK)
 		return true;
 	context_fail(context, CRATON__FAULT__FAULT_BUSY, "%d backups on this node have not been fetched yet; try again when they are fetched or have expired",
 	             BACKUPS_MAX);

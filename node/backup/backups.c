@@ -183,16 +183,16 @@ static int64_t take_turn(void *context)
 
 /* ------------------------------------------------------------------ for its clients */
 
-enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool is_followed, bool *is_new)
+enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool is_followed)
 {
 	enum err err = ERR_OK;
 	backups_expire(backups, clock_ms());
 	pthread_mutex_lock(&backups->lock);
-	*is_new = !find_locked(backups, id);
-	struct backup *place = *is_new ? find_step_locked(backups, BACKUP_NONE) : NULL;
+	bool is_new = !find_locked(backups, id);
+	struct backup *place = is_new ? find_step_locked(backups, BACKUP_NONE) : NULL;
 	if (place)
 		*place = (struct backup){ .step = BACKUP_WAITS, .id = *id, .format_max = format_max, .asked_ms = clock_ms(), .is_followed = is_followed };
-	else if (*is_new)
+	else if (is_new)
 		err = ERR_BUSY;
 	pthread_mutex_unlock(&backups->lock);
 	if (place)

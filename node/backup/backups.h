@@ -31,8 +31,8 @@ void backups_destroy(struct backups *backups);     /* accepts NULL; waits for th
 
 /* Any thread. None of them waits for a backup. */
 
-/* Has one written; *is_new is false if there is one of this id. ERR_BUSY: too many wait to be fetched. */
-enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool is_followed, bool *is_new);
+/* Has one written, unless there is one of this id. ERR_BUSY: too many wait to be fetched. */
+enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max, bool is_followed);
 /* ERR_NOT_FOUND. Any other error is the one that ended its writing: it is forgotten with this call. */
 enum err backups_look(struct backups *backups, const struct id *id, struct backup_state *out, struct complaint *complaint);
 /* Up to `size` bytes, which go to *got: 0 at the end, and while it is being written. ERR_NOT_FOUND, ERR_IO. */

@@ -561,8 +561,8 @@ static void thinning_and_rotation_remove_only_their_own_files(void)
 	reset();
 	CHECK_EQUAL(backup_folder_next(shared, &cluster, TAKEN_MS, nightly, NULL), ERR_OK);
 	CHECK_EQUAL(RUN("save", nightly), COMMAND_OK);
-	for (int i = 0; i < 5; i++) { /* each gets the next second; the last is no backup */
-		CHECK_EQUAL(backup_folder_name_followed(shared, &cluster, TAKEN_MS, followed[i], NULL), ERR_OK);
+	for (int i = 0; i < 5; i++) { /* the last is no backup */
+		CHECK_EQUAL(backup_folder_name_followed(shared, &cluster, TAKEN_MS + i * INT64_C(1000), followed[i], NULL), ERR_OK);
 		CHECK_EQUAL(i < 4 ? link(nightly, followed[i]) : close(creat(followed[i], 0600)), 0);
 	}
 	CHECK_EQUAL(backup_folder_rotate(shared, &cluster, nightly, 1, &removed, NULL), ERR_OK);

@@ -10,16 +10,9 @@
 
 /* ---- when to save */
 
-static struct backup_plan plan_after_backup(int64_t work_ms)
-{
-	struct backup_plan plan = { .era = 0 };
-	backup_plan_note_attempt(&plan, &(struct backup_entry){ .era = 5, .index = 100, .taken_ms = START_MS + 23 * HOUR_MS }, work_ms, 0);
-	return plan;
-}
-
 static void backup_is_due_at_start_after_a_change_a_restore_and_midnight(void)
 {
-	struct backup_plan plan = plan_after_backup(10);
+	struct backup_plan plan = backup_plan_next(&(Craton__BackupHead){ .era = 5, .index = 100, .taken_ms = START_MS + 23 * HOUR_MS }, 10, 0);
 	CU_ASSERT_TRUE(backup_plan_is_due(&(struct backup_plan){ .era = 0 }, 0, 0, 0));
 	CU_ASSERT_FALSE(backup_plan_is_due(&plan, 5, 100, HOUR_MS - 1));
 	CU_ASSERT_TRUE(backup_plan_is_due(&plan, 5, 100, HOUR_MS));
@@ -35,8 +28,8 @@ static int64_t simulate_work_in_an_hour(int64_t work_ms, bool fails)
 	for (int64_t now_ms = 0; now_ms < HOUR_MS; now_ms += 100) {
 		if (!backup_plan_is_due(&plan, 0, (uint64_t)now_ms, now_ms))
 			continue;
-		struct backup_entry saved = { .index = (uint64_t)now_ms, .taken_ms = START_MS + now_ms };
-		backup_plan_note_attempt(&plan, fails ? NULL : &saved, work_ms, now_ms + work_ms);
+		Craton__BackupHead saved = { .index = (uint64_t)now_ms, .taken_ms = START_MS + now_ms };
+		plan = backup_plan_next(fails ? NULL : &saved, work_ms, now_ms + work_ms);
 		worked_ms += work_ms;
 	}
 	return worked_ms;
@@ -49,15 +42,11 @@ static void flood_of_changes_gets_a_tenth_of_the_time(void)
 	CHECK_EQUAL(simulate_work_in_an_hour(20000, true), HOUR_MS / 10);
 }
 
-static void failed_backup_is_retried_with_a_bounded_backoff(void)
+static void failed_backup_is_retried_without_a_change(void)
 {
-	static const int64_t pauses_ms[] = { 1000, 3000, 7000, 15000, 30000, 30000 };
-	struct backup_plan plan = plan_after_backup(10);
-	for (size_t i = 0; i < sizeof pauses_ms / sizeof *pauses_ms; i++) {
-		backup_plan_note_attempt(&plan, NULL, 10, 0);
-		CU_ASSERT_FALSE(backup_plan_is_due(&plan, 5, 100, pauses_ms[i] - 1));
-		CU_ASSERT_TRUE(backup_plan_is_due(&plan, 5, 100, pauses_ms[i]));
-	}
+	struct backup_plan plan = backup_plan_next(NULL, 10, 0);
+	CU_ASSERT_FALSE(backup_plan_is_due(&plan, 0, 0, 4999));
+	CU_ASSERT_TRUE(backup_plan_is_due(&plan, 0, 0, 5000));
 }
 
 /* ---- which backups to keep */
@@ -167,7 +156,7 @@ static void last_backup_before_a_restore_is_kept(void)
 TESTS_WITH("cli backup plan", NULL, NULL,
 	SAY(backup_is_due_at_start_after_a_change_a_restore_and_midnight),
 	SAY(flood_of_changes_gets_a_tenth_of_the_time),
-	SAY(failed_backup_is_retried_with_a_bounded_backoff),
+	SAY(failed_backup_is_retried_without_a_change),
 	SAY(flood_of_backups_is_thinned_and_leaves_the_daily_ones),
 	SAY(daily_backups_end_after_their_days_or_never),
 	SAY(wrong_clocks_remove_neither_daily_backups_nor_the_newest),
