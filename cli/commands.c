@@ -78,7 +78,9 @@ const struct option_text command_option_texts[] = {
 	{ "key", "slot", "SLOT", "the slot, by id or label; default: that of the URI or the settings, or the only one" },
 	{ "key wrap", "force", NULL, "wrap without a majority, perhaps under a version that was replaced or destroyed" },
 	{ "key import", "certificate", "FILE", "the key's certificate, its authorities, or both" },
-	{ "key import", "force", NULL, "replace the key's certificate by an older one" },
+	{ "key import", "force", NULL, "replace the key's certificate by an older one, or by one that is not valid now" },
+	{ "key import", "format", "raw|hex|base64", "how to read the file of an AES or HMAC key; default: by its content" },
+	{ "key import", "type", "TYPE", "the file is a key of this type; aes-128, aes-192, aes-256, hmac-sha256, hmac-sha384 or hmac-sha512" },
 	{ "key import", "label", "TEXT", "the label of the key and its certificate; default: its name in a PKCS#12 file or the other token, or the file's name" },
 	{ "audit", "key", "KEY", "only records of this key; a label, an id in hex or a PKCS#11 URI, also of a key that is gone" },
 	{ "audit", "slot", "SLOT", "only records of this slot; an id or a label, also of a slot that is gone" },
@@ -151,10 +153,10 @@ const struct option_text command_option_texts[] = {
 	  "Replaces each file atomically, and converts those of slot-secret. Exits with 1 if any file failed.\n" \
 	  "While no backup has the newest version, FILE.earlier keeps the earlier envelope; a later run removes it.") \
 	ROW(key_import_run, PLAIN, "key import", "FILE", \
-	  KEY_OPTIONS " certificate extractable force from-module from-pin-file from-token id json label passphrase-file", \
-	  "import a private key with its certificates, or move a key from another token", \
+	  KEY_OPTIONS " certificate extractable force format from-module from-pin-file from-token id json label mechanisms passphrase-file type", \
+	  "import a key with its certificates, or move a key from another token", \
 	  "FILE is PEM, DER, PKCS#12 or a key of OpenSSH; - is stdin. A certificate alone joins its key in the slot, and replaces an earlier one.\n" \
-	  "The key is sensitive and not extractable. If the command is interrupted, run it again.") \
+	  "With --type, FILE is an AES or HMAC key. The key is sensitive and not extractable. If the command is interrupted, run it again.") \
 	ROW(key_list_run, PLAIN, "key list", NULL, KEY_OPTIONS " json", "list the keys with their state, creation and last use", \
 	  "An administrator or auditor needs no PIN, and sees all slots. A client sees its slot, without creation and last use.") \
 	ROW(key_show_run, PLAIN, "key show", "KEY", KEY_OPTIONS " json public ssh version", "show a key's attributes and history, or its public key", KEY_NAMES) \

@@ -33,6 +33,7 @@ fuzzers = {
   'redact': cli_dep,
   'request': node_house_fake_dep,
   'secret_text': base_dep,
+  'secret_value': cli_dep,
   'state_record': base_dep,
   'template': wire_dep,
   'wrapped_file': cli_dep,

@@ -11,6 +11,21 @@ static bool has_issued(X509 *authority, X509 *certificate)
 	        ASN1_OCTET_STRING_cmp(X509_get0_authority_key_id(certificate), X509_get0_subject_key_id(authority)) == 0);
 }
 
+bool chain_has_signed(X509 *authority, X509 *certificate)
+{
+	return X509_get0_pubkey(authority) ? X509_verify(certificate, X509_get0_pubkey(authority)) == 1 : has_issued(authority, certificate);
+}
+
+bool chain_is_valid_now(const X509 *certificate)
+{
+	return X509_cmp_timeframe(NULL, X509_get0_notBefore(certificate), X509_get0_notAfter(certificate)) == 0;
+}
+
+bool chain_is_root(const X509 *certificate)
+{
+	return X509_NAME_cmp(X509_get_subject_name(certificate), X509_get_issuer_name(certificate)) == 0;
+}
+
 static bool has_key(const X509 *certificate, const struct attribute_list *key)
 {
 	uint8_t own[SHA256_SIZE], wanted[SHA256_SIZE];
@@ -56,12 +71,19 @@ X509 *chain_find_leaf(const struct key_file *file)
 	return leaf ? leaf : find_only_leaf(file, false);
 }
 
+static bool is_better(const X509 *certificate, const X509 *other)
+{
+	if (chain_is_valid_now(certificate) != chain_is_valid_now(other))
+		return chain_is_valid_now(certificate);
+	return ASN1_TIME_compare(X509_get0_notBefore(certificate), X509_get0_notBefore(other)) > 0;
+}
+
 static X509 *find_newest(const struct key_file *file, const struct attribute_list *key)
 {
 	X509 *newest = NULL;
 	for (size_t i = 0; i < file->certificate_count; i++) {
 		X509 *certificate = file->certificates[i];
-		if (has_key(certificate, key) && (!newest || ASN1_TIME_compare(X509_get0_notBefore(certificate), X509_get0_notBefore(newest)) > 0))
+		if (has_key(certificate, key) && (!newest || is_better(certificate, newest)))
 			newest = certificate;
 	}
 	return newest;
@@ -75,13 +97,33 @@ static bool is_in_chain(const struct chain *chain, const X509 *certificate)
 	return false;
 }
 
-static void add_authorities(struct chain *chain, const struct key_file *file, X509 *certificate)
+X509 *chain_find_issuer(const struct chain *chain, X509 *certificate)
 {
-	for (size_t i = 0; i < file->certificate_count && chain->count < CHAIN_LENGTH_MAX; i++) {
+	for (size_t i = 1; i < chain->count; i++)
+		if (has_issued(chain->certificates[i], certificate))
+			return chain->certificates[i];
+	return NULL;
+}
+
+/* A root beats its cross-certificates, which may form a circle. */
+static unsigned rate_authority(X509 *authority, X509 *certificate)
+{
+	return (chain_has_signed(authority, certificate) ? 4U : 0U) + (chain_is_valid_now(authority) ? 2U : 0U) + chain_is_root(authority);
+}
+
+/* The better of `best` and the file's best. Of two paths that are as good, the first is taken. */
+static X509 *find_next_authority(const struct chain *chain, const struct key_file *file, X509 *certificate, X509 *best)
+{
+	for (size_t i = 0; i < file->certificate_count; i++) {
 		X509 *authority = file->certificates[i];
-		if (has_issued(authority, certificate) && !is_in_chain(chain, authority) && !has_same_key(authority, chain->certificates[0]))
-			chain->certificates[chain->count++] = authority;
+		if (!has_issued(authority, certificate) || is_in_chain(chain, authority) || has_same_key(authority, chain->certificates[0]) ||
+		    (!chain_is_valid_now(authority) && chain_find_issuer(chain, certificate)))
+			continue;
+		unsigned rate = rate_authority(authority, certificate), best_rate = best ? rate_authority(best, certificate) : 0;
+		if (!best || rate > best_rate || (rate == best_rate && X509_issuer_name_cmp(authority, best) == 0 && is_better(authority, best)))
+			best = authority;
 	}
+	return best;
 }
 
 static size_t count_left_out(const struct chain *chain, const struct key_file *file)
@@ -97,9 +139,12 @@ void chain_select(const struct attribute_list *key, const struct key_file *file,
 	X509 *leaf = find_newest(extra, key);
 	*out = (struct chain){ .certificates = { leaf ? leaf : find_newest(file, key) } };
 	out->count = out->certificates[0] != NULL;
-	for (size_t i = 0; i < out->count; i++) {
-		add_authorities(out, extra, out->certificates[i]);
-		add_authorities(out, file, out->certificates[i]);
+	for (size_t i = 0; i < out->count && out->count < CHAIN_LENGTH_MAX;) {
+		X509 *next = find_next_authority(out, file, out->certificates[i], find_next_authority(out, extra, out->certificates[i], NULL));
+		if (next)
+			out->certificates[out->count++] = next;
+		else
+			i++;
 	}
 	out->left_out = count_left_out(out, file) + count_left_out(out, extra);
 	ERR_clear_error();

@@ -13,7 +13,7 @@ struct import_command {
 	struct source_token token;
 	struct key_session session;
 	char label[KEY_LABEL_SIZE_MAX + 1];
-	uint8_t id[IMPORT_ID_SIZE_MAX];
+	struct key_id id; /* its size is that of --id */
 };
 
 /* ---- the name */
@@ -25,10 +25,10 @@ static enum err parse_name(struct import_command *command, struct complaint *com
 	name->is_label_given = options->label != NULL;
 	name->is_id_given = options->id != NULL;
 	name->label = (struct bytes){ options->label, options->label ? strlen(options->label) : 0 };
-	name->id.data = command->id;
 	const char *digits = options->id && strncasecmp(options->id, "0x", 2) == 0 ? options->id + 2 : options->id;
-	if (digits && (!*digits || !OPENSSL_hexstr2buf_ex(command->id, sizeof command->id, &name->id.size, digits, ':') || !name->id.size))
-		return complain(complaint, ERR_CONFIG, "--id %s: give 1 to %d bytes as pairs of hex digits, such as 01", options->id, IMPORT_ID_SIZE_MAX);
+	if (digits && (!*digits || !OPENSSL_hexstr2buf_ex(command->id.bytes, sizeof command->id.bytes, &command->id.size, digits, ':') || !command->id.size))
+		return complain(complaint, ERR_CONFIG, "--id %s: give 1 to %d bytes as pairs of hex digits, such as 01", options->id, KEY_ID_SIZE_MAX);
+	name->id = (struct bytes){ command->id.bytes, command->id.size };
 	return options->label ? key_label_check(options->label, complaint) : ERR_OK;
 }
 
@@ -40,7 +40,7 @@ static enum err choose_label(struct import_command *command, struct complaint *c
 	bool is_pipe = strcmp(file->path, "-") == 0 || strncmp(file->path, "/dev/fd/", strlen("/dev/fd/")) == 0 || strcmp(file->path, "/dev/stdin") == 0;
 	if (*file->alias)
 		snprintf(command->label, sizeof command->label, "%s", file->alias);
-	else if (is_pipe && key_file_has_key(file))
+	else if (is_pipe && command->import.name.has_key)
 		return complain(complaint, ERR_CONFIG, "a key from a pipe has no name; give one with --label");
 	else
 		snprintf(command->label, sizeof command->label, "%.*s", (int)(dot && dot > base ? (size_t)(dot - base) : strlen(base)), base);
@@ -55,8 +55,8 @@ static void choose_id(struct import_command *command)
 	struct import *import = &command->import;
 	if (import->name.is_id_given || !import->public_key.count)
 		return;
-	key_parts_choose_id(&import->public_key, command->id);
-	import->name.id = (struct bytes){ command->id, KEY_DEFAULT_ID_SIZE };
+	key_parts_choose_id(&import->public_key, command->id.bytes);
+	import->name.id = (struct bytes){ command->id.bytes, KEY_DEFAULT_ID_SIZE };
 }
 
 /* ---- the sources */
@@ -118,8 +118,8 @@ static enum err prepare_certificate(struct import_command *command, struct compl
 	return err == ERR_OK ? complete_file(command, complaint) : err;
 }
 
-/* The slot computes the public key where this host's OpenSSL lacks the algorithm. */
-static enum err fetch_public_key(struct import_command *command, struct complaint *complaint)
+/* The slot computes a secret key's check value, and the public key where this host's OpenSSL lacks the algorithm. */
+static enum err fetch_public_part(struct import_command *command, struct complaint *complaint)
 {
 	struct import *import = &command->import;
 	struct attribute_list trial = { 0 };
@@ -127,11 +127,23 @@ static enum err fetch_public_key(struct import_command *command, struct complain
 	enum err err = import_explain_key(import, import_try_key(import, &command->session, &key), complaint);
 	if (err == ERR_OK)
 		err = key_explain(neighbours_read_object(&command->session, key, &trial), complaint, "%s: the imported key cannot be read", import->source);
-	if (err == ERR_OK && key_parts_describe_object(&trial, import->source, &import->public_key, NULL) != ERR_OK)
+	import->mark = neighbours_mark_key(&trial);
+	if (err == ERR_OK && command->file.value.set && key_parts_describe_object(&trial, import->source, &import->public_key, NULL) != ERR_OK)
 		err = complain(complaint, ERR_REFUSED, "%s: neither the slot nor this host's OpenSSL can compute the public key of this %s key; run the command on "
 		               "a host with OpenSSL 3.5 or later, such as Debian 13", import->source, command->file.value.set->name);
 	attribute_list_finish(&trial);
-	return err == ERR_OK ? complete_file(command, complaint) : err;
+	return err == ERR_OK && command->file.value.set ? complete_file(command, complaint) : err;
+}
+
+/* Its default id is that of a first version, as with `craton key create`. */
+static enum err prepare_secret(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	import->name.has_key = true;
+	if (!import->name.is_id_given)
+		import->name.id = (struct bytes){ memcpy(command->id.bytes, version_id_create(1).bytes, VERSION_ID_SIZE), VERSION_ID_SIZE };
+	enum err err = import->name.is_label_given ? ERR_OK : choose_label(command, complaint);
+	return err == ERR_OK ? import_read_secret(import, command->options, complaint) : err;
 }
 
 /* A moved key keeps its label and id, by which its applications find it. */
@@ -160,6 +172,13 @@ static enum err prepare_move(struct import_command *command, struct complaint *c
 
 /* ---- the result */
 
+static void print_sentences(FILE *out, const char *prefix, const json_t *list)
+{
+	fflush(stdout);
+	for (size_t i = 0; i < json_array_size(list); i++)
+		fprintf(out, "%s%s\n", prefix, json_string_value(json_array_get(list, i)));
+}
+
 static void print_json(const struct import_command *command, const char *label)
 {
 	const struct import *import = &command->import;
@@ -177,6 +196,8 @@ static void print_json(const struct import_command *command, const char *label)
 		if (step->certificate)
 			json_put_text(object, "subject", import_format_subject(step->certificate).text);
 	}
+	json_put(result, "changes", json_incref(import->changes));
+	json_put(result, "notes", json_incref(import->notes));
 	json_print(result);
 	free(uri);
 }
@@ -194,27 +215,32 @@ static void print_text(const struct import_command *command, const char *label)
 		else
 			printf("  %-11s  %s\n", step->object, step->outcome);
 	}
+	print_sentences(stdout, "", import->changes);
 }
 
-static void print_result(const struct import_command *command)
+static void note_left_out(struct import *import, const struct key_file *file)
 {
-	const struct import *import = &command->import;
+	for (size_t i = 0; i < file->other_count && i < KEY_FILE_OTHERS_MAX; i++)
+		import_say(import->notes, "%s: left out: %s", file->path, file->others[i]);
+	if (file->other_count > KEY_FILE_OTHERS_MAX)
+		import_say(import->notes, "%s: left out: %zu more parts", file->path, file->other_count - KEY_FILE_OTHERS_MAX);
+}
+
+static void print_result(struct import_command *command)
+{
+	struct import *import = &command->import;
 	char label[KEY_NAME_SIZE_MAX + 1];
 	snprintf(label, sizeof label, "%.*s", (int)import->label.size, (const char *)import->label.data);
-	if (command->options->json)
-		print_json(command, label);
-	else
-		print_text(command, label);
+	note_left_out(import, &command->file);
+	note_left_out(import, &command->extra);
 	if (import->chain.left_out)
-		fprintf(stderr, "craton: certificates that are not in the key's chain were left out: %zu\n", import->chain.left_out);
-	if (import->has_other_protection)
-		fprintf(stderr, "craton: the key was in the slot before, and stays %s\n", import->is_extractable ? "not extractable" : "extractable");
+		import_say(import->notes, "certificates that are not in the key's chain were left out: %zu", import->chain.left_out);
+	(command->options->json ? print_json : print_text)(command, label);
 }
 
 /* ---- the command */
 
-/* A file is checked before the PIN is asked for. */
-static enum err run_import(struct import_command *command, struct complaint *complaint)
+static enum err prepare_files(struct import_command *command, struct complaint *complaint)
 {
 	const struct options *options = command->options;
 	enum err err = options->from_module ? ERR_OK : key_file_read(&command->file, complaint);
@@ -222,17 +248,32 @@ static enum err run_import(struct import_command *command, struct complaint *com
 		err = key_file_read(&command->extra, complaint);
 	if (err == ERR_OK && !options->from_module)
 		err = key_file_has_key(&command->file) ? prepare_key(command, complaint) : prepare_certificate(command, complaint);
+	return err;
+}
+
+/* A file is checked before the PIN is asked for. The view is made current last, since the other token's PIN may take long. */
+static enum err run_import(struct import_command *command, struct complaint *complaint)
+{
+	const struct options *options = command->options;
+	enum err err = options->type ? prepare_secret(command, complaint) : prepare_files(command, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = key_session_open(options, options->slot, &command->session, complaint);
 	if (err == ERR_OK && options->from_module)
 		err = prepare_move(command, complaint);
-	if (err == ERR_OK && command->file.value.set)
-		err = fetch_public_key(command, complaint);
+	if (err == ERR_OK && (command->file.value.set || options->type))
+		err = fetch_public_part(command, complaint);
+	if (err == ERR_OK)
+		err = key_session_require_current(&command->session, complaint);
+	if (err == ERR_OK && attribute_list_ulong(&command->import.key, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY)
+		err = import_place_version(&command->import, &command->session, &command->id, complaint);
 	if (err == ERR_OK)
 		err = import_store(&command->import, &command->session, complaint);
 	if (err == ERR_OK)
 		print_result(command);
+	else
+		print_sentences(stderr, "craton: ", command->import.changes);
+	print_sentences(stderr, "craton: ", command->import.notes);
 	key_session_close(&command->session);
 	return err;
 }
@@ -247,12 +288,16 @@ COMMAND(key_import_run)(const struct options *options)
 		.extra = { .path = options->certificate, .passphrase_file = options->passphrase_file, .wanted_alias = options->label },
 	};
 	enum err err = parse_name(&command, &complaint);
+	if (err == ERR_OK && (options->type ? options->certificate || options->from_module : options->format || options->mechanisms))
+		err = complain(&complaint, ERR_CONFIG, "the file of an AES or HMAC key, and no other source, takes --type, and with it --format and --mechanisms");
 	if (err == ERR_OK && !options->from_module && (options->from_token || options->from_pin_file))
 		err = complain(&complaint, ERR_CONFIG, "--from-token and --from-pin-file need --from-module FILE, the other token's PKCS#11 module");
 	if (err != ERR_OK) {
 		command_failed(&complaint);
 		return COMMAND_USAGE;
 	}
+	command.import.changes = json_array();
+	command.import.notes = json_array();
 	err = run_import(&command, &complaint);
 	import_finish(&command.import);
 	key_file_finish(&command.file);

@@ -1,6 +1,9 @@
 #include "cli/key/import/import.h"
+#include "wire/encoding/bytes.h"
 #include <openssl/x509.h>
+#include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define ROUNDS_MAX 4 /* another run can be first once with each of two keys */
 
@@ -21,14 +24,44 @@ void import_finish(struct import *import)
 	buf_finish(&import->wrapped.bytes);
 	buf_finish(&import->label);
 	buf_finish(&import->id);
+	json_decref(import->changes);
+	json_decref(import->notes);
+}
+
+void import_say(json_t *sentences, const char *format, ...)
+{
+	char text[2048];
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(text, sizeof text, format, arguments);
+	va_end(arguments);
+	json_append(sentences, json_from_text(text));
 }
 
 /* ---- looking */
 
-static CK_RV search_by(struct import_round *round, CK_ATTRIBUTE_TYPE type, struct bytes value, CK_OBJECT_CLASS class)
+/* A client needs no PIN to create an object that is not private. */
+static CK_RV search_by(struct import_round *round, CK_ATTRIBUTE_TYPE type, struct bytes value)
 {
-	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), { type, (void *)value.data, value.size }, KEY_ATTRIBUTE(CKA_CLASS, class) };
-	return value.size ? neighbours_search(round->neighbours, round->session, template, class == CKO_DATA ? 2 : 3, &round->import->mark) : CKR_OK;
+	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true), { type, (void *)value.data, value.size } };
+	return value.size ? neighbours_search(round->neighbours, round->session, KEY_TEMPLATE(template), &round->import->mark) : CKR_OK;
+}
+
+/* Most private keys cannot be searched by their public value, so the ids of the public keys with that value lead to them. */
+static CK_RV search_by_public_key(struct import_round *round, const Craton__Attribute *part)
+{
+	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_PUBLIC_KEY), { part->type, part->value.data, part->value.len } };
+	struct key_handles found;
+	struct buf id;
+	buf_init(&id, ATTRIBUTE_SIZE_MAX);
+	CK_RV rv = key_slot_find(KEY_SLOT(round->session), KEY_TEMPLATE(template), &found);
+	for (size_t i = 0; rv == CKR_OK && i < found.count; i++) {
+		rv = key_session_read(round->session, found.list[i], CKA_ID, &id);
+		rv = rv == CKR_OK ? search_by(round, CKA_ID, (struct bytes){ id.data, id.size }) : rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
+	}
+	buf_finish(&id);
+	free(found.list);
+	return rv == CKR_OK && part->type == CKA_MODULUS ? search_by(round, CKA_MODULUS, attribute_bytes(part)) : rv;
 }
 
 /* Java keeps no public key. The slot has no index for this search, so it is the last resort. */
@@ -38,43 +71,70 @@ static CK_RV search_by_key_info(struct import_round *round)
 	const X509 *certificate = round->import->chain.certificates[0];
 	const EVP_PKEY *key = X509_get0_pubkey(certificate);
 	int size = key ? i2d_PUBKEY(key, &info) : i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &info);
-	CK_RV rv = size > 0 ? search_by(round, CKA_PUBLIC_KEY_INFO, (struct bytes){ info, (size_t)size }, CKO_PRIVATE_KEY) : CKR_HOST_MEMORY;
+	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_PRIVATE_KEY), { CKA_PUBLIC_KEY_INFO, info, (CK_ULONG)size } };
+	CK_RV rv = size > 0 ? neighbours_search(round->neighbours, round->session, KEY_TEMPLATE(template), &round->import->mark) : CKR_HOST_MEMORY;
 	OPENSSL_free(info);
 	return rv;
 }
 
-static CK_RV search_by_name(struct import_round *round, struct bytes label, struct bytes id)
+/* A key that is not private never passes for the imported one, but Java opens no slot in which two secret keys have one label. */
+static CK_RV search_unprotected(struct import_round *round)
 {
-	CK_RV rv = search_by(round, CKA_LABEL, label, CKO_DATA);
-	if (rv == CKR_OK)
-		rv = search_by(round, CKA_ID, id, CKO_DATA);
-	round->placement = placement_decide(&round->import->name, round->neighbours->list, round->neighbours->count);
+	const struct import *import = round->import;
+	CK_ATTRIBUTE template[] = {
+		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_NUMBER(CKA_CLASS, attribute_list_ulong(&import->key, CKA_CLASS, CKO_DATA)),
+		{ CKA_LABEL, (void *)import->name.label.data, import->name.label.size }, KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, false),
+	};
+	return neighbours_search(round->neighbours, round->session, KEY_TEMPLATE(template), &(struct key_mark){ .is_known = false });
+}
+
+/* For private keys that do not tell their public key. The default id is a hash of it; with another id, only the key's public objects can tell. */
+static CK_RV identify_keys(const struct import_round *round)
+{
+	const struct import *import = round->import;
+	uint8_t id[KEY_DEFAULT_ID_SIZE], hash[SHA256_SIZE];
+	CK_RV rv = CKR_OK;
+	key_parts_choose_id(&import->public_key, id);
+	for (size_t i = 0; rv == CKR_OK && i < round->neighbours->count; i++) {
+		struct neighbour *key = &round->neighbours->list[i];
+		struct attribute_list partner = { 0 };
+		bool has_id = bytes_equal(key->id, (struct bytes){ id, sizeof id });
+		if (key->likeness == LIKENESS_UNKNOWN && !has_id)
+			rv = neighbours_find_partner(round->session, &round->neighbours->attributes[i], &partner);
+		if (key->likeness == LIKENESS_UNKNOWN && (has_id || (key_parts_hash(&partner, hash) && memcmp(hash, import->mark.hash, sizeof hash) == 0)))
+			key->likeness = LIKENESS_SAME;
+		attribute_list_finish(&partner);
+	}
 	return rv;
 }
 
-/* The key may be in the slot under another name than the default one, so the search by name is repeated. */
+static enum placement_verdict decide_place(struct import_round *round)
+{
+	round->placement = placement_decide(&round->import->name, round->neighbours->list, round->neighbours->count);
+	return round->placement.verdict;
+}
+
 static CK_RV place_key(struct import_round *round)
 {
 	const struct import *import = round->import;
 	const Craton__Attribute *part = key_parts_find_distinct(&import->public_key);
-	CK_RV rv = CKR_OK;
-	if (part)
-		rv = search_by(round, part->type, (struct bytes){ part->value.data, part->value.len }, part->type == CKA_VALUE ? CKO_PUBLIC_KEY : CKO_DATA);
+	CK_RV rv = search_by(round, CKA_LABEL, import->name.label);
 	if (rv == CKR_OK)
-		rv = search_by_name(round, import->name.label, import->name.id);
-	if (rv == CKR_OK && round->placement.verdict == PLACEMENT_NO_KEY) {
+		rv = search_by(round, CKA_ID, import->name.id);
+	if (rv == CKR_OK && part && (rv = search_by_public_key(round, part)) == CKR_OK)
+		rv = identify_keys(round);
+	if (rv == CKR_OK && decide_place(round) == PLACEMENT_NO_KEY)
 		rv = search_by_key_info(round);
-		round->placement = placement_decide(&import->name, round->neighbours->list, round->neighbours->count);
-	}
-	if (rv == CKR_OK && round->placement.verdict == PLACEMENT_KNOWN)
-		rv = search_by_name(round, round->placement.label, round->placement.id);
+	if (rv == CKR_OK && decide_place(round) == PLACEMENT_NEW)
+		rv = search_unprotected(round);
+	decide_place(round);
 	return rv;
 }
 
 static enum err judge_placement(const struct import_round *round, struct complaint *complaint)
 {
 	const struct import *import = round->import;
-	const struct neighbour *obstacle = round->placement.obstacle;
+	const struct neighbour *obstacle = round->placement.key;
 	struct bytes label = obstacle && obstacle->label.size ? obstacle->label : (struct bytes){ "", 0 };
 	const char *text = label.data;
 	bool is_same = obstacle && obstacle->likeness == LIKENESS_SAME;
@@ -99,95 +159,31 @@ static enum err judge_placement(const struct import_round *round, struct complai
 	}
 }
 
-/* The next of the key's own objects of this class, from *index on. NULL if there is none. */
-static const struct attribute_list *find_own(const struct import_round *round, CK_OBJECT_CLASS class, size_t *index)
-{
-	const struct neighbours *neighbours = round->neighbours;
-	for (; *index < neighbours->count; ++*index)
-		if (neighbours->list[*index].class == class && placement_includes(&round->placement, &neighbours->list[*index]))
-			return &neighbours->attributes[*index];
-	return NULL;
-}
-
-/* Compares a stored certificate with the imported one. 0: it is the same; otherwise 1 if it is newer, and -1 if not. */
-static int compare_certificate(const struct attribute_list *object, const X509 *imported)
-{
-	struct bytes value = attribute_list_bytes(object, CKA_VALUE);
-	X509 *stored = value.size ? d2i_X509(NULL, &(const unsigned char *){ value.data }, (long)value.size) : NULL;
-	int order = !stored ? -1 : X509_cmp(stored, imported) == 0 ? 0 : ASN1_TIME_compare(X509_get0_notBefore(stored), X509_get0_notBefore(imported)) > 0 ? 1 : -1;
-	X509_free(stored);
-	return order;
-}
-
-static bool has_certificate(const struct import_round *round, int order)
-{
-	const struct attribute_list *object;
-	for (size_t i = 0; round->import->chain.count && (object = find_own(round, CKO_CERTIFICATE, &i)); i++)
-		if (compare_certificate(object, round->import->chain.certificates[0]) == order)
-			return true;
-	return false;
-}
-
 /* ---- creating */
 
-static void add_step(struct import *import, const char *object, const char *outcome, X509 *certificate)
+void import_add_step(struct import *import, const char *object, bool is_created, X509 *certificate)
 {
-	import->steps[import->step_count++] = (struct import_step){ object, outcome, certificate };
+	import->steps[import->step_count++] = (struct import_step){ object, is_created ? "created" : "present", certificate };
 }
 
 static enum err store_keys(struct import_round *round, struct complaint *complaint)
 {
 	struct import *import = round->import;
-	CK_OBJECT_CLASS class = attribute_list_ulong(&import->key, CKA_CLASS, CKO_DATA);
-	const struct attribute_list *present = find_own(round, class, &(size_t){ 0 });
-	bool needs_public = import->public_key.count && !find_own(round, CKO_PUBLIC_KEY, &(size_t){ 0 });
-	bool is_new = round->placement.verdict == PLACEMENT_NEW;
+	const struct neighbour *present = round->placement.key;
+	bool needs_public = import->public_key.count && !import->own_public;
 	CK_RV rv = needs_public && !present ? import_try_key(import, round->session, &(CK_OBJECT_HANDLE){ 0 }) : CKR_OK;
 	if (rv != CKR_OK)
 		return import_explain_key(import, rv, complaint);
 	if (needs_public)
-		rv = import_create_public_key(import, round->session, is_new, &round->is_beaten);
-	if (rv == CKR_OK && !present && !round->is_beaten)
-		rv = import_create_key(import, round->session, is_new && !needs_public, &round->is_beaten);
-	add_step(import, class == CKO_SECRET_KEY ? "secret key" : "private key", present ? "present" : "created", NULL);
+		rv = import_create_public_key(import, round->session, &import->own_public);
+	if (rv == CKR_OK && !present)
+		rv = import_create_key(import, round->session, &round->is_beaten);
+	import_add_step(import, attribute_list_ulong(&import->key, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY ? "secret key" : "private key", !present, NULL);
 	if (import->public_key.count)
-		add_step(import, "public key", needs_public ? "created" : "present", NULL);
-	import->has_other_protection = present && attribute_list_bool(present, CKA_EXTRACTABLE, false) != import->is_extractable;
+		import_add_step(import, "public key", import->own_public != 0, NULL);
+	if (present && attribute_list_bool(&round->neighbours->attributes[present - round->neighbours->list], CKA_EXTRACTABLE, false) != import->is_extractable)
+		import_say(import->notes, "the key was in the slot before, and stays %s", import->is_extractable ? "not extractable" : "extractable");
 	return key_explain(rv, complaint, "%s: the key is not stored yet, and the same command will complete it", import->source);
-}
-
-static CK_RV destroy_earlier_certificates(const struct import_round *round, bool *has_destroyed)
-{
-	const struct attribute_list *object;
-	CK_RV rv = CKR_OK;
-	for (size_t i = 0; rv == CKR_OK && (object = find_own(round, CKO_CERTIFICATE, &i)); i++) {
-		if (compare_certificate(object, round->import->chain.certificates[0]) == 0)
-			continue;
-		*has_destroyed = true;
-		rv = round->session->p11->C_DestroyObject(round->session->handle, round->neighbours->handles[i]);
-		rv = rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
-	}
-	return rv;
-}
-
-/* The earlier certificate goes last, so that the key always has a whole chain. */
-static enum err store_certificates(const struct import_round *round, struct complaint *complaint)
-{
-	struct import *import = round->import;
-	struct import_step *own = &import->steps[import->step_count];
-	bool has_replaced = false;
-	CK_RV rv = CKR_OK;
-	for (size_t i = 0; rv == CKR_OK && i < import->chain.count; i++) {
-		bool is_created = false;
-		if (i > 0 || !has_certificate(round, 0))
-			rv = import_create_certificate(import, round->session, i, &is_created);
-		add_step(import, i ? "authority" : "certificate", is_created ? "created" : "present", import->chain.certificates[i]);
-	}
-	if (rv == CKR_OK && import->chain.count)
-		rv = destroy_earlier_certificates(round, &has_replaced);
-	if (has_replaced)
-		own->outcome = "replaced";
-	return key_explain(rv, complaint, "%s: the certificates are not all in place yet, and the same command will complete them", import->source);
 }
 
 static bool copy_bytes(struct buf *to, struct bytes from)
@@ -205,16 +201,17 @@ static enum err run_round(struct import_round *round, struct complaint *complain
 	if (rv == CKR_BUFFER_TOO_SMALL)
 		return complain(complaint, ERR_REFUSED, "%s: more than %d objects have this label or id; give another", import->source, NEIGHBOURS_MAX);
 	enum err err = rv == CKR_OK ? judge_placement(round, complaint) : key_explain(rv, complaint, "the slot cannot be searched");
+	if (err != ERR_OK && rv == CKR_OK && import->own_public) /* another key has won the label */
+		round->session->p11->C_DestroyObject(round->session->handle, import->own_public);
 	if (err != ERR_OK)
 		return err;
-	if (!import->may_go_back && has_certificate(round, 1) && !has_certificate(round, 0))
-		return complain(complaint, ERR_REFUSED, "%s: the slot has a newer certificate for this key; --force replaces it", import->source);
 	if (!copy_bytes(&import->label, round->placement.label) || !copy_bytes(&import->id, round->placement.id))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	struct bytes key_label = round->placement.key ? round->placement.key->label : round->placement.label;
 	import->step_count = 0;
 	if (import->name.has_key)
 		err = store_keys(round, complaint);
-	return err == ERR_OK && !round->is_beaten ? store_certificates(round, complaint) : err;
+	return err == ERR_OK && !round->is_beaten && import->chain.count ? import_store_certificates(import, round->session, key_label, complaint) : err;
 }
 
 enum err import_store(struct import *import, const struct key_session *session, struct complaint *complaint)

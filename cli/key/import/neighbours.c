@@ -1,6 +1,7 @@
 #include "cli/key/import/neighbours.h"
 #include "cli/key/import/key_parts.h"
 #include "cli/key/public.h"
+#include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,7 +34,8 @@ CK_RV neighbours_read(const struct key_session *session, CK_OBJECT_HANDLE handle
 
 CK_RV neighbours_read_object(const struct key_session *session, CK_OBJECT_HANDLE handle, struct attribute_list *out)
 {
-	static const CK_ATTRIBUTE_TYPE of_all[] = { CKA_CLASS, CKA_LABEL, CKA_ID, CKA_KEY_TYPE, CKA_EXTRACTABLE }, of_certificate[] = { CKA_VALUE };
+	static const CK_ATTRIBUTE_TYPE of_all[] = { CKA_CLASS, CKA_LABEL, CKA_ID, CKA_KEY_TYPE, CKA_EXTRACTABLE };
+	static const CK_ATTRIBUTE_TYPE of_certificate[] = { CKA_VALUE, CKA_DESTROYABLE, CKA_COPYABLE, CKA_TRUSTED };
 	static const CK_ATTRIBUTE_TYPE of_secret[] = { CKA_VALUE_LEN, CKA_CHECK_VALUE }, of_public[] = { PUBLIC_KEY_ATTRIBUTES };
 	static const CK_ATTRIBUTE_TYPE of_private[] = { CKA_PUBLIC_KEY_INFO, CKA_MODULUS, CKA_PUBLIC_EXPONENT };
 	CK_RV rv = neighbours_read(session, handle, KEY_TEMPLATE(of_all), out);
@@ -68,7 +70,7 @@ struct key_mark neighbours_mark_key(const struct attribute_list *object)
 	return mark;
 }
 
-static enum likeness compare_key(const struct attribute_list *object, const struct key_mark *mark)
+enum likeness neighbours_compare(const struct attribute_list *object, const struct key_mark *mark)
 {
 	struct key_mark own = neighbours_mark_key(object);
 	if (!own.is_known || !mark->is_known)
@@ -90,9 +92,11 @@ static CK_RV add_neighbour(struct neighbours *neighbours, const struct key_sessi
 		attribute_list_finish(object);
 		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv; /* destroyed since the search */
 	}
+	struct bytes value = attribute_list_bytes(object, CKA_VALUE);
+	neighbours->certificates[neighbours->count] = class == CKO_CERTIFICATE ? d2i_X509(NULL, &(const unsigned char *){ value.data }, (long)value.size) : NULL;
 	neighbours->handles[neighbours->count] = handle;
 	neighbours->list[neighbours->count++] =
-	        (struct neighbour){ class, attribute_list_bytes(object, CKA_LABEL), attribute_list_bytes(object, CKA_ID), compare_key(object, mark) };
+	        (struct neighbour){ class, attribute_list_bytes(object, CKA_LABEL), attribute_list_bytes(object, CKA_ID), neighbours_compare(object, mark) };
 	return CKR_OK;
 }
 
@@ -106,9 +110,42 @@ CK_RV neighbours_search(struct neighbours *neighbours, const struct key_session 
 	return rv;
 }
 
+CK_RV neighbours_find_partner(const struct key_session *session, const struct attribute_list *key, struct attribute_list *out)
+{
+	CK_ATTRIBUTE_TYPE link = attribute_list_get(key, CKA_ID) ? CKA_ID : CKA_LABEL;
+	struct bytes value = attribute_list_bytes(key, link);
+	struct neighbours *found = calloc(1, sizeof *found);
+	CK_RV rv = found ? neighbours_search(found, session, &(CK_ATTRIBUTE){ link, (void *)value.data, value.size }, 1, &(struct key_mark){ .is_known = false })
+	                 : CKR_HOST_MEMORY;
+	struct key_mark first = { .is_known = false };
+	bool agree = true;
+	for (size_t i = 0; rv == CKR_OK && i < found->count; i++) {
+		struct key_mark mark = neighbours_mark_key(&found->attributes[i]);
+		if (!mark.is_known || found->list[i].class == CKO_SECRET_KEY)
+			continue;
+		if (first.is_known) {
+			agree &= memcmp(first.hash, mark.hash, sizeof mark.hash) == 0;
+		} else {
+			first = mark;
+			agree = key_parts_describe_object(&found->attributes[i], "", out, NULL) == ERR_OK;
+		}
+	}
+	if (!agree)
+		attribute_list_finish(out);
+	neighbours_destroy(found);
+	return rv;
+}
+
+void neighbours_clear(struct neighbours *neighbours)
+{
+	while (neighbours && neighbours->count) {
+		attribute_list_finish(&neighbours->attributes[--neighbours->count]);
+		X509_free(neighbours->certificates[neighbours->count]);
+	}
+}
+
 void neighbours_destroy(struct neighbours *neighbours)
 {
-	for (size_t i = 0; neighbours && i < neighbours->count; i++)
-		attribute_list_finish(&neighbours->attributes[i]);
+	neighbours_clear(neighbours);
 	free(neighbours);
 }

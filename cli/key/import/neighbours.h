@@ -3,6 +3,7 @@
 #include "cli/key/import/placement.h"
 #include "cli/key/module/session.h"
 #include "wire/encoding/attributes.h"
+#include <openssl/types.h>
 
 #define NEIGHBOURS_MAX 1024
 
@@ -17,6 +18,7 @@ struct neighbours {
 	struct neighbour list[NEIGHBOURS_MAX]; /* each points into its attributes */
 	struct attribute_list attributes[NEIGHBOURS_MAX];
 	CK_OBJECT_HANDLE handles[NEIGHBOURS_MAX];
+	X509 *certificates[NEIGHBOURS_MAX]; /* NULL for a key, and for a damaged certificate */
 };
 
 /* Adds those of `types` that the object has and shows. Works with any module. */
@@ -24,7 +26,11 @@ CK_RV neighbours_read(const struct key_session *session, CK_OBJECT_HANDLE handle
 /* The same for its name and public parts. The value of a private or secret key is never read. */
 CK_RV neighbours_read_object(const struct key_session *session, CK_OBJECT_HANDLE handle, struct attribute_list *out);
 struct key_mark neighbours_mark_key(const struct attribute_list *object);
+enum likeness neighbours_compare(const struct attribute_list *object, const struct key_mark *mark);
 
 /* Adds the keys and certificates that match, each once, and compares them with `mark`. CKR_BUFFER_TOO_SMALL beyond NEIGHBOURS_MAX. */
 CK_RV neighbours_search(struct neighbours *neighbours, const struct key_session *session, CK_ATTRIBUTE *template, size_t count, const struct key_mark *mark);
+/* Describes the public key or certificate that shares the key's id, or without one its label. `out` stays empty unless they all agree. */
+CK_RV neighbours_find_partner(const struct key_session *session, const struct attribute_list *key, struct attribute_list *out);
+void neighbours_clear(struct neighbours *neighbours);
 void neighbours_destroy(struct neighbours *neighbours); /* from calloc; accepts NULL */

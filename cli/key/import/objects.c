@@ -31,18 +31,6 @@ static CK_RV yield_to_older(const struct key_session *session, CK_OBJECT_HANDLE 
 	return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
 }
 
-static CK_RV yield_key(const struct import *import, const struct key_session *session, CK_OBJECT_HANDLE own, const struct attribute_list *key,
-                       bool is_first, bool *is_beaten)
-{
-	CK_ATTRIBUTE place[] = {
-		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
-		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, attribute_list_ulong(key, CKA_CLASS, CKO_DATA)),
-		{ CKA_LABEL, import->label.data, import->label.size },
-		{ CKA_ID, import->id.data, import->id.size },
-	};
-	return yield_to_older(session, own, place, is_first ? 3 : 4, is_beaten);
-}
-
 /* ---- keys */
 
 /* Tokens that follow the drafts of PKCS#11 3.0, such as SoftHSM, give X25519 and X448 keys the type of Edwards' curves. */
@@ -116,18 +104,23 @@ enum err import_explain_key(const struct import *import, CK_RV rv, struct compla
 	                import->source, rv == CKR_ATTRIBUTE_VALUE_INVALID ? ", or the key is damaged" : "");
 }
 
-CK_RV import_create_key(const struct import *import, const struct key_session *session, bool is_first, bool *is_beaten)
+CK_RV import_create_key(const struct import *import, const struct key_session *session, bool *is_beaten)
 {
 	CK_OBJECT_HANDLE key = 0;
+	CK_ATTRIBUTE place[] = {
+		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
+		KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, CK_TRUE),
+		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, attribute_list_ulong(&import->key, CKA_CLASS, CKO_DATA)),
+		{ CKA_LABEL, import->label.data, import->label.size },
+	};
 	CK_RV rv = make_protected_key(import, session, true, &key);
-	return rv == CKR_OK ? yield_key(import, session, key, &import->key, is_first, is_beaten) : rv;
+	return rv == CKR_OK ? yield_to_older(session, key, KEY_TEMPLATE(place), is_beaten) : rv;
 }
 
 /* The public key has the uses that are the counterparts of the private key's. */
-CK_RV import_create_public_key(const struct import *import, const struct key_session *session, bool is_first, bool *is_beaten)
+static CK_RV make_public_key(const struct import *import, const struct key_session *session, CK_OBJECT_HANDLE *out)
 {
 	struct object_template template = { .count = 0 };
-	CK_OBJECT_HANDLE key = 0;
 	CK_ATTRIBUTE flags[] = {
 		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
 		KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, false),
@@ -140,22 +133,44 @@ CK_RV import_create_public_key(const struct import *import, const struct key_ses
 	add_attributes(&template, KEY_TEMPLATE(flags));
 	if (attribute_list_bool(&import->key, CKA_DECAPSULATE, false)) /* earlier releases refuse the attribute */
 		add_attributes(&template, &encapsulates, 1);
-	CK_RV rv = make_key(import, session, &import->public_key, &template, &key);
-	return rv == CKR_OK ? yield_key(import, session, key, &import->public_key, is_first, is_beaten) : rv;
+	return make_key(import, session, &import->public_key, &template, out);
+}
+
+/* Its place is its value and the id, so no other public key can stand in for it. */
+CK_RV import_create_public_key(const struct import *import, const struct key_session *session, CK_OBJECT_HANDLE *created)
+{
+	const Craton__Attribute *part = key_parts_find_distinct(&import->public_key);
+	CK_ATTRIBUTE place[] = {
+		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_PUBLIC_KEY), { CKA_ID, import->id.data, import->id.size },
+		{ part->type, part->value.data, part->value.len },
+	};
+	struct key_handles found;
+	bool is_beaten = false;
+	CK_RV rv = key_slot_find(KEY_SLOT(session), KEY_TEMPLATE(place), &found);
+	free(found.list);
+	if (rv == CKR_OK && !found.count && (rv = make_public_key(import, session, created)) == CKR_OK)
+		rv = yield_to_older(session, *created, KEY_TEMPLATE(place), &is_beaten);
+	*created = is_beaten ? 0 : *created;
+	return rv;
 }
 
 /* ---- certificates */
 
-struct subject_text import_format_subject(const X509 *certificate)
+struct subject_text import_format_name(const X509_NAME *name)
 {
 	struct subject_text subject;
 	BIO *bio = BIO_new(BIO_s_mem());
 	char *text = "";
-	if (bio && X509_NAME_print_ex(bio, X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB) >= 0 && BIO_write(bio, "", 1) == 1)
+	if (bio && X509_NAME_print_ex(bio, name, 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB) >= 0 && BIO_write(bio, "", 1) == 1)
 		BIO_get_mem_data(bio, &text);
 	escape_controls(subject.text, sizeof subject.text, text);
 	BIO_free(bio);
 	return subject;
+}
+
+struct subject_text import_format_subject(const X509 *certificate)
+{
+	return import_format_name(X509_get_subject_name(certificate));
 }
 
 static CK_RV create_once(const struct key_session *session, CK_ATTRIBUTE *template, size_t count, size_t place_count, bool *is_created)
@@ -175,9 +190,8 @@ static CK_RV create_once(const struct key_session *session, CK_ATTRIBUTE *templa
 }
 
 /* An authority's certificate serves all keys below it. Programs find it by its subject, and would take it for the key's own if it had the key's name. */
-CK_RV import_create_certificate(const struct import *import, const struct key_session *session, size_t index, bool *is_created)
+CK_RV import_create_certificate(const struct import *import, const struct key_session *session, X509 *certificate, const struct bytes *label, bool *is_created)
 {
-	X509 *certificate = import->chain.certificates[index];
 	struct subject_text text = import_format_subject(certificate);
 	unsigned char *value = NULL, *subject = NULL, *issuer = NULL, *serial = NULL;
 	CK_ULONG value_size = (CK_ULONG)i2d_X509(certificate, &value), serial_size = (CK_ULONG)i2d_ASN1_INTEGER(X509_get0_serialNumber(certificate), &serial);
@@ -187,16 +201,16 @@ CK_RV import_create_certificate(const struct import *import, const struct key_se
 		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
 		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_CERTIFICATE),
 		{ CKA_VALUE, value, value_size },
-		{ CKA_ID, import->id.data, index ? 0 : import->id.size },
-		{ CKA_LABEL, index ? (void *)text.text : import->label.data, index ? strlen(text.text) : import->label.size },
+		{ CKA_SUBJECT, subject, subject_size },
+		{ CKA_ID, import->id.data, label ? import->id.size : 0 },
+		{ CKA_LABEL, label ? (void *)label->data : text.text, label ? label->size : strlen(text.text) },
 		KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, false),
 		KEY_ATTRIBUTE_NUMBER(CKA_CERTIFICATE_TYPE, CKC_X_509),
-		{ CKA_SUBJECT, subject, subject_size },
 		{ CKA_ISSUER, issuer, issuer_size },
 		{ CKA_SERIAL_NUMBER, serial, serial_size },
 	};
 	*is_created = false;
-	CK_RV rv = value && subject && issuer && serial ? create_once(session, KEY_TEMPLATE(template), index ? 3 : 5, is_created) : CKR_HOST_MEMORY;
+	CK_RV rv = value && subject && issuer && serial ? create_once(session, KEY_TEMPLATE(template), label ? 6 : 4, is_created) : CKR_HOST_MEMORY;
 	OPENSSL_free(value);
 	OPENSSL_free(subject);
 	OPENSSL_free(issuer);

@@ -3,10 +3,10 @@
 #include "base/crypto/digest.h"
 #include "wire/cryptoki.h"
 
-/* Some private keys do not tell their public key. One that shares label and id with the public key counts as its partner. */
+/* Some private keys do not tell their public key. */
 enum likeness { LIKENESS_UNKNOWN, LIKENESS_SAME, LIKENESS_OTHER };
 
-/* A key or certificate that has the import's label, id or public key. */
+/* An object that has the import's label, id or public key. Only private and secret keys count: a client needs no PIN to create the others. */
 struct neighbour {
 	CK_OBJECT_CLASS class;
 	struct bytes label, id;
@@ -20,8 +20,8 @@ struct placement_request {
 };
 
 enum placement_verdict {
-	PLACEMENT_NEW,         /* the slot has nothing of the key under this name */
-	PLACEMENT_KNOWN,       /* it has some or all of its objects */
+	PLACEMENT_NEW,         /* the slot does not have the key under this name */
+	PLACEMENT_KNOWN,       /* it has the private or secret key */
 	PLACEMENT_NO_KEY,      /* a certificate alone, without its key */
 	PLACEMENT_AMBIGUOUS,   /* the key is there with several ids */
 	PLACEMENT_LABEL_TAKEN,
@@ -31,9 +31,7 @@ enum placement_verdict {
 struct placement {
 	enum placement_verdict verdict;
 	struct bytes label, id;           /* point into the request or a neighbour */
-	const struct neighbour *obstacle; /* set with the last three verdicts */
+	const struct neighbour *key;      /* the key itself with PLACEMENT_KNOWN, and the obstacle with the last three verdicts */
 };
 
 struct placement placement_decide(const struct placement_request *request, const struct neighbour *neighbours, size_t count);
-/* Whether the object is one of the placed key's own. */
-bool placement_includes(const struct placement *placement, const struct neighbour *neighbour);

@@ -173,33 +173,6 @@ static CK_RV read_template(const struct source_token *token, CK_OBJECT_HANDLE ke
 
 /* ---- the key's public key and certificates */
 
-/* Describes the public key or certificate that shares the key's id, or without one its label. `out` stays empty unless they all agree. */
-static CK_RV find_partner(const struct source_token *token, struct attribute_list *out)
-{
-	CK_ATTRIBUTE_TYPE link = attribute_list_get(&token->key, CKA_ID) ? CKA_ID : CKA_LABEL;
-	struct bytes value = attribute_list_bytes(&token->key, link);
-	struct neighbours *found = calloc(1, sizeof *found);
-	CK_RV rv = found ? neighbours_search(found, &token->session, &(CK_ATTRIBUTE){ link, (void *)value.data, value.size }, 1, &(struct key_mark){ .is_known = false })
-	                 : CKR_HOST_MEMORY;
-	struct key_mark first = { .is_known = false };
-	bool agree = true;
-	for (size_t i = 0; rv == CKR_OK && i < found->count; i++) {
-		struct key_mark mark = neighbours_mark_key(&found->attributes[i]);
-		if (!mark.is_known || found->list[i].class == CKO_SECRET_KEY)
-			continue;
-		if (first.is_known) {
-			agree &= memcmp(first.hash, mark.hash, sizeof mark.hash) == 0;
-		} else {
-			first = mark;
-			agree = key_parts_describe_object(&found->attributes[i], "", out, NULL) == ERR_OK;
-		}
-	}
-	if (!agree)
-		attribute_list_finish(out);
-	neighbours_destroy(found);
-	return rv;
-}
-
 static CK_RV read_certificates(struct source_token *token, CK_ATTRIBUTE_TYPE type, struct bytes wanted)
 {
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_CERTIFICATE), { type, (void *)wanted.data, wanted.size } };
@@ -238,7 +211,7 @@ static enum err describe_key(struct source_token *token, const struct attribute_
 	import->mark = neighbours_mark_key(trial);
 	if (attribute_list_ulong(trial, CKA_CLASS, CKO_DATA) != CKO_PRIVATE_KEY)
 		return ERR_OK;
-	CK_RV rv = import->mark.is_known ? CKR_OK : find_partner(token, &import->public_key);
+	CK_RV rv = import->mark.is_known ? CKR_OK : neighbours_find_partner(&token->session, &token->key, &import->public_key);
 	if (rv == CKR_OK)
 		rv = read_chains(token);
 	enum err err = source_token_explain(rv, "does not show the key's public key or certificates", complaint);

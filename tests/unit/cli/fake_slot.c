@@ -106,6 +106,9 @@ static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK
 	if (!admit_change())
 		return CKR_DEVICE_ERROR;
 	*out = fake_slot_add(session, template, count);
+	const struct fake_attribute *value = fake_slot_get(*out, CKA_VALUE);
+	if (value && fake_slot_flag(*out, CKA_CLASS) == CKO_SECRET_KEY)
+		fake_slot_set(*out, CKA_CHECK_VALUE, value->value, 3);
 	return CKR_OK;
 }
 

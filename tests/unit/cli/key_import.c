@@ -386,16 +386,17 @@ static void new_key_takes_no_name_that_is_in_use(void)
 	CHECK_PLACE(key, LABEL_TAKEN, "web/1", OBJECT(PRIVATE_KEY, "web", "1", UNKNOWN));
 	CHECK_PLACE(key, LABEL_TAKEN, "web/1", OBJECT(CERTIFICATE, "web", "1", SAME), OBJECT(PRIVATE_KEY, "web", "2", OTHER));
 	CHECK_PLACE(key, ID_TAKEN, "web/1", OBJECT(PRIVATE_KEY, "old", "1", SAME));
+	CHECK_PLACE(key, NEW, "web/1", OBJECT(CERTIFICATE, "web", "1", OTHER), OBJECT(PUBLIC_KEY, "web", "2", SAME));
 }
 
 static void key_in_the_slot_keeps_its_name(void)
 {
 	struct placement_request key = { TEXT("file"), TEXT("1"), .has_key = true }, certificate = { TEXT("file"), TEXT("1"), .has_key = false };
-	CHECK_PLACE(key, KNOWN, "web/2", OBJECT(PUBLIC_KEY, "web", "2", SAME), OBJECT(PRIVATE_KEY, "web", "2", UNKNOWN));
-	CHECK_PLACE(key, LABEL_TAKEN, "web/2", OBJECT(PUBLIC_KEY, "web", "2", SAME), OBJECT(PRIVATE_KEY, "web", "2", OTHER));
-	CHECK_PLACE(certificate, KNOWN, "web/2", OBJECT(PRIVATE_KEY, "", "2", SAME), OBJECT(CERTIFICATE, "web", "2", SAME), OBJECT(PRIVATE_KEY, "web", "3", OTHER));
+	CHECK_PLACE(key, KNOWN, "web/2", OBJECT(PUBLIC_KEY, "file", "1", SAME), OBJECT(PRIVATE_KEY, "web", "2", SAME));
+	CHECK_PLACE(key, NEW, "file/1", OBJECT(PUBLIC_KEY, "web", "2", SAME), OBJECT(PRIVATE_KEY, "web", "2", OTHER));
+	CHECK_PLACE(certificate, KNOWN, "file/2", OBJECT(PRIVATE_KEY, "", "2", SAME), OBJECT(CERTIFICATE, "web", "4", SAME), OBJECT(PRIVATE_KEY, "web", "3", OTHER));
 	CHECK_PLACE(certificate, AMBIGUOUS, "a/2", OBJECT(PRIVATE_KEY, "a", "2", SAME), OBJECT(PRIVATE_KEY, "b", "3", SAME));
-	CHECK_PLACE(certificate, NO_KEY, "web/2", OBJECT(CERTIFICATE, "web", "2", SAME));
+	CHECK_PLACE(certificate, NO_KEY, "file/1", OBJECT(CERTIFICATE, "web", "2", SAME));
 }
 
 TESTS_WITH("cli key import", set_up, tear_down, SAY(pem_is_read_however_it_was_saved), SAY(damaged_block_is_refused_with_its_line),
