@@ -27,6 +27,7 @@ struct data_key {
 struct data_keys {
 	bool uses_cbc;
 	uint32_t import_count, latest_version;
+	uint32_t receipt_version; /* 0, or an earlier version that the receipt has named */
 	struct key_id master; /* the master key of the latest version */
 	const char *text;
 	size_t text_size;

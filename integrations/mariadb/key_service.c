@@ -60,13 +60,14 @@ static void publish_keys(struct data_keys *keys)
 		service.noticed_version = keys->latest_version;
 	}
 	service.keys = keys;
-	service.latest_version = keys->latest_version;
+	/* mariadb-backup writes pages, which must need no later version than the backup's receipt says. */
+	service.latest_version = file.is_read_only && keys->receipt_version ? keys->receipt_version : keys->latest_version;
 	wake_and_unlock();
 	locked_free(old);
 }
 
 /* False: the service stops. A server that has no keys after a permanent failure does not start, so nothing is tried again. */
-static bool await_turn(void)
+static bool await_turn(bool *is_requested)
 {
 	int64_t since_ms = read_clock_ms();
 	pthread_mutex_lock(&service.lock);

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # A program of its own, under the licence of MariaDB's headers: of Craton HA it links only keys/, and no OpenSSL.
 # Only plugin.c needs these headers, so the tests of the other files run everywhere.
-mariadb_keys_lib = static_library('mariadb-keys', 'data_keys.c', 'disk.c', 'failure.c', 'key_file.c', 'locked.c', 'receipt.c', 'scan.c',
+mariadb_keys_lib = static_library('mariadb-keys', 'data_keys.c', 'disk.c', 'failure.c', 'key_file.c', 'locked.c', 'login.c', 'prepare.c', 'receipt.c', 'scan.c',
   dependencies: keys_dep)
 mariadb_keys_dep = declare_dependency(link_with: mariadb_keys_lib, dependencies: keys_dep)
 
@@ -14,7 +14,7 @@ if not has_mariadb
   subdir_done()
 endif
 
-mariadb_plugin = shared_module('craton', 'key_service.c', 'login.c', 'master_key.c', 'plugin.c', name_prefix: '',
+mariadb_plugin = shared_module('craton', 'key_service.c', 'master_key.c', 'plugin.c', name_prefix: '',
   c_args: ['-isystem', mariadb_headers, '-DMYSQL_DYNAMIC_PLUGIN',
     '-DCRATON_MODULE_PATH="@0@"'.format(get_option('prefix') / 'lib/craton/libcraton-pkcs11.so')],
   dependencies: [mariadb_keys_dep, p11kit_header, systemd, threads, cc.find_library('dl'), cc.find_library('mysqlservices', static: true)],

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /* MariaDB's key management plugin `craton`: its settings, status variables and entry points. See docs/databases.md. */
 #include "integrations/mariadb/key_service.h"
+#include "integrations/mariadb/prepare.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,12 +14,13 @@
 #include <mysqld_error.h>
 #include <typelib.h>
 
-/* The plugin interface has no service for these. A server without Galera lacks WSREP_ON_, and only mariadb-backup has the last. */
+/* The plugin interface has no service for these. A server without Galera lacks WSREP_ON_, and only mariadb-backup has the last two. */
 extern char mysql_real_data_home[];
 extern int mysqld_server_started;
 extern volatile bool abort_loop;
 extern bool WSREP_ON_ __attribute__((weak));
-extern char xtrabackup_prepare __attribute__((weak));
+extern char xtrabackup_backup __attribute__((weak));
+extern char *xtrabackup_incremental_dir __attribute__((weak));
 #pragma GCC visibility pop
 
 #define INTERVAL_S_MAX 86400
@@ -30,7 +32,13 @@ static char check_now;
 
 static bool is_backup_program(void)
 {
-	return &xtrabackup_prepare != NULL;
+	return &xtrabackup_backup != NULL;
+}
+
+/* Also in the server that `mariadb-backup --prepare --export` runs. */
+static bool is_preparing(void)
+{
+	return is_backup_program() && !xtrabackup_backup;
 }
 
 static bool is_galera_server(void)
@@ -151,6 +159,8 @@ static unsigned get_key(unsigned id, unsigned version, unsigned char *buffer, un
 {
 	uint8_t key[DATA_KEY_SIZE_MAX];
 	size_t size = key_service_get_key(id, version, key);
+	if (size == 0 && version > key_service_get_latest_version() && is_preparing())
+		prepare_abandon(xtrabackup_incremental_dir, true);
 	if (size == 0)
 		return ENCRYPTION_KEY_VERSION_INVALID;
 	bool fits = buffer && *buffer_size >= size;
@@ -197,12 +207,14 @@ static struct st_mariadb_encryption functions = {
 	.encrypted_length = get_encrypted_size,
 };
 
-/* mariadb-backup prepares a backup in its current folder. While it makes one, the running server has checked the key file. */
+/* mariadb-backup prepares a backup in its current folder; an increment needs its keys too. While it makes one, the running server has checked the key file. */
 static const char *find_data_directory(void)
 {
 	if (!is_backup_program())
 		return mysql_real_data_home;
-	return xtrabackup_prepare ? "." : NULL;
+	if (!is_preparing())
+		return NULL;
+	return xtrabackup_incremental_dir ? xtrabackup_incremental_dir : ".";
 }
 
 static int start_plugin(void *plugin)
@@ -213,7 +225,7 @@ static int start_plugin(void *plugin)
 		my_printf_error(ER_UNKNOWN_ERROR, "craton: the plugin cannot be installed in a running server; run craton-mariadb-setup", 0);
 		return 1;
 	}
-	return !key_service_start(&(struct key_service_settings){
+	bool has_keys = key_service_start(&(struct key_service_settings){
 		.master = { .module = module, .label = master_key, .pin_file = pin_file, .conf = conf, .slot = slot },
 		.key_file = key_file,
 		.data_directory = find_data_directory(),
@@ -222,6 +234,9 @@ static int start_plugin(void *plugin)
 		.shared_keys = shared_keys == CHOICE_AUTO && is_galera_server() ? CHOICE_ON : (enum choice)shared_keys,
 		.is_backup = is_backup_program(),
 	});
+	if (!has_keys && is_preparing())
+		prepare_abandon(xtrabackup_incremental_dir, false);
+	return !has_keys;
 }
 
 static int stop_plugin(void *plugin)

@@ -24,6 +24,7 @@ bool receipt_fit(const char *text, size_t size, struct data_keys **keys)
 	uint8_t named[SERVER_HASH_SIZE];
 	if (!scan_number(&scan, &version) || !scan_literal(&scan, " ") || scan_hex(&scan, named, sizeof named) != sizeof named)
 		return false;
+	(*keys)->receipt_version = version < latest ? version : 0;
 	if (version <= latest)
 		return has_fingerprint(*keys, version, named);
 	struct key_id master = { .size = 0 };
