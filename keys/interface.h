@@ -28,6 +28,6 @@ struct craton_functions {
 	CK_RV (*get_pin_generation)(CK_SESSION_HANDLE session, CK_ULONG *generation);
 	/* As C_Login of the user, also in the count of wrong PINs and the audit trail, but the application's login stays as it is. */
 	CK_RV (*check_pin)(CK_SESSION_HANDLE session, CK_UTF8CHAR *pin, CK_ULONG size);
-	/* CKR_GENERAL_ERROR, with the cause as a string in `reason`, if C_Initialize would now refuse craton.conf or its TLS files. It sends no request. */
-	CK_RV (*check_settings)(char *reason, CK_ULONG reason_size);
+	/* CKR_GENERAL_ERROR if C_Initialize would now refuse craton.conf or its TLS files. It sends no request. */
+	CK_RV (*check_settings)(void);
 };

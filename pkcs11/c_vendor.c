@@ -1,7 +1,6 @@
 #include "pkcs11/c_vendor.h"
 #include "pkcs11/session/request.h"
 #include "wire/transport/tls.h"
-#include <stdio.h>
 
 static void raise_barrier_index(struct library *library, uint64_t index)
 {
@@ -83,7 +82,7 @@ static CK_RV vendor_get_pin_generation(CK_SESSION_HANDLE handle, CK_ULONG *gener
 	return session_leave(session, rv);
 }
 
-static CK_RV vendor_check_settings(char *reason, CK_ULONG reason_size)
+static CK_RV vendor_check_settings(void)
 {
 	struct client_config config;
 	struct complaint complaint;
@@ -93,8 +92,6 @@ static CK_RV vendor_check_settings(char *reason, CK_ULONG reason_size)
 		err = tls_create(config.authority_file, config.certificate_file, config.key_file, NULL, &tls, &complaint);
 	tls_destroy(tls);
 	client_config_release(&config);
-	if (err != ERR_OK && reason)
-		snprintf(reason, reason_size, "%s", complaint.text);
 	return err == ERR_OK ? CKR_OK : CKR_GENERAL_ERROR;
 }
 

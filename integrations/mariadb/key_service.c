@@ -80,6 +80,7 @@ static bool await_turn(bool *is_requested)
 		else
 			break;
 	}
+	*is_requested = service.is_requested;
 	service.is_requested = false;
 	file.wait_for_backup = service.wait_for_backup;
 	bool goes_on = service.is_checking = !service.is_stopping;
@@ -110,9 +111,10 @@ static void *run_checks(void *unused)
 {
 	(void)unused;
 	pthread_setname_np(pthread_self(), "craton-keys");
-	while (await_turn()) {
+	for (bool is_requested; await_turn(&is_requested);) {
 		struct failure failure = { 0 };
-		key_file_refresh(&file, &failure);
+		if (key_file_refresh(&file, &failure) && !file.is_read_only)
+			master_key_check_start(is_requested, &failure);
 		if (service.noticed_version != service.latest_version && server_wake_encryption())
 			service.noticed_version = service.latest_version;
 		record_check(&failure);

@@ -3,14 +3,18 @@
 #include "integrations/mariadb/disk.h"
 #include "integrations/mariadb/locked.h"
 #include "integrations/mariadb/scan.h"
+#include "keys/slot.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define SLOTS_MAX 64
 #define PIN_FILE_SIZE_MAX 1024
 #define DOCTOR "run `craton doctor` as the server's user"
+#define BAD_SETTINGS "craton.conf or one of its TLS files is missing, unreadable or wrong; " DOCTOR
+#define HOUR_S 3600
 
 static const struct known_result {
 	CK_RV rv;
@@ -51,7 +55,7 @@ bool login_check_result(struct slot_login *login, const char *function, CK_RV rv
 			continue;
 		failure_set(failure, "%s%s returned %s; " DOCTOR, known->is_transient ? "the slot is not available: " : "", function, known->name);
 		failure->is_transient = known->is_transient;
-		if (known->is_transient)
+		if (known->is_transient && !login->craton)
 			close_session(login);
 		return false;
 	}
@@ -69,9 +73,10 @@ bool login_load_module(struct slot_login *login, struct failure *failure)
 	CK_C_GetFunctionList get_functions = (CK_C_GetFunctionList)dlsym(library, "C_GetFunctionList");
 	if (!get_functions || get_functions(&login->module) != CKR_OK)
 		return FAIL(failure, "%s is no PKCS#11 module; check craton_module", settings->module);
+	login->craton = key_slot_find_interface(library);
 	CK_RV rv = login->module->C_Initialize(&(CK_C_INITIALIZE_ARGS){ .flags = CKF_OS_LOCKING_OK });
 	if (rv == CKR_GENERAL_ERROR)
-		return FAIL(failure, "C_Initialize failed: craton.conf or one of its TLS files is missing, unreadable or wrong; " DOCTOR);
+		return FAIL(failure, "C_Initialize failed: " BAD_SETTINGS);
 	return login_check_result(login, "C_Initialize", rv, failure);
 }
 
@@ -111,10 +116,10 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 	return a->st_ino == b->st_ino && a->st_size == b->st_size && a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
-static bool read_pin(const char *path, char *buffer, struct scan *pin, struct failure *failure)
+static bool read_pin(const char *path, char *buffer, struct scan *pin, struct stat *file, struct failure *failure)
 {
 	size_t size = 0;
-	int error = disk_read(path, buffer, PIN_FILE_SIZE_MAX, &size);
+	int error = stat(path, file) == 0 ? disk_read(path, buffer, PIN_FILE_SIZE_MAX, &size) : errno;
 	if (error)
 		return FAIL(failure, "cannot read the PIN file %s: %s; the server's user must be able to read it", path, strerror(error));
 	*pin = (struct scan){ buffer, buffer + size };
@@ -125,22 +130,31 @@ static bool read_pin(const char *path, char *buffer, struct scan *pin, struct fa
 	return true;
 }
 
-static bool send_pin(struct slot_login *login, const struct scan *pin, struct failure *failure)
+/* Where the slot does not tell that its PIN has changed, an accepted PIN is sent again each hour, and a rejected one never. */
+static CK_ULONG read_pin_stamp(const struct slot_login *login)
 {
-	const char *path = login->settings.pin_file;
-	struct stat file;
-	if (stat(path, &file) != 0)
-		return FAIL(failure, "cannot read the PIN file %s: %s", path, strerror(errno));
-	CK_RV rv = CKR_PIN_INCORRECT;
-	if (!is_same_file(&file, &login->rejected_pin))
-		rv = login->module->C_Login(login->session, CKU_USER, (CK_UTF8CHAR *)pin->next, (CK_ULONG)(pin->end - pin->next));
-	if (rv != CKR_PIN_INCORRECT && rv != CKR_PIN_LEN_RANGE && rv != CKR_PIN_INVALID)
-		return rv == CKR_USER_ALREADY_LOGGED_IN || login_check_result(login, "C_Login", rv, failure);
-	login->rejected_pin = file;
-	return FAIL(failure, "the slot rejects the PIN in %s; write its user PIN into that file", path);
+	CK_ULONG generation = 0;
+	if (login->craton && login->craton->get_pin_generation(login->session, &generation) == CKR_OK && generation)
+		return generation;
+	return login->verdict.is_rejected ? login->verdict.stamp : (CK_ULONG)(time(NULL) / HOUR_S);
 }
 
-static bool open_session(struct slot_login *login, const struct scan *pin, struct failure *failure)
+static bool send_pin(struct slot_login *login, const struct scan *pin, const struct stat *file, bool is_logged_in, struct failure *failure)
+{
+	struct pin_verdict *last = &login->verdict;
+	CK_ULONG stamp = read_pin_stamp(login), size = (CK_ULONG)(pin->end - pin->next);
+	bool is_known = stamp == last->stamp && is_same_file(file, &last->file);
+	if (!is_known || (!is_logged_in && !last->is_rejected)) {
+		CK_UTF8CHAR *text = (CK_UTF8CHAR *)pin->next;
+		CK_RV rv = is_logged_in ? login->craton->check_pin(login->session, text, size) : login->module->C_Login(login->session, CKU_USER, text, size);
+		if (rv != CKR_OK && rv != CKR_PIN_INCORRECT && rv != CKR_PIN_LEN_RANGE && rv != CKR_PIN_INVALID)
+			return rv == CKR_USER_ALREADY_LOGGED_IN || login_check_result(login, "C_Login", rv, failure);
+		*last = (struct pin_verdict){ .file = *file, .stamp = stamp, .is_rejected = rv != CKR_OK };
+	}
+	return !last->is_rejected || FAIL(failure, "the slot rejects the PIN in %s; write its user PIN into that file", login->settings.pin_file);
+}
+
+static bool try_pin(struct slot_login *login, const struct scan *pin, const struct stat *file, struct failure *failure)
 {
 	CK_SLOT_ID slot;
 	CK_TOKEN_INFO token;
@@ -150,10 +164,23 @@ static bool open_session(struct slot_login *login, const struct scan *pin, struc
 	if (token.flags & (CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_LOCKED))
 		return FAIL(failure, "this client has tried too many wrong PINs; correct %s, then log in once with craton-mariadb-setup",
 		            login->settings.pin_file);
+	if (login->session != CK_INVALID_HANDLE) /* PKCS#11 checks a PIN only after a logout, which a wrong one would make final */
+		return !login->craton || send_pin(login, pin, file, true, failure);
 	if (!login_check_result(login, "C_OpenSession", login->module->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &session), failure))
 		return false;
 	login->session = session;
-	return send_pin(login, pin, failure);
+	return send_pin(login, pin, file, false, failure);
+}
+
+/* Logs in; or only checks the file, if the session is open. */
+static bool try_pin_file(struct slot_login *login, struct failure *failure)
+{
+	struct scan pin;
+	struct stat file;
+	char *buffer = locked_allocate(PIN_FILE_SIZE_MAX, failure);
+	bool fits = buffer && read_pin(login->settings.pin_file, buffer, &pin, &file, failure) && try_pin(login, &pin, &file, failure);
+	locked_free(buffer);
+	return fits;
 }
 
 bool login_open(struct slot_login *login, struct failure *failure)
@@ -163,11 +190,22 @@ bool login_open(struct slot_login *login, struct failure *failure)
 	if (login->session != CK_INVALID_HANDLE && login->module->C_GetSessionInfo(login->session, &info) == CKR_OK && info.state == CKS_RO_USER_FUNCTIONS)
 		return true;
 	close_session(login);
-	struct scan pin;
-	char *buffer = locked_allocate(PIN_FILE_SIZE_MAX, failure);
-	bool is_open = buffer && read_pin(login->settings.pin_file, buffer, &pin, failure) && open_session(login, &pin, failure);
-	locked_free(buffer);
+	bool is_open = try_pin_file(login, failure);
 	if (!is_open)
 		close_session(login);
 	return is_open;
+}
+
+bool login_check_start(struct slot_login *login, bool is_requested, struct failure *failure)
+{
+	struct failure cause;
+	if (is_requested && !login->verdict.is_rejected)
+		login->verdict.stamp = 0;
+	if (login->craton && login->craton->check_settings() != CKR_OK)
+		return FAIL(failure, "the next start would fail: " BAD_SETTINGS);
+	if (try_pin_file(login, &cause))
+		return true;
+	failure_set(failure, "%s%s", cause.is_transient ? "" : "the next start would fail: ", cause.text);
+	failure->is_transient = cause.is_transient;
+	return false;
 }

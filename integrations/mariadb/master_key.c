@@ -2,19 +2,14 @@
 #include "integrations/mariadb/master_key.h"
 #include "integrations/mariadb/locked.h"
 #include "integrations/mariadb/login.h"
-#include <dlfcn.h>
 #include <stdlib.h>
 
 static struct slot_login slot;
-static const struct craton_functions *vendor_functions;
 
 bool master_key_load(const struct master_settings *settings, struct failure *failure)
 {
 	slot = (struct slot_login){ .settings = *settings };
-	if (!login_load_module(&slot, failure))
-		return false;
-	vendor_functions = key_slot_find_interface(dlopen(settings->module, RTLD_NOW | RTLD_NOLOAD));
-	return true;
+	return login_load_module(&slot, failure);
 }
 
 void master_key_unload(void)
@@ -24,13 +19,18 @@ void master_key_unload(void)
 
 bool master_key_reports_backups(void)
 {
-	return vendor_functions != NULL;
+	return slot.craton != NULL;
+}
+
+bool master_key_check_start(bool is_requested, struct failure *failure)
+{
+	return login_check_start(&slot, is_requested, failure);
 }
 
 static bool open_slot(struct key_slot *out, struct failure *failure)
 {
 	bool is_open = login_open(&slot, failure);
-	*out = (struct key_slot){ .p11 = slot.module, .craton = vendor_functions, .session = slot.session };
+	*out = (struct key_slot){ .p11 = slot.module, .craton = slot.craton, .session = slot.session };
 	return is_open;
 }
 

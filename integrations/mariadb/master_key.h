@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /* The master key in the slot: keys/master.h with a login and the plugin's messages. The calls log in when they need to, and may wait as long as craton.conf
  * says, but never for a majority. One thread at a time makes them.
- * A PIN that was rejected is not tried again until its file changes, and the last try before a lock-out is never used. */
+ * A PIN that was rejected is not tried again until its file or the slot's PIN changes, and the last try before a lock-out is never used. */
 #pragma once
 #include "integrations/mariadb/failure.h"
 #include "keys/master.h"
@@ -24,6 +24,8 @@ bool master_key_load(const struct master_settings *settings, struct failure *fai
 void master_key_unload(void);
 /* False for a module that can never tell what a backup has. */
 bool master_key_reports_backups(void);
+/* As login_check_start. */
+bool master_key_check_start(bool is_requested, struct failure *failure);
 
 /* The version that wraps. It succeeds only with a current view of the slot, which the later calls then have too. */
 bool master_key_find_newest(struct newest_master *newest, struct failure *failure);

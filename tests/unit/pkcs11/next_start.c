@@ -46,14 +46,12 @@ static void pin_generation_of_an_older_node_is_zero(void)
 	module_stop();
 }
 
-static void expect_refused_settings(const char *path, const char *text, const char *cause)
+static void expect_refused_settings(const char *path, const char *text)
 {
-	char reason[256] = "";
 	FILE *file = fopen(path, "w");
 	if (!file || fputs(text, file) < 0 || fclose(file) != 0)
 		abort();
-	EXPECT(get_vendor()->check_settings(reason, sizeof reason), CKR_GENERAL_ERROR);
-	CU_ASSERT_STRING_EQUAL(strstr(reason, cause) ? cause : reason, cause);
+	EXPECT(get_vendor()->check_settings(), CKR_GENERAL_ERROR);
 }
 
 static void settings_check_reads_the_files_again(void)
@@ -61,9 +59,9 @@ static void settings_check_reads_the_files_again(void)
 	CK_SESSION_HANDLE session = module_start();
 	char path[64];
 	snprintf(path, sizeof path, "%s/craton.conf", module.folder);
-	EXPECT(get_vendor()->check_settings(NULL, 0), CKR_OK);
-	expect_refused_settings(path, "[member a\n", path);
-	expect_refused_settings(path, "[member a]\naddress = localhost:1\n[tls]\nauthority = none.pem\ncertificate = none.pem\nkey = none.key\n", "none.");
+	EXPECT(get_vendor()->check_settings(), CKR_OK);
+	expect_refused_settings(path, "[member a\n");
+	expect_refused_settings(path, "[member a]\naddress = localhost:1\n[tls]\nauthority = none.pem\ncertificate = none.pem\nkey = none.key\n");
 	EXPECT(check_pin(session, TOY_PIN), CKR_OK);
 	module_stop();
 }
