@@ -7,6 +7,7 @@ host_tests = {
   'audit': ['audit', [], ['manual', 'integration']],
   'keys': ['keys', [], ['manual', 'integration']],
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
+  'apparmor': ['apparmor', [], ['package', 'integration']],
   'setup': ['setup', [], ['package', 'integration']],
   'by hand': ['by-hand', [], ['package', 'integration']],
   'operations, at full load': ['operations', [], ['manual', 'soak']],
