@@ -13,12 +13,14 @@ get_status() { sql "SHOW STATUS LIKE 'Craton_$1'" | cut -f 2; }
 has_status() { [[ $(get_status "$1") == $2 ]]; } # has_status NAME PATTERN
 expect() { [ "$2" = "$3" ] || fail "$1: '$2', expected '$3'"; }
 
+# A server that starts removes the temporary tables in its tmpdir, also those of another server.
 write_settings() {
 	cat >my.cnf <<-END
 		[mariadbd]
 		user = $(id -un)
 		datadir = $PWD/data
 		socket = $PWD/socket
+		tmpdir = $PWD
 		log_error = $PWD/log.err
 		skip_networking
 		log_bin = binary
@@ -48,6 +50,7 @@ make_empty_data() {
 }
 
 enter_server() { mkdir "$dir/$1" && cd "$dir/$1" && cp -a ../empty/data . && write_settings; }
+# shellcheck disable=SC2120
 set_up() { craton-mariadb-setup --defaults-file "$PWD/my.cnf" "$@"; }
 
 launch_server() {
@@ -59,6 +62,7 @@ is_up() {
 	kill -0 "$server" 2>/dev/null || fail "the server has ended: $(grep -v Note log.err | tail)"
 	sql 'DO 1' 2>/dev/null
 }
+# shellcheck disable=SC2120
 start_server() { launch_server "$@" && until_true "the server answers" is_up; }
 stop_server() { kill "$server" && await_end "$server"; }
 
@@ -100,3 +104,26 @@ is_encrypted_with() {
 await_tablespaces() { until_true "all tablespaces follow master version $1" is_encrypted_with $((2 * $1 - 1)); }
 get_master_id() { cut -d ' ' -f 2 keys/wrapped; }
 destroy_master() { craton key destroy --yes "$1"; }
+
+await_check() {
+	local count
+	count=$(get_status checks)
+	sql "SET GLOBAL craton_check_now = ON"
+	until_true "a check ends" has_checked "$count"
+}
+has_checked() { (($(get_status checks) > $1)); }
+is_waiting() { grep -q "waiting for the slot" log.err; }
+
+run_backup() { mariadb-backup --defaults-file="$PWD/my.cnf" --backup --socket "$PWD/socket" --user root "$@"; }
+back_up() { run_backup --target-dir "$PWD/$1" "${@:2}"; } # back_up FOLDER OPTION...
+copy_back() { rm -rf data && mariadb-backup --no-defaults --copy-back --target-dir "$1" --datadir "$PWD/data"; }
+
+# forge_key_file MASTER: the key file on standard input, with another secret for its last version.
+forge_key_file() { craton key unwrap | sed -E '$ s/ [0-9a-f]{64} / '"$(openssl rand -hex 32)"' /' | craton key wrap "$1"; }
+
+# switch_members VERB NODE...: the first to start has no majority, which `craton dev start` counts as a failure.
+switch_members() {
+	local node
+	for node in "${@:2:$#-2}"; do craton dev "$1" "$node" --dir "$cluster" || true; done
+	craton dev "$1" "${!#}" --dir "$cluster"
+}
