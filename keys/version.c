@@ -131,12 +131,12 @@ static const struct key_version *find_result(const struct key_versions *versions
 
 static struct version_step plan_creation(const struct key_versions *versions)
 {
-	const struct key_version *top = find_highest(versions, SETTLED, false), *pending = find_highest(versions, STATE(PENDING), true);
+	const struct key_version *top = find_highest(versions, SETTLED, false), *pending = find_highest(versions, STATE(PENDING), false);
 	if (top)
 		return (struct version_step){ top->is_own ? VERSION_DONE : VERSION_LABEL_TAKEN, top, 1 };
 	if (pending && pending->is_trusted && pending->number == 1)
 		return (struct version_step){ VERSION_SWITCH_ON, pending, 1 };
-	return (struct version_step){ versions->count ? VERSION_LABEL_TAKEN : VERSION_MAKE, NULL, 1 };
+	return (struct version_step){ versions->count ? VERSION_LABEL_TAKEN : VERSION_MAKE, pending, 1 };
 }
 
 static struct version_step plan_rotation(const struct version_run *run, const struct key_versions *versions)

@@ -14,7 +14,7 @@
 #define KEY_MECHANISMS_MAX 32
 
 enum version_state {
-	VERSION_PENDING, /* it is generated, and has never had a use */
+	VERSION_PENDING, /* it has never had a use */
 	VERSION_ON,      /* it encrypts or signs */
 	VERSION_OFF,     /* old or retired */
 	VERSION_FOREIGN, /* a public object with this label */

@@ -26,7 +26,8 @@ struct version_flags {
 	CK_BBOOL encrypts, decrypts, signs, decapsulates, derives, wraps, unwraps;
 };
 
-/* The dates keep a key that a user has stripped of all its uses from passing for a pending one, which could be destroyed. */
+/* The dates keep a key that a user has stripped of all its uses from passing for a pending one, which could be destroyed. A pair that a node has
+ * generated in software lacks CKA_LOCAL. */
 static void judge_version(const struct version_flags *flags, bool has_date, struct key_version *version)
 {
 	bool is_master = version->class == CKO_SECRET_KEY && version->type == CKK_AES;
@@ -45,7 +46,7 @@ static void judge_version(const struct version_flags *flags, bool has_date, stru
 	else if (!version->number || version->is_retired || flags->encrypts || flags->decrypts || flags->signs)
 		version->state = VERSION_OFF;
 	else
-		version->state = version->is_generated && !version->is_fixed && !has_date ? VERSION_PENDING : VERSION_UNUSED;
+		version->state = (version->is_generated || !is_master) && !version->is_fixed && !has_date ? VERSION_PENDING : VERSION_UNUSED;
 }
 
 static CK_RV read_version(const struct key_slot *slot, CK_OBJECT_HANDLE handle, struct key_version *out)

@@ -204,6 +204,9 @@ static enum err report_end(struct creation *creation, const struct key_versions 
 		if (creation->has_switched_on)
 			return complain(complaint, ERR_REFUSED, "slot %lu already has a key \"%s\": another command had begun it, and it is complete now; see `craton key show %s`",
 			                creation->session.slot, label, word.text);
+		if (step.version && step.version->state == VERSION_PENDING)
+			return complain(complaint, ERR_REFUSED, "slot %lu already has a key \"%s\", which is unfinished and of unproven origin; unless another command is "
+			                "creating it now, run `craton key destroy %s` first", creation->session.slot, label, word.text);
 		return complain(complaint, ERR_REFUSED, "slot %lu already has a key \"%s\"; choose another label, or see `craton key %s %s`", creation->session.slot,
 		                label, step.version && step.version->type == CKK_AES ? "rotate" : "show", word.text);
 	case VERSION_NEEDS_ESCROW:
