@@ -1,6 +1,7 @@
 #include "cli/key/describe.h"
 #include "audit/record.h"
 #include "base/array.h"
+#include "cli/audit/text.h"
 #include "cli/key/kind.h"
 #include "cli/key/public.h"
 #include "wire/encoding/key_types.h"
@@ -165,18 +166,11 @@ static bool key_has_whole_history(const struct found_key *key)
 	return true;
 }
 
-/* As `craton audit` shows it. */
-static const char *shorten_client(const char *client)
-{
-	static const char prefix[] = "craton:";
-	return strncmp(client, prefix, strlen(prefix)) == 0 ? client + strlen(prefix) : client;
-}
-
 void key_describe_print_step(const Craton__HistoryStep *step)
 {
 	printf("%s", key_describe_time(step->time_ms).text);
 	if (*step->client)
-		printf(" by %s", shorten_client(step->client));
+		printf(" by %s", audit_shorten_client(step->client));
 	if (*step->action)
 		printf(" (%s)", step->action);
 }
@@ -224,7 +218,7 @@ void key_describe_add_row(struct table *table, const struct catalog *catalog, co
 		table_add(table, "-");
 	table_add(table, "%s", key_describe_state(key->state));
 	table_add(table, "%s", created ? key_describe_time(created->time_ms).text : "unknown");
-	table_add(table, "%s", created && *created->client ? shorten_client(created->client) : "unknown");
+	table_add(table, "%s", created && *created->client ? audit_shorten_client(created->client) : "unknown");
 	table_add(table, "%s", used ? key_describe_time(used->time_ms).text : key_has_whole_history(key) ? "never" : "unknown");
 	table_add(table, "%s", owner->is_destroyed ? "-" : key_describe_backup(owner));
 }
