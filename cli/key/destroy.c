@@ -72,7 +72,7 @@ static void warn_of_unsaved_successor(const struct key_session *session, const s
 	if (successor->number <= survey->highest_destroyed)
 		return;
 	key_slot_get_backup_state(KEY_SLOT(session), successor->handle, &state);
-	if (state == CK_CRATON_BACKUP_LACKS || state == CK_CRATON_BACKUP_UNKNOWN)
+	if (state != CK_CRATON_BACKUP_HAS)
 		fprintf(out, "Version %" PRIu32 ", which replaces it, %s in no backup. A restore would lose the files under that version; run `craton backup save` first.\n",
 		        successor->number, state == CK_CRATON_BACKUP_LACKS ? "is" : "may be");
 }

@@ -154,7 +154,8 @@ static void print_key(const struct catalog *catalog, const struct found_key *key
 	printf("%-12s%s\n", "state:", key_describe_state(key->state));
 	if (!owner->is_destroyed)
 		printf("%-12s%s%s\n", "backup:", key_describe_backup(owner),
-		       owner->backup_state == CK_CRATON_BACKUP_LACKS ? "; the key is in no backup until `craton backup save` or `follow` makes one" : "");
+		       owner->backup_state == CK_CRATON_BACKUP_LACKS   ? "; the key is in no backup until `craton backup save` or `follow` makes one"
+		       : owner->backup_state == CK_CRATON_BACKUP_OLDER ? "; its last change, which may have given it its uses, is in no backup" : "");
 	for (size_t i = 0; i < COUNT(dates); i++)
 		if (*format_date(owner, dates[i].type).text)
 			printf("%-12s%s\n", dates[i].title, format_date(owner, dates[i].type).text);
