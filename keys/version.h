@@ -48,6 +48,7 @@ struct key_version {
 	CK_OBJECT_HANDLE handle, public_handle; /* the second is 0 unless the key is pending and has a public half */
 	CK_KEY_TYPE type;
 	CK_ULONG size;                          /* bytes of a secret key */
+	bool is_started;                        /* it has a CKA_START_DATE */
 	bool is_proven;                         /* generated, always sensitive, never extractable, and without a use that no version gets */
 	bool marks_renaming;                    /* it has CKA_WRAP_WITH_TRUSTED, which a key that is not extractable has no other use for */
 	struct key_mechanisms mechanisms;

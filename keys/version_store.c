@@ -28,7 +28,7 @@ struct version_flags {
 
 /* The dates keep a key that a user has stripped of all its uses from passing for a pending one, which could be destroyed. A pair that a node has
  * generated in software lacks CKA_LOCAL. */
-static void judge_version(const struct version_flags *flags, bool has_date, struct key_version *version)
+static void judge_version(const struct version_flags *flags, struct key_version *version)
 {
 	bool is_master = version->class == CKO_SECRET_KEY && version->type == CKK_AES;
 	version->number = version_id_number(&version->id);
@@ -46,7 +46,7 @@ static void judge_version(const struct version_flags *flags, bool has_date, stru
 	else if (!version->number || version->is_retired || flags->encrypts || flags->decrypts || flags->signs)
 		version->state = VERSION_OFF;
 	else
-		version->state = (version->is_generated || !is_master) && !version->is_fixed && !has_date ? VERSION_PENDING : VERSION_UNUSED;
+		version->state = (version->is_generated || !is_master) && !version->is_fixed && !version->is_started ? VERSION_PENDING : VERSION_UNUSED;
 }
 
 static CK_RV read_version(const struct key_slot *slot, CK_OBJECT_HANDLE handle, struct key_version *out)
@@ -69,9 +69,10 @@ static CK_RV read_version(const struct key_slot *slot, CK_OBJECT_HANDLE handle, 
 	if (rv != CKR_OK)
 		return rv;
 	out->id.size = find_length(&wanted[0]);
+	out->is_started = find_length(&wanted[1]) > 0;
 	out->is_retired = find_length(&wanted[2]) > 0;
 	out->mechanisms.count = find_length(&wanted[3]) / sizeof *out->mechanisms.list;
-	judge_version(&flags, find_length(&wanted[1]) > 0, out);
+	judge_version(&flags, out);
 	return CKR_OK;
 }
 
@@ -229,8 +230,16 @@ CK_RV version_switch_off(const struct key_slot *slot, const char *name, const st
 {
 	bool has_twin = has_renamed_twin(versions, version);
 	struct version_label label = version_label_format(name, version->number, has_twin ? &version->id : NULL);
-	CK_ATTRIBUTE template[] = { OFF(CKA_ENCRYPT), OFF(CKA_WRAP), OFF(CKA_SIGN), KEY_ATTRIBUTE_TEXT(CKA_LABEL, label.text), ON(CKA_WRAP_WITH_TRUSTED) };
-	CK_ULONG count = !versions->renames ? 3 : (version->number || has_twin) && !version->marks_renaming ? 5 : 4;
+	CK_DATE today = format_today();
+	CK_BBOOL yes = CK_TRUE;
+	CK_ATTRIBUTE template[6] = { OFF(CKA_ENCRYPT), OFF(CKA_WRAP), OFF(CKA_SIGN) };
+	CK_ULONG count = 3;
+	if (version->is_generated && !version->is_started) /* it must not pass for pending afterwards */
+		template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_START_DATE, today);
+	if (versions->renames)
+		template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_TEXT(CKA_LABEL, label.text);
+	if (versions->renames && (version->number || has_twin) && !version->marks_renaming)
+		template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_WRAP_WITH_TRUSTED, yes);
 	return slot->p11->C_SetAttributeValue(slot->session, version->handle, template, count);
 }
 

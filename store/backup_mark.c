@@ -72,18 +72,19 @@ static enum err note_backup(struct directory *directory, uint64_t index)
 /* A new kind of event counts as a change until it is listed here. */
 enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event)
 {
+	static const Craton__Event__ChangeCase without_keys[] = {
+		CRATON__EVENT__CHANGE_LOGIN_FAILED, CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED, CRATON__EVENT__CHANGE_SLOT_UNLOCKED,
+		CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED, CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED, CRATON__EVENT__CHANGE_MEMBER_CHANGED,
+		CRATON__EVENT__CHANGE_USAGE_COUNTED, CRATON__EVENT__CHANGE_TICK,
+	};
 	if (directory->level < BACKUP_MARK_LEVEL)
 		return ERR_OK;
-	switch (event->change_case) {
-	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
+	if (event->change_case == CRATON__EVENT__CHANGE_SETTING_CHANGED)
 		return strcmp(event->setting_changed->name, SETTING_BACKUP) == 0 ? note_backup(directory, event->setting_changed->backup_index) : ERR_OK;
-	case CRATON__EVENT__CHANGE_LOGIN_FAILED: case CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED: case CRATON__EVENT__CHANGE_SLOT_UNLOCKED:
-	case CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED: case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED: case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
-	case CRATON__EVENT__CHANGE_USAGE_COUNTED: case CRATON__EVENT__CHANGE_TICK:
-		return ERR_OK;
-	default:
-		return note_change(directory);
-	}
+	for (size_t i = 0; i < COUNT(without_keys); i++)
+		if (event->change_case == without_keys[i])
+			return ERR_OK;
+	return note_change(directory);
 }
 
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out)

@@ -247,13 +247,11 @@ static json_t *convert_step(const Craton__HistoryStep *step)
 	return object;
 }
 
-/* A backup from before a version's last change may have it as pending, when it opened nothing. */
-static json_t *convert_backup(const struct found_key *key)
+/* A backup from before the last change of the active version may have it as pending, when it opened nothing. */
+static bool is_in_backup(const struct found_key *key)
 {
 	const struct key_object *owner = &key->parts[0].object;
-	if (owner->backup_state == CK_CRATON_BACKUP_OLDER && key_object_version(owner))
-		return key->state == KEY_ACTIVE ? json_false() : json_null();
-	return owner->backup_state ? json_boolean(owner->backup_state != CK_CRATON_BACKUP_LACKS) : json_null();
+	return owner->backup_state == CK_CRATON_BACKUP_HAS || (owner->backup_state == CK_CRATON_BACKUP_OLDER && !(key_object_version(owner) && key->state == KEY_ACTIVE));
 }
 
 json_t *key_describe_json(const struct catalog *catalog, const struct found_key *key)
@@ -279,7 +277,7 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 		json_put_signed(object, "destroyed_ms", owner->destroyed_ms);
 		json_put_signed(object, "expires_ms", owner->expires_ms);
 	} else {
-		json_put(object, "in_backup", convert_backup(key));
+		json_put(object, "in_backup", owner->backup_state ? json_boolean(is_in_backup(key)) : json_null());
 	}
 	return object;
 }

@@ -43,6 +43,9 @@ static enum err explain_decryption(const struct key_session *session, CK_RV rv, 
 		                shell_word_quote(name).text);
 	if (rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_AEAD_DECRYPT_FAILED)
 		return complain(complaint, ERR_DAMAGED, "it was changed, or was not wrapped with this slot's key \"%s\"; restore the file from a copy", name);
+	if (rv == CKR_KEY_FUNCTION_NOT_PERMITTED)
+		return complain(complaint, ERR_REFUSED, "its version of \"%s\" may not decrypt (CKR_KEY_FUNCTION_NOT_PERMITTED); if `craton key show` calls it pending, "
+		                "the cluster was restored from the middle of a rotation, and `craton key rotate` completes it", name);
 	return *name ? key_explain(rv, complaint, "the key \"%s\" cannot decrypt it", name) : key_explain(rv, complaint, "its key cannot be looked up");
 }
 
