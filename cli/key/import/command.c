@@ -230,7 +230,11 @@ static void print_result(struct import_command *command)
 {
 	struct import *import = &command->import;
 	char label[KEY_NAME_SIZE_MAX + 1];
-	snprintf(label, sizeof label, "%.*s", (int)import->label.size, (const char *)import->label.data);
+	struct key_id id = { .size = import->id.size == VERSION_ID_SIZE ? VERSION_ID_SIZE : 0 };
+	if (id.size)
+		memcpy(id.bytes, import->id.data, id.size);
+	const char *text = (const char *)import->label.data;
+	snprintf(label, sizeof label, "%.*s", (int)version_label_measure_name(text, import->label.size, &id), text);
 	note_left_out(import, &command->file);
 	note_left_out(import, &command->extra);
 	if (import->chain.left_out)

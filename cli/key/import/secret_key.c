@@ -96,8 +96,8 @@ enum err import_read_secret(struct import *import, const struct options *options
 		return ERR_CONFIG;
 	enum err err = import_parse_secret(import->source, (struct bytes){ content->data, content->size }, &kind, &format, &import->secrets.memory, complaint);
 	secret_destroy(content);
-	if (err != ERR_OK)
-		return err;
+	if (err != ERR_OK || !import->secrets.memory)
+		return ERR_CONFIG;
 	import_say(import->notes, "the key has %zu bytes, read as %s%s", import->secrets.memory->size, format,
 	           import->secrets.memory->size < kind.size ? "; some tokens, such as SoftHSM, refuse to use an HMAC key that is shorter than its hash" : "");
 	return key_explain(describe_secret(import, &kind, &mechanisms), complaint, "%s: the key cannot be described", import->source);

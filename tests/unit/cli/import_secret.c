@@ -5,7 +5,7 @@
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
 
-#define FILE_OF(text) { text, sizeof text - 1 }
+#define FILE_OF(text) { (text), sizeof(text) - 1 }
 #define KEY_128 "fbefff0102030405060708090a0b0c0a"
 #define RAW_128 "\xfb\xef\xff\1\2\3\4\5\6\7\10\11\12\13\14\n"
 #define FIRST "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f\n"
@@ -89,7 +89,7 @@ static void imported_aes_key_is_a_first_version(void)
 	runner_check("key wrap master <plain", 0, "craton-wrapped-1 636b00000001");
 	runner_check("key import first --type aes-256 --label master", 0, "present");
 	runner_check("key rotate master", 0, "version 2");
-	runner_check("key import first --type aes-256 --label master", 0, "present");
+	runner_check("key import first --type aes-256 --label master", 0, "the key \"master\" is in slot 1, id 636b00000001");
 	runner_check("key import second --type aes-256 --label master", 1, "has the label");
 	runner_check("key destroy master --version 2 --yes", 0, "");
 	runner_check("key import second --type aes-256 --label master", 1, "has the label");
@@ -117,6 +117,14 @@ static void key_that_is_not_private_never_passes_for_the_imported_one(void)
 	runner_check("key import first --type hmac-sha256", 1, "has the label");
 }
 
+static void outdated_view_does_not_report_the_key_as_present(void)
+{
+	begin_with_keys();
+	runner_check("key import first --type aes-256", 0, "created");
+	fake_slot->is_stale = true;
+	runner_check("key import first --type aes-256", 1, "majority");
+}
+
 static void version_from_escrow_unwraps_and_never_wraps(void)
 {
 	begin_with_keys();
@@ -139,4 +147,4 @@ static void version_from_escrow_unwraps_and_never_wraps(void)
 
 TESTS_WITH("cli: import secret", NULL, end_case, SAY(key_is_read_however_it_was_saved), SAY(file_with_two_readings_needs_its_format),
            SAY(imported_aes_key_is_a_first_version), SAY(hmac_key_only_signs_and_verifies), SAY(key_that_is_not_private_never_passes_for_the_imported_one),
-           SAY(version_from_escrow_unwraps_and_never_wraps))
+           SAY(outdated_view_does_not_report_the_key_as_present), SAY(version_from_escrow_unwraps_and_never_wraps))
