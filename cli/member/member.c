@@ -27,9 +27,10 @@ void member_task_show(struct member_task *task, const char *name, const char *te
 	fprintf(stderr, "%s: %s\n", name, text);
 }
 
-enum err member_list_fetch(struct member_task *task, Craton__Reply **out, struct complaint *complaint)
+enum err member_list_fetch(struct member_task *task, struct complaint *complaint)
 {
-	return admin_read_retrying(task->admin, REQUEST_FOR(member_list, NULL), out, complaint);
+	reply_free(task->list);
+	return admin_read_retrying(task->admin, REQUEST_FOR(member_list, NULL), &task->list, complaint);
 }
 
 const Craton__Member *member_find(const Craton__MemberListReply *list, const char *name)
@@ -58,15 +59,13 @@ const Craton__Member *member_find_id(const Craton__MemberListReply *list, uint64
 static enum err look(struct member_task *task, enum member_wish wish, const char *name, uint64_t id, enum member_progress *progress,
                      struct complaint *complaint)
 {
-	Craton__Reply *reply = NULL;
-	enum err err = member_list_fetch(task, &reply, complaint);
+	enum err err = member_list_fetch(task, complaint);
 	if (err != ERR_OK)
 		return err;
-	const Craton__Member *member = member_find_id(reply->member_list, id);
+	const Craton__Member *member = member_find_id(task->list->member_list, id);
 	*progress = member_progress(wish, member);
 	if (*progress == MEMBER_IS_CHANGING && member && member->waits_for[0])
 		member_task_show(task, name, member->waits_for);
-	craton__reply__free_unpacked(reply, NULL);
 	return ERR_OK;
 }
 
@@ -75,8 +74,7 @@ static enum err admit(struct member_task *task, const char *name, uint64_t id, s
 {
 	enum member_progress progress = MEMBER_NEEDS_KEYS;
 	struct complaint ignored;
-	bool was_enrolled;
-	enum err err = member_admit(task, name, &was_enrolled, complaint);
+	enum err err = member_admit(task, name, complaint);
 	if (err != ERR_REFUSED || look(task, MEMBER_JOINS, name, id, &progress, &ignored) != ERR_OK)
 		return err;
 	return progress == MEMBER_IS_READY || progress == MEMBER_IS_CHANGING ? ERR_OK : err;

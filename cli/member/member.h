@@ -27,14 +27,16 @@ struct member_task {
 	char shown[768];              /* the last line of progress */
 	bool has_confirmed;           /* the operator, this transport key (SHA-256) */
 	uint8_t confirmed[32];
+	bool was_enrolled;            /* the token held the domain keys before member_admit */
+	Craton__Reply *list;          /* the last reply to member_list_fetch, or NULL */
 	struct secret *code;          /* the join code, once it has been read */
 	pki_certificates *chain;      /* the certificate for the joining host, once it is issued or read */
 };
 /* A line on stderr, if the task has taken longer than a second and the line is a new one. */
 void member_task_show(struct member_task *task, const char *name, const char *text);
 
-/* The reply is the caller's. */
-enum err member_list_fetch(struct member_task *task, Craton__Reply **out, struct complaint *complaint);
+/* Replaces task->list. Members of the earlier list are invalid afterwards. */
+enum err member_list_fetch(struct member_task *task, struct complaint *complaint);
 /* By name the present one, otherwise the last one that was removed. NULL: there is none. */
 const Craton__Member *member_find(const Craton__MemberListReply *list, const char *name);
 const Craton__Member *member_find_id(const Craton__MemberListReply *list, uint64_t id);
@@ -47,9 +49,8 @@ enum err member_await(struct member_task *task, enum member_wish wish, const cha
 /* One round of asking the members whether the member's host waits with a join code. ERR_REFUSED with admin->codes.is_unknown_request
  * from a node of release 0.2.0. */
 enum err member_probe(struct member_task *task, const char *name, bool *needs_code, struct complaint *complaint);
-/* Waits until the member's host answers, has the operator give its code or confirm its fingerprint, and has a node sponsor it.
- * *was_enrolled: its token held the domain keys before. */
-enum err member_admit(struct member_task *task, const char *name, bool *was_enrolled, struct complaint *complaint);
+/* Waits until the member's host answers, has the operator give its code or confirm its fingerprint, and has a node sponsor it. */
+enum err member_admit(struct member_task *task, const char *name, struct complaint *complaint);
 
 /* The token that gives the domain keys. */
 struct sponsor_token {

@@ -73,7 +73,6 @@ struct admission {
 	size_t preferred;                    /* the member that is asked first */
 	bool needs_code;
 	bool is_sponsor_old;                 /* it knows no codes */
-	bool was_enrolled;
 };
 
 static char *make_text_field(const char *text)
@@ -188,7 +187,7 @@ static enum err request_admission(struct admission *admission, const Craton__Mem
 static enum err admit_host(struct admission *admission, const Craton__MemberMeetReply *met, struct complaint *complaint)
 {
 	struct buf certificate;
-	admission->was_enrolled = met->is_enrolled;
+	admission->task->was_enrolled = met->is_enrolled;
 	if (met->is_enrolled && !admission->needs_code)
 		return ERR_OK;
 	buf_init(&certificate, PKI_CERTIFICATES_SIZE_MAX);
@@ -229,7 +228,7 @@ static size_t choose_sponsor(const struct member_task *task)
 	return 0;
 }
 
-enum err member_admit(struct member_task *task, const char *name, bool *was_enrolled, struct complaint *complaint)
+enum err member_admit(struct member_task *task, const char *name, struct complaint *complaint)
 {
 	const char *through = task->options->through;
 	struct admission admission = { .task = task, .name = name, .preferred = choose_sponsor(task) };
@@ -237,6 +236,5 @@ enum err member_admit(struct member_task *task, const char *name, bool *was_enro
 		return ERR_NOT_FOUND;
 	enum err err = retry_run(&(struct retry){ .count = 1, .deadline = DEADLINE_NEVER }, attempt_admission, &admission, complaint);
 	task->admin->only = NULL;
-	*was_enrolled = admission.was_enrolled;
 	return err;
 }

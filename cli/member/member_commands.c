@@ -50,6 +50,7 @@ static enum err run_task(struct admin *admin, const struct options *given, membe
 	enum err err = check_options(&options, complaint);
 	if (err == ERR_OK)
 		err = work(&task, complaint);
+	reply_free(task.list);
 	secret_destroy(task.code);
 	pki_certificates_free(task.chain);
 	return err;
@@ -68,24 +69,16 @@ static enum err change(struct member_task *task, const Craton__Request *request,
 	return ERR_OK;
 }
 
-static void print_member(const struct options *options, const Craton__Member *member)
-{
-	if (options->json)
-		json_print(member_to_json(member));
-	else
-		printf("%s: id %" PRIu64 ", %s, %s\n", member->name, member->id, member->address, member_role(member));
-}
-
 /* The member as it is now, whatever earlier replies were like. */
 static enum err show(struct member_task *task, uint64_t id, struct complaint *complaint)
 {
-	Craton__Reply *reply = NULL;
 	task->admin->is_stale = false;
-	enum err err = member_list_fetch(task, &reply, complaint);
-	const Craton__Member *member = reply ? member_find_id(reply->member_list, id) : NULL;
-	if (member)
-		print_member(task->options, member);
-	reply_free(reply);
+	enum err err = member_list_fetch(task, complaint);
+	const Craton__Member *member = err == ERR_OK ? member_find_id(task->list->member_list, id) : NULL;
+	if (member && task->options->json)
+		json_print(member_to_json(member));
+	else if (member)
+		printf("%s: id %" PRIu64 ", %s, %s\n", member->name, member->id, member->address, member_role(member));
 	return err;
 }
 
@@ -95,26 +88,18 @@ static enum err await_and_show(struct member_task *task, enum member_wish wish, 
 	return err == ERR_OK ? show(task, id, complaint) : err;
 }
 
-static enum err fetch_is_admitted(struct member_task *task, bool *out, struct complaint *complaint)
-{
-	Craton__Reply *reply = NULL;
-	enum err err = member_list_fetch(task, &reply, complaint);
-	const Craton__Member *member = err == ERR_OK ? member_find(reply->member_list, task->options->operand) : NULL;
-	*out = member && member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
-	reply_free(reply);
-	return err;
-}
-
 /* A member that has joined needs no code. If its host shows one, it has lost its files and its votes. */
 static enum err announce_id(struct member_task *task, uint64_t id, struct complaint *complaint)
 {
 	const struct options *options = task->options;
 	const char *name = options->operand;
 	struct complaint ignored;
-	bool is_admitted, needs_code = false;
-	enum err err = fetch_is_admitted(task, &is_admitted, complaint);
+	bool needs_code = false;
+	enum err err = member_list_fetch(task, complaint);
 	if (err != ERR_OK)
 		return err;
+	const Craton__Member *member = member_find(task->list->member_list, name);
+	bool is_admitted = member && member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	bool is_waiting = !options->fingerprint && member_probe(task, name, &needs_code, &ignored) == ERR_OK;
 	if (is_admitted && needs_code)
 		return complain(complaint, ERR_REFUSED, "%s is a member already, but its host waits to join as a new one. If it has lost its state, run "
@@ -164,26 +149,21 @@ ADMIN_COMMAND(member_add_run)(struct admin *admin, const struct options *options
 static enum err admit(struct member_task *task, struct complaint *complaint)
 {
 	const char *name = task->options->operand;
-	Craton__Reply *reply = NULL;
-	bool was_enrolled = false;
-	enum err err = member_list_fetch(task, &reply, complaint);
+	enum err err = member_list_fetch(task, complaint);
 	if (err != ERR_OK)
 		return err;
-	const Craton__Member *member = member_find(reply->member_list, name);
-	uint64_t id = member ? member->id : 0;
-	bool is_new = member && member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	const Craton__Member *member = member_find(task->list->member_list, name);
 	if (!member || member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED)
-		err = complain(complaint, ERR_NOT_FOUND, "%s is not a member of the cluster; add it with `craton member add %s --address HOST:PORT`", name, name);
-	reply_free(reply);
-	if (err == ERR_OK)
-		err = member_admit(task, name, &was_enrolled, complaint);
+		return complain(complaint, ERR_NOT_FOUND, "%s is not a member of the cluster; add it with `craton member add %s --address HOST:PORT`", name, name);
+	err = member_admit(task, name, complaint);
 	if (err != ERR_OK)
 		return err;
-	if (is_new)
-		return await_and_show(task, MEMBER_JOINS, id, complaint);
-	if (!task->options->json)
-		printf("%s: its token %s the domain's keys; start its cratond\n", name, was_enrolled ? "had" : "has");
-	return task->options->json ? show(task, id, complaint) : ERR_OK;
+	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
+		return await_and_show(task, MEMBER_JOINS, member->id, complaint);
+	if (task->options->json)
+		return show(task, member->id, complaint);
+	printf("%s: its token %s the domain's keys; start its cratond\n", name, task->was_enrolled ? "had" : "has");
+	return ERR_OK;
 }
 
 ADMIN_COMMAND(member_admit_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
@@ -226,20 +206,7 @@ ADMIN_COMMAND(member_move_run)(struct admin *admin, const struct options *option
 	return complain(complaint, ERR_CONFIG, "member move: --address HOST:PORT is missing; give the new [raft] listen address of %s", options->operand);
 }
 
-/* Warns if no other member's token opens some kind of key that this member's token opens. `status` is any member's. */
-static void member_removal_warn(FILE *out, const Craton__Status *status, const char *name)
-{
-	for (size_t i = 0; i < status->n_tokens; i++) {
-		const Craton__MemberToken *token = status->tokens[i];
-		if (strcmp(token->node, name) != 0 || !token->n_sole_kinds)
-			continue;
-		fprintf(out, "craton: warning: %s has the last token in the cluster that is known to open keys of type ", name);
-		for (size_t j = 0; j < token->n_sole_kinds; j++)
-			fprintf(out, "%s%s", j ? ", " : "", token->sole_kinds[j]);
-		fprintf(out, ". Without it, such keys cannot be used. Keep this token until another one passes `cratond -c FILE domain show BACKUP`.\n");
-	}
-}
-
+/* Warns if no other member's token opens some kind of key that this member's token opens. */
 static void member_removal_check(struct member_task *task, const char *name)
 {
 	Craton__Reply *reply = NULL;
@@ -248,7 +215,15 @@ static void member_removal_check(struct member_task *task, const char *name)
 		fprintf(stderr, "craton: warning: it is not known whether other tokens open all keys that the token of %s opens: %s\n", name, why.text);
 		return;
 	}
-	member_removal_warn(stderr, reply->status, name);
+	for (size_t i = 0; i < reply->status->n_tokens; i++) {
+		const Craton__MemberToken *token = reply->status->tokens[i];
+		if (strcmp(token->node, name) != 0 || !token->n_sole_kinds)
+			continue;
+		fprintf(stderr, "craton: warning: %s has the last token in the cluster that is known to open keys of type ", name);
+		for (size_t j = 0; j < token->n_sole_kinds; j++)
+			fprintf(stderr, "%s%s", j ? ", " : "", token->sole_kinds[j]);
+		fprintf(stderr, ". Without it, such keys cannot be used. Keep this token until another one passes `cratond -c FILE domain show BACKUP`.\n");
+	}
 	reply_free(reply);
 }
 
@@ -272,28 +247,25 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 {
 	const char *name = task->options->operand;
 	Craton__MemberRemove body = CRATON__MEMBER_REMOVE__INIT;
-	Craton__Reply *reply = NULL;
-	enum err err = member_list_fetch(task, &reply, complaint);
+	enum err err = member_list_fetch(task, complaint);
 	if (err != ERR_OK)
 		return err;
-	const Craton__Member *member = member_find(reply->member_list, name);
-	uint64_t id = member ? member->id : 0;
-	bool is_present = member && member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED;
-	bool is_revoked = member && member->is_revoked;
+	const Craton__Member *member = member_find(task->list->member_list, name);
+	if (!member)
+		return complain(complaint, ERR_NOT_FOUND, "the cluster has no member %s; `craton member list` shows all", name);
+	uint64_t id = member->id;
+	bool is_present = member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 	if (is_present)
 		member_removal_check(task, name);
-	if (!member)
-		err = complain(complaint, ERR_NOT_FOUND, "the cluster has no member %s; `craton member list` shows all", name);
-	else if (is_present && !task->options->yes)
+	if (is_present && !task->options->yes)
 		err = confirm_removal(member, complaint);
-	reply_free(reply);
 	body.name = (char *)(uintptr_t)name;
 	if (err == ERR_OK && is_present) /* a removed node can propose nothing more */
 		audit_flush_members(task->admin);
 	if (err == ERR_OK && is_present)
 		err = change(task, REQUEST_FOR(member_remove, &body), &id, complaint);
 	if (err == ERR_OK) {
-		member_removal_advise(name, is_revoked);
+		member_removal_advise(name, member->is_revoked);
 		member_settings_remove(task, name);
 	}
 	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;
@@ -324,15 +296,13 @@ static void print_list(const Craton__MemberListReply *list)
 
 static enum err list(struct member_task *task, struct complaint *complaint)
 {
-	Craton__Reply *reply = NULL;
-	enum err err = member_list_fetch(task, &reply, complaint);
+	enum err err = member_list_fetch(task, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (task->options->json)
-		json_print(member_list_to_json(reply->member_list));
+		json_print(member_list_to_json(task->list->member_list));
 	else
-		print_list(reply->member_list);
-	reply_free(reply);
+		print_list(task->list->member_list);
 	return ERR_OK;
 }
 

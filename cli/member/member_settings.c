@@ -49,14 +49,12 @@ static void write_member(const struct member_task *task, const char *name, const
 
 static bool fetch_client_address(struct member_task *task, const char *name, char text[ADDRESS_TEXT_SIZE])
 {
-	Craton__Reply *reply = NULL;
 	struct complaint ignored;
 	struct address address;
-	const Craton__Member *member = member_list_fetch(task, &reply, &ignored) == ERR_OK ? member_find(reply->member_list, name) : NULL;
+	const Craton__Member *member = member_list_fetch(task, &ignored) == ERR_OK ? member_find(task->list->member_list, name) : NULL;
 	bool is_known = member && address_parse(&address, member->client_address, NULL) == ERR_OK && !address.is_unix;
 	if (is_known)
 		address_text(&address, text);
-	reply_free(reply);
 	return is_known;
 }
 
