@@ -1,14 +1,12 @@
 /* Brings the domain keys into the token of a further node. The operator authenticates its host by the join code, or by the fingerprint of
  * the transport key. Both come from the host's own screen, and neither is shown here. */
 #include "base/crypto/fingerprint.h"
+#include "base/path.h"
 #include "base/terminal/prompt.h"
 #include "cli/member/member.h"
-#include <libgen.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define SO_PIN_VARIABLE "CRATON_TOKEN_SO_PIN" /* CRATON_SO_PIN is a virtual slot's, and a token may lock itself for good after a few wrong ones */
 #define PIN_SIZE_MIN 1
@@ -17,22 +15,18 @@
 /* ---- the sponsor's PIN */
 
 /* `cratond init --softhsm` leaves it there. Only the folder of the settings in use counts: any other may be another cluster's. */
-static bool find_stored_pin(const struct admin *admin, const char *node, char path[PATH_MAX])
+static bool find_stored_pin(const struct admin *admin, const char *node, struct path *out)
 {
-	char settings[PATH_MAX];
-	snprintf(settings, sizeof settings, "%s", admin->config.file);
-	return snprintf(path, PATH_MAX, "%s/token-%s.so-pin", dirname(settings), node) < PATH_MAX && access(path, F_OK) == 0;
+	*out = path_format("%s/token-%s.so-pin", path_parent(admin->config.file).text, node);
+	return path_exists(*out);
 }
 
 /* A node that joins under that name with an empty token has another SO PIN. */
 static void retire_stored_pin(struct admin *admin, const char *node)
 {
-	char path[PATH_MAX], old[PATH_MAX + 8];
-	if (!find_stored_pin(admin, node, path))
-		return;
-	snprintf(old, sizeof old, "%s.old", path);
-	if (rename(path, old) != 0)
-		fprintf(stderr, "craton: warning: %s has the SO PIN of the former token of %s; remove it\n", path, node);
+	struct path path;
+	if (find_stored_pin(admin, node, &path) && rename(path.text, path_format("%s.old", path.text).text) != 0)
+		fprintf(stderr, "craton: warning: %s has the SO PIN of the former token of %s; remove it\n", path.text, node);
 }
 
 static bool is_softhsm_label(const struct sponsor_token *token)
@@ -46,15 +40,16 @@ enum err sponsor_token_prepare(struct admin *admin, const struct options *option
 	const struct lower_level lower = { token->applicant, token->lower_level, token->level };
 	bool is_of_so = !*token->level || strcmp(token->level, "trusted") == 0;
 	const char *file = !is_of_so && options->pin_file ? options->pin_file : options->so_pin_file;
-	char question[160], stored[PATH_MAX];
+	char question[160];
+	struct path stored;
 	enum err err = *token->lower_level ? accept_level_confirm(options->accept_level, &lower, complaint) : ERR_OK;
 	if (err != ERR_OK)
 		return err;
 	if (token->classical_peer)
 		fprintf(stderr, "craton: warning: node %s sends the domain keys to %s over TLS without ML-KEM, so a future quantum computer could read them from a "
 		        "recording. ML-KEM needs OpenSSL 3.5 and a release after 0.2.0 at both ends\n", token->node, token->classical_peer);
-	if (!file && !getenv(SO_PIN_VARIABLE) && is_of_so && find_stored_pin(admin, token->node, stored))
-		file = stored;
+	if (!file && !getenv(SO_PIN_VARIABLE) && is_of_so && find_stored_pin(admin, token->node, &stored))
+		file = stored.text;
 	if (file || getenv(SO_PIN_VARIABLE))
 		return secret_load(file, SO_PIN_VARIABLE, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
 	if (is_softhsm_label(token))
@@ -219,11 +214,11 @@ static struct retry_result attempt_admission(void *data, size_t unused, struct c
 static size_t choose_sponsor(const struct member_task *task)
 {
 	const struct client_config *config = &task->admin->config;
-	char path[PATH_MAX];
+	struct path path;
 	if (task->options->so_pin_file || task->options->pin_file || getenv(SO_PIN_VARIABLE))
 		return 0;
 	for (size_t i = 0; i < config->member_count; i++)
-		if (find_stored_pin(task->admin, config->members[i].name, path))
+		if (find_stored_pin(task->admin, config->members[i].name, &path))
 			return i;
 	return 0;
 }

@@ -1,6 +1,7 @@
 /* craton slot create. A command that is repeated finds its slot again. Labels need not be unique, so a script that runs it twice to its end gets two. */
 #include "base/crypto/digest.h"
 #include "base/terminal/prompt.h"
+#include "base/text/format.h"
 #include "cli/slot/slots.h"
 #include "wire/cryptoki.h"
 #include <ctype.h>
@@ -56,13 +57,10 @@ struct pending_creation {
 static void open_pending(const char *conf, const char *label, struct pending_creation *out)
 {
 	uint8_t hash[SHA256_SIZE];
-	char name[ID_TEXT_SIZE];
 	struct id id;
 	sha256(&(struct bytes){ label, strlen(label) }, 1, hash);
-	id_from_bytes(&id, hash, ID_SIZE);
-	id_text(&id, name);
 	*out = (struct pending_creation){ .fd = -1, .request_id = id_random() };
-	if (snprintf(out->path, sizeof out->path, "%s.slot-%.16s", conf, name) < PATH_MAX)
+	if (snprintf(out->path, sizeof out->path, "%s.slot-%s", conf, hex_format(hash, 8).text) < PATH_MAX)
 		out->fd = open(out->path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
 	if (out->fd < 0)
 		return;

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define PIN_SIZE_MIN 4
 #define PIN_SIZE_MAX 255
@@ -34,14 +35,6 @@ static void report_addition(const struct pin_origin *origin)
 	secret_destroy(raw);
 }
 
-static bool has_line_end(const struct secret *pin)
-{
-	for (size_t i = 0; i < pin->size; i++)
-		if (pin->data[i] == '\r' || pin->data[i] == '\n')
-			return true;
-	return false;
-}
-
 enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out, struct complaint *complaint)
 {
 	if (slot_pin_is_typed(origin))
@@ -51,7 +44,7 @@ enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out,
 		return err;
 	report_addition(origin);
 	const char *source = origin->file ? origin->file : origin->variable;
-	if (has_line_end(*out))
+	if (memchr((*out)->data, '\r', (*out)->size) || memchr((*out)->data, '\n', (*out)->size))
 		fprintf(stderr, "craton: warning: %s has several lines, and all are part of the PIN\n", source);
 	else if (isblank((*out)->data[0]) || isblank((*out)->data[(*out)->size - 1]))
 		fprintf(stderr, "craton: warning: %s begins or ends with a blank, which is part of the PIN\n", source);

@@ -31,19 +31,13 @@ static const char *const usual_paths[] = {
 /* Modules that have no token for a node. */
 static const char *const useless_names[] = { "libcraton-pkcs11.so", "p11-kit-trust.so", "gnome-keyring-pkcs11.so" };
 
-static const char *find_file_name(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-	return slash ? slash + 1 : path;
-}
-
 static void add_module(struct module_list *list, const char *path)
 {
 	struct stat file, other;
 	if (list->count == SETUP_MODULES_MAX || stat(path, &file) != 0 || !S_ISREG(file.st_mode))
 		return;
 	for (size_t i = 0; i < COUNT(useless_names); i++)
-		if (strcmp(find_file_name(path), useless_names[i]) == 0)
+		if (strcmp(basename(path), useless_names[i]) == 0)
 			return;
 	for (size_t i = 0; i < list->count; i++)
 		if (stat(list->paths[i].text, &other) == 0 && other.st_dev == file.st_dev && other.st_ino == file.st_ino)
@@ -110,7 +104,7 @@ struct path module_list_resolve(const char *name)
 	struct module_list *list = module_list_find();
 	struct path path = path_exists(complete_path(name)) ? complete_path(name) : path_absolute(name);
 	for (size_t i = list ? list->count : 0; i-- > 0;)
-		if (strcmp(find_file_name(list->paths[i].text), name) == 0)
+		if (strcmp(basename(list->paths[i].text), name) == 0)
 			path = list->paths[i];
 	free(list);
 	return path;
