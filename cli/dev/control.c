@@ -51,7 +51,7 @@ enum err control_listen(const struct dev *dev, int *fd, struct complaint *compla
 }
 
 /* The whole answer, as a string. */
-static enum err converse(const struct dev *dev, const char *line, char answer[ANSWER_SIZE_MAX],
+static enum err converse(const struct dev *dev, const char *verb, const struct dev_node *node, char answer[ANSWER_SIZE_MAX],
                          struct complaint *complaint)
 {
 	size_t size = 0;
@@ -60,7 +60,7 @@ static enum err converse(const struct dev *dev, const char *line, char answer[AN
 	if (fd < 0)
 		return complain(complaint, ERR_CLOSED, "the cluster in %s is not running; `craton dev start --dir %s` starts it",
 		                dev->dir, shell_word_quote(dev->dir).text);
-	dprintf(fd, "%s\n", line);
+	dprintf(fd, "%s%s%s\n", verb, node ? " " : "", node ? node->name : "");
 	while (size < ANSWER_SIZE_MAX - 1 && (got = read(fd, answer + size, ANSWER_SIZE_MAX - 1 - size)) > 0)
 		size += (size_t)got;
 	answer[size] = '\0';
@@ -72,16 +72,16 @@ static enum err converse(const struct dev *dev, const char *line, char answer[AN
 	                size ? answer : "closed the connection without a reply; see supervisor.log there");
 }
 
-enum err control_ask(const struct dev *dev, const char *line, struct complaint *complaint)
+enum err control_ask(const struct dev *dev, const char *verb, const struct dev_node *node, struct complaint *complaint)
 {
 	char answer[ANSWER_SIZE_MAX];
-	return converse(dev, line, answer, complaint);
+	return converse(dev, verb, node, answer, complaint);
 }
 
 enum err control_status(const struct dev *dev, struct process_status *out, struct complaint *complaint)
 {
 	char answer[ANSWER_SIZE_MAX];
-	enum err err = converse(dev, "status", answer, complaint);
+	enum err err = converse(dev, "status", NULL, answer, complaint);
 	char *rest = answer;
 	strsep(&rest, "\n");
 	for (size_t i = 0; err == ERR_OK && i < dev->node_count; i++) {

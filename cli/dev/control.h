@@ -21,7 +21,7 @@ struct process_status {
 /* A listening socket; a dead supervisor's is replaced. */
 enum err control_listen(const struct dev *dev, int *fd, struct complaint *complaint);
 bool control_is_answered(const struct dev *dev);
-/* Does what the line says; ERR_CLOSED if there is no supervisor, ERR_REFUSED with its words. */
-enum err control_ask(const struct dev *dev, const char *line, struct complaint *complaint);
+/* Sends one request; `node` is NULL for "quit". ERR_CLOSED if there is no supervisor, ERR_REFUSED with its words. */
+enum err control_ask(const struct dev *dev, const char *verb, const struct dev_node *node, struct complaint *complaint);
 /* `out` has room for every node. */
 enum err control_status(const struct dev *dev, struct process_status *out, struct complaint *complaint);

@@ -48,7 +48,6 @@ static int held_close(struct held *held, enum err err, const struct complaint *c
 static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 {
 	struct secret *so_pin = NULL, *pin = NULL;
-	Craton__Reply *reply = NULL;
 	struct admin admin;
 	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
 	if (err != ERR_OK)
@@ -57,9 +56,7 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 	if (err == ERR_OK)
 		err = secret_load(dev_path(dev, NULL, "slot.pin"), NULL, NULL, 1, PIN_SIZE_MAX, &pin, complaint);
 	if (err == ERR_OK)
-		err = slot_create(&admin, &(struct new_slot){ .label = SLOT_LABEL, .so_pin = so_pin, .pin = pin }, &reply, complaint);
-	if (reply)
-		craton__reply__free_unpacked(reply, NULL);
+		err = slot_create(&admin, &(struct new_slot){ .label = SLOT_LABEL, .so_pin = so_pin, .pin = pin }, NULL, complaint);
 	secret_destroy(pin);
 	secret_destroy(so_pin);
 	admin_close(&admin);
@@ -125,12 +122,9 @@ static enum err start_existing(const struct options *options, struct held *held,
 		return complain(complaint, ERR_CONFIG, "%s has a cluster already, whose settings cannot be changed; leave out --nodes, --module, --token and --transport", dev->dir);
 	if (!control_is_answered(dev))
 		err = dev_launch(dev, programs, complaint);
-	for (size_t i = 0; err == ERR_OK && i < dev->node_count; i++) {
-		char line[32];
-		snprintf(line, sizeof line, "start %s", dev->nodes[i].name);
+	for (size_t i = 0; err == ERR_OK && i < dev->node_count; i++)
 		if (!only || only == &dev->nodes[i])
-			err = control_ask(dev, line, complaint);
-	}
+			err = control_ask(dev, "start", &dev->nodes[i], complaint);
 	held_let_go(held); /* while we wait, others may kill and stop */
 	return err == ERR_OK ? dev_wait(dev, only, complaint) : err;
 }
@@ -189,14 +183,9 @@ COMMAND(dev_add_run)(const struct options *options)
 static int order(const struct options *options, const char *deed)
 {
 	struct complaint complaint = { "" };
-	char line[32];
 	struct dev dev = { 0 };
-	enum err err = dev_open(options, &dev, &complaint);
-	if (err == ERR_OK && !dev_find_node(&dev, options->operand, &complaint))
-		err = ERR_NOT_FOUND;
-	snprintf(line, sizeof line, "%s %.20s", deed, options->operand);
-	if (err == ERR_OK)
-		err = control_ask(&dev, line, &complaint);
+	const struct dev_node *node = dev_open(options, &dev, &complaint) == ERR_OK ? dev_find_node(&dev, options->operand, &complaint) : NULL;
+	enum err err = node ? control_ask(&dev, deed, node, &complaint) : ERR_NOT_FOUND;
 	dev_release(&dev);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

@@ -134,15 +134,13 @@ static enum err await_successor(const struct dev *dev, const struct dev_node *no
 /* From now on the supervisor keeps the node running. */
 static enum err hand_over(struct dev *dev, struct dev_node *node, struct complaint *complaint)
 {
-	char line[32];
 	int64_t since_ms = clock_ms();
 	node->origin = DEV_JOINED;
-	snprintf(line, sizeof line, "start %s", node->name);
 	enum err err = dev_write_clients(dev, complaint);
 	if (err == ERR_OK)
 		err = dev_save(dev, complaint);
 	if (err == ERR_OK)
-		err = control_ask(dev, line, complaint);
+		err = control_ask(dev, "start", node, complaint);
 	return err == ERR_OK ? await_successor(dev, node, since_ms, complaint) : err;
 }
 

@@ -170,7 +170,7 @@ enum err dev_halt(const struct dev *dev, struct complaint *complaint)
 {
 	if (!control_is_answered(dev))
 		return ERR_OK;
-	enum err err = control_ask(dev, "quit", complaint);
+	enum err err = control_ask(dev, "quit", NULL, complaint);
 	if (err == ERR_OK)
 		wait_for_supervisor(dev);
 	return err;
