@@ -1,13 +1,16 @@
 /* craton dev start | add | kill | stop | destroy. */
 #include "cli/dev/dev.h"
 #include "base/file.h"
+#include "base/path.h"
 #include "base/text/shell_word.h"
 #include "cli/dev/dev_run.h"
 #include "cli/slot/slots.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -28,13 +31,22 @@ static void held_let_go(struct held *held)
 	held->fd = -1;
 }
 
+static enum err held_lock(const char *dir, struct held *held, struct complaint *complaint)
+{
+	held->fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (held->fd < 0)
+		return complain(complaint, ERR_NOT_FOUND, "%s: %s; `craton dev start --dir %s` makes a cluster there", dir,
+		                strerror(errno), shell_word_quote(dir).text);
+	return flock(held->fd, LOCK_EX) == 0 ? ERR_OK : complain(complaint, ERR_IO, "%s: cannot be locked: %s", dir, strerror(errno));
+}
+
 static enum err held_open(const struct options *options, struct held *held, struct complaint *complaint)
 {
 	char dir[DEV_PATH_MAX];
 	*held = (struct held){ .fd = -1 };
 	enum err err = dev_folder(options, dir, complaint);
 	if (err == ERR_OK)
-		err = dev_hold(dir, &held->fd, complaint);
+		err = held_lock(dir, held, complaint);
 	return err == ERR_OK ? dev_load(dir, &held->dev, complaint) : err;
 }
 
@@ -98,7 +110,7 @@ static enum err make_new(const struct options *options, const char *dir, struct 
 	if (err == ERR_OK && file_make_folder(dir, 0700) != ERR_OK)
 		err = complain(complaint, ERR_IO, "%s cannot be made: %s", dir, strerror(errno));
 	if (err == ERR_OK)
-		err = dev_hold(dir, &held->fd, complaint);
+		err = held_lock(dir, held, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = make(&held->dev, programs, complaint);
@@ -140,14 +152,13 @@ COMMAND(dev_start_run)(const struct options *options)
 	struct complaint complaint = { "" };
 	struct dev_programs programs;
 	struct held held = { .fd = -1 };
-	char dir[DEV_PATH_MAX], marker[DEV_PATH_MAX + 16];
+	char dir[DEV_PATH_MAX];
 	enum err err = dev_find_programs(&programs, &complaint);
 	if (err == ERR_OK)
 		err = dev_folder(options, dir, &complaint);
 	if (err != ERR_OK)
 		return command_failed(&complaint);
-	snprintf(marker, sizeof marker, "%s/dev.conf", dir);
-	if (access(marker, F_OK) != 0) {
+	if (!path_exists(path_format("%s/dev.conf", dir))) {
 		err = make_new(options, dir, &held, &programs, &complaint);
 	} else {
 		err = held_open(options, &held, &complaint);
@@ -164,18 +175,13 @@ COMMAND(dev_start_run)(const struct options *options)
 COMMAND(dev_add_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
-	const struct dev_node *node = NULL;
 	struct dev_programs programs;
 	struct held held = { .fd = -1 };
 	enum err err = dev_find_programs(&programs, &complaint);
 	if (err == ERR_OK)
 		err = held_open(options, &held, &complaint);
 	if (err == ERR_OK)
-		err = dev_add(&held.dev, options, &programs, &node, &complaint);
-	if (err == ERR_OK)
-		err = dev_wait(&held.dev, node, &complaint);
-	if (err == ERR_OK)
-		printf("node %s is serving\n", node->name);
+		err = dev_add(&held.dev, options, &programs, &complaint);
 	return held_close(&held, err, &complaint);
 }
 

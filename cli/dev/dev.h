@@ -56,8 +56,6 @@ enum err dev_find_programs(struct dev_programs *programs, struct complaint *comp
 
 /* The folder the options name, absolute. */
 enum err dev_folder(const struct options *options, char dir[DEV_PATH_MAX], struct complaint *complaint);
-/* Holds the folder against another `craton dev` command until the fd is closed. */
-enum err dev_hold(const char *dir, int *fd, struct complaint *complaint);
 /* ERR_NOT_FOUND if the folder is not one of ours. */
 enum err dev_load(const char *dir, struct dev *dev, struct complaint *complaint);
 enum err dev_save(const struct dev *dev, struct complaint *complaint);

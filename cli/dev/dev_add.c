@@ -20,14 +20,11 @@
 /* A `dev add` that was ended is gone on with. */
 static enum err prepare(struct dev *dev, const struct options *options, struct complaint *complaint)
 {
-	struct dev_node *last = &dev->nodes[dev->node_count - 1];
-	if (last->origin == DEV_JOINING)
+	if (dev->nodes[dev->node_count - 1].origin == DEV_JOINING)
 		return ERR_OK;
 	enum err err = dev_plan_node(dev, options->token, options->module, complaint);
-	if (err != ERR_OK)
-		return err;
-	last = &dev->nodes[dev->node_count - 1];
-	err = dev_make_node(dev, last, complaint);
+	if (err == ERR_OK)
+		err = dev_make_node(dev, &dev->nodes[dev->node_count - 1], complaint);
 	return err == ERR_OK ? dev_save(dev, complaint) : err;
 }
 
@@ -144,7 +141,7 @@ static enum err hand_over(struct dev *dev, struct dev_node *node, struct complai
 	return err == ERR_OK ? await_successor(dev, node, since_ms, complaint) : err;
 }
 
-enum err dev_add(struct dev *dev, const struct options *options, const struct dev_programs *programs, const struct dev_node **out, struct complaint *complaint)
+enum err dev_add(struct dev *dev, const struct options *options, const struct dev_programs *programs, struct complaint *complaint)
 {
 	if (!control_is_answered(dev))
 		return complain(complaint, ERR_CLOSED, "the cluster in %s is not running; `craton dev start --dir %s` starts it", dev->dir, shell_word_quote(dev->dir).text);
@@ -154,6 +151,9 @@ enum err dev_add(struct dev *dev, const struct options *options, const struct de
 		err = join(dev, programs, node, complaint);
 	if (err == ERR_OK)
 		err = hand_over(dev, node, complaint);
-	*out = node;
+	if (err == ERR_OK)
+		err = dev_wait(dev, node, complaint);
+	if (err == ERR_OK)
+		printf("node %s is serving\n", node->name);
 	return err;
 }

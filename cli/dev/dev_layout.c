@@ -1,14 +1,11 @@
 /* Where things are in a dev cluster's folder, and its dev.conf. */
-#include "base/text/shell_word.h"
 #include "cli/dev/dev.h"
 #include "base/config/config.h"
 #include "base/file.h"
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 static const char *const transports[] = { "unix", "tls", NULL };
@@ -64,19 +61,6 @@ enum err dev_folder(const struct options *options, char dir[DEV_PATH_MAX], struc
 	while (size > 1 && dir[size - 1] == '/')
 		dir[--size] = '\0';
 	return ERR_OK;
-}
-
-enum err dev_hold(const char *dir, int *fd, struct complaint *complaint)
-{
-	*fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (*fd < 0)
-		return complain(complaint, ERR_NOT_FOUND, "%s: %s; `craton dev start --dir %s` makes a cluster there", dir,
-		                strerror(errno), shell_word_quote(dir).text);
-	if (flock(*fd, LOCK_EX) == 0)
-		return ERR_OK;
-	enum err err = complain(complaint, ERR_IO, "%s: cannot be locked: %s", dir, strerror(errno));
-	close(*fd);
-	return err;
 }
 
 enum err dev_load(const char *dir, struct dev *dev, struct complaint *complaint)

@@ -19,5 +19,5 @@ enum err dev_wait(const struct dev *dev, const struct dev_node *only, struct com
 /* ERR_OK also if there was none. Returns once all processes have ended. */
 enum err dev_halt(const struct dev *dev, struct complaint *complaint);
 
-/* Has one more node join the running cluster; `dev` has it at the end. A run that was ended is gone on with. */
-enum err dev_add(struct dev *dev, const struct options *options, const struct dev_programs *programs, const struct dev_node **out, struct complaint *complaint);
+/* Has one more node join the running cluster, and reports when it serves; `dev` has it at the end. A run that was ended is gone on with. */
+enum err dev_add(struct dev *dev, const struct options *options, const struct dev_programs *programs, struct complaint *complaint);
