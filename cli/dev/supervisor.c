@@ -87,27 +87,20 @@ static void reap(struct supervisor *supervisor)
 	}
 }
 
-static void restart_due(struct supervisor *supervisor)
+/* Returns when the next node is due. */
+static deadline_ms restart_due(struct supervisor *supervisor)
 {
+	deadline_ms next = DEADLINE_NEVER;
 	for (size_t i = 0; i < supervisor->dev.node_count; i++) {
 		struct process *process = &supervisor->processes[i];
 		if (process->is_wanted && !process->pid && clock_ms() >= process->restart_at_ms) {
 			process->restarts++;
 			process_start(supervisor, process);
 		}
+		if (process->is_wanted && !process->pid && process->restart_at_ms < next)
+			next = process->restart_at_ms;
 	}
-}
-
-/* When the next node is due, for poll(2). */
-static int time_to_restart(const struct supervisor *supervisor)
-{
-	deadline_ms first = DEADLINE_NEVER;
-	for (size_t i = 0; i < supervisor->dev.node_count; i++) {
-		const struct process *process = &supervisor->processes[i];
-		if (process->is_wanted && !process->pid && process->restart_at_ms < first)
-			first = process->restart_at_ms;
-	}
-	return deadline_left(first);
+	return next;
 }
 
 /* Drains the signalfd; SIGTERM and SIGINT end us. */
@@ -243,12 +236,12 @@ static void run(struct supervisor *supervisor)
 	while (!supervisor->is_over) {
 		struct pollfd fds[] = { { .fd = supervisor->signals, .events = POLLIN },
 		                        { .fd = STDIN_FILENO, .events = POLLIN } };
-		if (poll(fds, 2, time_to_restart(supervisor)) < 0 && errno != EINTR)
+		deadline_ms next = restart_due(supervisor);
+		if (poll(fds, 2, deadline_left(next)) < 0 && errno != EINTR)
 			break;
 		take_signals(supervisor);
 		if (!supervisor->is_over && (fds[1].revents & POLLIN))
 			take_connection(supervisor, STDIN_FILENO);
-		restart_due(supervisor);
 	}
 	stop_all(supervisor);
 }
