@@ -4,12 +4,10 @@
 #include "base/secret.h"
 #include "cli/dev/dev.h"
 #include "cli/dev/spawn.h"
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define PIN_SIZE_MAX 255
-#define LIST_SIZE_MAX (1u << 20)
 
 static enum err load_pin(const char *path, const char *name, char *pair, size_t size, struct complaint *complaint)
 {
@@ -39,38 +37,31 @@ static enum err run_tool(const struct dev *dev, const struct dev_node *node, con
 }
 
 /* "Slot 1 (0x1): ..." then "  token state:   uninitialized": the index of the first such slot. */
-static bool find_empty(const char *list, char index[16])
+static bool find_empty(FILE *list, char index[16])
 {
-	const char *empty = strstr(list, "uninitialized");
-	const char *slot = NULL;
-	for (const char *at = list; empty && (at = strstr(at, "\nSlot ")) && at < empty; at++)
-		slot = at;
-	if (!slot)
-		return false;
-	snprintf(index, 16, "%d", (int)strtol(slot + strlen("\nSlot "), NULL, 10));
-	return true;
+	char line[256];
+	bool has_slot = false;
+	while (fgets(line, sizeof line, list)) {
+		has_slot |= sscanf(line, "Slot %15[0-9]", index) == 1;
+		if (strstr(line, "uninitialized"))
+			return has_slot;
+	}
+	return false;
 }
 
 static enum err find_slot(const struct dev *dev, const struct dev_node *node, char index[16], struct complaint *complaint)
 {
 	const char *argv[] = { "pkcs11-tool", "--module", dev->module, "--list-slots", NULL };
-	struct buf list;
-	FILE *out = tmpfile();
-	enum err err = out ? run_tool(dev, node, argv, fileno(out), complaint) : ERR_IO;
-	buf_init(&list, LIST_SIZE_MAX);
-	if (err == ERR_OK) {
-		off_t size = lseek(fileno(out), 0, SEEK_END);
-		uint8_t *room = size > 0 ? buf_extend(&list, (size_t)size) : NULL;
-		if (!room || pread(fileno(out), room, (size_t)size, 0) != size)
-			err = complain(complaint, ERR_IO, "pkcs11-tool listed no slots of %s", dev->module);
-	}
-	buf_add_u8(&list, 0);
-	if (err == ERR_OK && !find_empty((const char *)list.data, index))
+	FILE *list = tmpfile();
+	if (!list)
+		return ERR_IO;
+	enum err err = run_tool(dev, node, argv, fileno(list), complaint);
+	if (err == ERR_OK && lseek(fileno(list), 0, SEEK_END) <= 0)
+		err = complain(complaint, ERR_IO, "pkcs11-tool listed no slots of %s", dev->module);
+	if (err == ERR_OK && (fseek(list, 0, SEEK_SET) != 0 || !find_empty(list, index)))
 		err = complain(complaint, ERR_NOT_FOUND, "%s has no uninitialised token for node %s", dev->module,
 		               node->name);
-	buf_finish(&list);
-	if (out)
-		fclose(out);
+	fclose(list);
 	return err;
 }
 
