@@ -38,12 +38,22 @@ enum node_progress setup_query_node(const struct setup *setup, struct complaint 
 	return progress;
 }
 
-static enum err record_certificate(struct setup *setup, const char *file)
+/* `failure` begins the complaint. */
+static enum err send_mutation(struct setup *setup, const Craton__Request *request, struct path failure)
 {
 	Craton__Reply *reply = NULL;
+	bool has_cluster;
+	enum err err = send_request(setup, request, MUTATION_MS, &has_cluster, &reply);
+	if (err != ERR_OK || reply->fault != CRATON__FAULT__FAULT_NONE)
+		err = complain(&setup->complaint, ERR_CLOSED, "%s: %s; run this command again", failure.text, reply ? reply->complaint : "the node did not reply");
+	reply_free(reply);
+	return err;
+}
+
+static enum err record_certificate(struct setup *setup, const char *file)
+{
 	pki_certificates *chain = NULL;
 	struct certificate_summary summary;
-	bool has_cluster;
 	enum err err = pki_certificates_read(file, &chain, &setup->complaint);
 	if (err == ERR_OK && !certificate_summarise(sk_X509_value(chain, 0), &summary))
 		err = complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
@@ -51,12 +61,7 @@ static enum err record_certificate(struct setup *setup, const char *file)
 	if (err != ERR_OK)
 		return err;
 	Craton__CertificateInfo entry = certificate_summary_message(&summary);
-	if (send_request(setup, REQUEST_FOR(certificate_record, &entry), MUTATION_MS, &has_cluster, &reply) != ERR_OK ||
-	    reply->fault != CRATON__FAULT__FAULT_NONE)
-		err = complain(&setup->complaint, ERR_CLOSED, "%s: the cluster has not recorded this certificate: %s; run this command again", file,
-		               reply ? reply->complaint : "the node did not reply");
-	reply_free(reply);
-	return err;
+	return send_mutation(setup, REQUEST_FOR(certificate_record, &entry), path_format("%s: the cluster has not recorded this certificate", file));
 }
 
 enum err setup_record_certificates(struct setup *setup)
@@ -74,15 +79,7 @@ enum err setup_record_certificates(struct setup *setup)
 enum err setup_set_cluster(struct setup *setup, const char *name, const char *value)
 {
 	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
-	Craton__Reply *reply = NULL;
-	bool has_cluster;
-	enum err err = ERR_OK;
 	body.name = (char *)(uintptr_t)name;
 	body.value = (char *)(uintptr_t)value;
-	if (send_request(setup, REQUEST_FOR(cluster_set, &body), MUTATION_MS, &has_cluster, &reply) != ERR_OK ||
-	    reply->fault != CRATON__FAULT__FAULT_NONE)
-		err = complain(&setup->complaint, ERR_CLOSED, "the cluster has not taken the setting %s: %s; run this command again", name,
-		               reply ? reply->complaint : "the node did not reply");
-	reply_free(reply);
-	return err;
+	return send_mutation(setup, REQUEST_FOR(cluster_set, &body), path_format("the cluster has not taken the setting %s", name));
 }
