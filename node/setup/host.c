@@ -23,11 +23,6 @@ struct path setup_file(const struct setup *setup, const char *name)
 	return path_format("%s/%s", setup->folder.text, name);
 }
 
-struct path setup_node_file(const struct setup *setup, const char *extension)
-{
-	return path_format("%s/node-%s.%s", setup->folder.text, setup->name, extension);
-}
-
 enum err setup_write(struct setup *setup, struct path path, const void *data, size_t size, unsigned mode, bool is_nodes)
 {
 	struct path next = path_format("%s.new", path.text); /* gets its owner before it gets its name */

@@ -59,8 +59,9 @@ static bool has_joined_again(const struct setup *setup)
 /* The cluster may have revoked the old key, or have another secret after a restore. The state goes last: until then a repeated command comes here again. */
 static enum err retire_node(struct setup *setup)
 {
+	const struct path stem = path_format("%s/node-%s", setup->folder.text, setup->name);
 	const struct path files[] = {
-		setup_file(setup, "cluster.secret"), setup_file(setup, "authority.pem"), setup_node_file(setup, "pem"), setup_node_file(setup, "key"),
+		setup_file(setup, "cluster.secret"), setup_file(setup, "authority.pem"), path_format("%s.pem", stem.text), path_format("%s.key", stem.text),
 	};
 	static setup_step *const steps[] = { setup_remove_founder, set_state_aside, setup_begin, note_again, setup_read_settings, NULL };
 	enum err err = ERR_OK;
@@ -159,7 +160,7 @@ static enum err check_grace(struct setup *setup)
 static enum err ask_grace(struct setup *setup)
 {
 	char answer[64];
-	if (!setup->is_init || setup->options->keep_destroyed || setup->options->is_settings_only || !setup_has_terminal())
+	if (!setup->is_founder || setup->options->keep_destroyed || !setup_has_terminal())
 		return ERR_OK;
 	for (;;) {
 		setup_ask("Keep destroyed keys so that they can be undeleted (such as 24h, 30d, or off)", SUGGESTED_PERIOD, answer, sizeof answer);
@@ -182,31 +183,15 @@ static enum err set_grace(struct setup *setup)
 
 /* ---- the node's files */
 
-static enum err create_softhsm(struct setup *setup)
-{
-	if (!setup->is_softhsm)
-		return ERR_OK;
-	enum err err = setup_begin(setup);
-	return err == ERR_OK ? setup_create_softhsm(setup) : err;
-}
-
-static enum err create_domain(struct setup *setup)
-{
-	if (!setup->is_init || setup->options->is_settings_only)
-		return ERR_OK;
-	fprintf(stderr, setup->has_domain ? "The token holds domain keys already; the cluster will use them.\n" : "Creating the domain keys in the token.\n");
-	return setup_create_domain(setup);
-}
-
 /* Until the node is a member, other options replace the settings of an unfinished run. */
 static enum err prepare_node(struct setup *setup)
 {
 	static setup_step *const choose[] = {
-		setup_choose_addresses, setup_choose_token, setup_check_settings, create_softhsm, setup_check_token, setup_begin, setup_write_settings, NULL,
+		setup_choose_addresses, setup_choose_token, setup_check_settings, setup_create_softhsm, setup_check_token, setup_begin, setup_write_settings, NULL,
 	};
-	static setup_step *const resume[] = { setup_adopt_settings, create_softhsm, setup_check_token, NULL };
+	static setup_step *const resume[] = { setup_adopt_settings, setup_create_softhsm, setup_check_token, NULL };
 	static setup_step *const write[] = {
-		ask_grace, setup_write_pin, setup_open_sandbox, setup_write_certificates, setup_note_empty_token, create_domain, NULL,
+		ask_grace, setup_write_pin, setup_open_sandbox, setup_write_certificates, setup_note_empty_token, setup_create_domain, NULL,
 	};
 	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings, ask_grace, setup_open_sandbox, NULL };
 	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
@@ -325,6 +310,7 @@ static void release_setup(struct setup *setup)
 int setup_run(const struct setup_options *options, struct so_pin_source *so_pin, enum domain_level level, setup_enrol *enrol, char **settings_file)
 {
 	struct setup setup = { .options = options, .so_pin = so_pin, .level = level, .is_init = !enrol, .command = enrol ? "join" : "init", .lock = -1 };
+	setup.is_founder = setup.is_init && !options->is_settings_only;
 	mode_t mask = umask(0022); /* the node's user must pass the folders; each file has its own mode */
 	int status = set_up_node(&setup, enrol);
 	umask(mask);

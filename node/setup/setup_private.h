@@ -23,6 +23,7 @@ struct setup {
 	struct so_pin_source *so_pin;
 	enum domain_level level;
 	bool is_init;
+	bool is_founder;     /* is_init, without --settings-only */
 	const char *command; /* "init" or "join" */
 	char name[IDENTITY_NAME_MAX + 1];
 
@@ -63,8 +64,6 @@ struct setup {
 /* ---- host.c: the node's name, user and folders */
 
 struct path setup_file(const struct setup *setup, const char *name);
-/* node-NAME.EXTENSION in the node's folder. */
-struct path setup_node_file(const struct setup *setup, const char *extension);
 /* Writes the file atomically. It belongs to the node's user if `is_nodes`, else to the caller. */
 enum err setup_write(struct setup *setup, struct path path, const void *data, size_t size, unsigned mode, bool is_nodes);
 /* Renames it if it exists. */
@@ -127,11 +126,11 @@ struct path module_list_resolve(const char *name);
 enum err setup_list_tokens(struct setup *setup, struct token_list *out);
 /* One login. *is_wrong: it failed, and another PIN may be tried. */
 enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin, bool *is_wrong);
-/* Sets has_domain and devices. `is_founder`: ERR_REFUSED if the token has served in a cluster. */
-enum err setup_inspect_token(struct setup *setup, bool is_founder, enum domain_level *level);
+/* Sets has_domain, devices, and the level of a domain. ERR_REFUSED if a founder's token has served in a cluster. */
+enum err setup_inspect_token(struct setup *setup);
 /* Records that the token has no domain keys, if so. After a kill, setup_inspect_token may then remove incomplete ones. */
 enum err setup_note_empty_token(struct setup *setup);
-/* Unless the token has domain keys. */
+/* For a founder, unless the token has domain keys. */
 enum err setup_create_domain(struct setup *setup);
 /* Initialises SoftHSM's free token, or the one with this label that has no user PIN yet. */
 enum err setup_create_token(struct setup *setup, const char *label, const struct secret *so_pin);
@@ -154,7 +153,7 @@ enum err setup_write_pin(struct setup *setup);
 
 /* For --softhsm: chooses module and token, without creating anything. */
 enum err setup_choose_softhsm(struct setup *setup);
-/* Creates that token, unless it exists. */
+/* Creates that token if it was chosen, unless it exists. */
 enum err setup_create_softhsm(struct setup *setup);
 bool setup_uses_softhsm(const struct setup *setup);
 /* The token folder in the softhsm2.conf that the node reads; empty if it is not known. */

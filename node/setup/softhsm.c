@@ -89,7 +89,11 @@ enum err setup_create_softhsm(struct setup *setup)
 	struct path text = path_format("directories.tokendir = %s\nlog.level = ERROR\n", setup->softhsm_tokens.text);
 	struct token_list list;
 	bool has_usable = false;
-	enum err err = path_exists(file) ? ERR_OK : setup_write(setup, file, text.text, strlen(text.text), 0644, false);
+	if (!setup->is_softhsm)
+		return ERR_OK;
+	enum err err = setup_begin(setup);
+	if (err == ERR_OK && !path_exists(file))
+		err = setup_write(setup, file, text.text, strlen(text.text), 0644, false);
 	if (err == ERR_OK)
 		err = setup_make_token_folder(setup);
 	if (err == ERR_OK)

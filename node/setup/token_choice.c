@@ -262,13 +262,9 @@ enum err setup_check_token(struct setup *setup)
 		CKU_USER, "user PIN", "--pin-file", setup->options->pin_file, "CRATON_TOKEN_PIN", "token-pin", find_stored_pin(setup, CKU_USER),
 	};
 	const struct pin_source so = { CKU_SO, "SO PIN", "--so-pin-file", setup->so_pin->file, SO_PIN_VARIABLE, "so-pin", find_stored_pin(setup, CKU_SO) };
-	bool is_founder = setup->is_init && !setup->options->is_settings_only;
-	enum domain_level level;
 	enum err err = verify_pin(setup, &user, &setup->pin);
 	if (err == ERR_OK)
-		err = setup_inspect_token(setup, is_founder, &level);
-	if (err == ERR_OK && setup->has_domain)
-		setup->level = level;
+		err = setup_inspect_token(setup);
 	if (err != ERR_OK || setup->level != DOMAIN_TRUSTED || setup->options->is_settings_only || setup->has_domain)
 		return err;
 	return verify_pin(setup, &so, &setup->so_pin->held);

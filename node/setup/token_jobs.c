@@ -37,7 +37,7 @@ struct job {
 	CK_USER_TYPE user;
 	const struct secret *pin; /* the PIN of `user` */
 	const char *label;
-	bool is_founder, is_retry, has_result;
+	bool is_retry, has_result;
 	struct job_result result;
 };
 
@@ -178,7 +178,7 @@ static enum err read_cluster_record(struct job *job, struct id *cluster)
 	enum err err = token_load(&job->token, &token, &job->result.complaint);
 	if (err == ERR_OK)
 		err = token_reopen(token, true, &job->result.complaint);
-	if (err == ERR_OK && job->is_founder && job->result.has_domain)
+	if (err == ERR_OK && job->setup->is_founder && job->result.has_domain)
 		cluster_record_open(token, true, cluster, &(struct complaint){ "" }); /* as at a start, a token that keeps no record may found */
 	if (err == ERR_OK)
 		note_devices(&job->result);
@@ -231,12 +231,13 @@ static bool was_token_empty(const struct setup *setup)
 	return was_empty;
 }
 
-enum err setup_inspect_token(struct setup *setup, bool is_founder, enum domain_level *level)
+enum err setup_inspect_token(struct setup *setup)
 {
-	struct job job = { .run = inspect_token, .is_founder = is_founder, .is_retry = was_token_empty(setup) };
+	struct job job = { .run = inspect_token, .is_retry = was_token_empty(setup) };
 	enum err err = run_job(setup, &job, CALLS_MS);
 	setup->has_domain = job.result.has_domain;
-	*level = job.result.level;
+	if (setup->has_domain)
+		setup->level = job.result.level;
 	memcpy(setup->devices, job.result.devices, sizeof setup->devices);
 	return err;
 }
@@ -255,6 +256,9 @@ static enum err create_domain(struct job *job)
 enum err setup_create_domain(struct setup *setup)
 {
 	struct job job = { .run = create_domain, .pin = setup->level == DOMAIN_TRUSTED ? setup->so_pin->held : NULL };
+	if (!setup->is_founder)
+		return ERR_OK;
+	fprintf(stderr, setup->has_domain ? "The token holds domain keys already; the cluster will use them.\n" : "Creating the domain keys in the token.\n");
 	return setup->has_domain ? ERR_OK : run_job(setup, &job, GENERATION_MS);
 }
 
