@@ -109,8 +109,8 @@ static enum err report_finished(struct setup *setup)
 	return ERR_OK;
 }
 
-/* Sets *is_finished if nothing is left to do. */
-static enum err examine_node(struct setup *setup, bool *is_finished)
+/* Sets is_finished if nothing is left to do. */
+static enum err examine_node(struct setup *setup)
 {
 	bool is_again = setup->options->is_again && !has_joined_again(setup);
 	if (is_again && is_member(setup) && !setup->is_resumed && setup_is_running(setup))
@@ -122,11 +122,11 @@ static enum err examine_node(struct setup *setup, bool *is_finished)
 		return ERR_OK;
 	if (is_former && (is_member(setup) || !setup->options->is_settings_only))
 		return refuse_settings(setup);
-	*is_finished = true;
+	setup->is_finished = true;
 	return report_finished(setup);
 }
 
-static enum err examine_host(struct setup *setup, bool *is_finished)
+static enum err examine_host(struct setup *setup)
 {
 	const char *other = setup->is_init ? "join" : "init";
 	setup->is_resumed = path_exists(setup_marker(setup, setup->command));
@@ -136,7 +136,7 @@ static enum err examine_host(struct setup *setup, bool *is_finished)
 	if (err != ERR_OK || !path_exists(setup->file))
 		return err == ERR_OK ? check_new_node(setup) : err;
 	err = setup_read_settings(setup);
-	return err == ERR_OK ? examine_node(setup, is_finished) : err;
+	return err == ERR_OK ? examine_node(setup) : err;
 }
 
 /* ---- The grace period of a new cluster: --keep-destroyed, or the answer on a terminal; off without either.
@@ -269,17 +269,13 @@ static void print_result(const struct setup *setup)
 
 static int set_up_node(struct setup *setup, setup_enrol *enrol)
 {
+	static setup_step *const examine[] = { check_grace, setup_find_host, examine_host, NULL };
 	static setup_step *const prepare[] = { stop_starting_node, prepare_node, NULL };
 	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_record_certificates, set_grace, setup_finish, NULL };
-	bool is_finished = false;
-	enum err err = check_grace(setup);
-	if (err == ERR_OK)
-		err = setup_find_host(setup);
-	if (err == ERR_OK)
-		err = examine_host(setup, &is_finished);
-	if (err == ERR_OK && !is_finished)
+	enum err err = run_steps(setup, examine);
+	if (err == ERR_OK && !setup->is_finished)
 		err = run_steps(setup, prepare);
-	if (err != ERR_OK || is_finished)
+	if (err != ERR_OK || setup->is_finished)
 		return exit_report(err, &setup->complaint);
 	/* A host that has got its id may still lack the files that come with it. */
 	int status = enrol && !state_folder_is_claimed(setup->config.state_folder) ? enrol_node(setup, enrol) : EX_OK;

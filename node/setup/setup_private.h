@@ -34,6 +34,7 @@ struct setup {
 	struct path folder, file, state, socket, softhsm_tokens;
 	int lock;         /* the file that marks the set-up as unfinished, or -1 */
 	bool is_resumed;  /* an earlier run has left that file */
+	bool is_finished; /* an earlier run has left nothing to do */
 
 	/* The settings: from the options and answers, or from cratond.conf. */
 	struct address address; /* for other nodes; an empty host: not known */
