@@ -37,6 +37,7 @@ struct sponsor_call {
 	const Craton__Member *member;
 	const struct secret *code; /* NULL: the host has a certificate and the cluster secret */
 
+	struct address address; /* the member's */
 	bool is_open;
 	struct introduction introduction;
 	bool is_running;              /* the member's node runs at the address */

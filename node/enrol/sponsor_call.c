@@ -87,10 +87,9 @@ enum err sponsor_call_open(struct sponsor_call *call, struct complaint *complain
 		.age_ms_max = node->config->message_age_ms_max,
 		.has_code = call->code != NULL,
 	};
-	struct address address;
-	enum err err = address_parse(&address, call->member->address, complaint);
+	enum err err = address_parse(&call->address, call->member->address, complaint);
 	if (err == ERR_OK)
-		err = introduction_open(&introducer, &address, call->member->id, call->member->name, deadline_in(CONNECT_MS), &call->introduction, complaint);
+		err = introduction_open(&introducer, &call->address, call->member->id, call->member->name, deadline_in(CONNECT_MS), &call->introduction, complaint);
 	if (err != ERR_OK)
 		return err;
 	call->is_open = true;
@@ -150,15 +149,12 @@ static enum err write_grant(struct sponsor_call *call, const struct sponsor_term
 {
 	struct node *node = call->node;
 	struct buf chain, authorities, answer;
-	struct address address;
 	buf_init(&chain, ENROL_TEXT_SIZE_MAX);
 	buf_init(&authorities, ENROL_TEXT_SIZE_MAX);
 	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
 	enum err err = sponsor_call_check_certificate(call, given->size ? given : &call->reply.certificate, &chain, complaint);
 	if (err == ERR_OK)
 		err = encode_authorities(node, &authorities, complaint);
-	if (err == ERR_OK)
-		err = address_parse(&address, call->member->address, complaint);
 	if (err == ERR_OK)
 		err = sponsor_answer_by_worker(node, call->reply.is_enrolled ? NULL : &call->request, terms, &answer, complaint);
 	if (err == ERR_OK) {
@@ -168,7 +164,7 @@ static enum err write_grant(struct sponsor_call *call, const struct sponsor_term
 			.certificate = { chain.data, given->size ? chain.size : 0 },
 			.secret = { node->cluster_secret->data, node->cluster_secret->size },
 		};
-		snprintf(grant.host, sizeof grant.host, "%s", address.host);
+		snprintf(grant.host, sizeof grant.host, "%s", call->address.host);
 		enrol_grant_write(&grant, out);
 	}
 	buf_finish(&chain);
