@@ -22,9 +22,13 @@ enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct b
 
 static X509_REQ *decode_request(const void *data, size_t size)
 {
+	if (!size || size > PKI_CSR_SIZE_MAX)
+		return NULL;
 	OSSL_LIB_CTX *outer = OSSL_LIB_CTX_set0_default(digest_context());
 	BIO *bio = BIO_new_mem_buf(data, (int)size);
 	X509_REQ *request = bio ? PEM_read_bio_X509_REQ(bio, NULL, pki_give_passphrase, NULL) : NULL;
+	if (!request)
+		request = d2i_X509_REQ(NULL, &(const unsigned char *){ data }, (long)size);
 	BIO_free(bio);
 	OSSL_LIB_CTX_set0_default(outer);
 	return request;
@@ -34,7 +38,7 @@ static enum err check_request(X509_REQ *request, const char *source, struct comp
 {
 	EVP_PKEY *key = request ? X509_REQ_get0_pubkey(request) : NULL;
 	if (!key)
-		return complain(complaint, ERR_CONFIG, "%s: holds no certificate request in PEM form", source);
+		return complain(complaint, ERR_CONFIG, "%s: holds no certificate request in PEM or DER form; `openssl req -new` makes one", source);
 	enum err err = pki_key_check(key, source, complaint);
 	if (err == ERR_OK && X509_REQ_verify_ex(request, key, digest_context(), NULL) != 1)
 		return complain(complaint, ERR_CONFIG, "%s: the signature of the certificate request is wrong; make the request again", source);
@@ -43,7 +47,7 @@ static enum err check_request(X509_REQ *request, const char *source, struct comp
 
 enum err pki_csr_parse(const void *data, size_t size, const char *source, EVP_PKEY **public_key, struct complaint *complaint)
 {
-	X509_REQ *request = size && size <= PKI_CSR_SIZE_MAX ? decode_request(data, size) : NULL;
+	X509_REQ *request = decode_request(data, size);
 	enum err err = check_request(request, source, complaint);
 	*public_key = err == ERR_OK ? X509_REQ_get_pubkey(request) : NULL;
 	X509_REQ_free(request);
@@ -59,7 +63,7 @@ static bool has_extension(const X509_EXTENSIONS *extensions, X509_EXTENSION *wan
 
 bool pki_csr_is_for(const void *data, size_t size, const struct identity *identity)
 {
-	X509_REQ *request = size && size <= PKI_CSR_SIZE_MAX ? decode_request(data, size) : NULL;
+	X509_REQ *request = decode_request(data, size);
 	X509_EXTENSIONS *asked = request ? X509_REQ_get_extensions(request) : NULL, *allowed = pki_extensions_create(identity);
 	X509_NAME *subject = pki_subject_create(identity);
 	bool is_for = asked && allowed && subject && X509_REQ_get_attr_count(request) == 1 &&

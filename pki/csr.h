@@ -8,7 +8,7 @@
 
 /* Appends a request in PEM form to `out`. It asks for the extensions that `identity` needs, so that a company's authority can copy them. */
 enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct buf *out, struct complaint *complaint);
-/* The public key of a message's request in PEM form. Its names and extensions are ignored.
+/* The public key of a message's request in PEM or DER form. Its names and extensions are ignored.
  * ERR_CONFIG if it does not parse, if its signature is wrong, or if the key fails pki_key_check. */
 enum err pki_csr_parse(const void *data, size_t size, const char *source, EVP_PKEY **public_key, struct complaint *complaint);
 /* Whether a request asks for no other subject and no other extensions than pki_csr_create would. */
