@@ -17,3 +17,5 @@ test('clients: servers', find_program('with-slot'), args: ['3', '--tls', '--each
   timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 test('clients: key import', find_program('with-slot'), args: ['1', files('key-import')], suite: ['clients', 'integration', 'servers'],
   timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
+test('clients: key create', find_program('with-slot'), args: ['1', files('key-create')], suite: ['clients', 'integration', 'servers'],
+  timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
