@@ -1,0 +1,254 @@
+#!/usr/bin/env python3
+"""promises.py HISTORY: checks the history of a run on master keys. Status 1 if a promise was broken.
+
+A history has one JSON object a line. Each has `op`, and `began` and `ended` in microseconds. A version is its CKA_ID in hex digits.
+A command also has `key`, `status`, `warned` (it said that it has no current view) and `is_cut_off` (its only member had lost its lease).
+
+    create, rotate   version, in_backup (null: it did not say); `create` also renames
+    wrap             secret, version
+    rewrap           files: the version of each secret's file after the command
+    list, show       versions: each with key, version, state and in_backup. is_settled: all members were in step, and no other command ran
+    destroy          version
+    convert, save    nothing more
+    unwrap           version, opened (the output is the secret), denied (it said that there is no such key), member_has (the version)
+    labels           count: the keys that a stock program finds under the label
+    backup           versions: those that decrypt in the file, which was complete at `ended`; pending: its other versions
+    restore          versions: those that decrypt in the restored file
+    audit            opened: "file", "earlier" or null for each secret. follows_restore
+    forget           secrets: those that the run no longer keeps
+"""
+import collections
+import json
+import sys
+
+Violation = collections.namedtuple("Violation", "rule text event")
+LOST, BACKUP_CLAIM, SILENT_ROTATION = "lost-secret", "false-backup-claim", "silent-rotation"
+OUTDATED, NEEDS_MAJORITY, NUMBER_REUSED, SHARED_LABEL = "outdated-view", "unwrap-needs-majority", "number-reused", "shared-label"
+
+
+def number_of(version):
+    return int(version[4:12], 16)
+
+
+def select_successes(events, *ops):
+    return [event for event in events if event["op"] in ops and event["status"] == 0]
+
+
+def list_reports(event):
+    """The versions that a successful command has named, each with key and version, and perhaps in_backup and state."""
+    if event.get("status") != 0:
+        return []
+    return event["versions"] if event["op"] in ("list", "show") else [event] if event["op"] in ("create", "rotate", "wrap") else []
+
+
+def split_eras(events):
+    """The events between restores."""
+    eras = [[]]
+    for event in events:
+        if event["op"] == "restore":
+            eras.append([])
+        eras[-1].append(event)
+    return eras
+
+
+# ---- secrets and backups
+
+class Secrets:
+    """The acknowledged secrets, as the history goes on."""
+
+    def __init__(self):
+        self.versions = {}  # secret: the versions that its file has had, in order
+        self.announced, self.lacking, self.restored = set(), set(), set()
+
+    def note(self, event):
+        self.lacking |= {report["version"] for report in list_reports(event) if report.get("in_backup") is False}
+        if select_successes([event], "create", "rotate"):
+            self.announced.add(event["version"])
+        elif select_successes([event], "wrap"):
+            self.versions[event["secret"]] = [event["version"]]
+        elif event["op"] == "rewrap":
+            for secret, version in event["files"].items():
+                self.versions[secret].append(version)
+        elif event["op"] == "restore":
+            self.restored = set(event["versions"])
+        elif event["op"] == "forget":
+            for secret in event["secrets"]:
+                del self.versions[secret]
+
+    def explain_loss(self, secret, audit):
+        """None if the secret opens, or may be lost. An interrupted rotation has promised nothing about its version."""
+        opened, versions = audit["opened"][secret], self.versions[secret]
+        if not audit["follows_restore"]:
+            return None if opened == "file" else "does not open, although no backup was restored"
+        if opened:
+            return None
+        if self.restored & set(versions):
+            return "does not open, although the restored backup could open it before a rotation"
+        if versions[0] in self.announced and versions[0] not in self.lacking:
+            return "is lost with a version that no command had reported as in no backup"
+        return None
+
+
+def check_secrets(events):
+    secrets, unchecked = Secrets(), None
+    for event in events:
+        secrets.note(event)
+        if event["op"] in ("wrap", "rewrap", "destroy", "restore"):
+            unchecked = event
+        if event["op"] != "audit":
+            continue
+        unchecked = None
+        for secret in secrets.versions:
+            reason = secrets.explain_loss(secret, event) if secret in event["opened"] else "was not tried"
+            if reason:
+                yield Violation(LOST, f"{secret} {reason}", event)
+    if unchecked:
+        yield Violation(LOST, "the secrets were not tried after this", unchecked)
+
+
+def check_backup_claims(events):
+    """A backup that has a version from the time when it was pending opens none of its files."""
+    used = {report["version"] for event in events for report in list_reports(event) if report.get("state", "active") == "active"}
+    saved = {}  # version: when the first backup with it was complete
+    for event in (event for event in events if event["op"] == "backup"):
+        for version in set(event["versions"]) | set(event["pending"]) - used:
+            saved.setdefault(version, event["ended"])
+    for event in events:
+        for report in list_reports(event):
+            if saved.get(report["version"], float("inf")) <= event["ended"]:
+                continue
+            if report.get("in_backup") and report.get("state") != "pending":
+                yield Violation(BACKUP_CLAIM, f"no backup decrypts with version {report['version']}", event)
+            elif event["op"] == "rotate" and report["in_backup"] is None:
+                yield Violation(SILENT_ROTATION, f"it does not say that version {report['version']} is in no backup", event)
+
+
+# ---- views, within one era
+
+class View:
+    """The changes that had returned when a command began. A current view has them."""
+
+    def __init__(self, era, command):
+        before = [event for event in era if event["ended"] < command["began"]]
+        settled = [report for event in before if event.get("is_settled") for report in list_reports(event) if report["state"] == "active"]
+        self.made = select_successes(before, "create", "rotate")
+        self.newest = {report["key"]: report["version"] for report in sorted(self.made + settled, key=lambda report: number_of(report["version"]))}
+        self.destroyed = {event["version"] for event in select_successes(before, "destroy")}
+        self.perhaps_destroyed = {event["version"] for event in era if event["op"] == "destroy" and event["began"] < command["ended"]}
+
+    def check_wrapping(self, key, version):
+        if version in self.destroyed:
+            yield f"version {version} had been destroyed"
+        elif key in self.newest and number_of(version) < number_of(self.newest[key]):
+            yield f"version {version} had been replaced by {self.newest[key]}"
+
+    def check_listing(self, key, reports):
+        states = {report["version"]: report["state"] for report in reports if report["key"] == key and report["state"] != "destroyed"}
+        active = [version for version, state in states.items() if state == "active"]
+        yield from (f"version {version} had been destroyed" for version in sorted(self.destroyed & set(states) - set(active)))
+        if active:
+            yield from self.check_wrapping(key, max(active, key=number_of))
+        newest = self.newest.get(key)
+        if newest and newest not in self.perhaps_destroyed and states.get(newest, "pending") == "pending":
+            yield f"version {newest} is missing"
+
+
+def find_outdated(era, event):
+    view = View(era, event)
+    if event["op"] in ("wrap", "rotate"):
+        yield from view.check_wrapping(event["key"], event["version"])
+    if event["op"] == "rotate" and any(made["version"] == event["version"] for made in view.made):
+        yield f"version {event['version']} is not new"
+    if event["op"] == "rewrap":
+        for version in sorted(set(event["files"].values())):
+            yield from view.check_wrapping(event["key"], version)
+    if event["op"] in ("list", "show"):
+        for key in [event["key"]] if event["key"] else view.newest:
+            yield from view.check_listing(key, event["versions"])
+
+
+def check_views(era):
+    for event in select_successes(era, "wrap", "rotate", "rewrap", "list", "show", "convert", "destroy"):
+        reasons = [] if event["warned"] else list(find_outdated(era, event))
+        if event["is_cut_off"] and not event["warned"] and not reasons:
+            reasons = ["its member had no majority"]
+        yield from (Violation(OUTDATED, f"{event['op']} gives no warning, but {reason}", event) for reason in reasons)
+
+
+def check_unwrapping(era):
+    existing = {report["version"] for event in era for report in list_reports(event)} | set(era[0]["versions"] if era[0]["op"] == "restore" else ())
+    for event in (event for event in era if event["op"] == "unwrap" and not event["opened"]):
+        if event["status"] == 0:
+            yield Violation(LOST, "unwrap prints something else than the secret", event)
+        elif event["member_has"]:
+            yield Violation(NEEDS_MAJORITY, f"the member has version {event['version']}, but does not unwrap", event)
+        elif event["denied"] and not event["warned"] and event["version"] in existing - View(era, event).perhaps_destroyed:
+            yield Violation(OUTDATED, f"unwrap gives no warning, but denies version {event['version']}", event)
+
+
+# ---- numbers and labels, within one era
+
+def check_numbers(era):
+    """Simultaneous rotations may make several pending versions with one number, of which one is switched on."""
+    owners, reported = {}, set()
+    for event in era:
+        for report in list_reports(event):
+            version = report["version"]
+            first = version if report.get("state") == "pending" else owners.setdefault((report["key"], number_of(version)), version)
+            if first != version and version not in reported:
+                reported.add(version)
+                yield Violation(NUMBER_REUSED, f"{first} and {version} are both version {number_of(version)} of {report['key']}", event)
+
+
+def is_label_due(era, labels, is_new):
+    """A key that renames its versions has completed a rotation or conversion, and no interrupted one came at the same time or later."""
+    changes = [event for event in era if event["op"] in ("rotate", "convert") and event["key"] == labels["key"] and event["began"] < labels["ended"]]
+    renames_since = min([-1] * is_new + [event["began"] for event in select_successes(changes, "convert")], default=float("inf"))
+    doubt_until = max((event["ended"] for event in changes if event["status"] != 0 or event["ended"] > labels["began"]), default=-1)
+    return any(event["began"] >= renames_since and event["began"] > doubt_until for event in changes)
+
+
+def check_labels(era, new_keys):
+    for event in era:
+        if event["op"] == "labels" and event["count"] != 1 and is_label_due(era, event, event["key"] in new_keys):
+            yield Violation(SHARED_LABEL, f"{event['count']} keys have the label {event['key']} after a completed rotation", event)
+
+
+def check_history(events):
+    """The violations."""
+    events = sorted(events, key=lambda event: event["ended"])
+    new_keys = {event["key"] for event in select_successes(events, "create") if event["renames"]}
+    violations = [*check_secrets(events), *check_backup_claims(events)]
+    for era in split_eras(events):
+        violations += [*check_views(era), *check_unwrapping(era), *check_numbers(era), *check_labels(era, new_keys)]
+    return violations
+
+
+# ---- the report
+
+def summarize(events):
+    commands = [event for event in events if "status" in event]
+    outcomes = collections.Counter(opened for event in events if event["op"] == "audit" and event["follows_restore"] for opened in event["opened"].values())
+    ops = collections.Counter(event["op"] for event in events if event.get("status", 0) == 0)
+    return (f"{len(commands)} commands: {sum(event['status'] < 0 for event in commands)} killed, {sum(event['status'] > 0 for event in commands)} failed, "
+            f"{sum(event['is_cut_off'] for event in commands)} through a member that was cut off\n"
+            f"completed: {', '.join(f'{op} {count}' for op, count in sorted(ops.items()))}\n"
+            f"secrets after restores: {outcomes['file']} open from FILE, {outcomes['earlier']} from FILE.earlier, {outcomes[None]} do not open")
+
+
+def report_history(path):
+    """Prints the figures, and the first violations of each rule. Returns the names of the broken rules."""
+    with open(path) as file:
+        events = [json.loads(line) for line in file]
+    print(summarize(events))
+    broken = collections.Counter()
+    for violation in check_history(events):
+        broken[violation.rule] += 1
+        if broken[violation.rule] <= 3:
+            print(f"{violation.rule}: {violation.text}\n    {json.dumps(violation.event)[:600]}")
+    print("promises broken: " + (", ".join(f"{rule} {count}" for rule, count in sorted(broken.items())) or "0"), flush=True)
+    return set(broken)
+
+
+if __name__ == "__main__":
+    sys.exit(bool(report_history(sys.argv[1])) if len(sys.argv) == 2 else __doc__)
