@@ -158,8 +158,8 @@ static void warn_of_doubtful_keys(const struct key_versions *versions)
 	fflush(stdout);
 	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		if (version->state == VERSION_UNUSED || (version->state != VERSION_FOREIGN && version->number > 1 && !version->is_generated))
-			fprintf(stderr, "craton: warning: the key with the id %s has this label, but its origin cannot be proven, so it does not wrap\n",
-			        key_id_format(&version->id).text);
+			fprintf(stderr, "craton: warning: the key with the id %s has this label, but its origin cannot be proven, so it does not wrap; "
+			        "if no file needs it, run `craton key destroy %s`\n", key_id_format(&version->id).text, key_id_format(&version->id).text);
 }
 
 /* A master key's URI has no id, and so stays valid after a rotation. */
