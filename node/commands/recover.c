@@ -204,21 +204,25 @@ static enum err choose_address(struct recovery *recovery, const char *wish)
 	return ERR_OK;
 }
 
+static enum err found_cluster(struct recovery *recovery, bool ends_logins)
+{
+	struct directory_place last = directory_last_place(recovery->refound.directory);
+	struct refounding refounding;
+	Craton__Member self = *recovery->self;
+	self.address = recovery->address;
+	if (recovery->later_era > last.era)
+		last.era = recovery->later_era;
+	refounding_begin(&refounding, &last, clock_wall_us());
+	refounding.ends_logins = ends_logins;
+	refounding.self = &self;
+	refounding.others = recovery->members;
+	refounding.other_count = recovery->member_count;
+	return refound_finish(&recovery->refound, &refounding, recovery->past.term ? recovery->past.term : 1);
+}
+
 static enum err go_on(struct recovery *recovery, const struct restore_options *options)
 {
 	struct refound *refound = &recovery->refound;
-	Craton__Member self = *recovery->self;
-	self.address = recovery->address;
-	struct refound_from from = {
-		.last = directory_last_place(refound->directory),
-		.term = recovery->past.term ? recovery->past.term : 1,
-		.ends_logins = options->ends_logins,
-		.self = &self,
-		.members = recovery->members,
-		.member_count = recovery->member_count,
-	};
-	if (recovery->later_era > from.last.era)
-		from.last.era = recovery->later_era;
 	enum err err = refuse_running(recovery);
 	if (err != ERR_OK)
 		return err;
@@ -226,7 +230,7 @@ static enum err go_on(struct recovery *recovery, const struct restore_options *o
 	refound_show_revocations(options->ends_logins);
 	lost_revocations_show_for_directory(refound->directory);
 	err = refound_confirm(refound, "\nGo on from this node alone? Type yes:", options->is_yes);
-	return err == ERR_OK ? refound_finish(refound, &from) : err;
+	return err == ERR_OK ? found_cluster(recovery, options->ends_logins) : err;
 }
 
 int recover_run(const struct options *options)

@@ -124,23 +124,15 @@ static enum err make_last_run(struct refound *refound)
 	return err;
 }
 
-enum err refound_finish(struct refound *refound, const struct refound_from *from)
+enum err refound_finish(struct refound *refound, struct refounding *refounding, uint64_t term)
 {
 	const struct node_config *config = refound->config;
 	struct complaint *complaint = &refound->complaint;
-	struct refounding refounding;
 	uint64_t id = 0;
-	refounding_begin(&refounding, &from->last, clock_wall_us());
-	refounding.caller = refound->caller;
-	refounding.cluster = from->cluster;
-	refounding.backup_ms = from->backup_ms;
-	refounding.ends_logins = from->ends_logins;
-	refounding.self = from->self;
-	refounding.others = from->members;
-	refounding.other_count = from->member_count;
-	enum err err = directory_refound(refound->directory, &refounding, &id, complaint);
+	refounding->caller = refound->caller;
+	enum err err = directory_refound(refound->directory, refounding, &id, complaint);
 	if (err == ERR_OK)
-		err = make_log(refound, &refounding, id, from->term);
+		err = make_log(refound, refounding, id, term);
 	directory_close(refound->directory);
 	refound->directory = NULL;
 	if (err == ERR_OK)
@@ -151,7 +143,7 @@ enum err refound_finish(struct refound *refound, const struct refound_from *from
 	if (err == ERR_OK)
 		err = state_next_adopt(config->state_folder, complaint);
 	if (err == ERR_OK)
-		printf("\n%s (id %" PRIu64 ") is the cluster's only node now and goes on from entry %" PRIu64 ". Start its service.\n", config->name, id, refounding.era);
+		printf("\n%s (id %" PRIu64 ") is the cluster's only node now and goes on from entry %" PRIu64 ". Start its service.\n", config->name, id, refounding->era);
 	return err;
 }
 

@@ -36,19 +36,9 @@ void refound_show_time(const char *what, int64_t wall_ms);
 /* ERR_OK: yes was typed, or `is_yes`. */
 enum err refound_confirm(struct refound *refound, const char *question, bool is_yes);
 
-/* What the cluster goes on from. */
-struct refound_from {
-	struct directory_place last; /* that is known */
-	uint64_t term;               /* at least that of the log before; 1 where there is none */
-	const struct id *cluster;    /* these three: as struct refounding */
-	int64_t backup_ms;
-	bool ends_logins;
-	const Craton__Member *self;  /* id 0: the next free one */
-	Craton__Member *const *members;
-	size_t member_count;
-};
-/* The new contents become the node's. Prints what to do next. */
-enum err refound_finish(struct refound *refound, const struct refound_from *from);
+/* The new contents become the node's. `refounding` is begun after the confirmation; its caller is set here. `term` is at least that of the log before,
+ * and 1 where there is none. Prints what to do next. */
+enum err refound_finish(struct refound *refound, struct refounding *refounding, uint64_t term);
 /* Removes what was not adopted, and unlocks. Prints the complaint if `err` is one; the exit status. */
 int refound_end(struct refound *refound, enum err err);
 

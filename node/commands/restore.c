@@ -247,23 +247,22 @@ static enum err found_cluster(struct restoration *restoration)
 {
 	const struct node_config *config = restoration->refound.config;
 	const Craton__BackupHead *head = backup_reader_head(restoration->reader);
+	struct directory_place last = { head->era > restoration->token_era ? head->era : restoration->token_era, head->index, head->time_ms };
+	struct refounding refounding;
 	struct id copy = id_random();
 	Craton__Member self = CRATON__MEMBER__INIT;
 	self.name = config->name;
 	self.address = restoration->address;
 	self.client_address = (char *)(uintptr_t)config->client_address; /* protobuf-c's strings are not const */
 	self.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
-	struct refound_from from = {
-		.last = { head->era > restoration->token_era ? head->era : restoration->token_era, head->index, head->time_ms },
-		.term = 1,
-		.cluster = restoration->options->is_copy ? &copy : NULL,
-		.backup_ms = head->taken_ms,
-		.ends_logins = restoration->options->ends_logins,
-		.self = &self,
-		.members = head->members,
-		.member_count = head->n_members,
-	};
-	return refound_finish(&restoration->refound, &from);
+	refounding_begin(&refounding, &last, clock_wall_us());
+	refounding.cluster = restoration->options->is_copy ? &copy : NULL;
+	refounding.backup_ms = head->taken_ms;
+	refounding.ends_logins = restoration->options->ends_logins;
+	refounding.self = &self;
+	refounding.others = head->members;
+	refounding.other_count = head->n_members;
+	return refound_finish(&restoration->refound, &refounding, 1);
 }
 
 /* Then nothing may be lost, or less than a backup lacks. A copy does not touch the real cluster. */
