@@ -1,5 +1,5 @@
 #include "backup/backup_private.h"
-#include "base/buf.h"
+#include "base/file.h"
 #include "wire/encoding/bytes.h"
 #include <errno.h>
 #include <openssl/evp.h>
@@ -27,17 +27,11 @@ static enum err complain_of_memory(const struct backup_writer *writer, struct co
 
 static enum err write_all(const struct backup_writer *writer, const void *data, size_t size, struct complaint *complaint)
 {
-	for (size_t done = 0; done < size;) {
-		ssize_t put = write(writer->fd, (const uint8_t *)data + done, size - done);
-		if (put < 0 && errno == EINTR)
-			continue;
-		if (put < 0 && (errno == ENOSPC || errno == EDQUOT))
-			return complain(complaint, ERR_IO, "%s can't be written: %s. Make room, or write the backup to another disk", writer->name, strerror(errno));
-		if (put < 0)
-			return complain(complaint, ERR_IO, "%s can't be written: %s", writer->name, strerror(errno));
-		done += (size_t)put;
-	}
-	return ERR_OK;
+	if (file_write_all(writer->fd, data, size))
+		return ERR_OK;
+	if (errno == ENOSPC || errno == EDQUOT)
+		return complain(complaint, ERR_IO, "%s can't be written: %s. Make room, or write the backup to another disk", writer->name, strerror(errno));
+	return complain(complaint, ERR_IO, "%s can't be written: %s", writer->name, strerror(errno));
 }
 
 static enum err put(struct backup_writer *writer, const struct buf *data, struct complaint *complaint)

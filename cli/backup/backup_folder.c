@@ -135,9 +135,7 @@ static enum err gather(const char *folder, const struct id *cluster, const char 
 		if (err != ERR_OK || strcmp(path, saved) == 0 || !read_entry(path, cluster, &found))
 			continue;
 		memcpy(found.name, entry->d_name, strlen(entry->d_name) + 1); /* as long as any of them */
-		if (ARRAY_RESERVE(out->list, out->count + 1))
-			out->list[out->count++] = found;
-		else
+		if (!ARRAY_APPEND(out->list, out->count, found))
 			err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
 	closedir(list);

@@ -1,4 +1,5 @@
 #include "base/path.h"
+#include "base/text/format.h"
 #include "node/commands/refound.h"
 #include "backup/file.h"
 #include "node/tls/tls_files.h"
@@ -30,14 +31,6 @@ static bool has_revocation(const Craton__CertificateListReply *list, const char 
 	return false;
 }
 
-static void print_command(const Craton__CertificateInfo *entry)
-{
-	printf("    craton certificate revoke %s%s", entry->identity, entry->key.len ? "/" : "");
-	for (size_t i = 0; i < entry->key.len; i++)
-		printf("%02x", entry->key.data[i]);
-	printf("\n");
-}
-
 /* Whether the identity was given a new key after its revocation. */
 static bool has_valid_record(const Craton__CertificateListReply *list, const char *identity)
 {
@@ -57,7 +50,7 @@ static void show_lost(struct revocation_search *search, Craton__CertificateListR
 			continue;
 		if (!shown++)
 			printf("\nThese revocations, found in %s, are undone. Repeat them as soon as the node runs:\n\n", source);
-		print_command(entry);
+		printf("    craton certificate revoke %s%s%s\n", entry->identity, entry->key.len ? "/" : "", hex_format(entry->key.data, entry->key.len).text);
 		if (!entry->key.len && has_valid_record(later, entry->identity))
 			printf("    # That also shuts out the certificate that %s got afterwards: issue a new one.\n", entry->identity);
 		later->entries[i] = NULL;

@@ -155,11 +155,8 @@ static void show_cluster(struct recovery *recovery)
 	uint64_t index, objects = 0;
 	char id[ID_TEXT_SIZE] = "not known";
 	struct id cluster;
-	struct buf value;
-	buf_init(&value, ID_SIZE);
-	if (directory_setting(directory, SETTING_CLUSTER, &value) == ERR_OK && id_from_bytes(&cluster, value.data, value.size))
+	if (directory_cluster_id(directory, &cluster))
 		id_text(&cluster, id);
-	buf_finish(&value);
 	directory_digest(directory, digest, &index, &objects);
 	printf("This command is for a cluster that has lost the majority of its nodes for good. It goes on from this node alone, with what this node knows.\n\n");
 	refound_show("cluster", "%s", id);
