@@ -294,8 +294,7 @@ static enum err read_record(struct backup_reader *reader, struct complaint *comp
 
 static void release_record(struct backup_reader *reader)
 {
-	if (reader->record)
-		craton__backup_record__free_unpacked(reader->record, NULL);
+	craton__backup_record__free_unpacked(reader->record, NULL);
 	reader->record = NULL;
 }
 
@@ -330,8 +329,7 @@ void backup_reader_close(struct backup_reader *reader)
 	if (!reader)
 		return;
 	release_record(reader);
-	if (reader->head)
-		craton__backup_head__free_unpacked(reader->head, NULL);
+	craton__backup_head__free_unpacked(reader->head, NULL);
 	buf_finish(&reader->block);
 	buf_finish(&reader->plain);
 	ZSTD_freeDCtx(reader->zstd);

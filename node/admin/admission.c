@@ -111,8 +111,7 @@ static void end_admission(struct admission *admission)
 {
 	sponsor_call_close(&admission->call);
 	secret_destroy(admission->code);
-	if (admission->member)
-		craton__member__free_unpacked(admission->member, NULL);
+	craton__member__free_unpacked(admission->member, NULL);
 }
 
 /* A host with a join code always lacks some of its files. */

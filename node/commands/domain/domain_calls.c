@@ -1,6 +1,7 @@
 #include "node/commands/domain/domain_private.h"
 #include "client/request.h"
 #include "node/agreement/judge.h"
+#include "node/message.h"
 #include "status/call_note.h"
 #include "status/view.h"
 #include <stdlib.h>
@@ -44,12 +45,9 @@ static void move_notes(Craton__Status *from, const char *name, Craton__Status *t
 
 Craton__Status *domain_calls_find(const struct node_config *config, const struct question_answers *answers)
 {
-	Craton__Status *calls = malloc(sizeof *calls);
-	if (!calls)
-		return NULL;
-	craton__status__init(calls);
-	if (report_token(answers, calls) != ERR_OK) {
-		domain_calls_free(calls);
+	Craton__Status *calls = message_create(&craton__status__descriptor);
+	if (!calls || report_token(answers, calls) != ERR_OK) {
+		craton__status__free_unpacked(calls, NULL);
 		return NULL;
 	}
 	Craton__Reply *reply = request_status(config);
@@ -60,12 +58,6 @@ Craton__Status *domain_calls_find(const struct node_config *config, const struct
 		move_notes(status, config->name, calls);
 	reply_free(reply);
 	return calls;
-}
-
-void domain_calls_free(Craton__Status *calls)
-{
-	if (calls)
-		craton__status__free_unpacked(calls, NULL);
 }
 
 void domain_calls_show(const Craton__Status *calls)

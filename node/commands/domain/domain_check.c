@@ -325,7 +325,7 @@ enum err domain_check_token(struct domain_task *task)
 	if (err == ERR_OK) {
 		Craton__Status *calls = domain_calls_find(task->config, &check.survey.found.answers);
 		(check.is_json ? write_result : show_result)(check.report, calls);
-		domain_calls_free(calls);
+		craton__status__free_unpacked(calls, NULL);
 		fflush(stdout);
 		err = task->report ? domain_report_write(task->report, check.report, &check.survey.found, &task->complaint) : ERR_OK;
 	}
