@@ -4,42 +4,32 @@
 #include "node/admin/settings.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
-
-#define DUTY_SETTING_SIZE 32
-
-static void duty_setting(uint64_t id, char name[DUTY_SETTING_SIZE])
-{
-	snprintf(name, DUTY_SETTING_SIZE, SETTING_DUTY "%" PRIu64, id);
-}
 
 Craton__Duty duty_of(struct node *node, uint64_t id)
 {
-	char name[DUTY_SETTING_SIZE], text[SETTING_TEXT_SIZE];
+	char text[SETTING_TEXT_SIZE];
 	Craton__Duty duty;
-	duty_setting(id, name);
-	return setting_text(node, name, text) == ERR_OK && duty_named(text, &duty) ? duty : CRATON__DUTY__DUTY_ACTIVE;
+	enum err err = setting_text(node, setting_name_member(SETTING_DUTY, id).text, text);
+	return err == ERR_OK && duty_named(text, &duty) ? duty : CRATON__DUTY__DUTY_ACTIVE;
 }
 
 /* The duties of all other members. */
 struct others {
-	char names[NODES_MAX + 1][DUTY_SETTING_SIZE];
+	struct setting_name names[NODES_MAX + 1];
 	char *list[NODES_MAX + 1];
 	size_t count;
 };
 
 static void add_other(struct others *others, uint64_t id)
 {
-	duty_setting(id, others->names[others->count]);
-	others->list[others->count] = others->names[others->count];
+	others->names[others->count] = setting_name_member(SETTING_DUTY, id);
+	others->list[others->count] = others->names[others->count].text;
 	others->count++;
 }
 
 static void list_others(struct node *node, const struct consensus_status *status, uint64_t id, struct others *others)
 {
-	others->count = 0;
 	if (id != (uint64_t)node->config->id)
 		add_other(others, (uint64_t)node->config->id);
 	for (size_t i = 0; i < status->peer_count; i++)
@@ -58,11 +48,10 @@ static CK_RV refuse_last(struct context *context)
 
 static CK_RV set_duty(struct context *context, uint64_t id, const char *text, struct others *others)
 {
-	char name[DUTY_SETTING_SIZE];
+	struct setting_name name = setting_name_member(SETTING_DUTY, id);
 	struct setting_event event;
 	struct request_record record;
-	duty_setting(id, name);
-	setting_event_init(&event, name, text, strlen(text));
+	setting_event_init(&event, name.text, text, strlen(text));
 	event.change.unless = others->list;
 	event.change.n_unless = others->count;
 	CK_RV rv = change_once(context, &event.event, CKR_FUNCTION_FAILED, &record);
