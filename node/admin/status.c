@@ -147,13 +147,28 @@ static char *describe_wait(struct node *node, const struct consensus_status *con
 	return strdup(text);
 }
 
+/* The part that the role `backup` gets, too. */
+static bool add_basics(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
+{
+	struct backup_mark mark;
+	if (directory_backup_mark(node->directory, &mark) != ERR_OK)
+		return false;
+	body->change_index = mark.change_index;
+	body->backup_index = mark.backup_index;
+	body->unsaved_since_ms = mark.unsaved_ms;
+	body->node = strdup(node->config->name);
+	body->state = strdup(node_state_name(node_state(node)));
+	body->leader = strdup(members_name(node, consensus, consensus->leader));
+	body->in_contact = consensus_has_majority(node->consensus);
+	body->level = directory_level(node->directory);
+	body->era = directory_era(node->directory);
+	return body->node && body->state && body->leader;
+}
+
 static bool add_self(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
 {
 	CK_TOKEN_INFO token = token_info(node->token);
-	body->node = strdup(node->config->name);
 	body->role = strdup(role_name(consensus->role));
-	body->state = strdup(node_state_name(node_state(node)));
-	body->leader = strdup(members_name(node, consensus, consensus->leader));
 	body->waits_for = describe_wait(node, consensus);
 	body->token_label = copy_text(token.label, sizeof token.label);
 	body->token_serial = copy_text(token.serialNumber, sizeof token.serialNumber);
@@ -164,34 +179,20 @@ static bool add_self(struct node *node, const struct consensus_status *consensus
 	body->snapshot_index = consensus->snapshot_index;
 	body->started_ms_ago = clock_ms() - node->started_ms;
 	body->duty = (Craton__Duty)atomic_load(&node->settings.duty);
-	body->in_contact = consensus_has_majority(node->consensus);
 	body->is_suspended = consensus_is_suspended(node->consensus, NULL);
 	body->abstains = consensus->abstains;
 	body->certificate_seconds = certificate_seconds(node);
 	body->authority_seconds = certificate_authority_seconds(node);
 	body->backup_ms = backup_last_ms(node);
 	body->follower_ms = followers_get_last_ms(node);
-	return body->node && body->role && body->state && body->leader && body->waits_for && body->token_label && body->token_serial;
-}
-
-static bool add_backup_mark(struct node *node, Craton__Status *body)
-{
-	struct backup_mark mark;
-	if (directory_backup_mark(node->directory, &mark) != ERR_OK)
-		return false;
-	body->change_index = mark.change_index;
-	body->backup_index = mark.backup_index;
-	body->unsaved_since_ms = mark.unsaved_ms;
-	return true;
+	return body->role && body->waits_for && body->token_label && body->token_serial;
 }
 
 static bool add_level(struct node *node, Craton__Status *body)
 {
 	struct gate_view view;
 	body->version = strdup(CRATON_VERSION);
-	body->level = directory_level(node->directory);
 	body->level_known = LEVEL_KNOWN;
-	body->era = directory_era(node->directory);
 	body->accepts_old_tickets = directory_applied(node->directory) && ticket_keys_accept_old(node);
 	if (!body->version || gate_look(node, &view) != ERR_OK)
 		return false;
@@ -263,7 +264,7 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	if (!body)
 		return NULL;
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
-	    add_level(node, body) && add_backup_mark(node, body) &&
+	    add_level(node, body) && add_basics(node, consensus, body) &&
 	    add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
 	    trail_describe(node, body) == ERR_OK &&
 	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body) && add_due_certificates(node, body) &&
@@ -296,15 +297,9 @@ static CK_RV answer_backup_status(struct context *context)
 		return CKR_HOST_MEMORY;
 	struct consensus_status consensus;
 	consensus_status(node->consensus, &consensus);
-	status->leader = strdup(members_name(node, &consensus, consensus.leader));
-	status->node = strdup(node->config->name);
 	status->role = strdup(consensus_leads(node->consensus) ? "leader" : "follower");
-	status->state = strdup(node_state_name(node_state(node)));
-	status->in_contact = consensus_has_majority(node->consensus);
-	status->level = directory_level(node->directory);
-	status->era = directory_era(node->directory);
 	status->applied_index = consensus_applied(node->consensus);
-	return status->leader && status->node && status->role && status->state && add_backup_mark(node, status) ? CKR_OK : CKR_HOST_MEMORY;
+	return status->role && add_basics(node, &consensus, status) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 CK_RV answer_status(struct context *context)
