@@ -6,7 +6,6 @@
 #include "node/trust.h"
 #include "store/certificates.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
@@ -162,14 +161,8 @@ CK_RV answer_certificate_revoke(struct context *context)
 	CK_RV rv = gate_require(context, CERTIFICATES_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
-	struct revocation *revocation = calloc(1, sizeof *revocation);
-	if (!revocation)
-		return CKR_HOST_MEMORY;
-	revocation->target = target;
-	craton__certificates_revoked__init(&revocation->change);
-	rv = revoke_target(context, revocation);
-	free(revocation);
-	return rv;
+	struct revocation revocation = { .target = target, .change = CRATON__CERTIFICATES_REVOKED__INIT };
+	return revoke_target(context, &revocation);
 }
 
 void audit_certificate_revoke(struct audit *audit)

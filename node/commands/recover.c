@@ -232,19 +232,16 @@ static enum err go_on(struct recovery *recovery, const struct restore_options *o
 
 int recover_run(const struct options *options)
 {
-	struct recovery *recovery = calloc(1, sizeof *recovery);
-	if (!recovery)
-		return EXIT_FAILURE;
-	enum err err = refound_begin(&recovery->refound, options->config, options->so_pin);
+	struct recovery recovery = { .self = NULL };
+	enum err err = refound_begin(&recovery.refound, options->config, options->so_pin);
 	if (err == ERR_OK)
-		err = read_folder(recovery);
+		err = read_folder(&recovery);
 	if (err == ERR_OK)
-		err = choose_address(recovery, options->restore.address);
+		err = choose_address(&recovery, options->restore.address);
 	if (err == ERR_OK)
-		err = go_on(recovery, &options->restore);
-	int status = refound_end(&recovery->refound, err);
-	members_release(&recovery->records);
-	free(recovery->members);
-	free(recovery);
+		err = go_on(&recovery, &options->restore);
+	int status = refound_end(&recovery.refound, err);
+	members_release(&recovery.records);
+	free(recovery.members);
 	return status;
 }
