@@ -104,39 +104,34 @@ static CK_RV refuse_name(struct context *context, const char *name)
 	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "no setting is called \"%.40s\"; there are: %s", name, names);
 }
 
-/* `craton cluster end-old-logins`. It cannot be taken back, so it is not among the known settings. */
-static CK_RV end_old_tickets(struct context *context)
+/* `level`: the least of the cluster and of the event; 0: any. */
+static CK_RV commit_setting(struct context *context, const char *name, const char *text, uint32_t level)
 {
 	struct setting_event event;
-	CK_RV rv = gate_require(context, OLD_TICKETS_LEVEL);
-	setting_event_init(&event, SETTING_OLD_TICKETS, OLD_TICKETS_REFUSED, strlen(OLD_TICKETS_REFUSED));
-	event.event.level = OLD_TICKETS_LEVEL;
+	CK_RV rv = gate_require(context, level);
+	setting_event_init(&event, name, text, strlen(text));
+	event.event.level = level;
 	return rv == CKR_OK ? change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL) : rv;
 }
 
 static CK_RV set_quantity(struct context *context, const struct quantity_setting *setting, const char *given)
 {
 	struct complaint complaint;
-	struct setting_event event;
 	char text[QUANTITY_TEXT_SIZE];
 	uint64_t value;
 	if (quantity_setting_check(setting, given, &value, &complaint) != ERR_OK)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s", complaint.text);
-	CK_RV rv = gate_require(context, QUANTITY_SETTINGS_LEVEL);
-	quantity_setting_format(setting, value, text);
-	setting_event_init(&event, setting->name, text, strlen(text));
-	event.event.level = QUANTITY_SETTINGS_LEVEL;
-	return rv == CKR_OK ? change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL) : rv;
+	return commit_setting(context, setting->name, quantity_setting_format(setting, value, text), QUANTITY_SETTINGS_LEVEL);
 }
 
 CK_RV answer_cluster_set(struct context *context)
 {
 	const Craton__ClusterSetting *body = context->request->cluster_set;
 	const struct setting *setting = NULL;
-	struct setting_event event;
 	int value;
+	/* `craton cluster end-old-logins`. It cannot be taken back, so it is not among the known settings. */
 	if (strcmp(body->name, SETTING_OLD_TICKETS) == 0 && strcmp(body->value, OLD_TICKETS_REFUSED) == 0)
-		return end_old_tickets(context);
+		return commit_setting(context, body->name, body->value, OLD_TICKETS_LEVEL);
 	if (strncmp(body->name, CHOICE_PREFIX, strlen(CHOICE_PREFIX)) == 0)
 		return choice_answer(context, body->name + strlen(CHOICE_PREFIX), body->value);
 	for (size_t i = 0; i < QUANTITY_SETTING_COUNT; i++)
@@ -149,8 +144,7 @@ CK_RV answer_cluster_set(struct context *context)
 		return refuse_name(context, body->name);
 	if (!value_of(setting, body->value, &value))
 		return refuse_value(context, setting, body->value);
-	setting_event_init(&event, body->name, body->value, strlen(body->value));
-	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);
+	return commit_setting(context, body->name, body->value, 0);
 }
 
 void audit_cluster_set(struct audit *audit)
