@@ -24,36 +24,32 @@ static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, s
 
 /* With all that any client was told of by now. A node that knows to be cut off gives what it has: it may be the last one. Only a follower
  * is refused then, because it takes each backup for the current state. */
-static bool catch_up(struct context *context)
+static CK_RV catch_up(struct context *context)
 {
 	struct node *node = context->node;
 	if (!context->request->backup_begin->is_follower && (contact_is_lost(node) || !node_has_leader(node)))
-		return true;
+		return CKR_OK;
 	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(node));
 	if (err == ERR_TIMEOUT)
 		contact_note_timeout(node);
-	return context_fail_err(context, err, "catching up before the backup") == CKR_OK;
+	return context_fail_err(context, err, "catching up before the backup");
 }
 
 /* Only a new backup needs the token. */
-static bool begin(struct context *context, const struct id *id)
+static CK_RV begin(struct context *context, const struct id *id)
 {
 	const Craton__BackupBegin *request = context->request->backup_begin;
 	enum node_state state = node_state(context->node);
-	if (state != NODE_SERVING) {
-		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's state is \"%s\", and a backup needs a working token; see craton status",
-		             node_state_name(state));
-		return false;
-	}
-	if (!catch_up(context))
-		return false;
-	if (request->is_follower && followers_record(context) != CKR_OK)
-		return false;
-	if (backups_add(context->node->backups, id, request->format_max, request->is_follower) == ERR_OK)
-		return true;
-	context_fail(context, CRATON__FAULT__FAULT_BUSY, "%d backups on this node have not been fetched yet; try again when they are fetched or have expired",
-	             BACKUPS_MAX);
-	return false;
+	if (state != NODE_SERVING)
+		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's state is \"%s\", and a backup needs a working token; see craton status",
+		                    node_state_name(state));
+	CK_RV rv = catch_up(context);
+	if (rv == CKR_OK && request->is_follower)
+		rv = followers_record(context);
+	if (rv != CKR_OK || backups_add(context->node->backups, id, request->format_max, request->is_follower) == ERR_OK)
+		return rv;
+	return context_fail(context, CRATON__FAULT__FAULT_BUSY, "%d backups on this node have not been fetched yet; try again when they are fetched or have expired",
+	                    BACKUPS_MAX);
 }
 
 static CK_RV reply_state(struct context *context, const struct backup_state *state)
@@ -75,7 +71,7 @@ CK_RV answer_backup_begin(struct context *context)
 	if (!read_id(context, &context->request->backup_begin->id, &id))
 		return CKR_FUNCTION_FAILED;
 	enum err err = backups_look(context->node->backups, &id, &state, &why);
-	if (err == ERR_NOT_FOUND && !begin(context, &id))
+	if (err == ERR_NOT_FOUND && begin(context, &id) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		return reply_state(context, &state);
