@@ -1,5 +1,6 @@
 /* The directory's contents, record by record, in one read transaction. Rows are read in the order in which they are stored, so nothing is sorted or
  * collected, and a record is a view of the row. */
+#include "base/array.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/members.h"
@@ -8,18 +9,16 @@
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
 #include <stdlib.h>
-#include <string.h>
 
 enum export_stage { EXPORT_SETTINGS, EXPORT_SLOTS, EXPORT_DESTROYED, EXPORT_OBJECTS, EXPORT_COMPLETE };
 
 struct directory_export {
-	char *path;
+	const char *path; /* the directory's */
 	struct database reader;
 	Craton__BackupHead head;
 	struct buf cluster, domain;
 	struct members members;
 	struct audit_heads audit_heads;
-	Craton__Member **member_list; /* of the head */
 	enum export_stage stage;
 	Craton__BackupRecord record;
 	Craton__BackupSetting setting;
@@ -71,13 +70,9 @@ static enum err read_members(struct directory_export *export)
 	enum err err = members_load(&export->reader, &export->members);
 	if (err != ERR_OK)
 		return err;
-	export->member_list = calloc(export->members.count + 1, sizeof(Craton__Member *));
-	if (!export->member_list)
-		return ERR_NO_MEMORY;
 	for (size_t i = 0; i < export->members.count; i++)
-		export->member_list[i] = export->members.list[i]->member;
-	export->head.members = export->member_list;
-	export->head.n_members = export->members.count;
+		if (!ARRAY_APPEND(export->head.members, export->head.n_members, export->members.list[i]->member))
+			return ERR_NO_MEMORY;
 	return ERR_OK;
 }
 
@@ -129,10 +124,9 @@ enum err directory_export_begin(struct directory *directory, struct directory_ex
 {
 	struct directory_export *export = calloc(1, sizeof *export);
 	*out = NULL;
-	if (!export || !(export->path = strdup(directory->path))) {
-		free(export);
+	if (!export)
 		return ERR_NO_MEMORY;
-	}
+	export->path = directory->path;
 	craton__backup_head__init(&export->head);
 	enum err err = database_open(&export->reader, export->path, DATABASE_READ, complaint);
 	if (err == ERR_OK) {
@@ -254,9 +248,8 @@ void directory_export_end(struct directory_export *export)
 		return;
 	database_close(&export->reader);
 	members_release(&export->members);
-	free(export->member_list);
+	free(export->head.members);
 	buf_finish(&export->cluster);
 	buf_finish(&export->domain);
-	free(export->path);
 	free(export);
 }

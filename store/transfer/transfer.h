@@ -4,7 +4,8 @@
 #include "store/directory.h"
 
 struct directory_export;
-/* As of one moment; the cluster goes on, but its write-ahead log grows until the export ends. ERR_NO_MEMORY, ERR_IO. Any thread. */
+/* As of one moment; the cluster goes on, but its write-ahead log grows until the export ends. ERR_NO_MEMORY, ERR_IO. Any thread.
+ * The directory stays open until then. */
 enum err directory_export_begin(struct directory *directory, struct directory_export **out, struct complaint *complaint);
 /* What the directory knows of it: cluster, domain, era, index, time, level, members, numbers of records. The node sets the rest (version, node, taken_ms) in a
  * copy of the struct. Strings and bytes are the export's. */
