@@ -28,8 +28,6 @@ struct restoration {
 	uint8_t hash[SHA256_SIZE];   /* of the backup that was shown */
 	uint64_t token_era;          /* the highest in which the token has served */
 	struct secret *pin;
-	struct token *token;
-	struct domain *domain;
 	char address[ADDRESS_TEXT_SIZE]; /* of this node */
 };
 
@@ -86,34 +84,26 @@ static enum err complain_of_token(struct restoration *restoration, const char *w
 	                "the other one", what, restoration->options->backup, before, shell_word_quote(restoration->refound.config->file).text);
 }
 
-static enum err open_token(struct restoration *restoration)
+static enum err open_token(struct restoration *restoration, struct token **token, struct domain **domain)
 {
 	const struct node_config *config = restoration->refound.config;
 	struct complaint *complaint = &restoration->refound.complaint;
 	enum err err = node_load_token_pin(config, &restoration->pin, complaint);
-	struct token_config token = node_config_token(config, restoration->pin);
+	struct token_config settings = node_config_token(config, restoration->pin);
 	if (err == ERR_OK)
-		err = token_open(&token, &restoration->token, complaint);
+		err = token_open(&settings, token, complaint);
 	if (err != ERR_OK)
 		return err;
-	err = domain_open(restoration->token, &restoration->domain, complaint);
+	err = domain_open(*token, domain, complaint);
 	return err == ERR_NOT_FOUND ? complain_of_token(restoration, "holds no domain's keys", "") : err;
 }
 
 /* A failure must not prevent the restore: the record matters only after a wrong clock. */
-static void read_token_era(struct restoration *restoration)
+static void read_token_era(struct token *token, uint64_t *era)
 {
 	struct complaint why = { "" };
-	if (era_record_read(restoration->token, &restoration->token_era, &why) != ERR_OK)
+	if (era_record_read(token, era, &why) != ERR_OK)
 		fprintf(stderr, "cratond: warning: %s; restart applications that refuse the restored cluster\n", why.text);
-}
-
-static void close_token(struct restoration *restoration)
-{
-	domain_close(restoration->domain);
-	token_close(restoration->token);
-	restoration->domain = NULL;
-	restoration->token = NULL;
 }
 
 /* ------------------------------------------------------------------ the backup */
@@ -128,17 +118,20 @@ static enum err begin_reading(struct restoration *restoration)
 
 static enum err check_backup(struct restoration *restoration)
 {
+	struct token *token = NULL;
+	struct domain *domain = NULL;
 	enum err err = begin_reading(restoration);
 	if (err == ERR_OK)
-		err = open_token(restoration);
-	if (err == ERR_OK && !backup_is_of(restoration->reader, restoration->domain))
+		err = open_token(restoration, &token, &domain);
+	if (err == ERR_OK && !backup_is_of(restoration->reader, domain))
 		err = complain_of_token(restoration, "is in another domain", "initialise this one again and ");
 	if (err == ERR_OK)
-		err = backup_check(restoration->reader, restoration->domain, restoration->options->backup, restoration->hash, &restoration->slots,
+		err = backup_check(restoration->reader, domain, restoration->options->backup, restoration->hash, &restoration->slots,
 		                   &restoration->refound.complaint);
 	if (err == ERR_OK)
-		read_token_era(restoration);
-	close_token(restoration);
+		read_token_era(token, &restoration->token_era);
+	domain_close(domain);
+	token_close(token);
 	return err;
 }
 
