@@ -1,5 +1,4 @@
 /* The members: by name, in craton member list, and as applications learn of them. */
-#include "base/array.h"
 #include "node/admin/admin_private.h"
 #include "node/client_table.h"
 #include "node/reconcile/member.h"
@@ -26,24 +25,15 @@ bool members_find(const struct node *node, const struct consensus_status *status
 	return *id != 0;
 }
 
-/* NULL without memory. */
-static Craton__Member *add(struct node *node, const struct membership_state *state, uint64_t id, Craton__MemberListReply *body)
-{
-	Craton__Member *member = ARRAY_RESERVE(body->members, body->n_members + 1) ? member_describe(node, state, id) : NULL;
-	if (member)
-		body->members[body->n_members++] = member;
-	return member;
-}
-
 /* Nodes of a cluster without records, too. */
 static bool add_all(struct node *node, const struct membership_state *state, Craton__MemberListReply *body)
 {
 	bool ok = true;
 	for (size_t i = 0; ok && i < state->view.count; i++)
 		if (!state->view.nodes[i].member)
-			ok = add(node, state, state->view.nodes[i].id, body);
+			ok = member_append(node, state, state->view.nodes[i].id, body);
 	for (size_t i = 0; ok && i < state->records.count; i++)
-		ok = add(node, state, state->records.list[i]->member->id, body);
+		ok = member_append(node, state, state->records.list[i]->member->id, body);
 	return ok;
 }
 
@@ -85,7 +75,7 @@ static bool add_for_clients(struct node *node, const struct membership_state *st
 {
 	for (size_t i = 0; i < state->records.count; i++) {
 		const Craton__Member *record = state->records.list[i]->member;
-		Craton__Member *member = concerns_clients(record) ? add(node, state, record->id, body) : NULL;
+		Craton__Member *member = concerns_clients(record) ? member_append(node, state, record->id, body) : NULL;
 		if (member)
 			hide_details(member);
 		else if (concerns_clients(record))

@@ -4,10 +4,10 @@
 #include "base/state/disk_budget.h"
 #include "node/reconcile/member.h"
 #include "node/health/health.h"
+#include "node/message.h"
 #include "node/node.h"
 #include "store/transfer/transfer.h"
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 
@@ -52,30 +52,18 @@ static enum err add_records(struct directory_export *export, const Craton__Backu
 	}
 }
 
-enum err backup_list_nodes(struct node *node, Craton__MemberListReply *out)
+enum err backup_list_nodes(struct node *node, Craton__MemberListReply **out)
 {
 	struct membership_state state;
 	enum err err = membership_look(node, &state);
 	if (err != ERR_OK)
 		return err;
-	out->members = calloc(state.view.count + 1, sizeof(Craton__Member *));
-	err = out->members ? ERR_OK : ERR_NO_MEMORY;
-	for (size_t i = 0; err == ERR_OK && i < state.view.count; i++) {
-		Craton__Member *member = member_describe(node, &state, state.view.nodes[i].id);
-		if (member)
-			out->members[out->n_members++] = member;
-		else
-			err = ERR_NO_MEMORY;
-	}
+	Craton__MemberListReply *list = *out = message_create(&craton__member_list_reply__descriptor);
+	bool ok = list != NULL;
+	for (size_t i = 0; ok && i < state.view.count; i++)
+		ok = member_append(node, &state, state.view.nodes[i].id, list);
 	membership_state_release(&state);
-	return err;
-}
-
-void backup_release_nodes(Craton__MemberListReply *nodes)
-{
-	for (size_t i = 0; i < nodes->n_members; i++)
-		craton__member__free_unpacked(nodes->members[i], NULL);
-	free(nodes->members);
+	return ok ? ERR_OK : ERR_NO_MEMORY;
 }
 
 /* The directory is read no longer than necessary: changes made during that time stay in its write-ahead log. */

@@ -11,9 +11,8 @@ struct node;
 /* The node's log grows while a backup is written, and a full disk stops the node: so much stays free, or an eighth of a small disk. */
 #define BACKUP_ROOM_LEFT (128ull << 20) /* bytes: more than DISK_SPACE_LOW (raft/log/disk_space.h) */
 
-/* The nodes of the cluster as consensus has them. ERR_NO_MEMORY, ERR_IO. Release it in any case. */
-enum err backup_list_nodes(struct node *node, Craton__MemberListReply *out);
-void backup_release_nodes(Craton__MemberListReply *nodes);
+/* The nodes of the cluster as consensus has them. ERR_NO_MEMORY, ERR_IO. craton__member_list_reply__free_unpacked, in any case. */
+enum err backup_list_nodes(struct node *node, Craton__MemberListReply **out);
 
 /* Called now and then; false ends it with ERR_CLOSED. */
 typedef bool backup_progress(void *context, const Craton__BackupHead *head, uint64_t objects_written);

@@ -102,7 +102,7 @@ static bool note_progress(void *context, const Craton__BackupHead *head, uint64_
 }
 
 /* With the lock, for there is no consensus any more some time after backups_stop. */
-static enum err list_nodes(struct backups *backups, Craton__MemberListReply *nodes, struct complaint *complaint)
+static enum err list_nodes(struct backups *backups, Craton__MemberListReply **nodes, struct complaint *complaint)
 {
 	pthread_mutex_lock(&backups->lock);
 	enum err err = backups->is_stopping ? ERR_CLOSED : backup_list_nodes(backups->node, nodes);
@@ -110,51 +110,46 @@ static enum err list_nodes(struct backups *backups, Craton__MemberListReply *nod
 	return err == ERR_OK ? err : complain(complaint, err, "the cluster's nodes can't be listed (%s)", err_name(err));
 }
 
-static enum err write_file(struct backups *backups, uint32_t format_max, int *fd, uint64_t *size, struct complaint *complaint)
+static enum err write_file(struct backups *backups, struct backup *backup, uint64_t *size)
 {
-	Craton__MemberListReply nodes = CRATON__MEMBER_LIST_REPLY__INIT;
+	Craton__MemberListReply *nodes = NULL;
+	struct complaint *complaint = &backup->complaint;
 	struct stat about;
-	*fd = open_file(backups->node, complaint);
-	if (*fd < 0)
+	backup->fd = open_file(backups->node, complaint);
+	if (backup->fd < 0)
 		return ERR_IO;
 	enum err err = list_nodes(backups, &nodes, complaint);
 	if (err == ERR_OK)
-		err = backup_write(backups->node, *fd, format_max, &nodes, note_progress, backups, complaint);
-	backup_release_nodes(&nodes);
-	if (err == ERR_OK && fstat(*fd, &about) != 0)
+		err = backup_write(backups->node, backup->fd, backup->format_max, nodes, note_progress, backups, complaint);
+	craton__member_list_reply__free_unpacked(nodes, NULL);
+	if (err == ERR_OK && fstat(backup->fd, &about) != 0)
 		err = complain(complaint, ERR_IO, "the backup's file: %s", strerror(errno));
 	if (err != ERR_OK) {
-		close(*fd);
+		close(backup->fd);
 		return err;
 	}
 	*size = (uint64_t)about.st_size;
 	return ERR_OK;
 }
 
-/* The next one, if one waits. */
-static bool begin_next(struct backups *backups, uint32_t *format_max, bool *is_followed)
+/* NULL if none waits. Until end_one it keeps its place, and only this thread uses its fd and complaint. */
+static struct backup *begin_next(struct backups *backups)
 {
 	pthread_mutex_lock(&backups->lock);
 	struct backup *next = backups->is_stopping ? NULL : find_step_locked(backups, BACKUP_WAITS);
-	if (next) {
+	if (next)
 		next->step = BACKUP_IS_WRITTEN;
-		*format_max = next->format_max;
-		*is_followed = next->is_followed;
-	}
 	pthread_mutex_unlock(&backups->lock);
 	return next;
 }
 
-static void end_one(struct backups *backups, enum err err, int fd, uint64_t size, const struct complaint *complaint)
+static void end_one(struct backups *backups, struct backup *backup, enum err err, uint64_t size)
 {
 	pthread_mutex_lock(&backups->lock);
-	struct backup *backup = find_step_locked(backups, BACKUP_IS_WRITTEN);
 	backup->step = err == ERR_OK ? BACKUP_IS_COMPLETE : BACKUP_HAS_FAILED;
-	backup->fd = fd;
 	backup->err = err;
 	backup->state.size = size;
 	backup->state.objects_written = backup->state.objects;
-	backup->complaint = *complaint;
 	if (backup->is_unwanted)
 		forget_locked(backup);
 	pthread_mutex_unlock(&backups->lock);
@@ -165,18 +160,15 @@ static int64_t take_turn(void *context)
 	struct backups *backups = context;
 	setpriority(PRIO_PROCESS, 0, NICENESS); /* of this thread: calls come first */
 	backups_expire(backups, clock_ms());
-	bool is_followed = false;
-	for (uint32_t format_max = 0; begin_next(backups, &format_max, &is_followed);) {
-		struct complaint complaint = { "" };
+	for (struct backup *backup; (backup = begin_next(backups));) {
 		uint64_t size = 0;
 		int64_t begun_ms = clock_ms();
-		int fd = -1;
-		enum err err = write_file(backups, format_max, &fd, &size, &complaint);
-		if (err == ERR_OK && !is_followed)
+		enum err err = write_file(backups, backup, &size);
+		if (err == ERR_OK && !backup->is_followed)
 			log_info("node", "backup written size=%" PRIu64 " ms=%" PRId64, size, clock_ms() - begun_ms);
 		else if (err != ERR_OK && err != ERR_CLOSED)
-			log_warn("node", "backup not written err=%s reason=\"%s\"", err_name(err), complaint.text);
-		end_one(backups, err, fd, size, &complaint);
+			log_warn("node", "backup not written err=%s reason=\"%s\"", err_name(err), backup->complaint.text);
+		end_one(backups, backup, err, size);
 	}
 	return LOOK_MS;
 }

@@ -1,4 +1,5 @@
 #include "node/reconcile/member.h"
+#include "base/array.h"
 #include "node/propose.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -153,4 +154,12 @@ Craton__Member *member_describe(struct node *node, const struct membership_state
 		return member;
 	craton__member__free_unpacked(member, NULL);
 	return NULL;
+}
+
+Craton__Member *member_append(struct node *node, const struct membership_state *state, uint64_t id, Craton__MemberListReply *list)
+{
+	Craton__Member *member = ARRAY_RESERVE(list->members, list->n_members + 1) ? member_describe(node, state, id) : NULL;
+	if (member)
+		list->members[list->n_members++] = member;
+	return member;
 }

@@ -13,3 +13,5 @@ enum err member_admitted(struct node *node, uint64_t id, Craton__EventSource *so
 /* A member with all that is known of it here: its record, its place in the configuration, and what it waits for. NULL without memory, or where there is
  * neither record nor place. craton__member__free_unpacked. */
 Craton__Member *member_describe(struct node *node, const struct membership_state *state, uint64_t id);
+/* The same at the end of a list, which owns it. */
+Craton__Member *member_append(struct node *node, const struct membership_state *state, uint64_t id, Craton__MemberListReply *list);
