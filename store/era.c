@@ -17,19 +17,25 @@ bool era_parse(const struct bytes *text, uint64_t *era)
 	return text->size > 0;
 }
 
-enum err directory_take_era(struct directory *directory)
+enum err era_read(struct database *database, uint64_t *era)
 {
 	struct buf text;
-	uint64_t era = 0;
+	*era = 0;
 	buf_init(&text, ERA_TEXT_SIZE);
-	enum err err = setting_read(&directory->writer, SETTING_ERA, &text);
-	if (err == ERR_OK && !era_parse(&(struct bytes){ text.data, text.size }, &era))
+	enum err err = setting_read(database, SETTING_ERA, &text);
+	if (err == ERR_OK && !era_parse(&(struct bytes){ text.data, text.size }, era))
 		err = ERR_DAMAGED;
 	buf_finish(&text);
-	if (err != ERR_OK && err != ERR_NOT_FOUND)
-		return err;
-	atomic_store(&directory->open_era, era);
-	return ERR_OK;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err directory_take_era(struct directory *directory)
+{
+	uint64_t era;
+	enum err err = era_read(&directory->writer, &era);
+	if (err == ERR_OK)
+		atomic_store(&directory->open_era, era);
+	return err;
 }
 
 uint64_t directory_era(struct directory *directory)

@@ -155,6 +155,7 @@ bool member_is_well_formed(const Craton__Member *member);
 struct members;
 enum err members_load(struct database *database, struct members *out); /* members_release after ERR_OK */
 bool era_parse(const struct bytes *text, uint64_t *era);
+enum err era_read(struct database *database, uint64_t *era); /* 0 if it was never set */
 
 /* certificates.c */
 enum err directory_take_certificates(struct directory *directory); /* from the file, as directory_take_level */

@@ -42,17 +42,6 @@ static enum err read_setting(struct directory_export *export, const char *name, 
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static enum err read_era(struct directory_export *export)
-{
-	struct buf text;
-	buf_init(&text, SETTING_SIZE_MAX);
-	enum err err = read_setting(export, SETTING_ERA, &text);
-	if (err == ERR_OK && text.size && !era_parse(&(struct bytes){ text.data, text.size }, &export->head.era))
-		err = ERR_DAMAGED;
-	buf_finish(&text);
-	return err;
-}
-
 static enum err read_ids(struct directory_export *export)
 {
 	buf_init(&export->cluster, SETTING_SIZE_MAX);
@@ -100,7 +89,7 @@ static enum err read_head(struct directory_export *export)
 	if (err == ERR_OK)
 		err = read_place(export);
 	if (err == ERR_OK)
-		err = read_era(export);
+		err = era_read(&export->reader, &export->head.era);
 	if (err == ERR_OK)
 		err = read_ids(export);
 	if (err == ERR_OK)
