@@ -1,9 +1,15 @@
+#include "node/backup/backups.h"
+#include "backend/token/answer.h"
+#include "backup/file.h"
 #include "base/file.h"
 #include "base/log/log.h"
 #include "base/routine.h"
-#include "node/backup/backups.h"
-#include "node/backup/backup_write.h"
+#include "base/state/disk_budget.h"
+#include "node/health/health.h"
+#include "node/message.h"
 #include "node/node.h"
+#include "node/reconcile/member.h"
+#include "store/transfer/transfer.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -11,10 +17,12 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define FILE_NAME "backup.new" /* for the moment between its making and its removal */
 #define LOOK_MS 60000
+#define LOOK_EVERY 4 /* records, of at most BACKUP_RECORD_MAX */
 #define NICENESS 10
 
 enum step { BACKUP_NONE, BACKUP_WAITS, BACKUP_IS_WRITTEN, BACKUP_IS_COMPLETE, BACKUP_HAS_FAILED };
@@ -90,40 +98,144 @@ static int open_file(struct node *node, struct complaint *complaint)
 	return fd;
 }
 
-static bool note_progress(void *context, const Craton__BackupHead *head, uint64_t objects_written)
+/* On a small disk the logs grow less. */
+static uint64_t measure_room_left(const struct node *node)
 {
-	struct backups *backups = context;
+	uint64_t bytes = 4 * disk_budget_measure_unit(node->config->state_folder);
+	return bytes < BACKUP_ROOM_LEFT ? bytes : BACKUP_ROOM_LEFT;
+}
+
+static enum err check_room(int fd, uint64_t needed, struct complaint *complaint)
+{
+	struct statvfs about;
+	if (fstatvfs(fd, &about) != 0)
+		return complain(complaint, ERR_IO, "the state folder's disk: %s", strerror(errno));
+	uint64_t room = (uint64_t)about.f_bavail * about.f_frsize;
+	if (room >= needed)
+		return ERR_OK;
+	return complain(complaint, ERR_BUSY, "its disk is nearly full: %llu MiB are free, and the node needs %llu MiB for itself",
+	                (unsigned long long)(room >> 20), (unsigned long long)(needed >> 20));
+}
+
+/* False: the writing is to end. */
+static bool note_progress(struct backups *backups, struct backup *backup, const Craton__BackupHead *head, uint64_t objects_written)
+{
 	pthread_mutex_lock(&backups->lock);
-	struct backup *backup = find_step_locked(backups, BACKUP_IS_WRITTEN);
 	backup->state = (struct backup_state){ .objects = head->objects, .objects_written = objects_written, .index = head->index, .taken_ms = head->taken_ms };
 	bool goes_on = !backup->is_unwanted && !backups->is_stopping;
 	pthread_mutex_unlock(&backups->lock);
 	return goes_on;
 }
 
+static enum err add_records(struct backups *backups, struct backup *backup, struct directory_export *export, const Craton__BackupHead *head,
+                            struct backup_writer *writer)
+{
+	const Craton__BackupRecord *record;
+	uint64_t written = 0, room_left = measure_room_left(backups->node);
+	for (unsigned count = 0;; count++) {
+		enum err err = count % LOOK_EVERY ? ERR_OK : check_room(backup->fd, room_left, &backup->complaint);
+		if (err == ERR_OK && count % LOOK_EVERY == 0 && !note_progress(backups, backup, head, written))
+			err = ERR_CLOSED;
+		if (err == ERR_OK)
+			err = directory_export_next(export, &record, &backup->complaint);
+		if (err != ERR_OK || !record)
+			return err;
+		err = backup_writer_add(writer, record, &backup->complaint);
+		if (err != ERR_OK)
+			return err;
+		written += record->content_case == CRATON__BACKUP_RECORD__CONTENT_OBJECT;
+	}
+}
+
+/* The nodes of the cluster as consensus has them. */
+static enum err describe_nodes(struct node *node, Craton__MemberListReply **out)
+{
+	struct membership_state state;
+	enum err err = membership_look(node, &state);
+	if (err != ERR_OK)
+		return err;
+	Craton__MemberListReply *list = *out = message_create(&craton__member_list_reply__descriptor);
+	bool ok = list != NULL;
+	for (size_t i = 0; ok && i < state.view.count; i++)
+		ok = member_append(node, &state, state.view.nodes[i].id, list);
+	membership_state_release(&state);
+	return ok ? ERR_OK : ERR_NO_MEMORY;
+}
+
 /* With the lock, for there is no consensus any more some time after backups_stop. */
 static enum err list_nodes(struct backups *backups, Craton__MemberListReply **nodes, struct complaint *complaint)
 {
 	pthread_mutex_lock(&backups->lock);
-	enum err err = backups->is_stopping ? ERR_CLOSED : backup_list_nodes(backups->node, nodes);
+	enum err err = backups->is_stopping ? ERR_CLOSED : describe_nodes(backups->node, nodes);
 	pthread_mutex_unlock(&backups->lock);
 	return err == ERR_OK ? err : complain(complaint, err, "the cluster's nodes can't be listed (%s)", err_name(err));
 }
 
-static enum err write_file(struct backups *backups, struct backup *backup, uint64_t *size)
+/* The directory is read no longer than necessary: changes made during that time stay in its write-ahead log. */
+static enum err write_records(struct backups *backups, struct backup *backup, const Craton__MemberListReply *nodes, struct backup_writer **writer)
+{
+	struct node *node = backups->node;
+	struct directory_export *export = NULL;
+	int64_t taken_ms = clock_wall_ms();
+	enum err err = directory_export_begin(node->directory, &export, &backup->complaint);
+	if (err != ERR_OK)
+		return err;
+	Craton__BackupHead head = *directory_export_head(export);
+	head.format = head.level >= BACKUP_FORMAT_LEVEL && backup->format_max >= BACKUP_FORMAT ? BACKUP_FORMAT : BACKUP_FORMAT_FIRST;
+	head.version = (char *)(uintptr_t)CRATON_VERSION; /* protobuf-c's strings are not const; packing only reads them */
+	head.node = (char *)(uintptr_t)node->config->name;
+	head.taken_ms = taken_ms;
+	head.time_ms = backup_head_changed_ms(&head);
+	if (!head.n_members) { /* the cluster has no records of its members yet: a restore must know their ids and names, too */
+		head.members = nodes->members;
+		head.n_members = nodes->n_members;
+	}
+	err = backup_writer_begin(backup->fd, "the backup", &head, writer, &backup->complaint);
+	if (err == ERR_OK)
+		err = add_records(backups, backup, export, &head, *writer);
+	directory_export_end(export);
+	return err;
+}
+
+static enum err authenticate(struct node *node, const uint8_t hash[SHA256_SIZE], uint8_t mac[SHA256_SIZE], struct complaint *complaint)
+{
+	CK_RV rv = domain_mac(node->domain, BACKUP_PURPOSE, &(struct bytes){ hash, SHA256_SIZE }, 1, mac);
+	if (rv == CKR_OK)
+		return ERR_OK;
+	health_tell(node->health);
+	return complain(complaint, ERR_NOT_YET, "its token failed to authenticate the backup: %s", answer_describe(rv).text);
+}
+
+/* ERR_BUSY: the disk is nearly full; ERR_NOT_YET: the token does not authenticate it; ERR_CLOSED: it is not wanted any more; ERR_NO_MEMORY, ERR_IO. */
+static enum err write_contents(struct backups *backups, struct backup *backup)
 {
 	Craton__MemberListReply *nodes = NULL;
 	struct complaint *complaint = &backup->complaint;
-	struct stat about;
-	backup->fd = open_file(backups->node, complaint);
-	if (backup->fd < 0)
-		return ERR_IO;
+	struct backup_writer *writer = NULL;
+	uint8_t hash[SHA256_SIZE], mac[SHA256_SIZE];
 	enum err err = list_nodes(backups, &nodes, complaint);
 	if (err == ERR_OK)
-		err = backup_write(backups->node, backup->fd, backup->format_max, nodes, note_progress, backups, complaint);
+		err = write_records(backups, backup, nodes, &writer);
+	if (err == ERR_OK)
+		err = backup_writer_close(writer, hash, complaint);
+	if (err == ERR_OK)
+		err = authenticate(backups->node, hash, mac, complaint);
+	if (err == ERR_OK)
+		err = backup_writer_seal(writer, mac, complaint);
+	backup_writer_destroy(writer);
 	craton__member_list_reply__free_unpacked(nodes, NULL);
+	return err;
+}
+
+static enum err write_file(struct backups *backups, struct backup *backup, uint64_t *size)
+{
+	struct stat about;
+	backup->fd = open_file(backups->node, &backup->complaint);
+	if (backup->fd < 0)
+		return ERR_IO;
+	enum err err = write_contents(backups, backup);
 	if (err == ERR_OK && fstat(backup->fd, &about) != 0)
-		err = complain(complaint, ERR_IO, "the backup's file: %s", strerror(errno));
+		err = complain(&backup->complaint, ERR_IO, "the backup's file: %s", strerror(errno));
 	if (err != ERR_OK) {
 		close(backup->fd);
 		return err;

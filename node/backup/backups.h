@@ -17,6 +17,9 @@ int64_t backup_last_ms(struct node *node); /* 0: none is known */
 #define BACKUP_FOLLOWED_KEPT_MS 10000ll   /* the same for `craton backup follow`, which never resumes one */
 #define BACKUP_PIECE_MAX (1u << 20)       /* bytes */
 
+/* The node's log grows while a backup is written, and a full disk stops the node: so much stays free, or an eighth of a small disk. */
+#define BACKUP_ROOM_LEFT (128ull << 20) /* bytes: more than DISK_SPACE_LOW (raft/log/disk_space.h) */
+
 struct backup_state {
 	uint64_t objects, objects_written;
 	uint64_t size; /* 0: it is still being written */

@@ -2,7 +2,6 @@
 #include "node/backup/backups.h"
 #include "backup/file.h"
 #include "node/admin/followers.h"
-#include "node/backup/backup_write.h"
 #include "node/request/ticket.h"
 #include "node/usage/usage.h"
 #include "store/audit.h"
