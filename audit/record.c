@@ -1,5 +1,6 @@
 #include "audit/record.h"
 #include "base/array.h"
+#include "base/buf.h"
 #include "base/escape.h"
 #include "base/text/format.h"
 #include "wire/cryptoki.h"
@@ -150,65 +151,35 @@ const char *audit_describe_class(uint64_t class)
 
 #define CANONICAL_FIXED_SIZE_MAX 256 /* the prefix, `previous`, the integers, the sizes and the object's id */
 
-struct canonical_record {
-	size_t size;
-	bool has_overflowed;
-	uint8_t bytes[CANONICAL_FIXED_SIZE_MAX + sizeof(struct audit_fields)];
-};
-
-static void add_bytes(struct canonical_record *out, const void *data, size_t size)
+static void add_text(struct buf *out, const char *text)
 {
-	out->has_overflowed |= size > sizeof out->bytes - out->size;
-	if (out->has_overflowed || !size)
-		return;
-	memcpy(out->bytes + out->size, data, size);
-	out->size += size;
-}
-
-static void add_integer(struct canonical_record *out, uint64_t value, size_t size)
-{
-	uint8_t bytes[sizeof value];
-	for (size_t i = size; i-- > 0; value >>= 8)
-		bytes[i] = (uint8_t)value;
-	add_bytes(out, bytes, size);
-}
-
-static void add_field(struct canonical_record *out, const void *data, size_t size)
-{
-	add_integer(out, size, sizeof(uint32_t));
-	add_bytes(out, data, size);
-}
-
-static void add_text(struct canonical_record *out, const char *text)
-{
-	add_field(out, text, text ? strlen(text) : 0);
+	buf_add_block(out, text, text ? strlen(text) : 0);
 }
 
 bool audit_hash_record(const Craton__AuditRecord *record, uint8_t out[SHA256_SIZE])
 {
-	struct canonical_record canonical;
-	canonical.size = 0;
-	canonical.has_overflowed = false;
-	add_bytes(&canonical, HASH_PREFIX, strlen(HASH_PREFIX));
-	add_bytes(&canonical, record->previous.data, record->previous.len);
-	add_integer(&canonical, (uint32_t)record->chain, sizeof(uint32_t));
-	add_integer(&canonical, record->number, sizeof(uint64_t));
-	add_integer(&canonical, record->index, sizeof(uint64_t));
-	add_integer(&canonical, (uint64_t)record->time_ms, sizeof(uint64_t));
-	add_integer(&canonical, record->slot, sizeof(uint32_t));
-	add_integer(&canonical, record->count, sizeof(uint64_t));
+	uint8_t bytes[CANONICAL_FIXED_SIZE_MAX + sizeof(struct audit_fields)];
+	struct buf canonical = { .data = bytes, .capacity = sizeof bytes, .size_max = sizeof bytes }; /* it cannot grow, so it never allocates */
+	buf_add(&canonical, HASH_PREFIX, strlen(HASH_PREFIX));
+	buf_add(&canonical, record->previous.data, record->previous.len);
+	buf_add_u32(&canonical, (uint32_t)record->chain);
+	buf_add_u64(&canonical, record->number);
+	buf_add_u64(&canonical, record->index);
+	buf_add_u64(&canonical, (uint64_t)record->time_ms);
+	buf_add_u32(&canonical, record->slot);
+	buf_add_u64(&canonical, record->count);
 	add_text(&canonical, record->client);
 	add_text(&canonical, record->origin);
 	add_text(&canonical, record->program);
 	add_text(&canonical, record->node);
 	add_text(&canonical, record->action);
-	add_field(&canonical, record->object.data, record->object.len);
+	buf_add_block(&canonical, record->object.data, record->object.len);
 	add_text(&canonical, record->label);
-	add_field(&canonical, record->key_id.data, record->key_id.len);
+	buf_add_block(&canonical, record->key_id.data, record->key_id.len);
 	add_text(&canonical, record->detail);
 	add_text(&canonical, record->outcome);
-	if (canonical.has_overflowed || record->previous.len != SHA256_SIZE)
+	if (canonical.failed || record->previous.len != SHA256_SIZE)
 		return false;
-	sha256(&(struct bytes){ canonical.bytes, canonical.size }, 1, out);
+	sha256(&(struct bytes){ canonical.data, canonical.size }, 1, out);
 	return true;
 }
