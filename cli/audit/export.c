@@ -59,10 +59,23 @@ static enum err take_next(struct audit_reader *reader, struct export_target *tar
 	return ERR_OK;
 }
 
+static enum err bind_to_cluster(struct export_target *target, struct admin *admin, struct complaint *complaint)
+{
+	const struct id *cluster = &admin->cluster;
+	if (!id_is_zero(&target->head.cluster) && !id_equal(&target->head.cluster, cluster))
+		return complain(complaint, ERR_CONFIG, "%s is the head of another cluster; each cluster needs its own head and output", target->head_path);
+	target->head.cluster = target->saved.cluster = *cluster;
+	if (admin->index < target->head.index)
+		admin->index = target->head.index;
+	return ERR_OK;
+}
+
 static enum err export_pass(struct audit_reader *reader, void *data, struct complaint *complaint)
 {
 	struct export_target *target = data;
 	Craton__AuditRecord *record = NULL;
+	if (!reader->has_replied && bind_to_cluster(target, reader->admin, complaint) != ERR_OK) /* the first pass */
+		return ERR_CONFIG;
 	reader->index = target->head.index;
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
 		reader->chains[i].after = head_get_end(&target->head, (Craton__AuditChain)i)->last;
@@ -72,26 +85,6 @@ static enum err export_pass(struct audit_reader *reader, void *data, struct comp
 		craton__audit_record__free_unpacked(record, NULL);
 	}
 	return err == ERR_OK ? target_commit(target, complaint) : err;
-}
-
-static enum err export_from_cluster(const struct options *options, struct export_target *target, struct complaint *complaint)
-{
-	struct audit_session session;
-	enum err err = audit_session_open(&session, options->conf, complaint);
-	if (err != ERR_OK)
-		return err;
-	const struct id *cluster = &session.admin.cluster;
-	if (!id_is_zero(&target->head.cluster) && !id_equal(&target->head.cluster, cluster))
-		err = complain(complaint, ERR_CONFIG, "%s is the head of another cluster; each cluster needs its own head and output", options->head);
-	target->head.cluster = target->saved.cluster = *cluster;
-	if (target->path)
-		session.output_fd = -1;
-	if (session.admin.index < target->head.index)
-		session.admin.index = target->head.index;
-	if (err == ERR_OK)
-		err = audit_session_run(&session, options->follow, export_pass, target, complaint);
-	audit_session_close(&session);
-	return err;
 }
 
 static enum err choose_format(const struct options *options, enum line_format *out, struct complaint *complaint)
@@ -114,18 +107,18 @@ COMMAND(audit_export_run)(const struct options *options)
 		return command_failed(&complaint);
 	enum err err = target_open(&target, path, options->head, format, &complaint);
 	if (err == ERR_OK)
-		err = export_from_cluster(options, &target, &complaint);
+		err = audit_session_run(options, path ? -1 : fileno(stdout), export_pass, &target, &complaint);
 	target_close(&target);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
 static enum err print_head(struct audit_reader *reader, void *data, struct complaint *complaint)
 {
-	struct admin *admin = data;
+	(void)data;
 	enum err err = audit_reader_begin_pass(reader, complaint);
 	if (err != ERR_OK)
 		return err;
-	struct audit_head head = { .cluster = admin->cluster, .index = reader->index };
+	struct audit_head head = { .cluster = reader->admin->cluster, .index = reader->index };
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++) {
 		struct head_span *span = &head.chains[i].spans[head.chains[i].count++];
 		span->first = reader->chains[i].first;
@@ -140,10 +133,6 @@ static enum err print_head(struct audit_reader *reader, void *data, struct compl
 COMMAND(audit_head_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
-	struct audit_session session;
-	if (audit_session_open(&session, options->conf, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = audit_session_run(&session, false, print_head, &session.admin, &complaint);
-	audit_session_close(&session);
+	enum err err = audit_session_run(options, -1, print_head, NULL, &complaint);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

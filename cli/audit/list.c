@@ -141,12 +141,9 @@ COMMAND(audit_run)(const struct options *options)
 {
 	struct complaint complaint = { "" };
 	struct audit_listing listing = { .is_resolved = false };
-	struct audit_session session;
-	if (selection_parse(&listing.selection, options, &complaint) != ERR_OK || audit_session_open(&session, options->conf, &complaint) != ERR_OK)
+	if (selection_parse(&listing.selection, options, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = audit_session_run(&session, options->follow, list_pass, &listing, &complaint);
-	audit_session_close(&session);
-	if (err != ERR_OK)
+	if (audit_session_run(options, fileno(stdout), list_pass, &listing, &complaint) != ERR_OK)
 		return *complaint.text ? command_failed(&complaint) : COMMAND_FAILED;
 	if (!listing.has_records && !options->json)
 		fprintf(stderr, "craton: no record matches\n");
