@@ -19,37 +19,23 @@ static void add_exam(struct doctor *doctor, const struct client_member *member, 
 
 /* ---- which cluster is meant */
 
-/* False if it has not greeted, or its cluster has no id yet. */
-static bool get_cluster(const struct member_exam *exam, struct id *id)
-{
-	const ProtobufCBinaryData *cluster = exam->greeting ? &exam->greeting->hello->cluster : NULL;
-	return cluster && id_from_bytes(id, cluster->data, cluster->len) && !id_is_zero(id);
-}
-
-/* As the library would, from the members in craton.conf. */
-static struct id elect_cluster(const struct doctor *doctor)
-{
-	struct census_vote votes[MEMBERS_MAX] = { 0 };
-	for (size_t i = 0; i < doctor->config.member_count; i++)
-		if (doctor->exams[i].greeting)
-			votes[i] = census_read_vote(doctor->exams[i].greeting);
-	return census_find_winner(votes, doctor->config.member_count);
-}
-
+/* The members in craton.conf elect the cluster, as in the library. A member is no outsider if it has not greeted, or its cluster has no id yet. */
 static void mark_outsiders(struct doctor *doctor)
 {
-	struct id cluster = elect_cluster(doctor), id;
+	struct member_exam *exams = doctor->exams;
+	struct census_vote votes[EXAMS_MAX] = { 0 };
 	uint64_t era = 0;
+	for (size_t i = 0; i < doctor->exam_count; i++)
+		if (exams[i].greeting)
+			votes[i] = census_read_vote(exams[i].greeting);
+	struct id cluster = census_find_winner(votes, doctor->config.member_count);
 	for (size_t i = 0; i < doctor->exam_count; i++) {
-		struct member_exam *exam = &doctor->exams[i];
-		exam->is_foreign = get_cluster(exam, &id) && !id_equal(&id, &cluster);
-		if (exam->greeting && !exam->is_foreign && exam->greeting->hello->era > era)
-			era = exam->greeting->hello->era;
+		exams[i].is_foreign = !id_is_zero(&votes[i].cluster) && !id_equal(&votes[i].cluster, &cluster);
+		if (!exams[i].is_foreign && votes[i].era > era)
+			era = votes[i].era;
 	}
-	for (size_t i = 0; i < doctor->exam_count; i++) {
-		struct member_exam *exam = &doctor->exams[i];
-		exam->is_left_behind = get_cluster(exam, &id) && !exam->is_foreign && exam->greeting->hello->era < era;
-	}
+	for (size_t i = 0; i < doctor->exam_count; i++)
+		exams[i].is_left_behind = !id_is_zero(&votes[i].cluster) && !exams[i].is_foreign && votes[i].era < era;
 }
 
 /* ---- members that the library would learn of */

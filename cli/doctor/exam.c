@@ -1,4 +1,5 @@
 #include "cli/doctor/exam.h"
+#include "base/array.h"
 #include "client/request.h"
 #include "status/vitals.h"
 #include "wire/cryptoki.h"
@@ -173,24 +174,19 @@ static bool request_random(struct member_exam *exam)
 	return ok;
 }
 
-static int compare_times(const void *a, const void *b)
-{
-	return (*(const int64_t *)a > *(const int64_t *)b) - (*(const int64_t *)a < *(const int64_t *)b);
-}
-
 static void measure_round_trip(struct member_exam *exam)
 {
-	int64_t times_us[ROUND_TRIPS];
+	uint64_t times_us[ROUND_TRIPS];
 	deadline_ms enough = deadline_in(1000);
 	size_t count = 0;
 	do {
 		int64_t began_us = clock_us();
 		if (!request_random(exam))
 			return;
-		times_us[count++] = clock_us() - began_us + 1;
+		times_us[count++] = (uint64_t)(clock_us() - began_us + 1);
 	} while (count < ROUND_TRIPS && !deadline_passed(enough));
-	qsort(times_us, count, sizeof *times_us, compare_times);
-	exam->round_trip_us = times_us[count / 2];
+	qsort(times_us, count, sizeof *times_us, array_compare_keys);
+	exam->round_trip_us = (int64_t)times_us[count / 2];
 }
 
 void *exam_run(void *item)
