@@ -32,26 +32,21 @@ ADMIN_COMMAND(cluster_show_run)(struct admin *admin, const struct options *optio
 	return ERR_OK;
 }
 
-static void print_grace_delay(const Craton__Status *facts)
-{
-	if (facts->grace && facts->grace->next_period_at_ms)
-		printf("The present period runs out first: %s.\n", status_describe_grace(facts).text);
-}
-
-static void print_audit_delay(const Craton__Status *facts)
-{
-	if (facts->audit_hold_seconds)
-		printf("The lower value takes effect in %" PRIu64 " h. To apply it now, set it as root on a node.\n",
-		       (facts->audit_hold_seconds + 3599) / 3600);
-}
-
 /* A lower value may not be in force yet. */
-static void print_delay(struct admin *admin, void (*print)(const Craton__Status *facts))
+static void print_delay(struct admin *admin, const char *name)
 {
+	bool is_grace = strcmp(name, "keep-destroyed") == 0;
+	bool is_audit = strcmp(name, "audit-size") == 0 || strcmp(name, "audit-retention") == 0;
 	Craton__Reply *reply = NULL;
 	admin->needs_current = false;
-	if (cluster_facts_fetch(admin, &reply, NULL) == ERR_OK)
-		print(reply->status);
+	if (!(is_grace || is_audit) || cluster_facts_fetch(admin, &reply, NULL) != ERR_OK)
+		return;
+	const Craton__Status *facts = reply->status;
+	if (is_grace && facts->grace && facts->grace->next_period_at_ms)
+		printf("The present period runs out first: %s.\n", status_describe_grace(facts).text);
+	if (is_audit && facts->audit_hold_seconds)
+		printf("The lower value takes effect in %" PRIu64 " h. To apply it now, set it as root on a node.\n",
+		       (facts->audit_hold_seconds + 3599) / 3600);
 	reply_free(reply);
 }
 
@@ -65,12 +60,9 @@ static enum err change_setting(struct admin *admin, const char *name, const char
 
 ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	const char *name = options->operand;
-	enum err err = change_setting(admin, name, options->value, complaint);
-	if (err == ERR_OK && strcmp(name, "keep-destroyed") == 0)
-		print_delay(admin, print_grace_delay);
-	if (err == ERR_OK && (strcmp(name, "audit-size") == 0 || strcmp(name, "audit-retention") == 0))
-		print_delay(admin, print_audit_delay);
+	enum err err = change_setting(admin, options->operand, options->value, complaint);
+	if (err == ERR_OK)
+		print_delay(admin, options->operand);
 	return err;
 }
 
