@@ -1,12 +1,11 @@
 #include "node/usage/spool.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/path.h"
 #include "node/usage/batch.h"
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -18,10 +17,10 @@ struct spool_listing {
 };
 
 /* A file that is being written has a suffix. */
-static enum err list_files(const char *folder, bool sweeps, struct spool_listing *out)
+static enum err list_files(const char *state_folder, bool sweeps, struct spool_listing *out)
 {
 	*out = (struct spool_listing){ .count = 0 };
-	DIR *entries = opendir(folder);
+	DIR *entries = opendir(path_format("%s/" SPOOL_FOLDER, state_folder).text);
 	if (!entries)
 		return errno == ENOENT ? ERR_OK : ERR_IO;
 	for (const struct dirent *entry; (entry = readdir(entries));) {
@@ -37,31 +36,18 @@ static enum err list_files(const char *folder, bool sweeps, struct spool_listing
 	return ERR_OK;
 }
 
-static enum err write_file(const char *folder, int64_t order_us, const struct buf *batch)
-{
-	char name[NAME_LENGTH + 1];
-	uint64_t number;
-	random_bytes(&number, sizeof number);
-	snprintf(name, sizeof name, "%016" PRIx64 "-%016" PRIx64, (uint64_t)order_us, number);
-	char *path = file_path(folder, name);
-	enum err err = path ? file_write(path, batch->data, batch->size, 0600) : ERR_NO_MEMORY;
-	free(path);
-	return err;
-}
-
 enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch)
 {
 	struct spool_listing listing;
-	char *folder = batch->failed ? NULL : file_path(state_folder, SPOOL_FOLDER);
-	enum err err = folder ? list_files(folder, false, &listing) : ERR_NO_MEMORY;
+	uint64_t number;
+	random_bytes(&number, sizeof number);
+	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "-%016" PRIx64, state_folder, (uint64_t)order_us, number);
+	enum err err = batch->failed ? ERR_NO_MEMORY : list_files(state_folder, false, &listing);
 	if (err == ERR_OK && listing.count >= SPOOL_FILES_MAX)
 		err = ERR_TOO_BIG;
 	if (err == ERR_OK)
-		err = file_make_folder(folder, 0700);
-	if (err == ERR_OK)
-		err = write_file(folder, order_us, batch);
-	free(folder);
-	return err;
+		err = file_make_folder(path_parent(path.text).text, 0700);
+	return err == ERR_OK ? file_write(path.text, batch->data, batch->size, 0600) : err;
 }
 
 enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record)
@@ -80,20 +66,15 @@ enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *r
 enum err spool_find_first(const char *state_folder, char **path)
 {
 	struct spool_listing listing;
-	char *folder = file_path(state_folder, SPOOL_FOLDER);
-	enum err err = folder ? list_files(folder, false, &listing) : ERR_NO_MEMORY;
+	enum err err = list_files(state_folder, false, &listing);
 	if (err == ERR_OK && !listing.count)
 		err = ERR_NOT_FOUND;
-	*path = err == ERR_OK ? file_path(folder, listing.first) : NULL;
-	free(folder);
+	*path = err == ERR_OK ? file_path(state_folder, path_format(SPOOL_FOLDER "/%s", listing.first).text) : NULL;
 	return err == ERR_OK && !*path ? ERR_NO_MEMORY : err;
 }
 
 void spool_sweep(const char *state_folder)
 {
 	struct spool_listing listing;
-	char *folder = file_path(state_folder, SPOOL_FOLDER);
-	if (folder)
-		list_files(folder, true, &listing);
-	free(folder);
+	list_files(state_folder, true, &listing);
 }
