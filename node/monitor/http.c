@@ -4,12 +4,14 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <microhttpd.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #define CONNECTIONS_MAX 64 /* beyond it the oldest is closed, so that slow clients can't keep a health check out */
 #define IDLE_S 30
+#define PAUSE_MS 100 /* after accept() has failed */
 #define HEADERS_SIZE_MAX (32u << 10)
 #define PLAIN_TEXT "text/plain; charset=utf-8"
 #define DISK_FAILED "cannot write to its disk"
@@ -225,7 +227,8 @@ static void track_connection(void *context, struct MHD_Connection *connection, v
 	http->open[http->open_count++] = connection;
 }
 
-bool http_accept(struct http *http, int listening)
+/* False if descriptors or memory are out. */
+static bool accept_connection(struct http *http, int listening)
 {
 	struct sockaddr_storage peer;
 	socklen_t size = sizeof peer;
@@ -259,18 +262,26 @@ void http_destroy(struct http *http)
 	free(http);
 }
 
-int http_fd(struct http *http)
-{
-	return MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
-}
-
-int http_timeout_ms(struct http *http, int at_most_ms)
+static int limit_wait(struct http *http, int at_most_ms)
 {
 	MHD_UNSIGNED_LONG_LONG ms;
 	return MHD_get_timeout(http->daemon, &ms) == MHD_YES && ms < (unsigned)at_most_ms ? (int)ms : at_most_ms;
 }
 
-void http_run(struct http *http)
+bool http_serve_until(struct http *http, int listening, int stop_fd, deadline_ms deadline)
 {
-	MHD_run(http->daemon);
+	while (!deadline_passed(deadline)) {
+		struct pollfd fds[] = {
+			{ .fd = stop_fd, .events = POLLIN },
+			{ .fd = listening, .events = POLLIN },
+			{ .fd = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, .events = POLLIN },
+		};
+		poll(fds, COUNT(fds), limit_wait(http, deadline_left(deadline)));
+		if (fds[0].revents)
+			return false;
+		if (fds[1].revents && !accept_connection(http, listening))
+			poll(fds, 1, PAUSE_MS);
+		MHD_run(http->daemon);
+	}
+	return true;
 }

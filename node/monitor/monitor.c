@@ -1,17 +1,14 @@
 #include "node/monitor/monitor.h"
-#include "base/array.h"
 #include "base/log/log.h"
 #include "base/routine.h"
 #include "base/thread_name.h"
 #include "node/monitor/monitor_private.h"
 #include "wire/transport/channel.h"
 #include <netdb.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#define PAUSE_MS 100 /* after accept() has failed */
 #define FIRST_REPORTS_MS (2 * OVERVIEW_SAMPLE_MS) /* after a start */
 #define FIRST_REPORTS_LOOK_MS 100
 
@@ -57,38 +54,19 @@ static void try_listening(struct monitor *monitor)
 	}
 }
 
-/* False: told to stop. */
-static bool serve_until(struct monitor *monitor, deadline_ms deadline)
-{
-	while (!deadline_passed(deadline)) {
-		struct pollfd fds[] = {
-			{ .fd = monitor->stop_fd, .events = POLLIN },
-			{ .fd = monitor->listening, .events = POLLIN },
-			{ .fd = http_fd(monitor->http), .events = POLLIN },
-		};
-		poll(fds, COUNT(fds), http_timeout_ms(monitor->http, deadline_left(deadline)));
-		if (fds[0].revents)
-			return false;
-		if (fds[1].revents && !http_accept(monitor->http, monitor->listening))
-			poll(fds, 1, PAUSE_MS);
-		http_run(monitor->http);
-	}
-	return true;
-}
-
-/* A client can fill a small disk between two samples, so the first reports of the other nodes are taken up as they come. */
+/* A client can fill a small disk between two samples, so the first reports of the other nodes are taken up as they come. False: told to stop. */
 static bool serve_until_sample(struct monitor *monitor, deadline_ms reports_due)
 {
 	struct node *node = monitor->sampler.node;
 	struct consensus_status consensus;
 	deadline_ms sample_due = deadline_in(OVERVIEW_SAMPLE_MS);
 	while (!deadline_passed(reports_due) && deadline_left(sample_due) > FIRST_REPORTS_LOOK_MS) {
-		if (!serve_until(monitor, deadline_in(FIRST_REPORTS_LOOK_MS)))
+		if (!http_serve_until(monitor->http, monitor->listening, monitor->stop_fd, deadline_in(FIRST_REPORTS_LOOK_MS)))
 			return false;
 		consensus_status(node->consensus, &consensus);
 		peer_disks_update(node, &consensus);
 	}
-	return serve_until(monitor, sample_due);
+	return http_serve_until(monitor->http, monitor->listening, monitor->stop_fd, sample_due);
 }
 
 static void *run_monitor(void *context)

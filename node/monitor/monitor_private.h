@@ -12,15 +12,12 @@ bool page_write_data(FILE *out, const struct sampler *sampler, const struct over
 /* Made from page/ by page/embed: the page, and the Content-Security-Policy that allows its own style and script only. */
 extern const char page_html[], page_policy[];
 
-/* http.c: the server. It has no thread: its owner accepts connections, polls http_fd() for at most http_timeout_ms(), and calls http_run(). */
+/* http.c: the server. It has no thread of its own. */
 struct http;
 struct http *http_create(const struct sampler *sampler); /* NULL without memory or descriptors */
 void http_destroy(struct http *http);                    /* accepts NULL */
-/* False if descriptors or memory are out. */
-bool http_accept(struct http *http, int listening);
-int http_fd(struct http *http);
-int http_timeout_ms(struct http *http, int at_most_ms);
-void http_run(struct http *http);
+/* Accepts from `listening` (-1: there is no socket yet) and answers requests. False as soon as `stop_fd` is readable. */
+bool http_serve_until(struct http *http, int listening, int stop_fd, deadline_ms deadline);
 /* Whether a Host header is an IP address or "localhost", with any port: neither can be a foreign web site's name. */
 bool http_is_own_host(const char *header);
 
