@@ -92,13 +92,13 @@ static unsigned serve_metrics(struct http_exchange *exchange)
 {
 	const char *accepted = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_ACCEPT);
 	bool is_openmetrics = accepted && strcasestr(accepted, OPENMETRICS);
-	struct overview *overview = overview_take(exchange->sampler);
-	if (!overview)
-		return reply_unreadable(exchange);
+	struct overview overview;
+	bool ok = overview_init(&overview, exchange->sampler);
+	if (ok)
+		metrics_write(exchange->body, exchange->sampler->node, &overview, is_openmetrics);
+	overview_finish(&overview);
 	exchange->type = is_openmetrics ? OPENMETRICS "; version=1.0.0; charset=utf-8" : "text/plain; version=0.0.4; charset=utf-8";
-	metrics_write(exchange->body, exchange->sampler->node, overview, is_openmetrics);
-	overview_free(overview);
-	return MHD_HTTP_OK;
+	return ok ? MHD_HTTP_OK : reply_unreadable(exchange);
 }
 
 bool http_is_own_host(const char *header)
@@ -126,9 +126,9 @@ static unsigned serve_page_data(struct http_exchange *exchange)
 {
 	if (is_rebound(exchange))
 		return reply_line(exchange, MHD_HTTP_FORBIDDEN, "this node listens on loopback: open it as localhost or by its IP address; a proxy must send such a Host header");
-	struct overview *overview = overview_take(exchange->sampler);
-	bool ok = overview && page_write_data(exchange->body, exchange->sampler, overview);
-	overview_free(overview);
+	struct overview overview;
+	bool ok = overview_init(&overview, exchange->sampler) && page_write_data(exchange->body, exchange->sampler, &overview);
+	overview_finish(&overview);
 	exchange->type = "application/json";
 	return ok ? MHD_HTTP_OK : reply_unreadable(exchange);
 }

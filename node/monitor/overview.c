@@ -1,10 +1,8 @@
-#include "node/monitor/overview.h"
 #include "base/array.h"
 #include "node/admin/status.h"
 #include "node/monitor/monitor_private.h"
 #include "node/reconcile/founding.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 _Static_assert(VITALS_SIZE_MAX <= PEER_REPORT_MAX, "vitals do not fit a report");
@@ -16,10 +14,11 @@ static void add_load(const struct sampler *sampler, struct vitals *vitals)
 	vitals->numbers[VITAL_TOKEN_PERMILLE] = sampler->token_permille;
 }
 
-static bool fill_overview(const struct sampler *sampler, struct overview *overview)
+bool overview_init(struct overview *overview, const struct sampler *sampler)
 {
 	struct node *node = sampler->node;
 	struct view_answer own = { .name = node->config->name, .address = "", .is_listed = true };
+	*overview = (struct overview){ .status = NULL };
 	consensus_status(node->consensus, &overview->consensus);
 	if (founding_cluster_id(node, &own.cluster))
 		id_text(&own.cluster, overview->cluster);
@@ -31,23 +30,11 @@ static bool fill_overview(const struct sampler *sampler, struct overview *overvi
 	return true;
 }
 
-struct overview *overview_take(const struct sampler *sampler)
+void overview_finish(struct overview *overview)
 {
-	struct overview *overview = calloc(1, sizeof *overview);
-	if (overview && fill_overview(sampler, overview))
-		return overview;
-	overview_free(overview);
-	return NULL;
-}
-
-void overview_free(struct overview *overview)
-{
-	if (!overview)
-		return;
 	view_finish(&overview->view);
 	if (overview->status)
 		craton__status__free_unpacked(overview->status, NULL);
-	free(overview);
 }
 
 /* ---- samples */
@@ -130,13 +117,13 @@ static void exchange_vitals(struct sampler *sampler)
 
 void sampler_sample(struct sampler *sampler)
 {
+	struct overview overview;
 	measure_load(sampler);
 	exchange_vitals(sampler);
-	struct overview *overview = overview_take(sampler);
-	if (!overview)
-		return;
-	for (size_t i = 0; i < overview->view.count; i++)
-		add_point(sampler, &overview->view.members[i]);
-	onsets_update(&sampler->onsets, &overview->view, clock_ms());
-	overview_free(overview);
+	if (overview_init(&overview, sampler)) {
+		for (size_t i = 0; i < overview.view.count; i++)
+			add_point(sampler, &overview.view.members[i]);
+		onsets_update(&sampler->onsets, &overview.view, clock_ms());
+	}
+	overview_finish(&overview);
 }
