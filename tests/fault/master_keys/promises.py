@@ -107,18 +107,19 @@ def check_secrets(events):
 
 
 def check_backup_claims(events):
-    """A backup that has a version from the time when it was pending opens none of its files."""
-    used = {report["version"] for event in events for report in list_reports(event) if report.get("state", "active") == "active"}
-    saved = {}  # version: when the first backup with it was complete
-    for event in (event for event in events if event["op"] == "backup"):
-        for version in set(event["versions"]) | set(event["pending"]) - used:
-            saved.setdefault(version, event["ended"])
+    """A backup that has a version from the time when it was pending opens its files only after another rotation. So it does not count for the version
+    that wraps, whose files the operator takes for safe."""
+    decrypting, stored = {}, {}  # version: when the first such backup was complete
+    for event in reversed([event for event in events if event["op"] == "backup"]):
+        decrypting.update(dict.fromkeys(event["versions"], event["ended"]))
+        stored.update(dict.fromkeys(event["versions"] + event["pending"], event["ended"]))
     for event in events:
         for report in list_reports(event):
+            saved = decrypting if report.get("state", "active") == "active" else stored
             if saved.get(report["version"], float("inf")) <= event["ended"]:
                 continue
-            if report.get("in_backup") and report.get("state") != "pending":
-                yield Violation(BACKUP_CLAIM, f"no backup decrypts with version {report['version']}", event)
+            if report.get("in_backup"):
+                yield Violation(BACKUP_CLAIM, f"no backup has version {report['version']}, or only as a pending one", event)
             elif event["op"] == "rotate" and report["in_backup"] is None:
                 yield Violation(SILENT_ROTATION, f"it does not say that version {report['version']} is in no backup", event)
 

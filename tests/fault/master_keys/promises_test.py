@@ -120,9 +120,14 @@ class Backups(History):
         self.add("backup", versions=[V1, V2], pending=[])
         self.expect(BACKUP_CLAIM)
 
-    def test_backup_of_a_pending_version_does_not_count_once_it_wraps(self):
+    def test_earlier_version_needs_a_backup_too(self):
+        self.list({V2: "old"}, in_backup=True)
+        self.expect(BACKUP_CLAIM)
+
+    def test_backup_of_a_pending_version_does_not_count_while_it_wraps(self):
         self.add("backup", versions=[V1], pending=[V2])
         self.list({V1: "active", V2: "pending"}, in_backup=True)
+        self.list({V1: "old", V2: "old"}, in_backup=True)
         self.expect()
         self.list({V1: "old", V2: "active"}, in_backup=True)
         self.expect(BACKUP_CLAIM)
