@@ -121,7 +121,7 @@ class Backups(History):
         self.expect(BACKUP_CLAIM)
 
     def test_earlier_version_needs_a_backup_too(self):
-        self.list({V2: "old"}, in_backup=True)
+        self.list({V1: "old", V2: "old"}, in_backup=True)
         self.expect(BACKUP_CLAIM)
 
     def test_backup_of_a_pending_version_does_not_count_while_it_wraps(self):
