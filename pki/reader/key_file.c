@@ -136,53 +136,41 @@ void key_file_finish(struct key_file *file)
 
 /* ---- DER: each decoder is like pkcs12_decode */
 
-static size_t measure_taken(struct bytes der, const unsigned char *end)
+static enum err decode_certificate(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
 {
-	return (size_t)(end - (const unsigned char *)der.data);
-}
-
-static enum err decode_certificate(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
-{
-	const unsigned char *at = der.data;
-	X509 *certificate = d2i_X509_AUX(NULL, &at, (long)der.size);
+	const unsigned char *start = *at;
+	X509 *certificate = d2i_X509_AUX(NULL, at, size);
 	if (!certificate) {
-		at = der.data;
-		certificate = d2i_X509(NULL, &at, (long)der.size);
+		*at = start;
+		certificate = d2i_X509(NULL, at, size);
 	}
-	*size = measure_taken(der, at);
 	return certificate ? key_file_add_certificate(file, certificate, complaint) : ERR_MALFORMED;
 }
 
-static enum err decode_pkcs7(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+static enum err decode_pkcs7(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
 {
-	const unsigned char *at = der.data;
-	PKCS7 *message = d2i_PKCS7(NULL, &at, (long)der.size);
+	PKCS7 *message = d2i_PKCS7(NULL, at, size);
 	enum err err = message && PKCS7_type_is_signed(message) && message->d.sign ? ERR_OK : ERR_MALFORMED;
 	while (err == ERR_OK && sk_X509_num(message->d.sign->cert) > 0)
 		err = key_file_add_certificate(file, sk_X509_shift(message->d.sign->cert), complaint);
 	if (err == ERR_OK && sk_X509_CRL_num(message->d.sign->crl) > 0)
 		key_file_note(file, "a revocation list");
 	PKCS7_free(message);
-	*size = measure_taken(der, at);
 	return err;
 }
 
 /* PKCS #8, PKCS #1, SEC 1, or OpenSSL's form for DSA. */
-static enum err decode_plain_key(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+static enum err decode_plain_key(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
 {
-	const unsigned char *at = der.data;
-	EVP_PKEY *key = d2i_AutoPrivateKey_ex(NULL, &at, (long)der.size, digest_context(), NULL);
-	*size = measure_taken(der, at);
+	EVP_PKEY *key = d2i_AutoPrivateKey_ex(NULL, at, size, digest_context(), NULL);
 	return key ? key_file_add_key(file, key, complaint) : ERR_MALFORMED;
 }
 
-static enum err decode_plain_value(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+static enum err decode_plain_value(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
 {
-	const unsigned char *at = der.data;
-	PKCS8_PRIV_KEY_INFO *info = d2i_PKCS8_PRIV_KEY_INFO(NULL, &at, (long)der.size);
+	PKCS8_PRIV_KEY_INFO *info = d2i_PKCS8_PRIV_KEY_INFO(NULL, at, size);
 	enum err err = !info || key_file_admit(file, KEY_FILE_PRIVATE_KEY) ? add_value(file, info, complaint) : ERR_OK;
 	PKCS8_PRIV_KEY_INFO_free(info);
-	*size = measure_taken(der, at);
 	return err;
 }
 
@@ -200,13 +188,11 @@ static bool decrypt_pkcs8(void *context, const struct secret *passphrase)
 	return encrypted->info != NULL;
 }
 
-static enum err decode_encrypted_key(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+static enum err decode_encrypted_key(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
 {
-	const unsigned char *at = der.data;
-	X509_SIG *pkcs8 = d2i_X509_SIG(NULL, &at, (long)der.size);
+	X509_SIG *pkcs8 = d2i_X509_SIG(NULL, at, size);
 	if (!pkcs8)
 		return ERR_MALFORMED;
-	*size = measure_taken(der, at);
 	struct encrypted_key encrypted = { .pkcs8 = pkcs8 };
 	const X509_ALGOR *scheme;
 	X509_SIG_get0(pkcs8, &scheme, NULL);
@@ -225,13 +211,11 @@ static enum err decode_encrypted_key(struct key_file *file, struct bytes der, si
 }
 
 /* A SubjectPublicKeyInfo, or PKCS #1. */
-static enum err decode_public_key(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+static enum err decode_public_key(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
 {
-	const unsigned char *at = der.data;
-	EVP_PKEY *key = d2i_PUBKEY_ex(NULL, &at, (long)der.size, digest_context(), NULL);
-	if (!key && !(key = d2i_PublicKey(EVP_PKEY_RSA, NULL, &at, (long)der.size)))
+	EVP_PKEY *key = d2i_PUBKEY_ex(NULL, at, size, digest_context(), NULL);
+	if (!key && !(key = d2i_PublicKey(EVP_PKEY_RSA, NULL, at, size)))
 		return ERR_MALFORMED;
-	*size = measure_taken(der, at);
 	bool is_another = file->public_key && EVP_PKEY_eq(file->public_key, key) != 1;
 	if (key_file_admit(file, KEY_FILE_PUBLIC_KEY) && !file->public_key)
 		file->public_key = key;
@@ -240,14 +224,12 @@ static enum err decode_public_key(struct key_file *file, struct bytes der, size_
 	return is_another ? complain(complaint, ERR_CONFIG, "%s: holds several public keys; keep only one in it", file->path) : ERR_OK;
 }
 
-static enum err decode_request(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+static enum err decode_request(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
 {
 	(void)complaint;
-	const unsigned char *at = der.data;
-	X509_REQ *request = d2i_X509_REQ(NULL, &at, (long)der.size);
+	X509_REQ *request = d2i_X509_REQ(NULL, at, size);
 	if (!request)
 		return ERR_MALFORMED;
-	*size = measure_taken(der, at);
 	if (key_file_admit(file, KEY_FILE_REQUEST) && !file->request)
 		file->request = request;
 	else
@@ -266,17 +248,20 @@ static bool is_padding(struct bytes rest)
 /* Any number of structures, one behind the other. */
 static enum err decode_der(struct key_file *file, struct bytes der, struct complaint *complaint)
 {
-	static enum err (*const decoders[])(struct key_file *, struct bytes, size_t *, struct complaint *) = {
+	static enum err (*const decoders[])(struct key_file *, const unsigned char **, long, struct complaint *) = {
 		decode_certificate, pkcs12_decode, decode_pkcs7, decode_request, decode_encrypted_key, decode_plain_key, decode_plain_value, decode_public_key,
 	};
 	do {
+		const unsigned char *start = der.data, *at = start;
 		enum err err = ERR_MALFORMED;
-		size_t size = 0;
-		for (size_t i = 0; err == ERR_MALFORMED && i < sizeof decoders / sizeof *decoders; i++)
-			err = decoders[i](file, der, &size, complaint);
+		for (size_t i = 0; err == ERR_MALFORMED && i < sizeof decoders / sizeof *decoders; i++) {
+			at = start;
+			err = decoders[i](file, &at, (long)der.size, complaint);
+		}
+		size_t size = (size_t)(at - start);
 		if (err != ERR_OK || !size || size > der.size)
 			return err == ERR_OK ? ERR_MALFORMED : err;
-		der = (struct bytes){ (const uint8_t *)der.data + size, der.size - size };
+		der = (struct bytes){ at, der.size - size };
 	} while (!is_padding(der));
 	return ERR_OK;
 }

@@ -66,7 +66,7 @@ void derivation_load_ciphers(void);
 /* Call it before a key is derived by `scheme`. `iterations` may be NULL; the MAC of PKCS #12 has them beside its scheme. ERR_CONFIG beyond the limit. */
 enum err derivation_charge(struct key_file *file, const X509_ALGOR *scheme, const ASN1_INTEGER *iterations, struct complaint *complaint);
 
-/* RFC 7292. Sets *size to the bytes that it has taken. ERR_MALFORMED, without a complaint, if `der` does not begin with such a structure. */
-enum err pkcs12_decode(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint);
+/* RFC 7292. Moves *at behind the structure, as OpenSSL's d2i functions do. ERR_MALFORMED, without a complaint, if the bytes do not begin with one. */
+enum err pkcs12_decode(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint);
 /* The content of a block OPENSSH PRIVATE KEY (PROTOCOL.key in OpenSSH's sources). ERR_MALFORMED, without a complaint, if it is damaged. */
 enum err openssh_decode(struct key_file *file, struct bytes content, struct complaint *complaint);

@@ -194,13 +194,11 @@ static enum err read_archive(struct archive *archive)
 	return ERR_OK;
 }
 
-enum err pkcs12_decode(struct key_file *file, struct bytes der, size_t *size, struct complaint *complaint)
+enum err pkcs12_decode(struct key_file *file, const unsigned char **at, long size, struct complaint *complaint)
 {
-	const unsigned char *at = der.data;
-	struct archive archive = { .file = file, .pkcs12 = d2i_PKCS12(NULL, &at, (long)der.size), .iterations = file->iterations, .complaint = complaint };
+	struct archive archive = { .file = file, .pkcs12 = d2i_PKCS12(NULL, at, size), .iterations = file->iterations, .complaint = complaint };
 	if (!archive.pkcs12)
 		return ERR_MALFORMED;
-	*size = (size_t)(at - (const unsigned char *)der.data);
 	EVP_PKEY *earlier = file->key;
 	file->key = NULL;
 	enum err err = read_archive(&archive);
