@@ -1,6 +1,5 @@
 #include "node/tls/tls_files.h"
 #include "base/file.h"
-#include "base/path.h"
 #include "base/state/state_folder.h"
 #include "base/text/format.h"
 #include "wire/transport/pem.h"
@@ -15,10 +14,10 @@
 #define HEAD_SIZE (sizeof HEAD_START - 1 + 2 * (size_t)SHA256_SIZE + 1) /* bytes, with the line end */
 #define STORED_SIZE_MAX (1u << 20)
 
-void tls_files_locate(const struct node_config *config, enum tls_file file, char path[PATH_MAX])
+struct path tls_files_locate(const struct node_config *config, enum tls_file file)
 {
 	static const char *const names[] = { [TLS_FILE_CERTIFICATE] = "node.pem", [TLS_FILE_AUTHORITY] = "authority.pem", [TLS_FILE_NEXT_KEY] = "next.key" };
-	snprintf(path, PATH_MAX, "%s/" TLS_FILES_FOLDER "/%s", config->state_folder, names[file]);
+	return path_format("%s/" TLS_FILES_FOLDER "/%s", config->state_folder, names[file]);
 }
 
 static const char *get_configured(const struct node_config *config, enum tls_file file)
@@ -68,18 +67,17 @@ static struct secret *read_descriptor(int fd)
 /* The state folder guards these files, so their mode is not judged: Kubernetes gives a volume's files to its group. */
 static enum err read_stored(const struct node_config *config, enum tls_file file, struct secret **out, struct complaint *complaint)
 {
-	char path[PATH_MAX];
 	struct stat found;
 	*out = NULL;
 	if (!config->state_folder)
 		return ERR_NOT_FOUND;
-	tls_files_locate(config, file, path);
-	if (stat(path, &found) != 0 && errno != EIO)
+	struct path path = tls_files_locate(config, file);
+	if (stat(path.text, &found) != 0 && errno != EIO)
 		return ERR_NOT_FOUND;
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+	int fd = open(path.text, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 	*out = fd >= 0 ? read_descriptor(fd) : NULL;
 	if (!*out)
-		complain(complaint, ERR_IO, "%s: cannot be read: %s", path, strerror(errno));
+		complain(complaint, ERR_IO, "%s: cannot be read: %s", path.text, strerror(errno));
 	if (fd >= 0)
 		close(fd);
 	return *out ? ERR_OK : ERR_IO;
@@ -103,10 +101,8 @@ static enum err read_in_force(const struct node_config *config, enum tls_file fi
 void tls_files_find_current(const struct node_config *config, enum tls_file file, char path[PATH_MAX])
 {
 	struct secret *text;
-	if (read_in_force(config, file, &text, NULL) == ERR_NOT_FOUND)
-		snprintf(path, PATH_MAX, "%s", get_configured(config, file));
-	else
-		tls_files_locate(config, file, path);
+	bool is_stored = read_in_force(config, file, &text, NULL) != ERR_NOT_FOUND;
+	snprintf(path, PATH_MAX, "%s", is_stored ? tls_files_locate(config, file).text : get_configured(config, file));
 	secret_destroy(text);
 }
 
@@ -123,68 +119,45 @@ enum err tls_files_read_next_key(const struct node_config *config, struct secret
 
 /* ---- loading */
 
-/* The files in force, while they are loaded. */
+/* The certificate or authority file in force, while it is loaded. */
 struct choice {
-	struct tls_source source;
-	struct tls_texts texts;                 /* borrowed from the two below, or from the caller */
-	struct secret *authority, *certificate; /* the stored files; NULL: not in force */
-	char authority_file[PATH_MAX], certificate_file[PATH_MAX];
+	const char *name;      /* for complaints; also its path, if `text` is empty */
+	struct buf text;       /* borrowed from `stored`, or from the caller */
+	struct secret *stored; /* NULL: the stored file is not in force */
+	struct path path;      /* of the stored file */
 };
 
-static enum err choose_authority(const struct node_config *config, struct choice *choice, struct complaint *complaint)
+/* A proposed text comes before the stored file, and that before the configured one. */
+static enum err choose_file(const struct node_config *config, enum tls_file file, const struct buf *proposed, const char *name, struct choice *out,
+                            struct complaint *complaint)
 {
-	enum err err = read_in_force(config, TLS_FILE_AUTHORITY, &choice->authority, complaint);
+	*out = (struct choice){ .name = proposed->size ? name : get_configured(config, file), .text = *proposed };
+	enum err err = proposed->size ? ERR_NOT_FOUND : read_in_force(config, file, &out->stored, complaint);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	tls_files_locate(config, TLS_FILE_AUTHORITY, choice->authority_file);
-	choice->source.authority_file = choice->authority_file;
-	choice->texts.authority = (struct buf){ .data = choice->authority->data, .size = choice->authority->size };
+	out->path = tls_files_locate(config, file);
+	out->name = out->path.text;
+	out->text = (struct buf){ .data = out->stored->data, .size = out->stored->size };
 	return ERR_OK;
-}
-
-static enum err choose_certificate(const struct node_config *config, struct choice *choice, struct complaint *complaint)
-{
-	enum err err = read_in_force(config, TLS_FILE_CERTIFICATE, &choice->certificate, complaint);
-	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	tls_files_locate(config, TLS_FILE_CERTIFICATE, choice->certificate_file);
-	choice->source.certificate_file = choice->source.key_file = choice->certificate_file;
-	choice->texts.certificate = (struct buf){ .data = choice->certificate->data, .size = choice->certificate->size };
-	choice->texts.key = choice->certificate;
-	return ERR_OK;
-}
-
-static enum err choose_files(const struct node_config *config, const char *name, struct choice *choice, struct complaint *complaint)
-{
-	enum err err = ERR_OK;
-	if (choice->texts.authority.size)
-		choice->source.authority_file = name;
-	else
-		err = choose_authority(config, choice, complaint);
-	if (choice->texts.certificate.size)
-		choice->source.certificate_file = choice->source.key_file = name;
-	else if (err == ERR_OK)
-		err = choose_certificate(config, choice, complaint);
-	return err;
 }
 
 static enum err create_tls(const struct node_config *config, const struct tls_texts *proposed, const char *name, struct tls **out, const char **faulty_file,
                            struct complaint *complaint)
 {
 	struct identity expected = { .kind = IDENTITY_NODE };
-	struct choice choice = {
-		.source = { .authority_file = config->authority_file, .certificate_file = config->certificate_file, .key_file = config->key_file, .texts = &choice.texts },
-		.texts = *proposed,
-	};
+	struct choice authority, certificate = { .stored = NULL };
 	snprintf(expected.name, sizeof expected.name, "%s", config->name);
-	/* A cluster of one that runs with a certificate for servers only may go on with it. */
-	choice.source.is_alone = config->founder_count == 1 && !config->has_joined && state_folder_is_claimed(config->state_folder);
-	choice.source.faulty_file = faulty_file;
-	enum err err = choose_files(config, name, &choice, complaint);
+	enum err err = choose_file(config, TLS_FILE_AUTHORITY, &proposed->authority, name, &authority, complaint);
 	if (err == ERR_OK)
-		err = tls_create_from(&choice.source, &expected, out, complaint);
-	secret_destroy(choice.authority);
-	secret_destroy(choice.certificate);
+		err = choose_file(config, TLS_FILE_CERTIFICATE, &proposed->certificate, name, &certificate, complaint);
+	struct tls_texts texts = { authority.text, certificate.text, certificate.stored ? certificate.stored : proposed->key };
+	struct tls_source source = { authority.name, certificate.name, texts.key ? certificate.name : config->key_file, &texts, .faulty_file = faulty_file };
+	/* A cluster of one that runs with a certificate for servers only may go on with it. */
+	source.is_alone = config->founder_count == 1 && !config->has_joined && state_folder_is_claimed(config->state_folder);
+	if (err == ERR_OK)
+		err = tls_create_from(&source, &expected, out, complaint);
+	secret_destroy(authority.stored);
+	secret_destroy(certificate.stored);
 	return err;
 }
 
@@ -224,12 +197,11 @@ enum err tls_files_check(const struct node_config *config, const char **setting,
 
 static enum err write_stored(const struct node_config *config, enum tls_file file, const struct secret *text, struct complaint *complaint)
 {
-	char path[PATH_MAX];
-	tls_files_locate(config, file, path);
-	file_sweep(path);
-	if (file_make_folder(path_parent(path).text, S_IRWXU) == ERR_OK && file_write(path, text->data, text->size, S_IRUSR | S_IWUSR) == ERR_OK)
+	struct path path = tls_files_locate(config, file);
+	file_sweep(path.text);
+	if (file_make_folder(path_parent(path.text).text, S_IRWXU) == ERR_OK && file_write(path.text, text->data, text->size, S_IRUSR | S_IWUSR) == ERR_OK)
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "%s: cannot be written: %s", path, strerror(errno));
+	return complain(complaint, ERR_IO, "%s: cannot be written: %s", path.text, strerror(errno));
 }
 
 enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, struct complaint *complaint)
@@ -260,9 +232,7 @@ enum err tls_files_save_next_key(const struct node_config *config, const struct 
 
 void tls_files_remove(const struct node_config *config, enum tls_file file)
 {
-	char path[PATH_MAX];
-	tls_files_locate(config, file, path);
-	unlink(path);
+	unlink(tls_files_locate(config, file).text);
 }
 
 /* A configured file that cannot be read at the moment supersedes nothing. */

@@ -6,10 +6,10 @@
  *
  * That record is a line "replaces HASH" before the PEM text: the SHA-256 of the configured certificates, encoded as PEM again. */
 #pragma once
+#include "base/path.h"
 #include "node/config/config.h"
 #include "wire/transport/tls.h"
 #include "wire/transport/tls_texts.h"
-#include <limits.h>
 
 #define TLS_FILES_FOLDER "tls"
 
@@ -20,7 +20,7 @@ enum tls_file {
 };
 
 /* The path of a file in the state folder, whether it exists or not. */
-void tls_files_locate(const struct node_config *config, enum tls_file file, char path[PATH_MAX]);
+struct path tls_files_locate(const struct node_config *config, enum tls_file file);
 /* The path of the certificate or authority file that is in force. */
 void tls_files_find_current(const struct node_config *config, enum tls_file file, char path[PATH_MAX]);
 

@@ -22,10 +22,8 @@ struct tls_watch {
 static bool update_stamps_locked(struct tls_watch *watch)
 {
 	const struct node_config *config = watch->config;
-	char certificate[PATH_MAX], authority[PATH_MAX];
-	tls_files_locate(config, TLS_FILE_CERTIFICATE, certificate);
-	tls_files_locate(config, TLS_FILE_AUTHORITY, authority);
-	const char *const paths[WATCHED_FILES] = { config->authority_file, config->certificate_file, config->key_file, certificate, authority };
+	struct path certificate = tls_files_locate(config, TLS_FILE_CERTIFICATE), authority = tls_files_locate(config, TLS_FILE_AUTHORITY);
+	const char *const paths[WATCHED_FILES] = { config->authority_file, config->certificate_file, config->key_file, certificate.text, authority.text };
 	bool has_changed = false;
 	for (size_t i = 0; i < WATCHED_FILES; i++) {
 		struct file_stamp stamp = file_stamp_take(paths[i]);

@@ -214,9 +214,7 @@ static void expired_configured_certificate_does_not_matter_after_renewal(void)
 
 static void later_certificate_of_the_operator_wins_but_a_saved_copy_does_not(void)
 {
-	char stored[PATH_MAX];
 	start_node();
-	tls_files_locate(&config, TLS_FILE_CERTIFICATE, stored);
 	CU_ASSERT_EQUAL(install_for_key(&old, &node_a, request_key()), ERR_OK);
 	FILE *file = fopen(config.certificate_file, "a");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
@@ -227,7 +225,7 @@ static void later_certificate_of_the_operator_wins_but_a_saved_copy_does_not(voi
 	issue_files(config.certificate_file, config.key_file, LATER_DAYS);
 	pass_time(TLS_WATCH_LOOK_MS);
 	CU_ASSERT_EQUAL(count_days_left(), LATER_DAYS);
-	CU_ASSERT_EQUAL(access(stored, F_OK), -1);
+	CU_ASSERT_EQUAL(access(tls_files_locate(&config, TLS_FILE_CERTIFICATE).text, F_OK), -1);
 }
 
 /* ---- changed files */
