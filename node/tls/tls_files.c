@@ -106,15 +106,26 @@ void tls_files_find_current(const struct node_config *config, enum tls_file file
 	secret_destroy(text);
 }
 
-enum err tls_files_read_key(const struct node_config *config, struct secret **out, struct complaint *complaint)
+enum err tls_files_read_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
 {
-	enum err err = read_in_force(config, TLS_FILE_CERTIFICATE, out, complaint);
-	return err == ERR_NOT_FOUND ? secret_load(config->key_file, NULL, NULL, 1, TLS_KEY_SIZE_MAX, out, complaint) : err;
+	struct secret *text;
+	enum err err = read_in_force(config, TLS_FILE_CERTIFICATE, &text, complaint);
+	if (err == ERR_NOT_FOUND)
+		err = secret_load(config->key_file, NULL, NULL, 1, TLS_KEY_SIZE_MAX, &text, complaint);
+	if (err == ERR_OK)
+		err = pem_read_key((struct bytes){ text->data, text->size }, "the node's key", NULL, digest_context(), out, complaint);
+	secret_destroy(text);
+	return err;
 }
 
-enum err tls_files_read_next_key(const struct node_config *config, struct secret **out, struct complaint *complaint)
+enum err tls_files_read_next_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
 {
-	return read_stored(config, TLS_FILE_NEXT_KEY, out, complaint);
+	struct secret *text;
+	enum err err = read_stored(config, TLS_FILE_NEXT_KEY, &text, complaint);
+	if (err == ERR_OK && pem_read_key((struct bytes){ text->data, text->size }, "", NULL, digest_context(), out, NULL) != ERR_OK)
+		err = ERR_NOT_FOUND;
+	secret_destroy(text);
+	return err;
 }
 
 /* ---- loading */

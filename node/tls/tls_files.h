@@ -37,9 +37,9 @@ enum err tls_files_save(const struct node_config *config, enum tls_file file, co
 /* Removes the stored files that the configured ones have superseded. Call it once these have loaded. */
 void tls_files_remove_superseded(const struct node_config *config);
 
-/* The text of a file with the key that is in force. ERR_CONFIG, ERR_IO. */
-enum err tls_files_read_key(const struct node_config *config, struct secret **out, struct complaint *complaint);
-/* ERR_NOT_FOUND: there is none; ERR_IO. */
-enum err tls_files_read_next_key(const struct node_config *config, struct secret **out, struct complaint *complaint);
+/* The key that is in force. ERR_CONFIG, ERR_IO. */
+enum err tls_files_read_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint);
+/* ERR_NOT_FOUND: there is none, or it is damaged; ERR_IO. */
+enum err tls_files_read_next_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint);
 enum err tls_files_save_next_key(const struct node_config *config, const struct secret *key, struct complaint *complaint);
 void tls_files_remove(const struct node_config *config, enum tls_file file);

@@ -1,41 +1,16 @@
 #include "node/tls/tls_renewal.h"
 #include "node/tls/tls_files.h"
 #include "pki/csr.h"
-#include "wire/transport/pem.h"
 #include <openssl/err.h>
 #include <stdio.h>
 
 /* ---- keys */
 
-static enum err decode_key(struct secret *text, const char *path, EVP_PKEY **out, struct complaint *complaint)
-{
-	enum err err = pem_read_key((struct bytes){ text->data, text->size }, path, NULL, digest_context(), out, complaint);
-	secret_destroy(text);
-	return err;
-}
-
-static enum err load_present_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
-{
-	struct secret *text = NULL;
-	enum err err = tls_files_read_key(config, &text, complaint);
-	return err == ERR_OK ? decode_key(text, "the node's key", out, complaint) : err;
-}
-
-/* ERR_NOT_FOUND: there is none, or it is damaged. */
-static enum err load_next_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
-{
-	struct secret *text = NULL;
-	enum err err = tls_files_read_next_key(config, &text, complaint);
-	if (err != ERR_OK)
-		return err;
-	return decode_key(text, "", out, NULL) == ERR_OK ? ERR_OK : ERR_NOT_FOUND;
-}
-
 static enum err create_next_key(const struct node_config *config, EVP_PKEY **out, struct complaint *complaint)
 {
 	EVP_PKEY *present = NULL;
 	struct secret *text = NULL;
-	enum err err = load_present_key(config, &present, NULL) == ERR_OK ? pki_key_create_like(present, out, complaint) : pki_key_create(out, complaint);
+	enum err err = tls_files_read_key(config, &present, NULL) == ERR_OK ? pki_key_create_like(present, out, complaint) : pki_key_create(out, complaint);
 	if (err == ERR_OK)
 		err = pki_key_encode(*out, &text, complaint);
 	if (err == ERR_OK)
@@ -49,7 +24,7 @@ static enum err create_next_key(const struct node_config *config, EVP_PKEY **out
 static bool is_present_key(const struct node_config *config, const EVP_PKEY *key)
 {
 	EVP_PKEY *present = NULL;
-	bool is_same = load_present_key(config, &present, NULL) == ERR_OK && EVP_PKEY_eq(present, key) == 1;
+	bool is_same = tls_files_read_key(config, &present, NULL) == ERR_OK && EVP_PKEY_eq(present, key) == 1;
 	EVP_PKEY_free(present);
 	ERR_clear_error();
 	return is_same;
@@ -60,7 +35,7 @@ enum err tls_renewal_make_request(const struct node_config *config, struct buf *
 	struct identity identity = { .kind = IDENTITY_NODE };
 	EVP_PKEY *key = NULL;
 	snprintf(identity.name, sizeof identity.name, "%s", config->name);
-	enum err err = load_next_key(config, &key, complaint);
+	enum err err = tls_files_read_next_key(config, &key, complaint);
 	if (err == ERR_NOT_FOUND || (err == ERR_OK && is_present_key(config, key))) {
 		EVP_PKEY_free(key);
 		key = NULL;
@@ -100,7 +75,7 @@ static enum err save_chain(const struct node_config *config, const pki_certifica
 static enum err save_for_present_key(const struct node_config *config, const pki_certificates *chain, const char *name, struct complaint *complaint)
 {
 	EVP_PKEY *key = NULL;
-	enum err err = load_present_key(config, &key, complaint);
+	enum err err = tls_files_read_key(config, &key, complaint);
 	if (err == ERR_OK && !pki_certificates_have_key(chain, key))
 		err = complain(complaint, ERR_CONFIG, "%s: not for the key of node %s or of its signing request; have a new request signed", name, config->name);
 	if (err == ERR_OK)
@@ -116,7 +91,7 @@ enum err tls_renewal_install(const struct node_config *config, struct bytes chai
 	enum err err = pki_certificates_parse(chain.data, chain.size, name, &certificates, complaint);
 	if (err != ERR_OK)
 		return err;
-	err = load_next_key(config, &next, complaint);
+	err = tls_files_read_next_key(config, &next, complaint);
 	bool is_for_next = pki_certificates_have_key(certificates, next);
 	if (err != ERR_IO)
 		err = is_for_next ? save_chain(config, certificates, next, name, complaint) : save_for_present_key(config, certificates, name, complaint);
