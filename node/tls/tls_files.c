@@ -172,11 +172,6 @@ static enum err create_tls(const struct node_config *config, const struct tls_te
 	return err;
 }
 
-enum err tls_files_try(const struct node_config *config, const struct tls_texts *proposed, const char *name, struct tls **out, struct complaint *complaint)
-{
-	return create_tls(config, proposed, name, out, NULL, complaint);
-}
-
 static enum err load_current(const struct node_config *config, struct tls **out, const char **faulty_file, struct complaint *complaint)
 {
 	struct stat key;
@@ -215,7 +210,7 @@ static enum err write_stored(const struct node_config *config, enum tls_file fil
 	return complain(complaint, ERR_IO, "%s: cannot be written: %s", path.text, strerror(errno));
 }
 
-enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, struct complaint *complaint)
+static enum err save_texts(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, struct complaint *complaint)
 {
 	char head[HEAD_SIZE + 1];
 	const struct buf *certificates = file == TLS_FILE_AUTHORITY ? &texts->authority : &texts->certificate;
@@ -234,6 +229,14 @@ enum err tls_files_save(const struct node_config *config, enum tls_file file, co
 	err = write_stored(config, file, text, complaint);
 	secret_destroy(text);
 	return err;
+}
+
+enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, const char *name, struct complaint *complaint)
+{
+	struct tls *trial = NULL;
+	enum err err = create_tls(config, texts, name, &trial, NULL, complaint);
+	tls_destroy(trial);
+	return err == ERR_OK ? save_texts(config, file, texts, complaint) : err;
 }
 
 enum err tls_files_save_next_key(const struct node_config *config, const struct secret *key, struct complaint *complaint)

@@ -29,11 +29,10 @@ void tls_files_find_current(const struct node_config *config, enum tls_file file
 enum err node_load_tls(const struct node_config *config, struct tls **out, struct complaint *complaint);
 /* The same without keeping them. After an error, *setting is the one whose file is at fault: "[tls] key". */
 enum err tls_files_check(const struct node_config *config, const char **setting, struct complaint *complaint);
-/* node_load_tls with those texts of `proposed` that are not empty in place of the files. Complaints call them `name`. */
-enum err tls_files_try(const struct node_config *config, const struct tls_texts *proposed, const char *name, struct tls **out, struct complaint *complaint);
 
-/* Puts the certificate and key of `texts`, or its authorities, in force, atomically and durably. ERR_IO, ERR_CONFIG, ERR_NO_MEMORY. */
-enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, struct complaint *complaint);
+/* Puts the certificate and key of `texts`, or its authorities, in force, atomically and durably, if node_load_tls would take them. Complaints call them
+ * `name`. The errors of node_load_tls, ERR_IO, ERR_NO_MEMORY. */
+enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, const char *name, struct complaint *complaint);
 /* Removes the stored files that the configured ones have superseded. Call it once these have loaded. */
 void tls_files_remove_superseded(const struct node_config *config);
 

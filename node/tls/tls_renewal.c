@@ -49,15 +49,6 @@ enum err tls_renewal_make_request(const struct node_config *config, struct buf *
 
 /* ---- certificates */
 
-static enum err check_and_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, const char *name,
-                               struct complaint *complaint)
-{
-	struct tls *trial = NULL;
-	enum err err = tls_files_try(config, texts, name, &trial, complaint);
-	tls_destroy(trial);
-	return err == ERR_OK ? tls_files_save(config, file, texts, complaint) : err;
-}
-
 static enum err save_chain(const struct node_config *config, const pki_certificates *chain, const EVP_PKEY *key, const char *name, struct complaint *complaint)
 {
 	struct tls_texts texts = { .key = NULL };
@@ -66,7 +57,7 @@ static enum err save_chain(const struct node_config *config, const pki_certifica
 	if (err == ERR_OK)
 		err = pki_key_encode(key, &texts.key, complaint);
 	if (err == ERR_OK)
-		err = check_and_save(config, TLS_FILE_CERTIFICATE, &texts, name, complaint);
+		err = tls_files_save(config, TLS_FILE_CERTIFICATE, &texts, name, complaint);
 	secret_destroy(texts.key);
 	buf_finish(&texts.certificate);
 	return err;
@@ -144,7 +135,7 @@ enum err tls_renewal_change_authorities(const struct node_config *config, const 
 	if (err == ERR_OK)
 		err = encode_changed_list(present.authorities, change, &texts.authority, complaint);
 	if (err == ERR_OK)
-		err = check_and_save(config, TLS_FILE_AUTHORITY, &texts, "the changed list of authorities", complaint);
+		err = tls_files_save(config, TLS_FILE_AUTHORITY, &texts, "the changed list of authorities", complaint);
 	buf_finish(&texts.authority);
 	tls_release_credentials(&present);
 	tls_destroy(tls);
