@@ -132,17 +132,6 @@ static enum err check_identity(struct loading *l, const struct identity *expecte
 	                    expected->name[0] ? "" : "NAME");
 }
 
-/* Our own is the first of the chain; the only one, if it is its own authority. */
-static void keep_first_to_end(struct tls *tls, STACK_OF(X509) *chain)
-{
-	for (int i = sk_X509_num(chain) > 1; i < sk_X509_num(chain); i++) {
-		X509 *issuer = sk_X509_value(chain, i);
-		if (!tls->issuer || ASN1_TIME_compare(X509_get0_notAfter(issuer), X509_get0_notAfter(tls->issuer)) < 0)
-			tls->issuer = issuer;
-	}
-	X509_up_ref(tls->issuer);
-}
-
 /* Intermediate certificates may also stand in the authority's file, and the peer may know only the root. */
 static void complete_chain(STACK_OF(X509) *chain, STACK_OF(X509) *verified)
 {
@@ -176,10 +165,8 @@ static enum err check_purpose(struct loading *l, const struct purpose *purpose)
 	            X509_STORE_CTX_set_default(check, purpose->name) && X509_verify_cert(check) == 1;
 	enum err err = good ? ERR_OK : explain(l, purpose, check ? X509_STORE_CTX_get_error(check) : X509_V_ERR_OUT_OF_MEM,
 	                                       check ? X509_STORE_CTX_get_error_depth(check) : 0);
-	if (good && !l->tls->issuer) {
-		keep_first_to_end(l->tls, X509_STORE_CTX_get0_chain(check));
-		l->tls->chain = X509_STORE_CTX_get1_chain(check);
-	}
+	if (good && !l->tls->chain && !(l->tls->chain = X509_STORE_CTX_get1_chain(check)))
+		err = complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
 	if (good && l->chain)
 		complete_chain(l->chain, X509_STORE_CTX_get0_chain(check));
 	X509_STORE_CTX_free(check);
@@ -325,16 +312,13 @@ void tls_replace(struct tls *tls, struct tls *fresh)
 {
 	pthread_mutex_lock(&tls->lock);
 	SSL_CTX *context = tls->context;
-	X509 *issuer = tls->issuer;
 	STACK_OF(X509) *chain = tls->chain, *authorities = tls->authorities;
 	tls->context = fresh->context;
-	tls->issuer = fresh->issuer;
 	tls->chain = fresh->chain;
 	tls->authorities = fresh->authorities;
 	tls->generation++;
 	pthread_mutex_unlock(&tls->lock);
 	fresh->context = context;
-	fresh->issuer = issuer;
 	fresh->chain = chain;
 	fresh->authorities = authorities;
 	tls_destroy(fresh);
@@ -390,7 +374,6 @@ void tls_destroy(struct tls *tls)
 	if (!tls)
 		return;
 	SSL_CTX_free(tls->context);
-	X509_free(tls->issuer);
 	pem_free_certificates(tls->chain);
 	pem_free_certificates(tls->authorities);
 	BIO_meth_free(tls->method);
@@ -420,10 +403,15 @@ int64_t tls_seconds_left(struct tls *tls)
 	return left_s;
 }
 
+/* Our own is the first of the chain; the only one, if it is its own authority. */
 int64_t tls_issuer_seconds_left(struct tls *tls)
 {
 	pthread_mutex_lock(&tls->lock);
-	int64_t left_s = seconds_left(tls->issuer);
+	int64_t left_s = INT64_MAX;
+	for (int i = sk_X509_num(tls->chain) > 1; i < sk_X509_num(tls->chain); i++) {
+		int64_t issuer_s = seconds_left(sk_X509_value(tls->chain, i));
+		left_s = issuer_s < left_s ? issuer_s : left_s;
+	}
 	pthread_mutex_unlock(&tls->lock);
 	return left_s;
 }

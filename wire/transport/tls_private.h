@@ -11,7 +11,6 @@
 struct tls {
 	pthread_mutex_t lock;  /* guards */
 	SSL_CTX *context;
-	X509 *issuer;          /* of those that vouch for our certificate, the one that ends first */
 	STACK_OF(X509) *chain, *authorities; /* as in struct tls_credentials */
 	_Atomic uint64_t generation;
 	BIO_METHOD *method;
