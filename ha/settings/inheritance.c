@@ -127,7 +127,7 @@ enum err inheritance_reload_tls(const struct client_config *config, struct tls *
 	enum err err = texts ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	bool is_changed = texts && !(kept && tls_texts_equal(texts, kept));
 	if (is_changed)
-		err = tls_reload_from_texts(tls, config->authority_file, config->certificate_file, config->key_file, texts, complaint);
+		err = tls_reload(tls, config->authority_file, config->certificate_file, config->key_file, texts, complaint);
 	*is_reloaded = is_changed && err == ERR_OK;
 	if (*is_reloaded)
 		keep_texts(texts);

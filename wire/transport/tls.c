@@ -261,51 +261,43 @@ static enum err load_all(struct loading *l, const struct identity *expected)
 	return err;
 }
 
-static enum err create(struct loading *l, const struct identity *expected, struct tls **out)
+enum err tls_create_from(const struct tls_source *source, const struct identity *expected, struct tls **out, struct complaint *complaint)
 {
-	l->tls = calloc(1, sizeof *l->tls);
-	if (!l->tls) {
-		complain(l->complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
+	struct loading l = { source->authority_file, source->certificate_file, source->key_file, .complaint = complaint, .is_alone = source->is_alone };
+	if (source->texts)
+		l.texts = *source->texts;
+	l.tls = calloc(1, sizeof *l.tls);
+	if (!l.tls) {
+		complain(complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
 		return ERR_NO_MEMORY;
 	}
-	pthread_mutex_init(&l->tls->lock, NULL);
+	pthread_mutex_init(&l.tls->lock, NULL);
 	ERR_set_mark();
-	enum err err = load_all(l, expected);
-	X509_free(l->certificate);
-	sk_X509_pop_free(l->chain, X509_free);
-	EVP_PKEY_free(l->key);
+	enum err err = load_all(&l, expected);
+	X509_free(l.certificate);
+	sk_X509_pop_free(l.chain, X509_free);
+	EVP_PKEY_free(l.key);
 	ERR_pop_to_mark();
+	if (source->faulty_file)
+		*source->faulty_file = l.faulty_file;
 	if (err != ERR_OK) {
-		tls_destroy(l->tls);
+		tls_destroy(l.tls);
 		return err;
 	}
-	*out = l->tls;
+	*out = l.tls;
 	return ERR_OK;
 }
 
 enum err tls_create(const char *authority_file, const char *certificate_file, const char *key_file,
                     const struct identity *expected, struct tls **out, struct complaint *complaint)
 {
-	struct loading loading = { authority_file, certificate_file, key_file, .complaint = complaint };
-	return create(&loading, expected, out);
-}
-
-enum err tls_create_from(const struct tls_source *source, const struct identity *expected, struct tls **out, struct complaint *complaint)
-{
-	struct loading loading = { source->authority_file, source->certificate_file, source->key_file, .complaint = complaint, .is_alone = source->is_alone };
-	if (source->texts)
-		loading.texts = *source->texts;
-	enum err err = create(&loading, expected, out);
-	if (source->faulty_file)
-		*source->faulty_file = loading.faulty_file;
-	return err;
+	return tls_create_from(&(struct tls_source){ authority_file, certificate_file, key_file, .texts = NULL }, expected, out, complaint);
 }
 
 enum err tls_create_from_texts(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *texts,
                                struct tls **out, struct complaint *complaint)
 {
-	struct loading loading = { authority_file, certificate_file, key_file, *texts, .complaint = complaint };
-	return create(&loading, NULL, out);
+	return tls_create_from(&(struct tls_source){ authority_file, certificate_file, key_file, .texts = texts }, NULL, out, complaint);
 }
 
 void tls_replace(struct tls *tls, struct tls *fresh)
@@ -324,18 +316,11 @@ void tls_replace(struct tls *tls, struct tls *fresh)
 	tls_destroy(fresh);
 }
 
-enum err tls_reload(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file,
+enum err tls_reload(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *texts,
                     struct complaint *complaint)
 {
-	return tls_reload_from_texts(tls, authority_file, certificate_file, key_file, &(struct tls_texts){ .key = NULL }, complaint);
-}
-
-enum err tls_reload_from_texts(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file,
-                               const struct tls_texts *texts, struct complaint *complaint)
-{
 	struct tls *fresh;
-	struct loading loading = { authority_file, certificate_file, key_file, *texts, .complaint = complaint };
-	enum err err = create(&loading, &tls->self, &fresh);
+	enum err err = tls_create_from(&(struct tls_source){ authority_file, certificate_file, key_file, .texts = texts }, &tls->self, &fresh, complaint);
 	if (err == ERR_OK)
 		tls_replace(tls, fresh);
 	return err;

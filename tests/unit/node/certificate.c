@@ -34,7 +34,7 @@ static void has_certificate(long until_s)
 	files[0] = test_authority_file(authority, "authority", "crt");
 	files[1] = test_authority_file(authority, "a", "crt");
 	files[2] = test_authority_file(authority, "a", "key");
-	enum err err = node.tls ? tls_reload(node.tls, files[0], files[1], files[2], &complaint)
+	enum err err = node.tls ? tls_reload(node.tls, files[0], files[1], files[2], NULL, &complaint)
 	                        : tls_create(files[0], files[1], files[2], &who, &node.tls, &complaint);
 	CU_ASSERT_EQUAL_FATAL(err, ERR_OK);
 	config.certificate_file = (char *)(uintptr_t)"a.crt";

@@ -206,7 +206,7 @@ static void administrator_who_revokes_their_own_certificate_gets_the_reply(void)
 static void reload_authority(const char *file)
 {
 	struct complaint complaint = { "" };
-	CU_ASSERT_EQUAL(tls_reload(house.node->tls, file, house.config.certificate_file, house.config.key_file, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL(tls_reload(house.node->tls, file, house.config.certificate_file, house.config.key_file, NULL, &complaint), ERR_OK);
 }
 
 static void append_file(FILE *out, const char *path)

@@ -377,9 +377,9 @@ static void what_was_read_anew_holds_for_the_next_connection(void)
 	meet(&client, &server);
 	CU_ASSERT_NOT_EQUAL(server.err, ERR_OK);
 	part(&client, &server);
-	CU_ASSERT_EQUAL(tls_reload(server.tls, test_authority_file(next, "authority", "crt"), "/nowhere", "/nowhere", &complaint), ERR_NOT_YET);
+	CU_ASSERT_EQUAL(tls_reload(server.tls, test_authority_file(next, "authority", "crt"), "/nowhere", "/nowhere", NULL, &complaint), ERR_NOT_YET);
 	CU_ASSERT_EQUAL(tls_reload(server.tls, test_authority_file(next, "authority", "crt"), test_authority_file(next, "a", "crt"),
-	                           test_authority_file(next, "a", "key"), &complaint), ERR_OK);
+	                           test_authority_file(next, "a", "key"), NULL, &complaint), ERR_OK);
 	struct tls *shown = server.tls, *asks = client.tls;
 	client = (struct side){ .tls = asks };
 	server = (struct side){ .tls = shown };
