@@ -114,9 +114,8 @@ static enum err read_trusted(struct issuance *issuance, const struct authority_f
 /* The key of a request that an earlier run has handed out. */
 static void adopt_pending_key(struct issuance *issuance)
 {
-	char path[PATH_MAX];
-	output_locate(&issuance->output, issuance->output.stem, ".key", path);
-	if (pki_key_load(path, issuance->options->passphrase_file, &issuance->key, NULL) != ERR_OK || pki_chain_has_key(issuance->chain, issuance->key))
+	struct path path = output_locate(&issuance->output, issuance->output.stem, ".key");
+	if (pki_key_load(path.text, issuance->options->passphrase_file, &issuance->key, NULL) != ERR_OK || pki_chain_has_key(issuance->chain, issuance->key))
 		return;
 	EVP_PKEY_free(issuance->key);
 	issuance->key = NULL;
@@ -138,7 +137,7 @@ static enum err take_certificate(struct issuance *issuance, const EVP_PKEY *publ
 /* Under a revoked identity the cluster may not know the earlier key. The certificate beside a key shows that it is not that of a pending request. */
 static bool is_key_revoked(const struct issuance *issuance)
 {
-	char identity[IDENTITY_TEXT_SIZE], path[PATH_MAX];
+	char identity[IDENTITY_TEXT_SIZE];
 	uint8_t hash[SHA256_SIZE];
 	pki_certificates *earlier = NULL;
 	if (!issuance->records || !pki_key_hash(issuance->key, hash))
@@ -148,8 +147,8 @@ static bool is_key_revoked(const struct issuance *issuance)
 	Craton__Revocation revocation = certificate_find_revocation(list->entries, list->n_entries, identity, hash);
 	if (revocation != CRATON__REVOCATION__REVOKED_IDENTITY)
 		return revocation == CRATON__REVOCATION__REVOKED_KEY;
-	output_locate(&issuance->output, issuance->output.stem, ".pem", path);
-	bool is_earlier = pki_certificates_read(path, &earlier, NULL) == ERR_OK && pki_chain_has_key(earlier, issuance->key);
+	struct path path = output_locate(&issuance->output, issuance->output.stem, ".pem");
+	bool is_earlier = pki_certificates_read(path.text, &earlier, NULL) == ERR_OK && pki_chain_has_key(earlier, issuance->key);
 	pki_certificates_free(earlier);
 	return is_earlier;
 }
@@ -174,16 +173,15 @@ static enum err write_request(struct issuance *issuance, const char *key_path, c
 
 static enum err hand_out_request(struct issuance *issuance, struct complaint *complaint)
 {
-	char key_path[PATH_MAX], request_path[PATH_MAX], identity[IDENTITY_TEXT_SIZE];
-	output_locate(&issuance->output, issuance->output.stem, ".key", key_path);
-	output_locate(&issuance->output, issuance->output.stem, ".csr", request_path);
+	char identity[IDENTITY_TEXT_SIZE];
+	struct path request = output_locate(&issuance->output, issuance->output.stem, ".csr");
 	identity_text(&issuance->identity, identity);
 	const char *given = issuance->options->csr;
-	enum err err = given ? ERR_OK : write_request(issuance, key_path, request_path, complaint);
+	enum err err = given ? ERR_OK : write_request(issuance, output_locate(&issuance->output, issuance->output.stem, ".key").text, request.text, complaint);
 	if (err != ERR_OK)
 		return err;
 	return complain(complaint, ERR_NOT_YET, "no authority's key was found; name its folder with --authority DIR. With a company's PKI, have %s signed with "
-	                "subjectAltName = URI:%s and extendedKeyUsage = %s, and repeat this command with --certificate FILE", given ? given : request_path,
+	                "subjectAltName = URI:%s and extendedKeyUsage = %s, and repeat this command with --certificate FILE", given ? given : request.text,
 	                identity, issuance->identity.kind == IDENTITY_NODE ? "serverAuth, clientAuth" : "clientAuth");
 }
 

@@ -85,12 +85,11 @@ static void print_unpacking(const struct issuance *issuance, const char *folder_
 /* Whether the key has been given to the application's user already. */
 static bool has_key_owner(const struct issuance *issuance)
 {
-	char path[PATH_MAX];
 	struct stat status;
 	if (issuance->key && issuance->output.user)
 		return true;
-	output_locate(&issuance->output, issuance->output.stem, ".key", path);
-	return issuance->output.form == OUTPUT_FOLDER && stat(path, &status) == 0 && (status.st_uid != 0 || status.st_mode & S_IRGRP);
+	struct path path = output_locate(&issuance->output, issuance->output.stem, ".key");
+	return issuance->output.form == OUTPUT_FOLDER && stat(path.text, &status) == 0 && (status.st_uid != 0 || status.st_mode & S_IRGRP);
 }
 
 static void advise_client(const struct issuance *issuance, const struct destination *place)

@@ -22,7 +22,7 @@
 
 /* A file on the disk. It is written to `staged`, then renamed. */
 struct target {
-	char path[PATH_MAX], staged[PATH_MAX];
+	struct path path, staged;
 	struct bytes content;
 	mode_t mode;
 	uid_t uid; /* -1: the writer's; the same for gid */
@@ -100,12 +100,10 @@ enum err output_init(struct issue_output *output, const char *path, const struct
 	enum err err = choose_form(path, &output->form, complaint);
 	if (err != ERR_OK)
 		return err;
-	char copy[PATH_MAX];
 	snprintf(output->path, sizeof output->path, "%s", path);
 	for (size_t size = strlen(path); size > 1 && path[size - 1] == '/'; size--)
 		output->path[size - 1] = '\0';
-	memcpy(copy, output->path, sizeof copy);
-	snprintf(output->folder, sizeof output->folder, "%s", output->form == OUTPUT_FOLDER ? copy : dirname(copy));
+	snprintf(output->folder, sizeof output->folder, "%s", output->form == OUTPUT_FOLDER ? output->path : path_parent(output->path).text);
 	identity_format_short(identity, output->stem);
 	output->stem[strcspn(output->stem, ":")] = '-';
 	return user ? check_user(output, complaint) : ERR_OK;
@@ -119,17 +117,15 @@ void output_add(struct issue_output *output, const char *name, const char *suffi
 	snprintf(file->name, sizeof file->name, "%s%s", name, suffix);
 }
 
-void output_locate(const struct issue_output *output, const char *name, const char *suffix, char path[PATH_MAX])
+/* output_init has left space for the name. */
+struct path output_locate(const struct issue_output *output, const char *name, const char *suffix)
 {
-	if (snprintf(path, PATH_MAX, "%s/%s%s", output->folder, name, suffix) >= PATH_MAX)
-		abort(); /* output_init has left space */
+	return path_format("%s/%s%s", output->folder, name, suffix);
 }
 
-static void locate_staged(const struct issue_output *output, size_t index, char path[PATH_MAX])
+static struct path locate_staged(const struct issue_output *output, size_t index)
 {
-	char name[OUTPUT_NAME_SIZE];
-	snprintf(name, sizeof name, ".%s.%u", output->stem, (unsigned)(index % OUTPUT_FILES_MAX));
-	output_locate(output, name, ".new", path);
+	return path_format("%s/.%s.%zu.new", output->folder, output->stem, index);
 }
 
 /* Checking */
@@ -146,12 +142,9 @@ static bool has_content(const char *path, struct bytes content)
 /* A command that was killed between two renames has left a key or a certificate of its own. */
 static bool was_interrupted(const struct issue_output *output)
 {
-	char path[PATH_MAX];
-	for (size_t i = 1; i < OUTPUT_FILES_MAX; i++) {
-		locate_staged(output, i, path);
-		if (access(path, F_OK) == 0)
+	for (size_t i = 1; i < OUTPUT_FILES_MAX; i++)
+		if (path_exists(locate_staged(output, i)))
 			return true;
-	}
 	return false;
 }
 
@@ -185,10 +178,9 @@ enum err output_check(const struct issue_output *output, struct complaint *compl
 	bool is_resumed = was_interrupted(output);
 	for (size_t i = 0; err == ERR_OK && i < output->count; i++) {
 		const struct output_file *file = &output->files[i];
-		char path[PATH_MAX];
-		output_locate(output, file->name, "", path);
-		if (!(is_resumed && file->role != OUTPUT_ROLE_OTHER) && !has_content(path, file->content))
-			err = check_free(output, path, complaint);
+		struct path path = output_locate(output, file->name, "");
+		if (!(is_resumed && file->role != OUTPUT_ROLE_OTHER) && !has_content(path.text, file->content))
+			err = check_free(output, path.text, complaint);
 	}
 	return err;
 }
@@ -205,8 +197,8 @@ enum err output_make_folder(const struct issue_output *output, struct complaint 
 
 static bool stage_target(const struct target *target)
 {
-	unlink(target->staged);
-	int fd = open(target->staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	unlink(target->staged.text);
+	int fd = open(target->staged.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return false;
 	bool is_written = file_fill(fd, target->content.data, target->content.size, target->mode, target->uid, target->gid);
@@ -222,14 +214,14 @@ static enum err write_targets(const struct issue_output *output, const struct ta
 	for (size_t i = 0; !failed && i < count; i++)
 		failed = stage_target(&targets[i]) ? NULL : &targets[i];
 	for (size_t i = 0; !failed && i < count; i++)
-		failed = rename(targets[i].staged, targets[i].path) == 0 ? NULL : &targets[i];
-	enum err err = failed ? complain(complaint, ERR_IO, "%s: cannot be written: %s; repeat the command afterwards", failed->path, strerror(errno)) : ERR_OK;
-	char path[PATH_MAX];
+		failed = rename(targets[i].staged.text, targets[i].path.text) == 0 ? NULL : &targets[i];
+	enum err err = failed ? complain(complaint, ERR_IO, "%s: cannot be written: %s; repeat the command afterwards", failed->path.text, strerror(errno)) : ERR_OK;
+	struct path path;
 	for (size_t i = 0; i < OUTPUT_FILES_MAX; i++) {
-		locate_staged(output, i, path);
-		unlink(path);
+		path = locate_staged(output, i);
+		unlink(path.text);
 	}
-	if (!file_sync_folder_of(path) && errno != EACCES && errno != EINVAL && err == ERR_OK) /* some folders cannot be read or synced */
+	if (!file_sync_folder_of(path.text) && errno != EACCES && errno != EINVAL && err == ERR_OK) /* some folders cannot be read or synced */
 		err = complain(complaint, ERR_IO, "%s: cannot be synced: %s; repeat the command with --force", output->folder, strerror(errno));
 	return err;
 }
@@ -245,7 +237,7 @@ static bool is_below_system_folder(const char *folder)
 static bool inherit_owner(struct target *key)
 {
 	struct stat before;
-	if (lstat(key->path, &before) != 0 || !S_ISREG(before.st_mode) || (before.st_uid == 0 && !(before.st_mode & S_IRGRP)))
+	if (lstat(key->path.text, &before) != 0 || !S_ISREG(before.st_mode) || (before.st_uid == 0 && !(before.st_mode & S_IRGRP)))
 		return false;
 	key->uid = before.st_uid;
 	key->gid = before.st_gid;
@@ -267,7 +259,7 @@ static void choose_key_owner(const struct issue_output *output, struct target *k
 static bool is_in_place(const struct target *target)
 {
 	struct stat status;
-	return stat(target->path, &status) == 0 && (status.st_mode & S_IROTH) && has_content(target->path, target->content);
+	return stat(target->path.text, &status) == 0 && (status.st_mode & S_IROTH) && has_content(target->path.text, target->content);
 }
 
 static enum err write_folder(const struct issue_output *output, struct complaint *complaint)
@@ -279,8 +271,8 @@ static enum err write_folder(const struct issue_output *output, struct complaint
 		const struct output_file *file = &output->files[i];
 		struct target *target = &targets[count];
 		*target = (struct target){ .content = file->content, .mode = 0644, .uid = (uid_t)-1, .gid = (gid_t)-1 };
-		output_locate(output, file->name, "", target->path);
-		locate_staged(output, count, target->staged);
+		target->path = output_locate(output, file->name, "");
+		target->staged = locate_staged(output, count);
 		if (file->role == OUTPUT_ROLE_KEY)
 			choose_key_owner(output, target);
 		count += file->role == OUTPUT_ROLE_KEY || !is_in_place(target);
@@ -290,9 +282,7 @@ static enum err write_folder(const struct issue_output *output, struct complaint
 
 static enum err write_single(const struct issue_output *output, struct bytes content, mode_t mode, struct complaint *complaint)
 {
-	struct target target = { .content = content, .mode = mode, .uid = (uid_t)-1, .gid = (gid_t)-1 };
-	memcpy(target.path, output->path, sizeof target.path);
-	locate_staged(output, 0, target.staged);
+	struct target target = { path_format("%s", output->path), locate_staged(output, 0), content, mode, .uid = (uid_t)-1, .gid = (gid_t)-1 };
 	return write_targets(output, &target, 1, complaint);
 }
 

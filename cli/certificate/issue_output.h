@@ -1,8 +1,8 @@
 /* The place that --output names, and the files of one identity that go there. */
 #pragma once
 #include "base/crypto/digest.h"
+#include "base/path.h"
 #include "wire/transport/tls.h"
-#include <limits.h>
 
 #define SYSTEM_FOLDER "/etc/craton"
 #define OUTPUT_FILES_MAX 5
@@ -40,7 +40,7 @@ enum err output_init(struct issue_output *output, const char *path, const struct
 /* The file's name is `name` followed by `suffix`. */
 void output_add(struct issue_output *output, const char *name, const char *suffix, enum output_role role, struct bytes content);
 /* `name` and `suffix` in output->folder. */
-void output_locate(const struct issue_output *output, const char *name, const char *suffix, char path[PATH_MAX]);
+struct path output_locate(const struct issue_output *output, const char *name, const char *suffix);
 /* Creates output->folder with mode 0755, whatever the umask is. */
 enum err output_make_folder(const struct issue_output *output, struct complaint *complaint);
 

@@ -67,15 +67,14 @@ void issue_read_previous(struct issuance *issuance)
 {
 	const struct issue_output *output = &issuance->output;
 	const char *name = issue_name_settings(issuance->identity.kind);
-	char path[PATH_MAX], wanted[OUTPUT_NAME_SIZE];
+	char wanted[OUTPUT_NAME_SIZE];
 	if (!name || output->form != OUTPUT_FOLDER)
 		return;
-	output_locate(output, name, "", path);
 	snprintf(wanted, sizeof wanted, "%s.pem", output->stem);
 	struct config_warnings warnings = { .count = 0 };
 	struct complaint cause;
 	struct client_config *previous = &issuance->previous;
-	if (client_config_read(path, previous, &warnings, &cause) == ERR_OK && previous->certificate_file &&
+	if (client_config_read(output_locate(output, name, "").text, previous, &warnings, &cause) == ERR_OK && previous->certificate_file &&
 	    strcmp(basename(previous->certificate_file), wanted) == 0)
 		return;
 	client_config_release(previous);
@@ -98,9 +97,8 @@ static bool is_previous_right(const struct client_config *previous, const struct
 static void save_replaced(struct issuance *issuance, const char *name)
 {
 	struct buf *text = &issuance->previous_text;
-	char path[PATH_MAX];
-	output_locate(&issuance->output, name, "", path);
-	if (issuance->output.form == OUTPUT_FOLDER && issuance->output.may_replace && file_read(path, text) == ERR_OK && text->size)
+	struct path path = output_locate(&issuance->output, name, "");
+	if (issuance->output.form == OUTPUT_FOLDER && issuance->output.may_replace && file_read(path.text, text) == ERR_OK && text->size)
 		output_add(&issuance->output, name, ".old", OUTPUT_ROLE_OTHER, (struct bytes){ text->data, text->size });
 	else
 		buf_reset(text);

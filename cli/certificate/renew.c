@@ -16,19 +16,18 @@
 /* ---- files for a company's PKI */
 
 /* FOLDER/node-a.SUFFIX */
-static void name_file(const char *folder, const struct identity *identity, const char *suffix, char path[PATH_MAX])
+static struct path name_file(const char *folder, const struct identity *identity, const char *suffix)
 {
-	snprintf(path, PATH_MAX, "%s/%s-%s.%s", folder, identity->kind == IDENTITY_NODE ? "node" : "admin", identity->name, suffix);
+	return path_format("%s/%s-%s.%s", folder, identity->kind == IDENTITY_NODE ? "node" : "admin", identity->name, suffix);
 }
 
 enum err renew_save_request(const struct renew_job *job, const struct identity *identity, struct bytes request, struct complaint *complaint)
 {
-	char path[PATH_MAX];
-	name_file(job->options->output, identity, "csr", path);
+	struct path path = name_file(job->options->output, identity, "csr");
 	if (file_make_folder(job->options->output, ACCESSPERMS) != ERR_OK ||
-	    file_write(path, request.data, request.size, S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH) != ERR_OK)
-		return complain(complaint, ERR_IO, "%s: cannot be written: %s", path, strerror(errno));
-	printf("%s\n", path);
+	    file_write(path.text, request.data, request.size, S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH) != ERR_OK)
+		return complain(complaint, ERR_IO, "%s: cannot be written: %s", path.text, strerror(errno));
+	printf("%s\n", path.text);
 	return ERR_OK;
 }
 
@@ -36,15 +35,13 @@ enum err renew_read_chain(const struct renew_job *job, const struct identity *id
                           struct complaint *complaint)
 {
 	static const char *const suffixes[] = { "pem", "crt", "cer", "der", "p7b", "p7c" };
-	char path[PATH_MAX];
 	for (size_t i = 0; i < COUNT(suffixes); i++) {
-		name_file(job->options->install, identity, suffixes[i], path);
-		enum err err = pki_certificates_load(path, job->options->passphrase_file, chain, complaint);
+		struct path path = name_file(job->options->install, identity, suffixes[i]);
+		enum err err = pki_certificates_load(path.text, job->options->passphrase_file, chain, complaint);
 		if (err != ERR_NOT_FOUND)
-			return err == ERR_OK ? pki_chain_verify(*chain, authorities, identity, path, complaint) : err;
+			return err == ERR_OK ? pki_chain_verify(*chain, authorities, identity, path.text, complaint) : err;
 	}
-	name_file(job->options->install, identity, suffixes[0], path);
-	return complain(complaint, ERR_NOT_FOUND, "%s does not exist; save the signed certificate there", path);
+	return complain(complaint, ERR_NOT_FOUND, "%s does not exist; save the signed certificate there", name_file(job->options->install, identity, suffixes[0]).text);
 }
 
 void renew_print_result(const pki_certificates *chain)

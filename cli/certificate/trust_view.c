@@ -1,8 +1,8 @@
 #include "cli/certificate/trust_view.h"
+#include "base/path.h"
 #include "cli/certificate/records.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/tls_trust.h"
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,10 +15,9 @@
 /* After a change to a company's PKI the folder has no key, so authority_find passes it over. */
 static enum err find_folder(const struct options *options, struct trust_view *view, struct complaint *complaint)
 {
-	char settings[PATH_MAX];
+	struct path beside = path_parent(view->admin->config.file);
 	enum err err = authority_find(options->authority, view->admin->config.file, &view->folder, complaint);
-	snprintf(settings, sizeof settings, "%s", view->admin->config.file);
-	view->has_folder = err == ERR_OK || (err == ERR_NOT_FOUND && authority_locate(dirname(settings), &view->folder, NULL) == ERR_OK &&
+	view->has_folder = err == ERR_OK || (err == ERR_NOT_FOUND && authority_locate(beside.text, &view->folder, NULL) == ERR_OK &&
 	                                     access(view->folder.certificates, F_OK) == 0);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
