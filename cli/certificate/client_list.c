@@ -50,13 +50,13 @@ static void format_slots(const struct client_row *row, const Craton__SlotListRep
 
 static void add_table_row(struct table *table, const struct client_row *row, const Craton__SlotListReply *slots)
 {
-	char cell[TABLE_CELL_SIZE], date[DATE_TEXT_SIZE];
+	char cell[TABLE_CELL_SIZE];
 	const char *library = name_library(row);
 	table_add(table, "%s", row->name);
 	format_slots(row, slots, cell);
 	table_add(table, "%s", cell);
 	if (row->expires_ms)
-		table_add(table, "%s%s", issue_format_date(row->expires_ms, date), row->expires_ms > clock_wall_ms() ? "" : " (expired)");
+		table_add(table, "%s%s", issue_format_date(row->expires_ms).text, row->expires_ms > clock_wall_ms() ? "" : " (expired)");
 	else
 		table_add(table, "%s", name_state(row));
 	table_add(table, "%s", library ? library : "-");
@@ -66,11 +66,10 @@ static void add_table_row(struct table *table, const struct client_row *row, con
 
 static void print_renewal_note(const struct client_row *row)
 {
-	char date[DATE_TEXT_SIZE];
 	if (!row->last || !row->expires_ms || row->last->expires_ms >= row->expires_ms || row->is_last_revoked)
 		return;
 	printf("%s last connected with an earlier certificate, valid until %s; install the new one on its host.\n", row->name,
-	       issue_format_date(row->last->expires_ms, date));
+	       issue_format_date(row->last->expires_ms).text);
 }
 
 static void print_text(const struct client_row *rows, size_t count, const Craton__SlotListReply *slots)

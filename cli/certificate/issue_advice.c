@@ -1,6 +1,4 @@
 /* The report after a certificate was issued, and the commands that put its files to use. */
-#include "base/path.h"
-#include "base/text/format.h"
 #include "base/text/shell_word.h"
 #include "cli/certificate/issue.h"
 #include "wire/transport/identity.h"
@@ -18,10 +16,9 @@ struct destination {
 	bool is_default; /* programs find the settings there by themselves */
 };
 
-const char *issue_format_date(int64_t wall_ms, char text[DATE_TEXT_SIZE])
+struct date_text issue_format_date(int64_t wall_ms)
 {
-	snprintf(text, DATE_TEXT_SIZE, "%.*s", DATE_TEXT_SIZE - 1, date_format(wall_ms, "%Y-%m-%d", "?").text);
-	return text;
+	return date_format(wall_ms, "%Y-%m-%d", "?");
 }
 
 static struct shell_word quote_file(const char *folder, const char *name, const char *suffix)
@@ -51,9 +48,9 @@ static void print_summary(const struct issuance *issuance)
 	const char *settings = issue_name_settings(issuance->identity.kind);
 	int64_t end_s = issuance->description.not_after_s, wanted_days = issuance->days ? issuance->days : AUTHORITY_ISSUE_DAYS;
 	bool is_cut = !issuance->options->certificate && end_s < time(NULL) + (wanted_days - 1) * DAY_S;
-	char identity[IDENTITY_TEXT_SIZE], date[DATE_TEXT_SIZE];
+	char identity[IDENTITY_TEXT_SIZE];
 	identity_format_short(&issuance->identity, identity);
-	printf("The certificate of %s is valid until %s%s.\nWrote %s", identity, issue_format_date(end_s * 1000, date), is_cut ? ", when its authority expires" : "",
+	printf("The certificate of %s is valid until %s%s.\nWrote %s", identity, issue_format_date(end_s * 1000).text, is_cut ? ", when its authority expires" : "",
 	       output->path);
 	for (size_t i = 0; output->form != OUTPUT_CERTIFICATE && i < output->count; i++)
 		printf("%s%s", i ? ", " : ": ", output->files[i].name);

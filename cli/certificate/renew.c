@@ -46,10 +46,9 @@ enum err renew_read_chain(const struct renew_job *job, const struct identity *id
 
 void renew_print_result(const pki_certificates *chain)
 {
-	char date[DATE_TEXT_SIZE];
 	struct certificate_summary summary;
 	certificate_summarise(sk_X509_value(chain, 0), &summary);
-	printf("%s renewed, valid until %s\n", summary.identity, issue_format_date(summary.expires_ms, date));
+	printf("%s renewed, valid until %s\n", summary.identity, issue_format_date(summary.expires_ms).text);
 	fflush(stdout);
 }
 
