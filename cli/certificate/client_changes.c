@@ -230,6 +230,8 @@ ADMIN_COMMAND(client_remove_run)(struct admin *admin, const struct options *opti
 	char text[IDENTITY_TEXT_SIZE];
 	if (parse_client(options->operand, &identity, text, complaint) != ERR_OK)
 		return ERR_CONFIG;
+	Craton__CertificateInfo target = CRATON__CERTIFICATE_INFO__INIT;
+	target.identity = text;
 	enum err err = client_facts_fetch(admin, &facts, complaint);
 	if (err == ERR_OK)
 		err = records_require(facts.records->certificate_list, complaint);
@@ -238,7 +240,7 @@ ADMIN_COMMAND(client_remove_run)(struct admin *admin, const struct options *opti
 	if (err == ERR_OK)
 		err = confirm_removal(options, identity.name, complaint);
 	if (err == ERR_OK)
-		err = records_revoke_identity(admin, text, complaint);
+		err = records_revoke(admin, &target, complaint);
 	if (err == ERR_OK) {
 		printf("The certificates of %s are revoked.\n", text);
 		err = remove_from_slots(admin, text, complaint);

@@ -1,5 +1,5 @@
 #include "cli/certificate/records.h"
-#include <stdlib.h>
+#include "wire/encoding/bytes.h"
 
 enum err records_add(struct admin *admin, const X509 *certificate, struct complaint *complaint)
 {
@@ -13,19 +13,12 @@ enum err records_add(struct admin *admin, const X509 *certificate, struct compla
 
 static enum err make_empty_list(Craton__Reply **out, struct complaint *complaint)
 {
-	Craton__Reply *reply = malloc(sizeof *reply);
-	Craton__CertificateListReply *list = malloc(sizeof *list);
-	if (!reply || !list) {
-		free(reply);
-		free(list);
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	}
-	craton__reply__init(reply);
-	craton__certificate_list_reply__init(list);
-	reply->body_case = CRATON__REPLY__BODY_CERTIFICATE_LIST;
-	reply->certificate_list = list;
-	*out = reply;
-	return ERR_OK;
+	Craton__Reply reply = CRATON__REPLY__INIT;
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	reply.body_case = CRATON__REPLY__BODY_CERTIFICATE_LIST;
+	reply.certificate_list = &list;
+	*out = wire_copy(&reply.base);
+	return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 }
 
 enum err records_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
@@ -45,11 +38,4 @@ enum err records_revoke(struct admin *admin, const Craton__CertificateInfo *targ
 {
 	Craton__CertificateInfo body = *target;
 	return admin_mutate_retrying(admin, REQUEST_FOR(certificate_revoke, &body), NULL, complaint);
-}
-
-enum err records_revoke_identity(struct admin *admin, const char *identity, struct complaint *complaint)
-{
-	Craton__CertificateInfo target = CRATON__CERTIFICATE_INFO__INIT;
-	target.identity = (char *)(uintptr_t)identity; /* packing only reads it */
-	return records_revoke(admin, &target, complaint);
 }

@@ -13,8 +13,6 @@ enum err records_fetch(struct admin *admin, Craton__Reply **out, struct complain
 /* ERR_REFUSED, with the remedy, unless the cluster keeps the list. */
 enum err records_require(const Craton__CertificateListReply *list, struct complaint *complaint);
 
-/* Revokes every certificate of an identity such as "client:web", recorded or not. When it returns, no member in contact accepts one. ERR_REFUSED:
- * the cluster's upgrade is not finished, the list is full, or the cluster would lose its majority. */
-enum err records_revoke_identity(struct admin *admin, const char *identity, struct complaint *complaint);
-/* The same for the key of `target`, or without a key for its identity. */
+/* Revokes the key of `target`, or without a key every certificate of its identity, recorded or not. When it returns, no member in contact accepts one.
+ * ERR_REFUSED: the cluster's upgrade is not finished, the list is full, or the cluster would lose its majority. */
 enum err records_revoke(struct admin *admin, const Craton__CertificateInfo *target, struct complaint *complaint);
