@@ -1,6 +1,7 @@
 /* craton certificate revoke, and craton certificate record, which admits a new key under a name that was revoked. */
 #include "base/terminal/prompt.h"
 #include "cli/certificate/revocation.h"
+#include "cli/member/member.h"
 #include "pki/certificate.h"
 #include "wire/transport/identity.h"
 #include <stdio.h>
@@ -37,11 +38,8 @@ static enum err run_task(struct admin *admin, const struct options *options, cer
 
 static bool has_member(const struct certificate_task *task, const struct identity *identity)
 {
-	const Craton__MemberListReply *list = task->members->member_list;
-	for (size_t i = 0; identity->kind == IDENTITY_NODE && i < list->n_members; i++)
-		if (list->members[i]->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED && strcmp(list->members[i]->name, identity->name) == 0)
-			return true;
-	return false;
+	const Craton__Member *member = identity->kind == IDENTITY_NODE ? member_find(task->members->member_list, identity->name) : NULL;
+	return member && member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 }
 
 static enum err confirm_risk(enum revocation_risk risk, const char *identity, struct complaint *complaint)

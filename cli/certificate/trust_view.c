@@ -1,6 +1,7 @@
 #include "cli/certificate/trust_view.h"
 #include "base/path.h"
 #include "cli/certificate/records.h"
+#include "cli/member/member.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/tls_trust.h"
 #include <stdio.h>
@@ -58,19 +59,19 @@ static enum err fetch_state(struct admin_connection *connection, int64_t patienc
 	return err == ERR_OK ? parse_text(member->state->tls_state->authorities, member->name, &member->authorities, &member->complaint) : err;
 }
 
-static bool is_listed_as_revoked(const Craton__MemberListReply *list, const char *name)
+/* NULL unless the list has an admitted member of this name. */
+static const Craton__Member *find_admitted(const Craton__MemberListReply *list, const char *name)
 {
-	for (size_t i = 0; i < list->n_members; i++)
-		if (list->members[i]->is_revoked && list->members[i]->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && strcmp(list->members[i]->name, name) == 0)
-			return true;
-	return false;
+	const Craton__Member *member = member_find(list, name);
+	return member && member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED ? member : NULL;
 }
 
 static void fetch_member(const struct trust_view *view, struct trust_member *member)
 {
 	struct admin *admin = view->admin;
 	struct admin_connection connection;
-	if (is_listed_as_revoked(view->list->member_list, member->name)) {
+	const Craton__Member *listed = find_admitted(view->list->member_list, member->name);
+	if (listed && listed->is_revoked) {
 		complain(&member->complaint, ERR_REFUSED, "%s: " IS_REVOKED, member->name);
 		return;
 	}
@@ -90,20 +91,12 @@ static void fetch_member(const struct trust_view *view, struct trust_member *mem
 	admin_disconnect(&connection);
 }
 
-static bool is_listed(const Craton__MemberListReply *list, const char *name, bool must_be_admitted)
-{
-	for (size_t i = 0; i < list->n_members; i++)
-		if (strcmp(list->members[i]->name, name) == 0 && (!must_be_admitted || list->members[i]->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED))
-			return true;
-	return false;
-}
-
 /* A member of the settings that the list lacks may have joined after the node that gave it was cut off. */
 static void collect_members(struct trust_view *view, const Craton__MemberListReply *list)
 {
 	const struct client_config *config = &view->admin->config;
 	for (size_t i = 0; i < config->member_count; i++)
-		if (is_listed(list, config->members[i].name, true) || !is_listed(list, config->members[i].name, false))
+		if (find_admitted(list, config->members[i].name) || !member_find(list, config->members[i].name))
 			view->members[view->count++] = (struct trust_member){ .name = config->members[i].name, .member = &config->members[i] };
 	for (size_t i = 0; i < list->n_members && view->count < MEMBERS_MAX; i++)
 		if (list->members[i]->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !admin_member(view->admin, list->members[i]->name, NULL))
