@@ -5,7 +5,7 @@
 enum err catalog_open_module(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint)
 {
 	*out = (struct catalog){ .is_inventory = false };
-	return key_session_open_named(options, name, &out->session, complaint);
+	return key_session_open(options, name, &out->session, complaint);
 }
 
 enum err catalog_open(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint)

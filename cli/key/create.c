@@ -323,7 +323,7 @@ COMMAND(key_create_run)(const struct options *options)
 	if (err == ERR_OK)
 		err = read_options(&creation, &complaint);
 	if (err == ERR_OK)
-		err = key_session_open(options, options->slot, &creation.session, &complaint);
+		err = key_session_open(options, NULL, &creation.session, &complaint);
 	if (err == ERR_OK)
 		err = key_session_require_current(&creation.session, &complaint);
 	return finish_command(&creation, err, &complaint);

@@ -96,7 +96,7 @@ enum err master_name_open(const struct options *options, const char *text, bool 
 	*session = (struct key_session){ .p11 = NULL };
 	enum err err = key_name_parse(text, &parsed, complaint);
 	if (err == ERR_OK)
-		err = key_session_open_named(options, &parsed, session, complaint);
+		err = key_session_open(options, &parsed, session, complaint);
 	if (err == ERR_OK && needs_current)
 		err = key_session_require_current(session, complaint);
 	if (err != ERR_OK)

@@ -262,7 +262,7 @@ static enum err run_import(struct import_command *command, struct complaint *com
 	enum err err = options->type ? prepare_secret(command, complaint) : prepare_files(command, complaint);
 	if (err != ERR_OK)
 		return err;
-	err = key_session_open(options, options->slot, &command->session, complaint);
+	err = key_session_open(options, NULL, &command->session, complaint);
 	if (err == ERR_OK && options->from_module)
 		err = prepare_move(command, complaint);
 	if (err == ERR_OK && (command->file.value.set || options->type))

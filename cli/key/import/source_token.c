@@ -83,7 +83,7 @@ enum err source_token_open(const struct options *options, struct source_token *o
 	CK_FUNCTION_LIST *functions = NULL;
 	CK_FLAGS flags = 0;
 	*out = (struct source_token){ .certificates = { .path = options->from_module } };
-	enum err err = key_module_open(options->from_module, &functions, complaint);
+	enum err err = key_module_open(options->from_module, &functions, NULL, complaint);
 	if (err != ERR_OK)
 		return err;
 	CK_RV rv = functions->C_Initialize(NULL);

@@ -91,7 +91,7 @@ static const char *find_library(const char *given, char path[PATH_MAX])
 	return installation_find_library(path, PATH_MAX) ? path : "/usr/lib/craton/" LIBRARY_NAME; /* the package's */
 }
 
-static enum err open_library(const char *path, CK_FUNCTION_LIST **out, const struct craton_functions **craton, struct complaint *complaint)
+enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, const struct craton_functions **craton, struct complaint *complaint)
 {
 	CK_C_GetFunctionList get_list = NULL;
 	void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
@@ -103,11 +103,6 @@ static enum err open_library(const char *path, CK_FUNCTION_LIST **out, const str
 	if (craton)
 		*craton = key_slot_find_interface(library);
 	return ERR_OK;
-}
-
-enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, struct complaint *complaint)
-{
-	return open_library(path, out, NULL, complaint);
 }
 
 static enum err initialise_library(CK_FUNCTION_LIST *functions, const struct module_settings *settings, struct complaint *complaint)
@@ -139,7 +134,7 @@ enum err key_module_load(const char *given, const struct module_settings *settin
 	char beside[PATH_MAX];
 	const char *path = find_library(given, beside);
 	CK_FUNCTION_LIST *functions = NULL;
-	enum err err = open_library(path, &functions, craton, complaint);
+	enum err err = key_module_open(path, &functions, craton, complaint);
 	if (err != ERR_OK || !functions)
 		return complain(complaint, ERR_CONFIG, "%s; install " LIBRARY_NAME ", or name it with --module", complaint->text);
 	err = initialise_library(functions, settings, complaint);

@@ -8,8 +8,8 @@
  * loaded; C_Finalize is the caller's. The environment is as before afterwards. *craton is NULL for a library of release 0.3.0 or earlier. */
 enum err key_module_load(const char *given, const struct module_settings *settings, CK_FUNCTION_LIST **out, const struct craton_functions **craton,
                          struct complaint *complaint);
-/* Loads any module, and does not initialise it. ERR_CONFIG. */
-enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, struct complaint *complaint);
+/* Loads any module, and does not initialise it. `craton` may be NULL. ERR_CONFIG. */
+enum err key_module_open(const char *path, CK_FUNCTION_LIST **out, const struct craton_functions **craton, struct complaint *complaint);
 
 #define KEY_POST_QUANTUM_REMEDY \
 	"`craton status` shows the members, and docs/post-quantum.md how to add tokens and upgrade nodes for it"

@@ -58,21 +58,6 @@ static enum err log_in(const struct key_session *session, const char *file, stru
 	return key_explain(rv, complaint, "the login to slot %lu \"%s\" failed", session->slot, session->slot_label);
 }
 
-static enum err open_without_login(const struct options *options, const char *slot_name, struct key_session *out, struct complaint *complaint)
-{
-	*out = (struct key_session){ .p11 = NULL };
-	enum err err = module_settings_find(options, slot_name, &out->settings, complaint);
-	if (err == ERR_OK)
-		err = key_module_load(options->module, &out->settings, &out->p11, &out->craton, complaint);
-	return err == ERR_OK ? open_slot(out, complaint) : err;
-}
-
-enum err key_session_open(const struct options *options, const char *slot_name, struct key_session *out, struct complaint *complaint)
-{
-	enum err err = open_without_login(options, slot_name, out, complaint);
-	return err == ERR_OK ? log_in(out, options->pin_file, complaint) : err;
-}
-
 /* The slot for module_settings_find: options->slot, else that of the URI, else NULL. A number is written to `text`. */
 static const char *name_slot(const struct options *options, const struct key_name *name, char text[24])
 {
@@ -82,10 +67,15 @@ static const char *name_slot(const struct options *options, const struct key_nam
 	return name->has_slot_id ? text : name->token.is_set ? name->token.data : NULL;
 }
 
-enum err key_session_open_named(const struct options *options, const struct key_name *name, struct key_session *out, struct complaint *complaint)
+enum err key_session_open(const struct options *options, const struct key_name *name, struct key_session *out, struct complaint *complaint)
 {
 	char number[24];
-	enum err err = open_without_login(options, name_slot(options, name, number), out, complaint);
+	*out = (struct key_session){ .p11 = NULL };
+	enum err err = module_settings_find(options, name_slot(options, name, number), &out->settings, complaint);
+	if (err == ERR_OK)
+		err = key_module_load(options->module, &out->settings, &out->p11, &out->craton, complaint);
+	if (err == ERR_OK)
+		err = open_slot(out, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (name && !key_name_fits_slot(name, out->slot, out->slot_label, out->serial))

@@ -21,12 +21,9 @@ struct key_session {
 /* The session as the module `keys` takes it. */
 #define KEY_SLOT(session) (&(const struct key_slot){ (session)->p11, (session)->craton, (session)->handle })
 
-/* Uses --conf, --module and --pin-file; without the last, $CRATON_PIN or the terminal. `slot_name`: as in module_settings_find, usually
- * options->slot. Close the session after an error, too. */
-enum err key_session_open(const struct options *options, const char *slot_name, struct key_session *out, struct complaint *complaint);
-/* The same on options->slot, else on the slot that a URI names; ERR_CONFIG if the URI does not fit the slot. Its pin-source stands in for
- * --pin-file. `name` may be NULL. */
-enum err key_session_open_named(const struct options *options, const struct key_name *name, struct key_session *out, struct complaint *complaint);
+/* Uses --conf and --module. The slot is that of --slot, the URI or the settings; ERR_CONFIG if the URI does not fit it. The PIN comes from --pin-file,
+ * the URI's pin-source, $CRATON_PIN or the terminal. `name` may be NULL. Close the session after an error, too. */
+enum err key_session_open(const struct options *options, const struct key_name *name, struct key_session *out, struct complaint *complaint);
 void key_session_close(struct key_session *session);
 
 /* For a command that acts on what it reads: waits for a majority, after which the session sees all earlier changes. */

@@ -107,7 +107,7 @@ static enum err unwrap_file(const struct options *options, const struct wrapped_
 	struct name_part label;
 	struct unwrapped result = { .plain = NULL };
 	enum err err = options->operand ? master_name_open(options, options->operand, false, &session, &label, complaint)
-	                                : key_session_open(options, options->slot, &session, complaint);
+	                                : key_session_open(options, NULL, &session, complaint);
 	if (err == ERR_OK)
 		err = name_input(wrap_decrypt(&session, options->operand ? label.data : NULL, file, &result, complaint), complaint);
 	key_session_close(&session);
