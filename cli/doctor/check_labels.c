@@ -71,12 +71,12 @@ void doctor_check_labels(struct doctor *doctor, const struct options *options)
 {
 	struct finding *finding = findings_add(&doctor->findings, "labels", "");
 	struct complaint complaint = { "out of memory" };
-	struct attribute_list match = { 0 };
+	const CK_ATTRIBUTE match = KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY);
 	struct catalog catalog;
 	enum err err = open_slot(doctor, *options, &catalog, &complaint);
 	struct label_search search = { .deadline = deadline_in(READING_MS_MAX) };
-	if (err == ERR_OK && (err = attribute_list_set_ulong(&match, CKA_CLASS, CKO_SECRET_KEY)) == ERR_OK)
-		err = catalog_walk(&catalog, &(struct catalog_query){ .slot = doctor->slot->slot, .match = &match }, add_key, &search, &complaint);
+	if (err == ERR_OK)
+		err = catalog_walk(&catalog, &(struct catalog_query){ .slot = doctor->slot->slot, .match = &match, .match_count = 1 }, add_key, &search, &complaint);
 	finding_set(finding, err == ERR_OK ? FINDING_OK : FINDING_SKIPPED, "%s", err == ERR_OK ? "no two secret keys have the same label" : complaint.text);
 	if (search.count) {
 		qsort(search.keys, search.count, sizeof *search.keys, compare_keys);
@@ -85,6 +85,5 @@ void doctor_check_labels(struct doctor *doctor, const struct options *options)
 	for (size_t i = 0; i < search.count; i++)
 		free(search.keys[i].label);
 	free(search.keys);
-	attribute_list_finish(&match);
 	catalog_close(&catalog);
 }

@@ -95,23 +95,7 @@ enum err catalog_walk(struct catalog *catalog, const struct catalog_query *query
 enum err catalog_visit_object(struct catalog *catalog, const struct key_object *object, catalog_visitor *visit, void *context, struct complaint *complaint)
 {
 	char text[ID_TEXT_SIZE];
-	struct attribute_list match = { 0 };
 	id_text(&object->id, text);
-	enum err err = attribute_list_set(&match, CKA_UNIQUE_ID, text, ID_TEXT_SIZE - 1);
-	if (err == ERR_OK)
-		err = catalog_walk(catalog, &(struct catalog_query){ .slot = object->slot, .match = &match }, visit, context, complaint);
-	attribute_list_finish(&match);
-	return err;
-}
-
-enum err catalog_walk_masters(struct catalog *catalog, struct catalog_query query, const CK_ATTRIBUTE *template, size_t count, catalog_visitor *visit,
-                              void *context, struct complaint *complaint)
-{
-	struct attribute_list match = { 0 };
-	bool is_built = attributes_from_template(template, count, &match) == CKR_OK && attribute_list_set_ulong(&match, CKA_CLASS, CKO_SECRET_KEY) == ERR_OK &&
-	                attribute_list_set_ulong(&match, CKA_KEY_TYPE, CKK_AES) == ERR_OK && attribute_list_set_bool(&match, CKA_PRIVATE, true) == ERR_OK;
-	query.match = &match;
-	enum err err = is_built ? catalog_walk(catalog, &query, visit, context, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
-	attribute_list_finish(&match);
-	return err;
+	const struct catalog_query query = { .slot = object->slot, .match = &(CK_ATTRIBUTE)KEY_ATTRIBUTE_TEXT(CKA_UNIQUE_ID, text), .match_count = 1 };
+	return catalog_walk(catalog, &query, visit, context, complaint);
 }

@@ -37,11 +37,15 @@ const char *catalog_get_slot_label(const struct catalog *catalog, uint32_t slot)
 /* Says on stderr if the histories that were read may lack something. */
 void catalog_print_doubts(const struct catalog *catalog);
 
+/* The attributes by which a query finds the versions of master keys. */
+#define CATALOG_MASTER_KEYS KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), KEY_ATTRIBUTE_NUMBER(CKA_KEY_TYPE, CKK_AES), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true)
+
 struct catalog_query {
-	uint32_t slot;                      /* 0: all */
-	const struct attribute_list *match; /* NULL: all objects, in the order of creation */
-	bool is_destroyed;                  /* the objects in their grace period instead */
-	size_t count_max;                   /* for each slot; 0: no limit */
+	uint32_t slot;             /* 0: all */
+	const CK_ATTRIBUTE *match;
+	size_t match_count;        /* 0: all objects, in the order of creation */
+	bool is_destroyed;         /* the objects in their grace period instead */
+	size_t count_max;          /* for each slot; 0: no limit */
 };
 /* May take the object with key_object_move, and may begin another walk. An error ends the walk. */
 typedef enum err catalog_visitor(void *context, struct key_object *object, struct complaint *complaint);
@@ -49,9 +53,6 @@ typedef enum err catalog_visitor(void *context, struct key_object *object, struc
 enum err catalog_walk(struct catalog *catalog, const struct catalog_query *query, catalog_visitor *visit, void *context, struct complaint *complaint);
 /* Visits the object, which may be from another catalog, as this one has it now; not at all if it is destroyed. */
 enum err catalog_visit_object(struct catalog *catalog, const struct key_object *object, catalog_visitor *visit, void *context, struct complaint *complaint);
-/* A walk of the private AES keys that match `template` instead of query->match. */
-enum err catalog_walk_masters(struct catalog *catalog, struct catalog_query query, const CK_ATTRIBUTE *template, size_t count, catalog_visitor *visit,
-                              void *context, struct complaint *complaint);
 
 /* ---- for catalog.c */
 

@@ -42,65 +42,62 @@ enum err catalog_open_current(const struct options *options, struct catalog *out
 	return open_inventory(options, true, out, complaint);
 }
 
-struct walk {
-	struct catalog *catalog;
-	const struct catalog_query *query;
-	catalog_visitor *visit;
-	void *context;
-	struct complaint *complaint;
-};
-
-static enum err visit_entry(const struct walk *walk, Craton__InventoryEntry *entry)
+/* The object takes the entry's attributes and history. */
+static struct key_object take_entry(Craton__InventoryEntry *entry, bool is_destroyed)
 {
 	struct key_object object = { .slot = entry->slot, .place = entry->place, .attributes = { entry->attributes, entry->n_attributes }, .history = entry->history,
-		                     .is_destroyed = walk->query->is_destroyed, .destroyed_ms = entry->destroyed_ms, .expires_ms = entry->expires_ms,
+		                     .is_destroyed = is_destroyed, .destroyed_ms = entry->destroyed_ms, .expires_ms = entry->expires_ms,
 		                     .is_alone = entry->is_alone, .backup_state = entry->in_backup };
 	id_from_bytes(&object.id, entry->id.data, entry->id.len);
 	entry->attributes = NULL;
 	entry->n_attributes = 0;
 	entry->history = NULL;
-	enum err err = walk->visit(walk->context, &object, walk->complaint);
-	key_object_finish(&object);
-	return err;
+	return object;
 }
 
-static enum err walk_slot(const struct walk *walk, uint32_t slot)
+static enum err walk_slot(struct catalog *catalog, uint32_t slot, const struct catalog_query *query, catalog_visitor *visit, void *context,
+                          struct complaint *complaint)
 {
-	const struct catalog_query *query = walk->query;
+	struct attribute_list match;
+	if (attributes_from_template(query->match, query->match_count, &match) != CKR_OK)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	Craton__InventoryRequest body = CRATON__INVENTORY_REQUEST__INIT;
 	struct id after_id = { { 0 } };
 	size_t left = query->count_max ? query->count_max : SIZE_MAX;
 	body.subject = query->is_destroyed ? CRATON__INVENTORY_SUBJECT__INVENTORY_DESTROYED : CRATON__INVENTORY_SUBJECT__INVENTORY_OBJECTS;
 	body.slot = slot;
-	body.match = query->match ? query->match->items : NULL;
-	body.n_match = query->match ? query->match->count : 0;
+	body.match = match.items;
+	body.n_match = match.count;
 	body.after_id = (ProtobufCBinaryData){ ID_SIZE, after_id.bytes };
 	enum err err = ERR_OK;
 	for (bool has_more = true; err == ERR_OK && has_more && left;) {
 		Craton__Reply *reply = NULL;
 		body.count_max = left < UINT32_MAX ? (uint32_t)left : 0;
-		err = fetch_page(walk->catalog, &body, &reply, walk->complaint);
+		err = fetch_page(catalog, &body, &reply, complaint);
 		if (err != ERR_OK)
-			return err;
+			break;
 		const Craton__InventoryPage *page = reply->inventory;
-		for (size_t i = 0; err == ERR_OK && left && i < page->n_entries; i++, left--)
-			err = visit_entry(walk, page->entries[i]);
+		for (size_t i = 0; err == ERR_OK && left && i < page->n_entries; i++, left--) {
+			struct key_object object = take_entry(page->entries[i], query->is_destroyed);
+			err = visit(context, &object, complaint);
+			key_object_finish(&object);
+		}
 		has_more = page->more;
 		body.after = page->after;
 		id_from_bytes(&after_id, page->after_id.data, page->after_id.len);
 		reply_free(reply);
 	}
+	attribute_list_finish(&match);
 	return err;
 }
 
 enum err catalog_walk_inventory(struct catalog *catalog, const struct catalog_query *query, catalog_visitor *visit, void *context, struct complaint *complaint)
 {
-	const struct walk walk = { catalog, query, visit, context, complaint };
 	const Craton__SlotListReply *slots = catalog->slots->inventory->slots;
-	if (query->slot || (!query->match && !query->is_destroyed))
-		return walk_slot(&walk, query->slot);
+	if (query->slot || (!query->match_count && !query->is_destroyed))
+		return walk_slot(catalog, query->slot, query, visit, context, complaint);
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < slots->n_list; i++)
-		err = walk_slot(&walk, slots->list[i]->slot);
+		err = walk_slot(catalog, slots->list[i]->slot, query, visit, context, complaint);
 	return err;
 }

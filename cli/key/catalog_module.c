@@ -47,22 +47,12 @@ static CK_RV read_object(const struct key_session *session, struct key_object *o
 	return rv != CKR_OK || id_parse(&object->id, text) ? rv : CKR_ATTRIBUTE_TYPE_INVALID;
 }
 
-static CK_RV find_handles(const struct key_session *session, const struct attribute_list *match, struct key_handles *out)
-{
-	CK_ATTRIBUTE *template = NULL;
-	CK_ULONG count = 0;
-	CK_RV rv = match ? attributes_to_template(match, &template, &count) : CKR_OK;
-	if (rv == CKR_OK)
-		rv = key_slot_find(KEY_SLOT(session), template, count, out);
-	free(template);
-	return rv;
-}
-
 enum err catalog_walk_module(const struct key_session *session, const struct catalog_query *query, catalog_visitor *visit, void *context,
                              struct complaint *complaint)
 {
-	struct key_handles handles = { .list = NULL };
-	enum err err = key_explain(find_handles(session, query->match, &handles), complaint, "the slot cannot be searched");
+	struct key_handles handles;
+	enum err err = key_explain(key_slot_find(KEY_SLOT(session), (CK_ATTRIBUTE *)query->match, query->match_count, &handles), complaint,
+	                           "the slot cannot be searched");
 	for (size_t i = 0; err == ERR_OK && i < handles.count && (!query->count_max || i < query->count_max); i++) {
 		struct key_object object = { .slot = (uint32_t)session->slot, .place = i, .handle = handles.list[i] };
 		CK_RV rv = read_object(session, &object);

@@ -64,8 +64,8 @@ enum err key_lookup_relatives(struct catalog *catalog, const struct key_object *
 		link = attribute_list_get(&object->attributes, key_object_bytes(object, CKA_MODULUS).size ? CKA_MODULUS : CKA_PUBLIC_KEY_INFO);
 	if (object->is_alone || !link || link->value.len == 0)
 		return ERR_OK;
-	Craton__Attribute copy = *link, *items[] = { &copy };
-	const struct catalog_query query = { object->slot, &(struct attribute_list){ items, 1 }, object->is_destroyed, count_max };
+	const CK_ATTRIBUTE match = { link->type, link->value.data, link->value.len };
+	const struct catalog_query query = { object->slot, &match, 1, object->is_destroyed, count_max };
 	return catalog_walk(catalog, &query, visit, context, complaint);
 }
 
@@ -98,14 +98,11 @@ static enum err walk_filters(struct lookup *lookup, size_t first, bool needs_pin
 	const struct key_search *search = lookup->search;
 	enum err err = ERR_OK;
 	for (size_t i = first; err == ERR_OK && i < search->name->filter_count; i++) {
-		struct attribute_list match = { 0 };
 		struct key_template template;
 		key_name_fill_template(search->name, i, &template);
 		template.attributes[template.count] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true);
-		err = attributes_from_template(template.attributes, template.count + needs_pin, &match) == CKR_OK ? ERR_OK : report_no_memory(complaint);
-		if (err == ERR_OK)
-			err = catalog_walk(lookup->catalog, &(struct catalog_query){ search->slot, &match, search->is_destroyed, 0 }, add_match, lookup, complaint);
-		attribute_list_finish(&match);
+		const struct catalog_query query = { search->slot, template.attributes, template.count + needs_pin, search->is_destroyed, 0 };
+		err = catalog_walk(lookup->catalog, &query, add_match, lookup, complaint);
 	}
 	return err;
 }
@@ -139,13 +136,12 @@ static bool may_have_renamed(const struct lookup *lookup)
 static enum err walk_renamed(struct lookup *lookup, struct complaint *complaint)
 {
 	const struct key_filter *filter = &lookup->search->name->filters[0];
-	const struct catalog_query query = { .slot = lookup->search->slot, .is_destroyed = lookup->search->is_destroyed };
 	struct version_label first = version_label_format(filter->label.data, 0, NULL);
-	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_TEXT(CKA_LABEL, first.text), { CKA_ID, (void *)filter->id.data, filter->id.size } };
-	size_t count = filter->id.is_set ? 2 : 1;
-	enum err err = catalog_walk_masters(lookup->catalog, query, template, count, add_renamed, lookup, complaint);
-	template[0] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED, true);
-	return err == ERR_OK ? catalog_walk_masters(lookup->catalog, query, template, count, add_renamed, lookup, complaint) : err;
+	CK_ATTRIBUTE match[] = { KEY_ATTRIBUTE_TEXT(CKA_LABEL, first.text), CATALOG_MASTER_KEYS, { CKA_ID, (void *)filter->id.data, filter->id.size } };
+	const struct catalog_query query = { lookup->search->slot, match, COUNT(match) - !filter->id.is_set, lookup->search->is_destroyed, 0 };
+	enum err err = catalog_walk(lookup->catalog, &query, add_renamed, lookup, complaint);
+	match[0] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED, true);
+	return err == ERR_OK ? catalog_walk(lookup->catalog, &query, add_renamed, lookup, complaint) : err;
 }
 
 static enum err find_matches(struct lookup *lookup, struct complaint *complaint)

@@ -37,8 +37,8 @@ static enum err look_for_versions(struct catalog *catalog, const struct key_obje
 	*cache = (struct version_cache){ .is_listing = cache->is_listing, .sample = { .slot = object->slot } };
 	if (attribute_list_copy(&cache->sample.attributes, object->attributes.items, object->attributes.count) != ERR_OK)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	return catalog_walk_masters(catalog, (struct catalog_query){ .slot = object->slot, .count_max = KEY_MATCHES_MAX },
-	                            &(CK_ATTRIBUTE){ CKA_LABEL, (void *)name.data, name.size }, 1, note_version, cache, complaint);
+	const CK_ATTRIBUTE match[] = { { CKA_LABEL, (void *)name.data, name.size }, CATALOG_MASTER_KEYS };
+	return catalog_walk(catalog, &(struct catalog_query){ object->slot, KEY_TEMPLATE(match), false, KEY_MATCHES_MAX }, note_version, cache, complaint);
 }
 
 /* A key that was made only to decrypt, verify or derive is active. */

@@ -71,15 +71,15 @@ static enum err warn_of_namesake(void *context, struct key_object *object, struc
 /* The label was free while the key was destroyed. */
 static void warn_of_namesakes(struct catalog *catalog, const struct key_object *owner)
 {
-	const Craton__Attribute *label = attribute_list_get(&owner->attributes, CKA_LABEL), *class = attribute_list_get(&owner->attributes, CKA_CLASS);
-	if (!label || !label->value.len || !class)
+	struct bytes label = key_object_bytes(owner, CKA_LABEL);
+	if (!label.size)
 		return;
 	struct namesakes namesakes = { .owner = owner };
-	Craton__Attribute copies[] = { *class, *label }, *items[] = { &copies[0], &copies[1] };
-	const struct catalog_query query = { .slot = owner->slot, .match = &(struct attribute_list){ items, 2 }, .count_max = NAMESAKES_MAX };
+	const CK_ATTRIBUTE match[] = { KEY_ATTRIBUTE_NUMBER(CKA_CLASS, key_object_class(owner)), { CKA_LABEL, (void *)label.data, label.size } };
+	const struct catalog_query query = { owner->slot, KEY_TEMPLATE(match), false, NAMESAKES_MAX };
 	catalog_walk(catalog, &query, warn_of_namesake, &namesakes, &(struct complaint){ "" });
 	char name[KEY_NAME_SIZE_MAX + 1];
-	snprintf(name, sizeof name, "%.*s", (int)key_object_name(owner).size, (const char *)label->value.data);
+	snprintf(name, sizeof name, "%.*s", (int)key_object_name(owner).size, (const char *)label.data);
 	if (namesakes.has_version)
 		fprintf(stderr, "craton: several versions have one label, so Java cannot open the slot; `craton key convert %s` renames all but the newest\n",
 		        shell_word_quote(name).text);
