@@ -3,44 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const CK_ATTRIBUTE_TYPE read_types[] = { KEY_INVENTORY_ATTRIBUTES };
-#define TYPE_COUNT (sizeof read_types / sizeof *read_types)
-
-/* Leaves the attributes that the object has, each with memory for its value. */
-static CK_RV prepare_template(const struct key_session *session, CK_OBJECT_HANDLE handle, CK_ATTRIBUTE template[TYPE_COUNT], size_t *count)
-{
-	for (size_t i = 0; i < TYPE_COUNT; i++)
-		template[i] = (CK_ATTRIBUTE){ read_types[i], NULL, 0 };
-	CK_RV rv = key_slot_read(KEY_SLOT(session), handle, template, TYPE_COUNT);
-	for (size_t i = 0; rv == CKR_OK && i < TYPE_COUNT; i++) {
-		if (template[i].ulValueLen == CK_UNAVAILABLE_INFORMATION)
-			continue;
-		CK_ATTRIBUTE *kept = &template[(*count)++];
-		*kept = template[i];
-		kept->pValue = malloc(kept->ulValueLen + 1);
-		rv = kept->pValue ? CKR_OK : CKR_HOST_MEMORY;
-	}
-	return rv;
-}
-
-static CK_RV read_attributes(const struct key_session *session, CK_OBJECT_HANDLE handle, struct attribute_list *out)
-{
-	CK_ATTRIBUTE template[TYPE_COUNT];
-	size_t count = 0;
-	CK_RV rv = prepare_template(session, handle, template, &count);
-	if (rv == CKR_OK)
-		rv = session->p11->C_GetAttributeValue(session->handle, handle, template, count);
-	if (rv == CKR_OK)
-		rv = attributes_from_template(template, count, out);
-	for (size_t i = 0; i < count; i++)
-		free(template[i].pValue);
-	return rv;
-}
-
 static CK_RV read_object(const struct key_session *session, struct key_object *object)
 {
+	static const CK_ATTRIBUTE_TYPE types[] = { KEY_INVENTORY_ATTRIBUTES };
 	char text[ID_TEXT_SIZE] = "";
-	CK_RV rv = read_attributes(session, object->handle, &object->attributes);
+	CK_RV rv = key_session_read(session, object->handle, KEY_TEMPLATE(types), &object->attributes);
 	struct bytes unique_id = key_object_bytes(object, CKA_UNIQUE_ID);
 	if (unique_id.size < sizeof text)
 		memcpy(text, unique_id.data, unique_id.size);

@@ -187,18 +187,14 @@ static CK_RV choose_pair_id(const struct key_session *session, CK_OBJECT_HANDLE 
 {
 	enum key_layout layout = key_type_find(type)->layout;
 	CK_ATTRIBUTE_TYPE part = layout == KEY_LAYOUT_RSA ? CKA_MODULUS : layout == KEY_LAYOUT_CURVE ? CKA_EC_POINT : CKA_VALUE;
-	struct attribute_list attributes = { 0 };
-	struct buf value;
-	buf_init(&value, ATTRIBUTE_SIZE_MAX);
-	CK_RV rv = key_session_read(session, public_key, part, &value);
-	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE(CKA_KEY_TYPE, type), { part, value.data, value.size } };
-	if (rv == CKR_OK)
-		rv = value.size > 3 ? attributes_from_template(KEY_TEMPLATE(template), &attributes) : CKR_ATTRIBUTE_VALUE_INVALID;
+	struct attribute_list attributes;
+	CK_RV rv = key_session_read(session, public_key, (CK_ATTRIBUTE_TYPE[]){ CKA_KEY_TYPE, part }, 2, &attributes);
+	if (rv == CKR_OK && attribute_list_bytes(&attributes, part).size <= 3)
+		rv = CKR_ATTRIBUTE_VALUE_INVALID;
 	out->size = KEY_DEFAULT_ID_SIZE;
 	if (rv == CKR_OK)
 		key_parts_choose_id(&attributes, out->bytes);
 	attribute_list_finish(&attributes);
-	buf_finish(&value);
 	return rv;
 }
 

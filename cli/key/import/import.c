@@ -52,14 +52,13 @@ static CK_RV search_by_public_key(struct import_round *round, const Craton__Attr
 {
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_PUBLIC_KEY), { part->type, part->value.data, part->value.len } };
 	struct key_handles found;
-	struct buf id;
-	buf_init(&id, ATTRIBUTE_SIZE_MAX);
 	CK_RV rv = key_slot_find(KEY_SLOT(round->session), KEY_TEMPLATE(template), &found);
 	for (size_t i = 0; rv == CKR_OK && i < found.count; i++) {
-		rv = key_session_read(round->session, found.list[i], CKA_ID, &id);
-		rv = rv == CKR_OK ? search_by(round, CKA_ID, (struct bytes){ id.data, id.size }) : rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
+		struct attribute_list key;
+		rv = key_session_read(round->session, found.list[i], &(CK_ATTRIBUTE_TYPE){ CKA_ID }, 1, &key);
+		rv = rv == CKR_OK ? search_by(round, CKA_ID, attribute_list_bytes(&key, CKA_ID)) : rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
+		attribute_list_finish(&key);
 	}
-	buf_finish(&id);
 	free(found.list);
 	return rv == CKR_OK && part->type == CKA_MODULUS ? search_by(round, CKA_MODULUS, attribute_bytes(part)) : rv;
 }

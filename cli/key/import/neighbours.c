@@ -5,30 +5,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-static CK_RV add_native(struct attribute_list *out, CK_ATTRIBUTE_TYPE type, const struct buf *value)
-{
-	struct attribute_list one = { 0 };
-	CK_RV rv = attributes_from_template(&(CK_ATTRIBUTE){ type, value->data, value->size }, 1, &one);
-	if (rv == CKR_OK && attribute_list_set_all(out, &one) != ERR_OK)
-		rv = CKR_HOST_MEMORY;
-	attribute_list_finish(&one);
-	return rv;
-}
-
 /* One at a time, since some modules stop at the first attribute that they lack. */
 CK_RV neighbours_read(const struct key_session *session, CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out)
 {
-	struct buf value;
 	CK_RV rv = CKR_OK;
-	buf_init(&value, ATTRIBUTE_SIZE_MAX);
 	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
-		rv = key_session_read(session, handle, types[i], &value);
-		if (rv == CKR_OK && value.size)
-			rv = add_native(out, types[i], &value);
-		else if (rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE)
-			rv = CKR_OK;
+		struct attribute_list one;
+		rv = key_session_read(session, handle, &types[i], 1, &one);
+		if (rv == CKR_OK || rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE)
+			rv = attribute_list_rv(attribute_list_set_all(out, &one));
+		attribute_list_finish(&one);
 	}
-	buf_finish(&value);
 	return rv;
 }
 

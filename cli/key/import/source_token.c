@@ -177,16 +177,16 @@ static CK_RV read_certificates(struct source_token *token, CK_ATTRIBUTE_TYPE typ
 {
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_CERTIFICATE), { type, (void *)wanted.data, wanted.size } };
 	struct key_handles found;
-	struct buf value;
-	buf_init(&value, KEY_FILE_SIZE_MAX);
 	CK_RV rv = key_slot_find(KEY_SLOT(&token->session), KEY_TEMPLATE(template), &found);
 	for (size_t i = 0; rv == CKR_OK && i < found.count; i++) {
-		rv = key_session_read(&token->session, found.list[i], CKA_VALUE, &value);
+		struct attribute_list object;
+		rv = key_session_read(&token->session, found.list[i], &(CK_ATTRIBUTE_TYPE){ CKA_VALUE }, 1, &object);
+		struct bytes value = attribute_list_bytes(&object, CKA_VALUE);
 		X509 *certificate = value.size ? d2i_X509(NULL, &(const unsigned char *){ value.data }, (long)value.size) : NULL;
 		if (certificate && key_file_add_certificate(&token->certificates, certificate, NULL) != ERR_OK)
 			rv = CKR_BUFFER_TOO_SMALL;
+		attribute_list_finish(&object);
 	}
-	buf_finish(&value);
 	free(found.list);
 	return rv;
 }

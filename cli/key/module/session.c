@@ -126,16 +126,37 @@ enum err key_label_check(const char *label, struct complaint *complaint)
 
 /* ---- objects */
 
-CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, struct buf *out)
+/* Leaves the attributes that have a value, each with memory for it. */
+static CK_RV prepare_template(CK_ATTRIBUTE *template, size_t count, size_t *kept)
 {
-	CK_ATTRIBUTE attribute = { type, NULL, 0 };
-	buf_reset(out);
-	CK_RV rv = session->p11->C_GetAttributeValue(session->handle, object, &attribute, 1);
-	if (rv != CKR_OK || !attribute.ulValueLen)
-		return rv;
-	if (!(attribute.pValue = buf_extend(out, attribute.ulValueLen)))
-		return CKR_BUFFER_TOO_SMALL;
-	rv = session->p11->C_GetAttributeValue(session->handle, object, &attribute, 1);
-	out->size = rv == CKR_OK ? attribute.ulValueLen : 0;
+	for (size_t i = 0; i < count; i++) {
+		CK_ULONG size = template[i].ulValueLen;
+		if (size == 0 || size == CK_UNAVAILABLE_INFORMATION)
+			continue;
+		if (size > ATTRIBUTE_SIZE_MAX)
+			return CKR_BUFFER_TOO_SMALL;
+		template[*kept] = (CK_ATTRIBUTE){ template[i].type, malloc(size), size };
+		if (!template[(*kept)++].pValue)
+			return CKR_HOST_MEMORY;
+	}
+	return CKR_OK;
+}
+
+CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object, const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out)
+{
+	CK_ATTRIBUTE template[ATTRIBUTES_MAX];
+	size_t kept = 0;
+	*out = (struct attribute_list){ 0 };
+	for (size_t i = 0; i < count; i++)
+		template[i] = (CK_ATTRIBUTE){ types[i], NULL, 0 };
+	CK_RV rv = key_slot_read(KEY_SLOT(session), object, template, count);
+	if (rv == CKR_OK)
+		rv = prepare_template(template, count, &kept);
+	if (rv == CKR_OK && kept)
+		rv = session->p11->C_GetAttributeValue(session->handle, object, template, kept);
+	if (rv == CKR_OK)
+		rv = attributes_from_template(template, kept, out);
+	for (size_t i = 0; i < kept; i++)
+		free(template[i].pValue);
 	return rv;
 }

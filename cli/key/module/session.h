@@ -1,11 +1,10 @@
 /* A read/write session on the slot of a `craton key` command, logged in as the user. Functions that return CK_RV leave the message to
  * key_explain. */
 #pragma once
-#include "base/buf.h"
-#include "base/crypto/digest.h"
 #include "cli/key/module/module.h"
 #include "cli/key/name.h"
 #include "keys/slot.h"
+#include "wire/encoding/attributes.h"
 
 #define KEY_LABEL_SIZE_MAX 255 /* bytes, of a label that these commands give to a key */
 
@@ -34,5 +33,5 @@ void key_session_warn_if_stale(const struct key_session *session);
 /* For a label that is about to be given to a key: not empty, not too long, no control characters, and no URI. ERR_CONFIG. */
 enum err key_label_check(const char *label, struct complaint *complaint);
 
-/* Replaces the contents of `out` with the value. CKR_BUFFER_TOO_SMALL beyond out->size_max. */
-CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, struct buf *out);
+/* Those of at most ATTRIBUTES_MAX `types` that the object has, shows and has not left empty. `out` is empty after an error. */
+CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object, const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out);
