@@ -22,7 +22,7 @@ cli_sources = files(
   'key/import/chain.c', 'key/import/command.c', 'key/import/import.c', 'key/import/key_parts.c', 'key/import/neighbours.c',
   'key/import/objects.c', 'key/import/placement.c', 'key/import/source_token.c',
   'key/import/certificates.c', 'key/import/secret_key.c', 'key/import/transport.c',
-  'key/catalog.c', 'key/catalog_inventory.c', 'key/catalog_module.c', 'key/describe.c', 'key/destroy.c', 'key/list.c', 'key/lookup.c', 'key/object.c',
+  'key/catalog.c', 'key/describe.c', 'key/destroy.c', 'key/list.c', 'key/lookup.c', 'key/object.c',
   'key/retire.c', 'key/show.c', 'key/show_records.c', 'key/show_public.c', 'key/state.c',
   'member/leadership.c', 'member/member.c', 'member/member_admission.c', 'member/member_code.c', 'member/member_commands.c',
   'member/member_settings.c', 'member/move_check.c', 'member/spare.c',

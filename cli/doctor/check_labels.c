@@ -33,13 +33,13 @@ static enum err add_key(void *context, struct key_object *object, struct complai
 /* An administrator's settings may be those of another cluster. */
 static enum err open_slot(const struct doctor *doctor, struct options options, struct catalog *out, struct complaint *complaint)
 {
-	enum err err = catalog_open_inventory(&options, out, complaint);
+	enum err err = catalog_open(&options, CATALOG_INVENTORY, NULL, out, complaint);
 	for (size_t i = 0; err == ERR_OK && i < out->slots->inventory->slots->n_list; i++)
 		if (strcmp(out->slots->inventory->slots->list[i]->serial, doctor->slot->serial) == 0)
 			return ERR_OK;
 	catalog_close(out);
 	options.conf = doctor->config.file;
-	return options.pin ? catalog_open_module(&options, NULL, out, complaint)
+	return options.pin ? catalog_open(&options, CATALOG_MODULE, NULL, out, complaint)
 	                   : complain(complaint, ERR_REFUSED, "`craton doctor --login` checks that Java can open the slot");
 }
 

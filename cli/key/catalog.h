@@ -17,16 +17,17 @@ struct catalog {
 	struct key_session session;
 };
 
-/* Close the catalog after an error, too, and do not move it. `name` may be NULL; a URI's slot and pin-source count as options. */
-
-/* Has all members propose their counts of uses. ERR_REFUSED: the settings are a client's, or no node knows the request. */
-enum err catalog_open_inventory(const struct options *options, struct catalog *out, struct complaint *complaint);
-/* The same for a command that changes something: it never reads a stale page. */
-enum err catalog_open_current(const struct options *options, struct catalog *out, struct complaint *complaint);
-/* Logs in. The view may be out of date. */
-enum err catalog_open_module(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint);
-/* The inventory, or the module if that is refused. For a command that only reads: an outdated view is reported on stderr. */
-enum err catalog_open(const struct options *options, const struct key_name *name, struct catalog *out, struct complaint *complaint);
+enum catalog_source {
+	CATALOG_ANY,               /* for a command that only reads: the inventory, or else the module; an outdated view is reported on stderr */
+	CATALOG_INVENTORY,         /* ERR_REFUSED: the settings are a client's, or no node knows the request */
+	CATALOG_CURRENT_INVENTORY, /* the same, and it never reads a stale page */
+	CATALOG_MODULE,            /* its view may be out of date */
+	CATALOG_CURRENT_MODULE,
+};
+/* The inventory has all members propose their counts of uses, and the module logs in. `name` may be NULL; a URI's slot and pin-source count as options.
+ * Close the catalog after an error, too, and do not move it. */
+enum err catalog_open(const struct options *options, enum catalog_source source, const struct key_name *name, struct catalog *out,
+                      struct complaint *complaint);
 /* Says on stderr if a stale page was read. */
 void catalog_close(struct catalog *catalog);
 
@@ -53,9 +54,3 @@ typedef enum err catalog_visitor(void *context, struct key_object *object, struc
 enum err catalog_walk(struct catalog *catalog, const struct catalog_query *query, catalog_visitor *visit, void *context, struct complaint *complaint);
 /* Visits the object, which may be from another catalog, as this one has it now; not at all if it is destroyed. */
 enum err catalog_visit_object(struct catalog *catalog, const struct key_object *object, catalog_visitor *visit, void *context, struct complaint *complaint);
-
-/* ---- for catalog.c */
-
-enum err catalog_walk_inventory(struct catalog *catalog, const struct catalog_query *query, catalog_visitor *visit, void *context, struct complaint *complaint);
-enum err catalog_walk_module(const struct key_session *session, const struct catalog_query *query, catalog_visitor *visit, void *context,
-                             struct complaint *complaint);

@@ -66,7 +66,7 @@ void key_copies_report(const struct options *options, const struct found_keys *k
 	if (key_object_class(key) != CKO_SECRET_KEY && key_object_class(key) != CKO_PRIVATE_KEY)
 		return;
 	json_t *names = json_object();
-	bool is_read = catalog_open_inventory(options, &inventory, &complaint) == ERR_OK && inventory.slots->inventory->keeps_history &&
+	bool is_read = catalog_open(options, CATALOG_INVENTORY, NULL, &inventory, &complaint) == ERR_OK && inventory.slots->inventory->keeps_history &&
 	               read_trail(&inventory.admin, keys, names, &complaint) == ERR_OK;
 	FILE *out = is_read && !options->json ? stdout : stderr;
 	catalog_close(&inventory);

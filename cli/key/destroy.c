@@ -105,7 +105,7 @@ static void read_histories(const struct options *options, struct found_keys *key
 {
 	struct complaint complaint = { "out of memory" };
 	struct catalog inventory;
-	enum err err = catalog_open_inventory(options, &inventory, &complaint);
+	enum err err = catalog_open(options, CATALOG_INVENTORY, NULL, &inventory, &complaint);
 	for (size_t i = 0; i < keys->count; i++)
 		for (size_t k = 0; err == ERR_OK && k < keys->list[i].count; k++)
 			err = catalog_visit_object(&inventory, &keys->list[i].parts[k].object, take_history, &keys->list[i].parts[k].object, &complaint);

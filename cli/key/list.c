@@ -161,7 +161,7 @@ COMMAND(key_list_run)(const struct options *options)
 	struct catalog catalog;
 	struct listing listing = { .catalog = &catalog, .is_json = options->json, .cache.is_listing = true };
 	uint32_t slot = 0;
-	enum err err = catalog_open(options, NULL, &catalog, &complaint);
+	enum err err = catalog_open(options, CATALOG_ANY, NULL, &catalog, &complaint);
 	if (err == ERR_OK)
 		err = catalog_choose_slot(&catalog, options, NULL, &slot, &complaint);
 	if (err == ERR_OK)

@@ -403,11 +403,9 @@ int key_lookup_change(const struct options *options, bool takes_versions, key_ch
 	struct found_keys keys = { .count = 0 };
 	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = catalog_open_module(options, &name, &catalog, &complaint);
+	enum err err = catalog_open(options, CATALOG_CURRENT_MODULE, &name, &catalog, &complaint);
 	const struct key_search search = { .name = &name, .slot = (uint32_t)catalog.session.slot, .version = options->version,
 	                                   .takes_versions = takes_versions };
-	if (err == ERR_OK)
-		err = key_session_require_current(&catalog.session, &complaint);
 	if (err == ERR_OK)
 		err = key_lookup(&catalog, &search, &keys, &complaint);
 	if (err == ERR_OK)

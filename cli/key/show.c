@@ -266,7 +266,7 @@ COMMAND(key_show_run)(const struct options *options)
 	struct found_keys keys = { .count = 0 };
 	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = catalog_open(options, &name, &catalog, &complaint);
+	enum err err = catalog_open(options, CATALOG_ANY, &name, &catalog, &complaint);
 	if (err == ERR_OK)
 		err = find_keys(&catalog, options, &name, &keys, &complaint);
 	if (err == ERR_OK)

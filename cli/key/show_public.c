@@ -67,7 +67,7 @@ static enum err find_half(struct catalog *catalog, const struct options *options
 	snprintf(slot, sizeof slot, "%u", search->owner->slot);
 	in_slot.slot = slot;
 	bool has_pin = options->pin_file || name->pin_file.is_set || getenv("CRATON_PIN");
-	if (catalog->is_inventory && has_pin && catalog_open_module(&in_slot, name, &module, &(struct complaint){ "" }) == ERR_OK) {
+	if (catalog->is_inventory && has_pin && catalog_open(&in_slot, CATALOG_MODULE, name, &module, &(struct complaint){ "" }) == ERR_OK) {
 		catalog = &module;
 		key_session_warn_if_stale(&module.session);
 	}

@@ -30,7 +30,7 @@ static int run_action(const struct options *options, destroyed_action *act)
 	struct catalog catalog;
 	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
 		return command_failed(&complaint);
-	enum err err = catalog_open_current(options, &catalog, &complaint);
+	enum err err = catalog_open(options, CATALOG_CURRENT_INVENTORY, NULL, &catalog, &complaint);
 	if (err == ERR_OK)
 		err = act_on_keys(&catalog, options, &name, act, &complaint);
 	catalog_close(&catalog);

@@ -166,7 +166,7 @@ static const char *look_up_among(const char *word, const char *version, bool is_
 	struct found_keys keys = { .count = 0 };
 	text[0] = '\0';
 	CU_ASSERT_EQUAL_FATAL(key_name_parse(word, &name, &complaint), ERR_OK);
-	CHECK_EQUAL(catalog_open_inventory(&(struct options){ .conf = conf }, &catalog, &complaint), ERR_OK);
+	CHECK_EQUAL(catalog_open(&(struct options){ .conf = conf }, CATALOG_INVENTORY, NULL, &catalog, &complaint), ERR_OK);
 	enum err err = key_lookup(&catalog, &(struct key_search){ .name = &name, .version = version, .is_destroyed = is_destroyed }, &keys, &complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys.count; i++) {
 		for (size_t k = 0; k < keys.list[i].count; k++)
