@@ -205,12 +205,13 @@ static enum err destroy_confirmed(const struct options *options, const struct ke
 	return err == ERR_OK && *survey->name.text && !survey->has_others ? record_number(session, survey->name.text, 0, complaint) : err;
 }
 
-static enum err destroy_keys(const struct options *options, struct catalog *catalog, struct found_keys *keys, struct complaint *complaint)
+static enum err destroy_keys(const struct options *options, struct catalog *catalog, struct key_search *search, struct found_keys *keys,
+                             struct complaint *complaint)
 {
 	struct key_session *session = &catalog->session;
 	struct version_survey survey;
 	int64_t period_ms = 0;
-	enum err err = ERR_OK;
+	enum err err = key_lookup(catalog, search, keys, complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = check_key(&keys->list[i], complaint);
 	if (err == ERR_OK)
@@ -238,5 +239,5 @@ COMMAND(key_destroy_run)(const struct options *options)
 		fprintf(stderr, "craton: key destroy: --json asks no question, so it needs --yes\n");
 		return COMMAND_USAGE;
 	}
-	return key_lookup_change(options, false, destroy_keys);
+	return key_lookup_run(options, CATALOG_CURRENT_MODULE, destroy_keys);
 }

@@ -44,9 +44,11 @@ struct key_search {
  * printed on stderr. Finish `out` after an error, too. */
 enum err key_lookup(struct catalog *catalog, const struct key_search *search, struct found_keys *out, struct complaint *complaint);
 
-typedef enum err key_change(const struct options *options, struct catalog *catalog, struct found_keys *keys, struct complaint *complaint);
-/* Runs a command on the keys that its operand names, through the module and in a current view. Returns the exit status. */
-int key_lookup_change(const struct options *options, bool takes_versions, key_change *change);
+/* `search` has the operand, the slot and --version. The command gives it to key_lookup, with `keys`. */
+typedef enum err key_command(const struct options *options, struct catalog *catalog, struct key_search *search, struct found_keys *keys,
+                             struct complaint *complaint);
+/* Runs a command whose operand names a key. Returns the exit status. */
+int key_lookup_run(const struct options *options, enum catalog_source source, key_command *command);
 
 /* The versions of the master key whose name was looked at last. All zero at first. */
 struct version_cache {

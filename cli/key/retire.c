@@ -79,10 +79,12 @@ static void print_result(const struct found_keys *keys, bool has_changed)
 }
 
 /* The oldest version comes first, so that none is the newest again after an interruption. */
-static enum err retire_keys(const struct options *options, struct catalog *catalog, struct found_keys *keys, struct complaint *complaint)
+static enum err retire_keys(const struct options *options, struct catalog *catalog, struct key_search *search, struct found_keys *keys,
+                            struct complaint *complaint)
 {
 	bool has_changed = false;
-	enum err err = ERR_OK;
+	search->takes_versions = true;
+	enum err err = key_lookup(catalog, search, keys, complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = check_key(&keys->list[i], complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
@@ -98,5 +100,5 @@ static enum err retire_keys(const struct options *options, struct catalog *catal
 
 COMMAND(key_retire_run)(const struct options *options)
 {
-	return key_lookup_change(options, true, retire_keys);
+	return key_lookup_run(options, CATALOG_CURRENT_MODULE, retire_keys);
 }

@@ -231,28 +231,30 @@ static enum err show_json(struct catalog *catalog, const struct found_keys *keys
 
 /* ---- the command */
 
-/* The public part of a destroyed key is not printed: a script would take it for one that works. */
-static enum err find_keys(struct catalog *catalog, const struct options *options, const struct key_name *name, struct found_keys *keys,
-                          struct complaint *complaint)
+static enum err find_destroyed(struct catalog *catalog, struct key_search *search, struct found_keys *keys, struct complaint *complaint)
 {
-	struct key_search search = { .name = name, .version = options->version, .takes_versions = true };
-	enum err err = catalog_choose_slot(catalog, options, name, &search.slot, complaint);
-	if (err == ERR_OK)
-		err = key_lookup(catalog, &search, keys, complaint);
-	if (err != ERR_NOT_FOUND || options->public || options->ssh)
-		return err;
 	const struct complaint missing = *complaint;
 	found_keys_finish(keys);
-	search.is_destroyed = true;
-	err = key_lookup(catalog, &search, keys, complaint);
+	search->is_destroyed = true;
+	enum err err = key_lookup(catalog, search, keys, complaint);
 	if (err == ERR_NOT_FOUND)
 		*complaint = missing;
 	return err;
 }
 
-static enum err show_keys(struct catalog *catalog, const struct options *options, const struct found_keys *keys, struct complaint *complaint)
+/* The public part of a destroyed key is not printed: a script would take it for one that works. */
+static enum err show_keys(const struct options *options, struct catalog *catalog, struct key_search *search, struct found_keys *keys,
+                          struct complaint *complaint)
 {
-	enum err err = (options->json ? show_json : show_text)(catalog, keys, complaint);
+	search->takes_versions = true;
+	enum err err = key_lookup(catalog, search, keys, complaint);
+	if (options->public || options->ssh)
+		return err == ERR_OK ? show_public(catalog, options, search->name, choose_main_key(keys), complaint) : err;
+	if (err == ERR_NOT_FOUND)
+		err = find_destroyed(catalog, search, keys, complaint);
+	if (err != ERR_OK)
+		return err;
+	err = (options->json ? show_json : show_text)(catalog, keys, complaint);
 	fflush(stdout);
 	catalog_print_doubts(catalog);
 	return err;
@@ -260,19 +262,5 @@ static enum err show_keys(struct catalog *catalog, const struct options *options
 
 COMMAND(key_show_run)(const struct options *options)
 {
-	struct complaint complaint = { "" };
-	struct key_name name;
-	struct catalog catalog;
-	struct found_keys keys = { .count = 0 };
-	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = catalog_open(options, CATALOG_ANY, &name, &catalog, &complaint);
-	if (err == ERR_OK)
-		err = find_keys(&catalog, options, &name, &keys, &complaint);
-	if (err == ERR_OK)
-		err = options->public || options->ssh ? show_public(&catalog, options, &name, choose_main_key(&keys), &complaint)
-		                                      : show_keys(&catalog, options, &keys, &complaint);
-	found_keys_finish(&keys);
-	catalog_close(&catalog);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
+	return key_lookup_run(options, CATALOG_ANY, show_keys);
 }

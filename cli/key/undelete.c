@@ -6,35 +6,14 @@
 
 #define NAMESAKES_MAX 20
 
-typedef enum err destroyed_action(struct catalog *catalog, const struct options *options, const struct found_key *key, struct complaint *complaint);
-
-static enum err act_on_keys(struct catalog *catalog, const struct options *options, const struct key_name *name, destroyed_action *act,
-                            struct complaint *complaint)
+static enum err find_destroyed(struct catalog *catalog, struct key_search *search, struct found_keys *keys, struct complaint *complaint)
 {
-	struct key_search search = { .name = name, .version = options->version, .is_destroyed = true };
-	struct found_keys keys = { .count = 0 };
-	enum err err = catalog_choose_slot(catalog, options, name, &search.slot, complaint);
-	if (err == ERR_OK && (err = key_lookup(catalog, &search, &keys, complaint)) == ERR_NOT_FOUND)
+	search->is_destroyed = true;
+	enum err err = key_lookup(catalog, search, keys, complaint);
+	if (err == ERR_NOT_FOUND)
 		complain(complaint, err, "no destroyed key %s is kept. `craton status` shows the grace period. The keys of a slot that was removed or "
-		         "initialised come back with `craton slot undelete`; a restore loses those that are newer than its backup", options->operand);
-	for (size_t i = 0; err == ERR_OK && i < keys.count; i++)
-		err = act(catalog, options, &keys.list[i], complaint);
-	found_keys_finish(&keys);
+		         "initialised come back with `craton slot undelete`; a restore loses those that are newer than its backup", search->name->text);
 	return err;
-}
-
-static int run_action(const struct options *options, destroyed_action *act)
-{
-	struct complaint complaint = { "" };
-	struct key_name name;
-	struct catalog catalog;
-	if (key_name_parse(options->operand, &name, &complaint) != ERR_OK)
-		return command_failed(&complaint);
-	enum err err = catalog_open(options, CATALOG_CURRENT_INVENTORY, NULL, &catalog, &complaint);
-	if (err == ERR_OK)
-		err = act_on_keys(&catalog, options, &name, act, &complaint);
-	catalog_close(&catalog);
-	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }
 
 static void print_result(const struct found_key *key, const char *result)
@@ -149,11 +128,10 @@ static enum err undelete_parts(struct catalog *catalog, const struct found_key *
 	return ERR_OK;
 }
 
-static enum err undelete_key(struct catalog *catalog, const struct options *options, const struct found_key *key, struct complaint *complaint)
+static enum err undelete_key(struct catalog *catalog, const struct found_key *key, struct complaint *complaint)
 {
 	struct key_member parts[KEY_PARTS_KEPT_MAX];
 	struct found_key chosen = { .parts = parts };
-	(void)options;
 	enum err err = choose_parts(catalog, key, &chosen, complaint);
 	if (err == ERR_OK)
 		err = undelete_parts(catalog, &chosen, complaint);
@@ -163,9 +141,19 @@ static enum err undelete_key(struct catalog *catalog, const struct options *opti
 	return undelete_parts(catalog, &chosen, complaint);
 }
 
+static enum err undelete_keys(const struct options *options, struct catalog *catalog, struct key_search *search, struct found_keys *keys,
+                              struct complaint *complaint)
+{
+	(void)options;
+	enum err err = find_destroyed(catalog, search, keys, complaint);
+	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
+		err = undelete_key(catalog, &keys->list[i], complaint);
+	return err;
+}
+
 COMMAND(key_undelete_run)(const struct options *options)
 {
-	return run_action(options, undelete_key);
+	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, undelete_keys);
 }
 
 /* ---- purge */
@@ -199,9 +187,18 @@ static enum err purge_key(struct catalog *catalog, const struct options *options
 	return err;
 }
 
+static enum err purge_keys(const struct options *options, struct catalog *catalog, struct key_search *search, struct found_keys *keys,
+                           struct complaint *complaint)
+{
+	enum err err = find_destroyed(catalog, search, keys, complaint);
+	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
+		err = purge_key(catalog, options, &keys->list[i], complaint);
+	return err;
+}
+
 static int purge_named(const struct options *options)
 {
-	return run_action(options, purge_key);
+	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, purge_keys);
 }
 
 COMMAND(key_purge_run)(const struct options *options)
