@@ -184,7 +184,7 @@ CK_RV version_search(const struct key_slot *slot, const char *name, enum version
 
 /* ---- changing */
 
-static CK_DATE format_today(void)
+CK_DATE version_format_today(void)
 {
 	char text[sizeof(CK_DATE) + 1] = "00000000";
 	time_t now = time(NULL);
@@ -198,7 +198,7 @@ static CK_DATE format_today(void)
 
 CK_RV version_switch_on(const struct key_slot *slot, const struct key_version *version, const struct key_id *id)
 {
-	CK_DATE today = format_today();
+	CK_DATE today = version_format_today();
 	bool is_master = version->type == CKK_AES;
 	CK_ATTRIBUTE template[] = {
 		KEY_ATTRIBUTE(CKA_START_DATE, today), ON(is_master ? CKA_ENCRYPT : version->type == KEY_TYPE_ML_KEM ? ATTRIBUTE_DECAPSULATE : CKA_SIGN),
@@ -212,7 +212,7 @@ CK_RV version_switch_on(const struct key_slot *slot, const struct key_version *v
 
 CK_RV version_abandon(const struct key_slot *slot, const struct key_version *version)
 {
-	CK_DATE today = format_today();
+	CK_DATE today = version_format_today();
 	return slot->p11->C_SetAttributeValue(slot->session, version->handle, &(CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_START_DATE, today), 1);
 }
 
@@ -230,7 +230,7 @@ CK_RV version_switch_off(const struct key_slot *slot, const char *name, const st
 {
 	bool has_twin = has_renamed_twin(versions, version);
 	struct version_label label = version_label_format(name, version->number, has_twin ? &version->id : NULL);
-	CK_DATE today = format_today();
+	CK_DATE today = version_format_today();
 	CK_BBOOL yes = CK_TRUE;
 	CK_ATTRIBUTE template[6] = { OFF(CKA_ENCRYPT), OFF(CKA_WRAP), OFF(CKA_SIGN) };
 	CK_ULONG count = 3;

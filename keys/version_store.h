@@ -17,6 +17,8 @@ CK_RV version_search(const struct key_slot *slot, const char *name, enum version
 /* The label of a key, without the ending of a renamed version. A label that is too long, or has a NUL, reads as empty. */
 CK_RV version_read_name(const struct key_slot *slot, CK_OBJECT_HANDLE key, struct version_label *out);
 
+/* Today in UTC, for CKA_START_DATE and CKA_END_DATE. */
+CK_DATE version_format_today(void);
 /* Gives a pending version its uses, and in the same step the CKA_ID `id`, unless that is NULL. */
 CK_RV version_switch_on(const struct key_slot *slot, const struct key_version *version, const struct key_id *id);
 /* The version is no longer pending. It keeps any use that another run has just given it. */

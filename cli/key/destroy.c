@@ -3,7 +3,6 @@
 #include "cli/key/copies.h"
 #include "cli/key/describe.h"
 #include "cli/slot/slots.h"
-#include "keys/version_store.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
  * private and secret keys that need the PIN; the other private and secret keys; public keys. */
 #pragma once
 #include "cli/key/catalog.h"
-#include "keys/version.h"
+#include "keys/version_store.h"
 
 #define KEY_PARTS_KEPT_MAX 256   /* objects of one key */
 #define KEY_MATCHES_MAX 10000    /* keys of one name */

@@ -1,7 +1,5 @@
 #include "cli/key/object.h"
-#include "base/clock.h"
-#include "base/text/format.h"
-#include "keys/naming.h"
+#include "keys/version_store.h"
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/bytes.h"
 #include <string.h>
@@ -125,18 +123,11 @@ bool key_object_is_pending(const struct key_object *object)
 	       !key_object_bytes(object, CKA_START_DATE).size && !key_object_bytes(object, CKA_END_DATE).size;
 }
 
-CK_DATE key_object_format_today(void)
-{
-	CK_DATE date;
-	memcpy(&date, date_format(clock_wall_ms(), "%Y%m%d", "00000000").text, sizeof date);
-	return date;
-}
-
 bool key_object_has_ended(const struct key_object *object)
 {
 	struct bytes end = key_object_bytes(object, CKA_END_DATE);
 	if (end.size != sizeof(CK_DATE))
 		return false;
-	CK_DATE today = key_object_format_today();
+	CK_DATE today = version_format_today();
 	return memcmp(end.data, &today, sizeof today) <= 0;
 }

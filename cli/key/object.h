@@ -39,5 +39,3 @@ uint32_t key_object_version(const struct key_object *object);
 bool key_object_is_pending(const struct key_object *object);
 /* Whether its CKA_END_DATE has come, which `craton key retire` sets. */
 bool key_object_has_ended(const struct key_object *object);
-/* Today in UTC. */
-CK_DATE key_object_format_today(void);

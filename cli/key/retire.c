@@ -31,7 +31,7 @@ static enum err check_key(const struct found_key *key, struct complaint *complai
 static enum err retire_object(const struct key_session *session, const struct key_object *object, struct complaint *complaint)
 {
 	CK_BBOOL off = CK_FALSE;
-	CK_DATE today = key_object_format_today();
+	CK_DATE today = version_format_today();
 	CK_ATTRIBUTE template[USE_COUNT + 1];
 	CK_ULONG count = 0;
 	for (size_t i = 0; i < USE_COUNT; i++)

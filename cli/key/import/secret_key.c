@@ -1,6 +1,5 @@
 /* An AES or HMAC key from a file. An AES key is a version of a master key (keys/naming.h). */
 #include "cli/key/import/import.h"
-#include "cli/key/object.h"
 #include "keys/version_store.h"
 #include "pki/reader/pem_block.h"
 #include <ctype.h>
@@ -70,7 +69,7 @@ enum err import_parse_secret(const char *source, struct bytes content, const str
 static CK_RV describe_secret(struct import *import, const struct key_kind *kind, struct key_mechanisms *mechanisms)
 {
 	bool is_aes = kind->type == CKK_AES;
-	CK_DATE today = key_object_format_today();
+	CK_DATE today = version_format_today();
 	CK_ATTRIBUTE wrappable[] = { KEY_ATTRIBUTE_BOOL(CKA_EXTRACTABLE, false) };
 	CK_ATTRIBUTE template[] = {
 		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), KEY_ATTRIBUTE(CKA_KEY_TYPE, kind->type), KEY_ATTRIBUTE(CKA_START_DATE, today),
