@@ -1,6 +1,6 @@
-#include "cli/key/copies.h"
+/* The clients that have copied a key, from the audit trail. */
+#include "cli/key/describe.h"
 #include "audit/filter.h"
-#include "base/text/json_output.h"
 #include "cli/audit/reader.h"
 #include "cli/audit/text.h"
 #include <string.h>

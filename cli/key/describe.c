@@ -78,13 +78,13 @@ static bool name_parameter_set(const struct attribute_list *key, struct key_text
 	return true;
 }
 
-static struct key_text name_key_type(const struct found_key *key)
+struct key_text key_describe_type(const struct found_key *key)
 {
 	const struct attribute_list *attributes = &key->parts[0].object.attributes;
 	uint64_t type = attribute_list_ulong(attributes, CKA_KEY_TYPE, 0);
 	uint64_t size = type == CKK_RSA ? key_modulus_size(attributes) : attribute_list_ulong(attributes, CKA_VALUE_LEN, 0);
-	struct key_text out;
-	if (name_curve(key, &out) || name_parameter_set(attributes, &out))
+	struct key_text out = { "-" };
+	if (!key_object_is_key(&key->parts[0].object) || name_curve(key, &out) || name_parameter_set(attributes, &out))
 		return out;
 	snprintf(out.text, sizeof out.text, "0x%" PRIx64, type);
 	if (type == CKK_GENERIC_SECRET && key_object_version(&key->parts[0].object)) { /* from `craton key create --type hmac-…` */
@@ -100,26 +100,13 @@ static struct key_text name_key_type(const struct found_key *key)
 	return out;
 }
 
-struct key_text key_describe_type(const struct found_key *key)
-{
-	struct key_text out = { "-" };
-	return key_object_is_key(&key->parts[0].object) ? name_key_type(key) : out;
-}
-
 const char *key_describe_class(const struct key_object *object)
 {
-	switch (key_object_class(object)) {
-	case CKO_SECRET_KEY:
-		return "secret key";
-	case CKO_PRIVATE_KEY:
-		return "private key";
-	case CKO_PUBLIC_KEY:
-		return "public key";
-	case CKO_CERTIFICATE:
-		return "certificate";
-	default:
-		return "object";
-	}
+	static const char *const words[] = {
+		[CKO_DATA] = "object", [CKO_CERTIFICATE] = "certificate", [CKO_PUBLIC_KEY] = "public key", [CKO_PRIVATE_KEY] = "private key",
+		[CKO_SECRET_KEY] = "secret key",
+	};
+	return words[key_object_class(object) < COUNT(words) ? key_object_class(object) : CKO_DATA];
 }
 
 const char *key_describe_state(enum key_state state)
@@ -221,6 +208,15 @@ void key_describe_add_row(struct table *table, const struct catalog *catalog, co
 	table_add(table, "%s", created && *created->client ? audit_shorten_client(created->client) : "unknown");
 	table_add(table, "%s", used ? key_describe_time(used->time_ms).text : key_has_whole_history(key) ? "never" : "unknown");
 	table_add(table, "%s", owner->is_destroyed ? "-" : key_describe_backup(owner));
+}
+
+void key_describe_print_table(FILE *out, const struct catalog *catalog, const struct found_key *keys, size_t count, bool wants_objects)
+{
+	struct table table;
+	key_describe_begin_table(&table);
+	for (size_t i = 0; i < count; i++)
+		key_describe_add_row(&table, catalog, &keys[i], wants_objects);
+	table_print(&table, out);
 }
 
 json_t *key_describe_label_json(struct bytes label)

@@ -1,6 +1,5 @@
 /* craton key destroy: shows what will be lost, asks, and destroys a key with all its parts through the module. */
 #include "base/terminal/prompt.h"
-#include "cli/key/copies.h"
 #include "cli/key/describe.h"
 #include "cli/slot/slots.h"
 #include <inttypes.h>

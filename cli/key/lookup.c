@@ -340,15 +340,10 @@ static enum err refuse_candidates(const struct lookup *lookup, struct complaint 
 	const struct found_keys *keys = lookup->keys;
 	const char *text = lookup->search->name->text;
 	size_t shown = keys->count < CANDIDATES_SHOWN_MAX ? keys->count : CANDIDATES_SHOWN_MAX;
-	struct table table;
 	enum err err = complete_keys(lookup, shown, complaint);
 	if (err != ERR_OK)
 		return err;
-	bool shows_objects = has_equal_ids(keys, shown);
-	key_describe_begin_table(&table);
-	for (size_t i = 0; i < shown; i++)
-		key_describe_add_row(&table, lookup->catalog, &keys->list[i], shows_objects);
-	table_print(&table, stderr);
+	key_describe_print_table(stderr, lookup->catalog, keys->list, shown, has_equal_ids(keys, shown));
 	if (!lookup->is_cut && !lookup->search->version && is_one_master_key(keys))
 		return complain(complaint, ERR_CONFIG, "%s has %zu versions; choose one with --version N or by its id, or say --version all", text, keys->count);
 	return complain(complaint, ERR_CONFIG, "%s is the name of %s%zu keys; give the id of one%s", text, lookup->is_cut ? "at least " : "", keys->count,

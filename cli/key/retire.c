@@ -1,5 +1,4 @@
 /* craton key retire: turns off the uses that make something new, and sets CKA_END_DATE, by which a retired key differs from one that never had them. */
-#include "cli/key/copies.h"
 #include "cli/key/describe.h"
 
 static const CK_ATTRIBUTE_TYPE producing_uses[] = { KEY_PRODUCING_USES };

@@ -164,21 +164,13 @@ static void print_key(const struct catalog *catalog, const struct found_key *key
 		print_part(&key->parts[i].object);
 }
 
-static void print_versions(const struct catalog *catalog, const struct found_keys *keys)
-{
-	struct table table;
-	printf("\nVersions:\n");
-	key_describe_begin_table(&table);
-	for (size_t i = 0; i < keys->count; i++)
-		key_describe_add_row(&table, catalog, &keys->list[i], false);
-	table_print(&table, stdout);
-}
-
 static enum err show_text(struct catalog *catalog, const struct found_keys *keys, struct complaint *complaint)
 {
 	print_key(catalog, choose_main_key(keys));
-	if (keys->count > 1)
-		print_versions(catalog, keys);
+	if (keys->count > 1) {
+		printf("\nVersions:\n");
+		key_describe_print_table(stdout, catalog, keys->list, keys->count, false);
+	}
 	return show_records(catalog, keys, NULL, complaint);
 }
 
