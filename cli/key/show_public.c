@@ -7,14 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SIGNATURE_SIZE_MAX 49856 /* bytes, of SLH-DSA */
-
 struct half_search {
 	const struct key_object *owner;
 	const struct key_session *session;
 	CK_MECHANISM mechanism;
 	struct id challenge;
-	uint8_t signature[SIGNATURE_SIZE_MAX];
+	uint8_t signature[PARAMETER_SET_SIGNATURE_SIZE_MAX];
 	CK_ULONG signature_size; /* 0: the key has not signed */
 	struct key_object half;  /* the best so far; slot 0: none */
 	bool is_proven, is_ambiguous;
