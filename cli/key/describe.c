@@ -87,7 +87,8 @@ struct key_text key_describe_type(const struct found_key *key)
 	if (!key_object_is_key(&key->parts[0].object) || name_curve(key, &out) || name_parameter_set(attributes, &out))
 		return out;
 	snprintf(out.text, sizeof out.text, "0x%" PRIx64, type);
-	if (type == CKK_GENERIC_SECRET && key_object_version(&key->parts[0].object)) { /* from `craton key create --type hmac-…` */
+	bool has_hash_size = size == 32 || size == 48 || size == 64; /* an imported key may have any */
+	if (type == CKK_GENERIC_SECRET && key_object_version(&key->parts[0].object) && has_hash_size) { /* from `craton key create --type hmac-…` */
 		snprintf(out.text, sizeof out.text, "hmac-sha%" PRIu64, size * 8);
 		return out;
 	}

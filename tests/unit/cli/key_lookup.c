@@ -373,6 +373,22 @@ static void imported_key_is_not_active_beside_a_generated_version(void)
 	reset_directory();
 }
 
+static void hmac_key_is_never_named_after_a_hash_that_does_not_exist(void)
+{
+	struct key_member part = { .is_shared = false };
+	CK_ULONG size = 0;
+	CK_ATTRIBUTE template[] = {
+		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), KEY_ATTRIBUTE_NUMBER(CKA_KEY_TYPE, CKK_GENERIC_SECRET), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true),
+		{ CKA_ID, VERSION_ID("\1") }, KEY_ATTRIBUTE(CKA_VALUE_LEN, size),
+	};
+	for (size = 20; size <= 32; size += 12) {
+		CHECK_EQUAL(attributes_from_template(KEY_TEMPLATE(template), &part.object.attributes), CKR_OK);
+		struct key_text type = key_describe_type(&(struct found_key){ .parts = &part, .count = 1 });
+		CU_ASSERT_STRING_EQUAL(type.text, size == 20 ? "generic-160" : "hmac-sha256");
+		key_object_finish(&part.object);
+	}
+}
+
 static void label_stays_text_in_the_table(void)
 {
 	CU_ASSERT_STRING_EQUAL(read_list("two", false), "SLOT  LABEL         ID  TYPE  VERSION  STATE   CREATED  BY       LAST-USE  BACKUP\n"
@@ -392,5 +408,5 @@ TESTS_WITH("key lookup", set_up, tear_down, SAY(pair_is_found_whole_without_the_
            SAY(versions_of_a_master_key_must_be_asked_for), SAY(only_the_newest_of_several_encrypting_versions_is_active),
            SAY(renamed_versions_have_the_plain_name_alive_and_destroyed), SAY(object_without_the_pin_never_takes_the_name_of_a_key),
            SAY(public_key_that_encrypts_does_not_make_a_retired_key_active), SAY(imported_key_is_not_active_beside_a_generated_version),
-           SAY(invalid_uri_is_refused_without_repeating_it),
+           SAY(invalid_uri_is_refused_without_repeating_it), SAY(hmac_key_is_never_named_after_a_hash_that_does_not_exist),
            SAY(list_has_each_key_once_although_a_member_fails), SAY(label_stays_text_in_the_table), SAY(closed_pipe_ends_the_list_but_a_full_disk_fails_it))
