@@ -101,7 +101,9 @@ static CK_RV read_object(const struct key_session *session, struct key_object *o
 {
 	static const CK_ATTRIBUTE_TYPE types[] = { KEY_INVENTORY_ATTRIBUTES };
 	char text[ID_TEXT_SIZE] = "";
-	CK_RV rv = key_session_read(session, object->handle, KEY_TEMPLATE(types), &object->attributes);
+	CK_RV rv = CKR_BUFFER_TOO_SMALL;
+	while (rv == CKR_BUFFER_TOO_SMALL) /* a value has grown since its size was read, as the label does in a rotation */
+		rv = key_session_read(session, object->handle, KEY_TEMPLATE(types), &object->attributes);
 	struct bytes unique_id = key_object_bytes(object, CKA_UNIQUE_ID);
 	if (unique_id.size < sizeof text)
 		memcpy(text, unique_id.data, unique_id.size);

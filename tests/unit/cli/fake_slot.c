@@ -158,6 +158,10 @@ static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, 
 		wanted->ulValueLen = fits ? stored->size : CK_UNAVAILABLE_INFORMATION;
 		rv = fits ? rv : stored ? CKR_BUFFER_TOO_SMALL : CKR_ATTRIBUTE_TYPE_INVALID;
 	}
+	if (fake_slot->next_label && count && !template->pValue) {
+		fake_slot_set(object, CKA_LABEL, fake_slot->next_label, strlen(fake_slot->next_label));
+		fake_slot->next_label = NULL;
+	}
 	return rv;
 }
 

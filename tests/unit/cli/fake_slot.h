@@ -43,6 +43,7 @@ struct fake_slot {
 	bool is_stale;                  /* `synchronize` returns CKR_CRATON_NOT_CURRENT */
 	unsigned barriers[2];           /* calls of `synchronize`, by `waits` */
 	CK_ULONG new_backup_state;      /* CK_CRATON_BACKUP_UNKNOWN at first */
+	const char *next_label;         /* an object gets it right after the next question for the sizes of its attributes */
 	unsigned logins[FAKE_SOURCE + 1];
 	size_t count;
 	struct fake_object objects[FAKE_OBJECTS_MAX + 1]; /* by handle, which counts from 1 in the order of creation */

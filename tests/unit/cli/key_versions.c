@@ -232,9 +232,18 @@ static void later_versions_inherit_the_mechanisms(void)
 	CU_ASSERT_TRUE(allowed->size == sizeof(CK_ULONG) && memcmp(allowed->value, &(CK_ULONG){ CKM_AES_GCM }, allowed->size) == 0);
 }
 
+static void version_that_is_renamed_while_it_is_read_is_still_found(void)
+{
+	begin_with_backup();
+	fake_slot->next_label = "master (version 1)";
+	runner_check("key retire master", 0, "Key master (id");
+	CU_ASSERT_PTR_NULL(fake_slot->next_label);
+}
+
 TESTS_WITH("cli key versions", NULL, end_case, SAY(last_backup_opens_the_earlier_envelope_after_several_rotations), SAY(earlier_envelope_follows_the_backups),
       SAY(other_file_under_the_name_of_the_earlier_envelope_is_not_lost), SAY(only_unwrapping_works_without_a_current_view),
       SAY(older_library_gives_a_warning_and_keeps_the_earlier_envelope), SAY(new_key_leaves_its_label_to_the_newest_version),
       SAY(existing_key_keeps_its_labels_until_it_is_converted), SAY(conversion_tells_versions_of_one_number_apart),
       SAY(pair_gets_the_hash_of_its_public_value_as_its_id), SAY(rotation_adopts_only_a_pending_version_of_proven_origin),
-      SAY(imported_key_with_a_higher_id_never_wraps), SAY(later_versions_inherit_the_mechanisms))
+      SAY(imported_key_with_a_higher_id_never_wraps), SAY(later_versions_inherit_the_mechanisms),
+      SAY(version_that_is_renamed_while_it_is_read_is_still_found))
