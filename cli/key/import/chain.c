@@ -1,7 +1,6 @@
 #include "cli/key/import/chain.h"
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
-#include <string.h>
 
 /* By names and key identifiers: the peers verify the signatures. */
 static bool has_issued(X509 *authority, X509 *certificate)
@@ -26,21 +25,19 @@ bool chain_is_root(const X509 *certificate)
 	return X509_NAME_cmp(X509_get_subject_name(certificate), X509_get_issuer_name(certificate)) == 0;
 }
 
-static bool has_key(const X509 *certificate, const struct attribute_list *key)
+static struct key_mark mark_key(const X509 *certificate)
 {
-	uint8_t own[SHA256_SIZE], wanted[SHA256_SIZE];
-	struct attribute_list own_key = { 0 };
-	bool is_known = key_parts_describe_certificate(certificate, "", &own_key, NULL) == ERR_OK && key_parts_hash(&own_key, own);
-	attribute_list_finish(&own_key);
-	return is_known && key_parts_hash(key, wanted) && memcmp(own, wanted, sizeof own) == 0;
+	struct attribute_list key = { 0 };
+	struct key_mark mark = { .is_known = false };
+	if (key_parts_describe_certificate(certificate, "", &key, NULL) == ERR_OK)
+		mark = key_parts_mark(&key);
+	attribute_list_finish(&key);
+	return mark;
 }
 
 static bool has_same_key(const X509 *certificate, const X509 *other)
 {
-	struct attribute_list key = { 0 };
-	bool is_same = key_parts_describe_certificate(other, "", &key, NULL) == ERR_OK && has_key(certificate, &key);
-	attribute_list_finish(&key);
-	return is_same;
+	return key_mark_equal(mark_key(certificate), mark_key(other));
 }
 
 static bool is_above_another(const struct key_file *file, X509 *authority)
@@ -83,7 +80,7 @@ static X509 *find_newest(const struct key_file *file, const struct attribute_lis
 	X509 *newest = NULL;
 	for (size_t i = 0; i < file->certificate_count; i++) {
 		X509 *certificate = file->certificates[i];
-		if (has_key(certificate, key) && (!newest || is_better(certificate, newest)))
+		if (key_mark_equal(mark_key(certificate), key_parts_mark(key)) && (!newest || is_better(certificate, newest)))
 			newest = certificate;
 	}
 	return newest;

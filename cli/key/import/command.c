@@ -83,7 +83,7 @@ static enum err select_chain(struct import_command *command, const struct key_fi
 static enum err complete_file(struct import_command *command, struct complaint *complaint)
 {
 	struct import *import = &command->import;
-	import->mark.is_known = key_parts_hash(&import->public_key, import->mark.hash);
+	import->mark = key_parts_mark(&import->public_key);
 	enum err err = select_chain(command, &command->file, complaint);
 	if (err == ERR_OK && command->file.certificate_count && !import->chain.count)
 		err = report_misfit(&command->file, complaint);

@@ -91,7 +91,7 @@ static CK_RV search_unprotected(struct import_round *round)
 static CK_RV identify_keys(const struct import_round *round)
 {
 	const struct import *import = round->import;
-	uint8_t id[KEY_DEFAULT_ID_SIZE], hash[SHA256_SIZE];
+	uint8_t id[KEY_DEFAULT_ID_SIZE];
 	CK_RV rv = CKR_OK;
 	key_parts_choose_id(&import->public_key, id);
 	for (size_t i = 0; rv == CKR_OK && i < round->neighbours->count; i++) {
@@ -100,7 +100,7 @@ static CK_RV identify_keys(const struct import_round *round)
 		bool has_id = bytes_equal(key->id, (struct bytes){ id, sizeof id });
 		if (key->likeness == LIKENESS_UNKNOWN && !has_id)
 			rv = neighbours_find_partner(round->session, &round->neighbours->attributes[i], &partner);
-		if (key->likeness == LIKENESS_UNKNOWN && (has_id || (key_parts_hash(&partner, hash) && memcmp(hash, import->mark.hash, sizeof hash) == 0)))
+		if (key->likeness == LIKENESS_UNKNOWN && (has_id || key_mark_equal(key_parts_mark(&partner), import->mark)))
 			key->likeness = LIKENESS_SAME;
 		attribute_list_finish(&partner);
 	}

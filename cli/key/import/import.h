@@ -5,7 +5,6 @@
 #pragma once
 #include "base/text/json_output.h"
 #include "cli/key/import/chain.h"
-#include "cli/key/import/key_parts.h"
 #include "cli/key/import/neighbours.h"
 #include "cli/key/kind.h"
 

@@ -257,15 +257,20 @@ enum err key_parts_describe_private(EVP_PKEY *key, const char *source, struct at
 
 /* ---- telling keys apart */
 
-bool key_parts_hash(const struct attribute_list *public_key, uint8_t out[SHA256_SIZE])
+struct key_mark key_parts_mark(const struct attribute_list *public_key)
 {
 	struct bytes parts[2 + KEY_PARTS_MAX];
-	bool is_known = public_key->count > 0 && public_key->count <= COUNT(parts);
-	for (size_t i = 0; is_known && i < public_key->count; i++)
-		parts[i] = (struct bytes){ public_key->items[i]->value.data, public_key->items[i]->value.len };
-	if (is_known)
-		sha256(parts, public_key->count, out);
-	return is_known;
+	struct key_mark mark = { .is_known = public_key->count > 0 && public_key->count <= COUNT(parts) };
+	for (size_t i = 0; mark.is_known && i < public_key->count; i++)
+		parts[i] = attribute_bytes(public_key->items[i]);
+	if (mark.is_known)
+		sha256(parts, public_key->count, mark.hash);
+	return mark;
+}
+
+bool key_mark_equal(struct key_mark a, struct key_mark b)
+{
+	return a.is_known && b.is_known && memcmp(a.hash, b.hash, sizeof a.hash) == 0;
 }
 
 const Craton__Attribute *key_parts_find_distinct(const struct attribute_list *public_key)

@@ -24,8 +24,15 @@ enum err key_parts_describe_value(const struct private_value *value, struct attr
 enum err key_parts_describe_certificate(const X509 *certificate, const char *source, struct attribute_list *out, struct complaint *complaint);
 enum err key_parts_describe_object(const struct attribute_list *object, const char *source, struct attribute_list *out, struct complaint *complaint);
 
-/* A hash of such a description, which two keys share if they have the same public key. False for an empty one. */
-bool key_parts_hash(const struct attribute_list *public_key, uint8_t out[SHA256_SIZE]);
+/* A hash of the public key, or of a secret key's type, length and check value. */
+struct key_mark {
+	bool is_known;
+	uint8_t hash[SHA256_SIZE];
+};
+/* The mark of such a description; unknown for an empty one. */
+struct key_mark key_parts_mark(const struct attribute_list *public_key);
+/* False if either is unknown. */
+bool key_mark_equal(struct key_mark a, struct key_mark b);
 /* The part that tells a public key from others of its type: the modulus, the point or the value. */
 const Craton__Attribute *key_parts_find_distinct(const struct attribute_list *public_key);
 /* The SHA-1 of that part, without a DER header. NSS finds a certificate's key only by this CKA_ID. */

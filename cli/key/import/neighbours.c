@@ -1,9 +1,6 @@
 #include "cli/key/import/neighbours.h"
-#include "cli/key/import/key_parts.h"
-#include "cli/key/public.h"
 #include <openssl/x509.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* One at a time, since some modules stop at the first attribute that they lack. */
 CK_RV neighbours_read(const struct key_session *session, CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out)
@@ -52,7 +49,8 @@ struct key_mark neighbours_mark_key(const struct attribute_list *object)
 		return mark;
 	}
 	struct attribute_list key = { 0 };
-	mark.is_known = key_parts_describe_object(object, "", &key, NULL) == ERR_OK && key_parts_hash(&key, mark.hash);
+	if (key_parts_describe_object(object, "", &key, NULL) == ERR_OK)
+		mark = key_parts_mark(&key);
 	attribute_list_finish(&key);
 	return mark;
 }
@@ -62,7 +60,7 @@ enum likeness neighbours_compare(const struct attribute_list *object, const stru
 	struct key_mark own = neighbours_mark_key(object);
 	if (!own.is_known || !mark->is_known)
 		return attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY ? LIKENESS_UNKNOWN : LIKENESS_OTHER;
-	return memcmp(own.hash, mark->hash, sizeof own.hash) == 0 ? LIKENESS_SAME : LIKENESS_OTHER;
+	return key_mark_equal(own, *mark) ? LIKENESS_SAME : LIKENESS_OTHER;
 }
 
 static CK_RV add_neighbour(struct neighbours *neighbours, const struct key_session *session, CK_OBJECT_HANDLE handle, const struct key_mark *mark)
@@ -111,7 +109,7 @@ CK_RV neighbours_find_partner(const struct key_session *session, const struct at
 		if (!mark.is_known || found->list[i].class == CKO_SECRET_KEY)
 			continue;
 		if (first.is_known) {
-			agree &= memcmp(first.hash, mark.hash, sizeof mark.hash) == 0;
+			agree &= key_mark_equal(first, mark);
 		} else {
 			first = mark;
 			agree = key_parts_describe_object(&found->attributes[i], "", out, NULL) == ERR_OK;

@@ -1,17 +1,10 @@
 /* The objects of a token that an import has to know: their attributes, and whether they are of the imported key. */
 #pragma once
+#include "cli/key/import/key_parts.h"
 #include "cli/key/import/placement.h"
 #include "cli/key/module/session.h"
-#include "wire/encoding/attributes.h"
-#include <openssl/types.h>
 
 #define NEIGHBOURS_MAX 1024
-
-/* A hash of the public key, or of a secret key's type, length and check value. */
-struct key_mark {
-	bool is_known;
-	uint8_t hash[SHA256_SIZE];
-};
 
 struct neighbours {
 	size_t count;

@@ -217,7 +217,7 @@ static enum err describe_key(struct source_token *token, const struct attribute_
 	enum err err = source_token_explain(rv, "does not show the key's public key or certificates", complaint);
 	if (err == ERR_OK && import->mark.is_known)
 		err = key_parts_describe_object(trial, import->source, &import->public_key, complaint);
-	import->mark.is_known = key_parts_hash(&import->public_key, import->mark.hash);
+	import->mark = key_parts_mark(&import->public_key);
 	return err;
 }
 
