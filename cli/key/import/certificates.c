@@ -4,23 +4,22 @@
 #include "cli/key/import/import.h"
 #include "wire/encoding/bytes.h"
 #include <openssl/x509.h>
-#include <stdlib.h>
 
 #define NOTES_MAX 24 /* with more, further certificates of the key are not named */
 
 struct renewal {
 	struct import *import;
 	const struct key_session *session;
-	struct neighbours own, rivals; /* the certificates with the key's id, and those with an authority's name */
-	X509 *predecessor;             /* one of `own`, or NULL. It may equal the imported certificate */
-	struct bytes label;            /* of both */
+	struct neighbours rivals; /* the certificates with an authority's name */
+	X509 *predecessor;        /* one of import->certificates, or NULL. It may equal the imported certificate */
+	struct bytes label;       /* of both */
 };
 
 /* Only the oldest NEIGHBOURS_MAX. */
 static CK_RV search_certificates(struct renewal *renewal, struct neighbours *out, CK_ATTRIBUTE_TYPE type, struct bytes value)
 {
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_CERTIFICATE), { type, (void *)value.data, value.size } };
-	neighbours_clear(out);
+	neighbours_finish(out);
 	CK_RV rv = neighbours_search(out, renewal->session, KEY_TEMPLATE(template), &renewal->import->mark);
 	return rv == CKR_BUFFER_TOO_SMALL ? CKR_OK : rv;
 }
@@ -31,10 +30,10 @@ static bool may_destroy(const struct attribute_list *object)
 	return attribute_list_bool(object, CKA_DESTROYABLE, true) && !attribute_list_bool(object, CKA_TRUSTED, false);
 }
 
-static void report_stored(json_t *sentences, const char *verdict, const struct neighbours *stored, size_t index)
+static void report_stored(json_t *sentences, const char *verdict, const struct neighbour *stored)
 {
-	const X509 *certificate = stored->certificates[index];
-	struct bytes label = stored->list[index].label;
+	const X509 *certificate = stored->certificate;
+	struct bytes label = stored->label;
 	struct tm end = { 0 };
 	if (!certificate || !ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end))
 		import_say(sentences, "%s \"%.*s\", which is damaged", verdict, (int)label.size, (const char *)label.data);
@@ -44,11 +43,11 @@ static void report_stored(json_t *sentences, const char *verdict, const struct n
 		           date_format((int64_t)timegm(&end) * 1000, "%Y-%m-%d", "?").text);
 }
 
-static CK_RV destroy_stored(const struct renewal *renewal, const char *verdict, const struct neighbours *stored, size_t index)
+static CK_RV destroy_stored(const struct renewal *renewal, const char *verdict, const struct neighbour *stored)
 {
-	CK_RV rv = renewal->session->p11->C_DestroyObject(renewal->session->handle, stored->handles[index]);
+	CK_RV rv = renewal->session->p11->C_DestroyObject(renewal->session->handle, stored->handle);
 	if (rv == CKR_OK)
-		report_stored(renewal->import->changes, verdict, stored, index);
+		report_stored(renewal->import->changes, verdict, stored);
 	return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
 }
 
@@ -72,20 +71,21 @@ static CK_RV place_authority(struct renewal *renewal, X509 *certificate)
 	bool may_move = true, has_other_key = false;
 	X509_NAME_get0_der(X509_get_issuer_name(certificate), (const unsigned char **)&name.data, &name.size);
 	CK_RV rv = search_certificates(renewal, rivals, CKA_SUBJECT, name);
-	for (; meant < rivals->count && !is_meant(rivals->certificates[meant], chain_find_issuer(&renewal->import->chain, certificate), certificate); meant++) {
-		X509 *rival = rivals->certificates[meant];
-		may_move &= may_destroy(&rivals->attributes[meant]) && attribute_list_bool(&rivals->attributes[meant], CKA_COPYABLE, true);
+	for (; meant < rivals->count && !is_meant(rivals->list[meant].certificate, chain_find_issuer(&renewal->import->chain, certificate), certificate); meant++) {
+		X509 *rival = rivals->list[meant].certificate;
+		may_move &= may_destroy(&rivals->list[meant].attributes) && attribute_list_bool(&rivals->list[meant].attributes, CKA_COPYABLE, true);
 		has_other_key |= rival && chain_is_valid_now(rival) && !chain_has_signed(rival, certificate);
 	}
 	if (meant && (meant == rivals->count || !may_move)) {
 		report_stored(renewal->import->notes, may_move ? "the issuer is missing or not valid now; import the whole chain, or Java takes"
-		                                               : "Java's chain is wrong, because a certificate that cannot be moved has the issuer's name; it takes", rivals, 0);
+		                                               : "Java's chain is wrong, because a certificate that cannot be moved has the issuer's name; it takes",
+		              &rivals->list[0]);
 		return rv;
 	}
 	for (size_t i = 0; rv == CKR_OK && i < meant; i++) {
-		rv = session->p11->C_CopyObject(session->handle, rivals->handles[i], NULL, 0, &(CK_OBJECT_HANDLE){ 0 });
+		rv = session->p11->C_CopyObject(session->handle, rivals->list[i].handle, NULL, 0, &(CK_OBJECT_HANDLE){ 0 });
 		if (rv == CKR_OK || rv == CKR_OBJECT_HANDLE_INVALID)
-			rv = destroy_stored(renewal, "moved behind the new authority", rivals, i);
+			rv = destroy_stored(renewal, "moved behind the new authority", &rivals->list[i]);
 	}
 	if (has_other_key)
 		import_say(renewal->import->notes, "%s has changed its key, and Java takes one key for a name: if other keys in the slot have certificates from "
@@ -93,24 +93,24 @@ static CK_RV place_authority(struct renewal *renewal, X509 *certificate)
 	return rv;
 }
 
-static bool may_replace(const struct neighbours *own, size_t index)
+static bool may_replace(const struct neighbour *own)
 {
-	return own->list[index].likeness == LIKENESS_SAME && own->certificates[index] && may_destroy(&own->attributes[index]);
+	return own->likeness == LIKENESS_SAME && own->certificate && may_destroy(&own->attributes);
 }
 
 /* It has the same issuer, or else the key's label. One with another issuer and another label is a cross-certificate. Java's keys have no label. */
 static void choose_predecessor(struct renewal *renewal, struct bytes key_label)
 {
-	const struct neighbours *own = &renewal->own;
+	const struct neighbours *own = &renewal->import->certificates;
 	unsigned best_rate = 0;
 	for (size_t i = 0; i < own->count; i++) {
-		if (!may_replace(own, i))
+		if (!may_replace(&own->list[i]))
 			continue;
-		bool has_issuer = X509_issuer_name_cmp(own->certificates[i], renewal->import->chain.certificates[0]) == 0;
+		bool has_issuer = X509_issuer_name_cmp(own->list[i].certificate, renewal->import->chain.certificates[0]) == 0;
 		unsigned rate = (has_issuer ? 2U : 0U) + (!key_label.size || !own->list[i].label.size || bytes_equal(own->list[i].label, key_label));
 		if (rate > best_rate) {
 			best_rate = rate;
-			renewal->predecessor = own->certificates[i];
+			renewal->predecessor = own->list[i].certificate;
 			renewal->label = own->list[i].label.size ? own->list[i].label : renewal->label;
 		}
 	}
@@ -124,17 +124,17 @@ static bool is_step_back(X509 *predecessor, X509 *certificate)
 
 static CK_RV remove_predecessors(const struct renewal *renewal, struct import_step *step)
 {
-	const struct neighbours *own = &renewal->own;
+	const struct neighbours *own = &renewal->import->certificates;
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < own->count; i++) {
 		bool is_in_place = !own->list[i].label.size || bytes_equal(own->list[i].label, renewal->label);
-		if (bytes_equal(own->list[i].label, renewal->label) && own->certificates[i] && X509_cmp(own->certificates[i], step->certificate) == 0)
+		if (bytes_equal(own->list[i].label, renewal->label) && own->list[i].certificate && X509_cmp(own->list[i].certificate, step->certificate) == 0)
 			continue;
-		if (is_in_place && may_replace(own, i)) {
-			rv = destroy_stored(renewal, "removed", own, i);
+		if (is_in_place && may_replace(&own->list[i])) {
+			rv = destroy_stored(renewal, "removed", &own->list[i]);
 			step->outcome = "replaced";
 		} else if (own->list[i].id.size && json_array_size(renewal->import->notes) < NOTES_MAX) {
-			report_stored(renewal->import->notes, "Java may take another certificate with the key's id, which stays:", own, i);
+			report_stored(renewal->import->notes, "Java may take another certificate with the key's id, which stays:", &own->list[i]);
 		}
 	}
 	return rv;
@@ -162,26 +162,20 @@ static CK_RV store_chain(struct renewal *renewal)
 
 enum err import_store_certificates(struct import *import, const struct key_session *session, struct bytes key_label, struct complaint *complaint)
 {
-	struct bytes label = { import->label.data, import->label.size }, id = { import->id.data, import->id.size };
-	struct renewal *renewal = calloc(1, sizeof *renewal);
-	if (!renewal)
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	*renewal = (struct renewal){ .import = import, .session = session, .label = label };
-	enum err err = key_explain(search_certificates(renewal, &renewal->own, id.size ? CKA_ID : CKA_LABEL, id.size ? id : label), complaint, "the slot cannot be searched");
-	choose_predecessor(renewal, key_label);
-	if (err == ERR_OK && import->name.is_label_given && !bytes_equal(import->name.label, label) && !bytes_equal(import->name.label, renewal->label))
+	struct bytes label = import->label, id = import->id;
+	struct renewal renewal = { .import = import, .session = session, .label = label };
+	CK_RV rv = search_certificates(&renewal, &import->certificates, id.size ? CKA_ID : CKA_LABEL, id.size ? id : label);
+	enum err err = key_explain(rv, complaint, "the slot cannot be searched");
+	choose_predecessor(&renewal, key_label);
+	if (err == ERR_OK && import->name.is_label_given && !bytes_equal(import->name.label, label) && !bytes_equal(import->name.label, renewal.label))
 		err = complain(complaint, ERR_NOT_FOUND, "%s: the certificate fits no key in the slot that has this label; leave out --label", import->source);
-	if (err == ERR_OK && !import->may_go_back && is_step_back(renewal->predecessor, import->chain.certificates[0]))
+	if (err == ERR_OK && !import->may_go_back && is_step_back(renewal.predecessor, import->chain.certificates[0]))
 		err = complain(complaint, ERR_REFUSED, "%s: %s; --force replaces it", import->source, chain_is_valid_now(import->chain.certificates[0])
 		               ? "the slot has a newer certificate for this key" : "the certificate has expired or is not valid yet, and the slot has a valid one");
 	if (err == ERR_OK)
-		err = key_explain(store_chain(renewal), complaint, "%s: the certificates are not all in place yet, and the same command will complete them", import->source);
-	if (!key_label.size && renewal->label.data != label.data) { /* the result names such a key by its certificate */
-		buf_reset(&import->label);
-		buf_add(&import->label, renewal->label.data, renewal->label.size);
-	}
-	neighbours_clear(&renewal->own);
-	neighbours_clear(&renewal->rivals);
-	free(renewal);
+		err = key_explain(store_chain(&renewal), complaint, "%s: the certificates are not all in place yet, and the same command will complete them", import->source);
+	if (!key_label.size) /* the result names such a key by its certificate */
+		import->label = renewal.label;
+	neighbours_finish(&renewal.rivals);
 	return err;
 }

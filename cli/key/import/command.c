@@ -207,7 +207,7 @@ static void print_text(const struct import_command *command, const char *label)
 	const struct import *import = &command->import;
 	printf("the key \"%s\" is in slot %lu%s", label, command->session.slot, import->id.size ? ", id " : "");
 	for (size_t i = 0; i < import->id.size; i++)
-		printf("%02x", import->id.data[i]);
+		printf("%02x", ((const uint8_t *)import->id.data)[i]);
 	printf("\n");
 	for (const struct import_step *step = import->steps; step < import->steps + import->step_count; step++) {
 		if (step->certificate)

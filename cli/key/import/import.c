@@ -11,7 +11,6 @@
 struct import_round {
 	struct import *import;
 	const struct key_session *session;
-	struct neighbours *neighbours;
 	struct placement placement;
 	bool is_beaten; /* another run has created an object first */
 };
@@ -22,8 +21,8 @@ void import_finish(struct import *import)
 	attribute_list_finish(&import->public_key);
 	secret_destroy(import->secrets.memory);
 	buf_finish(&import->wrapped.bytes);
-	buf_finish(&import->label);
-	buf_finish(&import->id);
+	neighbours_finish(&import->keys);
+	neighbours_finish(&import->certificates);
 	json_decref(import->changes);
 	json_decref(import->notes);
 }
@@ -44,7 +43,7 @@ void import_say(json_t *sentences, const char *format, ...)
 static CK_RV search_by(struct import_round *round, CK_ATTRIBUTE_TYPE type, struct bytes value)
 {
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true), { type, (void *)value.data, value.size } };
-	return value.size ? neighbours_search(round->neighbours, round->session, KEY_TEMPLATE(template), &round->import->mark) : CKR_OK;
+	return value.size ? neighbours_search(&round->import->keys, round->session, KEY_TEMPLATE(template), &round->import->mark) : CKR_OK;
 }
 
 /* Most private keys cannot be searched by their public value, so the ids of the public keys with that value lead to them. */
@@ -71,7 +70,7 @@ static CK_RV search_by_key_info(struct import_round *round)
 	const EVP_PKEY *key = X509_get0_pubkey(certificate);
 	int size = key ? i2d_PUBKEY(key, &info) : i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &info);
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_PRIVATE_KEY), { CKA_PUBLIC_KEY_INFO, info, (CK_ULONG)size } };
-	CK_RV rv = size > 0 ? neighbours_search(round->neighbours, round->session, KEY_TEMPLATE(template), &round->import->mark) : CKR_HOST_MEMORY;
+	CK_RV rv = size > 0 ? neighbours_search(&round->import->keys, round->session, KEY_TEMPLATE(template), &round->import->mark) : CKR_HOST_MEMORY;
 	OPENSSL_free(info);
 	return rv;
 }
@@ -84,7 +83,7 @@ static CK_RV search_unprotected(struct import_round *round)
 		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_NUMBER(CKA_CLASS, attribute_list_ulong(&import->key, CKA_CLASS, CKO_DATA)),
 		{ CKA_LABEL, (void *)import->name.label.data, import->name.label.size }, KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, false),
 	};
-	return neighbours_search(round->neighbours, round->session, KEY_TEMPLATE(template), &(struct key_mark){ .is_known = false });
+	return neighbours_search(&round->import->keys, round->session, KEY_TEMPLATE(template), &(struct key_mark){ .is_known = false });
 }
 
 /* For private keys that do not tell their public key. The default id is a hash of it; with another id, only the key's public objects can tell. */
@@ -94,12 +93,12 @@ static CK_RV identify_keys(const struct import_round *round)
 	uint8_t id[KEY_DEFAULT_ID_SIZE];
 	CK_RV rv = CKR_OK;
 	key_parts_choose_id(&import->public_key, id);
-	for (size_t i = 0; rv == CKR_OK && i < round->neighbours->count; i++) {
-		struct neighbour *key = &round->neighbours->list[i];
+	for (size_t i = 0; rv == CKR_OK && i < round->import->keys.count; i++) {
+		struct neighbour *key = &round->import->keys.list[i];
 		struct attribute_list partner = { 0 };
 		bool has_id = bytes_equal(key->id, (struct bytes){ id, sizeof id });
 		if (key->likeness == LIKENESS_UNKNOWN && !has_id)
-			rv = neighbours_find_partner(round->session, &round->neighbours->attributes[i], &partner);
+			rv = neighbours_find_partner(round->session, &key->attributes, &partner);
 		if (key->likeness == LIKENESS_UNKNOWN && (has_id || key_mark_equal(key_parts_mark(&partner), import->mark)))
 			key->likeness = LIKENESS_SAME;
 		attribute_list_finish(&partner);
@@ -109,7 +108,7 @@ static CK_RV identify_keys(const struct import_round *round)
 
 static enum placement_verdict decide_place(struct import_round *round)
 {
-	round->placement = placement_decide(&round->import->name, round->neighbours->list, round->neighbours->count);
+	round->placement = placement_decide(&round->import->name, round->import->keys.list, round->import->keys.count);
 	return round->placement.verdict;
 }
 
@@ -180,17 +179,9 @@ static enum err store_keys(struct import_round *round, struct complaint *complai
 	import_add_step(import, attribute_list_ulong(&import->key, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY ? "secret key" : "private key", !present, NULL);
 	if (import->public_key.count)
 		import_add_step(import, "public key", import->own_public != 0, NULL);
-	if (present && attribute_list_bool(&round->neighbours->attributes[present - round->neighbours->list], CKA_EXTRACTABLE, false) != import->is_extractable)
+	if (present && attribute_list_bool(&present->attributes, CKA_EXTRACTABLE, false) != import->is_extractable)
 		import_say(import->notes, "the key was in the slot before, and stays %s", import->is_extractable ? "not extractable" : "extractable");
 	return key_explain(rv, complaint, "%s: the key is not stored yet, and the same command will complete it", import->source);
-}
-
-static bool copy_bytes(struct buf *to, struct bytes from)
-{
-	buf_finish(to);
-	buf_init(to, ATTRIBUTE_SIZE_MAX);
-	buf_add(to, from.data, from.size);
-	return !to->failed;
 }
 
 static enum err run_round(struct import_round *round, struct complaint *complaint)
@@ -204,8 +195,8 @@ static enum err run_round(struct import_round *round, struct complaint *complain
 		round->session->p11->C_DestroyObject(round->session->handle, import->own_public);
 	if (err != ERR_OK)
 		return err;
-	if (!copy_bytes(&import->label, round->placement.label) || !copy_bytes(&import->id, round->placement.id))
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	import->label = round->placement.label;
+	import->id = round->placement.id;
 	struct bytes key_label = round->placement.key ? round->placement.key->label : round->placement.label;
 	import->step_count = 0;
 	if (import->name.has_key)
@@ -216,9 +207,9 @@ static enum err run_round(struct import_round *round, struct complaint *complain
 enum err import_store(struct import *import, const struct key_session *session, struct complaint *complaint)
 {
 	for (unsigned i = 0; i < ROUNDS_MAX; i++) {
-		struct import_round round = { .import = import, .session = session, .neighbours = calloc(1, sizeof *round.neighbours) };
-		enum err err = round.neighbours ? run_round(&round, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
-		neighbours_destroy(round.neighbours);
+		struct import_round round = { .import = import, .session = session };
+		neighbours_finish(&import->keys);
+		enum err err = run_round(&round, complaint);
 		if (err != ERR_OK || !round.is_beaten)
 			return err;
 	}

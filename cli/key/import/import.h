@@ -39,7 +39,8 @@ struct import {
 	struct version_label version_label; /* name.label may point into it */
 
 	/* The result of import_store. */
-	struct buf label, id;
+	struct neighbours keys, certificates; /* the objects that the slot had under this name */
+	struct bytes label, id;               /* they point into `name` or these objects */
 	struct import_step steps[IMPORT_STEPS_MAX];
 	size_t step_count;
 	CK_OBJECT_HANDLE own_public; /* the public key, if this run has created it */

@@ -1,4 +1,5 @@
 #include "cli/key/import/neighbours.h"
+#include "base/array.h"
 #include <openssl/x509.h>
 #include <stdlib.h>
 
@@ -66,22 +67,22 @@ enum likeness neighbours_compare(const struct attribute_list *object, const stru
 static CK_RV add_neighbour(struct neighbours *neighbours, const struct key_session *session, CK_OBJECT_HANDLE handle, const struct key_mark *mark)
 {
 	for (size_t i = 0; i < neighbours->count; i++)
-		if (neighbours->handles[i] == handle)
+		if (neighbours->list[i].handle == handle)
 			return CKR_OK;
 	if (neighbours->count == NEIGHBOURS_MAX)
 		return CKR_BUFFER_TOO_SMALL;
-	struct attribute_list *object = &neighbours->attributes[neighbours->count];
-	CK_RV rv = neighbours_read_object(session, handle, object);
-	CK_OBJECT_CLASS class = attribute_list_ulong(object, CKA_CLASS, CKO_DATA);
+	if (!ARRAY_RESERVE(neighbours->list, neighbours->count + 1))
+		return CKR_HOST_MEMORY;
+	struct attribute_list object = { 0 };
+	CK_RV rv = neighbours_read_object(session, handle, &object);
+	CK_OBJECT_CLASS class = attribute_list_ulong(&object, CKA_CLASS, CKO_DATA);
 	if (rv != CKR_OK || class < CKO_CERTIFICATE || class > CKO_SECRET_KEY) {
-		attribute_list_finish(object);
+		attribute_list_finish(&object);
 		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv; /* destroyed since the search */
 	}
-	struct bytes value = attribute_list_bytes(object, CKA_VALUE);
-	neighbours->certificates[neighbours->count] = class == CKO_CERTIFICATE ? d2i_X509(NULL, &(const unsigned char *){ value.data }, (long)value.size) : NULL;
-	neighbours->handles[neighbours->count] = handle;
-	neighbours->list[neighbours->count++] =
-	        (struct neighbour){ class, attribute_list_bytes(object, CKA_LABEL), attribute_list_bytes(object, CKA_ID), neighbours_compare(object, mark) };
+	struct bytes value = attribute_list_bytes(&object, CKA_VALUE), label = attribute_list_bytes(&object, CKA_LABEL), id = attribute_list_bytes(&object, CKA_ID);
+	X509 *certificate = class == CKO_CERTIFICATE ? d2i_X509(NULL, &(const unsigned char *){ value.data }, (long)value.size) : NULL;
+	neighbours->list[neighbours->count++] = (struct neighbour){ class, label, id, neighbours_compare(&object, mark), object, handle, certificate };
 	return CKR_OK;
 }
 
@@ -99,38 +100,33 @@ CK_RV neighbours_find_partner(const struct key_session *session, const struct at
 {
 	CK_ATTRIBUTE_TYPE link = attribute_list_get(key, CKA_ID) ? CKA_ID : CKA_LABEL;
 	struct bytes value = attribute_list_bytes(key, link);
-	struct neighbours *found = calloc(1, sizeof *found);
-	CK_RV rv = found ? neighbours_search(found, session, &(CK_ATTRIBUTE){ link, (void *)value.data, value.size }, 1, &(struct key_mark){ .is_known = false })
-	                 : CKR_HOST_MEMORY;
+	struct neighbours found = { .count = 0 };
+	CK_RV rv = neighbours_search(&found, session, &(CK_ATTRIBUTE){ link, (void *)value.data, value.size }, 1, &(struct key_mark){ .is_known = false });
 	struct key_mark first = { .is_known = false };
 	bool agree = true;
-	for (size_t i = 0; rv == CKR_OK && i < found->count; i++) {
-		struct key_mark mark = neighbours_mark_key(&found->attributes[i]);
-		if (!mark.is_known || found->list[i].class == CKO_SECRET_KEY)
+	for (size_t i = 0; rv == CKR_OK && i < found.count; i++) {
+		struct key_mark mark = neighbours_mark_key(&found.list[i].attributes);
+		if (!mark.is_known || found.list[i].class == CKO_SECRET_KEY)
 			continue;
 		if (first.is_known) {
 			agree &= key_mark_equal(first, mark);
 		} else {
 			first = mark;
-			agree = key_parts_describe_object(&found->attributes[i], "", out, NULL) == ERR_OK;
+			agree = key_parts_describe_object(&found.list[i].attributes, "", out, NULL) == ERR_OK;
 		}
 	}
 	if (!agree)
 		attribute_list_finish(out);
-	neighbours_destroy(found);
+	neighbours_finish(&found);
 	return rv;
 }
 
-void neighbours_clear(struct neighbours *neighbours)
+void neighbours_finish(struct neighbours *neighbours)
 {
-	while (neighbours && neighbours->count) {
-		attribute_list_finish(&neighbours->attributes[--neighbours->count]);
-		X509_free(neighbours->certificates[neighbours->count]);
+	for (size_t i = 0; i < neighbours->count; i++) {
+		attribute_list_finish(&neighbours->list[i].attributes);
+		X509_free(neighbours->list[i].certificate);
 	}
-}
-
-void neighbours_destroy(struct neighbours *neighbours)
-{
-	neighbours_clear(neighbours);
-	free(neighbours);
+	free(neighbours->list);
+	*neighbours = (struct neighbours){ .count = 0 };
 }

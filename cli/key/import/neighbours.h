@@ -7,11 +7,8 @@
 #define NEIGHBOURS_MAX 1024
 
 struct neighbours {
+	struct neighbour *list;
 	size_t count;
-	struct neighbour list[NEIGHBOURS_MAX]; /* each points into its attributes */
-	struct attribute_list attributes[NEIGHBOURS_MAX];
-	CK_OBJECT_HANDLE handles[NEIGHBOURS_MAX];
-	X509 *certificates[NEIGHBOURS_MAX]; /* NULL for a key, and for a damaged certificate */
 };
 
 /* Adds those of `types` that the object has and shows. Works with any module. */
@@ -25,5 +22,5 @@ enum likeness neighbours_compare(const struct attribute_list *object, const stru
 CK_RV neighbours_search(struct neighbours *neighbours, const struct key_session *session, CK_ATTRIBUTE *template, size_t count, const struct key_mark *mark);
 /* Describes the public key or certificate that shares the key's id, or without one its label. `out` stays empty unless they all agree. */
 CK_RV neighbours_find_partner(const struct key_session *session, const struct attribute_list *key, struct attribute_list *out);
-void neighbours_clear(struct neighbours *neighbours);
-void neighbours_destroy(struct neighbours *neighbours); /* from calloc; accepts NULL */
+/* Leaves them empty. */
+void neighbours_finish(struct neighbours *neighbours);

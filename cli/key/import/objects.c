@@ -55,7 +55,8 @@ static CK_RV make_key(const struct import *import, const struct key_session *ses
 	unsigned char *subject = NULL;
 	int subject_size = import->chain.count ? i2d_X509_NAME(X509_get_subject_name(import->chain.certificates[0]), &subject) : 0;
 	CK_ATTRIBUTE name[] = {
-		{ CKA_LABEL, import->label.data, import->label.size }, { CKA_ID, import->id.data, import->id.size }, { CKA_SUBJECT, subject, (CK_ULONG)subject_size },
+		{ CKA_LABEL, (void *)import->label.data, import->label.size }, { CKA_ID, (void *)import->id.data, import->id.size },
+		{ CKA_SUBJECT, subject, (CK_ULONG)subject_size },
 	};
 	CK_RV rv = attributes_to_template(key, &own, &count);
 	add_attributes(template, own, count);
@@ -111,7 +112,7 @@ CK_RV import_create_key(const struct import *import, const struct key_session *s
 		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
 		KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, CK_TRUE),
 		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, attribute_list_ulong(&import->key, CKA_CLASS, CKO_DATA)),
-		{ CKA_LABEL, import->label.data, import->label.size },
+		{ CKA_LABEL, (void *)import->label.data, import->label.size },
 	};
 	CK_RV rv = make_protected_key(import, session, true, &key);
 	return rv == CKR_OK ? yield_to_older(session, key, KEY_TEMPLATE(place), is_beaten) : rv;
@@ -141,7 +142,7 @@ CK_RV import_create_public_key(const struct import *import, const struct key_ses
 {
 	const Craton__Attribute *part = key_parts_find_distinct(&import->public_key);
 	CK_ATTRIBUTE place[] = {
-		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_PUBLIC_KEY), { CKA_ID, import->id.data, import->id.size },
+		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_PUBLIC_KEY), { CKA_ID, (void *)import->id.data, import->id.size },
 		{ part->type, part->value.data, part->value.len },
 	};
 	struct key_handles found;
@@ -202,7 +203,7 @@ CK_RV import_create_certificate(const struct import *import, const struct key_se
 		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_CERTIFICATE),
 		{ CKA_VALUE, value, value_size },
 		{ CKA_SUBJECT, subject, subject_size },
-		{ CKA_ID, import->id.data, label ? import->id.size : 0 },
+		{ CKA_ID, (void *)import->id.data, label ? import->id.size : 0 },
 		{ CKA_LABEL, label ? (void *)label->data : text.text, label ? label->size : strlen(text.text) },
 		KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, false),
 		KEY_ATTRIBUTE_NUMBER(CKA_CERTIFICATE_TYPE, CKC_X_509),

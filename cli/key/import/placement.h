@@ -1,7 +1,6 @@
 /* The label and CKA_ID that an import uses, given the objects that the slot has already. Pure: no session, no clock. */
 #pragma once
-#include "base/crypto/digest.h"
-#include "wire/cryptoki.h"
+#include "wire/encoding/attributes.h"
 
 /* Some private keys do not tell their public key. */
 enum likeness { LIKENESS_UNKNOWN, LIKENESS_SAME, LIKENESS_OTHER };
@@ -9,8 +8,12 @@ enum likeness { LIKENESS_UNKNOWN, LIKENESS_SAME, LIKENESS_OTHER };
 /* An object that has the import's label, id or public key. Only private and secret keys count: a client needs no PIN to create the others. */
 struct neighbour {
 	CK_OBJECT_CLASS class;
-	struct bytes label, id;
+	struct bytes label, id; /* they point into `attributes` */
 	enum likeness likeness;
+	/* The placement does not read these. */
+	struct attribute_list attributes;
+	CK_OBJECT_HANDLE handle;
+	X509 *certificate;      /* NULL for a key, and for a damaged certificate */
 };
 
 struct placement_request {

@@ -127,14 +127,14 @@ static enum err find_key(struct source_token *token, const char *text, CK_OBJECT
 	enum err err = key_name_parse(text, &name, complaint);
 	if (err != ERR_OK)
 		return err;
-	struct neighbours *found = calloc(1, sizeof *found);
-	CK_RV rv = found ? search_name(token, &name, found) : CKR_HOST_MEMORY;
-	for (size_t i = 0; rv == CKR_OK && i < found->count; i++)
-		if (found->list[i].class == CKO_PRIVATE_KEY || found->list[i].class == CKO_SECRET_KEY) {
-			*out = found->handles[i];
+	struct neighbours found = { .count = 0 };
+	CK_RV rv = search_name(token, &name, &found);
+	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
+		if (found.list[i].class == CKO_PRIVATE_KEY || found.list[i].class == CKO_SECRET_KEY) {
+			*out = found.list[i].handle;
 			count++;
 		}
-	neighbours_destroy(found);
+	neighbours_finish(&found);
 	if (rv == CKR_OK && count != 1)
 		return complain(complaint, ERR_NOT_FOUND, "the token \"%s\" has %zu private or secret keys named %s; name one by its label or id, as "
 		                "`pkcs11-tool --login --list-objects` shows them", token->session.slot_label, count, text);

@@ -366,7 +366,7 @@ static void each_parameter_set_is_a_type_to_create(void)
 
 /* ---- names */
 
-#define OBJECT(class, label, id, likeness) { CKO_##class, TEXT(label), TEXT(id), LIKENESS_##likeness }
+#define OBJECT(class, label, id, likeness) { CKO_##class, TEXT(label), TEXT(id), LIKENESS_##likeness, .handle = 0 }
 #define CHECK_PLACE(request, expected_verdict, expected_name, ...)                                                                      \
 	do {                                                                                                                            \
 		struct neighbour objects[] = { __VA_ARGS__ };                                                                           \
