@@ -75,6 +75,15 @@ static CK_RV search_by_key_info(struct import_round *round)
 	return rv;
 }
 
+/* A certificate may be that of a peer, whose public key alone is in the slot. */
+static CK_RV search_lone_public_key(struct import_round *round, const Craton__Attribute *part)
+{
+	CK_ATTRIBUTE template[] = {
+		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true), KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_PUBLIC_KEY), { part->type, part->value.data, part->value.len },
+	};
+	return neighbours_search(&round->import->keys, round->session, KEY_TEMPLATE(template), &round->import->mark);
+}
+
 /* A key that is not private never passes for the imported one, but Java opens no slot in which two secret keys have one label. */
 static CK_RV search_unprotected(struct import_round *round)
 {
@@ -123,6 +132,8 @@ static CK_RV place_key(struct import_round *round)
 		rv = identify_keys(round);
 	if (rv == CKR_OK && decide_place(round) == PLACEMENT_NO_KEY)
 		rv = search_by_key_info(round);
+	if (rv == CKR_OK && part && decide_place(round) == PLACEMENT_NO_KEY)
+		rv = search_lone_public_key(round, part);
 	if (rv == CKR_OK && decide_place(round) == PLACEMENT_NEW)
 		rv = search_unprotected(round);
 	decide_place(round);
@@ -198,6 +209,8 @@ static enum err run_round(struct import_round *round, struct complaint *complain
 	import->label = round->placement.label;
 	import->id = round->placement.id;
 	struct bytes key_label = round->placement.key ? round->placement.key->label : round->placement.label;
+	if (round->placement.key && round->placement.key->class == CKO_PUBLIC_KEY)
+		import_say(import->notes, "the slot has the certificate's public key, but no private key for it");
 	import->step_count = 0;
 	if (import->name.has_key)
 		err = store_keys(round, complaint);

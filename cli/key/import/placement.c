@@ -10,11 +10,13 @@ static bool is_key(const struct neighbour *neighbour)
 static unsigned rate_name(const struct placement_request *request, const struct neighbour *neighbour)
 {
 	bool has_label = bytes_equal(neighbour->label, request->label), has_id = bytes_equal(neighbour->id, request->id);
-	if (!is_key(neighbour) || neighbour->likeness != LIKENESS_SAME || (request->is_id_given && !has_id))
+	bool may_stand_in = neighbour->class == CKO_PUBLIC_KEY && !request->has_key;
+	unsigned lead = is_key(neighbour) ? 4 : 0; /* any private key beats a public one */
+	if (!(lead || may_stand_in) || neighbour->likeness != LIKENESS_SAME || (request->is_id_given && !has_id))
 		return 0;
 	if (request->is_label_given && !has_label && neighbour->label.size)
-		return request->has_key ? 0 : 1;
-	return has_label ? 4 : neighbour->label.size ? 3 : 2;
+		return request->has_key ? 0 : lead + 1;
+	return lead + (has_label ? 4 : neighbour->label.size ? 3 : 2);
 }
 
 static struct placement choose_name(const struct placement_request *request, const struct neighbour *neighbours, size_t count)

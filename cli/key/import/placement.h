@@ -5,7 +5,7 @@
 /* Some private keys do not tell their public key. */
 enum likeness { LIKENESS_UNKNOWN, LIKENESS_SAME, LIKENESS_OTHER };
 
-/* An object that has the import's label, id or public key. Only private and secret keys count: a client needs no PIN to create the others. */
+/* An object that has the import's label, id or public key. Private and secret keys decide: a client needs no PIN to create the others. */
 struct neighbour {
 	CK_OBJECT_CLASS class;
 	struct bytes label, id; /* they point into `attributes` */
@@ -24,7 +24,7 @@ struct placement_request {
 
 enum placement_verdict {
 	PLACEMENT_NEW,         /* the slot does not have the key under this name */
-	PLACEMENT_KNOWN,       /* it has the private or secret key */
+	PLACEMENT_KNOWN,       /* it has the private or secret key; for a certificate alone, at least the public key */
 	PLACEMENT_NO_KEY,      /* a certificate alone, without its key */
 	PLACEMENT_AMBIGUOUS,   /* the key is there with several ids */
 	PLACEMENT_LABEL_TAKEN,

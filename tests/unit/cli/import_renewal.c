@@ -146,6 +146,17 @@ static void certificate_alone_finds_its_authority_in_the_slot(void)
 	CU_ASSERT_STRING_EQUAL(list_stored("issuer"), "rekeyed old");
 }
 
+static void certificate_alone_joins_a_public_key_if_there_is_no_private_one(void)
+{
+	begin_with_chain();
+	for (CK_OBJECT_HANDLE object = 1; object <= fake_slot->count; object++)
+		fake_slot->objects[object].is_destroyed |= fake_slot_flag(object, CKA_PRIVATE) == CK_TRUE;
+	WRITE_FILE("leaf", WEB_RENEWED);
+	runner_check("key import leaf", 0, "the key \"web\" is in slot 1, id 77");
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_printed, "but no private key"));
+	CU_ASSERT_STRING_EQUAL(list_stored("web"), "web-renewed");
+}
+
 static void cross_certificates_stay(void)
 {
 	begin_with_chain();
@@ -201,4 +212,4 @@ static void planted_certificates_decide_nothing_and_are_reported(void)
 TESTS_WITH("cli: import renewal", set_up, tear_down, SAY(authority_with_the_same_key_comes_first_and_stays_first),
            SAY(authority_with_a_new_key_comes_first_after_any_interruption), SAY(certificate_alone_finds_its_authority_in_the_slot), SAY(cross_certificates_stay),
            SAY(valid_certificates_of_a_file_come_first), SAY(valid_certificate_gives_way_to_a_future_one_only_by_force),
-           SAY(planted_certificates_decide_nothing_and_are_reported))
+           SAY(planted_certificates_decide_nothing_and_are_reported), SAY(certificate_alone_joins_a_public_key_if_there_is_no_private_one))

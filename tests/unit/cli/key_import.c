@@ -396,6 +396,8 @@ static void key_in_the_slot_keeps_its_name(void)
 	CHECK_PLACE(key, NEW, "file/1", OBJECT(PUBLIC_KEY, "web", "2", SAME), OBJECT(PRIVATE_KEY, "web", "2", OTHER));
 	CHECK_PLACE(certificate, KNOWN, "file/2", OBJECT(PRIVATE_KEY, "", "2", SAME), OBJECT(CERTIFICATE, "web", "4", SAME), OBJECT(PRIVATE_KEY, "web", "3", OTHER));
 	CHECK_PLACE(certificate, AMBIGUOUS, "a/2", OBJECT(PRIVATE_KEY, "a", "2", SAME), OBJECT(PRIVATE_KEY, "b", "3", SAME));
+	CHECK_PLACE(certificate, KNOWN, "peer/2", OBJECT(PUBLIC_KEY, "peer", "2", SAME));
+	CHECK_PLACE(certificate, KNOWN, "file/3", OBJECT(PUBLIC_KEY, "file", "2", SAME), OBJECT(PRIVATE_KEY, "", "3", SAME));
 	CHECK_PLACE(certificate, NO_KEY, "file/1", OBJECT(CERTIFICATE, "web", "2", SAME));
 }
 
