@@ -10,9 +10,9 @@
 struct renewal {
 	struct import *import;
 	const struct key_session *session;
-	struct neighbours rivals; /* the certificates with an authority's name */
-	X509 *predecessor;        /* one of import->certificates, or NULL. It may equal the imported certificate */
-	struct bytes label;       /* of both */
+	struct neighbours rivals;            /* the certificates with an authority's name */
+	const struct neighbour *predecessor; /* one of import->certificates, or NULL. It may equal the imported certificate */
+	struct bytes label;                  /* of both */
 };
 
 /* Only the oldest NEIGHBOURS_MAX. */
@@ -34,13 +34,13 @@ static void report_stored(json_t *sentences, const char *verdict, const struct n
 {
 	const X509 *certificate = stored->certificate;
 	struct bytes label = stored->label;
-	struct tm end = { 0 };
-	if (!certificate || !ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end))
+	struct tm start = { 0 }, end = { 0 };
+	if (!certificate || !ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &start) || !ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end))
 		import_say(sentences, "%s \"%.*s\", which is damaged", verdict, (int)label.size, (const char *)label.data);
 	else
-		import_say(sentences, "%s \"%.*s\": %s, issued by %s, valid until %s", verdict, (int)label.size, (const char *)label.data,
+		import_say(sentences, "%s \"%.*s\": %s, issued by %s, valid from %s until %s", verdict, (int)label.size, (const char *)label.data,
 		           import_format_subject(certificate).text, import_format_name(X509_get_issuer_name(certificate)).text,
-		           date_format((int64_t)timegm(&end) * 1000, "%Y-%m-%d", "?").text);
+		           date_format((int64_t)timegm(&start) * 1000, "%Y-%m-%d", "?").text, date_format((int64_t)timegm(&end) * 1000, "%Y-%m-%d", "?").text);
 }
 
 static CK_RV destroy_stored(const struct renewal *renewal, const char *verdict, const struct neighbour *stored)
@@ -110,7 +110,7 @@ static void choose_predecessor(struct renewal *renewal, struct bytes key_label)
 		unsigned rate = (has_issuer ? 2U : 0U) + (!key_label.size || !own->list[i].label.size || bytes_equal(own->list[i].label, key_label));
 		if (rate > best_rate) {
 			best_rate = rate;
-			renewal->predecessor = own->list[i].certificate;
+			renewal->predecessor = &own->list[i];
 			renewal->label = own->list[i].label.size ? own->list[i].label : renewal->label;
 		}
 	}
@@ -118,7 +118,7 @@ static void choose_predecessor(struct renewal *renewal, struct bytes key_label)
 
 static bool is_step_back(X509 *predecessor, X509 *certificate)
 {
-	return predecessor && chain_is_valid_now(predecessor) &&
+	return chain_is_valid_now(predecessor) &&
 	       (!chain_is_valid_now(certificate) || ASN1_TIME_compare(X509_get0_notBefore(predecessor), X509_get0_notBefore(certificate)) > 0);
 }
 
@@ -169,9 +169,11 @@ enum err import_store_certificates(struct import *import, const struct key_sessi
 	choose_predecessor(&renewal, key_label);
 	if (err == ERR_OK && import->name.is_label_given && !bytes_equal(import->name.label, label) && !bytes_equal(import->name.label, renewal.label))
 		err = complain(complaint, ERR_NOT_FOUND, "%s: the certificate fits no key in the slot that has this label; leave out --label", import->source);
-	if (err == ERR_OK && !import->may_go_back && is_step_back(renewal.predecessor, import->chain.certificates[0]))
+	if (err == ERR_OK && !import->may_go_back && renewal.predecessor && is_step_back(renewal.predecessor->certificate, import->chain.certificates[0])) {
+		report_stored(import->notes, "in the slot is", renewal.predecessor);
 		err = complain(complaint, ERR_REFUSED, "%s: %s; --force replaces it", import->source, chain_is_valid_now(import->chain.certificates[0])
 		               ? "the slot has a newer certificate for this key" : "the certificate has expired or is not valid yet, and the slot has a valid one");
+	}
 	if (err == ERR_OK)
 		err = key_explain(store_chain(&renewal), complaint, "%s: the certificates are not all in place yet, and the same command will complete them", import->source);
 	if (!key_label.size) /* the result names such a key by its certificate */

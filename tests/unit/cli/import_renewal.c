@@ -185,6 +185,7 @@ static void valid_certificate_gives_way_to_a_future_one_only_by_force(void)
 	begin_with_chain();
 	WRITE_FILE("leaf", WEB_FUTURE);
 	runner_check("key import leaf", 1, "the slot has a valid one");
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_printed, "in the slot is \"web\": CN=web, issued by CN=issuer, valid from "));
 	CU_ASSERT_STRING_EQUAL(list_stored("web"), "web");
 	runner_check("key import leaf --force", 0, "CN=web has expired, or is not valid yet");
 	runner_check("key import web.pem", 0, "replaced");
