@@ -119,12 +119,11 @@ static CK_RV encrypt_with(const struct key_slot *slot, CK_OBJECT_HANDLE key, con
 	return rv == CKR_OK && memcmp(file->iv, zeros, WRAPPED_IV_SIZE) == 0 ? CKR_MECHANISM_PARAM_INVALID : rv;
 }
 
-/* In constant time. */
-static bool is_same_secret(const uint8_t *a, const uint8_t *b, size_t size)
+bool master_secrets_equal(const void *a, const void *b, size_t size)
 {
 	volatile uint8_t difference = 0;
 	for (size_t i = 0; i < size; i++)
-		difference |= a[i] ^ b[i];
+		difference |= ((const uint8_t *)a)[i] ^ ((const uint8_t *)b)[i];
 	return difference == 0;
 }
 
@@ -136,7 +135,7 @@ static CK_RV check_file(const struct key_slot *slot, const struct wrapped_file *
 	char *line = wrapped_file_format(file);
 	CK_RV rv = !line ? CKR_HOST_MEMORY : wrapped_file_parse(line, strlen(line), &again) ? MASTER_GARBLED : try_keys(slot, NULL, &again, scratch, &unwrapped);
 	if (rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_KEY_FUNCTION_NOT_PERMITTED ||
-	    (rv == CKR_OK && (unwrapped.size != size || !is_same_secret(plain, scratch, size))))
+	    (rv == CKR_OK && (unwrapped.size != size || !master_secrets_equal(plain, scratch, size))))
 		rv = MASTER_GARBLED;
 	wrapped_file_finish(&again);
 	free(line);

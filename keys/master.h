@@ -19,6 +19,9 @@ CK_RV master_find_newest(const struct key_slot *slot, const char *name, struct k
  * version off since the search. Finish `out` after an error, too. */
 CK_RV master_wrap(const struct key_slot *slot, const struct key_version *key, const uint8_t *plain, size_t size, uint8_t *scratch, struct wrapped_file *out);
 
+/* In constant time. */
+bool master_secrets_equal(const void *a, const void *b, size_t size);
+
 struct master_unwrapped {
 	size_t size;
 	CK_OBJECT_HANDLE key;

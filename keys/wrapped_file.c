@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
 #include "keys/wrapped_file.h"
+#include "keys/scan.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +8,6 @@
 #define MAGIC_STEM "craton-wrapped-"
 #define BLANKS " \t\r"
 
-static const char hex_digits[] = "0123456789abcdef";
 static const char base64_digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 void wrapped_file_finish(struct wrapped_file *file)
@@ -37,14 +37,12 @@ struct wrapped_header wrapped_file_header(const struct key_id *id)
 
 char *wrapped_file_format(const struct wrapped_file *file)
 {
-	struct key_id iv = { .size = WRAPPED_IV_SIZE };
 	size_t head_size_max = sizeof(struct wrapped_header) + sizeof(struct key_id_text);
 	char *line = malloc(head_size_max + (file->size + 2) / 3 * 4 + sizeof "\n");
 	if (!line)
 		return NULL;
-	memcpy(iv.bytes, file->iv, iv.size);
 	char *end = stpcpy(stpcpy(line, wrapped_file_header(&file->id).text), " ");
-	end = stpcpy(stpcpy(end, key_id_format(&iv).text), " ");
+	end = stpcpy(scan_format_hex(end, file->iv, WRAPPED_IV_SIZE), " ");
 	for (size_t at = 0; at < file->size; at += 3, end += 4)
 		encode_group(file->ciphertext + at, file->size - at, end);
 	memcpy(end, "\n", sizeof "\n");
@@ -53,60 +51,36 @@ char *wrapped_file_format(const struct wrapped_file *file)
 
 /* ---- reading */
 
-struct text_span {
-	const char *data;
-	size_t size;
-};
-
-static struct text_span take_span(struct text_span *text, const char *characters, bool is_member)
+static struct scan take_field(struct scan *text)
 {
-	struct text_span span = { .data = text->data };
-	while (span.size < text->size && (span.data[span.size] && strchr(characters, span.data[span.size])) == is_member)
-		span.size++;
-	*text = (struct text_span){ text->data + span.size, text->size - span.size };
-	return span;
+	scan_span(text, BLANKS, true);
+	return scan_span(text, BLANKS "\n", false);
 }
 
-static struct text_span take_field(struct text_span *text)
+static bool is_empty(struct scan text)
 {
-	take_span(text, BLANKS, true);
-	return take_span(text, BLANKS "\n", false);
-}
-
-static bool has_prefix(struct text_span text, const char *prefix)
-{
-	return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
-}
-
-/* 0 for a character that is no digit. */
-static uint32_t find_digit(const char *digits, char character)
-{
-	const char *digit = character ? strchr(digits, character) : NULL;
-	return digit ? (uint32_t)(digit - digits) : 0;
+	return text.next == text.end;
 }
 
 /* The number of bytes; 0 unless the field has at most `size_max` pairs of lower-case digits. */
-static size_t decode_hex(struct text_span field, uint8_t *out, size_t size_max)
+static size_t decode_hex(struct scan field, uint8_t *out, size_t size_max)
 {
-	struct text_span digits = take_span(&field, hex_digits, true);
-	if (field.size || digits.size % 2 != 0 || digits.size / 2 > size_max)
-		return 0;
-	for (size_t i = 0; i < digits.size / 2; i++)
-		out[i] = (uint8_t)(find_digit(hex_digits, digits.data[2 * i]) << 4 | find_digit(hex_digits, digits.data[2 * i + 1]));
-	return digits.size / 2;
+	struct scan digits = scan_span(&field, "0123456789abcdef", true);
+	size_t size = scan_hex(&digits, out, size_max);
+	return is_empty(field) && is_empty(digits) ? size : 0;
 }
 
 /* Each group must encode back to itself, so that no changed character goes unnoticed. */
-static bool decode_base64(struct text_span field, struct wrapped_file *out)
+static bool decode_base64(struct scan field, struct wrapped_file *out)
 {
-	if (field.size % 4 != 0)
+	if ((field.end - field.next) % 4 != 0)
 		return false;
-	for (const char *group = field.data, *end = field.data + field.size; group < end; group += 4) {
+	for (const char *group = field.next; group < field.end; group += 4) {
 		char again[4];
 		uint32_t bits = 0;
-		size_t size = group + 4 < end || group[3] != '=' ? 3 : group[2] != '=' ? 2 : 1;
+		size_t size = group + 4 < field.end || group[3] != '=' ? 3 : group[2] != '=' ? 2 : 1;
 		for (size_t i = 0; i < 4; i++)
-			bits = bits << 6 | find_digit(base64_digits, group[i]);
+			bits = bits << 6 | ((uint32_t)(strchrnul(base64_digits, group[i]) - base64_digits) & 63);
 		for (size_t i = 0; i < size; i++)
 			out->ciphertext[out->size + i] = (uint8_t)(bits >> (16 - 8 * i));
 		encode_group(out->ciphertext + out->size, size, again);
@@ -117,38 +91,38 @@ static bool decode_base64(struct text_span field, struct wrapped_file *out)
 	return true;
 }
 
-static bool parse_fields(struct text_span id, struct text_span *text, struct wrapped_file *out)
+static bool parse_fields(struct scan id, struct scan *text, struct wrapped_file *out)
 {
 	size_t iv_size = out->is_slot_secret ? SLOT_SECRET_BLOCK_SIZE : WRAPPED_IV_SIZE;
 	out->id.size = decode_hex(id, out->id.bytes, sizeof out->id.bytes);
 	if (!out->id.size || decode_hex(take_field(text), out->iv, iv_size) != iv_size || !decode_base64(take_field(text), out))
 		return false;
-	if (take_field(text).size || out->size < WRAPPED_TAG_SIZE || out->size > WRAPPED_PLAIN_SIZE_MAX + WRAPPED_TAG_SIZE)
+	if (!is_empty(take_field(text)) || out->size < WRAPPED_TAG_SIZE || out->size > WRAPPED_PLAIN_SIZE_MAX + WRAPPED_TAG_SIZE)
 		return false;
 	return !out->is_slot_secret || out->size % SLOT_SECRET_BLOCK_SIZE == 0;
 }
 
 const char *wrapped_file_parse(const void *text, size_t size, struct wrapped_file *out)
 {
-	struct text_span rest = { size ? text : "", size };
+	const char *start = size ? text : "";
+	struct scan rest = { start, start + size };
 	*out = (struct wrapped_file){ .ciphertext = malloc(size + 1) };
 	if (!out->ciphertext)
 		return "there is not enough memory for it";
-	if (has_prefix(rest, "\xff\xfe") || has_prefix(rest, "\xfe\xff"))
+	if (scan_literal(&rest, "\xff\xfe") || scan_literal(&rest, "\xfe\xff"))
 		return "it was saved as UTF-16; convert it with `iconv -f UTF-16 -t UTF-8`";
-	if (has_prefix(rest, "\xef\xbb\xbf"))
-		rest = (struct text_span){ rest.data + 3, rest.size - 3 };
-	take_span(&rest, BLANKS "\n", true);
-	struct text_span first = take_field(&rest);
-	if (!first.size)
+	scan_literal(&rest, "\xef\xbb\xbf");
+	scan_span(&rest, BLANKS "\n", true);
+	struct scan first = take_field(&rest);
+	if (is_empty(first))
 		return "it is empty; give a file that `craton key wrap` has written";
-	out->is_slot_secret = !has_prefix(first, MAGIC_STEM);
+	out->is_slot_secret = !scan_literal(&first, MAGIC_STEM);
 	if (out->is_slot_secret) /* the script reads only the first line */
 		return parse_fields(first, &rest, out) ? NULL : "it was not written by `craton key wrap` or slot-secret, or is damaged";
-	if (first.size != strlen(WRAPPED_MAGIC) || !has_prefix(first, WRAPPED_MAGIC))
+	if (!scan_literal(&first, &WRAPPED_MAGIC[strlen(MAGIC_STEM)]) || !is_empty(first))
 		return "its format is not " WRAPPED_MAGIC "; upgrade craton";
 	if (!parse_fields(take_field(&rest), &rest, out))
 		return "its line is damaged, cut off or broken into several; restore the file from a copy";
-	take_span(&rest, BLANKS "\n", true);
-	return rest.size ? "it has a second line; a wrapped file is one line, so join or remove the rest" : NULL;
+	scan_span(&rest, BLANKS "\n", true);
+	return is_empty(rest) ? NULL : "it has a second line; a wrapped file is one line, so join or remove the rest";
 }

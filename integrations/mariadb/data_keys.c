@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 #include "integrations/mariadb/data_keys.h"
 #include "integrations/mariadb/locked.h"
-#include "integrations/mariadb/scan.h"
+#include "keys/master.h"
+#include "keys/scan.h"
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -136,22 +137,13 @@ struct data_keys *data_keys_add_derived(const struct data_keys *keys, uint32_t c
 	return append_versions(keys, secret, count, master, failure);
 }
 
-/* In constant time. */
-static bool is_same_secret(const void *a, const void *b, size_t size)
-{
-	unsigned difference = 0;
-	for (size_t i = 0; i < size; i++)
-		difference |= ((const uint8_t *)a)[i] ^ ((const uint8_t *)b)[i];
-	return difference == 0;
-}
-
 bool data_keys_are_derived(const struct data_keys *keys)
 {
 	if (keys->latest_version == 1)
 		return false;
 	uint8_t secret[DATA_KEY_SIZE_MAX];
 	derive_value(get_secret(keys, keys->latest_version - DATA_KEY_VERSION_STEP), SECRET_LABEL, keys->latest_version, secret);
-	bool is_derived = is_same_secret(secret, get_secret(keys, keys->latest_version), sizeof secret);
+	bool is_derived = master_secrets_equal(secret, get_secret(keys, keys->latest_version), sizeof secret);
 	explicit_bzero(secret, sizeof secret);
 	return is_derived;
 }
@@ -166,7 +158,7 @@ bool data_keys_have_master(const struct data_keys *keys, const struct key_id *ma
 bool data_keys_include(const struct data_keys *keys, const struct data_keys *other)
 {
 	return keys->uses_cbc == other->uses_cbc && keys->import_count == other->import_count && keys->latest_version >= other->latest_version &&
-	       is_same_secret(keys->entries, other->entries, (get_index(other, other->latest_version) + 1) * sizeof *other->entries);
+	       master_secrets_equal(keys->entries, other->entries, (get_index(other, other->latest_version) + 1) * sizeof *other->entries);
 }
 
 static bool derive_key(const struct data_keys *keys, uint32_t id, uint32_t version, uint8_t key[SERVER_HASH_SIZE])

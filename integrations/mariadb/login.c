@@ -2,7 +2,7 @@
 #include "integrations/mariadb/login.h"
 #include "integrations/mariadb/disk.h"
 #include "integrations/mariadb/locked.h"
-#include "integrations/mariadb/scan.h"
+#include "keys/scan.h"
 #include "keys/slot.h"
 #include <dlfcn.h>
 #include <errno.h>
@@ -39,9 +39,9 @@ static const struct known_result {
 
 static void close_session(struct slot_login *login)
 {
-	if (login->session != CK_INVALID_HANDLE)
-		login->module->C_CloseSession(login->session);
-	login->session = CK_INVALID_HANDLE;
+	if (login->slot.session != CK_INVALID_HANDLE)
+		login->slot.p11->C_CloseSession(login->slot.session);
+	login->slot.session = CK_INVALID_HANDLE;
 }
 
 bool login_check_result(struct slot_login *login, const char *function, CK_RV rv, struct failure *failure)
@@ -55,7 +55,7 @@ bool login_check_result(struct slot_login *login, const char *function, CK_RV rv
 			continue;
 		failure_set(failure, "%s%s returned %s; " DOCTOR, known->is_transient ? "the slot is not available: " : "", function, known->name);
 		failure->is_transient = known->is_transient;
-		if (known->is_transient && !login->craton)
+		if (known->is_transient && !login->slot.craton)
 			close_session(login);
 		return false;
 	}
@@ -71,10 +71,10 @@ bool login_load_module(struct slot_login *login, struct failure *failure)
 	if (!library)
 		return FAIL(failure, "cannot load the module: %s; check craton_module", dlerror());
 	CK_C_GetFunctionList get_functions = (CK_C_GetFunctionList)dlsym(library, "C_GetFunctionList");
-	if (!get_functions || get_functions(&login->module) != CKR_OK)
+	if (!get_functions || get_functions(&login->slot.p11) != CKR_OK)
 		return FAIL(failure, "%s is no PKCS#11 module; check craton_module", settings->module);
-	login->craton = key_slot_find_interface(library);
-	CK_RV rv = login->module->C_Initialize(&(CK_C_INITIALIZE_ARGS){ .flags = CKF_OS_LOCKING_OK });
+	login->slot.craton = key_slot_find_interface(library);
+	CK_RV rv = login->slot.p11->C_Initialize(&(CK_C_INITIALIZE_ARGS){ .flags = CKF_OS_LOCKING_OK });
 	if (rv == CKR_GENERAL_ERROR)
 		return FAIL(failure, "C_Initialize failed: " BAD_SETTINGS);
 	return login_check_result(login, "C_Initialize", rv, failure);
@@ -93,7 +93,7 @@ static bool find_slot(struct slot_login *login, CK_SLOT_ID *slot, CK_TOKEN_INFO 
 	const char *label = login->settings.slot;
 	CK_SLOT_ID slots[SLOTS_MAX];
 	CK_ULONG count = SLOTS_MAX;
-	if (!login_check_result(login, "C_GetSlotList", login->module->C_GetSlotList(CK_FALSE, slots, &count), failure))
+	if (!login_check_result(login, "C_GetSlotList", login->slot.p11->C_GetSlotList(CK_FALSE, slots, &count), failure))
 		return false;
 	if (count == 0)
 		return FAIL(failure, "this client has no slot with the label in craton.conf; " DOCTOR);
@@ -102,7 +102,7 @@ static bool find_slot(struct slot_login *login, CK_SLOT_ID *slot, CK_TOKEN_INFO 
 	CK_RV error = CKR_OK;
 	for (CK_ULONG i = 0; i < count; i++) {
 		*slot = slots[i];
-		CK_RV rv = login->module->C_GetTokenInfo(*slot, token);
+		CK_RV rv = login->slot.p11->C_GetTokenInfo(*slot, token);
 		if (rv == CKR_OK && (!*label || has_label(token, label)))
 			return true;
 		error = rv == CKR_OK ? error : rv;
@@ -134,7 +134,7 @@ static bool read_pin(const char *path, char *buffer, struct scan *pin, struct st
 static CK_ULONG read_pin_stamp(const struct slot_login *login)
 {
 	CK_ULONG generation = 0;
-	if (login->craton && login->craton->get_pin_generation(login->session, &generation) == CKR_OK && generation)
+	if (login->slot.craton && login->slot.craton->get_pin_generation(login->slot.session, &generation) == CKR_OK && generation)
 		return generation;
 	return login->verdict.is_rejected ? login->verdict.stamp : (CK_ULONG)(time(NULL) / HOUR_S);
 }
@@ -146,7 +146,7 @@ static bool send_pin(struct slot_login *login, const struct scan *pin, const str
 	bool is_known = stamp == last->stamp && is_same_file(file, &last->file);
 	if (!is_known || (!is_logged_in && !last->is_rejected)) {
 		CK_UTF8CHAR *text = (CK_UTF8CHAR *)pin->next;
-		CK_RV rv = is_logged_in ? login->craton->check_pin(login->session, text, size) : login->module->C_Login(login->session, CKU_USER, text, size);
+		CK_RV rv = is_logged_in ? login->slot.craton->check_pin(login->slot.session, text, size) : login->slot.p11->C_Login(login->slot.session, CKU_USER, text, size);
 		if (rv != CKR_OK && rv != CKR_PIN_INCORRECT && rv != CKR_PIN_LEN_RANGE && rv != CKR_PIN_INVALID)
 			return rv == CKR_USER_ALREADY_LOGGED_IN || login_check_result(login, "C_Login", rv, failure);
 		*last = (struct pin_verdict){ .file = *file, .stamp = stamp, .is_rejected = rv != CKR_OK };
@@ -164,11 +164,11 @@ static bool try_pin(struct slot_login *login, const struct scan *pin, const stru
 	if (token.flags & (CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_LOCKED))
 		return FAIL(failure, "this client has tried too many wrong PINs; correct %s, then log in once with craton-mariadb-setup",
 		            login->settings.pin_file);
-	if (login->session != CK_INVALID_HANDLE) /* PKCS#11 checks a PIN only after a logout, which a wrong one would make final */
-		return !login->craton || send_pin(login, pin, file, true, failure);
-	if (!login_check_result(login, "C_OpenSession", login->module->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &session), failure))
+	if (login->slot.session != CK_INVALID_HANDLE) /* PKCS#11 checks a PIN only after a logout, which a wrong one would make final */
+		return !login->slot.craton || send_pin(login, pin, file, true, failure);
+	if (!login_check_result(login, "C_OpenSession", login->slot.p11->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &session), failure))
 		return false;
-	login->session = session;
+	login->slot.session = session;
 	return send_pin(login, pin, file, false, failure);
 }
 
@@ -187,7 +187,7 @@ bool login_open(struct slot_login *login, struct failure *failure)
 {
 	/* A search without a login finds no key instead of failing, so a login that has ended must be noticed here. */
 	CK_SESSION_INFO info;
-	if (login->session != CK_INVALID_HANDLE && login->module->C_GetSessionInfo(login->session, &info) == CKR_OK && info.state == CKS_RO_USER_FUNCTIONS)
+	if (login->slot.session != CK_INVALID_HANDLE && login->slot.p11->C_GetSessionInfo(login->slot.session, &info) == CKR_OK && info.state == CKS_RO_USER_FUNCTIONS)
 		return true;
 	close_session(login);
 	bool is_open = try_pin_file(login, failure);
@@ -201,7 +201,7 @@ bool login_check_start(struct slot_login *login, bool is_requested, struct failu
 	struct failure cause;
 	if (is_requested && !login->verdict.is_rejected)
 		login->verdict.stamp = 0;
-	if (login->craton && login->craton->check_settings() != CKR_OK)
+	if (login->slot.craton && login->slot.craton->check_settings() != CKR_OK)
 		return FAIL(failure, "the next start would fail: " BAD_SETTINGS);
 	if (try_pin_file(login, &cause))
 		return true;

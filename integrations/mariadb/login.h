@@ -13,9 +13,7 @@ struct pin_verdict {
 
 struct slot_login {
 	struct master_settings settings;
-	CK_FUNCTION_LIST *module;
-	const struct craton_functions *craton; /* NULL for another module */
-	CK_SESSION_HANDLE session;             /* CK_INVALID_HANDLE unless it is logged in */
+	struct key_slot slot; /* its session is CK_INVALID_HANDLE unless it is logged in */
 	struct pin_verdict verdict;
 };
 

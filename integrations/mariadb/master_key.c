@@ -4,39 +4,32 @@
 #include "integrations/mariadb/login.h"
 #include <stdlib.h>
 
-static struct slot_login slot;
+static struct slot_login login;
 
 bool master_key_load(const struct master_settings *settings, struct failure *failure)
 {
-	slot = (struct slot_login){ .settings = *settings };
-	return login_load_module(&slot, failure);
+	login = (struct slot_login){ .settings = *settings };
+	return login_load_module(&login, failure);
 }
 
 void master_key_unload(void)
 {
-	slot.module->C_Finalize(NULL);
+	login.slot.p11->C_Finalize(NULL);
 }
 
 bool master_key_reports_backups(void)
 {
-	return slot.craton != NULL;
+	return login.slot.craton != NULL;
 }
 
 bool master_key_check_start(bool is_requested, struct failure *failure)
 {
-	return login_check_start(&slot, is_requested, failure);
-}
-
-static bool open_slot(struct key_slot *out, struct failure *failure)
-{
-	bool is_open = login_open(&slot, failure);
-	*out = (struct key_slot){ .p11 = slot.module, .craton = slot.craton, .session = slot.session };
-	return is_open;
+	return login_check_start(&login, is_requested, failure);
 }
 
 static bool check_result(const char *step, CK_RV rv, struct failure *failure)
 {
-	const char *name = slot.settings.label;
+	const char *name = login.settings.label;
 	switch (rv) {
 	case CKR_CRATON_NOT_CURRENT:
 		failure_set(failure, "the slot is not available for a check: no member is in contact with a majority, so a rotation may have been missed; "
@@ -57,41 +50,38 @@ static bool check_result(const char *step, CK_RV rv, struct failure *failure)
 	case MASTER_AMBIGUOUS: return FAIL(failure, "several keys with the label '%s' encrypt, and none is a version; see `craton key list`", name);
 	case MASTER_NO_ID: return FAIL(failure, "the master key '%s' has no CKA_ID; run `craton key rotate`", name);
 	case MASTER_GARBLED: return FAIL(failure, "the token wraps the keys into a damaged file; keep the old master version");
-	default: return login_check_result(&slot, step, rv, failure);
+	default: return login_check_result(&login, step, rv, failure);
 	}
 }
 
 bool master_key_find_newest(struct newest_master *newest, struct failure *failure)
 {
-	struct key_slot session;
-	return open_slot(&session, failure) && check_result("the check for a majority", key_slot_synchronize(&session, false), failure) &&
-	       check_result("the search", master_find_newest(&session, slot.settings.label, &newest->version), failure) &&
-	       check_result("the check for a backup", key_slot_get_backup_state(&session, newest->version.handle, &newest->backup_state), failure);
+	return login_open(&login, failure) && check_result("the check for a majority", key_slot_synchronize(&login.slot, false), failure) &&
+	       check_result("the search", master_find_newest(&login.slot, login.settings.label, &newest->version), failure) &&
+	       check_result("the check for a backup", key_slot_get_backup_state(&login.slot, newest->version.handle, &newest->backup_state), failure);
 }
 
 /* Of several keys with the id it takes the oldest, because a planted one comes after the version that it imitates. */
 bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *failure)
 {
-	struct key_slot session;
 	struct key_handles found;
 	CK_ATTRIBUTE template[] = { { CKA_ID, (void *)id->bytes, id->size }, KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_SECRET_KEY), KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true) };
 	*state = MASTER_KEY_ABSENT;
-	if (!open_slot(&session, failure))
+	if (!login_open(&login, failure))
 		return false;
-	CK_RV rv = key_slot_find(&session, KEY_TEMPLATE(template), &found);
+	CK_RV rv = key_slot_find(&login.slot, KEY_TEMPLATE(template), &found);
 	if (found.count)
-		rv = key_slot_get_backup_state(&session, found.list[0], state);
+		rv = key_slot_get_backup_state(&login.slot, found.list[0], state);
 	free(found.list);
 	return check_result("the check for a backup", rv, failure);
 }
 
 bool master_key_wrap(const struct key_version *version, const char *clear, size_t size, struct wrapped_file *envelope, struct failure *failure)
 {
-	struct key_slot session;
-	uint8_t *scratch = open_slot(&session, failure) ? locked_allocate(size + WRAPPED_TAG_SIZE, failure) : NULL;
+	uint8_t *scratch = login_open(&login, failure) ? locked_allocate(size + WRAPPED_TAG_SIZE, failure) : NULL;
 	if (!scratch)
 		return false;
-	CK_RV rv = master_wrap(&session, version, (const uint8_t *)clear, size, scratch, envelope);
+	CK_RV rv = master_wrap(&login.slot, version, (const uint8_t *)clear, size, scratch, envelope);
 	locked_free(scratch);
 	if (check_result("C_Encrypt", rv, failure))
 		return true;
@@ -107,14 +97,13 @@ static bool is_version_lacking(CK_RV rv)
 
 bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t *size, struct failure *failure)
 {
-	struct key_slot session;
 	struct master_unwrapped result;
-	if (!open_slot(&session, failure))
+	if (!login_open(&login, failure))
 		return false;
 	/* With the vendor interface, master_unwrap would wait for a majority. */
-	struct key_slot plain = { .p11 = session.p11, .session = session.session };
+	struct key_slot plain = { .p11 = login.slot.p11, .session = login.slot.session };
 	CK_RV rv = master_unwrap(&plain, NULL, envelope, (uint8_t *)clear, &result);
-	if (is_version_lacking(rv) && (rv = key_slot_synchronize(&session, false)) == CKR_OK)
+	if (is_version_lacking(rv) && (rv = key_slot_synchronize(&login.slot, false)) == CKR_OK)
 		rv = master_unwrap(&plain, NULL, envelope, (uint8_t *)clear, &result);
 	*size = result.size;
 	if (!is_version_lacking(rv))

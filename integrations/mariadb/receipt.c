@@ -3,7 +3,7 @@
 #include "integrations/mariadb/disk.h"
 #include "integrations/mariadb/key_file.h"
 #include "integrations/mariadb/locked.h"
-#include "integrations/mariadb/scan.h"
+#include "keys/scan.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

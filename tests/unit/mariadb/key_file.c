@@ -3,7 +3,7 @@
 #include "integrations/mariadb/disk.h"
 #include "integrations/mariadb/locked.h"
 #include "integrations/mariadb/master_key.h"
-#include "integrations/mariadb/scan.h"
+#include "keys/scan.h"
 #include "tests/check.h"
 #include "tests/support/kill_at.h"
 #include <ftw.h>

@@ -103,7 +103,7 @@ static void change_pin(const char *pin)
 static void start_server(const struct craton_functions *craton, CK_ULONG generation)
 {
 	token = (typeof(token)){ .pin = "first", .generation = generation };
-	login = (struct slot_login){ .settings = { .pin_file = pin_file, .slot = "" }, .module = &functions, .craton = craton };
+	login = (struct slot_login){ .settings = { .pin_file = pin_file, .slot = "" }, .slot = { &functions, craton, 0 } };
 	write_pin("first\n");
 	CU_ASSERT(login_open(&login, &failure));
 }

@@ -1,5 +1,5 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
-#include "integrations/mariadb/scan.h"
+/* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
+#include "keys/scan.h"
 #include <string.h>
 
 bool scan_literal(struct scan *scan, const char *literal)
@@ -40,6 +40,14 @@ size_t scan_hex(struct scan *scan, uint8_t *bytes, size_t size_max)
 		bytes[size++] = (uint8_t)(high << 4 | low);
 	}
 	return size;
+}
+
+struct scan scan_span(struct scan *scan, const char *characters, bool is_member)
+{
+	const char *start = scan->next;
+	while (scan->next < scan->end && (*scan->next && strchr(characters, *scan->next)) == is_member)
+		scan->next++;
+	return (struct scan){ start, scan->next };
 }
 
 void scan_trim(struct scan *scan)
