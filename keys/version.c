@@ -3,7 +3,6 @@
 
 #define STATE(state) (1u << VERSION_##state)
 #define SETTLED (STATE(ON) | STATE(OFF))
-#define EACH_VERSION(version, versions) for (const struct key_version *version = (versions)->list; version < (versions)->list + (versions)->count; version++)
 /* Imported keys and the record of the last number raise the next number by at most this, so that a planted one cannot use up all numbers. */
 #define CLAIMED_STEP_MAX 65535
 
@@ -13,7 +12,7 @@
 static const struct key_version *find_highest(const struct key_versions *versions, unsigned states, bool must_be_generated)
 {
 	const struct key_version *highest = NULL;
-	EACH_VERSION(version, versions) {
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++) {
 		enum version_state state = version->is_renamed && version->state == VERSION_ON ? VERSION_OFF : version->state;
 		if (states & 1u << state && (version->is_generated || !must_be_generated) && (!highest || version->number > highest->number))
 			highest = version;
@@ -24,7 +23,7 @@ static const struct key_version *find_highest(const struct key_versions *version
 size_t version_count_rivals(const struct key_versions *versions, bool counts_numbered)
 {
 	size_t count = 0;
-	EACH_VERSION(version, versions)
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		count += version->state == VERSION_ON && !version->is_renamed && (counts_numbered || !version->number);
 	return find_highest(versions, SETTLED, true) ? 0 : count;
 }
@@ -43,7 +42,7 @@ const struct key_version *version_find_current(const struct key_versions *versio
 const struct key_version *version_find_superseded(const struct key_versions *versions)
 {
 	const struct key_version *kept = version_find_current(versions);
-	EACH_VERSION(version, versions) {
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++) {
 		bool needs_name = versions->renames && !version->is_renamed && (STATE(OFF) | STATE(UNUSED)) & 1u << version->state;
 		if (kept && version != kept && !version->is_fixed && (version->state == VERSION_ON || needs_name))
 			return version;
@@ -73,7 +72,7 @@ bool key_mechanisms_within(const struct key_mechanisms *mechanisms, const struct
 struct key_mechanisms version_find_limits(const struct key_versions *versions)
 {
 	struct key_mechanisms limits = { .count = 0 };
-	EACH_VERSION(version, versions) {
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++) {
 		struct key_mechanisms common = { .count = 0 };
 		for (size_t i = 0; i < version->mechanisms.count; i++)
 			if (is_allowed(&limits, version->mechanisms.list[i]))
@@ -88,7 +87,7 @@ struct key_mechanisms version_find_limits(const struct key_versions *versions)
 
 static bool is_number_taken(const struct key_versions *versions, uint32_t number)
 {
-	EACH_VERSION(version, versions)
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		if (version->number == number && (SETTLED | STATE(UNUSED)) & 1u << version->state)
 			return true;
 	return false;
@@ -100,7 +99,7 @@ static uint32_t choose_number(const struct key_versions *versions, const struct 
 	uint64_t last = top ? (uint64_t)top->number + (top->state == VERSION_OFF && !top->is_retired) : 0, claimed_max = last + CLAIMED_STEP_MAX;
 	if (versions->last_number > last && versions->last_number <= claimed_max)
 		last = versions->last_number;
-	EACH_VERSION(version, versions)
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		if (!top && SETTLED & 1u << version->state && version->number > last && version->number <= claimed_max)
 			last = version->number;
 	while (last < UINT32_MAX && is_number_taken(versions, (uint32_t)last + 1))
@@ -111,7 +110,7 @@ static uint32_t choose_number(const struct key_versions *versions, const struct 
 /* A version that is not the first of its number never becomes the first, so no run can switch it on. A pair gives up its number when it wins. */
 static const struct key_version *find_loser(const struct key_versions *versions)
 {
-	EACH_VERSION(version, versions)
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		for (const struct key_version *earlier = versions->list; version->state == VERSION_PENDING && earlier < version; earlier++) {
 			bool are_pairs = earlier->class == CKO_PRIVATE_KEY && version->class == CKO_PRIVATE_KEY;
 			if (earlier->state != VERSION_FOREIGN && !version->is_permanent && (earlier->number == version->number || are_pairs))
@@ -123,7 +122,7 @@ static const struct key_version *find_loser(const struct key_versions *versions)
 static const struct key_version *find_result(const struct key_versions *versions, uint32_t goal)
 {
 	const struct key_version *result = NULL;
-	EACH_VERSION(version, versions)
+	for (const struct key_version *version = versions->list; version < versions->list + versions->count; version++)
 		if (SETTLED & 1u << version->state && version->is_generated && version->is_suitable && version->number >= goal)
 			result = version;
 	return result;
