@@ -51,13 +51,16 @@ static CK_RV destroy_stored(const struct renewal *renewal, const char *verdict, 
 	return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
 }
 
-/* The given authority, or its renewal. Without a valid one in the files, any that is valid and has signed the certificate. */
-static bool is_meant(X509 *stored, X509 *given, X509 *certificate)
+/* The given authority, or its renewal, which the next one in the files has signed. Without a valid one there, any that is valid and has signed the certificate. */
+static bool is_meant(const struct chain *chain, X509 *stored, X509 *certificate)
 {
+	X509 *given = chain_find_issuer(chain, certificate), *above = given ? chain_find_issuer(chain, given) : NULL;
 	if (!stored || !chain_is_valid_now(stored))
 		return false;
 	bool has_given = given && chain_is_valid_now(given);
 	bool may_stand_in = !has_given || (X509_issuer_name_cmp(stored, given) == 0 && ASN1_TIME_compare(X509_get0_notAfter(stored), X509_get0_notAfter(given)) > 0);
+	if (has_given && may_stand_in && above && !chain_has_signed(above, stored))
+		return false;
 	return may_stand_in ? chain_has_signed(stored, certificate) : X509_cmp(stored, given) == 0;
 }
 
@@ -71,7 +74,7 @@ static CK_RV place_authority(struct renewal *renewal, X509 *certificate)
 	bool may_move = true, has_other_key = false;
 	X509_NAME_get0_der(X509_get_issuer_name(certificate), (const unsigned char **)&name.data, &name.size);
 	CK_RV rv = search_certificates(renewal, rivals, CKA_SUBJECT, name);
-	for (; meant < rivals->count && !is_meant(rivals->list[meant].certificate, chain_find_issuer(&renewal->import->chain, certificate), certificate); meant++) {
+	for (; meant < rivals->count && !is_meant(&renewal->import->chain, rivals->list[meant].certificate, certificate); meant++) {
 		X509 *rival = rivals->list[meant].certificate;
 		may_move &= may_destroy(&rivals->list[meant].attributes) && attribute_list_bool(&rivals->list[meant].attributes, CKA_COPYABLE, true);
 		has_other_key |= rival && chain_is_valid_now(rival) && !chain_has_signed(rival, certificate);

@@ -9,7 +9,9 @@
 #define WRITE_FILE(path, ...) write_file(path, (const enum certificate[]){ __VA_ARGS__, CERTIFICATES })
 
 enum key { ROOT_KEY, SECOND_ROOT_KEY, OLD_KEY, NEW_KEY, WEB_KEY, MAIL_KEY, KEYS };
-enum certificate { ROOT, SECOND_ROOT, OLD, RENEWED, REKEYED, EXPIRED, CROSSED, WEB, WEB_RENEWED, WEB_REKEYED, WEB_CROSS, WEB_FUTURE, FORGED, MAIL, CERTIFICATES };
+enum certificate {
+	ROOT, SECOND_ROOT, OLD, RENEWED, REKEYED, EXPIRED, CROSSED, FORGED_ISSUER, WEB, WEB_RENEWED, WEB_REKEYED, WEB_CROSS, WEB_FUTURE, FORGED, MAIL, CERTIFICATES
+};
 
 static const struct {
 	const char *name, *subject, *issuer;
@@ -23,6 +25,7 @@ static const struct {
 	[REKEYED] = { "rekeyed", "issuer", "root", NEW_KEY, ROOT_KEY, -5, 500 },
 	[EXPIRED] = { "expired", "issuer", "root", OLD_KEY, ROOT_KEY, -80, -40 },
 	[CROSSED] = { "crossed", "issuer", "second", OLD_KEY, SECOND_ROOT_KEY, -5, 500 },
+	[FORGED_ISSUER] = { "forged-issuer", "issuer", "root", OLD_KEY, MAIL_KEY, -5, 800 },
 	[WEB] = { "web", "web", "issuer", WEB_KEY, OLD_KEY, -40, 9 },
 	[WEB_RENEWED] = { "web-renewed", "web", "issuer", WEB_KEY, OLD_KEY, -4, 90 },
 	[WEB_REKEYED] = { "web-rekeyed", "web", "issuer", WEB_KEY, NEW_KEY, -4, 90 },
@@ -210,7 +213,17 @@ static void planted_certificates_decide_nothing_and_are_reported(void)
 	CU_ASSERT_STRING_EQUAL(list_stored("web"), "forged web web-renewed");
 }
 
+static void forged_renewal_of_an_authority_does_not_stay_first(void)
+{
+	begin_case();
+	add_certificate(FORGED_ISSUER, "planted", "");
+	WRITE_FILE("web.pem", WEB, OLD, ROOT);
+	runner_check("key import web.pem", 0, "moved behind the new authority \"planted\"");
+	CU_ASSERT_STRING_EQUAL(list_stored("issuer"), "old forged-issuer");
+}
+
 TESTS_WITH("cli: import renewal", set_up, tear_down, SAY(authority_with_the_same_key_comes_first_and_stays_first),
            SAY(authority_with_a_new_key_comes_first_after_any_interruption), SAY(certificate_alone_finds_its_authority_in_the_slot), SAY(cross_certificates_stay),
            SAY(valid_certificates_of_a_file_come_first), SAY(valid_certificate_gives_way_to_a_future_one_only_by_force),
-           SAY(planted_certificates_decide_nothing_and_are_reported), SAY(certificate_alone_joins_a_public_key_if_there_is_no_private_one))
+           SAY(planted_certificates_decide_nothing_and_are_reported), SAY(certificate_alone_joins_a_public_key_if_there_is_no_private_one),
+           SAY(forged_renewal_of_an_authority_does_not_stay_first))
