@@ -8,12 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct judge {
-	struct node_config *config;
-	struct complaint *complaint;
-};
-
-#define WRONG(judge, ...) complain((judge)->complaint, ERR_CONFIG, __VA_ARGS__)
+#define WRONG(complaint, ...) complain(complaint, ERR_CONFIG, __VA_ARGS__)
 
 static bool is_name(const char *name)
 {
@@ -26,105 +21,100 @@ static bool is_name(const char *name)
 	return true;
 }
 
-static enum err check_name(struct judge *judge, const char *what, const char *name)
+static enum err check_name(const struct node_config *config, const char *what, const char *name, struct complaint *complaint)
 {
 	if (is_name(name))
 		return ERR_OK;
-	return WRONG(judge, "%s: \"%s\" is not a valid name; use 1 to %d letters, digits, '-', '_' or '.'",
-	             node_config_locate(judge->config, "%s", what).text, name, IDENTITY_NAME_MAX);
+	return WRONG(complaint, "%s: \"%s\" is not a valid name; use 1 to %d letters, digits, '-', '_' or '.'",
+	             node_config_locate(config, "%s", what).text, name, IDENTITY_NAME_MAX);
 }
 
-static enum err parse_host_port(struct judge *judge, const char *what, const char *text, struct address *out)
+static enum err parse_host_port(const struct node_config *config, const char *what, const char *text, struct address *out, struct complaint *complaint)
 {
 	struct complaint why = { "" };
 	if (address_parse(out, text, &why) != ERR_OK)
-		return WRONG(judge, "%s: %s", node_config_locate(judge->config, "%s", what).text, why.text);
+		return WRONG(complaint, "%s: %s", node_config_locate(config, "%s", what).text, why.text);
 	if (out->is_unix)
-		return WRONG(judge, "%s: \"%s\" is a Unix socket; write host:port", node_config_locate(judge->config, "%s", what).text, text);
+		return WRONG(complaint, "%s: \"%s\" is a Unix socket; write host:port", node_config_locate(config, "%s", what).text, text);
 	return ERR_OK;
 }
 
-static enum err check_founder(struct judge *judge, size_t i)
+static enum err check_founder(struct node_config *config, size_t i, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
 	struct node_founder *founder = &config->founders[i];
 	char what[IDENTITY_NAME_MAX + 32];
-	enum err err = check_name(judge, "[founder]", founder->name);
+	enum err err = check_name(config, "[founder]", founder->name, complaint);
 	if (err != ERR_OK)
 		return err;
 	snprintf(what, sizeof what, "[founder %s] address", founder->name);
-	if ((err = parse_host_port(judge, what, founder->address_text, &founder->address)) != ERR_OK)
+	if ((err = parse_host_port(config, what, founder->address_text, &founder->address, complaint)) != ERR_OK)
 		return err;
 	for (size_t j = 0; j < i; j++)
 		if (config->founders[j].id == founder->id)
-			return WRONG(judge, "%s: [founder %s] and [founder %s] have the same id; give each node its own",
-			             judge->config->file, config->founders[j].name, founder->name);
+			return WRONG(complaint, "%s: [founder %s] and [founder %s] have the same id; give each node its own",
+			             config->file, config->founders[j].name, founder->name);
 	if (config->id && (founder->id == config->id) != (strcmp(founder->name, config->name) == 0))
-		return WRONG(judge, "%s=%lld does not agree with [node] id=%lld name=%s; make both say the same",
-		             node_config_locate(judge->config, "[founder %s] id", founder->name).text, (long long)founder->id, (long long)config->id, config->name);
+		return WRONG(complaint, "%s=%lld does not agree with [node] id=%lld name=%s; make both say the same",
+		             node_config_locate(config, "[founder %s] id", founder->name).text, (long long)founder->id, (long long)config->id, config->name);
 	return ERR_OK;
 }
 
 /* A founder starts the cluster, so it must be among those it names. */
-static enum err check_founders(struct judge *judge)
+static enum err check_founders(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
 	bool found = config->founder_count == 0;
 	for (size_t i = 0; i < config->founder_count; i++) {
-		enum err err = check_founder(judge, i);
+		enum err err = check_founder(config, i, complaint);
 		if (err != ERR_OK)
 			return err;
 		found = found || strcmp(config->founders[i].name, config->name) == 0;
 	}
 	if (!found)
-		return WRONG(judge, "%s: no [founder %s] section; add it, or remove all founders on a node that joins later",
-		             judge->config->file, config->name);
+		return WRONG(complaint, "%s: no [founder %s] section; add it, or remove all founders on a node that joins later",
+		             config->file, config->name);
 	return ERR_OK;
 }
 
-static enum err check_raft(struct judge *judge)
+static enum err check_raft(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
-	enum err err = parse_host_port(judge, "[raft] listen", config->raft_listen_text, &config->raft_listen);
+	enum err err = parse_host_port(config, "[raft] listen", config->raft_listen_text, &config->raft_listen, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (config->heartbeat_ms * 2 > config->election_ms)
-		return WRONG(judge, "%s=%lldms is too long for election=%lldms; make it half or less",
-		             node_config_locate(judge->config, "[raft] heartbeat").text, (long long)config->heartbeat_ms, (long long)config->election_ms);
+		return WRONG(complaint, "%s=%lldms is too long for election=%lldms; make it half or less",
+		             node_config_locate(config, "[raft] heartbeat").text, (long long)config->heartbeat_ms, (long long)config->election_ms);
 	if (!config->contact_ms)
 		config->contact_ms = config->election_ms;
 	if (config->contact_ms < config->heartbeat_ms * 2 || config->contact_ms > config->election_ms)
-		return WRONG(judge, "%s=%lldms is not between twice the heartbeat and election=%lldms; leave it out, or choose one that is",
-		             node_config_locate(judge->config, "[raft] contact").text, (long long)config->contact_ms, (long long)config->election_ms);
-	return check_founders(judge);
+		return WRONG(complaint, "%s=%lldms is not between twice the heartbeat and election=%lldms; leave it out, or choose one that is",
+		             node_config_locate(config, "[raft] contact").text, (long long)config->contact_ms, (long long)config->election_ms);
+	return check_founders(config, complaint);
 }
 
-static enum err check_mode(struct judge *judge)
+static enum err check_mode(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
 	char *end;
 	unsigned long mode = strtoul(config->unix_mode_text, &end, 8);
 	if (*end || end == config->unix_mode_text || mode > 0777)
-		return WRONG(judge, "%s: \"%s\" is not a file mode; write it in octal, for example 0660",
-		             node_config_locate(judge->config, "[listen] unix_mode").text, config->unix_mode_text);
+		return WRONG(complaint, "%s: \"%s\" is not a file mode; write it in octal, for example 0660",
+		             node_config_locate(config, "[listen] unix_mode").text, config->unix_mode_text);
 	config->unix_mode = (unsigned)mode;
 	return ERR_OK;
 }
 
-static enum err check_users(struct judge *judge)
+static enum err check_users(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
 	if (!config->users_text)
 		return ERR_OK;
 	char *rest = config->visitor_names = strdup(config->users_text);
 	config->visitors = calloc(LISTEN_USERS_MAX, sizeof *config->visitors);
 	if (!rest || !config->visitors)
-		return complain(judge->complaint, ERR_NO_MEMORY, "out of memory");
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	for (char *word; (word = strsep(&rest, ", \t"));) {
 		if (!*word)
 			continue;
 		if (config->visitor_count == LISTEN_USERS_MAX)
-			return WRONG(judge, "%s: more than %d names; make a group of them and write @GROUP", node_config_locate(config, "[listen] users").text,
+			return WRONG(complaint, "%s: more than %d names; make a group of them and write @GROUP", node_config_locate(config, "[listen] users").text,
 			             LISTEN_USERS_MAX);
 		struct node_visitor *visitor = &config->visitors[config->visitor_count++];
 		visitor->is_group = *word == '@';
@@ -134,60 +124,56 @@ static enum err check_users(struct judge *judge)
 	return ERR_OK;
 }
 
-static enum err check_unix(struct judge *judge)
+static enum err check_unix(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
 	size_t size = strlen(config->unix_path);
 	if (size > 107) /* sun_path, less its NUL */
-		return WRONG(judge, "%s: the path is longer than 107 bytes; choose a shorter one", node_config_locate(judge->config, "[listen] unix").text);
+		return WRONG(complaint, "%s: the path is longer than 107 bytes; choose a shorter one", node_config_locate(config, "[listen] unix").text);
 	config->listens_unix = true;
 	config->unix_listen.is_unix = true;
 	memcpy(config->unix_listen.host, config->unix_path, size + 1);
-	enum err err = check_mode(judge);
-	return err == ERR_OK ? check_users(judge) : err;
+	enum err err = check_mode(config, complaint);
+	return err == ERR_OK ? check_users(config, complaint) : err;
 }
 
-static enum err check_advertised(struct judge *judge)
+static enum err check_advertised(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
 	struct address advertised = config->tls_listen;
 	enum err err = ERR_OK;
 	if (config->advertise_text && !config->listens_tls)
-		return WRONG(judge, "%s: has no effect without [listen] tls; set that too, or remove this line",
+		return WRONG(complaint, "%s: has no effect without [listen] tls; set that too, or remove this line",
 		             node_config_locate(config, "[listen] advertise").text);
 	if (config->advertise_text)
-		err = parse_host_port(judge, "[listen] advertise", config->advertise_text, &advertised);
+		err = parse_host_port(config, "[listen] advertise", config->advertise_text, &advertised, complaint);
 	if (err != ERR_OK)
 		return err;
 	bool is_reachable = advertised.port && !address_is_wildcard(&advertised);
 	if (config->advertise_text && !is_reachable)
-		return WRONG(judge, "%s: \"%s\" is not an address that applications can connect to; write the host's name or address, and a port",
+		return WRONG(complaint, "%s: \"%s\" is not an address that applications can connect to; write the host's name or address, and a port",
 		             node_config_locate(config, "[listen] advertise").text, config->advertise_text);
 	if (config->listens_tls && is_reachable)
 		address_text(&advertised, config->client_address);
 	return ERR_OK;
 }
 
-static enum err check_listen(struct judge *judge)
+static enum err check_listen(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
 	enum err err = ERR_OK;
 	if (!config->unix_path && !config->tls_listen_text)
-		return WRONG(judge, "%s: [listen] has neither unix nor tls, so no application could connect; set one of them",
-		             judge->config->file);
+		return WRONG(complaint, "%s: [listen] has neither unix nor tls, so no application could connect; set one of them",
+		             config->file);
 	if (config->unix_path)
-		err = check_unix(judge);
+		err = check_unix(config, complaint);
 	if (err == ERR_OK && config->tls_listen_text) {
 		config->listens_tls = true;
-		err = parse_host_port(judge, "[listen] tls", config->tls_listen_text, &config->tls_listen);
+		err = parse_host_port(config, "[listen] tls", config->tls_listen_text, &config->tls_listen, complaint);
 	}
-	return err == ERR_OK ? check_advertised(judge) : err;
+	return err == ERR_OK ? check_advertised(config, complaint) : err;
 }
 
 /* A port without a host is on loopback. */
-static enum err check_http(struct judge *judge)
+static enum err check_http(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
 	const char *text = config->http_listen_text ? config->http_listen_text : HTTP_LISTEN_PRESET, *port = text + (*text == ':');
 	char on_loopback[32];
 	config->listens_http = strcasecmp(text, "off") != 0 && strcasecmp(text, "no") != 0;
@@ -196,7 +182,7 @@ static enum err check_http(struct judge *judge)
 	snprintf(on_loopback, sizeof on_loopback, "127.0.0.1:%.16s", port);
 	if (address_parse(&config->http_listen, port[strspn(port, "0123456789")] ? text : on_loopback, NULL) == ERR_OK && !config->http_listen.is_unix)
 		return ERR_OK;
-	return WRONG(judge, "%s: \"%.100s\" is not an address; write host:port like " HTTP_LISTEN_PRESET ", a port alone, or off",
+	return WRONG(complaint, "%s: \"%.100s\" is not an address; write host:port like " HTTP_LISTEN_PRESET ", a port alone, or off",
 	             node_config_locate(config, "[http] listen").text, text);
 }
 
@@ -210,73 +196,69 @@ static CK_MECHANISM_TYPE parse_mechanism(const char *text)
 }
 
 /* The standard's mechanisms have parameters of their own. */
-static enum err check_mechanism(struct judge *judge, const char *name)
+static enum err check_mechanism(struct node_config *config, const char *name, struct complaint *complaint)
 {
-	struct survey_settings *wishes = &judge->config->wishes;
+	struct survey_settings *wishes = &config->wishes;
 	CK_MECHANISM_TYPE type = parse_mechanism(name);
 	if (type < CKM_VENDOR_DEFINED)
-		return WRONG(judge, "%s: [mechanism %s]: is not a vendor-defined mechanism; write its number, from 0x80000000, for example 0x80000001",
-		             judge->config->file, name);
+		return WRONG(complaint, "%s: [mechanism %s]: is not a vendor-defined mechanism; write its number, from 0x80000000, for example 0x80000001",
+		             config->file, name);
 	wishes->bytes[wishes->bytes_count++] = type;
 	return ERR_OK;
 }
 
-static enum err check_wrap_mechanism(struct judge *judge)
+static enum err check_wrap_mechanism(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
 	config->wrap_mechanism = parse_mechanism(config->wrap_mechanism_text);
 	if (config->wrap_mechanism)
 		return ERR_OK;
-	return WRONG(judge, "%s: \"%s\" is not a mechanism number; write for example 0x80000001", node_config_locate(config, "[token] wrap_mechanism").text,
+	return WRONG(complaint, "%s: \"%s\" is not a mechanism number; write for example 0x80000001", node_config_locate(config, "[token] wrap_mechanism").text,
 	             config->wrap_mechanism_text);
 }
 
-static enum err check_node_generated(struct judge *judge)
+static enum err check_node_generated(struct node_config *config, struct complaint *complaint)
 {
-	char *copy = strdup(judge->config->node_generated_text), *rest = copy;
+	char *copy = strdup(config->node_generated_text), *rest = copy;
 	enum err err = copy ? ERR_OK : ERR_NO_MEMORY;
 	for (char *word; err == ERR_OK && (word = strsep(&rest, ", \t"));) {
 		unsigned kind = held_named(word);
 		if (*word && (!kind || strcasecmp(word, held_name(kind)) != 0))
-			err = WRONG(judge, "%s: \"%s\" is not a supported key type; write some of ed25519, ed448, x25519, x448, ml-dsa, ml-kem, slh-dsa",
-			            node_config_locate(judge->config, "[token] node_generated").text, word);
-		judge->config->wishes.node_generated |= kind;
+			err = WRONG(complaint, "%s: \"%s\" is not a supported key type; write some of ed25519, ed448, x25519, x448, ml-dsa, ml-kem, slh-dsa",
+			            node_config_locate(config, "[token] node_generated").text, word);
+		config->wishes.node_generated |= kind;
 	}
 	free(copy);
 	return err;
 }
 
-static enum err check_token(struct judge *judge)
+static enum err check_token(struct node_config *config, struct complaint *complaint)
 {
-	struct node_config *config = judge->config;
-	enum err err = config->node_generated_text ? check_node_generated(judge) : ERR_OK;
+	enum err err = config->node_generated_text ? check_node_generated(config, complaint) : ERR_OK;
 	if (err == ERR_OK && config->wrap_mechanism_text)
-		err = check_wrap_mechanism(judge);
+		err = check_wrap_mechanism(config, complaint);
 	for (size_t i = 0; err == ERR_OK && i < config->mechanism_count; i++)
-		err = check_mechanism(judge, config->mechanisms[i].name);
+		err = check_mechanism(config, config->mechanisms[i].name, complaint);
 	return err;
 }
 
-static enum err check_spare(struct judge *judge)
+static enum err check_spare(struct node_config *config, struct complaint *complaint)
 {
-	const struct node_config *config = judge->config;
 	int files = (config->authority_file != NULL) + (config->certificate_file != NULL) + (config->key_file != NULL);
 	if (files % 3)
-		return WRONG(judge, "%s: [tls] has only some of authority, certificate and key; write all of them, or leave [tls] out", config->file);
-	return check_token(judge);
+		return WRONG(complaint, "%s: [tls] has only some of authority, certificate and key; write all of them, or leave [tls] out", config->file);
+	return check_token(config, complaint);
 }
 
 enum err node_config_check(struct node_config *config, struct complaint *complaint)
 {
-	struct judge judge = { config, complaint };
-	enum err err = check_name(&judge, "[node] name", config->name);
+	enum err err = check_name(config, "[node] name", config->name, complaint);
 	if (err == ERR_OK && config->is_spare)
-		return check_spare(&judge);
+		return check_spare(config, complaint);
 	if (err == ERR_OK)
-		err = check_raft(&judge);
+		err = check_raft(config, complaint);
 	if (err == ERR_OK)
-		err = check_token(&judge);
+		err = check_token(config, complaint);
 	if (err == ERR_OK)
-		err = check_http(&judge);
-	return err == ERR_OK ? check_listen(&judge) : err;
+		err = check_http(config, complaint);
+	return err == ERR_OK ? check_listen(config, complaint) : err;
 }
