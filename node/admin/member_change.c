@@ -7,7 +7,6 @@
 #include "node/request/change.h"
 #include <inttypes.h>
 #include <poll.h>
-#include <stdio.h>
 #include <string.h>
 
 #define ATTEMPTS 4
@@ -28,13 +27,9 @@ typedef CK_RV judge(struct context *context, const struct membership_state *stat
 
 /* ------------------------------------------------------------------ what is checked */
 
-/* As in certificates: a node proves its name with one. */
 static CK_RV check_name(struct context *context, const char *name)
 {
-	char text[IDENTITY_TEXT_SIZE];
-	struct identity identity;
-	int size = snprintf(text, sizeof text, "craton:node:%s", name);
-	if (size > 0 && (size_t)size < sizeof text && identity_parse(&identity, text, (size_t)size))
+	if (node_config_is_name(name))
 		return CKR_OK;
 	return REFUSE(context, "\"%.64s\" is not a valid name: use 1 to %d letters, digits, '-', '_' or '.', as in the node's certificate", name, IDENTITY_NAME_MAX);
 }

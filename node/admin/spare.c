@@ -5,7 +5,6 @@
 #include "node/admin/settings.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -34,18 +33,9 @@ enum err spares_describe(struct node *node, Craton__Status *status)
 
 /* ------------------------------------------------------------------ changing */
 
-static bool is_name(const char *name)
-{
-	size_t size = strlen(name);
-	for (size_t i = 0; i < size; i++)
-		if (!isalnum((unsigned char)name[i]) && !strchr("-_.", name[i]))
-			return false;
-	return size > 0 && size <= SPARE_NAME_MAX;
-}
-
 static CK_RV check_token(struct context *context, const Craton__SpareToken *token)
 {
-	if (!token || !is_name(token->name))
+	if (!token || !node_config_is_name(token->name) || strlen(token->name) > SPARE_NAME_MAX)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "\"%.64s\" is not a valid name for a spare token; use 1 to %d letters, "
 		                    "digits, '-', '_' or '.'",
 		                    token ? token->name : "", SPARE_NAME_MAX);

@@ -108,6 +108,8 @@ void node_config_release(struct node_config *config);
 struct token_config node_config_token(const struct node_config *config, const struct secret *pin);
 /* Sets them in this process. Call it before there are threads, and before the module that reads them is loaded. False without memory. */
 bool node_config_export(const struct node_variable *variables, size_t count);
+/* Whether a certificate can have this name: a node proves its name with one. */
+bool node_config_is_name(const char *name);
 
 extern const struct config_key node_config_keys[]; /* ends with a key whose section is NULL */
 /* Bounds that no single key can know; used by node_config_load. */

@@ -10,20 +10,17 @@
 
 #define WRONG(complaint, ...) complain(complaint, ERR_CONFIG, __VA_ARGS__)
 
-static bool is_name(const char *name)
+bool node_config_is_name(const char *name)
 {
-	size_t size = strlen(name);
-	if (size == 0 || size > IDENTITY_NAME_MAX)
-		return false;
-	for (size_t i = 0; i < size; i++)
-		if (!isalnum((unsigned char)name[i]) && !strchr("-_.", name[i]))
-			return false;
-	return true;
+	char text[IDENTITY_TEXT_SIZE];
+	struct identity identity;
+	int size = snprintf(text, sizeof text, "craton:node:%s", name);
+	return size > 0 && (size_t)size < sizeof text && identity_parse(&identity, text, (size_t)size);
 }
 
 static enum err check_name(const struct node_config *config, const char *what, const char *name, struct complaint *complaint)
 {
-	if (is_name(name))
+	if (node_config_is_name(name))
 		return ERR_OK;
 	return WRONG(complaint, "%s: \"%s\" is not a valid name; use 1 to %d letters, digits, '-', '_' or '.'",
 	             node_config_locate(config, "%s", what).text, name, IDENTITY_NAME_MAX);
