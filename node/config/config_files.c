@@ -131,12 +131,6 @@ static enum err try_pin_credential(const struct node_config *config, struct comp
 	return err != ERR_OK && config_find_credential(config, "token.pin", path) ? try_token_pin(config, path, complaint) : err;
 }
 
-static enum err try_credentials(const struct node_config *config, struct complaint *complaint)
-{
-	enum err err = try_cluster_credential(config, complaint);
-	return err == ERR_OK ? try_pin_credential(config, complaint) : err;
-}
-
 static enum err review_credentials(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = try_cluster_credential(config, complaint);
@@ -315,8 +309,8 @@ static enum err take_steps(step *const *steps, const struct node_config *config,
 enum err node_config_try(const struct node_config *config, struct complaint *complaint)
 {
 	static step *const steps[] = {
-		try_credentials, try_files, try_named_secrets, try_tls, config_try_addresses, try_token, try_state_folder, try_socket_folder,
-		access_find_users, NULL,
+		try_cluster_credential, try_pin_credential, try_files, try_named_secrets, try_tls, config_try_addresses, try_token,
+		try_state_folder, try_socket_folder, access_find_users, NULL,
 	};
 	return take_steps(steps, config, complaint);
 }

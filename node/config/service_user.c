@@ -20,17 +20,12 @@ void service_user_hold_secrets(struct node_config *config)
 {
 	struct complaint unasked;
 	char path[PATH_MAX];
-	struct node_config with = *config;
 	struct secret *cluster_secret = NULL, *token_pin = NULL;
 	if (node_load_cluster_secret(config, &cluster_secret, &unasked) != ERR_OK && !config->secret_file &&
-	    config_find_credential(config, "cluster.secret", path)) {
-		with.secret_file = path;
-		node_load_cluster_secret(&with, &cluster_secret, &unasked);
-	}
-	if (node_load_token_pin(config, &token_pin, &unasked) != ERR_OK && !config->pin_file && config_find_credential(config, "token.pin", path)) {
-		with.pin_file = path;
-		node_load_token_pin(&with, &token_pin, &unasked);
-	}
+	    config_find_credential(config, "cluster.secret", path))
+		node_read_cluster_secret(path, &cluster_secret, &unasked);
+	if (node_load_token_pin(config, &token_pin, &unasked) != ERR_OK && !config->pin_file && config_find_credential(config, "token.pin", path))
+		node_read_token_pin(path, &token_pin, &unasked);
 	config->cluster_secret = cluster_secret;
 	config->token_pin = token_pin;
 }
