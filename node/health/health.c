@@ -27,6 +27,14 @@ bool health_rest(struct health *health, const bool *flag, int64_t ms)
 	return go_on;
 }
 
+void health_set_flag(struct health *health, bool *flag, bool value)
+{
+	pthread_mutex_lock(&health->lock);
+	*flag = value;
+	pthread_cond_broadcast(&health->changed);
+	pthread_mutex_unlock(&health->lock);
+}
+
 /* Those that wait for a state of the node's look again. */
 static void wake(struct health *health)
 {
@@ -59,10 +67,7 @@ const uint8_t *health_token_identity(const struct health *health)
 
 void health_tell(struct health *health)
 {
-	pthread_mutex_lock(&health->lock);
-	health->is_told = true;
-	pthread_cond_broadcast(&health->changed);
-	pthread_mutex_unlock(&health->lock);
+	health_set_flag(health, &health->is_told, true);
 }
 
 /* ---- the watch */
@@ -184,10 +189,7 @@ enum err health_opened(struct health *health, bool is_patient, struct complaint 
 
 void health_go_on(struct health *health)
 {
-	pthread_mutex_lock(&health->lock);
-	health->may_go_on = true;
-	pthread_cond_broadcast(&health->changed);
-	pthread_mutex_unlock(&health->lock);
+	health_set_flag(health, &health->may_go_on, true);
 }
 
 bool health_await(struct health *health, deadline_ms deadline)

@@ -253,9 +253,6 @@ void *health_care(void *context)
 			take_in_first(health);
 		care(health);
 	}
-	pthread_mutex_lock(&health->lock);
-	health->has_ended = true;
-	pthread_cond_broadcast(&health->changed);
-	pthread_mutex_unlock(&health->lock);
+	health_set_flag(health, &health->has_ended, true);
 	return NULL;
 }

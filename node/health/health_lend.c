@@ -12,14 +12,6 @@ bool health_is_asked_for(struct health *health)
 	return is_asked_for;
 }
 
-static void set_lent(struct health *health, bool is_lent)
-{
-	pthread_mutex_lock(&health->lock);
-	health->is_lent = is_lent;
-	pthread_cond_broadcast(&health->changed);
-	pthread_mutex_unlock(&health->lock);
-}
-
 static void await_return(struct health *health)
 {
 	pthread_mutex_lock(&health->lock);
@@ -36,9 +28,9 @@ void health_lend_until_back(struct health *health)
 		;
 	if (!health_is_asked_for(health) || token_stop(token) != ERR_OK)
 		return;
-	set_lent(health, true);
+	health_set_flag(health, &health->is_lent, true);
 	await_return(health);
-	set_lent(health, false);
+	health_set_flag(health, &health->is_lent, false);
 }
 
 enum err health_lend(struct health *health, deadline_ms deadline)
@@ -60,8 +52,5 @@ enum err health_lend(struct health *health, deadline_ms deadline)
 
 void health_take_back(struct health *health)
 {
-	pthread_mutex_lock(&health->lock);
-	health->is_asked_for = false;
-	pthread_cond_broadcast(&health->changed);
-	pthread_mutex_unlock(&health->lock);
+	health_set_flag(health, &health->is_asked_for, false);
 }

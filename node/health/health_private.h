@@ -26,6 +26,8 @@ struct health {
 void *health_care(void *context);
 /* Waits at most so long for `*flag`, or for the end; false at the end. */
 bool health_rest(struct health *health, const bool *flag, int64_t ms);
+/* Sets one of the flags under the lock, and wakes all waiting threads. */
+void health_set_flag(struct health *health, bool *flag, bool value);
 /* health_care.c: the token, shut and in a new generation. As token_reopen and domain_find. */
 enum err health_open_token(struct health *health, struct complaint *why);
 /* health_probe.c: learns what the admitted token can do, once a process. ERR_CLOSED: the node stops. Else the token is not at work, or can do nothing, and `why` says so. */
