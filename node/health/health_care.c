@@ -47,31 +47,21 @@ static void greet_stranger(struct health *health)
 	restart_process();
 }
 
-/* The token's PIN may have been changed since the last login. */
-static enum err take_new_pin(struct node *node)
+/* The token's PIN may have been changed since the last login. One that could not be read at the start is read again: what is wrong with it can be mended
+ * while the node runs. */
+static enum err find_pin(struct node *node, struct complaint *why)
 {
-	struct secret *pin = pin_watch_copy_new_pin(node->pin_watch, node->token_pin);
+	struct secret *pin = NULL;
+	if (node->token_pin)
+		pin = pin_watch_copy_new_pin(node->pin_watch, node->token_pin);
+	else if (node_load_token_pin(node->config, &pin, why) != ERR_OK)
+		return ERR_IO;
 	enum err err = pin ? token_set_pin(node->token, pin) : ERR_OK;
 	if (pin && err == ERR_OK) {
 		secret_destroy(node->token_pin);
 		node->token_pin = pin;
 	} else {
 		secret_destroy(pin);
-	}
-	return err;
-}
-
-/* Where it could not be read at the start. What is wrong with it can be mended while the node runs. */
-static enum err find_pin(struct node *node, struct complaint *why)
-{
-	if (node->token_pin)
-		return take_new_pin(node);
-	if (node_load_token_pin(node->config, &node->token_pin, why) != ERR_OK)
-		return ERR_IO;
-	enum err err = token_set_pin(node->token, node->token_pin);
-	if (err != ERR_OK) {
-		secret_destroy(node->token_pin);
-		node->token_pin = NULL;
 	}
 	return err;
 }
