@@ -4,6 +4,7 @@
 #include "base/secret_text.h"
 #include "node/node_secrets.h"
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -192,8 +193,7 @@ struct supervisor {
 	const struct pin_check *check;
 	struct trial trial;
 	struct trial_result result;
-	bool (*is_wanted)(void *context);
-	void *context;
+	const _Atomic bool *is_wanted;
 };
 
 static void prepare_trial(const struct pin_check *check, struct trial *out)
@@ -239,7 +239,7 @@ static void receive_result(void *context, struct cursor message)
 static bool is_worker_wanted(void *context)
 {
 	const struct supervisor *supervisor = context;
-	return supervisor->is_wanted(supervisor->context);
+	return atomic_load(supervisor->is_wanted);
 }
 
 static enum pin_verdict supervise_worker(struct worker_job *job, struct supervisor *supervisor, struct complaint *complaint)
@@ -268,9 +268,9 @@ enum pin_verdict pin_check_run(const struct pin_check *check, struct complaint *
 	return supervise_worker(&(struct worker_job){ .run = run_in_fork }, &(struct supervisor){ .check = check }, complaint);
 }
 
-enum pin_verdict pin_check_run_in_node(const struct pin_check *check, bool (*is_wanted)(void *context), void *context, struct complaint *complaint)
+enum pin_verdict pin_check_run_in_node(const struct pin_check *check, const _Atomic bool *is_wanted, struct complaint *complaint)
 {
 	char *arguments[] = { "cratond", WORKER_VERB, NULL };
 	struct worker_job job = { .arguments = arguments, .write_request = write_request, .is_wanted = is_worker_wanted };
-	return supervise_worker(&job, &(struct supervisor){ .check = check, .is_wanted = is_wanted, .context = context }, complaint);
+	return supervise_worker(&job, &(struct supervisor){ .check = check, .is_wanted = is_wanted }, complaint);
 }

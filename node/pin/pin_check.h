@@ -34,8 +34,8 @@ struct pin_check {
 
 /* For a process without threads. Every verdict but PIN_ACCEPTED has a complaint. */
 enum pin_verdict pin_check_run(const struct pin_check *check, struct complaint *complaint);
-/* For a running node. The worker is cancelled when `is_wanted` returns false. */
-enum pin_verdict pin_check_run_in_node(const struct pin_check *check, bool (*is_wanted)(void *context), void *context, struct complaint *complaint);
+/* For a running node. The worker is cancelled when `*is_wanted` becomes false. */
+enum pin_verdict pin_check_run_in_node(const struct pin_check *check, const _Atomic bool *is_wanted, struct complaint *complaint);
 
 /* For main(): the worker of pin_check_run_in_node. Returns the exit status. */
 bool pin_check_is_worker(int argc, char *const argv[]);

@@ -148,17 +148,12 @@ static void read_file(struct pin_watch *watch, struct turn *turn)
 		read_credential_verdict(watch, turn);
 }
 
-static bool is_running(void *context)
-{
-	return atomic_load(&((const struct pin_watch *)context)->is_running);
-}
-
 static enum pin_verdict check_pin(struct pin_watch *watch, const struct secret *pin, bool has_logged_in)
 {
 	const struct pin_check check = { watch->node->config, watch->node->cluster_secret, pin, .has_logged_in = has_logged_in };
 	struct complaint why = { "" };
 	token_begin_outside_login(watch->node->token);
-	enum pin_verdict verdict = pin_check_run_in_node(&check, is_running, watch, &why);
+	enum pin_verdict verdict = pin_check_run_in_node(&check, &watch->is_running, &why);
 	token_end_outside_login(watch->node->token);
 	if (verdict == PIN_UNCHECKED)
 		log_debug("node", "token PIN not checked reason=\"%s\"", why.text);
@@ -277,7 +272,7 @@ Craton__TokenPinState pin_watch_get_state(const struct pin_watch *watch)
 
 void pin_watch_refresh(struct pin_watch *watch, deadline_ms deadline)
 {
-	if (!watch || !is_running(watch))
+	if (!watch || !atomic_load(&watch->is_running))
 		return;
 	pthread_mutex_lock(&watch->lock);
 	uint64_t refresh = ++watch->refreshes_asked;
