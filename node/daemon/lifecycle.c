@@ -99,23 +99,19 @@ static enum err load_token(struct node *node, bool is_fresh, struct complaint *c
 	struct token_config config = node_config_token(node->config, node->token_pin);
 	config.has_worked = !is_fresh;
 	enum err err = token_load(&config, &node->token, complaint);
-	if (err == ERR_OK && !(node->domain = domain_new(node->token)))
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK)
-		domain_use_spare_sessions(node->domain, (size_t)node->config->sessions);
-	if (err == ERR_OK && !(node->key_cache = key_cache_create(node->domain, (size_t)node->config->keys)))
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && !(node->housekeeping = routine_create("housekeeping", clean_key_cache, node->key_cache)))
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && !(node->preinit = preinit_create(node->key_cache, (size_t)node->config->sessions)))
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && !(node->multiparts = multiparts_create(node->key_cache, (size_t)node->config->sessions / 2, MULTIPART_SILENCE_MS)))
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && !(node->pin_watch = pin_watch_create(node)))
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && !(node->health = health_start(node)))
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	return err;
+	if (err != ERR_OK)
+		return err;
+	if (!(node->domain = domain_new(node->token)))
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	domain_use_spare_sessions(node->domain, (size_t)node->config->sessions);
+	if (!(node->key_cache = key_cache_create(node->domain, (size_t)node->config->keys)) ||
+	    !(node->housekeeping = routine_create("housekeeping", clean_key_cache, node->key_cache)) ||
+	    !(node->preinit = preinit_create(node->key_cache, (size_t)node->config->sessions)) ||
+	    !(node->multiparts = multiparts_create(node->key_cache, (size_t)node->config->sessions / 2, MULTIPART_SILENCE_MS)) ||
+	    !(node->pin_watch = pin_watch_create(node)) ||
+	    !(node->health = health_start(node)))
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	return ERR_OK;
 }
 
 /* A mistake in the settings ends the start. So does any trouble of a token that was never a member's; a member's may come back, and so may
@@ -187,9 +183,8 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 	node_learn_domain(node);
 	settings_learn(node);
 	if (!(node->membership = membership_create(node)) || !(node->reconciler = reconciler_create(node)) ||
-	    !(node->backups = backups_create(node)) || !(node->proofs = proofs_create(node)) || !(node->agreement = agreement_create(node)))
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (!(node->usage = usage_create(node)))
+	    !(node->backups = backups_create(node)) || !(node->proofs = proofs_create(node)) || !(node->agreement = agreement_create(node)) ||
+	    !(node->usage = usage_create(node)))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	directory_set_watch(node->directory, &watch);
 	return ERR_OK;
@@ -506,8 +501,7 @@ bool node_close(struct node *node)
 	state_folder_unlock(node->folder);
 	client_chains_destroy(node->client_chains);
 	tls_watch_destroy(node->tls_watch);
-	if (node->tls)
-		tls_destroy(node->tls);
+	tls_destroy(node->tls);
 	secret_destroy(node->ticket_key);
 	secret_destroy(node->token_pin);
 	secret_destroy(node->cluster_secret);
