@@ -41,41 +41,28 @@ enum err takeover_offer(const struct node_config *config, struct complaint *comp
 }
 
 /* The process that holds the lock; 0: there is none. */
-static pid_t find_holder(int fd)
+pid_t takeover_find(const struct node_config *config)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
-	return fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_pid > 0 ? lock.l_pid : 0;
+	int offer = open_offer(config, 0);
+	if (offer < 0)
+		return 0;
+	bool is_held = fcntl(offer, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_pid > 0;
+	close(offer);
+	return is_held ? lock.l_pid : 0;
 }
 
 /* By a descriptor of the process: its number may be another's by now. */
-static void end_process(const struct node_config *config, int offer, pid_t pid)
+void takeover_take(const struct node_config *config)
 {
-	int process = (int)syscall(SYS_pidfd_open, pid, 0);
+	pid_t pid = takeover_find(config);
+	int process = pid ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
 	struct pollfd end = { .fd = process, .events = POLLIN };
 	if (process < 0)
 		return;
 	log_info("node", "stopping background node pid=%ld", (long)pid);
-	if (find_holder(offer) == pid && syscall(SYS_pidfd_send_signal, process, SIGTERM, NULL, 0) == 0)
+	if (takeover_find(config) == pid && syscall(SYS_pidfd_send_signal, process, SIGTERM, NULL, 0) == 0)
 		while (poll(&end, 1, (int)(2 * config->stop_ms + ENDING_MS)) < 0 && errno == EINTR)
 			;
 	close(process);
-}
-
-pid_t takeover_find(const struct node_config *config)
-{
-	int offer = open_offer(config, 0);
-	pid_t pid = offer >= 0 ? find_holder(offer) : 0;
-	if (offer >= 0)
-		close(offer);
-	return pid;
-}
-
-void takeover_take(const struct node_config *config)
-{
-	int offer = open_offer(config, 0);
-	pid_t pid = offer >= 0 ? find_holder(offer) : 0;
-	if (pid)
-		end_process(config, offer, pid);
-	if (offer >= 0)
-		close(offer);
 }
