@@ -144,11 +144,11 @@ static bool is_left(struct health *health)
 	return token_is_left(health->node->token, deadline_in(LEAVING_MS));
 }
 
-/* One attempt; true if the token serves. */
-static bool mend(struct health *health)
+/* One attempt; true if the token serves. `is_open`: try_first has opened it. */
+static bool mend(struct health *health, bool is_open)
 {
 	struct complaint why = { "" };
-	enum err err = health_open_token(health, &why);
+	enum err err = is_open ? ERR_OK : health_open_token(health, &why);
 	if (err == ERR_OK)
 		err = take_in(health, &why);
 	if (err == ERR_OK)
@@ -201,7 +201,7 @@ static void care(struct health *health)
 			go_on = health_rest(health, NULL, LEAVING_MS);
 		} else if (!is_left(health)) {
 			go_on = health_rest(health, NULL, 0);
-		} else if (!mend(health)) {
+		} else if (!mend(health, false)) {
 			go_on = health_rest(health, NULL, backoff_ms);
 			backoff_ms = backoff_ms * 2 < BACKOFF_MS_MAX ? backoff_ms * 2 : BACKOFF_MS_MAX;
 		}
@@ -225,22 +225,13 @@ static bool try_first(struct health *health)
 	return go_on;
 }
 
-static void take_in_first(struct health *health)
-{
-	struct complaint why = { "" };
-	enum err err = take_in(health, &why);
-	if (err == ERR_OK)
-		return;
-	health_take_out(health, health_state_of(err), why.text);
-}
-
 void *health_care(void *context)
 {
 	thread_set_name("health-care");
 	struct health *health = context;
 	if (try_first(health)) {
 		if (health->first == ERR_OK)
-			take_in_first(health);
+			mend(health, true);
 		care(health);
 	}
 	health_set_flag(health, &health->has_ended, true);
