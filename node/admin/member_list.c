@@ -84,10 +84,17 @@ static bool add_for_clients(struct node *node, const struct membership_state *st
 	return true;
 }
 
-static CK_RV fill(struct context *context, Craton__MemberListReply *body)
+/* Answered also without a majority: then it is most needed. */
+CK_RV answer_member_list(struct context *context)
 {
 	struct membership_state state;
 	struct node *node = context->node;
+	client_table_note_member_list(node->clients, context->client->entry);
+	if (!contact_reach(context, context->request->index_min))
+		return CKR_FUNCTION_FAILED;
+	Craton__MemberListReply *body = REPLY_BODY(context->reply, MEMBER_LIST, member_list);
+	if (!body)
+		return CKR_HOST_MEMORY;
 	enum err err = membership_look(node, &state);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' records");
@@ -95,16 +102,4 @@ static CK_RV fill(struct context *context, Craton__MemberListReply *body)
 	bool ok = (context->client->may_administer ? add_all : add_for_clients)(node, &state, body);
 	membership_state_release(&state);
 	return ok && reply_add_revoked_keys(node, context->reply) ? CKR_OK : CKR_HOST_MEMORY;
-}
-
-/* Answered also without a majority: then it is most needed. */
-CK_RV answer_member_list(struct context *context)
-{
-	client_table_note_member_list(context->node->clients, context->client->entry);
-	if (!contact_reach(context, context->request->index_min))
-		return CKR_FUNCTION_FAILED;
-	Craton__MemberListReply *body = REPLY_BODY(context->reply, MEMBER_LIST, member_list);
-	if (!body)
-		return CKR_HOST_MEMORY;
-	return fill(context, body);
 }

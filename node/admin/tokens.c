@@ -121,20 +121,16 @@ static bool is_opened_by_other(const struct proof_view *view, size_t index, cons
 	return is;
 }
 
-static bool add_sole_kind(Craton__MemberToken *token, const char *name)
-{
-	return add_text_once(&token->sole_kinds, &token->n_sole_kinds, name);
-}
-
 /* The RSA pair has no sample. */
 static bool add_sole_kinds(const struct proof_view *view, size_t index, Craton__MemberToken *token)
 {
 	const struct proof_member *member = &view->members[index];
-	bool ok = !member->record->has_pair || is_opened_by_other(view, index, NULL) || add_sole_kind(token, "secret sealed under the domain's RSA pair");
+	bool ok = !member->record->has_pair || is_opened_by_other(view, index, NULL) ||
+	          add_text_once(&token->sole_kinds, &token->n_sole_kinds, "secret sealed under the domain's RSA pair");
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
 		for (size_t way = 0; ok && way < SAMPLE_WAY_COUNT; way++)
 			if (member->samples[kind][way] && !is_opened_by_other(view, index, member->samples[kind][way]))
-				ok = add_sole_kind(token, sample_kind_name(kind));
+				ok = add_text_once(&token->sole_kinds, &token->n_sole_kinds, sample_kind_name(kind));
 	return ok;
 }
 

@@ -54,7 +54,6 @@ CK_RV answer_cluster_upgrade(struct context *context)
 	struct node *node = context->node;
 	struct gate_view view;
 	struct gate_next next = { .node = NULL };
-	struct request_record record;
 	struct setting_event event;
 	uint64_t index;
 	char text[16];
@@ -70,7 +69,7 @@ CK_RV answer_cluster_upgrade(struct context *context)
 	snprintf(text, sizeof text, "%u", LEVEL_KNOWN);
 	setting_event_init(&event, SETTING_LEVEL, text, strlen(text));
 	event.event.level = LEVEL_KNOWN;
-	return change_once(context, &event.event, CKR_FUNCTION_FAILED, &record);
+	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);
 }
 
 void audit_cluster_upgrade(struct audit *audit)
