@@ -1,35 +1,16 @@
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain_pair.h"
-#include <stdlib.h>
 #include <string.h>
 
 #define OBJECTS_MAX 8 /* with one label; a pair has two, and a trial may leave a second of each */
 
-static enum err copy_config(struct ceremony *ceremony, const struct token_config *config, const struct secret *so_pin)
-{
-	ceremony->path = strdup(config->module ? config->module : "");
-	ceremony->entry_point = strdup(config->entry_point ? config->entry_point : "");
-	ceremony->uri = strdup(config->uri ? config->uri : "");
-	ceremony->init_arguments = strdup(config->init_arguments ? config->init_arguments : "");
-	ceremony->pin = config->pin ? secret_create(config->pin->data, config->pin->size) : NULL;
-	ceremony->so_pin = so_pin ? secret_create(so_pin->data, so_pin->size) : NULL;
-	bool complete = ceremony->path && ceremony->entry_point && ceremony->uri && ceremony->init_arguments && (ceremony->pin || !config->pin) &&
-	                (ceremony->so_pin || !so_pin);
-	return complete ? ERR_OK : ERR_NO_MEMORY;
-}
-
 enum err ceremony_begin(const struct token_config *config, const struct secret *so_pin, struct ceremony *out,
                         struct complaint *complaint)
 {
-	*out = (struct ceremony){ .level = so_pin ? DOMAIN_TRUSTED : DOMAIN_USER, .user = CK_UNAVAILABLE_INFORMATION };
-	enum err err = copy_config(out, config, so_pin);
-	struct token_config own = {
-		.module = out->path, .entry_point = out->entry_point, .uri = out->uri, .init_arguments = out->init_arguments, .wrap_mechanism = config->wrap_mechanism,
-	};
-	if (err != ERR_OK)
-		complain(complaint, err, "no memory");
-	else
-		err = module_open(&own, &out->module, complaint);
+	struct token_config own = *config;
+	own.has_worked = false; /* a token that is unfit is reported as such */
+	*out = (struct ceremony){ .level = so_pin ? DOMAIN_TRUSTED : DOMAIN_USER, .user = CK_UNAVAILABLE_INFORMATION, .so_pin = so_pin, .pin = config->pin };
+	enum err err = module_open(&own, &out->module, complaint);
 	if (err == ERR_OK)
 		err = module_session(&out->module, &out->session, complaint);
 	if (err != ERR_OK)
@@ -81,12 +62,6 @@ void ceremony_end(struct ceremony *ceremony)
 		ceremony->module.p11->C_CloseSession(ceremony->session);
 	}
 	module_close(&ceremony->module);
-	secret_destroy(ceremony->so_pin);
-	secret_destroy(ceremony->pin);
-	free(ceremony->path);
-	free(ceremony->entry_point);
-	free(ceremony->uri);
-	free(ceremony->init_arguments);
 	*ceremony = (struct ceremony){ 0 };
 }
 

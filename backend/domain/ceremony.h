@@ -9,11 +9,10 @@ struct ceremony {
 	enum domain_level level;     /* at which it makes domain keys */
 	bool is_pin_refused;         /* or can't be tried: that says nothing of the token */
 	CK_USER_TYPE user;           /* who is logged in; CK_UNAVAILABLE_INFORMATION: none */
-	struct secret *so_pin, *pin; /* copies */
-	char *path, *entry_point, *uri, *init_arguments;
+	const struct secret *so_pin, *pin;
 };
 
-/* Opens the token and a session without a login. `so_pin` NULL: level user. */
+/* Opens the token and a session without a login. `so_pin` NULL: level user. The PINs and the texts of `config` must outlive the ceremony. */
 enum err ceremony_begin(const struct token_config *config, const struct secret *so_pin, struct ceremony *out,
                         struct complaint *complaint);
 /* The other one is logged out first; the session's public objects stay. */

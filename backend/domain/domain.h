@@ -27,7 +27,7 @@ enum err domain_add_pair(const struct token_config *config, const struct secret 
 enum err domain_discard_incomplete(const struct token_config *config, bool needs_pair, struct complaint *complaint);
 
 /* The enrolment of a further token, in three steps, each on its own side. The first and the last are one
- * process (`struct enrolment` holds the transport key's life): */
+ * process (`struct enrolment` holds the transport key's life, and borrows the PINs and the texts of `config`): */
 struct enrolment;
 enum err enrolment_begin(const struct token_config *config, const struct secret *so_pin,
                          struct enrolment **out, struct buf *transport_public_der,

@@ -33,7 +33,7 @@ struct applicant {
 
 /* Sets is_enrolled and domain if the token holds a domain's keys. */
 enum err applicant_inspect_token(struct applicant *applicant, const struct token_config *settings, struct complaint *complaint);
-/* Makes the transport key in the token, and so the request. `so_pin` is NULL at level user. */
+/* Makes the transport key in the token, and so the request. `so_pin` is NULL at level user. PINs and settings must last until applicant_end. */
 enum err applicant_begin(struct applicant *applicant, const struct token_config *token, const struct secret *so_pin, enum domain_level level,
                          struct complaint *complaint);
 /* Checks the text of an answer, and imports the domain keys. */
