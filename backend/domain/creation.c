@@ -31,52 +31,49 @@ enum err ceremony_try_keys(struct ceremony *ceremony, struct complaint *complain
 }
 
 /* A token that fails altogether fails at level user, too, and so gets no advice. */
-static enum err advise_level(struct ceremony *ceremony, enum err err, struct complaint *complaint)
+static bool try_user_level(struct ceremony *ceremony)
 {
-	struct complaint why = *complaint, unheeded;
+	struct complaint unheeded;
 	if (ceremony->level != DOMAIN_TRUSTED || ceremony->is_pin_refused)
-		return err;
+		return false;
 	ceremony->level = DOMAIN_USER;
 	bool is_able = ceremony_try_keys(ceremony, &unheeded) == ERR_OK;
 	ceremony->level = DOMAIN_TRUSTED;
-	return !is_able ? err : complain(complaint, ERR_CONFIG, "%s. It can hold the domain keys at level user, where a holder of its user PIN can read the keys of "
-	                                 "applications: to accept that, repeat the command with --level user", why.text);
+	return is_able;
+}
+
+static enum err make_keys_or_advise(struct ceremony *ceremony, struct domain_keys *made, struct complaint *complaint)
+{
+	struct complaint why = { "" };
+	enum err err = make_keys(ceremony, made, &why);
+	if (err == ERR_OK)
+		return ERR_OK;
+	if (!try_user_level(ceremony))
+		return complain(complaint, err, "%s", why.text);
+	return complain(complaint, ERR_CONFIG, "%s. It can hold the domain keys at level user, where a holder of its user PIN can read the keys of "
+	                "applications: to accept that, repeat the command with --level user", why.text);
 }
 
 enum err ceremony_try_level(struct ceremony *ceremony, struct complaint *complaint)
 {
-	struct complaint why = { "" };
-	enum err err = ceremony_try_keys(ceremony, &why);
-	if (err == ERR_OK)
-		return ERR_OK;
-	err = advise_level(ceremony, err, &why);
-	return complain(complaint, err, "%s", why.text);
+	struct domain_keys made = { .level = ceremony->level, .is_trial = true };
+	enum err err = make_keys_or_advise(ceremony, &made, complaint);
+	domain_keys_destroy(&ceremony->module, ceremony->session, &made);
+	return err;
 }
 
 /* ---- */
 
-static enum err create_in(struct ceremony *ceremony, struct complaint *complaint)
-{
-	struct domain_keys made = { .level = ceremony->level };
-	enum err err = ceremony_be_user(ceremony, complaint);
-	if (err == ERR_OK)
-		err = ceremony_expect_no_domain(ceremony, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = make_keys(ceremony, &made, complaint);
-	return err == ERR_OK ? ERR_OK : advise_level(ceremony, err, complaint);
-}
-
 enum err domain_create(const struct token_config *config, const struct secret *so_pin, struct complaint *complaint)
 {
 	struct ceremony ceremony;
-	struct complaint why = { "" };
-	enum err err = ceremony_begin(config, so_pin, &ceremony, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = create_in(&ceremony, &why);
+	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
+	if (err == ERR_OK)
+		err = ceremony_expect_no_domain(&ceremony, complaint);
+	if (err == ERR_OK)
+		err = make_keys_or_advise(&ceremony, &(struct domain_keys){ .level = ceremony.level }, complaint);
 	ceremony_end(&ceremony);
-	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s", why.text);
+	return err;
 }
 
 /* As the user. `ceremony` goes on at the level of the keys that it finds. */

@@ -90,9 +90,7 @@ static enum err offer_transport(struct enrolment *enrolment, struct buf *der, st
 static enum err begin_in(struct enrolment *enrolment, struct buf *der, struct complaint *complaint)
 {
 	struct ceremony *ceremony = &enrolment->ceremony;
-	enum err err = ceremony_be_user(ceremony, complaint);
-	if (err == ERR_OK)
-		err = ceremony_expect_no_domain(ceremony, complaint);
+	enum err err = ceremony_expect_no_domain(ceremony, complaint);
 	if (err == ERR_OK)
 		err = ceremony_try_level(ceremony, complaint);
 	if (err == ERR_OK)
@@ -106,7 +104,7 @@ enum err enrolment_begin(const struct token_config *config, const struct secret 
 	struct enrolment *enrolment = calloc(1, sizeof *enrolment);
 	if (!enrolment)
 		return complain(complaint, ERR_NO_MEMORY, "no memory");
-	enum err err = ceremony_begin(config, so_pin, &enrolment->ceremony, complaint);
+	enum err err = ceremony_begin_as_user(config, so_pin, &enrolment->ceremony, complaint);
 	if (err == ERR_OK)
 		err = begin_in(enrolment, transport_public_der, complaint);
 	if (err == ERR_OK)
@@ -197,22 +195,16 @@ static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, CK_
 	return rv;
 }
 
-static enum err find_checked(struct ceremony *ceremony, struct domain_keys *out, struct complaint *complaint)
-{
-	enum err err = ceremony_be_user(ceremony, complaint);
-	if (err == ERR_OK)
-		err = domain_keys_find(&ceremony->module, ceremony->session, out, complaint);
-	return err == ERR_OK ? domain_keys_check(&ceremony->module, ceremony->session, out, false, complaint) : err;
-}
-
 /* Keys of level trusted go only under a transport key that the SO has made trusted. */
 static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size, bool takes_pair, struct buf *wrapped,
                          struct complaint *complaint)
 {
 	CK_OBJECT_HANDLE transport = 0, courier = 0;
-	struct domain_keys keys = { .level = ceremony->level };
+	struct domain_keys keys;
 	CK_RV rv = CKR_OK;
-	enum err err = find_checked(ceremony, &keys, complaint);
+	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, complaint);
+	if (err == ERR_OK)
+		err = domain_keys_check(&ceremony->module, ceremony->session, &keys, false, complaint);
 	ceremony->level = keys.level;
 	if (err == ERR_OK && keys.level == DOMAIN_TRUSTED)
 		err = ceremony_be_so(ceremony, complaint);
@@ -239,10 +231,9 @@ enum err domain_admit(const struct token_config *config, const struct secret *so
                       size_t size, bool takes_pair, struct buf *wrapped, struct complaint *complaint)
 {
 	struct ceremony ceremony;
-	enum err err = ceremony_begin(config, so_pin, &ceremony, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = admit_in(&ceremony, transport_public_der, size, takes_pair, wrapped, complaint);
+	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
+	if (err == ERR_OK)
+		err = admit_in(&ceremony, transport_public_der, size, takes_pair, wrapped, complaint);
 	ceremony_end(&ceremony);
 	return err;
 }
