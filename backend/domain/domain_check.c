@@ -15,6 +15,7 @@ struct domain_check {
 	const struct module *module;
 	CK_SESSION_HANDLE session;
 	struct domain_keys *keys;
+	CK_MECHANISM key_wrap;
 	CK_OBJECT_HANDLE sample;
 	CK_BYTE sealed[ROOM];    /* the sample under the closed key */
 	CK_ULONG sealed_size;
@@ -105,27 +106,25 @@ static bool is_readable(const struct domain_check *check, CK_OBJECT_HANDLE key)
 /* What level adopted promises is up to the operator, who may have made the closed key trusted, or not. */
 static void find_trust(struct domain_check *check)
 {
-	CK_MECHANISM mechanism = { check->module->traits.key_wrap, NULL, 0 };
 	CK_OBJECT_HANDLE sample = 0;
 	check->keys->is_trusted = check->keys->level != DOMAIN_USER;
 	if (check->keys->level != DOMAIN_ADOPTED)
 		return;
 	check->keys->is_trusted = make_sample(check, DOMAIN_CLOSED, &sample) == CKR_OK &&
-	                          wrap(check, DOMAIN_CLOSED, &mechanism, sample, check->sealed, &check->sealed_size) == CKR_OK;
+	                          wrap(check, DOMAIN_CLOSED, &check->key_wrap, sample, check->sealed, &check->sealed_size) == CKR_OK;
 	destroy(check, sample);
 }
 
 static bool try_seal(struct domain_check *check, enum domain_key under, CK_OBJECT_HANDLE *sample)
 {
-	CK_MECHANISM mechanism = { check->module->traits.key_wrap, NULL, 0 };
 	CK_OBJECT_HANDLE back;
 	CK_RV rv = make_sample(check, under, sample);
 	if (rv != CKR_OK)
 		return fail(check, under, "can't be tested: the token fails to generate an AES key", rv);
-	if ((rv = wrap(check, under, &mechanism, *sample, check->sealed, &check->sealed_size)) != CKR_OK)
+	if ((rv = wrap(check, under, &check->key_wrap, *sample, check->sealed, &check->sealed_size)) != CKR_OK)
 		return fail(check, under, "can't wrap", rv);
 	bool is_sensitive = under == DOMAIN_CLOSED || check->module->traits.hides_secrets;
-	if ((rv = unwrap(check, under, &mechanism, &key_aes, check->sealed, check->sealed_size, is_sensitive, &back)) != CKR_OK)
+	if ((rv = unwrap(check, under, &check->key_wrap, &key_aes, check->sealed, check->sealed_size, is_sensitive, &back)) != CKR_OK)
 		return fail(check, under, "can't unwrap", rv);
 	if (under == DOMAIN_CLOSED && check->keys->level != DOMAIN_USER && is_readable(check, back))
 		note_lack(check, "keys that it unwraps as sensitive can be read");
@@ -204,9 +203,8 @@ static void check_attributes(struct domain_check *check, enum domain_key which)
 
 static void try_loose_unwrap(struct domain_check *check)
 {
-	CK_MECHANISM mechanism = { check->module->traits.key_wrap, NULL, 0 };
 	CK_OBJECT_HANDLE back;
-	if (unwrap(check, DOMAIN_CLOSED, &mechanism, &key_aes, check->sealed, check->sealed_size, false, &back) != CKR_OK)
+	if (unwrap(check, DOMAIN_CLOSED, &check->key_wrap, &key_aes, check->sealed, check->sealed_size, false, &back) != CKR_OK)
 		return;
 	if (is_readable(check, back))
 		note_lack(check, "its closed domain key unwraps keys that can be read");
@@ -215,13 +213,12 @@ static void try_loose_unwrap(struct domain_check *check)
 
 static void try_loose_wrap(struct domain_check *check)
 {
-	CK_MECHANISM mechanism = { check->module->traits.key_wrap, NULL, 0 };
 	CK_BYTE wrapped[ROOM];
 	CK_ULONG size;
-	if (wrap(check, DOMAIN_OPEN, &mechanism, check->sample, wrapped, &size) == CKR_OK)
+	if (wrap(check, DOMAIN_OPEN, &check->key_wrap, check->sample, wrapped, &size) == CKR_OK)
 		note_lack(check, "it wraps a key with CKA_WRAP_WITH_TRUSTED under one that is not trusted");
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++)
-		if (check->keys->key[i] && wrap(check, DOMAIN_CLOSED, &mechanism, check->keys->key[i], wrapped, &size) == CKR_OK)
+		if (check->keys->key[i] && wrap(check, DOMAIN_CLOSED, &check->key_wrap, check->keys->key[i], wrapped, &size) == CKR_OK)
 			note_lack(check, "it wraps a domain key under the closed one");
 }
 
@@ -307,7 +304,7 @@ static void check_promises(struct domain_check *check, bool is_new)
 enum err domain_keys_judge(const struct module *module, CK_SESSION_HANDLE session, struct domain_keys *keys, bool is_new, struct complaint *lack,
                            struct complaint *complaint)
 {
-	struct domain_check check = { .module = module, .session = session, .keys = keys };
+	struct domain_check check = { .module = module, .session = session, .keys = keys, .key_wrap = { module->traits.key_wrap, NULL, 0 } };
 	bool is_working = try_use(&check);
 	if (is_working)
 		check_promises(&check, is_new);
