@@ -20,7 +20,6 @@ struct examination {
 	struct requirements_report *report;
 	struct token_config config; /* with the number that was found */
 	struct ceremony ceremony;
-	bool is_open;
 };
 
 /* ---- findings */
@@ -51,20 +50,12 @@ static void note_err(struct finding *finding, enum err err, const char *met, con
 
 static enum err open_token(struct examination *exam, struct complaint *why)
 {
-	if (exam->is_open)
+	if (module_is_loaded(&exam->ceremony.module))
 		return ERR_OK;
 	enum err err = ceremony_begin(&exam->config, exam->task->so_pin, &exam->ceremony, why);
-	exam->is_open = err == ERR_OK;
 	exam->ceremony.module.is_brief = true;
 	exam->ceremony.level = DOMAIN_USER;
 	return err;
-}
-
-static void close_token(struct examination *exam)
-{
-	if (exam->is_open)
-		ceremony_end(&exam->ceremony);
-	exam->is_open = false;
 }
 
 /* As the user, who has logged in before. */
@@ -96,7 +87,7 @@ static void try_module(struct examination *exam, struct finding *finding)
 {
 	struct complaint why = { "" };
 	enum err err = open_token(exam, &why);
-	close_token(exam);
+	ceremony_end(&exam->ceremony);
 	if (err == ERR_OK)
 		err = open_token(exam, &why);
 	if (err == ERR_OK) {
@@ -324,7 +315,7 @@ static void try_keys(struct examination *exam, struct finding *finding)
 		note(finding, FINDING_UNKNOWN, "not tried, because the token has no domain keys and the user can't make any");
 		return;
 	}
-	close_token(exam); /* the login of one is the other's, too */
+	ceremony_end(&exam->ceremony); /* the login of one is the other's, too */
 	enum err err = survey_open_and_run(&exam->config, exam->report->has_domain, exam->task->settings, exam->task->found, &why);
 	if (err == ERR_OK) {
 		sort_kinds(exam->task->found, exam->report);
@@ -387,5 +378,5 @@ void requirements_try(const struct requirements_task *task, struct requirements_
 		report->findings[i] = finding;
 		worker_send(TOKEN_WORK_LONG, NULL, 0);
 	}
-	close_token(&exam);
+	ceremony_end(&exam.ceremony);
 }
