@@ -25,12 +25,3 @@ enum err trial_objects(const struct trial_key *key, CK_ULONG size, CK_FLAGS uses
 bool trial_make_extractable(Craton__Object *object, bool is_sensitive); /* false without memory */
 /* Domain parameters to be generated. */
 enum err trial_parameters(CK_KEY_TYPE key_type, CK_ULONG bits, Craton__Object **out);
-
-/* A sample key in the token. */
-struct sample {
-	const struct trial_key *key;
-	CK_ULONG size;
-	CK_OBJECT_HANDLE handle, public_handle; /* the same for a secret key */
-	CK_SESSION_HANDLE session;              /* owns them */
-	const Craton__Object *public_object;    /* NULL for a secret key; the peer to agree with is itself */
-};

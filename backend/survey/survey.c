@@ -176,7 +176,7 @@ static void offer_split(struct capabilities *out)
 enum err survey_token(struct domain *domain, const struct survey_settings *settings, struct capabilities *found)
 {
 	static const struct survey_settings none;
-	struct survey survey = { .domain = domain, .p11 = token_functions(domain_token(domain)), .settings = settings ? settings : &none, .out = found };
+	struct survey survey = { .domain = domain, .settings = settings ? settings : &none, .out = found };
 	domain_set_held(domain, survey.settings->node_generated, found->held);
 	CK_RV rv = token_mechanisms(domain_token(domain), &survey.offered, &survey.offered_count);
 	if (rv == CKR_OK) {

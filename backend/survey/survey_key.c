@@ -57,55 +57,49 @@ static CK_RV make_key(struct survey *survey, const struct key_trial *trial, Crat
 	return key->is_pair ? generate_key_pair(survey->domain, &mechanism, *public_object, *object) : generate_key(survey->domain, &mechanism, *object);
 }
 
-static CK_RV load_key(struct survey *survey, const struct key_trial *trial, const Craton__Object *object, struct sample *loaded)
+static bool begin_unsealing(struct survey *survey, struct key_trial *trial)
 {
 	const struct survey_step step = sample_unseal_step(survey_key_place(trial->key), trial->way);
-	if (!survey_begin_step(survey, &step, TOKEN_WORK_LONG))
-		return CKR_FUNCTION_NOT_SUPPORTED;
-	CK_RV rv = unseal_key(survey->domain, loaded->session, object, &loaded->handle);
-	loaded->public_handle = loaded->handle;
-	if (rv == CKR_OK && loaded->public_object)
-		rv = load_public_key(token_module(domain_token(survey->domain)), loaded->session, loaded->public_object, &loaded->public_handle);
-	return rv;
+	trial->stage = KEY_STAGE_UNSEAL;
+	return survey_begin_step(survey, &step, TOKEN_WORK_LONG);
 }
 
 static CK_RV ask_questions(struct survey *survey, struct key_trial *trial, const Craton__Object *object, const Craton__Object *public_object)
 {
-	const struct survey_step step = sample_unseal_step(survey_key_place(trial->key), trial->way);
-	trial->stage = KEY_STAGE_UNSEAL;
-	if (!survey_begin_step(survey, &step, TOKEN_WORK_LONG))
+	if (!begin_unsealing(survey, trial))
 		return CKR_FUNCTION_NOT_SUPPORTED;
 	return question_run(survey, trial->key, gather_uses(survey, trial->key), object, public_object, &trial->is_usable);
 }
 
-static CK_RV use_loaded(struct survey *survey, struct key_trial *trial, const Craton__Object *object, const struct sample *loaded)
+static CK_RV use_loaded(struct survey *survey, struct key_trial *trial, const Craton__Object *object, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key)
 {
 	const struct survey_step step = sample_use_step(survey_key_place(trial->key));
 	CK_RV rv = trial->is_usable || !trial->tries_mechanisms ? CKR_OK : CKR_MECHANISM_INVALID;
+	trial->stage = KEY_STAGE_USE;
 	if (step.mechanism)
 		survey_begin_step(survey, &step, TOKEN_WORK_SHORT); /* sample_create heeds the exclusion */
-	trial->sample = sample_create(survey->domain, survey->out, loaded->session, object, loaded->handle);
+	trial->sample = sample_create(survey->domain, survey->out, session, object, key);
 	return trial->sample ? rv : CKR_HOST_MEMORY;
 }
 
 static CK_RV load_and_use(struct survey *survey, struct key_trial *trial, const Craton__Object *object, const Craton__Object *public_object)
 {
 	struct token *token = domain_token(survey->domain);
-	struct sample loaded = { .key = trial->key, .size = choose_size(survey, trial->key), .public_object = public_object };
-	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG }, &loaded.session);
+	CK_SESSION_HANDLE session;
+	CK_OBJECT_HANDLE key = 0, public_key = 0;
+	CK_RV rv = token_borrow_for(token, &(struct token_need){ .work = TOKEN_WORK_LONG }, &session);
 	if (rv != CKR_OK)
 		return rv;
-	trial->stage = KEY_STAGE_UNSEAL;
-	rv = load_key(survey, trial, object, &loaded);
-	if (rv == CKR_OK) {
-		trial->stage = KEY_STAGE_USE;
-		rv = use_loaded(survey, trial, object, &loaded);
-	}
-	if (loaded.public_handle && loaded.public_handle != loaded.handle)
-		survey->p11->C_DestroyObject(loaded.session, loaded.public_handle);
-	if (loaded.handle)
-		survey->p11->C_DestroyObject(loaded.session, loaded.handle);
-	token_return(token, loaded.session, CKR_FUNCTION_CANCELED);
+	rv = begin_unsealing(survey, trial) ? unseal_key(survey->domain, session, object, &key) : CKR_FUNCTION_NOT_SUPPORTED;
+	if (rv == CKR_OK && public_object)
+		rv = load_public_key(token_module(token), session, public_object, &public_key);
+	if (rv == CKR_OK)
+		rv = use_loaded(survey, trial, object, session, key);
+	if (public_key)
+		token_functions(token)->C_DestroyObject(session, public_key);
+	if (key)
+		token_functions(token)->C_DestroyObject(session, key);
+	token_return(token, session, CKR_FUNCTION_CANCELED);
 	return rv;
 }
 

@@ -8,7 +8,6 @@
 
 struct survey {
 	struct domain *domain;
-	CK_FUNCTION_LIST *p11;
 	const struct survey_settings *settings;
 	struct mechanism *offered; /* by the token */
 	size_t offered_count;
