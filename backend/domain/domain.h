@@ -70,6 +70,8 @@ enum domain_level domain_level(const struct domain *domain);
 /* The version gate's (store/level.h), for the backend writes sealed keys that other nodes read. 0 until it is told. */
 void domain_set_cluster_level(struct domain *domain, uint32_t level);
 uint32_t domain_cluster_level(const struct domain *domain);
+/* Kinds of keys (enum held) that the node may hold, and those that it therefore makes, the token being unable to seal them. */
+void domain_set_held(struct domain *domain, unsigned allowed, unsigned made);
 /* Whether the token holds the domain's RSA pair, as of its last start; and whether new keys may be sealed under it: not where no second member could open them. */
 bool domain_has_pair(const struct domain *domain);
 void domain_allow_pair(struct domain *domain, bool is_allowed); /* preset: allowed */

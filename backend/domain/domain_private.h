@@ -27,8 +27,7 @@ bool domain_has_observed(const struct domain *domain, enum observation what, boo
 /* Closed keys get CKA_WRAP_WITH_TRUSTED: the closed domain key is trusted. Always so at level trusted, never at level user. */
 bool domain_is_trusted(const struct domain *domain);
 
-/* Kinds of keys (enum held) that the node may hold, and those that it therefore makes, the token being unable to seal them. */
-void domain_set_held(struct domain *domain, unsigned allowed, unsigned made);
+/* As given to domain_set_held. */
 unsigned domain_held_allowed(const struct domain *domain);
 unsigned domain_held_made(const struct domain *domain);
 

@@ -248,11 +248,6 @@ CK_RV sample_unseal(struct domain *domain, const Craton__Object *object)
 	return rv;
 }
 
-void samples_allow_held(struct domain *domain, unsigned allowed, unsigned made)
-{
-	domain_set_held(domain, allowed, made);
-}
-
 /* ---- models */
 
 void sample_model(struct token *token, const struct capabilities *capabilities, uint8_t out[SHA256_SIZE])

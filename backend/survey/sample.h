@@ -56,8 +56,6 @@ CK_RV sample_open(struct domain *domain, const struct capabilities *capabilities
 
 /* Unseals any key into the token, and destroys it again. */
 CK_RV sample_unseal(struct domain *domain, const Craton__Object *object);
-/* For a process that does not run the survey itself: the kinds (enum held) whose values it may see, and those that it makes. */
-void samples_allow_held(struct domain *domain, unsigned allowed, unsigned made);
 
 /* Tokens with the same digest seal alike: maker, model, versions, traits and what they offer. */
 void sample_model(struct token *token, const struct capabilities *capabilities, uint8_t out[SHA256_SIZE]);

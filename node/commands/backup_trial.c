@@ -166,7 +166,7 @@ static void open_and_try(void *context)
 	if (err == ERR_OK)
 		err = domain_open(token, &domain, &report->complaint);
 	if (err == ERR_OK) {
-		samples_allow_held(domain, report->config->wishes.node_generated, 0);
+		domain_set_held(domain, report->config->wishes.node_generated, 0);
 		err = try_backup(report, domain, report->fd, report->name);
 	}
 	report->err = err;

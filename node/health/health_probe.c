@@ -110,7 +110,7 @@ static enum err find_capabilities(struct health *health, struct capabilities *fo
 	node->survey_cache = survey_cache_create(node->domain, health->identity, &settings, node->config->state_folder);
 	enum err err = node->survey_cache ? load_or_survey(health, &settings, found, why) : complain(why, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
-		samples_allow_held(node->domain, settings.node_generated, found->held);
+		domain_set_held(node->domain, settings.node_generated, found->held);
 	return err;
 }
 

@@ -42,7 +42,7 @@ static Craton__Object *create_key(struct kind kind, CK_ULONG set)
 
 static CK_RV generate_pair(CK_MECHANISM_TYPE generation, CK_KEY_TYPE type, CK_ULONG set, struct pair *out)
 {
-	samples_allow_held(shop.domain, ALL_KINDS, ALL_KINDS);
+	domain_set_held(shop.domain, ALL_KINDS, ALL_KINDS);
 	out->public = create_key((struct kind){ CKO_PUBLIC_KEY, type, OPEN_KEY }, set);
 	out->private = create_key((struct kind){ CKO_PRIVATE_KEY, type, OPEN_KEY }, set);
 	return generate_key_pair(shop.domain, &(CK_MECHANISM){ generation, NULL, 0 }, out->public, out->private);
@@ -51,7 +51,7 @@ static CK_RV generate_pair(CK_MECHANISM_TYPE generation, CK_KEY_TYPE type, CK_UL
 static CK_RV import_part(CK_ULONG set, CK_ATTRIBUTE_TYPE type, struct bytes part, Craton__Object **out)
 {
 	struct attribute_list secret = { 0 };
-	samples_allow_held(shop.domain, ALL_KINDS, ALL_KINDS);
+	domain_set_held(shop.domain, ALL_KINDS, ALL_KINDS);
 	*out = create_key((struct kind){ CKO_PRIVATE_KEY, CKK_ML_DSA, OPEN_KEY }, set);
 	CHECK_EQUAL(attribute_list_set(&secret, type, part.data, part.size), ERR_OK);
 	CK_RV rv = seal_import(shop.domain, &secret, *out);
@@ -146,7 +146,7 @@ static void key_is_imported_from_seed_or_value(void)
 	CHECK_EQUAL(from_value->sealed->kind, SEAL_VALUE);
 	check_part(from_value, CKA_VALUE, expanded);
 
-	samples_allow_held(shop.domain, HELD_ML_KEM, 0);
+	domain_set_held(shop.domain, HELD_ML_KEM, 0);
 	CHECK_EQUAL(sample_unseal(shop.domain, from_seed), CKR_KEY_FUNCTION_NOT_PERMITTED);
 	object_free(from_seed);
 	object_free(from_value);
