@@ -135,7 +135,7 @@ static bool nothing_is_missing(struct parser *p)
 	if (!parser_section_end(p))
 		return false;
 	for (const struct config_key *key = p->keys; key->section; key++) {
-		if (config_is_group_key(key) || !key->required || p->seen[key - p->keys])
+		if (!key_belongs_to(key, NULL) || !key->required || p->seen[key - p->keys])
 			continue;
 		p->err = complain(p->complaint, ERR_CONFIG, "%s: [%s] %s: missing; write %s = %s", p->file, key->section,
 		                  key->key, key->key, key->hint ? key->hint : "...");
@@ -168,7 +168,7 @@ static void parse_lines(struct parser *p, struct lines *lines)
 static void parse_all(struct parser *p, const char *text, size_t size)
 {
 	struct lines lines;
-	if (!parser_preset_all(p))
+	if (!parser_set_presets(p, p->out))
 		return;
 	const char *wrong = lines_open(&lines, text, size);
 	if (wrong == config_value_no_memory)

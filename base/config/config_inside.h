@@ -48,7 +48,7 @@ struct parser {
 	const struct config_group *group; /* NULL in a plain section */
 	uint8_t *item;
 	bool *seen;             /* by key; a group's keys anew for each item */
-	bool *section_seen;     /* by key: a plain section may stand once */
+	bool *section_seen;     /* by its first key: a plain section may stand once */
 };
 
 /* Says so with file and line, and returns false. */
@@ -59,10 +59,10 @@ bool parser_without_memory(struct parser *p);
 
 /* Whether a key stands in the section we are in. */
 bool parser_in_section(const struct parser *p, const struct config_key *key);
-bool config_is_group_key(const struct config_key *key);
+bool key_belongs_to(const struct config_key *key, const struct config_group *group);
 size_t *parser_item_count(const struct parser *p, const struct config_group *group);
-/* Presets of all plain sections; those of a group's item come with the item. */
-bool parser_preset_all(struct parser *p);
+/* Presets of the group's new item, or outside a group those of all plain sections. */
+bool parser_set_presets(struct parser *p, uint8_t *base);
 /* The one before ends: what must be there was. */
 bool parser_section_end(struct parser *p);
 bool parser_section_begin(struct parser *p, const char *name);

@@ -9,23 +9,18 @@
 
 #define NAME_SIZE_MAX 64 /* of a group's item: a node's name stands in its certificate, too */
 
-/* "member a" belongs to the keys of "member *". */
-static bool section_matches(const struct config_key *key, const char *section, const struct config_group *group)
+/* Whether the key is one of the group's, "member *", or without a group, one of a plain section. */
+bool key_belongs_to(const struct config_key *key, const struct config_group *group)
 {
 	if (!group)
-		return strcmp(key->section, section) == 0;
+		return !strchr(key->section, '*');
 	size_t size = strlen(group->kind);
 	return strncmp(key->section, group->kind, size) == 0 && strcmp(key->section + size, " *") == 0;
 }
 
 bool parser_in_section(const struct parser *p, const struct config_key *key)
 {
-	return section_matches(key, p->section, p->group);
-}
-
-bool config_is_group_key(const struct config_key *key)
-{
-	return strchr(key->section, '*') != NULL;
+	return key_belongs_to(key, p->group) && (p->group || strcmp(key->section, p->section) == 0);
 }
 
 static void *item_at(const struct parser *p, const struct config_group *group, size_t i)
@@ -41,24 +36,16 @@ size_t *parser_item_count(const struct parser *p, const struct config_group *gro
 
 /* Sections and presets */
 
-static bool preset_section(struct parser *p, uint8_t *base)
+bool parser_set_presets(struct parser *p, uint8_t *base)
 {
 	for (const struct config_key *key = p->keys; key->section; key++) {
-		if (!parser_in_section(p, key) || !key->preset)
+		if (!key_belongs_to(key, p->group) || !key->preset)
 			continue;
 		const char *wrong = config_value_set(key, key->preset, p->folder, base);
 		assert(wrong == NULL || wrong == config_value_no_memory);
 		if (wrong)
 			return parser_without_memory(p);
 	}
-	return true;
-}
-
-bool parser_preset_all(struct parser *p)
-{
-	for (const struct config_key *key = p->keys; key->section; key++)
-		if (!config_is_group_key(key) && key->preset && config_value_set(key, key->preset, p->folder, p->out))
-			return parser_without_memory(p);
 	return true;
 }
 
@@ -99,22 +86,7 @@ static bool item_add(struct parser *p, const struct config_group *group, const c
 	for (const struct config_key *key = p->keys; key->section; key++)
 		if (parser_in_section(p, key))
 			p->seen[key - p->keys] = false;
-	return preset_section(p, p->item);
-}
-
-/* true if a key of the table lives there; *again if the section stood before. */
-static bool plain_section_known(struct parser *p, bool *again)
-{
-	bool known = false;
-	*again = false;
-	for (const struct config_key *key = p->keys; key->section; key++) {
-		if (config_is_group_key(key) || strcmp(key->section, p->section) != 0)
-			continue;
-		known = true;
-		*again |= p->section_seen[key - p->keys];
-		p->section_seen[key - p->keys] = true;
-	}
-	return known;
+	return parser_set_presets(p, p->item);
 }
 
 static bool section_unknown(struct parser *p)
@@ -128,9 +100,21 @@ static bool section_unknown(struct parser *p)
 	return parser_mistake(p, "[%s]: there is no such section", p->section);
 }
 
+static bool begin_plain_section(struct parser *p)
+{
+	const struct config_key *first = p->keys;
+	while (first->section && !parser_in_section(p, first))
+		first++;
+	if (!first->section)
+		return section_unknown(p);
+	if (p->section_seen[first - p->keys])
+		return parser_mistake(p, "[%s]: appears twice; write all its keys in one place", p->section);
+	p->section_seen[first - p->keys] = true;
+	return true;
+}
+
 bool parser_section_begin(struct parser *p, const char *name)
 {
-	bool again;
 	if (!parser_section_end(p))
 		return false;
 	snprintf(p->section, sizeof p->section, "%s", name);
@@ -143,15 +127,13 @@ bool parser_section_begin(struct parser *p, const char *name)
 		p->group = group;
 		return item_add(p, group, name + size + (name[size] == ' '));
 	}
-	if (!plain_section_known(p, &again))
-		return section_unknown(p);
-	return !again || parser_mistake(p, "[%s]: appears twice; write all its keys in one place", p->section);
+	return begin_plain_section(p);
 }
 
-static void release_keys(const struct config_key *keys, const struct config_group *group, const char *section, uint8_t *base)
+static void release_keys(const struct config_key *keys, const struct config_group *group, uint8_t *base)
 {
 	for (const struct config_key *key = keys; key->section; key++)
-		if (group ? section_matches(key, section, group) : !config_is_group_key(key))
+		if (key_belongs_to(key, group))
 			config_value_release(key, base);
 }
 
@@ -163,12 +145,12 @@ void config_release(const struct config_key *keys, const struct config_group *gr
 		size_t *count = (size_t *)(void *)(base + group->offset_count);
 		for (size_t i = 0; i < *count; i++) {
 			uint8_t *item = (uint8_t *)*items + i * group->item_size;
-			release_keys(keys, group, "", item);
+			release_keys(keys, group, item);
 			free(*(char **)(void *)item);
 		}
 		free(*items);
 		*items = NULL;
 		*count = 0;
 	}
-	release_keys(keys, NULL, "", base);
+	release_keys(keys, NULL, base);
 }
