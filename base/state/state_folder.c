@@ -181,6 +181,13 @@ static void node_text(char text[NODE_TEXT_SIZE], const char *file, uint64_t id, 
 	snprintf(text, NODE_TEXT_SIZE, "craton %s id=%" PRIu64 " name=%s\n", file, id, name);
 }
 
+static enum err write_node_file(const char *folder, const char *file, uint64_t id, const char *name, struct complaint *complaint)
+{
+	char text[NODE_TEXT_SIZE];
+	node_text(text, file, id, name);
+	return write_file(folder, file, text, complaint);
+}
+
 static enum err complain_of_owner(struct complaint *complaint, const char *folder, const char *file, const char *owner, int size)
 {
 	return complain(complaint, ERR_CONFIG,
@@ -226,24 +233,24 @@ static enum err complain_of_missing(const char *folder, const char *file, const 
 	return complain_of_file(folder, file, what, complaint);
 }
 
-static enum err judge_state(const struct state_folder *folder, enum err err, const struct state_record *record, struct complaint *complaint)
+static enum err judge_state(const char *folder, uint64_t node, enum err err, const struct state_record *record, struct complaint *complaint)
 {
 	char id[32];
 	if (err == ERR_MALFORMED)
-		return complain_of_file(folder->path, STATE_FILE, "its contents were altered", complaint);
-	if (record->node != folder->owner.id)
-		return complain_of_owner(complaint, folder->path, STATE_FILE, id, snprintf(id, sizeof id, "id=%" PRIu64, record->node));
-	return err == ERR_REFUSED ? complain_of_secret(folder->path, complaint) : err;
+		return complain_of_file(folder, STATE_FILE, "its contents were altered", complaint);
+	if (record->node != node)
+		return complain_of_owner(complaint, folder, STATE_FILE, id, snprintf(id, sizeof id, "id=%" PRIu64, record->node));
+	return err == ERR_REFUSED ? complain_of_secret(folder, complaint) : err;
 }
 
 /* ERR_NOT_FOUND: the creation of the log has not begun. */
-static enum err read_state(const struct state_folder *folder, struct state_record *out, struct complaint *complaint)
+static enum err read_state(const char *folder, const struct state_owner *owner, struct state_record *out, struct complaint *complaint)
 {
 	struct buf text;
 	buf_init(&text, STATE_RECORD_SIZE_MAX);
-	enum err err = read_file(folder->path, STATE_FILE, &text, complaint);
+	enum err err = read_file(folder, STATE_FILE, &text, complaint);
 	if (err == ERR_OK)
-		err = judge_state(folder, state_record_decode(&text, folder->owner.secret, out), out, complaint);
+		err = judge_state(folder, owner->id, state_record_decode(&text, owner->secret, out), out, complaint);
 	buf_finish(&text);
 	return err;
 }
@@ -251,19 +258,18 @@ static enum err read_state(const struct state_folder *folder, struct state_recor
 enum err state_folder_compare(const struct state_folder *folder, const struct state_owner *owner, struct complaint *complaint)
 {
 	struct state_record record;
-	struct state_folder compared = { .path = folder->path, .lock = folder->lock, .owner = *owner };
 	enum err err = check_node_file(folder->path, owner->id, owner->name, complaint);
-	return err == ERR_OK ? read_state(&compared, &record, complaint) : err;
+	return err == ERR_OK ? read_state(folder->path, owner, &record, complaint) : err;
 }
 
 /* ------------------------------------------------------------------ the steps of a first start */
 
-static enum err write_state(const struct state_folder *folder, bool is_complete, struct complaint *complaint)
+static enum err write_state(const char *folder, const struct state_owner *owner, struct id incarnation, bool is_complete, struct complaint *complaint)
 {
 	char text[STATE_RECORD_SIZE_MAX];
-	struct state_record record = { is_complete, folder->owner.id, folder->incarnation };
-	state_record_encode(&record, folder->owner.secret, text);
-	return write_file(folder->path, STATE_FILE, text, complaint);
+	struct state_record record = { is_complete, owner->id, incarnation };
+	state_record_encode(&record, owner->secret, text);
+	return write_file(folder, STATE_FILE, text, complaint);
 }
 
 static enum err begin_directory(struct state_folder *folder, struct complaint *complaint)
@@ -280,7 +286,7 @@ static enum err begin_log(struct state_folder *folder, struct complaint *complai
 	folder->step = STATE_FOLDER_CLAIMED;
 	folder->incarnation = id_random();
 	enum err err = remove_files(folder->path, log_files, complaint);
-	return err == ERR_OK ? write_state(folder, false, complaint) : err;
+	return err == ERR_OK ? write_state(folder->path, &folder->owner, folder->incarnation, false, complaint) : err;
 }
 
 enum err state_folder_identify(struct state_folder *folder, const struct state_owner *owner, struct complaint *complaint)
@@ -291,7 +297,7 @@ enum err state_folder_identify(struct state_folder *folder, const struct state_o
 	if (err == ERR_NOT_FOUND)
 		return begin_directory(folder, complaint);
 	if (err == ERR_OK)
-		err = read_state(folder, &record, complaint);
+		err = read_state(folder->path, owner, &record, complaint);
 	if (err == ERR_NOT_FOUND && find_file(folder->path, log_files))
 		return complain_of_missing(folder->path, STATE_FILE, find_file(folder->path, log_files), complaint);
 	if (err == ERR_NOT_FOUND || (err == ERR_OK && !record.is_complete))
@@ -303,15 +309,13 @@ enum err state_folder_identify(struct state_folder *folder, const struct state_o
 
 enum err state_folder_claim(struct state_folder *folder, struct complaint *complaint)
 {
-	char text[NODE_TEXT_SIZE];
-	node_text(text, NODE_FILE, folder->owner.id, folder->owner.name);
-	enum err err = write_file(folder->path, NODE_FILE, text, complaint);
+	enum err err = write_node_file(folder->path, NODE_FILE, folder->owner.id, folder->owner.name, complaint);
 	return err == ERR_OK ? begin_log(folder, complaint) : err;
 }
 
 enum err state_folder_complete(struct state_folder *folder, struct complaint *complaint)
 {
-	enum err err = write_state(folder, true, complaint);
+	enum err err = write_state(folder->path, &folder->owner, folder->incarnation, true, complaint);
 	if (err == ERR_OK)
 		folder->step = STATE_FOLDER_COMPLETE;
 	return err;
@@ -319,18 +323,10 @@ enum err state_folder_complete(struct state_folder *folder, struct complaint *co
 
 enum err state_folder_own(const char *path, const struct state_owner *owner, struct complaint *complaint)
 {
-	char text[NODE_TEXT_SIZE], *folder = strdup(path);
-	struct state_folder owned = { .path = folder, .owner = *owner, .incarnation = id_random() };
-	if (!folder)
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	node_text(text, NODE_FILE, owner->id, owner->name);
-	enum err err = write_file(path, NODE_FILE, text, complaint);
+	enum err err = write_node_file(path, NODE_FILE, owner->id, owner->name, complaint);
 	if (err == ERR_OK)
 		err = state_folder_give_id(path, owner->id, owner->name, complaint);
-	if (err == ERR_OK)
-		err = write_state(&owned, true, complaint);
-	free(folder);
-	return err;
+	return err == ERR_OK ? write_state(path, owner, id_random(), true, complaint) : err;
 }
 
 /* ------------------------------------------------------------------ without the lock */
@@ -377,7 +373,5 @@ enum err state_folder_ids(const char *path, const char *name, struct state_ids *
 
 enum err state_folder_give_id(const char *path, uint64_t id, const char *name, struct complaint *complaint)
 {
-	char text[NODE_TEXT_SIZE];
-	node_text(text, MEMBER_FILE, id, name);
-	return write_file(path, MEMBER_FILE, text, complaint);
+	return write_node_file(path, MEMBER_FILE, id, name, complaint);
 }
