@@ -103,16 +103,10 @@ const Craton__Status *member_status(const struct member_status *status)
 	return status->reply ? status->reply->status : NULL;
 }
 
-bool member_is_isolated(const struct member_status *status)
-{
-	const Craton__Status *body = member_status(status);
-	return body && node_state_parse(body->state) == NODE_SERVING && (!body->leader[0] || !view_hears_leader(body));
-}
-
 bool member_is_serving(const struct member_status *status)
 {
 	const Craton__Status *body = member_status(status);
-	return body && !status->is_excluded && node_state_parse(body->state) == NODE_SERVING && !member_is_isolated(status);
+	return body && !status->is_excluded && node_state_parse(body->state) == NODE_SERVING && body->leader[0] && view_hears_leader(body);
 }
 
 bool member_is_stuck(const struct member_status *status)

@@ -17,8 +17,7 @@ void member_status_fetch(struct admin *admin, struct member_status *out);
 void member_status_release(struct member_status *statuses, size_t count);
 /* NULL if it did not answer. */
 const Craton__Status *member_status(const struct member_status *status);
-/* It runs, but is out of contact with a majority. */
-bool member_is_isolated(const struct member_status *status);
+/* It is of the cluster, runs, and is in contact with a majority. */
 bool member_is_serving(const struct member_status *status);
 /* It has said that it will not serve by waiting alone: its token hangs, or is not (any more) the cluster's. */
 bool member_is_stuck(const struct member_status *status);
