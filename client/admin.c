@@ -45,9 +45,14 @@ const struct client_member *admin_member(const struct admin *admin, const char *
 	return NULL;
 }
 
+size_t admin_count_listed(const struct admin *admin)
+{
+	return admin->config.member_count - admin->learned_count;
+}
+
 bool admin_is_learned(const struct admin *admin, const struct client_member *member)
 {
-	return (size_t)(member - admin->config.members) >= admin->config.member_count - admin->learned_count;
+	return (size_t)(member - admin->config.members) >= admin_count_listed(admin);
 }
 
 enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct complaint *complaint)

@@ -76,6 +76,8 @@ enum err admin_open(const char *file, enum identity_kind other_role, struct admi
 void admin_close(struct admin *admin);
 /* NULL with a complaint that lists the names there are. */
 const struct client_member *admin_member(const struct admin *admin, const char *name, struct complaint *complaint);
+/* The number of members in the file. */
+size_t admin_count_listed(const struct admin *admin);
 /* Whether the member, one of admin->config, is not in the file. */
 bool admin_is_learned(const struct admin *admin, const struct client_member *member);
 /* Fetches the cluster's list of members, and replaces the learned ones by it. Pointers to these are invalid afterwards. `out` (may be NULL) gets the reply

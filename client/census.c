@@ -111,11 +111,6 @@ static void connect_all(struct census_run *run)
 
 /* ---- the members of the cluster */
 
-static size_t count_listed(const struct admin *admin)
-{
-	return admin->config.member_count - admin->learned_count;
-}
-
 /* Each such member of the file is reported once. If no member of the file has voted, the saved list decides, or else this member. */
 static bool report_if_foreign(struct admin *admin, const struct admin_connection *connection)
 {
@@ -126,7 +121,7 @@ static bool report_if_foreign(struct admin *admin, const struct admin_connection
 		return false;
 	if (id_is_zero(&admin->cluster) && is_learned)
 		admin->cluster = admin->saved_id;
-	if (id_is_zero(&admin->cluster) || (count_listed(admin) < 2 && !is_learned))
+	if (id_is_zero(&admin->cluster) || (admin_count_listed(admin) < 2 && !is_learned))
 		admin->cluster = connection->cluster;
 	if (id_equal(&connection->cluster, &admin->cluster))
 		return false;
@@ -207,7 +202,7 @@ static void run_census(struct admin *admin, bool learns)
 	connect_all(&run);
 	admin->has_census = true;
 	if (id_is_zero(&admin->cluster))
-		admin->cluster = census_find_winner(run.census.votes, count_listed(admin));
+		admin->cluster = census_find_winner(run.census.votes, admin_count_listed(admin));
 	judge_members(&run);
 	if (learns)
 		learn_unless_majority(&run);

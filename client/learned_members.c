@@ -13,11 +13,6 @@
 
 #define SAVED_SIZE_MAX (1 << 20)
 
-static size_t count_listed(const struct admin *admin)
-{
-	return admin->config.member_count - admin->learned_count;
-}
-
 static bool find_path(const struct admin *admin, char path[PATH_MAX])
 {
 	return snprintf(path, PATH_MAX, "%s.members", admin->config.file) < PATH_MAX;
@@ -27,7 +22,7 @@ static void hash_listed(const struct admin *admin, uint8_t out[SHA256_SIZE])
 {
 	struct bytes parts[2 * MEMBERS_MAX];
 	size_t count = 0;
-	for (size_t i = 0; i < count_listed(admin); i++) {
+	for (size_t i = 0; i < admin_count_listed(admin); i++) {
 		const struct client_member *member = &admin->config.members[i];
 		parts[count++] = (struct bytes){ member->name, strlen(member->name) + 1 };
 		parts[count++] = (struct bytes){ member->address_text, strlen(member->address_text) + 1 };
@@ -139,7 +134,7 @@ bool learned_members_are_stale(const struct admin *admin, const struct id *clust
 
 static bool has_unlisted(const struct admin *admin, const Craton__MemberListReply *list)
 {
-	const struct client_config listed = { .members = admin->config.members, .member_count = count_listed(admin) };
+	const struct client_config listed = { .members = admin->config.members, .member_count = admin_count_listed(admin) };
 	struct client_member member;
 	for (size_t i = 0; i < list->n_members; i++)
 		if (client_member_from_list(list->members[i], &member) && !has_member(&listed, member.name))
