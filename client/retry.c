@@ -11,14 +11,10 @@ static bool is_final(struct retry_result result)
 	return result.err == ERR_OK || result.is_final;
 }
 
-static size_t find_member(const struct retry *retry)
-{
-	return (retry->first + retry->attempts) % retry->count;
-}
-
 struct retry_step retry_next(const struct retry *retry, int64_t now_ms)
 {
-	const struct retry_step attempt = { .action = RETRY_ATTEMPT, .member = find_member(retry) }, end = { .action = RETRY_END };
+	size_t member = (retry->first + retry->attempts) % retry->count;
+	const struct retry_step attempt = { .action = RETRY_ATTEMPT, .member = member }, end = { .action = RETRY_END };
 	deadline_ms next_round = retry->attempted_ms + RETRY_PAUSE_MS;
 	if (retry->attempts && is_final(retry->result))
 		return end;
@@ -44,7 +40,6 @@ bool retry_note_result(struct retry *retry, struct retry_result result, int64_t 
 	bool is_reported = retry->attempts == 0 || rank_result(result) >= rank_result(retry->result);
 	if (is_reported)
 		retry->result = result;
-	retry->member = find_member(retry);
 	retry->attempts++;
 	retry->attempted_ms = now_ms;
 	return is_reported;

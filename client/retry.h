@@ -17,7 +17,6 @@ struct retry {
 	size_t first;               /* each round begins with this member, modulo `count` */
 	deadline_ms deadline;       /* no round is added after it; 0: one round */
 	size_t attempts;            /* in the current round */
-	size_t member;              /* the member of the last attempt */
 	int64_t attempted_ms;       /* end of the last attempt */
 	struct retry_result result; /* the most informative one of the current round */
 };
