@@ -23,7 +23,7 @@ static char *trim_text(char *value, const char **doubt)
 	return value;
 }
 
-static bool is_there(const char *folder, const char *path)
+bool config_path_exists(const char *folder, const char *path)
 {
 	struct stat status;
 	char *whole = file_path(folder, path);
@@ -36,12 +36,12 @@ static bool is_there(const char *folder, const char *path)
 static bool is_file_name(const char *folder, char *path, const char *mark)
 {
 	char *slash = strrchr(path, '/');
-	if (is_there(folder, path))
+	if (config_path_exists(folder, path))
 		return true;
 	if (!slash || slash < mark)
 		return false;
 	*slash = '\0';
-	bool is = is_there(folder, path);
+	bool is = config_path_exists(folder, path);
 	*slash = '/';
 	return is;
 }
@@ -77,7 +77,7 @@ static char *trim_comment(const struct config_key *key, const char *folder, char
 		return value;
 	*comment = '\0';
 	value = config_strip(value);
-	if (key->type == CONFIG_PATH && *value && !is_there(folder, value))
+	if (key->type == CONFIG_PATH && *value && !config_path_exists(folder, value))
 		*doubt = "its # begins a comment; write the path in quotes if it is part of it";
 	return value;
 }
@@ -100,7 +100,7 @@ char *config_trim(const struct config_key *key, const char *folder, char *value,
 	value = key->type == CONFIG_TEXT ? trim_text(value, doubt) : trim_word(key, folder, value, doubt);
 	if (key->type == CONFIG_WORD && !strchr(value, '/'))
 		config_flatten(value); /* a list from a web page */
-	if (!escape_is_utf8(value) && (key->type != CONFIG_PATH || !is_there(folder, value)))
+	if (!escape_is_utf8(value) && (key->type != CONFIG_PATH || !config_path_exists(folder, value)))
 		*doubt = "is not in UTF-8; save the file as UTF-8";
 	return value;
 }

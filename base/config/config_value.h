@@ -13,5 +13,7 @@ void config_value_release(const struct config_key *key, uint8_t *base);
 
 /* What is the value of all that stands behind a key's =; changed in place. *doubt: NULL, or what may be meant otherwise and how to write it. */
 char *config_trim(const struct config_key *key, const char *folder, char *value, const char **doubt);
+/* A relative path begins in `folder`. */
+bool config_path_exists(const char *folder, const char *path);
 /* Of `best` (at distance *distance) and `candidate`: which one is closer to what was written? */
 const char *config_nearer(const char *written, const char *candidate, const char *best, size_t *distance);

@@ -1,6 +1,7 @@
 #include "cli/debug/redact.h"
 #include "base/array.h"
 #include "base/config/config_inside.h"
+#include "base/config/config_value.h"
 #include "base/escape.h"
 #include "base/file.h"
 #include "base/secret.h"
@@ -9,7 +10,6 @@
 #include <regex.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define SECRETS_MAX 1024
 #define SECRET_SIZE_MIN 4
@@ -121,27 +121,19 @@ static bool has_form(const struct redactor *redactor, enum redact_form form, con
 	return regexec(&redactor->patterns[form], text, 0, NULL, 0) == 0;
 }
 
-static bool is_existing_file(const char *folder, const char *name)
-{
-	char *path = file_path(folder, name);
-	bool exists = path && access(path, F_OK) == 0;
-	free(path);
-	return exists;
-}
-
 static bool is_harmless(const struct redactor *redactor, const char *folder, const char *key, const char *value)
 {
 	char word[32];
 	snprintf(word, sizeof word, " %.24s ", key);
 	for (enum redact_form form = 0; form <= FORM_FREE_TEXT; form++)
 		if (strstr(forms[form].keys, word))
-			return has_form(redactor, form, value) || (form >= FORM_PATH && is_existing_file(folder, value));
+			return has_form(redactor, form, value) || (form >= FORM_PATH && config_path_exists(folder, value));
 	return false;
 }
 
 const char *redact_path(struct redactor *redactor, const char *path)
 {
-	if (has_form(redactor, FORM_PATH, path) || is_existing_file(".", path))
+	if (has_form(redactor, FORM_PATH, path) || config_path_exists(".", path))
 		return path;
 	redactor_add(redactor, path, strlen(path));
 	return REDACTED;
