@@ -1,4 +1,5 @@
 #include "base/state/disk_budget.h"
+#include "base/path.h"
 #include <dirent.h>
 #include <fcntl.h>
 #include <string.h>
@@ -21,21 +22,16 @@ static uint64_t measure_file(int folder_fd, const char *name)
 	return fstatat(folder_fd, name, &about, 0) == 0 ? (uint64_t)about.st_blocks * 512 : 0;
 }
 
-static void measure_snapshots(int folder_fd, struct disk_usage *usage)
+static void measure_snapshots(const char *folder, struct disk_usage *usage)
 {
-	int fd = openat(folder_fd, "snapshots", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
+	DIR *snapshots = opendir(path_format("%s/snapshots", folder).text);
+	if (!snapshots)
 		return;
-	DIR *snapshots = fdopendir(fd);
-	if (!snapshots) {
-		close(fd);
-		return;
-	}
 	for (const struct dirent *entry; (entry = readdir(snapshots));) {
 		if (strstr(entry->d_name, ".tmp"))
-			usage->scratch += measure_file(fd, entry->d_name);
+			usage->scratch += measure_file(dirfd(snapshots), entry->d_name);
 		else if (strstr(entry->d_name, ".snapshot"))
-			usage->snapshot += measure_file(fd, entry->d_name);
+			usage->snapshot += measure_file(dirfd(snapshots), entry->d_name);
 	}
 	closedir(snapshots);
 }
@@ -52,7 +48,7 @@ bool disk_usage_measure(const char *folder, struct disk_usage *out)
 	out->free = (uint64_t)about.f_bavail * about.f_frsize;
 	out->directory = measure_file(fd, "directory.db");
 	out->logs = measure_file(fd, "log.db") + measure_file(fd, "log.db-wal") + measure_file(fd, "directory.db-wal");
-	measure_snapshots(fd, out);
+	measure_snapshots(folder, out);
 	close(fd);
 	return true;
 }
