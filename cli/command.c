@@ -57,8 +57,7 @@ enum err admin_conf_open(const char *given, enum identity_kind other_role, struc
 	enum err err = admin_open(file, other_role, admin, complaint);
 	if (err == ERR_OK || file || getenv("CRATON_CONF"))
 		return err;
-	const struct complaint why = *complaint;
-	return complain(complaint, err, "%s. This user has no ~/craton-authority; after `sudo cratond init` it is root's: use `sudo craton`", why.text);
+	return complain(complaint, err, "%s. This user has no ~/craton-authority; after `sudo cratond init` it is root's: use `sudo craton`", complaint->text);
 }
 
 /* ---- commands */

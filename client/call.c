@@ -154,11 +154,10 @@ static struct retry_result send_request(struct admin_call *call, struct admin_co
 	if (connection->codes.is_unknown_request)
 		return (struct retry_result){ .err = err };
 	bool is_stale = check_if_stale(call, connection, err, sent_ms);
-	if (err == ERR_REFUSED) {
-		const struct complaint why = *complaint;
-		complain(complaint, err, is_stale ? "%s (this member " STALE_TEXT ")" : "%s", why.text);
+	if (err == ERR_REFUSED && is_stale)
+		complain(complaint, err, "%s (this member " STALE_TEXT ")", complaint->text);
+	if (err == ERR_REFUSED)
 		return (struct retry_result){ err, !is_stale };
-	}
 	keep_reply(call, connection, reply, is_stale);
 	return is_stale ? note_stale(call, connection, complaint) : (struct retry_result){ .err = ERR_OK };
 }
