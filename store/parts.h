@@ -104,7 +104,7 @@ enum err table_setting_write_numbers(struct directory *directory, const char *na
 enum err table_setting_remove(struct directory *directory, const char *name);
 
 /* Both ways between rows and what they mean. */
-enum err state_read(struct database *database, struct state_row *row, struct hash *seal); /* ERR_DAMAGED: none, or misshapen */
+enum err state_read(struct database *database, struct state_row *row); /* ERR_DAMAGED: none, or misshapen */
 enum err state_write(struct database *database, const struct row_key *key, const struct state_row *row);
 /* `access` may be NULL; else it is the caller's. false also without memory. A slot that was removed has no life. */
 bool slot_unpack(const void *body, size_t size, struct slot_record *out, struct slot_access *access);

@@ -34,8 +34,7 @@ int64_t retention_to_wall_ms(struct retention_time time, int64_t due_ms)
 enum err retention_read(struct database *database, struct retention_time *out)
 {
 	struct state_row state;
-	struct hash seal;
-	enum err err = state_read(database, &state, &seal);
+	enum err err = state_read(database, &state);
 	return err == ERR_OK ? read_clock(database, state.time_ms, out) : err;
 }
 

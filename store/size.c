@@ -100,10 +100,9 @@ bool directory_has_expired_records(struct directory *directory, int64_t now_ms)
 {
 	struct database *reader;
 	struct state_row state;
-	struct hash seal;
 	if (readers_borrow(directory->readers, &reader) != ERR_OK)
 		return false;
-	bool has_many = state_read(reader, &state, &seal) == ERR_OK && state.requests > REQUESTS_MIN;
+	bool has_many = state_read(reader, &state) == ERR_OK && state.requests > REQUESTS_MIN;
 	bool has_expired = (has_many && read_oldest_ms(reader, REQUEST_OLDEST) < now_ms - REQUEST_AGE_MS) ||
 	                   read_oldest_ms(reader, REQUEST_CARRYING) < now_ms - CARRIED_AGE_MS;
 	readers_return(directory->readers, reader);

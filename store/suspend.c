@@ -23,10 +23,9 @@ static enum err drop_batch(struct directory *directory)
 static enum err reload_state(struct directory *directory)
 {
 	struct state_row state;
-	struct hash seal;
 	enum err err = drop_batch(directory);
 	if (err == ERR_OK)
-		err = state_read(&directory->writer, &state, &seal);
+		err = state_read(&directory->writer, &state);
 	if (err == ERR_OK && state.applied < directory_applied(directory))
 		err = ERR_DAMAGED;
 	if (err == ERR_OK)

@@ -22,10 +22,9 @@ enum err directory_audit_extents(struct directory *directory, struct audit_exten
 {
 	struct database *reader;
 	struct state_row state = { .applied = 0 };
-	struct hash seal;
 	enum err err = readers_begin(directory->readers, &reader);
 	if (err == ERR_OK)
-		err = state_read(reader, &state, &seal);
+		err = state_read(reader, &state);
 	for (Craton__AuditChain chain = 0; err == ERR_OK && chain < AUDIT_CHAIN_COUNT; chain++) {
 		struct audit_chain found;
 		err = audit_chain_read(reader, chain, &found);

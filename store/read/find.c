@@ -106,9 +106,8 @@ static enum err places(const struct find *find, sqlite3_stmt **out)
 	struct search_key keys[SEARCH_KEYS_MAX];
 	const struct search_key *key = NULL;
 	struct state_row state;
-	struct hash ignored;
 	uint64_t count = 0;
-	enum err err = state_read(find->reader, &state, &ignored);
+	enum err err = state_read(find->reader, &state);
 	if (err != ERR_OK)
 		return err;
 	uint64_t many = state.objects / SORTED_SHARE > SORTED_MIN ? state.objects / SORTED_SHARE : SORTED_MIN;

@@ -169,11 +169,10 @@ enum err directory_digest(struct directory *directory, uint8_t digest[DIRECTORY_
 {
 	struct database *reader = NULL;
 	struct state_row state;
-	struct hash seal;
 	uint64_t shelved;
 	enum err err = readers_begin(directory->readers, &reader);
 	if (err == ERR_OK)
-		err = state_read(reader, &state, &seal);
+		err = state_read(reader, &state);
 	if (err == ERR_OK)
 		err = destroyed_count_shelved(reader, &shelved);
 	if (err == ERR_OK) {

@@ -202,11 +202,11 @@ static bool check_rest(struct check *check)
 /* First: under another cluster's secret every row would look altered. */
 static bool check_seal(struct check *check, struct state_row *state)
 {
-	struct hash stored, seal;
-	if (state_read(check->database, state, &stored) != ERR_OK)
+	struct hash seal;
+	if (state_read(check->database, state) != ERR_OK)
 		return no(check, "has no state row");
 	state_row_seal(&check->key, state, &seal);
-	return memcmp(stored.bytes, seal.bytes, SHA256_SIZE) == 0 ||
+	return memcmp(state->stored_seal.bytes, seal.bytes, SHA256_SIZE) == 0 ||
 	       no(check, "is another cluster's, or its state row was altered");
 }
 

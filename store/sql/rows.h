@@ -46,5 +46,6 @@ struct state_row {
 	int64_t time_ms;       /* the leader's, of the last entry; below TIME_LEVEL it never goes back */
 	uint64_t objects, requests; /* how many */
 	struct hash digest;    /* the sum of all other rows' hashes */
+	struct hash stored_seal; /* as state_read found it; state_write computes a new one */
 };
 void state_row_seal(const struct row_key *key, const struct state_row *row, struct hash *out);

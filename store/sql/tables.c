@@ -267,7 +267,7 @@ enum err table_slot_last(struct directory *directory, uint32_t *slot)
 
 /* ---- the row that says how far the directory is */
 
-enum err state_read(struct database *database, struct state_row *row, struct hash *seal)
+enum err state_read(struct database *database, struct state_row *row)
 {
 	sqlite3_stmt *statement = database_statement(database, STATE_READ);
 	enum err err = database_step(database, statement);
@@ -277,7 +277,7 @@ enum err state_read(struct database *database, struct state_row *row, struct has
 		row->objects = column_u64(statement, 2);
 		row->requests = column_u64(statement, 3);
 		if (!column_exactly(statement, 4, row->digest.bytes, SHA256_SIZE)
-		    || !column_exactly(statement, 5, seal->bytes, SHA256_SIZE))
+		    || !column_exactly(statement, 5, row->stored_seal.bytes, SHA256_SIZE))
 			err = ERR_DAMAGED;
 	}
 	sqlite3_reset(statement);

@@ -73,8 +73,7 @@ static enum err count_rows(struct directory_export *export, enum statement which
 static enum err read_place(struct directory_export *export)
 {
 	struct state_row state;
-	struct hash seal;
-	enum err err = state_read(&export->reader, &state, &seal);
+	enum err err = state_read(&export->reader, &state);
 	if (err != ERR_OK)
 		return err;
 	export->head.index = state.applied;

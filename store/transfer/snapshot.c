@@ -58,10 +58,9 @@ static enum err read_index(const char *path, uint64_t *index)
 {
 	struct database copy = { 0 };
 	struct state_row state;
-	struct hash seal;
 	enum err err = database_open(&copy, path, DATABASE_FOREIGN, NULL);
 	if (err == ERR_OK)
-		err = state_read(&copy, &state, &seal);
+		err = state_read(&copy, &state);
 	if (err == ERR_OK)
 		*index = state.applied;
 	database_close(&copy);
