@@ -115,10 +115,8 @@ bool object_is_private(const Craton__Object *object);
 /* May a directory hold it? Its id in *id. */
 bool object_is_well_formed(const Craton__Object *object, struct id *id);
 
-/* slots.c, for what is done to one: the slot if it is there and of that generation (0: any); else the outcome says so, and *found is false. */
-enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generation,
-                   struct slot_record *out, bool *found, struct request_record *record);
-enum err slot_store(struct directory *directory, const struct slot_record *slot, struct request_record *record);
+/* slots.c: reads the slot that an event is about. The outcome becomes OUTCOME_DONE only if it was read and is of that generation (0: any). */
+enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generation, struct slot_record *out, struct request_record *record);
 struct pin_record *slot_pin(struct slot_record *slot, Craton__Role role); /* NULL: no such role */
 void slot_end_logins(const struct directory *directory, struct slot_record *slot);
 

@@ -79,7 +79,7 @@ static enum err count_together(struct directory *directory, const struct login_e
 		return ERR_OK;
 	}
 	pin->failures = end->has_failed ? pin->failures + 1 : 0;
-	return slot_store(directory, slot, record);
+	return table_slot_change(directory, slot, NULL);
 }
 
 /* An event without a client was proposed before the gate opened. A wrong PIN then counts as one of an unknown client, and a right one clears
@@ -93,7 +93,6 @@ static enum err count_by_client(struct directory *directory, const struct login_
 		record->outcome = OUTCOME_NOT_FOUND;
 		return ERR_OK;
 	}
-	record->outcome = OUTCOME_DONE;
 	if (!client && !end->has_failed)
 		return ERR_OK;
 	enum err err = read_guesses(directory, end->slot, end->role, &guesses);
@@ -109,11 +108,10 @@ static enum err count_by_client(struct directory *directory, const struct login_
 static enum err count(struct directory *directory, const struct login_end *end, struct request_record *record)
 {
 	struct slot_record slot;
-	bool found;
 	if (!slot_pin(&slot, end->role))
 		return ERR_OK;
-	enum err err = slot_find(directory, end->slot, 0, &slot, &found, record);
-	if (err != ERR_OK || !found)
+	enum err err = slot_find(directory, end->slot, 0, &slot, record);
+	if (record->outcome != OUTCOME_DONE)
 		return err;
 	return (directory->level < LOGINS_LEVEL ? count_together : count_by_client)(directory, end, &slot, record);
 }
@@ -137,11 +135,9 @@ const struct event_kind event_login_succeeded = { apply_login_succeeded, NULL, N
 static enum err apply_slot_unlocked(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
 	struct slot_record slot;
-	bool found;
-	enum err err = slot_find(directory, event->slot_unlocked->slot, 0, &slot, &found, record);
-	if (err != ERR_OK || !found)
+	enum err err = slot_find(directory, event->slot_unlocked->slot, 0, &slot, record);
+	if (record->outcome != OUTCOME_DONE)
 		return err;
-	record->outcome = OUTCOME_DONE;
 	err = table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_USER);
 	return err == ERR_OK ? table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_SO) : err;
 }
@@ -157,12 +153,11 @@ const struct event_kind event_slot_unlocked = { apply_slot_unlocked, NULL, recor
 static enum err apply_slot_logged_out(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
 	struct slot_record slot;
-	bool found;
-	enum err err = slot_find(directory, event->slot_logged_out->slot, 0, &slot, &found, record);
-	if (err != ERR_OK || !found)
+	enum err err = slot_find(directory, event->slot_logged_out->slot, 0, &slot, record);
+	if (record->outcome != OUTCOME_DONE)
 		return err;
 	slot_end_logins(directory, &slot);
-	return slot_store(directory, &slot, record);
+	return table_slot_change(directory, &slot, NULL);
 }
 
 static enum err record_logout(struct event_record *record, const Craton__Event *event)

@@ -95,11 +95,10 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 {
 	const Craton__SlotSet *change = event->slot_set;
 	struct slot_record slot;
-	bool found;
 	if (directory->level < QUOTA_LEVEL)
 		return ERR_OK;
-	enum err err = slot_find(directory, change->slot, 0, &slot, &found, record);
-	if (err != ERR_OK || !found)
+	enum err err = slot_find(directory, change->slot, 0, &slot, record);
+	if (record->outcome != OUTCOME_DONE)
 		return err;
 	bool was_counted = quota_is_set(&slot.limits);
 	if (change->sets_objects_max)
@@ -110,7 +109,7 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 		slot.limits.requires_login = change->requires_login;
 	if (!was_counted || !quota_is_set(&slot.limits))
 		err = quota_recount(directory, &slot);
-	return err == ERR_OK ? slot_store(directory, &slot, record) : err;
+	return err == ERR_OK ? table_slot_change(directory, &slot, NULL) : err;
 }
 
 static enum err record_limits(struct event_record *record, const Craton__Event *event)

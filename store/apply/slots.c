@@ -42,23 +42,16 @@ struct pin_record *slot_pin(struct slot_record *slot, Craton__Role role)
 	return role == CRATON__ROLE__ROLE_USER ? &slot->user : NULL;
 }
 
-enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generation,
-                   struct slot_record *out, bool *found, struct request_record *record)
+enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generation, struct slot_record *out, struct request_record *record)
 {
 	enum err err = table_slot_read(directory, slot, out);
-	*found = err == ERR_OK && (generation == 0 || generation == out->generation);
-	if (err == ERR_NOT_FOUND)
-		record->outcome = OUTCOME_NOT_FOUND;
-	else if (!*found)
-		record->outcome = OUTCOME_STALE;
 	record->slot = slot;
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-enum err slot_store(struct directory *directory, const struct slot_record *slot, struct request_record *record)
-{
-	record->outcome = OUTCOME_DONE;
-	return table_slot_change(directory, slot, NULL);
+	if (err != ERR_OK) {
+		record->outcome = OUTCOME_NOT_FOUND;
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	}
+	record->outcome = generation == 0 || generation == out->generation ? OUTCOME_DONE : OUTCOME_STALE;
+	return ERR_OK;
 }
 
 /* Which edition of its PINs the slot has: events say what they were based on. Until the gate was open each one ended all logins. */
@@ -145,17 +138,14 @@ static enum err apply_slot_access_set(struct directory *directory, const Craton_
 	const Craton__SlotAccessSet *change = event->slot_access_set;
 	struct slot_record slot;
 	struct slot_access access;
-	bool found = false;
 	enum err err = slot_access_copy(&access, change->allowed, change->n_allowed);
 	if (err != ERR_OK)
 		return err == ERR_MALFORMED ? ERR_OK : err;
-	err = slot_find(directory, change->slot, 0, &slot, &found, record);
-	if (err == ERR_OK && found && directory->level >= LOGINS_LEVEL)
+	err = slot_find(directory, change->slot, 0, &slot, record);
+	if (record->outcome == OUTCOME_DONE && directory->level >= LOGINS_LEVEL)
 		err = end_logins_if_closed(directory, &slot, &access);
-	if (err == ERR_OK && found) {
-		record->outcome = OUTCOME_DONE;
+	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = table_slot_change(directory, &slot, &access);
-	}
 	slot_access_finish(&access);
 	return err;
 }
@@ -203,11 +193,10 @@ static enum err apply_slot_access_edited(struct directory *directory, const Crat
 {
 	const Craton__SlotAccessEdit *change = event->slot_access_edited;
 	struct slot_record slot;
-	bool found = false;
 	if (directory->level < ACCESS_EDIT_LEVEL || !slot_access_name_ok(change->name))
 		return ERR_OK;
-	enum err err = slot_find(directory, change->slot, 0, &slot, &found, record);
-	return err == ERR_OK && found ? edit_access(directory, &slot, change, record) : err;
+	enum err err = slot_find(directory, change->slot, 0, &slot, record);
+	return record->outcome == OUTCOME_DONE ? edit_access(directory, &slot, change, record) : err;
 }
 
 static enum err record_access_edit(struct event_record *record, const Craton__Event *event)
@@ -234,11 +223,9 @@ static enum err destroy_contents(struct directory *directory, uint64_t index, ui
 static enum err apply_slot_removed(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
 	struct slot_record slot;
-	bool found;
-	enum err err = slot_find(directory, event->slot_removed->slot, 0, &slot, &found, record);
-	if (err != ERR_OK || !found)
+	enum err err = slot_find(directory, event->slot_removed->slot, 0, &slot, record);
+	if (record->outcome != OUTCOME_DONE)
 		return err;
-	record->outcome = OUTCOME_DONE;
 	err = destroy_contents(directory, record->index, slot.slot, true);
 	if (err == ERR_OK && directory->level >= LOGINS_LEVEL)
 		err = table_guesses_remove(directory, slot.slot);
@@ -275,11 +262,11 @@ static enum err apply_token_initialised(struct directory *directory, const Crato
 {
 	const Craton__TokenInitialised *change = event->token_initialised;
 	struct slot_record slot;
-	bool found, is_refused;
+	bool is_refused;
 	if (strlen(change->label) > SLOT_LABEL_SIZE_MAX || !pin_makes_sense(change->so_pin))
 		return ERR_OK;
-	enum err err = slot_find(directory, change->slot, change->generation, &slot, &found, record);
-	if (err != ERR_OK || !found)
+	enum err err = slot_find(directory, change->slot, change->generation, &slot, record);
+	if (record->outcome != OUTCOME_DONE)
 		return err;
 	err = set_label(directory, &slot, change->label, &is_refused);
 	if (err != ERR_OK || is_refused) {
@@ -296,7 +283,7 @@ static enum err apply_token_initialised(struct directory *directory, const Crato
 		err = quota_recount(directory, &slot);
 	if (err == ERR_OK)
 		err = news_reset(&directory->news, slot.slot);
-	return err == ERR_OK ? slot_store(directory, &slot, record) : err;
+	return err == ERR_OK ? table_slot_change(directory, &slot, NULL) : err;
 }
 
 static enum err read_before_initialisation(struct event_record *record, const Craton__Event *event)
@@ -327,11 +314,11 @@ static enum err apply_pin_set(struct directory *directory, const Craton__Event *
 	const Craton__PinSet *change = event->pin_set;
 	struct slot_record slot;
 	struct pin_record *pin = slot_pin(&slot, change->role);
-	bool found, by_so = change->by_so && pin == &slot.user;
+	bool by_so = change->by_so && pin == &slot.user;
 	if (!pin || !pin_makes_sense(change->pin))
 		return ERR_OK;
-	enum err err = slot_find(directory, change->slot, change->generation, &slot, &found, record);
-	if (err != ERR_OK || !found)
+	enum err err = slot_find(directory, change->slot, change->generation, &slot, record);
+	if (record->outcome != OUTCOME_DONE)
 		return err;
 	bool is_locked = directory->level < LOGINS_LEVEL && PIN_LOCKED(pin);
 	if (!by_so && (!pin->is_set || is_locked)) {
@@ -342,7 +329,7 @@ static enum err apply_pin_set(struct directory *directory, const Craton__Event *
 	if (by_so && directory->level >= LOGINS_LEVEL)
 		err = replace_user(directory, &slot);
 	next_generation(directory, &slot);
-	return err == ERR_OK ? slot_store(directory, &slot, record) : err;
+	return err == ERR_OK ? table_slot_change(directory, &slot, NULL) : err;
 }
 
 static enum err record_pin(struct event_record *record, const Craton__Event *event)
