@@ -111,6 +111,8 @@ bool slot_unpack(const void *body, size_t size, struct slot_record *out, struct 
 bool slot_unpack_row(sqlite3_stmt *statement, struct slot_record *out, struct slot_access *access); /* the first column */
 enum err slot_pack(const struct slot_record *slot, const struct slot_access *access, struct buf *out);
 #define SLOT_IS_REMOVED(record) ((record)->life == 0)
+/* From the columns applied, id, time, slot, outcome and objects; `carried` is left empty. False: misshapen. */
+bool request_row_read(sqlite3_stmt *statement, struct request_row *row);
 bool object_is_private(const Craton__Object *object);
 /* May a directory hold it? Its id in *id. */
 bool object_is_well_formed(const Craton__Object *object, struct id *id);

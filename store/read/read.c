@@ -111,20 +111,12 @@ enum err directory_request(struct directory *directory, const struct id *request
 {
 	struct database *reader = NULL;
 	sqlite3_stmt *statement;
-	memset(out, 0, sizeof *out);
+	struct request_row row = { .time_ms = 0 };
 	enum err err = find_request(directory, REQUEST_FIND, request, &reader, &statement);
-	if (err == ERR_OK) {
-		size_t size = (size_t)sqlite3_column_bytes(statement, 3);
-		out->index = column_u64(statement, 0);
-		out->slot = (uint32_t)column_u64(statement, 1);
-		out->outcome = (enum outcome)column_u64(statement, 2);
-		if (size > sizeof out->objects)
-			err = ERR_DAMAGED;
-		else if (size)
-			memcpy(out->objects, sqlite3_column_blob(statement, 3), size);
-		out->object_count = size / ID_SIZE;
-	}
+	if (err == ERR_OK && !request_row_read(statement, &row))
+		err = ERR_DAMAGED;
 	readers_return(directory->readers, reader);
+	*out = row.record;
 	return err;
 }
 

@@ -115,18 +115,11 @@ static bool check_setting(struct check *check, sqlite3_stmt *statement)
 
 static bool check_request(struct check *check, sqlite3_stmt *statement)
 {
-	struct bytes objects = column_bytes(statement, 5);
-	struct request_row row = { .time_ms = (int64_t)column_u64(statement, 2),
-	                           .record = { .index = column_u64(statement, 0),
-	                                       .outcome = (enum outcome)column_u64(statement, 4),
-	                                       .object_count = objects.size / ID_SIZE },
-	                           .carried = column_bytes(statement, 6) };
+	struct request_row row;
 	struct hash hash;
-	if (!column_slot(statement, 3, &row.record.slot) || !column_id(statement, 1, &row.id) ||
-	    objects.size > sizeof row.record.objects || objects.size % ID_SIZE)
+	if (!request_row_read(statement, &row) || !column_slot(statement, 3, &row.record.slot) || column_bytes(statement, 5).size % ID_SIZE)
 		return no(check, "has a malformed request");
-	if (objects.size)
-		memcpy(row.record.objects, objects.data, objects.size);
+	row.carried = column_bytes(statement, 6);
 	request_row_hash(&check->key, &row, &hash);
 	check->requests++;
 	return hash_is(check, statement, 7, &hash) || no(check, "has a request that was altered");

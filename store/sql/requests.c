@@ -2,6 +2,22 @@
 #include "store/parts.h"
 #include <string.h>
 
+bool request_row_read(sqlite3_stmt *statement, struct request_row *row)
+{
+	struct request_record *record = &row->record;
+	struct bytes objects = column_bytes(statement, 5);
+	*row = (struct request_row){ .time_ms = (int64_t)column_u64(statement, 2) };
+	record->index = column_u64(statement, 0);
+	record->slot = (uint32_t)column_u64(statement, 3);
+	record->outcome = (enum outcome)column_u64(statement, 4);
+	record->object_count = objects.size / ID_SIZE;
+	if (!column_id(statement, 1, &row->id) || objects.size > sizeof record->objects)
+		return false;
+	if (objects.size)
+		memcpy(record->objects, objects.data, objects.size);
+	return true;
+}
+
 enum err table_request_known(struct directory *directory, const struct id *id)
 {
 	uint64_t index;
@@ -76,28 +92,12 @@ enum err table_requests_prune(struct directory *directory)
 /* What was made for an asker to keep is remembered with the request (ObjectCreated.carried), for as long as it may be asked again: then, or when
  * its slot begins anew, it is blanked, and the rest of the row stays. When is decided by the log alone. */
 
-static bool read_row(sqlite3_stmt *statement, struct request_row *row, struct hash *hash)
-{
-	struct request_record *record = &row->record;
-	size_t size = (size_t)sqlite3_column_bytes(statement, 5);
-	*row = (struct request_row){ .time_ms = (int64_t)column_u64(statement, 2) };
-	record->index = column_u64(statement, 0);
-	record->slot = (uint32_t)column_u64(statement, 3);
-	record->outcome = (enum outcome)column_u64(statement, 4);
-	record->object_count = size / ID_SIZE;
-	if (!column_id(statement, 1, &row->id) || !column_exactly(statement, 6, hash->bytes, SHA256_SIZE) || size > sizeof record->objects)
-		return false;
-	if (size)
-		memcpy(record->objects, sqlite3_column_blob(statement, 5), size);
-	return true;
-}
-
 /* The next row after this index that has something, without what it has; ERR_NOT_FOUND: there is none. */
 static enum err find_next(struct directory *directory, uint64_t after, struct request_row *row, struct hash *hash)
 {
 	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, REQUEST_CARRYING, SQL_INT(after));
 	enum err err = database_step(&directory->writer, statement);
-	if (err == ERR_OK && !read_row(statement, row, hash))
+	if (err == ERR_OK && !(request_row_read(statement, row) && column_exactly(statement, 6, hash->bytes, SHA256_SIZE)))
 		err = ERR_DAMAGED;
 	sqlite3_reset(statement);
 	return err;

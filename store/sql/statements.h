@@ -99,7 +99,7 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 	[SETTINGS_COUNT] = "SELECT count(*) FROM settings",
 	[MEMBERS_ALL] = "SELECT value FROM settings WHERE name >= 'member.' AND name < 'member/' ORDER BY length(name), name", /* by id */
 	[SETTINGS_FROM] = "SELECT name, value FROM settings WHERE name >= ?1 AND name < ?1 || '~' ORDER BY name", /* their names are ASCII */
-	[REQUEST_FIND] = "SELECT applied, slot, outcome, objects FROM requests WHERE id = ?1",
+	[REQUEST_FIND] = "SELECT applied, id, time, slot, outcome, objects FROM requests WHERE id = ?1",
 	[REQUEST_CARRIED] = "SELECT carried FROM requests WHERE id = ?1",
 	[REQUEST_ADD] = "INSERT INTO requests(applied, id, time, slot, outcome, objects, carried, hash)"
 	                " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
