@@ -50,7 +50,7 @@ static enum err measure_disk(struct directory *directory)
 	directory->disk_look_ms = deadline_in(DISK_LOOK_MS);
 	uint64_t kept = get_wal_size_max(directory);
 	snprintf(pragma, sizeof pragma, "PRAGMA journal_size_limit = %" PRIu64, kept < WAL_KEPT_MAX ? kept : WAL_KEPT_MAX);
-	return sqlite3_exec(directory->writer.db, pragma, NULL, NULL, NULL) == SQLITE_OK ? ERR_OK : database_failure(&directory->writer, "size");
+	return database_exec(&directory->writer, pragma) ? ERR_OK : database_failure(&directory->writer, "size");
 }
 
 enum err size_measure(struct directory *directory)

@@ -133,15 +133,10 @@ static enum err move(struct checkpoint *checkpoint, struct database *writer)
 	return database_failure(writer, "checkpoint");
 }
 
-static bool run(struct database *database, const char *sql)
-{
-	return sqlite3_exec(database->db, sql, NULL, NULL, NULL) == SQLITE_OK;
-}
-
 static void end_round(struct checkpoint *checkpoint)
 {
 	if (checkpoint->reader.db && !sqlite3_get_autocommit(checkpoint->reader.db))
-		run(&checkpoint->reader, "COMMIT");
+		database_exec(&checkpoint->reader, "COMMIT");
 	checkpoint->step = STEP_IDLE;
 }
 
@@ -151,7 +146,7 @@ static enum err begin_round(struct checkpoint *checkpoint, struct database *writ
 {
 	struct database *reader = &checkpoint->reader;
 	bool is_open = reader->db || database_open(reader, checkpoint->path, DATABASE_READ, NULL) == ERR_OK;
-	if (is_open && run(reader, "BEGIN; SELECT 1 FROM sqlite_master LIMIT 1") && force(checkpoint, SQLITE_FCNTL_JOURNAL_POINTER)) {
+	if (is_open && database_exec(reader, "BEGIN; SELECT 1 FROM sqlite_master LIMIT 1") && force(checkpoint, SQLITE_FCNTL_JOURNAL_POINTER)) {
 		checkpoint->step = STEP_WAL;
 		return ERR_OK;
 	}
@@ -161,10 +156,10 @@ static enum err begin_round(struct checkpoint *checkpoint, struct database *writ
 
 static enum err copy(struct checkpoint *checkpoint, struct database *writer)
 {
-	if (!run(writer, "PRAGMA synchronous = OFF"))
+	if (!database_exec(writer, "PRAGMA synchronous = OFF"))
 		return database_failure(writer, "checkpoint");
 	enum err err = move(checkpoint, writer);
-	if (!run(writer, "PRAGMA synchronous = NORMAL"))
+	if (!database_exec(writer, "PRAGMA synchronous = NORMAL"))
 		return database_failure(writer, "checkpoint");
 	if (err != ERR_OK)
 		return err;

@@ -34,7 +34,7 @@ enum err database_take_failure(struct database *database, const char *path, stru
 	return complain(complaint, is_of_disk ? ERR_IO : ERR_DAMAGED, "%s: %s", path, error ? strerror(error) : sqlite3_errstr(code));
 }
 
-static bool pragma(struct database *database, const char *sql)
+bool database_exec(struct database *database, const char *sql)
 {
 	return sqlite3_exec(database->db, sql, NULL, NULL, NULL) == SQLITE_OK;
 }
@@ -47,14 +47,14 @@ static bool configure(struct database *database, enum database_mode mode)
 	/* A file somebody else wrote gets no say in what runs. */
 	sqlite3_db_config(database->db, SQLITE_DBCONFIG_DEFENSIVE, 1, (int *)NULL);
 	sqlite3_db_config(database->db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, (int *)NULL);
-	bool ok = pragma(database, "PRAGMA cell_size_check = ON");
+	bool ok = database_exec(database, "PRAGMA cell_size_check = ON");
 	if (mode == DATABASE_WRITE)
-		ok = ok && pragma(database, "PRAGMA synchronous = NORMAL")
-		     && pragma(database, "PRAGMA cache_size = -16000")
-		     && pragma(database, "PRAGMA journal_size_limit = 67108864")
-		     && pragma(database, "PRAGMA wal_autocheckpoint = 0"); /* checkpoint.h */
+		ok = ok && database_exec(database, "PRAGMA synchronous = NORMAL")
+		     && database_exec(database, "PRAGMA cache_size = -16000")
+		     && database_exec(database, "PRAGMA journal_size_limit = 67108864")
+		     && database_exec(database, "PRAGMA wal_autocheckpoint = 0"); /* checkpoint.h */
 	if (mode == DATABASE_CREATE)
-		ok = ok && pragma(database, "PRAGMA page_size = 4096");
+		ok = ok && database_exec(database, "PRAGMA page_size = 4096");
 	return ok;
 }
 

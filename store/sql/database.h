@@ -72,6 +72,8 @@ sqlite3_stmt *database_bind(struct database *database, enum statement which, con
 /* One that gives no rows: run and reset. */
 enum err database_run(struct database *database, sqlite3_stmt *statement);
 enum err database_do(struct database *database, enum statement which);
+/* Runs SQL that has no prepared statement. False: database_failure tells why. */
+bool database_exec(struct database *database, const char *sql);
 /* ERR_OK: there is a row; ERR_NOT_FOUND: there is none (more). */
 enum err database_step(struct database *database, sqlite3_stmt *statement);
 /* The first column of the first row, or 0; resets the statement. ERR_NOT_FOUND: there is no row. */

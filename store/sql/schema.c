@@ -44,7 +44,7 @@ static const char added_schema[] =
 
 enum err schema_add_tables(struct database *database, uint32_t level)
 {
-	if (level < ADDED_TABLES_LEVEL || sqlite3_exec(database->db, added_schema, NULL, NULL, NULL) == SQLITE_OK)
+	if (level < ADDED_TABLES_LEVEL || database_exec(database, added_schema))
 		return ERR_OK;
 	return database_failure(database, "add tables");
 }
@@ -53,18 +53,18 @@ enum err schema_set_version(struct database *database, uint32_t level)
 {
 	char text[64];
 	snprintf(text, sizeof text, "PRAGMA user_version = %u", level);
-	return sqlite3_exec(database->db, text, NULL, NULL, NULL) == SQLITE_OK ? ERR_OK : database_failure(database, "set the version");
+	return database_exec(database, text) ? ERR_OK : database_failure(database, "set the version");
 }
 
 static enum err fill(struct database *database, const struct row_key *key)
 {
-	if (sqlite3_exec(database->db, schema, NULL, NULL, NULL) != SQLITE_OK
-	    || sqlite3_exec(database->db, "PRAGMA application_id = " APPLICATION_ID, NULL, NULL, NULL) != SQLITE_OK)
+	if (!database_exec(database, schema)
+	    || !database_exec(database, "PRAGMA application_id = " APPLICATION_ID))
 		return database_failure(database, "create");
 	enum err err = schema_set_version(database, LEVEL_FIRST);
 	if (err == ERR_OK)
 		err = state_write(database, key, &(struct state_row){ .applied = 0 });
-	if (err == ERR_OK && sqlite3_exec(database->db, "PRAGMA journal_mode = WAL", NULL, NULL, NULL) != SQLITE_OK)
+	if (err == ERR_OK && !database_exec(database, "PRAGMA journal_mode = WAL"))
 		err = database_failure(database, "create");
 	return err;
 }
@@ -173,7 +173,7 @@ static bool tables_are_ours(struct database *database, uint32_t level)
 
 bool schema_is_intact(struct database *database)
 {
-	return sqlite3_exec(database->db, CHECK_CACHE, NULL, NULL, NULL) == SQLITE_OK && database_pragma_is(database, "PRAGMA integrity_check(1)", "ok");
+	return database_exec(database, CHECK_CACHE) && database_pragma_is(database, "PRAGMA integrity_check(1)", "ok");
 }
 
 static bool read_version(struct database *database, uint32_t *version)

@@ -52,7 +52,7 @@ static enum err use_own_folder(const struct directory *directory)
 
 static enum err run(struct directory *directory, const char *sql)
 {
-	return sqlite3_exec(directory->writer.db, sql, NULL, NULL, NULL) == SQLITE_OK ? ERR_OK : database_failure(&directory->writer, sql);
+	return database_exec(&directory->writer, sql) ? ERR_OK : database_failure(&directory->writer, sql);
 }
 
 enum err table_search_defer(struct directory *directory)

@@ -257,8 +257,8 @@ static enum err open_new(struct directory_import *import, struct complaint *comp
 	if (err != ERR_OK)
 		return err;
 	directory->writer.is_trusted = false; /* a row that is there already is the backup's fault */
-	if (sqlite3_exec(directory->writer.db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = DELETE; PRAGMA synchronous = OFF;"
-	                 " PRAGMA cache_size = -65536", NULL, NULL, NULL) != SQLITE_OK)
+	if (!database_exec(&directory->writer, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = DELETE; PRAGMA synchronous = OFF;"
+	                   " PRAGMA cache_size = -65536"))
 		return complain_of_writing(import, ERR_IO, complaint);
 	err = database_do(&directory->writer, BEGIN_WRITE);
 	if (err == ERR_OK)
@@ -347,7 +347,7 @@ static enum err commit(struct directory_import *import)
 		err = state_write(&directory->writer, &directory->key, &directory->state);
 	if (err == ERR_OK)
 		err = database_do(&directory->writer, COMMIT);
-	if (err == ERR_OK && sqlite3_exec(directory->writer.db, "PRAGMA journal_mode = WAL", NULL, NULL, NULL) != SQLITE_OK)
+	if (err == ERR_OK && !database_exec(&directory->writer, "PRAGMA journal_mode = WAL"))
 		err = database_failure(&directory->writer, "import");
 	return err;
 }

@@ -89,7 +89,7 @@ enum err directory_copy(const char *from, const char *to, struct complaint *comp
 	enum err err = is_missing ? ERR_DAMAGED : from_path && to_path ? copy_out(from_path, to_path) : ERR_NO_MEMORY;
 	if (err == ERR_OK)
 		err = database_open(&copy, to_path, DATABASE_CREATE, NULL);
-	if (err == ERR_OK && sqlite3_exec(copy.db, "PRAGMA journal_mode = WAL", NULL, NULL, NULL) != SQLITE_OK)
+	if (err == ERR_OK && !database_exec(&copy, "PRAGMA journal_mode = WAL"))
 		err = database_failure(&copy, "copy");
 	database_close(&copy);
 	if (err != ERR_OK)
