@@ -1,13 +1,11 @@
 #include "store/size.h"
 #include "base/state/disk_budget.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include "base/sqlite_wal.h"
 #include "store/parts.h"
 #include <inttypes.h>
-#include <libgen.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #define DISK_LOOK_MS 1000
@@ -42,11 +40,8 @@ static uint64_t get_wal_size_max(struct directory *directory)
 /* SQLite cuts the write-ahead log back to journal_size_limit when it starts again. */
 static enum err measure_disk(struct directory *directory)
 {
-	char pragma[64], *copy = strdup(directory->path);
-	if (!copy)
-		return ERR_NO_MEMORY;
-	atomic_store(&directory->disk_unit, disk_budget_measure_unit(dirname(copy)));
-	free(copy);
+	char pragma[64];
+	atomic_store(&directory->disk_unit, disk_budget_measure_unit(path_parent(directory->path).text));
 	directory->disk_look_ms = deadline_in(DISK_LOOK_MS);
 	uint64_t kept = get_wal_size_max(directory);
 	snprintf(pragma, sizeof pragma, "PRAGMA journal_size_limit = %" PRIu64, kept < WAL_KEPT_MAX ? kept : WAL_KEPT_MAX);

@@ -1,11 +1,11 @@
 #include "store/sql/checkpoint.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include "base/sqlite_file.h"
 #include "base/thread_name.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -212,22 +212,19 @@ enum err checkpoint_rewrite(struct checkpoint *checkpoint, struct database *writ
 /* A commit is in the WAL, or a checkpoint has moved it into the file and forced it there. */
 enum err checkpoint_sync(struct checkpoint *checkpoint)
 {
-	char *wal = NULL;
+	struct path wal = path_format("%s-wal", checkpoint->path);
 	if (forced(checkpoint, false) == ERR_IO)
 		return ERR_IO;
-	if (asprintf(&wal, "%s-wal", checkpoint->path) < 0)
-		return ERR_NO_MEMORY;
-	int fd = open(wal, O_RDONLY | O_CLOEXEC);
+	int fd = open(wal.text, O_RDONLY | O_CLOEXEC);
 	enum err err = ERR_OK;
 	if ((fd < 0 && errno != ENOENT) || (fd >= 0 && fsync(fd) != 0)) {
-		log_error("store", "database sync failed file=%s reason=\"%s\"", wal, strerror(errno));
+		log_error("store", "database sync failed file=%s reason=\"%s\"", wal.text, strerror(errno));
 		err = ERR_IO;
 		if (fd >= 0)
 			set_failed(checkpoint, true);
 	}
 	if (fd >= 0)
 		close(fd);
-	free(wal);
 	return err;
 }
 

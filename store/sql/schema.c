@@ -1,13 +1,13 @@
 #include "store/sql/schema.h"
 #include "base/file.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include "store/parts.h"
 #include "store/level.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -71,12 +71,7 @@ static enum err fill(struct database *database, const struct row_key *key)
 
 static enum err remove_if_there(const char *path, const char *suffix)
 {
-	char *name = NULL;
-	if (asprintf(&name, "%s%s", path, suffix) < 0)
-		return ERR_NO_MEMORY;
-	enum err err = unlink(name) == 0 || errno == ENOENT ? ERR_OK : ERR_IO;
-	free(name);
-	return err;
+	return unlink(path_format("%s%s", path, suffix).text) == 0 || errno == ENOENT ? ERR_OK : ERR_IO;
 }
 
 /* An empty file of mode 0600 for SQLite to fill: its companions get the same mode. */
@@ -104,19 +99,16 @@ static enum err create_beside(const char *path, const struct row_key *key)
 
 enum err schema_create(const char *path, const struct row_key *key, struct complaint *complaint)
 {
-	char *beside = NULL;
-	if (asprintf(&beside, "%s.new", path) < 0)
-		return ERR_NO_MEMORY;
-	enum err err = create_beside(beside, key);
+	struct path beside = path_format("%s.new", path);
+	enum err err = create_beside(beside.text, key);
 	/* A WAL of some earlier file of this name must not be taken for the new one's. */
 	if (err == ERR_OK)
 		err = remove_if_there(path, "-wal");
 	if (err == ERR_OK)
-		err = file_rename(beside, path);
+		err = file_rename(beside.text, path);
 	if (err != ERR_OK)
 		complain(complaint, err, "%s can't be made: %s; is the folder there, writable, and the disk not full?",
 		         path, strerror(errno));
-	free(beside);
 	return err;
 }
 

@@ -1,10 +1,8 @@
 #include "store/sql/search.h"
 #include "base/array.h"
 #include "base/crypto/digest.h"
+#include "base/path.h"
 #include "store/parts.h"
-#include <libgen.h>
-#include <stdlib.h>
-#include <string.h>
 
 static const CK_ATTRIBUTE_TYPE searchable[] = {
 	CKA_UNIQUE_ID, CKA_ID, CKA_LABEL, CKA_MODULUS, CKA_EC_POINT, CKA_SERIAL_NUMBER, CKA_SUBJECT,
@@ -40,9 +38,7 @@ size_t search_keys(const struct attribute_list *attributes, struct search_key ke
 /* Where SQLite puts the file, and what it sorts with: there is the space for it. */
 static enum err use_own_folder(const struct directory *directory)
 {
-	char *path = strdup(directory->path);
-	char *folder = path ? sqlite3_mprintf("%s", dirname(path)) : NULL;
-	free(path);
+	char *folder = sqlite3_mprintf("%s", path_parent(directory->path).text);
 	if (!folder)
 		return ERR_NO_MEMORY;
 	sqlite3_free(sqlite3_temp_directory);

@@ -1,6 +1,7 @@
 /* A new directory out of records. They may come from a file whose MAC was not checked: what no cluster could have written is refused. */
 #include "base/array.h"
 #include "base/file.h"
+#include "base/path.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/members.h"
@@ -270,13 +271,8 @@ static enum err open_new(struct directory_import *import, struct complaint *comp
 static void remove_files(const struct directory_import *import)
 {
 	static const char *const suffixes[] = { "", "-journal", "-wal", "-shm" };
-	char *name = NULL;
-	for (size_t i = 0; import->directory.path && i < COUNT(suffixes); i++) {
-		if (asprintf(&name, "%s%s", import->directory.path, suffixes[i]) < 0)
-			return;
-		unlink(name);
-		free(name);
-	}
+	for (size_t i = 0; import->directory.path && i < COUNT(suffixes); i++)
+		unlink(path_format("%s%s", import->directory.path, suffixes[i]).text);
 }
 
 enum err directory_import_begin(const char *folder, const struct secret *key, const Craton__BackupHead *head, struct directory_import **out,
