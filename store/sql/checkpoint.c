@@ -17,7 +17,7 @@
 enum step { STEP_IDLE, STEP_WAL, STEP_FILE }; /* which of the two is being forced to the disk */
 
 struct checkpoint {
-	char *path;
+	const char *path;
 	/* the writer's thread's */
 	struct database reader;
 	enum step step;
@@ -34,14 +34,11 @@ struct checkpoint {
 struct checkpoint *checkpoint_create(const char *path)
 {
 	struct checkpoint *checkpoint = calloc(1, sizeof *checkpoint);
-	if (checkpoint && !(checkpoint->path = strdup(path))) {
-		free(checkpoint);
+	if (!checkpoint)
 		return NULL;
-	}
-	if (checkpoint) {
-		pthread_mutex_init(&checkpoint->lock, NULL);
-		pthread_cond_init(&checkpoint->changed, NULL);
-	}
+	checkpoint->path = path;
+	pthread_mutex_init(&checkpoint->lock, NULL);
+	pthread_cond_init(&checkpoint->changed, NULL);
 	return checkpoint;
 }
 
@@ -242,6 +239,5 @@ void checkpoint_destroy(struct checkpoint *checkpoint)
 	database_close(&checkpoint->reader);
 	pthread_cond_destroy(&checkpoint->changed);
 	pthread_mutex_destroy(&checkpoint->lock);
-	free(checkpoint->path);
 	free(checkpoint);
 }

@@ -14,7 +14,7 @@
 #include "store/sql/database.h"
 
 struct checkpoint;
-struct checkpoint *checkpoint_create(const char *path); /* NULL without memory */
+struct checkpoint *checkpoint_create(const char *path); /* borrows `path`; NULL without memory */
 void checkpoint_destroy(struct checkpoint *checkpoint); /* before the writer is closed; waits for the disk */
 /* The writer's thread, after a commit that left so many pages in the WAL. ERR_IO: the disk has failed. */
 enum err checkpoint_consider(struct checkpoint *checkpoint, struct database *writer, int pages);

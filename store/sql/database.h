@@ -95,7 +95,7 @@ bool column_id(sqlite3_stmt *statement, int column, struct id *id);
 /* readers.c: a pool of read-only connections, each borrowed for one question. */
 struct readers;
 /* Opened as they are needed, up to count_max; beyond it borrowers wait for one to come back. */
-struct readers *readers_create(const char *path, size_t count_max); /* NULL without memory */
+struct readers *readers_create(const char *path, size_t count_max); /* borrows `path`; NULL without memory */
 void readers_destroy(struct readers *readers);
 enum err readers_borrow(struct readers *readers, struct database **out);
 /* The same with a read transaction, which readers_return ends. *out is NULL, or to be returned, also after an error. */

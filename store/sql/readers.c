@@ -1,7 +1,6 @@
 #include "store/sql/database.h"
 #include <pthread.h>
 #include <stdlib.h>
-#include <string.h>
 
 struct reader {
 	struct database database; /* first: what is borrowed */
@@ -9,7 +8,7 @@ struct reader {
 };
 
 struct readers {
-	char *path;
+	const char *path;
 	size_t count, count_max;  /* open, idle or not */
 	pthread_mutex_t lock;
 	pthread_cond_t came_back;
@@ -19,15 +18,12 @@ struct readers {
 struct readers *readers_create(const char *path, size_t count_max)
 {
 	struct readers *readers = calloc(1, sizeof *readers);
-	if (readers && !(readers->path = strdup(path))) {
-		free(readers);
+	if (!readers)
 		return NULL;
-	}
-	if (readers) {
-		readers->count_max = count_max;
-		pthread_mutex_init(&readers->lock, NULL);
-		pthread_cond_init(&readers->came_back, NULL);
-	}
+	readers->path = path;
+	readers->count_max = count_max;
+	pthread_mutex_init(&readers->lock, NULL);
+	pthread_cond_init(&readers->came_back, NULL);
 	return readers;
 }
 
@@ -42,7 +38,6 @@ void readers_destroy(struct readers *readers)
 	}
 	pthread_cond_destroy(&readers->came_back);
 	pthread_mutex_destroy(&readers->lock);
-	free(readers->path);
 	free(readers);
 }
 
