@@ -26,7 +26,7 @@
 #define TIME_MS_MAX (INDEX_MAX / 1000)
 
 struct directory_import {
-	char *folder, *path;       /* directory.db, once it is complete */
+	char *path;                /* directory.db, once it is complete */
 	struct directory directory; /* what tables.c needs: key, writer, state, level */
 	uint64_t index;            /* the backup's */
 	struct audit_heads audit_heads;
@@ -286,10 +286,9 @@ enum err directory_import_begin(const char *folder, const struct secret *key, co
 	import->index = head->index;
 	import->directory.state.time_ms = head->time_ms;
 	import->directory.level = LEVEL_FIRST;
-	import->folder = strdup(folder);
 	import->path = file_path(folder, DIRECTORY_FILE);
 	import->directory.path = file_path(folder, DIRECTORY_FILE ".import");
-	enum err err = import->folder && import->path && import->directory.path ? ERR_OK : ERR_NO_MEMORY;
+	enum err err = import->path && import->directory.path ? ERR_OK : ERR_NO_MEMORY;
 	if (err == ERR_OK && (head->index == 0 || head->index > INDEX_MAX || head->time_ms < 0 || head->time_ms > TIME_MS_MAX))
 		err = refuse(complaint, "an invalid log position");
 	if (err == ERR_OK && !audit_heads_copy(head, &import->audit_heads))
@@ -360,7 +359,7 @@ enum err directory_import_finish(struct directory_import *import, struct complai
 	if (err != ERR_OK)
 		return complain_of_writing(import, err, complaint);
 	database_close(&directory->writer);
-	if (!force_to_disk(directory->path) || rename(directory->path, import->path) != 0 || !force_to_disk(import->folder))
+	if (!force_to_disk(directory->path) || file_rename(directory->path, import->path) != ERR_OK)
 		return complain(complaint, ERR_IO, "%s can't be written: %s", import->path, strerror(errno));
 	return ERR_OK;
 }
@@ -376,6 +375,5 @@ void directory_import_destroy(struct directory_import *import)
 	free(import->directory.path);
 	free(import->slots);
 	free(import->path);
-	free(import->folder);
 	free(import);
 }
