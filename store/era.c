@@ -4,26 +4,13 @@
 
 #define ERA_TEXT_SIZE 20 /* digits of the greatest */
 
-bool era_parse(const struct bytes *text, uint64_t *era)
-{
-	const uint8_t *digits = text->data;
-	*era = 0;
-	for (size_t i = 0; i < text->size; i++) {
-		uint8_t digit = (uint8_t)(digits[i] - '0');
-		if (digit > 9 || *era > (UINT64_MAX - digit) / 10)
-			return false;
-		*era = *era * 10 + digit;
-	}
-	return text->size > 0;
-}
-
 enum err era_read(struct database *database, uint64_t *era)
 {
 	struct buf text;
 	*era = 0;
 	buf_init(&text, ERA_TEXT_SIZE);
 	enum err err = setting_read(database, SETTING_ERA, &text);
-	if (err == ERR_OK && !era_parse(&(struct bytes){ text.data, text.size }, era))
+	if (err == ERR_OK && !setting_parse_decimal(&(struct bytes){ text.data, text.size }, era))
 		err = ERR_DAMAGED;
 	buf_finish(&text);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;

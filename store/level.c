@@ -12,15 +12,9 @@ uint32_t directory_level(struct directory *directory)
 
 bool level_parse(const struct bytes *text, uint32_t *level)
 {
-	const uint8_t *digits = text->data;
-	uint64_t value = 0;
-	if (text->size == 0 || text->size > 10)
+	uint64_t value;
+	if (text->size > 10 || !setting_parse_decimal(text, &value))
 		return false;
-	for (size_t i = 0; i < text->size; i++) {
-		if (digits[i] < '0' || digits[i] > '9')
-			return false;
-		value = value * 10 + (uint64_t)(digits[i] - '0');
-	}
 	*level = (uint32_t)value;
 	return value >= LEVEL_FIRST && value <= UINT32_MAX;
 }

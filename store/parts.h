@@ -154,7 +154,6 @@ enum err table_member_mark(struct directory *directory, const char *name, enum m
 bool member_is_well_formed(const Craton__Member *member);
 struct members;
 enum err members_load(struct database *database, struct members *out); /* members_release after ERR_OK */
-bool era_parse(const struct bytes *text, uint64_t *era);
 enum err era_read(struct database *database, uint64_t *era); /* 0 if it was never set */
 
 /* certificates.c */

@@ -42,3 +42,16 @@ struct setting_name setting_name_member(const char *prefix, uint64_t id)
 	snprintf(name.text, sizeof name.text, "%s%" PRIu64, prefix, id);
 	return name;
 }
+
+bool setting_parse_decimal(const struct bytes *text, uint64_t *out)
+{
+	const uint8_t *digits = text->data;
+	*out = 0;
+	for (size_t i = 0; i < text->size; i++) {
+		uint8_t digit = (uint8_t)(digits[i] - '0');
+		if (digit > 9 || *out > (UINT64_MAX - digit) / 10)
+			return false;
+		*out = *out * 10 + digit;
+	}
+	return text->size > 0;
+}

@@ -4,6 +4,7 @@
  *
  * A new record gets a name here. It also gets a row in setting_types.c if it is a message, or has an audit record of its own. */
 #pragma once
+#include "base/crypto/digest.h"
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -66,6 +67,8 @@ struct setting_type {
 /* Never NULL: a name without a row, such as one of a later release, has a type whose name is empty. */
 const struct setting_type *setting_type_find(const char *name);
 bool setting_is_of_type(const char *name, const char *type_name);
+/* False unless the value is decimal digits only, and fits. */
+bool setting_parse_decimal(const struct bytes *text, uint64_t *out);
 
 struct setting_name {
 	char text[SETTING_NAME_MAX + 1];

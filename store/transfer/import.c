@@ -80,7 +80,7 @@ static bool is_setting_well_formed(const struct directory_import *import, const 
 	if (strcmp(name, SETTING_LEVEL) == 0)
 		return level_parse(value, &level) && level <= LEVEL_KNOWN;
 	if (strcmp(name, SETTING_ERA) == 0)
-		return era_parse(value, &era) && era <= import->index;
+		return setting_parse_decimal(value, &era) && era <= import->index;
 	if (setting_is_of_type(name, SETTING_MEMBER))
 		return is_member_record(import, name, value);
 	return !setting_is_of_type(name, SETTING_GUESSES) || guesses_unpack(value, &guesses) == ERR_OK;
