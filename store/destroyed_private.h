@@ -31,11 +31,10 @@ enum err grace_restart(struct directory *directory);
 
 /* ---- sql/destroyed.c: the table */
 
-/* *out is the caller's: destroyed_free. ERR_NOT_FOUND. */
+/* *out is the caller's: craton__destroyed__free_unpacked. ERR_NOT_FOUND. */
 enum err destroyed_read(struct database *database, uint64_t number, Craton__Destroyed **out);
 /* The same for the first column of a row. */
 enum err destroyed_unpack(sqlite3_stmt *statement, Craton__Destroyed **out);
-void destroyed_free(Craton__Destroyed *destroyed); /* accepts NULL */
 enum err table_destroyed_add(struct directory *directory, const Craton__Destroyed *destroyed);
 enum err table_destroyed_change(struct directory *directory, const Craton__Destroyed *destroyed);
 enum err table_destroyed_remove(struct directory *directory, uint64_t number);

@@ -115,7 +115,7 @@ static enum err find_kept(struct directory *directory, uint32_t slot, uint64_t n
 		err = destroyed_read(&directory->writer, number, out);
 	if (err == ERR_OK && (*out)->slot == slot && grace.now_ms < grace_get_end_ms(&grace, (*out)->expires_ms))
 		return ERR_OK;
-	destroyed_free(*out);
+	craton__destroyed__free_unpacked(*out, NULL);
 	*out = NULL;
 	record->outcome = OUTCOME_NOT_FOUND;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -153,7 +153,7 @@ static enum err restore_object(struct directory *directory, uint64_t index, uint
 		err = history_note_undelete(directory, destroyed->slot, id, &(struct bytes){ destroyed->history.data, destroyed->history.len });
 	if (err == ERR_OK)
 		err = destroyed_record(directory, destroyed, "undelete", false);
-	destroyed_free(destroyed);
+	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err;
 }
 
@@ -167,7 +167,7 @@ static enum err undelete_objects(struct directory *directory, uint64_t index, co
 		err = find_kept(directory, event->slot, event->numbers[i], &destroyed, record);
 		if (destroyed)
 			err = check_object(directory, destroyed, ids, i, record);
-		destroyed_free(destroyed);
+		craton__destroyed__free_unpacked(destroyed, NULL);
 	}
 	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers; i++)
 		err = restore_object(directory, index, event->numbers[i], &ids[i]);
@@ -189,7 +189,7 @@ static enum err vacate_slot_id(struct directory *directory, uint32_t slot)
 		err = shelf_create(directory, slot, &later->shelf);
 	if (err == ERR_OK)
 		err = table_destroyed_change(directory, later);
-	destroyed_free(later);
+	craton__destroyed__free_unpacked(later, NULL);
 	return err;
 }
 
@@ -261,7 +261,7 @@ static enum err apply_undelete(struct directory *directory, const Craton__Event 
 		record->outcome = OUTCOME_NOT_FOUND;
 	else if (destroyed)
 		err = undelete_slot(directory, record->index, destroyed, change->label, record);
-	destroyed_free(destroyed);
+	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err == ERR_OK && record->outcome != OUTCOME_DONE ? record_refusal(directory, change, record->outcome) : err;
 }
 

@@ -57,7 +57,7 @@ static enum err prune_row(struct pruning *pruning, uint64_t number)
 		err = destroyed_record(pruning->directory, destroyed, pruning->is_purge ? "purge" : "expire", !pruning->is_purge);
 	if (err == ERR_OK)
 		err = remove_contents(pruning, destroyed);
-	destroyed_free(destroyed);
+	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err;
 }
 

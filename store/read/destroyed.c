@@ -38,7 +38,7 @@ static enum err visit_row(const struct grace_reading *reading, const struct dest
 	destroyed->expires_ms = retention_to_wall_ms(reading->time, end_ms);
 	if (end_ms > reading->time.now_ms && (!visit->life || visit->life == destroyed->life))
 		err = visit->visitor(visit->context, destroyed);
-	destroyed_free(destroyed);
+	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err;
 }
 

@@ -22,12 +22,6 @@ enum err destroyed_unpack(sqlite3_stmt *statement, Craton__Destroyed **out)
 	return *out ? ERR_OK : ERR_NO_MEMORY;
 }
 
-void destroyed_free(Craton__Destroyed *destroyed)
-{
-	if (destroyed)
-		craton__destroyed__free_unpacked(destroyed, NULL);
-}
-
 enum err destroyed_read(struct database *database, uint64_t number, Craton__Destroyed **out)
 {
 	*out = NULL;
@@ -75,7 +69,7 @@ bool destroyed_check_row(sqlite3_stmt *statement, const struct row_key *key, str
 	if (destroyed_unpack(statement, &destroyed) != ERR_OK)
 		return false;
 	list_columns(destroyed, columns);
-	destroyed_free(destroyed);
+	craton__destroyed__free_unpacked(destroyed, NULL);
 	for (int i = 0; i < COLUMN_COUNT; i++)
 		if (column_u64(statement, i + 2) != columns[i])
 			return false;

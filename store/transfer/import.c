@@ -239,7 +239,7 @@ static enum err add_destroyed(struct directory_import *import, const Craton__Bac
 		err = is_destroyed_well_formed(import, destroyed) ? table_destroyed_add(&import->directory, destroyed) : ERR_MALFORMED;
 	if (err == ERR_OK)
 		import->last_number = destroyed->number;
-	destroyed_free(destroyed);
+	craton__destroyed__free_unpacked(destroyed, NULL);
 	if (err == ERR_MALFORMED)
 		return refuse(complaint, "an invalid destroyed object or slot");
 	return err == ERR_OK ? err : complain_of_writing(import, err, complaint);

@@ -364,7 +364,7 @@ static enum err import_record(struct directory_import *import, const Craton__Bac
 		CU_ASSERT_EQUAL_FATAL(backup_unpack_destroyed(record, &destroyed), ERR_OK);
 		edit(destroyed);
 		edited.destroyed = (ProtobufCBinaryData){ craton__destroyed__pack(destroyed, packed), packed };
-		destroyed_free(destroyed);
+		craton__destroyed__free_unpacked(destroyed, NULL);
 	}
 	return directory_import_add(import, &edited, &(struct complaint){ "" });
 }
