@@ -1,9 +1,9 @@
 /* What a library keeps of an object, so that C_*Init and a question for a length need no round trip. */
 #include "base/array.h"
 #include "store/directory.h"
+#include "wire/encoding/bytes.h"
 #include "wire/encoding/mechanism_table.h"
 #include <stdlib.h>
-#include <string.h>
 
 static const CK_ATTRIBUTE_TYPE brief_types[] = {
 	CKA_CLASS, CKA_TOKEN, CKA_PRIVATE, CKA_KEY_TYPE, CKA_CERTIFICATE_TYPE, CKA_MODULUS_BITS, CKA_EC_PARAMS, CKA_VALUE_LEN,
@@ -35,20 +35,16 @@ static enum err fill(const Craton__Object *object, struct attribute_list *brief)
 void object_brief(const Craton__Object *object, Craton__ObjectBrief **out)
 {
 	struct attribute_list attributes = { 0 };
-	Craton__ObjectBrief *brief = calloc(1, sizeof *brief);
-	uint8_t *id = malloc(object->id.len ? object->id.len : 1);
+	Craton__ObjectBrief *brief = malloc(sizeof *brief);
 	*out = NULL;
-	if (!brief || !id || fill(object, &attributes) != ERR_OK) {
-		attribute_list_finish(&attributes);
-		free(id);
-		free(brief);
+	if (!brief)
 		return;
-	}
 	craton__object_brief__init(brief);
-	if (object->id.len)
-		memcpy(id, object->id.data, object->id.len);
-	brief->id = (ProtobufCBinaryData){ object->id.len, id };
+	bool is_filled = wire_set_bytes(&brief->id, object->id.data, object->id.len) && fill(object, &attributes) == ERR_OK;
 	brief->attributes = attributes.items;
 	brief->n_attributes = attributes.count;
-	*out = brief;
+	if (is_filled)
+		*out = brief;
+	else
+		craton__object_brief__free_unpacked(brief, NULL);
 }
