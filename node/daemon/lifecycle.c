@@ -337,7 +337,7 @@ static void await_cluster(struct node *node)
 {
 	struct id cluster;
 	uint64_t index;
-	while (!founding_cluster_id(node, &cluster) && node_state(node) != NODE_STOPPING) {
+	while (!directory_cluster_id(node->directory, &cluster) && node_state(node) != NODE_STOPPING) {
 		if (signals_end_waits())
 			node_set_state(node, NODE_STOPPING);
 		show_progress(node);
@@ -353,7 +353,7 @@ static enum err await_recorded_cluster(struct node *node, struct complaint *comp
 {
 	struct id cluster;
 	uint64_t index;
-	if (node->config->has_joined || !health_has_recorded_cluster(node->health) || founding_cluster_id(node, &cluster))
+	if (node->config->has_joined || !health_has_recorded_cluster(node->health) || directory_cluster_id(node->directory, &cluster))
 		return ERR_OK;
 	log_warn("node", "waiting for the token's cluster folder=%s do=\"start the other founders; if none has its state, see cratond restore and cratond found\"", node->config->state_folder);
 	while (consensus_barrier(node->consensus, deadline_in(JOINING_LOOK_MS), &index) != ERR_OK) {
@@ -362,7 +362,7 @@ static enum err await_recorded_cluster(struct node *node, struct complaint *comp
 		if (node_state(node) == NODE_STOPPING)
 			return complain(complaint, ERR_CLOSED, "stopped by a signal before it was ready");
 	}
-	return founding_cluster_id(node, &cluster) ? ERR_OK : health_refuse_founding(node->health, complaint);
+	return directory_cluster_id(node->directory, &cluster) ? ERR_OK : health_refuse_founding(node->health, complaint);
 }
 
 enum err node_start(struct node *node, struct complaint *complaint)

@@ -1,7 +1,6 @@
 #include "base/array.h"
 #include "node/admin/status.h"
 #include "node/monitor/monitor_private.h"
-#include "node/reconcile/founding.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -20,7 +19,7 @@ bool overview_init(struct overview *overview, const struct sampler *sampler)
 	struct view_answer own = { .name = node->config->name, .address = "", .is_listed = true };
 	*overview = (struct overview){ .status = NULL };
 	consensus_status(node->consensus, &overview->consensus);
-	if (founding_cluster_id(node, &own.cluster))
+	if (directory_cluster_id(node->directory, &own.cluster))
 		id_text(&own.cluster, overview->cluster);
 	own.status = overview->status = node_describe(node, &overview->consensus);
 	if (!own.status || !view_init(&overview->view, &own, 1, NULL, NULL, clock_wall_ms()))

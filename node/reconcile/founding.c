@@ -82,15 +82,10 @@ bool founding_take_turn(struct node *node)
 		return false;
 	consensus_status(node->consensus, &status);
 	founders_compare(node->config, &status);
-	if (node_learn_domain(node) && founding_cluster_id(node, &cluster)) {
+	if (node_learn_domain(node) && directory_cluster_id(node->directory, &cluster)) {
 		health_tell(node->health); /* its next check records the cluster in the token */
 		id_text(&cluster, text);
 		log_info("node", "cluster identified cluster=%s", text);
 	}
 	return true;
-}
-
-bool founding_cluster_id(struct node *node, struct id *out)
-{
-	return directory_cluster_id(node->directory, out);
 }

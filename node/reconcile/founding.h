@@ -24,8 +24,6 @@ enum founding_step founding_next(const struct founding_view *view);
 
 /* The reconciler's part. True once the cluster has agreed and the token was compared with its domain; no further turn is needed then. */
 bool founding_take_turn(struct node *node);
-/* False while the cluster has not agreed yet. */
-bool founding_cluster_id(struct node *node, struct id *out);
 
 /* [founder NAME] of a running cluster: the nodes know one another by the cluster's configuration, and the settings are only compared with it. */
 

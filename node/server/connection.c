@@ -3,7 +3,6 @@
 #include "base/log/log.h"
 #include "base/log/reminder.h"
 #include "node/admin/status.h"
-#include "node/reconcile/founding.h"
 #include "node/client_table.h"
 #include "node/crypt/crypt.h"
 #include "node/left_behind.h"
@@ -321,7 +320,7 @@ static bool hello_body(struct node *node, Craton__Reply *reply)
 	body->node = strdup(node->config->name);
 	body->era = directory_era(node->directory);
 	body->knows_pkcs11_3_2 = true;
-	if (founding_cluster_id(node, &cluster) && (body->cluster.data = malloc(ID_SIZE))) {
+	if (directory_cluster_id(node->directory, &cluster) && (body->cluster.data = malloc(ID_SIZE))) {
 		memcpy(body->cluster.data, cluster.bytes, ID_SIZE);
 		body->cluster.len = ID_SIZE;
 	}

@@ -176,7 +176,7 @@ static bool found_cluster(struct node *node)
 	bool is_settled = routines_run_turn(node->reconciler) > 0;
 	for (int i = 0; i < 3; i++) /* the answers, the members of an earlier release, the meanings */
 		routines_run_turn(node->agreement);
-	return is_settled && founding_cluster_id(node, &cluster) && (gate_stays_closed || directory_members_version(node->directory));
+	return is_settled && directory_cluster_id(node->directory, &cluster) && (gate_stays_closed || directory_members_version(node->directory));
 }
 
 void house_start(struct node_house *house, bool serves)

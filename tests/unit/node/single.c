@@ -32,7 +32,7 @@ static void restart(void)
 static struct id read_cluster_id(void)
 {
 	struct id cluster;
-	CU_ASSERT_TRUE_FATAL(founding_cluster_id(house.node, &cluster));
+	CU_ASSERT_TRUE_FATAL(directory_cluster_id(house.node->directory, &cluster));
 	return cluster;
 }
 
