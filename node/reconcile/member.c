@@ -111,14 +111,6 @@ static void explain(struct node *node, const struct membership_view *view, const
 		snprintf(text, WAITS_SIZE, "%s", reason);
 }
 
-static const struct membership_node *find_node(const struct membership_view *view, uint64_t id)
-{
-	for (size_t i = 0; i < view->count; i++)
-		if (view->nodes[i].id == id)
-			return &view->nodes[i];
-	return NULL;
-}
-
 /* The texts are copied; false without memory. */
 static bool copy_texts(Craton__Member *member, const char *name, const char *address, const char *client_address, const char *waits_for)
 {
@@ -131,7 +123,8 @@ static bool copy_texts(Craton__Member *member, const char *name, const char *add
 
 Craton__Member *member_describe(struct node *node, const struct membership_state *state, uint64_t id)
 {
-	const struct membership_node *at = find_node(&state->view, id);
+	size_t index = membership_view_find(&state->view, id);
+	const struct membership_node *at = index < state->view.count ? &state->view.nodes[index] : NULL;
 	const Craton__MemberRecord *record = members_find_id(&state->records, id);
 	const struct consensus_node *configured = at ? at->configured : NULL;
 	char waits_for[WAITS_SIZE] = "", address[ADDRESS_TEXT_SIZE] = "";

@@ -45,6 +45,8 @@ struct membership_next {
 
 /* The view of a node; what it points at is that of records and status. */
 void membership_view_init(struct membership_view *view, uint64_t self, const struct members *records, const struct consensus_status *status);
+/* The node's index; view->count if there is none. */
+size_t membership_view_find(const struct membership_view *view, uint64_t id);
 /* The voter that leads next where the leader is to be removed: one that stays, and has most of the log. NULL: there is none. */
 const struct membership_node *membership_successor(const struct membership_view *view);
 /* What this node needs, were it the only one. Pure, as is the next. */

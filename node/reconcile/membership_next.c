@@ -4,12 +4,12 @@
 
 #define ENTRIES_CLOSE 1000 /* that a learner may lack when it is to vote: it gets them within moments, and other changes have to wait for it */
 
-static struct membership_node *find(struct membership_view *view, uint64_t id)
+size_t membership_view_find(const struct membership_view *view, uint64_t id)
 {
-	for (size_t i = 0; i < view->count; i++)
-		if (view->nodes[i].id == id)
-			return &view->nodes[i];
-	return NULL;
+	size_t index = 0;
+	while (index < view->count && view->nodes[index].id != id)
+		index++;
+	return index;
 }
 
 /* `last_index`: the leader's; 0 on other nodes. */
@@ -22,13 +22,11 @@ static void add_peer(struct membership_view *view, const struct consensus_peer *
 /* One that was removed and is out of the configuration is of no interest any more. */
 static void add_record(struct membership_view *view, const Craton__Member *member)
 {
-	struct membership_node *node = find(view, member->id);
-	if (!node && !member_is_removed(member) && view->count < MEMBERSHIP_NODES_MAX) {
-		node = &view->nodes[view->count++];
-		*node = (struct membership_node){ .id = member->id };
-	}
-	if (node)
-		node->member = member;
+	size_t index = membership_view_find(view, member->id);
+	if (index == view->count && !member_is_removed(member) && view->count < MEMBERSHIP_NODES_MAX)
+		view->nodes[view->count++] = (struct membership_node){ .id = member->id };
+	if (index < view->count)
+		view->nodes[index].member = member;
 }
 
 void membership_view_init(struct membership_view *view, uint64_t self, const struct members *records, const struct consensus_status *status)
