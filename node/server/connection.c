@@ -12,6 +12,7 @@
 #include "node/server/server.h"
 #include "store/members.h"
 #include "store/transfer/refounding.h"
+#include "wire/encoding/bytes.h"
 #include "wire/transport/envelope.h"
 #include "wire/transport/socket.h"
 #include <fcntl.h>
@@ -320,10 +321,8 @@ static bool hello_body(struct node *node, Craton__Reply *reply)
 	body->node = strdup(node->config->name);
 	body->era = directory_era(node->directory);
 	body->knows_pkcs11_3_2 = true;
-	if (directory_cluster_id(node->directory, &cluster) && (body->cluster.data = malloc(ID_SIZE))) {
-		memcpy(body->cluster.data, cluster.bytes, ID_SIZE);
-		body->cluster.len = ID_SIZE;
-	}
+	if (directory_cluster_id(node->directory, &cluster))
+		wire_set_bytes(&body->cluster, cluster.bytes, ID_SIZE);
 	return body->node && reply_add_revoked_keys(node, reply);
 }
 

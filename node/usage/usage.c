@@ -81,7 +81,7 @@ static enum err check_cluster(struct node *node)
 static enum err propose_event(struct node *node, const Craton__UsageCounted *counted, deadline_ms deadline)
 {
 	Craton__UsageCounted own = *counted;
-	Craton__Event event = CRATON__EVENT__INIT;
+	Craton__Event event = EVENT_OF(USAGE_COUNTED, usage_counted, &own);
 	struct request_record record;
 	struct id request;
 	memcpy(request.bytes, &own.run, sizeof own.run);
@@ -91,8 +91,6 @@ static enum err propose_event(struct node *node, const Craton__UsageCounted *cou
 	own.node = node->config->name;
 	own.node_id = (uint64_t)node->config->id;
 	event.level = AUDIT_LEVEL;
-	event.change_case = CRATON__EVENT__CHANGE_USAGE_COUNTED;
-	event.usage_counted = &own;
 	enum err err = deadline_passed(deadline) ? ERR_TIMEOUT : check_cluster(node);
 	return err == ERR_OK ? node_propose(node, &request, &event, deadline) : err;
 }
