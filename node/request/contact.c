@@ -2,12 +2,6 @@
 
 #define ELECTIONS_AWAITED 2 /* an ordinary change of leaders is waited for */
 
-static deadline_ms until(const struct context *context, int64_t ms)
-{
-	deadline_ms deadline = deadline_in(ms);
-	return deadline < context->deadline ? deadline : context->deadline;
-}
-
 static bool no_majority(struct context *context)
 {
 	count_one(&context->node->counters, COUNTER_CALLS_WITHOUT_MAJORITY);
@@ -40,7 +34,7 @@ bool contact_confirm(struct context *context)
 	uint64_t index;
 	if (contact_is_lost(node))
 		return no_majority(context);
-	if (consensus_barrier(node->consensus, until(context, ELECTIONS_AWAITED * node->config->election_ms), &index) == ERR_OK)
+	if (consensus_barrier(node->consensus, context_deadline_in(context, ELECTIONS_AWAITED * node->config->election_ms), &index) == ERR_OK)
 		return true;
 	contact_note_timeout(node);
 	return no_majority(context);
@@ -53,7 +47,7 @@ static bool ask_leader(struct context *context)
 	uint64_t index;
 	if (!reaches_majority(node))
 		return false;
-	if (consensus_read_settled(node->consensus, until(context, ELECTIONS_AWAITED * node->config->election_ms), &index) == ERR_OK)
+	if (consensus_read_settled(node->consensus, context_deadline_in(context, ELECTIONS_AWAITED * node->config->election_ms), &index) == ERR_OK)
 		return true;
 	contact_note_timeout(node);
 	return false;
@@ -65,7 +59,7 @@ bool contact_reach(struct context *context, uint64_t index)
 	if (index <= consensus_applied(node->consensus))
 		return true;
 	if (!contact_is_lost(node)) {
-		if (consensus_wait(node->consensus, index, until(context, node->config->catch_up_ms)) == ERR_OK)
+		if (consensus_wait(node->consensus, index, context_deadline_in(context, node->config->catch_up_ms)) == ERR_OK)
 			return true;
 		contact_note_timeout(node);
 	}
