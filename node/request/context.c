@@ -100,13 +100,7 @@ bool context_has_role(const struct context *context, Craton__Role role)
 
 CK_RV context_set_done(struct context *context)
 {
-	Craton__Done *done = malloc(sizeof *done);
-	if (!done)
-		return CKR_HOST_MEMORY;
-	craton__done__init(done);
-	context->reply->body_case = CRATON__REPLY__BODY_DONE;
-	context->reply->done = done;
-	return CKR_OK;
+	return REPLY_BODY(context->reply, DONE, done) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 bool reply_add_revoked_keys(struct node *node, Craton__Reply *reply)

@@ -1,4 +1,5 @@
 #include "node/tls/client_chains.h"
+#include "node/message.h"
 #include "wire/transport/pem.h"
 #include <openssl/x509v3.h>
 #include <pthread.h>
@@ -101,11 +102,9 @@ void client_chains_close(struct client_chain *entry)
 
 static bool report_entry_locked(const struct client_chain *entry, Craton__TlsState *out)
 {
-	Craton__TlsClient *client = malloc(sizeof *client);
+	Craton__TlsClient *client = MESSAGE_APPEND(out, clients);
 	if (!client)
 		return false;
-	craton__tls_client__init(client);
-	out->clients[out->n_clients++] = client;
 	client->connections = entry->connections;
 	client->connected_ms = entry->connected_ms;
 	client->chain = strndup((const char *)entry->text.data, entry->text.size);
@@ -114,9 +113,8 @@ static bool report_entry_locked(const struct client_chain *entry, Craton__TlsSta
 
 bool client_chains_report(struct client_chains *chains, Craton__TlsState *out)
 {
+	bool has_memory = true;
 	pthread_mutex_lock(&chains->lock);
-	out->clients = calloc(chains->count + 1, sizeof(Craton__TlsClient *));
-	bool has_memory = out->clients != NULL;
 	for (size_t i = 0; has_memory && i < chains->count; i++)
 		has_memory = !chains->entries[i].text.size || report_entry_locked(&chains->entries[i], out);
 	pthread_mutex_unlock(&chains->lock);
