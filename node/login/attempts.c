@@ -5,21 +5,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct uncounted {
-	struct id requests[LOGIN_FAILURES_MAX]; /* once full the PIN is locked here, so no more come */
-	unsigned count;
-};
-
 struct pending {
 	struct pending_guess guess;
 	struct pending *next;
 };
 
+struct role_attempts {
+	struct id uncounted[LOGIN_FAILURES_MAX]; /* once full the PIN is locked here, so no more come */
+	unsigned uncounted_count;
+	struct pending *pending;
+};
+
 struct slot_attempts {
 	uint32_t slot;
 	bool taken;
-	struct uncounted user, so;
-	struct pending *user_pending, *so_pending;
+	struct role_attempts user, so;
 	struct slot_attempts *next;
 };
 
@@ -53,8 +53,8 @@ void attempts_destroy(struct attempts *attempts)
 		return;
 	for (struct slot_attempts *next, *slot = attempts->slots; slot; slot = next) {
 		next = slot->next;
-		free_pending(slot->user_pending);
-		free_pending(slot->so_pending);
+		free_pending(slot->user.pending);
+		free_pending(slot->so.pending);
 		free(slot);
 	}
 	pthread_cond_destroy(&attempts->left);
@@ -102,25 +102,19 @@ void attempts_leave(struct attempts *attempts, uint32_t slot)
 }
 
 /* Whoever has entered the slot owns its lists. */
-static struct slot_attempts *entered(struct attempts *attempts, uint32_t slot)
+static struct role_attempts *find_role(struct attempts *attempts, uint32_t slot, Craton__Role role)
 {
 	pthread_mutex_lock(&attempts->lock);
 	struct slot_attempts *item = find_locked(attempts, slot);
 	pthread_mutex_unlock(&attempts->lock);
 	assert(item && item->taken);
-	return item;
-}
-
-static struct pending **pending_of(struct attempts *attempts, uint32_t slot, Craton__Role role)
-{
-	struct slot_attempts *item = entered(attempts, slot);
-	return role == CRATON__ROLE__ROLE_SO ? &item->so_pending : &item->user_pending;
+	return role == CRATON__ROLE__ROLE_SO ? &item->so : &item->user;
 }
 
 bool attempts_pending(struct attempts *attempts, uint32_t slot, Craton__Role role, const uint8_t *client, bool is_known,
                       struct pending_guess *out)
 {
-	struct pending *item = *pending_of(attempts, slot, role);
+	struct pending *item = find_role(attempts, slot, role)->pending;
 	while (item && (item->guess.is_known != is_known || (is_known && memcmp(item->guess.client, client, GUESSER_SIZE) != 0)))
 		item = item->next;
 	if (item)
@@ -131,7 +125,7 @@ bool attempts_pending(struct attempts *attempts, uint32_t slot, Craton__Role rol
 /* Without memory it is not kept: it counts if there is a majority. */
 void attempts_add_pending(struct attempts *attempts, uint32_t slot, Craton__Role role, const struct pending_guess *guess)
 {
-	struct pending **list = pending_of(attempts, slot, role), *item = malloc(sizeof *item);
+	struct pending **list = &find_role(attempts, slot, role)->pending, *item = malloc(sizeof *item);
 	if (!item)
 		return;
 	*item = (struct pending){ *guess, *list };
@@ -140,7 +134,7 @@ void attempts_add_pending(struct attempts *attempts, uint32_t slot, Craton__Role
 
 void attempts_counted(struct attempts *attempts, uint32_t slot, Craton__Role role, const struct id *request)
 {
-	struct pending **place = pending_of(attempts, slot, role);
+	struct pending **place = &find_role(attempts, slot, role)->pending;
 	while (*place && !id_equal(&(*place)->guess.request, request))
 		place = &(*place)->next;
 	struct pending *item = *place;
@@ -150,36 +144,30 @@ void attempts_counted(struct attempts *attempts, uint32_t slot, Craton__Role rol
 	free(item);
 }
 
-static struct uncounted *uncounted_of(struct attempts *attempts, uint32_t slot, Craton__Role role)
-{
-	struct slot_attempts *item = entered(attempts, slot);
-	return role == CRATON__ROLE__ROLE_SO ? &item->so : &item->user;
-}
-
 unsigned attempts_uncounted(struct attempts *attempts, struct directory *directory, uint32_t slot, Craton__Role role)
 {
-	struct uncounted *list = uncounted_of(attempts, slot, role);
+	struct role_attempts *list = find_role(attempts, slot, role);
 	unsigned kept = 0;
-	for (unsigned i = 0; i < list->count; i++) {
+	for (unsigned i = 0; i < list->uncounted_count; i++) {
 		struct request_record record;
-		if (directory_request(directory, &list->requests[i], &record) != ERR_OK)
-			list->requests[kept++] = list->requests[i];
+		if (directory_request(directory, &list->uncounted[i], &record) != ERR_OK)
+			list->uncounted[kept++] = list->uncounted[i];
 	}
-	list->count = kept;
+	list->uncounted_count = kept;
 	return kept;
 }
 
 void attempts_remember(struct attempts *attempts, uint32_t slot, Craton__Role role, const struct id *request)
 {
-	struct uncounted *list = uncounted_of(attempts, slot, role);
-	for (unsigned i = 0; i < list->count; i++)
-		if (id_equal(&list->requests[i], request))
+	struct role_attempts *list = find_role(attempts, slot, role);
+	for (unsigned i = 0; i < list->uncounted_count; i++)
+		if (id_equal(&list->uncounted[i], request))
 			return;
-	if (list->count < LOGIN_FAILURES_MAX)
-		list->requests[list->count++] = *request;
+	if (list->uncounted_count < LOGIN_FAILURES_MAX)
+		list->uncounted[list->uncounted_count++] = *request;
 }
 
 void attempts_forget(struct attempts *attempts, uint32_t slot, Craton__Role role)
 {
-	uncounted_of(attempts, slot, role)->count = 0;
+	find_role(attempts, slot, role)->uncounted_count = 0;
 }
