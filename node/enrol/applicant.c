@@ -56,7 +56,7 @@ enum err applicant_begin(struct applicant *applicant, const struct token_config 
 	return err;
 }
 
-static enum err import_keys(struct applicant *applicant, struct tls *tls, const struct bytes *text, struct complaint *complaint)
+enum err applicant_take_answer(struct applicant *applicant, struct tls *tls, const struct bytes *text, struct complaint *complaint)
 {
 	struct identity signer;
 	struct buf wrapped;
@@ -68,11 +68,6 @@ static enum err import_keys(struct applicant *applicant, struct tls *tls, const 
 	applicant->is_enrolled = err == ERR_OK;
 	memcpy(applicant->sponsor, signer.name, sizeof applicant->sponsor);
 	return err;
-}
-
-enum err applicant_take_answer(struct applicant *applicant, const struct bytes *text, struct complaint *complaint)
-{
-	return import_keys(applicant, applicant->tls, text, complaint);
 }
 
 void applicant_end(struct applicant *applicant)
@@ -210,7 +205,7 @@ static enum err take_grant(struct applicant *applicant, const struct bytes *mess
 		                applicant->config->name);
 	enum err err = host_files_try_grant(applicant->config, &grant, &tls, complaint);
 	if (err == ERR_OK && !applicant->is_enrolled)
-		err = import_keys(applicant, tls, &grant.answer, complaint);
+		err = applicant_take_answer(applicant, tls, &grant.answer, complaint);
 	tls_destroy(tls);
 	return err;
 }
@@ -222,7 +217,7 @@ static enum err complete_call(struct applicant *applicant, struct introduction *
 	if (err == ERR_OK && applicant->code)
 		err = take_grant(applicant, &message, complaint);
 	else if (err == ERR_OK && !applicant->is_enrolled)
-		err = applicant_take_answer(applicant, &message, complaint);
+		err = applicant_take_answer(applicant, applicant->tls, &message, complaint);
 	if (err != ERR_OK || !applicant->keep)
 		return err;
 	err = applicant->keep(applicant->context, call->id, applicant->code ? &message : NULL, complaint);

@@ -36,8 +36,8 @@ enum err applicant_inspect_token(struct applicant *applicant, const struct token
 /* Makes the transport key in the token, and so the request. `so_pin` is NULL at level user. PINs and settings must last until applicant_end. */
 enum err applicant_begin(struct applicant *applicant, const struct token_config *token, const struct secret *so_pin, enum domain_level level,
                          struct complaint *complaint);
-/* Checks the text of an answer, and imports the domain keys. */
-enum err applicant_take_answer(struct applicant *applicant, const struct bytes *text, struct complaint *complaint);
+/* Checks the text of an answer, with `tls` as in enrol_answer_read, and imports the domain keys. */
+enum err applicant_take_answer(struct applicant *applicant, struct tls *tls, const struct bytes *text, struct complaint *complaint);
 void applicant_end(struct applicant *applicant);
 
 /* Listens for a caller that has a node's certificate and `cluster_secret`, which is borrowed. */

@@ -78,7 +78,7 @@ static enum err read_answer(struct domain_task *task, struct applicant *applican
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
 	enum err err = armour_read(&text, &task->complaint);
 	if (err == ERR_OK)
-		err = applicant_take_answer(applicant, &(struct bytes){ text.data, text.size }, &task->complaint);
+		err = applicant_take_answer(applicant, applicant->tls, &(struct bytes){ text.data, text.size }, &task->complaint);
 	buf_finish(&text);
 	return err;
 }
