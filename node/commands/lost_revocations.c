@@ -122,16 +122,11 @@ static void visit_siblings(struct revocation_search *search, const char *of, voi
 
 /* ---- the commands */
 
-static size_t count_revoked(const Craton__CertificateListReply *list)
+static void show_unknown(const Craton__CertificateListReply *known)
 {
-	size_t count = 0;
-	for (size_t i = 0; i < list->n_entries; i++)
-		count += list->entries[i]->revoked_ms != 0;
-	return count;
-}
-
-static void show_unknown(size_t kept)
-{
+	size_t kept = 0;
+	for (size_t i = 0; i < known->n_entries; i++)
+		kept += known->entries[i]->revoked_ms != 0;
 	printf("\nEvery certificate that was revoked after that entry is accepted again, and later records are lost. Repeat each `craton certificate revoke`\n"
 	       "and `craton client remove` since then: the lost nodes logged them as \"revoke certificate\". Revoked keys and identities that stay revoked: %zu.\n",
 	       kept);
@@ -162,7 +157,7 @@ void lost_revocations_show_for_backup(int fd, const char *path, const struct nod
 	struct revocation_search search = { .head = head, .known = CRATON__CERTIFICATE_LIST_REPLY__INIT, .latest_index = head->index,
 	                                    .state_name = basename(state.text) };
 	read_backup_entries(reader, &search.known);
-	show_unknown(count_revoked(&search.known));
+	show_unknown(&search.known);
 	warn_if_own_revoked(config, &search.known);
 	if (head->cluster.len) {
 		visit_siblings(&search, state_folder, show_state_folder);
@@ -177,6 +172,6 @@ void lost_revocations_show_for_directory(struct directory *directory)
 {
 	Craton__CertificateListReply known = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	certificates_read(directory, &known);
-	show_unknown(count_revoked(&known));
+	show_unknown(&known);
 	certificates_release(&known);
 }
