@@ -23,8 +23,6 @@ enum err history_note_use(struct directory *directory, uint32_t slot, const stru
  * ERR_NOT_FOUND: no such object. */
 enum err history_read(struct directory *directory, uint32_t slot, const struct id *id, struct packed_history *out);
 enum err history_put(struct directory *directory, uint32_t slot, const struct id *id, const struct bytes *packed);
-/* history_put, which also notes the entry's index as ObjectHistory.added_index. */
-enum err history_note_undelete(struct directory *directory, uint32_t slot, const struct id *id, const struct bytes *packed);
 
 /* For a history from a backup. An empty one is well formed. */
 bool history_is_well_formed(const struct bytes *packed);

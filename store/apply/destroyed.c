@@ -150,7 +150,7 @@ static enum err restore_object(struct directory *directory, uint64_t index, uint
 	if (err == ERR_OK)
 		err = table_object_add(directory, destroyed->object, index);
 	if (err == ERR_OK)
-		err = history_note_undelete(directory, destroyed->slot, id, &(struct bytes){ destroyed->history.data, destroyed->history.len });
+		err = history_put(directory, destroyed->slot, id, &(struct bytes){ destroyed->history.data, destroyed->history.len });
 	if (err == ERR_OK)
 		err = destroyed_record(directory, destroyed, "undelete", false);
 	craton__destroyed__free_unpacked(destroyed, NULL);

@@ -102,15 +102,16 @@ static enum err mark_if_alone(const struct inventory *inventory, Craton__Invento
 	return err;
 }
 
-/* An object without added_index is older than every backup whose index is recorded. */
+/* An object without added_index is older than every backup whose index is recorded. An undelete is a change: the backup has the object, perhaps
+ * as a destroyed one, which a restore keeps for a whole grace period. */
 static Craton__InBackup compare_with_backup(const struct inventory *inventory, const struct slot_record *slot, uint64_t added_index, uint64_t version)
 {
 	uint64_t index = inventory->backup_index;
-	if (inventory->has_no_backup || added_index > index || slot->undeleted_index > index)
+	if (inventory->has_no_backup || added_index > index)
 		return CRATON__IN_BACKUP__IN_BACKUP_LACKS;
 	if (!index)
 		return CRATON__IN_BACKUP__IN_BACKUP_UNKNOWN;
-	return version > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER : CRATON__IN_BACKUP__IN_BACKUP_HAS;
+	return version > index || slot->undeleted_index > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER : CRATON__IN_BACKUP__IN_BACKUP_HAS;
 }
 
 static enum err add_object(struct inventory *inventory, const struct slot_record *slot, const Craton__Object *object, uint64_t place, uint64_t version)

@@ -176,19 +176,6 @@ enum err history_note_use(struct directory *directory, uint32_t slot, const stru
 	return edit_history(directory, slot, id, edit_use, fill_step(&step, time_ms, client, action));
 }
 
-static bool edit_undelete(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step)
-{
-	(void)step;
-	history->added_index = directory->index;
-	return directory->level >= BACKUP_MARK_LEVEL;
-}
-
-enum err history_note_undelete(struct directory *directory, uint32_t slot, const struct id *id, const struct bytes *packed)
-{
-	enum err err = history_put(directory, slot, id, packed);
-	return err == ERR_OK ? edit_history(directory, slot, id, edit_undelete, NULL) : err;
-}
-
 static bool edit_retirement(const struct directory *directory, Craton__ObjectHistory *history, Craton__HistoryStep *step)
 {
 	(void)directory;

@@ -143,7 +143,7 @@ static void index_stays_within_the_gate_and_the_log_and_never_goes_back(void)
 	world_end(&world);
 }
 
-static void undeleted_object_and_slot_are_in_no_earlier_backup(void)
+static void undelete_counts_as_a_change_of_what_the_backup_has(void)
 {
 	begin_at_level("4");
 	CHECK_EQUAL(world_setting(&world, "keep-destroyed", "7d"), OUTCOME_DONE);
@@ -152,12 +152,12 @@ static void undeleted_object_and_slot_are_in_no_earlier_backup(void)
 	uint64_t number = world.index;
 	record_backup(world.index);
 	undelete_number(number, false);
-	CHECK_EQUAL(find_state(1), LACKS);
+	CHECK_EQUAL(find_state(1), OLDER);
 	CHECK_EQUAL(world_remove(&world, 1), OUTCOME_DONE);
 	number = world.index;
 	record_backup(world.index);
 	undelete_number(number, true);
-	CHECK_EQUAL(find_state(1), LACKS);
+	CHECK_EQUAL(find_state(1), OLDER);
 	record_backup(world.index);
 	CHECK_EQUAL(find_state(1), HAS);
 	world_end(&world);
@@ -254,6 +254,6 @@ static void backup_without_an_index_leaves_earlier_objects_unknown(void)
 }
 
 TESTS("store backup mark", SAY(object_is_compared_by_its_creation_and_last_change), SAY(index_stays_within_the_gate_and_the_log_and_never_goes_back),
-      SAY(undeleted_object_and_slot_are_in_no_earlier_backup), SAY(only_objects_slots_and_pins_count_as_changes),
+      SAY(undelete_counts_as_a_change_of_what_the_backup_has), SAY(only_objects_slots_and_pins_count_as_changes),
       SAY(backup_that_raced_leaves_the_time_of_the_first_change_after_it), SAY(pruned_requests_do_not_understate_the_age),
       SAY(recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup), SAY(backup_without_an_index_leaves_earlier_objects_unknown))
