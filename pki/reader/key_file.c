@@ -278,8 +278,10 @@ static bool decrypt_block(void *context, const struct secret *passphrase)
 	snprintf(header, sizeof header, "Proc-Type: 4,ENCRYPTED\nDEK-Info: %s\n", encrypted->block->cipher);
 	if (der && PEM_get_EVP_CIPHER_INFO(header, &cipher) && PEM_do_header(&cipher, der->data, &size, pki_give_passphrase, (void *)passphrase))
 		encrypted->key = d2i_AutoPrivateKey_ex(NULL, &(const unsigned char *){ der->data }, size, digest_context(), NULL);
+	/* The passphrase is also right if a damaged key begins as every key does: with a SEQUENCE, its length, and an INTEGER of one byte. */
+	bool is_opened = encrypted->key || (der && der->size >= 6 && der->data[0] == 0x30 && memmem(der->data + 2, 4, "\x02\x01", 2));
 	secret_destroy(der);
-	return encrypted->key != NULL;
+	return is_opened;
 }
 
 static bool has_suffix(const char *text, const char *suffix)
@@ -315,7 +317,9 @@ static enum err decode_block(struct key_file *file, const struct pem_block *bloc
 	struct encrypted_key encrypted = { .block = block };
 	derivation_load_ciphers();
 	enum err err = pki_passphrase_try(file->path, file->passphrase_file, decrypt_block, &encrypted, complaint);
-	return err == ERR_OK ? key_file_add_key(file, encrypted.key, complaint) : err;
+	if (err != ERR_OK)
+		return err;
+	return encrypted.key ? key_file_add_key(file, encrypted.key, complaint) : ERR_MALFORMED;
 }
 
 /* An import is followed by the deletion of its file, so it takes all or nothing. Other uses go on, as TLS does with its files. */
@@ -344,6 +348,8 @@ static enum err decode_pem(struct key_file *file, struct bytes content, struct c
 		if (err == ERR_MALFORMED)
 			err = report_damage(file, &damage, complaint);
 	}
+	if (text.stray_end_line && !*file->warning.text)
+		complain(&file->warning, ERR_OK, "%s:%u: the block that ends here has no BEGIN line; copy the file again", file->path, text.stray_end_line);
 	return err;
 }
 

@@ -87,12 +87,12 @@ static bool is_comment(const char *start, const char *place)
 	return place > start && place[-1] == '#';
 }
 
-static const char *find_begin_line(const char *from, const char *end)
+static const char *find_line(const char *from, const char *end, const char *word)
 {
-	const char *begin = find_word(from, end, BEGIN_LINE);
-	while (begin && is_comment(from, begin))
-		begin = find_word(begin + 1, end, BEGIN_LINE);
-	return begin;
+	const char *line = find_word(from, end, word);
+	while (line && is_comment(from, line))
+		line = find_word(line + 1, end, word);
+	return line;
 }
 
 /* Returns where the Base64 begins. */
@@ -110,8 +110,11 @@ static const char *take_cipher(const char *body, const char *end, struct pem_blo
 
 enum err pem_text_take_block(struct pem_text *text, struct pem_block *out, struct complaint *complaint)
 {
-	const char *all = text->all.data, *end = all + text->all.size, *begin = find_begin_line(all + text->at, end);
+	const char *all = text->all.data, *end = all + text->all.size, *begin = find_line(all + text->at, end, BEGIN_LINE);
+	const char *stray_end = find_line(all + text->at, begin ? begin : end, END_LINE);
 	*out = (struct pem_block){ .der = NULL };
+	if (stray_end && !text->stray_end_line)
+		text->stray_end_line = count_line(text, stray_end);
 	if (!begin)
 		return ERR_NOT_FOUND;
 	out->line = count_line(text, begin);

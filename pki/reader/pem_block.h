@@ -10,6 +10,7 @@ struct pem_text {
 	size_t at;        /* bytes that have been read */
 	size_t counted;   /* bytes whose line ends are in `line_ends` */
 	unsigned line_ends;
+	unsigned stray_end_line; /* the first END line that no BEGIN line has opened; 0: none */
 };
 
 struct pem_block {
