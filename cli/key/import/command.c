@@ -235,6 +235,8 @@ static void print_result(struct import_command *command)
 		memcpy(id.bytes, import->id.data, id.size);
 	const char *text = (const char *)import->label.data;
 	snprintf(label, sizeof label, "%.*s", (int)version_label_measure_name(text, import->label.size, &id), text);
+	if (key_file_has_key(&command->extra) && !(command->extra.key && command->file.key && EVP_PKEY_eq(command->extra.key, command->file.key) == 1))
+		key_file_note(&command->extra, "a private key");
 	note_left_out(import, &command->file);
 	note_left_out(import, &command->extra);
 	if (import->chain.left_out)

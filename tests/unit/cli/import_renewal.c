@@ -222,8 +222,19 @@ static void forged_renewal_of_an_authority_does_not_stay_first(void)
 	CU_ASSERT_STRING_EQUAL(list_stored("issuer"), "old forged-issuer");
 }
 
+static void another_key_beside_the_certificate_is_named(void)
+{
+	begin_with_chain();
+	runner_check("key import web.pem --certificate web.pem --json", 0, "\"notes\":[]");
+	FILE *file = fopen("bundle", "w");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	CU_ASSERT_TRUE(PEM_write_PrivateKey(file, keys[MAIL_KEY], NULL, NULL, 0, NULL, NULL) && PEM_write_X509(file, certificates[WEB]));
+	CHECK_EQUAL(fclose(file), 0);
+	runner_check("key import web.pem --certificate bundle", 0, "bundle: left out: a private key");
+}
+
 TESTS_WITH("cli: import renewal", set_up, tear_down, SAY(authority_with_the_same_key_comes_first_and_stays_first),
            SAY(authority_with_a_new_key_comes_first_after_any_interruption), SAY(certificate_alone_finds_its_authority_in_the_slot), SAY(cross_certificates_stay),
            SAY(valid_certificates_of_a_file_come_first), SAY(valid_certificate_gives_way_to_a_future_one_only_by_force),
            SAY(planted_certificates_decide_nothing_and_are_reported), SAY(certificate_alone_joins_a_public_key_if_there_is_no_private_one),
-           SAY(forged_renewal_of_an_authority_does_not_stay_first))
+           SAY(forged_renewal_of_an_authority_does_not_stay_first), SAY(another_key_beside_the_certificate_is_named))
