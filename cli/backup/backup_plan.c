@@ -79,7 +79,9 @@ void backup_plan_thinning(struct backup_entry *list, size_t count, int64_t wall_
 	for (size_t i = 0; i < count; i++)
 		list[i].is_kept = i + 1 == count || list[i].era != list[i + 1].era;
 	qsort(list, count, sizeof *list, compare_times);
-	for (size_t i = find_unexpired(list, count, wall_ms, days); i < count; i++) {
+	for (size_t i = 0, first = find_unexpired(list, count, wall_ms, days); i < count; i++) {
+		if (i < first && wall_ms - list[i].taken_ms >= BACKUP_DAY_MS)
+			continue;
 		list[i].is_kept |= !kept || !stands_for(kept, &list[i], wall_ms);
 		if (list[i].is_kept)
 			kept = &list[i];

@@ -119,6 +119,14 @@ static void daily_backups_end_after_their_days_or_never(void)
 	CU_ASSERT_FALSE(has_backup(START_MS + 3 * DAY_MS + 12 * HOUR_MS));
 }
 
+static void backup_of_the_last_day_outlives_midnight(void)
+{
+	int64_t midnight_ms = begin_with_daily_backups();
+	save_each(HOUR_MS, midnight_ms - HOUR_MS, midnight_ms + HOUR_MS, 1);
+	CU_ASSERT_TRUE(has_backup(midnight_ms - HOUR_MS));
+	CHECK_EQUAL(count_daily_backups(), 1);
+}
+
 static void wrong_clocks_remove_neither_daily_backups_nor_the_newest(void)
 {
 	static const int64_t errors_ms[] = { 0, 400 * DAY_MS, -400 * DAY_MS, -5 * DAY_MS - 20 * HOUR_MS };
@@ -160,5 +168,5 @@ TESTS_WITH("cli backup plan", NULL, NULL,
 	SAY(flood_of_backups_is_thinned_and_leaves_the_daily_ones),
 	SAY(daily_backups_end_after_their_days_or_never),
 	SAY(wrong_clocks_remove_neither_daily_backups_nor_the_newest),
-	SAY(days_of_the_future_do_not_count),
+	SAY(days_of_the_future_do_not_count), SAY(backup_of_the_last_day_outlives_midnight),
 	SAY(last_backup_before_a_restore_is_kept))
