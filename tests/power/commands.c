@@ -103,6 +103,22 @@ static void rewrapped_file_is_whole_and_then_needs_no_old_version(void)
 	run_everywhere("key rewrap master wrapped", &(struct scenario){ .prepare = prepare_old_file, .work = run_command, .check = check_rewrapped });
 }
 
+static bool has_seen_only_first_rename;
+
+static void look_for_first_rename(unsigned acknowledged)
+{
+	(void)acknowledged;
+	has_seen_only_first_rename |= measure_file("wrapped.earlier") > 0 && strstr(scenario_read("wrapped"), " 636b00000001") != NULL;
+}
+
+/* A file system may keep the second of two unsynced renames alone, which the simulated disk never does. So a sync must lie between them. */
+static void earlier_envelope_is_durable_before_its_file_is_replaced(void)
+{
+	command = "key rewrap master wrapped";
+	scenario_fail_each_sync(&(struct scenario){ .prepare = prepare_old_file, .work = run_command, .check = look_for_first_rename });
+	CU_ASSERT_TRUE(has_seen_only_first_rename);
+}
+
 static void rewrap_that_finds_the_work_of_a_killed_run_syncs_it(void)
 {
 	command = "key rewrap master wrapped";
@@ -495,6 +511,7 @@ static void tear_down(void)
 TESTS_WITH("power: commands", scenario_set_up, tear_down,
 	SAY(output_of_wrap_and_unwrap_survives),
 	SAY(rewrapped_file_is_whole_and_then_needs_no_old_version),
+	SAY(earlier_envelope_is_durable_before_its_file_is_replaced),
 	SAY(rewrap_that_finds_the_work_of_a_killed_run_syncs_it),
 	SAY(key_is_stored_only_when_its_escrow_file_survives),
 	SAY(first_export_loses_and_repeats_no_record),

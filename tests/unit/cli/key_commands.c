@@ -121,11 +121,21 @@ static void new_key_has_no_use_before_it_has_won_its_number(void)
 	check_refused_output("key wrap master <plain", "retired or unfinished");
 }
 
+/* A client needs no PIN to generate a public key with any label and id. */
+static void generate_public_key(const char *label, const char *id)
+{
+	static const CK_ATTRIBUTE_TYPE proofs[] = { CKA_LOCAL, CKA_SENSITIVE, CKA_ALWAYS_SENSITIVE, CKA_NEVER_EXTRACTABLE };
+	CK_OBJECT_HANDLE key = add_key(FAKE_SLOT, label, id);
+	set_flag(key, CKA_PRIVATE, CK_FALSE);
+	for (size_t i = 0; i < COUNT(proofs); i++)
+		set_flag(key, proofs[i], CK_TRUE);
+}
+
 static void creation_takes_no_label_that_is_in_use(void)
 {
 	begin_with_file();
 	runner_check("key create master", 1, "already has a key");
-	set_flag(add_key(FAKE_SLOT, "public", VERSION_ID("\1")), CKA_PRIVATE, CK_FALSE);
+	generate_public_key("public", VERSION_ID("\1"));
 	CHECK_FLAGS(2, CK_TRUE, CKA_ENCRYPT);
 	set_flag(2, CKA_ENCRYPT, CK_FALSE);
 	set_flag(2, CKA_DECRYPT, CK_FALSE);
@@ -208,13 +218,12 @@ static void keys_of_other_programs_are_not_taken_for_versions(void)
 	CHECK_EQUAL(fake_slot->count, 2);
 }
 
-/* A client needs no PIN to create a public object with any label and id. */
 static void public_object_is_no_version_and_hides_none(void)
 {
 	char id[33], words[96];
 	begin_with_file();
-	set_flag(add_key(FAKE_SLOT, "master", VERSION_ID("\x63")), CKA_PRIVATE, CK_FALSE);
-	set_flag(add_key(FAKE_SLOT, "other", (const char *)fake_slot_get(1, CKA_ID)->value), CKA_PRIVATE, CK_FALSE);
+	generate_public_key("master", VERSION_ID("\x63"));
+	generate_public_key("other", (const char *)fake_slot_get(1, CKA_ID)->value);
 	snprintf(words, sizeof words, "key wrap %s <plain >wrapped", format_id(1, id));
 	runner_check(words, 0, "");
 	check_wrapped_by("wrapped", 1);
@@ -274,6 +283,16 @@ static void rotation_ends_with_a_whole_file_for_its_own_recipient(void)
 		runner_check("key rotate master --escrow recipient", 0, "version 3");
 		CU_ASSERT_STRING_NOT_EQUAL(runner_list("master-636b00000003*.escrow"), "");
 	}
+}
+
+static void rotation_with_escrow_goes_beyond_a_version_that_was_begun_without(void)
+{
+	begin_with_file();
+	fake_slot->changes_until_failure = 2;
+	runner_check("key rotate master", 1, "unfinished");
+	fake_slot->changes_until_failure = 0;
+	runner_check("key rotate master --escrow recipient", 0, "version 3");
+	CU_ASSERT_STRING_NOT_EQUAL(runner_list("master-636b00000003*.escrow"), "");
 }
 
 /* ---- wrap and unwrap */
@@ -588,6 +607,7 @@ TESTS_WITH("cli: key commands", NULL, end_case,
 	SAY(escrowed_key_is_protected_and_its_file_private),
 	SAY(no_key_is_stored_without_a_whole_escrow_file),
 	SAY(rotation_ends_with_a_whole_file_for_its_own_recipient),
+	SAY(rotation_with_escrow_goes_beyond_a_version_that_was_begun_without),
 	SAY(each_byte_of_the_iv_is_random),
 	SAY(iv_of_zeros_is_used_only_if_the_token_replaces_it),
 	SAY(openssl_authenticates_the_header_and_the_data),

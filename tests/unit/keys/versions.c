@@ -324,6 +324,13 @@ static void imported_key_wraps_only_alone_and_before_any_generated_version(void)
 	CU_ASSERT_PTR_NULL(version_find_newest(VERSIONS(IMPORTED(1, ON), IMPORTED(9, ON))));
 }
 
+static void later_key_with_the_same_number_does_not_take_over(void)
+{
+	const struct key_versions *versions = VERSIONS(GENERATED(2, ON), GENERATED(2, ON));
+	CU_ASSERT_PTR_EQUAL(version_find_newest(versions), &versions->list[0]);
+	CU_ASSERT_PTR_EQUAL(version_find_superseded(versions), &versions->list[1]);
+}
+
 static void added_version_lifts_no_limit(void)
 {
 	struct key_mechanisms limits = version_find_limits(VERSIONS(GENERATED(1, OFF, .mechanisms = { 2, { 10, 11 } }), GENERATED(2, OFF),
@@ -338,4 +345,4 @@ TESTS("keys versions", SAY(three_rotations_leave_one_newest_version), SAY(rotati
       SAY(rotation_with_escrow_ends_with_its_own_file), SAY(rotations_never_switch_a_planted_version_on), SAY(one_of_several_creations_succeeds),
       SAY(rotation_keeps_the_escrow_unless_told), SAY(rotation_destroys_no_version_that_had_a_use), SAY(number_of_a_destroyed_version_is_not_given_again),
       SAY(planted_objects_neither_use_up_the_numbers_nor_stop_a_rotation), SAY(imported_key_wraps_only_alone_and_before_any_generated_version),
-      SAY(added_version_lifts_no_limit))
+      SAY(later_key_with_the_same_number_does_not_take_over), SAY(added_version_lifts_no_limit))
