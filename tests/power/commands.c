@@ -111,7 +111,8 @@ static void look_for_first_rename(unsigned acknowledged)
 	has_seen_only_first_rename |= measure_file("wrapped.earlier") > 0 && strstr(scenario_read("wrapped"), " 636b00000001") != NULL;
 }
 
-/* A file system may keep the second of two unsynced renames alone, which the simulated disk never does. So a sync must lie between them. */
+/* A real file system may keep only the second of two unsynced renames, but the simulated one never does. So this test looks for the sync between
+ * them: one of the failures must leave the earlier envelope beside a file that still has version 1. */
 static void earlier_envelope_is_durable_before_its_file_is_replaced(void)
 {
 	command = "key rewrap master wrapped";

@@ -121,8 +121,8 @@ static void new_key_has_no_use_before_it_has_won_its_number(void)
 	check_refused_output("key wrap master <plain", "retired or unfinished");
 }
 
-/* A client needs no PIN to generate a public key with any label and id. */
-static void generate_public_key(const char *label, const char *id)
+/* A client needs no PIN to generate an AES key with CKA_PRIVATE false, under any label and id. */
+static void plant_public_object(const char *label, const char *id)
 {
 	static const CK_ATTRIBUTE_TYPE proofs[] = { CKA_LOCAL, CKA_SENSITIVE, CKA_ALWAYS_SENSITIVE, CKA_NEVER_EXTRACTABLE };
 	CK_OBJECT_HANDLE key = add_key(FAKE_SLOT, label, id);
@@ -135,7 +135,7 @@ static void creation_takes_no_label_that_is_in_use(void)
 {
 	begin_with_file();
 	runner_check("key create master", 1, "already has a key");
-	generate_public_key("public", VERSION_ID("\1"));
+	plant_public_object("public", VERSION_ID("\1"));
 	CHECK_FLAGS(2, CK_TRUE, CKA_ENCRYPT);
 	set_flag(2, CKA_ENCRYPT, CK_FALSE);
 	set_flag(2, CKA_DECRYPT, CK_FALSE);
@@ -222,8 +222,8 @@ static void public_object_is_no_version_and_hides_none(void)
 {
 	char id[33], words[96];
 	begin_with_file();
-	generate_public_key("master", VERSION_ID("\x63"));
-	generate_public_key("other", (const char *)fake_slot_get(1, CKA_ID)->value);
+	plant_public_object("master", VERSION_ID("\x63"));
+	plant_public_object("other", (const char *)fake_slot_get(1, CKA_ID)->value);
 	snprintf(words, sizeof words, "key wrap %s <plain >wrapped", format_id(1, id));
 	runner_check(words, 0, "");
 	check_wrapped_by("wrapped", 1);
