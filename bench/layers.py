@@ -10,7 +10,7 @@ import tempfile
 import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tests/support"))
-from clusters import DevCluster, Trouble, run, until  # noqa: E402
+from clusters import DevCluster, Trouble, read_json, run, until  # noqa: E402
 
 PIN, SO_PIN, LABEL = "12345678", "87654321", "bench"
 TICKS = os.sysconf("SC_CLK_TCK")
@@ -87,8 +87,11 @@ class Layers:
     def path(self, *names):
         return os.path.join(self.folder, *names)
 
-    def craton(self, *words, check=True, environment=None):
-        return run([self.product + "/craton", *words], check or None, env=environment)
+    def craton(self, *words):
+        return run([self.product + "/craton", *words])
+
+    def read_json(self, *words):
+        return read_json([self.product + "/craton", *words, "--json"])
 
     # ---- clusters
 

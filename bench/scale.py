@@ -1,7 +1,6 @@
 """A cluster with many keys: how long each step of its life takes, how much memory its processes need at most, and how much disk."""
 import contextlib
 import glob
-import json
 import os
 import shutil
 import statistics
@@ -32,7 +31,7 @@ class Scale(Layers):
     # ---- measuring
 
     def pids_by_name(self):
-        nodes = json.loads(self.craton("dev", "status", "--json", "--dir", self.path("many"), check=False))["nodes"]
+        nodes = self.cluster("many").list_nodes()
         return {node["name"]: node["pid"] for node in nodes if node.get("pid")}
 
     def node_peaks(self):
@@ -94,7 +93,7 @@ class Scale(Layers):
         return peak
 
     def check_objects(self):
-        status = json.loads(self.craton("-c", self.path("many", "admin.conf"), "status", "--json"))
+        status = self.read_json("-c", self.path("many", "admin.conf"), "status")
         found = {(member["digest"], member["objects"]) for member in status["members"]}
         if len(found) != 1 or found.pop()[1] != self.objects:
             raise SystemExit(f"scale: the nodes do not have the same {self.objects} objects: {status}")
@@ -155,7 +154,7 @@ class Scale(Layers):
             newest = max(glob.glob(self.path("followed", "*.backup")), default="")
             if newest and newest not in seen:
                 seen.add(newest)
-                backup = json.loads(self.craton("backup", "verify", "--json", newest))
+                backup = self.read_json("backup", "verify", newest)
                 if len(backup["slots"]) >= slots:
                     return backup["taken_ms"] / 1000, os.stat(newest).st_ctime
             time.sleep(0.01)

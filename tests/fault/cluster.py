@@ -3,7 +3,6 @@
 A node ends only when it is told to, or when a fault is on that ends it."""
 import configparser
 import glob
-import json
 import os
 import re
 import select
@@ -17,7 +16,7 @@ from isolation import dies_with_us
 from network import CLIENT_PORT, CLIENTS, PEER_PORT
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
-from clusters import DevCluster, Trouble, read, run, until, write  # noqa: E402
+from clusters import DevCluster, Trouble, read, read_json, run, until, write  # noqa: E402
 
 QUICK = "[timeouts]\nconnect = 500ms\ncommand = 2s\n\n"     # for questions that are asked again
 PATIENCE_SECONDS = 300    # for giving up, not for passing: other suites may have the processors
@@ -34,13 +33,10 @@ def ask(program, conf, *words):
     return subprocess.Popen([program, "-c", conf, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
-def statuses(asked):
-    """What members said of themselves; {} for one that said nothing."""
-    out = asked.communicate()[0]
-    try:
-        return [member if member["reachable"] else {} for member in json.loads(out)["members"]]
-    except (ValueError, KeyError):
-        raise Trouble("craton status: " + out)
+def statuses(program, conf):
+    """What members say of themselves; {} for one that says nothing."""
+    members = read_json([program, "-c", conf, "status", "--json"], succeeds=None)["members"]
+    return [member if member["reachable"] else {} for member in members]
 
 
 class Node:
@@ -128,7 +124,7 @@ class Node:
 
     def status(self):
         """What it says of itself; {} if it says nothing."""
-        return statuses(self.ask("status", "--json"))[0]
+        return statuses(self.craton, self.path("admin.conf"))[0]
 
     def started_after(self, moment):
         """Whether it says that it is younger than this time.monotonic()."""
@@ -140,6 +136,7 @@ class Cluster(DevCluster):
     def __init__(self, count, folder, build, network, module=None):
         super().__init__(folder, build)
         self.network, self.craton = network, build + "/craton"
+        self.settings = {"minority": "serve", "reads": "session"}     # as set; a node that suffers a fault may be unable to tell them
         self.make(count, module)
         inside = network.inside if network else lambda name: dies_with_us()
         self.nodes = [Node(name, os.path.join(folder, name), build, inside(name)) for name in self.names]
@@ -211,10 +208,11 @@ class Cluster(DevCluster):
     def set(self, name, value):
         """A setting of the cluster."""
         run([self.craton, "-c", self.conf_of_all(), "cluster", "set", name, value])
+        self.settings[name] = value
 
     def statuses(self):
         """Of all nodes, in their order."""
-        return statuses(ask(self.craton, self.folder + "/status.conf", "status", "--json"))
+        return statuses(self.craton, self.folder + "/status.conf")
 
     def wait(self, seconds):
         """So long, if no node ends meanwhile that was not told to."""

@@ -1,4 +1,4 @@
-"""A node that ends otherwise than it was told to is noticed."""
+"""A node that ends otherwise than it was told to is noticed, and a warning does not spoil what a node says of itself."""
 
 import os
 import signal
@@ -47,6 +47,23 @@ class Endings(unittest.TestCase):
         node.is_wanted = False
         node.end(signal.SIGTERM)
         node.must_have_ended_with(3)
+
+
+class Answers(unittest.TestCase):
+    def status(self, script):
+        """Of a node whose `craton` is this script."""
+        with tempfile.TemporaryDirectory() as folder:
+            with open(folder + "/craton", "w") as file:
+                file.write("#!/bin/sh\n%s\n" % script)
+            os.chmod(folder + "/craton", 0o700)
+            return Node("a", folder, folder, []).status()
+
+    def test_a_warning_is_no_part_of_the_answer(self):
+        script = """echo '{"members": [{"reachable": true}]}'; echo 'craton: warning: may be out of date' >&2; exit 1"""
+        self.assertEqual(self.status(script), {"reachable": True})
+
+    def test_without_an_answer_the_error_is_told(self):
+        self.assertRaisesRegex(Trouble, "status 2: .*no such file", self.status, "echo 'craton: no such file' >&2; exit 2")
 
 
 if __name__ == "__main__":

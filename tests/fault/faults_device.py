@@ -1,6 +1,5 @@
 """Faults of what a node stands on: its token (token/) and its disk (disk/)."""
 import contextlib
-import json
 import os
 import signal
 import time
@@ -137,16 +136,11 @@ def await_suspension(cluster, nodes, count=1, may_have_room=False):
         nonlocal changes
         if sum(bool(node.status().get("suspended")) for node in nodes) >= count or (may_have_room and changes >= CHANGES_ON_FULL_DISK):
             return True
-        change = ask(cluster.craton, cluster.folder + "/status.conf", "cluster", "set", "minority", read_settings(nodes[0])["minority"])
+        change = ask(cluster.craton, cluster.folder + "/status.conf", "cluster", "set", "minority", cluster.settings["minority"])
         change.communicate()
         changes += change.returncode == 0
         return False
     cluster.until("%d of the nodes %s are suspended" % (count, ",".join(node.name for node in nodes)), is_suspended)
-
-
-def read_settings(node):
-    """The cluster's."""
-    return json.loads(node.ask("cluster", "show", "--json").communicate()[0])
 
 
 def suspend_by(world, dice, harm, may_have_room=False):
@@ -207,7 +201,7 @@ def await_success(world, name, *calls):
 def disk_full_all(world, dice):
     """All disks are full: changes wait, while old and new applications sign. After a majority has failed, the other nodes may get nothing to write."""
     nodes, seconds = world.cluster.nodes, dice.uniform(0.5, 2)
-    settings, signer = read_settings(nodes[0]), next(iter(world.clients.running))    # which also creates
+    settings, signer = world.cluster.settings, next(iter(world.clients.running))    # which also creates
     world.begins(",".join(node.name for node in nodes), "seconds=%.1f" % seconds)
     with contextlib.ExitStack() as disks:
         for node in nodes:

@@ -53,6 +53,17 @@ def run(command, succeeds=True, **more):
     return done.stdout
 
 
+def read_json(command, succeeds=True):
+    """What the command prints on stdout, parsed. A warning on stderr, such as that of a member out of contact, is no part of it."""
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")
+    outcome = f"{' '.join(map(str, command))}: status {done.returncode}: {done.stdout.strip()} {done.stderr.strip()}"
+    must(succeeds in (None, done.returncode == 0), outcome)
+    try:
+        return json.loads(done.stdout)
+    except ValueError:
+        raise Trouble(f"no JSON from {outcome}") from None
+
+
 def request(address, path, method="GET", **headers):
     """Status, body and headers of an HTTP reply."""
     connection = http.client.HTTPConnection(address, timeout=PATIENCE_SECONDS)
@@ -97,7 +108,7 @@ class DevCluster:
 
     def list_nodes(self):
         """The nodes as `craton dev status` reports them."""
-        return json.loads(self.dev("status", "--json", succeeds=None))["nodes"]
+        return read_json([f"{self.build}/craton", "dev", "status", "--json", "--dir", self.folder], succeeds=None)["nodes"]
 
     def reserve_ports(self):
         """Sockets that keep the nodes' ports while the supervisor does not run."""
