@@ -1,11 +1,11 @@
-/* The MariaDB plugin's key file, under a fake master key that leaves the text as it is and appends a hash. */
+/* The MariaDB plugin's key file, under a fake master key. */
 #include "integrations/mariadb/key_file.h"
 #include "integrations/mariadb/disk.h"
 #include "integrations/mariadb/locked.h"
-#include "integrations/mariadb/master_key.h"
 #include "keys/scan.h"
 #include "tests/check.h"
 #include "tests/support/kill_at.h"
+#include "tests/unit/mariadb/fake_master_key.h"
 #include <ftw.h>
 #include <openssl/sha.h>
 #include <signal.h>
@@ -30,15 +30,6 @@ static unsigned warning_count;
 static struct {
 	enum choice wait_for_backup, shared_keys;
 } settings;
-static struct {
-	uint8_t oldest, newest; /* the versions that exist */
-	uint8_t first_saved, last_saved; /* the versions in the latest backup */
-	uint8_t restores[256];  /* for each number, how many versions with it were lost in a restore */
-	uint32_t number_offset; /* added to the number of the newest version */
-	bool is_outdated, hides_backups, is_foreign;
-	bool garbles;
-	size_t size_max; /* the longest text that it wraps */
-} token;
 
 void server_log(enum server_severity severity, const char *format, ...)
 {
@@ -49,73 +40,6 @@ void server_log(enum server_severity severity, const char *format, ...)
 void server_hash(const void *data, size_t size, uint8_t hash[SERVER_HASH_SIZE])
 {
 	SHA256(data, size, hash);
-}
-
-static struct key_id make_master_id(uint8_t version)
-{
-	return (struct key_id){ { 'c', 'k', 0, 0, 0, version, token.restores[version] }, VERSION_ID_SIZE };
-}
-
-static bool has_master(const struct key_id *id)
-{
-	uint32_t version = version_id_number(id);
-	return version >= token.oldest && version <= token.newest && id->bytes[6] == token.restores[version];
-}
-
-static bool fail_because(enum failure_cause cause, const char *text, struct failure *why)
-{
-	failure_set(why, "%s", text);
-	why->cause = cause;
-	why->is_transient = cause == CAUSE_VIEW_OUTDATED;
-	return false;
-}
-
-bool master_key_reports_backups(void)
-{
-	return !token.is_foreign;
-}
-
-bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *why)
-{
-	(void)why;
-	uint32_t version = version_id_number(id);
-	*state = version >= token.first_saved && version <= token.last_saved ? CK_CRATON_BACKUP_HAS : CK_CRATON_BACKUP_LACKS;
-	if (token.hides_backups || token.is_foreign)
-		*state = CK_CRATON_BACKUP_UNKNOWN;
-	if (!has_master(id))
-		*state = MASTER_KEY_ABSENT;
-	return true;
-}
-
-bool master_key_find_newest(struct newest_master *newest, struct failure *why)
-{
-	if (token.is_outdated)
-		return fail_because(CAUSE_VIEW_OUTDATED, "no majority", why);
-	newest->version = (struct key_version){ .id = make_master_id(token.newest), .number = token.newest + token.number_offset };
-	return master_key_get_backup_state(&newest->version.id, &newest->backup_state, why);
-}
-
-bool master_key_wrap(const struct key_version *version, const char *clear, size_t size, struct wrapped_file *envelope, struct failure *why)
-{
-	if (size > token.size_max || token.garbles)
-		return FAIL(why, token.garbles ? "damaged" : "too long for the token");
-	uint8_t hash[SERVER_HASH_SIZE];
-	server_hash(clear, size, hash);
-	*envelope = (struct wrapped_file){ .id = version->id, .ciphertext = malloc(size + WRAPPED_TAG_SIZE), .size = size + WRAPPED_TAG_SIZE };
-	if (!envelope->ciphertext)
-		abort();
-	memcpy(mempcpy(envelope->ciphertext, clear, size), hash, WRAPPED_TAG_SIZE);
-	return true;
-}
-
-bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t *size, struct failure *why)
-{
-	uint8_t hash[SERVER_HASH_SIZE];
-	*size = envelope->size - WRAPPED_TAG_SIZE;
-	server_hash(memcpy(clear, envelope->ciphertext, *size), *size, hash);
-	if (!has_master(&envelope->id))
-		return token.is_outdated ? fail_because(CAUSE_VIEW_OUTDATED, "no majority", why) : fail_because(CAUSE_MASTER_LACKING, "slot lacks", why);
-	return memcmp(hash, envelope->ciphertext + *size, WRAPPED_TAG_SIZE) == 0 || fail_because(CAUSE_NOT_AUTHENTIC, "damaged", why);
 }
 
 static void receive_keys(struct data_keys *keys)
@@ -201,19 +125,6 @@ static void start_with_settings(const char *text, enum choice wait_for_backup, e
 static void start_with(const char *text)
 {
 	start_with_settings(text, CHOICE_AUTO, CHOICE_AUTO);
-}
-
-static void save_backup(void)
-{
-	token.first_saved = token.oldest;
-	token.last_saved = token.newest;
-}
-
-static void restore_backup(void)
-{
-	for (; token.newest > token.last_saved; token.newest--)
-		token.restores[token.newest]++;
-	token.oldest = token.first_saved;
 }
 
 static bool rotate_master(void)
