@@ -67,7 +67,8 @@ struct slot_record {
 	struct slot_limits limits;
 	struct slot_usage usage; /* counted only while the slot has a quota */
 };
-/* Who may see a slot: "client:NAME", "user:NAME"; an empty list: every client of the cluster. Sorted, each once. */
+/* Who may see a slot: "client:NAME", "user:NAME"; an empty list: every client of the cluster. Sorted by name, each once. A name with less than all
+ * rights is followed by them (wire/access_list.h, store/slot_access.h). */
 #define SLOT_ACCESS_MAX 64      /* names */
 #define SLOT_ACCESS_NAME_MAX 64 /* bytes of NAME */
 struct slot_access {
@@ -75,7 +76,7 @@ struct slot_access {
 	size_t count;
 };
 bool slot_access_name_ok(const char *name);
-/* In whatever order, with repetitions. ERR_MALFORMED: too many, or a name that is none; ERR_NO_MEMORY. */
+/* In whatever order, with repetitions. ERR_MALFORMED: too many, an invalid entry, or two that differ only in their rights; ERR_NO_MEMORY. */
 enum err slot_access_copy(struct slot_access *out, char *const *names, size_t count);
 bool slot_access_has(const struct slot_access *access, const char *name);
 void slot_access_finish(struct slot_access *access);

@@ -1,5 +1,5 @@
 /* Who may see a slot. */
-#include "store/directory.h"
+#include "store/slot_access.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,13 +9,27 @@ static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVW
 bool slot_access_name_ok(const char *name)
 {
 	const char *who = !strncmp(name, "client:", 7) ? name + 7 : !strncmp(name, "user:", 5) ? name + 5 : "";
-	size_t size = strlen(who);
-	return size && size <= SLOT_ACCESS_NAME_MAX && strspn(who, letters) == size;
+	size_t size = access_entry_get_name_size(who);
+	return size && size <= SLOT_ACCESS_NAME_MAX && strspn(who, letters) == size && (!who[size] || access_entry_get_rights(who) != RIGHTS_NONE);
+}
+
+static int compare_names(const char *a, const char *b)
+{
+	size_t a_size = access_entry_get_name_size(a), b_size = access_entry_get_name_size(b);
+	int order = memcmp(a, b, a_size < b_size ? a_size : b_size);
+	return order ? order : (a_size > b_size) - (a_size < b_size);
 }
 
 static int by_name(const void *a, const void *b)
 {
-	return strcmp(*(char *const *)a, *(char *const *)b);
+	return compare_names(*(char *const *)a, *(char *const *)b);
+}
+
+/* NULL if the list does not have the name. */
+static const char *find_entry(const struct slot_access *access, const char *name)
+{
+	char *const *found = access->count ? bsearch(&name, access->allowed, access->count, sizeof *access->allowed, by_name) : NULL;
+	return found ? *found : NULL;
 }
 
 static void drop_repeated(struct slot_access *access)
@@ -49,13 +63,89 @@ enum err slot_access_copy(struct slot_access *out, char *const *names, size_t co
 	}
 	if (count)
 		qsort(out->allowed, out->count, sizeof *out->allowed, by_name);
+	for (size_t i = 1; i < count; i++)
+		if (compare_names(out->allowed[i - 1], out->allowed[i]) == 0 && strcmp(out->allowed[i - 1], out->allowed[i]) != 0) {
+			slot_access_finish(out);
+			return ERR_MALFORMED;
+		}
 	drop_repeated(out);
 	return ERR_OK;
 }
 
 bool slot_access_has(const struct slot_access *access, const char *name)
 {
-	return access->count && bsearch(&name, access->allowed, access->count, sizeof *access->allowed, by_name);
+	return find_entry(access, name) != NULL;
+}
+
+enum rights slot_access_get_rights(const struct slot_access *access, const char *name)
+{
+	const char *entry = find_entry(access, name);
+	if (!entry)
+		return access->count ? RIGHTS_NONE : RIGHTS_ALL;
+	enum rights rights = access_entry_get_rights(entry);
+	return rights == RIGHTS_NONE ? RIGHTS_ALL : rights;
+}
+
+bool slot_access_is_raised(const struct slot_access *before, const struct slot_access *after)
+{
+	for (size_t i = 0; i < after->count; i++) {
+		const char *entry = after->allowed[i];
+		if (compare_names(entry, ACCESS_LIST_NONE) != 0 && slot_access_get_rights(after, entry) > slot_access_get_rights(before, entry))
+			return true;
+	}
+	return before->count && !after->count;
+}
+
+/* Brings an event's entry into the stored form, where a name alone has all rights. */
+static enum err resolve_entry(const struct slot_access *before, char **entry)
+{
+	enum rights rights = access_entry_get_rights(*entry);
+	const char *present = rights == RIGHTS_NONE ? find_entry(before, *entry) : NULL;
+	if (rights == RIGHTS_ALL)
+		(*entry)[access_entry_get_name_size(*entry)] = '\0';
+	if (!present)
+		return ERR_OK;
+	free(*entry);
+	*entry = strdup(present);
+	return *entry ? ERR_OK : ERR_NO_MEMORY;
+}
+
+enum err slot_access_replace(const struct slot_access *before, char *const *entries, size_t count, struct slot_access *out)
+{
+	enum err err = slot_access_copy(out, entries, count);
+	for (size_t i = 0; err == ERR_OK && i < out->count; i++)
+		err = resolve_entry(before, &out->allowed[i]);
+	if (err != ERR_OK)
+		slot_access_finish(out);
+	return err;
+}
+
+/* Returns the number of entries in `out`, which borrows them. */
+static size_t edit_entries(const struct slot_access *before, const Craton__SlotAccessEdit *event, char *out[SLOT_ACCESS_MAX + 1])
+{
+	static char none[] = ACCESS_LIST_NONE;
+	size_t count = 0;
+	if (!before->count)
+		return 0;
+	for (size_t i = 0; i < before->count; i++)
+		if (compare_names(before->allowed[i], event->name) != 0 && compare_names(before->allowed[i], none) != 0)
+			out[count++] = before->allowed[i];
+	if (!event->is_removed)
+		out[count++] = event->name;
+	if (!count)
+		out[count++] = none;
+	return count;
+}
+
+enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAccessEdit *edit, struct slot_access *out)
+{
+	char *entries[SLOT_ACCESS_MAX + 1];
+	enum rights rights = access_entry_get_rights(edit->name);
+	*out = (struct slot_access){ NULL, 0 };
+	if (!before->count && !edit->is_removed && rights != RIGHTS_NONE && rights != RIGHTS_ALL)
+		return ERR_REFUSED;
+	size_t count = edit_entries(before, edit, entries);
+	return count > SLOT_ACCESS_MAX ? ERR_TOO_BIG : slot_access_replace(before, entries, count, out);
 }
 
 void slot_access_finish(struct slot_access *access)

@@ -39,3 +39,4 @@
 /* The release after 0.3.0 */
 #define BACKUP_MARK_LEVEL            4 /* the directory knows which changes are in the latest backup (store/backup_mark.h) */
 #define COPY_SOURCE_LEVEL            4 /* a session copy names its source (wire/encoding/key_state.h) */
+#define RIGHTS_LEVEL                 4 /* entries of access lists can name rights (wire/access_list.h) */

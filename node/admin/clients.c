@@ -3,6 +3,7 @@
 #include "node/client_table.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
+#include "wire/access_list.h"
 
 CK_RV answer_client_list(struct context *context)
 {
@@ -17,15 +18,18 @@ CK_RV answer_slot_access_edit(struct context *context)
 	Craton__Event event = EVENT_OF(SLOT_ACCESS_EDITED, slot_access_edited, context->request->slot_access_edit);
 	struct request_record record;
 	if (!slot_access_name_ok(context->request->slot_access_edit->name))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "invalid name for an access list: write client:NAME or user:NAME");
-	CK_RV rv = gate_require(context, ACCESS_EDIT_LEVEL);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "invalid name for an access list: write client:NAME or user:NAME, optionally with =all, =use or =sign");
+	event.level = access_list_names_rights(&event.slot_access_edited->name, 1) ? RIGHTS_LEVEL : ACCESS_EDIT_LEVEL;
+	CK_RV rv = gate_require(context, event.level);
 	if (rv != CKR_OK)
 		return rv;
-	event.level = ACCESS_EDIT_LEVEL;
 	rv = change_once(context, &event, CKR_SLOT_ID_INVALID, &record);
 	if (record.outcome == OUTCOME_OVER_QUOTA)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the slot's access list is full with %d names; remove one, or let hosts share a name",
 		                    SLOT_ACCESS_MAX);
+	if (record.outcome == OUTCOME_CONFLICT)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		                    "the slot is open to every client, with all rights; first give it an access list with `craton slot access`");
 	return rv;
 }
 

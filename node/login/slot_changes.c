@@ -3,6 +3,7 @@
 #include "base/text/format.h"
 #include "node/login/login.h"
 #include "node/request/audit.h"
+#include "wire/access_list.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -36,6 +37,12 @@ static CK_RV make_verifiers(struct context *context, const char *serial, Craton_
 	return context_check_rv(context, rv);
 }
 
+/* The Event.level that a list needs. */
+static uint32_t get_list_level(char *const *names, size_t count)
+{
+	return access_list_names_rights(names, count) ? RIGHTS_LEVEL : 0;
+}
+
 /* The serial is drawn here, before anyone knows the slot's id: PINs are bound to it, and it never changes. */
 static CK_RV create_slot(struct context *context, const struct id *key)
 {
@@ -54,6 +61,7 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	change.user_pin = user.mac.len ? &user : NULL;
 	change.allowed = context->request->slot_create->allowed;
 	change.n_allowed = context->request->slot_create->n_allowed;
+	event.level = get_list_level(change.allowed, change.n_allowed);
 	if (rv == CKR_OK)
 		rv = change_commit(context, key, &event, context->deadline, &record);
 	pin_verifier_finish(&so);
@@ -68,9 +76,14 @@ static bool names_ok(struct context *context, char *const *names, size_t count)
 	slot_access_finish(&access);
 	if (err == ERR_MALFORMED)
 		context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
-		             "invalid access list: write client:NAME or user:NAME, at most %d of them", SLOT_ACCESS_MAX);
+		             "invalid access list: write client:NAME or user:NAME, at most %d of them, each once and optionally with =all, =use or =sign",
+		             SLOT_ACCESS_MAX);
 	else if (err != ERR_OK)
 		context_fail_err(context, err, "the list");
+	if (err == ERR_OK && directory_level(context->node->directory) < get_list_level(names, count)) {
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "rights of clients need " UPGRADE_ADVICE);
+		return false;
+	}
 	return err == ERR_OK;
 }
 
@@ -114,6 +127,7 @@ CK_RV answer_slot_access(struct context *context)
 	change.slot = body->slot;
 	change.allowed = body->allowed;
 	change.n_allowed = body->n_allowed;
+	event.level = get_list_level(change.allowed, change.n_allowed);
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 

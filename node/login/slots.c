@@ -4,6 +4,7 @@
 #include "node/login/guess.h"
 #include "node/request/contact.h"
 #include "store/destroyed.h"
+#include "store/slot_access.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -84,11 +85,19 @@ static bool describe_slot(Craton__SlotInfo *info, const struct slot_record *slot
 }
 
 /* The list is for administrators; it leaves `access` to become the message's. */
-static void tell_access(Craton__SlotInfo *info, struct slot_access *access)
+static enum err tell_access(Craton__SlotInfo *info, struct slot_access *access)
 {
+	if (access->count && !(info->rights = calloc(access->count, sizeof *info->rights)))
+		return ERR_NO_MEMORY;
+	for (size_t i = 0; i < access->count; i++) {
+		char *entry = access->allowed[i];
+		info->rights[info->n_rights++] = slot_access_get_rights(access, entry);
+		entry[access_entry_get_name_size(entry)] = '\0';
+	}
 	info->allowed = access->allowed;
 	info->n_allowed = access->count;
 	*access = (struct slot_access){ NULL, 0 };
+	return ERR_OK;
 }
 
 CK_RV answer_slot_info(struct context *context)
@@ -133,7 +142,7 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 		if (err == ERR_OK && !describe_slot(info, slot, flags))
 			err = ERR_NO_MEMORY;
 		if (err == ERR_OK && client->may_administer)
-			tell_access(info, &access);
+			err = tell_access(info, &access);
 	}
 	slot_access_finish(&access);
 	return context_fail_err(context, err, "reading the slots");

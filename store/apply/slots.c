@@ -2,7 +2,7 @@
 #include "store/apply/audit_trail.h"
 #include "store/apply/event.h"
 #include "store/destroyed_private.h"
-#include "wire/access_list.h"
+#include "store/slot_access.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -68,11 +68,19 @@ void slot_end_logins(const struct directory *directory, struct slot_record *slot
 	slot->user_logins = era_next_number(directory, slot->user_logins);
 }
 
+/* Below the gate such an event is malformed, as it is for the nodes of earlier releases. */
+static bool names_rights_early(const struct directory *directory, char *const *entries, size_t count)
+{
+	return directory->level < RIGHTS_LEVEL && access_list_names_rights(entries, count);
+}
+
 static enum err add_slot(struct directory *directory, const struct slot_record *slot, char *const *allowed, size_t count,
                          struct request_record *record)
 {
 	struct slot_access access;
-	enum err err = slot_access_copy(&access, allowed, count);
+	if (names_rights_early(directory, allowed, count))
+		return ERR_OK;
+	enum err err = slot_access_replace(&(struct slot_access){ NULL, 0 }, allowed, count, &access);
 	if (err == ERR_MALFORMED)
 		return ERR_OK;
 	if (err == ERR_OK)
@@ -119,17 +127,27 @@ static enum err record_creation(struct event_record *record, const Craton__Event
 const struct event_kind event_slot_created = { apply_slot_created, NULL, record_creation, EVENT_MAY_REVOKE };
 
 /* A client that loses access may have a ticket that is good under another of its names, and could come back with it when it is let in again. Who
- * is only let in ends no login. */
-static enum err end_logins_if_closed(struct directory *directory, struct slot_record *slot, const struct slot_access *access)
+ * is only let in ends no login. Nor does a change of rights, which are not in the ticket. */
+static bool shuts_out_client(const struct slot_access *before, const struct slot_access *access)
 {
-	struct slot_access before;
+	bool is_closed = access->count && !before->count;
+	for (size_t i = 0; access->count && i < before->count; i++)
+		is_closed |= !slot_access_has(access, before->allowed[i]);
+	return is_closed;
+}
+
+static enum err replace_access(struct directory *directory, struct slot_record *slot, const struct slot_access *asked)
+{
+	struct slot_access before, after = { NULL, 0 };
 	enum err err = table_slot_access(directory, slot->slot, &before);
-	bool is_closed = access->count && !before.count;
-	for (size_t i = 0; access->count && i < before.count; i++)
-		is_closed |= !slot_access_has(access, before.allowed[i]);
-	if (err == ERR_OK && is_closed)
+	if (err == ERR_OK)
+		err = slot_access_replace(&before, asked->allowed, asked->count, &after);
+	if (err == ERR_OK && directory->level >= LOGINS_LEVEL && shuts_out_client(&before, &after))
 		slot_end_logins(directory, slot);
+	if (err == ERR_OK)
+		err = table_slot_change(directory, slot, &after);
 	slot_access_finish(&before);
+	slot_access_finish(&after);
 	return err;
 }
 
@@ -138,14 +156,14 @@ static enum err apply_slot_access_set(struct directory *directory, const Craton_
 	const Craton__SlotAccessSet *change = event->slot_access_set;
 	struct slot_record slot;
 	struct slot_access access;
+	if (names_rights_early(directory, change->allowed, change->n_allowed))
+		return ERR_OK;
 	enum err err = slot_access_copy(&access, change->allowed, change->n_allowed);
 	if (err != ERR_OK)
 		return err == ERR_MALFORMED ? ERR_OK : err;
 	err = slot_find(directory, change->slot, 0, &slot, record);
-	if (record->outcome == OUTCOME_DONE && directory->level >= LOGINS_LEVEL)
-		err = end_logins_if_closed(directory, &slot, &access);
-	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
-		err = table_slot_change(directory, &slot, &access);
+	if (record->outcome == OUTCOME_DONE)
+		err = replace_access(directory, &slot, &access);
 	slot_access_finish(&access);
 	return err;
 }
@@ -157,33 +175,19 @@ static enum err record_access(struct event_record *record, const Craton__Event *
 
 const struct event_kind event_slot_access_set = { apply_slot_access_set, NULL, record_access, EVENT_MAY_REVOKE };
 
-/* Returns the number of names in `out`, which borrows them. */
-static size_t edit_names(const struct slot_access *before, const Craton__SlotAccessEdit *event, char *out[SLOT_ACCESS_MAX + 1])
-{
-	static char none[] = ACCESS_LIST_NONE;
-	size_t count = 0;
-	if (!before->count)
-		return 0;
-	for (size_t i = 0; i < before->count; i++)
-		if (strcmp(before->allowed[i], event->name) != 0 && strcmp(before->allowed[i], none) != 0)
-			out[count++] = before->allowed[i];
-	if (!event->is_removed)
-		out[count++] = event->name;
-	if (!count)
-		out[count++] = none;
-	return count;
-}
-
 static enum err edit_access(struct directory *directory, const struct slot_record *slot, const Craton__SlotAccessEdit *event, struct request_record *record)
 {
 	struct slot_access before, after = { NULL, 0 };
-	char *names[SLOT_ACCESS_MAX + 1];
 	enum err err = table_slot_access(directory, slot->slot, &before);
-	size_t count = err == ERR_OK ? edit_names(&before, event, names) : 0;
-	record->outcome = count > SLOT_ACCESS_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
-	if (err == ERR_OK && record->outcome == OUTCOME_DONE && (err = slot_access_copy(&after, names, count)) == ERR_OK)
-		err = table_slot_change(directory, slot, &after);
+	if (err == ERR_OK)
+		err = slot_access_edit(&before, event, &after);
 	slot_access_finish(&before);
+	if (err == ERR_TOO_BIG || err == ERR_REFUSED) {
+		record->outcome = err == ERR_TOO_BIG ? OUTCOME_OVER_QUOTA : OUTCOME_CONFLICT;
+		return ERR_OK;
+	}
+	if (err == ERR_OK)
+		err = table_slot_change(directory, slot, &after);
 	slot_access_finish(&after);
 	return err;
 }
@@ -193,7 +197,7 @@ static enum err apply_slot_access_edited(struct directory *directory, const Crat
 {
 	const Craton__SlotAccessEdit *change = event->slot_access_edited;
 	struct slot_record slot;
-	if (directory->level < ACCESS_EDIT_LEVEL || !slot_access_name_ok(change->name))
+	if (directory->level < ACCESS_EDIT_LEVEL || !slot_access_name_ok(change->name) || names_rights_early(directory, &change->name, 1))
 		return ERR_OK;
 	enum err err = slot_find(directory, change->slot, 0, &slot, record);
 	return record->outcome == OUTCOME_DONE ? edit_access(directory, &slot, change, record) : err;
