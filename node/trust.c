@@ -11,7 +11,7 @@ struct trust_verdict trust_check_revocations(struct node *node, const struct pee
 	uint64_t revocations = directory_revocations(node->directory); /* before the entries are read */
 	if (!certificate || revocations == stamp->revocations)
 		return verdict;
-	if (certificates_judge(node->directory, certificate->summary.identity, certificate->summary.key, &verdict.revocation) != ERR_OK)
+	if (certificates_judge(node->directory, certificate->summary.identity, &certificate->summary.forms, &verdict.revocation) != ERR_OK)
 		return (struct trust_verdict){ .rejection = "the revocations cannot be read" };
 	if (verdict.revocation == CRATON__REVOCATION__NOT_REVOKED)
 		stamp->revocations = revocations;
@@ -52,7 +52,7 @@ static bool may_be_successor(struct node *node, uint64_t id)
 enum peer_standing trust_judge_peer(struct node *node, uint64_t id, const struct certificate_summary *certificate, bool is_in_contact)
 {
 	Craton__Revocation revocation;
-	if (certificates_judge(node->directory, certificate->identity, certificate->key, &revocation) != ERR_OK)
+	if (certificates_judge(node->directory, certificate->identity, &certificate->forms, &revocation) != ERR_OK)
 		return PEER_REFUSED;
 	if (revocation == CRATON__REVOCATION__NOT_REVOKED)
 		return PEER_ACCEPTED;
@@ -66,5 +66,5 @@ bool trust_is_own_key_revoked(struct node *node)
 	struct certificate_summary own;
 	Craton__Revocation revocation;
 	return directory_revocations(node->directory) && certificate_summarise_own(node->tls, &own) &&
-	       certificates_judge(node->directory, own.identity, own.key, &revocation) == ERR_OK && revocation == CRATON__REVOCATION__REVOKED_KEY;
+	       certificates_judge(node->directory, own.identity, &own.forms, &revocation) == ERR_OK && revocation == CRATON__REVOCATION__REVOKED_KEY;
 }

@@ -118,7 +118,7 @@ enum err pki_chain_describe(const pki_certificates *chain, const char *source, s
 		ERR_clear_error();
 		return complain(complaint, ERR_CONFIG, "%s: the certificate's key or dates cannot be read", source);
 	}
-	memcpy(out->key_hash, summary.key, sizeof out->key_hash);
+	out->key = summary.forms;
 	hex_write_upper(out->serial, summary.serial, summary.serial_size);
 	out->not_before_s = timegm(&start);
 	out->not_after_s = summary.expires_ms / 1000;

@@ -3,6 +3,7 @@
 #pragma once
 #include "base/buf.h"
 #include "pki/key.h"
+#include "wire/encoding/key_forms.h"
 #include "wire/transport/tls.h"
 #include <openssl/x509.h>
 
@@ -26,7 +27,7 @@ void pki_certificates_free(pki_certificates *certificates); /* accepts NULL */
 
 struct pki_description {
 	struct identity identity;
-	uint8_t key_hash[SHA256_SIZE];     /* as in a certificate_summary */
+	struct key_forms key;
 	char serial[PKI_SERIAL_TEXT_SIZE]; /* upper-case hex, as `openssl x509 -serial` prints it */
 	int64_t not_before_s, not_after_s; /* Unix time */
 };

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define NAME_PART_SIZE 12  /* bytes of each hash */
-#define ENTRY_PACKED_MAX 256
+#define ENTRY_PACKED_MAX 320
 
 /* ---- entries */
 
@@ -100,13 +100,12 @@ static enum err find_entry(struct database *database, const uint8_t *key, const 
 }
 
 /* The identity is read first: a revocation that commits between the two reads is then seen by its keys. */
-static enum err judge_key(struct database *database, const char *identity, const uint8_t *key, Craton__Revocation *out)
+static enum err judge_key(struct database *database, const char *identity, const struct key_forms *key, Craton__Revocation *out)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	struct setting_name of_identity = name_entry(NULL, identity), of_key = name_entry(key, NULL);
-	enum err err = load_entries(database, of_identity.text, &list);
-	if (err == ERR_OK)
-		err = load_entries(database, of_key.text, &list);
+	enum err err = load_entries(database, name_entry(NULL, identity).text, &list);
+	for (size_t i = 0; err == ERR_OK && i < key->count; i++)
+		err = load_entries(database, name_entry(key->hashes[i], NULL).text, &list);
 	*out = certificate_find_revocation(list.entries, list.n_entries, identity, key);
 	certificates_release(&list);
 	return err;
@@ -117,7 +116,7 @@ uint64_t directory_revocations(struct directory *directory)
 	return atomic_load(&directory->open_revocations);
 }
 
-enum err certificates_judge(struct directory *directory, const char *identity, const uint8_t key[SHA256_SIZE], Craton__Revocation *out)
+enum err certificates_judge(struct directory *directory, const char *identity, const struct key_forms *key, Craton__Revocation *out)
 {
 	struct database *reader = NULL;
 	*out = CRATON__REVOCATION__NOT_REVOKED;
@@ -189,6 +188,14 @@ static enum err write_totals(struct directory *directory)
 
 /* ---- applying */
 
+static struct key_forms get_known_forms(const struct directory *directory, const Craton__CertificateInfo *entry)
+{
+	Craton__CertificateInfo known = *entry;
+	if (directory->level < KEY_FORMS_LEVEL)
+		known.forms.len = 0;
+	return certificate_get_forms(&known);
+}
+
 /* NULL unless the entry is of a node. */
 static const char *get_node_name(const Craton__CertificateInfo *entry)
 {
@@ -215,7 +222,10 @@ static enum err write_entry(struct directory *directory, const Craton__Certifica
 {
 	Craton__CertificateInfo entry = CRATON__CERTIFICATE_INFO__INIT;
 	struct setting_name name = name_entry(get_key(from), from->identity);
+	struct key_forms forms = get_known_forms(directory, from);
 	uint8_t packed[ENTRY_PACKED_MAX];
+	if (forms.count && memcmp(forms.hashes[0], from->key.data, SHA256_SIZE) != 0)
+		entry.forms = (ProtobufCBinaryData){ SHA256_SIZE, forms.hashes[0] };
 	entry.identity = from->identity;
 	entry.key = from->key;
 	entry.serial = from->serial;
@@ -264,7 +274,8 @@ static enum err apply_certificate_recorded(struct directory *directory, const Cr
 	bool is_there = false;
 	if (directory->level < CERTIFICATES_LEVEL || !certificate_entry_is_well_formed(entry) || !get_key(entry))
 		return ERR_OK;
-	enum err err = judge_key(&directory->writer, entry->identity, get_key(entry), &revocation);
+	struct key_forms forms = get_known_forms(directory, entry);
+	enum err err = judge_key(&directory->writer, entry->identity, &forms, &revocation);
 	record->outcome = OUTCOME_CONFLICT;
 	if (err != ERR_OK || revocation == CRATON__REVOCATION__REVOKED_KEY)
 		return err;
@@ -379,8 +390,10 @@ enum err certificates_judge_actor(struct directory *directory, const Craton__Cer
 {
 	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
 	enum err err = ERR_OK;
-	if (directory->revocations && actor && actor->key.len == SHA256_SIZE)
-		err = judge_key(&directory->writer, actor->identity, actor->key.data, &revocation);
+	if (directory->revocations && actor && actor->key.len == SHA256_SIZE) {
+		struct key_forms forms = get_known_forms(directory, actor);
+		err = judge_key(&directory->writer, actor->identity, &forms, &revocation);
+	}
 	*is_revoked = revocation != CRATON__REVOCATION__NOT_REVOKED;
 	return err;
 }

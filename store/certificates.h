@@ -1,6 +1,6 @@
 /* The certificates that administrators have recorded, and those they have revoked. An entry is a CertificateInfo, and a setting of its own:
  *
- *   - with a key: the certificate recorded last for that key and identity. A revoked key is refused under every identity.
+ *   - with a key: the certificate recorded last for that key and identity. A revoked key is refused under every identity, and in every form.
  *   - without a key: the identity was revoked. Under it only keys are accepted that have an entry which is not revoked, so one recorded later.
  *
  * No verdict depends on a clock, and no revocation is ever removed. */
@@ -16,7 +16,7 @@
 uint64_t directory_revocations(struct directory *directory);
 
 /* `identity` as in "client:web". ERR_NO_MEMORY, ERR_IO. */
-enum err certificates_judge(struct directory *directory, const char *identity, const uint8_t key[SHA256_SIZE], Craton__Revocation *out);
+enum err certificates_judge(struct directory *directory, const char *identity, const struct key_forms *key, Craton__Revocation *out);
 
 /* Appends all entries to out->entries, which the caller frees also after an error. ERR_NO_MEMORY, ERR_IO. */
 enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out);

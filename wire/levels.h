@@ -38,5 +38,7 @@
 
 /* The release after 0.3.0 */
 #define BACKUP_MARK_LEVEL            4 /* the directory knows which changes are in the latest backup (store/backup_mark.h) */
+#define CERTIFICATE_AUTHORS_LEVEL    4 /* entries of certificates have authors, and root can forget them (store/certificates.h) */
+#define KEY_FORMS_LEVEL              4 /* events and entries of certificates know the other forms of a key (wire/encoding/key_forms.h) */
 #define COPY_SOURCE_LEVEL            4 /* a session copy names its source (wire/encoding/key_state.h) */
 #define RIGHTS_LEVEL                 4 /* entries of access lists can name rights (wire/access_list.h) */

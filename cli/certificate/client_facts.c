@@ -158,7 +158,9 @@ static void judge_last_certificate(struct client_row *row, const Craton__Certifi
 	if (!row->last || row->last->key.len != SHA256_SIZE)
 		return;
 	snprintf(identity, sizeof identity, CLIENT_PREFIX "%s", row->name);
-	row->is_last_revoked = certificate_find_revocation(records->entries, records->n_entries, identity, row->last->key.data) != CRATON__REVOCATION__NOT_REVOKED;
+	struct key_forms key = { .count = 0 };
+	key_forms_add(&key, row->last->key.data);
+	row->is_last_revoked = certificate_find_revocation(records->entries, records->n_entries, identity, &key) != CRATON__REVOCATION__NOT_REVOKED;
 	row->has_revoked_key |= row->is_last_revoked;
 	if (!row->is_last_revoked && row->last->expires_ms > row->expires_ms && !is_recorded(records, &row->last->key))
 		row->expires_ms = row->last->expires_ms;

@@ -9,9 +9,10 @@
 
 /* ---- rows */
 
-bool inventory_row_has_key(const struct inventory_row *row, const uint8_t key[SHA256_SIZE])
+bool inventory_row_has_key(const struct inventory_row *row, const struct key_forms *key)
 {
-	return row->certificate->key.len == SHA256_SIZE && memcmp(row->certificate->key.data, key, SHA256_SIZE) == 0;
+	struct key_forms own = certificate_get_forms(row->certificate);
+	return key_forms_match(&own, key);
 }
 
 const struct inventory_row *inventory_find_shown(const struct inventory *inventory, const char *identity)
@@ -25,11 +26,12 @@ const struct inventory_row *inventory_find_shown(const struct inventory *invento
 static int64_t find_revocation_ms(const struct inventory *inventory, const Craton__CertificateInfo *certificate)
 {
 	const Craton__CertificateListReply *list = inventory->list;
-	Craton__Revocation revocation = certificate_find_revocation(list->entries, list->n_entries, certificate->identity, certificate->key.data);
+	struct key_forms key = certificate_get_forms(certificate);
+	Craton__Revocation revocation = certificate_find_revocation(list->entries, list->n_entries, certificate->identity, &key);
 	for (size_t i = 0; revocation != CRATON__REVOCATION__NOT_REVOKED && i < list->n_entries; i++) {
 		const struct inventory_row entry = { .certificate = list->entries[i] };
 		bool is_of_identity = !entry.certificate->key.len && strcmp(entry.certificate->identity, certificate->identity) == 0;
-		if (revocation == CRATON__REVOCATION__REVOKED_KEY ? inventory_row_has_key(&entry, certificate->key.data) : is_of_identity)
+		if (revocation == CRATON__REVOCATION__REVOKED_KEY ? entry.certificate->revoked_ms && inventory_row_has_key(&entry, &key) : is_of_identity)
 			return entry.certificate->revoked_ms;
 	}
 	return 0;
@@ -38,11 +40,12 @@ static int64_t find_revocation_ms(const struct inventory *inventory, const Crato
 /* The first certificate that is named for a node counts. It takes the row of its record, which may be of an earlier certificate for the same key. */
 static void add_shown(struct inventory *inventory, const Craton__CertificateInfo *certificate)
 {
+	struct key_forms key = certificate_get_forms(certificate);
 	size_t i = 0;
 	if (certificate->key.len != SHA256_SIZE || inventory_find_shown(inventory, certificate->identity))
 		return;
 	while (i < inventory->count &&
-	       !(inventory_row_has_key(&inventory->rows[i], certificate->key.data) && strcmp(inventory->rows[i].certificate->identity, certificate->identity) == 0))
+	       !(inventory_row_has_key(&inventory->rows[i], &key) && strcmp(inventory->rows[i].certificate->identity, certificate->identity) == 0))
 		i++;
 	inventory->count += i == inventory->count;
 	inventory->rows[i].certificate = certificate;
@@ -139,7 +142,8 @@ enum err inventory_find_digits(const struct inventory *inventory, const char *te
 		const struct inventory_row *row = &inventory->rows[i];
 		if (!has_digits(row->certificate, digits.text))
 			continue;
-		if (*out && !inventory_row_has_key(row, (*out)->certificate->key.data))
+		struct key_forms key = certificate_get_forms(row->certificate);
+		if (*out && !inventory_row_has_key(*out, &key))
 			return complain(complaint, ERR_CONFIG, "%s fits certificates of both %s and %s; give the key hash from `craton certificate list --json`", text,
 			                (*out)->certificate->identity, row->certificate->identity);
 		*out = row;

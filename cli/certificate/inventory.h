@@ -25,7 +25,7 @@ void inventory_release(struct inventory *inventory);
 
 /* The certificate that a node shows, such as "node:b"; NULL if it is not known. */
 const struct inventory_row *inventory_find_shown(const struct inventory *inventory, const char *identity);
-bool inventory_row_has_key(const struct inventory_row *row, const uint8_t key[SHA256_SIZE]);
+bool inventory_row_has_key(const struct inventory_row *row, const struct key_forms *key);
 
 #define INVENTORY_KEY_DIGITS 16 /* digits of a key hash in the table */
 /* Finds the one certificate with this serial, or whose key hash begins with these 8 or more digits. Case, colons and a serial's leading zeros do not matter.

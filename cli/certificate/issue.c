@@ -139,12 +139,16 @@ static bool is_key_revoked(const struct issuance *issuance)
 {
 	char identity[IDENTITY_TEXT_SIZE];
 	uint8_t hash[SHA256_SIZE];
+	struct key_forms key;
+	X509_PUBKEY *info = NULL;
 	pki_certificates *earlier = NULL;
-	if (!issuance->records || !pki_key_hash(issuance->key, hash))
+	bool is_known = issuance->records && X509_PUBKEY_set(&info, issuance->key) && key_forms_hash(info, hash, &key);
+	X509_PUBKEY_free(info);
+	if (!is_known)
 		return false;
 	const Craton__CertificateListReply *list = issuance->records->certificate_list;
 	identity_format_short(&issuance->identity, identity);
-	Craton__Revocation revocation = certificate_find_revocation(list->entries, list->n_entries, identity, hash);
+	Craton__Revocation revocation = certificate_find_revocation(list->entries, list->n_entries, identity, &key);
 	if (revocation != CRATON__REVOCATION__REVOKED_IDENTITY)
 		return revocation == CRATON__REVOCATION__REVOKED_KEY;
 	struct path path = output_locate(&issuance->output, issuance->output.stem, ".pem");

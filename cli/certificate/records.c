@@ -1,13 +1,19 @@
 #include "cli/certificate/records.h"
 #include "wire/encoding/bytes.h"
+#include <openssl/x509.h>
 
 enum err records_add(struct admin *admin, const X509 *certificate, struct complaint *complaint)
 {
 	struct certificate_summary summary;
-	if (!certificate_summarise(certificate, &summary))
+	unsigned char *key_info = NULL;
+	int size = certificate_summarise(certificate, &summary) ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &key_info) : 0;
+	if (size <= 0)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	Craton__CertificateInfo entry = certificate_summary_message(&summary);
+	entry.forms.len = 0;
+	entry.key_info = (ProtobufCBinaryData){ (size_t)size, key_info };
 	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(certificate_record, &entry), NULL, complaint);
+	OPENSSL_free(key_info);
 	return admin->codes.is_unknown_request ? ERR_OK : err;
 }
 

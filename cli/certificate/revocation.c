@@ -22,7 +22,9 @@ static bool parse_identity(const char *text, struct revocation_target *out)
 		return false;
 	identity_format_short(&identity, out->certificate.identity);
 	out->has_key = text[size] == '/';
-	return !out->has_key || (OPENSSL_hexstr2buf_ex(out->certificate.key, SHA256_SIZE, &key_size, text + size + 1, ':') && key_size == SHA256_SIZE);
+	if (out->has_key && OPENSSL_hexstr2buf_ex(out->certificate.key, SHA256_SIZE, &key_size, text + size + 1, ':') && key_size == SHA256_SIZE)
+		key_forms_add(&out->certificate.forms, out->certificate.key);
+	return !out->has_key || out->certificate.forms.count;
 }
 
 static enum err read_file(const char *path, const char *passphrase_file, struct revocation_target *out, struct complaint *complaint)
@@ -43,6 +45,7 @@ static void copy_row(const Craton__CertificateInfo *from, struct certificate_sum
 	*out = (struct certificate_summary){ .expires_ms = from->expires_ms, .serial_size = from->serial.len <= CERTIFICATE_SERIAL_MAX ? from->serial.len : 0 };
 	snprintf(out->identity, sizeof out->identity, "%s", from->identity);
 	memcpy(out->key, from->key.data, SHA256_SIZE);
+	out->forms = certificate_get_forms(from);
 	if (out->serial_size)
 		memcpy(out->serial, from->serial.data, out->serial_size);
 }
@@ -71,9 +74,9 @@ static bool is_admin(const char *identity)
 	return identity_parse_short(&parsed, identity) && parsed.kind == IDENTITY_ADMIN;
 }
 
-static bool hits_certificate(const struct revocation_target *target, const char *identity, const uint8_t *key)
+static bool hits_certificate(const struct revocation_target *target, const char *identity, const struct key_forms *key)
 {
-	return target->has_key ? memcmp(target->certificate.key, key, SHA256_SIZE) == 0 : strcmp(target->certificate.identity, identity) == 0;
+	return target->has_key ? key_forms_match(&target->certificate.forms, key) : strcmp(target->certificate.identity, identity) == 0;
 }
 
 static bool leaves_admin(const struct inventory *inventory, const struct revocation_target *target, int64_t now_ms)
@@ -81,7 +84,8 @@ static bool leaves_admin(const struct inventory *inventory, const struct revocat
 	for (size_t i = 0; i < inventory->count; i++) {
 		const Craton__CertificateInfo *certificate = inventory->rows[i].certificate;
 		bool is_valid = certificate->key.len == SHA256_SIZE && !inventory->rows[i].revoked_ms && certificate->expires_ms > now_ms;
-		if (is_valid && is_admin(certificate->identity) && !hits_certificate(target, certificate->identity, certificate->key.data))
+		struct key_forms key = certificate_get_forms(certificate);
+		if (is_valid && is_admin(certificate->identity) && !hits_certificate(target, certificate->identity, &key))
 			return true;
 	}
 	return false;
@@ -93,15 +97,15 @@ static bool is_earlier_key(const struct inventory *inventory, const struct revoc
 	const struct certificate_summary *certificate = &target->certificate;
 	const struct inventory_row *shown = inventory_find_shown(inventory, certificate->identity);
 	if (shown)
-		return !inventory_row_has_key(shown, certificate->key);
-	return certificate_find_revocation(inventory->list->entries, inventory->list->n_entries, certificate->identity, certificate->key) !=
+		return !inventory_row_has_key(shown, &certificate->forms);
+	return certificate_find_revocation(inventory->list->entries, inventory->list->n_entries, certificate->identity, &certificate->forms) !=
 	       CRATON__REVOCATION__NOT_REVOKED;
 }
 
 enum revocation_risk revocation_assess(const struct inventory *inventory, const struct revocation_target *target, const struct certificate_summary *own,
                                        bool is_member, int64_t now_ms)
 {
-	bool hits_own = own && hits_certificate(target, own->identity, own->key);
+	bool hits_own = own && hits_certificate(target, own->identity, &own->forms);
 	if (is_member && !(target->has_key && is_earlier_key(inventory, target)))
 		return REVOCATION_OF_MEMBER;
 	if (is_admin(target->certificate.identity) && (!own || hits_own) && !leaves_admin(inventory, target, now_ms))

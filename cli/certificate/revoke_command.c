@@ -136,7 +136,7 @@ ADMIN_COMMAND(certificate_revoke_run)(struct admin *admin, const struct options 
 static enum err confirm_if_earlier(const struct certificate_task *task, const struct pki_description *description, const char *identity, struct complaint *complaint)
 {
 	const Craton__CertificateListReply *list = task->inventory.list;
-	if (task->options->yes || certificate_find_revocation(list->entries, list->n_entries, identity, description->key_hash) != CRATON__REVOCATION__REVOKED_IDENTITY)
+	if (task->options->yes || certificate_find_revocation(list->entries, list->n_entries, identity, &description->key) != CRATON__REVOCATION__REVOKED_IDENTITY)
 		return ERR_OK;
 	for (size_t i = 0; i < list->n_entries; i++) {
 		const Craton__CertificateInfo *entry = list->entries[i];

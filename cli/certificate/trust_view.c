@@ -127,7 +127,7 @@ enum err trust_view_require_all(const struct trust_view *view, struct complaint 
 static bool is_revoked(const struct trust_member *member, const struct certificate_summary *summary)
 {
 	const Craton__CertificateListReply *list = member->records ? member->records->certificate_list : NULL;
-	return list && certificate_find_revocation(list->entries, list->n_entries, summary->identity, summary->key) != CRATON__REVOCATION__NOT_REVOKED;
+	return list && certificate_find_revocation(list->entries, list->n_entries, summary->identity, &summary->forms) != CRATON__REVOCATION__NOT_REVOKED;
 }
 
 enum err trust_view_check_not_revoked(const struct trust_view *view, const struct trust_member *node, const struct certificate_summary *shown,

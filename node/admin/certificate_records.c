@@ -7,17 +7,45 @@
 
 #define SUBJECT_SIZE 256
 
+/* The request's own forms do not count: false ones would be revoked with its key. An older craton sends only the hash. */
+static bool read_forms(const Craton__CertificateInfo *entry, struct key_forms *out)
+{
+	uint8_t written[SHA256_SIZE];
+	*out = (struct key_forms){ .count = 0 };
+	key_forms_add(out, entry->key.data);
+	return !entry->key_info.len || (key_forms_parse((struct bytes){ entry->key_info.data, entry->key_info.len }, written, out) &&
+	                                memcmp(written, entry->key.data, SHA256_SIZE) == 0);
+}
+
+/* Below KEY_FORMS_LEVEL only this node finds the revocation of another form. */
+static CK_RV commit_record(struct context *context, struct key_forms *forms, struct request_record *record)
+{
+	struct directory *directory = context->node->directory;
+	Craton__CertificateInfo entry = *context->request->certificate_record;
+	Craton__Event event = EVENT_OF(CERTIFICATE_RECORDED, certificate_recorded, &entry);
+	Craton__Revocation revocation;
+	enum err err = certificates_judge(directory, entry.identity, forms, &revocation);
+	record->outcome = revocation == CRATON__REVOCATION__REVOKED_KEY ? OUTCOME_CONFLICT : OUTCOME_MALFORMED;
+	if (err != ERR_OK || record->outcome == OUTCOME_CONFLICT)
+		return context_fail_err(context, err, "reading the certificates");
+	event.level = directory_level(directory) >= KEY_FORMS_LEVEL ? KEY_FORMS_LEVEL : CERTIFICATES_LEVEL;
+	entry.forms = (ProtobufCBinaryData){ event.level == KEY_FORMS_LEVEL ? forms->count * SHA256_SIZE : 0, (uint8_t *)forms->hashes };
+	entry.key_info.len = 0;
+	return change_once(context, &event, CKR_FUNCTION_FAILED, record);
+}
+
 CK_RV answer_certificate_record(struct context *context)
 {
-	Craton__CertificateInfo *entry = context->request->certificate_record;
-	Craton__Event event = EVENT_OF(CERTIFICATE_RECORDED, certificate_recorded, entry);
+	const Craton__CertificateInfo *entry = context->request->certificate_record;
 	struct request_record record;
+	struct key_forms forms;
 	if (!certificate_entry_is_well_formed(entry) || !entry->key.len)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the certificate must have exactly one subjectAltName URI:craton:KIND:NAME");
+	if (!read_forms(entry, &forms))
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the key hash is not that of the certificate's key");
 	if (directory_level(context->node->directory) < CERTIFICATES_LEVEL)
 		return context_set_done(context);
-	event.level = CERTIFICATES_LEVEL;
-	CK_RV rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
+	CK_RV rv = commit_record(context, &forms, &record);
 	if (record.outcome == OUTCOME_CONFLICT)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the key of this certificate for %s is revoked; make a new key", entry->identity);
 	if (record.outcome == OUTCOME_OVER_QUOTA)
@@ -43,6 +71,7 @@ static bool copy_summary(Craton__CertificateInfo *info, const struct certificate
 	info->identity = strdup(summary->identity);
 	info->expires_ms = summary->expires_ms;
 	return info->identity && wire_set_bytes(&info->key, summary->key, sizeof summary->key) &&
+	       wire_set_bytes(&info->forms, summary->forms.hashes, summary->forms.count * SHA256_SIZE) &&
 	       wire_set_bytes(&info->serial, summary->serial, summary->serial_size);
 }
 

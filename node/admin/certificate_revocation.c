@@ -11,26 +11,63 @@
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 
 struct revocation {
-	Craton__CertificateInfo *target;
+	Craton__CertificateInfo *target; /* a copy of the request's */
 	struct consensus_status status;
 	struct certificate_summary own;
-	/* Certificates of a revoked identity that this node has seen. Their keys are revoked with it, so that they cannot be recorded again. */
+	struct key_forms key; /* the target's */
+	Craton__CertificateListReply list;
+	/* Further key hashes to revoke: those that this node has seen under a revoked identity, so that they cannot be recorded again; the usual form, which
+	 * bars all others; and the forms in use, because programs of 0.3.0 compare only those. */
 	struct certificate_summary seen[REVOCATION_TARGETS_MAX - 1];
 	size_t seen_count;
 	Craton__CertificateInfo messages[REVOCATION_TARGETS_MAX - 1], *targets[REVOCATION_TARGETS_MAX];
 	Craton__CertificatesRevoked change;
 };
 
-/* ---- the keys of an identity */
+/* ---- further keys */
 
-static void add_seen(struct revocation *revocation, const struct certificate_summary *certificate)
+static bool hits_certificate(const struct revocation *revocation, const char *identity, const struct key_forms *key)
 {
-	if (strcmp(certificate->identity, revocation->target->identity) != 0 || revocation->seen_count == REVOCATION_TARGETS_MAX - 1)
+	return revocation->key.count ? key_forms_match(&revocation->key, key) : strcmp(identity, revocation->target->identity) == 0;
+}
+
+static void add_target(struct revocation *revocation, const struct certificate_summary *certificate)
+{
+	const ProtobufCBinaryData *key = &revocation->target->key;
+	if (revocation->seen_count == REVOCATION_TARGETS_MAX - 1 || (key->len && memcmp(key->data, certificate->key, SHA256_SIZE) == 0))
 		return;
 	for (size_t i = 0; i < revocation->seen_count; i++)
 		if (memcmp(revocation->seen[i].key, certificate->key, SHA256_SIZE) == 0)
 			return;
 	revocation->seen[revocation->seen_count++] = *certificate;
+}
+
+static void add_hash(struct revocation *revocation, const char *identity, const uint8_t hash[SHA256_SIZE])
+{
+	struct certificate_summary certificate = { .serial_size = 0 };
+	snprintf(certificate.identity, sizeof certificate.identity, "%s", identity);
+	memcpy(certificate.key, hash, SHA256_SIZE);
+	add_target(revocation, &certificate);
+}
+
+static void add_seen(struct revocation *revocation, const struct certificate_summary *certificate)
+{
+	if (!certificate->identity[0] || !hits_certificate(revocation, certificate->identity, &certificate->forms))
+		return;
+	add_target(revocation, certificate);
+	if (certificate->forms.count)
+		add_hash(revocation, certificate->identity, certificate->forms.hashes[0]);
+}
+
+static void add_recorded(struct revocation *revocation, const Craton__CertificateInfo *entry)
+{
+	struct key_forms key = certificate_get_forms(entry);
+	if (entry->revoked_ms || !hits_certificate(revocation, entry->identity, &key))
+		return;
+	if (revocation->key.count)
+		add_hash(revocation, entry->identity, entry->key.data);
+	if (entry->forms.len)
+		add_hash(revocation, entry->identity, key.hashes[0]);
 }
 
 /* Without memory the identity is revoked all the same. */
@@ -44,6 +81,7 @@ static void add_last_client_key(struct node *node, struct revocation *revocation
 		struct certificate_summary certificate = { .expires_ms = list->clients[i]->expires_ms };
 		snprintf(certificate.identity, sizeof certificate.identity, "client:%s", list->clients[i]->name);
 		memcpy(certificate.key, list->clients[i]->key.data, SHA256_SIZE);
+		key_forms_add(&certificate.forms, certificate.key);
 		add_seen(revocation, &certificate);
 	}
 	craton__client_list_reply__free_unpacked(list, NULL);
@@ -51,17 +89,21 @@ static void add_last_client_key(struct node *node, struct revocation *revocation
 
 static void collect_targets(struct context *context, struct revocation *revocation)
 {
-	if (!revocation->target->key.len) {
-		add_seen(revocation, &revocation->own);
-		for (size_t i = 0; i < revocation->status.peer_count; i++)
-			add_seen(revocation, &revocation->status.peers[i].certificate);
-		if (context->client->certificate)
-			add_seen(revocation, &context->client->certificate->summary);
-		add_last_client_key(context->node, revocation);
-	}
+	if (revocation->key.count)
+		add_hash(revocation, revocation->target->identity, revocation->key.hashes[0]);
+	add_seen(revocation, &revocation->own);
+	for (size_t i = 0; i < revocation->status.peer_count; i++)
+		add_seen(revocation, &revocation->status.peers[i].certificate);
+	if (context->client->certificate)
+		add_seen(revocation, &context->client->certificate->summary);
+	add_last_client_key(context->node, revocation);
+	for (size_t i = 0; i < revocation->list.n_entries; i++)
+		add_recorded(revocation, revocation->list.entries[i]);
+	revocation->target->forms.len = 0;
 	revocation->targets[0] = revocation->target;
 	for (size_t i = 0; i < revocation->seen_count; i++) {
 		revocation->messages[i] = certificate_summary_message(&revocation->seen[i]);
+		revocation->messages[i].forms.len = 0;
 		revocation->targets[i + 1] = &revocation->messages[i];
 	}
 	revocation->change.targets = revocation->targets;
@@ -70,10 +112,17 @@ static void collect_targets(struct context *context, struct revocation *revocati
 
 /* ---- the majority */
 
+/* A node's key may also have been recorded under the identity that is revoked. */
 static bool has_target_key(const struct revocation *revocation, const struct certificate_summary *certificate)
 {
-	const ProtobufCBinaryData *key = &revocation->target->key;
-	return key->len && memcmp(key->data, certificate->key, SHA256_SIZE) == 0;
+	bool has_key = key_forms_match(&revocation->key, &certificate->forms);
+	for (size_t i = 0; i < revocation->seen_count; i++)
+		has_key |= key_forms_has(&certificate->forms, revocation->seen[i].key);
+	for (size_t i = 0; !revocation->key.count && i < revocation->list.n_entries; i++) {
+		const Craton__CertificateInfo *entry = revocation->list.entries[i];
+		has_key |= entry->key.len && key_forms_has(&certificate->forms, entry->key.data) && strcmp(entry->identity, revocation->target->identity) == 0;
+	}
+	return has_key;
 }
 
 static bool names_node(const struct revocation *revocation, const char *name)
@@ -85,7 +134,7 @@ static bool names_node(const struct revocation *revocation, const char *name)
 
 static bool hits_self(const struct revocation *revocation)
 {
-	return revocation->target->key.len ? has_target_key(revocation, &revocation->own) : names_node(revocation, revocation->status.self.name);
+	return has_target_key(revocation, &revocation->own) || (!revocation->key.count && names_node(revocation, revocation->status.self.name));
 }
 
 /* A peer may have a newer certificate than it showed when it connected, so any key under its name counts. */
@@ -154,15 +203,19 @@ static CK_RV revoke_target(struct context *context, struct revocation *revocatio
 
 CK_RV answer_certificate_revoke(struct context *context)
 {
-	Craton__CertificateInfo *target = context->request->certificate_revoke;
-	if (!certificate_entry_is_well_formed(target))
+	Craton__CertificateInfo target = *context->request->certificate_revoke;
+	if (!certificate_entry_is_well_formed(&target))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "\"%.80s\" is not an identity; use client:NAME, admin:NAME, backup:NAME, auditor:NAME or node:NAME",
-		                    target->identity);
+		                    target.identity);
 	CK_RV rv = gate_require(context, CERTIFICATES_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
-	struct revocation revocation = { .target = target, .change = CRATON__CERTIFICATES_REVOKED__INIT };
-	return revoke_target(context, &revocation);
+	struct revocation revocation = { .target = &target, .key = certificate_get_forms(&target), .change = CRATON__CERTIFICATES_REVOKED__INIT };
+	rv = context_fail_err(context, certificates_read(context->node->directory, &revocation.list), "reading the certificates");
+	if (rv == CKR_OK)
+		rv = revoke_target(context, &revocation);
+	certificates_release(&revocation.list);
+	return rv;
 }
 
 void audit_certificate_revoke(struct audit *audit)

@@ -139,7 +139,7 @@ static void warn_if_own_revoked(const struct node_config *config, const Craton__
 	struct certificate_summary own;
 	struct complaint ignored;
 	if (node_load_tls(config, &tls, &ignored) == ERR_OK && certificate_summarise_own(tls, &own) &&
-	    certificate_find_revocation(list->entries, list->n_entries, own.identity, own.key) != CRATON__REVOCATION__NOT_REVOKED)
+	    certificate_find_revocation(list->entries, list->n_entries, own.identity, &own.forms) != CRATON__REVOCATION__NOT_REVOKED)
 		printf("\nThis node's certificate is revoked in the backup. Before you start the node, give it a new one: `cratond certificate request`,\n"
 		       "`craton certificate issue`, `cratond certificate install`. Once it runs, run `craton certificate record FILE`.\n");
 	tls_destroy(tls);

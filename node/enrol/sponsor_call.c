@@ -31,25 +31,27 @@ static enum err exchange_message(struct sponsor_call *call, struct buf *message,
 	return *call->reply.complaint.text ? complain(complaint, ERR_REFUSED, "%s", call->reply.complaint.text) : ERR_OK;
 }
 
-static enum err check_revocation(const struct sponsor_call *call, const uint8_t key_hash[SHA256_SIZE], struct complaint *complaint)
+static enum err check_revocation(const struct sponsor_call *call, const struct key_forms *key, struct complaint *complaint)
 {
 	char identity[IDENTITY_TEXT_SIZE];
 	Craton__Revocation revocation;
 	snprintf(identity, sizeof identity, "node:%s", call->member->name);
-	enum err err = certificates_judge(call->node->directory, identity, key_hash, &revocation);
+	enum err err = certificates_judge(call->node->directory, identity, key, &revocation);
 	return err == ERR_OK ? sponsor_refuse_revoked(call->member->name, revocation, complaint) : complain(complaint, err, "the revocations cannot be read");
 }
 
 static enum err check_commitment(const struct sponsor_call *call, struct complaint *complaint)
 {
-	const struct join_offer offer = {
+	struct join_offer offer = {
 		.name = call->member->name,
 		.level = call->reply.is_enrolled ? "" : domain_level_name(call->request.level),
-		.tls_key = { call->introduction.key_hash, SHA256_SIZE },
 		.transport_key = { call->request.fingerprint, call->reply.is_enrolled ? 0 : SHA256_SIZE },
 	};
-	if (join_code_matches(call->code, &offer))
-		return ERR_OK;
+	for (size_t i = 0; i < call->introduction.key.count; i++) { /* the host's key file may have another form than its certificate */
+		offer.tls_key = (struct bytes){ call->introduction.key.hashes[i], SHA256_SIZE };
+		if (join_code_matches(call->code, &offer))
+			return ERR_OK;
+	}
 	return complain(complaint, ERR_REFUSED, "the host at %s knows the code, but is not the host %s that showed it; nothing was given to it. Check the address, "
 	                "and run `cratond join` again for a new code", call->member->address, call->member->name);
 }
@@ -61,7 +63,7 @@ static enum err read_request(struct sponsor_call *call, struct complaint *compla
 		return err;
 	if (!call->request.is_signed || strcmp(call->request.name, call->member->name) != 0)
 		return complain(complaint, ERR_REFUSED, "the transport key is not signed by %s", call->member->name);
-	return check_revocation(call, call->request.signer.key_hash, complaint);
+	return check_revocation(call, &call->request.signer.key, complaint);
 }
 
 static enum err fetch_request(struct sponsor_call *call, struct complaint *complaint)
@@ -95,7 +97,7 @@ enum err sponsor_call_open(struct sponsor_call *call, struct complaint *complain
 	call->is_open = true;
 	call->is_running = !call->code && call->introduction.side == INTRODUCTION_RUNS;
 	if (!call->code)
-		err = check_revocation(call, call->introduction.key_hash, complaint);
+		err = check_revocation(call, &call->introduction.key, complaint);
 	return err != ERR_OK || call->is_running ? err : fetch_request(call, complaint);
 }
 
@@ -110,9 +112,9 @@ static enum err check_chain(const struct sponsor_call *call, pki_certificates *c
 	tls_release_credentials(&own);
 	if (err == ERR_OK)
 		err = pki_chain_describe(chain, source, &description, complaint);
-	if (err == ERR_OK && memcmp(description.key_hash, call->introduction.key_hash, SHA256_SIZE) != 0)
+	if (err == ERR_OK && !key_forms_match(&description.key, &call->introduction.key))
 		err = complain(complaint, ERR_REFUSED, "%s: is not for the key of that host", source);
-	return err == ERR_OK ? check_revocation(call, description.key_hash, complaint) : err;
+	return err == ERR_OK ? check_revocation(call, &description.key, complaint) : err;
 }
 
 enum err sponsor_call_check_certificate(const struct sponsor_call *call, const struct bytes *certificate, struct buf *out, struct complaint *complaint)

@@ -59,6 +59,20 @@ static enum err propose(struct context *context, const struct id *key, const Cra
 	return err;
 }
 
+/* Returns the level that an event with this actor needs. */
+static uint32_t describe_actor(const struct context *context, Craton__CertificateInfo *actor)
+{
+	bool has_forms = directory_level(context->node->directory) >= KEY_FORMS_LEVEL;
+	*actor = certificate_summary_message(&context->client->certificate->summary);
+	actor->serial.len = 0;
+	actor->expires_ms = 0;
+	if (!has_forms)
+		actor->forms.len = 0;
+	if (actor->forms.len)
+		actor->key.data = actor->forms.data; /* the usual form's hash */
+	return has_forms ? KEY_FORMS_LEVEL : CERTIFICATES_LEVEL;
+}
+
 CK_RV change_commit(struct context *context, const struct id *key, const Craton__Event *event,
                     deadline_ms deadline, struct request_record *out)
 {
@@ -74,11 +88,9 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 		dated.level = dated.level > AUDIT_LEVEL ? dated.level : AUDIT_LEVEL;
 	}
 	if (context->client->certificate && directory_level(node->directory) >= CERTIFICATES_LEVEL) {
-		actor = certificate_summary_message(&context->client->certificate->summary);
-		actor.serial.len = 0;
-		actor.expires_ms = 0;
+		uint32_t actor_level = describe_actor(context, &actor);
 		dated.actor = &actor;
-		dated.level = dated.level > CERTIFICATES_LEVEL ? dated.level : CERTIFICATES_LEVEL;
+		dated.level = dated.level > actor_level ? dated.level : actor_level;
 	}
 	enum err err = propose(context, key, &dated, deadline);
 	if (err == ERR_TOO_BIG || err == ERR_NO_MEMORY)

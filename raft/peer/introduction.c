@@ -240,7 +240,7 @@ static enum err call_host(const struct introducer *introducer, const char *whom,
 		return err;
 	if (!certificate_summarise(SSL_get0_peer_certificate(out->stream.ssl), &host))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	memcpy(out->key_hash, host.key, sizeof out->key_hash);
+	out->key = host.forms;
 	err = send_hello(out, &ours);
 	if (err == ERR_OK)
 		err = receive_hello(out, deadline, &theirs);

@@ -7,7 +7,7 @@
  *
  * A host that waits with a join code has a self-signed certificate and no cluster secret. Neither side verifies a certificate then. The frames are
  * authenticated with a key from the code and the TLS exporter (RFC 8446, 7.5), so a proof is valid on one connection only. The caller must compare
- * `key_hash` with the code's commitment.
+ * `key` with the code's commitment.
  *
  * That key is HKDF-SHA256 of the code, salted with the exporter "EXPORTER-craton-join". All frames are of the kind LINK_INTRODUCTION. */
 #pragma once
@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "raft/peer/link.h"
 #include "raft/peer/stream.h"
+#include "wire/encoding/key_forms.h"
 #include "wire/transport/address.h"
 #include "wire/transport/tls.h"
 
@@ -43,7 +44,7 @@ struct introduction {
 	struct buf frame;            /* the last one received */
 	uint64_t id;                 /* of the member that the caller means */
 	char name[IDENTITY_NAME_MAX + 1]; /* the other side's, from its certificate */
-	uint8_t key_hash[SHA256_SIZE];    /* the hash of the host's TLS key; for the caller only */
+	struct key_forms key;             /* the hashes of the host's TLS key; for the caller only */
 	enum introduction_side side; /* the other side's */
 };
 

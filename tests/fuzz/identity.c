@@ -1,4 +1,4 @@
-/* A subjectAltName's text; and, since it comes in one, a whole certificate. */
+/* A subjectAltName's text; and, since it comes in one, a whole certificate, and its key. */
 #include "tests/fuzz/fuzz.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/peer_certificate.h"
@@ -28,7 +28,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (certificate)
 		judge(identity_of_certificate(&identity, certificate), &identity);
 	if (certificate && certificate_summarise(certificate, &summary))
-		assert(summary.serial_size <= sizeof summary.serial);
+		assert(summary.serial_size <= sizeof summary.serial && key_forms_has(&summary.forms, summary.key));
 	X509_free(certificate);
+	if (key_forms_parse((struct bytes){ data, size }, summary.key, &summary.forms))
+		assert(key_forms_has(&summary.forms, summary.key));
 	return 0;
 }

@@ -26,7 +26,6 @@ bool certificate_summarise(const X509 *certificate, struct certificate_summary *
 {
 	const ASN1_INTEGER *serial = X509_get0_serialNumber(certificate);
 	struct identity identity;
-	unsigned char *key = NULL;
 	*out = (struct certificate_summary){ .expires_ms = read_expiry_ms(certificate), .serial_size = (size_t)ASN1_STRING_length(serial) };
 	if (out->serial_size > CERTIFICATE_SERIAL_MAX)
 		out->serial_size = CERTIFICATE_SERIAL_MAX;
@@ -34,11 +33,7 @@ bool certificate_summarise(const X509 *certificate, struct certificate_summary *
 		memcpy(out->serial, ASN1_STRING_get0_data(serial), out->serial_size);
 	if (identity_of_certificate(&identity, certificate))
 		identity_format_short(&identity, out->identity);
-	int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &key);
-	if (size > 0)
-		sha256(&(struct bytes){ key, (size_t)size }, 1, out->key);
-	OPENSSL_free(key);
-	return size > 0;
+	return key_forms_hash(X509_get_X509_PUBKEY(certificate), out->key, &out->forms);
 }
 
 bool certificate_summarise_own(struct tls *tls, struct certificate_summary *out)
@@ -57,16 +52,28 @@ Craton__CertificateInfo certificate_summary_message(const struct certificate_sum
 	Craton__CertificateInfo message = CRATON__CERTIFICATE_INFO__INIT;
 	message.identity = fields->identity;
 	message.key = (ProtobufCBinaryData){ sizeof fields->key, fields->key };
+	message.forms = (ProtobufCBinaryData){ fields->forms.count * SHA256_SIZE, (uint8_t *)fields->forms.hashes };
 	message.serial = (ProtobufCBinaryData){ fields->serial_size, fields->serial };
 	message.expires_ms = fields->expires_ms;
 	return message;
 }
 
-Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries, size_t count, const char *identity, const uint8_t key[SHA256_SIZE])
+struct key_forms certificate_get_forms(const Craton__CertificateInfo *message)
+{
+	struct key_forms forms = { .count = 0 };
+	if (message->key.len != SHA256_SIZE)
+		return forms;
+	for (size_t i = 0; i < message->forms.len / SHA256_SIZE && i < KEY_FORMS_MAX; i++)
+		key_forms_add(&forms, message->forms.data + i * SHA256_SIZE);
+	key_forms_add(&forms, message->key.data);
+	return forms;
+}
+
+Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries, size_t count, const char *identity, const struct key_forms *key)
 {
 	bool is_identity_revoked = false, is_recorded = false;
 	for (size_t i = 0; i < count; i++) {
-		bool has_key = entries[i]->key.len == SHA256_SIZE && memcmp(entries[i]->key.data, key, SHA256_SIZE) == 0;
+		bool has_key = entries[i]->key.len == SHA256_SIZE && key_forms_has(key, entries[i]->key.data);
 		bool has_identity = strcmp(entries[i]->identity, identity) == 0;
 		if (has_key && entries[i]->revoked_ms)
 			return CRATON__REVOCATION__REVOKED_KEY;

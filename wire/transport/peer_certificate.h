@@ -3,13 +3,15 @@
 #pragma once
 #include "base/crypto/digest.h"
 #include "wire/craton.pb-c.h"
+#include "wire/encoding/key_forms.h"
 #include "wire/transport/tls.h"
 
 #define CERTIFICATE_SERIAL_MAX 32 /* bytes; RFC 5280 4.1.2.2 allows 20 */
 
 struct certificate_summary {
 	char identity[IDENTITY_TEXT_SIZE]; /* "client:web"; empty: the certificate has none */
-	uint8_t key[SHA256_SIZE];          /* SHA-256 of the SubjectPublicKeyInfo */
+	uint8_t key[SHA256_SIZE];          /* SHA-256 of the SubjectPublicKeyInfo as written, which is all that release 0.3.0 compares */
+	struct key_forms forms;            /* keys are compared by these */
 	uint8_t serial[CERTIFICATE_SERIAL_MAX];
 	size_t serial_size;
 	int64_t expires_ms; /* wall clock */
@@ -21,8 +23,10 @@ bool certificate_summarise(const X509 *certificate, struct certificate_summary *
 bool certificate_summarise_own(struct tls *tls, struct certificate_summary *out);
 /* The message points into `summary`. */
 Craton__CertificateInfo certificate_summary_message(const struct certificate_summary *summary);
+/* The hashes that a message has of its key; none if it is about an identity. */
+struct key_forms certificate_get_forms(const Craton__CertificateInfo *message);
 /* The verdict of a list of entries (store/certificates.h) on a certificate. */
-Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries, size_t count, const char *identity, const uint8_t key[SHA256_SIZE]);
+Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries, size_t count, const char *identity, const struct key_forms *key);
 
 struct peer_certificate {
 	struct certificate_summary summary;

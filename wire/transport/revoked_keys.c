@@ -40,6 +40,7 @@ bool revoked_keys_check_peer(struct channel *channel)
 	if (!certificate_summarise(certificate, &peer))
 		return true;
 	channel->revoked_count = count;
-	channel->is_peer_revoked = has_key(tls, count, peer.key);
+	for (size_t i = 0; i < peer.forms.count; i++)
+		channel->is_peer_revoked |= has_key(tls, count, peer.forms.hashes[i]);
 	return channel->is_peer_revoked;
 }

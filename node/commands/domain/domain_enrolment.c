@@ -214,7 +214,7 @@ static enum err check_revocation(struct domain_task *task, const struct pki_desc
 	if (call_own_node(task->config, REQUEST_FOR(certificate_list, NULL), &reply, &why) == ERR_OK && reply &&
 	    reply->body_case == CRATON__REPLY__BODY_CERTIFICATE_LIST) {
 		const Craton__CertificateListReply *list = reply->certificate_list;
-		err = sponsor_refuse_revoked(signer->identity.name, certificate_find_revocation(list->entries, list->n_entries, identity, signer->key_hash),
+		err = sponsor_refuse_revoked(signer->identity.name, certificate_find_revocation(list->entries, list->n_entries, identity, &signer->key),
 		                             &task->complaint);
 		if (err == ERR_OK && reply->may_be_stale)
 			fprintf(stderr, "cratond: warning: this node is out of contact with the majority, and would not know if %s was revoked lately\n", identity);

@@ -116,7 +116,7 @@ static void change_replaces_no_key_and_takes_only_a_valid_authority(void)
 static void node_is_renewed_only_if_another_member_has_it_as_not_revoked(void)
 {
 	struct trust_view view = { .count = 2, .members = { { .name = "a" }, { .name = "b" } } };
-	struct certificate_summary shown = { .identity = "node:a" };
+	struct certificate_summary shown = { .identity = "node:a", .forms = { .count = 1 } };
 	Craton__CertificateInfo revoked = certificate_summary_message(&shown), *entries[] = { &revoked };
 	Craton__CertificateListReply empty = CRATON__CERTIFICATE_LIST_REPLY__INIT, list = empty;
 	Craton__Reply without = { .certificate_list = &empty }, with = { .certificate_list = &list };

@@ -28,6 +28,7 @@ static struct certificate_summary make_summary(const char *identity, uint8_t key
 	struct certificate_summary summary = { .serial = { 0x0a, serial }, .serial_size = 2, .expires_ms = NOW_MS + 1 };
 	snprintf(summary.identity, sizeof summary.identity, "%s", identity);
 	memset(summary.key, key, sizeof summary.key);
+	key_forms_add(&summary.forms, summary.key);
 	return summary;
 }
 

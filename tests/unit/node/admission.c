@@ -30,7 +30,8 @@ enum err __wrap_introduction_open(const struct introducer *introducer, const str
 {
 	(void)introducer, (void)address, (void)name, (void)deadline, (void)complaint;
 	*out = (struct introduction){ .id = id, .side = INTRODUCTION_WAITS };
-	memcpy(out->key_hash, host.key_hash, SHA256_SIZE);
+	key_forms_add(&out->key, (uint8_t[SHA256_SIZE]){ 1 }); /* the code may commit to any form */
+	key_forms_add(&out->key, host.key_hash);
 	host.messages = 0;
 	return ERR_OK;
 }
@@ -74,10 +75,10 @@ enum err __wrap_sponsor_answer_by_worker(struct node *node, const struct enrol_r
 	return ERR_OK;
 }
 
-enum err __wrap_certificates_judge(struct directory *directory, const char *identity, const uint8_t key[SHA256_SIZE], Craton__Revocation *out)
+enum err __wrap_certificates_judge(struct directory *directory, const char *identity, const struct key_forms *key, Craton__Revocation *out)
 {
 	(void)directory, (void)identity;
-	*out = host.is_revoked && memcmp(key, host.key_hash, SHA256_SIZE) == 0 ? CRATON__REVOCATION__REVOKED_KEY : CRATON__REVOCATION__NOT_REVOKED;
+	*out = host.is_revoked && key_forms_has(key, host.key_hash) ? CRATON__REVOCATION__REVOKED_KEY : CRATON__REVOCATION__NOT_REVOKED;
 	return ERR_OK;
 }
 

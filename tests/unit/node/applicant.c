@@ -78,7 +78,7 @@ static enum err greet_host(const struct address *address, const char *name, cons
 	enum err err = introduction_open(&introducer, address, 2, name, deadline_in(PATIENCE_MS), &introduction, NULL);
 	if (err != ERR_OK)
 		return err;
-	CU_ASSERT_TRUE(secret_equal(introduction.key_hash, SHA256_SIZE, applicant.tls_key_hash, SHA256_SIZE));
+	CU_ASSERT_TRUE(key_forms_has(&introduction.key, applicant.tls_key_hash));
 	introduction_end(&introduction);
 	return ERR_OK;
 }

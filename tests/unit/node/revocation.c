@@ -294,6 +294,7 @@ static void revocation_that_would_lose_the_majority_is_refused(void)
 	CU_ASSERT_EQUAL(revoke_over(NULL, "node:a"), CRATON__FAULT__FAULT_REFUSED);
 	CU_ASSERT_EQUAL(send_certificate(NULL, CRATON__REQUEST__BODY_CERTIFICATE_REVOKE, &key), CRATON__FAULT__FAULT_REFUSED);
 	own.key[0] ^= 1;
+	key.forms.len = 0;
 	CU_ASSERT_EQUAL(send_certificate(NULL, CRATON__REQUEST__BODY_CERTIFICATE_REVOKE, &key), CRATON__FAULT__FAULT_NONE);
 	fake_peer(2, "b");
 	CU_ASSERT_EQUAL(revoke_over(NULL, "node:b"), CRATON__FAULT__FAULT_REFUSED);
@@ -304,7 +305,8 @@ static void revocation_that_would_lose_the_majority_is_refused(void)
 static void peer_under_a_revoked_name_is_heard_only_as_a_successor_out_of_contact(void)
 {
 	Craton__Member member = CRATON__MEMBER__INIT;
-	struct certificate_summary unknown = { .identity = "node:p", .key = { 1 } }, known = { .identity = "node:p", .key = { 2 } };
+	struct certificate_summary unknown = { .identity = "node:p", .key = { 1 }, .forms = { 1, { { 1 } } } };
+	struct certificate_summary known = { .identity = "node:p", .key = { 2 }, .forms = { 1, { { 2 } } } };
 	Craton__CertificateInfo entry = certificate_summary_message(&known);
 	struct member_event event;
 	member.id = 7;

@@ -102,7 +102,7 @@ static void new_authority_issues_for_the_longest_name(void)
 	CHECK_EQUAL(read_mode("a.pem"), 0644);
 	char hash[2 * SHA256_SIZE + 1];
 	for (size_t i = 0; i < SHA256_SIZE; i++)
-		snprintf(hash + 2 * i, 3, "%02x", description.key_hash[i]);
+		snprintf(hash + 2 * i, 3, "%02x", description.key.hashes[0][i]);
 	setenv("HASH", hash, 1);
 	setenv("SERIAL", description.serial, 1);
 	run_shell("openssl pkey -in a.key -pubout -outform der | sha256sum | grep -q $HASH && openssl x509 -in a.pem -noout -serial | grep -qx serial=$SERIAL");

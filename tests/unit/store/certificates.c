@@ -20,6 +20,7 @@ static struct certificate_summary make_summary(const char *identity, unsigned ke
 	struct certificate_summary summary = { .serial = { 1 }, .serial_size = 1, .expires_ms = world.time_ms + 1000 };
 	snprintf(summary.identity, sizeof summary.identity, "%s", identity);
 	memcpy(summary.key, &key, sizeof key);
+	key_forms_add(&summary.forms, summary.key);
 	return summary;
 }
 
@@ -61,7 +62,7 @@ static Craton__Revocation judge_key(const char *identity, unsigned key)
 {
 	struct certificate_summary summary = make_summary(identity, key);
 	Craton__Revocation revocation;
-	CU_ASSERT_EQUAL(certificates_judge(world.directory, identity, summary.key, &revocation), ERR_OK);
+	CU_ASSERT_EQUAL(certificates_judge(world.directory, identity, &summary.forms, &revocation), ERR_OK);
 	return revocation;
 }
 
