@@ -162,3 +162,11 @@ bool access_sees(const struct identity *identity, const char *name, const struct
 		return false;
 	return access->count == 0 || slot_access_has(access, name) || (uid_of(identity, &uid) && is_own(uid));
 }
+
+enum rights access_get_rights(const struct identity *identity, const char *name, const struct slot_access *access)
+{
+	if (!access_sees(identity, name, access))
+		return RIGHTS_NONE;
+	enum rights rights = slot_access_get_rights(access, name);
+	return rights == RIGHTS_NONE ? RIGHTS_ALL : rights;
+}

@@ -1,7 +1,7 @@
 /* Who may come to a node, and who may administer it. */
 #pragma once
 #include "node/config/config.h"
-#include "store/directory.h"
+#include "store/slot_access.h"
 #include "wire/transport/channel.h"
 
 /* Client and admin certificates, and on the Unix socket root, the daemon's own user and those in [listen] users. Other nodes'
@@ -21,3 +21,5 @@ void access_name(const struct identity *identity, char name[ACCESS_NAME_SIZE]);
 /* May it use the slot? Those on its list; any client if that is empty. Root and the daemon's own user could become any local
  * user (and read what the node knows), so they may, too. An admin certificate is not a client. */
 bool access_sees(const struct identity *identity, const char *name, const struct slot_access *access);
+/* Its rights in the slot; RIGHTS_NONE unless it sees it. Root and the daemon's own user have all, unless the list names them with less. */
+enum rights access_get_rights(const struct identity *identity, const char *name, const struct slot_access *access);

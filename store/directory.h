@@ -34,6 +34,7 @@ enum outcome {
 	                      * any more whether it was done already */
 	OUTCOME_MALFORMED,   /* the event makes no sense to this version; nothing was done */
 	OUTCOME_OVER_QUOTA,  /* the slot's quota has no room for it */
+	OUTCOME_READ_ONLY,   /* the client does not have all rights in the slot */
 };
 
 struct request_record {

@@ -119,6 +119,8 @@ bool object_is_well_formed(const Craton__Object *object, struct id *id);
 
 /* slots.c: reads the slot that an event is about. The outcome becomes OUTCOME_DONE only if it was read and is of that generation (0: any). */
 enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generation, struct slot_record *out, struct request_record *record);
+/* slots.c: *is_read_only: the event names a client (Event.slot_client) that does not have all rights in its slot. */
+enum err slot_judge_client(struct directory *directory, const Craton__Event *event, bool *is_read_only);
 struct pin_record *slot_pin(struct slot_record *slot, Craton__Role role); /* NULL: no such role */
 void slot_end_logins(const struct directory *directory, struct slot_record *slot);
 

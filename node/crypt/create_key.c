@@ -166,6 +166,13 @@ static CK_RV native_mechanism(struct context *context, const struct base_keys *k
 	return mechanism_take(context, context->request->derive_key->mechanism, keys->count > 1 ? handles : NULL, out);
 }
 
+/* key_call_admit sees only the base key. */
+static CK_RV check_rights(const struct context *context, const struct loaded_key *key)
+{
+	struct key_call call = key_call_make(context, CKF_DERIVE, context->request->derive_key->mechanism, key, NULL);
+	return rights_check_call(context->client->rights, &call);
+}
+
 static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys, const struct id *id, struct attribute_list *out)
 {
 	const struct asker *asker = &creation->context->asker;
@@ -177,6 +184,8 @@ static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys
 		rv = rules_use(asker, &views[i], CKF_DERIVE, creation->context->mechanism);
 		if (rv == CKR_OK)
 			rv = key_check_length(creation->context, keys->list[i]);
+		if (rv == CKR_OK)
+			rv = check_rights(creation->context, keys->list[i]);
 	}
 	return rv == CKR_OK ? rules_derive(asker, mechanism, views, keys->count, &creation->templates[0], id, out) : rv;
 }

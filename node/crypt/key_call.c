@@ -25,6 +25,9 @@ static bool verifies_mac(const struct key_call *call)
  * parameter set have fixed lengths, which not every token checks. */
 CK_RV key_call_admit(const struct context *context, const struct key_call *call)
 {
+	CK_RV refusal = rights_check_call(context->client->rights, call);
+	if (refusal != CKR_OK)
+		return refusal;
 	bool are_unlike = proofs_are_tokens_unlike(context->node);
 	CK_RV undefined = are_unlike ? input_check_undefined(call) : CKR_OK;
 	if (undefined != CKR_OK)

@@ -13,7 +13,7 @@ struct call_keys {
 
 /* For the request's mechanism. `key` and `other` may be NULL. The result has views of their attributes. */
 struct key_call key_call_make(const struct context *context, CK_FLAGS use, const Craton__Mechanism *wire, const struct loaded_key *key, const Craton__Object *other);
-/* Among unlike tokens, refuses a wrong input that some of them would accept. */
+/* Refuses a call that exceeds the client's rights and, among unlike tokens, a wrong input that some of them would accept. */
 CK_RV key_call_admit(const struct context *context, const struct key_call *call);
 /* The result for the token's code, or a fault (node/request/token_failure.h). Keys that the token has lost are removed from the cache. */
 CK_RV key_call_judge(struct context *context, const struct key_call *call, const struct call_keys *keys, CK_RV rv);

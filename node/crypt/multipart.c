@@ -381,7 +381,8 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 static CK_RV last(struct context *context, struct multipart *multipart, struct buf *out, bool *more)
 {
 	struct buf *result = &multipart->result;
-	CK_RV rv = multipart->is_done ? CKR_OK : take_part(context, multipart, result);
+	struct key_call call = describe_call(multipart, multipart->parts.kind);
+	CK_RV rv = multipart->is_done ? rights_check_call(context->client->rights, &call) : take_part(context, multipart, result);
 	if (rv != CKR_OK)
 		return rv;
 	size_t left = result->size - multipart->given, size = left < PIECE_SIZE_MAX ? left : PIECE_SIZE_MAX;

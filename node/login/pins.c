@@ -45,6 +45,8 @@ static CK_RV init_token(struct context *context, const struct id *key, struct re
 	const Craton__InitToken *body = context->request->init_token;
 	struct shown_pin shown = { .role = CRATON__ROLE__ROLE_SO, .pin = &body->so_pin };
 	struct slot_record slot;
+	if (context->asker.read_only)
+		return CKR_TOKEN_WRITE_PROTECTED; /* the call has no session */
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
@@ -118,6 +120,8 @@ static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, 
 	struct slot_record slot;
 	if (change_is_known(context, &key, record))
 		return CKR_OK;
+	if (context->asker.read_only)
+		return CKR_SESSION_READ_ONLY;
 	proof.change = &key;
 	CK_RV rv = login_check(context, &proof, &slot);
 	return rv == CKR_OK ? set_pin(context, &slot, role, new_pin, role != proof.role, record) : rv;

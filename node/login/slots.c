@@ -121,6 +121,7 @@ CK_RV answer_slot_info(struct context *context)
 	if (!describe_slot(info, &slot, flags))
 		return CKR_HOST_MEMORY;
 	info->slot_flags = slot_flags;
+	info->own_rights = context->client->rights;
 	return CKR_OK;
 }
 
@@ -141,6 +142,8 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 		Craton__SlotInfo *info = err == ERR_OK ? MESSAGE_APPEND(body, list) : NULL;
 		if (err == ERR_OK && !describe_slot(info, slot, flags))
 			err = ERR_NO_MEMORY;
+		if (err == ERR_OK)
+			info->own_rights = access_get_rights(&client->identity, name, &access);
 		if (err == ERR_OK && client->may_administer)
 			err = tell_access(info, &access);
 	}

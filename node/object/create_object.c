@@ -68,6 +68,8 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original, con
 	creation->has_token_objects = attribute_list_bool(wanted, CKA_TOKEN, attribute_list_bool(&view, CKA_TOKEN, false));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_RV rv = rules_copy(&context->asker, &view, wanted, &id, &attributes);
+	if (rv == CKR_OK && rights_protect(context->client->rights, &view))
+		rv = CKR_ACTION_PROHIBITED;
 	if (rv == CKR_OK)
 		rv = object_check_key_info(&view, wanted, &attributes);
 	if (rv == CKR_OK && directory_level(context->node->directory) >= COPY_SOURCE_LEVEL)

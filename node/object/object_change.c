@@ -101,7 +101,10 @@ static CK_RV store_change(struct context *context, const struct id *key, Craton_
 static CK_RV change_session_object(struct context *context, const struct found_object *found, const struct attribute_list *changes)
 {
 	struct id id = id_random();
+	struct attribute_list view = object_list(found->object);
 	Craton__Object *after = NULL;
+	if (rights_protect(context->client->rights, &view)) /* a copy of a stored key must not gain a use */
+		return CKR_ACTION_PROHIBITED;
 	CK_RV rv = changed_object(context, found, &id, changes, &after);
 	if (rv == CKR_OK)
 		return creation_reply_changed(context, after);

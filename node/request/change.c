@@ -73,6 +73,16 @@ static uint32_t describe_actor(const struct context *context, Craton__Certificat
 	return has_forms ? KEY_FORMS_LEVEL : CERTIFICATES_LEVEL;
 }
 
+/* This node may be behind, or the rights may be lowered while the token works, so the directory checks them again. Root passes every list. */
+static void name_slot_client(struct context *context, Craton__Event *event)
+{
+	if (!(request_type(context->request)->needs & NEEDS_SLOT) || context->client->may_administer || directory_level(context->node->directory) < RIGHTS_LEVEL)
+		return;
+	event->slot_client = context->client->called;
+	event->client_slot = context->request->slot;
+	event->level = event->level > RIGHTS_LEVEL ? event->level : RIGHTS_LEVEL;
+}
+
 CK_RV change_commit(struct context *context, const struct id *key, const Craton__Event *event,
                     deadline_ms deadline, struct request_record *out)
 {
@@ -81,6 +91,9 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 	Craton__CertificateInfo actor;
 	struct request_source source;
 	uint32_t level = request_type(context->request)->level;
+	if (context->asker.read_only)
+		return CKR_SESSION_READ_ONLY;
+	name_slot_client(context, &dated);
 	dated.since = context->since;
 	dated.level = dated.level > level ? dated.level : level;
 	if (!dated.source && (dated.level >= AUDIT_LEVEL || directory_level(node->directory) >= AUDIT_LEVEL)) {
@@ -128,6 +141,8 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 		return CKR_PIN_LOCKED;
 	case OUTCOME_OVER_QUOTA:
 		return CKR_DEVICE_MEMORY;
+	case OUTCOME_READ_ONLY:
+		return CKR_SESSION_READ_ONLY;
 	case OUTCOME_STALE:
 	case OUTCOME_CONFLICT:
 	case OUTCOME_MALFORMED:

@@ -35,7 +35,8 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found);
 /* What an asker brings along: a name that its slot must allow, and a ticket. Judged with every request; what was found is
  * remembered with the connection for as long as the directory has not changed. */
 
-/* May this client see the slot it names? If not the reply says what it says of a slot that does not exist. */
+/* May this client see the slot it names? If not the reply says what it says of a slot that does not exist. Sets the client's rights, and
+ * asker.read_only. */
 bool credentials_slot(struct context *context);
 /* No ticket, or a good one: then context->asker and context->ticket are set. `voids`: when done, the request makes its own
  * ticket void, so that its retry comes with one. false: FAULT_TICKET. */

@@ -6,6 +6,7 @@
 #include "node/propose.h"
 #include "node/request/ticket.h"
 #include "node/request/token_failure.h"
+#include "node/rules/rights.h"
 #include "node/rules/rules.h"
 #include "node/trust.h"
 #include "node/usage/notes.h"
@@ -30,6 +31,7 @@ struct client {
 	/* the slot last found to be visible to it, and the index at which the slot's list was looked at */
 	uint32_t slot;
 	uint64_t slot_index;
+	enum rights rights; /* in that slot */
 	bool has_slot;
 	/* the ticket last found good, and the index at which its slot was looked at: while neither changes
 	 * nothing needs checking again */

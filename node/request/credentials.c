@@ -20,33 +20,32 @@ void credentials_refused(struct context *context, const char *reason)
 
 /* ---- the slot */
 
-static enum err find_slot(struct context *context, bool *is_visible)
+static enum err read_rights(struct context *context)
 {
 	struct client *client = context->client;
 	struct slot_access access;
 	enum err err = directory_slot_access(context->node->directory, context->request->slot, &access);
-	*is_visible = err == ERR_OK && access_sees(&client->identity, client->called, &access);
+	client->rights = err == ERR_OK ? access_get_rights(&client->identity, client->called, &access) : RIGHTS_NONE;
 	slot_access_finish(&access);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* The list can only change with the applied index, so a slot that was visible at this very index still is. */
-bool credentials_slot(struct context *context)
+/* The list can only change with the applied index, so a slot that was visible at this very index still is, with the same rights. */
+static bool find_slot(struct context *context)
 {
 	struct client *client = context->client;
 	uint64_t index = consensus_applied(context->node->consensus); /* before the list is read */
-	bool is_visible;
 	if (client->has_slot && client->slot == context->request->slot && client->slot_index == index)
 		return true;
 	client->has_slot = false;
 	if (!*client->called)
 		access_name(&client->identity, client->called);
-	enum err err = find_slot(context, &is_visible);
+	enum err err = read_rights(context);
 	if (err != ERR_OK) {
 		context_fail_err(context, err, "reading the slot");
 		return false;
 	}
-	if (!is_visible) {
+	if (client->rights == RIGHTS_NONE) {
 		context->reply->rv = CKR_SLOT_ID_INVALID;
 		credentials_refused(context, "the slot does not exist, or this client has no access to it");
 		return false;
@@ -55,6 +54,13 @@ bool credentials_slot(struct context *context)
 	client->slot_index = index;
 	client->has_slot = true;
 	return true;
+}
+
+bool credentials_slot(struct context *context)
+{
+	bool is_visible = find_slot(context);
+	context->asker.read_only = context->client->rights != RIGHTS_ALL;
+	return is_visible;
 }
 
 /* ---- the ticket */

@@ -15,7 +15,7 @@
 /* Who asks, and through what kind of session. */
 struct asker {
 	Craton__Role role;       /* what the ticket says: ROLE_NONE, ROLE_USER, ROLE_SO */
-	bool read_only;          /* a session without CKF_RW_SESSION: it changes no token object */
+	bool read_only;          /* the client has less than all rights: like a session without CKF_RW_SESSION, it changes no token object */
 };
 
 /* Making. Each gives the whole list of virtual attributes of a new object: template, defaults, and what

@@ -171,7 +171,8 @@ static void count_refusal(const struct context *context, struct usage_call call)
 {
 	const struct usage_notes *notes = &context->client->usage;
 	char action[AUDIT_WORD_SIZE], reason[AUDIT_NAME_SIZE];
-	if (context->has_proposed || is_about_session_object(context->request))
+	bool is_about_copy = notes->count && notes->objects[0].is_copy;
+	if (context->has_proposed || (is_about_session_object(context->request) && !is_about_copy))
 		return;
 	audit_escape_text(reason, sizeof reason, context->reply->complaint, strlen(context->reply->complaint));
 	call.action = name_request(context->request, action);

@@ -48,13 +48,15 @@ static enum err refuse_to_guess(const struct committed *entry, const Craton__Eve
 /* Whoever asked for it may have had it from another node long ago, and undone it since: once more it would be undone by nobody. */
 static enum err apply_in_time(struct directory *directory, const Craton__Event *event, struct request_record *record)
 {
-	bool is_too_late = false;
+	bool is_too_late = false, is_read_only = false;
 	enum err err = event->since ? table_request_forgotten(directory, event->since, &is_too_late) : ERR_OK;
 	if (err == ERR_OK && !is_too_late) /* a node that was behind may have accepted a revoked certificate */
 		err = certificates_judge_actor(directory, event->actor, &is_too_late);
-	if (is_too_late)
-		record->outcome = OUTCOME_STALE;
-	return err == ERR_OK && !is_too_late ? apply_and_record(directory, event, record) : err;
+	if (err == ERR_OK && !is_too_late)
+		err = slot_judge_client(directory, event, &is_read_only);
+	if (is_too_late || is_read_only)
+		record->outcome = is_too_late ? OUTCOME_STALE : OUTCOME_READ_ONLY;
+	return err == ERR_OK && !is_too_late && !is_read_only ? apply_and_record(directory, event, record) : err;
 }
 
 static enum err apply_event(struct directory *directory, const struct committed *entry,

@@ -54,6 +54,15 @@ enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generati
 	return ERR_OK;
 }
 
+enum err slot_judge_client(struct directory *directory, const Craton__Event *event, bool *is_read_only)
+{
+	struct slot_access access = { NULL, 0 };
+	enum err err = *event->slot_client && directory->level >= RIGHTS_LEVEL ? table_slot_access(directory, event->client_slot, &access) : ERR_OK;
+	*is_read_only = slot_access_get_rights(&access, event->slot_client) != RIGHTS_ALL;
+	slot_access_finish(&access);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
 /* Which edition of its PINs the slot has: events say what they were based on. Until the gate was open each one ended all logins. */
 static void next_generation(const struct directory *directory, struct slot_record *slot)
 {

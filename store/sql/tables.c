@@ -211,7 +211,10 @@ enum err table_slot_access(struct directory *directory, uint32_t slot, struct sl
 {
 	struct slot_record record;
 	struct hash hash;
+	uint64_t generation;
 	*out = (struct slot_access){ NULL, 0 };
+	if (slot_cache_get(&directory->slot_cache, slot, &record, out, &generation))
+		return ERR_OK;
 	return read_slot(directory, slot, &record, out, &hash);
 }
 

@@ -34,6 +34,14 @@ const struct hash_facts *hash_facts(CK_MECHANISM_TYPE type)
 	return NULL;
 }
 
+bool hash_is_digest_info(struct bytes data)
+{
+	for (size_t i = 0; i < COUNT(hashes); i++)
+		if (data.size == hashes[i].info_size + hashes[i].size && memcmp(data.data, hashes[i].info, hashes[i].info_size) == 0)
+			return true;
+	return false;
+}
+
 static const struct prehash_facts prehashes[] = {
 	{ CKM_SHA224, "SHA224", 28, 0x04 }, { CKM_SHA256, "SHA256", 32, 0x01 }, { CKM_SHA384, "SHA384", 48, 0x02 }, { CKM_SHA512, "SHA512", 64, 0x03 },
 	{ CKM_SHA3_224, "SHA3-224", 28, 0x07 }, { CKM_SHA3_256, "SHA3-256", 32, 0x08 }, { CKM_SHA3_384, "SHA3-384", 48, 0x09 },

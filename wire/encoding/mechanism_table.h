@@ -18,6 +18,8 @@ struct hash_facts {
 };
 /* NULL if it is not a hash. */
 const struct hash_facts *hash_facts(CK_MECHANISM_TYPE type);
+/* Whether the data is the DigestInfo of one of these hashes, and nothing more. */
+bool hash_is_digest_info(struct bytes data);
 
 /* The hashes of HashML-DSA and HashSLH-DSA (FIPS 204, 5.4). PKCS#11 has no digest mechanism for SHAKE, so tokens take its key derivation's number. */
 struct prehash_facts {
