@@ -61,6 +61,22 @@ static void logout_of_all_clients_is_refused(void)
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_REFUSED);
 }
 
+static void rights_are_refused_with_the_advice_to_upgrade(void)
+{
+	Craton__SlotAccess body = CRATON__SLOT_ACCESS__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	begin();
+	body.slot = talk.slot;
+	body.allowed = (char *[]){ "client:web=sign" };
+	body.n_allowed = 1;
+	request.body_case = BODY(SLOT_ACCESS);
+	request.slot_access = &body;
+	Craton__Reply *reply = talk_ask(&talk, &request);
+	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_REFUSED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(reply->complaint, "craton cluster upgrade"));
+	reply_free(reply);
+}
+
 /* The fake opens no gate, so nothing else raises the level. The event names no slot, and changes nothing. */
 static void event_gets_the_level_in_the_row_of_its_request(void)
 {
@@ -98,4 +114,5 @@ TESTS_WITH("node: credentials_closed", start_node, stop_node,
 	SAY(old_ticket_is_refused_for_a_new_change_of_pin),
 	SAY(retry_is_refused_after_a_later_change_of_pin),
 	SAY(logout_of_all_clients_is_refused),
+	SAY(rights_are_refused_with_the_advice_to_upgrade),
 	SAY(event_gets_the_level_in_the_row_of_its_request))

@@ -3,6 +3,7 @@
 #include "store/audit.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
+#include "store/slot_access.h"
 #include "store/quantity_setting.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
@@ -276,9 +277,10 @@ static void purge_of_the_cluster_lets_a_shorter_period_take_effect(void)
 
 static void removed_slot_is_closed_to_events_and_comes_back_with_its_logins_ended(void)
 {
-	static const char *const allowed[] = { "client:app" };
+	static const char *const allowed[] = { "client:app=sign" };
 	struct slot_access access;
 	begin_with_period("1h");
+	CHECK_EQUAL(world_setting(&world, SETTING_LEVEL, "4"), OUTCOME_DONE);
 	world_access(&world, 1, allowed, 1);
 	create_objects(1, 1, "key");
 	uint64_t version = world.index;
@@ -296,7 +298,7 @@ static void removed_slot_is_closed_to_events_and_comes_back_with_its_logins_ende
 	CU_ASSERT_STRING_EQUAL(after.serial, before.serial);
 	CU_ASSERT_TRUE(after.user.is_set && after.user_logins > before.user_logins && after.so_logins > before.so_logins);
 	CHECK_EQUAL(directory_slot_access(world.directory, 1, &access), ERR_OK);
-	CU_ASSERT_TRUE(slot_access_has(&access, "client:app"));
+	CHECK_EQUAL(slot_access_get_rights(&access, "client:app"), RIGHTS_SIGN);
 	slot_access_finish(&access);
 	CHECK_EQUAL(world_find(&world, 1, "key", true), 1);
 	end_checked();
