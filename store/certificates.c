@@ -397,3 +397,26 @@ enum err certificates_judge_actor(struct directory *directory, const Craton__Cer
 	*is_revoked = revocation != CRATON__REVOCATION__NOT_REVOKED;
 	return err;
 }
+
+/* ---- for approvals */
+
+enum err certificates_load(struct database *database, Craton__CertificateListReply *out)
+{
+	return load_entries(database, SETTING_CERTIFICATE, out);
+}
+
+enum err certificates_find_entry(struct database *database, const uint8_t *key, const char *identity, bool *is_there)
+{
+	return find_entry(database, key, identity, is_there);
+}
+
+enum err certificates_judge_entry(struct database *database, const Craton__CertificateInfo *entry, Craton__Revocation *out)
+{
+	struct key_forms forms = certificate_get_forms(entry);
+	return judge_key(database, entry->identity, &forms, out);
+}
+
+bool certificates_revocation_is_applicable(const struct directory *directory, const Craton__CertificatesRevoked *event)
+{
+	return is_applicable(directory, event);
+}

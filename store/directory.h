@@ -35,12 +35,15 @@ enum outcome {
 	OUTCOME_MALFORMED,   /* the event makes no sense to this version; nothing was done */
 	OUTCOME_OVER_QUOTA,  /* the slot's quota has no room for it */
 	OUTCOME_READ_ONLY,   /* the client does not have all rights in the slot */
+	OUTCOME_WAITS,       /* for approval. This and the next two: store/approvals.h */
+	OUTCOME_TOO_MANY_ACTS,
+	OUTCOME_TOO_FEW_APPROVERS,
 };
 
 struct request_record {
 	enum outcome outcome;
 	uint64_t index;
-	uint32_t slot;           /* SlotCreated: the new slot's id; ObjectCreated: its slot, if something is carried */
+	uint32_t slot;           /* SlotCreated: the new slot's id; ObjectCreated: its slot, if something is carried; OUTCOME_WAITS: the act's id */
 	struct id objects[8];    /* ObjectCreated: the ids of the objects that this request made */
 	size_t object_count;
 };

@@ -1,4 +1,5 @@
 #include "store/quantity_setting.h"
+#include "store/approvals.h"
 #include "store/parts.h"
 #include <stdio.h>
 #include <string.h>
@@ -6,9 +7,12 @@
 #define MIB (UINT64_C(1) << 20)
 
 const struct quantity_setting quantity_settings[QUANTITY_SETTING_COUNT] = {
-	[SETTING_KEEP_DESTROYED] = { "keep-destroyed", QUANTITY_DURATION, 0, QUANTITY_SECOND_MS, 3650 * QUANTITY_DAY_MS },
-	[SETTING_AUDIT_RETENTION] = { "audit-retention", QUANTITY_DURATION, 400 * QUANTITY_DAY_MS, 60 * QUANTITY_SECOND_MS, 36500 * QUANTITY_DAY_MS },
-	[SETTING_AUDIT_SIZE] = { "audit-size", QUANTITY_SIZE, 256 * MIB, MIB, 16384 * MIB },
+	[SETTING_KEEP_DESTROYED] = { "keep-destroyed", QUANTITY_DURATION, 0, QUANTITY_SECOND_MS, 3650 * QUANTITY_DAY_MS, QUANTITY_SETTINGS_LEVEL },
+	[SETTING_AUDIT_RETENTION] = { "audit-retention", QUANTITY_DURATION, 400 * QUANTITY_DAY_MS, 60 * QUANTITY_SECOND_MS, 36500 * QUANTITY_DAY_MS,
+	                              QUANTITY_SETTINGS_LEVEL },
+	[SETTING_AUDIT_SIZE] = { "audit-size", QUANTITY_SIZE, 256 * MIB, MIB, 16384 * MIB, QUANTITY_SETTINGS_LEVEL },
+	[SETTING_APPROVALS] = { "approvals", QUANTITY_COUNT, 0, 1, APPROVERS_MAX, APPROVALS_LEVEL },
+	[SETTING_APPROVALS_WAIT] = { "approvals-wait", QUANTITY_DURATION, QUANTITY_DAY_MS, QUANTITY_SECOND_MS, 7 * QUANTITY_DAY_MS, APPROVALS_LEVEL },
 };
 
 bool quantity_setting_parse(const struct quantity_setting *setting, const char *text, uint64_t *out)
@@ -32,6 +36,9 @@ enum err quantity_setting_check(const struct quantity_setting *setting, const ch
 	char min[QUANTITY_TEXT_SIZE], max[QUANTITY_TEXT_SIZE];
 	if (quantity_setting_parse(setting, text, out))
 		return ERR_OK;
+	if (setting->kind == QUANTITY_COUNT)
+		return complain(complaint, ERR_CONFIG, "%s must be " QUANTITY_OFF " or a number from %" PRIu64 " to %" PRIu64 ", not \"%.40s\"", setting->name,
+		                setting->min, setting->max, text);
 	bool is_duration = setting->kind == QUANTITY_DURATION;
 	return complain(complaint, ERR_CONFIG, "%s must be %sa %s from %s to %s (a whole number and %s), not \"%.40s\"", setting->name,
 	                setting->preset ? "" : QUANTITY_OFF " or ", is_duration ? "duration" : "size", quantity_format(setting->kind, setting->min, min),

@@ -1,16 +1,17 @@
-/* Cluster settings whose value is a duration or a size. The directory stores them as text (base/text/quantity.h), from QUANTITY_SETTINGS_LEVEL on. */
+/* Cluster settings whose value is a duration, a size or a count. The directory stores them as text (base/text/quantity.h). */
 #pragma once
 #include "base/err.h"
 #include "base/text/quantity.h"
 
 #define QUANTITY_OFF "off" /* the value 0 */
 
-enum quantity_setting_id { SETTING_KEEP_DESTROYED, SETTING_AUDIT_RETENTION, SETTING_AUDIT_SIZE, QUANTITY_SETTING_COUNT };
+enum quantity_setting_id { SETTING_KEEP_DESTROYED, SETTING_AUDIT_RETENTION, SETTING_AUDIT_SIZE, SETTING_APPROVALS, SETTING_APPROVALS_WAIT, QUANTITY_SETTING_COUNT };
 
 struct quantity_setting {
 	const char *name;
 	enum quantity_kind kind;
 	uint64_t preset, min, max; /* a setting whose preset is 0 can be switched off */
+	uint32_t level;            /* the least at which it can be set */
 };
 extern const struct quantity_setting quantity_settings[QUANTITY_SETTING_COUNT];
 

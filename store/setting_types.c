@@ -10,6 +10,8 @@ static const struct setting_audit member_set = { "member.set", NULL, "duty", SET
 static const struct setting_audit spare_set = { "spare.set", "spare.remove", NULL, SETTING_LABEL_KEY };
 
 static const struct setting_type types[] = {
+	{ SETTING_ACT,         APPROVALS_LEVEL,    &craton__act__descriptor,              &cluster_set },
+	{ SETTING_APPROVER,    APPROVALS_LEVEL,    &craton__approver__descriptor,         &cluster_set },
 	{ SETTING_ANSWERS,     AGREEMENT_LEVEL,    &craton__member_answers__descriptor,   &cluster_set },
 	{ SETTING_BACKUP,      BACKUP_LEVEL,       NULL,                                  &backup_save },
 	{ SETTING_CERTIFICATE, CERTIFICATES_LEVEL, &craton__certificate_info__descriptor, &cluster_set },

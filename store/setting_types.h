@@ -42,6 +42,10 @@
 #define SETTING_REVOKED_NODE_KEYS "revoked-node-keys" /* the key hashes of the last 256 revoked node certificates, as Reply.revoked_keys has them */
 #define SETTING_GUESSES           "guesses."          /* and SLOT.ROLE, where ROLE is "user" or "so": a Guesses */
 
+/* Approvals (approvals.h) */
+#define SETTING_APPROVER "approver." /* and its name: an Approver */
+#define SETTING_ACT      "act."      /* and its id in decimal: an Act */
+
 /* Retention; times are in ms, on its clock (retention.h) */
 #define SETTING_RETENTION_OFFSET "retention-offset" /* u64: that clock minus the log's time, modulo 2^64 */
 #define SETTING_GRACE            "grace"            /* u64 period from before a shortening ‖ u64 its end ‖ u64 earliest expiry after a restore */

@@ -37,6 +37,7 @@
 #define TIME_LEVEL                   3 /* the directory's time follows the leader's clock back, too */
 
 /* The release after 0.3.0 */
+#define APPROVALS_LEVEL              4 /* acts can need the votes of several administrators (store/approvals.h) */
 #define BACKUP_MARK_LEVEL            4 /* the directory knows which changes are in the latest backup (store/backup_mark.h) */
 #define CERTIFICATE_AUTHORS_LEVEL    4 /* entries of certificates have authors, and root can forget them (store/certificates.h) */
 #define KEY_FORMS_LEVEL              4 /* events and entries of certificates know the other forms of a key (wire/encoding/key_forms.h) */

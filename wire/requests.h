@@ -89,6 +89,10 @@
 	X(MEMBER_ADMIT, answer_member_admit, NEEDS_ADMIN | NEEDS_SERVING | NEEDS_REQUEST, audit_member_admit) \
 	X(SPARE_ADMIT, answer_spare_admit, NEEDS_ADMIN | NEEDS_SERVING, audit_spare_admit) \
 	X(SPARE_SET, answer_spare_set, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_spare_set) \
+	/* An administrator: approvals */ \
+	X(APPROVAL_LIST, answer_approval_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED) \
+	X(APPROVAL_VOTE, answer_approval_vote, NEEDS_ADMIN | NEEDS_REQUEST, audit_approval_vote, .level = APPROVALS_LEVEL) \
+	X(APPROVER_SET, answer_approver_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_approver_set, .level = APPROVALS_LEVEL) \
 	/* An administrator: certificates, the audit trail and backups */ \
 	X(TLS_SHOW, answer_tls_show, NEEDS_ADMIN, NOT_AUDITED) \
 	X(TLS_REQUEST, answer_tls_request, NEEDS_ADMIN, audit_tls_request) \

@@ -17,9 +17,12 @@ static const struct quantity_unit duration_units[] = {
 static const struct quantity_unit size_units[] = {
 	{ "GiB", 1U << 30 }, { "MiB", 1U << 20 }, { "KiB", 1U << 10 }, { "", 1 }, { "G", 1U << 30 }, { "M", 1U << 20 }, { "K", 1U << 10 }, { NULL, 0 },
 };
+static const struct quantity_unit count_units[] = { { "", 1 }, { NULL, 0 } };
 
 static const struct quantity_unit *get_units(enum quantity_kind kind)
 {
+	if (kind == QUANTITY_COUNT)
+		return count_units;
 	return kind == QUANTITY_DURATION ? duration_units : size_units;
 }
 

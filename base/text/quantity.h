@@ -1,4 +1,4 @@
-/* Durations and sizes as an administrator writes them: a whole number and a unit, such as 7d, 36h or 256MiB. */
+/* Durations, sizes and counts as an administrator writes them: a whole number and a unit, such as 7d, 36h or 256MiB. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,6 +11,7 @@
 enum quantity_kind {
 	QUANTITY_DURATION, /* in ms; units s, m, h, d, w, of which one is required */
 	QUANTITY_SIZE,     /* in bytes; units K or KiB, M or MiB, G or GiB, or none */
+	QUANTITY_COUNT,    /* no unit */
 };
 
 /* False for any other text, and above QUANTITY_MAX. */

@@ -121,7 +121,7 @@ static CK_RV set_quantity(struct context *context, const struct quantity_setting
 	uint64_t value;
 	if (quantity_setting_check(setting, given, &value, &complaint) != ERR_OK)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s", complaint.text);
-	return commit_setting(context, setting->name, quantity_setting_format(setting, value, text), QUANTITY_SETTINGS_LEVEL);
+	return commit_setting(context, setting->name, quantity_setting_format(setting, value, text), setting->level);
 }
 
 CK_RV answer_cluster_set(struct context *context)

@@ -13,6 +13,7 @@
 #include "node/request/context.h"
 #include "node/request/ticket_keys.h"
 #include "status/findings.h"
+#include "store/approvals.h"
 #include "store/backup_mark.h"
 #include "store/destroyed.h"
 #include "store/certificates.h"
@@ -245,6 +246,19 @@ static bool add_grace(struct node *node, Craton__Status *body)
 	return body->grace && directory_grace_status(node->directory, body->grace) == ERR_OK;
 }
 
+/* The role `backup` and the status page get this too, so the acts lose their words. */
+static bool add_approvals(struct node *node, Craton__Status *body)
+{
+	if (directory_level(node->directory) < APPROVALS_LEVEL)
+		return true;
+	if (approvals_read(node->directory, clock_wall_ms(), &body->approvals) != ERR_OK)
+		return false;
+	for (size_t i = 0; i < body->approvals->n_acts; i++)
+		if (body->approvals->acts[i]->words[0])
+			body->approvals->acts[i]->words[0] = '\0';
+	return true;
+}
+
 static bool add_due_certificates(struct node *node, Craton__Status *body)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
@@ -268,7 +282,7 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	    add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
 	    trail_describe(node, body) == ERR_OK &&
 	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body) && add_due_certificates(node, body) &&
-	    add_grace(node, body))
+	    add_grace(node, body) && add_approvals(node, body))
 		return body;
 	craton__status__free_unpacked(body, NULL);
 	return NULL;

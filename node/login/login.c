@@ -79,7 +79,7 @@ static CK_RV check_with_count_of_all(struct context *context, const struct shown
 {
 	struct node *node = context->node;
 	const struct pin_record *record = record_of(slot, shown->role);
-	struct pin_about about = { slot->serial, shown->role };
+	struct pin_about about = { .serial = slot->serial, .role = shown->role };
 	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot, shown->role);
 	if (record->failures + uncounted >= LOGIN_FAILURES_MAX)
 		return CKR_PIN_LOCKED;
@@ -96,7 +96,7 @@ static CK_RV check_with_count_of_all(struct context *context, const struct shown
 static CK_RV check_with_count_of_client(struct context *context, const struct shown_pin *shown, const struct slot_record *slot,
                                         struct guess *guess)
 {
-	struct pin_about about = { slot->serial, shown->role };
+	struct pin_about about = { .serial = slot->serial, .role = shown->role };
 	CK_RV rv = guess_begin(guess, context, slot->slot, shown->role);
 	if (rv != CKR_OK)
 		return rv;

@@ -1,4 +1,5 @@
 #include "node/login/pin.h"
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,6 +19,17 @@ static void pin_parts(struct pin_parts *parts, const struct pin_about *about, co
 	parts->list[1] = (struct bytes){ about->serial, strlen(about->serial) };
 	parts->list[2] = (struct bytes){ &parts->role, 1 };
 	parts->list[3] = (struct bytes){ pin, size };
+}
+
+static void make_salt(const struct pin_about *about, uint8_t salt[16])
+{
+	uint64_t generation = htobe64(about->generation);
+	uint8_t hash[SHA256_SIZE];
+	if (about->generation)
+		sha256((struct bytes[]){ { about->serial, strlen(about->serial) }, { &generation, sizeof generation } }, 2, hash);
+	else
+		random_bytes(hash, sizeof hash);
+	memcpy(salt, hash, 16);
 }
 
 bool pin_size_ok(size_t size)
@@ -41,7 +53,7 @@ CK_RV pin_verifier_make(struct domain *domain, const struct pin_about *about, co
 	out->mac = (ProtobufCBinaryData){ SHA256_SIZE, malloc(SHA256_SIZE) };
 	CK_RV rv = out->salt.data && out->mac.data ? CKR_OK : CKR_HOST_MEMORY;
 	if (rv == CKR_OK) {
-		random_bytes(out->salt.data, out->salt.len);
+		make_salt(about, out->salt.data);
 		pin_parts(&parts, about, out->salt.data, pin, size);
 		rv = domain_mac(domain, PURPOSE, parts.list, 4, out->mac.data);
 	}

@@ -10,6 +10,7 @@
 struct pin_about {
 	const char *serial;      /* of the slot */
 	Craton__Role role;
+	uint64_t generation;     /* if not 0: the salt follows from it and the serial, so that an approved reset is repeated with the same verifier */
 };
 
 bool pin_size_ok(size_t size);

@@ -20,7 +20,7 @@ static CK_RV commit_token(struct context *context, const struct id *key, const s
                           struct request_record *record)
 {
 	const Craton__InitToken *body = context->request->init_token;
-	struct pin_about about = { slot->serial, CRATON__ROLE__ROLE_SO };
+	struct pin_about about = { .serial = slot->serial, .role = CRATON__ROLE__ROLE_SO };
 	Craton__TokenInitialised change = CRATON__TOKEN_INITIALISED__INIT;
 	Craton__PinVerifier pin;
 	Craton__Event event = EVENT_OF(TOKEN_INITIALISED, token_initialised, &change);
@@ -95,10 +95,12 @@ static CK_RV set_pin(struct context *context, const struct slot_record *slot, Cr
                      const ProtobufCBinaryData *new_pin, bool by_so, struct request_record *record)
 {
 	struct id key = change_key(slot->slot, &context->request->request_id, 0);
-	struct pin_about about = { slot->serial, role };
+	struct pin_about about = { .serial = slot->serial, .role = role };
 	Craton__PinSet change = CRATON__PIN_SET__INIT;
 	Craton__PinVerifier pin;
 	Craton__Event event = EVENT_OF(PIN_SET, pin_set, &change);
+	change.by_administrator = by_so && context->request->body_case == BODY(SLOT_PIN) && directory_level(context->node->directory) >= APPROVALS_LEVEL;
+	about.generation = change.by_administrator ? slot->generation : 0;
 	CK_RV rv = pin_verifier_make(context->node->domain, &about, new_pin->data, new_pin->len, &pin);
 	if (rv != CKR_OK)
 		return context_check_rv(context, rv);

@@ -29,7 +29,7 @@ static CK_RV created_slot(struct context *context, const struct request_record *
 static CK_RV make_verifiers(struct context *context, const char *serial, Craton__PinVerifier *so, Craton__PinVerifier *user)
 {
 	const Craton__SlotCreate *body = context->request->slot_create;
-	struct pin_about so_about = { serial, CRATON__ROLE__ROLE_SO }, user_about = { serial, CRATON__ROLE__ROLE_USER };
+	struct pin_about so_about = { .serial = serial, .role = CRATON__ROLE__ROLE_SO }, user_about = { .serial = serial, .role = CRATON__ROLE__ROLE_USER };
 	struct domain *domain = context->node->domain;
 	CK_RV rv = pin_verifier_make(domain, &so_about, body->so_pin.data, body->so_pin.len, so);
 	if (rv == CKR_OK && body->user_pin.len)

@@ -2,6 +2,7 @@
 #include "base/crypto/digest.h"
 #include "node/propose.h"
 #include "node/request/source.h"
+#include "store/approvals.h"
 #include "store/audit.h"
 #include "store/certificates.h"
 #include <stdlib.h>
@@ -32,9 +33,33 @@ struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id,
 	return derive("object", slot, request_id, (struct bytes){ &ordinal, 1 });
 }
 
+/* Any administrator's event can have these outcomes. The first fault stands, so no handler has to know them. */
+static void explain_approval(struct context *context, const struct request_record *record)
+{
+	if (record->outcome == OUTCOME_WAITS) {
+		context->reply->waiting_act = record->slot;
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "act %u waits for approval: have approvers run `craton approve %u`, then repeat this command",
+		             record->slot, record->slot);
+	} else if (record->outcome == OUTCOME_TOO_MANY_ACTS) {
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "this needs approval, and too many acts wait already (%d of each administrator, and %d of all "
+		             "who are not approvers); list them with `craton approve`, and withdraw one", ACTS_OF_ASKER_MAX, ACTS_OF_OTHERS_MAX);
+	} else if (record->outcome == OUTCOME_TOO_FEW_APPROVERS) {
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "there would be fewer approvers than an act needs votes; first add one with `craton approver add`, "
+		             "or choose a lower number with `craton cluster set approvals`");
+	}
+}
+
+static enum err read_record(struct context *context, const struct id *key, struct request_record *out)
+{
+	enum err err = directory_request(context->node->directory, key, out);
+	if (err == ERR_OK)
+		explain_approval(context, out);
+	return err;
+}
+
 bool change_is_known(struct context *context, const struct id *key, struct request_record *out)
 {
-	return directory_request(context->node->directory, key, out) == ERR_OK;
+	return read_record(context, key, out) == ERR_OK;
 }
 
 CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv, struct request_record *out)
@@ -109,7 +134,7 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 	if (err == ERR_TOO_BIG || err == ERR_NO_MEMORY)
 		return err == ERR_TOO_BIG ? CKR_DEVICE_MEMORY : CKR_HOST_MEMORY;
 	if (err == ERR_OK)
-		err = directory_request(node->directory, key, out);
+		err = read_record(context, key, out);
 	if (err == ERR_OK && audit_is_recorded(dated.source, out->outcome))
 		context->has_proposed = true;
 	return context_fail_err(context, err, "changing the directory");
@@ -146,6 +171,9 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 	case OUTCOME_STALE:
 	case OUTCOME_CONFLICT:
 	case OUTCOME_MALFORMED:
+	case OUTCOME_WAITS:
+	case OUTCOME_TOO_MANY_ACTS:
+	case OUTCOME_TOO_FEW_APPROVERS:
 		break;
 	}
 	return CKR_FUNCTION_FAILED;

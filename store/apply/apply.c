@@ -5,6 +5,7 @@
 #include "base/log/log.h"
 #include "store/apply/audit_trail.h"
 #include "store/apply/event.h"
+#include "store/approval/approval_private.h"
 #include "store/backup_mark.h"
 #include "store/parts.h"
 #include "store/retention.h"
@@ -32,7 +33,7 @@ static enum err apply_and_record(struct directory *directory, const Craton__Even
 	if (!kind || kind->revocation == EVENT_MAY_REVOKE)
 		directory->revoked = record->index;
 	audit_begin_entry(directory, record->index);
-	enum err err = kind ? audit_apply_event(directory, kind, event, record) : ERR_OK;
+	enum err err = kind ? approvals_apply_event(directory, kind, event, record) : ERR_OK;
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = backup_mark_note_event(directory, event);
 	return err == ERR_OK ? audit_prune_chains(directory, event->disk) : err;

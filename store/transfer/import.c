@@ -77,6 +77,8 @@ static bool is_setting_well_formed(const struct directory_import *import, const 
 	size_t size = strlen(name);
 	if (size == 0 || size > SETTING_NAME_MAX || value->size > SETTING_SIZE_MAX || !certificates_setting_is_well_formed(name, value))
 		return false;
+	if (setting_is_of_type(name, SETTING_ACT) || setting_is_of_type(name, SETTING_APPROVER))
+		return approvals_setting_is_well_formed(name, value);
 	if (strcmp(name, SETTING_LEVEL) == 0)
 		return level_parse(value, &level) && level <= LEVEL_KNOWN;
 	if (strcmp(name, SETTING_ERA) == 0)

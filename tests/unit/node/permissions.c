@@ -89,6 +89,9 @@ static const struct permission {
 	{ "certificate_list", ADMIN | CURRENT },
 	{ "certificate_revoke", ADMIN_MUTATION | CURRENT },
 	{ "spare_set", ADMIN_MUTATION | CURRENT },
+	{ "approval_list", ADMIN | CURRENT },
+	{ "approval_vote", ADMIN_MUTATION },
+	{ "approver_set", ADMIN_MUTATION },
 };
 #define PERMISSION_COUNT (sizeof permissions / sizeof *permissions)
 

@@ -2,7 +2,7 @@
 #include "node/login/pin.h"
 #include "tests/unit/node/pin_asks.h"
 
-static const struct pin_about about = { "0123456789abcdef", USER };
+static const struct pin_about about = { .serial = "0123456789abcdef", .role = USER };
 
 static struct pin_record make_record(const void *pin, size_t size)
 {
@@ -40,8 +40,8 @@ static void every_byte_of_pin_salt_and_mac_counts(void)
 static void verifier_is_bound_to_its_slot_and_role(void)
 {
 	struct pin_record record = make_record("1234", 4);
-	CU_ASSERT_EQUAL(pin_check(house.node->domain, &(struct pin_about){ "0123456789abcdee", USER }, &record, "1234", 4), CKR_PIN_INCORRECT);
-	CU_ASSERT_EQUAL(pin_check(house.node->domain, &(struct pin_about){ about.serial, SO }, &record, "1234", 4), CKR_PIN_INCORRECT);
+	CU_ASSERT_EQUAL(pin_check(house.node->domain, &(struct pin_about){ .serial = "0123456789abcdee", .role = USER }, &record, "1234", 4), CKR_PIN_INCORRECT);
+	CU_ASSERT_EQUAL(pin_check(house.node->domain, &(struct pin_about){ .serial = about.serial, .role = SO }, &record, "1234", 4), CKR_PIN_INCORRECT);
 }
 
 static void equal_pins_have_different_verifiers(void)

@@ -1,0 +1,42 @@
+#include "node/request/approval.h"
+#include "node/request/change.h"
+#include "node/request/contact.h"
+#include "store/quantity_setting.h"
+
+/* A node that is out of contact goes by the setting that it has. Each attempt has a key of its own, so a replayed request id cannot use one approval twice. */
+static CK_RV begin_act(struct context *context, const char *words, Craton__ActBegun *act)
+{
+	struct node *node = context->node;
+	Craton__Event event = EVENT_OF(ACT_BEGUN, act_begun, act);
+	struct id key = id_random();
+	struct request_record record;
+	uint64_t required = 0;
+	bool is_current = contact_confirm(context);
+	enum err err = directory_quantity(node->directory, SETTING_APPROVALS, &required);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the setting approvals");
+	if (!required) {
+		context_clear_fault(context);
+		return CKR_OK;
+	}
+	if (!is_current)
+		return CKR_FUNCTION_FAILED;
+	act->words = (char *)(uintptr_t)words; /* packing only reads it */
+	event.level = APPROVALS_LEVEL;
+	CK_RV rv = change_commit(context, &key, &event, context->deadline, &record);
+	return rv == CKR_OK ? change_rv(&record, CKR_FUNCTION_FAILED) : rv;
+}
+
+CK_RV approval_take(struct context *context, const char *act, bool is_for_each_node)
+{
+	Craton__ActBegun begun = CRATON__ACT_BEGUN__INIT;
+	begun.is_for_each_node = is_for_each_node;
+	return begin_act(context, act, &begun);
+}
+
+CK_RV approval_take_for_spare(struct context *context, const char *act, Craton__SpareToken *spare)
+{
+	Craton__ActBegun begun = CRATON__ACT_BEGUN__INIT;
+	begun.spare = spare;
+	return begin_act(context, act, &begun);
+}

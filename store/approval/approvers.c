@@ -1,0 +1,122 @@
+/* Approvers are added, removed and renewed. */
+#include "store/approval/approval_private.h"
+#include "store/parts.h"
+#include "wire/transport/identity.h"
+#include <string.h>
+
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
+
+static bool is_name(const char *name)
+{
+	size_t size = strlen(name);
+	return size > 0 && size <= APPROVER_NAME_MAX && strspn(name, NAME_CHARACTERS) == size;
+}
+
+bool approver_set_is_well_formed(const Craton__ApproverSet *set)
+{
+	const Craton__Approver *approver = set->approver;
+	struct identity identity;
+	if (!approver)
+		return false;
+	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE)
+		return is_name(approver->name);
+	if (!approver->certificate || approver->certificate->key.len != SHA256_SIZE)
+		return false;
+	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_RENEW)
+		return true;
+	return set->change == CRATON__APPROVER_CHANGE__APPROVER_ADD && is_name(approver->name) &&
+	       identity_parse_short(&identity, approver->certificate->identity) && identity.kind == IDENTITY_ADMIN;
+}
+
+/* The approver that the event is about, as it is now; NULL if there is none. */
+static const Craton__Approver *find_subject(const Craton__Approvals *state, const Craton__Event *event)
+{
+	if (event->approver_set->change == CRATON__APPROVER_CHANGE__APPROVER_RENEW)
+		return approvals_find_actor(state, event->actor);
+	return approvals_find_name(state, event->approver_set->approver->name);
+}
+
+enum outcome approver_judge_change(const Craton__Approvals *state, const Craton__Event *event)
+{
+	const Craton__ApproverSet *set = event->approver_set;
+	if (!approver_set_is_well_formed(set))
+		return OUTCOME_MALFORMED;
+	const Craton__Approver *subject = find_subject(state, event);
+	bool is_added = set->change == CRATON__APPROVER_CHANGE__APPROVER_ADD;
+	if (!is_added && !subject)
+		return OUTCOME_NOT_FOUND;
+	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE)
+		return OUTCOME_DONE;
+	for (size_t i = 0; i < state->n_approvers; i++) {
+		const Craton__Approver *other = state->approvers[i];
+		if (other != subject && approval_key_equal(&other->certificate->key, &set->approver->certificate->key))
+			return OUTCOME_CONFLICT;
+		if (is_added && (other == subject || strcmp(other->certificate->identity, set->approver->certificate->identity) == 0))
+			return OUTCOME_CONFLICT;
+	}
+	return is_added && state->n_approvers >= APPROVERS_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
+}
+
+/* Else an approver could gain ever more places for acts by renewing. */
+static enum err drop_acts_of(struct directory *directory, const Craton__Approvals *state, const ProtobufCBinaryData *key)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < state->n_acts; i++)
+		if (approval_key_equal(&state->acts[i]->asker->key, key))
+			err = table_act_write(directory, state->acts[i]->id, NULL);
+	return err;
+}
+
+/* OUTCOME_LOCKED: the new key is revoked. */
+static enum err change_approver(struct directory *directory, const Craton__Approvals *state, const Craton__Event *event, struct request_record *record)
+{
+	const Craton__ApproverSet *set = event->approver_set;
+	const Craton__Approver *subject = find_subject(state, event), *named = subject ? subject : set->approver;
+	Craton__Approver approver = CRATON__APPROVER__INIT;
+	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
+	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE)
+		return table_approver_write(directory, named->name, NULL);
+	Craton__CertificateInfo certificate = *set->approver->certificate;
+	certificate.identity = named->certificate->identity;
+	approver.name = named->name;
+	approver.certificate = &certificate;
+	enum err err = certificates_judge_entry(&directory->writer, &certificate, &revocation);
+	if (revocation != CRATON__REVOCATION__NOT_REVOKED) {
+		record->outcome = OUTCOME_LOCKED;
+		return err;
+	}
+	if (err == ERR_OK && subject)
+		err = drop_acts_of(directory, state, &subject->certificate->key);
+	return err == ERR_OK ? table_approver_write(directory, approver.name, &approver) : err;
+}
+
+static enum err record_change(struct directory *directory, const Craton__Approvals *state, const Craton__Event *event)
+{
+	static const char *const actions[] = { "approver.add", "approver.remove", "approver.renew" };
+	const Craton__ApproverSet *set = event->approver_set;
+	const Craton__Approver *subject = find_subject(state, event), *named = subject ? subject : set->approver;
+	const Craton__Approver *with_key = set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE ? named : set->approver;
+	struct audit_detail detail;
+	audit_detail_begin(&detail);
+	audit_detail_add(&detail, "identity=%s", named->certificate->identity);
+	audit_detail_add_hex(&detail, " key=", with_key->certificate->key.data, with_key->certificate->key.len);
+	return audit_append_change(directory, &(struct audit_change){ .action = actions[set->change], .label = named->name, .detail = detail.text });
+}
+
+static enum err apply_approver_set(struct directory *directory, const Craton__Event *event, struct request_record *record)
+{
+	Craton__Approvals *state = NULL;
+	if (directory->level < APPROVALS_LEVEL)
+		return ERR_OK;
+	enum err err = approvals_load(&directory->writer, &state);
+	if (err == ERR_OK)
+		record->outcome = approver_judge_change(state, event);
+	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
+		err = change_approver(directory, state, event, record);
+	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
+		err = record_change(directory, state, event);
+	craton__approvals__free_unpacked(state, NULL);
+	return err;
+}
+
+const struct event_kind event_approver_set = { apply_approver_set, NULL, NULL, EVENT_REVOKES_NOTHING };
