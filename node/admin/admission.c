@@ -1,11 +1,13 @@
 /* Handlers for craton member add | admit and craton spare admit. The node that gets the request is the sponsor (node/enrol/sponsor.h). */
 #include "base/crypto/join_code.h"
 #include "base/log/log_text.h"
+#include "base/text/format.h"
 #include "node/enrol/sponsor.h"
 #include "node/reconcile/member.h"
 #include "node/request/audit.h"
-#include "node/request/context.h"
+#include "node/request/contact.h"
 #include "node/request/source.h"
+#include "node/usage/usage.h"
 #include "wire/transport/tls_group.h"
 #include <stdio.h>
 #include <string.h>
@@ -28,6 +30,57 @@ static char *copy_lower_level(const struct node *node, const struct enrol_reques
 	return strdup(request->level < domain_level(node->domain) ? domain_level_name(request->level) : "");
 }
 
+/* ---- the steps between the token's consent and the sending */
+
+#define EXPORT_ACT "export the domain keys"
+
+struct export {
+	const char *name;
+	const struct enrol_request *request; /* NULL: the recipient's token has the domain keys */
+	const struct sponsor_call *call;     /* NULL: the recipient is a spare token */
+};
+
+/* The reply without a majority. A new member needs one anyway, so its command goes on waiting. `member` may be NULL. */
+static Craton__Fault choose_fault(const Craton__Member *member)
+{
+	return member && member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED ? CRATON__FAULT__FAULT_NO_MAJORITY : CRATON__FAULT__FAULT_REFUSED;
+}
+
+static struct hex_text format_tls_key(const struct sponsor_call *call)
+{
+	return hex_format(call->introduction.key.hashes[0], SHA256_SIZE);
+}
+
+static CK_RV record_export(struct context *context, const struct export *export)
+{
+	char detail[LOG_TEXT_SIZE];
+	CK_RV rv = CKR_OK;
+	if (export->request) {
+		snprintf(detail, sizeof detail, "fingerprint=%s", hex_format(export->request->fingerprint, SHA256_SIZE).text);
+		rv = audit_record_first(context, CRATON__FAULT__FAULT_REFUSED, "token.admit", export->name, detail);
+	}
+	if (rv != CKR_OK || !export->call || !export->call->code)
+		return rv;
+	snprintf(detail, sizeof detail, "key_hash=%s address=%s", format_tls_key(export->call).text, export->call->member->address);
+	return audit_record_first(context, CRATON__FAULT__FAULT_REFUSED, "member.secret", export->name, detail);
+}
+
+/* For root the record on this node's disk is enough. Other callers may have been revoked while the token worked, so their check comes last. */
+static CK_RV permit_export(struct context *context, const struct export *export)
+{
+	Craton__Fault fault = choose_fault(export->call ? export->call->member : NULL);
+	bool is_root = context->client->identity.kind == IDENTITY_LOCAL_USER;
+	if (is_root && !contact_catch_up(context))
+		return record_export(context, export);
+	CK_RV rv = record_export(context, export);
+	if (rv != CKR_OK)
+		return rv;
+	enum err err = usage_flush(context->node->usage, context->deadline);
+	if (err != ERR_OK && !is_root)
+		return context_fail(context, fault, "the audit record cannot be committed (%s), so nothing was sent; see craton status", err_name(err));
+	return contact_confirm_caller(context, fault, EXPORT_ACT);
+}
+
 /* ---- members */
 
 /* The leader may have added the member a moment ago, so this node catches up before it misses one. Without a majority it judges by what it has. */
@@ -42,7 +95,7 @@ static enum err read_members(struct context *context, const char *name, struct m
 	return membership_look(node, state);
 }
 
-/* NULL with a fault. */
+/* NULL with a fault, also for a caller that may not export the domain keys now. */
 static Craton__Member *find_member(struct context *context, const char *name)
 {
 	struct membership_state state;
@@ -58,7 +111,10 @@ static Craton__Member *find_member(struct context *context, const char *name)
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the cluster has no member %.64s: craton member add %.64s --address HOST:PORT", name, name);
 	else if (!member)
 		context_fail_err(context, ERR_NO_MEMORY, "reading the members' records");
-	return member;
+	else if (contact_confirm_caller(context, choose_fault(member), EXPORT_ACT) == CKR_OK)
+		return member;
+	craton__member__free_unpacked(member, NULL);
+	return NULL;
 }
 
 CK_RV answer_member_probe(struct context *context)
@@ -201,7 +257,13 @@ static CK_RV admit_host(struct admission *admission)
 	if (!call->code && !secret_equal(body->transport_key.data, body->transport_key.len, call->request.fingerprint, SHA256_SIZE))
 		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s has another transport key than before: its command was repeated. "
 		                    "Compare the fingerprint again", body->name);
-	enum err err = sponsor_call_admit(call, &terms, &(struct bytes){ body->certificate.data, body->certificate.len }, &why);
+	enum err err = sponsor_call_prepare(call, &terms, &(struct bytes){ body->certificate.data, body->certificate.len }, &why);
+	if (err != ERR_OK)
+		return fail_request(context, err, &why);
+	CK_RV rv = permit_export(context, &(struct export){ call->member->name, call->reply.is_enrolled ? NULL : &call->request, call });
+	if (rv != CKR_OK)
+		return rv;
+	err = sponsor_call_send(call, context->deadline, &why);
 	return err == ERR_OK ? CKR_OK : fail_request(context, err, &why);
 }
 
@@ -230,22 +292,12 @@ CK_RV answer_member_admit(struct context *context)
 	return rv;
 }
 
-static void note_admission(const struct audit *audit, const char *action, const char *name, const char *fingerprint)
-{
-	char detail[LOG_TEXT_SIZE];
-	snprintf(detail, sizeof detail, "fingerprint=%s", fingerprint);
-	audit_note_change(audit, action, name, detail);
-}
-
-/* The token gets the domain keys before the cluster agrees on its member, so they are out even if the majority is missing. */
 void audit_member_admit(struct audit *audit)
 {
 	const Craton__MemberAdmit *body = audit->request->member_admit;
 	char fingerprint[2 * SHA256_SIZE + 1];
 	audit_format_hex(fingerprint, sizeof fingerprint, &body->transport_key);
 	log_audit(audit, "admit member token name=%s fingerprint=%s accept_level=%s", body->name, fingerprint, body->accept_level);
-	audit->may_be_done = audit->reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY;
-	note_admission(audit, "token.admit", body->name, fingerprint);
 }
 
 /* ---- spare tokens */
@@ -265,17 +317,19 @@ static bool describe_spare(struct node *node, const struct enrol_request *reques
 	       wire_set_bytes(&reply->transport_key, request->fingerprint, SHA256_SIZE);
 }
 
-static enum err answer_spare(struct context *context, const struct enrol_request *request, Craton__SpareAdmitReply *reply, struct complaint *why)
+static CK_RV answer_spare(struct context *context, const struct enrol_request *request, Craton__SpareAdmitReply *reply)
 {
 	const Craton__SpareAdmit *body = context->request->spare_admit;
 	const struct sponsor_terms terms = { { body->so_pin.data, body->so_pin.len }, body->accept_level, context->deadline };
+	struct complaint why = { "" };
 	struct buf answer;
 	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
-	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, why);
-	if (err == ERR_OK && !wire_set_bytes(&reply->answer, answer.data, answer.size))
-		err = ERR_NO_MEMORY;
+	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, &why);
+	CK_RV rv = err == ERR_OK ? permit_export(context, &(struct export){ request->name, request, NULL }) : fail_request(context, err, &why);
+	if (rv == CKR_OK && !wire_set_bytes(&reply->answer, answer.data, answer.size))
+		rv = CKR_HOST_MEMORY;
 	buf_finish(&answer);
-	return err;
+	return rv;
 }
 
 CK_RV answer_spare_admit(struct context *context)
@@ -291,21 +345,21 @@ CK_RV answer_spare_admit(struct context *context)
 		err = complain(&why, ERR_REFUSED, "this request is a node's, not a spare token's: use craton member admit");
 	if (err == ERR_OK && !describe_spare(context->node, &request, reply))
 		err = ERR_NO_MEMORY;
-	if (err == ERR_OK && body->so_pin.len)
-		err = answer_spare(context, &request, reply, &why);
-	return err == ERR_OK ? CKR_OK : fail_request(context, err, &why);
+	CK_RV rv = err == ERR_OK ? contact_confirm_caller(context, CRATON__FAULT__FAULT_REFUSED, EXPORT_ACT) : fail_request(context, err, &why);
+	return rv == CKR_OK && body->so_pin.len ? answer_spare(context, &request, reply) : rv;
 }
 
 /* Without a PIN the request only asks for the fingerprint. */
 void audit_spare_admit(struct audit *audit)
 {
 	const Craton__SpareAdmitReply *spare = audit->reply->body_case == CRATON__REPLY__BODY_SPARE_ADMIT ? audit->reply->spare_admit : NULL;
-	char fingerprint[2 * SHA256_SIZE + 1] = "";
+	char fingerprint[2 * SHA256_SIZE + 1] = "", detail[LOG_TEXT_SIZE];
 	if (audit->result == AUDIT_OK && spare && !spare->answer.len)
 		return;
 	if (spare)
 		audit_format_hex(fingerprint, sizeof fingerprint, &spare->transport_key);
 	const char *name = spare && spare->token && spare->token->name ? spare->token->name : "";
 	log_audit(audit, "admit spare token name=%s fingerprint=%s accept_level=%s", name, fingerprint, audit->request->spare_admit->accept_level);
-	note_admission(audit, "spare.admit", name, fingerprint);
+	snprintf(detail, sizeof detail, "fingerprint=%s", fingerprint);
+	audit_note_change(audit, "spare.admit", name, detail);
 }

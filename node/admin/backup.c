@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define BACKUP_ACT "save the backup"
 #define CLOCKS_APART_MS (60 * 60 * 1000ll) /* of nodes, at most */
 
 static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, struct id *id)
@@ -44,6 +45,8 @@ static CK_RV begin(struct context *context, const struct id *id)
 		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the node's state is \"%s\", and a backup needs a working token; see craton status",
 		                    node_state_name(state));
 	CK_RV rv = catch_up(context);
+	if (rv == CKR_OK)
+		rv = contact_heed_minority(context, CRATON__FAULT__FAULT_REFUSED, BACKUP_ACT);
 	if (rv == CKR_OK && request->is_follower)
 		rv = followers_record(context);
 	if (rv != CKR_OK || backups_add(context->node->backups, id, request->format_max, request->is_follower) == ERR_OK)
@@ -105,6 +108,16 @@ void audit_backup_begin(struct audit *audit)
 	audit_note_change(audit, "backup.begin", id, NULL);
 }
 
+/* Once for each connection: audit_backup_read remembers the backup. After a failure the command turns to another member. */
+static CK_RV record_download(struct context *context, const ProtobufCBinaryData *backup)
+{
+	char id[ID_TEXT_SIZE];
+	audit_format_hex(id, sizeof id, backup);
+	if (strcmp(id, context->client->backup_read) == 0 || directory_level(context->node->directory) < AUDIT_LEVEL)
+		return CKR_OK;
+	return audit_record_first(context, CRATON__FAULT__FAULT_NOT_SERVING, "backup.read", id, NULL);
+}
+
 CK_RV answer_backup_read(struct context *context)
 {
 	const Craton__BackupRead *request = context->request->backup_read;
@@ -113,7 +126,7 @@ CK_RV answer_backup_read(struct context *context)
 	struct id id;
 	if (!body)
 		return CKR_HOST_MEMORY;
-	if (!read_id(context, &request->id, &id))
+	if (!read_id(context, &request->id, &id) || contact_heed_minority(context, CRATON__FAULT__FAULT_NO_MAJORITY, BACKUP_ACT) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
 	if (request->is_follower && followers_record(context) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
@@ -124,7 +137,10 @@ CK_RV answer_backup_read(struct context *context)
 	if (err == ERR_NOT_FOUND)
 		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT, "this node has no such backup: it has expired, or the node was "
 		                    "restarted; repeat craton backup save");
-	return context_fail_err(context, err, "reading the backup");
+	CK_RV rv = err == ERR_OK && !request->is_follower ? record_download(context, &request->id) : context_fail_err(context, err, "reading the backup");
+	if (rv != CKR_OK)
+		body->data.len = 0; /* a reply with a fault is sent with its body */
+	return rv;
 }
 
 void audit_backup_read(struct audit *audit)
@@ -134,7 +150,6 @@ void audit_backup_read(struct audit *audit)
 	if (is_covered(audit, request->is_follower) || !claim_backup_line(audit, &request->id, id, audit->client->backup_read))
 		return;
 	log_audit(audit, "download backup backup=%s", id);
-	audit_note_change(audit, "backup.read", id, NULL);
 }
 
 /* The log index of the client's file; 0: unknown, or of another era. Earlier releases do not send it. Their file may be older than this node's backup of

@@ -1,8 +1,9 @@
-/* Handlers for this node's own certificate and authorities: `craton certificate renew` and `craton authority`. They need no majority and no token. */
+/* Handlers for this node's own certificate and authorities: `craton certificate renew` and `craton authority`. They need no token, and under
+ * `minority = serve` no majority. */
 #include "base/crypto/digest.h"
 #include "base/log/log_text.h"
 #include "node/request/audit.h"
-#include "node/request/context.h"
+#include "node/request/contact.h"
 #include "node/tls/client_chains.h"
 #include "node/tls/tls_watch.h"
 #include "wire/transport/pem.h"
@@ -17,6 +18,11 @@ static struct bytes view_text(const char *text)
 static CK_RV refuse_unless_ok(struct context *context, enum err err, const struct complaint *complaint)
 {
 	return err == ERR_OK ? CKR_OK : context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", complaint->text);
+}
+
+static CK_RV check_contact(struct context *context)
+{
+	return contact_heed_minority(context, CRATON__FAULT__FAULT_REFUSED, "make the change");
 }
 
 /* Finishes `text`. NULL without memory. */
@@ -56,6 +62,8 @@ CK_RV answer_tls_request(struct context *context)
 {
 	struct complaint complaint = { "" };
 	struct buf request;
+	if (check_contact(context) != CKR_OK)
+		return CKR_FUNCTION_FAILED;
 	buf_init(&request, TLS_PEM_SIZE_MAX);
 	enum err err = tls_watch_make_request(context->node->tls_watch, &request, &complaint);
 	Craton__TlsState *state = err == ERR_OK ? REPLY_BODY(context->reply, TLS_STATE, tls_state) : NULL;
@@ -74,49 +82,89 @@ void audit_tls_request(struct audit *audit)
 CK_RV answer_tls_install(struct context *context)
 {
 	struct complaint complaint = { "" };
+	if (check_contact(context) != CKR_OK)
+		return CKR_FUNCTION_FAILED;
 	enum err err = tls_watch_install(context->node->tls_watch, view_text(context->request->tls_install->chain), &complaint);
 	return err == ERR_OK ? context_set_done(context) : refuse_unless_ok(context, err, &complaint);
 }
 
-/* The first certificate of a text in PEM form. */
-static void record_certificate(const struct audit *audit, const char *action, const char *change, const char *pem)
+/* NULL if the text has none. */
+static pki_certificates *read_certificates(const char *pem)
 {
-	STACK_OF(X509) *certificates = NULL;
-	struct certificate_summary summary = { .serial_size = 0 };
+	pki_certificates *certificates = NULL;
 	struct complaint ignored;
-	char detail[LOG_TEXT_SIZE];
-	if (audit->result != AUDIT_OK)
-		return;
-	if (pem_read_certificates((struct bytes){ pem, strlen(pem) }, "", digest_context(), &certificates, &ignored) == ERR_OK)
-		certificate_summarise(sk_X509_value(certificates, 0), &summary);
-	pem_free_certificates(certificates);
+	return pem_read_certificates(view_text(pem), "", digest_context(), &certificates, &ignored) == ERR_OK ? certificates : NULL;
+}
+
+static void write_detail(X509 *certificate, const char *prefix, char detail[LOG_TEXT_SIZE])
+{
+	struct certificate_summary summary = { .serial_size = 0 };
+	if (certificate)
+		certificate_summarise(certificate, &summary);
 	Craton__CertificateInfo info = certificate_summary_message(&summary);
 	struct certificate_facts facts = audit_format_certificate(&info);
-	snprintf(detail, sizeof detail, "%sserial=%s key_hash=%s", change, facts.serial, facts.key);
-	audit_note_change(audit, action, audit->node->config->name, detail);
+	snprintf(detail, LOG_TEXT_SIZE, "%sserial=%s key_hash=%s", prefix, facts.serial, facts.key);
 }
 
 void audit_tls_install(struct audit *audit)
 {
+	char detail[LOG_TEXT_SIZE];
+	pki_certificates *chain = audit->result == AUDIT_OK ? read_certificates(audit->request->tls_install->chain) : NULL;
 	log_audit(audit, "install node certificate");
-	record_certificate(audit, "tls.install", "", audit->request->tls_install->chain);
+	write_detail(sk_X509_value(chain, 0), "", detail);
+	audit_note_change(audit, "tls.install", audit->node->config->name, detail);
+	pem_free_certificates(chain);
 }
 
+static CK_RV record_authorities(struct context *context, const char *prefix, const pki_certificates *authorities)
+{
+	char detail[LOG_TEXT_SIZE];
+	CK_RV rv = CKR_OK;
+	for (int i = 0; rv == CKR_OK && i < sk_X509_num(authorities); i++) {
+		write_detail(sk_X509_value(authorities, i), prefix, detail);
+		rv = audit_record_first(context, CRATON__FAULT__FAULT_REFUSED, "tls.trust", context->node->config->name, detail);
+	}
+	return rv;
+}
+
+/* The dry run has read both texts, so only a lack of memory can fail here. */
+static CK_RV permit_trust(struct context *context, const Craton__TlsTrust *body)
+{
+	pki_certificates *added = read_certificates(body->added), *removed = read_certificates(body->removed);
+	CK_RV rv = (*body->added && !added) || (*body->removed && !removed) ? CKR_HOST_MEMORY : CKR_OK;
+	if (rv == CKR_OK)
+		rv = record_authorities(context, "add ", added);
+	if (rv == CKR_OK)
+		rv = record_authorities(context, "remove ", removed);
+	pem_free_certificates(added);
+	pem_free_certificates(removed);
+	return rv;
+}
+
+static CK_RV change_authorities(struct context *context, const Craton__TlsTrust *body, bool *would_differ)
+{
+	struct complaint complaint = { "" };
+	enum err err = tls_watch_change_authorities(context->node->tls_watch, view_text(body->added), view_text(body->removed),
+	                                            (struct bytes){ body->signature.data, body->signature.len }, would_differ, &complaint);
+	return refuse_unless_ok(context, err, &complaint);
+}
+
+/* Another change between the dry run and this one replaces the challenge, and so voids the signature. */
 CK_RV answer_tls_trust(struct context *context)
 {
 	const Craton__TlsTrust *body = context->request->tls_trust;
-	struct complaint complaint = { "" };
-	enum err err = tls_watch_change_authorities(context->node->tls_watch, view_text(body->added), view_text(body->removed),
-	                                            (struct bytes){ body->signature.data, body->signature.len }, &complaint);
-	return err == ERR_OK ? context_set_done(context) : refuse_unless_ok(context, err, &complaint);
+	bool would_differ = true;
+	CK_RV rv = check_contact(context);
+	if (rv == CKR_OK)
+		rv = change_authorities(context, body, &would_differ);
+	if (rv == CKR_OK && would_differ)
+		rv = permit_trust(context, body);
+	if (rv == CKR_OK)
+		rv = change_authorities(context, body, NULL);
+	return rv == CKR_OK ? context_set_done(context) : rv;
 }
 
 void audit_tls_trust(struct audit *audit)
 {
-	const Craton__TlsTrust *body = audit->request->tls_trust;
-	log_audit(audit, "change authorities action=%s", *body->added ? "add" : "remove");
-	if (*body->added)
-		record_certificate(audit, "tls.trust", "add ", body->added);
-	if (*body->removed)
-		record_certificate(audit, "tls.trust", "remove ", body->removed);
+	log_audit(audit, "change authorities action=%s", *audit->request->tls_trust->added ? "add" : "remove");
 }

@@ -9,6 +9,7 @@
 #include "node/config/config_private.h"
 #include "node/commands/refound.h"
 #include "node/node_secrets.h"
+#include "node/usage/spool.h"
 #include "store/transfer/transfer.h"
 #include <dirent.h>
 #include <inttypes.h>
@@ -18,6 +19,7 @@
 #include <unistd.h>
 
 #define SHOWN_SIZE 256 /* bytes of a text out of the backup */
+#define KEPT_FOLDERS TLS_FILES_FOLDER " and " SPOOL_FOLDER
 
 struct restoration {
 	struct refound refound;
@@ -36,7 +38,7 @@ struct restoration {
 /* What commands that made no node's state leave, and what a file system has on a disk of its own. */
 static bool is_harmless(const char *name)
 {
-	static const char *const names[] = { ".", "..", "node.lock", "next", "cratond.log", "background", "lost+found", TLS_FILES_FOLDER };
+	static const char *const names[] = { ".", "..", "node.lock", "next", "cratond.log", "background", "lost+found", TLS_FILES_FOLDER, SPOOL_FOLDER };
 	size_t i = 0;
 	while (i < COUNT(names) && strcmp(name, names[i]) != 0)
 		i++;
@@ -55,7 +57,7 @@ static enum err check_empty(struct restoration *restoration)
 		closedir(folder);
 	if (!*found)
 		return ERR_OK;
-	return complain(&restoration->refound.complaint, ERR_CONFIG, "%s is not empty, it holds %s; move its contents away, all but " TLS_FILES_FOLDER ", or name another folder in [node] state",
+	return complain(&restoration->refound.complaint, ERR_CONFIG, "%s is not empty, it holds %s; move its contents away, all but " KEPT_FOLDERS ", or name another folder in [node] state",
 	                config->state_folder, found);
 }
 
@@ -66,7 +68,7 @@ static enum err check_host(struct restoration *restoration)
 	struct complaint *complaint = &restoration->refound.complaint;
 	if (state_folder_is_claimed(config->state_folder))
 		return complain(complaint, ERR_CONFIG, "%s holds a node's state. If an earlier run of this command made it, it is complete: start the node's service. If "
-		                "that node is the last one left of its cluster, run: cratond -c %s recover. Otherwise move the folder's contents away, all but " TLS_FILES_FOLDER ", or name another "
+		                "that node is the last one left of its cluster, run: cratond -c %s recover. Otherwise move the folder's contents away, all but " KEPT_FOLDERS ", or name another "
 		                "folder in [node] state", config->state_folder, shell_word_quote(config->file).text);
 	enum err err = check_empty(restoration);
 	if (err == ERR_OK)

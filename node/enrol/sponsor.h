@@ -41,8 +41,9 @@ struct sponsor_call {
 	bool is_open;
 	struct introduction introduction;
 	bool is_running;              /* the member's node runs at the address */
-	struct enrol_reply reply;     /* valid until sponsor_call_admit */
+	struct enrol_reply reply;     /* valid until sponsor_call_send */
 	struct enrol_request request; /* unless is_running or reply.is_enrolled */
+	struct buf message;           /* from sponsor_call_prepare */
 };
 
 /* Finds out whether the member's host waits with a join code. */
@@ -52,7 +53,9 @@ enum err sponsor_call_open(struct sponsor_call *call, struct complaint *complain
 /* With a code: ERR_REFUSED unless the PEM chain is the member's, is for the host's key, and is trusted by this node. Appends the complete
  * chain to `out`. */
 enum err sponsor_call_check_certificate(const struct sponsor_call *call, const struct bytes *certificate, struct buf *out, struct complaint *complaint);
-/* Sends the domain keys, and with a code the authorities, the cluster secret and `certificate` (empty: the host keeps its own). ERR_OK
- * when the host has stored them. */
-enum err sponsor_call_admit(struct sponsor_call *call, const struct sponsor_terms *terms, const struct bytes *certificate, struct complaint *complaint);
+/* Writes the message with the domain keys, and with a code the authorities, the cluster secret and `certificate` (empty: the host keeps
+ * its own). Nothing leaves the node yet. */
+enum err sponsor_call_prepare(struct sponsor_call *call, const struct sponsor_terms *terms, const struct bytes *certificate, struct complaint *complaint);
+/* Sends that message. ERR_OK when the host has stored its contents. */
+enum err sponsor_call_send(struct sponsor_call *call, deadline_ms deadline, struct complaint *complaint);
 void sponsor_call_close(struct sponsor_call *call);

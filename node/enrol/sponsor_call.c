@@ -175,19 +175,18 @@ static enum err write_grant(struct sponsor_call *call, const struct sponsor_term
 	return err;
 }
 
-enum err sponsor_call_admit(struct sponsor_call *call, const struct sponsor_terms *terms, const struct bytes *certificate, struct complaint *complaint)
+enum err sponsor_call_prepare(struct sponsor_call *call, const struct sponsor_terms *terms, const struct bytes *certificate, struct complaint *complaint)
 {
-	struct buf message;
-	buf_init(&message, INTRODUCTION_SIZE_MAX);
-	enum err err = call->code ? write_grant(call, terms, certificate, &message, complaint)
-	                          : sponsor_answer_by_worker(call->node, &call->request, terms, &message, complaint);
-	if (err != ERR_OK) {
-		buf_finish(&message);
-		return err;
-	}
+	buf_init(&call->message, INTRODUCTION_SIZE_MAX);
+	return call->code ? write_grant(call, terms, certificate, &call->message, complaint)
+	                  : sponsor_answer_by_worker(call->node, &call->request, terms, &call->message, complaint);
+}
+
+enum err sponsor_call_send(struct sponsor_call *call, deadline_ms deadline, struct complaint *complaint)
+{
 	if (!call->reply.is_enrolled)
 		log_info("node", "sending domain keys name=%s group=%s", call->member->name, tls_group_name(call->introduction.stream.ssl));
-	err = exchange_message(call, &message, terms->deadline, complaint);
+	enum err err = exchange_message(call, &call->message, deadline, complaint);
 	if (err == ERR_OK && !call->reply.is_enrolled)
 		err = complain(complaint, ERR_REFUSED, "%s did not import the keys; see the output of cratond on that host", call->member->name);
 	return err;
@@ -195,6 +194,7 @@ enum err sponsor_call_admit(struct sponsor_call *call, const struct sponsor_term
 
 void sponsor_call_close(struct sponsor_call *call)
 {
+	buf_finish(&call->message);
 	if (call->is_open)
 		introduction_end(&call->introduction);
 }

@@ -1,6 +1,7 @@
 #include "node/request/audit.h"
 #include "base/array.h"
 #include "base/text/format.h"
+#include "node/usage/spool.h"
 #include "node/usage/usage.h"
 #include <stdio.h>
 #include <string.h>
@@ -37,9 +38,19 @@ void audit_note_change(const struct audit *audit, const char *action, const char
 {
 	const struct client *client = audit->client;
 	struct usage_call call = { .client = client->name, .origin = client->origin, .program = client->program, .action = action, .detail = detail };
-	call.failure = audit->result == AUDIT_OK ? NULL : audit_result_names[audit->result];
-	if (audit->result == AUDIT_OK || audit->may_be_done)
+	if (audit->result == AUDIT_OK)
 		usage_record_change(audit->node->usage, &call, label);
+}
+
+CK_RV audit_record_first(struct context *context, Craton__Fault fault, const char *action, const char *label, const char *detail)
+{
+	const struct client *client = context->client;
+	struct usage_call call = { .client = client->name, .origin = client->origin, .program = client->program, .action = action, .detail = detail };
+	enum err err = usage_spool_change(context->node->usage, &call, label, client->identity.kind != IDENTITY_LOCAL_USER);
+	if (err == ERR_OK)
+		return CKR_OK;
+	return context_fail(context, fault, "the audit record cannot be written to %s/" SPOOL_FOLDER " (%s), so the request was not carried out; "
+	                    "repair that folder, or use another node", context->node->config->state_folder, err == ERR_TOO_BIG ? "too many records wait" : err_name(err));
 }
 
 /* NOT_AUDITED: only its address is used. */

@@ -28,7 +28,6 @@ struct audit {
 	const Craton__Reply *reply;
 	const struct audit_target *target;
 	enum audit_result result;
-	bool may_be_done; /* the request failed after its change outside the log */
 	const char *reason;
 	char request_id[ID_TEXT_SIZE];
 	unsigned suppressed;
@@ -50,6 +49,9 @@ struct audit {
 bool audit_claim_line(struct audit *audit);
 /* For a change that does not go through the log, and so has no record in the audit trail yet. Refusals are counted instead (node/server/count.c). */
 void audit_note_change(const struct audit *audit, const char *action, const char *label, const char *detail);
+/* For a handler that is about to give something out, or to extend trust: makes the record durable on this node, or sets `fault`. The record stays if the
+ * act then fails. */
+CK_RV audit_record_first(struct context *context, Craton__Fault fault, const char *action, const char *label, const char *detail);
 
 /* `size` is at least 4. */
 void audit_format_hex(char *text, size_t size, const ProtobufCBinaryData *bytes);

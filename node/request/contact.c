@@ -28,16 +28,44 @@ void contact_note_timeout(struct node *node)
 		atomic_store(&node->is_cut_off, true);
 }
 
-bool contact_confirm(struct context *context)
+bool contact_catch_up(struct context *context)
 {
 	struct node *node = context->node;
 	uint64_t index;
 	if (contact_is_lost(node))
-		return no_majority(context);
+		return false;
 	if (consensus_barrier(node->consensus, context_deadline_in(context, ELECTIONS_AWAITED * node->config->election_ms), &index) == ERR_OK)
 		return true;
 	contact_note_timeout(node);
-	return no_majority(context);
+	return false;
+}
+
+bool contact_confirm(struct context *context)
+{
+	return contact_catch_up(context) || no_majority(context);
+}
+
+static CK_RV check_caller(struct context *context, bool needs_barrier, Craton__Fault fault, const char *act)
+{
+	struct client *client = context->client;
+	if (client->identity.kind == IDENTITY_LOCAL_USER)
+		return CKR_OK;
+	if (needs_barrier && !contact_catch_up(context))
+		return context_fail(context, fault, "out of contact with the majority, so this node cannot tell whether your certificate is revoked; start the "
+		                    "other nodes, or %s as root on its host, with a craton.conf that names its Unix socket", act);
+	const char *rejection = trust_check_revocations(context->node, client->certificate, &client->trust).rejection;
+	return rejection ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", rejection) : CKR_OK;
+}
+
+CK_RV contact_confirm_caller(struct context *context, Craton__Fault fault, const char *act)
+{
+	return check_caller(context, true, fault, act);
+}
+
+CK_RV contact_heed_minority(struct context *context, Craton__Fault fault, const char *act)
+{
+	struct node *node = context->node;
+	return check_caller(context, atomic_load(&node->settings.minority) == MINORITY_REFUSE && !consensus_in_contact(node->consensus), fault, act);
 }
 
 /* A learner that is not waited for finds all the same what every other member finds. */

@@ -231,11 +231,17 @@ static enum err save_texts(const struct node_config *config, enum tls_file file,
 	return err;
 }
 
-enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, const char *name, struct complaint *complaint)
+enum err tls_files_try(const struct node_config *config, const struct tls_texts *texts, const char *name, struct complaint *complaint)
 {
 	struct tls *trial = NULL;
 	enum err err = create_tls(config, texts, name, &trial, NULL, complaint);
 	tls_destroy(trial);
+	return err;
+}
+
+enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, const char *name, struct complaint *complaint)
+{
+	enum err err = tls_files_try(config, texts, name, complaint);
 	return err == ERR_OK ? save_texts(config, file, texts, complaint) : err;
 }
 

@@ -33,6 +33,8 @@ enum err tls_files_check(const struct node_config *config, const char **setting,
 /* Puts the certificate and key of `texts`, or its authorities, in force, atomically and durably, if node_load_tls would take them. Complaints call them
  * `name`. The errors of node_load_tls, ERR_IO, ERR_NO_MEMORY. */
 enum err tls_files_save(const struct node_config *config, enum tls_file file, const struct tls_texts *texts, const char *name, struct complaint *complaint);
+/* Its check alone. */
+enum err tls_files_try(const struct node_config *config, const struct tls_texts *texts, const char *name, struct complaint *complaint);
 /* Removes the stored files that the configured ones have superseded. Call it once these have loaded. */
 void tls_files_remove_superseded(const struct node_config *config);
 

@@ -100,7 +100,8 @@ static enum err parse_optional(struct bytes text, pki_certificates **out, struct
 	return text.size ? pki_certificates_parse(text.data, text.size, "the change of authorities", out, complaint) : ERR_OK;
 }
 
-static enum err encode_changed_list(const pki_certificates *present, const struct authority_change *change, struct buf *out, struct complaint *complaint)
+static enum err encode_changed_list(const pki_certificates *present, const struct authority_change *change, struct buf *out, bool *differs,
+                                    struct complaint *complaint)
 {
 	pki_certificates *added = NULL, *removed = NULL, *list = NULL;
 	enum err err = parse_optional(change->added, &added, complaint);
@@ -112,6 +113,8 @@ static enum err encode_changed_list(const pki_certificates *present, const struc
 		err = complain(complaint, ERR_CONFIG, "the node would trust no authority; add the new one first");
 	if (err == ERR_OK)
 		err = pki_certificates_encode(list, out, complaint);
+	if (differs)
+		*differs = !authority_list_has_all(present, list) || !authority_list_has_all(list, present);
 	pki_certificates_free(list);
 	pki_certificates_free(removed);
 	pki_certificates_free(added);
@@ -120,8 +123,9 @@ static enum err encode_changed_list(const pki_certificates *present, const struc
 
 /* The authorities come from the files, not from the running node: the operator's last change must not be overwritten. */
 enum err tls_renewal_change_authorities(const struct node_config *config, const struct authority_change *change, struct bytes signature,
-                                        struct complaint *complaint)
+                                        bool *would_differ, struct complaint *complaint)
 {
+	static const char name[] = "the changed list of authorities";
 	struct tls *tls = NULL;
 	struct tls_credentials present = { .key = NULL };
 	struct tls_texts texts = { .key = NULL };
@@ -133,9 +137,9 @@ enum err tls_renewal_change_authorities(const struct node_config *config, const 
 		err = complain(complaint, ERR_REFUSED, "the change is not signed with the key of an authority that this node trusts; make it in %s on its host",
 		               config->authority_file);
 	if (err == ERR_OK)
-		err = encode_changed_list(present.authorities, change, &texts.authority, complaint);
+		err = encode_changed_list(present.authorities, change, &texts.authority, would_differ, complaint);
 	if (err == ERR_OK)
-		err = tls_files_save(config, TLS_FILE_AUTHORITY, &texts, "the changed list of authorities", complaint);
+		err = would_differ ? tls_files_try(config, &texts, name, complaint) : tls_files_save(config, TLS_FILE_AUTHORITY, &texts, name, complaint);
 	buf_finish(&texts.authority);
 	tls_release_credentials(&present);
 	tls_destroy(tls);

@@ -9,6 +9,6 @@
 enum err tls_renewal_make_request(const struct node_config *config, struct buf *out, struct complaint *complaint);
 /* Adopts a certificate for the next key or the present one, with any intermediate certificates. `name` is its source, for complaints. */
 enum err tls_renewal_install(const struct node_config *config, struct bytes chain, const char *name, struct complaint *complaint);
-/* ERR_REFUSED: none of the present authorities has signed the change. */
+/* ERR_REFUSED: none of the present authorities has signed the change. With `would_differ` it is a dry run, which saves nothing. */
 enum err tls_renewal_change_authorities(const struct node_config *config, const struct authority_change *change, struct bytes signature,
-                                        struct complaint *complaint);
+                                        bool *would_differ, struct complaint *complaint);

@@ -121,13 +121,14 @@ enum err tls_watch_install(struct tls_watch *watch, struct bytes chain, struct c
 	return err;
 }
 
-enum err tls_watch_change_authorities(struct tls_watch *watch, struct bytes added, struct bytes removed, struct bytes signature, struct complaint *complaint)
+enum err tls_watch_change_authorities(struct tls_watch *watch, struct bytes added, struct bytes removed, struct bytes signature, bool *would_differ,
+                                      struct complaint *complaint)
 {
 	pthread_mutex_lock(&watch->files_lock);
 	struct id challenge = watch->challenge;
 	struct authority_change change = { watch->config->name, { challenge.bytes, sizeof challenge.bytes }, added, removed };
-	enum err err = tls_renewal_change_authorities(watch->config, &change, signature, complaint);
-	if (err == ERR_OK) {
+	enum err err = tls_renewal_change_authorities(watch->config, &change, signature, would_differ, complaint);
+	if (err == ERR_OK && !would_differ) {
 		watch->challenge = id_random();
 		err = load_locked(watch, clock_ms(), complaint);
 	}

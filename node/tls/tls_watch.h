@@ -27,6 +27,7 @@ struct complaint tls_watch_get_failure(struct tls_watch *watch);
 /* The functions of tls_renewal.h for the running node: one at a time, and new connections use the result when they return. */
 enum err tls_watch_make_request(struct tls_watch *watch, struct buf *out, struct complaint *complaint);
 enum err tls_watch_install(struct tls_watch *watch, struct bytes chain, struct complaint *complaint);
-/* The change must be signed for the present challenge, which is then replaced. */
-enum err tls_watch_change_authorities(struct tls_watch *watch, struct bytes added, struct bytes removed, struct bytes signature, struct complaint *complaint);
+/* The change must be signed for the present challenge, which is then replaced, except in a dry run. */
+enum err tls_watch_change_authorities(struct tls_watch *watch, struct bytes added, struct bytes removed, struct bytes signature, bool *would_differ,
+                                      struct complaint *complaint);
 struct id tls_watch_get_challenge(struct tls_watch *watch);

@@ -36,21 +36,26 @@ static enum err list_files(const char *state_folder, bool sweeps, struct spool_l
 	return ERR_OK;
 }
 
-enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch)
+static enum err add_file(const char *state_folder, int64_t order_us, const struct buf *batch, bool is_limited)
 {
 	struct spool_listing listing;
 	uint64_t number;
 	random_bytes(&number, sizeof number);
 	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "-%016" PRIx64, state_folder, (uint64_t)order_us, number);
 	enum err err = batch->failed ? ERR_NO_MEMORY : list_files(state_folder, false, &listing);
-	if (err == ERR_OK && listing.count >= SPOOL_FILES_MAX)
+	if (err == ERR_OK && is_limited && listing.count >= SPOOL_FILES_MAX)
 		err = ERR_TOO_BIG;
 	if (err == ERR_OK)
 		err = file_make_folder(path_parent(path.text).text, 0700);
 	return err == ERR_OK ? file_write(path.text, batch->data, batch->size, 0600) : err;
 }
 
-enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record)
+enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch)
+{
+	return add_file(state_folder, order_us, batch, true);
+}
+
+enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record, bool is_limited)
 {
 	Craton__AuditRecord change = *record;
 	struct buf batch;
@@ -58,7 +63,7 @@ enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *r
 	change.time_ms = clock_wall_ms();
 	buf_init(&batch, BATCH_SIZE_MAX);
 	batch_pack_record(&batch, &change);
-	enum err err = spool_add(state_folder, clock_wall_us(), &batch);
+	enum err err = add_file(state_folder, clock_wall_us(), &batch, is_limited);
 	buf_finish(&batch);
 	return err;
 }

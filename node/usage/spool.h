@@ -12,8 +12,9 @@
 
 /* Durable when it returns. Files are proposed in the order of `order_us`. ERR_TOO_BIG: the spool is full. ERR_IO, ERR_NO_MEMORY. */
 enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch);
-/* The same for one record of the chain of changes, which gets the present time. */
-enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record);
+/* The same for one record of the chain of changes, which gets the present time. Root's records need not be limited: a client that has filled the spool
+ * must not block a recovery. */
+enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record, bool is_limited);
 /* The path of the first file; free(). ERR_NOT_FOUND: there is none. ERR_IO, ERR_NO_MEMORY. */
 enum err spool_find_first(const char *state_folder, char **path);
 /* Removes the files of interrupted writes. */

@@ -284,11 +284,9 @@ static char *view_text(const char *text)
 	return (char *)(uintptr_t)(text ? text : "");
 }
 
-void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label)
+enum err usage_spool_change(struct usage *usage, const struct usage_call *call, const char *label, bool is_limited)
 {
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
-	if (!is_gate_open(usage))
-		return;
 	record.client = view_text(call->client);
 	record.origin = view_text(call->origin);
 	record.program = view_text(call->program);
@@ -296,9 +294,15 @@ void usage_record_change(struct usage *usage, const struct usage_call *call, con
 	record.detail = view_text(call->detail);
 	record.outcome = view_text(call->failure);
 	record.label = view_text(label);
-	if (spool_add_change(usage->node->config->state_folder, &record) == ERR_OK)
+	enum err err = spool_add_change(usage->node->config->state_folder, &record, is_limited);
+	if (err == ERR_OK)
 		request_turn(usage);
-	else
+	return err;
+}
+
+void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label)
+{
+	if (is_gate_open(usage) && usage_spool_change(usage, call, label, true) != ERR_OK)
 		usage_count(usage, call);
 }
 

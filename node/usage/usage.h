@@ -18,7 +18,9 @@ void usage_destroy(struct usage *usage); /* accepts NULL */
 
 /* Never waits for a disk or another node. */
 void usage_count(struct usage *usage, const struct usage_call *call);
-/* Writes the record of a change to the node's disk, and needs no majority. If the write fails, the change is counted like a use. */
+/* Writes the record of a change to the node's disk, as spool_add_change does, and needs no majority. Below AUDIT_LEVEL it waits there for the gate. */
+enum err usage_spool_change(struct usage *usage, const struct usage_call *call, const char *label, bool is_limited);
+/* The same for a change that has been made, from AUDIT_LEVEL on. If the write fails, the change is counted like a use. */
 void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label);
 /* Proposes all that waits, and returns when it is applied here. ERR_TIMEOUT, at once if no leader is known. ERR_BUSY: a disk is full. ERR_IO, ERR_NO_MEMORY. */
 enum err usage_flush(struct usage *usage, deadline_ms deadline);

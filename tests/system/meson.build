@@ -113,6 +113,7 @@ system_tests = {
   'dev': { 'waits': 25 },
   'domain-check': {},
   'duty': {},
+  'exports': { 'waits': 20 },
   'fips-host': {},
   'out-of-date': {},
   'so-pin': {},

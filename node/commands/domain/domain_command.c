@@ -141,7 +141,7 @@ static enum err take_place(struct node_config *config, const struct domain_optio
 
 int domain_command(struct node_config *config, const char *verb, const struct domain_options *options)
 {
-	struct domain_task task = { .config = config, .options = options, .backup = -1 };
+	struct domain_task task = { .config = config, .options = options, .caller = getuid(), .backup = -1 };
 	if (options->from && strcmp(verb, "enroll") == 0)
 		return domain_pair_run(config->file, options);
 	for (size_t i = 0; i < COUNT(verbs); i++) {

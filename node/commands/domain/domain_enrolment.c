@@ -3,6 +3,7 @@
 #include "base/crypto/fingerprint.h"
 #include "base/text/shell_word.h"
 #include "client/request.h"
+#include "node/commands/command_audit.h"
 #include "node/commands/domain/domain_private.h"
 #include "node/enrol/applicant.h"
 #include "node/enrol/sponsor.h"
@@ -77,6 +78,8 @@ static enum err read_answer(struct domain_task *task, struct applicant *applican
 	struct buf text;
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
 	enum err err = armour_read(&text, &task->complaint);
+	if (err == ERR_OK)
+		err = command_audit_record_export(task->config, task->caller, &applicant->request, true, &task->complaint);
 	if (err == ERR_OK)
 		err = applicant_take_answer(applicant, applicant->tls, &(struct bytes){ text.data, text.size }, &task->complaint);
 	buf_finish(&text);
@@ -246,11 +249,23 @@ static enum err read_request(struct domain_task *task, struct enrol_request *out
 	return err == ERR_OK ? authenticate_request(task, out) : err;
 }
 
+/* A node that runs and has a majority commits the record at once. Otherwise it waits in the state folder. */
+static enum err record_export(struct domain_task *task, const struct enrol_request *request)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = command_audit_record_export(task->config, task->caller, request, false, &task->complaint);
+	if (err == ERR_OK)
+		call_own_node(task->config, REQUEST_FOR(usage_flush, NULL), &reply, NULL);
+	reply_free(reply);
+	return err;
+}
+
 static enum err print_answer(struct domain_task *task, const struct enrol_request *request)
 {
 	struct buf text;
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
-	return print_message(task, sponsor_answer(&task->token, task->so_pin, task->tls, request, &text, &task->complaint), &text);
+	enum err err = sponsor_answer(&task->token, task->so_pin, task->tls, request, &text, &task->complaint);
+	return print_message(task, err == ERR_OK ? record_export(task, request) : err, &text);
 }
 
 enum err domain_admit_other(struct domain_task *task)

@@ -11,6 +11,7 @@
 struct domain_task {
 	const struct node_config *config;
 	const struct domain_options *options;
+	uid_t caller;            /* from before the command became the service's user */
 	struct state_folder *folder;
 	int backup;              /* show: the file, open; -1: none */
 	FILE *report;            /* check: open; NULL: none */

@@ -1,7 +1,9 @@
 /* A sponsor gives the domain keys only to the host that the operator has confirmed, and the cluster secret only after the certificate and
  * the PIN have passed. The test plays the member's host and the worker that wraps the keys. */
 #include "base/crypto/join_code.h"
+#include "base/text/format.h"
 #include "node/enrol/sponsor.h"
+#include "store/audit.h"
 #include "store/certificates.h"
 #include "tests/unit/node/asks.h"
 
@@ -14,8 +16,22 @@ static struct {
 	unsigned messages;             /* from the sponsor, on this connection */
 	bool is_enrolled, shows_chain, refuses_keys, is_revoked;
 	bool has_secret;
+	char records[1024];            /* "ACTION DETAIL;" for each that the trail had of this member when its last message came */
+	const char *name;
 } host;
 static unsigned wrappings;
+
+static void read_records(void)
+{
+	Craton__AuditPage *page = NULL;
+	size_t size = 0;
+	*host.records = '\0';
+	CU_ASSERT_EQUAL_FATAL(directory_audit_query(house.node->directory, &(struct audit_query){ .chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES }, &page), ERR_OK);
+	for (size_t i = 0; i < page->n_records && size < sizeof host.records; i++)
+		if (strcmp(page->records[i]->label, host.name) == 0)
+			size += (size_t)snprintf(host.records + size, sizeof host.records - size, "%s %s;", page->records[i]->action, page->records[i]->detail);
+	craton__audit_page__free_unpacked(page, NULL);
+}
 
 #define WRAPPED(function) typeof(function) __wrap_##function
 WRAPPED(introduction_open);
@@ -28,7 +44,8 @@ WRAPPED(certificates_judge);
 enum err __wrap_introduction_open(const struct introducer *introducer, const struct address *address, uint64_t id, const char *name, deadline_ms deadline,
                                   struct introduction *out, struct complaint *complaint)
 {
-	(void)introducer, (void)address, (void)name, (void)deadline, (void)complaint;
+	(void)introducer, (void)address, (void)deadline, (void)complaint;
+	host.name = name;
 	*out = (struct introduction){ .id = id, .side = INTRODUCTION_WAITS };
 	key_forms_add(&out->key, (uint8_t[SHA256_SIZE]){ 1 }); /* the code may commit to any form */
 	key_forms_add(&out->key, host.key_hash);
@@ -41,6 +58,7 @@ enum err __wrap_introduction_send(struct introduction *introduction, const void 
 	const struct secret *secret = house.node->cluster_secret;
 	(void)introduction;
 	host.messages++;
+	read_records();
 	host.has_secret |= memmem(data, size, secret->data, secret->size) != NULL;
 	return ERR_OK;
 }
@@ -285,6 +303,35 @@ static void cluster_secret_needs_the_pin_even_if_the_token_holds_the_keys(void)
 	CHECK_EQUAL(wrappings, 0);
 }
 
+/* The request names no fingerprint: the code commits to the host's. */
+static void keys_and_cluster_secret_are_in_the_trail_before_they_are_sent(void)
+{
+	uint8_t digest[SHA256_SIZE];
+	char wanted[512];
+	invite("i");
+	make_host(house.authority, IDENTITY_NODE, "i", false);
+	host.refuses_keys = true;
+	CHECK_EQUAL(admit_by_code("i", make_code("i", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	sha256(&transport_key, 1, digest);
+	snprintf(wanted, sizeof wanted, "token.admit fingerprint=%s;", hex_format(digest, SHA256_SIZE).text);
+	CU_ASSERT_PTR_NOT_NULL(strstr(host.records, wanted));
+	snprintf(wanted, sizeof wanted, "member.secret key_hash=%s address=127.0.0.1:", hex_format((uint8_t[SHA256_SIZE]){ 1 }, SHA256_SIZE).text);
+	CU_ASSERT_PTR_NOT_NULL(strstr(host.records, wanted));
+}
+
+static void member_out_of_contact_calls_no_host_for_a_certificate(void)
+{
+	invite("j");
+	make_host(house.authority, IDENTITY_NODE, "j", true);
+	struct identity root = talk.client.identity;
+	talk.client.identity = (struct identity){ IDENTITY_ADMIN, "bob" };
+	fake_majority(false);
+	CHECK_EQUAL(admit_by_fingerprint("j", &transport_key), CRATON__FAULT__FAULT_NO_MAJORITY);
+	fake_majority(true);
+	CHECK_EQUAL(admit_by_fingerprint("j", &transport_key), CRATON__FAULT__FAULT_NONE);
+	talk.client.identity = root;
+}
+
 static Craton__Fault admit_spare(ProtobufCBinaryData pin)
 {
 	Craton__Fault fault;
@@ -333,4 +380,6 @@ TESTS_WITH("node: admission", start_node, stop_node,
 	SAY(host_that_knows_the_code_of_another_is_refused),
 	SAY(cluster_secret_needs_a_node_certificate_for_the_key_of_the_host),
 	SAY(cluster_secret_needs_the_pin_even_if_the_token_holds_the_keys),
+	SAY(keys_and_cluster_secret_are_in_the_trail_before_they_are_sent),
+	SAY(member_out_of_contact_calls_no_host_for_a_certificate),
 	SAY(spare_token_gets_keys_only_with_the_pin))

@@ -76,6 +76,7 @@ endforeach
 foreach file, link_args : {
   'admission': ['-Wl,--wrap=introduction_open,--wrap=introduction_send,--wrap=introduction_receive,--wrap=introduction_end',
     '-Wl,--wrap=sponsor_answer_by_worker,--wrap=certificates_judge'],
+  'exports': '-Wl,--wrap=sponsor_answer_by_worker',
   'growth': '-Wl,--wrap=consensus_get_report,--wrap=disk_usage_measure,--wrap=creation_keep_given_curve',
   'health': patches_token,
   'object_access': '-Wl,--wrap=directory_object',
