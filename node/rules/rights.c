@@ -53,7 +53,7 @@ static bool is_raw_rsa(const struct key_call *call)
 {
 	if (call->row.type == CKM_RSA_PKCS)
 		return call->data.size > TLS_DIGEST_SIZE && !(call->data.data && hash_is_digest_info(call->data));
-	return !call->row.facts || !(call->row.facts->hash || call->row.type == CKM_RSA_PKCS_PSS);
+	return !call->row.facts->hash && call->row.type != CKM_RSA_PKCS_PSS;
 }
 
 /* The flags of a session copy may differ from those of its source. */
@@ -71,15 +71,20 @@ static bool could_decrypt(const struct key_call *call)
 	const struct mechanism_facts *facts = call->row.facts;
 	if (call->use != CKF_SIGN && call->use != CKF_VERIFY)
 		return true;
-	if (attribute_list_ulong(&call->key, CKA_KEY_TYPE, KEY_TYPE_NONE) == CKK_RSA)
+	if (!facts)
+		return attribute_list_ulong(&call->key, CKA_KEY_TYPE, KEY_TYPE_NONE) == CKK_RSA || may_have_other_use(&call->key);
+	if (facts->key_type == CKK_RSA)
 		return is_raw_rsa(call);
-	bool is_signature_or_hmac = facts && (facts->hash || attribute_list_ulong(&call->key, CKA_CLASS, CKO_SECRET_KEY) == CKO_PRIVATE_KEY);
-	return !is_signature_or_hmac && may_have_other_use(&call->key);
+	bool is_cipher_mac = !facts->hash && (facts->result == RESULT_FIXED || facts->result == RESULT_GENERAL);
+	return is_cipher_mac && may_have_other_use(&call->key);
 }
 
+/* The mechanism comes first, so that a signature costs no search of the key's attributes. */
 CK_RV rights_check_call(enum rights rights, const struct key_call *call)
 {
-	if (rights_protect(rights, &call->key) && (reveals_key(call) || (rights != RIGHTS_USE && could_decrypt(call))))
+	if (rights == RIGHTS_ALL)
+		return CKR_OK;
+	if ((reveals_key(call) || (rights != RIGHTS_USE && could_decrypt(call))) && rights_protect(rights, &call->key))
 		return CKR_KEY_FUNCTION_NOT_PERMITTED;
 	return call->use == CKF_WRAP && rights_protect(rights, &call->other) ? CKR_KEY_NOT_WRAPPABLE : CKR_OK;
 }
