@@ -55,7 +55,7 @@ static CK_RV answer_value(struct context *context, const Craton__Object *object,
 	struct attribute_list view = object_list(object);
 	const Craton__Attribute *found = NULL;
 	struct buf value;
-	CK_RV rv = rights_hide(context->client->rights, &view, type) ? CKR_ATTRIBUTE_SENSITIVE : rules_read(&view, type, &found);
+	CK_RV rv = rights_read(context->client->rights, &view, type, &found);
 	context->client->usage.was_denied_secret |= rv == CKR_ATTRIBUTE_SENSITIVE;
 	context->client->usage.has_read_secret |= rv == CKR_OK && !found;
 	if (rv != CKR_OK)

@@ -15,10 +15,19 @@ bool rights_protect(enum rights rights, const struct attribute_list *object)
 	return rights != RIGHTS_ALL && rules_has_secret(object) && (is_stored(object) || attribute_list_get(object, CKA_CRATON_COPY_SOURCE));
 }
 
-bool rights_hide(enum rights rights, const struct attribute_list *object, CK_ATTRIBUTE_TYPE type)
+/* pkcs11-provider copies each key that has CKA_COPYABLE, and fails if it cannot. CKA_SENSITIVE and CKA_EXTRACTABLE stay as they are: programs judge by them
+ * whether other clients can read the key. */
+CK_RV rights_read(enum rights rights, const struct attribute_list *object, CK_ATTRIBUTE_TYPE type, const Craton__Attribute **out)
 {
+	static uint8_t no = CK_FALSE;
+	static const Craton__Attribute not_copyable = { .type = CKA_COPYABLE, .value = { sizeof no, &no } };
 	const struct attribute_rule *rule = rights_protect(rights, object) ? family_rule(family_of_object(object), type) : NULL;
-	return rule && (rule->notes & N7);
+	if (rule && (rule->notes & N7))
+		return CKR_ATTRIBUTE_SENSITIVE;
+	if (!rule || type != CKA_COPYABLE)
+		return rules_read(object, type, out);
+	*out = &not_copyable;
+	return CKR_OK;
 }
 
 /* ---- `use`: calls that reveal the key */

@@ -6,7 +6,7 @@
 
 /* Whether these rights keep the client from the object's value: it is a private or secret token key, or a session copy of one. */
 bool rights_protect(enum rights rights, const struct attribute_list *object);
-/* Whether the attribute is a secret part of a protected key. */
-bool rights_hide(enum rights rights, const struct attribute_list *object, CK_ATTRIBUTE_TYPE type);
+/* As rules_read. The secret parts of a protected key are CKR_ATTRIBUTE_SENSITIVE, and its CKA_COPYABLE is false. */
+CK_RV rights_read(enum rights rights, const struct attribute_list *object, CK_ATTRIBUTE_TYPE type, const Craton__Attribute **out);
 /* CKR_KEY_FUNCTION_NOT_PERMITTED; CKR_KEY_NOT_WRAPPABLE for the key that the call wraps. */
 CK_RV rights_check_call(enum rights rights, const struct key_call *call);

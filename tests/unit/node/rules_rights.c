@@ -150,9 +150,26 @@ static void hkdf_that_neither_extracts_nor_expands_needs_all_rights(void)
 	CHECK_EQUAL(find_least(CKM_HKDF_DERIVE, (struct key_call){ .use = CKF_DERIVE, .wire = &wire, .key = make_key(CKK_HKDF, STORED, CKF_DERIVE) }), RIGHTS_ALL);
 }
 
+static void only_copyable_reads_differently_with_fewer_rights(void)
+{
+	static const CK_ATTRIBUTE_TYPE flags[] = { CKA_COPYABLE, CKA_EXTRACTABLE };
+	const Craton__Attribute *value;
+	for (enum place place = STORED; place <= SESSION; place++)
+		for (size_t i = 0; i < COUNT(flags); i++) {
+			struct attribute_list key = make_key(CKK_EC, place, CKF_SIGN);
+			CHECK_EQUAL(attribute_list_set_bool(&key, flags[i], true), ERR_OK);
+			for (enum rights rights = RIGHTS_SIGN; rights <= RIGHTS_ALL; rights++) {
+				CU_ASSERT_EQUAL_FATAL(rights_read(rights, &key, flags[i], &value), CKR_OK);
+				CHECK_EQUAL(value->value.data[0], rights == RIGHTS_ALL || place == SESSION || flags[i] != CKA_COPYABLE);
+			}
+			attribute_list_finish(&key);
+		}
+}
+
 TESTS("node: rules_rights",
       SAY(each_use_of_each_mechanism_needs_the_rights_of_its_class),
       SAY(sign_takes_only_a_digest_info_or_36_bytes_for_pkcs1),
       SAY(sign_takes_a_block_ciphers_mac_only_with_a_key_that_has_no_other_use),
       SAY(unknown_mechanism_is_taken_for_the_worst_of_its_use),
+      SAY(only_copyable_reads_differently_with_fewer_rights),
       SAY(hkdf_that_neither_extracts_nor_expands_needs_all_rights))
