@@ -44,6 +44,7 @@ struct options {
 	const char *pin_file;    /* --pin-file FILE */
 	const char *require;     /* --require all */
 	const char *require_login; /* --require-login yes|no */
+	const char *rights;      /* --rights all|use|sign */
 	const char *serial;      /* --serial TEXT */
 	const char *since;       /* --since TIME */
 	const char *slot;        /* --slot SLOT[,SLOT...] */

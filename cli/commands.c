@@ -7,7 +7,8 @@ const struct option command_options[] = {
 	OPTION(accept_level, "accept-level", "NAME", "admit a token with this lower protection level; user or adopted"),
 	OPTION(address, "address", "HOST[:PORT]", "the address at which the other nodes reach the member; default port: 7410"),
 	OPTION(after, "after", "FILE", "the head from before the first file; if the files do not begin where the export began"),
-	OPTION(allow, "allow", "WHO[,WHO...]", "the clients that may use the slot; client:NAME (a certificate), user:NAME (a local user), everyone or none"),
+	OPTION(allow, "allow", "WHO[,WHO...]", "the clients that may use the slot; client:NAME (a certificate), user:NAME (a local user), everyone or none; "
+	                                       "=all, =use or =sign after a name gives its rights"),
 	OPTION(allow_gaps, "allow-gaps", NULL, "accept gaps, forks and a start that the head does not confirm; what is then unproven is reported"),
 	OPTION(authority, "authority", "DIR", "the folder of the certificate authority; default: $CRATON_AUTHORITY, that of the settings, or ~/craton-authority"),
 	OPTION(certificate, "certificate", "FILE", "use this certificate from a company's PKI; with any intermediate certificates"),
@@ -53,6 +54,7 @@ const struct option command_options[] = {
 	OPTION(require, "require", "all", "refuse unless every member is in contact and can open such keys"),
 	OPTION(require_login, "require-login", "yes|no", "whether creating, generating, changing and destroying any object needs a login"),
 	OPTION(reset, "reset", NULL, "set a new user PIN with the security officer's PIN"),
+	OPTION(rights, "rights", "all|use|sign", "the client's rights in the slots; use changes no stored object, sign only signs and verifies; default: as before, or all"),
 	OPTION(serial, "serial", "TEXT", "the serial number of the spare token"),
 	OPTION(since, "since", "TIME", "only records from this time on; such as 7d, 12h, 2026-03-02 or 2026-03-02T09:14:07+01:00"),
 	OPTION(slot, "slot", "SLOT[,SLOT...]", "the slots that the client may use, by id or label; its craton.conf names the first"),
@@ -109,13 +111,15 @@ const struct option_text command_option_texts[] = {
 	ROW(debug_run, PLAIN, "debug", "FILE.tar", "conf force", "collect settings, status and logs for a bug report, without secrets", \
 	  "Works also when nodes are down. Run it as the application's user, and as root on each node's host.\n" \
 	  "The nodes' status and latest events need an administrator's rights. It lists what it could not include.") \
-	ROW(slot_create_run, CURRENT_VIEW, "slot create", NULL, "allow conf label pin-file so-pin-file", "create a virtual slot", \
+	ROW(slot_create_run, CURRENT_VIEW, "slot create", NULL, "allow conf label max-bytes max-objects pin-file require-login so-pin-file", "create a virtual slot", \
 	  "Prints the slot's id and serial number. Without --allow every client of the cluster may use the slot.\n" \
 	  "The PINs come from the files, from $CRATON_PIN and $CRATON_SO_PIN, or from the terminal, as does a missing label.\n" \
+	  "On a terminal it offers to require a login and to set a quota, unless the options decide that.\n" \
 	  "If the command is interrupted, run it again: it makes no second slot.") \
-	ROW(slot_list_run, ANY_VIEW, "slot list", NULL, "conf json", "list the virtual slots and the clients that may use them", NULL) \
+	ROW(slot_list_run, ANY_VIEW, "slot list", NULL, "conf json", "list the virtual slots, the clients that may use them, and their rights", NULL) \
 	ROW(slot_access_run, CURRENT_VIEW, "slot access", "SLOT", "allow conf", "replace the list of clients that may use SLOT (an id or a label)", \
-	  "Clients that --allow does not name lose access. If any client loses access, all logins of the slot end.") \
+	  "Clients that --allow does not name lose access. If any client loses access, all logins of the slot end.\n" \
+	  "A name without =all, =use or =sign keeps its present rights; a new one gets all.") \
 	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", "conf max-bytes max-objects require-login", \
 	  "set the quota of SLOT (an id or a label), or require a login for changes", \
 	  "Limits that are not named stay as they are. Beyond the quota applications get CKR_DEVICE_MEMORY; no object is removed.") \
@@ -169,11 +173,11 @@ const struct option_text command_option_texts[] = {
 	  KEY_NAMES " For administrators; it needs no PIN.\nWorks during the period of `craton cluster set keep-destroyed`.") \
 	ROW(key_purge_run, PLAIN, "key purge", "KEY", "conf slot socket version yes", "erase a destroyed key before its grace period ends", \
 	  KEY_NAMES "\nOnly for root on a node. Asks for confirmation on the terminal.") \
-	ROW(client_add_run, PLAIN, "client add", "[NAME]", "authority certificate conf csr days force key output passphrase-file slot user", \
+	ROW(client_add_run, PLAIN, "client add", "[NAME]", "authority certificate conf csr days force key output passphrase-file rights slot user", \
 	  "make the settings, certificate and key for an application's host", \
 	  "Adds the client to the access lists of the slots, and says what to do with the files. Run it again to renew the certificate.\n" \
 	  "Without the authority's key it writes a key and a certificate request; repeat it with --certificate.") \
-	ROW(client_list_run, ANY_VIEW, "client list", NULL, "conf json", "show each client's slots, expiry, library version and last connection", \
+	ROW(client_list_run, ANY_VIEW, "client list", NULL, "conf json", "show each client's slots, rights, expiry, library version and last connection", \
 	  "A client whose certificate was issued elsewhere appears once it has connected.") \
 	ROW(client_remove_run, CURRENT_VIEW, "client remove", "NAME", "conf force yes", "revoke all certificates of a client, and take it off all access lists", \
 	  "Its connections are closed, and other clients stay logged in. On a terminal it asks for confirmation.") \

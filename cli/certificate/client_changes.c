@@ -4,6 +4,7 @@
 #include "cli/certificate/client.h"
 #include "cli/certificate/issue.h"
 #include "cli/certificate/records.h"
+#include "wire/levels.h"
 #include "wire/transport/identity.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@ struct slot_choice {
 	const Craton__SlotInfo *granted[GRANTS_MAX];
 	size_t count;
 	const Craton__SlotInfo *configured; /* the one that craton.conf names; NULL: the cluster has none */
+	enum rights rights;                 /* RIGHTS_NONE: a listed client keeps its rights, and a new one gets all */
 };
 
 /* `name` may have CLIENT_PREFIX. `text` gets "client:NAME". */
@@ -29,12 +31,12 @@ static enum err parse_client(const char *name, struct identity *identity, char t
 	return complain(complaint, ERR_CONFIG, "\"%s\" is no client's name; give 1 to %d letters, digits, dots, dashes and underscores", name, IDENTITY_NAME_MAX);
 }
 
-static enum err edit_access(struct admin *admin, const Craton__SlotInfo *slot, const char *identity, bool is_removed, struct complaint *complaint)
+static enum err edit_access(struct admin *admin, const Craton__SlotInfo *slot, const char *entry, bool is_removed, struct complaint *complaint)
 {
 	Craton__SlotAccessEdit body = CRATON__SLOT_ACCESS_EDIT__INIT;
 	struct complaint cause;
 	body.slot = slot->slot;
-	body.name = (char *)(uintptr_t)identity; /* packing only reads it */
+	body.name = (char *)(uintptr_t)entry; /* packing only reads it */
 	body.is_removed = is_removed;
 	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(slot_access_edit, &body), NULL, &cause);
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "the access list of slot %s was not changed: %s", slot->label, cause.text);
@@ -115,6 +117,58 @@ static enum err choose_slots(const struct issuance *issuance, const Craton__Slot
 	return prompt_slots(slots, choice->configured, answer) ? parse_slots(answer, slots, choice, complaint) : ERR_OK;
 }
 
+/* Runs before anything is written or changed, because rights that do not hold must not pass for a protection. */
+static enum err check_rights(struct admin *admin, const struct slot_choice *choice, const Craton__SlotListReply *slots, const char *identity,
+                             struct complaint *complaint)
+{
+	if (choice->rights != RIGHTS_NONE && !choice->count)
+		return complain(complaint, ERR_CONFIG, "--rights holds for the slots of --slot, which is missing");
+	if (choice->rights == RIGHTS_NONE || choice->rights == RIGHTS_ALL)
+		return ERR_OK;
+	enum err err = slots_require_level(admin, RIGHTS_LEVEL, "rights of clients", complaint);
+	for (size_t i = 0; err == ERR_OK && i < choice->count; i++)
+		if (!choice->granted[i]->n_allowed)
+			err = complain(complaint, ERR_REFUSED, "slot %s is open to every client, with all rights. First name all its clients, which shuts out the others "
+			               "and ends its logins: `craton slot access %s --allow %s=%s[,OTHERS]`. Then repeat this command", choice->granted[i]->label,
+			               quote_slot(slots, choice->granted[i]).text, identity, rights_name(choice->rights));
+	return err;
+}
+
+/* The name goes alone if that gives the same rights, so that --rights all also works before the version gate opens. */
+static enum err grant_slot(struct admin *admin, const Craton__SlotInfo *slot, const char *identity, enum rights rights, struct complaint *complaint)
+{
+	char entry[IDENTITY_TEXT_SIZE + sizeof "=sign"];
+	enum rights present = slot_get_rights(slot, identity);
+	if (present != RIGHTS_NONE && (rights == RIGHTS_NONE || rights == present))
+		return ERR_OK;
+	if (rights == RIGHTS_NONE || (rights == RIGHTS_ALL && present == RIGHTS_NONE))
+		return edit_access(admin, slot, identity, false, complaint);
+	snprintf(entry, sizeof entry, "%s=%s", identity, rights_name(rights));
+	return edit_access(admin, slot, entry, false, complaint);
+}
+
+/* Keeps the last failure in `result` and `complaint`, and prints the one before it. */
+static void add_result(enum err err, const struct complaint *cause, enum err *result, struct complaint *complaint)
+{
+	if (err != ERR_OK && *result != ERR_OK)
+		command_failed(complaint);
+	if (err != ERR_OK)
+		*result = complain(complaint, err, "%s", cause->text);
+}
+
+/* A refused step may be waiting for approvals, so the later steps that can need them are requested too: one round of votes is then enough. The record
+ * comes last, because a certificate whose files are never written must not look like the client's newest. */
+static enum err change_cluster(struct issuance *issuance, const struct slot_choice *choice, const char *identity, struct complaint *complaint)
+{
+	struct complaint cause;
+	enum err result = ERR_OK;
+	for (size_t i = 0; i < choice->count && (result == ERR_OK || result == ERR_REFUSED); i++)
+		add_result(grant_slot(&issuance->admin, choice->granted[i], identity, choice->rights, &cause), &cause, &result, complaint);
+	if (result == ERR_OK || (result == ERR_REFUSED && issue_is_name_revoked(issuance)))
+		add_result(issue_record(issuance, &cause), &cause, &result, complaint);
+	return result;
+}
+
 static void print_slots(const struct slot_choice *choice, const Craton__SlotListReply *slots, const char *identity)
 {
 	const Craton__SlotInfo *configured = choice->configured;
@@ -127,6 +181,9 @@ static void print_slots(const struct slot_choice *choice, const Craton__SlotList
 		printf("%s may not use it. To allow that, repeat the command with --force --slot %s\n", identity, quote_slot(slots, configured).text);
 	for (size_t i = 0; i < choice->count; i++) {
 		const Craton__SlotInfo *slot = choice->granted[i];
+		enum rights rights = choice->rights != RIGHTS_NONE ? choice->rights : slot_get_rights(slot, identity);
+		if (rights == RIGHTS_SIGN || rights == RIGHTS_USE)
+			printf("In slot %s it has the rights `%s`.\n", slot->label, rights_name(rights));
 		if (slot != configured)
 			printf("For slot %s, give the application a copy of craton.conf with id = %" PRIu32 " under [slot].\n", slot->label, slot->slot);
 		if (!slot->n_allowed)
@@ -137,19 +194,21 @@ static void print_slots(const struct slot_choice *choice, const Craton__SlotList
 
 static enum err add_client(struct issuance *issuance, const Craton__SlotListReply *slots, const char *identity, struct complaint *complaint)
 {
-	struct slot_choice choice = { .count = 0 };
+	const char *rights = issuance->options->rights;
+	struct slot_choice choice = { .rights = rights ? rights_parse(rights) : RIGHTS_NONE };
+	if (rights && choice.rights == RIGHTS_NONE)
+		return complain(complaint, ERR_CONFIG, "--rights \"%s\": write all, use or sign", rights);
 	enum err err = choose_slots(issuance, slots, identity, &choice, complaint);
+	if (err == ERR_OK)
+		err = check_rights(&issuance->admin, &choice, slots, identity, complaint);
 	if (err == ERR_OK)
 		err = issue_obtain_certificate(issuance, complaint);
 	if (err == ERR_OK)
 		err = issue_compose(issuance, choice.configured, complaint);
 	if (err == ERR_OK)
-		err = issue_record(issuance, complaint);
-	for (size_t i = 0; err == ERR_OK && i < choice.count; i++)
-		if (choice.granted[i]->n_allowed && !slot_lists(choice.granted[i], identity))
-			err = edit_access(&issuance->admin, choice.granted[i], identity, false, complaint);
+		err = change_cluster(issuance, &choice, identity, complaint);
 	if (err == ERR_OK)
-		err = output_write(&issuance->output, complaint);
+		err = issue_write(issuance, complaint);
 	if (err != ERR_OK)
 		return err;
 	issue_print_advice(issuance);

@@ -28,11 +28,11 @@ static const char *name_library(const struct client_row *row)
 	return row->library->library == CRATON__LIBRARY__LIBRARY_0_2_0 ? "0.2.0" : row->library->version;
 }
 
-static bool may_use(const struct client_row *row, const Craton__SlotInfo *slot)
+static enum rights get_rights(const struct client_row *row, const Craton__SlotInfo *slot)
 {
 	char identity[IDENTITY_TEXT_SIZE];
 	snprintf(identity, sizeof identity, CLIENT_PREFIX "%s", row->name);
-	return !slot->n_allowed || slot_lists(slot, identity);
+	return slot_get_rights(slot, identity);
 }
 
 /* Text */
@@ -41,9 +41,12 @@ static void format_slots(const struct client_row *row, const Craton__SlotListRep
 {
 	size_t used = 0;
 	snprintf(text, TABLE_CELL_SIZE, "-");
-	for (size_t i = 0; i < slots->n_list && used < TABLE_CELL_SIZE; i++)
-		if (may_use(row, slots->list[i]))
-			used += (size_t)snprintf(text + used, TABLE_CELL_SIZE - used, "%s%s", used ? "," : "", slots->list[i]->label);
+	for (size_t i = 0; i < slots->n_list && used < TABLE_CELL_SIZE; i++) {
+		enum rights rights = get_rights(row, slots->list[i]);
+		if (rights != RIGHTS_NONE)
+			used += (size_t)snprintf(text + used, TABLE_CELL_SIZE - used, "%s%s%s%s", used ? "," : "", slots->list[i]->label,
+			                         rights == RIGHTS_ALL ? "" : "=", rights == RIGHTS_ALL ? "" : rights_name(rights));
+	}
 	if (used >= TABLE_CELL_SIZE)
 		memcpy(text + TABLE_CELL_SIZE - sizeof "...", "...", sizeof "...");
 }
@@ -89,12 +92,14 @@ static void put_slots(json_t *client, const struct client_row *row, const Craton
 {
 	json_t *list = json_put(client, "slots", json_array());
 	for (size_t i = 0; i < slots->n_list; i++) {
-		if (!may_use(row, slots->list[i]))
+		enum rights rights = get_rights(row, slots->list[i]);
+		if (rights == RIGHTS_NONE)
 			continue;
 		json_t *slot = json_append(list, json_object());
 		json_put_unsigned(slot, "slot", slots->list[i]->slot);
 		json_put_text(slot, "label", slots->list[i]->label);
 		json_put_bool(slot, "open", !slots->list[i]->n_allowed);
+		json_put_text(slot, "rights", rights_name(rights));
 	}
 }
 

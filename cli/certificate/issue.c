@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DAYS_MAX 36500
@@ -205,6 +206,31 @@ static enum err sign_certificate(struct issuance *issuance, const struct authori
 	return err;
 }
 
+static struct path locate_waiting(const struct issuance *issuance, const char *suffix)
+{
+	return path_format("%s/.%s.wait%s", issuance->output.folder, issuance->output.stem, suffix);
+}
+
+/* Takes the certificate that issue_record has kept. Another user's file could be a stolen certificate, which the record would make valid again. */
+static bool resume_waiting(struct issuance *issuance, const EVP_PKEY *public_key)
+{
+	struct path path = locate_waiting(issuance, ".pem");
+	struct stat file;
+	if (lstat(path.text, &file) != 0 || file.st_uid != geteuid() || pki_certificates_read(path.text, &issuance->chain, NULL) != ERR_OK)
+		return false;
+	bool has_key = public_key || (pki_key_load(locate_waiting(issuance, ".key").text, NULL, &issuance->key, NULL) == ERR_OK && !is_key_revoked(issuance));
+	if (has_key && pki_chain_has_key(issuance->chain, public_key ? public_key : issuance->key) &&
+	    pki_chain_verify(issuance->chain, issuance->trusted, &issuance->identity, "", NULL) == ERR_OK)
+		return true;
+	if (!public_key) {
+		EVP_PKEY_free(issuance->key);
+		issuance->key = NULL;
+	}
+	pki_certificates_free(issuance->chain);
+	issuance->chain = NULL;
+	return false;
+}
+
 /* `public_key` is NULL if neither --csr nor --key was given. */
 static enum err obtain_for_key(struct issuance *issuance, EVP_PKEY *public_key, struct complaint *complaint)
 {
@@ -217,7 +243,7 @@ static enum err obtain_for_key(struct issuance *issuance, EVP_PKEY *public_key, 
 	if (!options->certificate && (!has_folder || (access(files.key, F_OK) != 0 && errno == ENOENT)))
 		return hand_out_request(issuance, complaint);
 	err = read_trusted(issuance, has_folder ? &files : NULL, complaint);
-	if (err != ERR_OK)
+	if (err != ERR_OK || (!options->certificate && resume_waiting(issuance, public_key)))
 		return err;
 	return options->certificate ? take_certificate(issuance, public_key, complaint) : sign_certificate(issuance, &files, public_key, complaint);
 }
@@ -264,9 +290,39 @@ enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot, 
 	return err == ERR_OK ? output_check(&issuance->output, complaint) : err;
 }
 
+bool issue_is_name_revoked(const struct issuance *issuance)
+{
+	char identity[IDENTITY_TEXT_SIZE];
+	const Craton__CertificateListReply *list = issuance->records->certificate_list;
+	identity_format_short(&issuance->identity, identity);
+	for (size_t i = 0; i < list->n_entries; i++)
+		if (!list->entries[i]->key.len && strcmp(list->entries[i]->identity, identity) == 0)
+			return true;
+	return false;
+}
+
 enum err issue_record(struct issuance *issuance, struct complaint *complaint)
 {
-	return records_add(&issuance->admin, sk_X509_value(issuance->chain, 0), complaint);
+	const struct options *options = issuance->options;
+	enum err err = records_add(&issuance->admin, sk_X509_value(issuance->chain, 0), complaint);
+	if (err != ERR_REFUSED || options->certificate || !issue_is_name_revoked(issuance))
+		return err;
+	enum err kept = output_make_folder(&issuance->output, complaint);
+	if (kept == ERR_OK && issuance->key && !options->key)
+		kept = pki_key_save(issuance->key, locate_waiting(issuance, ".key").text, complaint);
+	if (kept == ERR_OK)
+		kept = pki_certificates_save(issuance->chain, locate_waiting(issuance, ".pem").text, complaint);
+	return kept == ERR_OK ? err : kept;
+}
+
+enum err issue_write(struct issuance *issuance, struct complaint *complaint)
+{
+	enum err err = output_write(&issuance->output, complaint);
+	if (err == ERR_OK) {
+		unlink(locate_waiting(issuance, ".key").text);
+		unlink(locate_waiting(issuance, ".pem").text);
+	}
+	return err;
 }
 
 void issue_warn_if_unrecorded(const struct issuance *issuance)
@@ -325,7 +381,7 @@ static enum err issue_with_or_without_cluster(struct issuance *issuance, struct 
 	if (err == ERR_OK && cluster_err == ERR_OK && (cluster_err = issue_record(issuance, &cause)) != ERR_OK && !retry_is_transient(cluster_err))
 		return complain(complaint, cluster_err, "%s", cause.text);
 	if (err == ERR_OK)
-		err = output_write(&issuance->output, complaint);
+		err = issue_write(issuance, complaint);
 	if (err == ERR_OK && cluster_err == ERR_OK)
 		issue_warn_if_unrecorded(issuance);
 	else if (err == ERR_OK)

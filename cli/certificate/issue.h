@@ -34,10 +34,15 @@ enum err issue_begin(struct issuance *issuance, const struct options *options, c
 enum err issue_connect(struct issuance *issuance, enum command_view view, struct complaint *complaint);
 /* Issues the certificate, or checks the given one. Without either, it writes a key and a request, and fails with the next step. */
 enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *complaint);
-/* Composes the files, and checks that they can be written. `slot` is for a client's settings, or NULL. output_write is left to the caller. */
+/* Composes the files, and checks that they can be written. `slot` is for a client's settings, or NULL. issue_write is left to the caller. */
 enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint);
-/* Records the certificate in the cluster. Only after issue_connect has succeeded. */
+/* Whether the identity was ever revoked; with approvals on, its record then needs them. Only after issue_connect has succeeded. */
+bool issue_is_name_revoked(const struct issuance *issuance);
+/* Records the certificate in the cluster. Only after issue_connect has succeeded. If that is refused under a revoked name, the certificate and a new key
+ * are kept in hidden files beside the output: an approval holds for one certificate, so the repeated command must bring the same. */
 enum err issue_record(struct issuance *issuance, struct complaint *complaint);
+/* Writes the output, and removes those hidden files. */
+enum err issue_write(struct issuance *issuance, struct complaint *complaint);
 /* Warns if the cluster keeps no records yet. Only after issue_connect has succeeded. */
 void issue_warn_if_unrecorded(const struct issuance *issuance);
 void issue_finish(struct issuance *issuance);

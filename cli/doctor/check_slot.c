@@ -1,6 +1,7 @@
 /* Findings about the slot and its user PIN. */
 #include "base/text/shell_word.h"
 #include "cli/doctor/doctor.h"
+#include "wire/access_list.h"
 #include "wire/cryptoki.h"
 #include <inttypes.h>
 #include <string.h>
@@ -142,7 +143,9 @@ void doctor_check_slot(struct doctor *doctor, const struct secret *pin)
 		describe_missing_slot(doctor, exam, finding);
 	} else {
 		const Craton__SlotInfo *slot = doctor->slot = exam->slot->slot_info;
-		finding_set(finding, FINDING_OK, "id %" PRIu32 ", label \"%s\", serial %s", slot->slot, slot->label, slot->serial);
+		const char *rights = slot->own_rights == RIGHTS_SIGN  ? "; with the rights `sign`, this client only signs and verifies"
+		                     : slot->own_rights == RIGHTS_USE ? "; with the rights `use`, this client changes no stored object" : "";
+		finding_set(finding, FINDING_OK, "id %" PRIu32 ", label \"%s\", serial %s%s", slot->slot, slot->label, slot->serial, rights);
 		finding = findings_add(&doctor->findings, "pin", "");
 		check_pin(exam, pin, finding);
 		doctor->is_usable = exam->round_trip_us && finding->level != FINDING_ERROR;

@@ -29,6 +29,8 @@ static enum err set_access(struct admin *admin, const struct options *options, c
 	body.allowed = who.names;
 	body.n_allowed = who.count;
 	if (err == ERR_OK)
+		err = who_require_level(admin, &who, complaint);
+	if (err == ERR_OK)
 		err = admin_mutate(admin, REQUEST_FOR(slot_access, &body), NULL, complaint);
 	free(who.copy);
 	return err;
@@ -50,11 +52,9 @@ static bool parse_limit(const char *text, bool takes_unit, uint64_t *out)
 	return quantity_parse(QUANTITY_SIZE, text, out) ? *out > 0 : strcmp(text, "none") == 0;
 }
 
-static enum err parse_limits(const struct options *options, Craton__SlotSet *out, struct complaint *complaint)
+enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out, struct complaint *complaint)
 {
 	const char *login = options->require_login;
-	if (!options->max_objects && !options->max_bytes && !login)
-		return complain(complaint, ERR_CONFIG, "slot set: nothing to set; use --max-objects, --max-bytes or --require-login");
 	if (options->max_objects && !parse_limit(options->max_objects, false, &out->objects_max))
 		return complain(complaint, ERR_CONFIG, "--max-objects: write a number from 1 to 2^50, or none");
 	if (options->max_bytes && !parse_limit(options->max_bytes, true, &out->bytes_max))
@@ -68,10 +68,17 @@ static enum err parse_limits(const struct options *options, Craton__SlotSet *out
 	return ERR_OK;
 }
 
+bool slot_sets_limits(const Craton__SlotSet *limits)
+{
+	return limits->sets_objects_max || limits->sets_bytes_max || limits->sets_requires_login;
+}
+
 static enum err set_limits(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	Craton__SlotSet body = CRATON__SLOT_SET__INIT;
-	enum err err = parse_limits(options, &body, complaint);
+	enum err err = slot_parse_limits(options, &body, complaint);
+	if (err == ERR_OK && !slot_sets_limits(&body))
+		return complain(complaint, ERR_CONFIG, "slot set: nothing to set; use --max-objects, --max-bytes or --require-login");
 	body.slot = slot->slot;
 	return err == ERR_OK ? admin_mutate(admin, REQUEST_FOR(slot_set, &body), NULL, complaint) : err;
 }

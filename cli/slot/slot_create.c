@@ -4,6 +4,7 @@
 #include "base/text/format.h"
 #include "cli/slot/slots.h"
 #include "wire/cryptoki.h"
+#include "wire/levels.h"
 #include <ctype.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -14,6 +15,8 @@
 #include <unistd.h>
 
 #define LABEL_SIZE_MAX 32 /* CK_TOKEN_INFO's label */
+#define OFFERED_OBJECTS 10000
+#define OFFERED_MIB 64
 
 static enum err check_label(const char *label, struct complaint *complaint)
 {
@@ -85,6 +88,38 @@ static void close_pending(struct pending_creation *pending, bool is_decided)
 	close(pending->fd);
 }
 
+/* ---- limits */
+
+/* Anything but yes, no or Enter is asked again. */
+static bool ask_yes_or_no(const char *question)
+{
+	char answer[8];
+	while (prompt_line(question, answer, sizeof answer, NULL) == ERR_OK) {
+		if (strncasecmp(answer, "yes", strlen(answer)) == 0)
+			return true;
+		if (strncasecmp(answer, "no", strlen(answer)) == 0)
+			break;
+	}
+	return false;
+}
+
+/* A job in the background, or one whose output a script reads, is not asked. Nor is the administrator of a cluster that has no limits yet. */
+static void offer_limits(struct admin *admin, Craton__SlotSet *limits)
+{
+	char question[96];
+	struct complaint unheeded;
+	if (tcgetpgrp(STDIN_FILENO) != getpgrp() || !isatty(STDOUT_FILENO) || slots_require_level(admin, QUOTA_LEVEL, "", &unheeded) != ERR_OK)
+		return;
+	if (!limits->sets_requires_login && ask_yes_or_no("Require a login to create, change or destroy objects? [yes]:"))
+		limits->sets_requires_login = limits->requires_login = true;
+	snprintf(question, sizeof question, "Set a quota of %d objects and %d MiB? [yes]:", OFFERED_OBJECTS, OFFERED_MIB);
+	if (limits->sets_objects_max || limits->sets_bytes_max || !ask_yes_or_no(question))
+		return;
+	limits->sets_objects_max = limits->sets_bytes_max = true;
+	limits->objects_max = OFFERED_OBJECTS;
+	limits->bytes_max = (uint64_t)OFFERED_MIB << 20;
+}
+
 /* ---- a slot that exists */
 
 static const Craton__SlotInfo *find_newest(const Craton__SlotListReply *list, const char *label)
@@ -99,16 +134,25 @@ static const Craton__SlotInfo *find_newest(const Craton__SlotListReply *list, co
 /* `craton client add` may have added clients since. */
 static bool admits_all(const Craton__SlotInfo *slot, const struct who *who)
 {
-	for (size_t i = 0; i < who->count; i++)
-		if (!slot_lists(slot, who->names[i]))
+	for (size_t i = 0; i < who->count; i++) {
+		enum rights wanted = access_entry_get_rights(who->names[i]);
+		if (wanted == RIGHTS_NONE ? !slot_lists(slot, who->names[i]) : slot_get_rights(slot, who->names[i]) != wanted || !slot->n_allowed)
 			return false;
+	}
 	return true;
 }
 
-static void print_slot(uint32_t slot, const char *serial)
+static enum err complete_slot(struct admin *admin, const struct new_slot *slot, uint32_t id, const char *serial, struct complaint *complaint)
 {
-	printf("slot %" PRIu32 " serial %s\n", slot, serial);
+	Craton__SlotSet body = slot->limits;
+	struct complaint cause;
+	body.slot = id;
+	enum err err = slot_sets_limits(&body) ? admin_mutate_retrying(admin, REQUEST_FOR(slot_set, &body), NULL, &cause) : ERR_OK;
+	if (err != ERR_OK)
+		return complain(complaint, err, "slot %" PRIu32 " exists, but its limits may not be set: %s; `craton slot set` sets them", id, cause.text);
+	printf("slot %" PRIu32 " serial %s\n", id, serial);
 	fflush(stdout);
+	return ERR_OK;
 }
 
 static enum err confirm_existing(struct admin *admin, const Craton__SlotInfo *existing, const struct new_slot *slot, struct complaint *complaint)
@@ -120,8 +164,7 @@ static enum err confirm_existing(struct admin *admin, const Craton__SlotInfo *ex
 	if (err != ERR_OK)
 		return complain(complaint, err, "slot %" PRIu32 " has the label %s already, and was left as it is (%s). Choose another label, or change that "
 		                "slot with `craton slot pin` or `craton slot access`", existing->slot, slot->label, why.text);
-	print_slot(existing->slot, existing->serial);
-	return ERR_OK;
+	return complete_slot(admin, slot, existing->slot, existing->serial, complaint);
 }
 
 /* ERR_NOT_FOUND: no slot has the label. */
@@ -162,16 +205,19 @@ static enum err create_once(struct admin *admin, const struct new_slot *slot, co
 	if (err == ERR_OK && pending->is_resumed)
 		err = find_existing(admin, slot, complaint);
 	else if (err == ERR_OK)
-		print_slot(reply->slot_create->slot, reply->slot_create->serial);
+		err = complete_slot(admin, slot, reply->slot_create->slot, reply->slot_create->serial, complaint);
 	reply_free(reply);
 	return err;
 }
 
-static enum err create_or_find(struct admin *admin, const struct new_slot *slot, bool is_interactive, struct complaint *complaint)
+/* A slot that an earlier command has completed may be in use, so it gets no offer of limits. */
+static enum err create_or_find(struct admin *admin, struct new_slot *slot, bool is_interactive, struct complaint *complaint)
 {
 	struct pending_creation pending;
 	enum err err = ERR_NOT_FOUND;
 	open_pending(admin->config.file, slot->label, &pending);
+	if (pending.is_resumed)
+		offer_limits(admin, &slot->limits);
 	if (is_interactive || pending.is_resumed)
 		err = find_existing(admin, slot, complaint);
 	else
@@ -179,6 +225,8 @@ static enum err create_or_find(struct admin *admin, const struct new_slot *slot,
 	if (err == ERR_OK)
 		fprintf(stderr, "craton: this slot existed already, with these PINs\n");
 	bool is_sent = pending.is_resumed || err == ERR_NOT_FOUND;
+	if (err == ERR_NOT_FOUND && !pending.is_resumed)
+		offer_limits(admin, &slot->limits);
 	if (err == ERR_NOT_FOUND)
 		err = create_once(admin, slot, &pending, complaint);
 	close_pending(&pending, !is_sent || (!retry_is_transient(err) && !ferror(stdout)));
@@ -212,8 +260,14 @@ static enum err prompt_label(char *label, size_t size, struct complaint *complai
 ADMIN_COMMAND(slot_create_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
 	char typed[4 * LABEL_SIZE_MAX] = "";
-	struct new_slot slot = { .label = options->label ? options->label : typed };
+	struct new_slot slot = { .label = options->label ? options->label : typed, .limits = CRATON__SLOT_SET__INIT };
 	enum err err = who_parse(options->allow, &slot.who, complaint);
+	if (err == ERR_OK)
+		err = slot_parse_limits(options, &slot.limits, complaint);
+	if (err == ERR_OK)
+		err = who_require_level(admin, &slot.who, complaint);
+	if (err == ERR_OK && slot_sets_limits(&slot.limits))
+		err = slots_require_level(admin, QUOTA_LEVEL, "limits of slots", complaint);
 	if (err == ERR_OK && !options->label)
 		err = prompt_label(typed, sizeof typed, complaint);
 	if (err == ERR_OK)

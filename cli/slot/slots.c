@@ -1,8 +1,8 @@
 /* craton slot list, and finding a slot by its name. */
 #include "cli/slot/slots.h"
 #include "cli/print.h"
-#include "wire/access_list.h"
 #include "wire/cryptoki.h"
+#include "wire/levels.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,9 +18,28 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 	for (char *name; (name = strsep(&rest, ","));) {
 		if (who->count == WHO_MAX)
 			return complain(complaint, ERR_CONFIG, "--allow: more than %d names", WHO_MAX);
+		if (strchr(name, '=') && access_entry_get_rights(name) == RIGHTS_NONE)
+			return complain(complaint, ERR_CONFIG, "--allow \"%s\": the rights after = are all, use or sign", name);
+		if (strncmp(name, "everyone=", strlen("everyone=")) == 0)
+			return complain(complaint, ERR_CONFIG, "--allow %s: an open slot gives every client all rights; name the clients instead", name);
 		who->names[who->count++] = name;
 	}
 	return ERR_OK;
+}
+
+enum err slots_require_level(struct admin *admin, uint32_t level, const char *subject, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = admin_read_retrying(admin, REQUEST_FOR(status, NULL), &reply, complaint);
+	if (err == ERR_OK && reply->status->level < level)
+		err = complain(complaint, ERR_REFUSED, "%s need a cluster upgrade that is not finished: upgrade every node, then run `craton cluster upgrade`", subject);
+	reply_free(reply);
+	return err;
+}
+
+enum err who_require_level(struct admin *admin, const struct who *who, struct complaint *complaint)
+{
+	return access_list_names_rights(who->names, who->count) ? slots_require_level(admin, RIGHTS_LEVEL, "rights of clients", complaint) : ERR_OK;
 }
 
 enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
@@ -60,12 +79,30 @@ bool slot_lists(const Craton__SlotInfo *slot, const char *identity)
 	return false;
 }
 
+/* Nodes of 0.3.0 and earlier send no rights. */
+static enum rights get_listed_rights(const Craton__SlotInfo *slot, size_t index)
+{
+	return index < slot->n_rights ? (enum rights)slot->rights[index] : RIGHTS_ALL;
+}
+
+enum rights slot_get_rights(const Craton__SlotInfo *slot, const char *entry)
+{
+	size_t size = access_entry_get_name_size(entry);
+	for (size_t i = 0; i < slot->n_allowed; i++)
+		if (strlen(slot->allowed[i]) == size && memcmp(slot->allowed[i], entry, size) == 0)
+			return get_listed_rights(slot, i);
+	return slot->n_allowed ? RIGHTS_NONE : RIGHTS_ALL;
+}
+
 void who_print(const Craton__SlotInfo *slot, char *text, size_t size)
 {
 	bool is_closed = slot->n_allowed == 1 && strcmp(slot->allowed[0], ACCESS_LIST_NONE) == 0;
-	size_t used = (size_t)snprintf(text, size, "%s", is_closed ? "none" : slot->n_allowed ? slot->allowed[0] : "everyone");
-	for (size_t i = 1; i < slot->n_allowed && used < size; i++)
-		used += (size_t)snprintf(text + used, size - used, ",%s", slot->allowed[i]);
+	size_t used = (size_t)snprintf(text, size, "%s", is_closed ? "none" : slot->n_allowed ? "" : "everyone");
+	for (size_t i = 0; !is_closed && i < slot->n_allowed && used < size; i++) {
+		bool has_all = get_listed_rights(slot, i) == RIGHTS_ALL;
+		used += (size_t)snprintf(text + used, size - used, "%s%s%s%s", i ? "," : "", slot->allowed[i], has_all ? "" : "=",
+		                         has_all ? "" : rights_name(get_listed_rights(slot, i)));
+	}
 	if (used >= size)
 		memcpy(text + size - sizeof "...", "...", sizeof "...");
 }
@@ -90,6 +127,14 @@ static void put_limits(json_t *object, const Craton__SlotInfo *slot)
 		json_put_unsigned(object, "max_bytes", slot->bytes_max);
 	if (slot->requires_login)
 		json_put_bool(object, "require_login", true);
+}
+
+static void put_rights(json_t *object, const Craton__SlotInfo *slot)
+{
+	json_t *rights = json_put(object, "rights", json_object());
+	for (size_t i = 0; i < slot->n_allowed; i++)
+		if (strcmp(slot->allowed[i], ACCESS_LIST_NONE) != 0)
+			json_put_text(rights, slot->allowed[i], rights_name(get_listed_rights(slot, i)));
 }
 
 static void print_slots(FILE *out, const Craton__SlotListReply *list)
@@ -131,6 +176,7 @@ json_t *slots_to_json(const Craton__SlotListReply *list)
 		json_put_text(object, "model", slot->model);
 		json_put_unsigned(object, "flags", slot->token_flags);
 		json_put(object, "allowed", json_from_texts(slot->allowed, slot->n_allowed));
+		put_rights(object, slot);
 		put_limits(object, slot);
 	}
 	return document;

@@ -2,11 +2,12 @@
 #pragma once
 #include "base/text/json_output.h"
 #include "cli/command.h"
+#include "wire/access_list.h"
 #include <stdio.h>
 
 #define WHO_MAX 64 /* names in a slot's list */
 
-/* "client:a,user:b" as a list: its texts are within `copy`, which the caller frees. "everyone" is the empty list. What a name
+/* "client:a=sign,user:b" as a list: its texts are within `copy`, which the caller frees. "everyone" is the empty list. What a name
  * may be the nodes judge. ERR_CONFIG. */
 struct who {
 	char *copy;
@@ -20,12 +21,24 @@ void who_print(const Craton__SlotInfo *slot, char *text, size_t size);
 
 /* Whether the slot's access list has `identity`, such as "client:web". False for a slot that is open to every client. */
 bool slot_lists(const Craton__SlotInfo *slot, const char *identity);
+/* All in a slot that is open to every client. `entry` is an identity; rights that it names are ignored. */
+enum rights slot_get_rights(const Craton__SlotInfo *slot, const char *entry);
+
+/* ERR_REFUSED, with advice, unless the version gate has reached `level` (wire/levels.h). `subject` begins the complaint: "rights of clients". */
+enum err slots_require_level(struct admin *admin, uint32_t level, const char *subject, struct complaint *complaint);
+/* The same for a list that names rights. */
+enum err who_require_level(struct admin *admin, const struct who *who, struct complaint *complaint);
+
+/* The limits that --max-objects, --max-bytes and --require-login name, without the slot. ERR_CONFIG. */
+enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out, struct complaint *complaint);
+bool slot_sets_limits(const Craton__SlotSet *limits);
 
 /* A slot that does not exist yet. */
 struct new_slot {
 	const char *label;
 	const struct secret *so_pin, *pin; /* pin may be NULL */
 	struct who who;
+	Craton__SlotSet limits; /* only for `craton slot create`, which sets them by a second request */
 };
 /* Once, whichever member is asked and however often. */
 enum err slot_create(struct admin *admin, const struct new_slot *slot, Craton__Reply **out, struct complaint *complaint);

@@ -107,6 +107,7 @@ system_tests = {
   'bench': {},
   'big-data': { 'run': ['big-data', '1'] },
   'clients': {},
+  'client-rights': {},
   'command-guards': {},
   'counts': {},
   'damage': { 'waits': 30 },

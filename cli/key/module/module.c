@@ -35,6 +35,7 @@ static const struct reason {
 	REASON(CKR_PIN_LOCKED, "locked after too many wrong PINs", "wait, or have an administrator run `craton slot unlock SLOT`"),
 	REASON(CKR_USER_PIN_NOT_INITIALIZED, "the slot has no user PIN", "`craton slot pin SLOT --reset` sets one"),
 	REASON(CKR_USER_NOT_LOGGED_IN, "the login has been ended", "run the command again"),
+	REASON(CKR_SESSION_READ_ONLY, "this client's rights in the slot allow no change", "use a client with the rights `all`, as `craton client list` shows them"),
 	REASON(CKR_MECHANISM_INVALID, NO_SUPPORT("mechanism")),
 	REASON(CKR_MECHANISM_PARAM_INVALID, NO_SUPPORT("mechanism with these parameters")),
 	REASON(CKR_KEY_SIZE_RANGE, NO_SUPPORT("key size")),

@@ -1,6 +1,7 @@
 #include "cli/key/module/session.h"
 #include "base/terminal/prompt.h"
 #include "base/secret_text.h"
+#include "cli/slot/slots.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -110,6 +111,21 @@ void key_session_warn_if_stale(const struct key_session *session)
 {
 	if (synchronize_session(session, false) == CKR_CRATON_NOT_CURRENT)
 		fprintf(stderr, "craton: warning: no member is in contact with a majority, so this may be out of date\n");
+}
+
+enum err key_session_explain_rights(const struct key_session *session, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	bool only_signs = false;
+	struct admin *client = (struct admin *)(uintptr_t)&session->settings.client; /* a request changes only its view of the members */
+	enum err err = slots_fetch(client, &reply, &(struct complaint){ "" });
+	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++)
+		only_signs |= reply->slot_list->list[i]->slot == session->slot && reply->slot_list->list[i]->own_rights == RIGHTS_SIGN;
+	reply_free(reply);
+	if (!only_signs)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED, "this client has only the rights `sign` in slot %lu (CKR_KEY_FUNCTION_NOT_PERMITTED); encrypting and decrypting "
+	                "need `use`, which an administrator gives with `craton slot access`", session->slot);
 }
 
 enum err key_label_check(const char *label, struct complaint *complaint)

@@ -29,6 +29,8 @@ void key_session_close(struct key_session *session);
 enum err key_session_require_current(const struct key_session *session, struct complaint *complaint);
 /* For a command that only reads: says on stderr if the session's view may be out of date. Call it before reading. */
 void key_session_warn_if_stale(const struct key_session *session);
+/* For a command that the slot has answered with CKR_KEY_FUNCTION_NOT_PERMITTED: ERR_REFUSED if the client's rights are the cause, else ERR_OK. */
+enum err key_session_explain_rights(const struct key_session *session, struct complaint *complaint);
 
 /* For a label that is about to be given to a key: not empty, not too long, no control characters, and no URI. ERR_CONFIG. */
 enum err key_label_check(const char *label, struct complaint *complaint);

@@ -55,6 +55,11 @@ enum err wrap_decrypt(const struct key_session *session, const char *name, const
 	struct master_unwrapped result = { .size = 0 };
 	struct secret *plain = secret_create(NULL, file->size);
 	CK_RV rv = plain ? master_unwrap(KEY_SLOT(session), name, file, plain->data, &result) : CKR_HOST_MEMORY;
+	if (rv == CKR_KEY_FUNCTION_NOT_PERMITTED && key_session_explain_rights(session, complaint) != ERR_OK) {
+		*out = (struct unwrapped){ NULL, result.key, false };
+		secret_destroy(plain);
+		return ERR_REFUSED;
+	}
 	if (rv == CKR_OK)
 		plain->size = result.size;
 	if (rv == CKR_OK && file->is_slot_secret && !strip_checksum(plain))
@@ -112,6 +117,8 @@ enum err wrap_encrypt(const struct key_session *session, const char *name, const
 			break;
 		rv = encrypt_to_line(session, key, plain, line);
 	}
+	if (rv == CKR_KEY_FUNCTION_NOT_PERMITTED && key_session_explain_rights(session, complaint) != ERR_OK)
+		return ERR_REFUSED;
 	if (rv == MASTER_GARBLED || rv == MASTER_NO_KEY)
 		return complain(complaint, ERR_DAMAGED, "the result was discarded, because it does not unwrap: %s",
 		                rv == MASTER_GARBLED ? "it gives other bytes or none; `craton key show` has the key's uses, and `craton status` shows whether the tokens differ"

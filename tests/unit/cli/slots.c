@@ -56,6 +56,24 @@ static void a_slot_is_meant_by_its_id_or_its_label(void)
 	CU_ASSERT_PTR_NULL(slot_named(&reply, "Craton", &complaint));
 }
 
+static void list_shows_rights_below_all(void)
+{
+	char *names[] = { "client:a", "client:ab", "user:bob" }, text[64];
+	uint32_t rights[] = { RIGHTS_SIGN, RIGHTS_ALL, RIGHTS_USE };
+	Craton__SlotInfo slot = CRATON__SLOT_INFO__INIT;
+	CHECK_EQUAL(slot_get_rights(&slot, "client:a"), RIGHTS_ALL);
+	slot.allowed = names;
+	slot.n_allowed = 3;
+	CHECK_EQUAL(slot_get_rights(&slot, "client:a"), RIGHTS_ALL); /* from a node of 0.3.0 */
+	slot.rights = rights;
+	slot.n_rights = 3;
+	who_print(&slot, text, sizeof text);
+	CU_ASSERT_STRING_EQUAL(text, "client:a=sign,client:ab,user:bob=use");
+	CHECK_EQUAL(slot_get_rights(&slot, "client:a=use"), RIGHTS_SIGN);
+	CHECK_EQUAL(slot_get_rights(&slot, "client:ab"), RIGHTS_ALL);
+	CHECK_EQUAL(slot_get_rights(&slot, "user:bo"), RIGHTS_NONE);
+}
+
 static void a_list_that_is_cut_says_so(void)
 {
 	char *names[] = { "client:a", "user:bob", "client:c" }, text[32];
@@ -84,4 +102,4 @@ static void a_label_that_cannot_be_is_refused_in_words(void)
 	}
 }
 
-TESTS("cli slots", SAY(a_label_that_cannot_be_is_refused_in_words), SAY(a_list_that_is_cut_says_so), SAY(a_list_is_names_with_commas), SAY(a_list_has_an_end), SAY(a_slot_is_meant_by_its_id_or_its_label))
+TESTS("cli slots", SAY(a_label_that_cannot_be_is_refused_in_words), SAY(list_shows_rights_below_all), SAY(a_list_that_is_cut_says_so), SAY(a_list_is_names_with_commas), SAY(a_list_has_an_end), SAY(a_slot_is_meant_by_its_id_or_its_label))
