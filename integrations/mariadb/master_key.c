@@ -4,6 +4,8 @@
 #include "integrations/mariadb/login.h"
 #include <stdlib.h>
 
+#define RIGHTS_ADVICE "the server's client needs the rights `use`; `craton doctor` as its user shows lower ones"
+
 static struct slot_login login;
 
 bool master_key_load(const struct master_settings *settings, struct failure *failure)
@@ -46,6 +48,7 @@ static bool check_result(const char *step, CK_RV rv, struct failure *failure)
 		failure_set(failure, "a version of the master key was destroyed during the check");
 		failure->is_transient = true;
 		return false;
+	case CKR_KEY_FUNCTION_NOT_PERMITTED: return FAIL(failure, "%s returned CKR_KEY_FUNCTION_NOT_PERMITTED: " RIGHTS_ADVICE, step);
 	case MASTER_NO_KEY: return FAIL(failure, "the slot has no master key '%s' that encrypts; check craton_master_key and `craton key list`", name);
 	case MASTER_AMBIGUOUS: return FAIL(failure, "several keys with the label '%s' encrypt, and none is a version; see `craton key list`", name);
 	case MASTER_NO_ID: return FAIL(failure, "the master key '%s' has no CKA_ID; run `craton key rotate`", name);
@@ -109,8 +112,9 @@ bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t 
 	if (!is_version_lacking(rv))
 		return check_result("C_Decrypt", rv, failure);
 	failure_set(failure, "the slot %s version %u of the master key (id %s): it was destroyed, or the cluster was restored from an earlier backup; "
-	                     "use a newer key file, `craton key undelete`, or a later backup",
-	            rv == MASTER_NO_KEY ? "lacks" : "cannot decrypt with", version_id_number(&envelope->id), key_id_format(&envelope->id).text);
+	                     "use a newer key file, `craton key undelete`, or a later backup%s",
+	            rv == MASTER_NO_KEY ? "lacks" : "cannot decrypt with", version_id_number(&envelope->id), key_id_format(&envelope->id).text,
+	            rv == MASTER_NO_KEY ? "" : ". Or " RIGHTS_ADVICE);
 	failure->cause = CAUSE_MASTER_LACKING;
 	return false;
 }
