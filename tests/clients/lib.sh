@@ -60,6 +60,18 @@ needs() {
 tool() { timeout 60 pkcs11-tool --module "$MODULE" --token-label "$TOKEN" "$@"; }
 user() { tool --login --pin env:PIN "$@"; }
 
+# restrict_to RIGHTS: until the end of the check, programs are a client with these rights, over TLS, in a slot that requires a login.
+restrict_to() {
+	local craton=$CRATON_BUILD/craton conf=$CRATON_CLUSTER/certificates/client-$1.conf
+	[ -e "$conf" ] || "$craton" dev client "$1" --dir "$CRATON_CLUSTER"
+	"$craton" -c "$CRATON_CLUSTER/admin.conf" slot access "$TOKEN" --allow client:app,client:use=use,client:sign=sign
+	"$craton" -c "$CRATON_CLUSTER/admin.conf" slot set "$TOKEN" --require-login yes
+	export CRATON_CONF=$conf
+	grep -F "with the rights \`$1\`" <("$craton" doctor -c "$conf")
+	CRATON_PIN=$PIN refused "$craton" key create refused -c "$conf" 2>"$dir/refusal"
+	grep CKR_SESSION_READ_ONLY "$dir/refusal"
+}
+
 # The public key with an id, as PEM.
 public_key() { user --read-object --type pubkey --id "$1" --output-file "$2.der" && openssl pkey -pubin -inform DER -in "$2.der" -out "$2"; }
 

@@ -37,6 +37,7 @@ serves_on() { until_true "ten more visits" served_at_least $(($(served) + 10)); 
 
 serves_while_nodes_die() {
 	local visitor visitors=() node
+	restrict_to sign
 	serve nginx -e stderr -c "$dir/nginx.conf"
 	until_true "nginx listens" listens_at "$dir/tls"
 	asks
@@ -60,4 +61,4 @@ serves_while_nodes_die() {
 	"$CRATON_BUILD/craton" dev start a --dir "$CRATON_CLUSTER"
 }
 check "a certificate for a key of the slot" makes_a_certificate
-check "nginx serves while one node after the other dies" serves_while_nodes_die
+check "nginx serves with the rights sign while one node after the other dies" serves_while_nodes_die

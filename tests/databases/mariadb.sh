@@ -93,6 +93,15 @@ new_server() {
 	make_tables
 }
 
+# new_restricted_server NAME: the same as in the manual: the server has the rights `use`, and the test's own client makes the master key.
+new_restricted_server() {
+	local own=$CRATON_CONF
+	craton key create "$1" --mechanisms aes-gcm
+	restrict_to use
+	new_server "$1"
+	CRATON_CONF=$own
+}
+
 follow_rotation() { # follow_rotation VERSION
 	sql "SET GLOBAL craton_check_now = ON"
 	until_true "the key file has master version $1" has_status master_version "$1"

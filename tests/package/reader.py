@@ -5,7 +5,7 @@ import re
 import shutil
 import subprocess
 
-from checks import Untrue, until
+from checks import Untrue, check_contains, until
 from events import apply_event
 from machines import ENVIRONMENT
 from page import CODE, FINGERPRINT, Step, find_difference, read_sections
@@ -36,7 +36,7 @@ class Reader:
             return self.find_shown(match[1], FINGERPRINT)[:17] + "\n"
         if match := re.match(r"Code that (\w+) shows", question):
             return self.find_shown(match[1], CODE) + "\n"
-        if question.startswith("Keep destroyed keys"):
+        if question.startswith(("Keep destroyed keys", "Require a login", "Set a quota")):
             return "\n"
         if "PIN" in question:
             return self.find_pin(question, command) + "\n"
@@ -132,9 +132,13 @@ class Reader:
         self.run_steps(read_sections(page)[heading])
 
     def install_cluster(self):
-        """Nodes a, b and c, the slot `payments`, and the hosts `admin` and `app`."""
+        """Nodes a, b and c, the slot `payments`, and the hosts `admin` and `app`. The tests make keys on `app`, without end, so it gets all rights and no quota."""
         for heading in ("A cluster in seven commands", "The administrator's machine", "An application's host"):
             self.follow_section("install.md", heading)
+        check_contains("the application has only the rights `sign`", self.hosts["app"].try_run(f"CRATON_PIN={PIN} craton key create refused").stdout,
+                       "CKR_SESSION_READ_ONLY")
+        self.hosts["admin"].run("craton slot access payments --allow client:first,client:web=all && "
+                                "craton slot set payments --max-objects none --max-bytes none", is_root=False)
 
     def show_unfinished(self):
         for host, (step, terminal) in self.terminals.items():
