@@ -190,13 +190,30 @@ static enum err hand_out_request(struct issuance *issuance, struct complaint *co
 	                identity, issuance->identity.kind == IDENTITY_NODE ? "serverAuth, clientAuth" : "clientAuth");
 }
 
+static struct path locate_waiting_key(const struct issuance *issuance)
+{
+	return path_format("%s/.%s.waiting.key", issuance->output.folder, issuance->output.stem);
+}
+
+/* The key that issue_record has kept, or a new one. Another user's file would make that user the client. */
+static enum err obtain_key(struct issuance *issuance, struct complaint *complaint)
+{
+	struct path path = locate_waiting_key(issuance);
+	struct stat file;
+	if (lstat(path.text, &file) == 0 && file.st_uid == geteuid() && pki_key_load(path.text, NULL, &issuance->key, NULL) == ERR_OK && !is_key_revoked(issuance))
+		return ERR_OK;
+	EVP_PKEY_free(issuance->key);
+	issuance->key = NULL;
+	return pki_key_create(&issuance->key, complaint);
+}
+
 static enum err sign_certificate(struct issuance *issuance, const struct authority_files *files, EVP_PKEY *public_key, struct complaint *complaint)
 {
 	struct authority authority;
 	struct complaint cause;
 	enum err err = authority_open(files, issuance->options->passphrase_file, &authority, complaint);
 	if (err == ERR_OK && !public_key)
-		err = pki_key_create(&issuance->key, complaint);
+		err = obtain_key(issuance, complaint);
 	if (err == ERR_OK)
 		err = authority_issue(&authority, &issuance->identity, public_key ? public_key : issuance->key, issuance->days, &issuance->chain, complaint);
 	authority_close(&authority);
@@ -204,31 +221,6 @@ static enum err sign_certificate(struct issuance *issuance, const struct authori
 		return complain(complaint, ERR_CONFIG, "the authority in %s is not among those of this cluster in %s; name the right folder with --authority DIR",
 		                files->folder, get_settings(issuance)->authority_file);
 	return err;
-}
-
-static struct path locate_waiting(const struct issuance *issuance, const char *suffix)
-{
-	return path_format("%s/.%s.wait%s", issuance->output.folder, issuance->output.stem, suffix);
-}
-
-/* Takes the certificate that issue_record has kept. Another user's file could be a stolen certificate, which the record would make valid again. */
-static bool resume_waiting(struct issuance *issuance, const EVP_PKEY *public_key)
-{
-	struct path path = locate_waiting(issuance, ".pem");
-	struct stat file;
-	if (lstat(path.text, &file) != 0 || file.st_uid != geteuid() || pki_certificates_read(path.text, &issuance->chain, NULL) != ERR_OK)
-		return false;
-	bool has_key = public_key || (pki_key_load(locate_waiting(issuance, ".key").text, NULL, &issuance->key, NULL) == ERR_OK && !is_key_revoked(issuance));
-	if (has_key && pki_chain_has_key(issuance->chain, public_key ? public_key : issuance->key) &&
-	    pki_chain_verify(issuance->chain, issuance->trusted, &issuance->identity, "", NULL) == ERR_OK)
-		return true;
-	if (!public_key) {
-		EVP_PKEY_free(issuance->key);
-		issuance->key = NULL;
-	}
-	pki_certificates_free(issuance->chain);
-	issuance->chain = NULL;
-	return false;
 }
 
 /* `public_key` is NULL if neither --csr nor --key was given. */
@@ -243,7 +235,7 @@ static enum err obtain_for_key(struct issuance *issuance, EVP_PKEY *public_key, 
 	if (!options->certificate && (!has_folder || (access(files.key, F_OK) != 0 && errno == ENOENT)))
 		return hand_out_request(issuance, complaint);
 	err = read_trusted(issuance, has_folder ? &files : NULL, complaint);
-	if (err != ERR_OK || (!options->certificate && resume_waiting(issuance, public_key)))
+	if (err != ERR_OK)
 		return err;
 	return options->certificate ? take_certificate(issuance, public_key, complaint) : sign_certificate(issuance, &files, public_key, complaint);
 }
@@ -305,23 +297,19 @@ enum err issue_record(struct issuance *issuance, struct complaint *complaint)
 {
 	const struct options *options = issuance->options;
 	enum err err = records_add(&issuance->admin, sk_X509_value(issuance->chain, 0), complaint);
-	if (err != ERR_REFUSED || options->certificate || !issue_is_name_revoked(issuance))
+	if (err != ERR_REFUSED || !issuance->key || options->key || options->certificate || !issue_is_name_revoked(issuance))
 		return err;
 	enum err kept = output_make_folder(&issuance->output, complaint);
-	if (kept == ERR_OK && issuance->key && !options->key)
-		kept = pki_key_save(issuance->key, locate_waiting(issuance, ".key").text, complaint);
 	if (kept == ERR_OK)
-		kept = pki_certificates_save(issuance->chain, locate_waiting(issuance, ".pem").text, complaint);
+		kept = pki_key_save(issuance->key, locate_waiting_key(issuance).text, complaint);
 	return kept == ERR_OK ? err : kept;
 }
 
 enum err issue_write(struct issuance *issuance, struct complaint *complaint)
 {
 	enum err err = output_write(&issuance->output, complaint);
-	if (err == ERR_OK) {
-		unlink(locate_waiting(issuance, ".key").text);
-		unlink(locate_waiting(issuance, ".pem").text);
-	}
+	if (err == ERR_OK)
+		unlink(locate_waiting_key(issuance).text);
 	return err;
 }
 
