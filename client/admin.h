@@ -38,6 +38,7 @@ struct reply_codes {
 	uint64_t rv, index;
 	bool may_be_stale;
 	bool is_unknown_request; /* the node is of an earlier release */
+	uint32_t waiting_act;    /* not 0: the request waits for the approval of this act */
 };
 
 /* The state of one command. All zero but `config` and `tls` is a valid start. */

@@ -22,5 +22,8 @@
 /* The approvers, and the acts that have not expired at that time, with the fields for replies. Any thread. After ERR_OK *out is the caller's. */
 enum err approvals_read(struct directory *directory, int64_t wall_ms, Craton__Approvals **out);
 
+/* Appends a user's text to an act's words, so that it cannot pass for the words around it. */
+void act_add_quoted(struct buf *text, const char *value);
+
 /* Whether the event has the fields that its change needs. The identity must be an administrator's. */
 bool approver_set_is_well_formed(const Craton__ApproverSet *set);

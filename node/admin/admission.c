@@ -4,11 +4,14 @@
 #include "base/text/format.h"
 #include "node/enrol/sponsor.h"
 #include "node/reconcile/member.h"
+#include "node/request/approval.h"
 #include "node/request/audit.h"
 #include "node/request/contact.h"
 #include "node/request/source.h"
 #include "node/usage/usage.h"
+#include "store/approvals.h"
 #include "wire/transport/tls_group.h"
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -37,7 +40,8 @@ static char *copy_lower_level(const struct node *node, const struct enrol_reques
 struct export {
 	const char *name;
 	const struct enrol_request *request; /* NULL: the recipient's token has the domain keys */
-	const struct sponsor_call *call;     /* NULL: the recipient is a spare token */
+	const struct sponsor_call *call;     /* NULL: the recipient is `spare` */
+	Craton__SpareToken *spare;
 };
 
 /* The reply without a majority. A new member needs one anyway, so its command goes on waiting. `member` may be NULL. */
@@ -49,6 +53,41 @@ static Craton__Fault choose_fault(const Craton__Member *member)
 static struct hex_text format_tls_key(const struct sponsor_call *call)
 {
 	return hex_format(call->introduction.key.hashes[0], SHA256_SIZE);
+}
+
+static void describe_recipient(const struct export *export, struct buf *words)
+{
+	buf_add_format(words, "admit the %s ", export->call ? "member" : "spare token");
+	act_add_quoted(words, export->name);
+	if (export->call) {
+		buf_add_format(words, " (id %" PRIu64 ") at ", export->call->member->id);
+		act_add_quoted(words, export->call->member->address);
+		return;
+	}
+	buf_add_format(words, " with the label ");
+	act_add_quoted(words, export->spare->label);
+	buf_add_format(words, " and the serial ");
+	act_add_quoted(words, export->spare->serial);
+}
+
+/* The host's certificate is issued anew when the command is repeated, so the words name its key. */
+static CK_RV approve_export(struct context *context, const struct export *export)
+{
+	char fingerprint[ENROL_FINGERPRINT_TEXT_SIZE];
+	struct buf words;
+	buf_init(&words, ACT_WORDS_MAX);
+	describe_recipient(export, &words);
+	if (export->request) {
+		enrol_format_fingerprint(export->request, fingerprint);
+		buf_add_format(&words, ", and give the domain keys at level %s to the transport key %s", domain_level_name(export->request->level), fingerprint);
+	}
+	if (export->call && export->call->code)
+		buf_add_format(&words, ", and give the cluster secret to the TLS key %s", format_tls_key(export->call).text);
+	buf_add_u8(&words, 0);
+	const char *act = (const char *)words.data;
+	CK_RV rv = words.failed ? CKR_HOST_MEMORY : export->call ? approval_take(context, act, false) : approval_take_for_spare(context, act, export->spare);
+	buf_finish(&words);
+	return rv;
 }
 
 static CK_RV record_export(struct context *context, const struct export *export)
@@ -65,14 +104,16 @@ static CK_RV record_export(struct context *context, const struct export *export)
 	return audit_record_first(context, CRATON__FAULT__FAULT_REFUSED, "member.secret", export->name, detail);
 }
 
-/* For root the record on this node's disk is enough. Other callers may have been revoked while the token worked, so their check comes last. */
+/* Root needs neither a committed record nor, out of contact, an approval. Other callers may have been revoked while the token worked, so their check comes last. */
 static CK_RV permit_export(struct context *context, const struct export *export)
 {
 	Craton__Fault fault = choose_fault(export->call ? export->call->member : NULL);
 	bool is_root = context->client->identity.kind == IDENTITY_LOCAL_USER;
 	if (is_root && !contact_catch_up(context))
 		return record_export(context, export);
-	CK_RV rv = record_export(context, export);
+	CK_RV rv = approve_export(context, export);
+	if (rv == CKR_OK)
+		rv = record_export(context, export);
 	if (rv != CKR_OK)
 		return rv;
 	enum err err = usage_flush(context->node->usage, context->deadline);
@@ -141,6 +182,7 @@ struct admission {
 	Craton__Member *member;
 	struct secret *code;
 	struct sponsor_call call;
+	bool is_approved; /* together with the export */
 };
 
 static CK_RV begin_admission(struct admission *admission, struct context *context, const char *name, const ProtobufCBinaryData *code)
@@ -182,6 +224,10 @@ static CK_RV record_admission(struct admission *admission)
 	struct context *context = admission->context;
 	struct request_source source;
 	bool is_invited = admission->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	const struct export nothing = { .name = admission->member->name, .call = &admission->call };
+	CK_RV rv = is_invited && !admission->is_approved ? approve_export(context, &nothing) : CKR_OK;
+	if (rv != CKR_OK)
+		return rv;
 	enum err err = is_invited ? member_admitted(context->node, admission->member->id, source_describe(context, &source), context->deadline) : ERR_OK;
 	if (err == ERR_OK)
 		admission->member->stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
@@ -260,9 +306,10 @@ static CK_RV admit_host(struct admission *admission)
 	enum err err = sponsor_call_prepare(call, &terms, &(struct bytes){ body->certificate.data, body->certificate.len }, &why);
 	if (err != ERR_OK)
 		return fail_request(context, err, &why);
-	CK_RV rv = permit_export(context, &(struct export){ call->member->name, call->reply.is_enrolled ? NULL : &call->request, call });
+	CK_RV rv = permit_export(context, &(struct export){ call->member->name, call->reply.is_enrolled ? NULL : &call->request, call, NULL });
 	if (rv != CKR_OK)
 		return rv;
+	admission->is_approved = true;
 	err = sponsor_call_send(call, context->deadline, &why);
 	return err == ERR_OK ? CKR_OK : fail_request(context, err, &why);
 }
@@ -325,7 +372,7 @@ static CK_RV answer_spare(struct context *context, const struct enrol_request *r
 	struct buf answer;
 	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
 	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, &why);
-	CK_RV rv = err == ERR_OK ? permit_export(context, &(struct export){ request->name, request, NULL }) : fail_request(context, err, &why);
+	CK_RV rv = err == ERR_OK ? permit_export(context, &(struct export){ request->name, request, NULL, reply->token }) : fail_request(context, err, &why);
 	if (rv == CKR_OK && !wire_set_bytes(&reply->answer, answer.data, answer.size))
 		rv = CKR_HOST_MEMORY;
 	buf_finish(&answer);

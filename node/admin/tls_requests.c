@@ -2,10 +2,13 @@
  * `minority = serve` no majority. */
 #include "base/crypto/digest.h"
 #include "base/log/log_text.h"
+#include "base/text/format.h"
+#include "node/request/approval.h"
 #include "node/request/audit.h"
 #include "node/request/contact.h"
 #include "node/tls/client_chains.h"
 #include "node/tls/tls_watch.h"
+#include "store/approvals.h"
 #include "wire/transport/pem.h"
 #include <stdio.h>
 #include <string.h>
@@ -127,11 +130,35 @@ static CK_RV record_authorities(struct context *context, const char *prefix, con
 	return rv;
 }
 
+static void describe_authorities(const char *verb, const pki_certificates *authorities, struct buf *words)
+{
+	for (int i = 0; i < sk_X509_num(authorities); i++) {
+		const X509 *authority = sk_X509_value(authorities, i);
+		char *subject = X509_NAME_oneline(X509_get_subject_name(authority), NULL, 0);
+		uint8_t *der = NULL, hash[SHA256_SIZE];
+		int size = i2d_X509(authority, &der);
+		words->failed |= !subject || size <= 0;
+		sha256(&(struct bytes){ der, size > 0 ? (size_t)size : 0 }, 1, hash);
+		buf_add_format(words, "%s%s the authority ", words->size ? ", and " : "", verb);
+		act_add_quoted(words, subject ? subject : "");
+		buf_add_format(words, " with the SHA-256 %s", hex_format(hash, sizeof hash).text);
+		OPENSSL_free(subject);
+		OPENSSL_free(der);
+	}
+}
+
 /* The dry run has read both texts, so only a lack of memory can fail here. */
 static CK_RV permit_trust(struct context *context, const Craton__TlsTrust *body)
 {
 	pki_certificates *added = read_certificates(body->added), *removed = read_certificates(body->removed);
-	CK_RV rv = (*body->added && !added) || (*body->removed && !removed) ? CKR_HOST_MEMORY : CKR_OK;
+	struct buf words;
+	buf_init(&words, (size_t)4 * PKI_CERTIFICATES_SIZE_MAX);
+	describe_authorities("trust", added, &words);
+	describe_authorities("withdraw", removed, &words);
+	buf_add_u8(&words, 0);
+	bool is_complete = !words.failed && (added || !*body->added) && (removed || !*body->removed);
+	CK_RV rv = is_complete ? approval_take(context, (const char *)words.data, true) : CKR_HOST_MEMORY;
+	buf_finish(&words);
 	if (rv == CKR_OK)
 		rv = record_authorities(context, "add ", added);
 	if (rv == CKR_OK)

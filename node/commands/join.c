@@ -97,7 +97,7 @@ static void guess_address(const struct node_config *config, char text[ADDRESS_TE
 
 static enum err show_code(struct join *join)
 {
-	char code[JOIN_CODE_TEXT_SIZE], address[ADDRESS_TEXT_SIZE];
+	char code[JOIN_CODE_TEXT_SIZE], address[ADDRESS_TEXT_SIZE], fingerprint[ENROL_FINGERPRINT_TEXT_SIZE];
 	enum err err = applicant_create_code(&join->applicant, &join->complaint);
 	if (err != ERR_OK)
 		return err;
@@ -109,6 +109,9 @@ static enum err show_code(struct join *join)
 	bool is_shown = TEMP_FAILURE_RETRY(write(STDOUT_FILENO, code, sizeof code)) == (ssize_t)sizeof code; /* stdio would keep a copy */
 	secret_wipe(code, sizeof code);
 	fprintf(stderr, "\n");
+	enrol_format_fingerprint(&join->applicant.request, fingerprint);
+	if (!join->applicant.is_enrolled)
+		fprintf(stderr, "cratond: for approvers, if the cluster has any: transport key SHA-256 %s\n", fingerprint);
 	detach_show_wait(join->link, "waiting for a call of the cluster");
 	return is_shown ? ERR_OK : complain(&join->complaint, ERR_IO, "the code cannot be written to stdout");
 }

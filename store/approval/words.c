@@ -24,8 +24,7 @@ struct description {
 };
 typedef enum err describer(const struct description *description);
 
-/* A user's text, which cannot pass for the words around it. */
-static void add_quoted(struct buf *text, const char *value)
+void act_add_quoted(struct buf *text, const char *value)
 {
 	char escaped[AUDIT_DETAIL_SIZE];
 	audit_escape_text(escaped, sizeof escaped, value, strlen(value));
@@ -52,7 +51,7 @@ static enum err add_slot(const struct description *description, const char *verb
 	if (err != ERR_OK)
 		return err;
 	buf_add_format(description->text, "%s slot %u ", verb, id);
-	add_quoted(description->text, slot.label);
+	act_add_quoted(description->text, slot.label);
 	return ERR_OK;
 }
 
@@ -62,7 +61,7 @@ static void add_access(struct buf *text, const struct slot_access *access)
 		buf_add_format(text, "every client, with all rights");
 	for (size_t i = 0; i < access->count; i++) {
 		buf_add_format(text, "%s", i ? ", " : "");
-		add_quoted(text, access->allowed[i]);
+		act_add_quoted(text, access->allowed[i]);
 	}
 }
 
@@ -86,7 +85,7 @@ static enum err describe_access(const struct description *description)
 		if (set)
 			add_access(description->text, &after);
 		else
-			add_quoted(description->text, event->slot_access_edited->name);
+			act_add_quoted(description->text, event->slot_access_edited->name);
 		buf_add_format(description->text, after.count ? " (a name alone has all rights)" : "");
 	}
 	slot_access_finish(&before);
@@ -142,7 +141,7 @@ static enum err describe_undelete(const struct description *description)
 		err = ERR_NO_MEMORY;
 	if (err == ERR_OK && !destroyed->object) {
 		buf_add_format(description->text, "undelete slot %u (number %" PRIu64 ") as ", undelete->slot, destroyed->number);
-		add_quoted(description->text, undelete->label[0] ? undelete->label : slot.label);
+		act_add_quoted(description->text, undelete->label[0] ? undelete->label : slot.label);
 		buf_add_format(description->text, ", with its keys and PINs, and admit ");
 		add_access(description->text, &access);
 	}
@@ -156,11 +155,11 @@ static enum err describe_undelete(const struct description *description)
 void act_describe_spare(const Craton__SpareToken *token, struct buf *text)
 {
 	buf_add_format(text, "record the spare token ");
-	add_quoted(text, token->name);
+	act_add_quoted(text, token->name);
 	buf_add_format(text, " with the label ");
-	add_quoted(text, token->label);
+	act_add_quoted(text, token->label);
 	buf_add_format(text, " and the serial ");
-	add_quoted(text, token->serial);
+	act_add_quoted(text, token->serial);
 }
 
 /* The record of a check of a known token is no act. */
@@ -232,11 +231,11 @@ static enum err describe_member(const struct description *description)
 	const char *verb = name_member_act(present ? present->member : NULL, member);
 	if (verb) {
 		buf_add_format(description->text, "%s the %s ", verb, member->learner ? "learner" : "member");
-		add_quoted(description->text, member->name);
+		act_add_quoted(description->text, member->name);
 		if (member->id)
 			buf_add_format(description->text, " (id %" PRIu64 ")", member->id);
 		buf_add_format(description->text, strcmp(verb, "move") == 0 ? " to " : " at ");
-		add_quoted(description->text, member->address);
+		act_add_quoted(description->text, member->address);
 	}
 	members_release(&members);
 	return ERR_OK;
@@ -247,7 +246,7 @@ static enum err describe_member(const struct description *description)
 static void add_certificate(struct buf *text, const char *verb, const char *identity, const ProtobufCBinaryData *key)
 {
 	buf_add_format(text, "%s ", verb);
-	add_quoted(text, identity);
+	act_add_quoted(text, identity);
 	if (key->len)
 		add_hex(text, " with the key ", key->data, key->len);
 }

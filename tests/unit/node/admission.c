@@ -3,6 +3,7 @@
 #include "base/crypto/join_code.h"
 #include "base/text/format.h"
 #include "node/enrol/sponsor.h"
+#include "node/request/approval.h"
 #include "store/audit.h"
 #include "store/certificates.h"
 #include "tests/unit/node/asks.h"
@@ -40,6 +41,21 @@ WRAPPED(introduction_receive);
 WRAPPED(introduction_end);
 WRAPPED(sponsor_answer_by_worker);
 WRAPPED(certificates_judge);
+WRAPPED(approval_take);
+
+static struct {
+	bool lacks_votes;
+	unsigned requests;
+	char words[1024];
+} approval;
+
+CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for_each_node)
+{
+	CU_ASSERT_FALSE(is_for_each_node);
+	approval.requests++;
+	snprintf(approval.words, sizeof approval.words, "%s", act);
+	return approval.lacks_votes ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the act waits") : CKR_OK;
+}
 
 enum err __wrap_introduction_open(const struct introducer *introducer, const struct address *address, uint64_t id, const char *name, deadline_ms deadline,
                                   struct introduction *out, struct complaint *complaint)
@@ -159,7 +175,9 @@ static Craton__Fault send_admission(char *name, Craton__MemberAdmit body)
 	REQUEST(MEMBER_ADMIT, member_admit, body);
 	talk_rv(&talk, &request, &fault);
 	CHECK_EQUAL(is_admitted(name), fault == CRATON__FAULT__FAULT_NONE);
-	if (fault != CRATON__FAULT__FAULT_NONE && !host.refuses_keys)
+	if (fault != CRATON__FAULT__FAULT_NONE && approval.lacks_votes)
+		CHECK_EQUAL(host.messages, 1);
+	else if (fault != CRATON__FAULT__FAULT_NONE && !host.refuses_keys)
 		CHECK_EQUAL(wrappings + host.has_secret, 0);
 	return fault;
 }
@@ -332,6 +350,36 @@ static void member_out_of_contact_calls_no_host_for_a_certificate(void)
 	talk.client.identity = root;
 }
 
+static void joining_host_gets_nothing_before_one_approval_that_names_its_keys(void)
+{
+	char words[sizeof approval.words];
+	invite("k");
+	make_host(house.authority, IDENTITY_NODE, "k", false);
+	approval.lacks_votes = true;
+	approval.requests = 0;
+	CHECK_EQUAL(admit_by_code("k", make_code("k", "trusted", &transport_key), wrong_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(approval.requests, 0);
+	CHECK_EQUAL(admit_by_code("k", make_code("k", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_REFUSED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(approval.words, "admit the member \"k\" (id "));
+	CU_ASSERT_PTR_NOT_NULL(strstr(approval.words, ", and give the domain keys at level trusted to the transport key c399"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(approval.words, ", and give the cluster secret to the TLS key 0100"));
+	memcpy(words, approval.words, sizeof words);
+	approval.lacks_votes = false;
+	CHECK_EQUAL(admit_by_code("k", make_code("k", "trusted", &transport_key), so_pin, true), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_STRING_EQUAL(approval.words, words);
+	CHECK_EQUAL(approval.requests, 2);
+}
+
+static void host_that_needs_no_keys_is_admitted_only_with_an_approval(void)
+{
+	invite("l");
+	make_host(house.authority, IDENTITY_NODE, "l", true);
+	host.is_enrolled = approval.lacks_votes = true;
+	CHECK_EQUAL(admit_by_fingerprint("l", NULL), CRATON__FAULT__FAULT_REFUSED);
+	approval.lacks_votes = false;
+	CHECK_EQUAL(admit_by_fingerprint("l", NULL), CRATON__FAULT__FAULT_NONE);
+}
+
 static Craton__Fault admit_spare(ProtobufCBinaryData pin)
 {
 	Craton__Fault fault;
@@ -382,4 +430,6 @@ TESTS_WITH("node: admission", start_node, stop_node,
 	SAY(cluster_secret_needs_the_pin_even_if_the_token_holds_the_keys),
 	SAY(keys_and_cluster_secret_are_in_the_trail_before_they_are_sent),
 	SAY(member_out_of_contact_calls_no_host_for_a_certificate),
+	SAY(joining_host_gets_nothing_before_one_approval_that_names_its_keys),
+	SAY(host_that_needs_no_keys_is_admitted_only_with_an_approval),
 	SAY(spare_token_gets_keys_only_with_the_pin))

@@ -1,11 +1,12 @@
 /* The domain keys, backups and changes of trust are recorded first, and a certificate counts only where the node can know of its revocation.
- * The test plays the worker that wraps the keys. admission.c has the calls to a member's host. */
+ * The test plays the worker that wraps the keys, and the approvers. admission.c has the calls to a member's host. */
 #include "base/file.h"
 #include "base/path.h"
 #include "base/text/format.h"
 #include "node/backup/backups.h"
 #include "node/commands/command_audit.h"
 #include "node/enrol/sponsor.h"
+#include "node/request/approval.h"
 #include "node/tls/tls_watch.h"
 #include "node/usage/spool.h"
 #include "node/usage/usage.h"
@@ -21,7 +22,7 @@
 
 static struct talk bob; /* an administrator with a certificate; `talk` is root */
 static struct peer_certificate certificate = { .summary = { .identity = "admin:bob", .key = { 1 }, .forms = { .hashes = { { 1 } }, .count = 1 } } };
-static struct enrol_request spare = { .name = "safe", .is_spare = true, .level = DOMAIN_TRUSTED };
+static struct enrol_request spare = { .name = "safe", .label = "a \"label\"", .serial = "11", .is_spare = true, .level = DOMAIN_TRUSTED };
 static char fingerprint[256], refusal[512];
 static unsigned wrappings;
 static void (*while_wrapping)(void *unused);
@@ -38,6 +39,33 @@ enum err __wrap_sponsor_answer_by_worker(struct node *node, const struct enrol_r
 	return ERR_OK;
 }
 
+static struct {
+	bool lacks_votes;
+	unsigned requests;
+	char words[1024];
+} approval;
+
+static CK_RV take_approval(struct context *context, const char *words)
+{
+	approval.requests++;
+	snprintf(approval.words, sizeof approval.words, "%s", words);
+	return approval.lacks_votes ? context_fail(context, REFUSED, "the act waits") : CKR_OK;
+}
+
+typeof(approval_take) __wrap_approval_take;
+CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for_each_node)
+{
+	CU_ASSERT_TRUE(is_for_each_node);
+	return take_approval(context, act);
+}
+
+typeof(approval_take_for_spare) __wrap_approval_take_for_spare;
+CK_RV __wrap_approval_take_for_spare(struct context *context, const char *act, Craton__SpareToken *token)
+{
+	CU_ASSERT_STRING_EQUAL(token->serial, spare.serial);
+	return take_approval(context, act);
+}
+
 static struct path locate_spool(void)
 {
 	return path_format("%s/" SPOOL_FOLDER, house.config.state_folder);
@@ -52,7 +80,8 @@ static void begin_test(void)
 	bob.client.certificate = &certificate;
 	enrol_request_set_key(&spare, &(struct bytes){ "a transport key", 15 });
 	snprintf(fingerprint, sizeof fingerprint, "fingerprint=%s", hex_format(spare.fingerprint, SHA256_SIZE).text);
-	wrappings = 0;
+	wrappings = approval.requests = 0;
+	approval.lacks_votes = false;
 	while_wrapping = NULL;
 	CHECK_EQUAL(usage_flush(house.node->usage, DEADLINE_NEVER), ERR_OK);
 }
@@ -206,6 +235,22 @@ static void keys_stay_if_the_record_cannot_be_written(void)
 	CHECK_EQUAL(unlink(locate_spool().text), 0);
 }
 
+static void export_needs_its_approval_except_for_root_out_of_contact(void)
+{
+	char words[sizeof approval.words], digits[ENROL_FINGERPRINT_TEXT_SIZE];
+	begin_test();
+	approval.lacks_votes = true;
+	CHECK_EQUAL(export_keys(&bob), REFUSED);
+	CHECK_EQUAL(export_keys(&talk), REFUSED);
+	CHECK_EQUAL(count_after_flush("token.admit", NULL), 0);
+	enrol_format_fingerprint(&spare, digits);
+	snprintf(words, sizeof words, "admit the spare token \"safe\" with the label \"a \\\"label\\\"\" and the serial \"11\", "
+	         "and give the domain keys at level trusted to the transport key %s", digits);
+	CU_ASSERT_STRING_EQUAL(approval.words, words);
+	fake_majority(false);
+	CHECK_EQUAL(export_keys(&talk), NO_FAULT);
+}
+
 static void full_spool_stops_certificates_but_not_root(void)
 {
 	begin_test();
@@ -357,7 +402,13 @@ static Craton__Fault add_authorities(char *added, const struct authority *signer
 	return fault;
 }
 
-static void each_authority_is_recorded_before_it_is_trusted(void)
+static bool is_named_in_approval(const struct authority *authority)
+{
+	uint8_t hash[SHA256_SIZE];
+	return X509_digest(sk_X509_value(authority->trusted, 0), EVP_sha256(), hash, NULL) && strstr(approval.words, hex_format(hash, sizeof hash).text);
+}
+
+static void each_authority_is_approved_and_recorded_before_it_is_trusted(void)
 {
 	struct buf trusted, added;
 	begin_test();
@@ -368,11 +419,17 @@ static void each_authority_is_recorded_before_it_is_trusted(void)
 	CHECK_EQUAL(file_write(house.config.authority_file, trusted.data, trusted.size, 0644), ERR_OK);
 	buf_add_u8(&added, 0);
 	CHECK_EQUAL(add_authorities((char *)added.data, &first), REFUSED);
+	CHECK_EQUAL(approval.requests, 0);
+	approval.lacks_votes = true;
+	CHECK_EQUAL(add_authorities((char *)added.data, &signer), REFUSED);
+	CU_ASSERT_TRUE(is_named_in_approval(&first) && is_named_in_approval(&second));
+	approval.lacks_votes = false;
 	break_spool();
 	CHECK_EQUAL(add_authorities((char *)added.data, &signer), REFUSED);
 	CU_ASSERT_FALSE(path_exists(tls_files_locate(&house.config, TLS_FILE_AUTHORITY)));
 	CHECK_EQUAL(unlink(locate_spool().text), 0);
 	CHECK_EQUAL(add_authorities((char *)added.data, &signer), NO_FAULT);
+	approval.lacks_votes = true; /* a change that changes nothing needs none */
 	CHECK_EQUAL(add_authorities((char *)added.data, &second), NO_FAULT);
 	CHECK_EQUAL(count_after_flush("tls.trust", NULL), 2);
 	authority_close(&signer);
@@ -412,10 +469,11 @@ TESTS_WITH("node: exports", NULL, tear_down,
 	SAY(keys_stay_if_the_majority_is_lost_while_the_token_works),
 	SAY(keys_stay_if_a_full_disk_keeps_the_record_from_the_trail),
 	SAY(keys_stay_if_the_record_cannot_be_written),
+	SAY(export_needs_its_approval_except_for_root_out_of_contact),
 	SAY(full_spool_stops_certificates_but_not_root),
 	SAY(minority_that_refuses_gives_backups_only_to_root),
 	SAY(node_that_regains_contact_checks_the_reader_of_a_backup_again),
 	SAY(backup_stays_until_its_download_can_be_recorded),
 	SAY(minority_that_refuses_changes_tls_and_shows_records_only_for_root),
-	SAY(each_authority_is_recorded_before_it_is_trusted),
+	SAY(each_authority_is_approved_and_recorded_before_it_is_trusted),
 	SAY(export_behind_a_closed_gate_needs_contact_and_leaves_its_record))
