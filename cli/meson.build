@@ -15,7 +15,6 @@ cli_sources = files(
   'doctor/check_labels.c', 'doctor/reach.c',
   'key/copies.c',
   'key/public.c',
-  'key/name.c',
   'key/module/module.c', 'key/module/module_settings.c', 'key/module/session.c',
   'key/convert.c', 'key/create.c', 'key/escrow.c', 'key/kind.c', 'key/require.c', 'key/master_name.c',
   'key/wrapped/locked_file.c', 'key/wrapped/rewrap.c', 'key/wrapped/wrap.c', 'key/wrapped/wrap_cipher.c',

@@ -2,7 +2,7 @@
 #pragma once
 #include "audit/filter.h"
 #include "cli/audit/reader.h"
-#include "cli/key/name.h"
+#include "pki/key_name.h"
 
 #define SELECTION_SLOTS_MAX 256
 #define SELECTION_OBJECTS_MAX (AUDIT_FILTER_KEYS_MAX - KEY_FILTERS_MAX)

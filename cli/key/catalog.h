@@ -2,7 +2,7 @@
  * inventory has histories and destroyed objects. */
 #pragma once
 #include "cli/audit/flush.h"
-#include "cli/key/name.h"
+#include "pki/key_name.h"
 #include "cli/key/object.h"
 #include "cli/key/module/session.h"
 

@@ -1,5 +1,5 @@
 /* A key's name from a command line. The label and id of an accepted name must survive formatting as a URI and parsing again. */
-#include "cli/key/name.h"
+#include "pki/key_name.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* craton key import: from a file, or with --from-module from another token. */
 #include "cli/key/import/source_token.h"
-#include "cli/key/name.h"
+#include "pki/key_name.h"
 #include "cli/print.h"
 #include <openssl/x509.h>
 #include <stdlib.h>

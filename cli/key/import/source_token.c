@@ -1,7 +1,7 @@
 #include "cli/key/import/source_token.h"
 #include "base/terminal/prompt.h"
 #include "base/secret_text.h"
-#include "cli/key/name.h"
+#include "pki/key_name.h"
 #include "wire/encoding/key_types.h"
 #include <openssl/x509.h>
 #include <stdlib.h>

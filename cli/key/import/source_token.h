@@ -14,7 +14,7 @@ struct source_token {
 /* Loads --from-module, and logs in to --from-token with --from-pin-file or the terminal. Close the token after an error, too. */
 enum err source_token_open(const struct options *options, struct source_token *out, struct complaint *complaint);
 void source_token_close(struct source_token *token);
-/* Fills `import` with the key of this name (cli/key/name.h), wrapped for the slot. Its name is in token->key. */
+/* Fills `import` with the key of this name (pki/key_name.h), wrapped for the slot. Its name is in token->key. */
 enum err source_token_export(struct source_token *token, const char *name, const struct key_session *slot, struct import *import, struct complaint *complaint);
 
 /* Like key_explain, for a code of the token. */

@@ -2,7 +2,7 @@
  * key_explain. */
 #pragma once
 #include "cli/key/module/module.h"
-#include "cli/key/name.h"
+#include "pki/key_name.h"
 #include "keys/slot.h"
 #include "wire/encoding/attributes.h"
 

@@ -1,4 +1,4 @@
-#include "cli/key/name.h"
+#include "pki/key_name.h"
 #include "base/array.h"
 #include "base/text/format.h"
 #include <ctype.h>
