@@ -48,7 +48,7 @@ const struct option command_options[] = {
 	OPTION(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3"),
 	OPTION(number, "number", "N", "which one, if the slot is kept several times; `craton slot list` shows the numbers"),
 	OPTION(output, "output", "FILE", "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone"),
-	OPTION(passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key or PKCS#12 from this file; mode 0600, default: ask"),
+	OPTION(passphrase_file, "passphrase-file", "FILE", "read the passphrase of a key or PKCS#12, or the PIN of the authority's token, from this file; mode 0600, default: ask"),
 	OPTION(pin_file, "pin-file", "FILE", "read the user PIN from this file; mode 0600"),
 	OPTION(public, "public", NULL, "print only the public key, as PEM"),
 	OPTION(require, "require", "all", "refuse unless every member is in contact and can open such keys"),

@@ -2,6 +2,7 @@
 #include "base/file.h"
 #include "base/id.h"
 #include "pki/pki_private.h"
+#include "pki/outside_key.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/err.h>
@@ -52,7 +53,7 @@ static pki_certificates *begin_chain(EVP_PKEY *key, unsigned days)
 }
 
 /* The name is unique, so that an old and a new authority can be told apart in one file. */
-static bool sign_root(X509 *certificate, EVP_PKEY *key)
+static bool fill_root(X509 *certificate)
 {
 	char name[64];
 	uint32_t suffix;
@@ -62,8 +63,7 @@ static bool sign_root(X509 *certificate, EVP_PKEY *key)
 	bool is_named = subject && X509_set_subject_name(certificate, subject) && X509_set_issuer_name(certificate, subject);
 	X509_NAME_free(subject);
 	return is_named && add_extension(certificate, certificate, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
-	       add_extension(certificate, certificate, NID_key_usage, "critical,keyCertSign,cRLSign") &&
-	       X509_sign(certificate, key, pki_choose_digest(key)) > 0;
+	       add_extension(certificate, certificate, NID_key_usage, "critical,keyCertSign,cRLSign");
 }
 
 static bool add_identity(X509 *certificate, const struct identity *identity)
@@ -92,13 +92,12 @@ static bool limit_expiry(X509 *certificate, const struct authority *authority)
 	return is_limited;
 }
 
-static bool sign_leaf(X509 *certificate, const struct authority *authority, const struct identity *identity)
+static bool fill_leaf(X509 *certificate, const struct authority *authority, const struct identity *identity)
 {
 	X509 *issuer = authority->issuer;
 	return add_identity(certificate, identity) && limit_expiry(certificate, authority) &&
 	       X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
-	       (!X509_get0_subject_key_id(issuer) || add_extension(certificate, issuer, NID_authority_key_identifier, "keyid")) &&
-	       X509_sign(certificate, authority->key, pki_choose_digest(authority->key)) > 0;
+	       (!X509_get0_subject_key_id(issuer) || add_extension(certificate, issuer, NID_authority_key_identifier, "keyid"));
 }
 
 enum err authority_issue(const struct authority *authority, const struct identity *identity, EVP_PKEY *public_key, unsigned days,
@@ -107,10 +106,11 @@ enum err authority_issue(const struct authority *authority, const struct identit
 	char text[IDENTITY_TEXT_SIZE];
 	identity_text(identity, text);
 	*chain = begin_chain(public_key, days ? days : AUTHORITY_ISSUE_DAYS);
+	enum err err = *chain && fill_leaf(sk_X509_value(*chain, 0), authority, identity) ? authority_sign_certificate(authority, *chain, complaint)
+	                                                                                  : pki_report_openssl(complaint, "issuing a certificate");
 	/* The verification adds the intermediates, and finds an authority whose constraints forbid this certificate. */
-	enum err err = *chain && sign_leaf(sk_X509_value(*chain, 0), authority, identity)
-	                       ? pki_chain_verify(*chain, authority->trusted, identity, text, complaint)
-	                       : pki_report_openssl(complaint, "issuing a certificate");
+	if (err == ERR_OK)
+		err = pki_chain_verify(*chain, authority->trusted, identity, text, complaint);
 	if (err != ERR_OK) {
 		pki_certificates_free(*chain);
 		*chain = NULL;
@@ -170,7 +170,7 @@ enum err authority_open(const struct authority_files *files, const char *passphr
 	*out = (struct authority){ .key = NULL };
 	enum err err = pki_certificates_read(files->certificates, &out->trusted, complaint);
 	if (err == ERR_OK)
-		err = pki_key_load(files->key, passphrase_file, &out->key, complaint);
+		err = authority_open_key(out, files->key, passphrase_file, NULL, complaint);
 	if (err == ERR_OK)
 		err = choose_issuer(out, files, complaint);
 	if (err != ERR_OK)
@@ -182,34 +182,54 @@ void authority_close(struct authority *authority)
 {
 	pki_certificates_free(authority->trusted);
 	EVP_PKEY_free(authority->key);
-	*authority = (struct authority){ .key = NULL };
+	outside_key_destroy(authority->token);
+	secret_destroy(authority->passphrase);
+	*authority = (struct authority){ .is_protected = authority->is_protected };
 }
 
 /* Creation */
 
-/* The certificate is written last: a key without one is left from an interrupted run, and has issued nothing. */
-static enum err create_root(const struct authority_files *files, struct complaint *complaint)
+static enum err create_root(struct authority *authority, const char *path, struct complaint *complaint)
 {
-	EVP_PKEY *key = NULL;
-	enum err err = pki_key_load_or_create(files->key, &key, complaint);
-	if (err != ERR_OK)
-		return err;
-	pki_certificates *root = begin_chain(key, AUTHORITY_DAYS);
-	err = root && sign_root(sk_X509_value(root, 0), key) ? pki_certificates_save(root, files->certificates, complaint)
-	                                                     : pki_report_openssl(complaint, "making the authority");
-	pki_certificates_free(root);
-	EVP_PKEY_free(key);
-	return err;
+	pki_certificates *root = authority->trusted = begin_chain(authority->key, AUTHORITY_DAYS);
+	enum err err = root && fill_root(sk_X509_value(root, 0)) ? authority_sign_certificate(authority, root, complaint)
+	                                                         : pki_report_openssl(complaint, "making the authority");
+	return err == ERR_OK ? pki_certificates_save(root, path, complaint) : err;
 }
 
-enum err authority_create(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint)
+/* The certificate is written last: a key without one is the user's, or is left from an interrupted run and has issued nothing. */
+static enum err complete_folder(const struct authority *present, const struct authority_files *files, const char *passphrase_file, struct authority *out,
+                                struct complaint *complaint)
+{
+	bool is_new = access(files->certificates, F_OK) != 0 && errno == ENOENT;
+	enum err err = is_new ? ERR_OK : pki_certificates_read(files->certificates, &out->trusted, complaint);
+	if (is_new && access(files->key, F_OK) != 0 && errno == ENOENT)
+		err = authority_create_key(files->key, passphrase_file, present, complaint);
+	if (err == ERR_OK)
+		err = authority_open_key(out, files->key, passphrase_file, present, complaint);
+	if (err == ERR_OK && present && present->is_protected && !out->is_protected)
+		return complain(complaint, ERR_CONFIG, "%s: has no passphrase, unlike the present key; encrypt it too, and repeat the command", files->key);
+	return err == ERR_OK && is_new ? create_root(out, files->certificates, complaint) : err;
+}
+
+enum err authority_create_after(const struct authority *present, const struct authority_files *files, const char *passphrase_file, struct authority *out,
+                                struct complaint *complaint)
 {
 	*out = (struct authority){ .key = NULL };
 	int folder = file_make_folder(files->folder, 0700) == ERR_OK ? open(files->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 	if (folder < 0)
 		return complain(complaint, ERR_IO, "%s: the authority's folder cannot be made: %s", files->folder, strerror(errno));
 	flock(folder, LOCK_EX); /* two commands at once must not mix their keys; NFS refuses this lock, and goes without */
-	enum err err = access(files->certificates, F_OK) != 0 && errno == ENOENT ? create_root(files, complaint) : ERR_OK;
+	enum err err = complete_folder(present, files, passphrase_file, out, complaint);
 	close(folder);
-	return err == ERR_OK ? authority_open(files, passphrase_file, out, complaint) : err;
+	if (err == ERR_OK)
+		err = choose_issuer(out, files, complaint);
+	if (err != ERR_OK)
+		authority_close(out);
+	return err;
+}
+
+enum err authority_create(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint)
+{
+	return authority_create_after(NULL, files, passphrase_file, out, complaint);
 }

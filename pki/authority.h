@@ -1,11 +1,13 @@
 /* The certificate authority: a folder of the administrator with authority.pem and authority.key. authority.pem lists all trusted
- * authorities, and the key belongs to one of them, a root or an intermediate. Without the key, certificates come from a company's PKI. */
+ * authorities, and the key belongs to one of them, a root or an intermediate. Without the key, certificates come from a company's PKI.
+ * authority.key is a key file, which may have a passphrase, or one line with the URI of a key in a token (pki/outside_key.h). */
 #pragma once
 #include "pki/certificate.h"
 #include <limits.h>
 
 #define AUTHORITY_DAYS 3650
 #define AUTHORITY_ISSUE_DAYS 825 /* the default life of an issued certificate */
+#define AUTHORITY_SIGNATURE_SIZE_MAX 4096 /* bytes */
 
 /* The files of an authority, which need not exist. */
 struct authority_files {
@@ -24,14 +26,25 @@ enum err authority_find(const char *given, const char *settings_file, struct aut
 struct authority {
 	pki_certificates *trusted; /* all of authority.pem */
 	X509 *issuer;              /* the one of them that the key belongs to */
-	EVP_PKEY *key;
+	EVP_PKEY *key;             /* with `token`, only the public key */
+	struct outside_key *token; /* NULL: the key is in its file */
+	struct secret *passphrase; /* of an encrypted key; else NULL */
+	bool is_protected;         /* by a passphrase or a token; also known if that has kept it from opening */
 };
 
-/* Opens it for issuing; pki_key_load explains `passphrase_file`. ERR_NOT_FOUND if a file is missing. ERR_CONFIG if the key belongs to no
- * valid authority in the file. */
+/* Opens it for issuing; `passphrase_file` has the key's passphrase or the token's PIN; NULL: the terminal. ERR_NOT_FOUND only if one of the two files is
+ * missing. ERR_CONFIG if the key belongs to no valid authority in the file. */
 enum err authority_open(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint);
-/* The same, but first creates the folder (mode 0700), the key and the certificate, unless authority.pem exists. It can be repeated after a kill. */
+/* The same, but first creates the folder (mode 0700), the key and the certificate, unless authority.pem exists. A key file that exists is used, and a
+ * new one is encrypted if `passphrase_file` is given. It can be repeated after a kill. */
 enum err authority_create(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint);
+/* The same for the successor of `present`, whose passphrase a new key gets. ERR_CONFIG if only the key of `present` would be protected. */
+enum err authority_create_after(const struct authority *present, const struct authority_files *files, const char *passphrase_file, struct authority *out,
+                                struct complaint *complaint);
+/* Opens only the key. That of a token must belong to one of authority->trusted. The passphrase of `other`, which may be NULL, is tried
+ * first. Close the authority after an error, too. */
+enum err authority_open_key(struct authority *authority, const char *path, const char *passphrase_file, const struct authority *other,
+                            struct complaint *complaint);
 /* Accepts one that is zeroed or has failed to open. */
 void authority_close(struct authority *authority);
 

@@ -18,19 +18,14 @@ static void encode_change(const struct authority_change *change, struct buf *out
 	buf_add_block(out, change->removed.data, change->removed.size);
 }
 
-static const char *name_digest(const EVP_PKEY *key)
-{
-	const EVP_MD *digest = pki_choose_digest(key);
-	return digest ? EVP_MD_get0_name(digest) : NULL;
-}
-
-enum err authority_change_sign(const struct authority_change *change, EVP_PKEY *key, struct buf *out, struct complaint *complaint)
+enum err authority_change_sign(const struct authority_change *change, const struct authority *signer, struct buf *out, struct complaint *complaint)
 {
 	struct buf message;
 	encode_change(change, &message);
-	bool is_signed = !message.failed && pki_key_sign(key, name_digest(key), (struct bytes){ message.data, message.size }, out);
+	enum err err = message.failed ? pki_report_openssl(complaint, "signing the change of authorities")
+	                              : authority_sign(signer, (struct bytes){ message.data, message.size }, out, complaint);
 	buf_finish(&message);
-	return is_signed ? ERR_OK : pki_report_openssl(complaint, "signing the change of authorities");
+	return err;
 }
 
 static bool may_issue(X509 *authority)
@@ -46,7 +41,7 @@ bool authority_change_is_signed(const struct authority_change *change, struct by
 	for (int i = 0; signature.size && !message.failed && !is_signed && i < sk_X509_num(authorities); i++) {
 		X509 *authority = sk_X509_value(authorities, i);
 		EVP_PKEY *key = may_issue(authority) ? X509_get0_pubkey(authority) : NULL;
-		is_signed = key && pki_key_has_signed(key, name_digest(key), (struct bytes){ message.data, message.size }, signature);
+		is_signed = key && pki_key_has_signed(key, pki_name_digest(key), (struct bytes){ message.data, message.size }, signature);
 	}
 	ERR_clear_error();
 	buf_finish(&message);

@@ -3,7 +3,7 @@
  *
  * The signed bytes are "craton authority change 1\0", then the node's name, the challenge and both lists, each after its u32 size. */
 #pragma once
-#include "pki/certificate.h"
+#include "pki/authority.h"
 
 struct authority_change {
 	const char *node;
@@ -12,7 +12,7 @@ struct authority_change {
 };
 
 /* Appends the signature to `out`. */
-enum err authority_change_sign(const struct authority_change *change, EVP_PKEY *key, struct buf *out, struct complaint *complaint);
+enum err authority_change_sign(const struct authority_change *change, const struct authority *signer, struct buf *out, struct complaint *complaint);
 /* Whether one of `authorities` has signed it that may issue certificates now. */
 bool authority_change_is_signed(const struct authority_change *change, struct bytes signature, const pki_certificates *authorities);
 

@@ -7,10 +7,12 @@
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/pkcs12.h>
 #include <openssl/rsa.h>
 #include <string.h>
 
-#define PASSPHRASE_SIZE_MAX 1023 /* bytes; the limit of the openssl command */
+#define PBKDF2_ITERATIONS 600000
+#define PBKDF2_SALT_SIZE 16 /* bytes; the least that FIPS allows */
 #define RSA_BITS_MIN 2048
 #define RSA_BITS_MAX 16384
 
@@ -54,14 +56,31 @@ enum err pki_key_save(const EVP_PKEY *key, const char *path, struct complaint *c
 	return err;
 }
 
+enum err pki_key_save_encrypted(const EVP_PKEY *key, const struct secret *passphrase, const char *path, struct complaint *complaint)
+{
+	PKCS8_PRIV_KEY_INFO *info = EVP_PKEY2PKCS8(key);
+	EVP_CIPHER *cipher = EVP_CIPHER_fetch(digest_context(), "AES-256-CBC", NULL);
+	X509_SIG *encrypted = info && cipher ? PKCS8_encrypt_ex(-1, cipher, (const char *)passphrase->data, (int)passphrase->size, NULL, PBKDF2_SALT_SIZE,
+	                                                        PBKDF2_ITERATIONS, info, digest_context(), NULL) : NULL;
+	BIO *bio = BIO_new(BIO_s_mem());
+	char *data = NULL;
+	long size = bio && encrypted && PEM_write_bio_PKCS8(bio, encrypted) ? BIO_get_mem_data(bio, &data) : 0;
+	enum err err = size > 0 ? pki_write_file(path, data, (size_t)size, 0600, complaint) : pki_report_openssl(complaint, "encrypting a key");
+	BIO_free(bio);
+	X509_SIG_free(encrypted);
+	EVP_CIPHER_free(cipher);
+	PKCS8_PRIV_KEY_INFO_free(info);
+	return err;
+}
+
 static enum err obtain_passphrase(const char *path, const char *passphrase_file, struct secret **out, struct complaint *complaint)
 {
 	if (passphrase_file)
-		return secret_load(passphrase_file, NULL, NULL, 1, PASSPHRASE_SIZE_MAX, out, complaint);
+		return secret_load(passphrase_file, NULL, NULL, 1, PKI_PASSPHRASE_SIZE_MAX, out, complaint);
 	char question[PATH_MAX + 32];
 	struct complaint cause;
 	snprintf(question, sizeof question, "Passphrase of %s", path);
-	if (prompt_secret(question, 1, PASSPHRASE_SIZE_MAX, out, &cause) == ERR_OK)
+	if (prompt_secret(question, 1, PKI_PASSPHRASE_SIZE_MAX, out, &cause) == ERR_OK)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "%s: is encrypted; type its passphrase on a terminal, or give --passphrase-file FILE", path);
 }
@@ -75,10 +94,14 @@ static const char *find_lack(void)
 	return reason && is_about_protection && (strstr(reason, "unsupported") || strstr(reason, "unknown") || strstr(reason, "limit")) ? reason : NULL;
 }
 
-enum err pki_passphrase_try(const char *path, const char *passphrase_file, pki_decrypter *decrypt, void *context, struct complaint *complaint)
+enum err pki_passphrase_try(struct key_file *file, pki_decrypter *decrypt, void *context, struct complaint *complaint)
 {
+	const char *path = file->path;
 	struct secret *passphrase = NULL;
-	enum err err = obtain_passphrase(path, passphrase_file, &passphrase, complaint);
+	file->is_encrypted = true;
+	if (file->passphrase && decrypt(context, file->passphrase))
+		return ERR_OK;
+	enum err err = obtain_passphrase(path, file->passphrase_file, &passphrase, complaint);
 	if (err != ERR_OK)
 		return err;
 	ERR_clear_error();
@@ -87,8 +110,9 @@ enum err pki_passphrase_try(const char *path, const char *passphrase_file, pki_d
 	struct secret *trimmed = is_right ? NULL : secret_text_trim(passphrase); /* second, since `openssl -passout file:` keeps a carriage return */
 	if (trimmed)
 		is_right = decrypt(context, trimmed);
-	secret_destroy(trimmed);
-	secret_destroy(passphrase);
+	secret_destroy(file->passphrase);
+	file->passphrase = trimmed ? trimmed : passphrase;
+	secret_destroy(trimmed ? passphrase : NULL);
 	ERR_clear_error();
 	if (!is_right && lack)
 		return complain(complaint, ERR_CONFIG, "%s: this host's OpenSSL lacks an algorithm that protects it (%s); export it again with AES-256-CBC, PBKDF2 "
@@ -96,13 +120,19 @@ enum err pki_passphrase_try(const char *path, const char *passphrase_file, pki_d
 	return is_right ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: the passphrase is wrong", path);
 }
 
+enum err pki_key_take(struct key_file *file, EVP_PKEY **out, struct complaint *complaint)
+{
+	enum err err = key_file_read(file, complaint);
+	if (err == ERR_OK && !file->key)
+		err = complain(complaint, ERR_CONFIG, "%s: an %s key is not for TLS here; use P-256, P-384, Ed25519 or RSA", file->path, file->value.set->name);
+	*out = err == ERR_OK && EVP_PKEY_up_ref(file->key) ? file->key : NULL;
+	return err;
+}
+
 enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **out, struct complaint *complaint)
 {
 	struct key_file file = { .path = path, .passphrase_file = passphrase_file, .use = KEY_FILE_FOR_KEY };
-	enum err err = key_file_read(&file, complaint);
-	if (err == ERR_OK && !file.key)
-		err = complain(complaint, ERR_CONFIG, "%s: an %s key is not for TLS here; use P-256, P-384, Ed25519 or RSA", path, file.value.set->name);
-	*out = err == ERR_OK && EVP_PKEY_up_ref(file.key) ? file.key : NULL;
+	enum err err = pki_key_take(&file, out, complaint);
 	key_file_finish(&file);
 	return err;
 }

@@ -19,8 +19,7 @@ static const struct {
 };
 
 static const char *const ignored_attributes[] = {
-	"library-description", "library-manufacturer", "library-version", "manufacturer", "model", "module-name", "module-path", "slot-description",
-	"slot-manufacturer",
+	"library-description", "library-manufacturer", "library-version", "manufacturer", "model", "module-name", "slot-description", "slot-manufacturer",
 };
 
 /* The byte of two hex digits, or -1. */
@@ -97,7 +96,7 @@ static struct name_part *find_part(struct uri_parser *parser, const char *attrib
 		struct name_part *part;
 	} parts[] = {
 		{ "object", &name->filters[0].label }, { "id", &name->filters[0].id },  { "type", &parser->type },        { "token", &name->token },
-		{ "serial", &name->serial },           { "slot-id", &parser->slot_id }, { "pin-source", &name->pin_file },
+		{ "serial", &name->serial },           { "slot-id", &parser->slot_id }, { "pin-source", &name->pin_file }, { "module-path", &name->module },
 	};
 	for (size_t i = 0; i < COUNT(parts); i++)
 		if (strcasecmp(attribute, parts[i].attribute) == 0)

@@ -36,10 +36,11 @@ struct key_name {
 	bool has_slot_id;
 	CK_SLOT_ID slot_id;
 	struct name_part pin_file;      /* pin-source, without "file:" */
+	struct name_part module;        /* module-path, which only the authority's key uses */
 };
 
 /* ERR_CONFIG for an empty or overlong name, an invalid URI, one that names no key, and one with pin-value. The complaint never repeats a URI. Attributes
- * that describe the module or the token's maker and model are ignored. */
+ * that describe the library or the token's maker and model are ignored. */
 enum err key_name_parse(const char *text, struct key_name *out, struct complaint *complaint);
 bool key_name_has_slot(const struct key_name *name);
 /* True also if the name says nothing about the slot. `label` and `serial` are without padding. */

@@ -44,6 +44,12 @@ const EVP_MD *pki_choose_digest(const EVP_PKEY *key)
 	return digest_algorithm(EVP_PKEY_get_security_bits(key) >= 192 ? "SHA384" : "SHA256");
 }
 
+const char *pki_name_digest(const EVP_PKEY *key)
+{
+	const EVP_MD *digest = pki_choose_digest(key);
+	return digest ? EVP_MD_get0_name(digest) : NULL;
+}
+
 X509_NAME *pki_name_create(const char *common_name)
 {
 	X509_NAME *name = X509_NAME_new();

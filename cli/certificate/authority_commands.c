@@ -6,8 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SIGNATURE_SIZE_MAX 4096 /* bytes */
-
 struct authority_job {
 	const struct options *options;
 	struct trust_view view;
@@ -27,8 +25,8 @@ static enum err send_signed(struct authority_job *job, const struct trust_member
 	struct authority_change change = {
 		node->name, { challenge->data, challenge->len }, { body.added, strlen(body.added) }, { body.removed, strlen(body.removed) }
 	};
-	buf_init(&signature, SIGNATURE_SIZE_MAX);
-	enum err err = authority_change_sign(&change, job->changeover.signer, &signature, &job->complaint);
+	buf_init(&signature, AUTHORITY_SIGNATURE_SIZE_MAX);
+	enum err err = authority_change_sign(&change, &job->changeover.signer, &signature, &job->complaint);
 	body.signature = (ProtobufCBinaryData){ signature.size, signature.data };
 	if (err == ERR_OK)
 		err = admin_call_member(job->view.admin, node->member, REQUEST_FOR(tls_trust, &body), job->view.admin->config.command_ms, NULL, &job->complaint);
@@ -36,11 +34,16 @@ static enum err send_signed(struct authority_job *job, const struct trust_member
 	return err;
 }
 
+static bool has_change(const struct authority_job *job, const struct trust_member *node)
+{
+	return authority_list_has_all(node->authorities, job->added) && !authority_list_has_any(node->authorities, job->removed);
+}
+
 static enum err change_node(struct authority_job *job, const struct trust_member *node, const char *text)
 {
-	if (authority_list_has_all(node->authorities, job->added) && !authority_list_has_any(node->authorities, job->removed))
+	if (has_change(job, node))
 		return ERR_OK;
-	if (job->changeover.signer)
+	if (job->changeover.signer.key)
 		return send_signed(job, node, text);
 	const char *source = job->options->operand      ? job->options->operand
 	                     : job->added               ? job->changeover.next.certificates
@@ -55,6 +58,8 @@ static enum err change_nodes(struct authority_job *job)
 	size_t failed = 0;
 	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
 	enum err err = trust_encode_text(job->added ? job->added : job->removed, &text, &job->complaint);
+	for (size_t i = 0; err == ERR_OK && i < job->view.count; i++)
+		err = has_change(job, &job->view.members[i]) ? ERR_OK : changeover_open_signer(&job->changeover, &job->complaint);
 	for (size_t i = 0; err == ERR_OK && i < job->view.count; i++) {
 		const struct trust_member *node = &job->view.members[i];
 		if (change_node(job, node, (const char *)text.data) == ERR_OK) {

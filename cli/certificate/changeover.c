@@ -50,15 +50,23 @@ enum err changeover_open(const struct authority_files *files, const char *passph
 	enum err err = pki_certificates_read(files->certificates, &out->trusted, complaint);
 	if (err == ERR_OK && is_present(out->previous.certificates))
 		err = pki_certificates_read(out->previous.certificates, &out->old, complaint);
-	const char *key_file = is_present(out->previous.key) ? out->previous.key : files->key;
-	return err == ERR_OK && is_present(key_file) ? pki_key_load(key_file, passphrase_file, &out->signer, complaint) : err;
+	return err;
+}
+
+enum err changeover_open_signer(struct changeover *changeover, struct complaint *complaint)
+{
+	const char *key_file = is_present(changeover->previous.key) ? changeover->previous.key : changeover->present.key;
+	if (changeover->signer.key || !is_present(key_file))
+		return ERR_OK;
+	changeover->signer.trusted = authority_list_combine(changeover->trusted, changeover->old, NULL);
+	return authority_open_key(&changeover->signer, key_file, changeover->passphrase_file, NULL, complaint);
 }
 
 void changeover_close(struct changeover *changeover)
 {
 	pki_certificates_free(changeover->trusted);
 	pki_certificates_free(changeover->old);
-	EVP_PKEY_free(changeover->signer);
+	authority_close(&changeover->signer);
 }
 
 /* ---- adding */
@@ -97,14 +105,16 @@ static enum err read_added(const struct changeover *changeover, const char *file
 
 enum err changeover_prepare(struct changeover *changeover, const char *file, pki_certificates **added, struct complaint *complaint)
 {
-	struct authority created;
+	struct authority created = { .key = NULL };
 	if (file)
 		return read_added(changeover, file, added, complaint);
 	if (is_under_way(changeover)) {
 		*added = authority_list_combine(changeover->trusted, NULL, changeover->old);
 		return *added ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
-	enum err err = authority_create(&changeover->next, NULL, &created, complaint);
+	enum err err = changeover_open_signer(changeover, complaint);
+	if (err == ERR_OK)
+		err = authority_create_after(&changeover->signer, &changeover->next, changeover->passphrase_file, &created, complaint);
 	authority_close(&created);
 	return err == ERR_OK ? pki_certificates_read(changeover->next.certificates, added, complaint) : err;
 }
@@ -119,11 +129,13 @@ static enum err save_combined(const pki_certificates *present, const pki_certifi
 }
 
 /* A key stays if the new certificate is a renewal of its own. */
-static enum err switch_keys(const struct changeover *changeover, const pki_certificates *old, const pki_certificates *added, struct complaint *complaint)
+static enum err switch_keys(struct changeover *changeover, const pki_certificates *old, const pki_certificates *added, struct complaint *complaint)
 {
-	const EVP_PKEY *key = changeover->signer;
+	enum err err = is_present(changeover->previous.key) ? ERR_OK : changeover_open_signer(changeover, complaint);
+	const EVP_PKEY *key = changeover->signer.key;
 	bool is_old_key = !is_present(changeover->previous.key) && pki_certificates_have_key(old, key) && !pki_certificates_have_key(added, key);
-	enum err err = is_old_key ? move_key(changeover->present.key, changeover->previous.key, complaint) : ERR_OK;
+	if (err == ERR_OK && is_old_key)
+		err = move_key(changeover->present.key, changeover->previous.key, complaint);
 	if (err == ERR_OK)
 		err = move_key(changeover->next.key, changeover->present.key, complaint);
 	return err == ERR_OK ? remove_file(changeover->next.certificates, complaint) : err;

@@ -1,6 +1,6 @@
 /* The authority's folder during a change of authority. Beside authority.pem and authority.key it then has:
  *
- *   next-authority.pem, .key       a new authority that not every node trusts yet
+ *   next-authority.pem, .key       a new authority that not every node trusts yet; the user may put its key there
  *   previous-authority.pem, .key   the old authorities and their key, from `authority add` until `authority remove`
  *
  * authority.pem lists old and new, and authority.key is the new key, or is absent for a company's PKI. Every step can be repeated after a kill. */
@@ -11,12 +11,14 @@ struct changeover {
 	struct authority_files present, next, previous;
 	pki_certificates *trusted; /* authority.pem */
 	pki_certificates *old;     /* previous-authority.pem; NULL: no change is under way */
-	EVP_PKEY *signer;          /* the key that the nodes have known longest; NULL: the folder has none */
+	struct authority signer;   /* the key that the nodes have known longest; zeros until changeover_open_signer, or if the folder has none */
 	const char *passphrase_file;
 };
 
 /* Close `out` in any case. */
 enum err changeover_open(const struct authority_files *files, const char *passphrase_file, struct changeover *out, struct complaint *complaint);
+/* Asks for a passphrase or PIN, the first time. */
+enum err changeover_open_signer(struct changeover *changeover, struct complaint *complaint);
 void changeover_close(struct changeover *changeover);
 
 /* The authorities to add: those of `file`, or if that is NULL a new one of our own, or those of the change that is under way. ERR_CONFIG if `file`

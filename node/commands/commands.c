@@ -103,7 +103,7 @@ static const struct option option_rows[] = {
 	ROW(setup.key, "key", "FILE", "the key of that certificate; default: that of the signing request"),
 	ROW(setup.admin_certificate, "admin-certificate", "FILE", "an administrator's certificate from that PKI"),
 	ROW(setup.admin_key, "admin-key", "FILE", "the key of the administrator's certificate; default: that of the signing request"),
-	ROW(setup.passphrase_file, "passphrase-file", "FILE", "read the passphrase of an encrypted key or PKCS#12 from this file; default: ask"),
+	ROW(setup.passphrase_file, "passphrase-file", "FILE", "read the passphrase of a key or PKCS#12, or the PIN of the authority's token, from this file; default: ask"),
 	ROW(setup.keep_destroyed, "keep-destroyed", "PERIOD", "how long destroyed keys can be undeleted; such as 7d, or off; default: ask, and off without a terminal"),
 	ROW(setup.is_settings_only, "settings-only", NULL, "write the node's files for a restore; create no domain and no cluster"),
 	ROW(setup.is_again, "again", NULL, "join as a new member; for a node that was stopped before it was removed"),

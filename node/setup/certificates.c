@@ -6,8 +6,10 @@
 #include "node/setup/setup_private.h"
 #include "pki/authority_change.h"
 #include "pki/csr.h"
+#include "pki/outside_key.h"
 #include <errno.h>
 #include <glob.h>
+#include <p11-kit/uri.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -168,6 +170,17 @@ enum err setup_check_certificates(struct setup *setup)
 	if (err == ERR_OK && !setup->company && path_exists(path_format("%s", setup->authority_files.certificates)))
 		err = authority_open(&setup->authority_files, options->passphrase_file, &setup->authority, &setup->complaint);
 	return err;
+}
+
+/* The authority refuses a token with domain keys, but the node's token has none yet. */
+enum err setup_check_authority_token(struct setup *setup)
+{
+	P11KitUri *uri = setup->authority.token ? p11_kit_uri_new() : NULL;
+	bool is_same = uri && p11_kit_uri_parse(setup->uri, P11_KIT_URI_FOR_ANY, uri) == P11_KIT_URI_OK &&
+	               p11_kit_uri_match_token_info(uri, outside_key_get_info(setup->authority.token)) == 1;
+	p11_kit_uri_free(uri);
+	return is_same ? complain(&setup->complaint, ERR_CONFIG, "%s fits the token that has the authority's key, which no node may use; name another with --token",
+	                          setup->uri) : ERR_OK;
 }
 
 /* ---- the files of an identity */

@@ -187,9 +187,10 @@ static enum err set_grace(struct setup *setup)
 static enum err prepare_node(struct setup *setup)
 {
 	static setup_step *const choose[] = {
-		setup_choose_addresses, setup_choose_token, setup_check_settings, setup_create_softhsm, setup_check_token, setup_begin, setup_write_settings, NULL,
+		setup_choose_addresses, setup_choose_token, setup_check_authority_token, setup_check_settings, setup_create_softhsm, setup_check_token,
+		setup_begin, setup_write_settings, NULL,
 	};
-	static setup_step *const resume[] = { setup_adopt_settings, setup_create_softhsm, setup_check_token, NULL };
+	static setup_step *const resume[] = { setup_adopt_settings, setup_check_authority_token, setup_create_softhsm, setup_check_token, NULL };
 	static setup_step *const write[] = {
 		ask_grace, setup_write_pin, setup_open_sandbox, setup_write_certificates, setup_note_empty_token, setup_create_domain, NULL,
 	};

@@ -168,6 +168,8 @@ bool setup_advise_softhsm(const struct setup *setup, const char *label);
 enum err setup_locate_authority(struct setup *setup);
 /* Reads what the options name, and refuses the authority of another cluster. Writes nothing. */
 enum err setup_check_certificates(struct setup *setup);
+/* Refuses the token of the authority's key as the node's. */
+enum err setup_check_authority_token(struct setup *setup);
 /* Writes the node's key, and what else is known by now. ERR_BUSY: a signing request has been written, and its certificate is needed. */
 enum err setup_write_certificates(struct setup *setup);
 

@@ -129,6 +129,8 @@ void key_file_finish(struct key_file *file)
 	X509_REQ_free(file->request);
 	file->key = file->public_key = NULL;
 	file->request = NULL;
+	secret_destroy(file->passphrase);
+	file->passphrase = NULL;
 	private_value_finish(&file->value);
 	while (file->certificate_count)
 		X509_free(file->certificates[--file->certificate_count]);
@@ -200,7 +202,7 @@ static enum err decode_encrypted_key(struct key_file *file, const unsigned char 
 	enum err err = is_taken && file->use != KEY_FILE_FOR_KEY ? derivation_charge(file, scheme, NULL, complaint) : ERR_OK; /* the owner has chosen that work */
 	derivation_load_ciphers();
 	if (is_taken && err == ERR_OK && !decrypt_pkcs8(&encrypted, &(struct secret){ (uint8_t[]){ 0 }, 0 }))
-		err = pki_passphrase_try(file->path, file->passphrase_file, decrypt_pkcs8, &encrypted, complaint);
+		err = pki_passphrase_try(file, decrypt_pkcs8, &encrypted, complaint);
 	X509_SIG_free(pkcs8);
 	if (!encrypted.info)
 		return err;
@@ -316,7 +318,7 @@ static enum err decode_block(struct key_file *file, const struct pem_block *bloc
 		return decode_der(file, der, complaint);
 	struct encrypted_key encrypted = { .block = block };
 	derivation_load_ciphers();
-	enum err err = pki_passphrase_try(file->path, file->passphrase_file, decrypt_block, &encrypted, complaint);
+	enum err err = pki_passphrase_try(file, decrypt_block, &encrypted, complaint);
 	if (err != ERR_OK)
 		return err;
 	return encrypted.key ? key_file_add_key(file, encrypted.key, complaint) : ERR_MALFORMED;

@@ -26,7 +26,9 @@ struct key_file {
 	const char *passphrase_file; /* NULL: the terminal */
 	const char *wanted_alias;    /* chooses among several keys of PKCS #12; may be NULL */
 	enum key_file_use use;
+	struct secret *passphrase;   /* the file's own: one to try first, or NULL; afterwards the one that has opened it */
 
+	bool is_encrypted;               /* a passphrase was needed */
 	EVP_PKEY *key;                   /* NULL: certificates alone, or `value` */
 	struct private_value value;      /* a post-quantum key of an algorithm that this OpenSSL lacks */
 	char alias[KEY_FILE_ALIAS_SIZE]; /* the key's friendlyName in PKCS #12, or empty */

@@ -185,7 +185,7 @@ static enum err read_archive(struct archive *archive)
 	if (!is_open && (file->use == KEY_FILE_FOR_RECIPIENT || file->use == KEY_FILE_FOR_REQUEST))
 		return complain(archive->complaint, ERR_CONFIG, "%s: is PKCS#12 with a passphrase, which this option does not take; this prints its certificates: "
 		                "openssl pkcs12 -legacy -nokeys -in %s", file->path, shell_word_quote(file->path).text);
-	enum err err = is_open ? ERR_OK : pki_passphrase_try(file->path, file->passphrase_file, open_archive, archive, archive->complaint);
+	enum err err = is_open ? ERR_OK : pki_passphrase_try(archive->file, open_archive, archive, archive->complaint);
 	if (err != ERR_OK || archive->err != ERR_OK)
 		return err != ERR_OK ? err : archive->err;
 	if (archive->key_count > 1 && !archive->has_wanted_key)

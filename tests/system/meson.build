@@ -101,6 +101,7 @@ system_tests = {
   'application': { 'env': plain_env },
   'audit-trail': {},
   'audit-trail, through failures': { 'run': ['audit-trail', '--all'], 'in': ['integration'], 'waits': 30 },
+  'authority-key': {},
   'backup': {},
   'backup-follow': {},
   'backup-follow, through failures': { 'run': ['backup-follow', '--all'], 'in': ['integration'], 'waits': 30 },

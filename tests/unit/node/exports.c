@@ -393,7 +393,7 @@ static Craton__Fault add_authorities(char *added, const struct authority *signer
 	struct authority_change change = { house.config.name, { challenge.bytes, ID_SIZE }, { added, strlen(added) }, { "", 0 } };
 	struct buf signature;
 	buf_init(&signature, ENROL_TEXT_SIZE_MAX);
-	CHECK_EQUAL(authority_change_sign(&change, signer->key, &signature, NULL), ERR_OK);
+	CHECK_EQUAL(authority_change_sign(&change, signer, &signature, NULL), ERR_OK);
 	body.added = added;
 	body.signature = (ProtobufCBinaryData){ signature.size, signature.data };
 	REQUEST(TLS_TRUST, tls_trust, body);

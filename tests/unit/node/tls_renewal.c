@@ -301,7 +301,7 @@ static enum err change_authorities(const pki_certificates *added, const pki_cert
 	struct authority_change change = { signing.node, { signing.challenge.bytes, ID_SIZE }, { added_text.data, added_text.size },
 		                           { removed_text.data, removed_text.size } };
 	buf_init(&signature, PKI_CSR_SIZE_MAX);
-	CU_ASSERT(!signing.signer || authority_change_sign(&change, signing.signer->key, &signature, &complaint) == ERR_OK);
+	CU_ASSERT(!signing.signer || authority_change_sign(&change, signing.signer, &signature, &complaint) == ERR_OK);
 	enum err err = tls_watch_change_authorities(watch, change.added, change.removed, (struct bytes){ signature.data, signature.size }, NULL, &complaint);
 	buf_finish(&signature);
 	buf_finish(&removed_text);
