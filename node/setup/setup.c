@@ -243,8 +243,8 @@ static void print_next_steps(const struct setup *setup)
 {
 	struct path craton = format_craton(setup);
 	printf("\nTo add a node, run `cratond join` on its host, and then:\n    %s member add NAME --address HOST\n", craton.text);
-	printf("To create a slot, and the files for an application's host:\n    %s slot create --label LABEL\n", craton.text);
-	printf("    %s client add NAME --slot LABEL --output NAME.tar\n", craton.text);
+	printf("To create a slot, and the files for an application's host:\n    %s slot create --label LABEL --allow none\n", craton.text);
+	printf("    %s client add NAME --slot LABEL --rights sign --output NAME.tar    # or use, or all\n", craton.text);
 	if (!setup->company)
 		printf("\n%s can issue certificates for nodes and administrators. Move it off this host, to the machine where you run craton.\n",
 		       setup->authority_files.folder);
