@@ -12,7 +12,7 @@ const struct quantity_setting quantity_settings[QUANTITY_SETTING_COUNT] = {
 	                              QUANTITY_SETTINGS_LEVEL },
 	[SETTING_AUDIT_SIZE] = { "audit-size", QUANTITY_SIZE, 256 * MIB, MIB, 16384 * MIB, QUANTITY_SETTINGS_LEVEL },
 	[SETTING_APPROVALS] = { "approvals", QUANTITY_COUNT, 0, 1, APPROVERS_MAX, APPROVALS_LEVEL },
-	[SETTING_APPROVALS_WAIT] = { "approvals-wait", QUANTITY_DURATION, QUANTITY_DAY_MS, QUANTITY_SECOND_MS, 7 * QUANTITY_DAY_MS, APPROVALS_LEVEL },
+	[SETTING_APPROVALS_WAIT] = { "approvals-wait", QUANTITY_DURATION, QUANTITY_DAY_MS, QUANTITY_SECOND_MS, QUANTITY_DAY_MS, APPROVALS_LEVEL },
 };
 
 bool quantity_setting_parse(const struct quantity_setting *setting, const char *text, uint64_t *out)

@@ -5,6 +5,7 @@
 #include "node/reconcile/membership.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
+#include "store/quantity_setting.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
@@ -336,6 +337,9 @@ static CK_RV prepare_move(struct context *context, const Craton__MemberMove *bod
 	struct address address;
 	if (address_parse(&address, body->address, &why) != ERR_OK || address.is_unix || !address.port)
 		return CKR_OK; /* judge_move refuses it */
+	uint64_t approvals;
+	if (context->client->certificate && (directory_quantity(node->directory, SETTING_APPROVALS, &approvals) != ERR_OK || approvals))
+		return CKR_OK; /* the move needs votes, and so a majority; only root can move a member without one */
 	moves_begin(node, body->name, &address);
 	if (consensus_has_majority(node->consensus) || context_catch_up(context, NODE_ELECTIONS_MS(node)) == ERR_OK)
 		return CKR_OK;

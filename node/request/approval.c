@@ -1,7 +1,9 @@
 #include "node/request/approval.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"
+#include "store/approvals.h"
 #include "store/quantity_setting.h"
+#include <string.h>
 
 /* A node that is out of contact goes by the setting that it has. Each attempt has a key of its own, so a replayed request id cannot use one approval twice. */
 static CK_RV begin_act(struct context *context, const char *words, Craton__ActBegun *act)
@@ -21,6 +23,8 @@ static CK_RV begin_act(struct context *context, const char *words, Craton__ActBe
 	}
 	if (!is_current)
 		return CKR_FUNCTION_FAILED;
+	if (strlen(words) >= ACT_WORDS_MAX)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "this change is too long for approvers to read; make it in smaller steps");
 	act->words = (char *)(uintptr_t)words; /* packing only reads it */
 	event.level = APPROVALS_LEVEL;
 	CK_RV rv = change_commit(context, &key, &event, context->deadline, &record);

@@ -37,6 +37,8 @@ void act_describe_spare(const Craton__SpareToken *token, struct buf *text);
 
 /* ---- votes.c */
 
+/* From an administrator on a node's Unix socket. */
+bool event_is_from_root(const Craton__Event *event);
 /* As audit_apply_event, but an act waits for its votes. */
 enum err approvals_apply_event(struct directory *directory, const struct event_kind *kind, const Craton__Event *event, struct request_record *record);
 

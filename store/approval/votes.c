@@ -14,7 +14,7 @@ struct step {
 	Craton__Approvals *state;
 };
 
-/* Acts that have ended are removed here. While approvals are off, that is all of them. */
+/* Acts that have ended are removed here. While approvals are off, that is all but root's, whose wait a thief could otherwise restart. */
 static enum err begin_step(struct step *step)
 {
 	struct directory *directory = step->directory;
@@ -23,7 +23,7 @@ static enum err begin_step(struct step *step)
 		Craton__Act *act = step->state->acts[i];
 		bool has_ended;
 		err = act_check_end(&directory->writer, act, directory->now_ms, &has_ended);
-		if (err != ERR_OK || (step->state->required && !has_ended))
+		if (err != ERR_OK || ((step->state->required || act->due_ms) && !has_ended))
 			continue;
 		err = table_act_write(directory, act->id, NULL);
 		craton__act__free_unpacked(act, NULL);
@@ -49,9 +49,9 @@ static enum err record_act(const struct step *step, const char *action, const Cr
 	return audit_append_change(step->directory, &(struct audit_change){ .action = action, .label = label.text, .detail = detail.text });
 }
 
-static bool is_from_root(const Craton__Event *event)
+bool event_is_from_root(const Craton__Event *event)
 {
-	return !event->actor && event->source->is_local;
+	return !event->actor && event->source && event->source->is_local;
 }
 
 static bool is_asker(const Craton__Event *event, const Craton__Act *act)
@@ -151,7 +151,7 @@ static bool has_place(const struct step *step)
 static enum err set_times(const struct step *step, const struct act_words *words, Craton__Act *act)
 {
 	uint64_t wait_ms = 0;
-	bool is_rescue = is_from_root(step->event) && !words->required;
+	bool is_rescue = event_is_from_root(step->event) && !words->required;
 	enum err err = is_rescue ? quantity_setting_read(&step->directory->writer, SETTING_APPROVALS_WAIT, &wait_ms) : ERR_OK;
 	act->asked_ms = step->directory->now_ms;
 	act->due_ms = is_rescue ? act->asked_ms + (int64_t)wait_ms : 0;
@@ -196,16 +196,19 @@ static enum err apply_described(const struct step *step, const struct event_kind
 	}
 	if (!words->text.size || !step->state->required)
 		return audit_apply_event(step->directory, kind, step->event, step->record);
+	if (!step->event->source) { /* from a node that had not seen the gate open */
+		step->record->outcome = OUTCOME_STALE;
+		return ERR_OK;
+	}
 	const Craton__Act *act = find_act(step, (const char *)words->text.data);
 	return act ? apply_if_approved(step, kind, act) : ask(step, kind, words);
 }
 
-/* The nodes' own events have no source. */
 enum err approvals_apply_event(struct directory *directory, const struct event_kind *kind, const Craton__Event *event, struct request_record *record)
 {
 	struct step step = { directory, event, record, NULL };
 	struct act_words words = { .required = 0 };
-	if (directory->level < APPROVALS_LEVEL || !event->source || !event_may_be_act(event))
+	if (directory->level < APPROVALS_LEVEL || !event_may_be_act(event))
 		return audit_apply_event(directory, kind, event, record);
 	if (event->actor && event->actor->key.len != SHA256_SIZE)
 		return ERR_OK;
@@ -252,7 +255,7 @@ static enum err vote_on(const struct step *step, const Craton__Act *act)
 	const Craton__Event *event = step->event;
 	const Craton__Approver *voter = approvals_find_actor(step->state, event->actor);
 	bool is_withdrawn = event->approval_voted->is_withdrawn;
-	bool removes_act = is_withdrawn && (is_asker(event, act) || is_from_root(event));
+	bool removes_act = is_withdrawn && (is_asker(event, act) || event_is_from_root(event));
 	step->record->outcome = voter || removes_act ? OUTCOME_DONE : OUTCOME_LOCKED;
 	if (!removes_act)
 		return voter ? set_vote(step, act, voter, !is_withdrawn) : ERR_OK;

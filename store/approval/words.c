@@ -11,6 +11,7 @@
 #include "store/quantity_setting.h"
 #include "store/slot_access.h"
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #define PIN_MARK_SIZE 8
@@ -55,19 +56,26 @@ static enum err add_slot(const struct description *description, const char *verb
 	return ERR_OK;
 }
 
+static void add_entry(struct buf *text, const struct slot_access *access, const char *entry)
+{
+	char name[AUDIT_NAME_SIZE];
+	snprintf(name, sizeof name, "%.*s", (int)access_entry_get_name_size(entry), entry);
+	act_add_quoted(text, name);
+	buf_add_format(text, " with the rights %s", rights_name(slot_access_get_rights(access, entry)));
+}
+
 static void add_access(struct buf *text, const struct slot_access *access)
 {
-	if (!access->count)
-		buf_add_format(text, "every client, with all rights");
+	buf_add_format(text, access->count ? "only " : "every client with the rights all");
 	for (size_t i = 0; i < access->count; i++) {
 		buf_add_format(text, "%s", i ? ", " : "");
-		act_add_quoted(text, access->allowed[i]);
+		add_entry(text, access, access->allowed[i]);
 	}
 }
 
 static enum err describe_slot_removal(const struct description *description)
 {
-	return add_slot(description, "destroy all keys of, and remove", description->event->slot_removed->slot);
+	return add_slot(description, "remove, with all its keys,", description->event->slot_removed->slot);
 }
 
 /* The words of a new list have the rights that it will give, also to a name that keeps its present ones. */
@@ -81,12 +89,11 @@ static enum err describe_access(const struct description *description)
 	if (err == ERR_OK)
 		err = set ? slot_access_replace(&before, set->allowed, set->n_allowed, &after) : slot_access_edit(&before, event->slot_access_edited, &after);
 	if (err == ERR_OK && slot_access_is_raised(&before, &after) && (err = add_slot(description, "give more access to", slot)) == ERR_OK) {
-		buf_add_format(description->text, set ? ": admit " : ": also admit ");
+		buf_add_format(description->text, ": admit ");
 		if (set)
 			add_access(description->text, &after);
 		else
-			act_add_quoted(description->text, event->slot_access_edited->name);
-		buf_add_format(description->text, after.count ? " (a name alone has all rights)" : "");
+			add_entry(description->text, &after, event->slot_access_edited->name);
 	}
 	slot_access_finish(&before);
 	slot_access_finish(&after);
@@ -120,11 +127,14 @@ static enum err describe_pin(const struct description *description)
 	const Craton__PinSet *set = description->event->pin_set;
 	const Craton__CertificateInfo *actor = description->event->actor;
 	bool is_by_administrator = set->by_administrator || (actor && strncmp(actor->identity, "admin:", strlen("admin:")) == 0);
+	struct slot_record slot;
 	if (!set->by_so || !is_by_administrator || !set->pin || set->pin->mac.len < PIN_MARK_SIZE)
 		return ERR_OK;
-	enum err err = add_slot(description, "reset the user PIN of", set->slot);
-	if (err == ERR_OK)
+	enum err err = table_slot_read(description->directory, set->slot, &slot);
+	if (err == ERR_OK && (!set->generation || set->generation == slot.generation)) {
+		err = add_slot(description, "reset the user PIN of", set->slot);
 		add_hex(description->text, " to the PIN with the mark ", set->pin->mac.data, PIN_MARK_SIZE);
+	}
 	return err;
 }
 
@@ -193,7 +203,9 @@ static enum err describe_quantity(const struct description *description, enum qu
 	enum err err = quantity_setting_read(&description->directory->writer, id, &before);
 	if (id == SETTING_APPROVALS)
 		description->out->required = after;
-	if (after < before || (after > before && setting->level == APPROVALS_LEVEL))
+	if (id == SETTING_APPROVALS && before && !after) /* without the number, whose change would void root's act */
+		buf_add_format(description->text, "switch approvals off");
+	else if (after < before || (after > before && setting->level == APPROVALS_LEVEL))
 		buf_add_format(description->text, "change the setting %s from %s to %s", setting->name, quantity_setting_format(setting, before, before_text),
 		               quantity_setting_format(setting, after, text));
 	return err;
@@ -298,13 +310,22 @@ static enum err check_node_hit(const struct description *description, bool *is_h
 	return err;
 }
 
+/* A thief may have switched approvals on, as the only approver. Root must be able to stop that one during its wait. */
+static bool is_rescue_under_way(const struct description *description)
+{
+	for (size_t i = 0; event_is_from_root(description->event) && i < description->state->n_acts; i++)
+		if (description->state->acts[i]->due_ms)
+			return true;
+	return false;
+}
+
 /* Only the first target is the administrator's. The node adds the keys that it has seen under that name, which differ from node to node. */
 static enum err describe_revocation(const struct description *description)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
 	const Craton__Approvals *state = description->state;
 	bool is_hit = false;
-	if (!state->required || !certificates_revocation_is_applicable(description->directory, change))
+	if (!state->required || is_rescue_under_way(description) || !certificates_revocation_is_applicable(description->directory, change))
 		return ERR_OK;
 	add_certificate(description->text, "revoke", change->targets[0]->identity, &change->targets[0]->key);
 	size_t plain_size = description->text->size;
@@ -385,9 +406,11 @@ static describer *find_describer(const Craton__Event *event)
 	return NULL;
 }
 
+/* The nodes change members and settings by themselves too, without a source. */
 bool event_may_be_act(const Craton__Event *event)
 {
-	return find_describer(event) != NULL;
+	describer *describe = find_describer(event);
+	return describe && (event->source || (describe != describe_member && describe != describe_setting));
 }
 
 enum err act_describe(struct directory *directory, const Craton__Approvals *state, const Craton__Event *event, struct act_words *out)

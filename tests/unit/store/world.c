@@ -263,7 +263,7 @@ enum outcome world_init_token(struct world *world, uint32_t slot)
 enum outcome world_pin(struct world *world, uint32_t slot, Craton__Role role, bool by_so, uint64_t generation)
 {
 	Craton__PinVerifier pin = verifier();
-	EVENT(PinSet, pin_set, slot, role, &pin, by_so, generation);
+	EVENT(PinSet, pin_set, slot, role, &pin, by_so, generation, false);
 	Craton__Event event = CRATON__EVENT__INIT;
 	event.change_case = CRATON__EVENT__CHANGE_PIN_SET;
 	event.pin_set = &change_;

@@ -1,0 +1,225 @@
+/* Approvals as a node's handlers see them. The rules themselves are tested in tests/unit/store. */
+#include "node/propose.h"
+#include "node/request/approval.h"
+#include "tests/unit/node/pin_asks.h"
+#include <openssl/x509.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define REFUSED CRATON__FAULT__FAULT_REFUSED
+
+static struct talk root, approver;
+static struct peer_certificate certificate;
+static uint32_t waiting_act;
+
+/* A refusal with CKR_OK in its reply is still a fault. */
+static Craton__Fault send_request(struct talk *sender, Craton__Request *request)
+{
+	Craton__Reply *reply = talk_ask(sender, request);
+	Craton__Fault fault = reply->fault;
+	CHECK_EQUAL(reply->rv, CKR_OK);
+	waiting_act = reply->waiting_act;
+	CHECK_EQUAL(strstr(reply->complaint, "craton approve ") != NULL, waiting_act != 0);
+	reply_free(reply);
+	return fault;
+}
+
+/* The key becomes that of `certificate`. The hash in the request is false. */
+static Craton__Fault add_approver(const char *name, EVP_PKEY *key)
+{
+	Craton__CertificateInfo info = CRATON__CERTIFICATE_INFO__INIT;
+	Craton__Approver message = CRATON__APPROVER__INIT;
+	Craton__ApproverSet body = CRATON__APPROVER_SET__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	uint8_t *der = NULL, claimed[SHA256_SIZE] = { (uint8_t)name[0] };
+	int size = i2d_PUBKEY(key, &der);
+	CU_ASSERT_FATAL(size > 0 && key_forms_parse((struct bytes){ der, (size_t)size }, certificate.summary.key, &certificate.summary.forms));
+	snprintf(certificate.summary.identity, sizeof certificate.summary.identity, "admin:%s", name);
+	info.identity = certificate.summary.identity;
+	info.key = (ProtobufCBinaryData){ sizeof claimed, claimed };
+	info.key_info = (ProtobufCBinaryData){ (size_t)size, der };
+	message.name = (char *)(uintptr_t)name;
+	message.certificate = &info;
+	body.approver = &message;
+	request.body_case = CRATON__REQUEST__BODY_APPROVER_SET;
+	request.approver_set = &body;
+	Craton__Fault fault = send_request(&root, &request);
+	OPENSSL_free(der);
+	return fault;
+}
+
+static Craton__Fault set_approvals(const char *value)
+{
+	Craton__ClusterSetting body = CRATON__CLUSTER_SETTING__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	body.name = (char *)(uintptr_t) "approvals";
+	body.value = (char *)(uintptr_t)value;
+	request.body_case = CRATON__REQUEST__BODY_CLUSTER_SET;
+	request.cluster_set = &body;
+	return send_request(&root, &request);
+}
+
+static void begin_without_approvers(void)
+{
+	house_renew(&house);
+	begin();
+	root = (struct talk){ .node = talk.node, .slot = talk.slot };
+	root.client.identity = (struct identity){ .kind = IDENTITY_LOCAL_USER, .name = "uid:0" };
+	root.client.may_administer = true;
+	approver = root;
+	approver.client.identity = (struct identity){ .kind = IDENTITY_ADMIN, .name = "alice" };
+	approver.client.certificate = &certificate;
+}
+
+static void begin_with_approvals(void)
+{
+	EVP_PKEY *key = EVP_EC_gen("P-256");
+	begin_without_approvers();
+	CHECK_EQUAL(add_approver("alice", key), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(set_approvals("1"), CRATON__FAULT__FAULT_NONE);
+	EVP_PKEY_free(key);
+}
+
+/* For the only act that waits. */
+static void vote(void)
+{
+	Craton__ApprovalListRequest list = CRATON__APPROVAL_LIST_REQUEST__INIT;
+	Craton__ApprovalVote body = CRATON__APPROVAL_VOTE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = CRATON__REQUEST__BODY_APPROVAL_LIST;
+	request.approval_list = &list;
+	Craton__Reply *reply = talk_ask(&approver, &request);
+	CU_ASSERT_EQUAL_FATAL(reply->approvals->n_acts, 1);
+	body.id = reply->approvals->acts[0]->id;
+	body.words = reply->approvals->acts[0]->words;
+	request.body_case = CRATON__REQUEST__BODY_APPROVAL_VOTE;
+	request.approval_vote = &body;
+	CHECK_EQUAL(send_request(&approver, &request), CRATON__FAULT__FAULT_NONE);
+	reply_free(reply);
+}
+
+static Craton__Fault reset_pin(const char *pin)
+{
+	Craton__SlotPin body = CRATON__SLOT_PIN__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	body.role = USER;
+	body.shown_role = SO;
+	body.pin = bytes(SO_PIN);
+	body.new_pin = bytes(pin);
+	request.body_case = CRATON__REQUEST__BODY_SLOT_PIN;
+	request.slot_pin = &body;
+	return send_request(&root, &request);
+}
+
+static Craton__Fault take_approval(void)
+{
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply reply = CRATON__REPLY__INIT;
+	struct context context = { .node = root.node, .client = &root.client, .request = &request, .reply = &reply, .deadline = deadline_in(PATIENCE_MS) };
+	CK_RV rv = approval_take(&context, "export", false);
+	Craton__Fault fault = reply.fault;
+	CHECK_EQUAL(rv == CKR_OK, fault == CRATON__FAULT__FAULT_NONE);
+	context_clear_fault(&context);
+	return fault;
+}
+
+static void approved_reset_sets_only_the_pin_that_was_asked_for(void)
+{
+	begin_with_approvals();
+	CHECK_EQUAL(reset_pin("new pin"), REFUSED);
+	vote();
+	CHECK_EQUAL(reset_pin("thief's pin"), REFUSED);
+	CHECK_EQUAL(talk_login(&talk, USER, USER_PIN), CKR_OK);
+	CHECK_EQUAL(reset_pin("new pin"), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(talk_login(&talk, USER, "new pin"), CKR_OK);
+}
+
+static void so_of_a_slot_needs_no_approval(void)
+{
+	begin_with_approvals();
+	CHECK_EQUAL(talk_login(&talk, SO, SO_PIN), CKR_OK);
+	CHECK_EQUAL(init_pin("new pin"), CKR_OK);
+	CHECK_EQUAL(init_token(SO_PIN, "anew"), CKR_OK);
+}
+
+static void retry_of_a_request_that_waited_does_not_use_the_approval(void)
+{
+	begin_with_approvals();
+	root.request = id_random();
+	root.keep_request = true;
+	CHECK_EQUAL(reset_pin("new pin"), REFUSED);
+	uint32_t id = waiting_act;
+	vote();
+	CHECK_EQUAL(reset_pin("new pin"), REFUSED);
+	CU_ASSERT_NOT_EQUAL(id, 0);
+	CHECK_EQUAL(waiting_act, id);
+}
+
+static void one_key_in_two_forms_is_one_approver(void)
+{
+	EVP_PKEY *key = EVP_EC_gen("P-256");
+	begin_without_approvers();
+	CHECK_EQUAL(add_approver("alice", key), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(EVP_PKEY_set_utf8_string_param(key, "point-format", "compressed"), 1);
+	CHECK_EQUAL(add_approver("bob", key), REFUSED);
+	CHECK_EQUAL(set_approvals("2"), REFUSED);
+	EVP_PKEY_free(key);
+}
+
+static void act_outside_the_log_needs_a_majority_only_with_approvals(void)
+{
+	begin_without_approvers();
+	fake_majority(false);
+	CHECK_EQUAL(take_approval(), CRATON__FAULT__FAULT_NONE);
+	begin_with_approvals();
+	CHECK_EQUAL(take_approval(), REFUSED);
+	vote();
+	CHECK_EQUAL(take_approval(), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(take_approval(), REFUSED);
+	vote();
+	fake_majority(false);
+	CHECK_EQUAL(take_approval(), CRATON__FAULT__FAULT_NO_MAJORITY);
+}
+
+static void switch_on(void *unused)
+{
+	struct setting_event event;
+	(void)unused;
+	setting_event_init(&event, "approvals", "1", 1);
+	CHECK_EQUAL(node_propose(root.node, NULL, &event.event, deadline_in(PATIENCE_MS)), ERR_OK);
+}
+
+static void node_catches_up_before_it_finds_approvals_off(void)
+{
+	begin_without_approvers();
+	fake_with_barrier(switch_on, NULL);
+	CHECK_EQUAL(take_approval(), REFUSED);
+}
+
+static void status_counts_the_acts_but_has_not_their_words(void)
+{
+	Craton__StatusRequest body = CRATON__STATUS_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	begin_with_approvals();
+	CHECK_EQUAL(reset_pin("new pin"), REFUSED);
+	request.body_case = CRATON__REQUEST__BODY_STATUS;
+	request.status = &body;
+	Craton__Reply *reply = talk_ask(&root, &request);
+	CU_ASSERT_EQUAL_FATAL(reply->status->approvals->n_acts, 1);
+	CU_ASSERT_STRING_EQUAL(reply->status->approvals->acts[0]->words, "");
+	reply_free(reply);
+}
+
+static void close_house(void)
+{
+	house_close(&house);
+}
+
+TESTS_WITH("node: approvals", NULL, close_house,
+	SAY(approved_reset_sets_only_the_pin_that_was_asked_for),
+	SAY(so_of_a_slot_needs_no_approval),
+	SAY(retry_of_a_request_that_waited_does_not_use_the_approval),
+	SAY(one_key_in_two_forms_is_one_approver),
+	SAY(act_outside_the_log_needs_a_majority_only_with_approvals),
+	SAY(node_catches_up_before_it_finds_approvals_off),
+	SAY(status_counts_the_acts_but_has_not_their_words))
