@@ -15,7 +15,7 @@ wire_sources = files(
   'encoding/curve.c', 'encoding/der.c', 'encoding/key_forms.c', 'encoding/key_state.c', 'encoding/key_types.c', 'encoding/mechanism.c', 'encoding/mechanism_field.c', 'encoding/mechanism_form.c',
   'encoding/mechanism_kdf.c', 'encoding/mechanism_layout.c', 'encoding/mechanism_table.c', 'encoding/openssl_key.c',
   'encoding/parameter_set.c',
-  'access_list.c', 'client_config.c', 'client_config_search.c', 'duty.c', 'requests.c',
+  'access_list.c', 'client_config.c', 'client_config_search.c', 'duty.c', 'eviction.c', 'requests.c',
 )
 wire_lib = static_library('wire', wire_sources, include_directories: top,
   dependencies: [base_dep, craton_pb_dep, ssl, p11kit_header], pic: true)

@@ -1,7 +1,8 @@
-/* Each accepted connection is greeted in a thread of its own. When all places are taken, the oldest greeting is ended. */
+/* Each accepted connection is greeted in a thread of its own. When all places are taken, a greeting is ended (wire/eviction.h). */
 #include "base/array.h"
 #include "base/thread_name.h"
 #include "node/enrol/enrol_private.h"
+#include "wire/eviction.h"
 #include "wire/transport/channel.h"
 #include "wire/transport/socket.h"
 #include <errno.h>
@@ -23,6 +24,7 @@ struct caller {
 	int fd;               /* the thread's */
 	int spare_fd;         /* the same socket, for shutdown(2) by the listener */
 	int done_fd;
+	uint64_t source, number; /* the number counts accepted connections */
 	deadline_ms deadline;
 	const struct introducer *introducer;
 	enum err err;
@@ -33,6 +35,7 @@ struct caller {
 struct enrol_listener {
 	int listening;
 	int done_fd; /* an eventfd that counts ended greetings */
+	uint64_t accepted;
 	struct caller callers[CALLERS_MAX];
 };
 
@@ -79,17 +82,20 @@ static void evict_caller(struct caller *caller)
 		introduction_end(&caller->introduction);
 }
 
-static struct caller *make_place(struct enrol_listener *listener)
+static struct caller *make_place(struct enrol_listener *listener, uint64_t source)
 {
-	struct caller *oldest = listener->callers;
+	struct eviction_candidate candidates[CALLERS_MAX];
 	for (struct caller *caller = listener->callers; caller < listener->callers + CALLERS_MAX; caller++) {
 		if (!caller->is_used)
 			return caller;
-		if (caller->deadline < oldest->deadline)
-			oldest = caller;
+		size_t newer = 0;
+		for (size_t i = 0; i < CALLERS_MAX; i++)
+			newer += listener->callers[i].number > caller->number;
+		candidates[newer] = (struct eviction_candidate){ caller->source, caller };
 	}
-	evict_caller(oldest);
-	return oldest;
+	struct caller *evicted = eviction_choose(candidates, CALLERS_MAX, source);
+	evict_caller(evicted);
+	return evicted;
 }
 
 /* A connection that cannot be served is dropped: a sponsor calls again. */
@@ -99,9 +105,11 @@ static void start_greeting(struct enrol_listener *listener, const struct introdu
 	if (fd < 0)
 		return;
 	socket_tune(fd);
-	struct caller *caller = make_place(listener);
+	uint64_t source = eviction_source_of_socket(fd);
+	struct caller *caller = make_place(listener, source);
 	*caller = (struct caller){
 		.fd = fd, .spare_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0), .done_fd = listener->done_fd, .deadline = deadline_in(GREETING_MS), .introducer = introducer,
+		.source = source, .number = listener->accepted++,
 	};
 	caller->is_used = caller->spare_fd >= 0 && pthread_create(&caller->thread, NULL, greet_caller, caller) == 0;
 	if (caller->is_used)

@@ -1,6 +1,7 @@
 /* The HTTP server: libmicrohttpd parses, this file routes. Read-only, and without a login. */
 #include "base/array.h"
 #include "node/monitor/monitor_private.h"
+#include "wire/eviction.h"
 #include <arpa/inet.h>
 #include <errno.h>
 #include <microhttpd.h>
@@ -9,7 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define CONNECTIONS_MAX 64 /* beyond it the oldest is closed, so that slow clients can't keep a health check out */
+#define CONNECTIONS_MAX 64 /* beyond it one is evicted, so that slow clients can't keep a health check out */
 #define IDLE_S 30
 #define PAUSE_MS 100 /* after accept() has failed */
 #define HEADERS_SIZE_MAX (32u << 10)
@@ -20,7 +21,7 @@
 struct http {
 	const struct sampler *sampler;
 	struct MHD_Daemon *daemon;
-	struct MHD_Connection *open[CONNECTIONS_MAX]; /* the oldest first */
+	struct eviction_candidate open[CONNECTIONS_MAX]; /* the newest first */
 	size_t open_count;
 };
 
@@ -207,7 +208,7 @@ static void forget_connection(struct http *http, const struct MHD_Connection *co
 {
 	size_t kept = 0;
 	for (size_t i = 0; i < http->open_count; i++)
-		if (http->open[i] != connection)
+		if (http->open[i].connection != connection)
 			http->open[kept++] = http->open[i];
 	http->open_count = kept;
 }
@@ -220,11 +221,14 @@ static void track_connection(void *context, struct MHD_Connection *connection, v
 		forget_connection(http, connection);
 		return;
 	}
+	uint64_t source = eviction_source_of_socket(MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
 	if (http->open_count == CONNECTIONS_MAX) {
-		shutdown(MHD_get_connection_info(http->open[0], MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd, SHUT_RDWR);
-		forget_connection(http, http->open[0]);
+		struct MHD_Connection *evicted = eviction_choose(http->open, http->open_count, source);
+		shutdown(MHD_get_connection_info(evicted, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd, SHUT_RDWR);
+		forget_connection(http, evicted);
 	}
-	http->open[http->open_count++] = connection;
+	memmove(http->open + 1, http->open, http->open_count++ * sizeof *http->open);
+	http->open[0] = (struct eviction_candidate){ source, connection };
 }
 
 /* False if descriptors or memory are out. */

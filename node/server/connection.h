@@ -36,6 +36,7 @@ struct connection {
 	int64_t beat_ms;          /* and when the next heartbeat is due */
 	/* under the server's lock */
 	unsigned pins;            /* the watchdog is looking at it */
+	uint64_t source;          /* wire/eviction.h */
 	bool is_known;            /* it has said who it is, and has a place among the clients */
 	struct connection *next, *previous;
 };

@@ -5,6 +5,7 @@
 #include "base/wait.h"
 #include "node/server/connection.h"
 #include "node/server/server_private.h"
+#include "wire/eviction.h"
 #include <assert.h>
 #include <errno.h>
 #include <poll.h>
@@ -124,11 +125,13 @@ static bool start_thread(struct connection *connection)
 static void admit(struct server *server, int fd, struct tls *tls)
 {
 	struct counters *counters = &server->node->counters;
+	uint64_t source = eviction_source_of_socket(fd);
 	pthread_mutex_lock(&server->lock);
 	struct connection *connection = NULL;
-	if (server_expect_locked(server))
+	if (server_expect_locked(server, tls != NULL, source))
 		connection = connection_create(server, server->node, tls, fd);
 	if (connection) {
+		connection->source = source;
 		connection->claim.budget = &server->budget;
 		list_add_locked(server, connection);
 		if (!start_thread(connection)) {

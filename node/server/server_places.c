@@ -4,8 +4,9 @@
 #include "base/wait.h"
 #include "node/server/connection.h"
 #include "node/server/server_private.h"
+#include "wire/eviction.h"
 
-#define UNKNOWN_MAX 128        /* connections that have not said yet who they are; beyond it the oldest gives way */
+#define UNKNOWN_MAX 128        /* connections of one listener that have not said yet who they are */
 #define ENDING_MAX 128         /* those of them that were told to go, and whose threads have not ended; beyond it newcomers wait, */
 #define ENDING_MS 1000         /* so long, and are closed then */
 #define ADMINS_MAX 128         /* administrators beyond [limits] connections */
@@ -110,36 +111,36 @@ static void end_unknown(struct server *server, struct connection *connection)
 
 struct unknown {
 	size_t staying, ending;
-	struct connection *oldest; /* of those that stay */
+	struct eviction_candidate candidates[UNKNOWN_MAX]; /* those that stay */
 };
 
-static struct unknown count_unknown_locked(const struct server *server)
+static struct unknown count_unknown_locked(const struct server *server, bool has_tls)
 {
 	struct unknown unknown = { 0 };
 	if (server->count - server->known < UNKNOWN_MAX)
 		return unknown; /* below the limit in any case: no need to count */
 	for (struct connection *connection = server->connections; connection; connection = connection->next) {
-		if (connection->is_known)
+		if (connection->is_known || (connection->tls != NULL) != has_tls)
 			continue;
-		unknown.ending += connection->is_closing;
-		unknown.staying += !connection->is_closing;
-		if (!connection->is_closing)
-			unknown.oldest = connection;
+		if (connection->is_closing)
+			unknown.ending++;
+		else if (unknown.staying < UNKNOWN_MAX)
+			unknown.candidates[unknown.staying++] = (struct eviction_candidate){ connection->source, connection };
 	}
 	return unknown;
 }
 
 /* They have places of their own, so they take none from clients. Threads that were told to end do so at once, or are in the user database's
  * hands. */
-bool server_expect_locked(struct server *server)
+bool server_expect_locked(struct server *server, bool has_tls, uint64_t source)
 {
 	deadline_ms deadline = deadline_in(ENDING_MS);
-	struct unknown unknown = count_unknown_locked(server);
+	struct unknown unknown = count_unknown_locked(server, has_tls);
 	while (unknown.ending >= ENDING_MAX && !server->is_stopping && wait_until(&server->changed, &server->lock, deadline))
-		unknown = count_unknown_locked(server);
+		unknown = count_unknown_locked(server, has_tls);
 	if (unknown.ending >= ENDING_MAX || server->is_stopping)
 		return false;
 	if (unknown.staying >= UNKNOWN_MAX)
-		end_unknown(server, unknown.oldest);
+		end_unknown(server, eviction_choose(unknown.candidates, unknown.staying, source));
 	return true;
 }

@@ -36,4 +36,4 @@ struct server {
 
 /* A place for one more connection that has not said who it is; false if there is none. With the server's lock held, which it may let go of for a
  * while. */
-bool server_expect_locked(struct server *server);
+bool server_expect_locked(struct server *server, bool has_tls, uint64_t source);

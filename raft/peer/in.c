@@ -2,6 +2,7 @@
 #include "base/thread_name.h"
 #include "raft/peer/peers_private.h"
 #include "base/log/log.h"
+#include "wire/eviction.h"
 #include "wire/transport/channel.h"
 #include "wire/transport/socket.h"
 #include <errno.h>
@@ -348,37 +349,40 @@ static void sweep(struct peers *peers)
 	}
 }
 
-/* Unauthenticated connections have places of their own, so that silent ones keep no node out. The oldest gives way to the next. */
-static bool make_room_locked(struct peers *peers)
+/* Unauthenticated connections have places of their own, so that silent ones keep no node out. */
+static bool make_room_locked(struct peers *peers, uint64_t source)
 {
-	struct connection *oldest = NULL;
+	struct eviction_candidate candidates[UNKNOWN_MAX];
 	size_t staying = 0, ending = 0;
 	for (struct connection *connection = peers->connections; connection; connection = connection->next) {
 		if (connection->is_greeted || connection->has_ended)
 			continue;
-		ending += connection->is_ending;
-		staying += !connection->is_ending;
-		if (!connection->is_ending)
-			oldest = connection;
+		if (connection->is_ending)
+			ending++;
+		else if (staying < UNKNOWN_MAX)
+			candidates[staying++] = (struct eviction_candidate){ connection->source, connection };
 	}
 	if (staying < UNKNOWN_MAX)
 		return staying + ending < CONNECTIONS_MAX;
 	if (staying + ending >= CONNECTIONS_MAX)
 		return false;
-	oldest->is_ending = true;
-	shutdown(oldest->fd, SHUT_RDWR);
+	struct connection *evicted = eviction_choose(candidates, staying, source);
+	evicted->is_ending = true;
+	shutdown(evicted->fd, SHUT_RDWR);
 	return true;
 }
 
 static void take_connection(struct peers *peers, int fd)
 {
 	struct connection *connection = calloc(1, sizeof *connection);
+	uint64_t source = eviction_source_of_socket(fd);
 	pthread_mutex_lock(&peers->lock);
-	bool has_room = connection && make_room_locked(peers);
+	bool has_room = connection && make_room_locked(peers, source);
 	if (has_room) {
 		socket_tune(fd);
 		connection->peers = peers;
 		connection->fd = fd;
+		connection->source = source;
 		has_room = pthread_create(&connection->thread, NULL, serve_accepted, connection) == 0;
 	}
 	if (has_room) {

@@ -8,7 +8,7 @@
 
 #define PEERS_MAX 128           /* nodes ever heard of while this process runs */
 #define CONNECTIONS_MAX 128     /* accepted at a time, of nodes; and as many that are not greeted, or about to end */
-#define UNKNOWN_MAX 64          /* not greeted; beyond it the oldest gives way */
+#define UNKNOWN_MAX 64          /* not greeted; beyond it one is evicted */
 #define GREETING_MS 5000
 #define STILL_MS 500            /* something is said at least this often */
 #define SILENCE_MS 5000         /* an accepted connection that says nothing so long is closed */
@@ -93,6 +93,7 @@ struct connection {
 	struct connection *next;
 	struct peers *peers;
 	int fd;
+	uint64_t source;         /* wire/eviction.h */
 	struct peer *peer;       /* at the other end; NULL until it is greeted */
 	bool is_greeted;         /* a node of the cluster is at the other end */
 	bool is_ending, has_ended;

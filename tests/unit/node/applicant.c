@@ -8,6 +8,7 @@
 #include "wire/transport/channel.h"
 #include "wire/transport/socket.h"
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <pthread.h>
@@ -113,6 +114,28 @@ static void silent_connections_do_not_block_the_sponsor(void)
 		close(silent[i]);
 }
 
+static int connect_from(uint32_t source)
+{
+	struct sockaddr_in from = { .sin_family = AF_INET, .sin_addr = { htonl(source) } };
+	struct sockaddr_in to = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) }, .sin_port = htons(config.raft_listen.port) };
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	CHECK_EQUAL(bind(fd, (struct sockaddr *)&from, sizeof from), 0);
+	CHECK_EQUAL(connect(fd, (struct sockaddr *)&to, sizeof to), 0);
+	return fd;
+}
+
+static void silent_connections_evict_only_those_of_their_address(void)
+{
+	int sponsor = connect_from(INADDR_LOOPBACK), silent[SILENT_CONNECTIONS];
+	for (size_t i = 0; i < SILENT_CONNECTIONS; i++)
+		silent[i] = connect_from(INADDR_LOOPBACK + 1);
+	CHECK_EQUAL(socket_wait(silent[0], POLLIN, deadline_in(PATIENCE_MS)), ERR_OK);
+	CHECK_EQUAL(poll(&(struct pollfd){ sponsor, POLLIN, 0 }, 1, 0), 0);
+	for (size_t i = 0; i < SILENT_CONNECTIONS; i++)
+		close(silent[i]);
+	close(sponsor);
+}
+
 static SSL *start_relay_side(SSL_CTX *context, int fd, int (*shake)(SSL *))
 {
 	SSL *ssl = SSL_new(context);
@@ -173,4 +196,5 @@ TESTS_WITH("node: applicant", start_host, stop_host,
 	SAY(probe_tells_that_the_host_needs_a_code),
 	SAY(only_the_right_code_and_name_are_accepted),
 	SAY(silent_connections_do_not_block_the_sponsor),
+	SAY(silent_connections_evict_only_those_of_their_address),
 	SAY(proof_of_the_code_does_not_pass_a_relay))
