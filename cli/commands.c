@@ -240,7 +240,11 @@ const struct option_text command_option_texts[] = {
 	ROW(certificate_revoke_run, CURRENT_VIEW, "certificate revoke", "WHAT", "conf passphrase-file yes", "revoke an identity or one key on all members, open connections included", \
 	  "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that identity, recorded or not\n" \
 	  "a certificate's file, a serial or a key hash        every certificate for that key\n" \
-	  "This cannot be undone. Asks for confirmation for a member, your own certificate and the last administrator's.") \
+	  "No administrator can undo this. Asks for confirmation for a member, your own certificate and the last administrator's.") \
+	ROW(certificate_forget_run, PLAIN, "certificate forget", "[WHAT]", "conf passphrase-file since socket until yes", \
+	  "remove the records and revocations that a stolen certificate has made", \
+	  "WHAT is that certificate's file, serial or key hash. Needs --since. Without WHAT it needs --until too, and removes all\n" \
+	  "entries of that time, whoever made them. Only for root on a node. Asks for confirmation on the terminal.") \
 	ROW(certificate_record_run, CURRENT_VIEW, "certificate record", "FILE", "conf passphrase-file yes", "add a certificate that was issued elsewhere to the cluster's list", \
 	  "Under an identity that was revoked, only certificates with a new key that are recorded afterwards are accepted.") \
 	ROW(audit_run, PLAIN, "audit", NULL, "client conf follow json key since slot until", "show who has changed or used keys, and who has administered the cluster", \

@@ -43,7 +43,7 @@ bool certificate_entry_is_well_formed(const Craton__CertificateInfo *entry)
 {
 	struct identity identity;
 	return entry && identity_parse_short(&identity, entry->identity) && (entry->key.len == 0 || entry->key.len == SHA256_SIZE) &&
-	       entry->serial.len <= CERTIFICATE_SERIAL_MAX;
+	       entry->serial.len <= CERTIFICATE_SERIAL_MAX && (!entry->author.len || entry->author.len == SHA256_SIZE);
 }
 
 Craton__CertificateInfo *certificates_unpack_setting(const char *name, const struct bytes *value)
@@ -89,7 +89,7 @@ static enum err load_entries(struct database *database, const char *prefix, Crat
 	return settings_visit(database, prefix, add_entry, list);
 }
 
-static enum err find_entry(struct database *database, const uint8_t *key, const char *identity, bool *is_there)
+enum err certificates_find_entry(struct database *database, const uint8_t *key, const char *identity, bool *is_there)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	struct setting_name name = name_entry(key, identity);
@@ -218,7 +218,8 @@ static enum err add_revoked_node_key(struct directory *directory, const uint8_t 
 }
 
 /* Only the fields that this level knows are stored. */
-static enum err write_entry(struct directory *directory, const Craton__CertificateInfo *from, int64_t recorded_ms, int64_t revoked_ms)
+static enum err write_entry(struct directory *directory, const Craton__CertificateInfo *from, ProtobufCBinaryData author, int64_t recorded_ms,
+                            int64_t revoked_ms)
 {
 	Craton__CertificateInfo entry = CRATON__CERTIFICATE_INFO__INIT;
 	struct setting_name name = name_entry(get_key(from), from->identity);
@@ -230,6 +231,7 @@ static enum err write_entry(struct directory *directory, const Craton__Certifica
 	entry.key = from->key;
 	entry.serial = from->serial;
 	entry.expires_ms = from->expires_ms;
+	entry.author = author;
 	entry.recorded_ms = recorded_ms;
 	entry.revoked_ms = revoked_ms;
 	enum err err = table_setting_write(directory, name.text, &(struct bytes){ packed, craton__certificate_info__pack(&entry, packed) });
@@ -242,13 +244,39 @@ static int64_t get_entry_time_ms(const struct directory *directory)
 	return directory->now_ms > 0 ? directory->now_ms : 1;
 }
 
+/* Empty for root, and below the level. */
+static ProtobufCBinaryData get_author(const struct directory *directory, const Craton__Event *event)
+{
+	bool has_author = directory->level >= CERTIFICATE_AUTHORS_LEVEL && event->actor && event->actor->key.len == SHA256_SIZE;
+	return has_author ? event->actor->key : (ProtobufCBinaryData){ 0, NULL };
+}
+
+/* Sets the outcome: whether `added` entries fit below `limit`, or else into the reserve, of which they then use up the author's share. */
+static enum err take_room(struct directory *directory, ProtobufCBinaryData author, uint64_t added, uint64_t limit, struct request_record *record)
+{
+	struct setting_name name = { SETTING_RESERVE_USED };
+	uint64_t used = 0, total = directory->certificates + added;
+	if (!author.len && directory->level >= CERTIFICATE_AUTHORS_LEVEL)
+		limit = CERTIFICATES_ROOT_MAX;
+	record->outcome = added && total > limit ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
+	if (record->outcome == OUTCOME_DONE || !author.len || total > CERTIFICATES_SHARED_MAX)
+		return ERR_OK;
+	append_hash(&name, author.data);
+	enum err err = setting_read_numbers(&directory->writer, name.text, &used, 1);
+	used += added;
+	if (err != ERR_OK || used > CERTIFICATES_SHARE)
+		return err;
+	record->outcome = OUTCOME_DONE;
+	return table_setting_write_numbers(directory, name.text, &used, 1);
+}
+
 /* The record of a key under a revoked identity stays: it also admits later certificates of that key. */
 static enum err drop_if_expired(struct directory *directory, const Craton__CertificateInfo *entry)
 {
 	bool is_needed;
 	if (entry->revoked_ms || entry->expires_ms >= directory->now_ms)
 		return ERR_OK;
-	enum err err = find_entry(&directory->writer, NULL, entry->identity, &is_needed);
+	enum err err = certificates_find_entry(&directory->writer, NULL, entry->identity, &is_needed);
 	if (err != ERR_OK || is_needed)
 		return err;
 	struct setting_name name = name_entry(get_key(entry), entry->identity);
@@ -279,14 +307,15 @@ static enum err apply_certificate_recorded(struct directory *directory, const Cr
 	record->outcome = OUTCOME_CONFLICT;
 	if (err != ERR_OK || revocation == CRATON__REVOCATION__REVOKED_KEY)
 		return err;
-	err = find_entry(&directory->writer, get_key(entry), entry->identity, &is_there);
+	err = certificates_find_entry(&directory->writer, get_key(entry), entry->identity, &is_there);
 	if (err == ERR_OK && !is_there && directory->certificates >= CERTIFICATES_RECORDED_MAX)
 		err = drop_expired(directory);
-	record->outcome = is_there || directory->certificates < CERTIFICATES_RECORDED_MAX ? OUTCOME_DONE : OUTCOME_OVER_QUOTA;
+	if (err == ERR_OK)
+		err = take_room(directory, get_author(directory, event), !is_there, CERTIFICATES_RECORDED_MAX, record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
 	directory->certificates += !is_there;
-	err = write_entry(directory, entry, get_entry_time_ms(directory), 0);
+	err = write_entry(directory, entry, get_author(directory, event), get_entry_time_ms(directory), 0);
 	if (err == ERR_OK && get_node_name(entry))
 		err = table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED, record->index);
 	return err == ERR_OK ? write_totals(directory) : err;
@@ -313,8 +342,9 @@ static enum err record_recording(struct event_record *record, const Craton__Even
 
 const struct event_kind event_certificate_recorded = { apply_certificate_recorded, NULL, record_recording, EVENT_MAY_REVOKE };
 
-/* Revokes the entries of the target's key, or without one those of its identity. Adds the target if it has no entry. */
-static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target)
+/* Revokes the entries of the target's key, or without one those of its identity. Adds the target if it has no entry.
+ * A revocation that another administrator repeats has no author any more, so it is not forgotten with the entries of either. */
+static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target, ProtobufCBinaryData author)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	struct setting_name prefix = name_entry(get_key(target), NULL);
@@ -324,14 +354,17 @@ static enum err revoke_target(struct directory *directory, const Craton__Certifi
 		const Craton__CertificateInfo *entry = list.entries[i];
 		bool is_of_identity = strcmp(entry->identity, target->identity) == 0;
 		is_there |= is_of_identity && entry->key.len == target->key.len;
+		bool is_named = get_key(target) || (is_of_identity && !get_key(entry));
 		if (!entry->revoked_ms && (get_key(target) || is_of_identity))
-			err = write_entry(directory, entry, entry->recorded_ms, get_entry_time_ms(directory));
+			err = write_entry(directory, entry, is_named ? author : entry->author, entry->recorded_ms, get_entry_time_ms(directory));
+		else if (is_named && entry->author.len && !(author.len && memcmp(entry->author.data, author.data, SHA256_SIZE) == 0))
+			err = write_entry(directory, entry, (ProtobufCBinaryData){ 0, NULL }, entry->recorded_ms, entry->revoked_ms);
 	}
 	certificates_release(&list);
 	if (err != ERR_OK || is_there)
 		return err;
 	directory->certificates++;
-	return write_entry(directory, target, 0, get_entry_time_ms(directory));
+	return write_entry(directory, target, author, 0, get_entry_time_ms(directory));
 }
 
 static enum err count_new_entries(struct directory *directory, const Craton__CertificatesRevoked *event, uint64_t *count)
@@ -340,13 +373,13 @@ static enum err count_new_entries(struct directory *directory, const Craton__Cer
 	*count = 0;
 	for (size_t i = 0; err == ERR_OK && i < event->n_targets; i++) {
 		bool is_there;
-		err = find_entry(&directory->writer, get_key(event->targets[i]), event->targets[i]->identity, &is_there);
+		err = certificates_find_entry(&directory->writer, get_key(event->targets[i]), event->targets[i]->identity, &is_there);
 		*count += !is_there;
 	}
 	return err;
 }
 
-static bool is_applicable(const struct directory *directory, const Craton__CertificatesRevoked *event)
+bool certificates_revocation_is_applicable(const struct directory *directory, const Craton__CertificatesRevoked *event)
 {
 	for (size_t i = 0; i < event->n_targets; i++)
 		if (!certificate_entry_is_well_formed(event->targets[i]))
@@ -359,19 +392,20 @@ static enum err apply_certificates_revoked(struct directory *directory, const Cr
 {
 	const Craton__CertificatesRevoked *change = event->certificates_revoked;
 	uint64_t added;
-	if (!is_applicable(directory, change))
+	if (!certificates_revocation_is_applicable(directory, change))
 		return ERR_OK;
 	record->outcome = OUTCOME_CONFLICT;
 	if (change->is_conditional && change->revocations != directory->revocations)
 		return ERR_OK;
 	enum err err = count_new_entries(directory, change, &added);
-	record->outcome = added && directory->certificates + added > CERTIFICATES_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
-	if (record->outcome != OUTCOME_DONE)
+	if (err == ERR_OK)
+		err = take_room(directory, get_author(directory, event), added, CERTIFICATES_MAX, record);
+	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
 	for (size_t i = 0; err == ERR_OK && i < change->n_targets; i++) {
 		const Craton__CertificateInfo *target = change->targets[i];
 		enum member_mark mark = get_key(target) ? MEMBER_MARK_KEY_REVOKED : MEMBER_MARK_REVOKED;
-		err = revoke_target(directory, target);
+		err = revoke_target(directory, target, get_author(directory, event));
 		if (err == ERR_OK && get_node_name(target))
 			err = table_member_mark(directory, get_node_name(target), mark, record->index);
 	}
@@ -385,6 +419,46 @@ static enum err record_revocation(struct event_record *record, const Craton__Eve
 }
 
 const struct event_kind event_certificates_revoked = { apply_certificates_revoked, NULL, record_revocation, EVENT_MAY_REVOKE };
+
+static enum err forget_entry(struct directory *directory, const Craton__CertificateInfo *entry, uint64_t index)
+{
+	enum err err = table_setting_remove(directory, name_entry(get_key(entry), entry->identity).text);
+	directory->certificates--;
+	return err == ERR_OK && !get_key(entry) && get_node_name(entry) ? table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED, index) : err;
+}
+
+/* The keys of nodes for clients are collected again: made-up ones may have pushed out the others. */
+static enum err apply_certificate_forget(struct directory *directory, const Craton__Event *event, struct request_record *record)
+{
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	if (directory->level < CERTIFICATE_AUTHORS_LEVEL || event->actor)
+		return ERR_OK;
+	enum err err = load_entries(&directory->writer, SETTING_CERTIFICATE, &list);
+	if (err == ERR_OK)
+		err = table_setting_write(directory, SETTING_REVOKED_NODE_KEYS, &(struct bytes){ "", 0 });
+	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
+		const Craton__CertificateInfo *entry = list.entries[i];
+		if (certificate_is_to_forget(entry, event->certificate_forget))
+			err = forget_entry(directory, entry, record->index);
+		else if (entry->revoked_ms && get_key(entry) && get_node_name(entry))
+			err = add_revoked_node_key(directory, get_key(entry));
+	}
+	certificates_release(&list);
+	record->outcome = OUTCOME_DONE;
+	directory->revocations++; /* under a revoked identity, a key without its record is refused */
+	return err == ERR_OK ? write_totals(directory) : err;
+}
+
+static enum err record_forgetting(struct event_record *record, const Craton__Event *event)
+{
+	const Craton__CertificateForget *forget = event->certificate_forget;
+	audit_detail_add(&record->detail, "since_ms=%lld until_ms=%lld", (long long)forget->since_ms, (long long)forget->until_ms);
+	if (forget->author)
+		audit_detail_add_hex(&record->detail, " key=", forget->author->key.data, forget->author->key.len);
+	return audit_record_named(record, "certificate.forget", forget->author ? forget->author->identity : NULL);
+}
+
+const struct event_kind event_certificate_forget = { apply_certificate_forget, NULL, record_forgetting, EVENT_MAY_REVOKE };
 
 enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor, bool *is_revoked)
 {
@@ -405,18 +479,8 @@ enum err certificates_load(struct database *database, Craton__CertificateListRep
 	return load_entries(database, SETTING_CERTIFICATE, out);
 }
 
-enum err certificates_find_entry(struct database *database, const uint8_t *key, const char *identity, bool *is_there)
-{
-	return find_entry(database, key, identity, is_there);
-}
-
 enum err certificates_judge_entry(struct database *database, const Craton__CertificateInfo *entry, Craton__Revocation *out)
 {
 	struct key_forms forms = certificate_get_forms(entry);
 	return judge_key(database, entry->identity, &forms, out);
-}
-
-bool certificates_revocation_is_applicable(const struct directory *directory, const Craton__CertificatesRevoked *event)
-{
-	return is_applicable(directory, event);
 }

@@ -3,13 +3,18 @@
  *   - with a key: the certificate recorded last for that key and identity. A revoked key is refused under every identity, and in every form.
  *   - without a key: the identity was revoked. Under it only keys are accepted that have an entry which is not revoked, so one recorded later.
  *
- * No verdict depends on a clock, and no revocation is ever removed. */
+ * No verdict depends on a clock. Only root removes a revocation, with the event CertificateForget. */
 #pragma once
 #include "store/directory.h"
 #include "wire/transport/peer_certificate.h"
 
 #define CERTIFICATES_RECORDED_MAX 10000 /* entries beyond which none is recorded; expired records are dropped first */
 #define CERTIFICATES_MAX 12000          /* entries beyond which only recorded certificates can be revoked */
+/* A stolen certificate can fill the list. From CERTIFICATE_AUTHORS_LEVEL on, a reserve follows both limits. */
+#define CERTIFICATES_SHARE 100          /* entries that each administrator's key may ever add to a full list */
+#define CERTIFICATES_SHARED_MAX 14000   /* entries beyond which only root adds any */
+#define CERTIFICATES_ROOT_MAX 15000
+#define CERTIFICATES_FULL_ADVICE "If a stolen certificate has filled it, root on a node can go on: see \"A full list\" in certificates.md"
 #define REVOCATION_TARGETS_MAX 32       /* in one event */
 
 /* The number of revocations applied so far. While it stays the same, an accepted certificate stays accepted. Cheap: an atomic. */

@@ -99,6 +99,7 @@
 	X(TLS_INSTALL, answer_tls_install, NEEDS_ADMIN, audit_tls_install) \
 	X(TLS_TRUST, answer_tls_trust, NEEDS_ADMIN, audit_tls_trust) \
 	X(CERTIFICATE_RECORD, answer_certificate_record, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_record) \
+	X(CERTIFICATE_FORGET, answer_certificate_forget, NEEDS_ADMIN | NEEDS_REQUEST, audit_certificate_forget, .level = CERTIFICATE_AUTHORS_LEVEL) \
 	X(CERTIFICATE_LIST, answer_certificate_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED) \
 	X(CERTIFICATE_REVOKE, answer_certificate_revoke, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_revoke) \
 	X(USAGE_FLUSH, answer_usage_flush, NEEDS_ADMIN, NOT_AUDITED) \

@@ -8,7 +8,7 @@ static const Craton__AuditChain changes = CRATON__AUDIT_CHAIN__AUDIT_CHANGES;
 
 /* ---- options */
 
-static enum err parse_time(const char *option, const char *text, int64_t *out, struct complaint *complaint)
+enum err selection_parse_time(const char *option, const char *text, int64_t *out, struct complaint *complaint)
 {
 	if (!text)
 		return ERR_OK;
@@ -62,9 +62,9 @@ enum err selection_parse(struct audit_selection *selection, const struct options
 		return complain(complaint, ERR_CONFIG, "--follow has no end; leave out --until");
 	if (options->client)
 		filter->client = (char *)(uintptr_t)options->client;
-	enum err err = parse_time("since", options->since, &filter->since_ms, complaint);
+	enum err err = selection_parse_time("since", options->since, &filter->since_ms, complaint);
 	if (err == ERR_OK)
-		err = parse_time("until", options->until, &filter->until_ms, complaint);
+		err = selection_parse_time("until", options->until, &filter->until_ms, complaint);
 	if (err == ERR_OK && options->until && filter->since_ms >= filter->until_ms)
 		return complain(complaint, ERR_CONFIG, "--until must be later than --since; a date means the start of that day");
 	return err == ERR_OK && options->key ? parse_key(selection, options->key, complaint) : err;

@@ -21,6 +21,8 @@ struct audit_selection {
 	size_t slot_count; /* 0: all */
 };
 
+/* The value of --since or --until. With `text` NULL it leaves *out. ERR_CONFIG. */
+enum err selection_parse_time(const char *option, const char *text, int64_t *out, struct complaint *complaint);
 /* Checks the options, and keeps them. ERR_CONFIG. */
 enum err selection_parse(struct audit_selection *selection, const struct options *options, struct complaint *complaint);
 /* Looks up the names in the reader's pass, then restarts the reader with its filters. ERR_NOT_FOUND: there never was such a slot. */

@@ -67,6 +67,7 @@ static void add_row(json_t *certificates, json_t *identities, const struct inven
 		json_put_signed(object, "recorded_ms", row->recorded_ms);
 	}
 	json_put_signed(object, "revoked_ms", row->revoked_ms);
+	json_put_text(object, "author_key_hash", hex_format(row->certificate->author.data, row->certificate->author.len == SHA256_SIZE ? SHA256_SIZE : 0).text);
 }
 
 static void print_json(const struct inventory *inventory)

@@ -1,7 +1,9 @@
-/* craton certificate revoke, and craton certificate record, which admits a new key under a name that was revoked. */
+/* craton certificate revoke; record, which admits a new key under a name that was revoked; and forget, which removes a thief's entries. */
 #include "base/terminal/prompt.h"
+#include "cli/audit/selection.h"
 #include "cli/certificate/revocation.h"
 #include "cli/member/member.h"
+#include "cli/purge.h"
 #include "pki/certificate.h"
 #include "wire/transport/identity.h"
 #include <stdio.h>
@@ -172,4 +174,56 @@ static enum err record_certificate(struct certificate_task *task, struct complai
 ADMIN_COMMAND(certificate_record_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
 	return run_task(admin, options, record_certificate, complaint);
+}
+
+/* ---- forget */
+
+static enum err send_forget(struct certificate_task *task, Craton__CertificateForget *forget, struct complaint *complaint)
+{
+	const Craton__CertificateListReply *list = task->inventory.list;
+	size_t records = 0, revocations = 0;
+	char question[QUESTION_SIZE];
+	for (size_t i = 0; i < list->n_entries; i++)
+		if (certificate_is_to_forget(list->entries[i], forget))
+			++*(list->entries[i]->revoked_ms ? &revocations : &records);
+	snprintf(question, sizeof question, "Forget %zu records, and undo %zu revocations? (yes/no)", records, revocations);
+	enum err err = task->options->yes ? ERR_OK : prompt_yes(question, complaint);
+	if (err == ERR_OK)
+		err = admin_mutate_retrying(task->admin, REQUEST_FOR(certificate_forget, forget), NULL, complaint);
+	if (err == ERR_OK)
+		printf("Forgot %zu records and %zu revocations. Entries left: %zu.\n", records, revocations, list->n_entries - records - revocations);
+	return err;
+}
+
+static enum err forget_entries(struct certificate_task *task, struct complaint *complaint)
+{
+	const struct options *options = task->options;
+	Craton__CertificateForget forget = CRATON__CERTIFICATE_FORGET__INIT;
+	struct revocation_target author = { .has_key = false };
+	forget.until_ms = INT64_MAX;
+	enum err err = selection_parse_time("since", options->since, &forget.since_ms, complaint);
+	if (err == ERR_OK)
+		err = selection_parse_time("until", options->until, &forget.until_ms, complaint);
+	if (err == ERR_OK && options->operand)
+		err = revocation_find_target(&task->inventory, options->operand, options->passphrase_file, &author, complaint);
+	if (err == ERR_OK && !(options->since && (options->operand ? author.has_key : options->until != NULL)))
+		return complain(complaint, ERR_CONFIG, "give --since, and either --until or the stolen certificate's file, serial or key hash");
+	Craton__CertificateInfo message = certificate_summary_message(&author.certificate);
+	forget.author = author.has_key ? &message : NULL;
+	return err == ERR_OK ? send_forget(task, &forget, complaint) : err;
+}
+
+static enum err run_forget(struct admin *admin, const struct options *options, struct complaint *complaint)
+{
+	return run_task(admin, options, forget_entries, complaint);
+}
+
+static int open_and_forget(const struct options *options)
+{
+	return command_run(options, CURRENT_VIEW, run_forget);
+}
+
+COMMAND(certificate_forget_run)(const struct options *options)
+{
+	return purge_run(options, open_and_forget);
 }

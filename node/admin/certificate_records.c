@@ -1,4 +1,5 @@
-/* Handlers that record and list certificates (store/certificates.h). */
+/* Handlers that record, forget and list certificates (store/certificates.h). */
+#include "node/access.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "store/certificates.h"
@@ -51,7 +52,7 @@ CK_RV answer_certificate_record(struct context *context)
 	if (record.outcome == OUTCOME_OVER_QUOTA)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
 		                    "the cluster's list of certificates is full (%d entries); records leave it when they expire, so renew with the same key "
-		                    "or let hosts share a certificate",
+		                    "or let hosts share a certificate. " CERTIFICATES_FULL_ADVICE,
 		                    CERTIFICATES_RECORDED_MAX);
 	return rv;
 }
@@ -61,6 +62,26 @@ void audit_certificate_record(struct audit *audit)
 	const Craton__CertificateInfo *body = audit->request->certificate_record;
 	struct certificate_facts facts = audit_format_certificate(body);
 	log_audit(audit, "record certificate identity=%s serial=%s key_hash=%s", body->identity, facts.serial, facts.key);
+}
+
+CK_RV answer_certificate_forget(struct context *context)
+{
+	Craton__Event event = EVENT_OF(CERTIFICATE_FORGET, certificate_forget, context->request->certificate_forget);
+	const Craton__CertificateInfo *author = event.certificate_forget->author;
+	if (!access_is_root(&context->client->identity)) {
+		credentials_refused(context, "may not forget certificates");
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "only root on a node's Unix socket may forget records and revocations");
+	}
+	if (author && !(certificate_entry_is_well_formed(author) && author->key.len))
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "the author needs an identity and a key hash");
+	return change_once(context, &event, CKR_FUNCTION_FAILED, NULL);
+}
+
+void audit_certificate_forget(struct audit *audit)
+{
+	const Craton__CertificateForget *body = audit->request->certificate_forget;
+	log_audit(audit, "forget certificates author=%s since_ms=%lld until_ms=%lld", body->author ? body->author->identity : "all", (long long)body->since_ms,
+	          (long long)body->until_ms);
 }
 
 /* `info` is NULL if there was no memory for it. */

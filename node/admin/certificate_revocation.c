@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define ROOT_ENTRIES 1000 /* the last of CERTIFICATES_MAX, until the list has a reserve */
+
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 
 struct revocation {
@@ -155,15 +157,16 @@ static CK_RV check_majority(struct context *context, struct revocation *revocati
 	const struct consensus_status *status = &revocation->status;
 	const char *hit = status->self.voter && hits_self(revocation) ? status->self.name : NULL;
 	size_t voters = status->self.voter, left = status->self.voter && !hit;
+	revocation->change.is_conditional = hits_self(revocation); /* also for a learner: approvals go by it */
 	for (size_t i = 0; i < status->peer_count; i++) {
 		const struct consensus_peer *peer = &status->peers[i];
+		revocation->change.is_conditional |= hits_peer(revocation, peer);
 		voters += peer->node.voter;
 		if (peer->node.voter && hits_peer(revocation, peer))
 			hit = peer->node.name;
 		else
 			left += peer->node.voter && is_available(context->node, peer);
 	}
-	revocation->change.is_conditional = hit != NULL;
 	if (!hit || left > voters / 2)
 		return CKR_OK;
 	return REFUSE(context, "without %s only %zu of %zu voters would be left, which is no majority; %s. Or give %s a certificate with a new key, and then revoke "
@@ -173,17 +176,36 @@ static CK_RV check_majority(struct context *context, struct revocation *revocati
 
 /* ---- the request */
 
+/* Below CERTIFICATE_AUTHORS_LEVEL this node keeps room for root. Near the limit it leaves out the further keys, so that an entry can always be revoked. */
+static bool fit_targets(const struct context *context, struct revocation *revocation)
+{
+	const Craton__CertificateListReply *list = &revocation->list;
+	const Craton__CertificateInfo *target = revocation->target;
+	bool has_reserve = directory_level(context->node->directory) >= CERTIFICATE_AUTHORS_LEVEL;
+	size_t limit = context->client->certificate ? CERTIFICATES_MAX - ROOT_ENTRIES : CERTIFICATES_MAX;
+	if (has_reserve || list->n_entries + revocation->change.n_targets <= limit)
+		return true;
+	revocation->change.n_targets = 1;
+	for (size_t i = 0; i < list->n_entries; i++) {
+		const Craton__CertificateInfo *entry = list->entries[i];
+		if (strcmp(entry->identity, target->identity) == 0 && entry->key.len == target->key.len &&
+		    (!entry->key.len || memcmp(entry->key.data, target->key.data, SHA256_SIZE) == 0))
+			return true;
+	}
+	return list->n_entries < limit;
+}
+
 static CK_RV commit_revocation(struct context *context, struct revocation *revocation)
 {
 	Craton__Event event = EVENT_OF(CERTIFICATES_REVOKED, certificates_revoked, &revocation->change);
-	struct request_record record;
+	struct request_record record = { .outcome = OUTCOME_OVER_QUOTA };
 	event.level = CERTIFICATES_LEVEL;
-	CK_RV rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
+	CK_RV rv = fit_targets(context, revocation) ? change_once(context, &event, CKR_FUNCTION_FAILED, &record) : CKR_OK;
 	if (record.outcome == OUTCOME_CONFLICT)
 		return REFUSE(context, "another certificate was revoked at the same time; repeat the command");
 	if (record.outcome == OUTCOME_OVER_QUOTA)
-		return REFUSE(context, "the cluster's list of certificates is full (%d entries), so only a recorded certificate can be revoked, by its serial; to shut out "
-		              "others, change to a new authority", CERTIFICATES_MAX);
+		return REFUSE(context, "the cluster's list of certificates is full (%zu entries), so only a recorded certificate can be revoked, by its serial. "
+		              CERTIFICATES_FULL_ADVICE, revocation->list.n_entries);
 	return rv;
 }
 

@@ -396,7 +396,8 @@ static describer *find_describer(const Craton__Event *event)
 	case CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED:
 	case CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT:
 	case CRATON__EVENT__CHANGE_TICK:
-	case CRATON__EVENT__CHANGE_PURGE: /* only root can send it */
+	case CRATON__EVENT__CHANGE_PURGE: /* only root can send it, and the next */
+	case CRATON__EVENT__CHANGE_CERTIFICATE_FORGET:
 	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
 	case CRATON__EVENT__CHANGE_APPROVAL_VOTED:
 	case CRATON__EVENT__CHANGE__NOT_SET:

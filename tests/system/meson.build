@@ -131,6 +131,7 @@ system_tests = {
   'join-release': { 'run': ['join-release', '0.2.0'], 'in': ['integration'] },
   'key-commands': {},
   'kinds-differ': {},
+  'idle-connections': {},
   'levels': {},
   'node-generated': { 'in': ['integration'] },
   'tls-groups': { 'in': ['integration'] },
@@ -213,6 +214,7 @@ endforeach
 # Mixed versions; tests/support/build-released has the commit of each release. .ci/run has only the latest.
 system_tests += { 'upgrade from 0.3.0': { 'run': ['upgrade', '0.3.0'], 'in': ['upgrade'], 'waits': 30 } }
 system_tests += { 'going back to 0.3.0': { 'run': ['going-back', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
+system_tests += { 'revocation beside 0.3.0': { 'run': ['revocation-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 10 } }
 system_tests += { 'master keys beside 0.3.0': { 'run': ['master-keys-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
 system_soak_runs += { 'upgrade from 0.3.0, at full load': ['upgrade', '0.3.0'], 'going back to 0.3.0, at full load': ['going-back', '0.3.0'] }
 foreach release : ['0.1.0', '0.2.0']

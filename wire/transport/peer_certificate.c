@@ -83,6 +83,18 @@ Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *e
 	return is_identity_revoked && !is_recorded ? CRATON__REVOCATION__REVOKED_IDENTITY : CRATON__REVOCATION__NOT_REVOKED;
 }
 
+bool certificate_is_to_forget(const Craton__CertificateInfo *entry, const Craton__CertificateForget *forget)
+{
+	int64_t made_ms = entry->recorded_ms ? entry->recorded_ms : entry->revoked_ms;
+	if (made_ms < forget->since_ms || made_ms >= forget->until_ms || entry->revoked_ms >= forget->until_ms)
+		return false;
+	if (!forget->author)
+		return true;
+	struct key_forms author = certificate_get_forms(forget->author);
+	bool is_about_author = entry->key.len == SHA256_SIZE ? key_forms_has(&author, entry->key.data) : strcmp(entry->identity, forget->author->identity) == 0;
+	return !is_about_author && entry->author.len == SHA256_SIZE && key_forms_has(&author, entry->author.data);
+}
+
 enum err peer_certificate_take(const SSL *ssl, struct peer_certificate *out)
 {
 	STACK_OF(X509) *sent = SSL_get_peer_cert_chain(ssl);

@@ -27,6 +27,7 @@ Craton__CertificateInfo certificate_summary_message(const struct certificate_sum
 struct key_forms certificate_get_forms(const Craton__CertificateInfo *message);
 /* The verdict of a list of entries (store/certificates.h) on a certificate. */
 Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries, size_t count, const char *identity, const struct key_forms *key);
+bool certificate_is_to_forget(const Craton__CertificateInfo *entry, const Craton__CertificateForget *forget);
 
 struct peer_certificate {
 	struct certificate_summary summary;

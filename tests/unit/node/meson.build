@@ -116,6 +116,8 @@ test('node: certificate', executable('test-node-certificate', 'certificate.c', i
 unit_programs += { 'node-connections': { 'needs': node_helpers['doors'], 'files': [
   'calls', 'pace', 'revocation',
 ] } }
+test('node: certificate_entries', executable('test-node-certificate_entries', 'certificate_entries.c', include_directories: top,
+  dependencies: node_helpers['doors'], link_args: '-Wl,--wrap=directory_level'), suite: ['unit', 'node'], timeout: 300)
 test('node: server', executable('test-node-server', 'server.c', include_directories: top, dependencies: node_helpers['doors'],
   link_args: '-Wl,--wrap=pthread_mutex_timedlock'), suite: ['unit', 'node'], timeout: 300)
 test('node: greedy', executable('test-node-greedy', 'greedy.c', include_directories: top, dependencies: node_helpers['doors'],

@@ -86,6 +86,7 @@ static const struct permission {
 	{ "member_admit", ADMIN_MUTATION | TOKEN },
 	{ "spare_admit", ADMIN | AUDIT | TOKEN },
 	{ "certificate_record", ADMIN_MUTATION | CURRENT },
+	{ "certificate_forget", ADMIN_MUTATION },
 	{ "certificate_list", ADMIN | CURRENT },
 	{ "certificate_revoke", ADMIN_MUTATION | CURRENT },
 	{ "spare_set", ADMIN_MUTATION | CURRENT },

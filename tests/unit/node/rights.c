@@ -420,12 +420,12 @@ static const char *describe_right(unsigned request, enum rights rights)
 	return !is_refused ? "yes" : is_permitted ? "limited" : "no";
 }
 
-/* permissions.c checks that the node enforces these needs. Purge checks for root itself. */
+/* permissions.c checks that the node enforces these needs. Purge and certificate_forget check for root themselves. */
 static void describe_row(unsigned request, char *out, size_t size)
 {
 	unsigned needs = request_types[request].needs;
 	snprintf(out, size, "| %s | %s | %s | %s | %s | %s | yes |", describe_right(request, RIGHTS_ALL), describe_right(request, RIGHTS_USE),
-	         describe_right(request, RIGHTS_SIGN), (needs & NEEDS_SLOT) || request == BODY(PURGE) ? "no" : "yes", needs & SERVES_AUDITOR ? "yes" : "no",
+	         describe_right(request, RIGHTS_SIGN), (needs & NEEDS_SLOT) || request == BODY(PURGE) || request == BODY(CERTIFICATE_FORGET) ? "no" : "yes", needs & SERVES_AUDITOR ? "yes" : "no",
 	         needs & SERVES_BACKUP ? "yes" : "no");
 }
 
