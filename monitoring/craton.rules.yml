@@ -133,6 +133,13 @@ groups:
           summary: "Node {{ $labels.instance }} keeps restarting"
           description: "See `journalctl -u cratond@NAME`. A token module that crashes or hangs is the usual cause."
 
+      - alert: CratonApprovalsEnding
+        expr: max by (job) (craton_findings{code="approvals_ending"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Root on a node of {{ $labels.job }} has asked to switch approvals off"
+          description: "`craton status` shows from when it can, and `craton audit` on which node. If it is not intended, secure that host."
+
       - alert: CratonConnectionsHigh
         expr: craton_connections_open / craton_connections_max >= 0.9
         for: 5m

@@ -1,4 +1,5 @@
 #include "base/array.h"
+#include "base/crypto/digest.h"
 #include "base/text/quantity.h"
 #include "status/render.h"
 #include "status/status_private.h"
@@ -59,6 +60,16 @@ struct status_sentence status_describe_grace(const Craton__Status *facts)
 	snprintf(out.text, sizeof out.text, "keep-destroyed is %s%s; %" PRIu64 " object%s and %" PRIu64 " slot%s can be undeleted", format_period(grace->period_ms, period),
 	         next, grace->objects, grace->objects == 1 ? "" : "s", grace->slots, grace->slots == 1 ? "" : "s");
 	return out;
+}
+
+bool status_are_approvals_well_formed(const Craton__Approvals *approvals)
+{
+	bool are = approvals != NULL;
+	for (size_t i = 0; are && i < approvals->n_approvers; i++)
+		are = approvals->approvers[i]->certificate && approvals->approvers[i]->certificate->key.len == SHA256_SIZE;
+	for (size_t i = 0; are && i < approvals->n_acts; i++)
+		are = approvals->acts[i]->asker != NULL;
+	return are;
 }
 
 struct status_words status_join_texts(char *const *texts, size_t count, const char *separator)

@@ -195,6 +195,17 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		"will apply a lower audit-size or audit-retention in $1 h, which may prune audit records",
 		"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that command as root on a node to apply it now" },
 
+	/* Approvals */
+	[FINDING_APPROVALS_ENDING] = { "approvals_ending", WARNING, TRAIT_CLAUSE,
+		"root on a node has asked to switch approvals off, and needs no votes for it from $2",
+		"`craton audit` shows on which node. If it is not intended, secure that host, and run `craton approve $1 --withdraw` as root on a node" },
+	[FINDING_ACT_WAITS] = { "act_waits", NOTE, TRAIT_CLAUSE,
+		"act $1 of $2 waits $3",
+		"`craton approve $1` shows it" },
+	[FINDING_FEW_APPROVERS] = { "few_approvers", NOTE, TRAIT_CLAUSE,
+		"each act needs all approvers, so after one lost key only root on a node can end approvals",
+		"add one with `craton approver add`" },
+
 	/* Backups and spare tokens */
 	[FINDING_BACKUP_MISSING] = { "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 		"no backup was taken yet",

@@ -187,6 +187,41 @@ static void add_grace(json_t *object, const Craton__GraceStatus *grace)
 	json_put_unsigned(object, "slots", grace->slots);
 }
 
+static void add_approver(json_t *object, const Craton__Approver *approver)
+{
+	json_put_text(object, "name", approver->name);
+	json_put_text(object, "identity", approver->certificate->identity);
+	json_put(object, "key", json_from_bytes(approver->certificate->key.data, approver->certificate->key.len));
+	json_put_bool(object, "revoked", approver->is_revoked);
+}
+
+static void add_act(json_t *object, const Craton__Act *act)
+{
+	json_put_unsigned(object, "id", act->id);
+	if (*act->words)
+		json_put_text(object, "words", act->words);
+	json_put_text(object, "asker", act->asker->identity);
+	json_put(object, "asker_key", json_from_bytes(act->asker->key.data, act->asker->key.len));
+	json_put(object, "voters", json_from_texts(act->voters, act->n_voters));
+	json_put(object, "done_by", json_from_texts(act->done_by, act->n_done_by));
+	json_put_bool(object, "approved", act->is_approved);
+	json_put_signed(object, "expires_ms", act->expires_ms);
+	if (act->due_ms)
+		json_put_signed(object, "due_ms", act->due_ms);
+}
+
+json_t *status_approvals_to_json(const Craton__Approvals *approvals)
+{
+	json_t *document = json_object();
+	json_put_unsigned(document, "required", approvals->required);
+	json_t *approvers = json_put(document, "approvers", json_array()), *acts = json_put(document, "acts", json_array());
+	for (size_t i = 0; i < approvals->n_approvers; i++)
+		add_approver(json_append(approvers, json_object()), approvals->approvers[i]);
+	for (size_t i = 0; i < approvals->n_acts; i++)
+		add_act(json_append(acts, json_object()), approvals->acts[i]);
+	return document;
+}
+
 static void add_facts(json_t *document, const struct cluster_view *view, const Craton__Status *facts)
 {
 	if (facts->level_known >= OLD_TICKETS_LEVEL) /* an older node accepts them in every cluster, and does not say so */
@@ -207,6 +242,8 @@ static void add_facts(json_t *document, const struct cluster_view *view, const C
 		json_put_signed(document, "backup_lag_seconds", status_measure_backup_lag_ms(facts, view->wall_ms) / 1000);
 	if (facts->grace)
 		add_grace(json_put(document, "keep_destroyed", json_object()), facts->grace);
+	if (status_are_approvals_well_formed(facts->approvals))
+		json_put(document, "approvals", status_approvals_to_json(facts->approvals));
 }
 
 json_t *status_settings_to_json(const Craton__Status *facts)

@@ -14,6 +14,9 @@ struct status_sentence {
 /* The grace period and what is kept. Empty if the node does not tell, or the period is off and nothing is kept. */
 struct status_sentence status_describe_grace(const Craton__Status *facts);
 
+/* Whether a node has sent them, each approver with a key and each act with its asker. Accepts NULL. */
+bool status_are_approvals_well_formed(const Craton__Approvals *approvals);
+
 #define STATUS_TITLES  "ROLE STATE DUTY CONTACT TERM APPLIED COMMITTED LAST OBJECTS VERSION"
 #define STATUS_COLUMNS 10
 struct status_row {
@@ -29,4 +32,6 @@ json_t *status_to_json(const struct cluster_view *view);
 /* Adds the member's fields from "reachable" on. */
 void status_add_member_json(json_t *object, const struct cluster_view *view, const struct view_member *member);
 json_t *status_settings_to_json(const Craton__Status *facts);
+/* For well-formed ones. The acts of a Status have no words. */
+json_t *status_approvals_to_json(const Craton__Approvals *approvals);
 json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms);

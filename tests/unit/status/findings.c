@@ -367,6 +367,35 @@ static void unfinished_upgrade_is_noted_without_reminders(void)
 	CHECK_BOTH("upgrade_ready");
 }
 
+static void waiting_acts_and_roots_wait_are_announced(void)
+{
+	static uint8_t key[32];
+	Craton__CertificateInfo certificate = { .identity = TEXT("admin:alice"), .key = { sizeof key, key } };
+	Craton__Approver approver = { .name = TEXT("alice"), .certificate = &certificate }, revoked = approver, *approvers[] = { &approver, &revoked };
+	Craton__Act act = { .id = 7, .words = TEXT(""), .asker = &certificate }, *acts[] = { &act };
+	Craton__Approvals approvals = { .required = 1, .approvers = approvers, .n_approvers = 2, .acts = acts };
+	cluster_reset(3);
+	a->status.approvals = &approvals;
+	CHECK_BOTH("");
+	approvals.n_acts = 1;
+	CHECK_BOTH("act_waits");
+	act.due_ms = NOW_MS + DAY_MS;
+	CHECK_BOTH("approvals_ending");
+	json_t *document = status_to_json(cluster_view_listed(3));
+	CU_ASSERT_STRING_EQUAL(json_string_value(json_object_get(json_array_get(json_object_get(document, "findings"), 0), "text")),
+	                       "Root on a node has asked to switch approvals off, and needs no votes for it from 2026-12-27 00:00 UTC");
+	const json_t *listed = json_array_get(json_object_get(json_object_get(document, "approvals"), "acts"), 0);
+	CHECK_EQUAL(json_integer_value(json_object_get(listed, "due_ms")), act.due_ms);
+	json_decref(document);
+	act.due_ms = 0;
+	act.n_done_by = 1;
+	revoked.is_revoked = true;
+	CHECK_BOTH("few_approvers");
+	approvals.required = 0;
+	CHECK_BOTH("");
+	a->status.approvals = NULL;
+}
+
 static void backup_is_due_after_eight_days_if_there_are_objects(void)
 {
 	cluster_reset(3);
@@ -507,6 +536,7 @@ TESTS("status findings",
       SAY(only_disagreeing_tokens_and_disputed_calls_fail),
       SAY(directory_is_nearly_full_at_four_fifths),
       SAY(unfinished_upgrade_is_noted_without_reminders),
+      SAY(waiting_acts_and_roots_wait_are_announced),
       SAY(backup_is_due_after_eight_days_if_there_are_objects),
       SAY(change_in_no_backup_is_reported_sooner_with_a_follower),
       SAY(spare_token_is_missing_in_use_or_unchecked),
