@@ -63,6 +63,8 @@ ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *option
 	enum err err = change_setting(admin, options->operand, options->value, complaint);
 	if (err == ERR_OK)
 		print_delay(admin, options->operand);
+	else if (admin->codes.waiting_act && !admin->tls && strcmp(options->operand, "approvals") == 0 && strcmp(options->value, "off") == 0)
+		complain(complaint, err, "%s. Root needs no votes after a wait, whose end `craton status` shows", complaint->text);
 	return err;
 }
 

@@ -68,6 +68,7 @@ struct options {
 	bool reset;              /* --reset */
 	bool so;                 /* --so */
 	bool ssh;                /* --ssh */
+	bool withdraw;           /* --withdraw */
 	bool yes;                /* --yes */
 	bool help;               /* --help */
 	const char *operand;     /* NODE, SLOT or NAME; NULL if there was none */

@@ -69,6 +69,7 @@ const struct option command_options[] = {
 	OPTION(until, "until", "TIME", "only records before this time"),
 	OPTION(user, "user", "USER", "the user who owns the key, on the host that gets the files"),
 	OPTION(version, "version", "N|all", "one version of a master key, or all"),
+	OPTION(withdraw, "withdraw", NULL, "take back your vote, or the whole act if you have asked for it"),
 	OPTION(yes, "yes", NULL, "do not ask for confirmation"),
 	{ NULL, NULL, 0, NULL, false },
 };
@@ -84,6 +85,8 @@ const struct option_text command_option_texts[] = {
 	{ "key import", "format", "raw|hex|base64", "how to read the file of an AES or HMAC key; default: by its content" },
 	{ "key import", "type", "TYPE", "the file is a key of this type; aes-128, aes-192, aes-256, hmac-sha256, hmac-sha384 or hmac-sha512" },
 	{ "key import", "label", "TEXT", "the label of the key and its certificate; default: its name in a PKCS#12 file or the other token, or the file's name" },
+	{ "approver", "certificate", "FILE", "an administrator's certificate, with any intermediate certificates" },
+	{ "approver", "key", "FILE", "the new certificate's private key, which is only compared with it; mode 0600" },
 	{ "audit", "key", "KEY", "only records of this key; a label, an id in hex or a PKCS#11 URI, also of a key that is gone" },
 	{ "audit", "slot", "SLOT", "only records of this slot; an id or a label, also of a slot that is gone" },
 	{ "audit export", "head", "FILE", "continue after the head in this file, and save the new one there; created if it is missing" },
@@ -193,12 +196,22 @@ const struct option_text command_option_texts[] = {
 	  "Then give all clients new files, and run `craton certificate renew` and `craton authority remove`.") \
 	ROW(authority_remove_run, ANY_VIEW, "authority remove", "[FILE]", "authority conf force passphrase-file", "withdraw the old authority, or those in FILE", \
 	  "Refuses if a node or you would be cut off, and without --force if a client would.") \
+	ROW(approve_run, ANY_VIEW, "approve", "[ID]", "conf json withdraw yes", "list the acts that wait for approval, or show the act ID and vote for it", \
+	  "When an act has its votes, the administrator who asked for it repeats the command. An act expires after a day.") \
+	ROW(approver_add_run, CURRENT_VIEW, "approver add", "NAME", "certificate conf", "let the key of an administrator's certificate vote", \
+	  "Needs --certificate. Approvers make their own keys: `craton certificate issue admin:NAME --csr FILE` signs their requests.") \
+	ROW(approver_list_run, ANY_VIEW, "approver list", NULL, "conf json", "list the approvers and their keys", NULL) \
+	ROW(approver_remove_run, CURRENT_VIEW, "approver remove", "NAME", "conf", "end an approver's votes; the certificate stays valid", NULL) \
+	ROW(approver_renew_run, CURRENT_VIEW, "approver renew", NULL, "certificate conf key passphrase-file", "pass your vote on to your new key", \
+	  "Needs --certificate and --key. Run it with your present files, then replace them. A new certificate for the same key needs nothing.") \
 	ROW(cluster_show_run, ANY_VIEW, "cluster show", NULL, "conf json", "show the settings of the cluster", NULL) \
 	ROW(cluster_set_run, CURRENT_VIEW, "cluster set", "NAME VALUE", "conf", "change a setting of the cluster, for all members at once", \
 	  "minority serve        a member that is cut off from the majority still uses the keys it knows (default)\n" \
 	  "minority refuse       such a member uses no keys\n" \
 	  "reads session         a reply reflects every change that the calling process has made or seen (default)\n" \
 	  "reads linearizable    a reply reflects every completed change; each call costs a round trip between nodes\n" \
+	  "approvals 2           dangerous acts need the votes of so many approvers, or off (default); see `craton approver`\n" \
+	  "approvals-wait 1d     root on a node can switch approvals off without votes, so long after asking\n" \
 	  "audit-retention 400d  how long the audit trail keeps a record\n" \
 	  "audit-size 256MiB     the most that the audit trail takes on each node\n" \
 	  "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long (s, m, h, d, w), or off (default);\n" \
@@ -317,6 +330,7 @@ const struct command_group command_groups[] = {
 	{ "client", "add, list and remove applications' hosts" },
 	{ "certificate", "issue, renew and revoke certificates" },
 	{ "authority", "change to a new certificate authority" },
+	{ "approver", "manage the administrators who vote on dangerous acts" },
 	{ "cluster", "show and change the settings of the cluster" },
 	{ "member", "add, change and remove nodes" },
 	{ "audit", "read, export and verify the audit trail" },
@@ -339,7 +353,8 @@ const struct command_choice command_choices[] = {
 	            "ml-dsa-44|ml-dsa-65|ml-dsa-87|ml-kem-512|ml-kem-768|ml-kem-1024|"
 	            "slh-dsa-sha2-128s|slh-dsa-sha2-128f|slh-dsa-sha2-192s|slh-dsa-sha2-192f|slh-dsa-sha2-256s|slh-dsa-sha2-256f|"
 	            "slh-dsa-shake-128s|slh-dsa-shake-128f|slh-dsa-shake-192s|slh-dsa-shake-192f|slh-dsa-shake-256s|slh-dsa-shake-256f" },
-	{ "cluster set", "audit-retention|audit-size|keep-destroyed|minority|reads" },
+	{ "cluster set", "approvals|approvals-wait|audit-retention|audit-size|keep-destroyed|minority|reads" },
+	{ "cluster set approvals", "2|off" },
 	{ "cluster set keep-destroyed", "7d|off" },
 	{ "cluster set minority", "serve|refuse" },
 	{ "cluster set reads", "session|linearizable" },

@@ -176,6 +176,7 @@ enum err admin_call_member(struct admin *admin, const struct client_member *memb
 	enum err err = admin_connect(admin, member, &connection, complaint);
 	if (err == ERR_OK)
 		err = admin_exchange(&connection, request, patience_ms, out, complaint);
+	admin->codes.waiting_act = connection.codes.waiting_act;
 	admin_disconnect(&connection);
 	return err;
 }

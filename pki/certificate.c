@@ -40,7 +40,7 @@ enum err pki_certificates_parse(const void *data, size_t size, const char *sourc
 }
 
 /* By way of PEM, so that a command checks exactly what TLS will read, without the settings of a TRUSTED CERTIFICATE. */
-enum err pki_certificates_load(const char *path, const char *passphrase_file, pki_certificates **out, struct complaint *complaint)
+static enum err load_certificates(const char *path, const char *passphrase_file, bool must_be_public, pki_certificates **out, struct complaint *complaint)
 {
 	struct key_file file = { .path = path, .passphrase_file = passphrase_file, .use = KEY_FILE_FOR_CERTIFICATES };
 	pki_certificates *found = sk_X509_new_null();
@@ -48,6 +48,8 @@ enum err pki_certificates_load(const char *path, const char *passphrase_file, pk
 	buf_init(&text, (size_t)2 * PKI_CERTIFICATES_SIZE_MAX);
 	*out = NULL;
 	enum err err = key_file_read(&file, complaint);
+	if (must_be_public && file.has_private_part)
+		err = complain(complaint, ERR_CONFIG, "%s: holds a private key, which only its owner may have; give the certificate alone", path);
 	for (size_t i = 0; i < file.certificate_count; i++)
 		text.failed |= sk_X509_push(found, file.certificates[i]) <= 0;
 	if (err == ERR_OK)
@@ -58,6 +60,16 @@ enum err pki_certificates_load(const char *path, const char *passphrase_file, pk
 	key_file_finish(&file);
 	buf_finish(&text);
 	return err;
+}
+
+enum err pki_certificates_load(const char *path, const char *passphrase_file, pki_certificates **out, struct complaint *complaint)
+{
+	return load_certificates(path, passphrase_file, false, out, complaint);
+}
+
+enum err pki_certificates_load_public(const char *path, pki_certificates **out, struct complaint *complaint)
+{
+	return load_certificates(path, NULL, true, out, complaint);
 }
 
 enum err pki_certificates_read(const char *path, pki_certificates **out, struct complaint *complaint)

@@ -17,7 +17,9 @@ typedef STACK_OF(X509) pki_certificates;
 enum err pki_certificates_parse(const void *data, size_t size, const char *source, pki_certificates **out, struct complaint *complaint);
 /* The same from a user's file in any form (key_file_read); ERR_NOT_FOUND if it does not exist. `passphrase_file` is for PKCS #12, and may be NULL. */
 enum err pki_certificates_load(const char *path, const char *passphrase_file, pki_certificates **out, struct complaint *complaint);
-/* The same without a passphrase's file, for a file that a command has written. */
+/* The same for another person's certificate: ERR_CONFIG if the file also has a private key. */
+enum err pki_certificates_load_public(const char *path, pki_certificates **out, struct complaint *complaint);
+/* pki_certificates_load without a passphrase's file, for a file that a command has written. */
 enum err pki_certificates_read(const char *path, pki_certificates **out, struct complaint *complaint);
 /* Appends them to `out` in PEM form. */
 enum err pki_certificates_encode(const pki_certificates *certificates, struct buf *out, struct complaint *complaint);

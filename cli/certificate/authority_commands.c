@@ -65,13 +65,15 @@ static enum err change_nodes(struct authority_job *job)
 		if (change_node(job, node, (const char *)text.data) == ERR_OK) {
 			printf("node:%s %s\n", node->name, job->added ? "trusts the new authority" : "no longer trusts the authority");
 			fflush(stdout);
+		} else if (job->view.admin->codes.waiting_act) { /* one approval serves all nodes */
+			err = ERR_REFUSED;
 		} else {
 			command_failed(&job->complaint);
 			failed++;
 		}
 	}
 	buf_finish(&text);
-	return failed ? complain(&job->complaint, ERR_REFUSED, "%zu of %zu nodes failed; correct that, then repeat the command", failed, job->view.count) : err;
+	return failed && err == ERR_OK ? complain(&job->complaint, ERR_REFUSED, "%zu of %zu nodes failed; correct that, then repeat the command", failed, job->view.count) : err;
 }
 
 /* ---- adding */

@@ -1,6 +1,7 @@
 #include "cli/certificate/issue.h"
 #include "base/file.h"
 #include "base/terminal/prompt.h"
+#include "cli/approval/approval.h"
 #include "cli/certificate/records.h"
 #include "pki/csr.h"
 #include "wire/transport/identity.h"
@@ -363,6 +364,7 @@ static enum err issue_with_or_without_cluster(struct issuance *issuance, struct 
 	enum err cluster_err = issue_connect(issuance, ANY_VIEW, &cause);
 	if (cluster_err != ERR_OK && issuance->options->conf && !get_settings(issuance)->file)
 		return complain(complaint, cluster_err, "%s", cause.text);
+	approver_keep_key(issuance, cluster_err);
 	enum err err = issue_obtain_certificate(issuance, complaint);
 	if (err == ERR_OK)
 		err = issue_compose(issuance, NULL, complaint);

@@ -1,4 +1,5 @@
 /* Renews the administrator's own certificate. Its next key waits in KEY.next, so a signing request stays good until its certificate comes. */
+#include "cli/approval/approval.h"
 #include "cli/certificate/records.h"
 #include "cli/certificate/renew_private.h"
 #include "pki/authority_change.h"
@@ -87,6 +88,8 @@ static enum err install_chain(struct admin_job *task, struct complaint *complain
 	enum err err = trust_view_check_chain(&task->job->view, task->chain, task->config->certificate_file, complaint);
 	if (err == ERR_OK)
 		err = records_add(task->job->view.admin, sk_X509_value(task->chain, 0), complaint);
+	if (err == ERR_OK && task->key)
+		err = approver_hand_over(task->job->view.admin, task->job->view.own.key, sk_X509_value(task->chain, 0), complaint);
 	if (err == ERR_OK && task->key)
 		err = replace_key(task, complaint);
 	if (err == ERR_OK)

@@ -99,6 +99,7 @@ system_tests = {
 
   'addresses': { 'waits': 20 },
   'application': { 'env': plain_env },
+  'approver-keys': {},
   'audit-trail': {},
   'audit-trail, through failures': { 'run': ['audit-trail', '--all'], 'in': ['integration'], 'waits': 30 },
   'authority-key': {},

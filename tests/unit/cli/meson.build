@@ -7,8 +7,8 @@ unit_programs += { 'cli': { 'needs': [cli_fakes_dep, cli_dep, node_state_dep, ma
   'audit', 'clients', 'command', 'dev', 'import_commands', 'import_renewal', 'import_secret',
   'issue', 'key_commands', 'key_import', 'key_lookup', 'key_versions', 'manual', 'master_key', 'print', 'redact', 'revocation', 'slots', 'user_files',
 ] } }
-unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, stepped_clock_dep], 'files': [
-  'backup', 'backup_plan', 'member', 'member_code', 'stale',
+unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, certificates_support_dep, stepped_clock_dep], 'files': [
+  'approve', 'backup', 'backup_plan', 'member', 'member_code', 'stale',
 ] } }
 test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename',
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
