@@ -4,6 +4,7 @@ host_tests = {
   'recovery': ['recovery', [], ['manual', 'integration']],
   'operations': ['operations', [], ['manual', 'integration']],
   'certificates': ['certificates', [], ['manual', 'integration']],
+  'access': ['access', [], ['manual', 'integration']],
   'audit': ['audit', [], ['manual', 'integration']],
   'keys': ['keys', [], ['manual', 'integration']],
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
