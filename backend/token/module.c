@@ -157,28 +157,6 @@ static bool has_separate_3_2_state(const struct module *module)
 	return module->p11_3_2 && module->p11_3_2->C_GetInfo(&info) == CKR_CRYPTOKI_NOT_INITIALIZED;
 }
 
-static enum err start(struct module *module, struct complaint *complaint)
-{
-	CK_RV rv = initialize(module);
-	module->is_started = rv == CKR_OK;
-	if (module->is_started && has_separate_3_2_state(module))
-		module->p11_3_2 = NULL;
-	if (module->is_started)
-		return ERR_OK;
-	return complain(complaint, is_device(rv) || module->is_known || module->has_worked ? ERR_TOKEN : ERR_CONFIG,
-	                "the PKCS#11 module %s does not start: %s; check its own configuration%s", module->path, answer_describe(rv).text,
-	                rv == CKR_ARGUMENTS_BAD ? ", and init_arguments in [token]" : "");
-}
-
-static void end(struct module *module)
-{
-	if (module->is_started && module->standard)
-		module->p11->C_Finalize(NULL);
-	else if (module->is_started)
-		p11_kit_module_finalize(module->p11);
-	module->is_started = false;
-}
-
 static enum err parse_uri(const struct module *module, P11KitUri **out, struct complaint *complaint)
 {
 	const char *text = module->uri && *module->uri ? module->uri : "pkcs11:";
@@ -328,13 +306,25 @@ bool module_is_loaded(const struct module *module)
 
 void module_stop(struct module *module)
 {
-	end(module);
+	if (module->is_started && module->standard)
+		module->p11->C_Finalize(NULL);
+	else if (module->is_started)
+		p11_kit_module_finalize(module->p11);
+	module->is_started = false;
 }
 
 enum err module_restart(struct module *module, struct complaint *complaint)
 {
-	end(module);
-	return start(module, complaint);
+	module_stop(module);
+	CK_RV rv = initialize(module);
+	module->is_started = rv == CKR_OK;
+	if (module->is_started && has_separate_3_2_state(module))
+		module->p11_3_2 = NULL;
+	if (module->is_started)
+		return ERR_OK;
+	return complain(complaint, is_device(rv) || module->is_known || module->has_worked ? ERR_TOKEN : ERR_CONFIG,
+	                "the PKCS#11 module %s does not start: %s; check its own configuration%s", module->path, answer_describe(rv).text,
+	                rv == CKR_ARGUMENTS_BAD ? ", and init_arguments in [token]" : "");
 }
 
 enum err module_open(const struct token_config *config, struct module *out, struct complaint *complaint)
@@ -353,7 +343,7 @@ void module_close(struct module *module)
 {
 	if (!module->p11)
 		return;
-	end(module);
+	module_stop(module);
 	p11_kit_module_release(module->standard ? module->standard : module->p11);
 	module->p11 = module->standard = NULL;
 	module->p11_3_2 = NULL;
@@ -436,6 +426,7 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 	case CKR_PIN_EXPIRED:
 		return complain(complaint, ERR_CONFIG, "token \"%.*s\": its %s PIN must be changed first, with its own tool",
 		                label_width, label, whose);
+	case CKR_USER_ALREADY_LOGGED_IN:
 	case CKR_USER_ANOTHER_ALREADY_LOGGED_IN:
 	case CKR_SESSION_READ_ONLY_EXISTS:
 		return complain(complaint, ERR_BUSY, "token \"%.*s\": this process uses it already, the %s can't log in",
@@ -469,9 +460,7 @@ static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, C
 	const char *addition = pin && is_wrong_pin(rv) ? secret_text_find_addition(pin) : NULL;
 	if (addition)
 		return complain_of_addition(module, user, rv, addition, complaint);
-	return rv == CKR_USER_ALREADY_LOGGED_IN
-	       ? login_failed(module, user, CKR_USER_ANOTHER_ALREADY_LOGGED_IN, complaint)
-	       : login_failed(module, user, rv, complaint);
+	return login_failed(module, user, rv, complaint);
 }
 
 enum err module_login(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user,

@@ -334,20 +334,6 @@ static enum err close_sessions(struct token *token, struct complaint *complaint)
 	return ERR_OK;
 }
 
-static enum err start_afresh(struct token *token, bool anew, struct complaint *complaint)
-{
-	enum err err = anew || !token->module.is_started ? restart(token, complaint) : ERR_OK;
-	if (err != ERR_OK)
-		return err;
-	token_service_begin(token, TOKEN_WORK_SHORT);
-	if (!anew)
-		err = close_sessions(token, complaint);
-	if (err == ERR_OK)
-		err = open_keeper(token, complaint);
-	token_service_end(token);
-	return err;
-}
-
 enum err token_stop(struct token *token)
 {
 	assert(token_is_shut(token));
@@ -366,5 +352,14 @@ enum err token_reopen(struct token *token, bool anew, struct complaint *complain
 	assert(token_is_shut(token));
 	if (!forget_sessions(token))
 		return complain(complaint, ERR_BUSY, "calls into the token are still running");
-	return start_afresh(token, anew, complaint);
+	enum err err = anew || !token->module.is_started ? restart(token, complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return err;
+	token_service_begin(token, TOKEN_WORK_SHORT);
+	if (!anew)
+		err = close_sessions(token, complaint);
+	if (err == ERR_OK)
+		err = open_keeper(token, complaint);
+	token_service_end(token);
+	return err;
 }
