@@ -105,7 +105,7 @@ static enum err use_entry_point(struct module *module, struct complaint *complai
 	return ERR_CONFIG;
 }
 
-static enum err load(struct module *module, struct complaint *complaint)
+enum err module_load_file(struct module *module, struct complaint *complaint)
 {
 	uint8_t before[SHA256_SIZE];
 	if (!module->path || !*module->path)
@@ -296,7 +296,7 @@ enum err module_load(const struct token_config *config, struct module *out, stru
 		.path = config->module, .entry_point = config->entry_point, .uri = config->uri, .init_arguments = config->init_arguments,
 		.wrap_mechanism = config->wrap_mechanism, .has_worked = config->has_worked,
 	};
-	return load(out, complaint);
+	return module_load_file(out, complaint);
 }
 
 bool module_is_loaded(const struct module *module)

@@ -81,15 +81,6 @@ static struct token *token_create(const struct token_config *config)
 	return NULL;
 }
 
-static enum err load_module(struct module *module, struct complaint *complaint)
-{
-	struct token_config config = {
-		.module = module->path, .entry_point = module->entry_point, .uri = module->uri, .init_arguments = module->init_arguments,
-		.wrap_mechanism = module->wrap_mechanism, .has_worked = module->has_worked,
-	};
-	return module_load(&config, module, complaint);
-}
-
 enum err token_load(const struct token_config *config, struct token **out, struct complaint *complaint)
 {
 	struct token *token = token_create(config);
@@ -99,7 +90,7 @@ enum err token_load(const struct token_config *config, struct token **out, struc
 		.path = token->path, .entry_point = token->entry_point, .uri = token->uri, .init_arguments = token->init_arguments,
 		.wrap_mechanism = config->wrap_mechanism, .has_worked = config->has_worked,
 	};
-	enum err err = config->has_worked ? ERR_OK : load_module(&token->module, complaint);
+	enum err err = config->has_worked ? ERR_OK : module_load_file(&token->module, complaint);
 	if (err == ERR_OK)
 		*out = token;
 	else
@@ -306,7 +297,7 @@ static enum err restart(struct token *token, struct complaint *complaint)
 {
 	struct module module = token->module;
 	token_service_begin(token, TOKEN_WORK_LONG); /* C_Initialize may look for devices */
-	enum err err = module_is_loaded(&module) ? ERR_OK : load_module(&module, complaint);
+	enum err err = module_is_loaded(&module) ? ERR_OK : module_load_file(&module, complaint);
 	if (err == ERR_OK)
 		err = module_restart(&module, complaint);
 	token_service_end(token);
