@@ -9,7 +9,6 @@
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
-#include <openssl/params.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -69,11 +68,9 @@ static enum err set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, 
 static EVP_PKEY *group_create(OSSL_LIB_CTX *library, bool dsa, CK_ULONG size)
 {
 	const char *name = !dsa ? "modp_2048" : size >= 2048 ? "dh_2048_256" : "dh_1024_160";
-	OSSL_PARAM parameters[] = { OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, (char *)name, 0), OSSL_PARAM_END };
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(library, dsa ? "DHX" : "DH", NULL);
 	EVP_PKEY *group = NULL;
-	parameters[0].data_size = strlen(name);
-	if (context && EVP_PKEY_paramgen_init(context) == 1 && EVP_PKEY_CTX_set_params(context, parameters) == 1)
+	if (context && EVP_PKEY_paramgen_init(context) == 1 && EVP_PKEY_CTX_set_group_name(context, name) == 1)
 		EVP_PKEY_generate(context, &group);
 	EVP_PKEY_CTX_free(context);
 	return group;

@@ -2,6 +2,7 @@
 #include "base/log/log.h"
 #include "base/wait.h"
 #include <assert.h>
+#include <p11-kit/p11-kit.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,9 +42,7 @@ bool token_is_hardware(struct token *token)
 
 size_t token_text_size(const CK_UTF8CHAR *text, size_t size)
 {
-	while (size > 0 && text[size - 1] == ' ')
-		size--;
-	return size;
+	return p11_kit_space_strlen(text, size);
 }
 
 CK_SLOT_ID token_slot(const struct token *token)
