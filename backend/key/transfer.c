@@ -98,7 +98,7 @@ static CK_RV read_by_oaep(const struct transfer *transfer, CK_OBJECT_HANDLE key,
 		{ "SHA256", { CKM_SHA256, CKG_MGF1_SHA256, CKZ_DATA_SPECIFIED, NULL, 0 } },
 	};
 	CK_RV rv = CKR_MECHANISM_INVALID;
-	for (size_t i = 0; i < COUNT(hashes) && rv != CKR_OK && !answer_is_transient(rv); i++) {
+	for (size_t i = 0; i < COUNT(hashes) && answer_is_refusal(rv); i++) {
 		CK_RSA_PKCS_OAEP_PARAMS parameter = hashes[i].parameter;
 		CK_MECHANISM oaep = { CKM_RSA_PKCS_OAEP, &parameter, sizeof parameter };
 		CK_BYTE wrapped[MODULUS_SIZE];
@@ -137,7 +137,7 @@ static CK_RV finish_transfer(struct transfer *transfer, CK_RV rv)
 		CK_RV destroyed = made[i] ? transfer->module->p11->C_DestroyObject(transfer->session, made[i]) : CKR_OK;
 		rv = rv == CKR_OK ? destroyed : rv;
 	}
-	return rv == CKR_OK || answer_is_transient(rv) ? rv : CKR_FUNCTION_NOT_SUPPORTED;
+	return answer_is_refusal(rv) ? CKR_FUNCTION_NOT_SUPPORTED : rv;
 }
 
 /* ---- into the token */
@@ -295,7 +295,7 @@ static CK_RV read_private_key(struct transfer *transfer, CK_OBJECT_HANDLE key, C
 static CK_RV read_secret_key(struct transfer *transfer, CK_OBJECT_HANDLE key, struct secret **out)
 {
 	CK_RV rv = read_by_oaep(transfer, key, out);
-	return rv == CKR_OK || answer_is_transient(rv) ? rv : read_by_key_wrap(transfer, key, out);
+	return answer_is_refusal(rv) ? read_by_key_wrap(transfer, key, out) : rv;
 }
 
 static CK_RV read_wrapped(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
@@ -320,6 +320,6 @@ CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session
 {
 	CK_RV rv = read_in_clear(module->p11, session, key, type, out);
 	bool hides_values = module->traits.hides_secrets || module->traits.hides_private_keys; /* some then deny that the key has the attribute */
-	bool is_hidden = rv == CKR_ATTRIBUTE_SENSITIVE || (rv != CKR_OK && hides_values && !answer_is_transient(rv));
+	bool is_hidden = rv == CKR_ATTRIBUTE_SENSITIVE || (hides_values && answer_is_refusal(rv));
 	return is_hidden ? read_wrapped(module, session, key, type, out) : rv;
 }

@@ -135,6 +135,16 @@ bool answer_is_transient(CK_RV rv)
 	return class == ANSWER_MEMORY || class == ANSWER_TOKEN || class == ANSWER_SESSION || class == ANSWER_KEY;
 }
 
+bool answer_is_refusal(CK_RV rv)
+{
+	return rv != CKR_OK && !answer_is_transient(rv);
+}
+
+CK_RV answer_ignore_refusal(CK_RV rv)
+{
+	return answer_is_transient(rv) ? rv : CKR_OK;
+}
+
 bool answer_is_inconclusive(CK_RV rv)
 {
 	return answer_is_transient(rv) || answer_classify(rv) == ANSWER_VENDOR;

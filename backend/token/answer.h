@@ -17,6 +17,10 @@ enum answer_class {
 enum answer_class answer_classify(CK_RV rv);
 /* True for any transient class. */
 bool answer_is_transient(CK_RV rv);
+/* True for a failure that is not transient: one that may pass is no rule of the token. */
+bool answer_is_refusal(CK_RV rv);
+/* For a step that a token may refuse: a token that lacks it has shown no fault. */
+CK_RV answer_ignore_refusal(CK_RV rv);
 /* True for transient and vendors' codes: they tell nothing lasting about what the token can do. */
 bool answer_is_inconclusive(CK_RV rv);
 

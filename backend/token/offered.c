@@ -29,7 +29,7 @@ static CK_RV describe(struct token *token, CK_MECHANISM_TYPE type, struct mechan
 	}
 	if (rv != CKR_OK)
 		out->info = (CK_MECHANISM_INFO){ 0 };
-	return answer_is_transient(rv) ? rv : CKR_OK;
+	return answer_ignore_refusal(rv);
 }
 
 static CK_RV list(struct token *token, CK_MECHANISM_TYPE types[MECHANISMS_MAX], CK_ULONG *count)

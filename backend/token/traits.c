@@ -40,12 +40,6 @@ static CK_RV note(struct trying *trying, CK_RV rv)
 	return rv;
 }
 
-/* A failure that may pass is no rule of the token. */
-static bool is_refusal(CK_RV rv)
-{
-	return rv != CKR_OK && !answer_is_transient(rv);
-}
-
 /* Some tokens refuse with a code that others give when they fail. Such a refusal counts if it comes twice. */
 static bool is_ambiguous(CK_RV rv)
 {
@@ -86,12 +80,12 @@ static CK_ULONG read_length(const struct trying *trying, CK_OBJECT_HANDLE key)
 static bool stays_hidden(const struct trying *trying, CK_RV rv, CK_OBJECT_HANDLE key)
 {
 	if (rv != CKR_OK)
-		return is_refusal(rv);
+		return answer_is_refusal(rv);
 	CK_BYTE bytes[ROOM];
 	CK_ATTRIBUTE value;
 	CONFIRM(rv, read_value(trying, key, bytes, &value));
 	destroy(trying, key);
-	return rv == CKR_OK ? value.ulValueLen == 0 || value.ulValueLen > ROOM : is_refusal(rv);
+	return rv == CKR_OK ? value.ulValueLen == 0 || value.ulValueLen > ROOM : answer_is_refusal(rv);
 }
 
 /* ---- public keys */
@@ -129,11 +123,11 @@ static void find_public_key_rules(struct trying *trying)
 	struct traits *traits = &trying->module.traits;
 	CK_RV as_public = try_public(trying, (struct public_wish){ .is_private = false });
 	CK_RV as_private = try_public(trying, (struct public_wish){ .is_private = true });
-	if (as_private == CKR_OK && is_refusal(as_public))
+	if (as_private == CKR_OK && answer_is_refusal(as_public))
 		traits->public_keys = PUBLIC_KEYS_PRIVATE;
-	else if (as_public == CKR_OK && is_refusal(as_private))
+	else if (as_public == CKR_OK && answer_is_refusal(as_private))
 		traits->public_keys = PUBLIC_KEYS_PUBLIC;
-	traits->refuses_recovery = (as_public == CKR_OK || as_private == CKR_OK) && is_refusal(try_public(trying, (struct public_wish){ .recovers = true }));
+	traits->refuses_recovery = (as_public == CKR_OK || as_private == CKR_OK) && answer_is_refusal(try_public(trying, (struct public_wish){ .recovers = true }));
 }
 
 /* ---- keys to try with */
@@ -283,7 +277,7 @@ static CK_OBJECT_HANDLE find_unwrap_template(struct trying *trying, struct wrapp
 	struct traits *traits = &trying->module.traits;
 	CK_OBJECT_HANDLE back = 0;
 	CK_RV rv = CKR_GENERAL_ERROR;
-	for (unsigned i = 0; i < 4 && is_refusal(rv); i++) {
+	for (unsigned i = 0; i < 4 && answer_is_refusal(rv); i++) {
 		traits->unwraps_named_open = i < 2;
 		traits->unwrap_needs_length = i % 2;
 		rv = unwrap(trying, sample, (struct secret_wish){ CKK_AES, false, name_length(trying, KEY_SIZE) }, &back);

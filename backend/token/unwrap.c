@@ -40,11 +40,6 @@ static bool is_template_refused(CK_RV rv)
 	return rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_TEMPLATE_INCONSISTENT || rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-static bool is_refusal(CK_RV rv)
-{
-	return rv != CKR_OK && !answer_is_transient(rv);
-}
-
 /* Whether a token needs the length or refuses it may depend on mechanism and key type. */
 static CK_RV unwrap_with_length(struct unwrapping *it, CK_ULONG length)
 {
@@ -52,7 +47,7 @@ static CK_RV unwrap_with_length(struct unwrapping *it, CK_ULONG length)
 	if (!is_template_refused(rv))
 		return rv;
 	CK_RV without = call_unwrap(it, 0);
-	return it->module->traits.unwrap_needs_length && is_refusal(without) ? rv : without;
+	return it->module->traits.unwrap_needs_length && answer_is_refusal(without) ? rv : without;
 }
 
 /* The longest first, because a token may cut a secret to the length that it is given. A symmetric mechanism adds few bytes. The many lengths that RSA may hide are
@@ -64,7 +59,7 @@ static CK_RV guess_length(struct unwrapping *it, CK_RV rv)
 	for (unsigned i = 0; i < GUESSES_MAX && length >= least; i++, length -= step) {
 		CK_RV answer = call_unwrap(it, length);
 		bool blames_length = is_template_refused(answer) || answer == CKR_KEY_SIZE_RANGE || answer == CKR_WRAPPED_KEY_LEN_RANGE;
-		if (!is_refusal(answer) || (!blames_length && i >= OVERHEAD_MAX))
+		if (!answer_is_refusal(answer) || (!blames_length && i >= OVERHEAD_MAX))
 			return answer;
 		if (i == 0 || !blames_length)
 			rv = answer;
@@ -80,9 +75,9 @@ static CK_RV unwrap_secret(struct unwrapping *it)
 	CK_RV rv = traits->unwrap_needs_length && length ? unwrap_with_length(it, length) : call_unwrap(it, 0);
 	if (!traits->unwrap_needs_length)
 		return rv == CKR_TEMPLATE_INCOMPLETE && length ? call_unwrap(it, length) : rv;
-	if (is_refusal(rv) && length % 8)
+	if (answer_is_refusal(rv) && length % 8)
 		return call_unwrap(it, (length + 7) / 8 * 8);
-	return is_refusal(rv) && !length && !traits->extends_secrets ? guess_length(it, rv) : rv;
+	return answer_is_refusal(rv) && !length && !traits->extends_secrets ? guess_length(it, rv) : rv;
 }
 
 /* DES keys have no CKA_VALUE_LEN in the standard. Some tokens refuse it for them, and others want it for every secret. */

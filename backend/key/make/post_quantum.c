@@ -33,12 +33,6 @@ bool post_quantum_is_private_key(const Craton__Object *object)
 	return object_class(object) == CKO_PRIVATE_KEY && key_type_of(&list)->layout == KEY_LAYOUT_PARAMETER_SET;
 }
 
-/* For a step that a token may refuse. */
-static CK_RV ignore_refusal(CK_RV rv)
-{
-	return answer_is_transient(rv) ? rv : CKR_OK;
-}
-
 /* ---- secret values */
 
 /* Tokens give a part that a key lacks as empty, or deny that it has the attribute. */
@@ -82,7 +76,7 @@ static CK_RV read_key_info(struct key_inquiry *it)
 	CK_ATTRIBUTE attribute = { CKA_PUBLIC_KEY_INFO, info, sizeof info };
 	CK_RV rv = it->module->p11->C_GetAttributeValue(it->session, it->key, &attribute, 1);
 	if (rv != CKR_OK || attribute.ulValueLen > sizeof info)
-		return ignore_refusal(rv);
+		return answer_ignore_refusal(rv);
 	struct bytes value = key_info_find_public_value(it->set, (struct bytes){ info, attribute.ulValueLen });
 	it->has_public = value.size > 0;
 	if (it->has_public)
@@ -98,10 +92,10 @@ static CK_RV derive_public_key(struct key_inquiry *it, const struct public_deriv
 	CK_OBJECT_HANDLE public_key;
 	CK_RV rv = p11->C_GetMechanismInfo(it->module->slot, derivation->listed, &info);
 	if (rv != CKR_OK)
-		return ignore_refusal(rv);
+		return answer_ignore_refusal(rv);
 	rv = p11->C_DeriveKey(it->session, &(CK_MECHANISM){ derivation->type, NULL, 0 }, it->key, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1, &public_key);
 	if (rv != CKR_OK)
-		return rv == CKR_DEVICE_ERROR ? CKR_OK : ignore_refusal(rv); /* NSS's code for an ML-DSA key without a seed */
+		return rv == CKR_DEVICE_ERROR ? CKR_OK : answer_ignore_refusal(rv); /* NSS's code for an ML-DSA key without a seed */
 	CK_ATTRIBUTE value = { CKA_VALUE, it->public_value, sizeof it->public_value };
 	it->has_public = p11->C_GetAttributeValue(it->session, public_key, &value, 1) == CKR_OK && value.ulValueLen == it->set->public_size;
 	return p11->C_DestroyObject(it->session, public_key);
@@ -148,10 +142,10 @@ static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object, cons
 {
 	CK_RV rv = create_twin(it, object, part);
 	if (rv != CKR_OK)
-		return ignore_refusal(rv);
+		return answer_ignore_refusal(rv);
 	rv = ask_public_value(it);
 	if (rv == CKR_OK && expanded)
-		rv = ignore_refusal(read_private_value(it, expanded));
+		rv = answer_ignore_refusal(read_private_value(it, expanded));
 	CK_RV destroyed = it->module->p11->C_DestroyObject(it->session, it->key);
 	return rv == CKR_OK ? destroyed : rv;
 }
@@ -209,7 +203,7 @@ static CK_RV compute_from_readable(struct key_inquiry *it)
 {
 	struct secret *value = NULL;
 	CK_RV rv = read_private_value(it, &value);
-	rv = rv == CKR_OK ? compute_public_value(it, view_secret(value)) : ignore_refusal(rv);
+	rv = rv == CKR_OK ? compute_public_value(it, view_secret(value)) : answer_ignore_refusal(rv);
 	secret_destroy(value);
 	return rv == CKR_ATTRIBUTE_VALUE_INVALID ? CKR_WRAPPED_KEY_INVALID : rv;
 }

@@ -40,12 +40,6 @@ static CK_RV add_key(struct control *control, CK_KEY_TYPE type, const CK_ATTRIBU
 	return rv;
 }
 
-/* A token that lacks what the control needs has shown no fault. */
-static CK_RV judge_preparation(CK_RV rv)
-{
-	return answer_is_transient(rv) ? rv : CKR_OK;
-}
-
 static CK_RV run_pair(struct control *control, CK_MECHANISM_TYPE type, Craton__CryptKind there, Craton__CryptKind back)
 {
 	static const uint8_t block[16];
@@ -56,7 +50,7 @@ static CK_RV run_pair(struct control *control, CK_MECHANISM_TYPE type, Craton__C
 	buf_init(&undone, OUTPUT_SIZE_MAX);
 	CK_RV rv = operate_on(control->module->p11, control->session, there, &mechanism, control->keys[0], &data, &data, &made);
 	const struct bytes result = { made.data, made.size }, *input = back == CRATON__CRYPT_KIND__VERIFY ? &data : &result;
-	rv = rv == CKR_OK ? operate_on(control->module->p11, control->session, back, &mechanism, control->keys[0], input, &result, &undone) : judge_preparation(rv);
+	rv = rv == CKR_OK ? operate_on(control->module->p11, control->session, back, &mechanism, control->keys[0], input, &result, &undone) : answer_ignore_refusal(rv);
 	if (rv == CKR_OK && back == CRATON__CRYPT_KIND__VERIFY && made.size) {
 		made.data[0] ^= 1;
 		control->wrong_mac_rv = operate_on(control->module->p11, control->session, back, &mechanism, control->keys[0], &data, &result, &undone);
@@ -69,13 +63,13 @@ static CK_RV run_pair(struct control *control, CK_MECHANISM_TYPE type, Craton__C
 static CK_RV run_verify(struct control *control)
 {
 	CK_RV rv = add_key(control, CKK_GENERIC_SECRET, (CK_ATTRIBUTE_TYPE[]){ CKA_SIGN, CKA_VERIFY });
-	return rv == CKR_OK ? run_pair(control, CKM_SHA256_HMAC, CRATON__CRYPT_KIND__SIGN, CRATON__CRYPT_KIND__VERIFY) : judge_preparation(rv);
+	return rv == CKR_OK ? run_pair(control, CKM_SHA256_HMAC, CRATON__CRYPT_KIND__SIGN, CRATON__CRYPT_KIND__VERIFY) : answer_ignore_refusal(rv);
 }
 
 static CK_RV run_decrypt(struct control *control)
 {
 	CK_RV rv = add_key(control, CKK_AES, (CK_ATTRIBUTE_TYPE[]){ CKA_ENCRYPT, CKA_DECRYPT });
-	return rv == CKR_OK ? run_pair(control, CKM_AES_ECB, CRATON__CRYPT_KIND__ENCRYPT, CRATON__CRYPT_KIND__DECRYPT) : judge_preparation(rv);
+	return rv == CKR_OK ? run_pair(control, CKM_AES_ECB, CRATON__CRYPT_KIND__ENCRYPT, CRATON__CRYPT_KIND__DECRYPT) : answer_ignore_refusal(rv);
 }
 
 static CK_RV run_unwrap(struct control *control)
@@ -90,7 +84,7 @@ static CK_RV run_unwrap(struct control *control)
 	if (rv == CKR_OK)
 		rv = control->module->p11->C_WrapKey(control->session, &mechanism, control->keys[0], control->keys[1], wrapped, &size);
 	if (rv != CKR_OK || size > sizeof wrapped)
-		return judge_preparation(rv);
+		return answer_ignore_refusal(rv);
 	plan_key(&physical, CKK_AES);
 	const struct unwrap_source from = { &mechanism, control->keys[0], { wrapped, size }, SECRET_SIZE };
 	rv = unwrap_key_as(control->module, control->session, &from, physical.list, physical.count, &control->keys[control->count]);
