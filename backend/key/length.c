@@ -13,13 +13,6 @@ bool length_matters_to(const struct mechanism_row *mechanism)
 	return !is_hmac && !is_sp800_108;
 }
 
-CK_ULONG length_read(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key)
-{
-	CK_ULONG length = 0;
-	CK_RV rv = module->p11->C_GetAttributeValue(session, key, &(CK_ATTRIBUTE){ CKA_VALUE_LEN, &length, sizeof length }, 1);
-	return rv == CKR_OK ? length : 0;
-}
-
 struct cutting {
 	const struct module *module;
 	CK_SESSION_HANDLE session;
@@ -34,7 +27,7 @@ static CK_RV check_made(const struct cutting *cutting, CK_RV rv, CK_OBJECT_HANDL
 {
 	if (rv != CKR_OK)
 		return answer_is_transient(rv) ? rv : CKR_FUNCTION_NOT_SUPPORTED;
-	CK_ULONG told = length_read(cutting->module, cutting->session, key);
+	CK_ULONG told = module_read_length(cutting->module, cutting->session, key);
 	if (told == cutting->length || (!told && !must_tell))
 		return CKR_OK;
 	rv = cutting->module->p11->C_DestroyObject(cutting->session, key);
@@ -86,7 +79,7 @@ CK_RV length_cut(const struct module *module, CK_SESSION_HANDLE session, const s
 	CK_MECHANISM derivations[] = { { CKM_EXTRACT_KEY_FROM_KEY, &first_bit, sizeof first_bit }, { CKM_CONCATENATE_BASE_AND_DATA, &suffix, sizeof suffix } };
 	CK_OBJECT_HANDLE exact = 0;
 	physical_number(&cutting.sized, CKA_VALUE_LEN, length);
-	CK_RV rv = length_read(module, session, *key) ? cut_by_unwrapping(&cutting, &exact) : CKR_FUNCTION_NOT_SUPPORTED;
+	CK_RV rv = module_read_length(module, session, *key) ? cut_by_unwrapping(&cutting, &exact) : CKR_FUNCTION_NOT_SUPPORTED;
 	for (size_t i = 0; rv == CKR_FUNCTION_NOT_SUPPORTED && i < COUNT(derivations); i++)
 		rv = cut_by_deriving(&cutting, &derivations[i], &exact);
 	return rv == CKR_OK ? length_replace_key(module, session, exact, key) : rv;

@@ -8,9 +8,6 @@
 /* Whether the mechanism may give another result with a short secret that is padded. */
 bool length_matters_to(const struct mechanism_row *mechanism);
 
-/* The key's CKA_VALUE_LEN as the token tells it; 0 if it does not (SoftHSM 2.6.1, of keys that it has unwrapped or derived). */
-CK_ULONG length_read(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key);
-
 /* Replaces `*key`, which was unwrapped from this source with this template, by a key of its first `length` bytes. The value stays in the token.
  * CKR_FUNCTION_NOT_SUPPORTED if the token has no way to do that. `*key` is the caller's to destroy in any case. */
 CK_RV length_cut(const struct module *module, CK_SESSION_HANDLE session, const struct unwrap_source *from, const struct physical *template_, CK_ULONG length,

@@ -316,7 +316,7 @@ CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 static CK_RV cut_padded(const struct module *module, CK_SESSION_HANDLE session, const struct unwrap_source *from, const struct physical *physical,
                         CK_OBJECT_HANDLE *key, bool *is_padded)
 {
-	CK_ULONG told = length_read(module, session, *key);
+	CK_ULONG told = module_read_length(module, session, *key);
 	CK_RV rv = told == from->length ? CKR_OK : length_cut(module, session, from, physical, from->length, key);
 	*is_padded = rv == CKR_FUNCTION_NOT_SUPPORTED && (told || !module->traits.keeps_length);
 	if (rv == CKR_OK || rv == CKR_FUNCTION_NOT_SUPPORTED)

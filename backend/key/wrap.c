@@ -255,7 +255,7 @@ static CK_RV cut_in_node(const struct making *making, CK_KEY_TYPE type, struct p
 /* A secret that was wrapped with padding gets the length that the template names. */
 static CK_RV cut_padding(struct domain *domain, const struct making *making, const Craton__Object *object, CK_OBJECT_HANDLE *key)
 {
-	CK_ULONG found = length_read(making->module, making->session, *key);
+	CK_ULONG found = module_read_length(making->module, making->session, *key);
 	CK_RV rv = found ? CKR_OK : ask_twin(domain, making, object, &found);
 	if (rv != CKR_OK || found != rfc5649_pad_size(making->length))
 		return rv;
@@ -313,7 +313,7 @@ static CK_RV learn_made(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	CK_ULONG length = making->is_readable && has_length(object) && !may_be_padded(making) ? read_size(making, session, making->key.handle) : 0;
 	*temporary = 0;
 	if (!length && is_derived_secret && has_length(object))
-		length = length_read(making->module, session, making->key.handle);
+		length = module_read_length(making->module, session, making->key.handle);
 	if (length && object_set_number(object, CKA_VALUE_LEN, length) != CKR_OK)
 		return CKR_HOST_MEMORY;
 	return is_derived_secret ? CKR_OK : learn(making->p11, session, making->key.handle, object);

@@ -377,6 +377,13 @@ enum err module_session(const struct module *module, CK_SESSION_HANDLE *out, str
 	return rv == CKR_OK ? ERR_OK : module_complain(module, complaint, "no session can be opened", rv);
 }
 
+CK_ULONG module_read_length(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key)
+{
+	CK_ULONG length = 0;
+	CK_RV rv = module->p11->C_GetAttributeValue(session, key, &(CK_ATTRIBUTE){ CKA_VALUE_LEN, &length, sizeof length }, 1);
+	return rv == CKR_OK ? length : 0;
+}
+
 /* A reason not to try the PIN at all, or NULL. */
 static const char *hopeless(const CK_TOKEN_INFO *info, CK_USER_TYPE user)
 {

@@ -55,6 +55,8 @@ enum pin_verdict {
 enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session, const struct secret *pin, struct complaint *complaint);
 /* A read/write session; ERR_TOKEN with a line. */
 enum err module_session(const struct module *module, CK_SESSION_HANDLE *out, struct complaint *complaint);
+/* The key's CKA_VALUE_LEN as the token tells it; 0 if it does not (SoftHSM 2.6.1, of keys that it has unwrapped or derived). */
+CK_ULONG module_read_length(const struct module *module, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key);
 
 /* "token … of …: what failed: CKR_…". ERR_TOKEN; ERR_NO_MEMORY for this host's. */
 enum err module_complain(const struct module *module, struct complaint *complaint, const char *what, CK_RV rv);

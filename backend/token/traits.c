@@ -68,14 +68,6 @@ static CK_ULONG read_size(const struct trying *trying, CK_OBJECT_HANDLE key)
 	return read_value(trying, key, bytes, &value) == CKR_OK && value.ulValueLen <= sizeof bytes ? value.ulValueLen : 0;
 }
 
-/* CKA_VALUE_LEN, or 0. */
-static CK_ULONG read_length(const struct trying *trying, CK_OBJECT_HANDLE key)
-{
-	CK_ULONG length = 0;
-	CK_ATTRIBUTE attribute = { CKA_VALUE_LEN, &length, sizeof length };
-	return trying->module.p11->C_GetAttributeValue(trying->session, key, &attribute, 1) == CKR_OK ? length : 0;
-}
-
 /* Of a key that was asked for as readable, with the answer `rv`. Destroys it. */
 static bool stays_hidden(const struct trying *trying, CK_RV rv, CK_OBJECT_HANDLE key)
 {
@@ -294,7 +286,7 @@ static bool extends_secrets(struct trying *trying, struct wrapped *sample)
 	CK_OBJECT_HANDLE back;
 	if (unwrap(trying, sample, (struct secret_wish){ CKK_GENERIC_SECRET, false, KEY_SIZE + 8 }, &back) != CKR_OK)
 		return false;
-	bool does = read_length(trying, back) > KEY_SIZE || wrap(trying, trying->module.traits.key_wrap, back).size > WRAPPED_SIZE;
+	bool does = module_read_length(&trying->module, trying->session, back) > KEY_SIZE || wrap(trying, trying->module.traits.key_wrap, back).size > WRAPPED_SIZE;
 	destroy(trying, back);
 	return does;
 }
@@ -340,9 +332,9 @@ static CK_ULONG measure_secret(struct trying *trying, CK_OBJECT_HANDLE key)
 	if (!trying->module.traits.hides_secrets)
 		return read_size(trying, key);
 	if (!trying->is_known)
-		return read_length(trying, key);
+		return module_read_length(&trying->module, trying->session, key);
 	struct wrapped again = wrap(trying, trying->module.traits.key_wrap, key);
-	return again.size ? known_key_unwrap(trying->wrapping_value, again.bytes, again.size, value) : read_length(trying, key);
+	return again.size ? known_key_unwrap(trying->wrapping_value, again.bytes, again.size, value) : module_read_length(&trying->module, trying->session, key);
 }
 
 static bool keeps_length(struct trying *trying)
