@@ -45,12 +45,12 @@ void physical_guard(struct physical *physical, bool is_sensitive, bool is_extrac
 	physical_flag(physical, CKA_EXTRACTABLE, is_extractable);
 }
 
-void physical_readable_secret(struct physical *physical, CK_KEY_TYPE type)
+void physical_secret(struct physical *physical, CK_KEY_TYPE type, bool is_sensitive)
 {
 	physical_number(physical, CKA_CLASS, CKO_SECRET_KEY);
 	physical_number(physical, CKA_KEY_TYPE, type);
 	physical_flag(physical, CKA_TOKEN, false);
-	physical_guard(physical, false, true);
+	physical_guard(physical, is_sensitive, true);
 }
 
 void physical_from(struct physical *physical, const Craton__Object *object, CK_ATTRIBUTE_TYPE type)

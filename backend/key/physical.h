@@ -21,8 +21,8 @@ void physical_number(struct physical *physical, CK_ATTRIBUTE_TYPE type, CK_ULONG
 void physical_bytes(struct physical *physical, CK_ATTRIBUTE_TYPE type, const void *value, size_t size);
 /* CKA_PRIVATE, and these two flags. */
 void physical_guard(struct physical *physical, bool is_sensitive, bool is_extractable);
-/* A session key whose value can be read. */
-void physical_readable_secret(struct physical *physical, CK_KEY_TYPE type);
+/* An extractable session key. Its value can be read unless it is sensitive. */
+void physical_secret(struct physical *physical, CK_KEY_TYPE type, bool is_sensitive);
 /* The object's value of `type`, if it has one, byte by byte. */
 void physical_from(struct physical *physical, const Craton__Object *object, CK_ATTRIBUTE_TYPE type);
 

@@ -38,7 +38,7 @@ static CK_RV create_readable(const struct module *module, CK_SESSION_HANDLE sess
 	struct secret *framed = value_frame(value);
 	if (!framed)
 		return CKR_HOST_MEMORY;
-	physical_readable_secret(&physical, CKK_GENERIC_SECRET);
+	physical_secret(&physical, CKK_GENERIC_SECRET, false);
 	physical_bytes(&physical, CKA_VALUE, framed->data, framed->size);
 	CK_RV rv = transfer_create_key(module, session, physical.list, physical.count, out);
 	secret_destroy(framed);
@@ -89,7 +89,7 @@ CK_RV unseal_bare(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 	CK_OBJECT_HANDLE key;
 	struct secret *framed = NULL;
 	struct physical physical = { .count = 0 };
-	physical_readable_secret(&physical, CKK_GENERIC_SECRET);
+	physical_secret(&physical, CKK_GENERIC_SECRET, false);
 	CK_RV rv = seal_unwrap(domain, session, sealed, &physical, &key);
 	if (rv != CKR_OK)
 		return decline_refused(rv);

@@ -116,7 +116,7 @@ static CK_RV make_guarded(struct domain *domain, struct making *making, const Cr
 static CK_RV make_twin(const struct making *making, CK_KEY_TYPE type, CK_OBJECT_HANDLE *out)
 {
 	struct physical physical = { .count = 0 };
-	physical_readable_secret(&physical, type);
+	physical_secret(&physical, type, false);
 	return make(making, &physical, out);
 }
 

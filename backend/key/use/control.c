@@ -17,21 +17,11 @@ struct control {
 	CK_RV wrong_mac_rv;
 };
 
-static void plan_key(struct physical *out, CK_KEY_TYPE type)
-{
-	physical_number(out, CKA_CLASS, CKO_SECRET_KEY);
-	physical_number(out, CKA_KEY_TYPE, type);
-	physical_flag(out, CKA_TOKEN, false);
-	physical_flag(out, CKA_PRIVATE, true);
-	physical_flag(out, CKA_SENSITIVE, true);
-	physical_flag(out, CKA_EXTRACTABLE, true);
-}
-
 static CK_RV add_key(struct control *control, CK_KEY_TYPE type, const CK_ATTRIBUTE_TYPE uses[2])
 {
 	CK_MECHANISM mechanism = { type == CKK_AES ? CKM_AES_KEY_GEN : CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
 	struct physical physical = { .count = 0 };
-	plan_key(&physical, type);
+	physical_secret(&physical, type, true);
 	physical_number(&physical, CKA_VALUE_LEN, SECRET_SIZE);
 	physical_flag(&physical, uses[0], true);
 	physical_flag(&physical, uses[1], true);
@@ -85,7 +75,7 @@ static CK_RV run_unwrap(struct control *control)
 		rv = control->module->p11->C_WrapKey(control->session, &mechanism, control->keys[0], control->keys[1], wrapped, &size);
 	if (rv != CKR_OK || size > sizeof wrapped)
 		return answer_ignore_refusal(rv);
-	plan_key(&physical, CKK_AES);
+	physical_secret(&physical, CKK_AES, true);
 	const struct unwrap_source from = { &mechanism, control->keys[0], { wrapped, size }, SECRET_SIZE };
 	rv = unwrap_key_as(control->module, control->session, &from, physical.list, physical.count, &control->keys[control->count]);
 	control->count += rv == CKR_OK;
