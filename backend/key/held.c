@@ -4,7 +4,6 @@
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
-#include "backend/key/transfer.h"
 #include "base/array.h"
 #include "wire/encoding/bytes.h"
 #include "wire/encoding/curve.h"
@@ -131,25 +130,6 @@ static CK_RV held_set_seal(struct domain *domain, struct bytes value, Craton__Ob
 	if (rv == CKR_OK)
 		rv = unseal_checked(domain, session, object, &key);
 	seal_session_return(domain, session, rv, &key, 1);
-	return rv;
-}
-
-/* PKCS#11 3.2 lets a token refuse a key that has only its seed or only its value, so it gets both where possible. */
-CK_RV held_set_load(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, const struct secret *value, struct physical *physical,
-                    CK_OBJECT_HANDLE *out)
-{
-	struct attribute_list list = object_list(object);
-	const struct parameter_set *set = parameter_set_of(&list);
-	struct secret *expanded = NULL;
-	bool is_seed = value->size == set->seed_size;
-	if (is_seed && expansion_compute_private(set, view_secret(value), &expanded) == CKR_HOST_MEMORY)
-		return CKR_HOST_MEMORY;
-	plan_parameter_set(physical, object);
-	physical_bytes(physical, is_seed ? CKA_SEED : CKA_VALUE, value->data, value->size);
-	if (expanded)
-		physical_bytes(physical, CKA_VALUE, expanded->data, expanded->size);
-	CK_RV rv = transfer_create_key(token_module(domain_token(domain)), session, physical->list, physical->count, out);
-	secret_destroy(expanded);
 	return rv;
 }
 

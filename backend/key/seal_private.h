@@ -65,7 +65,3 @@ CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session, const CK
 
 /* public_key.c: a public key as a session object, from the attributes of its object. */
 CK_RV load_public_key(const struct module *module, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE *out);
-
-/* held.c: creates a held key with a parameter set in the token from its sealed value and the other attributes in `physical`. */
-CK_RV held_set_load(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, const struct secret *value, struct physical *physical,
-                    CK_OBJECT_HANDLE *out);

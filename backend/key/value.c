@@ -1,6 +1,7 @@
 /* A value by itself: a generic secret under the open key, with its length before it, for a secret of no length is none, and not every
  * token gives back the length it was given (traits.keeps_length). */
 #include "backend/domain/domain_private.h"
+#include "backend/key/format/expansion.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/held.h"
 #include "backend/key/seal_private.h"
@@ -111,15 +112,27 @@ static void add_curve(struct physical *physical, const Craton__Object *object)
 		physical_bytes(physical, CKA_EC_PARAMS, oid.data, oid.size);
 }
 
+/* A held key with a parameter set may be sealed as its seed (held.c). PKCS#11 3.2 lets a token refuse a key that has only its seed or only its value, so it
+ * gets both where possible. */
 static CK_RV create_from_value(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, const struct secret *value,
                                struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	struct attribute_list list = object_list(object);
-	if (parameter_set_of(&list))
-		return held_set_load(domain, session, object, value, physical, out);
-	add_curve(physical, object);
-	physical_bytes(physical, CKA_VALUE, value->data, value->size);
-	return transfer_create_key(token_module(domain_token(domain)), session, physical->list, physical->count, out);
+	const struct parameter_set *set = parameter_set_of(&list);
+	struct secret *expanded = NULL;
+	bool is_seed = set && value->size == set->seed_size;
+	if (is_seed && expansion_compute_private(set, view_secret(value), &expanded) == CKR_HOST_MEMORY)
+		return CKR_HOST_MEMORY;
+	if (set)
+		plan_parameter_set(physical, object);
+	else
+		add_curve(physical, object);
+	physical_bytes(physical, is_seed ? CKA_SEED : CKA_VALUE, value->data, value->size);
+	if (expanded)
+		physical_bytes(physical, CKA_VALUE, expanded->data, expanded->size);
+	CK_RV rv = transfer_create_key(token_module(domain_token(domain)), session, physical->list, physical->count, out);
+	secret_destroy(expanded);
+	return rv;
 }
 
 CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical,
