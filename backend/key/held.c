@@ -117,22 +117,6 @@ static CK_RV generate_value(const struct parameter_set *set, struct secret *valu
 	return is_made && size == value->size && public_size == set->public_size ? CKR_OK : CKR_FUNCTION_NOT_SUPPORTED;
 }
 
-/* Sets object->sealed, and loads the key once: the survey has not tried every parameter set, nor every form of a key. Fails with the token's refusal.
- * An expanded key is longer than the secrets that some tokens unwrap, so it is sealed like a data object. */
-static CK_RV held_set_seal(struct domain *domain, struct bytes value, Craton__Object *object)
-{
-	CK_SESSION_HANDLE session;
-	CK_OBJECT_HANDLE key = 0;
-	CK_RV rv = token_borrow(domain_token(domain), &session);
-	if (rv != CKR_OK)
-		return rv;
-	rv = seal_data(domain, session, &value, object);
-	if (rv == CKR_OK)
-		rv = unseal_checked(domain, session, object, &key);
-	seal_session_return(domain, session, rv, &key, 1);
-	return rv;
-}
-
 /* ---- making and importing */
 
 /* A private value of these curves is any string of its length. OpenSSL copies it to compute the public half, and wipes the copy; its
@@ -168,14 +152,20 @@ static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Objec
 	return rv == CKR_OK ? learn_from_public(public_object, private_object) : rv;
 }
 
-static CK_RV seal_held(struct domain *domain, const struct bytes *value, Craton__Object *object)
+/* Sets object->sealed. A key with a parameter set is loaded once: the survey has not tried every set, nor every form of a key. Fails with the token's refusal.
+ * An expanded key is longer than the secrets that some tokens unwrap, so it is sealed like a data object. */
+static CK_RV seal_held(struct domain *domain, struct bytes value, Craton__Object *object)
 {
+	bool has_set = find_set(object) != NULL;
 	CK_SESSION_HANDLE session;
+	CK_OBJECT_HANDLE key = 0;
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = seal_value(domain, session, SEAL_VALUE, value, object);
-	token_return(domain_token(domain), session, rv);
+	rv = has_set ? seal_data(domain, session, &value, object) : seal_value(domain, session, SEAL_VALUE, &value, object);
+	if (rv == CKR_OK && has_set)
+		rv = unseal_checked(domain, session, object, &key);
+	seal_session_return(domain, session, rv, &key, 1);
 	return rv;
 }
 
@@ -187,7 +177,7 @@ static CK_RV generate_on_curve(struct domain *domain, const struct held_row *cur
 	if (rv == CKR_OK)
 		rv = describe(CKA_EC_POINT, (struct bytes){ point, 2 + curve->size }, public_object, private_object);
 	if (rv == CKR_OK)
-		rv = seal_held(domain, &(struct bytes){ private->data, private->size }, private_object);
+		rv = seal_held(domain, view_secret(private), private_object);
 	secret_destroy(private);
 	return rv;
 }
@@ -200,7 +190,7 @@ static CK_RV generate_of_set(struct domain *domain, const struct parameter_set *
 	if (rv == CKR_OK)
 		rv = describe(CKA_VALUE, (struct bytes){ public, set->public_size }, public_object, private_object);
 	if (rv == CKR_OK)
-		rv = held_set_seal(domain, view_secret(private), private_object);
+		rv = seal_held(domain, view_secret(private), private_object);
 	secret_destroy(private);
 	return rv;
 }
@@ -223,7 +213,7 @@ static CK_RV import_of_set(struct domain *domain, const struct parameter_set *se
 	if (part->value.len != (seed ? set->seed_size : set->private_size))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
 	CK_RV rv = mark(object, true);
-	return rv == CKR_OK ? held_set_seal(domain, attribute_bytes(part), object) : rv;
+	return rv == CKR_OK ? seal_held(domain, attribute_bytes(part), object) : rv;
 }
 
 CK_RV held_import(struct domain *domain, const struct attribute_list *secret, Craton__Object *object)
@@ -238,5 +228,5 @@ CK_RV held_import(struct domain *domain, const struct attribute_list *secret, Cr
 	if (!curve || value->value.len != curve->size)
 		return CKR_ATTRIBUTE_VALUE_INVALID;
 	CK_RV rv = mark(object, true);
-	return rv == CKR_OK ? seal_held(domain, &(struct bytes){ value->value.data, value->value.len }, object) : rv;
+	return rv == CKR_OK ? seal_held(domain, attribute_bytes(value), object) : rv;
 }
