@@ -125,13 +125,6 @@ CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *se
 	return is_kept ? import_key(domain, secret, KEEP_COPY, object) : seal_import(domain, secret, object);
 }
 
-/* The bytes of a secret key as they were sealed; a token may have left zeros behind them. */
-static void add_secret(const struct attribute_list *key, const struct secret *value, struct buf *out)
-{
-	uint64_t size = attribute_list_ulong(key, CKA_VALUE_LEN, value->size);
-	buf_add(out, value->data, size < value->size ? (size_t)size : value->size);
-}
-
 /* A number as it was sealed: a token drops the zeros before an EC key's private value. */
 static CK_RV add_number(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, const struct secret *value, struct buf *out)
 {
@@ -143,38 +136,27 @@ static CK_RV add_number(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type
 	return rv == CKR_OK || rv == CKR_HOST_MEMORY ? rv : CKR_DEVICE_ERROR;
 }
 
+/* Data and secret keys are bytes as they were sealed; a token may have left zeros behind those of a key. */
 static CK_RV add_value(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, const struct secret *value, struct buf *out)
 {
 	struct attribute_list list = object_list(object);
-	if (object_class(object) != CKO_SECRET_KEY)
+	CK_OBJECT_CLASS class = object_class(object);
+	if (class != CKO_SECRET_KEY && class != CKO_DATA)
 		return add_number(&list, type, value, out);
-	add_secret(&list, value, out);
+	uint64_t size = class == CKO_SECRET_KEY ? attribute_list_ulong(&list, CKA_VALUE_LEN, value->size) : value->size;
+	buf_add(out, value->data, size < value->size ? (size_t)size : value->size);
 	return CKR_OK;
 }
 
 static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
-                      CK_OBJECT_HANDLE *key, struct buf *out)
+                      CK_OBJECT_HANDLE *key, struct secret **out)
 {
 	const struct module *module = token_module(domain_token(domain));
-	struct secret *value = NULL;
 	CK_RV rv = unseal_checked(domain, session, object, key);
-	if (rv == CKR_OK)
-		rv = post_quantum_is_private_key(object) ? post_quantum_read_value(module, session, *key, object, type, &value)
-		                                         : transfer_read_value(module, session, *key, type, &value);
-	if (rv == CKR_OK)
-		rv = add_value(object, type, value, out);
-	secret_destroy(value);
-	return rv;
-}
-
-static CK_RV read_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct buf *out)
-{
-	struct secret *value = NULL;
-	CK_RV rv = unseal_data(domain, session, object->sealed, &value);
-	if (rv == CKR_OK)
-		buf_add(out, value->data, value->size);
-	secret_destroy(value);
-	return rv;
+	if (rv != CKR_OK)
+		return rv;
+	return post_quantum_is_private_key(object) ? post_quantum_read_value(module, session, *key, object, type, out)
+	                                           : transfer_read_value(module, session, *key, type, out);
 }
 
 CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRIBUTE_TYPE type, struct buf *out)
@@ -182,6 +164,7 @@ CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRI
 	struct token *token = domain_token(domain);
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE key = 0;
+	struct secret *value = NULL;
 	bool data = object_class(object) == CKO_DATA;
 	if (!data && (object_flag(object, CKA_SENSITIVE, true) || !object_flag(object, CKA_EXTRACTABLE, false)))
 		return CKR_ATTRIBUTE_SENSITIVE;
@@ -192,7 +175,10 @@ CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRI
 		return rv;
 	rv = seal_check_on(domain, session, object);
 	if (rv == CKR_OK)
-		rv = data ? read_data(domain, session, object, out) : read_key(domain, session, object, type, &key, out);
+		rv = data ? unseal_data(domain, session, object->sealed, &value) : read_key(domain, session, object, type, &key, &value);
+	if (rv == CKR_OK)
+		rv = add_value(object, type, value, out);
+	secret_destroy(value);
 	if (rv == CKR_OK && out->failed)
 		rv = CKR_HOST_MEMORY;
 	seal_session_return(domain, session, rv, &key, 1);
