@@ -295,12 +295,6 @@ static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session, cons
 	return rv;
 }
 
-static CK_RV find_key_opening(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct opening *out)
-{
-	bool prefers_pair = domain_has_pair(domain) && object_flag(object, CKA_DERIVE, false); /* RSA takes fifty times as long */
-	return find_opening(domain, session, object->sealed, object_number(object, CKA_VALUE_LEN, 0), prefers_pair, out);
-}
-
 /* The value has its length before it, so zeros that the token adds do no harm. */
 CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
                   struct physical *physical, CK_OBJECT_HANDLE *out)
@@ -326,25 +320,21 @@ static CK_RV cut_padded(const struct module *module, CK_SESSION_HANDLE session, 
 	return rv;
 }
 
-static CK_RV open_wrapped(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical, CK_OBJECT_HANDLE *out,
-                          bool *is_padded)
+static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical, CK_OBJECT_HANDLE *out,
+                         bool *is_padded)
 {
+	*is_padded = false;
+	if (object->sealed->kind == SEAL_VALUE)
+		return value_import(domain, session, object, physical, out);
 	const struct module *module = token_module(domain_token(domain));
+	bool prefers_pair = domain_has_pair(domain) && object_flag(object, CKA_DERIVE, false); /* RSA takes fifty times as long */
 	struct opening opening;
-	CK_RV rv = find_key_opening(domain, session, object, &opening);
+	CK_RV rv = find_opening(domain, session, object->sealed, object_number(object, CKA_VALUE_LEN, 0), prefers_pair, &opening);
 	if (rv == CKR_OK)
 		rv = unwrap_key_as(module, session, &opening.from, physical->list, physical->count, out);
 	if (rv != CKR_OK || !plan_may_be_padded(object) || opening.sealer.mechanism.mechanism != module->traits.key_wrap)
 		return rv;
 	return cut_padded(module, session, &opening.from, physical, out, is_padded);
-}
-
-static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, struct physical *physical, CK_OBJECT_HANDLE *out,
-                         bool *is_padded)
-{
-	*is_padded = false;
-	return object->sealed->kind == SEAL_VALUE ? value_import(domain, session, object, physical, out)
-	                                          : open_wrapped(domain, session, object, physical, out, is_padded);
 }
 
 CK_RV unseal_key(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object, CK_OBJECT_HANDLE *out)
