@@ -143,8 +143,12 @@ void key_cache_tidy(struct key_cache *cache)
 		background_run(domain_background(cache->domain), &timer, run_cleaning, &cache, sizeof(struct key_cache *));
 }
 
-bool key_cache_make_room(struct key_cache *cache)
+bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv)
 {
+	bool is_single = !token_traits(domain_token(cache->domain)).shares_objects;
+	bool is_full = rv == CKR_DEVICE_MEMORY || (rv == CKR_FUNCTION_FAILED && is_single);
+	if (!is_full)
+		return false;
 	new_keys_remove(domain_new_keys(cache->domain), NULL, NULL);
 	bool is_room = new_keys_clean(domain_new_keys(cache->domain));
 	pthread_mutex_lock(&cache->lock);
@@ -154,13 +158,6 @@ bool key_cache_make_room(struct key_cache *cache)
 	pthread_mutex_unlock(&cache->lock);
 	key_cache_clean(cache);
 	return is_room;
-}
-
-bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv)
-{
-	bool is_single = !token_traits(domain_token(cache->domain)).shares_objects;
-	bool is_full = rv == CKR_DEVICE_MEMORY || (rv == CKR_FUNCTION_FAILED && is_single);
-	return is_full && key_cache_make_room(cache);
 }
 
 /* ---- borrowing */
@@ -306,15 +303,21 @@ static struct entry *begin_loading_locked(struct key_cache *cache, uint64_t epoc
 	return entry;
 }
 
-static CK_RV load(struct key_cache *cache, uint64_t epoch, Craton__Object *object, const struct id *id, bool is_checked, struct loaded_key **out)
+static CK_RV load_object(struct key_cache *cache, uint64_t epoch, Craton__Object *object, bool is_checked, struct loaded_key **out)
 {
+	struct id id;
+	*out = NULL;
+	if (!id_from_bytes(&id, object->id.data, object->id.len)) {
+		craton__object__free_unpacked(object, NULL);
+		return CKR_ENCRYPTED_DATA_INVALID;
+	}
 	struct entry *begun = NULL;
 	CK_RV rv = CKR_OK;
 	pthread_mutex_lock(&cache->lock);
-	struct entry *entry = find_locked(cache, id);
+	struct entry *entry = find_locked(cache, &id);
 	if (entry)
 		rv = await_loading_locked(cache, entry);
-	else if (!(begun = entry = begin_loading_locked(cache, epoch, object, id)))
+	else if (!(begun = entry = begin_loading_locked(cache, epoch, object, &id)))
 		rv = CKR_HOST_MEMORY;
 	pthread_mutex_unlock(&cache->lock);
 	if (begun)
@@ -324,16 +327,6 @@ static CK_RV load(struct key_cache *cache, uint64_t epoch, Craton__Object *objec
 	if (rv == CKR_OK)
 		*out = &entry->key;
 	return rv;
-}
-
-static CK_RV load_object(struct key_cache *cache, uint64_t epoch, Craton__Object *object, bool is_checked, struct loaded_key **out)
-{
-	struct id id;
-	*out = NULL;
-	if (id_from_bytes(&id, object->id.data, object->id.len))
-		return load(cache, epoch, object, &id, is_checked, out);
-	craton__object__free_unpacked(object, NULL);
-	return CKR_ENCRYPTED_DATA_INVALID;
 }
 
 CK_RV key_cache_load(struct key_cache *cache, uint64_t epoch, Craton__Object *object, struct loaded_key **out)
@@ -351,8 +344,7 @@ static struct entry *entry_of_new_key(const struct token_key *key, const Craton_
 	Craton__Object *copy = object_copy(object);
 	struct entry *entry = copy ? entry_create(copy, id) : NULL;
 	if (!entry) {
-		if (copy)
-			craton__object__free_unpacked(copy, NULL);
+		craton__object__free_unpacked(copy, NULL);
 		return NULL;
 	}
 	entry->key.handle = key->handle;

@@ -28,10 +28,8 @@ CK_RV key_cache_load_checked(struct key_cache *cache, uint64_t epoch, Craton__Ob
  * (new_keys.h): it is loaded when it is used. */
 bool key_cache_add_new(struct key_cache *cache, const Craton__Object *object);
 uint64_t key_cache_epoch(struct key_cache *cache);
-/* The token is out of memory: destroys the new keys that wait for their first use, and evicts a quarter of the loaded ones. False if there are none
- * but borrowed keys. */
-bool key_cache_make_room(struct key_cache *cache);
-/* The same if `rv` may say that: tokens that have one session also call it CKR_FUNCTION_FAILED. False if it is another failure. */
+/* If `rv` may say that the token is out of memory, destroys the new keys that wait for their first use, and evicts a quarter of the loaded ones. Tokens that
+ * have one session also call it CKR_FUNCTION_FAILED. False if it is another failure, or there are none but borrowed keys. */
 bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv);
 void key_cache_return(struct key_cache *cache, struct loaded_key *key); /* accepts NULL */
 /* From here on the key can't be borrowed. A short lock and no token call, so it never waits for a token that hangs. */
