@@ -231,37 +231,30 @@ CK_RV parts_update(struct parts *parts, const struct bytes *data, struct buf *ou
 typedef CK_RV (*final_function)(CK_SESSION_HANDLE, CK_BYTE *, CK_ULONG *);
 
 /* operate_run has a place for data, Final none. */
-struct final_call {
-	final_function function;
-	CK_SESSION_HANDLE session;
-};
-
-static CK_RV finish(const struct final_call *call, size_t room, struct buf *out)
+static CK_RV finish(final_function function, CK_SESSION_HANDLE session, size_t room, struct buf *out)
 {
 	CK_ULONG size = room;
 	CK_BYTE *result = buf_extend(out, room);
 	if (!result)
 		return CKR_HOST_MEMORY;
-	CK_RV rv = call->function(call->session, result, &size);
+	CK_RV rv = function(session, result, &size);
 	if (rv == CKR_OK && size > room)
 		rv = CKR_DEVICE_ERROR;
 	operate_keep(out, result, room, rv == CKR_OK ? size : 0);
 	if (rv != CKR_BUFFER_TOO_SMALL || size <= room)
 		return rv;
-	return out->size_max - out->size < size ? CKR_DEVICE_MEMORY : finish(call, size, out);
+	return out->size_max - out->size < size ? CKR_DEVICE_MEMORY : finish(function, session, size, out);
 }
 
 static CK_RV final_on(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *signature, struct buf *out)
 {
 	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
-	struct final_call call = { p11->C_SignFinal, session };
-	if (parts->kind == CRATON__CRYPT_KIND__VERIFY)
-		return p11->C_VerifyFinal(session, (CK_BYTE *)(uintptr_t)signature->data, signature->size);
-	if (parts->kind == CRATON__CRYPT_KIND__ENCRYPT)
-		call.function = p11->C_EncryptFinal;
-	else if (parts->kind == CRATON__CRYPT_KIND__DECRYPT)
-		call.function = p11->C_DecryptFinal;
-	return finish(&call, operate_room(out, parts->kind == CRATON__CRYPT_KIND__SIGN ? PARAMETER_SET_SIGNATURE_SIZE_MAX : parts->owed), out);
+	switch (parts->kind) {
+	case CRATON__CRYPT_KIND__SIGN: return finish(p11->C_SignFinal, session, operate_room(out, PARAMETER_SET_SIGNATURE_SIZE_MAX), out);
+	case CRATON__CRYPT_KIND__VERIFY: return p11->C_VerifyFinal(session, (CK_BYTE *)(uintptr_t)signature->data, signature->size);
+	case CRATON__CRYPT_KIND__ENCRYPT: return finish(p11->C_EncryptFinal, session, operate_room(out, parts->owed), out);
+	default: return finish(p11->C_DecryptFinal, session, operate_room(out, parts->owed), out);
+	}
 }
 
 static CK_RV update_with_all(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data, struct buf *out)
