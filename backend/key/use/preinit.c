@@ -72,12 +72,6 @@ static void fill_place(struct preinit *preinit, const struct ready *ready)
 	pthread_mutex_unlock(&preinit->lock);
 }
 
-static void end_tickets(struct preinit *preinit, const uint64_t *tickets, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		token_give_up(preinit->token, tickets[i]);
-}
-
 /* The key cache's watcher: a loaded key is about to leave the token. */
 static void forget_key(void *context, uint64_t serial)
 {
@@ -89,16 +83,16 @@ static void forget_key(void *context, uint64_t serial)
 		if (preinit->ready[i].serial == serial)
 			ended[count++] = remove_locked(preinit, i);
 	pthread_mutex_unlock(&preinit->lock);
-	end_tickets(preinit, ended, count);
+	for (size_t i = 0; i < count; i++)
+		token_give_up(preinit->token, ended[i]);
 }
 
 /* ---- signing */
 
 static void note_signature(struct preinit_last *last, const struct loaded_key *key, CK_MECHANISM_TYPE mechanism)
 {
-	last->is_repeated = last->serial == key->serial && last->mechanism == mechanism;
-	last->is_due = last->is_repeated;
-	if (last->is_repeated)
+	last->is_due = last->serial == key->serial && last->mechanism == mechanism;
+	if (last->is_due)
 		return;
 	last->serial = key->serial;
 	last->mechanism = mechanism;
@@ -171,7 +165,8 @@ void preinit_next(struct preinit *preinit, struct preinit_last *last)
 	last->is_due = false;
 	if (!reserve_place(preinit, now_ms = clock_ms(), &ended))
 		return;
-	end_tickets(preinit, &ended, ended != 0);
+	if (ended)
+		token_give_up(preinit->token, ended);
 	struct loaded_key *key = key_cache_borrow(preinit->key_cache, &last->key);
 	uint64_t ticket = key && key->serial == last->serial ? prepare_signature(preinit, key, last->mechanism) : 0;
 	fill_place(preinit, &(struct ready){ last->serial, last->mechanism, ticket, now_ms });

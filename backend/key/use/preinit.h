@@ -15,8 +15,7 @@ struct preinit_last {
 	struct id key;
 	uint64_t serial;             /* of the loaded key; 0: none */
 	CK_MECHANISM_TYPE mechanism;
-	bool is_repeated;            /* the one before had the same key and mechanism */
-	bool is_due;                 /* preinit_next has something to do */
+	bool is_due;                 /* the one before had the same key and mechanism, and preinit_next has not run since */
 };
 
 /* Keeps at most a quarter of the pool's sessions prepared. Destroy it before the key cache. NULL without memory. */
