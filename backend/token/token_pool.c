@@ -11,7 +11,8 @@ void token_want_fresh_sessions(bool is_wanted)
 	wants_fresh_sessions = is_wanted;
 }
 
-void lease_enter_locked(struct lease *lease, enum token_work work)
+/* Its thread is in the token from here on. */
+static void lease_enter_locked(struct lease *lease, enum token_work work)
 {
 	struct token_borrower *borrower = share_get_borrower();
 	if (lease->state != LEASE_ASIDE)

@@ -77,8 +77,6 @@ struct token {
 	int64_t long_work_ms; /* when a long call was last seen at work (token_overdue) */
 };
 
-/* Its thread is in the token from here on. */
-void lease_enter_locked(struct lease *lease, enum token_work work);
 /* The pool has its least size, and no lease beyond that is in use. */
 void pool_reset_locked(struct token *token);
 

@@ -9,27 +9,6 @@
 
 #define VALUE_SIZE_MAX (5u << 20)
 
-CK_RV read_attribute(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type,
-                     struct buf *out)
-{
-	size_t before = out->size;
-	CK_ATTRIBUTE attribute = { type, NULL, 0 };
-	CK_RV rv = p11->C_GetAttributeValue(session, key, &attribute, 1);
-	if (rv != CKR_OK)
-		return rv;
-	if (attribute.ulValueLen > VALUE_SIZE_MAX)
-		return CKR_ATTRIBUTE_VALUE_INVALID;
-	if (attribute.ulValueLen == 0)
-		return CKR_OK;
-	if (!(attribute.pValue = buf_extend(out, attribute.ulValueLen)))
-		return CKR_HOST_MEMORY;
-	rv = p11->C_GetAttributeValue(session, key, &attribute, 1);
-	size_t read = rv == CKR_OK && attribute.ulValueLen <= out->size - before ? attribute.ulValueLen : 0;
-	secret_wipe(out->data + before + read, out->size - before - read);
-	out->size = before + read;
-	return rv;
-}
-
 /* A key in the token. */
 struct learning {
 	CK_FUNCTION_LIST *p11;
@@ -88,12 +67,32 @@ static CK_RV take_value(struct fact fact, const struct bytes *value, struct attr
 	return said && fact.type == CKA_CHECK_VALUE ? compare_check(said, value) : take_fact(fact.need, fact.type, value, list);
 }
 
+/* Into an empty `out`, which stays empty if the token does not tell. */
+static CK_RV read_attribute(const struct learning *learning, CK_ATTRIBUTE_TYPE type, struct buf *out)
+{
+	CK_ATTRIBUTE attribute = { type, NULL, 0 };
+	CK_RV rv = learning->p11->C_GetAttributeValue(learning->session, learning->key, &attribute, 1);
+	if (rv != CKR_OK)
+		return rv;
+	if (attribute.ulValueLen > VALUE_SIZE_MAX)
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	if (attribute.ulValueLen == 0)
+		return CKR_OK;
+	if (!(attribute.pValue = buf_extend(out, attribute.ulValueLen)))
+		return CKR_HOST_MEMORY;
+	rv = learning->p11->C_GetAttributeValue(learning->session, learning->key, &attribute, 1);
+	size_t read = rv == CKR_OK && attribute.ulValueLen <= out->size ? attribute.ulValueLen : 0;
+	secret_wipe(out->data + read, out->size - read);
+	out->size = read;
+	return rv;
+}
+
 /* A value that the call for all of them did not give: one that is longer, or that the token does not have. */
 static CK_RV read_fact(const struct learning *learning, struct fact fact, struct attribute_list *list)
 {
 	struct buf value;
 	buf_init(&value, VALUE_SIZE_MAX);
-	CK_RV rv = read_attribute(learning->p11, learning->session, learning->key, fact.type, &value);
+	CK_RV rv = read_attribute(learning, fact.type, &value);
 	if (rv == CKR_OK || (fact.need == PART_OPTIONAL && rv != CKR_HOST_MEMORY))
 		rv = take_value(fact, &(struct bytes){ value.data, value.size }, list);
 	buf_finish(&value);

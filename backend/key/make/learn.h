@@ -3,9 +3,6 @@
 #include "backend/key/physical.h"
 #include "backend/token/unwrap.h"
 
-/* Bytes of one attribute, added to `out`, which is as it was if the token does not tell. */
-CK_RV read_attribute(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type,
-                     struct buf *out);
 /* By the standard's tables for the object's class and key type, with one call to the token. Never a value that is secret. Attributes
  * that the object has stay, except an RSA key's public exponent. A check value that the owner gave is compared: CKR_ATTRIBUTE_VALUE_INVALID. */
 CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key, Craton__Object *object);
