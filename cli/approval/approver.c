@@ -2,6 +2,7 @@
 #include "cli/approval/approval.h"
 #include "cli/print.h"
 #include "status/render.h"
+#include "wire/transport/identity.h"
 #include "wire/transport/peer_certificate.h"
 #include <inttypes.h>
 #include <string.h>
