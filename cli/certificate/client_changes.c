@@ -147,25 +147,26 @@ static enum err grant_slot(struct admin *admin, const Craton__SlotInfo *slot, co
 	return edit_access(admin, slot, entry, false, complaint);
 }
 
-/* Keeps the last failure in `result` and `complaint`, and prints the one before it. */
-static void add_result(enum err err, const struct complaint *cause, enum err *result, struct complaint *complaint)
+/* Keeps the last failure in `result` and `complaint`, and prints the one before it. A wait for approvals becomes ERR_NOT_YET. */
+static void add_result(const struct admin *admin, enum err err, const struct complaint *cause, enum err *result, struct complaint *complaint)
 {
 	if (err != ERR_OK && *result != ERR_OK)
 		command_failed(complaint);
 	if (err != ERR_OK)
-		*result = complain(complaint, err, "%s", cause->text);
+		*result = complain(complaint, err == ERR_REFUSED && admin->codes.waiting_act ? ERR_NOT_YET : err, "%s", cause->text);
 }
 
-/* A refused step may be waiting for approvals, so the later steps that can need them are requested too: one round of votes is then enough. The record
+/* After a step that waits for approvals, the later steps that can need them are requested too: one round of votes is then enough. The record
  * comes last, because a certificate whose files are never written must not look like the client's newest. */
 static enum err change_cluster(struct issuance *issuance, const struct slot_choice *choice, const char *identity, struct complaint *complaint)
 {
+	struct admin *admin = &issuance->admin;
 	struct complaint cause;
 	enum err result = ERR_OK;
-	for (size_t i = 0; i < choice->count && (result == ERR_OK || result == ERR_REFUSED); i++)
-		add_result(grant_slot(&issuance->admin, choice->granted[i], identity, choice->rights, &cause), &cause, &result, complaint);
-	if (result == ERR_OK || (result == ERR_REFUSED && issue_is_name_revoked(issuance)))
-		add_result(issue_record(issuance, &cause), &cause, &result, complaint);
+	for (size_t i = 0; i < choice->count && (result == ERR_OK || result == ERR_NOT_YET); i++)
+		add_result(admin, grant_slot(admin, choice->granted[i], identity, choice->rights, &cause), &cause, &result, complaint);
+	if (result == ERR_OK || (result == ERR_NOT_YET && issue_is_name_revoked(issuance)))
+		add_result(admin, issue_record(issuance, &cause), &cause, &result, complaint);
 	return result;
 }
 

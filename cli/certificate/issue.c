@@ -298,7 +298,7 @@ enum err issue_record(struct issuance *issuance, struct complaint *complaint)
 {
 	const struct options *options = issuance->options;
 	enum err err = records_add(&issuance->admin, sk_X509_value(issuance->chain, 0), complaint);
-	if (err != ERR_REFUSED || !issuance->key || options->key || options->certificate || !issue_is_name_revoked(issuance))
+	if (err != ERR_REFUSED || !issuance->admin.codes.waiting_act || !issuance->key || options->key || options->certificate)
 		return err;
 	enum err kept = output_make_folder(&issuance->output, complaint);
 	if (kept == ERR_OK)

@@ -38,7 +38,7 @@ enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *c
 enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot, struct complaint *complaint);
 /* Whether the identity was ever revoked; with approvals on, its record then needs them. Only after issue_connect has succeeded. */
 bool issue_is_name_revoked(const struct issuance *issuance);
-/* Records the certificate in the cluster. Only after issue_connect has succeeded. If that is refused under a revoked name, a new key is kept in a hidden
+/* Records the certificate in the cluster. Only after issue_connect has succeeded. If that waits for approvals, a new key is kept in a hidden
  * file beside the output: an approval holds for one key, so the repeated command must bring the same. */
 enum err issue_record(struct issuance *issuance, struct complaint *complaint);
 /* Writes the output, and removes that hidden file. */
