@@ -100,6 +100,7 @@ system_tests = {
   'addresses': { 'waits': 20 },
   'application': { 'env': plain_env },
   'approver-keys': {},
+  'approvals-disasters': { 'waits': 10 },
   'audit-trail': {},
   'audit-trail, through failures': { 'run': ['audit-trail', '--all'], 'in': ['integration'], 'waits': 30 },
   'authority-key': {},
@@ -217,6 +218,9 @@ system_tests += { 'upgrade from 0.3.0': { 'run': ['upgrade', '0.3.0'], 'in': ['u
 system_tests += { 'going back to 0.3.0': { 'run': ['going-back', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
 system_tests += { 'revocation beside 0.3.0': { 'run': ['revocation-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 10 } }
 system_tests += { 'master keys beside 0.3.0': { 'run': ['master-keys-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
+foreach release : ['0.1.0', '0.2.0', '0.3.0']
+  system_tests += { 'approvals beside ' + release: { 'run': ['approvals-release', release], 'in': ['upgrade', 'integration'], 'waits': 20 } }
+endforeach
 system_soak_runs += { 'upgrade from 0.3.0, at full load': ['upgrade', '0.3.0'], 'going back to 0.3.0, at full load': ['going-back', '0.3.0'] }
 foreach release : ['0.1.0', '0.2.0']
   system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'in': ['upgrade', 'integration'], 'waits': 30 } }
