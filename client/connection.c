@@ -82,7 +82,8 @@ enum err admin_exchange(struct admin_connection *connection, const Craton__Reque
 	enum err err = call(connection->channel, &sent, patience_ms, DEADLINE_NEVER, &reply);
 	if (err != ERR_OK)
 		return complain_of_silence(connection->member, err, complaint);
-	connection->codes = (struct reply_codes){ reply->fault, reply->rv, reply->index, reply->may_be_stale, is_unknown_request(reply), reply->waiting_act };
+	uint32_t waiting_act = reply->body_case == CRATON__REPLY__BODY_WAITING_ACT ? reply->waiting_act->id : 0;
+	connection->codes = (struct reply_codes){ reply->fault, reply->rv, reply->index, reply->may_be_stale, is_unknown_request(reply), waiting_act };
 	err = check_codes(connection->member->name, &connection->codes, reply->complaint, complaint);
 	if (err == ERR_OK && !request_matches_reply(request, reply))
 		err = complain(complaint, ERR_MALFORMED, "the node's reply does not match the request; compare the versions of craton and cratond");

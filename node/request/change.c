@@ -37,7 +37,7 @@ struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id,
 static void explain_approval(struct context *context, const struct request_record *record)
 {
 	if (record->outcome == OUTCOME_WAITS) {
-		context->reply->waiting_act = record->slot;
+		context->waiting_act = record->slot;
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "act %u waits for approval: have approvers run `craton approve %u`, then repeat this command",
 		             record->slot, record->slot);
 	} else if (record->outcome == OUTCOME_TOO_MANY_ACTS) {

@@ -59,6 +59,7 @@ struct context {
 	struct ticket ticket;    /* valid unless asker.role is ROLE_NONE */
 	struct mechanism_row mechanism; /* the request's; set by a handler that has one */
 	struct token_failure failure;
+	uint32_t waiting_act;    /* not 0: the request waits for the approval of this act */
 	bool has_proposed;       /* the audit trail's chain of changes has this request's outcome */
 };
 

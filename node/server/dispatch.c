@@ -140,6 +140,15 @@ int64_t dispatch_patience_ms(const struct node *node, const Craton__Request *req
 	return ms - ms / 10;
 }
 
+/* Takes the place of a body that the handler has begun. */
+static void name_waiting_act(Craton__Reply *reply, uint32_t act)
+{
+	if (reply->body_case != CRATON__REPLY__BODY__NOT_SET)
+		protobuf_c_message_free_unpacked((ProtobufCMessage *)reply->done, NULL);
+	if (REPLY_BODY(reply, WAITING_ACT, waiting_act))
+		reply->waiting_act->id = act;
+}
+
 /* The index is read last: whatever the answer shows was applied at or before it. */
 Craton__Reply *dispatch_request(struct node *node, struct client *client, const Craton__Request *request)
 {
@@ -160,6 +169,8 @@ Craton__Reply *dispatch_request(struct node *node, struct client *client, const 
 	count_begin_request(client);
 	run_handler(&context);
 	count_end_request(&context);
+	if (context.waiting_act && reply->fault == CRATON__FAULT__FAULT_REFUSED)
+		name_waiting_act(reply, context.waiting_act);
 	if (reply->fault == CRATON__FAULT__FAULT_MALFORMED)
 		credentials_refused(&context, reply->complaint);
 	if (reply->fault != CRATON__FAULT__FAULT_NONE && !reply->may_differ)

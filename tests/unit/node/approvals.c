@@ -18,7 +18,7 @@ static Craton__Fault send_request(struct talk *sender, Craton__Request *request)
 	Craton__Reply *reply = talk_ask(sender, request);
 	Craton__Fault fault = reply->fault;
 	CHECK_EQUAL(reply->rv, CKR_OK);
-	waiting_act = reply->waiting_act;
+	waiting_act = reply->body_case == CRATON__REPLY__BODY_WAITING_ACT ? reply->waiting_act->id : 0;
 	CHECK_EQUAL(strstr(reply->complaint, "craton approve ") != NULL, waiting_act != 0);
 	reply_free(reply);
 	return fault;
