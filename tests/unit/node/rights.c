@@ -157,11 +157,11 @@ static void free_objects(void)
 struct request_case {
 	Craton__Request__BodyCase request;
 	CK_RV use, sign; /* with all rights it succeeds */
-	enum object object, other;
-	bool is_stored;  /* the new object */
 	CK_MECHANISM_TYPE mechanism;
-	unsigned number; /* the kind of operation, the attribute, or the role */
 	size_t size;     /* of the data */
+	enum object object, other;
+	unsigned number; /* the kind of operation, the attribute, or the role */
+	bool is_stored;  /* the new object */
 };
 
 #define OK CKR_OK
