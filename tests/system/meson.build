@@ -181,6 +181,7 @@ system_tests = {
   'key-objects': { 'in': ['integration'] },
   'new-authority': { 'in': ['integration'], 'waits': 30 },
   'join-repeated': { 'in': ['integration'], 'waits': 30 },
+  'exports-approved': { 'in': ['integration'] },
   'setup-cases': { 'in': ['integration', 'manual'], 'waits': 30 },
 }
 
