@@ -73,6 +73,7 @@ static struct path locate_spool(void)
 
 static void begin_test(void)
 {
+	fake_with_barrier(NULL, NULL); /* a failed case may have left one */
 	house_renew(&house);
 	begin();
 	talk_begin(&bob, &house, 0);
