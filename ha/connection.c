@@ -38,12 +38,6 @@ static struct member_connection **list_end(struct member_connection **list)
 	return list;
 }
 
-static void connection_close(struct member_connection *connection)
-{
-	channel_close(connection->channel);
-	free(connection);
-}
-
 /* Those on which nothing has come since then. */
 static struct member_connection *remove_older(struct pool *pool, int64_t heard_ms)
 {
@@ -61,7 +55,8 @@ static void close_list(struct member_connection *connection)
 {
 	while (connection) {
 		struct member_connection *next = connection->next;
-		connection_close(connection);
+		channel_close(connection->channel);
+		free(connection);
 		connection = next;
 	}
 }
@@ -197,45 +192,6 @@ static enum err pool_add_channel(struct pool *pool, struct member_connection *co
 	connection->channel = channel;
 	pthread_mutex_unlock(&pool->lock);
 	return is_interrupted ? ERR_CLOSED : ERR_OK;
-}
-
-static void pool_close_free(struct pool *pool, int64_t heard_before_ms)
-{
-	struct member_connection *owing = NULL;
-	pthread_mutex_lock(&pool->lock);
-	struct member_connection *free = remove_older(pool, heard_before_ms);
-	if (heard_before_ms == INT64_MAX) {
-		owing = pool->owing;
-		pool->owing = NULL;
-		pool->owing_count = 0;
-	}
-	pthread_mutex_unlock(&pool->lock);
-	close_list(free);
-	close_list(owing);
-}
-
-static void pool_retire(struct pool *pool)
-{
-	pthread_mutex_lock(&pool->lock);
-	pool->is_retired = true;
-	pthread_mutex_unlock(&pool->lock);
-	pool_close_free(pool, INT64_MAX);
-}
-
-static void pool_interrupt(struct pool *pool)
-{
-	pthread_mutex_lock(&pool->lock);
-	pool->is_interrupted = true;
-	for (struct member_connection *connection = pool->busy; connection; connection = connection->next)
-		if (connection->channel)
-			channel_interrupt(connection->channel);
-	pthread_mutex_unlock(&pool->lock);
-}
-
-static void pool_finish(struct pool *pool)
-{
-	pool_close_free(pool, INT64_MAX);
-	pthread_mutex_destroy(&pool->lock);
 }
 
 static struct node_member *node_of_member(struct member *member)
@@ -467,7 +423,18 @@ static void node_release(struct member *member, struct member_connection *connec
 
 static void node_close_free(struct member *member, int64_t heard_before_ms)
 {
-	pool_close_free(&node_of_member(member)->pool, heard_before_ms);
+	struct pool *pool = &node_of_member(member)->pool;
+	struct member_connection *owing = NULL;
+	pthread_mutex_lock(&pool->lock);
+	struct member_connection *free = remove_older(pool, heard_before_ms);
+	if (heard_before_ms == INT64_MAX) {
+		owing = pool->owing;
+		pool->owing = NULL;
+		pool->owing_count = 0;
+	}
+	pthread_mutex_unlock(&pool->lock);
+	close_list(free);
+	close_list(owing);
 }
 
 static bool node_learn_address(struct member *member, const struct address *address)
@@ -477,20 +444,30 @@ static bool node_learn_address(struct member *member, const struct address *addr
 
 static void node_retire(struct member *member)
 {
-	pool_retire(&node_of_member(member)->pool);
+	struct pool *pool = &node_of_member(member)->pool;
+	pthread_mutex_lock(&pool->lock);
+	pool->is_retired = true;
+	pthread_mutex_unlock(&pool->lock);
+	node_close_free(member, INT64_MAX);
 }
 
 static void node_interrupt(struct member *member)
 {
 	struct node_member *node = node_of_member(member);
-	pool_interrupt(&node->pool);
+	pthread_mutex_lock(&node->pool.lock);
+	node->pool.is_interrupted = true;
+	for (struct member_connection *connection = node->pool.busy; connection; connection = connection->next)
+		if (connection->channel)
+			channel_interrupt(connection->channel);
+	pthread_mutex_unlock(&node->pool.lock);
 	endpoints_interrupt(&node->endpoints);
 }
 
 static void node_destroy(struct member *member)
 {
 	struct node_member *node = node_of_member(member);
-	pool_finish(&node->pool);
+	node_close_free(member, INT64_MAX);
+	pthread_mutex_destroy(&node->pool.lock);
 	endpoints_finish(&node->endpoints);
 	free((char *)(uintptr_t)member->name);
 	free(node);
