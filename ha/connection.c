@@ -355,7 +355,6 @@ static enum err node_send(struct member *member, struct member_connection **at, 
 		if (err == ERR_OK) {
 			*state = now_ms - connection->heard_ms < IDLE_MS ? CONNECTION_FRESH : CONNECTION_IDLE;
 			connection->stage = STAGE_SENT;
-			connection->sent_ms = now_ms;
 			connection->is_just_sent = true;
 			*at = connection;
 		}

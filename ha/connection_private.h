@@ -20,7 +20,6 @@ struct member_connection {
 	uint64_t era;              /* of the node's state, once it has greeted */
 	uint64_t tls_generation;   /* when it was begun */
 	int64_t heard_ms;          /* when something came last */
-	int64_t sent_ms;           /* when the last request went out */
 	deadline_ms deadline;      /* until it must be ready */
 	struct member_connection *next, **place; /* in one of the pool's lists */
 };
