@@ -12,44 +12,30 @@
 #define SIGN CRATON__CRYPT_KIND__SIGN
 #define VERIFY CRATON__CRYPT_KIND__VERIFY
 
-/* Adds a part of the plain text to the second operation. */
-typedef CK_RV update_function(struct session *session, struct bytes plain);
-
-static CK_RV update_digest(struct session *session, struct bytes plain)
-{
-	return digest_add(&session->operations->digest, plain);
-}
-
-static CK_RV update_signature(struct session *session, struct bytes plain)
-{
-	return operation_add_part(session, operation_find(session, SIGN), plain);
-}
-
-static CK_RV update_verification(struct session *session, struct bytes plain)
-{
-	return operation_add_part(session, operation_find(session, VERIFY), plain);
-}
+/* The operation that gets the plain text. A signature is made beside an encryption, and verified beside a decryption. */
+enum second_operation { SECOND_DIGEST, SECOND_SIGNATURE };
 
 /* CKR_OPERATION_NOT_INITIALIZED if either operation is not active, or what operation_enter returns for a missing login. */
-static CK_RV enter_operations(struct session *session, Craton__CryptKind cipher, update_function *update, bool is_length_query)
+static CK_RV enter_operations(struct session *session, Craton__CryptKind cipher, enum second_operation second, bool is_length_query)
 {
 	struct operation *ignored;
-	bool has_digest = update == update_digest;
-	Craton__CryptKind kind = update == update_signature ? SIGN : VERIFY;
+	bool has_digest = second == SECOND_DIGEST;
+	Craton__CryptKind kind = cipher == ENCRYPT ? SIGN : VERIFY;
 	if (!operation_find(session, cipher) || !(has_digest ? session->operations->digest.context != NULL : operation_find(session, kind) != NULL))
 		return CKR_OPERATION_NOT_INITIALIZED;
 	CK_RV rv = operation_enter(session, cipher, is_length_query, &ignored);
 	return rv == CKR_OK && !has_digest ? operation_enter(session, kind, is_length_query, &ignored) : rv;
 }
 
-static CK_RV update_second(struct session *session, Craton__CryptKind cipher, update_function *update, struct bytes plain)
+static CK_RV update_second(struct session *session, Craton__CryptKind cipher, enum second_operation second, struct bytes plain)
 {
-	CK_RV rv = update(session, plain);
+	CK_RV rv = second == SECOND_DIGEST ? digest_add(&session->operations->digest, plain)
+	                                   : operation_add_part(session, operation_find(session, cipher == ENCRYPT ? SIGN : VERIFY), plain);
 	return rv == CKR_OK ? CKR_OK : operation_end_with(operation_find(session, cipher), rv);
 }
 
 /* The output buffer may overlap the input, so the second operation gets a copy of the plain text. */
-static CK_RV encrypt_part(struct session *session, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size, update_function *update)
+static CK_RV encrypt_part(struct session *session, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size, enum second_operation second)
 {
 	void *plain = out && part.size ? malloc(part.size) : NULL;
 	if (out && part.size && !plain)
@@ -58,49 +44,49 @@ static CK_RV encrypt_part(struct session *session, struct bytes part, CK_BYTE_PT
 		memcpy(plain, part.data, part.size);
 	CK_RV rv = cipher_update(session, ENCRYPT, part, out, size);
 	if (rv == CKR_OK && out)
-		rv = update_second(session, ENCRYPT, update, (struct bytes){ plain, part.size });
+		rv = update_second(session, ENCRYPT, second, (struct bytes){ plain, part.size });
 	if (plain)
 		secret_wipe(plain, part.size);
 	free(plain);
 	return rv;
 }
 
-static CK_RV decrypt_part(struct session *session, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size, update_function *update)
+static CK_RV decrypt_part(struct session *session, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size, enum second_operation second)
 {
 	CK_RV rv = cipher_update(session, DECRYPT, part, out, size);
-	return rv == CKR_OK && out ? update_second(session, DECRYPT, update, (struct bytes){ out, *size }) : rv;
+	return rv == CKR_OK && out ? update_second(session, DECRYPT, second, (struct bytes){ out, *size }) : rv;
 }
 
-static CK_RV run_dual(CK_SESSION_HANDLE handle, Craton__CryptKind cipher, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size, update_function *update)
+static CK_RV run_dual(CK_SESSION_HANDLE handle, Craton__CryptKind cipher, struct bytes part, CK_BYTE_PTR out, CK_ULONG_PTR size, enum second_operation second)
 {
 	struct session *session;
 	CK_RV rv = session_enter(handle, &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = enter_operations(session, cipher, update, !out);
+	rv = enter_operations(session, cipher, second, !out);
 	if (rv == CKR_OK && (!size || check_bytes(part.data, part.size) != CKR_OK))
 		rv = CKR_ARGUMENTS_BAD;
 	if (rv == CKR_OK)
-		rv = (cipher == ENCRYPT ? encrypt_part : decrypt_part)(session, part, out, size, update);
+		rv = (cipher == ENCRYPT ? encrypt_part : decrypt_part)(session, part, out, size, second);
 	return session_leave(session, rv);
 }
 
 CK_RV C_DigestEncryptUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
-	return run_dual(handle, ENCRYPT, (struct bytes){ part, part_size }, out, size, update_digest);
+	return run_dual(handle, ENCRYPT, (struct bytes){ part, part_size }, out, size, SECOND_DIGEST);
 }
 
 CK_RV C_DecryptDigestUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
-	return run_dual(handle, DECRYPT, (struct bytes){ part, part_size }, out, size, update_digest);
+	return run_dual(handle, DECRYPT, (struct bytes){ part, part_size }, out, size, SECOND_DIGEST);
 }
 
 CK_RV C_SignEncryptUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
-	return run_dual(handle, ENCRYPT, (struct bytes){ part, part_size }, out, size, update_signature);
+	return run_dual(handle, ENCRYPT, (struct bytes){ part, part_size }, out, size, SECOND_SIGNATURE);
 }
 
 CK_RV C_DecryptVerifyUpdate(CK_SESSION_HANDLE handle, CK_BYTE_PTR part, CK_ULONG part_size, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
-	return run_dual(handle, DECRYPT, (struct bytes){ part, part_size }, out, size, update_verification);
+	return run_dual(handle, DECRYPT, (struct bytes){ part, part_size }, out, size, SECOND_SIGNATURE);
 }
