@@ -50,12 +50,6 @@ static CK_RV copy_hash(const EVP_MD_CTX *from, EVP_MD_CTX **to)
 	return CKR_HOST_MEMORY;
 }
 
-static CK_RV copy_digest(const struct digest *from, struct digest *to)
-{
-	*to = *from;
-	return copy_hash(from->context, &to->context);
-}
-
 /* Leaves out operation->iv, which points to the application's memory and is not part of the state. */
 static CK_RV copy_operation(struct session *session, const struct operation *from, struct operation *to)
 {
@@ -75,6 +69,20 @@ static CK_RV copy_operation(struct session *session, const struct operation *fro
 		rv = operation_keep_signature(to, (struct bytes){ from->signature, from->signature_size });
 	if (rv != CKR_OK)
 		operation_end(to);
+	return rv;
+}
+
+/* `to` has no operations yet, and is to be ended after an error too. */
+static CK_RV copy_operations(struct session *session, const struct operation crypt[KINDS], const struct digest *digest, struct saved_operations *to)
+{
+	to->digest = *digest;
+	CK_RV rv = copy_hash(digest->context, &to->digest.context);
+	for (size_t i = 0; rv == CKR_OK && i < KINDS; i++) {
+		if (!crypt[i].is_active)
+			continue;
+		to->size += crypt[i].parts.kept.size;
+		rv = copy_operation(session, &crypt[i], &to->crypt[i]);
+	}
 	return rv;
 }
 
@@ -113,13 +121,7 @@ static CK_RV create_saved(struct session *session, struct saved_operations **out
 		return CKR_HOST_MEMORY;
 	saved->references = 1;
 	saved->id = id_random();
-	CK_RV rv = copy_digest(&operations->digest, &saved->digest);
-	for (size_t i = 0; rv == CKR_OK && i < KINDS; i++) {
-		if (!operations->crypt[i].is_active)
-			continue;
-		saved->size += operations->crypt[i].parts.kept.size;
-		rv = copy_operation(session, &operations->crypt[i], &saved->crypt[i]);
-	}
+	CK_RV rv = copy_operations(session, operations->crypt, &operations->digest, saved);
 	if (rv == CKR_OK)
 		*out = saved;
 	else
@@ -222,17 +224,6 @@ static struct operation *find_active(struct saved_operations *saved, Craton__Cry
 	return saved->crypt[other].is_active ? &saved->crypt[other] : NULL;
 }
 
-/* Copies the state, because it may be restored again. */
-static CK_RV copy_saved(struct session *session, const struct saved_operations *saved, struct saved_operations *copy)
-{
-	*copy = (struct saved_operations){ .size = saved->size };
-	CK_RV rv = copy_digest(&saved->digest, &copy->digest);
-	for (size_t i = 0; rv == CKR_OK && i < KINDS; i++)
-		if (saved->crypt[i].is_active)
-			rv = copy_operation(session, &saved->crypt[i], &copy->crypt[i]);
-	return rv;
-}
-
 /* Ends all operations of the session and replaces them by the copy. */
 static void replace_operations(struct session *session, const struct saved_operations *copy)
 {
@@ -245,11 +236,12 @@ static void replace_operations(struct session *session, const struct saved_opera
 	operations->digest = copy->digest;
 }
 
+/* Copies the state, because it may be restored again. */
 static CK_RV restore_saved(struct session *session, const struct saved_operations *saved, CK_OBJECT_HANDLE encryption_key,
                            CK_OBJECT_HANDLE authentication_key)
 {
-	struct saved_operations copy;
-	CK_RV rv = copy_saved(session, saved, &copy);
+	struct saved_operations copy = { .size = 0 };
+	CK_RV rv = copy_operations(session, saved->crypt, &saved->digest, &copy);
 	if (rv == CKR_OK)
 		rv = take_key(session, find_active(&copy, CRATON__CRYPT_KIND__ENCRYPT, CRATON__CRYPT_KIND__DECRYPT), encryption_key);
 	if (rv == CKR_OK)
