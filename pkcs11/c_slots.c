@@ -128,15 +128,11 @@ static void fill_token_info(struct library *library, const Craton__SlotInfo *slo
 CK_RV C_GetTokenInfo(CK_SLOT_ID slot, CK_TOKEN_INFO_PTR info)
 {
 	struct library *library;
-	struct request request = REQUEST_INIT;
-	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
 	Craton__Reply *reply;
 	CK_RV rv = slot_enter(slot, info, &library);
 	if (rv != CKR_OK)
 		return rv;
-	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
-	request.message.slot_info = &body;
-	rv = request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, &reply);
+	rv = request_slot_info(library, false, false, &reply);
 	if (rv == CKR_OK)
 		fill_token_info(library, reply->slot_info, info);
 	reply_free(reply);
@@ -212,13 +208,8 @@ static bool take_event(struct library *library, CK_SLOT_ID *slot)
 /* The loss of a member shows only when a request is sent to it. */
 static void probe_member(struct library *library)
 {
-	struct request request = REQUEST_INIT;
-	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
 	Craton__Reply *reply;
-	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
-	request.message.slot_info = &body;
-	request.is_look = true;
-	request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, &reply);
+	request_slot_info(library, false, true, &reply);
 	reply_free(reply);
 }
 

@@ -9,17 +9,6 @@ static void raise_barrier_index(struct library *library, uint64_t index)
 		;
 }
 
-static CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look, Craton__Reply **reply)
-{
-	struct request request = REQUEST_INIT;
-	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
-	body.is_barrier = is_barrier;
-	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
-	request.message.slot_info = &body;
-	request.is_look = is_look;
-	return request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, reply);
-}
-
 /* SlotInfo needs neither the token nor a login, and nodes of every release know it. */
 static CK_RV vendor_synchronize(CK_SESSION_HANDLE handle, CK_BBOOL waits)
 {

@@ -188,6 +188,17 @@ CK_RV request_send(struct library *library, struct request *request, Craton__Rep
 	return take_result(library, request, err, wanted, has_member, reply);
 }
 
+CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look, Craton__Reply **reply)
+{
+	struct request request = REQUEST_INIT;
+	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
+	body.is_barrier = is_barrier;
+	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
+	request.message.slot_info = &body;
+	request.is_look = is_look;
+	return request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, reply);
+}
+
 /* ---- the slot's id, where craton.conf gives only its label */
 
 static void report_label_error(const struct client_config *config, const char *wrong)

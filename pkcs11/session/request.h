@@ -62,6 +62,8 @@ CK_RV library_slot(struct library *library, bool is_look, CK_SLOT_ID *slot);
  * the caller's (reply_free). On any other return code *reply is NULL. Sets multipart.is_lost if a multi-part operation failed only because
  * its member was lost, so that the caller can restart it on another member. If members reject the ticket and there is no newer one, the login ends. */
 CK_RV request_send(struct library *library, struct request *request, Craton__Reply__BodyCase wanted, Craton__Reply **reply);
+/* The same for SlotInfo. `is_barrier` and `is_look` are explained in ha/request.h. */
+CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look, Craton__Reply **reply);
 
 /* Return codes for failures that retries on other members could not hide from the application. One table maps errors and faults to CK_RV
  * (docs/functions.md describes it). A CK_RV of the token itself is passed on unchanged. */
