@@ -3,7 +3,6 @@
  * used (operations.h). */
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/c_vendor.h"
-#include "pkcs11/session/gate.h"
 #include "pkcs11/session/text.h"
 #include "pkcs11/session/request.h"
 
@@ -226,18 +225,11 @@ CK_RV C_InitToken(CK_SLOT_ID slot, CK_UTF8CHAR_PTR pin, CK_ULONG size, CK_UTF8CH
 {
 	struct library *library;
 	char text[LABEL_SIZE + 1];
-	CK_SLOT_ID own_slot;
-	CK_RV rv = gate_enter(&library);
+	CK_RV rv = slot_enter(slot, label, &library);
 	if (rv != CKR_OK)
 		return rv;
-	rv = library_slot(library, false, &own_slot);
-	if (rv == CKR_OK)
-		rv = slot != own_slot ? CKR_SLOT_ID_INVALID : !pin || !label ? CKR_ARGUMENTS_BAD :
-		     size > PIN_SIZE_LIMIT ? CKR_PIN_INCORRECT : CKR_OK;
-	if (rv == CKR_OK) {
-		text_trim(label, LABEL_SIZE, text);
-		rv = init_token(library, pin_bytes(pin, size), text);
-	}
-	gate_leave();
-	return rv_for_slot(rv);
+	if (!pin || size > PIN_SIZE_LIMIT)
+		return slot_leave(pin ? CKR_PIN_INCORRECT : CKR_ARGUMENTS_BAD);
+	text_trim(label, LABEL_SIZE, text);
+	return slot_leave(init_token(library, pin_bytes(pin, size), text));
 }

@@ -25,29 +25,6 @@ CK_RV C_GetSlotList(CK_BBOOL token_present, CK_SLOT_ID_PTR slots, CK_ULONG_PTR c
 	return rv;
 }
 
-/* Enters the gate and checks the slot's id and the output pointer. After CKR_OK the call has to end with slot_leave. */
-static CK_RV slot_enter(CK_SLOT_ID slot, const void *out, struct library **library)
-{
-	CK_SLOT_ID own_slot;
-	CK_RV rv = gate_enter(library);
-	if (rv != CKR_OK)
-		return rv;
-	rv = library_slot(*library, false, &own_slot);
-	if (rv == CKR_OK && slot != own_slot)
-		rv = CKR_SLOT_ID_INVALID;
-	else if (rv == CKR_OK && !out)
-		rv = CKR_ARGUMENTS_BAD;
-	if (rv != CKR_OK)
-		gate_leave();
-	return rv_for_slot(rv);
-}
-
-static CK_RV slot_leave(CK_RV rv)
-{
-	gate_leave();
-	return rv_for_slot(rv);
-}
-
 /* CKF_HW_SLOT depends on the cluster's tokens, and is requested once. While no member replies, the slot is present without it. */
 static CK_FLAGS get_slot_flags(struct library *library)
 {

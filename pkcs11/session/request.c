@@ -1,7 +1,7 @@
 #include "pkcs11/session/request.h"
 #include "base/array.h"
 #include "pkcs11/session/failure.h"
-#include "pkcs11/session/library.h"
+#include "pkcs11/session/gate.h"
 #include "base/secret.h"
 #include "wire/encoding/bytes.h"
 #include "wire/transport/call.h"
@@ -257,6 +257,28 @@ CK_RV library_slot(struct library *library, bool is_look, CK_SLOT_ID *slot)
 	}
 	pthread_mutex_unlock(&library->slot_lock);
 	return rv;
+}
+
+CK_RV slot_enter(CK_SLOT_ID slot, const void *out, struct library **library)
+{
+	CK_SLOT_ID own_slot;
+	CK_RV rv = gate_enter(library);
+	if (rv != CKR_OK)
+		return rv;
+	rv = library_slot(*library, false, &own_slot);
+	if (rv == CKR_OK && slot != own_slot)
+		rv = CKR_SLOT_ID_INVALID;
+	else if (rv == CKR_OK && !out)
+		rv = CKR_ARGUMENTS_BAD;
+	if (rv != CKR_OK)
+		gate_leave();
+	return rv_for_slot(rv);
+}
+
+CK_RV slot_leave(CK_RV rv)
+{
+	gate_leave();
+	return rv_for_slot(rv);
 }
 
 /* ---- errors and faults as CK_RV */

@@ -57,6 +57,9 @@ void mechanism_free(Craton__Mechanism *mechanism);
 /* The slot's id. If craton.conf gives only the slot's label, the id is requested from a member on first use; `is_look` as in struct request.
  * CKR_SLOT_ID_INVALID: no slot that this client may use has the label, or several have it. Other errors are those of request_send. */
 CK_RV library_slot(struct library *library, bool is_look, CK_SLOT_ID *slot);
+/* Enters the gate and checks the slot's id, and that `out` is not NULL. After CKR_OK the call has to end with slot_leave. */
+CK_RV slot_enter(CK_SLOT_ID slot, const void *out, struct library **library);
+CK_RV slot_leave(CK_RV rv);
 
 /* Sends a request to the cluster with the ticket of the logged-in user, and waits for the reply. CKR_OK: *reply has the `wanted` body and is
  * the caller's (reply_free). On any other return code *reply is NULL. Sets multipart.is_lost if a multi-part operation failed only because
