@@ -11,33 +11,17 @@
 #define ENCRYPT CRATON__CRYPT_KIND__ENCRYPT
 #define DECRYPT CRATON__CRYPT_KIND__DECRYPT
 
-/* The arguments that come with every message. */
-struct message_arguments {
-	struct message_parameter parameter;
-	struct bytes aad;
-};
-
-static CK_RV read_arguments(const struct message_process *message, const void *parameter, CK_ULONG size, struct bytes aad,
-                            struct message_arguments *out)
-{
-	if (check_bytes(aad.data, aad.size) != CKR_OK)
-		return CKR_ARGUMENTS_BAD;
-	out->aad = aad;
-	return message_parameter_read(message->type, parameter, size, &out->parameter);
-}
-
 /* Generates the IV if the parameter says so. `data_size` is SIZE_MAX for a message in parts. */
-static CK_RV start_message(struct session *session, struct message_process *message, const struct message_arguments *arguments,
+static CK_RV start_message(struct session *session, struct message_process *message, const struct message_parameter *parameter, struct bytes aad,
                            size_t data_size)
 {
 	Craton__Mechanism *mechanism = NULL;
-	size_t declared_size = arguments->parameter.data_size;
+	size_t declared_size = parameter->data_size;
 	if (declared_size != SIZE_MAX && data_size != SIZE_MAX && declared_size != data_size)
 		return CKR_MECHANISM_PARAM_INVALID;
-	CK_RV rv = message->kind == ENCRYPT ? message_make_iv(session, message, &arguments->parameter) : CKR_OK;
+	CK_RV rv = message->kind == ENCRYPT ? message_make_iv(session, message, parameter) : CKR_OK;
 	if (rv == CKR_OK)
-		rv = message_mechanism(message, &arguments->parameter, arguments->aad, data_size == SIZE_MAX ? declared_size : data_size,
-		                       &mechanism);
+		rv = message_mechanism(message, parameter, aad, data_size == SIZE_MAX ? declared_size : data_size, &mechanism);
 	return rv == CKR_OK ? message_start(session, message, mechanism) : rv;
 }
 
@@ -112,31 +96,33 @@ static CK_RV crypt_whole_message(struct session *session, Craton__CryptKind kind
                                  struct bytes aad, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
 	struct message_process *message;
-	struct message_arguments arguments;
+	struct message_parameter parsed;
 	CK_RV rv = message_enter(session, kind, false, !out, &message);
 	if (rv != CKR_OK)
 		return rv;
-	if (!size || check_bytes(data.data, data.size) != CKR_OK)
+	if (!size || check_bytes(data.data, data.size) != CKR_OK || check_bytes(aad.data, aad.size) != CKR_OK)
 		return CKR_ARGUMENTS_BAD;
-	rv = read_arguments(message, parameter, parameter_size, aad, &arguments);
+	rv = message_parameter_read(message->type, parameter, parameter_size, &parsed);
 	if (rv != CKR_OK || report_output_size(data.size, out, size, &rv))
 		return rv;
-	rv = start_message(session, message, &arguments, data.size);
+	rv = start_message(session, message, &parsed, aad, data.size);
 	if (rv == CKR_OK)
-		rv = crypt_message(session, message, &arguments.parameter, data, out);
+		rv = crypt_message(session, message, &parsed, data, out);
 	return message_end_current(message, rv);
 }
 
 static CK_RV begin_message(struct session *session, Craton__CryptKind kind, const void *parameter, CK_ULONG size, struct bytes aad)
 {
 	struct message_process *message;
-	struct message_arguments arguments;
+	struct message_parameter parsed;
 	CK_RV rv = message_find(session, kind, false, &message);
 	if (rv != CKR_OK)
 		return rv;
-	rv = read_arguments(message, parameter, size, aad, &arguments);
+	rv = check_bytes(aad.data, aad.size);
 	if (rv == CKR_OK)
-		rv = start_message(session, message, &arguments, SIZE_MAX);
+		rv = message_parameter_read(message->type, parameter, size, &parsed);
+	if (rv == CKR_OK)
+		rv = start_message(session, message, &parsed, aad, SIZE_MAX);
 	if (rv != CKR_OK)
 		return message_end_current(message, rv);
 	message->is_in_parts = true;
