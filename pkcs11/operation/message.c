@@ -18,20 +18,18 @@ void message_destroy(struct message_process *message)
 	free(message);
 }
 
+static bool is_cipher(const struct message_process *message)
+{
+	return message->kind == CRATON__CRYPT_KIND__ENCRYPT || message->kind == CRATON__CRYPT_KIND__DECRYPT;
+}
+
 /* For ciphers, IV and tag come with each message. Signing and verifying use one parameter for all messages. */
 static CK_RV take_mechanism(struct message_process *message, const CK_MECHANISM *mechanism, bool takes_bytes)
 {
-	bool is_cipher = message->kind == CRATON__CRYPT_KIND__ENCRYPT || message->kind == CRATON__CRYPT_KIND__DECRYPT;
-	if (!is_cipher)
+	if (!is_cipher(message))
 		return mechanism_to_wire(mechanism, takes_bytes, &message->mechanism);
 	struct message_parameter ignored;
 	return mechanism->ulParameterLen ? message_parameter_read(message->type, mechanism->pParameter, mechanism->ulParameterLen, &ignored) : CKR_OK;
-}
-
-static CK_RV check_kind(const struct message_process *message)
-{
-	bool is_cipher = message->kind == CRATON__CRYPT_KIND__ENCRYPT || message->kind == CRATON__CRYPT_KIND__DECRYPT;
-	return is_cipher && !mechanism_is_for_messages(message->type) ? CKR_MECHANISM_INVALID : CKR_OK;
 }
 
 /* Checks key and mechanism with a temporary operation: every message becomes an operation with both of them. */
@@ -48,13 +46,12 @@ static CK_RV check_fitness(struct session *session, const struct message_process
 static CK_RV fill_message(struct session *session, struct message_process *message, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
 	struct offered offered;
-	CK_RV rv = check_kind(message);
-	if (rv == CKR_OK)
-		rv = operation_find_key(session, message->kind, message->type, key, &offered, &message->key);
+	if (is_cipher(message) && !mechanism_is_for_messages(message->type))
+		return CKR_MECHANISM_INVALID;
+	CK_RV rv = operation_find_key(session, message->kind, message->type, key, &offered, &message->key);
 	if (rv != CKR_OK)
 		return rv;
 	message->login = login_ends(&session->library->login);
-	message->needs_pin_each_time = message->key->brief->needs_pin;
 	rv = take_mechanism(message, mechanism, offered.takes_bytes);
 	return rv == CKR_OK && message->mechanism ? check_fitness(session, message) : rv;
 }
@@ -101,7 +98,7 @@ CK_RV message_find(struct session *session, Craton__CryptKind kind, bool in_part
 bool message_needs_pin(const struct message_process *message)
 {
 	const struct operation *operation = &message->operation;
-	return operation->is_active ? operation->needs_pin : message->needs_pin_each_time && !message->pin;
+	return operation->is_active ? operation->needs_pin : message->key->brief->needs_pin && !message->pin;
 }
 
 CK_RV message_store_pin(struct message_process *message, const void *pin, size_t size)
