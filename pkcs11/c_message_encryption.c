@@ -173,16 +173,12 @@ static CK_RV crypt_next_part(struct session *session, Craton__CryptKind kind, co
 
 CK_RV C_MessageEncryptInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, message_init(session, ENCRYPT, mechanism, key)) : rv;
+	return message_init(handle, ENCRYPT, mechanism, key);
 }
 
 CK_RV C_MessageDecryptInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, message_init(session, DECRYPT, mechanism, key)) : rv;
+	return message_init(handle, DECRYPT, mechanism, key);
 }
 
 CK_RV C_EncryptMessage(CK_SESSION_HANDLE handle, CK_VOID_PTR parameter, CK_ULONG parameter_size, CK_BYTE_PTR aad, CK_ULONG aad_size,
@@ -249,14 +245,10 @@ CK_RV C_DecryptMessageNext(CK_SESSION_HANDLE handle, CK_VOID_PTR parameter, CK_U
 
 CK_RV C_MessageEncryptFinal(CK_SESSION_HANDLE handle)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, message_final(session, ENCRYPT)) : rv;
+	return message_final(handle, ENCRYPT);
 }
 
 CK_RV C_MessageDecryptFinal(CK_SESSION_HANDLE handle)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, message_final(session, DECRYPT)) : rv;
+	return message_final(handle, DECRYPT);
 }

@@ -101,16 +101,12 @@ static CK_RV verify_next_part(struct session *session, CK_ULONG parameter_size, 
 
 CK_RV C_MessageSignInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, message_init(session, SIGN, mechanism, key)) : rv;
+	return message_init(handle, SIGN, mechanism, key);
 }
 
 CK_RV C_MessageVerifyInit(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism, CK_OBJECT_HANDLE key)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, message_init(session, VERIFY, mechanism, key)) : rv;
+	return message_init(handle, VERIFY, mechanism, key);
 }
 
 CK_RV C_SignMessage(CK_SESSION_HANDLE handle, CK_VOID_PTR parameter, CK_ULONG parameter_size, CK_BYTE_PTR data, CK_ULONG data_size,
@@ -175,14 +171,10 @@ CK_RV C_VerifyMessageNext(CK_SESSION_HANDLE handle, CK_VOID_PTR parameter, CK_UL
 
 CK_RV C_MessageSignFinal(CK_SESSION_HANDLE handle)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, message_final(session, SIGN)) : rv;
+	return message_final(handle, SIGN);
 }
 
 CK_RV C_MessageVerifyFinal(CK_SESSION_HANDLE handle)
 {
-	struct session *session;
-	CK_RV rv = session_enter(handle, &session);
-	return rv == CKR_OK ? session_leave(session, message_final(session, VERIFY)) : rv;
+	return message_final(handle, VERIFY);
 }

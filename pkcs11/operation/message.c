@@ -56,7 +56,7 @@ static CK_RV fill_message(struct session *session, struct message_process *messa
 	return rv == CKR_OK && message->mechanism ? check_fitness(session, message) : rv;
 }
 
-CK_RV message_init(struct session *session, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+static CK_RV begin_process(struct session *session, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
 	bool is_active = session->operations->messages[kind] != NULL;
 	if (!mechanism) {
@@ -77,6 +77,13 @@ CK_RV message_init(struct session *session, Craton__CryptKind kind, const CK_MEC
 	else
 		message_destroy(message);
 	return rv;
+}
+
+CK_RV message_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	return rv == CKR_OK ? session_leave(session, begin_process(session, kind, mechanism, key)) : rv;
 }
 
 void message_end(struct session *session, Craton__CryptKind kind)
@@ -130,13 +137,17 @@ CK_RV message_enter(struct session *session, Craton__CryptKind kind, bool in_par
 	return rv == CKR_OK ? CKR_OK : message_end_current(*message, rv);
 }
 
-CK_RV message_final(struct session *session, Craton__CryptKind kind)
+CK_RV message_final(CK_SESSION_HANDLE handle, Craton__CryptKind kind)
 {
+	struct session *session;
 	struct message_process *message;
-	CK_RV rv = message_find(session, kind, false, &message);
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	rv = message_find(session, kind, false, &message);
 	if (rv == CKR_OK)
 		message_end(session, kind);
-	return rv;
+	return session_leave(session, rv);
 }
 
 CK_RV message_start(struct session *session, struct message_process *message, Craton__Mechanism *mechanism)

@@ -25,10 +25,10 @@ struct message_process {
 };
 
 /* Starts a process. `mechanism` NULL: ends the current process, also in the middle of a message. CKR_ARGUMENTS_BAD, CKR_OPERATION_ACTIVE, and the
- * errors of operation_begin. */
-CK_RV message_init(struct session *session, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key);
+ * errors of operation_init. Like that and message_final, it is a whole call. */
+CK_RV message_init(CK_SESSION_HANDLE handle, Craton__CryptKind kind, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key);
 /* Ends the process. CKR_OPERATION_NOT_INITIALIZED; CKR_OPERATION_ACTIVE in the middle of a message. */
-CK_RV message_final(struct session *session, Craton__CryptKind kind);
+CK_RV message_final(CK_SESSION_HANDLE handle, Craton__CryptKind kind);
 /* Ends the process, also in the middle of a message. Does nothing if there is none. */
 void message_end(struct session *session, Craton__CryptKind kind);
 void message_destroy(struct message_process *message); /* accepts NULL */
