@@ -18,13 +18,6 @@ struct locking {
 	void *mutex;
 };
 
-/* "If … some, but not all, of the supplied function pointers … are non-NULL_PTR, then C_Initialize should return
- * CKR_ARGUMENTS_BAD." */
-static CK_RV locking_check_arguments(const CK_C_INITIALIZE_ARGS *arguments, int given)
-{
-	return (given == 0 || given == 4) && !arguments->pReserved ? CKR_OK : CKR_ARGUMENTS_BAD;
-}
-
 /* CKR_ARGUMENTS_BAD: only some of the functions are supplied, or pReserved is set. Other errors are those of CreateMutex. `arguments` may be NULL.
  * "4. If the flag isn't set, and … supplied: the library must use the application-supplied functions"; with the flag it may use
  * either; with neither flag nor functions the application uses the library from one thread only. */
@@ -34,10 +27,12 @@ static CK_RV locking_open(struct locking *locking, const CK_C_INITIALIZE_ARGS *a
 	if (!arguments)
 		return CKR_OK;
 	int given = !!arguments->CreateMutex + !!arguments->DestroyMutex + !!arguments->LockMutex + !!arguments->UnlockMutex;
-	CK_RV rv = locking_check_arguments(arguments, given);
-	if (rv != CKR_OK || !given || arguments->flags & CKF_OS_LOCKING_OK)
-		return rv;
-	rv = arguments->CreateMutex(&locking->mutex);
+	/* "If … some, but not all, of the supplied function pointers … are non-NULL_PTR, then C_Initialize should return CKR_ARGUMENTS_BAD." */
+	if ((given != 0 && given != 4) || arguments->pReserved)
+		return CKR_ARGUMENTS_BAD;
+	if (!given || arguments->flags & CKF_OS_LOCKING_OK)
+		return CKR_OK;
+	CK_RV rv = arguments->CreateMutex(&locking->mutex);
 	if (rv != CKR_OK)
 		return rv;
 	locking->destroy = arguments->DestroyMutex;
@@ -109,13 +104,10 @@ static struct call_gate *gate_get_current(void)
 /* The gate of this process, created on first use. It is never freed: a process keeps the same gate until it ends. */
 static struct call_gate *gate_get_or_create(void)
 {
-	struct call_gate *gate = gate_get_current();
-	if (gate)
-		return gate;
 	struct call_gate *before = atomic_load(&newest);
 	if (before && before->process == process_id_get())
 		return before;
-	gate = gate_create(before);
+	struct call_gate *gate = gate_create(before);
 	if (!gate || atomic_compare_exchange_strong(&newest, &before, gate))
 		return gate;
 	free(gate); /* another thread was first */
@@ -179,7 +171,7 @@ static bool has_calls(struct call_gate *gate)
 	return atomic_load(&gate->calls) >= GATE_CALL;
 }
 
-/* Running calls return soon, because library_stop has ended their waits. The time is limited because the exiting thread may itself be in a call
+/* Running calls return soon, because group_stop has ended their waits. The time is limited because the exiting thread may itself be in a call
  * (in a mutex function of the application), or hold a lock that a running call waits for. */
 static void wait_for_calls(struct call_gate *gate)
 {
@@ -204,7 +196,7 @@ static void shut_gate_at_exit(void)
 	atomic_fetch_or(&gate->calls, GATE_SHUT);
 	pthread_mutex_unlock(&gate->lock);
 	if (library)
-		library_stop(library);
+		group_stop(library->group);
 	wait_for_calls(gate);
 }
 
@@ -291,7 +283,7 @@ CK_RV gate_close(void)
 	pthread_mutex_unlock(&gate->lock);
 	if (!library)
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
-	library_stop(library);
+	group_stop(library->group);
 	pthread_mutex_lock(&gate->lock);
 	while (has_calls(gate))
 		pthread_cond_wait(&gate->left, &gate->lock);

@@ -33,11 +33,6 @@ enum err library_create(const struct operation_functions *functions, bool may_st
 	return ERR_OK;
 }
 
-void library_stop(struct library *library)
-{
-	group_stop(library->group);
-}
-
 void library_destroy(struct library *library)
 {
 	if (!library)

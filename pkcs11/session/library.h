@@ -48,6 +48,4 @@ struct library {
 
 /* Reads craton.conf and creates the library's state. Uses no network and starts no thread. */
 enum err library_create(const struct operation_functions *functions, bool may_start_threads, struct library **out, struct complaint *complaint);
-/* Ends every wait and the recovery thread, so that running calls return soon. */
-void library_stop(struct library *library);
 void library_destroy(struct library *library); /* no call may be running; accepts NULL */
