@@ -89,15 +89,8 @@ static CK_RV request_first_page(struct session *session, struct search *search)
 
 static CK_RV find_session_objects(struct session *session, struct search *search);
 
-/* Finds session objects in the library and token objects on a member. CKA_TOKEN in the template may exclude either. */
-static CK_RV start_search(struct session *session, struct search *search)
-{
-	bool wants_token = attribute_list_bool(&search->wanted, CKA_TOKEN, true);
-	CK_RV rv = find_session_objects(session, search);
-	return rv == CKR_OK && wants_token ? request_first_page(session, search) : rv;
-}
-
-/* Takes `wanted` over, also on error. */
+/* Finds session objects in the library and token objects on a member. CKA_TOKEN in the template may exclude either.
+ * Takes `wanted` over, also on error. */
 static CK_RV search_begin(struct session *session, struct attribute_list *wanted, struct search **out)
 {
 	struct search *search = calloc(1, sizeof *search);
@@ -106,7 +99,9 @@ static CK_RV search_begin(struct session *session, struct attribute_list *wanted
 		return CKR_HOST_MEMORY;
 	}
 	search->wanted = *wanted;
-	CK_RV rv = start_search(session, search);
+	CK_RV rv = find_session_objects(session, search);
+	if (rv == CKR_OK && attribute_list_bool(&search->wanted, CKA_TOKEN, true))
+		rv = request_first_page(session, search);
 	if (rv == CKR_OK)
 		*out = search;
 	else
@@ -177,8 +172,7 @@ static CK_RV compare_sealed(struct session *session, struct object *object, cons
 {
 	uint64_t types[ATTRIBUTES_MAX];
 	Craton__Reply *reply;
-	bool is_number = attribute_list_ulong(&object->attributes, CKA_CLASS, CLASS_ANY) == CKO_PRIVATE_KEY &&
-	                 key_type_of(&object->attributes)->layout != KEY_LAYOUT_PARAMETER_SET;
+	bool is_number = object->brief->class == CKO_PRIVATE_KEY && key_type_of(&object->attributes)->layout != KEY_LAYOUT_PARAMETER_SET;
 	for (size_t i = 0; i < sealed->count; i++)
 		types[i] = sealed->items[i]->type;
 	CK_RV rv = session_read_attributes(session, object, types, sealed->count, &reply);
