@@ -108,20 +108,14 @@ CK_RV session_open(struct library *library, bool is_writable, CK_SESSION_HANDLE 
 	return rv;
 }
 
-static struct session *remove_session_locked(struct library *library, CK_SESSION_HANDLE handle)
-{
-	struct session *session = table_take(&library->sessions, handle);
-	if (session)
-		library->sessions_read_only -= !session->is_writable;
-	return session;
-}
-
 /* PKCS#11: "If the application has no more sessions open with the token … the login state returns to public". */
 CK_RV session_close(struct library *library, CK_SESSION_HANDLE handle)
 {
 	end_sessions_after_total_loss(library);
 	pthread_mutex_lock(&library->sessions_lock);
-	struct session *session = remove_session_locked(library, handle);
+	struct session *session = table_take(&library->sessions, handle);
+	if (session)
+		library->sessions_read_only -= !session->is_writable;
 	if (session && library->sessions.count == 0)
 		library_logout(library);
 	pthread_mutex_unlock(&library->sessions_lock);
