@@ -7,6 +7,18 @@
 #include <openssl/evp.h>
 #include <string.h>
 
+/* A new digest context. NULL if memory is short or OpenSSL lacks the algorithm. */
+static EVP_MD_CTX *digest_begin(const struct hash_facts *facts)
+{
+	const EVP_MD *algorithm = digest_algorithm(facts->name);
+	EVP_MD_CTX *context = algorithm ? EVP_MD_CTX_new() : NULL;
+	if (context && EVP_DigestInit_ex(context, algorithm, NULL) != 1) {
+		EVP_MD_CTX_free(context);
+		context = NULL;
+	}
+	return context;
+}
+
 CK_RV digest_end(struct digest *digest, CK_RV rv)
 {
 	EVP_MD_CTX_free(digest->context);
@@ -95,17 +107,6 @@ CK_RV digest_key(struct session *session, CK_OBJECT_HANDLE handle)
 	CK_RV rv = key ? digest_value(session, digest, key) : CKR_KEY_HANDLE_INVALID;
 	object_release(key);
 	return rv;
-}
-
-EVP_MD_CTX *digest_begin(const struct hash_facts *facts)
-{
-	const EVP_MD *algorithm = digest_algorithm(facts->name);
-	EVP_MD_CTX *context = algorithm ? EVP_MD_CTX_new() : NULL;
-	if (context && EVP_DigestInit_ex(context, algorithm, NULL) != 1) {
-		EVP_MD_CTX_free(context);
-		context = NULL;
-	}
-	return context;
 }
 
 CK_RV prehash_add(struct prehash *prehash, const struct mechanism_facts *facts, struct bytes part)

@@ -32,8 +32,6 @@ CK_RV digest_key(struct session *session, CK_OBJECT_HANDLE handle);
 struct prehash {
 	EVP_MD_CTX *context; /* NULL: no data added yet */
 };
-/* A new digest context. NULL if memory is short or OpenSSL lacks the algorithm. */
-EVP_MD_CTX *digest_begin(const struct hash_facts *facts);
 
 CK_RV prehash_add(struct prehash *prehash, const struct mechanism_facts *facts, struct bytes part);
 /* Writes the input of the mechanism facts->raw: the digest, preceded by DigestInfo if the mechanism requires it. */
