@@ -188,7 +188,7 @@ CK_RV sample_restrict(struct domain *domain, Craton__KeySample *sample)
 
 /* ---- opening */
 
-/* *used: how the use ended, after CKR_OK. */
+/* *used: how the use ended, after CKR_OK. Without `result` the key is not used. */
 static CK_RV open_and_use(struct domain *domain, const struct capabilities *capabilities, const Craton__Object *object, struct buf *result, CK_RV *used)
 {
 	CK_SESSION_HANDLE session;
@@ -197,7 +197,7 @@ static CK_RV open_and_use(struct domain *domain, const struct capabilities *capa
 	if (rv != CKR_OK)
 		return rv;
 	rv = unseal_key(domain, session, object, &key);
-	*used = rv == CKR_OK ? sample_use_key(&(struct sample_use){ domain, capabilities, session, object, key }, result) : rv;
+	*used = rv == CKR_OK && result ? sample_use_key(&(struct sample_use){ domain, capabilities, session, object, key }, result) : rv;
 	seal_session_return(domain, session, *used, &key, 1);
 	return rv;
 }
@@ -238,14 +238,8 @@ CK_RV sample_open(struct domain *domain, const struct capabilities *capabilities
 
 CK_RV sample_unseal(struct domain *domain, const Craton__Object *object)
 {
-	CK_SESSION_HANDLE session;
-	CK_OBJECT_HANDLE key = 0;
-	CK_RV rv = token_borrow(domain_token(domain), &session);
-	if (rv != CKR_OK)
-		return rv;
-	rv = unseal_key(domain, session, object, &key);
-	seal_session_return(domain, session, rv, &key, 1);
-	return rv;
+	CK_RV used;
+	return open_and_use(domain, NULL, object, NULL, &used);
 }
 
 /* ---- models */
