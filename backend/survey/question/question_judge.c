@@ -17,11 +17,6 @@ static const char *name_hash(CK_MECHANISM_TYPE hash)
 	return hash_facts(hash) ? hash_facts(hash)->name : "";
 }
 
-static size_t measure_modulus(const struct fixed_key *key)
-{
-	return key_modulus_size(&key->shared_parts);
-}
-
 /* ---- signatures */
 
 /* The block that RSA signs (RFC 8017, 9.2), or raw RSA's input with its leading zeros. */
@@ -46,7 +41,7 @@ static enum verdict check_rsa_block(const struct question_input *input, const st
 	struct blob wanted, found = { .size = sizeof found.data };
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key->pair, NULL);
 	enum verdict verdict = VERDICT_NONE;
-	if (context && input->row.type != CKM_RSA_9796 && pad_block(input, data, measure_modulus(key), &wanted) &&
+	if (context && input->row.type != CKM_RSA_9796 && pad_block(input, data, key_modulus_size(&key->shared_parts), &wanted) &&
 	    EVP_PKEY_verify_recover_init(context) == 1 && EVP_PKEY_CTX_set_rsa_padding(context, RSA_NO_PADDING) == 1)
 		verdict = verdict_of(signature->size == wanted.size &&
 		                     EVP_PKEY_verify_recover(context, found.data, &found.size, signature->data, signature->size) == 1 &&
@@ -168,7 +163,7 @@ bool reference_decrypt(const struct question_input *input, const struct fixed_ke
 		return reference_run_cipher(input, key, false, in, out);
 	if (question_form(input->row) != FORM_RSA_AES)
 		return run_rsa(input, key, false, in->data, in->size, out);
-	size_t size = measure_modulus(key);
+	size_t size = key_modulus_size(&key->shared_parts);
 	return in->size > size && run_rsa(input, key, false, in->data, size, &aes) && blob_add(&wrapped, in->data + size, in->size - size) &&
 	       reference_run_key_wrap(&aes, false, &wrapped, out);
 }
