@@ -2,7 +2,6 @@
 #include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
 #include "base/secret.h"
-#include <stdio.h>
 
 #define ROOM 256
 
@@ -178,13 +177,6 @@ static bool is_told_as(const struct domain_check *check, CK_OBJECT_HANDLE key, C
 	return rv == CKR_OK && attribute.ulValueLen == sizeof told && !told == !value;
 }
 
-static void note_fact(struct domain_check *check, enum domain_key which, bool wanted, const char *name)
-{
-	char text[128];
-	snprintf(text, sizeof text, "its key \"%s\" is %s%s", domain_key_label(check->keys->level, which), wanted ? "not " : "", name);
-	note_lack(check, text);
-}
-
 /* Which keys may wrap it matters only for a key that may leave the token; adopted ones need not. */
 static void check_attributes(struct domain_check *check, enum domain_key which)
 {
@@ -194,8 +186,9 @@ static void check_attributes(struct domain_check *check, enum domain_key which)
 			continue;
 		bool wanted = which == DOMAIN_MAC ? facts[i].mac : which == DOMAIN_OPEN ? facts[i].open : facts[i].closed;
 		bool is_promised = check->keys->level != DOMAIN_USER || !facts[i].is_of_trusted;
-		if (is_promised && is_told_as(check, check->keys->key[which], facts[i].type, !wanted))
-			note_fact(check, which, wanted, facts[i].name);
+		if (is_promised && is_told_as(check, check->keys->key[which], facts[i].type, !wanted) && !*check->lack.text)
+			complain(&check->lack, ERR_CONFIG, "its key \"%s\" is %s%s", domain_key_label(check->keys->level, which), wanted ? "not " : "",
+			         facts[i].name);
 	}
 }
 

@@ -49,12 +49,6 @@ static enum err complain_missing(enum domain_key which, enum err err, struct com
 	                which == DOMAIN_MAC ? "sign and verify" : "wrap and unwrap");
 }
 
-static enum err complain_partial(enum domain_level level, struct complaint *complaint)
-{
-	return complain(complaint, ERR_CONFIG, "the token holds only some of the domain keys: its enrolment was cut short; "
-	                "remove all objects labelled \"%s\" and enrol it again", domain_key_labels(level));
-}
-
 enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE session, enum domain_level level, struct domain_keys *out,
                              struct complaint *complaint)
 {
@@ -78,7 +72,8 @@ enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE sess
 	if (missing && level == DOMAIN_ADOPTED)
 		return complain_missing((enum domain_key)first_missing, present ? ERR_CONFIG : ERR_NOT_FOUND, complaint);
 	if (present && missing)
-		return complain_partial(level, complaint);
+		return complain(complaint, ERR_CONFIG, "the token holds only some of the domain keys: its enrolment was cut short; "
+		                "remove all objects labelled \"%s\" and enrol it again", domain_key_labels(level));
 	if (present)
 		return ERR_OK;
 	return complain(complaint, ERR_NOT_FOUND, "the token holds no key labelled \"%s\"", domain_key_labels(level));
