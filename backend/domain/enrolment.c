@@ -87,26 +87,22 @@ static enum err offer_transport(struct enrolment *enrolment, struct buf *der, st
 	return write_public_der(key, COUNT(key), der);
 }
 
-static enum err begin_in(struct enrolment *enrolment, struct buf *der, struct complaint *complaint)
-{
-	struct ceremony *ceremony = &enrolment->ceremony;
-	enum err err = ceremony_expect_no_domain(ceremony, complaint);
-	if (err == ERR_OK)
-		err = ceremony_try_level(ceremony, complaint);
-	if (err == ERR_OK)
-		err = ceremony_be_maker(ceremony, complaint);
-	return err == ERR_OK ? offer_transport(enrolment, der, complaint) : err;
-}
-
 enum err enrolment_begin(const struct token_config *config, const struct secret *so_pin, struct enrolment **out,
                          struct buf *transport_public_der, struct complaint *complaint)
 {
 	struct enrolment *enrolment = calloc(1, sizeof *enrolment);
 	if (!enrolment)
 		return complain(complaint, ERR_NO_MEMORY, "no memory");
-	enum err err = ceremony_begin_as_user(config, so_pin, &enrolment->ceremony, complaint);
+	struct ceremony *ceremony = &enrolment->ceremony;
+	enum err err = ceremony_begin_as_user(config, so_pin, ceremony, complaint);
 	if (err == ERR_OK)
-		err = begin_in(enrolment, transport_public_der, complaint);
+		err = ceremony_expect_no_domain(ceremony, complaint);
+	if (err == ERR_OK)
+		err = ceremony_try_level(ceremony, complaint);
+	if (err == ERR_OK)
+		err = ceremony_be_maker(ceremony, complaint);
+	if (err == ERR_OK)
+		err = offer_transport(enrolment, transport_public_der, complaint);
 	if (err == ERR_OK)
 		*out = enrolment;
 	else
