@@ -90,9 +90,9 @@ class Administrators:
 
     # ---- commands
 
-    def run_command(self, admin, member, *words, **environment):
+    def run_command(self, admin, member, *words):
         done = subprocess.run([*self.cluster.network.inside(CLIENTS), self.cluster.craton, "-c", self.find_conf(admin, member), *map(str, words)],
-                              env=self.environment | environment, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+                              env=self.environment, stdin=subprocess.DEVNULL, capture_output=True, text=True)
         if done.returncode not in (0, 1):
             raise Trouble(f"craton {' '.join(map(str, words))}: status {done.returncode}: {done.stderr.strip()}")
         return done
@@ -175,8 +175,9 @@ class Act:
 
     # ---- commands
 
-    def create_slot(self, member):
-        done = self.administrators.run_command(self.asker, member, "slot", "create", "--label", self.slot, "--allow", "none")
+    def create_slot(self, _member):
+        """The command continues an interrupted creation only with the same settings file. With another it would make a second slot."""
+        done = self.administrators.run_command(self.asker, None, "slot", "create", "--label", self.slot, "--allow", "none")
         return {"outcome": UNKNOWN if done.returncode else DONE, "said": done.stderr}
 
     def request(self, member, admin):
