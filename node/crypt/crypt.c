@@ -110,40 +110,20 @@ static bool is_known_kind(Craton__CryptKind kind)
 	return (size_t)kind < sizeof counters / sizeof *counters;
 }
 
-static Craton__CryptReply *body_of(struct buf *out)
-{
-	Craton__CryptReply *body = out->failed ? NULL : malloc(sizeof *body);
-	if (!body)
-		return NULL;
-	craton__crypt_reply__init(body);
-	body->data = (ProtobufCBinaryData){ out->size, out->data };
-	buf_init(out, 0);
-	return body;
-}
-
-static CK_RV crypt_body(struct context *context, struct buf *out)
-{
-	bool was_too_long = out->failed;
-	Craton__CryptReply *body = body_of(out);
-	if (!body)
-		return was_too_long ? CKR_DEVICE_MEMORY : CKR_HOST_MEMORY;
-	context->reply->body_case = CRATON__REPLY__BODY_CRYPT;
-	context->reply->crypt = body;
-	return CKR_OK;
-}
-
 CK_RV cipher_body(struct context *context, const CK_MECHANISM *used, struct buf *out)
 {
 	struct bytes iv;
-	CK_RV rv = crypt_body(context, out);
-	if (rv != CKR_OK || !mechanism_new_iv(used, &iv))
-		return rv;
-	uint8_t *copy = malloc(iv.size);
-	if (!copy)
+	if (out->failed)
+		return CKR_DEVICE_MEMORY;
+	Craton__CryptReply *body = malloc(sizeof *body);
+	if (!body)
 		return CKR_HOST_MEMORY;
-	memcpy(copy, iv.data, iv.size);
-	context->reply->crypt->iv = (ProtobufCBinaryData){ iv.size, copy };
-	return CKR_OK;
+	craton__crypt_reply__init(body);
+	body->data = (ProtobufCBinaryData){ out->size, out->data };
+	buf_init(out, 0);
+	context->reply->body_case = CRATON__REPLY__BODY_CRYPT;
+	context->reply->crypt = body;
+	return !mechanism_new_iv(used, &iv) || wire_set_bytes(&body->iv, iv.data, iv.size) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 /* The key, if it may be used so by whoever asks. */
@@ -223,13 +203,27 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 	return rv;
 }
 
-static CK_RV do_whole(struct context *context)
+static CK_RV try_on_token(struct context *context, CK_MECHANISM *mechanism, struct loaded_key *key)
+{
+	const Craton__Crypt *crypt = context->request->crypt;
+	struct key_call call = key_call_make(context, rules_use_of(crypt->kind), crypt->mechanism, key, NULL);
+	call.is_unfinished = true;
+	CK_RV rv = key_call_admit(context, &call);
+	if (rv == CKR_OK)
+		rv = routing_check(context, &call, mechanism, NULL);
+	if (rv == CKR_OK)
+		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, parts_try(context->node->token, crypt->kind, mechanism, key));
+	return rv == CKR_OK && !REPLY_BODY(context->reply, CRYPT, crypt) ? CKR_HOST_MEMORY : rv;
+}
+
+/* For the stages that hold the key during one request only. */
+static CK_RV run_with_key(struct context *context, bool is_trial)
 {
 	struct loaded_key *key = NULL;
 	CK_MECHANISM *mechanism = NULL;
 	CK_RV rv = take(context, &mechanism, &key);
 	if (rv == CKR_OK)
-		rv = run(context, mechanism, key);
+		rv = is_trial ? try_on_token(context, mechanism, key) : run(context, mechanism, key);
 	key_cache_return(context->node->key_cache, key);
 	free(mechanism);
 	return rv;
@@ -282,42 +276,13 @@ bool crypt_is_part(const Craton__Request *request)
 	                                                             request->crypt->stage == CRATON__CRYPT_STAGE__LAST);
 }
 
-/* ---- tried */
-
-static CK_RV try_on_token(struct context *context, CK_MECHANISM *mechanism, struct loaded_key *key)
-{
-	const Craton__Crypt *crypt = context->request->crypt;
-	struct key_call call = key_call_make(context, rules_use_of(crypt->kind), crypt->mechanism, key, NULL);
-	call.is_unfinished = true;
-	CK_RV rv = key_call_admit(context, &call);
-	if (rv == CKR_OK)
-		rv = routing_check(context, &call, mechanism, NULL);
-	if (rv != CKR_OK)
-		return rv;
-	return key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, parts_try(context->node->token, crypt->kind, mechanism, key));
-}
-
-static CK_RV try(struct context *context)
-{
-	struct loaded_key *key = NULL;
-	struct buf nothing;
-	CK_MECHANISM *mechanism = NULL;
-	buf_init(&nothing, 0);
-	CK_RV rv = take(context, &mechanism, &key);
-	if (rv == CKR_OK)
-		rv = try_on_token(context, mechanism, key);
-	key_cache_return(context->node->key_cache, key);
-	free(mechanism);
-	return rv == CKR_OK ? crypt_body(context, &nothing) : rv;
-}
-
 /* ---- */
 
 static CK_RV answer(struct context *context)
 {
 	switch (context->request->crypt->stage) {
 	case CRATON__CRYPT_STAGE__WHOLE:
-		return do_whole(context);
+		return run_with_key(context, false);
 	case CRATON__CRYPT_STAGE__FIRST: {
 		CK_RV rv = begin(context);
 		return rv == CKR_OK ? go_on(context) : rv;
@@ -326,7 +291,7 @@ static CK_RV answer(struct context *context)
 	case CRATON__CRYPT_STAGE__LAST:
 		return go_on(context);
 	case CRATON__CRYPT_STAGE__TRY:
-		return try(context);
+		return run_with_key(context, true);
 	default:
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "unknown stage of a multi-part operation");
 	}
@@ -354,17 +319,11 @@ CK_RV answer_random(struct context *context)
 	CK_RV rv = context_claim_memory(context, size);
 	if (rv != CKR_OK)
 		return rv;
-	Craton__RandomReply *body = malloc(sizeof *body);
-	uint8_t *bytes = malloc(size ? size : 1);
-	if (!body || !bytes) {
-		free(body);
-		free(bytes);
+	Craton__RandomReply *body = REPLY_BODY(context->reply, RANDOM, random);
+	uint8_t *bytes = body ? malloc(size ? size : 1) : NULL;
+	if (!bytes)
 		return CKR_HOST_MEMORY;
-	}
-	craton__random_reply__init(body);
 	body->data = (ProtobufCBinaryData){ size, bytes };
-	context->reply->body_case = CRATON__REPLY__BODY_RANDOM;
-	context->reply->random = body;
 	count_one(&context->node->counters, COUNTER_RANDOM);
 	return context_check_rv(context, operate_random(context->node->token, bytes, size));
 }

@@ -102,33 +102,23 @@ CK_RV mechanism_rv_of_size(struct context *context, CK_MECHANISM_TYPE type, cons
 	return !is_listed && (rv == CKR_GENERAL_ERROR || rv == CKR_FUNCTION_FAILED) ? CKR_ATTRIBUTE_VALUE_INVALID : rv;
 }
 
-static CK_RV fill_list(Craton__MechanismListReply *body, const Craton__MechanismInfo *from, size_t count)
-{
-	body->list = from ? calloc(count + 1, sizeof(Craton__MechanismInfo *)) : NULL;
-	for (size_t i = 0; body->list && i < count; i++) {
-		Craton__MechanismInfo *info = malloc(sizeof *info);
-		if (!info)
-			return CKR_HOST_MEMORY;
-		*info = from[i];
-		body->list[body->n_list++] = info;
-	}
-	return body->list ? CKR_OK : CKR_HOST_MEMORY;
-}
-
 CK_RV answer_mechanism_list(struct context *context)
 {
 	size_t count;
-	Craton__MechanismListReply *body = malloc(sizeof *body);
+	Craton__MechanismListReply *body = REPLY_BODY(context->reply, MECHANISM_LIST, mechanism_list);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	craton__mechanism_list_reply__init(body);
-	context->reply->body_case = CRATON__REPLY__BODY_MECHANISM_LIST;
-	context->reply->mechanism_list = body;
 	Craton__MechanismInfo *offered = proofs_list_offered(context->node, &count);
 	offered = agreement_list_served(context->node->agreement, offered, &count);
-	for (size_t i = 0; offered && i < count; i++)
+	CK_RV rv = offered ? CKR_OK : CKR_HOST_MEMORY;
+	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
+		Craton__MechanismInfo *info = MESSAGE_APPEND(body, list);
 		limit_listed_size(context->node->config, &offered[i]);
-	CK_RV rv = fill_list(body, offered, count);
+		if (info)
+			*info = offered[i];
+		else
+			rv = CKR_HOST_MEMORY;
+	}
 	free(offered);
 	return rv;
 }
