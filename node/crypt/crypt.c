@@ -258,7 +258,9 @@ static CK_RV begin(struct context *context)
 	CK_MECHANISM *mechanism = NULL;
 	CK_RV rv = take(context, &mechanism, &key);
 	if (rv == CKR_OK)
-		return multipart_begin(context, key, mechanism, &context->client->multipart);
+		rv = multipart_begin(context, key, mechanism, &context->client->multipart);
+	if (rv == CKR_OK)
+		return go_on(context);
 	key_cache_return(context->node->key_cache, key);
 	free(mechanism);
 	return rv;
@@ -283,10 +285,8 @@ static CK_RV answer(struct context *context)
 	switch (context->request->crypt->stage) {
 	case CRATON__CRYPT_STAGE__WHOLE:
 		return run_with_key(context, false);
-	case CRATON__CRYPT_STAGE__FIRST: {
-		CK_RV rv = begin(context);
-		return rv == CKR_OK ? go_on(context) : rv;
-	}
+	case CRATON__CRYPT_STAGE__FIRST:
+		return begin(context);
 	case CRATON__CRYPT_STAGE__PART:
 	case CRATON__CRYPT_STAGE__LAST:
 		return go_on(context);

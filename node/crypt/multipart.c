@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 
 #define PIECE_SIZE_MAX (1u << 20)           /* bytes of a result in one answer */
 #define RESULT_SIZE_MAX ((size_t)1 << 31)   /* bytes that a token may hold back until the end */
@@ -36,7 +37,7 @@ struct multipart {
 	/* under the lock */
 	enum multipart_state state;
 	int64_t silent_since_ms;
-	struct multipart *next, **place;
+	LIST_ENTRY(multipart) link;
 };
 
 struct multiparts {
@@ -44,8 +45,8 @@ struct multiparts {
 	size_t count_max;
 	int64_t silence_ms;
 	pthread_mutex_t lock;
-	struct multipart *list;   /* those with a session */
-	size_t count;             /* of them, and of those about to have one */
+	LIST_HEAD(, multipart) list; /* those with a session */
+	size_t count;                /* of them, and of those about to have one */
 };
 
 struct multiparts *multiparts_create(struct key_cache *key_cache, size_t count_max, int64_t silence_ms)
@@ -83,22 +84,6 @@ const CK_MECHANISM *multipart_mechanism(const struct multipart *multipart)
 
 /* ---- the list */
 
-static void add_locked(struct multiparts *multiparts, struct multipart *multipart)
-{
-	multipart->next = multiparts->list;
-	multipart->place = &multiparts->list;
-	if (multiparts->list)
-		multiparts->list->place = &multipart->next;
-	multiparts->list = multipart;
-}
-
-static void remove_locked(struct multipart *multipart)
-{
-	*multipart->place = multipart->next;
-	if (multipart->next)
-		multipart->next->place = multipart->place;
-}
-
 /* What it holds of the token's. A session with an operation left on it is closed by the pool, which is how that ends. */
 static void release(struct multiparts *multiparts, struct multipart *multipart, CK_RV rv)
 {
@@ -111,7 +96,7 @@ static struct multipart *find_silent_locked(struct multiparts *multiparts)
 {
 	struct multipart *longest = NULL;
 	int64_t until_ms = clock_ms() - multiparts->silence_ms;
-	for (struct multipart *m = multiparts->list; m; m = m->next)
+	for (struct multipart *m = LIST_FIRST(&multiparts->list); m; m = LIST_NEXT(m, link))
 		if (m->state == MULTIPART_SILENT && m->silent_since_ms <= until_ms &&
 		    (!longest || m->silent_since_ms < longest->silent_since_ms))
 			longest = m;
@@ -135,10 +120,10 @@ static bool has_room_locked(struct multiparts *multiparts)
 /* One client may fill all places, so half as many again are kept for clients that have none. */
 static bool has_reserve_locked(const struct multiparts *multiparts, const char *client)
 {
-	for (const struct multipart *m = multiparts->list; m; m = m->next)
+	for (const struct multipart *m = LIST_FIRST(&multiparts->list); m; m = LIST_NEXT(m, link))
 		if (strcmp(m->client, client) == 0)
 			return false;
-	return multiparts->list && multiparts->count < multiparts->count_max + multiparts->count_max / 2;
+	return !LIST_EMPTY(&multiparts->list) && multiparts->count < multiparts->count_max + multiparts->count_max / 2;
 }
 
 /* A place for one more. The one that was ended for it belongs to its connection still: only what it held is taken, and off the list
@@ -151,7 +136,7 @@ static bool take_place(struct multiparts *multiparts, const char *client)
 	struct multipart *silent = has_room ? NULL : find_silent_locked(multiparts);
 	has_room = has_room || (!silent && has_reserve_locked(multiparts, client));
 	if (silent) {
-		remove_locked(silent);
+		LIST_REMOVE(silent, link);
 		silent->state = MULTIPART_ENDED;
 		ended.parts = silent->parts;
 		ended.key = silent->key;
@@ -190,17 +175,9 @@ static struct multipart *multipart_create(struct loaded_key *key, CK_MECHANISM *
 	return multipart;
 }
 
-static Craton__Mechanism *copy_mechanism(const Craton__Mechanism *wire)
-{
-	ProtobufCBinaryData packed = { 0, NULL };
-	Craton__Mechanism *copy = wire_pack(&wire->base, &packed) ? craton__mechanism__unpack(NULL, packed.len, packed.data) : NULL;
-	free(packed.data);
-	return copy;
-}
-
 static void multipart_free(struct multipart *multipart)
 {
-	if (multipart && multipart->wire)
+	if (multipart)
 		craton__mechanism__free_unpacked(multipart->wire, NULL);
 	free(multipart);
 }
@@ -233,7 +210,7 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 	Craton__CryptKind kind = context->request->crypt->kind;
 	multipart->client = context->client->name;
 	multipart->row = context->mechanism;
-	multipart->wire = copy_mechanism(context->request->crypt->mechanism);
+	multipart->wire = wire_copy(&context->request->crypt->mechanism->base);
 	if (!multipart->wire)
 		return CKR_HOST_MEMORY;
 	struct key_call call = describe_call(multipart, kind);
@@ -250,7 +227,7 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 	if (key_call_needs_whole(context, &call))
 		parts_keep_whole(&multipart->parts, has_own_iv(multipart));
 	pthread_mutex_lock(&multiparts->lock);
-	add_locked(multiparts, multipart);
+	LIST_INSERT_HEAD(&multiparts->list, multipart, link);
 	pthread_mutex_unlock(&multiparts->lock);
 	return CKR_OK;
 }
@@ -259,13 +236,10 @@ CK_RV multipart_begin(struct context *context, struct loaded_key *key, CK_MECHAN
 {
 	struct multipart *multipart = multipart_create(key, mechanism);
 	CK_RV rv = multipart ? open_parts(context, multipart) : CKR_HOST_MEMORY;
-	if (rv == CKR_OK) {
+	if (rv == CKR_OK)
 		*out = multipart;
-		return CKR_OK;
-	}
-	key_cache_return(context->node->key_cache, key);
-	free(mechanism);
-	multipart_free(multipart);
+	else
+		multipart_free(multipart);
 	return rv;
 }
 
@@ -422,7 +396,7 @@ void multipart_end(struct multiparts *multiparts, struct multipart *multipart)
 		return;
 	if (begin_work(multiparts, multipart)) {
 		pthread_mutex_lock(&multiparts->lock);
-		remove_locked(multipart);
+		LIST_REMOVE(multipart, link);
 		pthread_mutex_unlock(&multiparts->lock);
 		release(multiparts, multipart, multipart->rv);
 		leave_place(multiparts);

@@ -21,7 +21,7 @@ struct multiparts *multiparts_create(struct key_cache *key_cache, size_t count_m
 void multiparts_destroy(struct multiparts *multiparts); /* none may be open; accepts NULL */
 size_t multiparts_count(struct multiparts *multiparts);
 
-/* Begins one for a key that may be used so; takes over `key` (borrowed) and `mechanism` (malloc) in any case. FAULT_BUSY: as many as may
+/* Begins one for a key that may be used so; takes over `key` (borrowed) and `mechanism` (malloc) if it succeeds. FAULT_BUSY: as many as may
  * be open are in use. */
 CK_RV multipart_begin(struct context *context, struct loaded_key *key, CK_MECHANISM *mechanism, struct multipart **out);
 /* PART or LAST: the data, and for LAST the end, whose result may be more than one answer holds: then *more, and the next LAST brings
