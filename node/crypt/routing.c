@@ -42,25 +42,15 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	return CKR_OK;
 }
 
-/* unwrap_key takes the stated length out of the object. */
-static CK_RV restore_length(Craton__Object *object, uint64_t length)
-{
-	struct attribute_list list = object_list(object);
-	enum err err = length ? attribute_list_set_ulong(&list, CKA_VALUE_LEN, length) : ERR_OK;
-	object_take_list(object, &list);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
-}
-
 /* The formats are authenticated, so a key opens in one at most. A later code counts only if it says more than that the format is wrong. */
 CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECHANISM *mechanism, const struct loaded_key *key, Craton__Object *object)
 {
 	const ProtobufCBinaryData *wrapped = &context->request->unwrap_key->wrapped;
-	struct attribute_list list = object_list(object);
-	uint64_t length = attribute_list_ulong(&list, CKA_VALUE_LEN, 0);
+	uint64_t length = object_number(object, CKA_VALUE_LEN, 0); /* unwrap_key takes the stated length out of the object */
 	CK_RV rv = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len, object);
 	for (size_t i = 1; rv != CKR_OK && i < route->mechanism_count; i++) {
 		mechanism->mechanism = route->mechanisms[i];
-		CK_RV next = restore_length(object, length);
+		CK_RV next = length ? object_set_number(object, CKA_VALUE_LEN, length) : CKR_OK;
 		if (next == CKR_OK)
 			next = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len, object);
 		if (next == CKR_OK || next == CKR_TEMPLATE_INCONSISTENT || answer_is_transient(next))

@@ -22,10 +22,7 @@ static CK_RV copy_with_check_value(struct context *context, const Craton__Object
 		return rv;
 	if (!(*out = object_copy(object)))
 		return CKR_HOST_MEMORY;
-	struct attribute_list list = object_list(*out);
-	enum err err = attribute_list_set(&list, CKA_CHECK_VALUE, value, sizeof value);
-	object_take_list(*out, &list);
-	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
+	return object_set_value(*out, CKA_CHECK_VALUE, (struct bytes){ value, sizeof value });
 }
 
 /* The way of computing depends on CKA_ENCRYPT, and the token has been tried with the present one only. */

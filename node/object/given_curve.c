@@ -3,15 +3,12 @@
 #include "backend/key/physical.h"
 #include "node/object/creation.h"
 #include "wire/encoding/attribute_match.h"
-#include <string.h>
 
 /* The seal covers the attributes. */
 static CK_RV set_curve(struct context *context, const Craton__Attribute *given, Craton__Object *object)
 {
 	Craton__Object *before = object_copy(object);
-	struct attribute_list list = object_list(object);
-	CK_RV rv = before && attribute_list_set(&list, CKA_EC_PARAMS, given->value.data, given->value.len) == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
-	object_take_list(object, &list);
+	CK_RV rv = before ? object_set_value(object, CKA_EC_PARAMS, attribute_bytes(given)) : CKR_HOST_MEMORY;
 	if (rv == CKR_OK && object->sealed)
 		rv = context_check_rv(context, seal_again(context->node->domain, before, object));
 	object_destroy(before);
@@ -21,9 +18,7 @@ static CK_RV set_curve(struct context *context, const Craton__Attribute *given, 
 static bool has_other_form(const Craton__Object *object, const Craton__Attribute *given)
 {
 	struct attribute_list list = object_list(object);
-	const Craton__Attribute *stored = attribute_list_get(&list, CKA_EC_PARAMS);
-	bool is_equal = stored && stored->value.len == given->value.len && memcmp(stored->value.data, given->value.data, given->value.len) == 0;
-	return !is_equal && attribute_matches(&list, given);
+	return !bytes_equal(attribute_list_bytes(&list, CKA_EC_PARAMS), attribute_bytes(given)) && attribute_matches(&list, given);
 }
 
 CK_RV creation_keep_given_curve(struct creation *creation)

@@ -20,8 +20,7 @@ Craton__Object *object_create(uint32_t slot, const struct id *id, struct attribu
 
 void object_destroy(Craton__Object *object)
 {
-	if (object)
-		craton__object__free_unpacked(object, NULL);
+	craton__object__free_unpacked(object, NULL);
 }
 
 CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *items, size_t count)

@@ -4,7 +4,6 @@
 #include "node/request/audit.h"
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 CK_RV object_seal_anew(struct context *context, const Craton__Object *before, const struct attribute_list *secret,
                        Craton__Object *after)
@@ -22,13 +21,11 @@ CK_RV object_seal_anew(struct context *context, const Craton__Object *before, co
 
 CK_RV object_check_key_info(const struct attribute_list *before, const struct attribute_list *changes, struct attribute_list *after)
 {
-	const Craton__Attribute *was = attribute_list_get(before, CKA_PUBLIC_KEY_INFO);
-	const Craton__Attribute *said = attribute_list_get(changes, CKA_PUBLIC_KEY_INFO);
-	if (!said || said->value.len == 0)
+	struct bytes was = attribute_list_bytes(before, CKA_PUBLIC_KEY_INFO);
+	struct bytes said = attribute_list_bytes(changes, CKA_PUBLIC_KEY_INFO);
+	if (!said.size || bytes_equal(was, said))
 		return CKR_OK;
-	if (was && was->value.len == said->value.len && memcmp(was->value.data, said->value.data, said->value.len) == 0)
-		return CKR_OK;
-	return was && was->value.len ? CKR_ATTRIBUTE_VALUE_INVALID : key_info_set(after);
+	return was.size ? CKR_ATTRIBUTE_VALUE_INVALID : key_info_set(after);
 }
 
 static CK_RV changed_object(struct context *context, const struct found_object *found, const struct id *id,
