@@ -44,16 +44,15 @@ static CK_RV make_key(struct creation *creation)
 	struct attribute_list attributes = { NULL, 0 };
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;
-	Craton__Object *object;
 	CK_RV rv = mechanism_check_size(context, wire->type, wanted, CKA_PRIME_BITS);
 	if (rv == CKR_OK)
 		rv = mechanism_take(context, wire, NULL, &mechanism);
 	if (rv == CKR_OK)
 		rv = rules_generate(&context->asker, mechanism->mechanism, wanted, &id, &attributes);
 	if (rv == CKR_OK)
-		rv = creation_add(creation, &id, &attributes, &object);
+		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK)
-		rv = mechanism_rv_of_size(context, wire->type, wanted, CKA_PRIME_BITS, generate(context, mechanism, object));
+		rv = mechanism_rv_of_size(context, wire->type, wanted, CKA_PRIME_BITS, generate(context, mechanism, creation->objects[0]));
 	free(mechanism);
 	return rv;
 }
@@ -62,7 +61,7 @@ CK_RV answer_generate_key(struct context *context)
 {
 	static const struct creation_kind kind = { make_key, COUNTER_GENERATE, false };
 	const Craton__GenerateKey *body = context->request->generate_key;
-	struct creation_template wanted = { body->attributes, body->n_attributes };
+	struct attribute_list wanted = { body->attributes, body->n_attributes };
 	CK_RV rv = mechanism_offered(context, body->mechanism, CKF_GENERATE);
 	return rv == CKR_OK ? creation_run(context, &kind, &wanted, 1) : rv;
 }
@@ -73,14 +72,13 @@ static CK_RV make_halves(struct creation *creation, CK_MECHANISM_TYPE mechanism)
 {
 	const struct attribute_list *wanted = creation->templates;
 	struct attribute_list attributes[2] = { { NULL, 0 }, { NULL, 0 } };
-	Craton__Object *object;
 	struct id ids[2];
 	for (uint8_t i = 0; i < 2; i++)
 		ids[i] = creation_id(creation, i, attribute_list_bool(&wanted[i], CKA_TOKEN, false));
 	CK_RV rv = rules_generate_pair(&creation->context->asker, mechanism, &wanted[0], &ids[0], &wanted[1], &ids[1],
 	                               &attributes[0], &attributes[1]);
 	for (size_t i = 0; rv == CKR_OK && i < 2; i++)
-		rv = creation_add(creation, &ids[i], &attributes[i], &object);
+		rv = creation_add(creation, &ids[i], &attributes[i]);
 	attribute_list_finish(&attributes[1]); /* empty unless the first half failed */
 	return rv;
 }
@@ -123,7 +121,7 @@ CK_RV answer_generate_key_pair(struct context *context)
 {
 	static const struct creation_kind kind = { make_pair, COUNTER_GENERATE, false };
 	const Craton__GenerateKeyPair *body = context->request->generate_key_pair;
-	struct creation_template wanted[] = {
+	struct attribute_list wanted[] = {
 		{ body->public_attributes, body->n_public_attributes },
 		{ body->private_attributes, body->n_private_attributes },
 	};
@@ -221,14 +219,13 @@ static CK_RV derive(struct creation *creation, const struct base_keys *keys)
 	obey_bases(creation, keys);
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;
-	Craton__Object *object;
 	CK_RV rv = apply_rules(creation, keys, &id, &attributes);
 	if (rv == CKR_OK)
-		rv = creation_add(creation, &id, &attributes, &object);
+		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK)
 		rv = native_mechanism(context, keys, &mechanism);
 	if (rv == CKR_OK)
-		rv = derive_into(context, keys, mechanism, object);
+		rv = derive_into(context, keys, mechanism, creation->objects[0]);
 	free(mechanism);
 	return rv;
 }
@@ -247,7 +244,7 @@ CK_RV answer_derive_key(struct context *context)
 {
 	static const struct creation_kind kind = { make_derived, COUNTER_DERIVE, true };
 	const Craton__DeriveKey *body = context->request->derive_key;
-	struct creation_template wanted = { body->attributes, body->n_attributes };
+	struct attribute_list wanted = { body->attributes, body->n_attributes };
 	CK_RV rv = mechanism_offered(context, body->mechanism, CKF_DERIVE);
 	return rv == CKR_OK ? creation_run(context, &kind, &wanted, 1) : rv;
 }

@@ -12,7 +12,7 @@ struct kem_request {
 	CK_FLAGS use;
 	const Craton__ObjectRef *key;
 	const Craton__Mechanism *mechanism;
-	struct creation_template wanted;
+	struct attribute_list wanted;
 	struct bytes ciphertext; /* empty for an encapsulation */
 };
 
@@ -64,12 +64,11 @@ static CK_RV make_with_key(struct creation *creation, const struct kem_request *
 	creation_obey(creation, &view, rules_get_kem_template(request->use));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;
-	Craton__Object *object;
 	CK_RV rv = name_key_error(request, rules_use_kem(&context->asker, &view, request->use, context->mechanism));
 	if (rv == CKR_OK)
 		rv = rules_make_shared_secret(&context->asker, &view, request->use, &creation->templates[0], &id, &attributes);
 	if (rv == CKR_OK)
-		rv = creation_add(creation, &id, &attributes, &object);
+		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK)
 		rv = mechanism_take(context, request->mechanism, NULL, &mechanism);
 	if (rv == CKR_OK)

@@ -111,16 +111,15 @@ static CK_RV unwrap(struct creation *creation, struct loaded_key *key)
 	creation_obey(creation, &view, CKA_UNWRAP_TEMPLATE);
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_MECHANISM *mechanism = NULL;
-	Craton__Object *object;
 	CK_RV rv = key_name_unwrapping_error(rules_use(&context->asker, &view, CKF_UNWRAP, context->mechanism));
 	if (rv == CKR_OK)
 		rv = rules_unwrap(&context->asker, &view, &creation->templates[0], &id, &attributes);
 	if (rv == CKR_OK)
-		rv = creation_add(creation, &id, &attributes, &object);
+		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK)
 		rv = mechanism_take(context, body->mechanism, NULL, &mechanism);
 	if (rv == CKR_OK)
-		rv = unwrap_into(context, key, mechanism, object);
+		rv = unwrap_into(context, key, mechanism, creation->objects[0]);
 	free(mechanism);
 	return rv;
 }
@@ -140,7 +139,7 @@ CK_RV answer_unwrap_key(struct context *context)
 {
 	static const struct creation_kind kind = { make_unwrapped, COUNTER_UNWRAP, true };
 	const Craton__UnwrapKey *body = context->request->unwrap_key;
-	struct creation_template wanted = { body->attributes, body->n_attributes };
+	struct attribute_list wanted = { body->attributes, body->n_attributes };
 	CK_RV rv = mechanism_offered(context, body->mechanism, CKF_UNWRAP);
 	if (rv == CKR_OK && (body->wrapped.len == 0 || body->wrapped.len > WRAPPED_SIZE_MAX))
 		rv = CKR_WRAPPED_KEY_LEN_RANGE;

@@ -36,16 +36,15 @@ static CK_RV make_object(struct creation *creation)
 {
 	struct attribute_list attributes = { NULL, 0 }, secret = { NULL, 0 };
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
-	Craton__Object *object;
 	CK_RV rv = rules_create(&creation->context->asker, &creation->templates[0], &id, &attributes);
 	if (rv == CKR_OK)
 		rv = set_key_info(&attributes);
 	if (rv == CKR_OK)
 		rv = rules_take_secret(&attributes, &secret);
 	if (rv == CKR_OK)
-		rv = creation_add(creation, &id, &attributes, &object);
+		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK)
-		rv = seal_if_needed(creation->context, &secret, object);
+		rv = seal_if_needed(creation->context, &secret, creation->objects[0]);
 	attribute_list_finish(&attributes);
 	attribute_list_finish(&secret);
 	return rv;
@@ -55,7 +54,7 @@ CK_RV answer_create_object(struct context *context)
 {
 	static const struct creation_kind kind = { make_object, COUNTER_CREATE, false };
 	const Craton__CreateObject *body = context->request->create_object;
-	return creation_run(context, &kind, &(struct creation_template){ body->attributes, body->n_attributes }, 1);
+	return creation_run(context, &kind, &(struct attribute_list){ body->attributes, body->n_attributes }, 1);
 }
 
 /* Where the template does not say so, the copy is stored if the original is. */
@@ -64,7 +63,6 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original, con
 	struct context *context = creation->context;
 	const struct attribute_list *wanted = &creation->templates[0];
 	struct attribute_list view = object_list(complete), attributes = { NULL, 0 }, secret = { NULL, 0 };
-	Craton__Object *object;
 	creation->has_token_objects = attribute_list_bool(wanted, CKA_TOKEN, attribute_list_bool(&view, CKA_TOKEN, false));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
 	CK_RV rv = rules_copy(&context->asker, &view, wanted, &id, &attributes);
@@ -77,10 +75,10 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original, con
 	if (rv == CKR_OK)
 		rv = rules_take_secret(&attributes, &secret);
 	if (rv == CKR_OK)
-		rv = creation_add(creation, &id, &attributes, &object);
+		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK) {
-		object->defers_check_value = check_value_is_deferred(complete);
-		rv = object_seal_anew(context, original, &secret, object);
+		creation->objects[0]->defers_check_value = check_value_is_deferred(complete);
+		rv = object_seal_anew(context, original, &secret, creation->objects[0]);
 	}
 	attribute_list_finish(&attributes);
 	attribute_list_finish(&secret);
@@ -105,5 +103,5 @@ CK_RV answer_copy_object(struct context *context)
 {
 	static const struct creation_kind kind = { make_copy, COUNTER_COPY, true };
 	const Craton__CopyObject *body = context->request->copy_object;
-	return creation_run(context, &kind, &(struct creation_template){ body->attributes, body->n_attributes }, 1);
+	return creation_run(context, &kind, &(struct attribute_list){ body->attributes, body->n_attributes }, 1);
 }

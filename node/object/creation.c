@@ -103,14 +103,14 @@ static CK_RV check_kind(struct context *context, const Craton__Object *object)
 	return creation == CREATION_GENERATE ? CKR_MECHANISM_INVALID : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-CK_RV creation_add(struct creation *creation, const struct id *id, struct attribute_list *attributes, Craton__Object **out)
+CK_RV creation_add(struct creation *creation, const struct id *id, struct attribute_list *attributes)
 {
-	*out = object_create(creation->context->request->slot, id, attributes);
-	if (!*out)
+	Craton__Object *object = object_create(creation->context->request->slot, id, attributes);
+	if (!object)
 		return CKR_HOST_MEMORY;
-	creation->objects[creation->count++] = *out;
-	(*out)->defers_check_value = deferred_check_is_allowed(creation->context, *out);
-	return check_kind(creation->context, *out);
+	creation->objects[creation->count++] = object;
+	object->defers_check_value = deferred_check_is_allowed(creation->context, object);
+	return check_kind(creation->context, object);
 }
 
 /* The curve of an unwrapped key is known only now. */
@@ -308,7 +308,7 @@ static CK_RV find_or_make(struct creation *creation, const struct creation_kind 
 	return rv;
 }
 
-CK_RV creation_run(struct context *context, const struct creation_kind *kind, const struct creation_template *templates, size_t count)
+CK_RV creation_run(struct context *context, const struct creation_kind *kind, const struct attribute_list *templates, size_t count)
 {
 	struct creation creation = { .context = context, .begun_us = clock_us() };
 	CK_RV rv = CKR_OK;

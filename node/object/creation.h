@@ -28,13 +28,8 @@ struct creation_kind {
 	enum counter counter;
 	bool is_token_implied; /* CKA_TOKEN may come from another object, which may be gone when the request is repeated */
 };
-/* A template as it came. */
-struct creation_template {
-	Craton__Attribute *const *items;
-	size_t count;
-};
-/* Handles a whole request. `templates`: one for each object. */
-CK_RV creation_run(struct context *context, const struct creation_kind *kind, const struct creation_template *templates, size_t count);
+/* Handles a whole request. `templates`: one for each object, as it came: neither checked nor sorted. */
+CK_RV creation_run(struct context *context, const struct creation_kind *kind, const struct attribute_list *templates, size_t count);
 
 /* Stores the new key if that template of `key` says so and the client's template does not say CKA_TOKEN. Before creation_id. */
 void creation_obey(struct creation *creation, const struct attribute_list *key, CK_ATTRIBUTE_TYPE type);
@@ -42,9 +37,9 @@ void creation_obey(struct creation *creation, const struct attribute_list *key, 
 /* The id of the request's `ordinal`th object: derived from the request for a token object, so that every attempt proposes the same; random for
  * a session object. */
 struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_token);
-/* Adds an object of these attributes (taken in any case); it is the creation's. CKR_HOST_MEMORY; a fault, or a refusal, where this node makes
+/* Adds an object of these attributes (taken in any case) to `objects`. CKR_HOST_MEMORY; a fault, or a refusal, where this node makes
  * no such keys (node/proof/proof.h). */
-CK_RV creation_add(struct creation *creation, const struct id *id, struct attribute_list *attributes, Craton__Object **out);
+CK_RV creation_add(struct creation *creation, const struct id *id, struct attribute_list *attributes);
 
 /* Gives the complete objects CKA_EC_PARAMS in the form of the first template, and seals them again. */
 CK_RV creation_keep_given_curve(struct creation *creation);
