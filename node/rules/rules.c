@@ -1,5 +1,6 @@
 /* Seeing, reading, using and destroying; what is secret. */
 #include "node/rules/rules.h"
+#include "base/array.h"
 #include "node/rules/rules_private.h"
 #include "wire/encoding/attribute_match.h"
 #include "wire/encoding/key_state.h"
@@ -205,22 +206,15 @@ CK_RV rules_use(const struct asker *asker, const struct attribute_list *key, CK_
 
 CK_FLAGS rules_use_of(Craton__CryptKind kind)
 {
-	switch (kind) {
-	case CRATON__CRYPT_KIND__SIGN:
-		return CKF_SIGN;
-	case CRATON__CRYPT_KIND__VERIFY:
-		return CKF_VERIFY;
-	case CRATON__CRYPT_KIND__ENCRYPT:
-		return CKF_ENCRYPT;
-	case CRATON__CRYPT_KIND__DECRYPT:
-		return CKF_DECRYPT;
-	case CRATON__CRYPT_KIND__SIGN_RECOVER:
-		return CKF_SIGN_RECOVER;
-	case CRATON__CRYPT_KIND__VERIFY_RECOVER:
-		return CKF_VERIFY_RECOVER;
-	default: /* of a newer library: no use that a key has */
-		return 0;
-	}
+	static const CK_FLAGS uses[] = {
+		[CRATON__CRYPT_KIND__SIGN] = CKF_SIGN,
+		[CRATON__CRYPT_KIND__VERIFY] = CKF_VERIFY,
+		[CRATON__CRYPT_KIND__ENCRYPT] = CKF_ENCRYPT,
+		[CRATON__CRYPT_KIND__DECRYPT] = CKF_DECRYPT,
+		[CRATON__CRYPT_KIND__SIGN_RECOVER] = CKF_SIGN_RECOVER,
+		[CRATON__CRYPT_KIND__VERIFY_RECOVER] = CKF_VERIFY_RECOVER,
+	};
+	return (size_t)kind < COUNT(uses) ? uses[kind] : 0; /* of a newer library: no use that a key has */
 }
 
 /* "If any attribute mismatch occurs on an attempt to wrap a key then the function SHALL return CKR_KEY_HANDLE_INVALID." (C_WrapKey, of

@@ -33,8 +33,11 @@ static bool may_be_empty(const struct attribute_rule *rule)
 	return (rule->notes & OR_EMPTY) || attribute_shape(rule->type) != SHAPE_BYTES;
 }
 
-static CK_RV set_preset(const struct attribute_rule *rule, struct attribute_list *out)
+/* C_UnwrapKey: "The CKA_EXTRACTABLE attribute is by default set to CK_TRUE." */
+static CK_RV set_preset(const struct origin *origin, const struct attribute_rule *rule, struct attribute_list *out)
 {
+	if (origin->unwraps && rule->type == CKA_EXTRACTABLE)
+		return attribute_list_rv(attribute_list_set_bool(out, CKA_EXTRACTABLE, true));
 	switch (rule->preset) {
 	case PRESET_EMPTY:
 		return attribute_list_rv(attribute_list_set(out, rule->type, "", 0));
@@ -51,14 +54,6 @@ static CK_RV set_preset(const struct attribute_rule *rule, struct attribute_list
 	return CKR_OK;
 }
 
-/* C_UnwrapKey: "The CKA_EXTRACTABLE attribute is by default set to CK_TRUE." */
-static CK_RV set_preset_of(const struct origin *origin, const struct attribute_rule *rule, struct attribute_list *out)
-{
-	if (origin->unwraps && rule->type == CKA_EXTRACTABLE)
-		return attribute_list_rv(attribute_list_set_bool(out, CKA_EXTRACTABLE, true));
-	return set_preset(rule, out);
-}
-
 /* What has to be said is; what was left unsaid gets its preset. */
 static CK_RV complete(const struct origin *origin, const struct family *family, struct attribute_list *out)
 {
@@ -68,7 +63,7 @@ static CK_RV complete(const struct origin *origin, const struct family *family, 
 			const struct attribute_rule *rule = &family->chapters[c]->rules[i];
 			const Craton__Attribute *said = attribute_list_get(out, rule->type);
 			if (!said)
-				rv = rule->notes & origin->must ? CKR_TEMPLATE_INCOMPLETE : set_preset_of(origin, rule, out);
+				rv = rule->notes & origin->must ? CKR_TEMPLATE_INCOMPLETE : set_preset(origin, rule, out);
 			else if ((rule->notes & origin->must) && !said->value.len && !may_be_empty(rule))
 				rv = CKR_ATTRIBUTE_VALUE_INVALID;
 		}
@@ -425,8 +420,5 @@ CK_RV rules_make_shared_secret(const struct asker *asker, const struct attribute
 	if (rv == CKR_OK)
 		rv = rules_unwrap(asker, &no_key, &merged, id, out);
 	attribute_list_finish(&merged);
-	if (rv != CKR_OK || takes_whole_secret(out))
-		return rv;
-	attribute_list_finish(out);
-	return CKR_TEMPLATE_INCONSISTENT;
+	return rv != CKR_OK || takes_whole_secret(out) ? rv : made(CKR_TEMPLATE_INCONSISTENT, out);
 }
