@@ -35,7 +35,6 @@ struct last_run;
 struct membership;
 struct multiparts;
 struct proofs;
-struct reconciler;
 struct routine;
 struct tls_watch;
 struct usage;
@@ -60,7 +59,8 @@ struct node {
 	struct directory *directory;
 	struct consensus *consensus;
 	struct attempts *attempts;
-	struct reconciler *reconciler; /* node/reconcile/reconciler.h */
+	struct routine *reconciler; /* node/reconcile/reconciler.h */
+	bool is_founded;            /* the reconciler's: founding needs no further turn */
 	struct membership *membership;
 	struct proofs *proofs;   /* node/proof/proof.h */
 	struct agreement *agreement; /* node/agreement/agreement.h */

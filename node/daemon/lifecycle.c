@@ -67,7 +67,7 @@ static void setting_changed(void *context)
 	if (trust_is_own_key_revoked(node))
 		end_as_revoked(node);
 	settings_learn(node);
-	reconciler_wake(node->reconciler);
+	routine_wake(node->reconciler);
 	proofs_wake(node->proofs);
 	agreement_wake(node->agreement);
 }
@@ -81,7 +81,7 @@ static void everything(void *context)
 	routine_wake(node->housekeeping);
 	settings_learn(node);
 	node_learn_domain(node);
-	reconciler_wake(node->reconciler);
+	routine_wake(node->reconciler);
 	proofs_wake(node->proofs);
 	agreement_wake(node->agreement);
 }
@@ -182,7 +182,7 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 		return err;
 	node_learn_domain(node);
 	settings_learn(node);
-	if (!(node->membership = membership_create(node)) || !(node->reconciler = reconciler_create(node)) ||
+	if (!(node->membership = membership_create(node)) || !(node->reconciler = routine_create("reconciler", reconciler_take_turn, node)) ||
 	    !(node->backups = backups_create(node)) || !(node->proofs = proofs_create(node)) || !(node->agreement = agreement_create(node)) ||
 	    !(node->usage = usage_create(node)))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -409,7 +409,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	last_run_note_log(node->last_run);
 	if ((err = await_recorded_cluster(node, complaint)) != ERR_OK)
 		return err;
-	if (!routine_start(node->housekeeping) || !client_table_start(node->clients) || !reconciler_start(node->reconciler) ||
+	if (!routine_start(node->housekeeping) || !client_table_start(node->clients) || !routine_start(node->reconciler) ||
 	    !backups_start(node->backups) || !proofs_start(node->proofs) || !agreement_start(node->agreement) || !usage_start(node->usage))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (config->has_joined)
@@ -429,7 +429,7 @@ void node_stop(struct node *node, deadline_ms deadline)
 	node_set_state(node, NODE_STOPPING);
 	health_stop(node->health, deadline_in(0)); /* the watch, which uses consensus; whoever is in the token keeps nobody from leading in our place */
 	backups_stop(node->backups);
-	reconciler_stop(node->reconciler);
+	routine_stop(node->reconciler);
 	proofs_stop(node->proofs);
 	agreement_stop(node->agreement);
 	usage_stop(node->usage, deadline);
@@ -489,7 +489,7 @@ bool node_close(struct node *node)
 	backups_destroy(node->backups); /* which reads the directory, and uses the token */
 	proofs_destroy(node->proofs);   /* the same */
 	directory_close(node->directory);
-	reconciler_destroy(node->reconciler);
+	routine_destroy(node->reconciler);
 	membership_destroy(node->membership);
 	agreement_destroy(node->agreement);
 	usage_destroy(node->usage);
