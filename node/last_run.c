@@ -2,6 +2,7 @@
 #include "base/crypto/digest.h"
 #include "base/file.h"
 #include "base/log/log.h"
+#include "base/text/format.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -55,77 +56,40 @@ static bool is_same(const struct identity *a, const struct identity *b)
 	return a->inode == b->inode && a->born_s == b->born_s && a->born_ns == b->born_ns;
 }
 
-static void seal_text(const struct last_run *last_run, const char *text, size_t size, char seal[ID_TEXT_SIZE])
+/* Returns the size of the text. */
+static size_t encode_record(const struct secret *secret, const struct record *record, char text[TEXT_SIZE_MAX])
 {
 	uint8_t mac[SHA256_SIZE];
-	struct id id;
+	size_t size = (size_t)snprintf(text, TEXT_SIZE_MAX, "craton 1\nfolder %s\nrun %" PRIu64 "\nlog %" PRIu64 " %" PRId64 " %" PRIu32 "\nended %d\nvotes %d\n",
+	                               hex_format(record->folder.bytes, ID_SIZE).text, record->run, record->log.inode, record->log.born_s, record->log.born_ns,
+	                               record->has_ended, record->votes);
 	struct bytes parts[] = { { "craton last run", sizeof "craton last run" }, { text, size } };
-	hmac_sha256(last_run->secret->data, last_run->secret->size, parts, 2, mac);
-	memcpy(id.bytes, mac, ID_SIZE);
-	id_text(&id, seal);
+	hmac_sha256(secret->data, secret->size, parts, 2, mac);
+	return size + (size_t)snprintf(text + size, TEXT_SIZE_MAX - size, "seal %s\n", hex_format(mac, ID_SIZE).text);
 }
 
 static enum err save(const struct last_run *last_run)
 {
-	char text[TEXT_SIZE_MAX], folder[ID_TEXT_SIZE], seal[ID_TEXT_SIZE];
-	const struct record *record = &last_run->record;
-	id_text(&record->folder, folder);
-	int size = snprintf(text, sizeof text, "craton 1\nfolder %s\nrun %" PRIu64 "\nlog %" PRIu64 " %" PRId64 " %" PRIu32 "\nended %d\nvotes %d\n",
-	                    folder, record->run, record->log.inode, record->log.born_s, record->log.born_ns, record->has_ended, record->votes);
-	seal_text(last_run, text, (size_t)size, seal);
-	size += snprintf(text + size, sizeof text - (size_t)size, "seal %s\n", seal);
-	return file_write(last_run->path, text, (size_t)size, 0600);
+	char text[TEXT_SIZE_MAX];
+	size_t size = encode_record(last_run->secret, &last_run->record, text);
+	return file_write(last_run->path, text, size, 0600);
 }
 
-static bool take_word(const char **at, const char *word)
-{
-	size_t size = strlen(word);
-	if (strncmp(*at, word, size) != 0)
-		return false;
-	*at += size;
-	return true;
-}
-
-static bool take_id(const char **at, const char *before, struct id *out)
-{
-	char text[ID_TEXT_SIZE] = "";
-	if (!take_word(at, before) || strlen(*at) < sizeof text - 1)
-		return false;
-	memcpy(text, *at, sizeof text - 1);
-	*at += sizeof text - 1;
-	return id_parse(out, text);
-}
-
-/* A negative one as its two's complement. */
-static bool take_number(const char **at, const char *before, uint64_t *out)
-{
-	char *end = NULL;
-	if (!take_word(at, before))
-		return false;
-	*out = strtoull(*at, &end, 10);
-	bool has_digits = end != *at;
-	*at = end;
-	return has_digits;
-}
-
+/* There is one way to write a record, so the text is right if the record gives it again, up to the end of the seal. */
 static bool parse(const struct last_run *last_run, struct buf *text, struct record *out)
 {
-	uint64_t born_s, born_ns, has_ended, votes;
-	char expected[ID_TEXT_SIZE];
+	char folder[ID_TEXT_SIZE], run[21], inode[21], born_s[21], born_ns[11], has_ended, votes, expected[TEXT_SIZE_MAX];
 	buf_add_u8(text, 0);
-	if (text->failed)
+	const char *found = text->failed ? "" : (const char *)text->data;
+	int count = sscanf(found, "craton 1 folder %32s run %20s log %20s %20s %10s ended %c votes %c", folder, run, inode, born_s, born_ns, &has_ended, &votes);
+	if (count != 7 || !id_parse(&out->folder, folder))
 		return false;
-	const char *first = (const char *)text->data, *at = first;
-	if (!take_id(&at, "craton 1\nfolder ", &out->folder) || !take_number(&at, "\nrun ", &out->run) || !take_number(&at, "\nlog ", &out->log.inode) ||
-	    !take_number(&at, " ", &born_s) || !take_number(&at, " ", &born_ns) || !take_number(&at, "\nended ", &has_ended) ||
-	    !take_number(&at, "\nvotes ", &votes) || !take_word(&at, "\n"))
-		return false;
-	out->log.born_s = (int64_t)born_s;
-	out->log.born_ns = (uint32_t)born_ns;
-	out->has_ended = has_ended;
-	out->votes = votes;
-	seal_text(last_run, first, (size_t)(at - first), expected);
-	return take_word(&at, "seal ") && take_word(&at, expected);
+	out->run = strtoull(run, NULL, 10);
+	out->log = (struct identity){ strtoull(inode, NULL, 10), strtoll(born_s, NULL, 10), (uint32_t)strtoul(born_ns, NULL, 10) };
+	out->has_ended = has_ended == '1';
+	out->votes = votes == '1';
+	size_t size = encode_record(last_run->secret, out, expected);
+	return strncmp(found, expected, size - 1) == 0;
 }
 
 static enum err load(struct last_run *last_run, struct complaint *complaint)
