@@ -2,6 +2,7 @@
 #include "base/terminal/advice.h"
 #include "base/file.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include "store/transfer/refounding.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,25 +12,15 @@
 #define FILE_NAME "later-era" /* decimal */
 #define TEXT_SIZE 24
 
-static enum err read_file(const char *path, uint64_t *era)
+enum err left_behind_read(const char *folder, uint64_t *era, struct complaint *complaint)
 {
 	struct buf text;
 	buf_init(&text, TEXT_SIZE);
-	enum err err = file_read(path, &text);
+	enum err err = file_read(path_format("%s/" FILE_NAME, folder).text, &text);
 	buf_add_u8(&text, 0);
-	if (err == ERR_OK && !text.failed)
-		*era = strtoull((const char *)text.data, NULL, 10);
+	*era = err == ERR_OK && !text.failed ? strtoull((const char *)text.data, NULL, 10) : 0;
 	buf_finish(&text);
-	return err == ERR_IO ? ERR_IO : ERR_OK;
-}
-
-enum err left_behind_read(const char *folder, uint64_t *era, struct complaint *complaint)
-{
-	char *path = file_path(folder, FILE_NAME);
-	*era = 0;
-	enum err err = path ? read_file(path, era) : ERR_NO_MEMORY;
-	free(path);
-	return err == ERR_OK ? err : complain(complaint, err, "%s/" FILE_NAME " can't be read", folder);
+	return err == ERR_IO ? complain(complaint, err, "%s/" FILE_NAME " can't be read", folder) : ERR_OK;
 }
 
 enum err left_behind_open(struct node *node, struct complaint *complaint)
@@ -43,11 +34,10 @@ enum err left_behind_open(struct node *node, struct complaint *complaint)
 void left_behind_note(struct node *node, uint64_t era)
 {
 	char text[TEXT_SIZE];
-	char *path = file_path(node->config->state_folder, FILE_NAME);
+	struct path path = path_format("%s/" FILE_NAME, node->config->state_folder);
 	int size = snprintf(text, sizeof text, "%" PRIu64 "\n", era);
-	if (!path || file_write(path, text, (size_t)size, 0600) != ERR_OK)
+	if (file_write(path.text, text, (size_t)size, 0600) != ERR_OK)
 		log_warn("node", "later era not saved folder=%s", node->config->state_folder);
-	free(path);
 	atomic_store(&node->later_era, era);
 	node_expel(node);
 }

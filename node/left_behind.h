@@ -2,7 +2,7 @@
 #pragma once
 #include "node/node.h"
 
-/* The later era that a node's state folder has noted; 0: none. ERR_IO, ERR_NO_MEMORY. */
+/* The later era that a node's state folder has noted; 0: none. ERR_IO. */
 enum err left_behind_read(const char *folder, uint64_t *era, struct complaint *complaint);
 /* The same for the node's own. */
 enum err left_behind_open(struct node *node, struct complaint *complaint);

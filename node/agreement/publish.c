@@ -6,7 +6,6 @@
 #include "store/members.h"
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define PROPOSAL_MS 1000
@@ -67,18 +66,15 @@ static enum err publish_own(struct turn *turn)
 	return err;
 }
 
-static enum err list_configured(struct node *node, struct member_ids *out)
+static struct member_ids list_configured(struct node *node)
 {
-	struct consensus_status *status = malloc(sizeof *status);
-	if (!status)
-		return ERR_NO_MEMORY;
-	consensus_status(node->consensus, status);
-	*out = (struct member_ids){ .count = 0 };
-	member_ids_add(out, (uint64_t)node->config->id);
-	for (size_t i = 0; i < status->peer_count; i++)
-		member_ids_add(out, status->peers[i].node.id);
-	free(status);
-	return ERR_OK;
+	struct consensus_status status;
+	struct member_ids ids = { .count = 0 };
+	consensus_status(node->consensus, &status);
+	member_ids_add(&ids, (uint64_t)node->config->id);
+	for (size_t i = 0; i < status.peer_count; i++)
+		member_ids_add(&ids, status.peers[i].node.id);
+	return ids;
 }
 
 /* The record stays as it was, and the questions without a meaning are served by every member that answers them. */
@@ -100,11 +96,9 @@ static enum err mark_full(struct turn *turn)
 static enum err record_meanings(struct turn *turn)
 {
 	struct agreement *agreement = turn->agreement;
-	struct member_ids configured;
+	struct member_ids configured = list_configured(agreement->node);
 	struct meanings_step step = { &configured, .is_patient = !agreement->patient_until || !deadline_passed(agreement->patient_until) };
-	enum err err = list_configured(agreement->node, &configured);
-	if (err == ERR_OK)
-		err = meanings_update(turn->view, &step);
+	enum err err = meanings_update(turn->view, &step);
 	turn->is_deferred = step.is_deferred;
 	if (step.is_deferred && !agreement->patient_until)
 		agreement->patient_until = deadline_in(FOUNDERS_MS);

@@ -1,6 +1,7 @@
 #include "node/agreement/judge.h"
 #include "base/array.h"
 #include "node/agreement/meanings.h"
+#include "node/message.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,13 +36,10 @@ static bool add_text(char ***list, size_t *count, const char *text)
 static bool create_note(struct reporting *reporting, Craton__CallNoteKind kind, uint32_t members, const char *why)
 {
 	Craton__Status *status = reporting->status;
-	bool has_room = ARRAY_RESERVE(reporting->keys, status->n_call_notes + 1) && ARRAY_RESERVE(status->call_notes, status->n_call_notes + 1);
-	Craton__CallNote *note = has_room ? malloc(sizeof *note) : NULL;
+	Craton__CallNote *note = ARRAY_RESERVE(reporting->keys, status->n_call_notes + 1) ? MESSAGE_APPEND(status, call_notes) : NULL;
 	if (!note)
 		return false;
-	craton__call_note__init(note);
-	reporting->keys[status->n_call_notes] = (struct note_key){ members, 0 };
-	status->call_notes[status->n_call_notes++] = note;
+	reporting->keys[status->n_call_notes - 1] = (struct note_key){ members, 0 };
 	note->kind = kind;
 	bool ok = (note->why = strdup(why));
 	for (size_t i = 0; ok && reporting->view && i < reporting->view->count; i++)
