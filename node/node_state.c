@@ -15,16 +15,10 @@ bool node_is_up(const struct node *node)
 	return atomic_load(&node->life) == NODE_SERVING;
 }
 
-static enum node_state compose(enum node_state life, enum node_state token)
-{
-	if (life == NODE_STOPPING || token == NODE_SERVING)
-		return life;
-	return token;
-}
-
 enum node_state node_state(const struct node *node)
 {
-	return compose((enum node_state)atomic_load(&node->life), node_token_state(node));
+	enum node_state life = (enum node_state)atomic_load(&node->life), token = node_token_state(node);
+	return life == NODE_STOPPING || token == NODE_SERVING ? life : token;
 }
 
 static void say_state(enum node_state before, enum node_state now, const char *why)

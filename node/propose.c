@@ -7,20 +7,11 @@
 
 #define PUBLISH_MS 1000
 
-static enum err propose_packed(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline)
+enum err node_propose(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline)
 {
 	struct id id = request ? *request : id_random();
 	uint64_t index;
 	ProtobufCBinaryData packed;
-	if (!wire_pack(&event->base, &packed))
-		return ERR_NO_MEMORY;
-	enum err err = packed.len > ENTRY_SIZE_MAX ? ERR_TOO_BIG : consensus_propose(node->consensus, &id, packed.data, packed.len, deadline, &index);
-	free(packed.data);
-	return err;
-}
-
-enum err node_propose(struct node *node, const struct id *request, const Craton__Event *event, deadline_ms deadline)
-{
 	Craton__Event complete = *event;
 	Craton__DiskSpace disk = CRATON__DISK_SPACE__INIT;
 	if (directory_level(node->directory) >= AUDIT_LEVEL) {
@@ -28,7 +19,11 @@ enum err node_propose(struct node *node, const struct id *request, const Craton_
 		disk.used = directory_used(node->directory);
 		complete.disk = &disk;
 	}
-	return propose_packed(node, request, &complete, deadline);
+	if (!wire_pack(&complete.base, &packed))
+		return ERR_NO_MEMORY;
+	enum err err = packed.len > ENTRY_SIZE_MAX ? ERR_TOO_BIG : consensus_propose(node->consensus, &id, packed.data, packed.len, deadline, &index);
+	free(packed.data);
+	return err;
 }
 
 void setting_event_init(struct setting_event *out, const char *name, const void *value, size_t size)

@@ -28,14 +28,6 @@ const char *gate_node_version(const struct gate_node *node)
 	return node->greeted == LEVEL_FIRST ? PROGRAM_VERSION_FIRST : "older";
 }
 
-static struct gate_next wait_for_node(const struct gate_view *view)
-{
-	for (size_t i = 0; i < view->count; i++)
-		if (view->nodes[i].program.level < LEVEL_KNOWN)
-			return (struct gate_next){ .step = GATE_WAITS_FOR_NODE, .node = &view->nodes[i] };
-	return (struct gate_next){ .step = GATE_OPENS };
-}
-
 static int64_t last_announcement(const struct gate_view *view)
 {
 	int64_t last_ms = 0;
@@ -52,9 +44,11 @@ struct gate_next gate_next(const struct gate_view *view)
 	for (size_t i = 0; i < view->count; i++)
 		if (has_gone_back(&view->nodes[i]))
 			return (struct gate_next){ .step = GATE_CORRECT, .node = &view->nodes[i] };
-	struct gate_next next = wait_for_node(view);
+	for (size_t i = 0; i < view->count; i++)
+		if (view->nodes[i].program.level < LEVEL_KNOWN)
+			return (struct gate_next){ .step = GATE_WAITS_FOR_NODE, .node = &view->nodes[i] };
 	int64_t open_ms = last_announcement(view) + GATE_WAIT_MS;
-	if (next.step == GATE_OPENS && !view->is_asked && view->founded < LEVEL_KNOWN && view->now_ms < open_ms)
+	if (!view->is_asked && view->founded < LEVEL_KNOWN && view->now_ms < open_ms)
 		return (struct gate_next){ .step = GATE_WAITS_FOR_TIME, .open_ms = open_ms };
-	return next;
+	return (struct gate_next){ .step = GATE_OPENS };
 }
