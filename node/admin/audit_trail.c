@@ -6,11 +6,9 @@
 #include "store/history.h"
 #include "store/transfer/refounding.h"
 
-/* These requests are answered without a majority too, because reading uses no key: under `minority = refuse` only for root. */
+/* These requests are answered without a majority too, whatever the setting `minority` says: reading uses no key. */
 static bool reach_index(struct context *context)
 {
-	if (contact_heed_minority(context, CRATON__FAULT__FAULT_NO_MAJORITY, "run the command") != CKR_OK)
-		return false;
 	context->reply->may_be_stale = !consensus_in_contact(context->node->consensus);
 	return contact_reach(context, context->request->index_min);
 }

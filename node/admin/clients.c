@@ -3,13 +3,10 @@
 #include "node/client_table.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include "node/request/contact.h"
 #include "wire/access_list.h"
 
 CK_RV answer_client_list(struct context *context)
 {
-	if (contact_heed_minority(context, CRATON__FAULT__FAULT_NO_MAJORITY, "run the command") != CKR_OK)
-		return CKR_FUNCTION_FAILED;
 	Craton__ClientListReply *body = REPLY_BODY(context->reply, CLIENT_LIST, client_list);
 	if (!body)
 		return CKR_HOST_MEMORY;

@@ -355,11 +355,9 @@ static bool is_sent_to_root(struct talk *caller, Craton__Request__BodyCase kind)
 	return strstr(refusal, "as root on its host") != NULL;
 }
 
-static void minority_that_refuses_changes_tls_and_shows_records_only_for_root(void)
+static void minority_that_refuses_changes_tls_only_for_root(void)
 {
-	static const Craton__Request__BodyCase kinds[] = {
-		BODY(TLS_REQUEST), BODY(TLS_INSTALL), BODY(TLS_TRUST), BODY(AUDIT_READ), BODY(AUDIT_EXTENTS), BODY(INVENTORY), BODY(CLIENT_LIST),
-	};
+	static const Craton__Request__BodyCase kinds[] = { BODY(TLS_REQUEST), BODY(TLS_INSTALL), BODY(TLS_TRUST) };
 	begin_test();
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
 		fake_majority(false);
@@ -371,6 +369,7 @@ static void minority_that_refuses_changes_tls_and_shows_records_only_for_root(vo
 		CU_ASSERT_TRUE(is_sent_to_root(&bob, kinds[i]));
 		CU_ASSERT_FALSE(is_sent_to_root(&talk, kinds[i]));
 		CU_ASSERT_FALSE(is_sent_to_root(&bob, BODY(STATUS)));
+		CU_ASSERT_FALSE(is_sent_to_root(&bob, BODY(AUDIT_READ)));
 		fake_majority(true);
 		set_minority("serve");
 	}
@@ -475,6 +474,6 @@ TESTS_WITH("node: exports", NULL, tear_down,
 	SAY(minority_that_refuses_gives_backups_only_to_root),
 	SAY(node_that_regains_contact_checks_the_reader_of_a_backup_again),
 	SAY(backup_stays_until_its_download_can_be_recorded),
-	SAY(minority_that_refuses_changes_tls_and_shows_records_only_for_root),
+	SAY(minority_that_refuses_changes_tls_only_for_root),
 	SAY(each_authority_is_approved_and_recorded_before_it_is_trusted),
 	SAY(export_behind_a_closed_gate_needs_contact_and_leaves_its_record))
