@@ -39,11 +39,9 @@ static bool is_of_curve(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type
  * as the 2-byte string 0x80 0x00)". There is no such number as 0 in a key. */
 static CK_RV number_form(struct bytes value, struct buf *out)
 {
-	const uint8_t *at = value.data, *end = at + value.size;
-	while (at < end && !*at)
-		at++;
-	buf_add(out, at, (size_t)(end - at));
-	return at < end || !value.size ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
+	struct bytes number = bytes_skip_zeros(value);
+	buf_add(out, number.data, number.size);
+	return number.size || !value.size ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
 static CK_RV curve_form(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct bytes value, struct buf *out)

@@ -12,13 +12,6 @@
 #define SAMPLE_OFFSET 5
 #define SAMPLE_SIZE 8
 
-static struct bytes skip_zeros(struct bytes number)
-{
-	while (number.size && *(const uint8_t *)number.data == 0)
-		number = (struct bytes){ (const uint8_t *)number.data + 1, number.size - 1 };
-	return number;
-}
-
 static struct curve_oid find_oid(struct bytes params, struct match_cache *cache)
 {
 	uint8_t digest[SHA256_SIZE];
@@ -75,7 +68,7 @@ static bool match_attribute(const struct attribute_list *object, const Craton__A
 		return match_curves(has, wants, cache);
 	if (type == CKA_EC_POINT)
 		return match_points(attribute_list_bytes(object, CKA_EC_PARAMS), has, wants);
-	return attribute_is_number(object, type) && bytes_equal(skip_zeros(has), skip_zeros(wants));
+	return attribute_is_number(object, type) && bytes_equal(bytes_skip_zeros(has), bytes_skip_zeros(wants));
 }
 
 bool attribute_matches(const struct attribute_list *object, const Craton__Attribute *wanted)
@@ -97,7 +90,7 @@ bool attributes_match(const struct attribute_list *object, const struct attribut
 static void visit_number_forms(struct bytes value, form_visitor *visit, void *context)
 {
 	uint8_t padded[ZEROS_MAX + NUMBER_SIZE_MAX] = { 0 };
-	struct bytes number = skip_zeros(value);
+	struct bytes number = bytes_skip_zeros(value);
 	if (!number.size || number.size > NUMBER_SIZE_MAX)
 		return;
 	memcpy(padded + ZEROS_MAX, number.data, number.size);

@@ -258,13 +258,11 @@ struct bytes attribute_list_bytes(const struct attribute_list *list, CK_ATTRIBUT
 
 size_t attribute_count_bits(const Craton__Attribute *number)
 {
-	size_t zeros = 0;
-	while (zeros < number->value.len && !number->value.data[zeros])
-		zeros++;
-	if (zeros == number->value.len)
+	struct bytes digits = bytes_skip_zeros(attribute_bytes(number));
+	if (!digits.size)
 		return 0;
-	size_t bits = (number->value.len - zeros) * 8;
-	for (uint8_t top = number->value.data[zeros]; !(top & 0x80); top = (uint8_t)(top << 1))
+	size_t bits = digits.size * 8;
+	for (uint8_t top = *(const uint8_t *)digits.data; !(top & 0x80); top = (uint8_t)(top << 1))
 		bits--;
 	return bits;
 }

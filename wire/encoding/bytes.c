@@ -7,6 +7,13 @@ bool bytes_equal(struct bytes a, struct bytes b)
 	return a.size == b.size && (!a.size || memcmp(a.data, b.data, a.size) == 0);
 }
 
+struct bytes bytes_skip_zeros(struct bytes number)
+{
+	while (number.size && *(const uint8_t *)number.data == 0)
+		number = (struct bytes){ (const uint8_t *)number.data + 1, number.size - 1 };
+	return number;
+}
+
 bool wire_set_bytes(ProtobufCBinaryData *to, const void *data, size_t size)
 {
 	uint8_t *copy = malloc(size ? size : 1);

@@ -9,6 +9,8 @@
 
 /* Not for secrets: the time depends on the bytes. */
 bool bytes_equal(struct bytes a, struct bytes b);
+/* A view of a big-endian number without its leading zeros; empty for 0. */
+struct bytes bytes_skip_zeros(struct bytes number);
 /* A copy, the message's own; never NULL. False without memory: nothing has changed. */
 bool wire_set_bytes(ProtobufCBinaryData *to, const void *data, size_t size);
 /* Packs the message into a block for free(). False without memory. */
