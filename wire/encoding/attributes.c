@@ -167,16 +167,6 @@ static size_t place_of(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type
 	return low;
 }
 
-static enum err insert(struct attribute_list *list, size_t place, Craton__Attribute *attribute)
-{
-	if (!ARRAY_RESERVE(list->items, list->count + 1))
-		return ERR_NO_MEMORY;
-	memmove(list->items + place + 1, list->items + place, (list->count - place) * sizeof *list->items);
-	list->items[place] = attribute;
-	list->count++;
-	return ERR_OK;
-}
-
 enum err attribute_list_set(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
                             const void *value, size_t size)
 {
@@ -192,13 +182,15 @@ enum err attribute_list_set(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
 		return ERR_NO_MEMORY;
 	if (is_there) {
 		attribute_destroy(list->items[place]);
-		list->items[place] = attribute;
-		return ERR_OK;
-	}
-	err = insert(list, place, attribute);
-	if (err != ERR_OK)
+	} else if (ARRAY_RESERVE(list->items, list->count + 1)) {
+		memmove(list->items + place + 1, list->items + place, (list->count - place) * sizeof *list->items);
+		list->count++;
+	} else {
 		attribute_destroy(attribute);
-	return err;
+		return ERR_NO_MEMORY;
+	}
+	list->items[place] = attribute;
+	return ERR_OK;
 }
 
 enum err attribute_list_set_bool(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, bool value)
