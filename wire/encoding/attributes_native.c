@@ -119,28 +119,29 @@ CK_RV attributes_from_template(const CK_ATTRIBUTE *template_, CK_ULONG count, st
 /* To an application */
 
 /* "5. ... ulValueLen ... if the length specified is not large enough, CK_UNAVAILABLE_INFORMATION." */
-static CK_RV give(CK_ATTRIBUTE *out, const void *value, CK_ULONG size)
+static CK_RV give_size(CK_ATTRIBUTE *out, CK_ULONG size)
 {
-	if (out->pValue && out->ulValueLen < size) {
-		out->ulValueLen = CK_UNAVAILABLE_INFORMATION;
-		return CKR_BUFFER_TOO_SMALL;
-	}
-	if (out->pValue && size)
-		memcpy(out->pValue, value, size);
-	out->ulValueLen = size;
-	return CKR_OK;
+	bool is_too_small = out->pValue && out->ulValueLen < size;
+	out->ulValueLen = is_too_small ? CK_UNAVAILABLE_INFORMATION : size;
+	return is_too_small ? CKR_BUFFER_TOO_SMALL : CKR_OK;
+}
+
+static CK_RV give_bytes(const Craton__Attribute *attribute, CK_ATTRIBUTE *out)
+{
+	CK_RV rv = give_size(out, attribute->value.len);
+	if (rv == CKR_OK && out->pValue && attribute->value.len)
+		memcpy(out->pValue, attribute->value.data, attribute->value.len);
+	return rv;
 }
 
 static CK_RV give_ulongs(const Craton__Attribute *attribute, CK_ATTRIBUTE *out)
 {
 	size_t count = attribute->value.len / CANONICAL_ULONG_SIZE;
-	CK_ULONG *numbers = calloc(count + 1, sizeof *numbers);
-	if (!numbers)
-		return CKR_HOST_MEMORY;
-	for (size_t i = 0; i < count; i++)
-		numbers[i] = canonical_narrow(canonical_get(attribute->value.data + i * CANONICAL_ULONG_SIZE));
-	CK_RV rv = give(out, numbers, count * sizeof *numbers);
-	free(numbers);
+	CK_RV rv = give_size(out, count * sizeof(CK_ULONG));
+	for (size_t i = 0; rv == CKR_OK && out->pValue && i < count; i++) {
+		CK_ULONG number = canonical_narrow(canonical_get(attribute->value.data + i * CANONICAL_ULONG_SIZE));
+		memcpy((uint8_t *)out->pValue + i * sizeof number, &number, sizeof number);
+	}
 	return rv;
 }
 
@@ -151,14 +152,7 @@ static CK_RV give_template(const Craton__Attribute *attribute, CK_ATTRIBUTE *out
 	Craton__Attributes *inner = canonical_template(attribute->value.data, attribute->value.len);
 	if (!inner)
 		return CKR_HOST_MEMORY;
-	CK_ULONG size = inner->n_list * sizeof(CK_ATTRIBUTE);
-	CK_RV rv = CKR_OK;
-	if (out->pValue && out->ulValueLen < size) {
-		out->ulValueLen = CK_UNAVAILABLE_INFORMATION;
-		rv = CKR_BUFFER_TOO_SMALL;
-	} else {
-		out->ulValueLen = size;
-	}
+	CK_RV rv = give_size(out, inner->n_list * sizeof(CK_ATTRIBUTE));
 	for (size_t i = 0; rv != CKR_BUFFER_TOO_SMALL && out->pValue && i < inner->n_list; i++) {
 		CK_ATTRIBUTE element;
 		uint8_t *at = (uint8_t *)out->pValue + i * sizeof element;
@@ -181,7 +175,7 @@ CK_RV attribute_to_application(const Craton__Attribute *attribute, CK_ATTRIBUTE 
 	case SHAPE_TEMPLATE:
 		return give_template(attribute, out);
 	default:
-		return give(out, attribute->value.data, attribute->value.len);
+		return give_bytes(attribute, out);
 	}
 }
 
