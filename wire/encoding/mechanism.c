@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-void *layout_message(const struct layout *layout, const Craton__Mechanism *mechanism)
+/* The message inside `mechanism` that a layout's fields stand in. */
+static void *layout_message(const struct layout *layout, const Craton__Mechanism *mechanism)
 {
 	void *message;
 	if (!layout->message)

@@ -76,9 +76,6 @@ struct layout {
 };
 const struct layout *layout_of(enum form_kind kind);
 
-/* The message inside `mechanism` that a layout's fields stand in. */
-void *layout_message(const struct layout *layout, const Craton__Mechanism *mechanism);
-
 /* Copies the application's structure. */
 CK_RV layout_read(const struct layout *layout, const void *from, size_t size, union structure *to);
 /* Fills a message that has been initialized. Lengths are judged before memory is taken. */
