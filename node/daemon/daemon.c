@@ -132,15 +132,6 @@ static int serve(struct node *node, const struct node_config *config)
 	return which;
 }
 
-static int refuse(const struct daemon_events *events, enum err err, const struct complaint *complaint)
-{
-	const char *text = *complaint->text ? complaint->text : err_name(err);
-	fprintf(stderr, "cratond: %s\n", text);
-	if (events)
-		events->fails(events->context, text);
-	return exit_status(err);
-}
-
 static void say_ready(const struct node_config *config)
 {
 	log_info("node", "ready name=%s id=%lld unix=%s tls=%s", config->name, (long long)config->id,
@@ -306,7 +297,9 @@ int daemon_run(const struct node_config *config, const struct daemon_events *eve
 	if (is_quiet)
 		server_close(beginning.server);
 	bool is_closed = is_quiet && node_close(node);
-	int status = err == ERR_OK ? EX_OK : refuse(events, err, &beginning.complaint);
+	int status = exit_report(err, &beginning.complaint);
+	if (err != ERR_OK && events)
+		events->fails(events->context, *beginning.complaint.text ? beginning.complaint.text : err_name(err));
 	if (!is_closed)
 		_exit(status);
 	return status;
