@@ -9,6 +9,7 @@
 #include "node/last_run.h"
 #include "node/node_secrets.h"
 #include "raft/refounding.h"
+#include "store/members.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -64,16 +65,11 @@ void refound_show_time(const char *what, int64_t wall_ms)
 	             wall_ms > clock_wall_ms() + CLOCKS_APART_MS ? ", in the future: a clock was wrong then, or this host's is now" : "");
 }
 
-static bool is_left_behind(const Craton__Member *member, uint64_t self)
-{
-	return member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED && member->id != self;
-}
-
 void refound_show_members(Craton__Member *const *members, size_t count, uint64_t self)
 {
 	size_t shown = 0;
 	for (size_t i = 0; i < count; i++) {
-		if (!is_left_behind(members[i], self))
+		if (members[i]->id == self || member_is_removed(members[i]))
 			continue;
 		if (!shown++)
 			printf("\nThese nodes are removed from the cluster. They must never start again with the state folders they have now:\n\n");

@@ -49,8 +49,14 @@ static bool is_running(const struct refound *refound, struct tls *tls, const Cra
 	       !is_joining(refound, tls, member, &address);
 }
 
-static const Craton__Member *find(const struct refound *refound, struct tls *tls, Craton__Member *const *members, size_t count, uint64_t self)
+const Craton__Member *running_member_find(const struct refound *refound, Craton__Member *const *members, size_t count, uint64_t self)
 {
+	struct complaint why = { "" };
+	struct tls *tls = NULL;
+	if (node_load_tls(refound->config, &tls, &why) != ERR_OK) {
+		fprintf(stderr, "cratond: cannot check whether other nodes still run: %s\n", why.text);
+		return NULL;
+	}
 	const Craton__Member *running = NULL;
 	deadline_ms until = deadline_in(ANSWERS_MS);
 	struct progress progress;
@@ -63,18 +69,6 @@ static const Craton__Member *find(const struct refound *refound, struct tls *tls
 			running = members[i];
 	}
 	progress_end(&progress);
-	return running;
-}
-
-const Craton__Member *running_member_find(const struct refound *refound, Craton__Member *const *members, size_t count, uint64_t self)
-{
-	struct complaint why = { "" };
-	struct tls *tls = NULL;
-	if (node_load_tls(refound->config, &tls, &why) != ERR_OK) {
-		fprintf(stderr, "cratond: cannot check whether other nodes still run: %s\n", why.text);
-		return NULL;
-	}
-	const Craton__Member *running = find(refound, tls, members, count, self);
 	tls_destroy(tls);
 	return running;
 }
