@@ -5,10 +5,10 @@
 #include "node/commands/backup_check.h"
 #include "node/daemon/daemon.h"
 #include "node/commands/domain/domain_private.h"
-#include "node/commands/domain/domain_report.h"
 #include "node/daemon/node_id.h"
 #include "node/config/service_user.h"
 #include "node/node_secrets.h"
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
@@ -148,8 +148,8 @@ int domain_command(struct node_config *config, const char *verb, const struct do
 		if (strcmp(verbs[i].verb, verb) != 0)
 			continue;
 		enum err err = options->backup ? backup_open(options->backup, &task.backup, &task.complaint) : ERR_OK;
-		if (err == ERR_OK && options->report) /* as the caller, before the command becomes the service's user */
-			err = domain_report_open(options->report, &task.report, &task.complaint);
+		if (err == ERR_OK && options->report && !(task.report = fopen(options->report, "we"))) /* as the caller, before the command becomes the service's user */
+			err = complain(&task.complaint, ERR_IO, "the report %s can't be written: %s", options->report, strerror(errno));
 		if (err == ERR_OK)
 			err = take_place(config, options, &task.complaint);
 		if (err == ERR_OK)

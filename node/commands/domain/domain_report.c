@@ -6,12 +6,6 @@
 
 #define REPORT_FORMAT 1
 
-enum err domain_report_open(const char *path, FILE **out, struct complaint *complaint)
-{
-	*out = fopen(path, "we");
-	return *out ? ERR_OK : complain(complaint, ERR_IO, "the report %s can't be written: %s", path, strerror(errno));
-}
-
 /* ---- the token's own statements */
 
 /* Ends the line. */

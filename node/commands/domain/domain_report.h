@@ -12,7 +12,5 @@
 #include "backend/survey/requirements.h"
 #include <stdio.h>
 
-/* Creates or empties the file. The caller closes *out. ERR_IO. */
-enum err domain_report_open(const char *path, FILE **out, struct complaint *complaint);
 /* `found`: the survey's findings, as far as it came. ERR_IO. */
 enum err domain_report_write(FILE *out, const struct requirements_report *report, const struct capabilities *found, struct complaint *complaint);
