@@ -115,7 +115,7 @@ ADMIN_COMMAND(approver_remove_run)(struct admin *admin, const struct options *op
 {
 	enum err err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_REMOVE, options->operand, NULL, complaint);
 	if (err == ERR_OK)
-		printf("%s is no approver any more, but still an administrator; `craton certificate revoke` ends that.\n", options->operand);
+		printf("%s is no approver any more. That has revoked no certificate; `craton certificate revoke` does.\n", options->operand);
 	return err;
 }
 

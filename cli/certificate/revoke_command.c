@@ -97,6 +97,18 @@ static void print_result(const Craton__CertificateInfo *target, const struct ide
 		printf("If its host was captured, also change the PINs that it knew: craton slot pin SLOT\n");
 }
 
+/* The revocation of a name has also revoked the keys that the cluster knew. Another request for such a key would need an approval of its own. */
+static enum err revoke_key_if_unknown(struct admin *admin, const struct certificate_summary *certificate, struct complaint *complaint)
+{
+	Craton__CertificateInfo message = certificate_summary_message(certificate);
+	Craton__Reply *reply = NULL;
+	const Craton__CertificateListReply *list = records_fetch(admin, &reply, NULL) == ERR_OK ? reply->certificate_list : NULL;
+	bool is_revoked = list && certificate_find_revocation(list->entries, list->n_entries, "", &certificate->forms) == CRATON__REVOCATION__REVOKED_KEY;
+	reply_free(reply);
+	enum err err = is_revoked ? ERR_OK : records_revoke(admin, &message, complaint);
+	return err == ERR_OK ? err : complain(complaint, err, "%s is revoked, but this key not yet under other names: %s", certificate->identity, complaint->text);
+}
+
 static enum err revoke_certificate(struct certificate_task *task, struct complaint *complaint)
 {
 	struct revocation_target target;
@@ -117,8 +129,8 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	const Craton__CertificateInfo *sent = target.has_key && risk != REVOCATION_OF_MEMBER ? &message : &whole;
 	task->admin->member = choose_first_member(task->admin, &identity, sent == &message);
 	err = records_revoke(task->admin, sent, complaint);
-	if (err == ERR_OK && target.has_key && sent == &whole) /* the cluster may not have known this key */
-		err = records_revoke(task->admin, &message, complaint);
+	if (err == ERR_OK && target.has_key && sent == &whole)
+		err = revoke_key_if_unknown(task->admin, &target.certificate, complaint);
 	if (err != ERR_OK)
 		return err;
 	print_result(sent, &identity, risk);
