@@ -67,6 +67,19 @@ static enum err drop_acts_of(struct directory *directory, const Craton__Approval
 	return err;
 }
 
+/* Stores or removes the approver, and records that. */
+static enum err write_change(struct directory *directory, Craton__ApproverChange change, const Craton__Approver *approver)
+{
+	static const char *const actions[] = { "approver.add", "approver.remove", "approver.renew" };
+	struct audit_detail detail;
+	audit_detail_begin(&detail);
+	audit_detail_add(&detail, "identity=%s", approver->certificate->identity);
+	audit_detail_add_hex(&detail, " key=", approver->certificate->key.data, approver->certificate->key.len);
+	struct audit_change record = { .action = actions[change], .label = approver->name, .detail = detail.text };
+	enum err err = table_approver_write(directory, approver->name, change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE ? NULL : approver);
+	return err == ERR_OK ? audit_append_change(directory, &record) : err;
+}
+
 /* OUTCOME_LOCKED: the new key is revoked. */
 static enum err change_approver(struct directory *directory, const Craton__Approvals *state, const Craton__Event *event, struct request_record *record)
 {
@@ -75,7 +88,7 @@ static enum err change_approver(struct directory *directory, const Craton__Appro
 	Craton__Approver approver = CRATON__APPROVER__INIT;
 	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
 	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE)
-		return table_approver_write(directory, named->name, NULL);
+		return write_change(directory, set->change, named);
 	Craton__CertificateInfo certificate = *set->approver->certificate;
 	certificate.identity = named->certificate->identity;
 	approver.name = named->name;
@@ -87,20 +100,7 @@ static enum err change_approver(struct directory *directory, const Craton__Appro
 	}
 	if (err == ERR_OK && subject)
 		err = drop_acts_of(directory, state, &subject->certificate->key);
-	return err == ERR_OK ? table_approver_write(directory, approver.name, &approver) : err;
-}
-
-static enum err record_change(struct directory *directory, const Craton__Approvals *state, const Craton__Event *event)
-{
-	static const char *const actions[] = { "approver.add", "approver.remove", "approver.renew" };
-	const Craton__ApproverSet *set = event->approver_set;
-	const Craton__Approver *subject = find_subject(state, event), *named = subject ? subject : set->approver;
-	const Craton__Approver *with_key = set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE ? named : set->approver;
-	struct audit_detail detail;
-	audit_detail_begin(&detail);
-	audit_detail_add(&detail, "identity=%s", named->certificate->identity);
-	audit_detail_add_hex(&detail, " key=", with_key->certificate->key.data, with_key->certificate->key.len);
-	return audit_append_change(directory, &(struct audit_change){ .action = actions[set->change], .label = named->name, .detail = detail.text });
+	return err == ERR_OK ? write_change(directory, set->change, &approver) : err;
 }
 
 static enum err apply_approver_set(struct directory *directory, const Craton__Event *event, struct request_record *record)
@@ -113,8 +113,6 @@ static enum err apply_approver_set(struct directory *directory, const Craton__Ev
 		record->outcome = approver_judge_change(state, event);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = change_approver(directory, state, event, record);
-	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
-		err = record_change(directory, state, event);
 	craton__approvals__free_unpacked(state, NULL);
 	return err;
 }
