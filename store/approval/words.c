@@ -35,13 +35,6 @@ void act_add_quoted(struct buf *text, const char *value)
 	buf_add_u8(text, '"');
 }
 
-static void add_hex(struct buf *text, const char *before, const uint8_t *data, size_t size)
-{
-	char hex[2 * SHA256_SIZE + 1];
-	hex_write(hex, data, size);
-	buf_add_format(text, "%s%s", before, hex);
-}
-
 /* ---- slots */
 
 /* ERR_NOT_FOUND, with nothing added. */
@@ -133,7 +126,7 @@ static enum err describe_pin(const struct description *description)
 	enum err err = table_slot_read(description->directory, set->slot, &slot);
 	if (err == ERR_OK && (!set->generation || set->generation == slot.generation)) {
 		err = add_slot(description, "reset the user PIN of", set->slot);
-		add_hex(description->text, " to the PIN with the mark ", set->pin->mac.data, PIN_MARK_SIZE);
+		buf_add_format(description->text, " to the PIN with the mark %s", hex_format(set->pin->mac.data, PIN_MARK_SIZE).text);
 	}
 	return err;
 }
@@ -260,7 +253,7 @@ static void add_certificate(struct buf *text, const char *verb, const char *iden
 	buf_add_format(text, "%s ", verb);
 	act_add_quoted(text, identity);
 	if (key->len)
-		add_hex(text, " with the key ", key->data, key->len);
+		buf_add_format(text, " with the key %s", hex_format(key->data, key->len).text);
 }
 
 static enum err describe_recording(const struct description *description)
