@@ -8,15 +8,6 @@
 
 static const struct quantity_setting *const keep_destroyed = &quantity_settings[SETTING_KEEP_DESTROYED];
 
-static uint64_t parse_period(const struct bytes *value)
-{
-	char text[QUANTITY_TEXT_SIZE] = "";
-	uint64_t period_ms;
-	if (value->size && value->size < sizeof text)
-		memcpy(text, value->data, value->size);
-	return quantity_setting_parse(keep_destroyed, text, &period_ms) ? period_ms : 0;
-}
-
 /* The limits matter only for a backup that no cluster wrote. */
 enum err grace_read(struct database *database, int64_t now_ms, struct grace *out)
 {
@@ -24,7 +15,7 @@ enum err grace_read(struct database *database, int64_t now_ms, struct grace *out
 	sqlite3_stmt *statement = DATABASE_BIND(database, SETTING_READ, SQL_TEXT(keep_destroyed->name));
 	enum err err = database_step(database, statement);
 	struct bytes period = err == ERR_OK ? column_bytes(statement, 0) : (struct bytes){ NULL, 0 };
-	*out = (struct grace){ .now_ms = now_ms, .setting_ms = parse_period(&period) };
+	*out = (struct grace){ .now_ms = now_ms, .setting_ms = quantity_setting_decode(keep_destroyed, period.data, period.size) };
 	sqlite3_reset(statement);
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = setting_read_numbers(database, SETTING_GRACE, state, COUNT(state));
@@ -66,7 +57,7 @@ enum err grace_note_setting(struct directory *directory, const char *name, const
 	if (strcmp(name, keep_destroyed->name) != 0)
 		return ERR_OK;
 	enum err err = grace_get(directory, &grace);
-	if (err != ERR_OK || parse_period(value) >= grace.setting_ms)
+	if (err != ERR_OK || quantity_setting_decode(keep_destroyed, value->data, value->size) >= grace.setting_ms)
 		return err;
 	grace.longer_ms = grace_get_period_ms(&grace);
 	grace.longer_end_ms = grace.now_ms + (int64_t)grace.longer_ms;

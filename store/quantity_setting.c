@@ -23,6 +23,15 @@ bool quantity_setting_parse(const struct quantity_setting *setting, const char *
 	return quantity_parse(setting->kind, text, out) && *out >= setting->min && *out <= setting->max;
 }
 
+uint64_t quantity_setting_decode(const struct quantity_setting *setting, const void *data, size_t size)
+{
+	char text[QUANTITY_TEXT_SIZE] = "";
+	uint64_t value;
+	if (size && size < sizeof text)
+		memcpy(text, data, size);
+	return quantity_setting_parse(setting, text, &value) ? value : setting->preset;
+}
+
 const char *quantity_setting_format(const struct quantity_setting *setting, uint64_t value, char out[QUANTITY_TEXT_SIZE])
 {
 	if (value)

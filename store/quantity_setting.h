@@ -2,6 +2,7 @@
 #pragma once
 #include "base/err.h"
 #include "base/text/quantity.h"
+#include <stddef.h>
 
 #define QUANTITY_OFF "off" /* the value 0 */
 
@@ -17,6 +18,8 @@ extern const struct quantity_setting quantity_settings[QUANTITY_SETTING_COUNT];
 
 /* False if the text is no value within the setting's limits. */
 bool quantity_setting_parse(const struct quantity_setting *setting, const char *text, uint64_t *out);
+/* The value in a setting's bytes, or the preset if they are no valid one. */
+uint64_t quantity_setting_decode(const struct quantity_setting *setting, const void *data, size_t size);
 const char *quantity_setting_format(const struct quantity_setting *setting, uint64_t value, char out[QUANTITY_TEXT_SIZE]);
 /* As quantity_setting_parse, with a complaint (ERR_CONFIG) that names the limits. */
 enum err quantity_setting_check(const struct quantity_setting *setting, const char *text, uint64_t *out, struct complaint *complaint);

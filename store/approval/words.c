@@ -187,12 +187,8 @@ static enum err describe_spare(const struct description *description, const Crat
 static enum err describe_quantity(const struct description *description, enum quantity_setting_id id, const ProtobufCBinaryData *value)
 {
 	const struct quantity_setting *setting = &quantity_settings[id];
-	char text[QUANTITY_TEXT_SIZE] = "", before_text[QUANTITY_TEXT_SIZE];
-	uint64_t before = 0, after = 0;
-	if (value->len && value->len < sizeof text)
-		memcpy(text, value->data, value->len);
-	if (!quantity_setting_parse(setting, text, &after))
-		after = setting->preset;
+	char text[QUANTITY_TEXT_SIZE], before_text[QUANTITY_TEXT_SIZE];
+	uint64_t before = 0, after = quantity_setting_decode(setting, value->data, value->len);
 	enum err err = quantity_setting_read(&description->directory->writer, id, &before);
 	if (id == SETTING_APPROVALS)
 		description->out->required = after;
