@@ -2,7 +2,6 @@
 #include "base/array.h"
 #include "store/apply/event.h"
 #include "store/parts.h"
-#include "wire/encoding/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -118,11 +117,7 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	kept.is_revoked = member->is_revoked;
 	record.member = &kept;
 	record.version = index;
-	ProtobufCBinaryData packed;
-	if (!wire_pack(&record.base, &packed))
-		return ERR_NO_MEMORY;
-	enum err err = table_setting_write(directory, setting_name_member(SETTING_MEMBER, kept.id).text, &(struct bytes){ packed.data, packed.len });
-	free(packed.data);
+	enum err err = table_setting_write_message(directory, setting_name_member(SETTING_MEMBER, kept.id).text, &record.base);
 	directory->members = index;
 	directory->news.has_setting = true;
 	return err;

@@ -101,6 +101,7 @@ enum err setting_compare(struct database *database, const char *name, const stru
 enum err settings_visit(struct database *database, const char *prefix, setting_visitor *visit, void *context);    /* as directory_settings */
 enum err table_setting_write(struct directory *directory, const char *name, const struct bytes *value);
 enum err table_setting_write_numbers(struct directory *directory, const char *name, const uint64_t *numbers, size_t count);
+enum err table_setting_write_message(struct directory *directory, const char *name, const ProtobufCMessage *message);
 enum err table_setting_remove(struct directory *directory, const char *name);
 
 /* Both ways between rows and what they mean. */

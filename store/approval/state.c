@@ -3,7 +3,6 @@
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
 #include "store/quantity_setting.h"
-#include "wire/encoding/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -182,27 +181,15 @@ enum err approvals_read(struct directory *directory, int64_t wall_ms, Craton__Ap
 
 /* ---- writing */
 
-static enum err write_record(struct directory *directory, const struct setting_name *name, const ProtobufCMessage *message)
-{
-	ProtobufCBinaryData packed;
-	if (!message)
-		return table_setting_remove(directory, name->text);
-	if (!wire_pack(message, &packed))
-		return ERR_NO_MEMORY;
-	enum err err = table_setting_write(directory, name->text, &(struct bytes){ packed.data, packed.len });
-	free(packed.data);
-	return err;
-}
-
 enum err table_act_write(struct directory *directory, uint32_t id, const Craton__Act *act)
 {
 	struct setting_name name = setting_name_member(SETTING_ACT, id);
-	return write_record(directory, &name, act ? &act->base : NULL);
+	return act ? table_setting_write_message(directory, name.text, &act->base) : table_setting_remove(directory, name.text);
 }
 
 enum err table_approver_write(struct directory *directory, const char *name, const Craton__Approver *approver)
 {
 	struct setting_name setting;
 	snprintf(setting.text, sizeof setting.text, SETTING_APPROVER "%s", name);
-	return write_record(directory, &setting, approver ? &approver->base : NULL);
+	return approver ? table_setting_write_message(directory, setting.text, &approver->base) : table_setting_remove(directory, setting.text);
 }

@@ -1,6 +1,8 @@
 /* The rows of the table `settings`. */
 #include "store/parts.h"
+#include "wire/encoding/bytes.h"
 #include <endian.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum err setting_read(struct database *database, const char *name, struct buf *out)
@@ -82,5 +84,15 @@ enum err table_setting_write_numbers(struct directory *directory, const char *na
 		buf_add_u64(&value, numbers[i]);
 	enum err err = value.failed ? ERR_NO_MEMORY : table_setting_write(directory, name, &(struct bytes){ value.data, value.size });
 	buf_finish(&value);
+	return err;
+}
+
+enum err table_setting_write_message(struct directory *directory, const char *name, const ProtobufCMessage *message)
+{
+	ProtobufCBinaryData packed;
+	if (!wire_pack(message, &packed))
+		return ERR_NO_MEMORY;
+	enum err err = table_setting_write(directory, name, &(struct bytes){ packed.data, packed.len });
+	free(packed.data);
 	return err;
 }
