@@ -1,7 +1,6 @@
 #include "store/guesses.h"
 #include "base/array.h"
 #include "store/events.pb-c.h"
-#include "store/setting_types.h"
 #include "wire/encoding/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -210,7 +209,9 @@ enum err guesses_unpack(const struct bytes *packed, struct guesses *out)
 	return is_good ? ERR_OK : ERR_DAMAGED;
 }
 
-void guesses_name(uint32_t slot, Craton__Role role, char name[GUESSES_NAME_SIZE])
+struct setting_name guesses_name(uint32_t slot, Craton__Role role)
 {
-	snprintf(name, GUESSES_NAME_SIZE, SETTING_GUESSES "%" PRIu32 ".%s", slot, role == CRATON__ROLE__ROLE_SO ? "so" : "user");
+	struct setting_name name;
+	snprintf(name.text, sizeof name.text, SETTING_GUESSES "%" PRIu32 ".%s", slot, role == CRATON__ROLE__ROLE_SO ? "so" : "user");
+	return name;
 }

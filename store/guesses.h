@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/crypto/digest.h"
 #include "base/err.h"
+#include "store/setting_types.h"
 #include "wire/craton.pb-c.h"
 #include <stdbool.h>
 #include <stdint.h>
@@ -64,5 +65,4 @@ enum err guesses_pack(const struct guesses *guesses, struct buf *out);
 enum err guesses_unpack(const struct bytes *packed, struct guesses *out);
 
 /* The name of the setting that holds the wrong PINs of a role. */
-#define GUESSES_NAME_SIZE 32
-void guesses_name(uint32_t slot, Craton__Role role, char name[GUESSES_NAME_SIZE]);
+struct setting_name guesses_name(uint32_t slot, Craton__Role role);

@@ -7,11 +7,9 @@
 /* ERR_NOT_FOUND: there were none yet, and *out is empty. */
 static enum err read_guesses(struct directory *directory, uint32_t slot, Craton__Role role, struct guesses *out)
 {
-	char name[GUESSES_NAME_SIZE];
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);
-	guesses_name(slot, role, name);
-	enum err found = setting_read(&directory->writer, name, &packed);
+	enum err found = setting_read(&directory->writer, guesses_name(slot, role).text, &packed);
 	enum err err = found == ERR_OK || found == ERR_NOT_FOUND ? guesses_unpack(&(struct bytes){ packed.data, packed.size }, out) : found;
 	buf_finish(&packed);
 	return err == ERR_OK ? found : err;
@@ -19,13 +17,11 @@ static enum err read_guesses(struct directory *directory, uint32_t slot, Craton_
 
 static enum err write_guesses(struct directory *directory, uint32_t slot, Craton__Role role, const struct guesses *guesses)
 {
-	char name[GUESSES_NAME_SIZE];
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);
-	guesses_name(slot, role, name);
 	enum err err = guesses_pack(guesses, &packed);
 	if (err == ERR_OK)
-		err = table_setting_write(directory, name, &(struct bytes){ packed.data, packed.size });
+		err = table_setting_write(directory, guesses_name(slot, role).text, &(struct bytes){ packed.data, packed.size });
 	buf_finish(&packed);
 	return err;
 }

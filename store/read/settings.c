@@ -5,11 +5,9 @@
 
 enum err directory_guesses(struct directory *directory, uint32_t slot, Craton__Role role, struct guesses *out)
 {
-	char name[GUESSES_NAME_SIZE];
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);
-	guesses_name(slot, role, name);
-	enum err err = directory_setting(directory, name, &packed);
+	enum err err = directory_setting(directory, guesses_name(slot, role).text, &packed);
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = guesses_unpack(&(struct bytes){ packed.data, packed.size }, out);
 	buf_finish(&packed);
