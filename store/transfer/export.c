@@ -36,22 +36,12 @@ static enum err complain_of_reading(const struct directory_export *export, enum 
 /* ------------------------------------------------------------------ the head */
 
 /* Empty if it was never set. */
-static enum err read_setting(struct directory_export *export, const char *name, struct buf *out)
+static enum err read_id(struct directory_export *export, const char *name, struct buf *memory, ProtobufCBinaryData *out)
 {
-	enum err err = setting_read(&export->reader, name, out);
+	buf_init(memory, SETTING_SIZE_MAX);
+	enum err err = setting_read(&export->reader, name, memory);
+	*out = (ProtobufCBinaryData){ memory->size, memory->data };
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-static enum err read_ids(struct directory_export *export)
-{
-	buf_init(&export->cluster, SETTING_SIZE_MAX);
-	buf_init(&export->domain, SETTING_SIZE_MAX);
-	enum err err = read_setting(export, SETTING_CLUSTER, &export->cluster);
-	if (err == ERR_OK)
-		err = read_setting(export, SETTING_DOMAIN, &export->domain);
-	export->head.cluster = (ProtobufCBinaryData){ export->cluster.size, export->cluster.data };
-	export->head.domain = (ProtobufCBinaryData){ export->domain.size, export->domain.data };
-	return err;
 }
 
 static enum err read_members(struct directory_export *export)
@@ -90,7 +80,9 @@ static enum err read_head(struct directory_export *export)
 	if (err == ERR_OK)
 		err = era_read(&export->reader, &export->head.era);
 	if (err == ERR_OK)
-		err = read_ids(export);
+		err = read_id(export, SETTING_CLUSTER, &export->cluster, &export->head.cluster);
+	if (err == ERR_OK)
+		err = read_id(export, SETTING_DOMAIN, &export->domain, &export->head.domain);
 	if (err == ERR_OK)
 		err = read_members(export);
 	if (err == ERR_OK)
