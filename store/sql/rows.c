@@ -1,9 +1,7 @@
 #include "store/sql/rows.h"
-#include "base/buf.h"
-#include <assert.h>
+#include "base/array.h"
+#include <endian.h>
 #include <string.h>
-
-#define FIXED_MAX 256 /* bytes of a row's fixed fields */
 
 void row_key_derive(struct row_key *key, const struct secret *secret)
 {
@@ -44,78 +42,53 @@ void hash_subtract(struct hash *sum, const struct hash *row)
 	}
 }
 
-/* Fixed fields first, and at most one field of free length, last: no two rows read the same. */
-static void keyed(const struct row_key *key, char table, const struct buf *fixed,
-                  const struct bytes *rest, struct hash *out)
-{
-	assert(!fixed->failed);
-	const struct bytes parts[] = { { &table, 1 }, { fixed->data, fixed->size }, *rest };
-	hmac_make(key->hmac, parts, 3, out->bytes);
-}
+/* ---- A row's hash covers its table's letter, its fixed fields, and at most one field of free length, last: no two rows read the same. */
 
 void object_row_hash(const struct row_key *key, const struct object_row *row, struct hash *out)
 {
-	struct buf fixed;
-	buf_init(&fixed, FIXED_MAX);
-	buf_add_u32(&fixed, row->slot);
-	buf_add(&fixed, row->id.bytes, ID_SIZE);
-	buf_add_u8(&fixed, row->is_private);
-	buf_add_u64(&fixed, row->version);
-	keyed(key, 'o', &fixed, &row->body, out);
-	buf_finish(&fixed);
+	uint32_t slot = htobe32(row->slot);
+	uint8_t is_private = row->is_private;
+	uint64_t version = htobe64(row->version);
+	const struct bytes parts[] = {
+		{ "o", 1 }, { &slot, sizeof slot }, { row->id.bytes, ID_SIZE }, { &is_private, 1 }, { &version, sizeof version }, row->body,
+	};
+	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
 
 void slot_row_hash(const struct row_key *key, uint32_t slot, const struct bytes *body, struct hash *out)
 {
-	struct buf fixed;
-	buf_init(&fixed, FIXED_MAX);
-	buf_add_u32(&fixed, slot);
-	keyed(key, 's', &fixed, body, out);
-	buf_finish(&fixed);
+	uint32_t fixed = htobe32(slot);
+	const struct bytes parts[] = { { "s", 1 }, { &fixed, sizeof fixed }, *body };
+	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
 
 void setting_row_hash(const struct row_key *key, const char *name, const struct bytes *value, struct hash *out)
 {
-	struct buf fixed;
-	buf_init(&fixed, FIXED_MAX);
-	buf_add_block(&fixed, name, strlen(name));
-	keyed(key, 'n', &fixed, value, out);
-	buf_finish(&fixed);
+	uint32_t name_size = htobe32((uint32_t)strlen(name));
+	const struct bytes parts[] = { { "n", 1 }, { &name_size, sizeof name_size }, { name, strlen(name) }, *value };
+	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
 
 void numbered_row_hash(const struct row_key *key, char table, uint64_t number, const struct bytes *body, struct hash *out)
 {
-	struct buf fixed;
-	buf_init(&fixed, FIXED_MAX);
-	buf_add_u64(&fixed, number);
-	keyed(key, table, &fixed, body, out);
-	buf_finish(&fixed);
+	uint64_t fixed = htobe64(number);
+	const struct bytes parts[] = { { &table, 1 }, { &fixed, sizeof fixed }, *body };
+	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
 
 void request_row_hash(const struct row_key *key, const struct request_row *row, struct hash *out)
 {
 	const struct request_record *record = &row->record;
-	struct buf fixed;
-	buf_init(&fixed, FIXED_MAX);
-	buf_add(&fixed, row->id.bytes, ID_SIZE);
-	buf_add_u64(&fixed, record->index);
-	buf_add_u64(&fixed, (uint64_t)row->time_ms);
-	buf_add_u32(&fixed, record->slot);
-	buf_add_u32(&fixed, (uint32_t)record->outcome);
-	buf_add_block(&fixed, record->objects, record->object_count * ID_SIZE);
-	keyed(key, 'r', &fixed, &row->carried, out);
-	buf_finish(&fixed);
+	struct bytes objects = { record->objects, record->object_count * ID_SIZE };
+	const uint64_t wide[] = { htobe64(record->index), htobe64((uint64_t)row->time_ms) };
+	const uint32_t narrow[] = { htobe32(record->slot), htobe32((uint32_t)record->outcome), htobe32((uint32_t)objects.size) };
+	const struct bytes parts[] = { { "r", 1 }, { row->id.bytes, ID_SIZE }, { wide, sizeof wide }, { narrow, sizeof narrow }, objects, row->carried };
+	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
 
 void state_row_seal(const struct row_key *key, const struct state_row *row, struct hash *out)
 {
-	struct bytes digest = { row->digest.bytes, SHA256_SIZE };
-	struct buf fixed;
-	buf_init(&fixed, FIXED_MAX);
-	buf_add_u64(&fixed, row->applied);
-	buf_add_u64(&fixed, (uint64_t)row->time_ms);
-	buf_add_u64(&fixed, row->objects);
-	buf_add_u64(&fixed, row->requests);
-	keyed(key, 't', &fixed, &digest, out);
-	buf_finish(&fixed);
+	const uint64_t fixed[] = { htobe64(row->applied), htobe64((uint64_t)row->time_ms), htobe64(row->objects), htobe64(row->requests) };
+	const struct bytes parts[] = { { "t", 1 }, { fixed, sizeof fixed }, { row->digest.bytes, SHA256_SIZE } };
+	hmac_make(key->hmac, parts, COUNT(parts), out->bytes);
 }
