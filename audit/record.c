@@ -10,8 +10,6 @@
 #include <string.h>
 
 #define HASH_PREFIX "craton-audit-1"
-#define CHARACTER_SIZE_MAX 4 /* bytes of UTF-8 */
-#define ESCAPE_SIZE 4        /* \xNN */
 #define CUT_MARK "..."
 #define CUT_HASH_SIZE ((size_t)8)
 #define CUT_END_SIZE (sizeof CUT_MARK + 2 * CUT_HASH_SIZE) /* with the NUL */
@@ -24,36 +22,6 @@ const char *audit_chain_name(Craton__AuditChain chain)
 }
 
 /* ------------------------------------------------------------------ bounds */
-
-static struct text_character read_character(const uint8_t *data, size_t size)
-{
-	char text[CHARACTER_SIZE_MAX + 1] = "";
-	memcpy(text, data, size < CHARACTER_SIZE_MAX ? size : CHARACTER_SIZE_MAX);
-	return escape_read_character(text);
-}
-
-/* Writes the characters that fit, and a NUL. Returns whether that was all of them. */
-static bool escape_prefix(char *out, size_t out_size, const uint8_t *data, size_t size)
-{
-	size_t used = 0, at = 0;
-	while (at < size && used + 1 < out_size) {
-		if (data[at] >= ' ' && data[at] <= '~') {
-			out[used++] = (char)data[at++];
-			continue;
-		}
-		struct text_character character = read_character(data + at, size - at);
-		if (used + character.size * (character.is_plain ? 1 : ESCAPE_SIZE) >= out_size)
-			break;
-		for (size_t end = at + character.size; at < end; at++) {
-			if (character.is_plain)
-				out[used++] = (char)data[at];
-			else
-				used += (size_t)snprintf(out + used, ESCAPE_SIZE + 1, "\\x%02x", data[at]);
-		}
-	}
-	out[used] = '\0';
-	return at == size;
-}
 
 void audit_escape_text(char *out, size_t out_size, const void *data, size_t size)
 {

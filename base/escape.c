@@ -3,6 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#define CHARACTER_SIZE_MAX 4 /* bytes of UTF-8 */
+#define ESCAPE_SIZE 4        /* \xNN */
+
 /* The character's code and size (RFC 3629); size 0: the bytes are no UTF-8. */
 static uint32_t decode(const uint8_t *at, size_t *size)
 {
@@ -45,21 +48,38 @@ bool escape_is_utf8(const char *text)
 	return size > 0;
 }
 
-void escape_controls(char *out, size_t size_max, const char *text)
+static struct text_character read_character(const uint8_t *data, size_t size)
 {
-	size_t used = 0, size;
-	for (const uint8_t *at = (const uint8_t *)text; *at; at += size) {
-		bool is_plain = !is_control(decode(at, &size)) && size;
-		size = size ? size : 1;
-		if (used + (is_plain ? size : 4 * size) >= size_max)
+	char text[CHARACTER_SIZE_MAX + 1] = "";
+	memcpy(text, data, size < CHARACTER_SIZE_MAX ? size : CHARACTER_SIZE_MAX);
+	return escape_read_character(text);
+}
+
+bool escape_prefix(char *out, size_t out_size, const uint8_t *data, size_t size)
+{
+	size_t used = 0, at = 0;
+	while (at < size && used + 1 < out_size) {
+		if (data[at] >= ' ' && data[at] <= '~') {
+			out[used++] = (char)data[at++];
+			continue;
+		}
+		struct text_character character = read_character(data + at, size - at);
+		if (used + character.size * (character.is_plain ? 1 : ESCAPE_SIZE) >= out_size)
 			break;
-		if (is_plain)
-			memcpy(out + used, at, size);
-		for (size_t i = 0; !is_plain && i < size; i++)
-			snprintf(out + used + 4 * i, 5, "\\x%02x", at[i]);
-		used += is_plain ? size : 4 * size;
+		for (size_t end = at + character.size; at < end; at++) {
+			if (character.is_plain)
+				out[used++] = (char)data[at];
+			else
+				used += (size_t)snprintf(out + used, ESCAPE_SIZE + 1, "\\x%02x", data[at]);
+		}
 	}
 	out[used] = '\0';
+	return at == size;
+}
+
+void escape_controls(char *out, size_t size_max, const char *text)
+{
+	escape_prefix(out, size_max, (const uint8_t *)text, strlen(text));
 }
 
 void escape_write(FILE *out, const char *text, size_t size, const char *kept)
