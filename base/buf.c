@@ -1,6 +1,7 @@
 #include "base/buf.h"
 #include "base/secret.h"
 #include <assert.h>
+#include <endian.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -76,18 +77,14 @@ void buf_add_u8(struct buf *buf, uint8_t value)
 
 void buf_add_u32(struct buf *buf, uint32_t value)
 {
-	uint8_t bytes[4];
-	for (int i = 3; i >= 0; i--, value >>= 8)
-		bytes[i] = (uint8_t)value;
-	buf_add(buf, bytes, sizeof bytes);
+	uint32_t big_endian = htobe32(value);
+	buf_add(buf, &big_endian, sizeof big_endian);
 }
 
 void buf_add_u64(struct buf *buf, uint64_t value)
 {
-	uint8_t bytes[8];
-	for (int i = 7; i >= 0; i--, value >>= 8)
-		bytes[i] = (uint8_t)value;
-	buf_add(buf, bytes, sizeof bytes);
+	uint64_t big_endian = htobe64(value);
+	buf_add(buf, &big_endian, sizeof big_endian);
 }
 
 void buf_add_format(struct buf *buf, const char *format, ...)
