@@ -36,19 +36,9 @@ enum err complain_of_damage(struct complaint *complaint, const char *file, const
 
 /* ------------------------------------------------------------------ files */
 
-/* Of what was adopted (state_next.h) a file may not be in its place yet: the lock sees to that, and not all below need it. */
-static char *find_path(const char *folder, const char *name)
-{
-	char *adopted = state_next_adopted(folder, name);
-	return adopted ? adopted : file_path(folder, name);
-}
-
 static bool has_file(const char *folder, const char *name)
 {
-	char *path = find_path(folder, name);
-	bool found = path && access(path, F_OK) == 0;
-	free(path);
-	return found;
+	return path_exists(state_next_find_file(folder, name));
 }
 
 /* The first of `names` that is there, or NULL. */
@@ -61,36 +51,28 @@ static const char *find_file(const char *folder, const char *const *names)
 
 static enum err remove_files(const char *folder, const char *const *names, struct complaint *complaint)
 {
-	for (; *names; names++) {
-		char *path = file_path(folder, *names);
-		bool is_gone = path && (unlink(path) == 0 || errno == ENOENT);
-		free(path);
-		if (!is_gone)
+	for (; *names; names++)
+		if (unlink(path_format("%s/%s", folder, *names).text) != 0 && errno != ENOENT)
 			return complain(complaint, ERR_IO, "%s/%s: cannot remove: %s", folder, *names, strerror(errno));
-	}
 	return ERR_OK;
 }
 
 static enum err write_file(const char *folder, const char *name, const char *text, struct complaint *complaint)
 {
-	char *path = file_path(folder, name);
-	enum err err = path ? file_write(path, text, strlen(text), 0600) : ERR_NO_MEMORY;
+	enum err err = file_write(path_format("%s/%s", folder, name).text, text, strlen(text), 0600);
 	if (err != ERR_OK)
 		complain(complaint, err, "%s/%s: cannot write: %s", folder, name, strerror(errno));
-	free(path);
 	return err;
 }
 
 /* Whole, or its beginning if it is longer than out->size_max. ERR_NOT_FOUND without a complaint. */
 static enum err read_file(const char *folder, const char *name, struct buf *out, struct complaint *complaint)
 {
-	char *path = find_path(folder, name);
-	enum err err = path ? file_read(path, out) : ERR_NO_MEMORY;
+	enum err err = file_read(state_next_find_file(folder, name).text, out);
 	if (err == ERR_TOO_BIG)
 		err = ERR_OK;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		complain(complaint, err, "%s/%s: cannot read: %s", folder, name, strerror(errno));
-	free(path);
 	return err;
 }
 
@@ -128,12 +110,8 @@ static enum err take_lock(struct state_folder *folder, struct complaint *complai
 static void remove_unfinished_writes(const struct state_folder *folder)
 {
 	static const char *const names[] = { NODE_FILE, MEMBER_FILE, STATE_FILE, "acquaintances", "probe", "proofs", "last-run", "later-era" };
-	for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-		char *path = file_path(folder->path, names[i]);
-		if (path)
-			file_sweep(path);
-		free(path);
-	}
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		file_sweep(path_format("%s/%s", folder->path, names[i]).text);
 }
 
 enum err state_folder_lock(const char *path, struct state_folder **out, struct complaint *complaint)

@@ -181,13 +181,8 @@ enum err state_next_finish(const char *folder, struct complaint *complaint)
 	return err;
 }
 
-char *state_next_adopted(const char *folder, const char *name)
+struct path state_next_find_file(const char *folder, const char *name)
 {
-	char *adopted = file_path(folder, ADOPTED_FOLDER);
-	char *path = adopted ? file_path(adopted, name) : NULL;
-	free(adopted);
-	if (path && access(path, F_OK) == 0)
-		return path;
-	free(path);
-	return NULL;
+	struct path adopted = path_format("%s/" ADOPTED_FOLDER "/%s", folder, name);
+	return path_exists(adopted) ? adopted : path_format("%s/%s", folder, name);
 }

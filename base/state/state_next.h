@@ -6,6 +6,7 @@
  * was never finished. The functions that change something need the state folder's lock. */
 #pragma once
 #include "base/err.h"
+#include "base/path.h"
 
 /* Makes an empty folder for the next contents. *path: free(). ERR_IO, ERR_NO_MEMORY. */
 enum err state_next_begin(const char *folder, char **path, struct complaint *complaint);
@@ -16,5 +17,5 @@ enum err state_next_adopt(const char *folder, struct complaint *complaint);
 /* For each start, before anything in the folder is used: finishes what was adopted, removes what was not. */
 enum err state_next_finish(const char *folder, struct complaint *complaint);
 
-/* Without the lock: the path of an adopted file that is not in its place yet; free(). NULL: there is none, or no memory. */
-char *state_next_adopted(const char *folder, const char *name);
+/* The path from which to read a file of the state folder. Without the lock, an adopted file may not be in its place yet. */
+struct path state_next_find_file(const char *folder, const char *name);
