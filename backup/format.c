@@ -1,39 +1,31 @@
 #include "backup/backup_private.h"
 #include "wire/encoding/attributes.h"
 #include "wire/transport/unpacking.h"
-#include <limits.h>
 #include <openssl/evp.h>
+
+/* In the order of the file. */
+static const Craton__BackupRecord__ContentCase kinds[BACKUP_KINDS] = {
+	CRATON__BACKUP_RECORD__CONTENT_SETTING, CRATON__BACKUP_RECORD__CONTENT_SLOT, CRATON__BACKUP_RECORD__CONTENT_DESTROYED, CRATON__BACKUP_RECORD__CONTENT_OBJECT,
+};
 
 struct backup_count backup_count_begin(const Craton__BackupHead *head)
 {
 	return (struct backup_count){ { head->settings, head->slots, head->destroyed, head->objects } };
 }
 
-static size_t kind_of(const Craton__BackupRecord *record)
+/* BACKUP_KINDS: no record is left. */
+static size_t find_next_kind(const struct backup_count *count)
 {
-	switch (record->content_case) {
-	case CRATON__BACKUP_RECORD__CONTENT_SETTING:
-		return 0;
-	case CRATON__BACKUP_RECORD__CONTENT_SLOT:
-		return 1;
-	case CRATON__BACKUP_RECORD__CONTENT_DESTROYED:
-		return 2;
-	case CRATON__BACKUP_RECORD__CONTENT_OBJECT:
-		return 3;
-	case CRATON__BACKUP_RECORD__CONTENT__NOT_SET:
-	case INT_MAX: /* protobuf-c's last value of each enum */
-		break;
-	}
-	return BACKUP_KINDS;
+	size_t kind = 0;
+	while (kind < BACKUP_KINDS && !count->left[kind])
+		kind++;
+	return kind;
 }
 
 bool backup_count_record(struct backup_count *count, const Craton__BackupRecord *record)
 {
-	size_t kind = kind_of(record);
-	for (size_t i = 0; i < kind && i < BACKUP_KINDS; i++)
-		if (count->left[i])
-			return false;
-	if (kind == BACKUP_KINDS || !count->left[kind])
+	size_t kind = find_next_kind(count);
+	if (kind == BACKUP_KINDS || record->content_case != kinds[kind])
 		return false;
 	count->left[kind]--;
 	return true;
@@ -41,10 +33,7 @@ bool backup_count_record(struct backup_count *count, const Craton__BackupRecord 
 
 bool backup_count_is_complete(const struct backup_count *count)
 {
-	for (size_t i = 0; i < BACKUP_KINDS; i++)
-		if (count->left[i])
-			return false;
-	return true;
+	return find_next_kind(count) == BACKUP_KINDS;
 }
 
 EVP_MD_CTX *backup_hash_begin(void)
