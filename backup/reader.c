@@ -42,12 +42,6 @@ static enum err complain_of_end(const struct backup_reader *reader, struct compl
 	                (unsigned long long)reader->size);
 }
 
-static enum err complain_of_more(const struct backup_reader *reader, struct complaint *complaint)
-{
-	return complain(complaint, ERR_DAMAGED, "%s was altered: after the end of the backup there are %llu more bytes. " ADVICE, reader->name,
-	                (unsigned long long)(reader->size - reader->place));
-}
-
 static enum err complain_of_change(const struct backup_reader *reader, struct complaint *complaint)
 {
 	return complain(complaint, ERR_DAMAGED, "%s was altered: the checksum of the data before byte %llu does not match. " ADVICE, reader->name,
@@ -242,7 +236,8 @@ static enum err read_end(struct backup_reader *reader, struct complaint *complai
 	if (memcmp(hash, reader->hash_value, sizeof hash) != 0)
 		return complain_of_change(reader, complaint);
 	if (reader->place != reader->size)
-		return complain_of_more(reader, complaint);
+		return complain(complaint, ERR_DAMAGED, "%s was altered: after the end of the backup there are %llu more bytes. " ADVICE, reader->name,
+		                (unsigned long long)(reader->size - reader->place));
 	if (!backup_count_is_complete(&reader->count))
 		return complain(complaint, ERR_DAMAGED, "%s holds fewer records than it announces. " ADVICE, reader->name);
 	reader->is_complete = true;
