@@ -93,8 +93,6 @@ static enum err read_piece(struct backup_fetch *fetch, uint32_t size, Craton__Re
 
 /* ------------------------------------------------------------------ the member that has it */
 
-typedef enum err request_of_member(struct backup_fetch *fetch, struct complaint *complaint);
-
 /* Does it have the backup, from an earlier connection? */
 static enum err try_to_continue(struct backup_fetch *fetch, struct complaint *complaint)
 {
@@ -124,19 +122,13 @@ static enum err try_to_begin(struct backup_fetch *fetch, struct complaint *compl
 	return backup_file_restart(fetch->file, &fetch->id, complaint);
 }
 
-struct member_search {
-	struct backup_fetch *fetch;
-	request_of_member *request;
-};
-
 /* No refusal is final: another member may have the backup, or the space for one. */
 static struct retry_result attempt_member(void *data, size_t index, struct complaint *complaint)
 {
-	const struct member_search *search = data;
-	struct backup_fetch *fetch = search->fetch;
+	struct backup_fetch *fetch = data;
 	enum err err = admin_connect(fetch->admin, fetch->members->list[index], &fetch->connection, complaint);
 	if (err == ERR_OK)
-		err = search->request(fetch, complaint);
+		err = fetch->file->is_begun ? try_to_continue(fetch, complaint) : try_to_begin(fetch, complaint);
 	if (err == ERR_OK)
 		fetch->first = index;
 	else
@@ -145,18 +137,19 @@ static struct retry_result attempt_member(void *data, size_t index, struct compl
 }
 
 /* Each member in turn until one does it; the connection to that one stays. Otherwise the error of a member that gave a reason. */
-static enum err connect_one(struct backup_fetch *fetch, request_of_member *request, struct complaint *complaint)
+static enum err connect_one(struct backup_fetch *fetch, struct complaint *complaint)
 {
 	struct retry retry = { .count = fetch->members->count, .first = fetch->first };
-	return retry_run(&retry, attempt_member, &(struct member_search){ fetch, request }, complaint);
+	return retry_run(&retry, attempt_member, fetch, complaint);
 }
 
 static enum err find_member(struct backup_fetch *fetch, struct complaint *complaint)
 {
 	struct complaint unheeded;
-	if (fetch->file->is_begun && connect_one(fetch, try_to_continue, &unheeded) == ERR_OK)
+	if (fetch->file->is_begun && connect_one(fetch, &unheeded) == ERR_OK)
 		return ERR_OK;
-	enum err err = connect_one(fetch, try_to_begin, complaint);
+	fetch->file->is_begun = false;
+	enum err err = connect_one(fetch, complaint);
 	fetch->file->is_begun = err == ERR_OK;
 	return err;
 }
