@@ -63,21 +63,14 @@ static enum err send_request(struct backup_fetch *fetch, const Craton__Request *
 	return admin_exchange(&fetch->connection, request, fetch->admin->config.command_ms, out, complaint);
 }
 
-static enum err fetch_state(struct backup_fetch *fetch, uint64_t *objects, uint64_t *written, struct complaint *complaint)
+/* Begins the backup, or tells how far the member has written it. The reply is the caller's. `out` may be NULL. */
+static enum err fetch_state(struct backup_fetch *fetch, Craton__Reply **out, struct complaint *complaint)
 {
 	Craton__BackupBegin body = CRATON__BACKUP_BEGIN__INIT;
-	Craton__Reply *reply = NULL;
 	body.id = id_data(fetch);
 	body.format_max = BACKUP_FORMAT;
 	body.is_follower = fetch->is_follower;
-	enum err err = send_request(fetch, REQUEST_FOR(backup_begin, &body), &reply, complaint);
-	if (err != ERR_OK)
-		return err;
-	fetch->size = reply->backup_state->size;
-	*objects = reply->backup_state->objects;
-	*written = reply->backup_state->objects_written;
-	reply_free(reply);
-	return ERR_OK;
+	return send_request(fetch, REQUEST_FOR(backup_begin, &body), out, complaint);
 }
 
 /* The reply is the caller's. `out` may be NULL. */
@@ -112,9 +105,8 @@ static void warn_if_cut_off(struct backup_fetch *fetch)
 /* Each attempt has an id of its own: a member that seemed silent may have begun, too, and the two would differ. */
 static enum err try_to_begin(struct backup_fetch *fetch, struct complaint *complaint)
 {
-	uint64_t objects, written;
 	fetch->id = id_random();
-	enum err err = fetch_state(fetch, &objects, &written, complaint);
+	enum err err = fetch_state(fetch, NULL, complaint);
 	if (err != ERR_OK)
 		return err;
 	fetch->begun_ms = clock_ms();
@@ -158,11 +150,16 @@ static enum err find_member(struct backup_fetch *fetch, struct complaint *compla
 
 static enum err await_written(struct backup_fetch *fetch, struct complaint *complaint)
 {
-	uint64_t objects = 0, written = 0;
 	for (int pause_ms = LOOK_FIRST_MS;; pause_ms += pause_ms < LOOK_LAST_MS ? pause_ms / 8 : 0) {
-		enum err err = fetch_state(fetch, &objects, &written, complaint);
-		if (err != ERR_OK || fetch->size)
+		Craton__Reply *reply = NULL;
+		enum err err = fetch_state(fetch, &reply, complaint);
+		if (err != ERR_OK)
 			return err;
+		uint64_t objects = reply->backup_state->objects, written = reply->backup_state->objects_written;
+		fetch->size = reply->backup_state->size;
+		reply_free(reply);
+		if (fetch->size)
+			return ERR_OK;
 		progress_show(fetch->progress, "%s writes the backup: %" PRIu64 " of %" PRIu64 " objects", fetch->connection.member->name, written, objects);
 		poll(NULL, 0, pause_ms);
 	}
