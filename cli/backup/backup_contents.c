@@ -13,12 +13,6 @@
 
 /* ------------------------------------------------------------------ reading */
 
-static int compare(const void *a, const void *b)
-{
-	const struct backup_slot *first = a, *second = b;
-	return (first->slot > second->slot) - (first->slot < second->slot);
-}
-
 static enum err add_slot(struct backup_contents *contents, const Craton__BackupSlot *from, struct complaint *complaint)
 {
 	if (!from->state.len) /* removed */
@@ -28,21 +22,21 @@ static enum err add_slot(struct backup_contents *contents, const Craton__BackupS
 		free(slot.label);
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
-	if (contents->slot_count > 1 && compare(&contents->slots[contents->slot_count - 2], &slot) > 0)
-		qsort(contents->slots, contents->slot_count, sizeof slot, compare);
+	if (contents->slot_count > 1 && contents->slots[contents->slot_count - 2].slot > slot.slot)
+		qsort(contents->slots, contents->slot_count, sizeof slot, array_compare_keys);
 	return ERR_OK;
 }
 
 static enum err add_object(struct backup_contents *contents, const Craton__BackupObject *object, struct complaint *complaint)
 {
 	struct backup_slot wanted = { .slot = object->slot };
-	struct backup_slot *slot = contents->slot_count ? bsearch(&wanted, contents->slots, contents->slot_count, sizeof wanted, compare) : NULL;
+	struct backup_slot *slot = contents->slot_count ? bsearch(&wanted, contents->slots, contents->slot_count, sizeof wanted, array_compare_keys) : NULL;
 	if (!slot && contents->shelved < contents->head->shelved) {
 		contents->shelved++;
 		return ERR_OK;
 	}
 	if (!slot)
-		return complain(complaint, ERR_DAMAGED, "the backup has an object of slot %" PRIu32 ", but not the slot itself; use another backup", wanted.slot);
+		return complain(complaint, ERR_DAMAGED, "the backup has an object of slot %" PRIu32 ", but not the slot itself; use another backup", object->slot);
 	slot->objects++;
 	contents->objects++;
 	return ERR_OK;
@@ -188,7 +182,7 @@ static void print_slots(FILE *out, const struct backup_contents *contents)
 	char label[TEXT_SIZE];
 	fprintf(out, "\nSLOT   OBJECTS    LABEL\n");
 	for (size_t i = 0; i < contents->slot_count; i++)
-		fprintf(out, "%-5" PRIu32 "  %-9" PRIu64 "  %s\n", contents->slots[i].slot, contents->slots[i].objects,
+		fprintf(out, "%-5" PRIu64 "  %-9" PRIu64 "  %s\n", contents->slots[i].slot, contents->slots[i].objects,
 		        plain(contents->slots[i].label, label));
 }
 

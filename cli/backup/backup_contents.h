@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 struct backup_slot {
-	uint32_t slot;
+	uint64_t slot; /* first, for array_compare_keys */
 	char *label;
 	uint64_t objects;
 };
