@@ -1,4 +1,5 @@
 /* craton backup save | follow | verify. */
+#include "base/text/quantity.h"
 #include "cli/backup/backup_fetch.h"
 #include "cli/backup/backup_folder.h"
 #include "cli/backup/backup_follow.h"
@@ -25,11 +26,8 @@ struct save {
 
 static enum err parse_keep(const char *text, uint64_t *keep, struct complaint *complaint)
 {
-	char *end;
-	unsigned long value = strtoul(text, &end, 10);
-	if (*text < '1' || *text > '9' || *end || value > KEEP_MAX)
+	if (*text == '0' || !quantity_parse(QUANTITY_COUNT, text, keep) || *keep > KEEP_MAX)
 		return complain(complaint, ERR_CONFIG, "--keep %s: must be the number of backups to keep, 1 to %d", text, KEEP_MAX);
-	*keep = value;
 	return ERR_OK;
 }
 
