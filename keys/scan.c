@@ -53,8 +53,7 @@ struct scan scan_span(struct scan *scan, const char *characters, bool is_member)
 void scan_trim(struct scan *scan)
 {
 	scan_literal(scan, "\xef\xbb\xbf");
-	while (scan->next < scan->end && (*scan->next == '\r' || *scan->next == '\n'))
-		scan->next++;
+	scan_span(scan, "\r\n", true);
 	while (scan->next < scan->end && (scan->end[-1] == '\r' || scan->end[-1] == '\n'))
 		scan->end--;
 }
