@@ -136,21 +136,24 @@ static enum err take_certificate(struct issuance *issuance, const EVP_PKEY *publ
 	return err;
 }
 
+static Craton__Revocation find_revocation(const struct issuance *issuance, const struct key_forms *key)
+{
+	char identity[IDENTITY_TEXT_SIZE];
+	const Craton__CertificateListReply *list = issuance->records->certificate_list;
+	identity_format_short(&issuance->identity, identity);
+	return certificate_find_revocation(list->entries, list->n_entries, identity, key);
+}
+
 /* Under a revoked identity the cluster may not know the earlier key. The certificate beside a key shows that it is not that of a pending request. */
 static bool is_key_revoked(const struct issuance *issuance)
 {
-	char identity[IDENTITY_TEXT_SIZE];
 	uint8_t hash[SHA256_SIZE];
 	struct key_forms key;
 	X509_PUBKEY *info = NULL;
 	pki_certificates *earlier = NULL;
 	bool is_known = issuance->records && X509_PUBKEY_set(&info, issuance->key) && key_forms_hash(info, hash, &key);
 	X509_PUBKEY_free(info);
-	if (!is_known)
-		return false;
-	const Craton__CertificateListReply *list = issuance->records->certificate_list;
-	identity_format_short(&issuance->identity, identity);
-	Craton__Revocation revocation = certificate_find_revocation(list->entries, list->n_entries, identity, &key);
+	Craton__Revocation revocation = is_known ? find_revocation(issuance, &key) : CRATON__REVOCATION__NOT_REVOKED;
 	if (revocation != CRATON__REVOCATION__REVOKED_IDENTITY)
 		return revocation == CRATON__REVOCATION__REVOKED_KEY;
 	struct path path = output_locate(&issuance->output, issuance->output.stem, ".pem");
@@ -285,13 +288,7 @@ enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot, 
 
 bool issue_is_name_revoked(const struct issuance *issuance)
 {
-	char identity[IDENTITY_TEXT_SIZE];
-	const Craton__CertificateListReply *list = issuance->records->certificate_list;
-	identity_format_short(&issuance->identity, identity);
-	for (size_t i = 0; i < list->n_entries; i++)
-		if (!list->entries[i]->key.len && strcmp(list->entries[i]->identity, identity) == 0)
-			return true;
-	return false;
+	return find_revocation(issuance, &(struct key_forms){ .count = 0 }) == CRATON__REVOCATION__REVOKED_IDENTITY;
 }
 
 enum err issue_record(struct issuance *issuance, struct complaint *complaint)
