@@ -1,6 +1,7 @@
 #include "cli/certificate/issue.h"
 #include "base/file.h"
 #include "base/terminal/prompt.h"
+#include "base/text/quantity.h"
 #include "cli/approval/approval.h"
 #include "cli/certificate/records.h"
 #include "pki/csr.h"
@@ -33,8 +34,8 @@ enum err issue_parse_days(const struct options *options, unsigned *days, struct 
 		return ERR_OK;
 	if (options->certificate)
 		return complain(complaint, ERR_CONFIG, "--days does not go with --certificate, which has its own dates");
-	unsigned long number = strtoul(options->days, NULL, 10);
-	if (strspn(options->days, "0123456789") != strlen(options->days) || number < 1 || number > DAYS_MAX)
+	uint64_t number;
+	if (!quantity_parse(QUANTITY_COUNT, options->days, &number) || number < 1 || number > DAYS_MAX)
 		return complain(complaint, ERR_CONFIG, "--days \"%s\": give a number from 1 to %d", options->days, DAYS_MAX);
 	*days = (unsigned)number;
 	return ERR_OK;

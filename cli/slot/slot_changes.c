@@ -44,20 +44,18 @@ ADMIN_COMMAND(slot_access_run)(struct admin *admin, const struct options *option
 }
 
 /* "none" is 0. */
-static bool parse_limit(const char *text, bool takes_unit, uint64_t *out)
+static bool parse_limit(const char *text, enum quantity_kind kind, uint64_t *out)
 {
 	*out = 0;
-	if (!takes_unit && text[strspn(text, "0123456789")])
-		return strcmp(text, "none") == 0;
-	return quantity_parse(QUANTITY_SIZE, text, out) ? *out > 0 : strcmp(text, "none") == 0;
+	return quantity_parse(kind, text, out) ? *out > 0 : strcmp(text, "none") == 0;
 }
 
 enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out, struct complaint *complaint)
 {
 	const char *login = options->require_login;
-	if (options->max_objects && !parse_limit(options->max_objects, false, &out->objects_max))
+	if (options->max_objects && !parse_limit(options->max_objects, QUANTITY_COUNT, &out->objects_max))
 		return complain(complaint, ERR_CONFIG, "--max-objects: write a number from 1 to 2^50, or none");
-	if (options->max_bytes && !parse_limit(options->max_bytes, true, &out->bytes_max))
+	if (options->max_bytes && !parse_limit(options->max_bytes, QUANTITY_SIZE, &out->bytes_max))
 		return complain(complaint, ERR_CONFIG, "--max-bytes: write a size from 1 to 2^50 bytes, such as 50000, 64KiB, 10MiB or 1GiB, or none");
 	if (login && strcmp(login, "yes") != 0 && strcmp(login, "no") != 0)
 		return complain(complaint, ERR_CONFIG, "--require-login: write yes or no");
