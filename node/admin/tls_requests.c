@@ -135,15 +135,12 @@ static void describe_authorities(const char *verb, const pki_certificates *autho
 	for (int i = 0; i < sk_X509_num(authorities); i++) {
 		const X509 *authority = sk_X509_value(authorities, i);
 		char *subject = X509_NAME_oneline(X509_get_subject_name(authority), NULL, 0);
-		uint8_t *der = NULL, hash[SHA256_SIZE];
-		int size = i2d_X509(authority, &der);
-		words->failed |= !subject || size <= 0;
-		sha256(&(struct bytes){ der, size > 0 ? (size_t)size : 0 }, 1, hash);
+		uint8_t hash[SHA256_SIZE] = { 0 };
+		words->failed |= !subject || !X509_digest(authority, digest_algorithm("SHA256"), hash, NULL);
 		buf_add_format(words, "%s%s the authority ", words->size ? ", and " : "", verb);
 		act_add_quoted(words, subject ? subject : "");
 		buf_add_format(words, " with the SHA-256 %s", hex_format(hash, sizeof hash).text);
 		OPENSSL_free(subject);
-		OPENSSL_free(der);
 	}
 }
 
