@@ -12,12 +12,16 @@ enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct b
 	BIO *bio = BIO_new(BIO_s_mem());
 	bool is_made = request && extensions && subject && bio && X509_REQ_set_subject_name(request, subject) &&
 	               X509_REQ_set_pubkey(request, key) && X509_REQ_add_extensions(request, extensions) &&
-	               X509_REQ_sign(request, key, pki_choose_digest(key)) > 0 && PEM_write_bio_X509_REQ(bio, request) && pki_append_bio(out, bio);
+	               X509_REQ_sign(request, key, pki_choose_digest(key)) > 0 && PEM_write_bio_X509_REQ(bio, request);
+	char *text = NULL;
+	long size = is_made ? BIO_get_mem_data(bio, &text) : 0;
+	if (size > 0)
+		buf_add(out, text, (size_t)size);
 	BIO_free(bio);
 	X509_NAME_free(subject);
 	pki_extensions_free(extensions);
 	X509_REQ_free(request);
-	return is_made ? ERR_OK : pki_report_openssl(complaint, "making a certificate request");
+	return size > 0 && !out->failed ? ERR_OK : pki_report_openssl(complaint, "making a certificate request");
 }
 
 static X509_REQ *decode_request(const void *data, size_t size)

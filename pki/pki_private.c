@@ -18,15 +18,6 @@ enum err pki_write_file(const char *path, const void *data, size_t size, unsigne
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s: cannot be written: %s", path, strerror(errno));
 }
 
-bool pki_append_bio(struct buf *out, BIO *bio)
-{
-	char *data = NULL;
-	long size = BIO_get_mem_data(bio, &data);
-	if (size > 0)
-		buf_add(out, data, (size_t)size);
-	return size > 0 && !out->failed;
-}
-
 int pki_give_passphrase(char *out, int size, int is_writing, void *passphrase)
 {
 	(void)is_writing;

@@ -7,8 +7,6 @@
 enum err pki_report_openssl(struct complaint *complaint, const char *action);
 /* file_write with a complaint. */
 enum err pki_write_file(const char *path, const void *data, size_t size, unsigned mode, struct complaint *complaint);
-/* Appends the contents of a memory BIO. */
-bool pki_append_bio(struct buf *out, BIO *bio);
 
 /* The hash that `key` signs with; NULL for EdDSA, which has its own. */
 const EVP_MD *pki_choose_digest(const EVP_PKEY *key);
