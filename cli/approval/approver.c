@@ -174,7 +174,7 @@ enum err approver_hand_over(struct admin *admin, EVP_PKEY *present, const X509 *
 
 static bool is_own_key(const struct issuance *issuance, const EVP_PKEY *key)
 {
-	const char *file = (issuance->is_open ? &issuance->admin.config : &issuance->settings)->key_file;
+	const char *file = issuance->config->key_file;
 	EVP_PKEY *own = NULL;
 	bool is_own = file && pki_key_load(file, NULL, &own, NULL) == ERR_OK && EVP_PKEY_eq(key, own) == 1;
 	EVP_PKEY_free(own);

@@ -67,7 +67,7 @@ static enum err choose_output(struct issuance *issuance, struct complaint *compl
 
 enum err issue_begin(struct issuance *issuance, const struct options *options, const struct identity *identity, struct complaint *complaint)
 {
-	*issuance = (struct issuance){ .options = options, .identity = *identity };
+	*issuance = (struct issuance){ .options = options, .identity = *identity, .config = &issuance->settings };
 	buf_init(&issuance->trusted_text, PKI_CERTIFICATES_SIZE_MAX);
 	buf_init(&issuance->chain_text, PKI_CERTIFICATES_SIZE_MAX);
 	buf_init(&issuance->settings_text, SETTINGS_SIZE_MAX);
@@ -87,6 +87,7 @@ enum err issue_connect(struct issuance *issuance, enum command_view view, struct
 	enum err err = admin_conf_open(issuance->options->conf, IDENTITY_ADMIN, &issuance->admin, complaint);
 	issuance->is_open = err == ERR_OK;
 	if (issuance->is_open) {
+		issuance->config = &issuance->admin.config;
 		issuance->admin.needs_current = view == CURRENT_VIEW;
 		err = admin_learn_members(&issuance->admin, &issuance->members, complaint);
 		return err == ERR_OK ? records_fetch(&issuance->admin, &issuance->records, complaint) : err;
@@ -100,15 +101,10 @@ enum err issue_connect(struct issuance *issuance, enum command_view view, struct
 
 /* The certificate */
 
-static const struct client_config *get_settings(const struct issuance *issuance)
-{
-	return issuance->is_open ? &issuance->admin.config : &issuance->settings;
-}
-
 /* The file with which the administrator has reached the nodes is known to be the cluster's. A folder may be another cluster's. */
 static enum err read_trusted(struct issuance *issuance, const struct authority_files *files, struct complaint *complaint)
 {
-	const char *path = get_settings(issuance)->authority_file;
+	const char *path = issuance->config->authority_file;
 	if (files && (!path || !issuance->members))
 		path = files->certificates;
 	return path ? pki_certificates_read(path, &issuance->trusted, complaint) : ERR_NOT_FOUND;
@@ -224,7 +220,7 @@ static enum err sign_certificate(struct issuance *issuance, const struct authori
 	authority_close(&authority);
 	if (err == ERR_OK && pki_chain_verify(issuance->chain, issuance->trusted, &issuance->identity, "", &cause) != ERR_OK)
 		return complain(complaint, ERR_CONFIG, "the authority in %s is not among those of this cluster in %s; name the right folder with --authority DIR",
-		                files->folder, get_settings(issuance)->authority_file);
+		                files->folder, issuance->config->authority_file);
 	return err;
 }
 
@@ -233,7 +229,7 @@ static enum err obtain_for_key(struct issuance *issuance, EVP_PKEY *public_key, 
 {
 	const struct options *options = issuance->options;
 	struct authority_files files;
-	enum err err = authority_find(options->authority, get_settings(issuance)->file, &files, complaint);
+	enum err err = authority_find(options->authority, issuance->config->file, &files, complaint);
 	bool has_folder = err == ERR_OK;
 	if (!has_folder && err != ERR_NOT_FOUND)
 		return err;
@@ -360,7 +356,7 @@ static enum err issue_with_or_without_cluster(struct issuance *issuance, struct 
 {
 	struct complaint cause = { "" };
 	enum err cluster_err = issue_connect(issuance, ANY_VIEW, &cause);
-	if (cluster_err != ERR_OK && issuance->options->conf && !get_settings(issuance)->file)
+	if (cluster_err != ERR_OK && issuance->options->conf && !issuance->config->file)
 		return complain(complaint, cluster_err, "%s", cause.text);
 	approver_keep_key(issuance, cluster_err);
 	enum err err = issue_obtain_certificate(issuance, complaint);

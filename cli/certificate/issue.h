@@ -17,6 +17,7 @@ struct issuance {
 	Craton__Reply *members;           /* the cluster's list; NULL: no node answers */
 	Craton__Reply *records;           /* its certificates; NULL: no node gives them */
 	struct client_config settings;    /* the administrator's, if `admin` is not open; its file is NULL if there are none */
+	const struct client_config *config; /* those of `admin`, or else `settings` */
 
 	pki_certificates *trusted, *chain;
 	struct pki_description description;

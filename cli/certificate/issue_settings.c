@@ -52,13 +52,12 @@ static void add_listed_member(struct member_addresses *members, const Craton__Me
 
 static void collect_members(const struct issuance *issuance, struct member_addresses *members)
 {
-	const struct client_config *settings = issuance->is_open ? &issuance->admin.config : &issuance->settings;
 	const Craton__MemberListReply *list = issuance->members ? issuance->members->member_list : NULL;
 	members->count = 0;
 	for (size_t i = 0; list && i < list->n_members; i++)
-		add_listed_member(members, list->members[i], settings);
-	for (size_t i = 0; !list && i < settings->member_count; i++)
-		add_member(members, &settings->members[i]);
+		add_listed_member(members, list->members[i], issuance->config);
+	for (size_t i = 0; !list && i < issuance->config->member_count; i++)
+		add_member(members, &issuance->config->members[i]);
 }
 
 /* The file that is there */
