@@ -246,7 +246,7 @@ static bool add_grace(struct node *node, Craton__Status *body)
 	return body->grace && directory_grace_status(node->directory, body->grace) == ERR_OK;
 }
 
-/* The role `backup` and the status page get this too, so the acts lose their words. */
+/* The status page shows this too, so the acts lose their words. */
 static bool add_approvals(struct node *node, Craton__Status *body)
 {
 	if (directory_level(node->directory) < APPROVALS_LEVEL)

@@ -252,6 +252,7 @@ static void add_certificate(struct buf *text, const char *verb, const char *iden
 		buf_add_format(text, " with the key %s", hex_format(key->data, key->len).text);
 }
 
+/* A name under which an approver's key is recorded can be revoked only with votes. */
 static enum err describe_recording(const struct description *description)
 {
 	const Craton__CertificateInfo *entry = description->event->certificate_recorded;
@@ -261,6 +262,12 @@ static enum err describe_recording(const struct description *description)
 	enum err err = certificates_judge_entry(&description->directory->writer, entry, &revocation);
 	if (revocation == CRATON__REVOCATION__REVOKED_IDENTITY)
 		add_certificate(description->text, "accept again the revoked name", entry->identity, &entry->key);
+	for (size_t i = 0; !description->text->size && i < description->state->n_approvers; i++) {
+		const Craton__CertificateInfo *held = description->state->approvers[i]->certificate;
+		struct key_forms forms = certificate_get_forms(held), recorded = certificate_get_forms(entry);
+		if (key_forms_match(&forms, &recorded) && strcmp(held->identity, entry->identity) != 0)
+			add_certificate(description->text, "record an approver's key under the name", entry->identity, &entry->key);
+	}
 	return err;
 }
 

@@ -234,7 +234,8 @@ static void each_way_of_revoking_an_approver_is_an_act(void)
 	CHECK_EQUAL(cluster_revoke(DAVE, (struct holder){ "admin:bob", 0 }), OUTCOME_WAITS);
 	CHECK_EQUAL(cluster_revoke(DAVE, (struct holder){ "client:x", BOB.key }), OUTCOME_WAITS);
 	CHECK_EQUAL(cluster_revoke(DAVE, (struct holder){ "admin:bob", 9 }), OUTCOME_DONE);
-	CHECK_EQUAL(cluster_record(DAVE, (struct holder){ "client:x", BOB.key }), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_record(DAVE, BOB), OUTCOME_DONE);
+	CHECK_ACT(cluster_record(ALICE, (struct holder){ "client:x", BOB.key }), "record an approver's key under the name \"client:x\" with the key 02" ZEROS);
 	CHECK_ACT(cluster_revoke(ALICE, (struct holder){ "client:x", 0 }), "revoke \"client:x\", and so the approver bob");
 }
 
