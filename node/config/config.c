@@ -147,22 +147,20 @@ static const struct config_group groups[] = {
 	{ .kind = NULL },
 };
 
-static void show(const struct config_warnings *warnings)
+/* `err` and `warnings` are the parser's. */
+static enum err finish_reading(const char *path, enum err err, const struct config_warnings *warnings, struct node_config *config, struct complaint *complaint)
 {
 	for (size_t i = 0; i < warnings->count; i++)
 		log_warn("settings", "questionable setting reason=\"%s\"", warnings->list[i].text);
-}
-
-static enum err judge(const char *path, struct node_config *config, struct complaint *complaint)
-{
+	if (err != ERR_OK)
+		return err;
 	config->may_grow_sessions = !config->sessions;
 	if (config->may_grow_sessions)
 		config->sessions = TOKEN_SESSIONS_DEFAULT;
 	config->file = strdup(path);
-	enum err err = config->file ? node_config_check(config, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err != ERR_OK) {
+	err = config->file ? node_config_check(config, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (err != ERR_OK)
 		node_config_release(config);
-	}
 	return err;
 }
 
@@ -170,8 +168,7 @@ static enum err load(const char *path, const struct config_key *keys, struct nod
 {
 	struct config_warnings warnings = { .count = 0 };
 	enum err err = config_load(path, keys, groups, out, &warnings, complaint);
-	show(&warnings);
-	return err == ERR_OK ? judge(path, out, complaint) : err;
+	return finish_reading(path, err, &warnings, out, complaint);
 }
 
 enum err node_config_load(const char *path, struct node_config *out, struct complaint *complaint)
@@ -199,8 +196,7 @@ enum err node_config_parse(const char *name, const char *text, size_t size, stru
 	struct config_warnings warnings = { .count = 0 };
 	memset(out, 0, sizeof *out);
 	enum err err = config_parse(name, text, size, node_config_keys, groups, out, &warnings, complaint);
-	show(&warnings);
-	return err == ERR_OK ? judge(name, out, complaint) : err;
+	return finish_reading(name, err, &warnings, out, complaint);
 }
 
 struct token_config node_config_token(const struct node_config *config, const struct secret *pin)
