@@ -19,12 +19,11 @@ static enum reach reach_of(const struct address *address)
 static bool is_same_host(const struct address *a, const struct address *b)
 {
 	struct resolved at_a, at_b;
-	if (socket_resolve_number(a, &at_a) != ERR_OK || socket_resolve_number(b, &at_b) != ERR_OK)
-		return strcasecmp(a->host, b->host) == 0;
 	struct address same = *b; /* the ports apart */
 	same.port = a->port;
-	return socket_resolve_number(&same, &at_b) == ERR_OK && at_a.places[0].size == at_b.places[0].size &&
-	       memcmp(&at_a.places[0].name, &at_b.places[0].name, at_a.places[0].size) == 0;
+	if (socket_resolve_number(a, &at_a) != ERR_OK || socket_resolve_number(&same, &at_b) != ERR_OK)
+		return strcasecmp(a->host, b->host) == 0;
+	return at_a.places[0].size == at_b.places[0].size && memcmp(&at_a.places[0].name, &at_b.places[0].name, at_a.places[0].size) == 0;
 }
 
 static enum err no_port(const struct node_config *config, const char *setting, const char *text, struct complaint *complaint)
