@@ -11,7 +11,6 @@
 #include "node/pin/pin_watch.h"
 #include "node/restart.h"
 #include "store/transfer/refounding.h"
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -159,17 +158,14 @@ static bool mend(struct health *health, bool is_open)
 
 static void check(struct health *health)
 {
-	char why[160];
 	struct node *node = health->node;
 	CK_RV rv = domain_probe(node->domain);
 	if (rv == CKR_OK) {
 		health_write_record(health);
 		token_trim_pool(node->token);
+	} else if (!token_is_shut(node->token)) {
+		health_take_out(health, NODE_TOKEN_OUT, answer_describe(rv).text);
 	}
-	if (rv == CKR_OK || token_is_shut(node->token))
-		return;
-	snprintf(why, sizeof why, "%s", answer_describe(rv).text);
-	health_take_out(health, NODE_TOKEN_OUT, why);
 }
 
 /* Until somebody has trouble, or it is time. */
