@@ -66,15 +66,6 @@ static enum err refuse_token(const struct health *health, struct complaint *why)
 	                shell_word_quote(health->node->config->file).text);
 }
 
-/* Operators change a token's policy, of which its identity tells nothing, so a token that can do nothing is tried again later. */
-static enum err judge(struct health *health, const struct capabilities *found, struct complaint *why)
-{
-	if (capabilities_have_keys(found))
-		return ERR_OK;
-	health->next_probe_ms = deadline_in(BETWEEN_PROBES_MS);
-	return refuse_token(health, why);
-}
-
 static enum err load_or_survey(struct health *health, const struct survey_settings *settings, struct capabilities *found, struct complaint *why)
 {
 	struct survey_cache *cache = health->node->survey_cache;
@@ -85,9 +76,14 @@ static enum err load_or_survey(struct health *health, const struct survey_settin
 		return complain(why, err, "the token's saved probe results can't be verified (%s)", err_name(err));
 	log_info("node", "token probe started");
 	err = run_survey(health, settings, found, why);
-	if (err == ERR_OK)
-		survey_cache_save(cache, found);
-	return err == ERR_OK ? judge(health, found, why) : err;
+	if (err != ERR_OK)
+		return err;
+	survey_cache_save(cache, found);
+	if (capabilities_have_keys(found))
+		return ERR_OK;
+	/* Operators change a token's policy, of which its identity tells nothing, so a token that can do nothing is tried again later. */
+	health->next_probe_ms = deadline_in(BETWEEN_PROBES_MS);
+	return refuse_token(health, why);
 }
 
 static void log_lacking_algorithms(unsigned node_generated)
