@@ -35,14 +35,6 @@ static bool is_wanted(const struct admin *admin)
 	return admin->tls && admin->config.learns_members;
 }
 
-static bool has_member(const struct client_config *config, const char *name)
-{
-	for (size_t i = 0; i < config->member_count; i++)
-		if (strcmp(config->members[i].name, name) == 0)
-			return true;
-	return false;
-}
-
 static void free_member(struct client_member *member)
 {
 	free(member->name);
@@ -67,7 +59,7 @@ void learned_members_append(struct admin *admin, const Craton__MemberListReply *
 {
 	struct client_member member;
 	for (size_t i = 0; admin->can_learn && i < list->n_members && admin->config.member_count < MEMBERS_MAX; i++)
-		if (client_member_from_list(list->members[i], &member) && !has_member(&admin->config, member.name))
+		if (client_member_from_list(list->members[i], &member) && !admin_member(admin, member.name, NULL))
 			append_member(admin, &member);
 }
 
@@ -134,11 +126,14 @@ bool learned_members_are_stale(const struct admin *admin, const struct id *clust
 
 static bool has_unlisted(const struct admin *admin, const Craton__MemberListReply *list)
 {
-	const struct client_config listed = { .members = admin->config.members, .member_count = admin_count_listed(admin) };
 	struct client_member member;
-	for (size_t i = 0; i < list->n_members; i++)
-		if (client_member_from_list(list->members[i], &member) && !has_member(&listed, member.name))
+	for (size_t i = 0; i < list->n_members; i++) {
+		if (!client_member_from_list(list->members[i], &member))
+			continue;
+		const struct client_member *known = admin_member(admin, member.name, NULL);
+		if (!known || admin_is_learned(admin, known))
 			return true;
+	}
 	return false;
 }
 
