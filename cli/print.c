@@ -51,22 +51,20 @@ static int measure_width(const char *text)
 	return width;
 }
 
-static int column_width(const struct table *table, size_t column)
+static void widen_column(struct table *table, size_t column)
 {
-	int width = table->widths[column];
 	for (size_t row = 0; row < table->rows; row++)
-		if (measure_width(table->cells[row][column]) > width)
-			width = measure_width(table->cells[row][column]);
-	return width;
+		if (measure_width(table->cells[row][column]) > table->widths[column])
+			table->widths[column] = measure_width(table->cells[row][column]);
 }
 
-static void print_row(const struct table *table, size_t row, const int *widths, FILE *out)
+static void print_row(const struct table *table, size_t row, FILE *out)
 {
 	for (size_t column = 0; column < table->columns; column++) {
 		const char *cell = table->cells[row][column];
 		escape_write(out, cell, strlen(cell), "");
 		if (column + 1 < table->columns)
-			fprintf(out, "%*s  ", widths[column] - measure_width(cell), "");
+			fprintf(out, "%*s  ", table->widths[column] - measure_width(cell), "");
 	}
 	fputc('\n', out);
 }
@@ -75,9 +73,9 @@ void table_flush(struct table *table, FILE *out)
 {
 	locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0), before = uselocale(utf8);
 	for (size_t column = 0; column < table->columns; column++)
-		table->widths[column] = column_width(table, column);
+		widen_column(table, column);
 	for (size_t row = 0; row < table->rows; row++)
-		print_row(table, row, table->widths, out);
+		print_row(table, row, out);
 	table->rows = 0;
 	uselocale(before);
 	if (utf8)

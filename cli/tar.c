@@ -16,11 +16,10 @@ static const char zeros[2 * BLOCK_SIZE];
 
 static void set_checksum(struct tar_header *header)
 {
-	uint8_t bytes[sizeof *header];
+	const uint8_t *bytes = (const uint8_t *)header;
 	unsigned sum = 0;
 	memset(header->checksum, ' ', sizeof header->checksum);
-	memcpy(bytes, header, sizeof bytes);
-	for (size_t i = 0; i < sizeof bytes; i++)
+	for (size_t i = 0; i < sizeof *header; i++)
 		sum += bytes[i];
 	snprintf(header->checksum, sizeof header->checksum, "%06o", sum & 0777777);
 }
