@@ -1,5 +1,6 @@
 /* What is committed and on our own disk is given to the machine, in order, in batches that become visible together. */
 #include "raft/driver/driver_private.h"
+#include "base/array.h"
 #include "raft/driver/envelope.h"
 #include <stdlib.h>
 
@@ -23,17 +24,9 @@ bool driver_has_more_to_apply(const struct driver *d)
 
 static void tell(struct driver *d, const struct id *request, uint64_t index)
 {
-	if (d->told_count == d->told_capacity) {
-		size_t capacity = d->told_capacity ? d->told_capacity * 2 : 64;
-		struct applied_request *told = realloc(d->told, capacity * sizeof *told);
-		if (!told) {
-			driver_fail(d, ERR_NO_MEMORY, "no memory to notify waiting requests");
-			return;
-		}
-		d->told = told;
-		d->told_capacity = capacity;
-	}
-	d->told[d->told_count++] = (struct applied_request){ .request = *request, .index = index };
+	struct applied_request applied = { .request = *request, .index = index };
+	if (!ARRAY_APPEND(d->told, d->told_count, applied))
+		driver_fail(d, ERR_NO_MEMORY, "no memory to notify waiting requests");
 }
 
 static void apply_command(struct driver *d, uint64_t index, const struct entry *entry)

@@ -238,9 +238,9 @@ struct driver {
 	struct id_map accepted;
 	size_t accepted_bytes;
 	struct submission *submissions;
-	size_t submission_count, submission_capacity;
+	size_t submission_count;
 	struct applied_request *told;
-	size_t told_count, told_capacity;
+	size_t told_count;
 
 	struct change change;
 	struct transfer transfer;

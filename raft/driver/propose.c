@@ -2,6 +2,7 @@
  * leader changes, the connection to it breaks, or it says nothing for so long that it must have dropped them; put into the log by the leader, once per term of its own. The state machine
  * recognises a request that comes through twice all the same. */
 #include "raft/driver/driver_private.h"
+#include "base/array.h"
 #include "raft/driver/envelope.h"
 #include <stdlib.h>
 #include <string.h>
@@ -176,15 +177,7 @@ void driver_submission(struct driver *d, const struct id *request, struct entry 
 	if (id_map_get(&d->accepted, request) || !has_room(d, entry->size))
 		return;
 	struct accepted *accepted = malloc(sizeof *accepted);
-	if (d->submission_count == d->submission_capacity) {
-		size_t capacity = d->submission_capacity ? d->submission_capacity * 2 : 64;
-		struct submission *more = realloc(d->submissions, capacity * sizeof *more);
-		if (more) {
-			d->submissions = more;
-			d->submission_capacity = capacity;
-		}
-	}
-	if (!accepted || d->submission_count == d->submission_capacity ||
+	if (!accepted || !ARRAY_RESERVE(d->submissions, d->submission_count + 1) ||
 	    id_map_put(&d->accepted, request, accepted) != ERR_OK) {
 		free(accepted);
 		return;

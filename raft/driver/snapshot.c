@@ -1,6 +1,7 @@
 /* Snapshots: of our own machine, when the log has grown; and a leader's, when ours is too far behind. Their bodies are the
  * world's business; here is what place they stand for and who belonged there. */
 #include "raft/driver/driver_private.h"
+#include "base/array.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,12 +10,8 @@
 
 enum err driver_mark(struct driver *d, uint64_t index, const struct configuration *configuration)
 {
-	struct configuration_mark *marks = realloc(d->marks, (d->mark_count + 1) * sizeof *marks);
-	if (!marks)
-		return ERR_NO_MEMORY;
-	d->marks = marks;
-	d->marks[d->mark_count++] = (struct configuration_mark){ .index = index, .configuration = *configuration };
-	return ERR_OK;
+	struct configuration_mark mark = { .index = index, .configuration = *configuration };
+	return ARRAY_APPEND(d->marks, d->mark_count, mark) ? ERR_OK : ERR_NO_MEMORY;
 }
 
 const struct configuration_mark *driver_mark_at(const struct driver *d, uint64_t index)
