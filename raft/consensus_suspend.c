@@ -4,10 +4,9 @@
  * to the peers and the machine's readers stay. To resume, it opens the log and starts a new driver as a new process does: to the other nodes, a
  * suspension is a crash and a restart. All of this runs on the raft thread, except where noted. */
 #include "raft/consensus_private.h"
-#include "base/file.h"
 #include "base/log/log.h"
+#include "base/path.h"
 #include <fcntl.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 
 #define PAUSE_FIRST_MS 500 /* before an attempt to resume; it doubles with each attempt */
@@ -129,26 +128,22 @@ enum err suspension_begin(struct consensus *c)
 
 /* ------------------------------------------------------------------ resuming */
 
-static char *make_log_path(const struct consensus *c)
+static struct path make_log_path(const struct consensus *c)
 {
-	return file_path(c->config.folder->path, "log.db");
+	return path_format("%s/log.db", c->config.folder->path);
 }
 
 /* The descriptor keeps the inode's number from being used again. */
 void suspension_remember_log(struct consensus *c)
 {
-	char *path = make_log_path(c);
-	c->suspension.log_fd = path ? open(path, O_PATH | O_CLOEXEC) : -1;
-	free(path);
+	c->suspension.log_fd = open(make_log_path(c).text, O_PATH | O_CLOEXEC);
 }
 
 /* The folder may have been copied to a larger disk. A copy may lack votes and entries, which only a new process checks (has_forgotten). */
 static bool is_log_replaced(const struct consensus *c)
 {
 	struct stat before, now;
-	char *path = make_log_path(c);
-	bool is_known = path && fstat(c->suspension.log_fd, &before) == 0 && stat(path, &now) == 0;
-	free(path);
+	bool is_known = fstat(c->suspension.log_fd, &before) == 0 && stat(make_log_path(c).text, &now) == 0;
 	return is_known && (before.st_dev != now.st_dev || before.st_ino != now.st_ino);
 }
 

@@ -38,10 +38,8 @@ static void send_now(void *world)
 static void send_snapshot(void *world, uint64_t to, const struct message *install)
 {
 	struct consensus *c = world;
-	char *path = snapshots_path(c->snapshots, install->install.meta->index, install->install.meta->term);
-	if (path)
-		peers_send_snapshot(c->peers, to, install, path);
-	free(path);
+	struct path path = snapshots_path(c->snapshots, install->install.meta->index, install->install.meta->term);
+	peers_send_snapshot(c->peers, to, install, path.text);
 }
 
 static void file_discard(void *world, void *file)

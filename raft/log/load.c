@@ -123,16 +123,11 @@ static enum err load_snapshot(struct log_table *table, struct snapshots *snapsho
 	enum err err = log_table_get_snapshot(table, &out->record, &out->snapshot, complaint);
 	if (err != ERR_OK)
 		return err;
-	char *path = snapshots_path(snapshots, out->snapshot.index, out->snapshot.term);
-	struct snapshot_meta *found = malloc(sizeof *found);
-	if (!path || !found)
-		err = complain(complaint, ERR_NO_MEMORY, "no memory to check the snapshot");
-	else
-		err = snapshots_check(snapshots, path, found, complaint);
-	if (err == ERR_OK && (found->index != out->snapshot.index || found->term != out->snapshot.term))
-		err = complain_of_damage(complaint, path, "its contents do not match its file name");
-	free(found);
-	free(path);
+	struct path path = snapshots_path(snapshots, out->snapshot.index, out->snapshot.term);
+	struct snapshot_meta found;
+	err = snapshots_check(snapshots, path.text, &found, complaint);
+	if (err == ERR_OK && (found.index != out->snapshot.index || found.term != out->snapshot.term))
+		err = complain_of_damage(complaint, path.text, "its contents do not match its file name");
 	return err;
 }
 

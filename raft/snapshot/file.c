@@ -68,11 +68,11 @@ static void name_of(uint64_t index, uint64_t term, char name[64])
 	snprintf(name, 64, "%020" PRIu64 "-%" PRIu64 ".snapshot", index, term);
 }
 
-char *snapshots_path(const struct snapshots *snapshots, uint64_t index, uint64_t term)
+struct path snapshots_path(const struct snapshots *snapshots, uint64_t index, uint64_t term)
 {
 	char name[64];
 	name_of(index, term, name);
-	return file_path(snapshots->folder, name);
+	return path_format("%s/%s", snapshots->folder, name);
 }
 
 char *snapshots_scratch(struct snapshots *snapshots)
@@ -132,25 +132,10 @@ void snapshots_keep_only(struct snapshots *snapshots, uint64_t index, uint64_t t
 	remove_those(snapshots->folder, ".snapshot", name);
 }
 
-static enum err sync_folder(const char *folder)
-{
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return ERR_IO;
-	enum err err = fsync(fd) == 0 ? ERR_OK : ERR_IO;
-	close(fd);
-	return err;
-}
-
 enum err snapshots_place(struct snapshots *snapshots, const char *path, uint64_t index, uint64_t term,
                          struct complaint *complaint)
 {
-	char *final = snapshots_path(snapshots, index, term);
-	if (!final)
-		return complain(complaint, ERR_NO_MEMORY, "no memory to keep a snapshot");
-	enum err err = rename(path, final) == 0 ? sync_folder(snapshots->folder) : ERR_IO;
-	if (err != ERR_OK)
-		complain(complaint, err, "%s cannot be put in place: %s", final, strerror(errno));
-	free(final);
-	return err;
+	struct path final = snapshots_path(snapshots, index, term);
+	enum err err = file_rename(path, final.text);
+	return err == ERR_OK ? err : complain(complaint, err, "%s cannot be put in place: %s", final.text, strerror(errno));
 }

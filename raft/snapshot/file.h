@@ -8,6 +8,7 @@
  * A finished one's name says index and term; a name that ends in .tmp is under way and is removed at start. */
 #pragma once
 #include "base/err.h"
+#include "base/path.h"
 #include "base/secret.h"
 #include "raft/types/configuration.h"
 #include <stdint.h>
@@ -24,8 +25,8 @@ struct snapshots;
 enum err snapshots_open(const char *folder, const struct secret *secret, struct snapshots **out,
                         struct complaint *complaint);
 void snapshots_close(struct snapshots *snapshots); /* accepts NULL */
-/* The path of the finished snapshot of (index, term); free(). NULL without memory. */
-char *snapshots_path(const struct snapshots *snapshots, uint64_t index, uint64_t term);
+/* The path of the finished snapshot of (index, term). */
+struct path snapshots_path(const struct snapshots *snapshots, uint64_t index, uint64_t term);
 /* A path in the folder that nothing else uses, for a file under way; free(). NULL without memory. */
 char *snapshots_scratch(struct snapshots *snapshots);
 

@@ -193,12 +193,7 @@ static enum err unwrap(const struct snapshots *snapshots, const char *path, uint
 enum err snapshots_unwrap(const struct snapshots *snapshots, uint64_t index, uint64_t term, const char *plain,
                           struct complaint *complaint)
 {
-	char *path = snapshots_path(snapshots, index, term);
-	if (!path)
-		return complain(complaint, ERR_NO_MEMORY, "no memory to read a snapshot");
-	enum err err = unwrap(snapshots, path, index, term, plain);
-	if (err != ERR_OK)
-		err = complain_of_file(complaint, err, path);
-	free(path);
-	return err;
+	struct path path = snapshots_path(snapshots, index, term);
+	enum err err = unwrap(snapshots, path.text, index, term, plain);
+	return err == ERR_OK ? err : complain_of_file(complaint, err, path.text);
 }

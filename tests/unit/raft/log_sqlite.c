@@ -176,18 +176,16 @@ static void a_snapshot_that_was_placed_and_not_recorded_is_forgotten(void)
 	write_entries(1, 1, 20);
 	write_snapshot(LOG_SNAPSHOT, 15, 1, 12);
 	wait_written(2);
-	char *recorded = snapshots_path(snapshots, 15, 1), *placed = snapshots_path(snapshots, 18, 1);
-	struct bytes_of bytes = scratch_read(recorded);
+	struct path recorded = snapshots_path(snapshots, 15, 1), placed = snapshots_path(snapshots, 18, 1);
+	struct bytes_of bytes = scratch_read(recorded.text);
 	shut();
-	scratch_write(placed, bytes.data, bytes.size);
+	scratch_write(placed.text, bytes.data, bytes.size);
 	CU_ASSERT_EQUAL_FATAL(open_at(&live), ERR_OK);
 	CU_ASSERT_EQUAL(saved.snapshot.index, 15);
 	CU_ASSERT(loaded_is(13, 20, 1));
-	CU_ASSERT_NOT_EQUAL(access(placed, F_OK), 0);
-	CU_ASSERT_EQUAL(access(recorded, F_OK), 0);
+	CU_ASSERT_NOT_EQUAL(access(placed.text, F_OK), 0);
+	CU_ASSERT_EQUAL(access(recorded.text, F_OK), 0);
 	free(bytes.data);
-	free(recorded);
-	free(placed);
 	finish();
 }
 
@@ -198,18 +196,17 @@ static void a_snapshot_that_was_recorded_before_the_older_one_went_counts(void)
 	write_entries(1, 1, 20);
 	write_snapshot(LOG_SNAPSHOT, 10, 1, 8);
 	wait_written(2);
-	char *older = snapshots_path(snapshots, 10, 1);
-	struct bytes_of bytes = scratch_read(older);
+	struct path older = snapshots_path(snapshots, 10, 1);
+	struct bytes_of bytes = scratch_read(older.text);
 	write_snapshot(LOG_INSTALL, 100, 4, 0);
 	wait_written(3);
 	shut();
-	scratch_write(older, bytes.data, bytes.size);
+	scratch_write(older.text, bytes.data, bytes.size);
 	CU_ASSERT_EQUAL_FATAL(open_at(&live), ERR_OK);
 	CU_ASSERT_EQUAL(saved.snapshot.index, 100);
 	CU_ASSERT_EQUAL(saved.count, 0);
-	CU_ASSERT_NOT_EQUAL(access(older, F_OK), 0);
+	CU_ASSERT_NOT_EQUAL(access(older.text, F_OK), 0);
 	free(bytes.data);
-	free(older);
 	finish();
 }
 
@@ -219,12 +216,11 @@ static void a_missing_snapshot_is_refused(void)
 	write_entries(1, 1, 20);
 	write_snapshot(LOG_SNAPSHOT, 15, 1, 12);
 	wait_written(2);
-	char *path = snapshots_path(snapshots, 15, 1);
+	struct path path = snapshots_path(snapshots, 15, 1);
 	shut();
-	unlink(path);
+	unlink(path.text);
 	CU_ASSERT_EQUAL(open_at(&live), ERR_DAMAGED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, ".snapshot"));
-	free(path);
 	finish();
 }
 

@@ -74,13 +74,12 @@ static void what_is_unwrapped_is_what_was_wrapped(void)
 		CU_ASSERT(same_files(plain, back));
 	}
 	struct snapshot_meta meta;
-	char *path = snapshots_path(snapshots, 12, 3);
-	CU_ASSERT_EQUAL(snapshots_check(snapshots, path, &meta, NULL), ERR_OK);
+	struct path path = snapshots_path(snapshots, 12, 3);
+	CU_ASSERT_EQUAL(snapshots_check(snapshots, path.text, &meta, NULL), ERR_OK);
 	CU_ASSERT_EQUAL(meta.index, 12);
 	CU_ASSERT_EQUAL(meta.term, 3);
 	CU_ASSERT_EQUAL(meta.configuration.count, 1);
 	CU_ASSERT_STRING_EQUAL(meta.configuration.nodes[0].name, "a");
-	free(path);
 	end();
 }
 
@@ -88,21 +87,20 @@ static void any_flipped_byte_is_refused_before_anything_is_unwrapped(void)
 {
 	begin();
 	make(10, 500);
-	char *path = snapshots_path(snapshots, 10, 3);
-	struct bytes_of bytes = scratch_read(path);
+	struct path path = snapshots_path(snapshots, 10, 3);
+	struct bytes_of bytes = scratch_read(path.text);
 	for (size_t i = 0; i < bytes.size; i++) {
 		bytes.data[i] ^= 4;
-		scratch_write(path, bytes.data, bytes.size);
+		scratch_write(path.text, bytes.data, bytes.size);
 		CU_ASSERT_EQUAL(snapshots_unwrap(snapshots, 10, 3, back, NULL), ERR_DAMAGED);
 		CU_ASSERT_NOT_EQUAL(access(back, F_OK), 0);
 		bytes.data[i] ^= 4;
 	}
 	for (size_t size = 0; size < bytes.size; size += 7) {
-		scratch_write(path, bytes.data, size);
+		scratch_write(path.text, bytes.data, size);
 		CU_ASSERT_EQUAL(snapshots_unwrap(snapshots, 10, 3, back, NULL), ERR_DAMAGED);
 	}
 	free(bytes.data);
-	free(path);
 	end();
 }
 
@@ -120,11 +118,10 @@ static void a_received_file_must_be_the_one_that_was_announced(void)
 {
 	begin();
 	make(10, 500);
-	char *path = snapshots_path(snapshots, 10, 3);
-	CU_ASSERT_EQUAL(snapshots_check_received(snapshots, path, 10, 3, NULL), ERR_OK);
-	CU_ASSERT_EQUAL(snapshots_check_received(snapshots, path, 11, 3, NULL), ERR_DAMAGED);
-	CU_ASSERT_EQUAL(snapshots_check_received(snapshots, path, 10, 2, NULL), ERR_DAMAGED);
-	free(path);
+	struct path path = snapshots_path(snapshots, 10, 3);
+	CU_ASSERT_EQUAL(snapshots_check_received(snapshots, path.text, 10, 3, NULL), ERR_OK);
+	CU_ASSERT_EQUAL(snapshots_check_received(snapshots, path.text, 11, 3, NULL), ERR_DAMAGED);
+	CU_ASSERT_EQUAL(snapshots_check_received(snapshots, path.text, 10, 2, NULL), ERR_DAMAGED);
 	end();
 }
 
@@ -185,14 +182,11 @@ static void snapshot_under_the_name_of_another_is_refused(void)
 {
 	begin();
 	make(10, 5);
-	char *path = snapshots_path(snapshots, 10, 3), *other_index = snapshots_path(snapshots, 11, 3), *other_term = snapshots_path(snapshots, 10, 4);
-	CU_ASSERT_EQUAL(rename(path, other_index), 0);
+	struct path path = snapshots_path(snapshots, 10, 3), other_index = snapshots_path(snapshots, 11, 3), other_term = snapshots_path(snapshots, 10, 4);
+	CU_ASSERT_EQUAL(rename(path.text, other_index.text), 0);
 	CU_ASSERT_EQUAL(snapshots_unwrap(snapshots, 11, 3, back, NULL), ERR_DAMAGED);
-	CU_ASSERT_EQUAL(rename(other_index, other_term), 0);
+	CU_ASSERT_EQUAL(rename(other_index.text, other_term.text), 0);
 	CU_ASSERT_EQUAL(snapshots_unwrap(snapshots, 10, 4, back, NULL), ERR_DAMAGED);
-	free(path);
-	free(other_index);
-	free(other_term);
 	end();
 }
 
@@ -202,11 +196,10 @@ static void snapshot_and_its_unwrapped_copy_are_private(void)
 	mode_t mask = umask(0);
 	begin();
 	make(10, 5);
-	char *path = snapshots_path(snapshots, 10, 3);
+	struct path path = snapshots_path(snapshots, 10, 3);
 	CU_ASSERT_EQUAL(snapshots_unwrap(snapshots, 10, 3, back, NULL), ERR_OK);
-	CU_ASSERT(stat(path, &about) == 0 && (about.st_mode & 0777) == 0600);
+	CU_ASSERT(stat(path.text, &about) == 0 && (about.st_mode & 0777) == 0600);
 	CU_ASSERT(stat(back, &about) == 0 && (about.st_mode & 0777) == 0600);
-	free(path);
 	end();
 	umask(mask);
 }
