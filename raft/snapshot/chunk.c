@@ -1,4 +1,5 @@
 #include "raft/snapshot/chunk.h"
+#include "base/file.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -205,7 +206,7 @@ static enum err add(struct snapshot_sink *sink, const struct piece *piece)
 		return err;
 	size_t known = (size_t)(sink->offset - piece->offset);
 	sink->offset += piece->data_size - known;
-	return write_all(sink->fd, piece->data + known, piece->data_size - known);
+	return file_write_all(sink->fd, piece->data + known, piece->data_size - known) ? ERR_OK : ERR_IO;
 }
 
 struct snapshot_place snapshot_sink_place(const struct snapshot_sink *sink)

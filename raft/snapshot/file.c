@@ -95,14 +95,14 @@ enum err snapshots_check_space(const struct snapshots *snapshots, uint64_t bytes
 }
 
 /* Random bytes, because a file system that compresses needs no space for zeros. */
-static enum err write_random(int fd, size_t bytes)
+static bool write_random(int fd, size_t bytes)
 {
 	uint8_t piece[64 << 10];
-	enum err err = ERR_OK;
 	random_bytes(piece, sizeof piece);
-	for (size_t done = 0; err == ERR_OK && done < bytes; done += sizeof piece)
-		err = write_all(fd, piece, sizeof piece);
-	return err;
+	for (size_t done = 0; done < bytes; done += sizeof piece)
+		if (!file_write_all(fd, piece, sizeof piece))
+			return false;
+	return true;
 }
 
 enum err snapshots_try_writing(struct snapshots *snapshots, size_t bytes, struct complaint *complaint)
@@ -111,7 +111,7 @@ enum err snapshots_try_writing(struct snapshots *snapshots, size_t bytes, struct
 	if (!path)
 		return complain(complaint, ERR_NO_MEMORY, "no memory to try the disk");
 	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	bool works = fd >= 0 && write_random(fd, bytes) == ERR_OK && fdatasync(fd) == 0;
+	bool works = fd >= 0 && write_random(fd, bytes) && fdatasync(fd) == 0;
 	enum err err = works ? ERR_OK : complain(complaint, ERR_IO, "%s takes no file of %zu MiB: %s", snapshots->folder, bytes >> 20, strerror(errno));
 	if (fd >= 0)
 		close(fd);

@@ -19,19 +19,6 @@ enum err read_all(int fd, void *data, size_t size)
 	return ERR_OK;
 }
 
-enum err write_all(int fd, const void *data, size_t size)
-{
-	for (size_t done = 0; done < size;) {
-		ssize_t put = write(fd, (const uint8_t *)data + done, size - done);
-		if (put < 0 && errno == EINTR)
-			continue;
-		if (put <= 0)
-			return ERR_IO;
-		done += (size_t)put;
-	}
-	return ERR_OK;
-}
-
 EVP_MAC_CTX *snapshot_mac_start(const struct snapshots *snapshots)
 {
 	EVP_MAC *mac = EVP_MAC_fetch(digest_context(), "HMAC", NULL);

@@ -19,7 +19,6 @@ struct snapshots {
 
 /* ERR_DAMAGED at the file's end, ERR_IO. */
 enum err read_all(int fd, void *data, size_t size);
-enum err write_all(int fd, const void *data, size_t size);
 /* NULL without memory. */
 EVP_MAC_CTX *snapshot_mac_start(const struct snapshots *snapshots);
 bool snapshot_mac_end(EVP_MAC_CTX *context, uint8_t mac[SNAPSHOT_MAC_SIZE]);

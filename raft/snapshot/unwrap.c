@@ -1,5 +1,6 @@
 #include "raft/snapshot/io.h"
 #include "base/buf.h"
+#include "base/file.h"
 #include "base/state/state_folder.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -143,9 +144,8 @@ static enum err put_plain(ZSTD_DCtx *zstd, ZSTD_inBuffer *in, int out_fd, uint8_
 		if (ZSTD_isError(*state) || out.pos > *plain_left)
 			return ERR_DAMAGED;
 		*plain_left -= out.pos;
-		enum err err = write_all(out_fd, piece, out.pos);
-		if (err != ERR_OK)
-			return err;
+		if (!file_write_all(out_fd, piece, out.pos))
+			return ERR_IO;
 		is_full = out.pos == SNAPSHOT_PIECE;
 	} while (in->pos < in->size || (is_full && *state != 0));
 	return ERR_OK;

@@ -1,5 +1,6 @@
 #include "raft/snapshot/io.h"
 #include "base/buf.h"
+#include "base/file.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -27,7 +28,7 @@ static enum err put(struct wrapping *wrapping, const void *data, size_t size)
 		return ERR_TOO_BIG;
 	if (EVP_MAC_update(wrapping->mac, data, size) != 1)
 		return ERR_NO_MEMORY;
-	return write_all(wrapping->out, data, size);
+	return file_write_all(wrapping->out, data, size) ? ERR_OK : ERR_IO;
 }
 
 static enum err put_head(struct wrapping *wrapping, const struct snapshot_meta *meta, uint64_t plain_size)
@@ -81,7 +82,7 @@ static enum err put_mac(struct wrapping *wrapping)
 	uint8_t mac[SNAPSHOT_MAC_SIZE];
 	if (!snapshot_mac_end(wrapping->mac, mac))
 		return ERR_NO_MEMORY;
-	enum err err = write_all(wrapping->out, mac, SNAPSHOT_MAC_SIZE);
+	enum err err = file_write_all(wrapping->out, mac, SNAPSHOT_MAC_SIZE) ? ERR_OK : ERR_IO;
 	return err == ERR_OK && fsync(wrapping->out) != 0 ? ERR_IO : err;
 }
 
