@@ -154,7 +154,6 @@ void consensus_task(struct consensus *consensus, enum task_kind kind, struct log
                     char *path);
 /* Waits for the task that the thread is at. The others are dropped, as are new ones until the thread starts again. */
 void consensus_end_snapshot_thread(struct consensus *consensus);
-void file_remove(char *path); /* unlinks and frees; accepts NULL */
 
 /* consensus_waiter.c: the lists are guarded by waiter_lock. */
 void consensus_calls_init(struct consensus *consensus);

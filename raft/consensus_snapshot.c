@@ -9,13 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-void file_remove(char *path)
-{
-	if (path)
-		unlink(path);
-	free(path);
-}
-
 /* ------------------------------------------------------------------ taking */
 
 struct taken_event {

@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 struct opened {
 	struct chain *chain;
@@ -29,13 +28,6 @@ static void close_folder(struct opened *opened)
 	chain_destroy(opened->chain);
 }
 
-static void remove_file(char *path)
-{
-	if (path)
-		unlink(path);
-	free(path);
-}
-
 /* ------------------------------------------------------------------ the old log */
 
 static enum err restore_snapshot(const struct opened *opened, const struct snapshot_meta *meta, const struct machine_ops *ops, void *machine,
@@ -45,7 +37,7 @@ static enum err restore_snapshot(const struct opened *opened, const struct snaps
 	enum err err = plain ? snapshots_unwrap(opened->snapshots, meta->index, meta->term, plain, complaint) : ERR_NO_MEMORY;
 	if (err == ERR_OK)
 		err = ops->restore(machine, plain, meta->index);
-	remove_file(plain);
+	file_remove(plain);
 	return err;
 }
 
@@ -147,8 +139,8 @@ static enum err take_snapshot(const struct opened *opened, const char *folder, c
 		err = snapshots_wrap(opened->snapshots, meta, plain, wrapped, complaint);
 	if (err == ERR_OK)
 		err = snapshots_place(opened->snapshots, wrapped, meta->index, meta->term, complaint);
-	remove_file(plain);
-	remove_file(wrapped);
+	file_remove(plain);
+	file_remove(wrapped);
 	return err;
 }
 

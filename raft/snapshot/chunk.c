@@ -105,22 +105,15 @@ void snapshot_sink_init(struct snapshot_sink *sink, struct snapshots *snapshots)
 	*sink = (struct snapshot_sink){ .snapshots = snapshots, .fd = -1 };
 }
 
-static void let_go(struct snapshot_sink *sink)
-{
-	if (sink->path)
-		message_release(&sink->install);
-	if (sink->fd >= 0)
-		close(sink->fd);
-	free(sink->path);
-	snapshot_sink_init(sink, sink->snapshots);
-	sink->path = NULL; /* clang-tidy does not see that it is */
-}
-
 void snapshot_sink_finish(struct snapshot_sink *sink)
 {
 	if (sink->path)
-		unlink(sink->path);
-	let_go(sink);
+		message_release(&sink->install);
+	file_remove(sink->path);
+	if (sink->fd >= 0)
+		close(sink->fd);
+	snapshot_sink_init(sink, sink->snapshots);
+	sink->path = NULL; /* clang-tidy does not see that it is */
 }
 
 struct piece {

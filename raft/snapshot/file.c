@@ -82,6 +82,13 @@ char *snapshots_scratch(struct snapshots *snapshots)
 	return file_path(snapshots->folder, name);
 }
 
+void file_remove(char *path)
+{
+	if (path)
+		unlink(path);
+	free(path);
+}
+
 enum err snapshots_check_space(const struct snapshots *snapshots, uint64_t bytes, struct complaint *complaint)
 {
 	struct statvfs about;
@@ -115,8 +122,7 @@ enum err snapshots_try_writing(struct snapshots *snapshots, size_t bytes, struct
 	enum err err = works ? ERR_OK : complain(complaint, ERR_IO, "%s takes no file of %zu MiB: %s", snapshots->folder, bytes >> 20, strerror(errno));
 	if (fd >= 0)
 		close(fd);
-	unlink(path);
-	free(path);
+	file_remove(path);
 	return err;
 }
 

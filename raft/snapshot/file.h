@@ -29,6 +29,7 @@ void snapshots_close(struct snapshots *snapshots); /* accepts NULL */
 struct path snapshots_path(const struct snapshots *snapshots, uint64_t index, uint64_t term);
 /* A path in the folder that nothing else uses, for a file under way; free(). NULL without memory. */
 char *snapshots_scratch(struct snapshots *snapshots);
+void file_remove(char *path); /* unlinks and frees; accepts NULL */
 
 /* Is there so much space left on the folder's disk? ERR_IO with what there is and what is needed. */
 enum err snapshots_check_space(const struct snapshots *snapshots, uint64_t bytes, struct complaint *complaint);
