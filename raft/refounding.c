@@ -108,18 +108,15 @@ enum err consensus_replay(const char *folder, uint64_t self, const struct secret
                           struct consensus_past *out, struct complaint *complaint)
 {
 	struct opened opened;
-	struct log_loaded *log = calloc(1, sizeof *log);
-	enum err err = log ? open_folder(&opened, folder, self, secret, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (!log)
-		return err;
+	struct log_loaded log = { .entries = NULL };
+	enum err err = open_folder(&opened, folder, self, secret, complaint);
 	if (err == ERR_OK)
-		err = load(folder, &opened, log, complaint);
+		err = load(folder, &opened, &log, complaint);
 	if (err == ERR_OK) {
-		err = replay(&opened, log, ops, machine, out, complaint);
-		log_loaded_release(log);
+		err = replay(&opened, &log, ops, machine, out, complaint);
+		log_loaded_release(&log);
 	}
 	close_folder(&opened);
-	free(log);
 	return err;
 }
 
@@ -148,17 +145,13 @@ enum err consensus_refound(const char *folder, const struct secret *secret, cons
                            uint64_t index, uint64_t term, struct complaint *complaint)
 {
 	struct opened opened;
-	struct snapshot_meta *meta = calloc(1, sizeof *meta);
-	enum err err = meta ? open_folder(&opened, folder, self->id, secret, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (!meta)
-		return err;
-	*meta = (struct snapshot_meta){ .index = index, .term = term, .configuration_index = index, .configuration = { .nodes = { *self }, .count = 1 } };
-	meta->configuration.nodes[0].voter = true;
+	struct snapshot_meta meta = { .index = index, .term = term, .configuration_index = index, .configuration = { .nodes = { *self }, .count = 1 } };
+	meta.configuration.nodes[0].voter = true;
+	enum err err = open_folder(&opened, folder, self->id, secret, complaint);
 	if (err == ERR_OK)
-		err = take_snapshot(&opened, folder, meta, ops, machine, complaint);
+		err = take_snapshot(&opened, folder, &meta, ops, machine, complaint);
 	if (err == ERR_OK)
-		err = log_store_create_after(folder, opened.chain, meta, complaint);
+		err = log_store_create_after(folder, opened.chain, &meta, complaint);
 	close_folder(&opened);
-	free(meta);
 	return err;
 }

@@ -272,27 +272,23 @@ enum err log_store_open(const struct log_store_config *config, struct log_store 
                         struct saved_state *saved, struct complaint *complaint)
 {
 	struct log_store *store = calloc(1, sizeof *store);
-	struct log_loaded *loaded = calloc(1, sizeof *loaded);
-	if (!store || !loaded) {
-		free(store);
-		free(loaded);
+	struct log_loaded loaded = { .entries = NULL };
+	if (!store)
 		return complain(complaint, ERR_NO_MEMORY, "no memory to open the log");
-	}
 	store->config = *config;
 	store->last = &store->first;
 	pthread_mutex_init(&store->lock, NULL);
 	pthread_cond_init(&store->work, NULL);
 	pthread_cond_init(&store->voted, NULL);
 	disk_space_init(&store->space, config->folder);
-	enum err err = load(store, loaded, complaint);
+	enum err err = load(store, &loaded, complaint);
 	if (err == ERR_OK) {
-		hand_out(store, loaded, saved);
+		hand_out(store, &loaded, saved);
 		snapshots_keep_only(config->snapshots, store->snapshot_index, store->snapshot_term);
 		err = start_writer(store, complaint);
 		if (err != ERR_OK)
 			saved_state_release(saved);
 	}
-	free(loaded);
 	if (err == ERR_OK)
 		*out = store;
 	else

@@ -1,5 +1,6 @@
 #include "raft/log/watermark.h"
 #include "base/buf.h"
+#include "raft/types/integers.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -20,18 +21,12 @@ struct watermark {
 
 static void slot_write(const struct chain *chain, const struct watermark_mark *mark, uint8_t slot[SLOT_SIZE])
 {
-	struct buf buf;
-	buf_init(&buf, BODY_SIZE);
-	buf_add_u64(&buf, MAGIC);
-	buf_add_u64(&buf, mark->generation);
-	buf_add_u64(&buf, mark->term);
-	buf_add_u64(&buf, mark->vote);
-	buf_add_u64(&buf, mark->last_index);
-	buf_add(&buf, mark->head, CHAIN_SIZE);
-	if (buf.failed)
-		abort(); /* no memory for a hundred bytes */
-	memcpy(slot, buf.data, BODY_SIZE);
-	buf_finish(&buf);
+	put_u64(slot, MAGIC);
+	put_u64(slot + 8, mark->generation);
+	put_u64(slot + 16, mark->term);
+	put_u64(slot + 24, mark->vote);
+	put_u64(slot + 32, mark->last_index);
+	memcpy(slot + 40, mark->head, CHAIN_SIZE);
 	chain_seal(chain, "watermark", slot, BODY_SIZE, slot + BODY_SIZE);
 }
 
