@@ -155,16 +155,6 @@ enum err log_store_vote(struct log_store *store, uint64_t term, uint64_t vote)
 	return err;
 }
 
-bool log_store_snapshot(struct log_store *store, uint64_t *index, uint64_t *term)
-{
-	pthread_mutex_lock(&store->lock);
-	bool has_snapshot = store->has_snapshot;
-	*index = store->snapshot_index;
-	*term = store->snapshot_term;
-	pthread_mutex_unlock(&store->lock);
-	return has_snapshot;
-}
-
 uint64_t log_store_syncs(struct log_store *store)
 {
 	return atomic_load(&store->syncs);

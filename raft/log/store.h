@@ -43,8 +43,6 @@ void log_store_close(struct log_store *store);
 void log_store_write(struct log_store *store, struct log_job *job);
 /* Waits until term and vote, and all that was queued before, are durable. ERR_IO. */
 enum err log_store_vote(struct log_store *store, uint64_t term, uint64_t vote);
-/* The newest durable snapshot; false if there is none. */
-bool log_store_snapshot(struct log_store *store, uint64_t *index, uint64_t *term);
 uint64_t log_store_syncs(struct log_store *store); /* commits since it was opened */
 
 /* For those that nobody will take any more: the jobs (linked by `next`) with their entries and files, a saved state's

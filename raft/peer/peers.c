@@ -4,12 +4,10 @@
 #include "wire/transport/channel.h"
 #include "wire/transport/socket.h"
 #include <inttypes.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #define COMPLAIN_EVERY_MS 10000
@@ -362,15 +360,4 @@ void peers_destroy(struct peers *peers)
 		close(peers->stop);
 	pthread_mutex_destroy(&peers->lock);
 	free(peers);
-}
-
-uint16_t peers_port(const struct peers *peers)
-{
-	struct sockaddr_storage name;
-	socklen_t size = sizeof name;
-	if (getsockname(peers->listening, (struct sockaddr *)&name, &size) != 0)
-		return 0;
-	if (name.ss_family == AF_INET6)
-		return ntohs(((struct sockaddr_in6 *)&name)->sin6_port);
-	return ntohs(((struct sockaddr_in *)&name)->sin_port);
 }

@@ -97,5 +97,3 @@ struct peer_state peers_state(struct peers *peers, uint64_t id);
 void peers_publish_report(struct peers *peers, const struct peer_report *report);
 bool peers_get_report(struct peers *peers, uint64_t id, struct peer_report *out);
 uint64_t peers_refused(struct peers *peers);
-/* Where it really listens: for tests that asked for port 0. */
-uint16_t peers_port(const struct peers *peers);

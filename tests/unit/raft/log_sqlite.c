@@ -147,9 +147,6 @@ static void a_snapshot_trims_the_log_and_keeps_the_chain(void)
 	CU_ASSERT_EQUAL(saved.snapshot.index, 15);
 	CU_ASSERT_EQUAL(saved.snapshot.configuration.count, 1);
 	CU_ASSERT(loaded_is(13, 22, 2));
-	uint64_t index, term;
-	CU_ASSERT(log_store_snapshot(store, &index, &term));
-	CU_ASSERT_EQUAL(index, 15);
 	finish();
 }
 
