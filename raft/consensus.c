@@ -142,7 +142,7 @@ static enum err open_log(struct consensus *c, struct saved_state *saved, struct 
 	};
 	enum err err = ERR_OK;
 	if (is_first)
-		err = log_store_create(folder->path, c->chain, complaint);
+		err = log_store_create(folder->path, c->chain, NULL, complaint);
 	if (err == ERR_OK)
 		err = log_store_open(&config, &c->log, saved, complaint);
 	return err == ERR_OK && is_first ? state_folder_complete(folder, complaint) : err;

@@ -151,7 +151,7 @@ enum err consensus_refound(const char *folder, const struct secret *secret, cons
 	if (err == ERR_OK)
 		err = take_snapshot(&opened, folder, &meta, ops, machine, complaint);
 	if (err == ERR_OK)
-		err = log_store_create_after(folder, opened.chain, &meta, complaint);
+		err = log_store_create(folder, opened.chain, &meta, complaint);
 	close_folder(&opened);
 	return err;
 }

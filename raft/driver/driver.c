@@ -5,11 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum err driver_engine_check(struct complaint *complaint)
-{
-	return engine_check(complaint);
-}
-
 void driver_finished(struct driver *d, uint64_t ticket, enum err err, uint64_t index, const char *format, ...)
 {
 	struct complaint complaint = { "" };

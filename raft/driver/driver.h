@@ -36,9 +36,6 @@ struct driver_config {
 
 struct driver;
 
-/* Is the installed libraft the one this driver was proven against? ERR_CONFIG with what to do otherwise. */
-enum err driver_engine_check(struct complaint *complaint);
-
 /* Takes the saved entries' references, not the array (also on error). ERR_CONFIG, ERR_DAMAGED (a log that doesn't reach what the
  * machine has applied, or its own snapshot) with a complaint that says what to do; errors of the world. May call log_write,
  * log_vote, restore, configuration. A founder whose log is empty founds. */

@@ -2,16 +2,11 @@
 #include <assert.h>
 #include <stdlib.h>
 
-void memory_log_init(struct memory_log *log)
-{
-	*log = (struct memory_log){ 0 };
-}
-
 void memory_log_finish(struct memory_log *log)
 {
 	memory_log_reset(log, 0);
 	free(log->entries);
-	memory_log_init(log);
+	*log = (struct memory_log){ 0 };
 }
 
 static struct entry **slot(const struct memory_log *log, size_t i)

@@ -6,13 +6,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Empty when zeroed. */
 struct memory_log {
 	uint64_t base;           /* index of the place before the first entry */
 	struct entry **entries;  /* a ring */
 	size_t start, count, capacity;
 };
 
-void memory_log_init(struct memory_log *log);
 void memory_log_finish(struct memory_log *log);
 /* The log's entry, or NULL if it isn't here; no reference is given. */
 struct entry *memory_log_get(const struct memory_log *log, uint64_t index);

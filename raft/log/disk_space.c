@@ -10,11 +10,6 @@
 #define CHECKPOINT_BYTES_MAX (UINT64_C(16) << 20) /* proposals wait while a checkpoint runs, so they should be seldom */
 #define PAGE_BYTES 4096
 
-void disk_space_init(struct disk_space *space, const char *folder)
-{
-	*space = (struct disk_space){ .folder = folder };
-}
-
 /* If the pragma fails, the file keeps its size until the next look. */
 static void limit_wal(struct log_table *log, uint64_t unit)
 {

@@ -7,12 +7,11 @@
 #define DISK_SPACE_LOW (64ull << 20) /* bytes free */
 
 struct disk_space {
-	const char *folder;
+	const char *folder; /* stays the caller's */
 	int64_t next_look_ms;
 	bool is_low;
 };
 
-void disk_space_init(struct disk_space *space, const char *folder); /* folder stays the caller's */
 /* Looks every few seconds at most; logs one line when space becomes low and one when it no longer is. Fits the write-ahead log of `log` to
  * the disk (base/state/disk_budget.h). */
 void disk_space_watch(struct disk_space *space, struct log_table *log);

@@ -185,12 +185,7 @@ static enum err create_tables(const char *path, const struct chain *chain, const
 	return err;
 }
 
-enum err log_store_create(const char *folder, const struct chain *chain, struct complaint *complaint)
-{
-	return log_store_create_after(folder, chain, NULL, complaint);
-}
-
-enum err log_store_create_after(const char *folder, const struct chain *chain, const struct snapshot_meta *snapshot, struct complaint *complaint)
+enum err log_store_create(const char *folder, const struct chain *chain, const struct snapshot_meta *snapshot, struct complaint *complaint)
 {
 	struct log_record record = { 0 };
 	char *log = file_path(folder, "log.db"), *watermark = file_path(folder, "watermark");
@@ -270,7 +265,7 @@ enum err log_store_open(const struct log_store_config *config, struct log_store 
 	pthread_mutex_init(&store->lock, NULL);
 	pthread_cond_init(&store->work, NULL);
 	pthread_cond_init(&store->voted, NULL);
-	disk_space_init(&store->space, config->folder);
+	store->space.folder = config->folder;
 	enum err err = load(store, &loaded, complaint);
 	if (err == ERR_OK) {
 		hand_out(store, &loaded, saved);

@@ -25,10 +25,9 @@ struct log_store_config {
 	void *context;
 };
 
-/* Makes log.db and watermark, empty. For a folder that is_fresh. ERR_IO, ERR_NO_MEMORY. */
-enum err log_store_create(const char *folder, const struct chain *chain, struct complaint *complaint);
-/* The same for a log that goes on after a snapshot, which is in place. NULL: there is none. */
-enum err log_store_create_after(const char *folder, const struct chain *chain, const struct snapshot_meta *snapshot, struct complaint *complaint);
+/* Makes log.db and watermark, empty. For a folder that is_fresh. The log goes on after `snapshot`, which is in place; NULL: there is none.
+ * ERR_IO, ERR_NO_MEMORY. */
+enum err log_store_create(const char *folder, const struct chain *chain, const struct snapshot_meta *snapshot, struct complaint *complaint);
 /* Opens the log, checks all of it against chain, watermark and snapshot, and starts the writer. What it holds goes to
  * *saved (the entries' references and the array are the caller's). ERR_DAMAGED with the file and what to do, ERR_IO,
  * ERR_NO_MEMORY. */

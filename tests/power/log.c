@@ -122,7 +122,7 @@ static void install_snapshot(void)
 static void create_log(void)
 {
 	open_folder();
-	REQUIRE_OK(log_store_create(scenario_root, node.chain, &scenario_complaint));
+	REQUIRE_OK(log_store_create(scenario_root, node.chain, NULL, &scenario_complaint));
 	REQUIRE_OK(file_write(scenario_path("state"), "ready", 5, 0600));
 	scenario_acknowledge(STEP_CREATED);
 }

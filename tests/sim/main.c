@@ -8,6 +8,7 @@
  *	--broken-link       one link to the leader at a time is closed and refused, and the leader stays
  *	--rolling-restart   nodes stop in order while leadership moves, and no apply barrier waits for a lease */
 #include "base/crypto/digest.h"
+#include "raft/types/engine.h"
 #include "tests/sim/sim.h"
 #include <getopt.h>
 #include <stdio.h>
@@ -194,7 +195,7 @@ int main(int argc, char **argv)
 	                           .jobs = processors > 0 ? (unsigned)processors : 1 };
 	struct complaint complaint;
 	parse(argc, argv, &options);
-	if (driver_engine_check(&complaint) != ERR_OK) {
+	if (engine_check(&complaint) != ERR_OK) {
 		fprintf(stderr, "%s\n", complaint.text);
 		return 2;
 	}

@@ -78,7 +78,7 @@ void begin(void)
 	scratch_make_in_memory(&copy);
 	secret = secret_create(key, sizeof key);
 	chain = chain_create(secret, 1);
-	CU_ASSERT_EQUAL_FATAL(log_store_create(live.path, chain, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(log_store_create(live.path, chain, NULL, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(open_at(&live), ERR_OK);
 }
 

@@ -10,7 +10,7 @@ static void put(struct memory_log *log, uint64_t term)
 
 static void filled(struct memory_log *log, uint64_t count)
 {
-	memory_log_init(log);
+	*log = (struct memory_log){ 0 };
 	for (uint64_t i = 1; i <= count; i++)
 		put(log, i);
 }
