@@ -154,9 +154,8 @@ static enum err send_piece(struct peer *peer, struct greeted *with, struct snaps
 	if (snapshot_source_is_fresh(snapshot))
 		snapshot = peer_begin_snapshot(peer, with, snapshot);
 	enum err err = snapshot_source_next(snapshot, &piece, &is_last);
-	struct bytes part = { piece.data, piece.size };
 	if (err == ERR_OK)
-		err = link_seal(&with->out, LINK_CHUNK, &part, 1, clock_wall_ms(), out);
+		err = seal(with, LINK_CHUNK, piece.data, piece.size, out);
 	if (err == ERR_OK)
 		err = write_out(with, out);
 	if (is_last && err == ERR_OK)

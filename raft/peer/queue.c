@@ -78,8 +78,7 @@ static struct packet *packet_of(const struct message *message)
 	buf_init(&packet->bytes, MESSAGE_SIZE_MAX);
 	if (message_encode(message, &packet->bytes) == ERR_OK)
 		return packet;
-	buf_finish(&packet->bytes);
-	free(packet);
+	packet_drop(packet);
 	return NULL;
 }
 
