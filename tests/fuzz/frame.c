@@ -1,5 +1,6 @@
 /* Whatever a peer may send: frames, requests and replies. The first byte says which side we are. */
 #include "tests/fuzz/fuzz.h"
+#include "tests/support/hello.h"
 #include "wire/encoding/attributes.h"
 #include "wire/transport/call.h"
 #include "wire/encoding/mechanism.h"

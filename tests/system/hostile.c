@@ -3,6 +3,7 @@
  * Client b, with a good certificate of its own, against slot ALPHA, which is a's alone, and against the node. $CRATON_PIN is the
  * user PIN of all three slots. Ends with 0 if nothing was to be had. */
 #include "tests/support/await.h"
+#include "tests/support/hello.h"
 #include "tests/system/hostile.h"
 #include "base/clock.h"
 #include <signal.h>

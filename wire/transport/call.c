@@ -163,18 +163,6 @@ enum err call_judge_hello(const Craton__Reply *reply)
 	return good ? ERR_OK : err_of_fault(reply->fault);
 }
 
-/* Takes the body out of its reply. */
-static enum err take_hello(Craton__Reply *reply, Craton__HelloReply **out)
-{
-	enum err err = call_judge_hello(reply);
-	if (err == ERR_OK) {
-		*out = reply->hello;
-		reply->hello = NULL;
-		reply->body_case = CRATON__REPLY__BODY__NOT_SET;
-	}
-	return err;
-}
-
 /* The first request of a connection. */
 struct greeting {
 	Craton__Hello hello;
@@ -222,17 +210,6 @@ enum err call_hello_for_reply(struct channel *channel, const char *program, dead
 	greeting_init(&greeting, program, 0);
 	enum err err = exchange(channel, &greeting.request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline, out);
 	return err == ERR_TOO_BIG ? ERR_MALFORMED : err;
-}
-
-enum err call_hello(struct channel *channel, const char *program, deadline_ms deadline,
-                    Craton__HelloReply **out)
-{
-	Craton__Reply *reply = NULL;
-	enum err err = call_hello_for_reply(channel, program, deadline, &reply);
-	if (err == ERR_OK)
-		err = take_hello(reply, out);
-	reply_free(reply);
-	return err;
 }
 
 /* Server side */

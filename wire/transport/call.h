@@ -3,10 +3,6 @@
 #include "wire/transport/channel.h"
 #include "wire/craton.pb-c.h"
 
-/* Sends Hello and checks the reply. ERR_REFUSED if the node does not accept the client, ERR_BUSY if it has no connection left.
- * *out is the caller's: craton__hello_reply__free_unpacked(reply, NULL). */
-enum err call_hello(struct channel *channel, const char *program, deadline_ms deadline,
-                    Craton__HelloReply **out);
 /* Sends Hello. The reply, which may be a refusal (call_judge_hello), is the caller's: reply_free. */
 enum err call_hello_for_reply(struct channel *channel, const char *program, deadline_ms deadline, Craton__Reply **out);
 /* The same, and asks for the node's health. */
@@ -34,7 +30,7 @@ enum err call_receive_reply(struct channel *channel, size_t size_max, int64_t wa
 /* Hello in the same way: its reply is received with size_max FRAME_SIZE_MAX_EARLY. `era`: the latest of the cluster that is known, or 0. */
 enum err call_send_hello(struct channel *channel, const char *program, uint64_t era);
 enum err call_send_hello_for_health(struct channel *channel, const char *program);
-/* Checks whether that reply accepts the client. Errors are those of call_hello. */
+/* Checks whether that reply accepts the client. ERR_REFUSED if the node does not, ERR_BUSY if it has no connection left. */
 enum err call_judge_hello(const Craton__Reply *reply);
 
 /* Server side. Receives one request of at most size_max bytes, which is FRAME_SIZE_MAX_EARLY until Hello is answered.

@@ -1,4 +1,5 @@
 #include "tests/unit/node/doors.h"
+#include "tests/support/hello.h"
 #include "tests/support/reserved_port.h"
 #include <stdio.h>
 

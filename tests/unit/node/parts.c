@@ -1,6 +1,7 @@
 /* Operations in parts, as a connection asks for them. */
 #include "node/crypt/crypt.h"
 #include "node/crypt/multipart.h"
+#include "tests/support/hello.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
 #include <stdlib.h>

@@ -2,6 +2,7 @@
  * ceremony between two nodes. $CRATOND is the program. */
 #include "base/file.h"
 #include "node/enrol/message.h"
+#include "tests/support/hello.h"
 #include "tests/support/reserved_port.h"
 #include "tests/unit/node/house.h"
 #include "wire/transport/call.h"

@@ -3,6 +3,7 @@
 #include "node/reconcile/founding.h"
 #include "node/daemon/lifecycle.h"
 #include "node/login/guess.h"
+#include "tests/support/hello.h"
 #include "tests/unit/node/house.h"
 #include "wire/transport/call.h"
 #include <fcntl.h>

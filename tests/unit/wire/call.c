@@ -1,4 +1,5 @@
 #include "wire/transport/call.h"
+#include "tests/support/hello.h"
 #include "tests/unit/wire/pair.h"
 #include <signal.h>
 #include <stdatomic.h>
