@@ -58,15 +58,6 @@ static enum err read_tls(struct channel *channel, void *data, size_t size, int64
 	return err;
 }
 
-static enum err read_socket(struct channel *channel, void *data, size_t size, bool waits, size_t *done, short *events)
-{
-	ssize_t got = recv(channel->fd, data, size, waits ? 0 : MSG_DONTWAIT);
-	if (got < 0)
-		return socket_failure(POLLIN, events);
-	*done = (size_t)got;
-	return got ? ERR_OK : ERR_CLOSED;
-}
-
 /* Linux wakes a thread that waits in recv() on a Unix socket also when the peer has read what was sent, and one in poll() only for what it
  * waits for. A client sends and waits while the node reads, so one more system call costs it less than that. */
 static enum err poll_unix(struct channel *channel, int64_t wait_ms, short *events)
@@ -94,27 +85,17 @@ static enum err read_bytes(struct channel *channel, void *data, size_t size, int
 	if (wait_ms)
 		set_wait(channel, wait_ms);
 	return channel->ssl ? read_tls(channel, data, size, wait_ms, done, events)
-	                    : read_socket(channel, data, size, wait_ms != 0, done, events);
-}
-
-static enum err write_tls(struct channel *channel, const void *data, size_t size, size_t *done, short *events)
-{
-	pthread_mutex_lock(&channel->ssl_lock);
-	enum err err = tls_write(channel->ssl, data, size, done, events);
-	pthread_mutex_unlock(&channel->ssl_lock);
-	return err;
+	                    : socket_read(channel->fd, data, size, wait_ms != 0, done, events);
 }
 
 static enum err write_bytes(struct channel *channel, const void *data, size_t size, size_t *done, short *events)
 {
-	*done = 0;
-	if (channel->ssl)
-		return write_tls(channel, data, size, done, events);
-	ssize_t sent = send(channel->fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
-	if (sent < 0)
-		return socket_failure(POLLOUT, events);
-	*done = (size_t)sent;
-	return ERR_OK;
+	if (!channel->ssl)
+		return socket_write(channel->fd, data, size, done, events);
+	pthread_mutex_lock(&channel->ssl_lock);
+	enum err err = tls_write(channel->ssl, data, size, done, events);
+	pthread_mutex_unlock(&channel->ssl_lock);
+	return err;
 }
 
 /* A buffer that one large frame has blown up does not stay so. */

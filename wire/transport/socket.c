@@ -46,24 +46,6 @@ enum err socket_failure(short wanted, short *events)
 	return ERR_OK;
 }
 
-enum err socket_read(int fd, void *data, size_t size, bool waits, size_t *done, short *events)
-{
-	ssize_t got = recv(fd, data, size, waits ? 0 : MSG_DONTWAIT);
-	*done = got > 0 ? (size_t)got : 0;
-	*events = 0;
-	if (got >= 0)
-		return got ? ERR_OK : ERR_CLOSED;
-	return socket_failure(POLLIN, events);
-}
-
-enum err socket_write(int fd, const void *data, size_t size, size_t *done, short *events)
-{
-	ssize_t sent = send(fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
-	*done = sent > 0 ? (size_t)sent : 0;
-	*events = 0;
-	return sent >= 0 ? ERR_OK : socket_failure(POLLOUT, events);
-}
-
 void socket_set_blocking(int fd)
 {
 	fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) & ~O_NONBLOCK);

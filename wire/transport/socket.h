@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "wire/transport/address.h"
+#include <poll.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
@@ -11,9 +12,6 @@
 enum err socket_wait(int fd, short events, deadline_ms deadline);
 /* The same, but ERR_OK at `until` if that comes first. */
 enum err socket_wait_until(int fd, short events, deadline_ms until, deadline_ms deadline);
-/* As tls_read and tls_write. `waits`: inside the system call, for as long as socket_set_wait has said, or until a signal comes. */
-enum err socket_read(int fd, void *data, size_t size, bool waits, size_t *done, short *events);
-enum err socket_write(int fd, const void *data, size_t size, size_t *done, short *events);
 /* After recv or send has failed: ERR_OK where it is to be called again once `wanted` can be polled (*events), else ERR_CLOSED. */
 enum err socket_failure(short wanted, short *events);
 /* Non-blocking, close-on-exec, no delay, keep-alive: for one that was accepted. */
@@ -22,6 +20,25 @@ void socket_tune(int fd);
 void socket_set_blocking(int fd);
 /* 0: for ever. */
 void socket_set_wait(int fd, int64_t wait_ms);
+
+/* As tls_read and tls_write. `waits`: inside the system call, for as long as socket_set_wait has said, or until a signal comes. */
+static inline enum err socket_read(int fd, void *data, size_t size, bool waits, size_t *done, short *events)
+{
+	ssize_t got = recv(fd, data, size, waits ? 0 : MSG_DONTWAIT);
+	*done = got > 0 ? (size_t)got : 0;
+	*events = 0;
+	if (got >= 0)
+		return got ? ERR_OK : ERR_CLOSED;
+	return socket_failure(POLLIN, events);
+}
+
+static inline enum err socket_write(int fd, const void *data, size_t size, size_t *done, short *events)
+{
+	ssize_t sent = send(fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+	*done = sent > 0 ? (size_t)sent : 0;
+	*events = 0;
+	return sent >= 0 ? ERR_OK : socket_failure(POLLOUT, events);
+}
 
 /* Where a host is. */
 #define PLACES_MAX 8 /* no more are tried */
