@@ -6,6 +6,7 @@
 #include "node/server/pace.h"
 #include "wire/transport/channel.h"
 #include <pthread.h>
+#include <sys/queue.h>
 
 struct server;
 
@@ -38,7 +39,7 @@ struct connection {
 	unsigned pins;            /* the watchdog is looking at it */
 	uint64_t source;          /* wire/eviction.h */
 	bool is_known;            /* it has said who it is, and has a place among the clients */
-	struct connection *next, *previous;
+	LIST_ENTRY(connection) link;
 };
 
 struct connection *connection_create(struct server *server, struct node *node, struct tls *tls, int fd);

@@ -71,22 +71,14 @@ enum err server_open(const struct node_config *config, bool is_patient, struct s
 
 static void list_add_locked(struct server *server, struct connection *connection)
 {
-	connection->next = server->connections;
-	if (connection->next)
-		connection->next->previous = connection;
-	server->connections = connection;
+	LIST_INSERT_HEAD(&server->connections, connection, link);
 	if (server->count++ == 0)
 		pthread_cond_broadcast(&server->changed); /* the watchdog slept */
 }
 
 static void list_remove_locked(struct server *server, struct connection *connection)
 {
-	if (connection->previous)
-		connection->previous->next = connection->next;
-	else
-		server->connections = connection->next;
-	if (connection->next)
-		connection->next->previous = connection->previous;
+	LIST_REMOVE(connection, link);
 	server->count--;
 	server->known -= connection->is_known;
 }
@@ -234,7 +226,7 @@ static int64_t beat_one(struct server *server, struct connection *connection, in
 static int64_t beat_all_locked(struct server *server)
 {
 	int64_t now = clock_ms(), next = now + WATCH_MS;
-	for (struct connection *connection = server->connections; connection; connection = connection->next) {
+	for (struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link)) {
 		int64_t due = beat_one(server, connection, now);
 		next = due < next ? due : next;
 	}
@@ -278,7 +270,7 @@ enum err server_start(struct server *server, struct node *node, struct complaint
 
 static void end_all_locked(struct server *server, bool now)
 {
-	for (struct connection *connection = server->connections; connection; connection = connection->next)
+	for (struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link))
 		connection_end(connection, now);
 }
 

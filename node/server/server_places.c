@@ -38,7 +38,7 @@ static struct places count_places_locked(struct server *server, uint64_t client)
 {
 	struct places places = { 0 };
 	int64_t longest_ms = INT64_MAX;
-	for (struct connection *connection = server->connections; connection; connection = connection->next) {
+	for (struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link)) {
 		int64_t since_ms = connection->idle_since_ms;
 		if (!is_staying(connection) || (client && connection->borrower.client != client))
 			continue;
@@ -57,7 +57,7 @@ static uint64_t find_majority_locked(const struct server *server)
 {
 	uint64_t client = 0;
 	size_t lead = 0;
-	for (const struct connection *connection = server->connections; connection; connection = connection->next) {
+	for (const struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link)) {
 		if (!is_staying(connection))
 			continue;
 		if (!lead)
@@ -119,7 +119,7 @@ static struct unknown count_unknown_locked(const struct server *server, bool has
 	struct unknown unknown = { 0 };
 	if (server->count - server->known < UNKNOWN_MAX)
 		return unknown; /* below the limit in any case: no need to count */
-	for (struct connection *connection = server->connections; connection; connection = connection->next) {
+	for (struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link)) {
 		if (connection->is_known || (connection->tls != NULL) != has_tls)
 			continue;
 		if (connection->is_closing)

@@ -4,6 +4,7 @@
 #include "node/request/budget.h"
 #include "node/server/server.h"
 #include <pthread.h>
+#include <sys/queue.h>
 
 #define LISTENERS_MAX 2
 
@@ -30,7 +31,7 @@ struct server {
 	pthread_mutex_t lock;     /* guards all below */
 	pthread_cond_t changed;   /* a connection went, or we are stopping */
 	bool is_stopping;
-	struct connection *connections; /* the newest first */
+	LIST_HEAD(, connection) connections; /* the newest first */
 	size_t count, known;      /* all, and those that have said who they are */
 };
 
