@@ -233,9 +233,11 @@ static int64_t beat_all_locked(struct server *server)
 	return next;
 }
 
-static bool has_ended_locked(const struct server *server)
+static bool wait_until_gone_locked(struct server *server, deadline_ms deadline)
 {
-	return server->is_stopping && !server->count;
+	while (server->count && wait_until(&server->changed, &server->lock, deadline))
+		;
+	return server->count == 0;
 }
 
 static void *run_watchdog(void *context)
@@ -243,10 +245,8 @@ static void *run_watchdog(void *context)
 	thread_set_name("watchdog");
 	struct server *server = context;
 	pthread_mutex_lock(&server->lock);
-	while (!has_ended_locked(server)) {
-		int64_t next = beat_all_locked(server);
-		while (server->count && wait_until(&server->changed, &server->lock, next))
-			;
+	while (!server->is_stopping || server->count) {
+		wait_until_gone_locked(server, beat_all_locked(server));
 		while (!server->count && !server->is_stopping)
 			pthread_cond_wait(&server->changed, &server->lock);
 	}
@@ -272,13 +272,6 @@ static void end_all_locked(struct server *server, bool now)
 {
 	for (struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link))
 		connection_end(connection, now);
-}
-
-static bool wait_until_gone_locked(struct server *server, deadline_ms deadline)
-{
-	while (server->count && wait_until(&server->changed, &server->lock, deadline))
-		;
-	return server->count == 0;
 }
 
 static void close_door(struct listener *listener)
