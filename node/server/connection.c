@@ -311,12 +311,9 @@ static enum err serve_one(struct connection *connection, struct client *client)
 static bool hello_body(struct node *node, Craton__Reply *reply)
 {
 	struct id cluster;
-	Craton__HelloReply *body = malloc(sizeof *body);
+	Craton__HelloReply *body = REPLY_BODY(reply, HELLO, hello);
 	if (!body)
 		return false;
-	craton__hello_reply__init(body);
-	reply->body_case = CRATON__REPLY__BODY_HELLO;
-	reply->hello = body;
 	body->protocol = PROTOCOL;
 	body->node = strdup(node->config->name);
 	body->era = directory_era(node->directory);
