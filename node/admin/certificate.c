@@ -27,8 +27,12 @@ static enum certificate judge(int64_t left_s)
 	return left_s < CERTIFICATE_SOON_S ? CERTIFICATE_ENDS_SOON : CERTIFICATE_GOOD;
 }
 
-static void log_change(const struct node *node, enum tls_file file, enum certificate now, int64_t left_s)
+static void log_change(const struct node *node, enum tls_file file, int *last, int64_t left_s)
 {
+	enum certificate now = judge(left_s);
+	if (now == (enum certificate)*last)
+		return;
+	*last = (int)now;
 	const char *whose = file == TLS_FILE_AUTHORITY ? "authority" : "node";
 	const char *remedy = file == TLS_FILE_AUTHORITY ? "run craton authority add" : "run craton certificate renew";
 	char path[PATH_MAX];
@@ -41,17 +45,8 @@ static void log_change(const struct node *node, enum tls_file file, enum certifi
 		log_info("node", "certificate renewed of=%s days=%lld", whose, (long long)left_s / DAY_S);
 }
 
-static void look_at(const struct node *node, enum tls_file file, int *last, int64_t left_s)
-{
-	enum certificate now = judge(left_s);
-	if (now == (enum certificate)*last)
-		return;
-	*last = (int)now;
-	log_change(node, file, now, left_s);
-}
-
 void certificate_look(struct node *node)
 {
-	look_at(node, TLS_FILE_CERTIFICATE, &node->certificate, certificate_seconds(node));
-	look_at(node, TLS_FILE_AUTHORITY, &node->authority, certificate_authority_seconds(node));
+	log_change(node, TLS_FILE_CERTIFICATE, &node->certificate, certificate_seconds(node));
+	log_change(node, TLS_FILE_AUTHORITY, &node->authority, certificate_authority_seconds(node));
 }

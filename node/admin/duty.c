@@ -46,22 +46,12 @@ static CK_RV refuse_last(struct context *context)
 	                    context->request->member_set->node);
 }
 
-static CK_RV set_duty(struct context *context, uint64_t id, const char *text, struct others *others)
-{
-	struct setting_name name = setting_name_member(SETTING_DUTY, id);
-	struct setting_event event;
-	struct request_record record;
-	setting_event_init(&event, name.text, text, strlen(text));
-	event.change.unless = others->list;
-	event.change.n_unless = others->count;
-	CK_RV rv = change_once(context, &event.event, CKR_FUNCTION_FAILED, &record);
-	return rv != CKR_OK && record.outcome == OUTCOME_CONFLICT ? refuse_last(context) : rv;
-}
-
 static CK_RV give_duty(struct context *context, const struct consensus_status *status, Craton__Duty duty)
 {
 	const char *node = context->request->member_set->node;
 	struct others others = { .count = 0 };
+	struct setting_event event;
+	struct request_record record;
 	uint64_t id;
 	if (!members_find(context->node, status, node, &id))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "there is no node %.64s in the cluster; craton status lists the nodes", node);
@@ -70,7 +60,12 @@ static CK_RV give_duty(struct context *context, const struct consensus_status *s
 		if (!others.count)
 			return refuse_last(context);
 	}
-	return set_duty(context, id, duty_name(duty), &others);
+	struct setting_name name = setting_name_member(SETTING_DUTY, id);
+	setting_event_init(&event, name.text, duty_name(duty), strlen(duty_name(duty)));
+	event.change.unless = others.list;
+	event.change.n_unless = others.count;
+	CK_RV rv = change_once(context, &event.event, CKR_FUNCTION_FAILED, &record);
+	return rv != CKR_OK && record.outcome == OUTCOME_CONFLICT ? refuse_last(context) : rv;
 }
 
 /* Who is a member is judged as of now: a node that has not applied a removal yet would count on one that is gone. */

@@ -90,12 +90,6 @@ const char *settings_value(const struct node *node, size_t i, char text[SETTING_
 
 /* ---- what an administrator sets */
 
-static CK_RV refuse_value(struct context *context, const struct setting *setting, const char *value)
-{
-	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s must be %s or %s, not \"%.40s\"", setting->name,
-	                    setting->values[0], setting->values[1], value);
-}
-
 static CK_RV refuse_name(struct context *context, const char *name)
 {
 	char names[128] = "";
@@ -143,7 +137,8 @@ CK_RV answer_cluster_set(struct context *context)
 	if (!setting)
 		return refuse_name(context, body->name);
 	if (!value_of(setting, body->value, &value))
-		return refuse_value(context, setting, body->value);
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s must be %s or %s, not \"%.40s\"", setting->name,
+		                    setting->values[0], setting->values[1], body->value);
 	return commit_setting(context, body->name, body->value, 0);
 }
 
