@@ -363,16 +363,13 @@ CK_RV answer_transfer(struct context *context)
 	uint64_t id = 0; /* whoever is furthest */
 	struct consensus_status status;
 	consensus_status(node->consensus, &status);
-	bool found = !*name || members_find(node, &status, name, &id);
-	enum err err = found ? consensus_transfer(node->consensus, id, context->deadline, &why) : ERR_NOT_FOUND;
-	if (!found)
-		context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "there is no node %s", name);
-	else if (err == ERR_NOT_LEADER)
-		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node does not lead; ask %s",
-		             *members_name(node, &status, status.leader) ? members_name(node, &status, status.leader) : "again when one does");
-	else if (err != ERR_OK)
-		context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "%s", *why.text ? why.text : err_name(err));
-	return err == ERR_OK ? context_set_done(context) : CKR_FUNCTION_FAILED;
+	if (*name && !members_find(node, &status, name, &id))
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "there is no node %s", name);
+	enum err err = consensus_transfer(node->consensus, id, context->deadline, &why);
+	if (err == ERR_NOT_LEADER)
+		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node does not lead; ask %s",
+		                    *members_name(node, &status, status.leader) ? members_name(node, &status, status.leader) : "again when one does");
+	return err == ERR_OK ? context_set_done(context) : context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY, "%s", *why.text ? why.text : err_name(err));
 }
 
 void audit_transfer(struct audit *audit)
