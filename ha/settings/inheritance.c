@@ -63,7 +63,7 @@ static enum err create_tls(const struct client_config *config, struct tls_texts 
 	struct complaint why = { "" };
 	if (!texts)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	enum err err = tls_create_from_texts(config->authority_file, config->certificate_file, config->key_file, texts, out, &why);
+	enum err err = tls_create_from(&(struct tls_source){ config->authority_file, config->certificate_file, config->key_file, .texts = texts }, NULL, out, &why);
 	if (err != ERR_OK) {
 		tls_texts_destroy(texts);
 		return complain(complaint, err, "%s (it is in the [tls] section of %s)", why.text, config->file);

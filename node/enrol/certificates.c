@@ -131,9 +131,9 @@ enum err enrol_create_provisional_tls(const struct node_config *config, EVP_PKEY
 	bool is_made = chain && certificate && fill_provisional(certificate, config->name, key) && sk_X509_push(chain, certificate);
 	enum err err = is_made ? pki_certificates_encode(chain, &text, complaint)
 	                       : complain(complaint, ERR_CONFIG, "%s: OpenSSL cannot sign with this key; use an EC P-256 key", config->key_file);
+	const struct tls_texts texts = { .authority = text, .certificate = text };
 	if (err == ERR_OK)
-		err = tls_create_from_texts(config->key_file, config->key_file, config->key_file, &(struct tls_texts){ .authority = text, .certificate = text }, out,
-		                            complaint);
+		err = tls_create_from(&(struct tls_source){ config->key_file, config->key_file, config->key_file, .texts = &texts }, NULL, out, complaint);
 	X509_free(certificate);
 	sk_X509_free(chain);
 	buf_finish(&text);

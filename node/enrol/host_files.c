@@ -84,7 +84,7 @@ enum err host_files_try_grant(const struct node_config *config, const struct enr
 	if (is_absent(config->authority_file))
 		buf_add(&texts.authority, grant->authority.data, grant->authority.size);
 	buf_add(&texts.certificate, grant->certificate.data, grant->certificate.size);
-	err = tls_create_from_texts(config->authority_file, config->certificate_file, config->key_file, &texts, out, &why);
+	err = tls_create_from(&(struct tls_source){ config->authority_file, config->certificate_file, config->key_file, .texts = &texts }, NULL, out, &why);
 	buf_finish(&texts.authority);
 	buf_finish(&texts.certificate);
 	return err == ERR_OK ? ERR_OK : complain(complaint, ERR_CONFIG, "%s cannot use its certificate: %s", config->name, why.text);

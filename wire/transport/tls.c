@@ -294,12 +294,6 @@ enum err tls_create(const char *authority_file, const char *certificate_file, co
 	return tls_create_from(&(struct tls_source){ authority_file, certificate_file, key_file, .texts = NULL }, expected, out, complaint);
 }
 
-enum err tls_create_from_texts(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *texts,
-                               struct tls **out, struct complaint *complaint)
-{
-	return tls_create_from(&(struct tls_source){ authority_file, certificate_file, key_file, .texts = texts }, NULL, out, complaint);
-}
-
 void tls_replace(struct tls *tls, struct tls *fresh)
 {
 	pthread_mutex_lock(&tls->lock);

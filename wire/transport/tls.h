@@ -45,9 +45,6 @@ void tls_replace(struct tls *tls, struct tls *fresh);
  * are there go on. On an error all stays as it was. `texts` is as in tls_source. From any thread. */
 enum err tls_reload(struct tls *tls, const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *texts,
                     struct complaint *complaint);
-/* As tls_create for any identity. A file whose text is in `texts` is not opened. */
-enum err tls_create_from_texts(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *texts,
-                               struct tls **out, struct complaint *complaint);
 /* The number of reloads and replacements so far. */
 uint64_t tls_generation(const struct tls *tls);
 /* `hook` runs before each outgoing handshake, in its thread, and may reload `tls`. NULL: none. Set it while no handshake begins. */
