@@ -163,53 +163,48 @@ enum err call_judge_hello(const Craton__Reply *reply)
 	return good ? ERR_OK : err_of_fault(reply->fault);
 }
 
-/* The first request of a connection. */
-struct greeting {
-	Craton__Hello hello;
-	Craton__Request request;
-};
-static void greeting_init(struct greeting *greeting, const char *program, uint64_t era)
+/* The first request of a connection. It points to `hello`. */
+static Craton__Request make_greeting(Craton__Hello *hello, const char *program, uint64_t era, bool wants_health)
 {
-	greeting->hello = (Craton__Hello)CRATON__HELLO__INIT;
-	greeting->request = (Craton__Request)CRATON__REQUEST__INIT;
-	greeting->hello.protocol = PROTOCOL;
-	greeting->hello.program = (char *)(uintptr_t)program;
-	greeting->hello.version = (char *)(uintptr_t)CRATON_VERSION;
-	greeting->hello.era = era;
-	greeting->request.body_case = CRATON__REQUEST__BODY_HELLO;
-	greeting->request.hello = &greeting->hello;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	craton__hello__init(hello);
+	hello->protocol = PROTOCOL;
+	hello->program = (char *)(uintptr_t)program;
+	hello->version = (char *)(uintptr_t)CRATON_VERSION;
+	hello->era = era;
+	hello->wants_health = wants_health;
+	request.body_case = CRATON__REQUEST__BODY_HELLO;
+	request.hello = hello;
+	return request;
 }
 
 enum err call_send_hello(struct channel *channel, const char *program, uint64_t era)
 {
-	struct greeting greeting;
-	greeting_init(&greeting, program, era);
-	return call_send_request(channel, &greeting.request);
+	Craton__Hello hello;
+	Craton__Request request = make_greeting(&hello, program, era, false);
+	return call_send_request(channel, &request);
 }
 
 enum err call_send_hello_for_health(struct channel *channel, const char *program)
 {
-	struct greeting greeting;
-	greeting_init(&greeting, program, 0);
-	greeting.hello.wants_health = true;
-	return call_send_request(channel, &greeting.request);
+	Craton__Hello hello;
+	Craton__Request request = make_greeting(&hello, program, 0, true);
+	return call_send_request(channel, &request);
 }
 
 enum err call_hello_for_health(struct channel *channel, const char *program, deadline_ms deadline, Craton__Reply **out)
 {
-	struct greeting greeting;
-	greeting_init(&greeting, program, 0);
-	greeting.hello.wants_health = true;
-	return exchange(channel, &greeting.request, FRAME_SIZE_MAX_EARLY, INT32_MAX, deadline, out);
+	Craton__Hello hello;
+	Craton__Request request = make_greeting(&hello, program, 0, true);
+	return exchange(channel, &request, FRAME_SIZE_MAX_EARLY, INT32_MAX, deadline, out);
 }
 
 enum err call_hello_for_reply(struct channel *channel, const char *program, deadline_ms deadline, Craton__Reply **out)
 {
-	struct greeting greeting;
+	Craton__Hello hello;
+	Craton__Request request = make_greeting(&hello, program, 0, false);
 	int64_t patience_ms = deadline == DEADLINE_NEVER ? INT32_MAX : deadline_left(deadline);
-	greeting_init(&greeting, program, 0);
-	enum err err = exchange(channel, &greeting.request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline, out);
-	return err == ERR_TOO_BIG ? ERR_MALFORMED : err;
+	return reply_error(exchange(channel, &request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline, out));
 }
 
 /* Server side */
