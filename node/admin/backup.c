@@ -55,17 +55,6 @@ static CK_RV begin(struct context *context, const struct id *id)
 	                    BACKUPS_MAX);
 }
 
-static CK_RV reply_state(struct context *context, const struct backup_state *state)
-{
-	Craton__BackupState *body = REPLY_BODY(context->reply, BACKUP_STATE, backup_state);
-	if (!body)
-		return CKR_HOST_MEMORY;
-	body->objects = state->objects;
-	body->objects_written = state->objects_written;
-	body->size = state->size;
-	return CKR_OK;
-}
-
 CK_RV answer_backup_begin(struct context *context)
 {
 	struct backup_state state = { .size = 0 };
@@ -76,9 +65,15 @@ CK_RV answer_backup_begin(struct context *context)
 	enum err err = backups_look(context->node->backups, &id, &state, &why);
 	if (err == ERR_NOT_FOUND && begin(context, &id) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
-	if (err == ERR_OK || err == ERR_NOT_FOUND)
-		return reply_state(context, &state);
-	return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "no backup: %s", *why.text ? why.text : err_name(err));
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "no backup: %s", *why.text ? why.text : err_name(err));
+	Craton__BackupState *body = REPLY_BODY(context->reply, BACKUP_STATE, backup_state);
+	if (!body)
+		return CKR_HOST_MEMORY;
+	body->objects = state.objects;
+	body->objects_written = state.objects_written;
+	body->size = state.size;
+	return CKR_OK;
 }
 
 /* The follower's hourly record stands for such a request, in the log too. */
