@@ -83,8 +83,7 @@ static enum err add_entry(void *list, const char *name, const struct bytes *valu
 	return entry ? certificates_append(list, entry) : ERR_NO_MEMORY;
 }
 
-/* Appends the entries whose names begin with `prefix`. */
-static enum err load_entries(struct database *database, const char *prefix, Craton__CertificateListReply *list)
+enum err certificates_load(struct database *database, const char *prefix, Craton__CertificateListReply *list)
 {
 	return settings_visit(database, prefix, add_entry, list);
 }
@@ -93,7 +92,7 @@ enum err certificates_find_entry(struct database *database, const uint8_t *key, 
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	struct setting_name name = name_entry(key, identity);
-	enum err err = load_entries(database, name.text, &list);
+	enum err err = certificates_load(database, name.text, &list);
 	*is_there = list.n_entries > 0;
 	certificates_release(&list);
 	return err;
@@ -103,9 +102,9 @@ enum err certificates_find_entry(struct database *database, const uint8_t *key, 
 static enum err judge_key(struct database *database, const char *identity, const struct key_forms *key, Craton__Revocation *out)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	enum err err = load_entries(database, name_entry(NULL, identity).text, &list);
+	enum err err = certificates_load(database, name_entry(NULL, identity).text, &list);
 	for (size_t i = 0; err == ERR_OK && i < key->count; i++)
-		err = load_entries(database, name_entry(key->hashes[i], NULL).text, &list);
+		err = certificates_load(database, name_entry(key->hashes[i], NULL).text, &list);
 	*out = certificate_find_revocation(list.entries, list.n_entries, identity, key);
 	certificates_release(&list);
 	return err;
@@ -146,7 +145,7 @@ void certificates_read_folder(const char *folder, const struct bytes *cluster, C
 	struct complaint ignored;
 	char *path = file_path(folder, DIRECTORY_FILE);
 	if (path && database_open(&database, path, DATABASE_READ, &ignored) == ERR_OK && is_of_cluster(&database, cluster))
-		load_entries(&database, SETTING_CERTIFICATE, out);
+		certificates_load(&database, SETTING_CERTIFICATE, out);
 	database_close(&database);
 	free(path);
 }
@@ -287,7 +286,7 @@ static enum err drop_if_expired(struct directory *directory, const Craton__Certi
 static enum err drop_expired(struct directory *directory)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	enum err err = load_entries(&directory->writer, SETTING_CERTIFICATE, &list);
+	enum err err = certificates_load(&directory->writer, SETTING_CERTIFICATE, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++)
 		err = drop_if_expired(directory, list.entries[i]);
 	certificates_release(&list);
@@ -349,7 +348,7 @@ static enum err revoke_target(struct directory *directory, const Craton__Certifi
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	struct setting_name prefix = name_entry(get_key(target), NULL);
 	bool is_there = false;
-	enum err err = load_entries(&directory->writer, get_key(target) ? prefix.text : SETTING_CERTIFICATE, &list);
+	enum err err = certificates_load(&directory->writer, get_key(target) ? prefix.text : SETTING_CERTIFICATE, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
 		const Craton__CertificateInfo *entry = list.entries[i];
 		bool is_of_identity = strcmp(entry->identity, target->identity) == 0;
@@ -433,7 +432,7 @@ static enum err apply_certificate_forget(struct directory *directory, const Crat
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	if (directory->level < CERTIFICATE_AUTHORS_LEVEL || event->actor)
 		return ERR_OK;
-	enum err err = load_entries(&directory->writer, SETTING_CERTIFICATE, &list);
+	enum err err = certificates_load(&directory->writer, SETTING_CERTIFICATE, &list);
 	if (err == ERR_OK)
 		err = table_setting_write(directory, SETTING_REVOKED_NODE_KEYS, &(struct bytes){ "", 0 });
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
@@ -470,13 +469,6 @@ enum err certificates_judge_actor(struct directory *directory, const Craton__Cer
 	}
 	*is_revoked = revocation != CRATON__REVOCATION__NOT_REVOKED;
 	return err;
-}
-
-/* ---- for approvals */
-
-enum err certificates_load(struct database *database, Craton__CertificateListReply *out)
-{
-	return load_entries(database, SETTING_CERTIFICATE, out);
 }
 
 enum err certificates_judge_entry(struct database *database, const Craton__CertificateInfo *entry, Craton__Revocation *out)

@@ -162,7 +162,7 @@ enum err era_read(struct database *database, uint64_t *era); /* 0 if it was neve
 /* certificates.c */
 enum err directory_take_certificates(struct directory *directory); /* from the file, as directory_take_level */
 bool certificates_setting_is_well_formed(const char *name, const struct bytes *value); /* true for any other setting */
-enum err certificates_load(struct database *database, Craton__CertificateListReply *out); /* as certificates_read */
+enum err certificates_load(struct database *database, const char *prefix, Craton__CertificateListReply *list); /* appends those whose names begin so */
 enum err certificates_find_entry(struct database *database, const uint8_t *key, const char *identity, bool *is_there);
 enum err certificates_judge_entry(struct database *database, const Craton__CertificateInfo *entry, Craton__Revocation *out); /* it must have a key */
 bool certificates_revocation_is_applicable(const struct directory *directory, const Craton__CertificatesRevoked *event);

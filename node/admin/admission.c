@@ -84,8 +84,7 @@ static CK_RV approve_export(struct context *context, const struct export *export
 	if (export->call && export->call->code)
 		buf_add_format(&words, ", and give the cluster secret to the TLS key %s", format_tls_key(export->call).text);
 	buf_add_u8(&words, 0);
-	const char *act = (const char *)words.data;
-	CK_RV rv = words.failed ? CKR_HOST_MEMORY : export->call ? approval_take(context, act, false) : approval_take_for_spare(context, act, export->spare);
+	CK_RV rv = words.failed ? CKR_HOST_MEMORY : approval_take(context, (const char *)words.data, false, export->spare);
 	buf_finish(&words);
 	return rv;
 }

@@ -154,7 +154,7 @@ static CK_RV permit_trust(struct context *context, const Craton__TlsTrust *body)
 	describe_authorities("withdraw", removed, &words);
 	buf_add_u8(&words, 0);
 	bool is_complete = !words.failed && (added || !*body->added) && (removed || !*body->removed);
-	CK_RV rv = is_complete ? approval_take(context, (const char *)words.data, true) : CKR_HOST_MEMORY;
+	CK_RV rv = is_complete ? approval_take(context, (const char *)words.data, true, NULL) : CKR_HOST_MEMORY;
 	buf_finish(&words);
 	if (rv == CKR_OK)
 		rv = record_authorities(context, "add ", added);

@@ -6,10 +6,11 @@
 #include <string.h>
 
 /* A node that is out of contact goes by the setting that it has. Each attempt has a key of its own, so a replayed request id cannot use one approval twice. */
-static CK_RV begin_act(struct context *context, const char *words, Craton__ActBegun *act)
+CK_RV approval_take(struct context *context, const char *words, bool is_for_each_node, Craton__SpareToken *spare)
 {
 	struct node *node = context->node;
-	Craton__Event event = EVENT_OF(ACT_BEGUN, act_begun, act);
+	Craton__ActBegun act = CRATON__ACT_BEGUN__INIT;
+	Craton__Event event = EVENT_OF(ACT_BEGUN, act_begun, &act);
 	struct id key = id_random();
 	struct request_record record;
 	uint64_t required = 0;
@@ -25,22 +26,10 @@ static CK_RV begin_act(struct context *context, const char *words, Craton__ActBe
 		return CKR_FUNCTION_FAILED;
 	if (strlen(words) >= ACT_WORDS_MAX)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED, "this change is too long for approvers to read; make it in smaller steps");
-	act->words = (char *)(uintptr_t)words; /* packing only reads it */
+	act.words = (char *)(uintptr_t)words; /* packing only reads it */
+	act.is_for_each_node = is_for_each_node;
+	act.spare = spare;
 	event.level = APPROVALS_LEVEL;
 	CK_RV rv = change_commit(context, &key, &event, context->deadline, &record);
 	return rv == CKR_OK ? change_rv(&record, CKR_FUNCTION_FAILED) : rv;
-}
-
-CK_RV approval_take(struct context *context, const char *act, bool is_for_each_node)
-{
-	Craton__ActBegun begun = CRATON__ACT_BEGUN__INIT;
-	begun.is_for_each_node = is_for_each_node;
-	return begin_act(context, act, &begun);
-}
-
-CK_RV approval_take_for_spare(struct context *context, const char *act, Craton__SpareToken *spare)
-{
-	Craton__ActBegun begun = CRATON__ACT_BEGUN__INIT;
-	begun.spare = spare;
-	return begin_act(context, act, &begun);
 }

@@ -3,8 +3,6 @@
 #include "node/request/context.h"
 
 /* CKR_OK if approvals are off, or the approval of this act has now been used, so that the act may begin. Otherwise a fault is set: the act waits, or the node
- * has no majority. `act` is a sentence with all parameters, the same on every node and at each repetition. With is_for_each_node, one approval serves each
- * node once. */
-CK_RV approval_take(struct context *context, const char *act, bool is_for_each_node);
-/* The same for giving the domain keys to a spare token. The approval then also covers the record of this token. */
-CK_RV approval_take_for_spare(struct context *context, const char *act, Craton__SpareToken *spare);
+ * has no majority. `words` is a sentence with all parameters, the same on every node and at each repetition. With is_for_each_node, one approval serves each
+ * node once. Unless `spare` is NULL, the approval then also covers the record of that token. */
+CK_RV approval_take(struct context *context, const char *words, bool is_for_each_node, Craton__SpareToken *spare);

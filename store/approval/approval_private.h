@@ -5,10 +5,8 @@
 
 /* ---- state.c */
 
-/* All approvers, with is_revoked, and all acts as they are stored. *out is the caller's, also after an error. */
-enum err approvals_load(struct database *database, Craton__Approvals **out);
-/* Whether the act has expired, is of an earlier era, or was asked for by a certificate that is now revoked. */
-enum err act_check_end(struct database *database, const Craton__Act *act, int64_t now_ms, bool *has_ended);
+/* Removes the acts that have ended, and reads the others and all approvers, with is_revoked. Raft thread. *out is the caller's, also after an error. */
+enum err approvals_prune(struct directory *directory, Craton__Approvals **out);
 bool act_is_approved(const Craton__Approvals *state, const Craton__Act *act, int64_t now_ms);
 bool approval_key_equal(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b);
 /* The approver with this key, unless it is revoked. */

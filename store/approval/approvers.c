@@ -108,7 +108,7 @@ static enum err apply_approver_set(struct directory *directory, const Craton__Ev
 	Craton__Approvals *state = NULL;
 	if (directory->level < APPROVALS_LEVEL)
 		return ERR_OK;
-	enum err err = approvals_load(&directory->writer, &state);
+	enum err err = approvals_prune(directory, &state);
 	if (err == ERR_OK)
 		record->outcome = approver_judge_change(state, event);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)

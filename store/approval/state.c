@@ -62,12 +62,13 @@ static enum err check_revoked(struct database *database, const Craton__Certifica
 	return err;
 }
 
-/* An act from a leader whose clock was far ahead would otherwise last until that time. */
-enum err act_check_end(struct database *database, const Craton__Act *act, int64_t now_ms, bool *has_ended)
+/* An act ends with its day, its era, or its asker's certificate. One from a leader whose clock was far ahead ends when the clock is corrected. Switching
+ * approvals off ends all but root's, whose wait a thief could otherwise restart. */
+static enum err check_end(struct database *database, const Craton__Approvals *state, const Craton__Act *act, int64_t now_ms, bool *has_ended)
 {
 	uint64_t era = 0;
 	enum err err = era_read(database, &era);
-	*has_ended = act->index <= era || now_ms >= act->expires_ms || now_ms + CLOCK_SLACK_MS < act->asked_ms;
+	*has_ended = act->index <= era || now_ms >= act->expires_ms || now_ms + CLOCK_SLACK_MS < act->asked_ms || (!state->required && !act->due_ms);
 	return err == ERR_OK && !*has_ended ? check_revoked(database, act->asker, has_ended) : err;
 }
 
@@ -111,7 +112,7 @@ static enum err add_act(void *context, const char *name, const struct bytes *val
 	return ERR_NO_MEMORY;
 }
 
-enum err approvals_load(struct database *database, Craton__Approvals **out)
+static enum err load_state(struct database *database, Craton__Approvals **out)
 {
 	uint64_t required = 0;
 	Craton__Approvals *state = *out = malloc(sizeof *state);
@@ -130,8 +131,33 @@ enum err approvals_load(struct database *database, Craton__Approvals **out)
 	return err == ERR_OK ? settings_visit(database, SETTING_ACT, add_act, state) : err;
 }
 
-static enum err name_voters(const Craton__Approvals *state, Craton__Act *act)
+/* Takes the acts that have ended out of `state`, and out of `directory` unless that is NULL. */
+static enum err drop_ended(struct database *database, struct directory *directory, Craton__Approvals *state, int64_t now_ms)
 {
+	for (size_t i = state->n_acts; i-- > 0;) {
+		bool has_ended;
+		enum err err = check_end(database, state, state->acts[i], now_ms, &has_ended);
+		if (err == ERR_OK && has_ended && directory)
+			err = table_act_write(directory, state->acts[i]->id, NULL);
+		if (err != ERR_OK)
+			return err;
+		if (has_ended) {
+			craton__act__free_unpacked(state->acts[i], NULL);
+			state->acts[i] = state->acts[--state->n_acts];
+		}
+	}
+	return ERR_OK;
+}
+
+enum err approvals_prune(struct directory *directory, Craton__Approvals **out)
+{
+	enum err err = load_state(&directory->writer, out);
+	return err == ERR_OK ? drop_ended(&directory->writer, directory, *out, directory->now_ms) : err;
+}
+
+static enum err count_votes(const Craton__Approvals *state, Craton__Act *act, int64_t now_ms)
+{
+	act->is_approved = act_is_approved(state, act, now_ms);
 	for (size_t i = 0; i < act->n_votes; i++) {
 		const Craton__Approver *voter = approvals_find_voter(state, &act->votes[i]);
 		if (!voter)
@@ -145,33 +171,17 @@ static enum err name_voters(const Craton__Approvals *state, Craton__Act *act)
 	return ERR_OK;
 }
 
-static enum err prepare_reply(struct database *database, Craton__Approvals *state, int64_t now_ms)
-{
-	enum err err = ERR_OK;
-	for (size_t i = state->n_acts; err == ERR_OK && i-- > 0;) {
-		Craton__Act *act = state->acts[i];
-		bool has_ended;
-		act->is_approved = act_is_approved(state, act, now_ms);
-		err = act_check_end(database, act, now_ms, &has_ended);
-		if (has_ended || !state->required) {
-			craton__act__free_unpacked(act, NULL);
-			state->acts[i] = state->acts[--state->n_acts];
-		} else if (err == ERR_OK) {
-			err = name_voters(state, act);
-		}
-	}
-	return err;
-}
-
 enum err approvals_read(struct directory *directory, int64_t wall_ms, Craton__Approvals **out)
 {
 	struct database *reader = NULL;
 	Craton__Approvals *state = NULL;
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
-		err = approvals_load(reader, &state);
+		err = load_state(reader, &state);
 	if (err == ERR_OK)
-		err = prepare_reply(reader, state, wall_ms);
+		err = drop_ended(reader, NULL, state, wall_ms);
+	for (size_t i = 0; err == ERR_OK && i < state->n_acts; i++)
+		err = count_votes(state, state->acts[i], wall_ms);
 	readers_return(directory->readers, reader);
 	*out = err == ERR_OK ? state : NULL;
 	if (err != ERR_OK)

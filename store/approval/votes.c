@@ -14,24 +14,6 @@ struct step {
 	Craton__Approvals *state;
 };
 
-/* Acts that have ended are removed here. While approvals are off, that is all but root's, whose wait a thief could otherwise restart. */
-static enum err begin_step(struct step *step)
-{
-	struct directory *directory = step->directory;
-	enum err err = approvals_load(&directory->writer, &step->state);
-	for (size_t i = err == ERR_OK ? step->state->n_acts : 0; err == ERR_OK && i-- > 0;) {
-		Craton__Act *act = step->state->acts[i];
-		bool has_ended;
-		err = act_check_end(&directory->writer, act, directory->now_ms, &has_ended);
-		if (err != ERR_OK || ((step->state->required || act->due_ms) && !has_ended))
-			continue;
-		err = table_act_write(directory, act->id, NULL);
-		craton__act__free_unpacked(act, NULL);
-		step->state->acts[i] = step->state->acts[--step->state->n_acts];
-	}
-	return err;
-}
-
 /* The detail begins with the approvers whose votes count. */
 static enum err record_act(const struct step *step, const char *action, const Craton__Act *act)
 {
@@ -212,7 +194,7 @@ enum err approvals_apply_event(struct directory *directory, const struct event_k
 		return audit_apply_event(directory, kind, event, record);
 	if (event->actor && event->actor->key.len != SHA256_SIZE)
 		return ERR_OK;
-	enum err err = begin_step(&step);
+	enum err err = approvals_prune(directory, &step.state);
 	if (err == ERR_OK)
 		err = act_describe(directory, step.state, event, &words);
 	if (err == ERR_OK)
@@ -270,7 +252,7 @@ static enum err apply_approval_voted(struct directory *directory, const Craton__
 	struct step step = { directory, event, record, NULL };
 	if (directory->level < APPROVALS_LEVEL || !event->source)
 		return ERR_OK;
-	enum err err = begin_step(&step);
+	enum err err = approvals_prune(directory, &step.state);
 	record->outcome = OUTCOME_NOT_FOUND;
 	for (size_t i = 0; err == ERR_OK && i < step.state->n_acts; i++)
 		if (step.state->acts[i]->id == vote->id && strcmp(step.state->acts[i]->words, vote->words) == 0)

@@ -297,7 +297,7 @@ static enum err check_node_hit(const struct description *description, bool *is_h
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	enum err err = certificates_load(&description->directory->writer, &list);
+	enum err err = certificates_load(&description->directory->writer, SETTING_CERTIFICATE, &list);
 	*is_hit = change->is_conditional || is_of_node(change->targets[0]);
 	for (size_t i = 0; err == ERR_OK && !*is_hit && i < list.n_entries; i++)
 		if (is_of_node(list.entries[i]) && list.entries[i]->key.len && !list.entries[i]->revoked_ms)

@@ -116,7 +116,7 @@ static Craton__Fault take_approval(void)
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply reply = CRATON__REPLY__INIT;
 	struct context context = { .node = root.node, .client = &root.client, .request = &request, .reply = &reply, .deadline = deadline_in(PATIENCE_MS) };
-	CK_RV rv = approval_take(&context, "export", false);
+	CK_RV rv = approval_take(&context, "export", false, NULL);
 	Craton__Fault fault = reply.fault;
 	CHECK_EQUAL(rv == CKR_OK, fault == CRATON__FAULT__FAULT_NONE);
 	context_clear_fault(&context);

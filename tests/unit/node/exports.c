@@ -53,16 +53,11 @@ static CK_RV take_approval(struct context *context, const char *words)
 }
 
 typeof(approval_take) __wrap_approval_take;
-CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for_each_node)
+CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for_each_node, Craton__SpareToken *token)
 {
-	CU_ASSERT_TRUE(is_for_each_node);
-	return take_approval(context, act);
-}
-
-typeof(approval_take_for_spare) __wrap_approval_take_for_spare;
-CK_RV __wrap_approval_take_for_spare(struct context *context, const char *act, Craton__SpareToken *token)
-{
-	CU_ASSERT_STRING_EQUAL(token->serial, spare.serial);
+	CHECK_EQUAL(is_for_each_node, token == NULL);
+	if (token)
+		CU_ASSERT_STRING_EQUAL(token->serial, spare.serial);
 	return take_approval(context, act);
 }
 

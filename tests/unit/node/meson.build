@@ -76,7 +76,7 @@ endforeach
 foreach file, link_args : {
   'admission': ['-Wl,--wrap=introduction_open,--wrap=introduction_send,--wrap=introduction_receive,--wrap=introduction_end',
     '-Wl,--wrap=sponsor_answer_by_worker,--wrap=certificates_judge,--wrap=approval_take'],
-  'exports': '-Wl,--wrap=sponsor_answer_by_worker,--wrap=approval_take,--wrap=approval_take_for_spare',
+  'exports': '-Wl,--wrap=sponsor_answer_by_worker,--wrap=approval_take',
   'growth': '-Wl,--wrap=consensus_get_report,--wrap=disk_usage_measure,--wrap=creation_keep_given_curve',
   'health': patches_token,
   'object_access': '-Wl,--wrap=directory_object',
