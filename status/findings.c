@@ -202,9 +202,6 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 	[FINDING_ACT_WAITS] = { "act_waits", NOTE, TRAIT_CLAUSE,
 		"act $1 of $2 waits $3",
 		"`craton approve $1` shows it" },
-	[FINDING_FEW_APPROVERS] = { "few_approvers", NOTE, TRAIT_CLAUSE,
-		"each act needs all approvers, so after one lost key only root on a node can end approvals",
-		"add one with `craton approver add`" },
 
 	/* Backups and spare tokens */
 	[FINDING_BACKUP_MISSING] = { "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,

@@ -142,17 +142,6 @@ static void judge_act(const struct judging *judging, const Craton__Act *act, uin
 		judge_report(judging, FINDING_ACT_WAITS, CLUSTER, DETAILS(NUMBER(act->id), act->asker->identity, act->is_approved ? "to be repeated" : votes));
 }
 
-static void judge_approvals(const struct judging *judging, const Craton__Approvals *approvals)
-{
-	size_t voters = 0;
-	for (size_t i = 0; i < approvals->n_acts; i++)
-		judge_act(judging, approvals->acts[i], approvals->required);
-	for (size_t i = 0; i < approvals->n_approvers; i++)
-		voters += !approvals->approvers[i]->is_revoked;
-	if (approvals->required && voters <= approvals->required)
-		judge_report(judging, FINDING_FEW_APPROVERS, CLUSTER, NO_DETAILS);
-}
-
 static void judge_facts(const struct judging *judging, const Craton__Status *facts)
 {
 	judge_invitations(judging);
@@ -162,8 +151,9 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 		judge_report(judging, FINDING_NEARLY_FULL, CLUSTER,
 		             DETAILS(NUMBER(facts->directory_bytes >> 10), facts->least_space, NUMBER(facts->directory_bytes_max >> 10)));
 	judge_upgrade(judging, facts);
-	if (status_are_approvals_well_formed(facts->approvals))
-		judge_approvals(judging, facts->approvals);
+	size_t act_count = status_are_approvals_well_formed(facts->approvals) ? facts->approvals->n_acts : 0;
+	for (size_t i = 0; i < act_count; i++)
+		judge_act(judging, facts->approvals->acts[i], facts->approvals->required);
 	if (facts->level >= BACKUP_LEVEL && status_is_backup_due(judging->view))
 		judge_report(judging, facts->backup_ms ? FINDING_BACKUP_OLD : FINDING_BACKUP_MISSING, CLUSTER,
 		             DETAILS(status_format_age(status_measure_backup_age_ms(judging->view)).text));

@@ -371,9 +371,9 @@ static void waiting_acts_and_roots_wait_are_announced(void)
 {
 	static uint8_t key[32];
 	Craton__CertificateInfo certificate = { .identity = TEXT("admin:alice"), .key = { sizeof key, key } };
-	Craton__Approver approver = { .name = TEXT("alice"), .certificate = &certificate }, revoked = approver, *approvers[] = { &approver, &revoked };
+	Craton__Approver approver = { .name = TEXT("alice"), .certificate = &certificate }, *approvers[] = { &approver };
 	Craton__Act act = { .id = 7, .words = TEXT(""), .asker = &certificate }, *acts[] = { &act };
-	Craton__Approvals approvals = { .required = 1, .approvers = approvers, .n_approvers = 2, .acts = acts };
+	Craton__Approvals approvals = { .required = 1, .approvers = approvers, .n_approvers = 1, .acts = acts };
 	cluster_reset(3);
 	a->status.approvals = &approvals;
 	CHECK_BOTH("");
@@ -389,9 +389,6 @@ static void waiting_acts_and_roots_wait_are_announced(void)
 	json_decref(document);
 	act.due_ms = 0;
 	act.n_done_by = 1;
-	revoked.is_revoked = true;
-	CHECK_BOTH("few_approvers");
-	approvals.required = 0;
 	CHECK_BOTH("");
 	a->status.approvals = NULL;
 }
