@@ -1,5 +1,6 @@
 #include "base/log/log.h"
 #include "base/thread_name.h"
+#include "base/text/format.h"
 #include "store/sql/fingerprint.h"
 #include "store/destroyed_private.h"
 #include "store/history.h"
@@ -78,16 +79,14 @@ static bool column_slot(sqlite3_stmt *statement, int column, uint32_t *slot)
 
 static bool check_object(struct check *check, sqlite3_stmt *statement)
 {
-	char text[ID_TEXT_SIZE];
 	struct hash hash;
 	struct object_row row = { .is_private = column_u64(statement, 2),
 	                          .version = column_u64(statement, 3), .body = column_bytes(statement, 5) };
 	if (!column_slot(statement, 0, &row.slot) || !column_id(statement, 1, &row.id))
 		return no(check, "has an object with a malformed slot or id");
-	id_text(&row.id, text);
 	object_row_hash(&check->key, &row, &hash);
 	if (!hash_is(check, statement, 4, &hash) || !expect_search(check, &row))
-		return no(check, "has an object that was altered (id %s)", text);
+		return no(check, "has an object that was altered (id %s)", hex_format(row.id.bytes, ID_SIZE).text);
 	check->objects++;
 	return true;
 }
