@@ -204,7 +204,7 @@ static enum err complete_folder(const struct authority *present, const struct au
 	bool is_new = access(files->certificates, F_OK) != 0 && errno == ENOENT;
 	enum err err = is_new ? ERR_OK : pki_certificates_read(files->certificates, &out->trusted, complaint);
 	if (is_new && access(files->key, F_OK) != 0 && errno == ENOENT)
-		err = authority_create_key(files->key, passphrase_file, present, complaint);
+		err = authority_create_key(files->key, present, complaint);
 	if (err == ERR_OK)
 		err = authority_open_key(out, files->key, passphrase_file, present, complaint);
 	if (err == ERR_OK && present && present->is_protected && !out->is_protected)

@@ -35,8 +35,8 @@ struct authority {
 /* Opens it for issuing; `passphrase_file` has the key's passphrase or the token's PIN; NULL: the terminal. ERR_NOT_FOUND only if one of the two files is
  * missing. ERR_CONFIG if the key belongs to no valid authority in the file. */
 enum err authority_open(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint);
-/* The same, but first creates the folder (mode 0700), the key and the certificate, unless authority.pem exists. A key file that exists is used, and a
- * new one is encrypted if `passphrase_file` is given. It can be repeated after a kill. */
+/* The same, but first creates the folder (mode 0700), the key and the certificate, unless authority.pem exists. A key file that exists is used.
+ * It can be repeated after a kill. */
 enum err authority_create(const struct authority_files *files, const char *passphrase_file, struct authority *out, struct complaint *complaint);
 /* The same for the successor of `present`, whose passphrase a new key gets. ERR_CONFIG if only the key of `present` would be protected. */
 enum err authority_create_after(const struct authority *present, const struct authority_files *files, const char *passphrase_file, struct authority *out,

@@ -72,20 +72,16 @@ enum err authority_open_key(struct authority *authority, const char *path, const
 	return err;
 }
 
-enum err authority_create_key(const char *path, const char *passphrase_file, const struct authority *other, struct complaint *complaint)
+enum err authority_create_key(const char *path, const struct authority *other, struct complaint *complaint)
 {
 	EVP_PKEY *key = NULL;
-	struct secret *given = NULL;
 	const struct secret *inherited = other ? other->passphrase : NULL;
 	if (other && other->is_protected && !inherited)
 		return complain(complaint, ERR_CONFIG, "the present key is in a token, so no new one is made in a file; generate one in a token, and save its "
 		                "URI as %s with its certificate beside it, as docs/certificates.md shows", path);
-	enum err err = passphrase_file && !inherited ? secret_text_load(passphrase_file, NULL, NULL, 1, PKI_PASSPHRASE_SIZE_MAX, &given, complaint) : ERR_OK;
+	enum err err = pki_key_create(&key, complaint);
 	if (err == ERR_OK)
-		err = pki_key_create(&key, complaint);
-	if (err == ERR_OK)
-		err = inherited || given ? pki_key_save_encrypted(key, inherited ? inherited : given, path, complaint) : pki_key_save(key, path, complaint);
-	secret_destroy(given);
+		err = inherited ? pki_key_save_encrypted(key, inherited, path, complaint) : pki_key_save(key, path, complaint);
 	EVP_PKEY_free(key);
 	return err;
 }

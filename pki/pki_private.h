@@ -19,7 +19,7 @@ X509_EXTENSIONS *pki_extensions_create(const struct identity *identity);
 void pki_extensions_free(X509_EXTENSIONS *extensions);
 
 /* A new key file, protected as authority_create_after says. */
-enum err authority_create_key(const char *path, const char *passphrase_file, const struct authority *other, struct complaint *complaint);
+enum err authority_create_key(const char *path, const struct authority *other, struct complaint *complaint);
 /* Appends the signature of `data` to `out`. */
 enum err authority_sign(const struct authority *authority, struct bytes data, struct buf *out, struct complaint *complaint);
 /* Signs the first certificate of `chain`, and may replace it. */

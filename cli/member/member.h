@@ -2,7 +2,7 @@
 #pragma once
 #include "cli/command.h"
 #include "cli/print.h"
-#include "pki/authority.h"
+#include "pki/certificate.h"
 
 /* The change of a member that a command asks for. */
 enum member_wish {
@@ -31,7 +31,6 @@ struct member_task {
 	Craton__Reply *list;          /* the last reply to member_list_fetch, or NULL */
 	struct secret *code;          /* the join code, once it has been read */
 	pki_certificates *chain;      /* the certificate for the joining host, once it is issued or read */
-	struct authority authority;   /* for that certificate; its key is NULL until it is open */
 };
 /* A line on stderr, if the task has taken longer than a second and the line is a new one. */
 void member_task_show(struct member_task *task, const char *name, const char *text);
@@ -76,8 +75,6 @@ enum err move_check(struct admin *admin, const char *name, const char *address, 
 
 /* Reads --code-file now if that cannot block, so that a typing error is reported before the cluster is changed. */
 enum err member_code_read_early(struct member_task *task, struct complaint *complaint);
-/* Opens a protected key of the authority before a new member is invited, unless the options show that its host needs no certificate. */
-enum err member_code_open_authority(struct member_task *task, struct complaint *complaint);
 /* Sets task->code from --code-file or the terminal, unless it is set. */
 enum err member_code_read(struct member_task *task, const char *name, struct complaint *complaint);
 /* Checks the node's description of the host against the code, without trusting the node. Then records the host's certificate: that of

@@ -3,6 +3,7 @@
 #include "base/terminal/prompt.h"
 #include "cli/certificate/records.h"
 #include "cli/member/member.h"
+#include "pki/authority.h"
 #include "pki/csr.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -121,34 +122,19 @@ static enum err print_csr(const struct bytes *csr, const char *name, const struc
 	                "your PKI sign the request above, and repeat the command with --certificate FILE while `cratond join` waits", name);
 }
 
-static enum err open_authority(struct member_task *task, struct complaint *complaint)
-{
-	struct authority_files files;
-	enum err err = authority_find(task->options->authority, task->admin->config.file, &files, complaint);
-	return err == ERR_OK && !task->authority.key ? authority_open(&files, task->options->passphrase_file, &task->authority, complaint) : err;
-}
-
-enum err member_code_open_authority(struct member_task *task, struct complaint *complaint)
-{
-	struct complaint why = { "" };
-	if (task->options->certificate || task->options->fingerprint)
-		return ERR_OK;
-	enum err err = member_list_fetch(task, complaint);
-	const Craton__Member *member = err == ERR_OK ? member_find(task->list->member_list, task->options->operand) : NULL;
-	if (err != ERR_OK || (member && member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED))
-		return err;
-	return open_authority(task, &why) == ERR_OK || !task->authority.is_protected ? ERR_OK : complain(complaint, ERR_CONFIG, "%s", why.text);
-}
-
 static enum err issue_certificate(struct member_task *task, const char *name, EVP_PKEY *key, const struct bytes *csr, struct complaint *complaint)
 {
 	struct identity identity = { .kind = IDENTITY_NODE };
+	struct authority_files files;
+	struct authority authority = { .key = NULL };
 	struct complaint why = { "" };
 	snprintf(identity.name, sizeof identity.name, "%s", name);
-	enum err err = open_authority(task, &why);
+	enum err err = authority_find(task->options->authority, task->admin->config.file, &files, &why);
 	if (err == ERR_OK)
-		err = authority_issue(&task->authority, &identity, key, 0, &task->chain, &why);
-	authority_close(&task->authority);
+		err = authority_open(&files, task->options->passphrase_file, &authority, &why);
+	if (err == ERR_OK)
+		err = authority_issue(&authority, &identity, key, 0, &task->chain, &why);
+	authority_close(&authority);
 	if (err == ERR_NOT_FOUND)
 		return print_csr(csr, name, &why, complaint);
 	return err == ERR_OK ? ERR_OK : complain(complaint, ERR_CONFIG, "%s", why.text);

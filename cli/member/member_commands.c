@@ -53,7 +53,6 @@ static enum err run_task(struct admin *admin, const struct options *given, membe
 	reply_free(task.list);
 	secret_destroy(task.code);
 	pki_certificates_free(task.chain);
-	authority_close(&task.authority);
 	return err;
 }
 
@@ -127,8 +126,6 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 	body.address = (char *)(uintptr_t)options->address;
 	body.learner = options->learner;
 	enum err err = member_code_read_early(task, complaint);
-	if (err == ERR_OK)
-		err = member_code_open_authority(task, complaint);
 	if (err == ERR_OK)
 		err = change(task, REQUEST_FOR(member_add, &body), &id, complaint);
 	if (err == ERR_OK)
