@@ -52,7 +52,7 @@ static struct {
 CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for_each_node, Craton__SpareToken *token)
 {
 	CU_ASSERT_FALSE(is_for_each_node);
-	CU_ASSERT_PTR_NULL(token);
+	CHECK_EQUAL(token != NULL, context->request->body_case == BODY(SPARE_ADMIT));
 	approval.requests++;
 	snprintf(approval.words, sizeof approval.words, "%s", act);
 	return approval.lacks_votes ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the act waits") : CKR_OK;
