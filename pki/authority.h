@@ -28,7 +28,7 @@ struct authority {
 	X509 *issuer;              /* the one of them that the key belongs to */
 	EVP_PKEY *key;             /* with `token`, only the public key */
 	struct outside_key *token; /* NULL: the key is in its file */
-	struct secret *passphrase; /* of an encrypted key; else NULL */
+	struct secret *passphrase; /* NULL unless the key is encrypted */
 	bool is_protected;         /* by a passphrase or a token; also known if that has kept it from opening */
 };
 

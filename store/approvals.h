@@ -17,7 +17,7 @@
 #define ACT_WORDS_MAX (16u << 10)
 /* Each approver, and root, has places of its own, so a stolen certificate cannot keep the others from asking. Beyond them: OUTCOME_TOO_MANY_ACTS. */
 #define ACTS_OF_ASKER_MAX 16
-#define ACTS_OF_OTHERS_MAX 64 /* of all administrators together who are not approvers */
+#define ACTS_OF_OTHERS_MAX 64 /* the places that all administrators share who are not approvers */
 
 /* The approvers, and the acts that have not expired at that time, with the fields for replies. Any thread. After ERR_OK *out is the caller's. */
 enum err approvals_read(struct directory *directory, int64_t wall_ms, Craton__Approvals **out);

@@ -33,7 +33,7 @@ enum err module_open(const struct token_config *config, struct module *out, stru
 void module_close(struct module *module);
 /* The same in steps. A module that was loaded stays so whatever the others say; restarting it ends all that was open in it. */
 enum err module_load(const struct token_config *config, struct module *out, struct complaint *complaint);
-enum err module_load_file(struct module *module, struct complaint *complaint); /* of a module that has its settings and is not loaded */
+enum err module_load_file(struct module *module, struct complaint *complaint); /* The module has its settings, and is not loaded. */
 bool module_is_loaded(const struct module *module);
 enum err module_restart(struct module *module, struct complaint *complaint);
 void module_stop(struct module *module); /* until then another process may use its token */

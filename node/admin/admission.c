@@ -70,7 +70,7 @@ static void describe_recipient(const struct export *export, struct buf *words)
 	act_add_quoted(words, export->spare->serial);
 }
 
-/* The host's certificate is issued anew when the command is repeated, so the words name its key. */
+/* The host's certificate is issued again when the command is repeated, so the words name its key. */
 static CK_RV approve_export(struct context *context, const struct export *export)
 {
 	char fingerprint[ENROL_FINGERPRINT_TEXT_SIZE];

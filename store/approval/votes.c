@@ -141,7 +141,7 @@ static enum err set_times(const struct step *step, const struct act_words *words
 	return err;
 }
 
-static enum err ask(const struct step *step, const struct event_kind *kind, const struct act_words *words)
+static enum err add_act(const struct step *step, const struct event_kind *kind, const struct act_words *words)
 {
 	const Craton__Event *event = step->event;
 	Craton__CertificateInfo asker = CRATON__CERTIFICATE_INFO__INIT;
@@ -183,7 +183,7 @@ static enum err apply_described(const struct step *step, const struct event_kind
 		return ERR_OK;
 	}
 	const Craton__Act *act = find_act(step, (const char *)words->text.data);
-	return act ? apply_if_approved(step, kind, act) : ask(step, kind, words);
+	return act ? apply_if_approved(step, kind, act) : add_act(step, kind, words);
 }
 
 enum err approvals_apply_event(struct directory *directory, const struct event_kind *kind, const Craton__Event *event, struct request_record *record)

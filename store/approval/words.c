@@ -1,4 +1,4 @@
-/* Which events are acts, and their words. Approvers read these words, and a repeated command is matched by them, so they name every parameter that matters. They
+/* The events that are acts, and their words. Approvers read these words, and a repeated command is matched by them, so they name every parameter that matters. They
  * are stored and audited on all nodes alike: a released sentence changes only behind the version gate.
  *
  * An event that only takes access away from clients is no act, because it is the answer to a theft. Nor is one that its apply function is sure to refuse. */
