@@ -19,12 +19,14 @@ struct options {
 	const char *date;        /* --date YYYY-MM-DD */
 	const char *days;        /* --days N */
 	const char *dir;         /* --dir DIR */
+	struct option_list environment; /* --environment NAME=VALUE */
 	const char *escrow;      /* --escrow FILE */
 	const char *fingerprint; /* --fingerprint TEXT */
 	const char *folder;      /* --folder DIR */
 	const char *format;      /* --format json|csv */
 	const char *from_module; /* --from-module FILE */
 	const char *from_pin_file; /* --from-pin-file FILE */
+	const char *from_so_pin_file; /* --from-so-pin-file FILE */
 	const char *from_token;  /* --from-token LABEL */
 	const char *id;          /* --id HEX */
 	const char *head;        /* --head FILE */
@@ -32,6 +34,7 @@ struct options {
 	const char *keep;        /* --keep N */
 	const char *key;         /* --key FILE */
 	const char *label;       /* --label TEXT */
+	const char *level;       /* --level trusted|user */
 	const char *max_bytes;   /* --max-bytes SIZE */
 	const char *max_objects; /* --max-objects N */
 	const char *mechanisms;  /* --mechanisms NAME[,NAME...] */
@@ -46,6 +49,7 @@ struct options {
 	const char *require_login; /* --require-login yes|no */
 	const char *rights;      /* --rights all|use|sign */
 	const char *serial;      /* --serial TEXT */
+	struct option_list set;  /* --set KEY=VALUE */
 	const char *since;       /* --since TIME */
 	const char *slot;        /* --slot SLOT[,SLOT...] */
 	const char *so_pin_file; /* --so-pin-file FILE */
@@ -67,6 +71,7 @@ struct options {
 	bool public;             /* --public */
 	bool reset;              /* --reset */
 	bool so;                 /* --so */
+	bool softhsm;            /* --softhsm */
 	bool ssh;                /* --ssh */
 	bool withdraw;           /* --withdraw */
 	bool yes;                /* --yes */
