@@ -3,7 +3,9 @@
  * used a key that comes from the cluster's secret; ticket_keys.h says when that still counts.
  *
  *	u8 version, u8 role, u32 slot, u64 logins, u8 kind and 16 bytes of the client's identity,
- *	16 random bytes, then 32 bytes of HMAC-SHA256 over them. Integers big endian. */
+ *	16 random bytes, then 32 bytes of HMAC-SHA256 over them. Integers big endian.
+ *
+ * The identity is the start of the SHA-256 of the certificate's name, or of "uid:N". Raising the slot's count of logins revokes that role's tickets. */
 #pragma once
 #include "base/secret.h"
 #include "wire/craton.pb-c.h"
