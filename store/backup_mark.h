@@ -1,5 +1,8 @@
 /* The backup mark: how far the cluster's latest backup goes in the log, and which changes came after it. A *change* here is one to an object, a slot or a
- * PIN. Counts of uses, wrong PINs, settings, members and certificates are none. The mark is kept from BACKUP_MARK_LEVEL on, and is all zero before. */
+ * PIN. Counts of uses, wrong PINs, settings, members and certificates are none. The mark is kept from BACKUP_MARK_LEVEL on, and is all zero before.
+ *
+ * `craton backup save` reports the index when the file is complete; for craton 0.2.0 and 0.3.0 the node that wrote the backup supplies it. An index of
+ * another era, or beyond the log, is ignored. A recovery keeps the mark, and a restore sets it to the new era. */
 #pragma once
 #include "store/directory.h"
 
