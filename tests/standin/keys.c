@@ -7,7 +7,6 @@
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 #include <string.h>
-#include <time.h>
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY;
@@ -104,13 +103,6 @@ static CK_RV make_known(CK_SESSION_HANDLE session, struct template *template_, C
 	return rv == CKR_OK ? key_import_secret(session, template_, type, value, size, out) : rv;
 }
 
-static void wait_ms(CK_ULONG ms)
-{
-	struct timespec left = { (time_t)(ms / 1000), (long)(ms % 1000) * 1000000 };
-	while (ms && nanosleep(&left, &left) != 0)
-		;
-}
-
 static bool is_to_stay(const struct template *template_)
 {
 	const CK_ATTRIBUTE *token = attribute_find(template_->list, template_->count, CKA_TOKEN);
@@ -136,7 +128,7 @@ static CK_RV generate_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
 		return make_known(session, &template_, kind.type, size, out);
 	rv = real->C_GenerateKey(session, mechanism, template_.list, template_.count, out);
 	if (is_to_stay(&template_))
-		wait_ms(switch_number(SLOW_STORAGE, 0));
+		meter_wait_ms(switch_number(SLOW_STORAGE, 0));
 	if (rv == CKR_OK)
 		key_note(session, *out, NULL, 0, false);
 	return rv;
@@ -167,7 +159,9 @@ static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism
 		rv = template_take(&templates[1], private, private_count, (struct kind){ CKO_PRIVATE_KEY, type }, session, 0);
 	if (rv != CKR_OK)
 		return rv;
-	wait_ms(switch_number(SLOW_PAIRS, 0));
+	meter_wait_ms(switch_number(SLOW_PAIRS, 0));
+	if (type == CKK_RSA)
+		meter_note_rsa(template_number(&templates[0], CKA_MODULUS_BITS));
 	rv = real->C_GenerateKeyPair(session, mechanism, templates[0].list, templates[0].count, templates[1].list, templates[1].count, public_out,
 	                             private_out);
 	if (rv == CKR_OK) {

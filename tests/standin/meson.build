@@ -1,7 +1,7 @@
 # A PKCS#11 module that is SoftHSM with the habits of other makers' tokens (module.c). Without sanitizers, as it goes into other programs.
 standin_apart = '-fno-sanitize=all'
 standin_own_symbols = '-Wl,-Bsymbolic' # libp11-kit exports C_GetFunctionList too
-standin_sources = files('module.c', 'attributes.c', 'keys.c', 'known.c', 'mechanisms.c', 'objects.c', 'operations.c', 'rules.c', 'sessions.c', 'switches.c', 'wrap.c',
+standin_sources = files('module.c', 'attributes.c', 'keys.c', 'known.c', 'mechanisms.c', 'meter.c', 'objects.c', 'operations.c', 'rules.c', 'sessions.c', 'switches.c', 'wrap.c',
   'interface.c', 'pq_keys.c', 'pq_operations.c', 'pq_scheme.c')
 standin_deps = [p11kit_header, crypto, threads, cc.find_library('dl')]
 standin_softhsm = '-DSOFTHSM_MODULE="' + softhsm + '"'

@@ -2,6 +2,7 @@
  *
  *	CRATON_STANDIN            settings and profiles; read by C_Initialize. Without it this is SoftHSM
  *	CRATON_STANDIN_ARGUMENTS  the text that init-arguments wants; any will do without it
+ *	CRATON_STANDIN_TRACE      the file for the setting trace (meter.c)
  *	CRATON_STANDIN_MODULE     another SoftHSM than the build's
  *
  * `craton dev start --module …/standin-token.so` makes each node a SoftHSM token of its own. A node of another kind than the others has
@@ -45,6 +46,7 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST_
 #ifdef STANDIN_REPLAYS
 		replay_takes_place(&list);
 #endif
+		meter_takes_place(&list);
 	}
 	pthread_mutex_unlock(&lock);
 	*out = &list;

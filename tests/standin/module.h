@@ -21,6 +21,11 @@ void operations_take_place(CK_FUNCTION_LIST *list); /* operations.c */
 void pq_keys_take_place(CK_FUNCTION_LIST *list);
 void pq_operations_take_place(CK_FUNCTION_LIST *list);
 void replay_takes_place(CK_FUNCTION_LIST *list);    /* replay.c, in replay-token.so only */
+void meter_takes_place(CK_FUNCTION_LIST *list);     /* meter.c: around every call */
+
+void meter_wait_ms(CK_ULONG ms);
+/* Takes the time of an RSA generation, and marks the running call in the trace. */
+void meter_note_rsa(CK_ULONG bits);
 
 /* CKR_OK, or what the security officer is told who may not make keys. */
 CK_RV session_may_make(CK_SESSION_HANDLE session);

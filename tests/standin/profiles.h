@@ -46,6 +46,13 @@ static const CK_MECHANISM_TYPE cloudhsm_mechanisms[] = {
 	"no-so-keys,"                      /* "PKCS#11 Security Officer": that role's softcard can't be used to create keys */ \
 	"public-only-false=private,"       /* Entrust's PKCS #11 guide 12.80, as quoted in Krill issue 1019 */
 
+/* Securosys Primus, provider 2, with session objects, key import, key export and key extract allowed. Titles are pages of its PKCS#11 documentation. */
+#define SECUROSYS \
+	"exact-length,"                    /* "Specifications" lists CKM_AES_KEY_WRAP_PAD and no KWP; assumed: its padding is that of RFC 5649 */ \
+	"no-so-login,"                     /* "Overview": the API has only public and user access; "Roles": security officers use cards */ \
+	"rsa-bits=1024+8192,"              /* "Specifications" */ \
+	"lacks=0x11+0x120+0x121+0x122+0x125+0x1100+0x1101," /* "Specifications": no CKM_DSA without a hash, no single DES */
+
 static const struct profile {
 	const char *name, *settings;
 	const CK_MECHANISM_TYPE *mechanisms; /* for has-only; NULL: all of SoftHSM's */
@@ -56,6 +63,7 @@ static const struct profile {
 	{ .name = "luna-export", LUNA },
 	{ .name = "cloudhsm", CLOUDHSM, cloudhsm_mechanisms, sizeof cloudhsm_mechanisms / sizeof *cloudhsm_mechanisms },
 	{ .name = "nshield", NSHIELD },
+	{ .name = "securosys", SECUROSYS },
 
 	/* No maker's: the rules for templates of Luna and CloudHSM together, and some that no source confirms, with all of SoftHSM's mechanisms. */
 	{ .name = "strictest", "rfc5649=0x210B,exact-length,only-true=sensitive+private+modifiable,public-only-false=derive,sensitive-with=0x12,"

@@ -3,6 +3,7 @@
  * SETTING(symbol, name) */
 
 SETTING(TELL, "tell")                                 /* a line on stderr for each call that another setting refuses */
+SETTING(TRACE, "trace")                               /* a line in $CRATON_STANDIN_TRACE for each call (meter.c) */
 
 /* ---- wrapping */
 SETTING(RFC5649, "rfc5649")                           /* =0x210B: the numbers of RFC 5649; SoftHSM's is 0x210A, which is then free */
@@ -49,6 +50,8 @@ SETTING(NO_PIN_FLAG, "no-pin-flag")                   /* CKF_USER_PIN_INITIALIZE
 SETTING(SESSIONS, "sessions")                         /* =N at a time; one more is CKR_SESSION_COUNT */
 SETTING(NO_READ_ONLY, "no-read-only")                 /* a read-only session is CKR_FUNCTION_FAILED */
 SETTING(HARDWARE, "hardware")                         /* the slot has CKF_HW_SLOT */
+SETTING(SLOW_CALLS, "slow-calls")                     /* =MILLISECONDS that every call takes more */
+SETTING(SLOW_RSA, "slow-rsa")                         /* =MILLISECONDS that an RSA pair of 2048 bits takes more; one of 4096 bits takes eight times that */
 SETTING(SLOW_PAIRS, "slow-pairs")                     /* =MILLISECONDS that a key pair takes more */
 SETTING(SLOW_STORAGE, "slow-storage")                 /* =MILLISECONDS that a secret key takes more, after it was made in the token to stay */
 SETTING(INIT_ARGUMENTS, "init-arguments")             /* C_Initialize wants a text in pReserved: $CRATON_STANDIN_ARGUMENTS, if that is set */

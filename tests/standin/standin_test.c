@@ -601,7 +601,7 @@ static void a_mechanism_ends_the_process_or_is_missing(void)
 static void profiles_are_known_and_mistakes_are_told(void)
 {
 	static const char *const good[] = { "luna", "luna-export", "cloudhsm", "nshield", "kryoptic", "nss,init-arguments=no", "opencryptoki", "wolfpkcs11",
-		"strictest", "opencryptoki,sessions=1" };
+		"securosys", "strictest", "opencryptoki,sessions=1" };
 	static const char *const bad[] = { "lunar", "sessions=many", "refuses=", "no-copy=maybe" };
 	for (size_t i = 0; i < COUNT(good); i++)
 		start(good[i]);
