@@ -201,6 +201,7 @@ static CK_RV derive_into(struct context *context, const struct base_keys *keys, 
 {
 	struct key_call call = key_call_make(context, CKF_DERIVE, context->request->derive_key->mechanism, keys->list[0], object);
 	CK_RV rv = key_call_admit(context, &call), wrong = input_check(&call);
+	bool lacks_length = input_lacks_length(&call);
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);
 	if (rv != CKR_OK)
@@ -209,7 +210,8 @@ static CK_RV derive_into(struct context *context, const struct base_keys *keys, 
 	if (rv != CKR_OK && wrong != CKR_OK)
 		return wrong;
 	call.other = object_list(object);
-	return key_call_judge(context, &call, &(struct call_keys){ keys->list, keys->count, mechanism }, rv);
+	rv = key_call_judge(context, &call, &(struct call_keys){ keys->list, keys->count, mechanism }, rv);
+	return lacks_length && (rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT) ? CKR_TEMPLATE_INCOMPLETE : rv;
 }
 
 static CK_RV derive(struct creation *creation, const struct base_keys *keys)

@@ -19,6 +19,8 @@ const struct mechanism_facts *input_get_facts(const struct key_call *call)
 	case CKM_CAMELLIA_CBC: case CKM_ARIA_CBC: case CKM_SEED_CBC: return mechanism_facts(CKM_AES_CBC);
 	case CKM_CAMELLIA_CBC_PAD: case CKM_ARIA_CBC_PAD: case CKM_SEED_CBC_PAD: return mechanism_facts(CKM_AES_CBC_PAD);
 	case CKM_CAMELLIA_CTR: return mechanism_facts(CKM_AES_CTR);
+	case CKM_CAMELLIA_ECB_ENCRYPT_DATA: case CKM_ARIA_ECB_ENCRYPT_DATA: case CKM_SEED_ECB_ENCRYPT_DATA: return mechanism_facts(CKM_AES_ECB_ENCRYPT_DATA);
+	case CKM_CAMELLIA_CBC_ENCRYPT_DATA: case CKM_ARIA_CBC_ENCRYPT_DATA: case CKM_SEED_CBC_ENCRYPT_DATA: return mechanism_facts(CKM_AES_CBC_ENCRYPT_DATA);
 	default: return NULL;
 	}
 }
@@ -176,12 +178,8 @@ static size_t get_derived_size(const struct key_call *call)
 		return curve && wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH && wire->ecdh->kdf == CKD_NULL ? get_shared_secret_size(curve) : 0;
 	case CKM_DH_PKCS_DERIVE:
 		return attribute_list_bytes(&call->key, CKA_PRIME).size;
-	case CKM_AES_ECB_ENCRYPT_DATA:
-	case CKM_DES_ECB_ENCRYPT_DATA:
-	case CKM_DES3_ECB_ENCRYPT_DATA:
-		return wire->parameter_case == CRATON__MECHANISM__PARAMETER_RAW && wire->raw.len % 8 == 0 ? wire->raw.len : 0;
 	default:
-		return wire->parameter_case == CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA && wire->encrypt_data->data.len % 8 == 0 ? wire->encrypt_data->data.len : 0;
+		return 0;
 	}
 }
 
@@ -192,10 +190,38 @@ static uint64_t get_wanted_size(const struct attribute_list *template)
 	return attribute_list_ulong(template, CKA_VALUE_LEN, type->layout == KEY_LAYOUT_FIXED_SECRET ? type->sizes[0] : 0);
 }
 
+/* Of a derivation by data encryption; 0 for any other. */
+static size_t get_data_block_size(const struct key_call *call)
+{
+	switch (input_get_facts(call)->type) {
+	case CKM_AES_ECB_ENCRYPT_DATA: case CKM_AES_CBC_ENCRYPT_DATA: return 16;
+	case CKM_DES_ECB_ENCRYPT_DATA: case CKM_DES_CBC_ENCRYPT_DATA: case CKM_DES3_ECB_ENCRYPT_DATA: case CKM_DES3_CBC_ENCRYPT_DATA: return 8;
+	default: return 0;
+	}
+}
+
+/* "If the data is too short to make the requested key then the mechanism returns CKR_DATA_LEN_RANGE." (PKCS#11 3.2, 6.17) */
+static CK_RV check_data_encryption(const struct key_call *call, size_t block_size)
+{
+	const Craton__Mechanism *wire = call->wire;
+	size_t size = wire->parameter_case == CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA ? wire->encrypt_data->data.len
+	              : wire->parameter_case == CRATON__MECHANISM__PARAMETER_RAW        ? wire->raw.len : 0;
+	if (size % block_size)
+		return CKR_MECHANISM_PARAM_INVALID;
+	return get_wanted_size(&call->other) > size ? CKR_DATA_LEN_RANGE : CKR_OK;
+}
+
+bool input_lacks_length(const struct key_call *call)
+{
+	return !get_wanted_size(&call->other) && attribute_list_ulong(&call->other, CKA_KEY_TYPE, CKK_GENERIC_SECRET) != CKK_GENERIC_SECRET;
+}
+
 static CK_RV check_derivation(const struct key_call *call)
 {
 	const Craton__Mechanism *wire = call->wire;
-	size_t size = get_derived_size(call);
+	size_t size = get_derived_size(call), block_size = get_data_block_size(call);
+	if (block_size)
+		return check_data_encryption(call, block_size);
 	if (wire->parameter_case == CRATON__MECHANISM__PARAMETER_ECDH && wire->ecdh->kdf > KDF_MAX && wire->ecdh->kdf < KDF_VENDOR_DEFINED)
 		return CKR_MECHANISM_PARAM_INVALID;
 	return size && get_wanted_size(&call->other) > size ? CKR_TEMPLATE_INCONSISTENT : CKR_OK;

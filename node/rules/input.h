@@ -23,6 +23,8 @@ const struct mechanism_facts *input_get_facts(const struct key_call *call);
 CK_RV input_check(const struct key_call *call);
 /* The code for an input that some tokens accept, with a result that they then fail to verify or decrypt. CKR_OK for any other. */
 CK_RV input_check_undefined(const struct key_call *call);
+/* Whether the template of a derived key names a type of several lengths, and no length. Some tokens choose one. */
+bool input_lacks_length(const struct key_call *call);
 /* The code for a wrong signature, tag, padding or wrapped key. CKR_OK if the call can have none of these. */
 CK_RV input_get_verdict(const struct key_call *call);
 /* One code for all that mean the same in this call. `rv` is the token's, for an input that has passed input_check. */

@@ -188,15 +188,14 @@ CK_RV rules_use_data(const struct asker *asker, const struct attribute_list *key
 		return CKR_USER_NOT_LOGGED_IN;
 	if (!rules_has_secret(key) && attribute_list_ulong(key, CKA_CLASS, CKO_DATA) != CKO_PUBLIC_KEY)
 		return CKR_KEY_HANDLE_INVALID;
-	if (!is_for(key, use))
-		return CKR_KEY_FUNCTION_NOT_PERMITTED;
+	bool has_right_type = facts_take_key_type(facts, attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE));
+	if (!is_for(key, use)) /* CKR_KEY_TYPE_INCONSISTENT "has a higher priority" (5.1.6) */
+		return use == CKF_DERIVE && !has_right_type ? CKR_KEY_TYPE_INCONSISTENT : CKR_KEY_FUNCTION_NOT_PERMITTED;
 	bool is_allowed_so = is_allowed(key, type) ||
 	                     ((use & (CKF_SIGN | CKF_VERIFY)) && is_allowed_split(key, type, data));
 	if (!is_allowed_so || (facts && !(facts->uses & use)))
 		return CKR_MECHANISM_INVALID;
-	if (!facts_take_key_type(facts, attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE)))
-		return CKR_KEY_TYPE_INCONSISTENT;
-	return CKR_OK;
+	return has_right_type ? CKR_OK : CKR_KEY_TYPE_INCONSISTENT;
 }
 
 CK_RV rules_use(const struct asker *asker, const struct attribute_list *key, CK_FLAGS use, struct mechanism_row mechanism)

@@ -374,6 +374,8 @@ CK_RV rules_derive(const struct asker *asker, CK_MECHANISM_TYPE mechanism, const
 		rv = imply(out, CKA_CLASS, CKO_SECRET_KEY);
 	if (rv == CKR_OK && !attribute_list_get(out, CKA_KEY_TYPE))
 		rv = imply(out, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
+	if (rv == CKR_OK && key_type_is_pair(key_type_of(out)))
+		rv = CKR_TEMPLATE_INCONSISTENT;
 	if (rv == CKR_OK)
 		rv = make(asker, &origin, id, out);
 	return made(rv, out);

@@ -76,11 +76,13 @@ void keys_that_cannot_be_wrapped(void)
 	P11->C_DestroyObject(fixture.session, not_wrapping);
 }
 
+#define ANOTHER_CODE "it returns another code than the standard"
+
 void keys_that_cannot_be_unwrapped_or_derived(void)
 {
 	fixture_make();
 	CK_OBJECT_HANDLE not_unwrapping = make_with(fixture.session, CKA_UNWRAP, CK_FALSE), not_deriving = make_with(fixture.session, CKA_DERIVE, CK_FALSE);
-	CK_KEY_DERIVATION_STRING_DATA data = { bytes, 16 }, odd = { bytes, 15 }, no_data = { NULL, 16 };
+	CK_KEY_DERIVATION_STRING_DATA data = { bytes, 16 }, odd = { bytes, 15 }, half = { bytes, 8 }, no_data = { NULL, 16 };
 #define AES_KEY LIST(ATTR_ULONG(CKA_CLASS, CKO_SECRET_KEY), ATTR_ULONG(CKA_KEY_TYPE, CKK_AES))
 #define UNWRAP(argument, unwrapping, wrapped, size, want, softhsm) \
 	TRY("C_UnwrapKey", argument, P11->C_UnwrapKey(s, &kw, unwrapping, wrapped, size, AES_KEY, &out), want, softhsm)
@@ -104,6 +106,13 @@ void keys_that_cannot_be_unwrapped_or_derived(void)
 	DERIVE("parameter cut short", fixture.aes, &data, sizeof data - 1, CKR_MECHANISM_PARAM_INVALID, NULL);
 	DERIVE("data NULL with a length", fixture.aes, &no_data, sizeof no_data, CKR_MECHANISM_PARAM_INVALID, NULL);
 	DERIVE("not whole blocks", fixture.aes, &odd, sizeof odd, CKR_MECHANISM_PARAM_INVALID, NULL);
+	DERIVE("half a block", fixture.aes, &half, sizeof half, CKR_MECHANISM_PARAM_INVALID, NULL);
+	DERIVE("base key of another type without CKA_DERIVE", fixture.rsa.private_key, &data, sizeof data, CKR_KEY_TYPE_INCONSISTENT, ANOTHER_CODE);
+#define DERIVE_AS(argument, want, ...) \
+	TRY("C_DeriveKey", argument, P11->C_DeriveKey(s, MECHANISM(CKM_AES_ECB_ENCRYPT_DATA, &data, sizeof data), fixture.aes, \
+		LIST(ATTR_ULONG(CKA_CLASS, CKO_SECRET_KEY), __VA_ARGS__), &out), want, ANOTHER_CODE)
+	DERIVE_AS("data shorter than the key", CKR_DATA_LEN_RANGE, ATTR_ULONG(CKA_KEY_TYPE, CKK_AES), ATTR_ULONG(CKA_VALUE_LEN, 32));
+	DERIVE_AS("AES key without a length", CKR_TEMPLATE_INCOMPLETE, ATTR_ULONG(CKA_KEY_TYPE, CKK_AES));
 	TRY("C_DeriveKey", "no such mechanism", P11->C_DeriveKey(s, NO_MECHANISM, fixture.aes, NULL, 0, &out), CKR_MECHANISM_INVALID,
 		"it checks the parameter before the mechanism");
 	TRY("C_DeriveKey", "mechanism NULL", P11->C_DeriveKey(s, NULL, fixture.aes, NULL, 0, &out), CKR_ARGUMENTS_BAD, NULL);

@@ -1,6 +1,7 @@
 /* The standard's codes for wrong inputs. */
 #include "node/rules/input.h"
 #include "tests/check.h"
+#include "wire/encoding/mechanism_form.h"
 #include <string.h>
 
 #define MODULUS_SIZE 128
@@ -70,6 +71,41 @@ static void key_is_no_longer_than_the_shared_secret(void)
 	CHECK_EQUAL(check_shared_secret(x25519, 33), CKR_TEMPLATE_INCONSISTENT);
 	CHECK_EQUAL(check_shared_secret(x448, 56), CKR_OK);
 	CHECK_EQUAL(check_shared_secret(x448, 57), CKR_TEMPLATE_INCONSISTENT);
+}
+
+static CK_RV check_encrypted_data(CK_MECHANISM_TYPE type, size_t size, uint64_t wanted_size)
+{
+	Craton__EncryptDataParameter chained = CRATON__ENCRYPT_DATA_PARAMETER__INIT;
+	struct key_call call = make_call(CKF_DERIVE, type, 0);
+	chained.data = (ProtobufCBinaryData){ size, data };
+	wire.parameter_case = call.row.form->kind == FORM_STRING ? CRATON__MECHANISM__PARAMETER_RAW : CRATON__MECHANISM__PARAMETER_ENCRYPT_DATA;
+	if (call.row.form->kind == FORM_STRING)
+		wire.raw = chained.data;
+	else
+		wire.encrypt_data = &chained;
+	CHECK_EQUAL(attribute_list_set_ulong(&call.other, CKA_VALUE_LEN, wanted_size), ERR_OK);
+	CK_RV rv = input_check(&call);
+	wire.raw = (ProtobufCBinaryData){ 0, NULL };
+	attribute_list_finish(&call.other);
+	return rv;
+}
+
+static void encrypted_data_has_whole_blocks_and_fills_the_key(void)
+{
+	static const struct {
+		CK_MECHANISM_TYPE type;
+		size_t block_size;
+	} rows[] = {
+		{ CKM_AES_ECB_ENCRYPT_DATA, 16 }, { CKM_AES_CBC_ENCRYPT_DATA, 16 }, { CKM_DES3_ECB_ENCRYPT_DATA, 8 }, { CKM_DES_CBC_ENCRYPT_DATA, 8 },
+		{ CKM_CAMELLIA_ECB_ENCRYPT_DATA, 16 }, { CKM_SEED_CBC_ENCRYPT_DATA, 16 },
+	};
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		size_t block_size = rows[i].block_size;
+		CHECK_EQUAL(check_encrypted_data(rows[i].type, block_size, block_size), CKR_OK);
+		CHECK_EQUAL(check_encrypted_data(rows[i].type, block_size, block_size + 1), CKR_DATA_LEN_RANGE);
+		CHECK_EQUAL(check_encrypted_data(rows[i].type, 0, 1), CKR_DATA_LEN_RANGE);
+		CHECK_EQUAL(check_encrypted_data(rows[i].type, block_size / 2, block_size), CKR_MECHANISM_PARAM_INVALID);
+	}
 }
 
 static CK_RV check_counter(uint64_t bits, uint8_t last_byte, size_t size)
@@ -181,6 +217,6 @@ static void parameter_set_fixes_the_lengths(void)
 	attribute_list_finish(&call.key);
 }
 
-TESTS("node input", SAY(parameter_set_fixes_the_lengths),
+TESTS("node input", SAY(parameter_set_fixes_the_lengths), SAY(encrypted_data_has_whole_blocks_and_fills_the_key),
       SAY(lengths_that_no_cipher_gives_are_out_of_range), SAY(key_is_no_longer_than_the_shared_secret), SAY(counter_must_not_wrap_around), SAY(rsa_input_must_fit_the_modulus),
       SAY(failures_of_unwrapping_have_one_code), SAY(cipher_without_redundancy_has_no_verdict), SAY(inputs_that_tokens_cannot_undo_are_named))

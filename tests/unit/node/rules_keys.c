@@ -202,6 +202,14 @@ static void a_number_is_one_that_a_token_can_compute_with(void)
 	attribute_list_finish(&rsa);
 }
 
+static void derived_key_cannot_have_the_type_of_a_pair(void)
+{
+	struct attribute_list base = base_key(true, false), wanted = of_class(CKO_SECRET_KEY, CKA_KEY_TYPE, CKK_RSA), out;
+	CHECK_EQUAL(rules_derive(&user, CKM_ECDH1_DERIVE, &base, 1, &wanted, &id, &out), CKR_TEMPLATE_INCONSISTENT);
+	attribute_list_finish(&wanted);
+	attribute_list_finish(&base);
+}
+
 static void a_secret_is_no_longer_than_a_token_can_make(void)
 {
 	struct attribute_list base = base_key(true, false), wanted = { 0 }, out;
@@ -245,5 +253,6 @@ TESTS("node: rules of keys",
 	SAY(a_vendors_private_key_has_its_secrets_sealed),
 	SAY(a_copy_does_not_shed_what_binds_a_key),
 	SAY(a_number_is_one_that_a_token_can_compute_with),
+	SAY(derived_key_cannot_have_the_type_of_a_pair),
 	SAY(a_secret_is_no_longer_than_a_token_can_make),
 	SAY(a_template_within_a_key_gives_no_more_than_a_user_may_ask_for))
