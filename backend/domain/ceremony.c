@@ -103,6 +103,7 @@ enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *
 {
 	struct domain_keys keys;
 	struct complaint none;
+	ceremony_destroy_labelled(ceremony, CEREMONY_TRIAL_LABEL); /* left by a trial that was killed */
 	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, &none);
 	if (err == ERR_NOT_FOUND)
 		return expect_no_pair(ceremony, complaint);

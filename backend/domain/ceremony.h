@@ -3,6 +3,8 @@
 #include "backend/domain/domain_keys.h"
 #include "base/crypto/digest.h"
 
+#define CEREMONY_TRIAL_LABEL "craton-check" /* of the token objects that ceremony_try_storage makes */
+
 struct ceremony {
 	struct module module;
 	CK_SESSION_HANDLE session;

@@ -185,19 +185,17 @@ enum err domain_discard_incomplete(const struct token_config *config, bool needs
 
 /* ---- A trial of the token objects that a member keeps: a domain key and a record, made with the real templates under a label of their own. */
 
-#define TRIAL_LABEL "craton-check"
-
 /* Also those of an earlier trial that was cut short. */
 static enum err remove_objects(const struct ceremony *ceremony, struct complaint *complaint)
 {
-	CK_RV rv = ceremony_destroy_labelled(ceremony, TRIAL_LABEL);
-	return rv == CKR_OK ? ERR_OK : module_complain_unfit(&ceremony->module, complaint, "the objects labelled " TRIAL_LABEL " can't be removed", rv);
+	CK_RV rv = ceremony_destroy_labelled(ceremony, CEREMONY_TRIAL_LABEL);
+	return rv == CKR_OK ? ERR_OK : module_complain_unfit(&ceremony->module, complaint, "the objects labelled " CEREMONY_TRIAL_LABEL " can't be removed", rv);
 }
 
 static enum err store_key(const struct ceremony *ceremony, struct complaint *complaint)
 {
 	static const struct domain_key_origin generated = { .how = DOMAIN_KEY_GENERATED };
-	struct domain_keys keys = { .level = DOMAIN_USER, .trial_label = TRIAL_LABEL };
+	struct domain_keys keys = { .level = DOMAIN_USER, .trial_label = CEREMONY_TRIAL_LABEL };
 	CK_RV rv = domain_key_make(&ceremony->module, ceremony->session, DOMAIN_CLOSED, &generated, &keys);
 	domain_keys_destroy(&ceremony->module, ceremony->session, &keys);
 	return rv == CKR_OK ? ERR_OK : module_complain_unfit(&ceremony->module, complaint, "C_GenerateKey", rv);
@@ -207,9 +205,9 @@ static void store_record(const struct ceremony *ceremony, struct complaint *lack
 {
 	const struct marker written = { id_random(), 1 };
 	struct marker found;
-	CK_RV rv = marker_write(&ceremony->module, ceremony->session, TRIAL_LABEL, &written);
+	CK_RV rv = marker_write(&ceremony->module, ceremony->session, CEREMONY_TRIAL_LABEL, &written);
 	if (rv == CKR_OK)
-		rv = marker_read(ceremony->module.p11, ceremony->session, TRIAL_LABEL, &found);
+		rv = marker_read(ceremony->module.p11, ceremony->session, CEREMONY_TRIAL_LABEL, &found);
 	if (rv != CKR_OK)
 		module_complain(&ceremony->module, lack, "it can't store the node's records", rv);
 	else if (!id_equal(&found.id, &written.id))

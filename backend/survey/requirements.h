@@ -1,6 +1,6 @@
 /* What a member needs of its token, as a table. Each requirement is tried in the token with the functions that a node uses, not looked up in its list of
- * mechanisms. Nothing is left in the token: all objects are session objects, but for one with a label of its own, which the next check removes if this one
- * could not. For `cratond domain check`. */
+ * mechanisms. Nothing is left in the token: all objects are session objects, but for one with a label of its own, which the next check, creation or
+ * enrolment removes if this one could not. For `cratond domain check`. */
 #pragma once
 #include "backend/domain/level.h"
 #include "backend/survey/survey.h"

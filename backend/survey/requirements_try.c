@@ -376,7 +376,8 @@ void requirements_try(const struct requirements_task *task, struct requirements_
 		else
 			note(&finding, FINDING_SKIPPED, "needs %s", requirement_get(requirement_get(report->at)->needs)->name);
 		report->findings[i] = finding;
-		worker_send(TOKEN_WORK_LONG, NULL, 0);
+		if (!worker_try_send(TOKEN_WORK_LONG, NULL, 0))
+			break;
 	}
 	ceremony_end(&exam.ceremony);
 }

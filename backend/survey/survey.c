@@ -111,10 +111,14 @@ static void survey_keys(struct survey *survey)
 	size_t count;
 	const struct trial_key *keys = trial_keys(&count);
 	unsigned known = 0;
+	survey->part.count = 1;
+	for (size_t i = 0; i < count && i < SAMPLE_KINDS_MAX; i++)
+		survey->part.count += find_listed(survey, keys[i].generation) != NULL;
 	for (size_t i = 0; i < count && i < SAMPLE_KINDS_MAX; i++) {
 		if (!find_listed(survey, keys[i].generation))
 			continue;
 		known |= held_named(keys[i].name);
+		survey_begin_part(survey, (uint32_t)i);
 		if (i < survey->out->keys_tried)
 			continue;
 		survey_key(survey, &keys[i]);
@@ -181,6 +185,7 @@ enum err survey_token(struct domain *domain, const struct survey_settings *setti
 	CK_RV rv = token_mechanisms(domain_token(domain), &survey.offered, &survey.offered_count);
 	if (rv == CKR_OK) {
 		survey_keys(&survey);
+		survey_begin_part(&survey, NO_TRIAL_KEY);
 		survey_parameters(&survey, CKM_DSA_PARAMETER_GEN, CKK_DSA);
 		survey_parameters(&survey, CKM_DH_PKCS_PARAMETER_GEN, CKK_DH);
 		offer_declared(&survey);
@@ -189,6 +194,8 @@ enum err survey_token(struct domain *domain, const struct survey_settings *setti
 		survey_save(&survey);
 	}
 	free(survey.offered);
+	if (survey.is_abandoned)
+		return ERR_CLOSED;
 	return rv == CKR_OK ? ERR_OK : rv == CKR_HOST_MEMORY ? ERR_NO_MEMORY : ERR_TOKEN;
 }
 

@@ -26,8 +26,15 @@ struct survey_settings {
 	int64_t limits_ms[TOKEN_WORK_COUNT];   /* a step that takes longer hangs; 0: no limit */
 };
 
+/* Each kind of key that the token lists is one part of a survey. Domain parameters are the last. */
+struct survey_part {
+	uint32_t number, count; /* from 1; 0: the token is being opened */
+	uint32_t key;           /* a row of trial_keys(), or NO_TRIAL_KEY */
+};
+
 /* Calls the module in this process, which should be a worker (survey_worker.h). Continues from *found, which is all zero at first, and the caller's to
- * finish in any case. Logs each kind of key that does not work. `settings` may be NULL; the domain follows them afterwards. ERR_TOKEN, ERR_NO_MEMORY. */
+ * finish in any case. Logs each kind of key that does not work. `settings` may be NULL; the domain follows them afterwards. ERR_TOKEN, ERR_NO_MEMORY;
+ * ERR_CLOSED if the worker's supervisor no longer listens. */
 enum err survey_token(struct domain *domain, const struct survey_settings *settings, struct capabilities *found);
 /* The same with a token that is not open yet. Without `has_domain` it gets trial keys (domain_open_trial). */
 enum err survey_open_and_run(const struct token_config *config, bool has_domain, const struct survey_settings *settings, struct capabilities *found,

@@ -176,7 +176,7 @@ void survey_key(struct survey *survey, const struct trial_key *key)
 		rv = try_held(survey, &trial);
 	if (rv == CKR_OK)
 		survey_offer(survey, key->generation, key->is_pair ? CKF_GENERATE_KEY_PAIR : CKF_GENERATE, key);
-	else
+	else if (!survey->is_abandoned)
 		note_shortfall(survey, &trial, rv);
 	keep_sample(survey, trial.sample);
 	if (held && trial.way != SAMPLE_HELD)

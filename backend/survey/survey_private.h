@@ -12,8 +12,12 @@ struct survey {
 	struct mechanism *offered; /* by the token */
 	size_t offered_count;
 	struct capabilities *out;
+	struct survey_part part;
+	bool is_abandoned;         /* the supervisor no longer listens, so all further steps are left out */
 };
 
+/* survey_worker.c: comes before each part. `key` is a row of trial_keys(), or NO_TRIAL_KEY. */
+void survey_begin_part(struct survey *survey, uint32_t key);
 /* survey_worker.c: comes before each call that the module may not survive. False: it did not survive it earlier, so the step is left out. */
 bool survey_begin_step(struct survey *survey, const struct survey_step *step, enum token_work work);
 /* survey_worker.c: after a crash, the next worker continues from the findings as they are now. */

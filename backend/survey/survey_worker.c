@@ -12,7 +12,7 @@
 #define WORKER_VERB "probe" /* the worker's only argument */
 
 /* The first byte of a message. Both sides are the same program, so structures go as they are. */
-enum message_kind { MESSAGE_STEP = 1, MESSAGE_FINDINGS, MESSAGE_FAILURE };
+enum message_kind { MESSAGE_STEP = 1, MESSAGE_FINDINGS, MESSAGE_FAILURE, MESSAGE_PART };
 
 struct survey_failure {
 	enum err err;
@@ -29,19 +29,26 @@ static bool read_struct(struct cursor *cursor, void *out, size_t size)
 
 /* ---- in the worker */
 
-static void send_struct(enum token_work work, enum message_kind kind, const void *data, size_t size)
+static bool send_struct(enum token_work work, enum message_kind kind, const void *data, size_t size)
 {
 	uint8_t message[1 + sizeof(struct survey_failure)] = { (uint8_t)kind }; /* the largest */
 	memcpy(message + 1, data, size);
-	worker_send(work, message, 1 + size);
+	return worker_try_send(work, message, 1 + size);
+}
+
+void survey_begin_part(struct survey *survey, uint32_t key)
+{
+	survey->part.number++;
+	survey->part.key = key;
+	survey->is_abandoned = survey->is_abandoned || !send_struct(TOKEN_WORK_LONG, MESSAGE_PART, &survey->part, sizeof survey->part);
 }
 
 bool survey_begin_step(struct survey *survey, const struct survey_step *step, enum token_work work)
 {
 	if (capabilities_exclude(survey->out, step))
 		return false;
-	send_struct(work, MESSAGE_STEP, step, sizeof *step);
-	return true;
+	survey->is_abandoned = survey->is_abandoned || !send_struct(work, MESSAGE_STEP, step, sizeof *step);
+	return !survey->is_abandoned;
 }
 
 void survey_save(struct survey *survey)
@@ -50,7 +57,7 @@ void survey_save(struct survey *survey)
 	buf_init(&message, WORKER_MESSAGE_SIZE_MAX);
 	buf_add_u8(&message, MESSAGE_FINDINGS);
 	capabilities_write(survey->out, &message);
-	worker_send(TOKEN_WORK_LONG, message.data, message.size);
+	survey->is_abandoned = survey->is_abandoned || !worker_try_send(TOKEN_WORK_LONG, message.data, message.size);
 	buf_finish(&message);
 }
 
@@ -84,6 +91,7 @@ int survey_worker_main(void)
 	struct survey_failure failure = { .why = { "" } };
 	struct buf request;
 	prctl(PR_SET_NAME, "cratond-probe");
+	worker_outlive_supervisor();
 	buf_init(&request, WORKER_MESSAGE_SIZE_MAX);
 	failure.err = worker_attach(&request);
 	if (failure.err == ERR_OK)
@@ -101,10 +109,22 @@ void survey_progress_update(struct survey_progress *progress, struct cursor mess
 	struct capabilities found;
 	uint8_t kind = cursor_u8(&message);
 	progress->is_in_step = kind == MESSAGE_STEP && read_struct(&message, &progress->step, sizeof progress->step);
+	if (kind == MESSAGE_PART)
+		read_struct(&message, &progress->part, sizeof progress->part);
 	if (kind != MESSAGE_FINDINGS || capabilities_read(&message, &found) != ERR_OK)
 		return;
 	capabilities_finish(&progress->found);
 	progress->found = found;
+}
+
+struct survey_text survey_describe_part(const struct survey_part *part)
+{
+	struct survey_text out = { "the survey begins, which takes minutes on some tokens" };
+	bool has_key = part->key != NO_TRIAL_KEY;
+	if (part->number)
+		snprintf(out.text, sizeof out.text, "the survey is at part %u of %u (%s %s)", part->number, part->count,
+		         has_key ? sample_kind_name(part->key) : "domain", has_key ? "keys" : "parameters");
+	return out;
 }
 
 bool survey_progress_exclude(struct survey_progress *progress)
@@ -150,20 +170,12 @@ static void write_request(void *context, struct buf *out)
 	capabilities_write(&supervisor->progress.found, out);
 }
 
-static void tell_step(const struct survey_job *job, const struct survey_step *step)
-{
-	char text[160];
-	struct step_names names = name_step(step);
-	snprintf(text, sizeof text, "%s with %s keys", names.mechanism, names.key);
-	job->tell(job->context, step->key == NO_TRIAL_KEY ? names.mechanism : text);
-}
-
 static void receive_message(void *context, struct cursor message)
 {
 	struct survey_supervisor *supervisor = context;
 	survey_progress_update(&supervisor->progress, message);
 	if (supervisor->progress.is_in_step)
-		tell_step(supervisor->job, &supervisor->progress.step);
+		supervisor->job->tell(supervisor->job->context, &supervisor->progress);
 	else if (cursor_u8(&message) == MESSAGE_FAILURE)
 		read_struct(&message, &supervisor->failure, sizeof supervisor->failure);
 }

@@ -17,7 +17,7 @@
 #define LINK_FD 3               /* in a worker that is a new program */
 #define LOOK_MS 100             /* between calls of is_wanted */
 #define CANCEL_MS 1000          /* for the step of a cancelled worker */
-#define ORPHAN_S 10             /* for the step of a fork whose supervisor has ended */
+#define ORPHAN_S 10             /* for the step of a worker whose supervisor has ended */
 
 /* The link is a pair of packet sockets. A packet from the worker is an enum token_work in one byte, and the message. */
 static enum err receive_packet(int fd, struct buf *out)
@@ -92,14 +92,21 @@ enum err worker_attach(struct buf *request)
 	return receive_packet(LINK_FD, request);
 }
 
-void worker_send(enum token_work work, const void *message, size_t size)
+bool worker_try_send(enum token_work work, const void *message, size_t size)
 {
 	uint8_t head = (uint8_t)work;
 	struct iovec parts[] = { { &head, sizeof head }, { (void *)(uintptr_t)message, size } };
 	const struct msghdr packet = { .msg_iov = parts, .msg_iovlen = COUNT(parts) };
 	while (supervisor_fd >= 0 && sendmsg(supervisor_fd, &packet, MSG_NOSIGNAL) < 0)
 		if (errno != EINTR)
-			_exit(EX_OSERR);
+			return false;
+	return true;
+}
+
+void worker_send(enum token_work work, const void *message, size_t size)
+{
+	if (!worker_try_send(work, message, size))
+		_exit(EX_OSERR);
 }
 
 static void limit_last_step(int signal_number)
@@ -108,11 +115,16 @@ static void limit_last_step(int signal_number)
 	alarm(ORPHAN_S);
 }
 
+void worker_outlive_supervisor(void)
+{
+	signal(SIGUSR1, limit_last_step);
+	prctl(PR_SET_PDEATHSIG, SIGUSR1);
+}
+
 __attribute__((noreturn)) static void run_function(const struct worker_job *job, int link)
 {
 	become_worker(link);
-	signal(SIGUSR1, limit_last_step);
-	prctl(PR_SET_PDEATHSIG, SIGUSR1);
+	worker_outlive_supervisor();
 	if (dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
 		_exit(EX_OSERR);
 	job->run(job->context);

@@ -45,6 +45,11 @@ enum err worker_attach(struct buf *request);
 /* In a worker: begins a step, with a message for `receive` that may be empty. Ends the process if the supervisor no longer listens. Does nothing in any
  * other process. */
 void worker_send(enum token_work work, const void *message, size_t size);
+/* The same for a worker that has the token open. After false it closes the token and ends: a network HSM keeps the sessions of a process that just
+ * exits, and their objects, for a while. */
+bool worker_try_send(enum token_work work, const void *message, size_t size);
+/* In a worker that was started with `arguments`: when the supervisor's thread ends, it is not killed, but has 10 s like a fork. */
+void worker_outlive_supervisor(void);
 
 /* Parts of a request. A text may be NULL; when it is read, it is a view into the request. */
 void worker_write_text(const char *text, struct buf *out);

@@ -1,5 +1,6 @@
 #include "cli/dev/dev_run.h"
 #include "base/clock.h"
+#include "base/terminal/progress.h"
 #include "base/text/shell_word.h"
 #include "base/state/state_folder.h"
 #include "cli/dev/spawn.h"
@@ -13,6 +14,7 @@
 
 #define WAIT_MS 60000
 #define WAIT_MS_PER_MIB 200 /* of a directory: all rows are checked at start */
+#define SURVEY_TEXT "the survey " /* in the reason of a node that waits for it */
 #define LOOK_EVERY_MS 20
 #define FAILURES_MAX 3   /* of a node that ends again and again: it will not serve */
 #define VOTERS_MAX 7     /* cratond.conf(5), [founder NAME] */
@@ -56,7 +58,8 @@ static void say_why_not(const struct dev_node *node, const struct member_status 
 {
 	const Craton__Status *body = member_status(status);
 	const char *what = is_serving_alone(status) ? "it runs, but the nodes have not elected a leader" : body ? body->state : status->complaint.text;
-	complain(complaint, ERR_OK, "node %s: %s", node->name, what);
+	bool is_surveying = body && strcmp(body->state, "starting") == 0 && strstr(body->waits_for, SURVEY_TEXT);
+	complain(complaint, ERR_OK, "node %s: %s", node->name, is_surveying ? body->waits_for : what);
 }
 
 /* How many more nodes have to run before they can elect a leader. */
@@ -140,17 +143,24 @@ enum err dev_wait(const struct dev *dev, const struct dev_node *only, struct com
 {
 	deadline_ms deadline = deadline_in(dev_patience_ms(dev));
 	struct admin admin;
+	struct progress progress;
 	bool done = false;
 	enum err err = admin_conf_open(dev_path(dev, NULL, "admin.conf"), IDENTITY_ADMIN, &admin, complaint);
 	if (err != ERR_OK)
 		return err;
+	progress_begin(&progress);
 	while (err == ERR_OK && !done) {
 		err = look(dev, &admin, only, &done, complaint);
+		if (err == ERR_OK && !done && strstr(complaint->text, SURVEY_TEXT)) { /* the node limits each step of it */
+			progress_show(&progress, "%s", complaint->text);
+			deadline = deadline_in(dev_patience_ms(dev));
+		}
 		if (err == ERR_OK && !done && deadline_passed(deadline))
 			err = ERR_TIMEOUT; /* the complaint has the last that was seen */
 		if (err == ERR_OK && !done)
 			poll(NULL, 0, LOOK_EVERY_MS);
 	}
+	progress_end(&progress);
 	admin_close(&admin);
 	return err;
 }

@@ -110,7 +110,8 @@ static enum err try_object(struct trial_report *report, struct domain *domain, c
 		return ERR_OK;
 	memcpy(kind->digest, digest, sizeof digest);
 	name_kind(object, kind->name, sizeof kind->name);
-	worker_send(TOKEN_WORK_LONG, NULL, 0);
+	if (!worker_try_send(TOKEN_WORK_LONG, NULL, 0))
+		return ERR_CLOSED;
 	report->count++;
 	kind->rv = unseal_object(domain, object);
 	kind->is_tried = true;
@@ -129,8 +130,8 @@ static enum err try_destroyed(struct trial_report *report, struct domain *domain
 
 static enum err try_record(struct trial_report *report, struct domain *domain, const Craton__BackupRecord *record)
 {
-	if (report->records++ % RECORDS_PER_STEP == 0)
-		worker_send(TOKEN_WORK_LONG, NULL, 0);
+	if (report->records++ % RECORDS_PER_STEP == 0 && !worker_try_send(TOKEN_WORK_LONG, NULL, 0))
+		return ERR_CLOSED;
 	if (record->content_case == CRATON__BACKUP_RECORD__CONTENT_DESTROYED)
 		return try_destroyed(report, domain, record);
 	if (record->content_case != CRATON__BACKUP_RECORD__CONTENT_OBJECT)

@@ -1,6 +1,7 @@
 /* What the watch (health.c) and the care (health_care.c) share. */
 #pragma once
 #include "base/crypto/digest.h"
+#include "base/terminal/progress.h"
 #include "node/health/health.h"
 #include <pthread.h>
 
@@ -13,6 +14,7 @@ struct health {
 	uint8_t probed[SHA256_SIZE];    /* the identity of the token that can do that, */
 	uint8_t identity[SHA256_SIZE];  /* and of the one that was opened last; the care's own, both, */
 	deadline_ms next_probe_ms;      /* and this: when a token that can do nothing is tried again */
+	struct progress_lines survey_lines; /* in the log; the care's own */
 	struct id recorded_cluster;     /* in the token at the start; constant after the first attempt */
 	uint64_t recorded_generation;   /* of the token, in which its record was brought up to date; the care's own */
 	pthread_mutex_t lock;           /* guards all below */

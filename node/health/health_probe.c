@@ -6,7 +6,6 @@
 #include "base/log/log.h"
 #include "base/text/shell_word.h"
 #include "node/health/health_private.h"
-#include <stdio.h>
 #include <string.h>
 
 #define LOOK_MS 100                /* whether calls are in the token still */
@@ -20,12 +19,13 @@ static bool is_wanted(void *context)
 	return node_state(health->node) != NODE_STOPPING && health_rest(health, NULL, 0);
 }
 
-static void tell_progress(void *context, const char *text)
+static void tell_progress(void *context, const struct survey_progress *progress)
 {
 	struct health *health = context;
-	char why[240];
-	snprintf(why, sizeof why, "finding out what it can do, which takes minutes with some tokens: %s", text);
-	node_explain_token(health->node, why);
+	struct survey_text why = survey_describe_part(&progress->part);
+	node_explain_token(health->node, why.text);
+	if (progress_take_line(&health->survey_lines, why.text))
+		log_info("node", "token probe continues part=%u parts=%u", progress->part.number, progress->part.count);
 }
 
 /* The token as it was before, in a new generation. */
@@ -51,7 +51,8 @@ static enum err run_survey(struct health *health, const struct survey_settings *
 	while (!token_is_left(node->token, deadline_in(LOOK_MS)))
 		if (!is_wanted(health))
 			return ERR_CLOSED;
-	tell_progress(health, "opening it");
+	health->survey_lines = (struct progress_lines){ 0 };
+	node_explain_token(node, survey_describe_part(&(struct survey_part){ 0 }).text);
 	enum err err = token_stop(node->token);
 	if (err == ERR_OK)
 		err = survey_run(&job, found, why);

@@ -86,6 +86,7 @@ system_needs = {
   '../standin/cluster': [standin_token, standin_kinds],
   '../standin/life': [standin_token, standin_kinds, conformance_suite],
   '../standin/report': [standin_token, replay_token],
+  '../standin/slow': standin_token,
   '../../scripts/scale': [bench, craton_objects],
 }
 
@@ -140,6 +141,7 @@ system_tests = {
   # The slow token is asked for keys before it has made its samples.
   'makers': { 'run': ['../standin/cluster', 'kryoptic', 'opencryptoki,slow-pairs=300'], 'waits': 20 },
   'makers, keys that never open': { 'run': ['../standin/alone'] },
+  'makers, slow token': { 'run': ['../standin/slow'], 'waits': 20 },
   'makers, replayed': { 'run': ['../standin/report', 'cloudhsm', 'real-nss'] },
   'life on cloudhsm': { 'run': ['../standin/life', 'cloudhsm'], 'waits': 10 },
   'member-changes': { 'waits': 40 },
@@ -205,7 +207,7 @@ system_soak_runs = {
 foreach pair : [['kryoptic', 'nss'], ['nshield', 'cloudhsm'], ['luna-export', 'opencryptoki']]
   system_soak_runs += { 'makers, ' + ' and '.join(pair): ['../standin/cluster', pair[0], pair[1], 'a', 'b', 'c'] }
 endforeach
-foreach profile : ['luna', 'luna-export', 'nshield', 'kryoptic', 'nss', 'opencryptoki', 'wolfpkcs11', 'strictest']
+foreach profile : ['luna', 'luna-export', 'nshield', 'securosys', 'kryoptic', 'nss', 'opencryptoki', 'wolfpkcs11', 'strictest']
   system_soak_runs += { 'life on ' + profile: ['../standin/life', profile] }
 endforeach
 system_soak_runs += { 'makers, all replayed': ['../standin/report', 'real-nss-fips', 'luna', 'luna-export', 'nshield', 'opencryptoki', 'wolfpkcs11', 'strictest'] }

@@ -5,6 +5,7 @@
 #include "backend/survey/survey_worker.h"
 #include "backend/token/answer.h"
 #include "backend/worker/worker.h"
+#include "base/terminal/progress.h"
 #include "base/text/json_output.h"
 #include "node/commands/domain/domain_private.h"
 #include "node/commands/domain/domain_report.h"
@@ -25,7 +26,8 @@ struct check {
 	struct survey_progress survey;
 	int64_t limit_ms;                   /* for one step */
 	size_t shown;                       /* requirements on stdout */
-	bool is_json;
+	struct progress_lines progress;
+	bool is_json, was_killed;
 };
 
 /* ---- findings */
@@ -97,6 +99,17 @@ static void receive_step(void *context, struct cursor message)
 	show_findings(check);
 }
 
+/* Called several times a second, also during a long step. */
+static bool show_progress(void *context)
+{
+	struct check *check = context;
+	struct survey_text survey = survey_describe_part(&check->survey.part);
+	const char *text = check->survey.part.number ? survey.text : requirement_get(check->report->at)->text;
+	if ((!check->is_json || isatty(STDERR_FILENO)) && progress_take_line(&check->progress, text))
+		fprintf(stderr, "%-*s%s\n", INDENT, "...", text);
+	return true;
+}
+
 static bool is_complete(const struct requirements_report *report)
 {
 	return report->findings[REQUIREMENT_COUNT - 1].result != FINDING_NONE;
@@ -115,11 +128,14 @@ static void note_end(const struct check *check, const struct worker_end *end)
 	                                                                      : "Tell the maker; a later version of the module may work.");
 }
 
-/* Each worker adds a finding or an exclusion. */
+/* Each worker adds a finding or an exclusion. One kill from outside says nothing about the module: the next worker repeats that trial, and so removes
+ * its objects. */
 static bool resume_check(void *context, const struct worker_end *end)
 {
 	struct check *check = context;
-	if ((end->outcome != WORKER_DONE || !is_complete(check->report)) && !survey_progress_exclude(&check->survey))
+	bool is_repeated = end->outcome == WORKER_KILLED && !check->was_killed;
+	check->was_killed = check->was_killed || is_repeated;
+	if (!is_repeated && (end->outcome != WORKER_DONE || !is_complete(check->report)) && !survey_progress_exclude(&check->survey))
 		note_end(check, end);
 	show_findings(check);
 	return !is_complete(check->report);
@@ -129,7 +145,7 @@ static enum err run_check(struct check *check, struct complaint *complaint)
 {
 	const struct worker_job job = {
 		.run = try_requirements, .limits_ms = { [TOKEN_WORK_SHORT] = check->limit_ms, [TOKEN_WORK_LONG] = check->limit_ms },
-		.receive = receive_step, .resume = resume_check, .context = check,
+		.receive = receive_step, .is_wanted = show_progress, .resume = resume_check, .context = check,
 	};
 	struct worker_end end;
 	return worker_run(&job, &end, complaint);

@@ -67,22 +67,22 @@ static bool is_wanted(void *context)
 }
 
 /* Time passes only in the step that hangs, however long the others take. */
-static void pass_time_there(void *context, const char *text)
+static void pass_time_there(void *context, const struct survey_progress *progress)
 {
 	(void)context;
-	stepped_clock_expire_waits(strstr(text, "CKM_DSA with") != NULL);
+	stepped_clock_expire_waits(progress->step.mechanism == TROUBLED);
 }
 
 /* Ends the process while it is at the mechanism. */
-static void stop_there(void *context, const char *text)
+static void stop_there(void *context, const struct survey_progress *progress)
 {
-	pass_time_there(context, text);
-	is_unwanted = strstr(text, "CKM_DSA with") != NULL;
+	pass_time_there(context, progress);
+	is_unwanted = progress->step.mechanism == TROUBLED;
 }
 
-static void hear_nothing(void *context, const char *text)
+static void hear_nothing(void *context, const struct survey_progress *progress)
 {
-	(void)context, (void)text;
+	(void)context, (void)progress;
 }
 
 static void begin(const char *trouble)
@@ -102,7 +102,7 @@ static void set_up(void)
 	CU_ASSERT_EQUAL_FATAL(token_stop(house.tokens[0]), ERR_OK);
 }
 
-static enum err run(void (*tell)(void *context, const char *text), struct capabilities *out, struct complaint *why)
+static enum err run(void (*tell)(void *context, const struct survey_progress *progress), struct capabilities *out, struct complaint *why)
 {
 	const struct survey_job job = { .token = &config, .settings = &wishes, .is_wanted = is_wanted, .tell = tell };
 	enum err err = survey_run(&job, out, why);
