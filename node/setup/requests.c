@@ -23,6 +23,8 @@ static enum node_progress judge_status(const struct setup *setup, const Craton__
 	bool is_founded = has_cluster && (!setup->is_init || status->level >= status->level_known);
 	const char *text = !is_serving ? status->state : !status->in_contact ? "no contact with a leader" : "the cluster is being founded";
 	complain(reason, ERR_OK, "%s", *status->waits_for ? status->waits_for : text);
+	if (node_state_parse(status->state) == NODE_STARTING)
+		return NODE_IS_SURVEYING;
 	return is_serving && status->in_contact && is_founded ? NODE_IS_SERVING : NODE_IS_STARTING;
 }
 

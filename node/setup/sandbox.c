@@ -4,12 +4,21 @@
 #include "base/file.h"
 #include "node/setup/setup_private.h"
 #include <errno.h>
+#include <grp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #define DROP_IN_SIZE_MAX (1 << 20)
+#define NSHIELD_MODULE "libcknfast.so"
+
+/* Modules that work only for the members of a group. */
+static const struct {
+	const char *module, *group;
+} module_groups[] = {
+	{ NSHIELD_MODULE, "nfast" }, { "libprimusP11.so", "primus" }, { "libCryptoki2_64.so", "hsmusers" }, { "libopencryptoki.so", "pkcs11" },
+};
 
 static bool is_below(const char *path, const char *folder)
 {
@@ -51,6 +60,30 @@ enum err setup_check_sandbox(struct setup *setup)
 	return err == ERR_OK ? check_visible(setup, setup_find_softhsm_tokens(setup).text) : err;
 }
 
+/* NULL if the module needs none, the host lacks it, or the node's user is in it. */
+static const char *find_missing_group(const struct setup *setup)
+{
+	size_t row = 0;
+	while (row < COUNT(module_groups) && strcmp(basename(setup->module.text), module_groups[row].module) != 0)
+		row++;
+	const struct group *group = row < COUNT(module_groups) ? getgrnam(module_groups[row].group) : NULL;
+	for (char *const *member = group ? group->gr_mem : NULL; member && *member; member++)
+		if (strcmp(*member, "craton") == 0)
+			return NULL;
+	return group ? module_groups[row].group : NULL;
+}
+
+/* SupplementaryGroups= in the drop-in would leave out the set-up's workers, and commands such as `cratond domain check`. */
+void setup_join_module_group(const struct setup *setup)
+{
+	const char *group = setup->is_system ? find_missing_group(setup) : NULL;
+	if (!group)
+		return;
+	fprintf(stderr, "Adding the user craton to the group %s, which this module needs.\n", group);
+	if (!setup_run_program((const char *[]){ "usermod", "-aG", group, "craton", NULL }))
+		fprintf(stderr, "cratond: warning: `usermod -aG %s craton` failed\n", group);
+}
+
 static void add_line(struct buf *text, const char *line)
 {
 	if (!text->size || !memmem(text->data, text->size, line, strlen(line)))
@@ -84,11 +117,23 @@ static void allow_path(struct buf *text, const char *path)
 		fprintf(stderr, "Allowing the service to use %s.\n", path);
 }
 
-static void allow_paths(const struct setup *setup, struct buf *text)
+/* An nShield's token objects are files in its key management data. */
+static void allow_kmdata(const struct setup *setup, struct buf *text)
+{
+	const char *home = setup_find_variable(setup, "NFAST_HOME"), *data = setup_find_variable(setup, "NFAST_KMDATA");
+	const char *keys = setup_find_variable(setup, "NFAST_KMLOCAL");
+	allow_path(text, data ? data : path_format("%s/kmdata", home ? home : "/opt/nfast").text);
+	if (keys)
+		allow_path(text, keys);
+}
+
+void sandbox_allow_paths(const struct setup *setup, struct buf *text)
 {
 	struct path tokens = setup_find_softhsm_tokens(setup);
 	if (!is_below(tokens.text, "/var/lib/craton-tokens"))
 		allow_path(text, tokens.text);
+	if (strcmp(basename(setup->module.text), NSHIELD_MODULE) == 0)
+		allow_kmdata(setup, text);
 	for (size_t i = 0; i < SETUP_DEVICES_MAX; i++)
 		allow_path(text, setup->devices[i]);
 	for (size_t i = 0; i < setup->options->allow.count; i++)
@@ -105,7 +150,7 @@ enum err setup_open_sandbox(struct setup *setup)
 	buf_init(&text, DROP_IN_SIZE_MAX);
 	err = file_read(file.text, &text);
 	size_t size = text.size;
-	allow_paths(setup, &text);
+	sandbox_allow_paths(setup, &text);
 	if ((err != ERR_OK && err != ERR_NOT_FOUND) || text.failed || (text.size != size && file_make_folder(folder.text, 0755) != ERR_OK))
 		err = complain(&setup->complaint, ERR_IO, "%s: cannot be written: %s", file.text, strerror(errno));
 	else

@@ -1,5 +1,6 @@
 /* Starts the node, as a service of systemd or else in the background, and waits until it serves. */
 #include "base/file.h"
+#include "base/terminal/progress.h"
 #include "node/config/service_user.h"
 #include "node/daemon/daemon.h"
 #include "node/setup/setup_private.h"
@@ -15,7 +16,6 @@
 
 #define START_MS 600000 /* the unit's TimeoutStartSec */
 #define POLL_MS 25
-#define SHOW_AFTER_MS 2000
 #define LOG_TAIL_SIZE 2048
 
 /* ---- systemd */
@@ -38,6 +38,11 @@ static bool await_success(pid_t pid)
 	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;
 	return status == 0;
+}
+
+bool setup_run_program(const char *const *arguments)
+{
+	return await_success(start_program(arguments));
 }
 
 static struct path name_unit(const struct setup *setup)
@@ -128,15 +133,15 @@ static enum err report_failure(struct setup *setup)
 		return complain(&setup->complaint, ERR_CONFIG, "%s did not start; see %s, and then run this command again", setup->name, locate_log(setup).text);
 	}
 	run_systemctl(setup, "stop");
-	await_success(start_program((const char *[]){ "journalctl", "--quiet", "--no-pager", "--output=cat", "--lines=8", "--unit", unit.text, NULL }));
+	setup_run_program((const char *[]){ "journalctl", "--quiet", "--no-pager", "--output=cat", "--lines=8", "--unit", unit.text, NULL });
 	return complain(&setup->complaint, ERR_CONFIG, "%s did not start; correct the cause, and run this command again. The service sees no devices and "
 	                "writes only to its own folders: if the token's module needs more, add --allow DEVICE or --allow FOLDER", unit.text);
 }
 
 struct start {
 	pid_t child;            /* systemctl, or the node itself; 0: none, or it has ended */
-	deadline_ms next_shown;
-	struct complaint reason, shown;
+	struct complaint reason;
+	struct progress_lines lines;
 };
 
 static bool has_failed(const struct setup *setup, struct start *start, enum node_progress progress)
@@ -151,27 +156,21 @@ static bool has_failed(const struct setup *setup, struct start *start, enum node
 	return !is_started;
 }
 
-static void show_reason(const struct setup *setup, struct start *start)
-{
-	if (!deadline_passed(start->next_shown) || strcmp(start->reason.text, start->shown.text) == 0)
-		return;
-	fprintf(stderr, "%s does not serve yet: %s\n", setup->name, start->reason.text);
-	start->shown = start->reason;
-	start->next_shown = deadline_in(SHOW_AFTER_MS);
-}
-
-/* While systemctl runs, the reply may still come from the process that the service replaces. */
+/* While systemctl runs, the reply may still come from the process that the service replaces. A survey may take any time, because the node limits
+ * each of its steps. */
 static enum err await_serving(struct setup *setup, pid_t child)
 {
-	struct start start = { .child = child, .next_shown = deadline_in(SHOW_AFTER_MS) };
+	struct start start = { .child = child };
 	for (deadline_ms deadline = deadline_in(START_MS); !deadline_passed(deadline); poll(NULL, 0, POLL_MS)) {
 		enum node_progress progress = setup_query_node(setup, &start.reason);
 		if (progress == NODE_IS_SERVING && !(setup->has_systemd && start.child))
 			return ERR_OK;
 		if (has_failed(setup, &start, progress))
 			return report_failure(setup);
-		if (progress == NODE_IS_STARTING)
-			show_reason(setup, &start);
+		if (progress == NODE_IS_SURVEYING)
+			deadline = deadline_in(START_MS);
+		if ((progress == NODE_IS_STARTING || progress == NODE_IS_SURVEYING) && *start.reason.text && progress_take_line(&start.lines, start.reason.text))
+			fprintf(stderr, "%s does not serve yet: %s\n", setup->name, start.reason.text);
 	}
 	return complain(&setup->complaint, ERR_TIMEOUT, "%s runs, but does not serve after %d minutes: %s. Run this command again to wait longer", setup->name,
 	                START_MS / 60000, start.reason.text);

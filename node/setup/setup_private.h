@@ -177,14 +177,18 @@ enum err setup_write_certificates(struct setup *setup);
 
 /* Refuses a module, its settings or an --allow path that the unit cannot show to the node. */
 enum err setup_check_sandbox(struct setup *setup);
+/* Adds the node's user to the group that a known maker's module needs, if the host has that group. */
+void setup_join_module_group(const struct setup *setup);
 /* Adds the module's devices and folders to a drop-in of the unit. */
 enum err setup_open_sandbox(struct setup *setup);
+/* Adds the lines for all that the module needs to the text of a drop-in. */
+void sandbox_allow_paths(const struct setup *setup, struct buf *text);
 /* Adds the lines for one path to the text of a drop-in, unless it has them. */
 void sandbox_add_path(struct buf *text, const char *path, bool is_device);
 
 /* ---- requests.c: to the node, over its socket */
 
-enum node_progress { NODE_IS_SILENT, NODE_IS_STARTING, NODE_IS_SERVING };
+enum node_progress { NODE_IS_SILENT, NODE_IS_STARTING, NODE_IS_SURVEYING, NODE_IS_SERVING };
 /* `reason`: why it does not serve. */
 enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason);
 /* Tells the new cluster of the node's and the administrator's certificate, for `craton certificate list`. */
@@ -193,6 +197,8 @@ enum err setup_set_cluster(struct setup *setup, const char *name, const char *va
 
 /* ---- service.c: the running node */
 
+/* Runs a program from $PATH, with its output on stderr. True if it succeeds. */
+bool setup_run_program(const char *const *arguments);
 bool setup_is_running(const struct setup *setup);
 void setup_stop_node(struct setup *setup);
 /* Starts the node, or restarts its service, and returns when it serves. */

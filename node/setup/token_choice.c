@@ -185,6 +185,8 @@ enum err setup_choose_token(struct setup *setup)
 		err = choose_module(setup);
 	if (err == ERR_OK)
 		err = setup_check_sandbox(setup);
+	if (err == ERR_OK)
+		setup_join_module_group(setup);
 	return err == ERR_OK ? choose_from_list(setup, token) : err;
 }
 

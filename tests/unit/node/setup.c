@@ -182,6 +182,23 @@ static void drop_in_quotes_each_path_once(void)
 	buf_finish(&text);
 }
 
+static void drop_in_opens_kmdata_only_for_nshield(void)
+{
+	struct buf text;
+	buf_init(&text, 1024);
+	begin_setup(NULL);
+	write_file("kmdata", "");
+	CHECK_EQUAL(setup_add_variable(&setup, "NFAST_HOME", 10, folder), ERR_OK);
+	setup.module = path_format("/opt/libother.so");
+	sandbox_allow_paths(&setup, &text);
+	CHECK_EQUAL(text.size, 0);
+	setup.module = path_format("/opt/nfast/toolkits/pkcs11/libcknfast.so");
+	sandbox_allow_paths(&setup, &text);
+	buf_add_u8(&text, 0);
+	CU_ASSERT_STRING_EQUAL((char *)text.data, path_format("[Service]\nReadWritePaths=\"-%s/kmdata\"\n", folder).text);
+	buf_finish(&text);
+}
+
 static void softhsm_conf_that_the_service_cannot_see_is_refused(void)
 {
 	begin_setup(NULL);
@@ -198,5 +215,5 @@ static void softhsm_conf_that_the_service_cannot_see_is_refused(void)
 TESTS_WITH("node/setup", set_up, tear_down, SAY(address_takes_each_form_of_host_and_port), SAY(address_that_no_host_can_reach_is_refused),
            SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri), SAY(settings_keep_each_value_or_are_refused),
            SAY(option_that_contradicts_the_settings_is_named), SAY(removing_the_founder_keeps_the_operators_edits),
-           SAY(modules_of_p11_kit_are_listed_once_without_cratons_own), SAY(drop_in_quotes_each_path_once),
+           SAY(modules_of_p11_kit_are_listed_once_without_cratons_own), SAY(drop_in_quotes_each_path_once), SAY(drop_in_opens_kmdata_only_for_nshield),
            SAY(softhsm_conf_that_the_service_cannot_see_is_refused))
