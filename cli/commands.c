@@ -2,6 +2,7 @@
 #include "cli/command.h"
 
 #define OPTION(field, name, value, summary) { name, value, offsetof(struct options, field), summary, false }
+#define LIST(field, name, value, summary) { name, value, offsetof(struct options, field), summary, true }
 
 const struct option command_options[] = {
 	OPTION(accept_level, "accept-level", "NAME", "admit a token with this lower protection level; user or adopted"),
@@ -20,6 +21,7 @@ const struct option command_options[] = {
 	OPTION(date, "date", "YYYY-MM-DD", "the day of the check; default: today"),
 	OPTION(days, "days", "N", "how long the certificate is valid; default: 825"),
 	OPTION(dir, "dir", "DIR", "the folder of the cluster; default: $XDG_DATA_HOME/craton-dev or ~/.local/share/craton-dev"),
+	LIST(environment, "environment", "NAME=VALUE", "a variable for the token's module; may be repeated"),
 	OPTION(escrow, "escrow", "FILE", "also save the key, wrapped for this RSA public key or certificate; none ends the escrow"),
 	OPTION(extractable, "extractable", NULL, "let applications wrap the imported key; it stays sensitive"),
 	OPTION(fingerprint, "fingerprint", "TEXT", "the fingerprint shown on the new token's host; at least 16 digits (spare: 32); default: ask"),
@@ -29,6 +31,7 @@ const struct option command_options[] = {
 	OPTION(format, "format", "json|csv", "JSON lines or CSV; default: csv for --output FILE.csv, else json"),
 	OPTION(from_module, "from-module", "FILE", "move a key from a token of this PKCS#11 module; the operand is then the key's label, id or URI"),
 	OPTION(from_pin_file, "from-pin-file", "FILE", "read that token's user PIN from this file; mode 0600, default: ask"),
+	OPTION(from_so_pin_file, "from-so-pin-file", "FILE", "read the SO PIN of the node's token from this file; default: $CRATON_TOKEN_SO_PIN, then ask"),
 	OPTION(from_token, "from-token", "LABEL", "the token that has the key; default: the module's only one"),
 	OPTION(head, "head", "FILE", "the head that was kept, from `craton audit head` or `craton audit export --head`"),
 	OPTION(help, "help", NULL, "show the help for this command"),
@@ -39,6 +42,7 @@ const struct option command_options[] = {
 	OPTION(key, "key", "FILE", "use this private key instead of a new one; mode 0600"),
 	OPTION(label, "label", "TEXT", "the token label; at most 32 bytes"),
 	OPTION(learner, "learner", NULL, "the member holds every key and serves, but does not vote"),
+	OPTION(level, "level", "trusted|user", "the token's protection level; user needs no SO PIN, but holders of the user PIN can read keys"),
 	OPTION(login, "login", NULL, "try the user PIN once; from --pin-file, $CRATON_PIN or the terminal"),
 	OPTION(max_bytes, "max-bytes", "SIZE", "the most bytes that the slot's objects may take; such as 50000, 64KiB, 10MiB, or none"),
 	OPTION(max_objects, "max-objects", "N", "the most objects that the slot may hold; a number or none"),
@@ -56,11 +60,13 @@ const struct option command_options[] = {
 	OPTION(reset, "reset", NULL, "set a new user PIN with the security officer's PIN"),
 	OPTION(rights, "rights", "all|use|sign", "the client's rights in the slots; use changes no stored object, sign only signs and verifies; default: as before, or all"),
 	OPTION(serial, "serial", "TEXT", "the serial number of the spare token"),
+	LIST(set, "set", "KEY=VALUE", "a setting of [token] in cratond.conf; may be repeated"),
 	OPTION(since, "since", "TIME", "only records from this time on; such as 7d, 12h, 2026-03-02 or 2026-03-02T09:14:07+01:00"),
 	OPTION(slot, "slot", "SLOT[,SLOT...]", "the slots that the client may use, by id or label; its craton.conf names the first"),
 	OPTION(so, "so", NULL, "change the security officer's PIN"),
 	OPTION(so_pin_file, "so-pin-file", "FILE", "read the security officer's PIN from this file; mode 0600"),
 	OPTION(socket, "socket", "FILE", "the Unix socket of a node on this host; default: that of --conf or the environment's settings, or /run/craton/NAME/socket"),
+	OPTION(softhsm, "softhsm", NULL, "create a SoftHSM token; it keeps its keys in files"),
 	OPTION(ssh, "ssh", NULL, "print only the public key, as a line for authorized_keys"),
 	OPTION(through, "through", "NODE", "the node whose token hands over the domain keys; default: the first that answers"),
 	OPTION(token, "token", "NAME[,NAME...]", "the nodes' token, or one for each node; softhsm (default), nss or nss-fips"),
@@ -87,6 +93,12 @@ const struct option_text command_option_texts[] = {
 	{ "key import", "label", "TEXT", "the label of the key and its certificate; default: its name in a PKCS#12 file or the other token, or the file's name" },
 	{ "approver", "certificate", "FILE", "an administrator's certificate, with any intermediate certificates" },
 	{ "approver", "key", "FILE", "the new certificate's private key, which is only compared with it; mode 0600" },
+	{ "spare create", "dir", "DIR", "keep the settings, and a SoftHSM token, in DIR/NAME; default: the current folder" },
+	{ "spare create", "module", "FILE", "the spare token's PKCS#11 module; default: choose from a list" },
+	{ "spare create", "token", "LABEL", "the spare token's label; or a pkcs11: URI; default: choose from a list" },
+	{ "spare create", "pin-file", "FILE", "read the spare token's user PIN from this file; mode 0600, default: ask" },
+	{ "spare create", "so-pin-file", "FILE", "read the spare token's SO PIN from this file; mode 0600, default: ask" },
+	{ "spare create", "from-pin-file", "FILE", "read the user PIN of the node's token from this file, if its level is not trusted; default: ask" },
 	{ "audit", "key", "KEY", "only records of this key; a label, an id in hex or a PKCS#11 URI, also of a key that is gone" },
 	{ "audit", "slot", "SLOT", "only records of this slot; an id or a label, also of a slot that is gone" },
 	{ "audit export", "head", "FILE", "continue after the head in this file, and save the new one there; created if it is missing" },
@@ -278,6 +290,11 @@ const struct option_text command_option_texts[] = {
 	ROW(backup_verify_run, PLAIN, "backup verify", "FILE", "json", "check a backup file and show what it contains", \
 	  "Needs no node, no token and no secret. Exits with 1 if the file is damaged or truncated.") \
 	ROW(spare_list_run, ANY_VIEW, "spare list", NULL, "conf json", "list the spare tokens; they hold the domain keys but belong to no node", NULL) \
+	ROW(spare_create_run, ANY_VIEW, "spare create", "NAME", \
+	  "accept-level conf dir environment from-pin-file from-so-pin-file level module pin-file set so-pin-file softhsm through token", \
+	  "give the domain keys to a token of this host, and register it as a spare", \
+	  "Writes its settings to DIR/NAME/cratond.conf, and stores no PIN. Needs the package cratond. With approvals on, it waits for them.\n" \
+	  "Asks on the terminal for what is missing. If the command is interrupted, run it again.") \
 	ROW(spare_admit_run, ANY_VIEW, "spare admit", NULL, "accept-level conf fingerprint pin-file so-pin-file through", "give the domain keys to a spare token", \
 	  "Reads the request of `cratond -c FILE domain enroll` from stdin and writes the answer to stdout.\n" \
 	  "Not needed if that command is run with --from and an administrator's craton.conf." TOKEN_PINS) \

@@ -45,6 +45,9 @@ enum err authority_create_after(const struct authority *present, const struct au
  * first. Close the authority after an error, too. */
 enum err authority_open_key(struct authority *authority, const char *path, const char *passphrase_file, const struct authority *other,
                             struct complaint *complaint);
+#define AUTHORITY_URI_SIZE 4097
+/* False unless the key file begins with a PKCS#11 URI. */
+bool authority_read_uri(const char *path, char uri[AUTHORITY_URI_SIZE]);
 /* Accepts one that is zeroed or has failed to open. */
 void authority_close(struct authority *authority);
 

@@ -10,13 +10,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define URI_SIZE_MAX 4096 /* bytes */
+#define URI_SIZE_MAX (AUTHORITY_URI_SIZE - 1)
 #define AROUND_URI " \t\"'"
 
 /* ---- opening */
 
-/* False unless the file begins with a URI. A pipe is left to the reader of keys, since it can be read only once. */
-static bool read_uri(const char *path, char uri[URI_SIZE_MAX + 1])
+/* A pipe is left to the reader of keys, since it can be read only once. */
+bool authority_read_uri(const char *path, char uri[AUTHORITY_URI_SIZE])
 {
 	struct stat status;
 	struct secret *text = NULL;
@@ -55,7 +55,7 @@ enum err authority_open_key(struct authority *authority, const char *path, const
                             struct complaint *complaint)
 {
 	char uri[URI_SIZE_MAX + 1];
-	if (read_uri(path, uri)) {
+	if (authority_read_uri(path, uri)) {
 		authority->is_protected = true;
 		if (!authority->trusted)
 			return complain(complaint, ERR_CONFIG, "%s: a key in a token needs its certificate beside it; docs/certificates.md shows how to make one", path);

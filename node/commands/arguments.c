@@ -5,6 +5,7 @@
 #include <string.h>
 
 #define OWNERS_SIZE 256
+#define FROM_OPTIONS "from-pin-file from-so-pin-file accept-level" /* of domain enroll --from */
 #define JOIN_WITH_SETTINGS "config so-pin-file so-pin-fd level" /* the options of join -c; its others write the settings */
 
 /* The options that a command ignores with a warning, although they are not its own. */
@@ -29,7 +30,7 @@ static bool is_taken(const struct options *options, const char *option)
 	if (is_command(options, "join") && options->config_file)
 		return command_lists(JOIN_WITH_SETTINGS, option);
 	if (is_command(options, "domain enroll"))
-		return !command_lists(options->domain.from ? "wait paired so-pin-fd pin-fd" : "from-so-pin-file accept-level", option);
+		return !command_lists(options->domain.from ? "wait paired so-pin-fd pin-fd" : FROM_OPTIONS, option);
 	return !options->is_check || strcmp(option, "background") != 0;
 }
 
@@ -47,7 +48,7 @@ static const char *describe_owner(const struct command *command, const char *opt
 {
 	if (strcmp(command->name, "join") == 0 && !command_lists(JOIN_WITH_SETTINGS, option))
 		return "join without -c";
-	if (strcmp(command->name, "domain enroll") == 0 && command_lists("from-so-pin-file accept-level", option))
+	if (strcmp(command->name, "domain enroll") == 0 && command_lists(FROM_OPTIONS, option))
 		return "domain enroll --from";
 	return *command->name ? command->name : "a node's start";
 }
@@ -59,7 +60,7 @@ static void list_owners(const char *option, char owners[OWNERS_SIZE])
 	*owners = '\0';
 	for (const struct command *command = cratond_program.commands;; command++) {
 		size_t size = strlen(owners);
-		if (command->name && !command_takes(command, option))
+		if (command->name && (command->hidden || !command_takes(command, option)))
 			continue;
 		if (last)
 			snprintf(owners + size, OWNERS_SIZE - size, "%s%s", !size ? "" : command->name ? ", " : " and ", last);
@@ -128,5 +129,7 @@ bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out)
 	out->domain.pin_fd = out->pin_fd ? (int)strtol(out->pin_fd, NULL, 10) : -1;
 	out->domain.backup = out->restore.backup = out->line.operands[0];
 	out->setup.address = out->restore.address;
+	out->setup.has_level = out->level != NULL;
+	out->domain.pin_file = out->setup.pin_file;
 	return is_valid;
 }

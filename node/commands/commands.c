@@ -1,5 +1,6 @@
 /* The commands of `cratond`. */
 #include "base/log/log.h"
+#include "base/path.h"
 #include "node/commands/command_audit.h"
 #include "node/commands/commands_private.h"
 #include "node/daemon/node_id.h"
@@ -61,6 +62,25 @@ static int run_join(const struct options *options)
 	return status;
 }
 
+static int enrol_spare(const struct options *options, struct node_config *config, enum domain_level level, const CK_TOKEN_INFO *enrolled)
+{
+	struct domain_options domain = options->domain;
+	domain.so_pin = options->so_pin;
+	domain.level = level;
+	return enrolled ? domain_pair_register(config->name, enrolled, &domain) : domain_pair_run(config, &domain);
+}
+
+/* It has taken the place of `craton spare create`, and so has that program's exit statuses. */
+static int run_create_spare(const struct options *options)
+{
+	struct setup_options setup = options->setup;
+	struct path folder = path_parent(options->domain.from);
+	setup.authority = folder.text;
+	if (!setup.name || !setup.dir || !setup.spare_domain || !options->domain.from)
+		return EX_USAGE;
+	return setup_run_spare(&setup, options->so_pin, options->domain.level, enrol_spare, options) == EX_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 static int run_domain(const struct options *options)
 {
 	struct domain_options domain = options->domain;
@@ -90,6 +110,7 @@ static const struct option option_rows[] = {
 	ROW(level, "level", "trusted|user", "the protection level of the domain keys; user needs no SO PIN, but holders of the user PIN can read keys"),
 	LIST(setup.environment, "environment", "NAME=VALUE", "a variable for the module; may be repeated"),
 	ROW(setup.init_arguments, "init-arguments", "TEXT", "a text for the module's C_Initialize; NSS needs one"),
+	LIST(setup.settings, "set", "KEY=VALUE", "a setting of [token] in cratond.conf; may be repeated; wrap_mechanism is found without it"),
 	LIST(setup.allow, "allow", "FILE", "let the service use this device, or write to this folder; may be repeated"),
 	ROW(setup.listen, "listen", "HOST", "the address to listen on; default: all"),
 	ROW(setup.port, "port", "PORT", "the port for other nodes; default: that of --address, or 7410"),
@@ -108,6 +129,7 @@ static const struct option option_rows[] = {
 	ROW(setup.is_settings_only, "settings-only", NULL, "write the node's files for a restore; create no domain and no cluster"),
 	ROW(setup.is_again, "again", NULL, "join as a new member; for a node that was stopped before it was removed"),
 	ROW(domain.from, "from", "FILE", "the settings of a token that this host reaches too, and that has the domain keys"),
+	ROW(domain.from_pin_file, "from-pin-file", "FILE", "with --from, read that token's user PIN from this file"),
 	ROW(domain.from_so_pin_file, "from-so-pin-file", "FILE", "with --from, read that token's SO PIN from this file"),
 	ROW(domain.fingerprint, "fingerprint", "TEXT", "the fingerprint of the other token's transport key"),
 	ROW(domain.accept_level, "accept-level", "user|adopted", "admit a token with this lower protection level"),
@@ -119,7 +141,9 @@ static const struct option option_rows[] = {
 	ROW(restore.is_yes, "yes", NULL, "do not ask for confirmation"),
 	ROW(line.wants_help, "help", NULL, "show the help for this command"),
 	ROW(new_pin_file, "new-pin-file", "FILE", "read the token's new user PIN from this file; mode 0600; default: ask twice"),
-	/* For processes that start this one: `domain enroll --from`, the node that admits a token, init and join. */
+	/* For processes that start this one: `domain enroll --from`, the node that admits a token, init, join and `craton spare create`. */
+	ROW(setup.spare_domain, "domain", "ID", NULL),
+	ROW(domain.through, "through", "NODE", NULL),
 	ROW(domain.is_paired, "paired", NULL, NULL),
 	ROW(so_pin_fd, "so-pin-fd", "N", NULL),
 	ROW(pin_fd, "pin-fd", "N", NULL),
@@ -127,7 +151,7 @@ static const struct option option_rows[] = {
 	{ NULL, NULL, 0, NULL, false },
 };
 
-#define SETUP "name address module token softhsm pin-file so-pin-file level environment init-arguments allow listen port client-port http-port dir " \
+#define SETUP "name address module token softhsm pin-file so-pin-file level environment init-arguments set allow listen port client-port http-port dir " \
 	"authority-file certificate key passphrase-file"
 #define REPEATABLE "Asks on the terminal for what is missing. If the command is interrupted, run it again to continue."
 #define SO_PIN "so-pin-file so-pin-fd"
@@ -149,9 +173,9 @@ static const struct command command_rows[] = {
 	{ "domain check", NULL, "config json report pin-fd " SO_PIN, "test whether the token meets the requirements of a member", NULL, false, run_domain },
 	{ "domain create", NULL, "config level pin-fd " SO_PIN, "create the domain keys in the token of the first node", NULL, false, run_domain },
 	{ "domain adopt", NULL, "config pin-fd", "check and use domain keys that were made with the vendor's tool", NULL, false, run_domain },
-	{ "domain enroll", NULL, "config level from from-so-pin-file accept-level wait paired pin-fd " SO_PIN,
+	{ "domain enroll", NULL, "config level from from-pin-file from-so-pin-file accept-level wait paired pin-fd " SO_PIN,
 	  "import the domain keys into this node's token, or into a spare one", NULL, false, run_domain },
-	{ "domain admit", NULL, "config fingerprint accept-level pin-fd " SO_PIN, "export the domain keys to a token that runs domain enroll", NULL, false,
+	{ "domain admit", NULL, "config fingerprint accept-level pin-file pin-fd " SO_PIN, "export the domain keys to a token that runs domain enroll", NULL, false,
 	  run_domain },
 	{ "domain renew", NULL, "config level pin-fd " SO_PIN, "update domain keys that an older version made", NULL, false, run_domain },
 	{ "domain show", "[BACKUP]", "config pin-fd", "show which domain the token is in, and whether it opens a backup", NULL, false, run_domain },
@@ -159,6 +183,8 @@ static const struct command command_rows[] = {
 	  "For a node whose certificate has expired or is revoked. Otherwise use `craton certificate renew`.", false, tls_request_run },
 	{ "certificate install", "FILE", "config passphrase-file", "adopt the certificate for that request", NULL, false, tls_install_run },
 	{ "reload", "PID", "config", "make the node with this process id load its TLS files, and report the result", NULL, false, tls_reload_run },
+	{ "create-spare", NULL, "name dir domain module token softhsm level pin-file so-pin-file environment set from from-pin-file from-so-pin-file "
+	  "accept-level through", "for `craton spare create`", NULL, true, run_create_spare },
 	{ "completion", "SHELL", NULL, "print the completion script for bash, zsh or fish", NULL, false, run_completion },
 	{ NULL, NULL, NULL, NULL, NULL, false, NULL },
 };

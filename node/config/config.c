@@ -177,17 +177,32 @@ enum err node_config_load(const char *path, struct node_config *out, struct comp
 	return load(path, node_config_keys, out, complaint);
 }
 
+static void begin_spare(struct config_key keys[COUNT(node_config_keys)], struct node_config *out)
+{
+	memcpy(keys, node_config_keys, sizeof node_config_keys);
+	for (struct config_key *key = keys; key->section; key++)
+		key->required = key->required && (strcmp(key->section, "token") == 0 || strcmp(key->key, "name") == 0 || strchr(key->section, '*'));
+	memset(out, 0, sizeof *out);
+	out->is_spare = true;
+}
+
 enum err node_config_load_token(const char *path, struct node_config *out, struct complaint *complaint)
 {
 	struct config_key keys[COUNT(node_config_keys)];
 	if (config_find(path, "node", "state", NULL, 0) || config_find(path, "raft", "listen", NULL, 0))
 		return node_config_load(path, out, complaint);
-	memcpy(keys, node_config_keys, sizeof keys);
-	for (struct config_key *key = keys; key->section; key++)
-		key->required = key->required && (strcmp(key->section, "token") == 0 || strcmp(key->key, "name") == 0 || strchr(key->section, '*'));
-	memset(out, 0, sizeof *out);
-	out->is_spare = true;
+	begin_spare(keys, out);
 	return load(path, keys, out, complaint);
+}
+
+enum err node_config_parse_token(const char *text, size_t size, struct node_config *out, struct complaint *complaint)
+{
+	struct config_key keys[COUNT(node_config_keys)];
+	struct config_warnings warnings = { .count = 0 };
+	begin_spare(keys, out);
+	enum err err = config_parse("", text, size, keys, groups, out, &warnings, complaint);
+	warnings.count = 0;
+	return finish_reading("", err, &warnings, out, complaint);
 }
 
 enum err node_config_parse(const char *name, const char *text, size_t size, struct node_config *out,

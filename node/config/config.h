@@ -103,6 +103,8 @@ enum err node_config_load_token(const char *path, struct node_config *out, struc
 /* The same from memory, for tests and the fuzzer. */
 enum err node_config_parse(const char *name, const char *text, size_t size, struct node_config *out,
                            struct complaint *complaint);
+/* As node_config_parse, for the settings of a spare token. It names no file, and logs no warning. */
+enum err node_config_parse_token(const char *text, size_t size, struct node_config *out, struct complaint *complaint);
 void node_config_release(struct node_config *config);
 /* How the token of these settings is opened, for as long as they and the PIN are there. */
 struct token_config node_config_token(const struct node_config *config, const struct secret *pin);

@@ -130,7 +130,7 @@ enum err setup_find_host(struct setup *setup)
 	setup->state = dir ? setup_file(setup, "state") : path_format("/var/lib/craton/%s", setup->name);
 	setup->socket = dir ? setup_file(setup, "socket") : path_format("/run/craton/%s/socket", setup->name);
 	setup->softhsm_tokens = dir ? setup_file(setup, "tokens") : path_format("/var/lib/craton-tokens/%s", setup->name);
-	if (strlen(setup->socket.text) < sizeof((struct sockaddr_un){ 0 }).sun_path)
+	if (setup->is_spare || strlen(setup->socket.text) < sizeof((struct sockaddr_un){ 0 }).sun_path)
 		return ERR_OK;
 	return complain(&setup->complaint, ERR_CONFIG, "%.200s: the path of a socket has at most 107 bytes; choose a shorter --dir", setup->socket.text);
 }

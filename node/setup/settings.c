@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define FIRST_LINE "# Written by cratond init or join. You may edit it; see cratond.conf(5).\n"
+#define SPARE_FIRST_LINE "# A spare token, written by craton spare create. This file has no secret; see cratond.conf(5).\n"
 #define SETTINGS_SIZE_MAX (1 << 20)
 
 /* ---- variables */
@@ -68,9 +69,8 @@ static void print_listeners(struct buf *out, const struct setup *setup)
 static void print_token(struct buf *out, const struct setup *setup)
 {
 	buf_add_format(out, "\n[token]\nmodule = %s\nuri = %s\n", setup_quote(setup->module.text).text, setup_quote(setup->uri).text);
-	if (setup->init_arguments)
-		buf_add_format(out, "init_arguments = %s\n", setup->init_arguments);
-	if (!setup->has_systemd)
+	setup_print_token_settings(out, setup);
+	if (!setup->has_systemd && !setup->is_spare)
 		buf_add_format(out, "pin_file = token.pin\n");
 	for (size_t i = 0; i < setup->variable_count; i++)
 		buf_add_format(out, "\n[environment %s]\nvalue = %s\n", setup->variables[i].name, setup->variables[i].value);
@@ -93,11 +93,17 @@ static void print_settings(struct buf *out, const struct setup *setup)
 	print_address(out, "address", setup->address, setup->address.port);
 }
 
+static void print_spare_settings(struct buf *out, const struct setup *setup)
+{
+	buf_add_format(out, SPARE_FIRST_LINE "[node]\nname = %s\n", setup->name);
+	print_token(out, setup);
+}
+
 /* The caller finishes `text`, also after an error. */
 static enum err format_settings(struct setup *setup, struct buf *text)
 {
 	buf_init(text, SETTINGS_SIZE_MAX);
-	print_settings(text, setup);
+	(setup->is_spare ? print_spare_settings : print_settings)(text, setup);
 	return text->failed ? complain(&setup->complaint, ERR_NO_MEMORY, "out of memory") : ERR_OK;
 }
 
@@ -109,7 +115,7 @@ static bool is_same_text(const char *a, const char *b)
 /* The first value that `parsed` does not have as it was meant, or NULL. Without `parsed`, the first that is not one line. */
 static const char *find_changed_value(const struct setup *setup, const struct node_config *parsed)
 {
-	const char *meant[3 + VARIABLES_MAX] = { setup->module.text, setup->uri, setup->init_arguments };
+	const char *meant[3 + VARIABLES_MAX] = { setup->module.text, setup->uri, setup->options->init_arguments };
 	const char *read[3 + VARIABLES_MAX] = { parsed ? parsed->module : NULL, parsed ? parsed->uri : NULL, parsed ? parsed->init_arguments : NULL };
 	for (size_t i = 0; i < setup->variable_count; i++) {
 		meant[3 + i] = setup->variables[i].value;
@@ -121,21 +127,32 @@ static const char *find_changed_value(const struct setup *setup, const struct no
 	return NULL;
 }
 
+enum err setup_refuse_value(struct setup *setup, const char *value)
+{
+	return complain(&setup->complaint, ERR_CONFIG, "\"%.300s\" cannot be written into cratond.conf; a value must be one line that is not empty, without "
+	                "blanks at its ends or before a semicolon", value);
+}
+
+/* The file does not exist yet, so no message names it. */
+static enum err parse_settings(struct setup *setup, const struct buf *text, struct node_config *out)
+{
+	if (setup->is_spare)
+		return node_config_parse_token((const char *)text->data, text->size, out, &setup->complaint);
+	return node_config_parse("the new settings", (const char *)text->data, text->size, out, &setup->complaint);
+}
+
 enum err setup_check_settings(struct setup *setup)
 {
 	struct node_config parsed;
 	struct buf text;
 	const char *changed = find_changed_value(setup, NULL);
 	enum err err = format_settings(setup, &text);
-	if (err == ERR_OK && !changed && (err = node_config_parse(setup->file.text, (char *)text.data, text.size, &parsed, &setup->complaint)) == ERR_OK) {
+	if (err == ERR_OK && !changed && (err = parse_settings(setup, &text, &parsed)) == ERR_OK) {
 		changed = find_changed_value(setup, &parsed);
 		node_config_release(&parsed);
 	}
 	buf_finish(&text);
-	if (!changed)
-		return err;
-	return complain(&setup->complaint, ERR_CONFIG, "\"%.300s\" cannot be written into cratond.conf; a value must be one line that is not empty, without "
-	                "blanks at its ends or before a semicolon", changed);
+	return changed ? setup_refuse_value(setup, changed) : err;
 }
 
 enum err setup_write_settings(struct setup *setup)
@@ -157,15 +174,14 @@ enum err setup_write_settings(struct setup *setup)
 enum err setup_read_settings(struct setup *setup)
 {
 	struct node_config config;
-	enum err err = node_config_load(setup->file.text, &config, &setup->complaint);
+	enum err err = (setup->is_spare ? node_config_load_token : node_config_load)(setup->file.text, &config, &setup->complaint);
 	if (err != ERR_OK)
 		return err;
-	setup->init_arguments = setup->entry_point = NULL;
 	if (setup->config.file)
 		node_config_release(&setup->config);
 	setup->config = config;
 	if (strcmp(config.name, setup->name) == 0)
-		return node_id_find(&setup->config, &setup->complaint);
+		return setup->is_spare ? ERR_OK : node_id_find(&setup->config, &setup->complaint);
 	return complain(&setup->complaint, ERR_CONFIG, "%s belongs to the node %s; nothing was changed. Choose another --name", setup->file.text, config.name);
 }
 
@@ -184,9 +200,7 @@ enum err setup_adopt_settings(struct setup *setup)
 	enum err err = ERR_OK;
 	setup->module = path_format("%s", config->module);
 	snprintf(setup->uri, sizeof setup->uri, "%s", config->uri);
-	setup->init_arguments = config->init_arguments;
-	setup->entry_point = config->entry_point;
-	setup->wrap_mechanism = config->wrap_mechanism;
+	setup->is_adopted = true;
 	setup->is_softhsm = has_own_softhsm(setup);
 	setup_clear_variables(setup);
 	for (size_t i = 0; err == ERR_OK && i < config->variable_count; i++)
@@ -224,6 +238,9 @@ const char *setup_compare_settings(const struct setup *setup)
 	for (size_t i = 0; i < options->environment.count; i++)
 		if (!has_variable(config, options->environment.values[i]))
 			return "--environment";
+	for (size_t i = 0; i < options->settings.count; i++)
+		if (!setup_has_token_setting(setup, options->settings.values[i]))
+			return "--set";
 	if (options->is_settings_only && config->founder_count)
 		return "--settings-only";
 	return setup_compare_addresses(setup);

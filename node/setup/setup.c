@@ -16,8 +16,6 @@
 
 #define SUGGESTED_PERIOD "7d"
 
-typedef enum err setup_step(struct setup *setup);
-
 static enum err run_steps(struct setup *setup, setup_step *const *steps)
 {
 	enum err err = ERR_OK;
@@ -270,7 +268,7 @@ static void print_result(const struct setup *setup)
 
 static int set_up_node(struct setup *setup, setup_enrol *enrol)
 {
-	static setup_step *const examine[] = { check_grace, setup_find_host, examine_host, NULL };
+	static setup_step *const examine[] = { check_grace, setup_take_token_settings, setup_find_host, examine_host, NULL };
 	static setup_step *const prepare[] = { stop_starting_node, prepare_node, NULL };
 	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_record_certificates, set_grace, setup_finish, NULL };
 	enum err err = run_steps(setup, examine);
@@ -288,10 +286,12 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 	return exit_report(err, &setup->complaint);
 }
 
-static void release_setup(struct setup *setup)
+void setup_release(struct setup *setup)
 {
 	if (setup->config.file)
 		node_config_release(&setup->config);
+	if (setup->given.file)
+		node_config_release(&setup->given);
 	if (setup->lock >= 0)
 		close(setup->lock);
 	setup_clear_variables(setup);
@@ -313,6 +313,6 @@ int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
 	umask(mask);
 	if (setup.config.file)
 		*settings_file = strdup(setup.config.file);
-	release_setup(&setup);
+	setup_release(&setup);
 	return status;
 }

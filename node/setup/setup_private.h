@@ -1,5 +1,6 @@
 /* The state and the steps of one set-up. A step that fails writes setup->complaint. */
 #pragma once
+#include "backend/survey/requirements.h"
 #include "backend/token/provision.h"
 #include "base/path.h"
 #include "base/text/shell_word.h"
@@ -24,7 +25,8 @@ struct setup {
 	enum domain_level level;
 	bool is_init;
 	bool is_founder;     /* is_init, without --settings-only */
-	const char *command; /* "init" or "join" */
+	bool is_spare;       /* for a spare token, which has no node */
+	const char *command; /* "init", "join" or "create-spare" */
 	char name[IDENTITY_NAME_MAX + 1];
 
 	bool is_system;   /* no --dir: the node has the system's folders and the user craton */
@@ -42,14 +44,15 @@ struct setup {
 	bool is_softhsm;
 	struct path module;
 	char uri[SETUP_URI_SIZE];
-	const char *init_arguments, *entry_point;
-	CK_MECHANISM_TYPE wrap_mechanism;
+	struct node_config given; /* the further settings of [token] that options give; given.file is NULL until they are parsed */
+	bool is_adopted;          /* `config` has replaced them */
 	struct node_variable variables[VARIABLES_MAX]; /* allocated */
 	size_t variable_count;
 	struct node_config config; /* config.file is NULL until cratond.conf has been read */
 
 	struct secret *pin;
 	bool has_domain;
+	struct requirements_report report; /* of the trials so far */
 	char devices[SETUP_DEVICES_MAX][128]; /* devices that the module opens; unused ones are empty */
 
 	struct authority_files authority_files; /* init only */
@@ -61,6 +64,9 @@ struct setup {
 
 	struct complaint complaint;
 };
+
+typedef enum err setup_step(struct setup *setup);
+void setup_release(struct setup *setup);
 
 /* ---- host.c: the node's name, user and folders */
 
@@ -93,6 +99,7 @@ const char *setup_find_variable(const struct setup *setup, const char *name);
 void setup_clear_variables(struct setup *setup);
 /* A path or word as the value of a setting. */
 struct path setup_quote(const char *value);
+enum err setup_refuse_value(struct setup *setup, const char *value);
 /* Checks that the chosen settings can be written, and read back unchanged. */
 enum err setup_check_settings(struct setup *setup);
 /* Writes and reads them. An earlier file is kept as cratond.conf.old. */
@@ -105,6 +112,15 @@ const char *setup_compare_settings(const struct setup *setup);
 /* Whether init or join has written the file. */
 bool setup_owns_settings(const struct setup *setup);
 enum err setup_remove_founder(struct setup *setup);
+
+/* ---- token_settings.c */
+
+/* Checks the options, and sets `given`. */
+enum err setup_take_token_settings(struct setup *setup);
+/* Adds their lines, and that of a wrap mechanism that was found. */
+void setup_print_token_settings(struct buf *out, const struct setup *setup);
+/* Whether cratond.conf has this KEY=VALUE. */
+bool setup_has_token_setting(const struct setup *setup, const char *pair);
 
 /* ---- modules.c: the PKCS#11 modules of this host. None is loaded. */
 
@@ -127,7 +143,11 @@ struct path module_list_resolve(const char *name);
 enum err setup_list_tokens(struct setup *setup, struct token_list *out);
 /* One login. *is_wrong: it failed, and another PIN may be tried. */
 enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin, bool *is_wrong);
-/* Sets has_domain, devices, and the level of a domain. ERR_REFUSED if a founder's token has served in a cluster. */
+/* Adds findings to setup->report. `trials` has a bit for each enum requirement_id. */
+enum err setup_try_requirements(struct setup *setup, unsigned trials);
+/* Checks that the token's domain keys are the cluster's, and sets report.token. */
+enum err setup_verify_spare(struct setup *setup);
+/* Sets has_domain, devices, and the level of a domain. ERR_REFUSED if a founder's token or a spare has served in a cluster. */
 enum err setup_inspect_token(struct setup *setup);
 /* Records that the token has no domain keys, if so. After a kill, setup_inspect_token may then remove incomplete ones. */
 enum err setup_note_empty_token(struct setup *setup);
@@ -147,8 +167,19 @@ bool setup_format_uri(const char *token, char uri[SETUP_URI_SIZE]);
 enum err setup_choose_token(struct setup *setup);
 /* Gets the PINs that are needed, and checks them and the token. */
 enum err setup_check_token(struct setup *setup);
+/* Gets and tries the SO PIN. ERR_REFUSED: the token has no SO, or the operator says so. */
+enum err setup_check_so_pin(struct setup *setup);
+/* The label in a URI that was made from one, else the URI. */
+struct path setup_describe_token(const struct setup *setup);
 /* Stores the user PIN for the node. */
 enum err setup_write_pin(struct setup *setup);
+
+/* ---- token_needs.c */
+
+/* Sets report.wrap_mechanism if the token needs one that its settings lack. */
+enum err setup_find_wrap_mechanism(struct setup *setup);
+/* Tests a token without domain keys. Lowers setup->level only if the operator agrees on the terminal. */
+enum err setup_choose_level(struct setup *setup);
 
 /* ---- softhsm.c */
 

@@ -2,6 +2,7 @@
 #include "base/file.h"
 #include "base/id.h"
 #include "base/secret_text.h"
+#include "base/terminal/prompt.h"
 #include "node/setup/setup_private.h"
 #include <ctype.h>
 #include <dirent.h>
@@ -20,7 +21,9 @@
 
 static struct path choose_label(const struct setup *setup)
 {
-	return setup->options->token ? path_format("%s", setup->options->token) : path_format("craton-%.25s", setup->name);
+	if (setup->options->token)
+		return path_format("%s", setup->options->token);
+	return setup->is_spare ? path_format("%.32s", setup->name) : path_format("craton-%.25s", setup->name);
 }
 
 enum err setup_choose_softhsm(struct setup *setup)
@@ -83,6 +86,28 @@ static enum err create_token(struct setup *setup, const char *label)
 	return err;
 }
 
+static enum err ask_spare_pin(struct setup *setup, const char *file, const char *title, const char *label, struct secret **out)
+{
+	if (file)
+		return secret_text_load(file, NULL, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, out, &setup->complaint);
+	if (!setup_has_terminal())
+		return complain(&setup->complaint, ERR_CONFIG, "the new token %s needs PINs; give --pin-file FILE and --so-pin-file FILE", label);
+	return prompt_new_secret(path_format("Choose the %s of token %s", title, label).text, PIN_SIZE_MIN, PIN_SIZE_MAX, out, &setup->complaint);
+}
+
+/* Its folder may lie beside the backups, so the operator chooses and keeps the PINs. */
+static enum err create_spare_token(struct setup *setup, const char *label)
+{
+	enum err err = ask_spare_pin(setup, setup->options->pin_file, "user PIN", label, &setup->pin);
+	if (err == ERR_OK)
+		err = ask_spare_pin(setup, setup->so_pin->file, "SO PIN", label, &setup->so_pin->held);
+	if (err == ERR_OK)
+		err = setup_create_token(setup, label, setup->so_pin->held);
+	if (err == ERR_OK)
+		fprintf(stderr, "Created the SoftHSM token %s in %s. Only its PINs protect the keys in these files.\n", label, setup->softhsm_tokens.text);
+	return err;
+}
+
 enum err setup_create_softhsm(struct setup *setup)
 {
 	struct path file = setup_file(setup, "softhsm2.conf"), label = choose_label(setup);
@@ -105,13 +130,13 @@ enum err setup_create_softhsm(struct setup *setup)
 		has_usable |= list.entries[i].has_pin;
 		if (!list.entries[i].has_pin || !setup_format_uri(list.entries[i].label, uri) || strcmp(uri, setup->uri) != 0)
 			continue;
-		if (!path_exists(setup_file(setup, "token.pin")))
+		if (!setup->is_spare && !path_exists(setup_file(setup, "token.pin")))
 			fprintf(stderr, "Using the token of an earlier node in %s. For a new token, move that folder away.\n", setup->softhsm_tokens.text);
 		return ERR_OK;
 	}
 	/* A kill inside SoftHSM can leave a token that has its label and no SO PIN, and cannot be initialised again. */
 	err = has_usable ? ERR_OK : setup_clear_token_folder(setup);
-	return err == ERR_OK ? create_token(setup, label.text) : err;
+	return err == ERR_OK ? (setup->is_spare ? create_spare_token : create_token)(setup, label.text) : err;
 }
 
 /* ---- any token of SoftHSM */

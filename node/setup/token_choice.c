@@ -174,7 +174,6 @@ static enum err choose_from_list(struct setup *setup, const char *token)
 enum err setup_choose_token(struct setup *setup)
 {
 	const char *token = setup->options->token;
-	setup->init_arguments = setup->options->init_arguments;
 	setup->is_softhsm = setup->options->is_softhsm;
 	if (token && (!*token || !setup_format_uri(token, setup->uri)))
 		return complain(&setup->complaint, ERR_CONFIG, "--token takes a label of 1 to %d bytes, or a pkcs11: URI", LABEL_SIZE_MAX);
@@ -197,6 +196,7 @@ struct pin_source {
 	const char *title, *option;
 	const char *file, *variable, *credential;
 	struct path stored; /* an earlier run's file for this token; empty: none */
+	bool is_optional;   /* an empty answer on the terminal means that the token has no such user */
 };
 
 /* The PIN of an earlier token would count as a wrong one against this token. */
@@ -215,28 +215,37 @@ static enum err load_pin(struct setup *setup, const struct pin_source *source, s
 	return secret_text_load(file, source->variable, source->credential, 1, SETUP_PIN_SIZE_MAX, out, &setup->complaint);
 }
 
-/* The label in a URI that was made from one, else the URI. */
-static struct path describe_token(const struct setup *setup)
+struct path setup_describe_token(const struct setup *setup)
 {
 	const char *token = setup->options->token;
 	bool is_plain = strncmp(setup->uri, "pkcs11:token=", 13) == 0 && !strpbrk(setup->uri, "%;");
 	return path_format("%s", is_plain ? setup->uri + 13 : token ? token : setup->uri);
 }
 
+static enum err ask_pin(struct setup *setup, const struct pin_source *source, const char *token, struct secret **pin)
+{
+	struct path question = path_format("%s of token %s%s", source->user == CKU_SO ? "SO PIN" : "User PIN", token, source->is_optional ? " (Enter if it has none)" : "");
+	enum err err = prompt_secret(question.text, source->is_optional ? 0 : 1, SETUP_PIN_SIZE_MAX, pin, &setup->complaint);
+	if (err != ERR_OK || (*pin)->size)
+		return err;
+	secret_destroy(*pin);
+	*pin = NULL;
+	return complain(&setup->complaint, ERR_REFUSED, "that needs its SO PIN");
+}
+
 /* No PIN is tried twice: a token locks after a few wrong ones. */
 static enum err verify_pin(struct setup *setup, const struct pin_source *source, struct secret **pin)
 {
-	struct path token = describe_token(setup);
+	struct path token = setup_describe_token(setup);
 	bool is_stored = !*pin && !source->file && *source->stored.text;
 	enum err err = *pin ? ERR_OK : load_pin(setup, source, pin);
 	bool is_typed = err == ERR_NOT_FOUND, is_wrong = false;
 	if (is_typed && !setup_has_terminal())
-		return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is needed; give %s FILE or $%s", source->title, token.text, source->option,
-		                source->variable);
+		return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is needed; give %s FILE%s%s", source->title, token.text, source->option,
+		                source->variable ? " or $" : "", source->variable ? source->variable : "");
 	for (int try = 1; is_typed || err == ERR_OK; try++) {
 		if (is_typed)
-			err = prompt_secret(path_format("%s of token %s", source->user == CKU_SO ? "SO PIN" : "User PIN", token.text).text, 1, SETUP_PIN_SIZE_MAX,
-			                    pin, &setup->complaint);
+			err = ask_pin(setup, source, token.text, pin);
 		if (err != ERR_OK || (err = setup_try_pin(setup, source->user, *pin, &is_wrong)) == ERR_OK || !is_wrong)
 			return err;
 		const char *addition = secret_text_find_addition(*pin);
@@ -258,18 +267,32 @@ static enum err verify_pin(struct setup *setup, const struct pin_source *source,
 	return err;
 }
 
+/* The variables and credentials of an administrator's shell are for a node's token, and a wrong PIN may lock the spare. */
+static enum err check_pin(struct setup *setup, struct pin_source source, struct secret **pin)
+{
+	if (setup->is_spare)
+		source.variable = source.credential = NULL;
+	source.stored = find_stored_pin(setup, source.user);
+	return verify_pin(setup, &source, pin);
+}
+
+enum err setup_check_so_pin(struct setup *setup)
+{
+	const struct pin_source so = {
+		CKU_SO, "SO PIN", "--so-pin-file", setup->so_pin->file, SO_PIN_VARIABLE, "so-pin", .is_optional = !setup->is_softhsm && !setup->options->has_level,
+	};
+	return check_pin(setup, so, &setup->so_pin->held);
+}
+
 enum err setup_check_token(struct setup *setup)
 {
-	const struct pin_source user = {
-		CKU_USER, "user PIN", "--pin-file", setup->options->pin_file, "CRATON_TOKEN_PIN", "token-pin", find_stored_pin(setup, CKU_USER),
-	};
-	const struct pin_source so = { CKU_SO, "SO PIN", "--so-pin-file", setup->so_pin->file, SO_PIN_VARIABLE, "so-pin", find_stored_pin(setup, CKU_SO) };
-	enum err err = verify_pin(setup, &user, &setup->pin);
+	const struct pin_source user = { CKU_USER, "user PIN", "--pin-file", setup->options->pin_file, "CRATON_TOKEN_PIN", "token-pin", .is_optional = false };
+	enum err err = check_pin(setup, user, &setup->pin);
+	if (err == ERR_OK)
+		err = setup_find_wrap_mechanism(setup);
 	if (err == ERR_OK)
 		err = setup_inspect_token(setup);
-	if (err != ERR_OK || setup->level != DOMAIN_TRUSTED || setup->options->is_settings_only || setup->has_domain)
-		return err;
-	return verify_pin(setup, &so, &setup->so_pin->held);
+	return err == ERR_OK ? setup_choose_level(setup) : err;
 }
 
 enum err setup_write_pin(struct setup *setup)

@@ -5,6 +5,7 @@
 #include "backend/worker/worker.h"
 #include "base/array.h"
 #include "base/file.h"
+#include "base/text/format.h"
 #include "node/setup/setup_private.h"
 #include <dirent.h>
 #include <errno.h>
@@ -28,6 +29,7 @@ struct job_result {
 	enum domain_level level;
 	char devices[SETUP_DEVICES_MAX][128];
 	struct token_list tokens;
+	struct requirements_report report; /* its pointers are to static texts */
 };
 
 struct job {
@@ -81,20 +83,30 @@ static void receive_result(void *context, struct cursor message)
 	job->has_result = true;
 }
 
-static enum err run_job(struct setup *setup, struct job *job, int64_t limit_ms)
+/* The backend's advice is for a settings file, which may not exist yet. */
+static enum err report_result(struct setup *setup, const struct job_result *result)
 {
+	bool needs_options = !setup->is_adopted && strstr(result->complaint.text, " in [token]");
+	return complain(&setup->complaint, result->err, "%s%s", result->complaint.text,
+	                needs_options ? ". This command takes the settings of [token] as --module, --token and --set KEY=VALUE" : "");
+}
+
+static enum err run_job(struct setup *setup, struct job *job, int64_t least_ms)
+{
+	const struct node_config *config = setup->is_adopted ? &setup->config : &setup->given;
+	int64_t limit_ms = config->generate_limit_ms > least_ms ? config->generate_limit_ms : least_ms;
 	const struct worker_job worker = { .run = work_on_job, .limits_ms = { limit_ms, limit_ms }, .receive = receive_result, .context = job };
 	struct worker_end end;
 	job->setup = setup;
 	job->token = (struct token_config){
-		.module = setup->module.text, .entry_point = setup->entry_point, .uri = setup->uri, .init_arguments = setup->init_arguments,
-		.wrap_mechanism = setup->wrap_mechanism, .pin = setup->pin, .sessions_max = 1,
+		.module = setup->module.text, .entry_point = config->entry_point, .uri = setup->uri, .init_arguments = config->init_arguments,
+		.wrap_mechanism = config->wrap_mechanism ? config->wrap_mechanism : setup->report.wrap_mechanism, .pin = setup->pin, .sessions_max = 1,
 	};
 	enum err err = worker_run(&worker, &end, &setup->complaint);
 	if (err != ERR_OK)
 		return err;
 	if (job->has_result)
-		return job->result.err == ERR_OK ? ERR_OK : complain(&setup->complaint, job->result.err, "%s", job->result.complaint.text);
+		return job->result.err == ERR_OK ? ERR_OK : report_result(setup, &job->result);
 	if (end.outcome == WORKER_HUNG)
 		return complain(&setup->complaint, ERR_TOKEN, "%s did not answer within %lld s; check the token with its maker's tool", setup->module.text,
 		                (long long)limit_ms / 1000);
@@ -144,6 +156,27 @@ enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secr
 	return err;
 }
 
+/* ---- what the token can do */
+
+static enum err try_requirements(struct job *job)
+{
+	const struct requirements_task task = { .token = &job->token, .so_pin = job->pin };
+	requirements_try(&task, &job->result.report);
+	return ERR_OK;
+}
+
+enum err setup_try_requirements(struct setup *setup, unsigned trials)
+{
+	struct job job = { .run = try_requirements, .pin = setup->so_pin->held, .result.report = setup->report };
+	for (unsigned id = 0; id < REQUIREMENT_COUNT; id++) {
+		enum finding_result *result = &job.result.report.findings[id].result;
+		*result = trials & (1u << id) ? FINDING_NONE : *result == FINDING_NONE ? FINDING_SKIPPED : *result;
+	}
+	enum err err = run_job(setup, &job, GENERATION_MS);
+	setup->report = job.result.report;
+	return err;
+}
+
 /* ---- what the token holds */
 
 /* systemd's private /dev has these. */
@@ -178,7 +211,7 @@ static enum err read_cluster_record(struct job *job, struct id *cluster)
 	enum err err = token_load(&job->token, &token, &job->result.complaint);
 	if (err == ERR_OK)
 		err = token_reopen(token, true, &job->result.complaint);
-	if (err == ERR_OK && job->setup->is_founder && job->result.has_domain)
+	if (err == ERR_OK && (job->setup->is_founder || job->setup->is_spare) && job->result.has_domain)
 		cluster_record_open(token, true, cluster, &(struct complaint){ "" }); /* as at a start, a token that keeps no record may found */
 	if (err == ERR_OK)
 		note_devices(&job->result);
@@ -202,6 +235,9 @@ static enum err inspect_token(struct job *job)
 	if (err != ERR_OK || id_is_zero(&cluster))
 		return err;
 	cluster_record_text(&cluster, text);
+	if (job->setup->is_spare)
+		return complain(&result->complaint, ERR_REFUSED, "the token %s has served a node (cluster id %s); take another token. If that node was removed, "
+		                "`craton spare add` registers its token as it is", job->token.uri, text);
 	return complain(&result->complaint, ERR_REFUSED, "the token %s has served in a cluster (id %s), and founds no second one. If that cluster runs, "
 	                "use `cratond join`. To restore it from a backup, add --settings-only and then run `cratond restore`. For a new cluster, take "
 	                "another token", job->token.uri, text);
@@ -239,6 +275,31 @@ enum err setup_inspect_token(struct setup *setup)
 	if (setup->has_domain)
 		setup->level = job.result.level;
 	memcpy(setup->devices, job.result.devices, sizeof setup->devices);
+	return err;
+}
+
+static enum err verify_spare(struct job *job)
+{
+	struct complaint *complaint = &job->result.complaint;
+	struct token *token = NULL;
+	struct domain *domain = NULL;
+	enum err err = token_open(&job->token, &token, complaint);
+	if (err != ERR_OK)
+		return err;
+	job->result.report.token = token_info(token);
+	err = domain_open(token, &domain, complaint);
+	if (err == ERR_OK && strcmp(hex_format(domain_id(domain), DOMAIN_ID_SIZE).text, job->setup->options->spare_domain) != 0)
+		err = complain(complaint, ERR_CONFIG, "the token %s holds the domain keys of another cluster, and keeps them; take another token", job->token.uri);
+	domain_close(domain);
+	token_close(token);
+	return err;
+}
+
+enum err setup_verify_spare(struct setup *setup)
+{
+	struct job job = { .run = verify_spare };
+	enum err err = run_job(setup, &job, CALLS_MS);
+	setup->report.token = job.result.report.token;
 	return err;
 }
 

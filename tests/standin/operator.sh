@@ -1,6 +1,6 @@
 # What the operator of a token like this one has to say to Craton; sourced. Each prints nothing where the preset will do.
 level_of() { # level_of PROFILE: the highest that the product reaches with it
-	case $1 in "" | exact-length*) echo trusted ;; *) echo user ;; esac
+	case $1 in "" | exact-length* | sessions=*) echo trusted ;; *) echo user ;; esac
 }
 wrap_mechanism_of() { # its own number for RFC 5649
 	case $1 in luna*) echo 0x80000171 ;; cloudhsm*) echo 0x8000216F ;; esac
@@ -28,4 +28,19 @@ give_token() {
 empty_token() { # empty_token NODE
 	rm -rf "${cluster:?}/$1/tokens"/*
 	init_token "$cluster/$1/softhsm2.conf" "craton-$1" "$1"
+}
+
+# make_hsm LABEL PROFILE: an initialised token like this one, with the PINs in $dir/pin and $dir/so-pin. Sets $hsm to the options that name it to
+# init, join or craton spare create, and $pins to those for its PINs.
+make_hsm() {
+	local conf=$dir/hsm-$1/softhsm2.conf arguments
+	mkdir -p "$dir/hsm-$1/tokens"
+	echo "directories.tokendir = $dir/hsm-$1/tokens" >"$conf"
+	printf user-pin >"$dir/pin"
+	printf so-pin >"$dir/so-pin"
+	SOFTHSM2_CONF=$conf must_run softhsm2-util --init-token --free --label "$1" --pin user-pin --so-pin so-pin
+	hsm=(--module "$CRATON_BUILD/tests/standin/standin-token.so" --token "$1" --environment "SOFTHSM2_CONF=$conf" --environment "CRATON_STANDIN=$2")
+	pins=(--pin-file "$dir/pin" --so-pin-file "$dir/so-pin")
+	arguments=$(init_arguments_of "$2")
+	[ -z "$arguments" ] || hsm+=(--set "init_arguments=$arguments")
 }

@@ -77,6 +77,7 @@ system_needs = {
   'setup-kills': kill_at_program,
   'revoked-node-replaced': keys_program,
   'slots': [keys_program, hostile_program],
+  'spare-create': [kill_at_program, standin_token],
   'status': fault_token,
   'undelete': teller_program,
   'vendor-interface': teller_program,
@@ -84,6 +85,8 @@ system_needs = {
   'upgrade': [keys_program, teller_program],
   '../standin/alone': [standin_token, standin_kinds],
   '../standin/cluster': [standin_token, standin_kinds],
+  '../standin/first-try': standin_token,
+  '../standin/seven-commands': [standin_token, standin_kinds],
   '../standin/life': [standin_token, standin_kinds, conformance_suite],
   '../standin/report': [standin_token, replay_token],
   '../standin/slow': standin_token,
@@ -168,7 +171,11 @@ system_tests = {
   'rights, beside 0.3.0': { 'run': ['rights', '0.3.0'], 'in': ['upgrade', 'integration'] },
   'service': { 'env': plain_env },
   'setup': {},
+  'seven commands on cloudhsm': { 'run': ['../standin/seven-commands', 'cloudhsm'] },
   'spare-check': { 'waits': 10 },
+  'spare-create': {},
+  'spare-create, in every way': { 'run': ['spare-create', '--all'], 'in': ['integration'], 'waits': 30 },
+  'first-try': { 'run': ['../standin/first-try'], 'in': ['integration'] },
   'state-volume': {},
   'status': { 'waits': 10 },
   'vendor-interface': {},
@@ -209,6 +216,9 @@ foreach pair : [['kryoptic', 'nss'], ['nshield', 'cloudhsm'], ['luna-export', 'o
 endforeach
 foreach profile : ['luna', 'luna-export', 'nshield', 'securosys', 'kryoptic', 'nss', 'opencryptoki', 'wolfpkcs11', 'strictest']
   system_soak_runs += { 'life on ' + profile: ['../standin/life', profile] }
+endforeach
+foreach profile : ['exact-length', 'sessions=4', 'lacks=0x210A', 'luna', 'luna-export', 'nshield', 'kryoptic', 'nss', 'opencryptoki', 'wolfpkcs11', 'strictest']
+  system_soak_runs += { 'seven commands on ' + profile: ['../standin/seven-commands', profile] }
 endforeach
 system_soak_runs += { 'makers, all replayed': ['../standin/report', 'real-nss-fips', 'luna', 'luna-export', 'nshield', 'opencryptoki', 'wolfpkcs11', 'strictest'] }
 

@@ -22,6 +22,8 @@ static enum err take_pin(struct domain_task *task)
 	char question[256];
 	if (task->options->pin_fd >= 0)
 		return pin_read(task->options->pin_fd, &task->pin, &task->complaint);
+	if (task->options->pin_file)
+		return node_read_token_pin(task->options->pin_file, &task->pin, &task->complaint);
 	enum err err = node_load_token_pin(config, &task->pin, &why);
 	snprintf(question, sizeof question, "PIN of token %s (%.180s)", config->name, config->uri);
 	if (err != ERR_OK && config->is_spare && !config->pin_file && prompt_secret(question, 1, 256, &task->pin, &unheeded) == ERR_OK)
@@ -143,7 +145,7 @@ int domain_command(struct node_config *config, const char *verb, const struct do
 {
 	struct domain_task task = { .config = config, .options = options, .caller = getuid(), .backup = -1 };
 	if (options->from && strcmp(verb, "enroll") == 0)
-		return domain_pair_run(config->file, options);
+		return domain_pair_run(config, options);
 	for (size_t i = 0; i < COUNT(verbs); i++) {
 		if (strcmp(verbs[i].verb, verb) != 0)
 			continue;

@@ -1,13 +1,14 @@
 /* cratond -c FILE domain enroll --from OTHER: nothing has to be carried or compared. Modules, their environments and the users of services differ, so each side is
  * a process: `domain enroll` on FILE and, with a socket in between, `domain admit` on OTHER, or `craton spare admit` if OTHER names the nodes of a cluster. */
-#include "base/crypto/digest.h"
 #include "base/path.h"
 #include "node/commands/domain/domain_private.h"
 #include "node/enrol/message.h"
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <sysexits.h>
@@ -34,6 +35,7 @@ __attribute__((noreturn)) static void become_program(const char *const arguments
 	char self[PATH_MAX] = "";
 	if (strcmp(argv[0], "cratond") == 0)
 		execv("/proc/self/exe", argv);
+	prctl(PR_SET_PDEATHSIG, SIGTERM); /* craton might wait for approvals for ever */
 	bool is_found = readlink("/proc/self/exe", self, sizeof self - 1) > 0;
 	execv(is_found ? path_format("%s/%s", path_parent(self).text, argv[0]).text : argv[0], argv);
 	execvp(argv[0], argv);
@@ -41,15 +43,16 @@ __attribute__((noreturn)) static void become_program(const char *const arguments
 	_exit(EX_OSERR);
 }
 
-static pid_t start_side(const struct domain_options *options, const char *const arguments[], int socket, bool is_other)
+/* As fork. */
+static pid_t start_side(const struct domain_options *options, int socket, bool is_other)
 {
 	pid_t pid = fork();
 	if (pid != 0)
 		return pid;
 	forget_pins(options, is_other);
-	if (dup2(socket, STDIN_FILENO) >= 0 && dup2(socket, STDOUT_FILENO) >= 0)
-		become_program(arguments);
-	_exit(EX_OSERR);
+	if (dup2(socket, STDIN_FILENO) < 0 || dup2(socket, STDOUT_FILENO) < 0)
+		_exit(EX_OSERR);
+	return 0;
 }
 
 static int await_end(pid_t pid)
@@ -80,28 +83,54 @@ static int run_other(const struct domain_options *options, int socket)
 	if (!peek_fingerprint(socket, text))
 		return EX_OK;
 	bool is_token = config_find(options->from, "token", "module", NULL, 0);
-	const char *arguments[12] = { is_token ? "cratond" : "craton", "-c", options->from, is_token ? "domain" : "spare", "admit", "--fingerprint", text };
+	const char *arguments[16] = { is_token ? "cratond" : "craton", "-c", options->from, is_token ? "domain" : "spare", "admit", "--fingerprint", text };
 	size_t count = 7;
-	if (options->from_so_pin_file) {
-		arguments[count++] = "--so-pin-file";
-		arguments[count++] = options->from_so_pin_file;
-	}
-	if (options->accept_level) {
-		arguments[count++] = "--accept-level";
-		arguments[count++] = options->accept_level;
-	}
-	pid_t pid = start_side(options, arguments, socket, true);
+	const char *const forwarded[][2] = {
+		{ "--pin-file", options->from_pin_file }, { "--so-pin-file", options->from_so_pin_file }, { "--accept-level", options->accept_level },
+		{ "--through", options->through },
+	};
+	for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++)
+		if (forwarded[i][1]) {
+			arguments[count++] = forwarded[i][0];
+			arguments[count++] = forwarded[i][1];
+		}
+	pid_t pid = start_side(options, socket, true);
+	if (pid == 0)
+		become_program(arguments);
 	return pid < 0 ? EX_OSERR : await_end(pid);
 }
 
-int domain_pair_run(const char *file, const struct domain_options *options)
+/* PINs that this process holds reach the child in its memory. */
+__attribute__((noreturn)) static void run_first(struct node_config *config, const struct domain_options *options)
 {
 	const char *so_pin_file = options->so_pin->file;
-	const char *const arguments[] = { "cratond", "-c", file, "domain", "enroll", "--paired", "--level", domain_level_name(options->level), so_pin_file ? "--so-pin-file" : NULL, so_pin_file, NULL };
+	const char *const arguments[] = { "cratond", "-c", config->file, "domain", "enroll", "--paired", "--level", domain_level_name(options->level), so_pin_file ? "--so-pin-file" : NULL, so_pin_file, NULL };
+	if (!config->token_pin)
+		become_program(arguments);
+	prctl(PR_SET_PDEATHSIG, SIGTERM); /* or a repeated command could enrol the token beside it */
+	_exit(domain_command(config, "enroll", &(struct domain_options){ .so_pin = options->so_pin, .pin_fd = -1, .level = options->level, .is_paired = true }));
+}
+
+int domain_pair_register(const char *name, const CK_TOKEN_INFO *token, const struct domain_options *options)
+{
+	struct path label = path_format("%.*s", (int)token_text_size(token->label, sizeof token->label), token->label);
+	struct path serial = path_format("%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber), token->serialNumber);
+	pid_t pid = fork();
+	if (pid == 0)
+		become_program((const char *[]){ "craton", "-c", options->from, "spare", "add", name, "--label", label.text, "--serial", serial.text, NULL });
+	return pid < 0 ? EX_OSERR : await_end(pid);
+}
+
+int domain_pair_run(struct node_config *config, const struct domain_options *options)
+{
 	int ends[2];
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
 		return fprintf(stderr, "cratond: no socket can be made: %s\n", strerror(errno)), EX_OSERR;
-	pid_t pid = start_side(options, arguments, ends[0], false);
+	pid_t pid = start_side(options, ends[0], false);
+	if (pid == 0) {
+		close(ends[1]);
+		run_first(config, options);
+	}
 	close(ends[0]);
 	int other = pid < 0 ? EX_OSERR : run_other(options, ends[1]);
 	close(ends[1]);

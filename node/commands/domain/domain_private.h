@@ -34,9 +34,6 @@ enum err domain_try_backup(struct domain_task *task, const CK_TOKEN_INFO *token)
 /* None where `level` needs none. */
 enum err domain_take_so_pin(struct domain_task *task);
 
-/* cratond -c FILE domain enroll --from FILE: connects a process that enrolls with one that admits. The exit status. */
-int domain_pair_run(const char *file, const struct domain_options *options);
-
 /* The calls that `cratond domain check` reports: those that the token refuses or answers otherwise than the standard, and, if its node runs, those that
  * the node leaves to other members. */
 

@@ -22,6 +22,8 @@ static void release_setup(void)
 {
 	if (setup.config.file)
 		node_config_release(&setup.config);
+	if (setup.given.file)
+		node_config_release(&setup.given);
 	setup_clear_variables(&setup);
 }
 
@@ -115,6 +117,40 @@ static void settings_keep_each_value_or_are_refused(void)
 	CHECK_EQUAL(check_values("/a.so", "a ;b"), ERR_CONFIG);
 	CHECK_EQUAL(check_values("/a.so", "a\n[log]\nlevel = debug"), ERR_CONFIG);
 	CHECK_EQUAL(check_values("/a.so", ""), ERR_CONFIG);
+}
+
+/* The complaint, or "taken". */
+static const char *take_setting(const char *pair)
+{
+	begin_setup(NULL);
+	options.settings = (struct option_list){ { pair }, 1 };
+	return setup_take_token_settings(&setup) == ERR_OK ? "taken" : setup.complaint.text;
+}
+
+#define CHECK_SETTING(pair, words) CU_ASSERT_STRING_EQUAL(strstr(take_setting(pair), words) ? (words) : setup.complaint.text, words)
+
+static void each_key_of_the_token_is_an_option(void)
+{
+	for (const struct config_key *key = node_config_keys; key->section; key++) {
+		const char *example = strstr(key->hint, "for example ");
+		if (strcmp(key->section, "token") == 0 && !command_lists("module uri pin_file", key->key))
+			CHECK_SETTING(path_format("%s=%.*s", key->key, (int)strcspn(example + 12, ";"), example + 12).text, "taken");
+	}
+	CHECK_SETTING("wrap_mechanism=0x80000171", "taken");
+	CHECK_EQUAL(setup.given.wrap_mechanism, 0x80000171);
+}
+
+static void option_for_the_token_is_checked_like_the_file(void)
+{
+	CHECK_SETTING("sessions=0", "--set sessions = \"0\": too small");
+	CHECK_SETTING("wrap_mechanism=x", "--set wrap_mechanism: \"x\" is not a mechanism number");
+	CHECK_SETTING("wrap-mechanism=1", "did you mean wrap_mechanism?");
+	CHECK_SETTING("keys=", "empty");
+	CHECK_SETTING("uri=pkcs11:", "--token");
+	CHECK_SETTING("sessions", "write KEY=VALUE");
+	CHECK_SETTING("sessions=4\n[log]\nlevel = debug", "on one line");
+	CHECK_SETTING("init_arguments=a ;b", "without a comment");
+	CU_ASSERT_PTR_NULL(strstr(take_setting("pin=123456"), "123456"));
 }
 
 static void write_settings(void)
@@ -213,6 +249,7 @@ static void softhsm_conf_that_the_service_cannot_see_is_refused(void)
 }
 
 TESTS_WITH("node/setup", set_up, tear_down, SAY(address_takes_each_form_of_host_and_port), SAY(address_that_no_host_can_reach_is_refused),
+           SAY(each_key_of_the_token_is_an_option), SAY(option_for_the_token_is_checked_like_the_file),
            SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri), SAY(settings_keep_each_value_or_are_refused),
            SAY(option_that_contradicts_the_settings_is_named), SAY(removing_the_founder_keeps_the_operators_edits),
            SAY(modules_of_p11_kit_are_listed_once_without_cratons_own), SAY(drop_in_quotes_each_path_once), SAY(drop_in_opens_kmdata_only_for_nshield),
