@@ -39,7 +39,7 @@ static bool needs_list(const struct cluster_view *view)
 static void fetch_list(struct admin *admin, struct cluster_status *status)
 {
 	const struct client_member *informed = &admin->config.members[status->view.informed - status->view.members];
-	admin_call_member(admin, informed, REQUEST_FOR(member_list, NULL), STATUS_PATIENCE_MS, &status->list, NULL);
+	admin_call_member(admin, informed, REQUEST_FOR_MEMBERS, STATUS_PATIENCE_MS, &status->list, NULL);
 }
 
 enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out, struct complaint *complaint)

@@ -57,7 +57,7 @@ bool admin_is_learned(const struct admin *admin, const struct client_member *mem
 
 enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
-	Craton__Request *request = REQUEST_FOR(member_list, NULL);
+	Craton__Request *request = REQUEST_FOR_MEMBERS;
 	Craton__Reply *reply = NULL;
 	request->timeout_ms = QUICK_PATIENCE_MS;
 	enum err err = admin_read(admin, request, &reply, complaint);

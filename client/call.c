@@ -119,7 +119,7 @@ static void save_members_if_changed(struct admin *admin, struct admin_connection
 {
 	Craton__Reply *list = NULL;
 	if (learned_members_are_stale(admin, &connection->cluster, version) &&
-	    admin_exchange(connection, REQUEST_FOR(member_list, NULL), QUICK_PATIENCE_MS, &list, NULL) == ERR_OK)
+	    admin_exchange(connection, REQUEST_FOR_MEMBERS, QUICK_PATIENCE_MS, &list, NULL) == ERR_OK)
 		learned_members_save(admin, &connection->cluster, list->member_list);
 	reply_free(list);
 }

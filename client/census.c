@@ -188,7 +188,7 @@ static void learn_unless_majority(struct census_run *run)
 	}
 	if (!best || in_contact > best->hello->hello->health->voters / 2)
 		return;
-	if (admin_exchange(best, REQUEST_FOR(member_list, NULL), QUICK_PATIENCE_MS, &reply, NULL) == ERR_OK)
+	if (admin_exchange(best, REQUEST_FOR_MEMBERS, QUICK_PATIENCE_MS, &reply, NULL) == ERR_OK)
 		learned_members_append(admin, reply->member_list);
 	reply_free(reply);
 }

@@ -7,6 +7,9 @@
  * A `body` of NULL has only default values. */
 #define REQUEST_FOR(field, body) \
 	request_complete(&(Craton__Request){ .base = PROTOBUF_C_MESSAGE_INIT(&craton__request__descriptor), .field = (body) }, #field)
+/* The list of members, with the addresses of witnesses. */
+#define REQUEST_FOR_MEMBERS \
+	REQUEST_FOR(member_list, (&(Craton__MemberListRequest){ PROTOBUF_C_MESSAGE_INIT(&craton__member_list_request__descriptor), .with_witnesses = true }))
 Craton__Request *request_complete(Craton__Request *request, const char *field);
 /* Whether the reply has the body that the request calls for: the field of the same name, if Reply has one. request.c lists the exceptions. */
 bool request_matches_reply(const Craton__Request *request, const Craton__Reply *reply);

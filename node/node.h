@@ -39,7 +39,7 @@ struct routine;
 struct tls_watch;
 struct usage;
 
-/* What a call may touch. All of it outlives every connection. */
+/* What a call may touch. All of it outlives every connection. On a witness, the token and all parts that use it are NULL. */
 struct node {
 	const struct node_config *config;
 	struct state_folder *folder;
@@ -60,6 +60,7 @@ struct node {
 	struct consensus *consensus;
 	struct attempts *attempts;
 	struct routine *reconciler; /* node/reconcile/reconciler.h */
+	struct routine *witness;    /* node/witness.h; NULL on a node with a token */
 	bool is_founded;            /* the reconciler's: founding needs no further turn */
 	struct membership *membership;
 	struct proofs *proofs;   /* node/proof/proof.h */

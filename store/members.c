@@ -10,6 +10,11 @@ bool member_is_removed(const Craton__Member *member)
 	return member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 }
 
+bool member_has_token(const Craton__Member *member)
+{
+	return member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !member->is_witness;
+}
+
 const Craton__MemberRecord *members_find_id(const struct members *members, uint64_t id)
 {
 	for (size_t i = 0; i < members->count; i++)
@@ -115,6 +120,7 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	kept.stage = member->stage;
 	kept.learner = member->learner;
 	kept.is_revoked = member->is_revoked;
+	kept.is_witness = member->is_witness;
 	record.member = &kept;
 	record.version = index;
 	enum err err = table_setting_write_message(directory, setting_name_member(SETTING_MEMBER, kept.id).text, &record.base);
@@ -181,6 +187,22 @@ static bool costs_too_many_voters(const struct members *members, const Craton__M
 	return is_to_vote(before) && !is_to_vote(after) && left < MEMBER_VOTERS_MIN;
 }
 
+bool members_is_last_token(const struct members *members, const Craton__Member *member)
+{
+	for (size_t i = 0; i < members->count; i++)
+		if (members->list[i]->member->id != member->id && member_has_token(members->list[i]->member))
+			return false;
+	return member_has_token(member);
+}
+
+/* The admission decides it. Below the gate, older nodes drop the field. */
+static bool is_witness_after(const struct directory *directory, const Craton__Member *before, const Craton__Member *after)
+{
+	if (before->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED || after->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+		return before->is_witness;
+	return after->is_witness && directory->level >= WITNESS_LEVEL;
+}
+
 static enum err add_member(struct directory *directory, uint64_t index, const Craton__MemberChanged *event, const struct members *members,
                            struct request_record *record)
 {
@@ -190,6 +212,7 @@ static enum err add_member(struct directory *directory, uint64_t index, const Cr
 	bool is_invited = is_same && present->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
 	if (event->above >= INT64_MAX || member.stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
 		return ERR_OK;
+	member.is_witness = false;
 	member.is_revoked = is_same && present->member->is_revoked;
 	member.id = is_same ? present->member->id : next_id(members, event->above);
 	record->outcome = is_taken(members, &member) ? OUTCOME_CONFLICT : OUTCOME_DONE;
@@ -207,10 +230,12 @@ static enum err change_member(struct directory *directory, uint64_t index, const
 		return ERR_OK;
 	bool is_current = event->version == (present ? present->version : 0) && !(present && member_is_removed(present->member));
 	bool is_conflict = !is_current || (!member_is_removed(member) && is_taken(members, member)) ||
-	                   (present && costs_too_many_voters(members, present->member, member));
+	                   (present && costs_too_many_voters(members, present->member, member)) ||
+	                   (present && member_is_removed(member) && directory->level >= WITNESS_LEVEL && members_is_last_token(members, present->member));
 	record->outcome = is_conflict ? OUTCOME_CONFLICT : OUTCOME_DONE;
 	Craton__Member changed = *member;
 	changed.is_revoked = present && present->member->is_revoked;
+	changed.is_witness = present && is_witness_after(directory, present->member, member);
 	return is_conflict ? ERR_OK : table_member_write(directory, &changed, index);
 }
 
@@ -257,6 +282,8 @@ static enum err record_change(struct event_record *record, const Craton__Event *
 	if (!action && !record->directory->source)
 		return ERR_OK;
 	audit_detail_add(&record->detail, "address=%s learner=%s", member->address, member->learner ? "yes" : "no");
+	if (record->before.member && is_witness_after(record->directory, record->before.member, member))
+		audit_detail_add(&record->detail, " witness=yes");
 	return audit_record_named(record, action ? action : "member.set", member->name);
 }
 
@@ -269,7 +296,7 @@ void member_event_init(struct member_event *out, const Craton__Member *member, u
 	out->change.member = (Craton__Member *)(uintptr_t)member; /* packing only reads it */
 	out->change.version = version;
 	out->change.above = above;
-	out->event.level = MEMBERS_LEVEL;
+	out->event.level = member->is_witness ? WITNESS_LEVEL : MEMBERS_LEVEL;
 	out->event.change_case = CRATON__EVENT__CHANGE_MEMBER_CHANGED;
 	out->event.member_changed = &out->change;
 }

@@ -24,6 +24,10 @@ void members_release(struct members *members);
 const Craton__MemberRecord *members_find_id(const struct members *members, uint64_t id);
 const Craton__MemberRecord *members_find_name(const struct members *members, const char *name);
 bool member_is_removed(const Craton__Member *member);
+/* It is admitted and no witness, so its token was given the domain keys. */
+bool member_has_token(const Craton__Member *member);
+/* Its removal is refused: the members' last copy of the domain keys would go with it. */
+bool members_is_last_token(const struct members *members, const Craton__Member *member);
 /* Has the cluster removed the node of this id, as far as is applied here? */
 bool directory_has_removed(struct directory *directory, uint64_t id);
 /* members.version, cheap: an atomic. */

@@ -43,3 +43,4 @@
 #define KEY_FORMS_LEVEL              4 /* events and entries of certificates know the other forms of a key (wire/encoding/key_forms.h) */
 #define COPY_SOURCE_LEVEL            4 /* a session copy names its source (wire/encoding/key_state.h) */
 #define RIGHTS_LEVEL                 4 /* entries of access lists can name rights (wire/access_list.h) */
+#define WITNESS_LEVEL                4 /* a member can be a witness (node/witness.h) */

@@ -11,7 +11,7 @@
 /* clang-format off */
 #define REQUEST_TABLE(X) \
 	/* An application: slots, logins and PINs */ \
-	X(MEMBER_LIST, answer_member_list, SERVES_BACKUP | SERVES_AUDITOR, NOT_AUDITED, LIBRARY(REQUEST_READ, STATS_INFO)) \
+	X(MEMBER_LIST, answer_member_list, SERVES_BACKUP | SERVES_AUDITOR | SERVES_WITNESS, NOT_AUDITED, LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(SLOT_LIST, answer_slot_list, CATCHES_UP | SERVES_AUDITOR, NOT_AUDITED, LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(SLOT_INFO, answer_slot_info, TOUCHES_SLOT, NOT_AUDITED, LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(MECHANISM_LIST, answer_mechanism_list, TOUCHES_SLOT | NEEDS_SERVING, NOT_AUDITED, \
@@ -72,17 +72,17 @@
 	X(PURGE, answer_purge, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_purge, SLOT_IN(purge)) \
 	X(INVENTORY, answer_inventory, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED) \
 	/* An administrator: the cluster, its members and its spare tokens */ \
-	X(STATUS, answer_status, NEEDS_ADMIN | SERVES_BACKUP, NOT_AUDITED) \
-	X(CLIENT_LIST, answer_client_list, NEEDS_ADMIN, NOT_AUDITED) \
-	X(SNAPSHOT, answer_snapshot, NEEDS_ADMIN, audit_snapshot, .action = "node.snapshot") \
-	X(TRANSFER, answer_transfer, NEEDS_ADMIN, audit_transfer, .action = "leader.transfer") \
+	X(STATUS, answer_status, NEEDS_ADMIN | SERVES_BACKUP | SERVES_WITNESS, NOT_AUDITED) \
+	X(CLIENT_LIST, answer_client_list, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
+	X(SNAPSHOT, answer_snapshot, NEEDS_ADMIN | SERVES_WITNESS, audit_snapshot, .action = "node.snapshot") \
+	X(TRANSFER, answer_transfer, NEEDS_ADMIN | SERVES_WITNESS, audit_transfer, .action = "leader.transfer") \
 	X(CLUSTER_SET, answer_cluster_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_cluster_set) \
 	X(CLUSTER_UPGRADE, answer_cluster_upgrade, NEEDS_ADMIN | NEEDS_REQUEST, audit_cluster_upgrade) \
-	X(ADDRESS_PROBE, answer_address_probe, NEEDS_ADMIN, NOT_AUDITED) \
+	X(ADDRESS_PROBE, answer_address_probe, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
 	X(MEMBER_SET, answer_member_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_set) \
 	X(MEMBER_ADD, answer_member_add, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_add) \
 	X(MEMBER_PROMOTE, answer_member_promote, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_promote) \
-	X(MEMBER_MOVE, answer_member_move, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_move) \
+	X(MEMBER_MOVE, answer_member_move, NEEDS_ADMIN | NEEDS_REQUEST | SERVES_WITNESS, audit_member_move) \
 	X(MEMBER_REMOVE, answer_member_remove, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_remove) \
 	X(MEMBER_PROBE, answer_member_probe, NEEDS_ADMIN | NEEDS_SERVING, NOT_AUDITED) \
 	X(MEMBER_MEET, answer_member_meet, NEEDS_ADMIN | NEEDS_SERVING, audit_member_meet) \
@@ -94,17 +94,17 @@
 	X(APPROVAL_VOTE, answer_approval_vote, NEEDS_ADMIN | NEEDS_REQUEST, audit_approval_vote, .level = APPROVALS_LEVEL) \
 	X(APPROVER_SET, answer_approver_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_approver_set, .level = APPROVALS_LEVEL) \
 	/* An administrator: certificates, the audit trail and backups */ \
-	X(TLS_SHOW, answer_tls_show, NEEDS_ADMIN, NOT_AUDITED) \
-	X(TLS_REQUEST, answer_tls_request, NEEDS_ADMIN, audit_tls_request) \
-	X(TLS_INSTALL, answer_tls_install, NEEDS_ADMIN, audit_tls_install) \
-	X(TLS_TRUST, answer_tls_trust, NEEDS_ADMIN, audit_tls_trust) \
+	X(TLS_SHOW, answer_tls_show, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
+	X(TLS_REQUEST, answer_tls_request, NEEDS_ADMIN | SERVES_WITNESS, audit_tls_request) \
+	X(TLS_INSTALL, answer_tls_install, NEEDS_ADMIN | SERVES_WITNESS, audit_tls_install) \
+	X(TLS_TRUST, answer_tls_trust, NEEDS_ADMIN | SERVES_WITNESS, audit_tls_trust) \
 	X(CERTIFICATE_RECORD, answer_certificate_record, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_record) \
 	X(CERTIFICATE_FORGET, answer_certificate_forget, NEEDS_ADMIN | NEEDS_REQUEST, audit_certificate_forget, .level = CERTIFICATE_AUTHORS_LEVEL) \
-	X(CERTIFICATE_LIST, answer_certificate_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED) \
+	X(CERTIFICATE_LIST, answer_certificate_list, NEEDS_ADMIN | CATCHES_UP | SERVES_WITNESS, NOT_AUDITED) \
 	X(CERTIFICATE_REVOKE, answer_certificate_revoke, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_revoke) \
-	X(USAGE_FLUSH, answer_usage_flush, NEEDS_ADMIN, NOT_AUDITED) \
-	X(AUDIT_READ, answer_audit_read, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED) \
-	X(AUDIT_EXTENTS, answer_audit_extents, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED) \
+	X(USAGE_FLUSH, answer_usage_flush, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
+	X(AUDIT_READ, answer_audit_read, NEEDS_ADMIN | SERVES_AUDITOR | SERVES_WITNESS, NOT_AUDITED) \
+	X(AUDIT_EXTENTS, answer_audit_extents, NEEDS_ADMIN | SERVES_AUDITOR | SERVES_WITNESS, NOT_AUDITED) \
 	X(BACKUP_BEGIN, answer_backup_begin, NEEDS_ADMIN | SERVES_BACKUP, audit_backup_begin) \
 	X(BACKUP_READ, answer_backup_read, NEEDS_ADMIN | SERVES_BACKUP, audit_backup_read) \
 	X(BACKUP_END, answer_backup_end, NEEDS_ADMIN | NEEDS_REQUEST | SERVES_BACKUP, audit_backup_end)
@@ -122,6 +122,7 @@ enum request_need {
 	MAY_NEED_LOGIN = 128, /* in a slot that requires one for changes */
 	SERVES_BACKUP = 256, /* the role `backup` may send it, and no other request */
 	SERVES_AUDITOR = 512, /* the same for the role `auditor` */
+	SERVES_WITNESS = 1024, /* a witness answers it, and no other request */
 };
 #define TOUCHES_SLOT (NEEDS_SLOT | CATCHES_UP)
 #define USES_OBJECTS (TOUCHES_SLOT | TAKES_TICKET | NEEDS_SERVING)

@@ -130,12 +130,17 @@ static bool section_line(struct parser *p, const struct line *line)
 
 /* The whole */
 
+static bool is_waived(const struct parser *p, const struct config_key *key)
+{
+	return key->waiver_offset && *(const bool *)((const char *)p->out + key->waiver_offset);
+}
+
 static bool nothing_is_missing(struct parser *p)
 {
 	if (!parser_section_end(p))
 		return false;
 	for (const struct config_key *key = p->keys; key->section; key++) {
-		if (!key_belongs_to(key, NULL) || !key->required || p->seen[key - p->keys])
+		if (!key_belongs_to(key, NULL) || !key->required || p->seen[key - p->keys] || is_waived(p, key))
 			continue;
 		p->err = complain(p->complaint, ERR_CONFIG, "%s: [%s] %s: missing; write %s = %s", p->file, key->section,
 		                  key->key, key->key, key->hint ? key->hint : "...");

@@ -137,7 +137,7 @@ void backup_contents_print_line(FILE *out, const char *name, const struct backup
 static const char *role_of(const Craton__Member *member)
 {
 	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
-		return member->learner ? "learner" : "voter";
+		return member->learner ? "learner" : member->is_witness ? "witness" : "voter";
 	return member_role(member);
 }
 

@@ -66,7 +66,7 @@ static void add_list(struct debug_collection *collection, struct admin *admin, s
 
 static void add_lists(struct debug_collection *collection, struct admin *admin, size_t member)
 {
-	add_list(collection, admin, member, REQUEST_FOR(member_list, NULL), "cluster/members.json");
+	add_list(collection, admin, member, REQUEST_FOR_MEMBERS, "cluster/members.json");
 	add_list(collection, admin, member, REQUEST_FOR(slot_list, NULL), "cluster/slots.json");
 }
 

@@ -30,7 +30,7 @@ void member_task_show(struct member_task *task, const char *name, const char *te
 enum err member_list_fetch(struct member_task *task, struct complaint *complaint)
 {
 	reply_free(task->list);
-	return admin_read_retrying(task->admin, REQUEST_FOR(member_list, NULL), &task->list, complaint);
+	return admin_read_retrying(task->admin, REQUEST_FOR_MEMBERS, &task->list, complaint);
 }
 
 const Craton__Member *member_find(const Craton__MemberListReply *list, const char *name)

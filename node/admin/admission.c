@@ -227,7 +227,7 @@ static CK_RV record_admission(struct admission *admission)
 	CK_RV rv = is_invited && !admission->is_approved ? approve_export(context, &nothing) : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
-	enum err err = is_invited ? member_admitted(context->node, admission->member->id, source_describe(context, &source), context->deadline) : ERR_OK;
+	enum err err = is_invited ? member_admitted(context->node, admission->member->id, false, source_describe(context, &source), context->deadline) : ERR_OK;
 	if (err == ERR_OK)
 		admission->member->stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	return context_fail_err(context, err, "recording that the member holds the domain's keys");

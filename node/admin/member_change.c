@@ -171,6 +171,7 @@ static CK_RV judge_move(struct context *context, const struct membership_state *
 /* Voters without a node, and how many of them answer this one. */
 struct rest {
 	size_t voters, answer;
+	bool has_token; /* a member with a token answers */
 };
 
 /* Members whose removal is not complete yet don't count. */
@@ -179,6 +180,7 @@ static struct rest count_rest(const struct membership_view *view, uint64_t witho
 	struct rest rest = { 0 };
 	for (size_t i = 0; i < view->count; i++) {
 		const struct membership_node *node = &view->nodes[i];
+		rest.has_token |= node->id != without && node->is_connected && node->member && member_has_token(node->member);
 		bool is_left = node->configured && node->configured->voter && node->id != without && !(node->member && member_is_removed(node->member));
 		rest.voters += is_left;
 		rest.answer += is_left && node->is_connected;
@@ -197,7 +199,7 @@ static enum err await_majority(struct context *context, uint64_t without, struct
 			return err;
 		*rest = count_rest(&state.view, without);
 		membership_state_release(&state);
-		if (rest->answer > rest->voters / 2 || deadline_passed(until))
+		if ((rest->answer > rest->voters / 2 && rest->has_token) || deadline_passed(until))
 			return ERR_OK;
 		poll(NULL, 0, LOOK_MS);
 	}
@@ -217,6 +219,8 @@ static CK_RV check_majority(struct context *context, const struct wish *wish)
 	if (rest.answer <= rest.voters / 2)
 		return REFUSE(context, "without %s %zu nodes would vote, of which %zu answer%s: no majority. Start the others first, or add a node", name, rest.voters,
 		              rest.answer, rest.answer == 1 ? "s" : "");
+	if (!rest.has_token)
+		return REFUSE(context, "without %s only witnesses would answer, and all keys would stop. Start a node with a token first", name);
 	return CKR_OK;
 }
 
@@ -231,6 +235,14 @@ static uint64_t find_last(const struct members *records, const char *name)
 	return id;
 }
 
+static bool has_witness(const struct members *records)
+{
+	for (size_t i = 0; i < records->count; i++)
+		if (records->list[i]->member->is_witness && !member_is_removed(records->list[i]->member))
+			return true;
+	return false;
+}
+
 static CK_RV judge_remove(struct context *context, const struct membership_state *state, struct wish *wish)
 {
 	const char *name = context->request->member_remove->name;
@@ -238,6 +250,8 @@ static CK_RV judge_remove(struct context *context, const struct membership_state
 	if (wish->is_fulfilled)
 		return CKR_OK;
 	CK_RV rv = find_present(context, state, name, wish);
+	if (rv == CKR_OK && has_witness(&state->records) && members_is_last_token(&state->records, &wish->member))
+		return REFUSE(context, "%s has the cluster's last token, and a witness holds no copy of the domain keys: add a node with a token first", name);
 	for (size_t i = 0; rv == CKR_OK && i < state->view.count; i++) {
 		const struct membership_node *node = &state->view.nodes[i];
 		if (node->id == wish->member.id && node->configured && node->configured->voter)

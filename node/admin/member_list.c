@@ -53,6 +53,8 @@ bool members_describe(struct node *node, Craton__Status *status)
 /* Of removed members, too: an application's craton.conf may name them. */
 static bool concerns_clients(const Craton__Member *member)
 {
+	if (member->is_witness)
+		return false;
 	return member_is_removed(member) || member->is_revoked || (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && member->client_address[0]);
 }
 
@@ -84,6 +86,14 @@ static bool add_for_clients(struct node *node, const struct membership_state *st
 	return true;
 }
 
+/* A library may have an administrator's identity. Those of every release ignore a member without an address. */
+static void hide_witnesses(Craton__MemberListReply *body)
+{
+	for (size_t i = 0; i < body->n_members; i++)
+		if (body->members[i]->is_witness)
+			clear_text(&body->members[i]->client_address);
+}
+
 /* Answered also without a majority: then it is most needed. */
 CK_RV answer_member_list(struct context *context)
 {
@@ -101,5 +111,7 @@ CK_RV answer_member_list(struct context *context)
 	body->version = state.records.version;
 	bool ok = (context->client->may_administer ? add_all : add_for_clients)(node, &state, body);
 	membership_state_release(&state);
+	if (!context->request->member_list->with_witnesses)
+		hide_witnesses(body);
 	return ok && reply_add_revoked_keys(node, context->reply) ? CKR_OK : CKR_HOST_MEMORY;
 }

@@ -66,15 +66,21 @@ static enum err publish_own(struct turn *turn)
 	return err;
 }
 
-static struct member_ids list_configured(struct node *node)
+/* A witness has no answers, so it must not be awaited. */
+static enum err list_configured(struct node *node, struct member_ids *ids)
 {
 	struct consensus_status status;
-	struct member_ids ids = { .count = 0 };
+	struct members members;
 	consensus_status(node->consensus, &status);
-	member_ids_add(&ids, (uint64_t)node->config->id);
-	for (size_t i = 0; i < status.peer_count; i++)
-		member_ids_add(&ids, status.peers[i].node.id);
-	return ids;
+	enum err err = members_read(node->directory, &members);
+	member_ids_add(ids, (uint64_t)node->config->id);
+	for (size_t i = 0; i < status.peer_count; i++) {
+		const Craton__MemberRecord *record = members_find_id(&members, status.peers[i].node.id);
+		if (!record || !record->member->is_witness)
+			member_ids_add(ids, status.peers[i].node.id);
+	}
+	members_release(&members);
+	return err;
 }
 
 /* The record stays as it was, and the questions without a meaning are served by every member that answers them. */
@@ -96,9 +102,11 @@ static enum err mark_full(struct turn *turn)
 static enum err record_meanings(struct turn *turn)
 {
 	struct agreement *agreement = turn->agreement;
-	struct member_ids configured = list_configured(agreement->node);
+	struct member_ids configured = { .count = 0 };
 	struct meanings_step step = { &configured, .is_patient = !agreement->patient_until || !deadline_passed(agreement->patient_until) };
-	enum err err = meanings_update(turn->view, &step);
+	enum err err = list_configured(agreement->node, &configured);
+	if (err == ERR_OK)
+		err = meanings_update(turn->view, &step);
 	turn->is_deferred = step.is_deferred;
 	if (step.is_deferred && !agreement->patient_until)
 		agreement->patient_until = deadline_in(FOUNDERS_MS);

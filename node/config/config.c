@@ -27,6 +27,8 @@ const struct config_key node_config_keys[] = {
 	  .hint = "the node's name, as in its certificate (craton:node:NAME)" },
 	{ .section = "node", .key = "state", .type = CONFIG_PATH, .offset = FIELD(state_folder), .required = true,
 	  .hint = "the folder that keeps this node's log and directory, for example /var/lib/craton" },
+	{ .section = "node", .key = "witness", .type = CONFIG_BOOL, .offset = FIELD(is_witness), .preset = "no",
+	  .hint = "yes for a node that votes and has no token, or no" },
 
 	{ .section = "raft", .key = "listen", .type = CONFIG_WORD, .offset = FIELD(raft_listen_text), .required = true,
 	  .hint = "host:port where the other nodes reach this one, for example 192.0.2.1:7410" },
@@ -60,11 +62,11 @@ const struct config_key node_config_keys[] = {
 	{ .section = "crypto", .key = "policy", .type = CONFIG_CHOICE, .offset = FIELD(crypto_policy), .preset = "own",
 	  .choices = crypto_policy_names, .hint = "own, or host to follow openssl.cnf, for example in FIPS mode" },
 
-	{ .section = "token", .key = "module", .type = CONFIG_PATH, .offset = FIELD(module), .required = true,
+	{ .section = "token", .key = "module", .type = CONFIG_PATH, .offset = FIELD(module), .required = true, .waiver_offset = FIELD(is_witness),
 	  .hint = "the token's PKCS#11 module, for example /usr/lib/softhsm/libsofthsm2.so" },
 	{ .section = "token", .key = "entry_point", .type = CONFIG_WORD, .offset = FIELD(entry_point),
 	  .hint = "the module's function to call in place of C_GetFunctionList, for example FC_GetFunctionList" },
-	{ .section = "token", .key = "uri", .type = CONFIG_WORD, .offset = FIELD(uri), .required = true,
+	{ .section = "token", .key = "uri", .type = CONFIG_WORD, .offset = FIELD(uri), .required = true, .waiver_offset = FIELD(is_witness),
 	  .hint = "a PKCS#11 URI (RFC 7512) that matches one token, for example pkcs11:token=a" },
 	{ .section = "token", .key = "init_arguments", .type = CONFIG_TEXT, .offset = FIELD(init_arguments),
 	  .hint = "what the module wants in C_Initialize, for example configdir='sql:/var/lib/craton/nss'" },

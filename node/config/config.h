@@ -45,6 +45,7 @@ struct node_config {
 	bool has_joined;         /* the cluster gave it its id: [founder] plays no part */
 	char *name;
 	char *state_folder;
+	bool is_witness;         /* it has no token: `module` and `uri` are NULL */
 	/* [raft] */
 	char *raft_listen_text;
 	struct address raft_listen;

@@ -238,6 +238,16 @@ static enum err check_token(struct node_config *config, struct complaint *compla
 	return err;
 }
 
+static enum err check_witness(const struct node_config *config, struct complaint *complaint)
+{
+	if (config->module || config->uri || config->pin_file)
+		return WRONG(complaint, "%s: a witness has no token; remove this line or the section [token]", node_config_locate(config, "[node] witness").text);
+	if (config->id || config->founder_count)
+		return WRONG(complaint, "%s: a witness cannot be a founder; remove [node] id and each [founder], and run cratond join",
+		             node_config_locate(config, "[node] witness").text);
+	return ERR_OK;
+}
+
 static enum err check_spare(struct node_config *config, struct complaint *complaint)
 {
 	int files = (config->authority_file != NULL) + (config->certificate_file != NULL) + (config->key_file != NULL);
@@ -249,6 +259,8 @@ static enum err check_spare(struct node_config *config, struct complaint *compla
 enum err node_config_check(struct node_config *config, struct complaint *complaint)
 {
 	enum err err = check_name(config, "[node] name", config->name, complaint);
+	if (err == ERR_OK && config->is_witness)
+		err = check_witness(config, complaint);
 	if (err == ERR_OK && config->is_spare)
 		return check_spare(config, complaint);
 	if (err == ERR_OK)

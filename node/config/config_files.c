@@ -63,7 +63,7 @@ static enum err try_files(const struct node_config *config, struct complaint *co
 	const struct { const char *setting, *path; } files[] = {
 		{ "[raft] secret_file", config->secret_file }, { "[tls] authority", config->authority_file },
 		{ "[tls] certificate", config->certificate_file }, { "[tls] key", config->key_file },
-		{ "[token] module", strchr(config->module, '/') ? config->module : NULL }, { "[token] pin_file", config->pin_file },
+		{ "[token] module", config->module && strchr(config->module, '/') ? config->module : NULL }, { "[token] pin_file", config->pin_file },
 	};
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < COUNT(files); i++)
@@ -127,7 +127,7 @@ static enum err try_cluster_credential(const struct node_config *config, struct 
 static enum err try_pin_credential(const struct node_config *config, struct complaint *complaint)
 {
 	char path[PATH_MAX];
-	enum err err = config->pin_file ? ERR_OK : try_token_pin(config, NULL, complaint);
+	enum err err = config->pin_file || config->is_witness ? ERR_OK : try_token_pin(config, NULL, complaint);
 	return err != ERR_OK && config_find_credential(config, "token.pin", path) ? try_token_pin(config, path, complaint) : err;
 }
 
@@ -196,6 +196,8 @@ static enum err try_module(const char *module, struct complaint *complaint)
 static enum err try_token(const struct node_config *config, struct complaint *complaint)
 {
 	struct complaint why = { "" };
+	if (config->is_witness)
+		return ERR_OK;
 	enum err err = token_check_uri(config->uri, &why);
 	if (err != ERR_OK)
 		return say_where(config, "[token] uri", err, &why, complaint);

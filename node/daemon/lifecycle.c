@@ -28,6 +28,7 @@
 #include "store/level.h"
 #include "node/trust.h"
 #include "node/usage/usage.h"
+#include "node/witness.h"
 #include "store/certificates.h"
 #include "store/transfer/refounding.h"
 #include <stdatomic.h>
@@ -50,6 +51,8 @@ static void end_as_revoked(void *context)
 static void object_gone(void *context, const struct id *id)
 {
 	struct node *node = context;
+	if (!node->token)
+		return;
 	key_cache_remove(node->key_cache, id);
 	routine_wake(node->housekeeping);
 }
@@ -57,6 +60,8 @@ static void object_gone(void *context, const struct id *id)
 static void slot_reset(void *context, uint32_t slot)
 {
 	struct node *node = context;
+	if (!node->token)
+		return;
 	key_cache_remove_slot(node->key_cache, slot);
 	routine_wake(node->housekeeping);
 }
@@ -68,6 +73,8 @@ static void setting_changed(void *context)
 		end_as_revoked(node);
 	settings_learn(node);
 	routine_wake(node->reconciler);
+	if (!node->token)
+		return;
 	proofs_wake(node->proofs);
 	agreement_wake(node->agreement);
 }
@@ -75,15 +82,12 @@ static void setting_changed(void *context)
 static void everything(void *context)
 {
 	struct node *node = context;
-	if (trust_is_own_key_revoked(node))
-		end_as_revoked(node);
-	key_cache_remove_all(node->key_cache);
-	routine_wake(node->housekeeping);
-	settings_learn(node);
-	node_learn_domain(node);
-	routine_wake(node->reconciler);
-	proofs_wake(node->proofs);
-	agreement_wake(node->agreement);
+	if (node->token) {
+		key_cache_remove_all(node->key_cache);
+		routine_wake(node->housekeeping);
+		node_learn_domain(node);
+	}
+	setting_changed(node);
 }
 
 /* Housekeeping: a destroyed key leaves the token also on a node that gets no further request. The raft thread makes no token calls, and only wakes it. */
@@ -166,6 +170,21 @@ static void ask_for_time(const struct node_config *config)
 	sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%llu\nSTATUS=checking the directory, %llu MiB", CHECK_LEAST_US + mib * CHECK_US_PER_MIB, mib);
 }
 
+static bool create_role_parts(struct node *node)
+{
+	if (node->config->is_witness)
+		return (node->witness = routine_create("witness", witness_take_turn, node)) != NULL;
+	return (node->backups = backups_create(node)) && (node->proofs = proofs_create(node)) && (node->agreement = agreement_create(node));
+}
+
+static bool start_role_parts(struct node *node)
+{
+	if (!node->config->is_witness)
+		return routine_start(node->housekeeping) && backups_start(node->backups) && proofs_start(node->proofs) && agreement_start(node->agreement);
+	consensus_decline(node->consensus, true);
+	return routine_start(node->witness);
+}
+
 static enum err open_directory(struct node *node, bool is_fresh, struct complaint *complaint)
 {
 	const struct node_config *config = node->config;
@@ -178,13 +197,14 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 		err = left_behind_open(node, complaint);
 	if (err == ERR_OK)
 		err = node_check_removed(node, complaint);
+	if (err == ERR_OK)
+		err = witness_check_settings(node, complaint);
 	if (err != ERR_OK)
 		return err;
 	node_learn_domain(node);
 	settings_learn(node);
 	if (!(node->membership = membership_create(node)) || !(node->reconciler = routine_create("reconciler", reconciler_take_turn, node)) ||
-	    !(node->backups = backups_create(node)) || !(node->proofs = proofs_create(node)) || !(node->agreement = agreement_create(node)) ||
-	    !(node->usage = usage_create(node)))
+	    !(node->usage = usage_create(node)) || !create_role_parts(node))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	directory_set_watch(node->directory, &watch);
 	return ERR_OK;
@@ -212,13 +232,15 @@ static enum err open_parts(struct node *node, struct complaint *complaint)
 	bool is_fresh = node->folder->step == STATE_FOLDER_EMPTY;
 	if (err == ERR_OK)
 		err = last_run_open(config->state_folder, node->cluster_secret, is_fresh, &node->last_run, complaint);
-	if (err == ERR_OK)
+	if (config->is_witness)
+		node_set_token(node, NODE_SERVING, ""); /* its state is then that of its life alone */
+	else if (err == ERR_OK)
 		err = open_token(node, is_fresh, complaint); /* which begins the run, with the token's count */
 	if (err == ERR_OK)
 		err = last_run_begin(node->last_run, NULL, complaint); /* unless the token is out */
 	if (err == ERR_OK)
 		err = open_directory(node, is_fresh, complaint);
-	if (err == ERR_OK)
+	if (err == ERR_OK && node->health)
 		health_go_on(node->health);
 	return err;
 }
@@ -409,8 +431,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	last_run_note_log(node->last_run);
 	if ((err = await_recorded_cluster(node, complaint)) != ERR_OK)
 		return err;
-	if (!routine_start(node->housekeeping) || !client_table_start(node->clients) || !routine_start(node->reconciler) ||
-	    !backups_start(node->backups) || !proofs_start(node->proofs) || !agreement_start(node->agreement) || !usage_start(node->usage))
+	if (!client_table_start(node->clients) || !routine_start(node->reconciler) || !start_role_parts(node) || !usage_start(node->usage))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (config->has_joined)
 		await_cluster(node);
@@ -421,13 +442,14 @@ enum err node_start(struct node *node, struct complaint *complaint)
 
 bool node_await_token(struct node *node, deadline_ms deadline)
 {
-	return health_await(node->health, deadline);
+	return node->config->is_witness || health_await(node->health, deadline);
 }
 
 void node_stop(struct node *node, deadline_ms deadline)
 {
 	node_set_state(node, NODE_STOPPING);
 	health_stop(node->health, deadline_in(0)); /* the watch, which uses consensus; whoever is in the token keeps nobody from leading in our place */
+	routine_stop(node->witness);
 	backups_stop(node->backups);
 	routine_stop(node->reconciler);
 	proofs_stop(node->proofs);
@@ -490,6 +512,7 @@ bool node_close(struct node *node)
 	proofs_destroy(node->proofs);   /* the same */
 	directory_close(node->directory);
 	routine_destroy(node->reconciler);
+	routine_destroy(node->witness);
 	membership_destroy(node->membership);
 	agreement_destroy(node->agreement);
 	usage_destroy(node->usage);

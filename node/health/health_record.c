@@ -73,7 +73,7 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 bool node_learn_domain(struct node *node)
 {
 	struct complaint why = { "" };
-	if (!domain_is_known(node->domain) || node_check_domain(node, &why) == ERR_OK)
+	if (!node->domain || !domain_is_known(node->domain) || node_check_domain(node, &why) == ERR_OK)
 		return true;
 	node_set_token(node, NODE_NEEDS_ENROLMENT, why.text);
 	if (node->health)

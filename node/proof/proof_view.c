@@ -60,7 +60,7 @@ static enum err take_record(void *context, const char *key, void *message)
 
 static void add_member(struct proof_view *view, const Craton__Member *member)
 {
-	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED || view->count == NODES_MAX || strlen(member->name) > IDENTITY_NAME_MAX)
+	if (!member_has_token(member) || view->count == NODES_MAX || strlen(member->name) > IDENTITY_NAME_MAX)
 		return;
 	struct proof_member *at = &view->members[view->count++];
 	at->id = member->id;

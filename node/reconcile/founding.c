@@ -43,7 +43,7 @@ static enum founding_step find_step(struct node *node)
 		.has_level = directory_find_setting(node->directory, SETTING_FOUNDED) == ERR_OK,
 		.has_cluster = directory_find_setting(node->directory, SETTING_CLUSTER) == ERR_OK,
 		.has_domain = directory_find_setting(node->directory, SETTING_DOMAIN) == ERR_OK,
-		.knows_domain = domain_is_known(node->domain),
+		.knows_domain = node->domain && domain_is_known(node->domain),
 	};
 	return founding_next(&view);
 }
@@ -83,7 +83,8 @@ bool founding_take_turn(struct node *node)
 	consensus_status(node->consensus, &status);
 	founders_compare(node->config, &status);
 	if (node_learn_domain(node) && directory_cluster_id(node->directory, &cluster)) {
-		health_tell(node->health); /* its next check records the cluster in the token */
+		if (node->health)
+			health_tell(node->health); /* its next check records the cluster in the token */
 		id_text(&cluster, text);
 		log_info("node", "cluster identified cluster=%s", text);
 	}

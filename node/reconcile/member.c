@@ -33,7 +33,7 @@ enum err member_write(struct node *node, const Craton__Member *member, uint64_t 
 	return propose_member(node, member, version, NULL, deadline);
 }
 
-static enum err admit(struct node *node, uint64_t id, Craton__EventSource *source, deadline_ms deadline)
+static enum err admit(struct node *node, uint64_t id, bool is_witness, Craton__EventSource *source, deadline_ms deadline)
 {
 	struct members members;
 	enum err err = members_read(node->directory, &members);
@@ -45,19 +45,20 @@ static enum err admit(struct node *node, uint64_t id, Craton__EventSource *sourc
 	} else if (record->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED) {
 		Craton__Member member = *record->member;
 		member.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+		member.is_witness = is_witness;
 		err = propose_member(node, &member, record->version, source, deadline);
 	}
 	members_release(&members);
 	return err;
 }
 
-enum err member_admitted(struct node *node, uint64_t id, Craton__EventSource *source, deadline_ms deadline)
+enum err member_admitted(struct node *node, uint64_t id, bool is_witness, Craton__EventSource *source, deadline_ms deadline)
 {
 	uint64_t index;
 	enum err err = consensus_barrier(node->consensus, deadline, &index);
 	if (err != ERR_OK)
 		return err;
-	while ((err = admit(node, id, source, deadline)) == ERR_BUSY && !deadline_passed(deadline))
+	while ((err = admit(node, id, is_witness, source, deadline)) == ERR_BUSY && !deadline_passed(deadline))
 		;
 	return err;
 }
@@ -136,6 +137,7 @@ Craton__Member *member_describe(struct node *node, const struct membership_state
 	member->stage = record ? record->member->stage : CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	member->learner = record && record->member->learner;
 	member->is_revoked = record && record->member->is_revoked;
+	member->is_witness = record && record->member->is_witness;
 	member->is_voter = configured && configured->voter;
 	member->is_configured = configured != NULL;
 	if (at)

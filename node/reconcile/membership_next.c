@@ -55,13 +55,18 @@ static size_t count_voters(const struct membership_view *view)
 	return voters;
 }
 
+static bool is_better_successor(const struct membership_node *node, const struct membership_node *rival)
+{
+	return node->member->is_witness == rival->member->is_witness ? node->match_index > rival->match_index : rival->member->is_witness;
+}
+
 const struct membership_node *membership_successor(const struct membership_view *view)
 {
 	const struct membership_node *best = NULL;
 	for (size_t i = 0; i < view->count; i++) {
 		const struct membership_node *node = &view->nodes[i];
 		bool is_fit = node->configured && node->configured->voter && node->is_connected && node->id != view->leader && node->member && !member_is_removed(node->member);
-		if (is_fit && (!best || node->match_index > best->match_index))
+		if (is_fit && (!best || is_better_successor(node, best)))
 			best = node;
 	}
 	return best;

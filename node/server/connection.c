@@ -53,7 +53,8 @@ void connection_destroy(struct connection *connection)
 static void interrupt_locked(struct connection *connection)
 {
 	channel_interrupt(connection->channel);
-	token_cancel_borrower(connection->node->token, &connection->borrower);
+	if (connection->node->token)
+		token_cancel_borrower(connection->node->token, &connection->borrower);
 	budget_cancel(&connection->claim);
 }
 
@@ -90,7 +91,7 @@ static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 {
 	const struct node *node = connection->node;
 	struct token_call call;
-	if (!token_call_of(node->token, connection->thread, &call))
+	if (!node->token || !token_call_of(node->token, connection->thread, &call))
 		return now_ms - connection->at_work_ms <= connection->patience_ms;
 	connection->at_work_ms = now_ms;
 	return call.age_ms <= (call.work == TOKEN_WORK_LONG ? node->config->generate_limit_ms : node->config->answer_limit_ms);
@@ -135,7 +136,7 @@ static void watch_call_locked(struct connection *connection, int64_t now_ms)
 	const struct node *node = connection->node;
 	int64_t left_ms;
 	connection->beat_ms = now_ms + HEARTBEAT_MS;
-	switch (token_watch_generation(node->token, &connection->borrower, node->config->generate_limit_ms, &left_ms)) {
+	switch (node->token ? token_watch_generation(node->token, &connection->borrower, node->config->generate_limit_ms, &left_ms) : GENERATION_NONE) {
 	case GENERATION_ABANDONED:
 		abandon_generation_locked(connection);
 		break;
@@ -302,6 +303,8 @@ static enum err serve_one(struct connection *connection, struct client *client)
 	release_memory(connection);
 	if (!go_on)
 		return ERR_CLOSED;
+	if (!node->token)
+		return err;
 	if (err == ERR_OK)
 		preinit_next(node->preinit, &client->last_signature);
 	key_cache_tidy(node->key_cache);

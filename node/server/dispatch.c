@@ -58,10 +58,20 @@ static bool check_role(struct context *context, unsigned needs)
 	return true;
 }
 
+/* Root on the host of a witness is no administrator of the cluster, so it changes nothing through the log. A client with a certificate tries another member. */
+static bool check_witness(struct context *context, unsigned needs)
+{
+	bool is_local = !context->client->certificate;
+	if ((needs & SERVES_WITNESS) && !(is_local && (needs & NEEDS_REQUEST)))
+		return true;
+	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node is a witness; ask a member that has a token");
+	return false;
+}
+
 static bool may_ask(struct context *context, unsigned needs)
 {
 	enum node_state state = node_state(context->node);
-	if (!check_role(context, needs))
+	if (!check_role(context, needs) || (context->node->config->is_witness && !check_witness(context, needs)))
 		return false;
 	if ((needs & NEEDS_SERVING) && state != NODE_SERVING) {
 		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s", node_state_name(state));
@@ -126,7 +136,7 @@ static void run_handler(struct context *context)
 	const ProtobufCBinaryData *released = &context->request->released_keys;
 	if (type->needs & NEEDS_SLOT)
 		key_cache_release(context->node->key_cache, context->request->slot, (struct bytes){ released->data, released->len });
-	if (type->needs & NEEDS_REQUEST)
+	if ((type->needs & NEEDS_REQUEST) && context->node->domain)
 		domain_set_cluster_level(context->node->domain, directory_level(context->node->directory));
 	context->since = consensus_applied(context->node->consensus);
 	audit_answer(context, handling->answer, handling->log_request);

@@ -83,7 +83,7 @@ static uint64_t join(const char *name, const char *address, bool learner)
 {
 	uint64_t id = add(name, address, learner);
 	CU_ASSERT_NOT_EQUAL_FATAL(id, 0);
-	CU_ASSERT_EQUAL(member_admitted(house.node, id, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL(member_admitted(house.node, id, false, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
 	return id;
 }
 
@@ -115,10 +115,10 @@ static void added_member_votes_after_its_token_was_admitted(void)
 	CU_ASSERT_EQUAL(add("b", "hsm-b:7410", false), 2);
 	CU_ASSERT_EQUAL(add("b", "hsm-b:7410", false), 2);
 	CU_ASSERT_STRING_EQUAL(look(2), "b hsm-b:7410 out");
-	CU_ASSERT_EQUAL(member_admitted(house.node, 2, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL(member_admitted(house.node, 2, false, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
 	check_settled(2, "b hsm-b:7410 voter");
-	CU_ASSERT_EQUAL(member_admitted(house.node, 2, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
-	CU_ASSERT_EQUAL(member_admitted(house.node, 99, NULL, deadline_in(PATIENCE_MS)), ERR_NOT_FOUND);
+	CU_ASSERT_EQUAL(member_admitted(house.node, 2, false, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	CU_ASSERT_EQUAL(member_admitted(house.node, 99, false, NULL, deadline_in(PATIENCE_MS)), ERR_NOT_FOUND);
 }
 
 static void learner_votes_when_it_is_promoted(void)
