@@ -24,11 +24,11 @@ CK_RV choice_answer(struct context *context, const char *subject, const char *me
 
 /* Parts of a node's status. ERR_NO_MEMORY, ERR_IO. */
 
-/* Adds the domain and the spare tokens that the cluster knows. */
+/* Adds the spare tokens that the cluster knows. */
 enum err spares_describe(struct node *node, Craton__Status *status);
 /* Fills status->audit_chains and status->audit_hold_seconds. */
 enum err trail_describe(struct node *node, Craton__Status *status);
-/* Adds the protection level, and for each member the kinds of keys that it does not make. */
+/* Adds the protection level, and for each member the kinds of keys that it does not make. Needs status->domain. */
 enum err tokens_describe(struct node *node, Craton__Status *status);
 /* Adds the kinds of keys that this node's token shares with the members that make them. False without memory. */
 bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health);

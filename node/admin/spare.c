@@ -26,8 +26,6 @@ static enum err add_spare(void *context, const char *name, void *spare)
 
 enum err spares_describe(struct node *node, Craton__Status *status)
 {
-	if (node->domain && !wire_set_bytes(&status->domain, domain_id(node->domain), DOMAIN_ID_SIZE))
-		return ERR_NO_MEMORY;
 	return directory_records(node->directory, SETTING_SPARE, add_spare, status);
 }
 

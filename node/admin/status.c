@@ -48,7 +48,8 @@ static bool add_counter(Craton__Status *body, const char *name, uint64_t value)
 
 static bool add_counters(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
 {
-	struct key_cache_counts keys = key_cache_counts(node->key_cache);
+	bool has_token = !node->config->is_witness;
+	struct key_cache_counts keys = has_token ? key_cache_counts(node->key_cache) : (struct key_cache_counts){ 0 };
 	const struct {
 		const char *name;
 		uint64_t value;
@@ -57,7 +58,7 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 		{ "key_hits", keys.hits },
 		{ "key_misses", keys.misses },
 		{ "key_evictions", keys.evictions },
-		{ "signatures_begun", preinit_hits(node->preinit) },
+		{ "signatures_begun", has_token ? preinit_hits(node->preinit) : 0 },
 		{ "raft_frames_refused", consensus->frames_refused },
 		{ "snapshots_taken", consensus->snapshots_taken },
 		{ "snapshots_installed", consensus->snapshots_installed },
@@ -163,16 +164,24 @@ static bool add_basics(struct node *node, const struct consensus_status *consens
 	body->in_contact = consensus_has_majority(node->consensus);
 	body->level = directory_level(node->directory);
 	body->era = directory_era(node->directory);
+	body->is_witness = node->config->is_witness;
 	return body->node && body->state && body->leader;
+}
+
+static bool add_own_token(struct node *node, Craton__Status *body)
+{
+	if (node->config->is_witness)
+		return true;
+	CK_TOKEN_INFO token = token_info(node->token);
+	body->token_label = copy_text(token.label, sizeof token.label);
+	body->token_serial = copy_text(token.serialNumber, sizeof token.serialNumber);
+	return body->token_label && body->token_serial;
 }
 
 static bool add_self(struct node *node, const struct consensus_status *consensus, Craton__Status *body)
 {
-	CK_TOKEN_INFO token = token_info(node->token);
 	body->role = strdup(role_name(consensus->role));
 	body->waits_for = describe_wait(node, consensus);
-	body->token_label = copy_text(token.label, sizeof token.label);
-	body->token_serial = copy_text(token.serialNumber, sizeof token.serialNumber);
 	body->term = consensus->term;
 	body->last_index = consensus->last_index;
 	body->commit_index = consensus->commit_index;
@@ -186,7 +195,7 @@ static bool add_self(struct node *node, const struct consensus_status *consensus
 	body->authority_seconds = certificate_authority_seconds(node);
 	body->backup_ms = backup_last_ms(node);
 	body->follower_ms = followers_get_last_ms(node);
-	return body->role && body->waits_for && body->token_label && body->token_serial;
+	return body->role && body->waits_for && add_own_token(node, body);
 }
 
 static bool add_level(struct node *node, Craton__Status *body)
@@ -272,6 +281,19 @@ static bool add_due_certificates(struct node *node, Craton__Status *body)
 	return true;
 }
 
+/* A witness knows the domain only from the directory, once it has caught up. */
+static bool add_domain(struct node *node, Craton__Status *body)
+{
+	if (!node->config->is_witness)
+		return wire_set_bytes(&body->domain, domain_id(node->domain), DOMAIN_ID_SIZE);
+	struct buf agreed;
+	buf_init(&agreed, DOMAIN_ID_SIZE);
+	enum err err = directory_setting(node->directory, SETTING_DOMAIN, &agreed);
+	bool ok = err == ERR_NOT_FOUND || (err == ERR_OK && wire_set_bytes(&body->domain, agreed.data, agreed.size));
+	buf_finish(&agreed);
+	return ok;
+}
+
 Craton__Status *node_describe(struct node *node, const struct consensus_status *consensus)
 {
 	Craton__Status *body = message_create(&craton__status__descriptor);
@@ -280,7 +302,7 @@ Craton__Status *node_describe(struct node *node, const struct consensus_status *
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) && add_peers(node, consensus, body) && add_digest(node, body) &&
 	    add_level(node, body) && add_basics(node, consensus, body) &&
 	    add_settings(node, body) && add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
-	    trail_describe(node, body) == ERR_OK &&
+	    trail_describe(node, body) == ERR_OK && add_domain(node, body) &&
 	    tokens_describe(node, body) == ERR_OK && add_space(node, body) && members_describe(node, body) && add_due_certificates(node, body) &&
 	    add_grace(node, body) && add_approvals(node, body))
 		return body;

@@ -65,7 +65,8 @@ void node_measure_vitals(struct node *node, const struct consensus_status *conse
 		                        [VITAL_UPTIME_S] = (now_ms - node->started_ms) / 1000,
 		                        [VITAL_FAILED_AGO_S] = failed_ms ? (now_ms - failed_ms) / 1000 : -1,
 		                } };
-	describe_token(node, out);
+	if (!node->config->is_witness)
+		describe_token(node, out);
 	describe_consensus(node, consensus, out);
 	describe_credentials(node, out);
 	measure_resources(node, out->numbers);

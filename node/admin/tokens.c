@@ -184,15 +184,33 @@ static bool describe(const struct proof_view *view, Craton__Status *status)
 	return ok;
 }
 
+/* A witness serves no calls, so it keeps no judgement of them. */
+static enum err describe_calls(struct node *node, Craton__Status *status)
+{
+	if (!node->config->is_witness)
+		return agreement_describe(node->agreement, status);
+	struct agreement_view *view = NULL;
+	struct rulings rulings = { 0 };
+	enum err err = agreement_view_read(node->directory, &view);
+	if (err == ERR_OK)
+		err = rulings_judge(view, &rulings);
+	if (err == ERR_OK)
+		err = report_cluster(&rulings, view, status);
+	rulings_finish(&rulings);
+	agreement_view_free(view);
+	return err;
+}
+
 enum err tokens_describe(struct node *node, Craton__Status *status)
 {
 	struct proof_view *view;
-	enum err err = directory_level(node->directory) < PROOF_LEVEL ? ERR_NOT_FOUND : proof_view_read(node->directory, domain_id(node->domain), &view);
+	bool has_records = directory_level(node->directory) >= PROOF_LEVEL && status->domain.len == DOMAIN_ID_SIZE;
+	enum err err = has_records ? proof_view_read(node->directory, status->domain.data, &view) : ERR_NOT_FOUND;
 	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? agreement_describe(node->agreement, status) : err;
+		return err == ERR_NOT_FOUND ? describe_calls(node, status) : err;
 	bool ok = describe(view, status);
 	proof_view_free(view);
-	return ok ? agreement_describe(node->agreement, status) : ERR_NO_MEMORY;
+	return ok ? describe_calls(node, status) : ERR_NO_MEMORY;
 }
 
 bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health)
@@ -200,7 +218,7 @@ bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health)
 	struct proof_view *view;
 	bool ok = true;
 	health->tells_key_kinds = true;
-	if (node_state(node) != NODE_SERVING || directory_level(node->directory) < PROOF_LEVEL ||
+	if (node->config->is_witness || node_state(node) != NODE_SERVING || directory_level(node->directory) < PROOF_LEVEL ||
 	    proof_view_read(node->directory, domain_id(node->domain), &view) != ERR_OK)
 		return true;
 	const struct proof_member *self = proof_view_find(view, (uint64_t)node->config->id);

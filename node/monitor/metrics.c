@@ -233,7 +233,8 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
 	struct exposition to = { .out = out, .is_openmetrics = is_openmetrics };
 	write_node(&to, node, overview);
 	write_requests(&to, node);
-	write_token(&to, node, overview);
+	if (!node->config->is_witness)
+		write_token(&to, node, overview);
 	write_connections(&to, node);
 	write_raft(&to, overview);
 	write_peers(&to, overview);

@@ -41,7 +41,7 @@ void overview_finish(struct overview *overview)
 static void measure_load(struct sampler *sampler)
 {
 	struct stats_totals totals = stats_sum(&sampler->node->stats);
-	struct token_usage usage = token_get_usage(sampler->node->token);
+	struct token_usage usage = sampler->node->config->is_witness ? (struct token_usage){ .sessions_max = 1 } : token_get_usage(sampler->node->token);
 	int64_t now_us = clock_us();
 	double requests = 0, passed_us = (double)(now_us - sampler->sampled_us);
 	for (size_t i = 0; i < STATS_RESULT_COUNT; i++)
