@@ -40,7 +40,7 @@ static struct sim_node *any_node(void)
 {
 	for (unsigned tries = 0; tries < 20; tries++) {
 		struct sim_node *node = &sim.nodes[1 + roll((unsigned)sim.next_id - 1)];
-		if (node_awake(node) && era_serves(node))
+		if (node_awake(node) && era_serves(node) && !node->is_witness)
 			return node;
 	}
 	return NULL;

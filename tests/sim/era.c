@@ -90,6 +90,7 @@ static void refound(struct sim_node *node)
 	meta.configuration.nodes[0].address.port = node->port;
 	disk_refound(&node->disk, &meta, image);
 	node->removed_at = 0;
+	node->is_witness = false; /* a witness's disk is recovered with a token */
 }
 
 /* ------------------------------------------------------------------ the disaster */

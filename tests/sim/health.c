@@ -1,4 +1,5 @@
-/* A node whose token is out would rather not lead: it says so, and hands leadership over again and again, as cratond does. */
+/* A node whose token is out would rather not lead: it says so, and hands leadership over again and again, as cratond does. A witness has no
+ * token, and does so all the time. */
 #include "tests/sim/sim.h"
 
 #define BETWEEN_HANDOVERS_MS 200
@@ -8,7 +9,7 @@ static uint64_t tickets, rounds;
 
 bool health_declines(const struct sim_node *node)
 {
-	return sim.now < node->declines_until_ms && !healed();
+	return node->is_witness || (sim.now < node->declines_until_ms && !healed());
 }
 
 void health_strike(struct sim_node *node, int64_t for_ms)
@@ -28,11 +29,11 @@ void health_finished(enum err err, const struct complaint *complaint)
 	sim.count.handovers += err == ERR_OK;
 }
 
-/* Three leaders of which none is well must not pass it round. */
+/* Three leaders of which none is well must not pass it round. A node that stops hands over to any other. */
 void health_told_to_lead(const struct sim_node *by, uint64_t to)
 {
 	const struct sim_node *node = &sim.nodes[to];
-	if (!by->driver->transfer.any || !health_declines(by) || !health_declines(node) ||
+	if (!by->driver->transfer.any || by->stopping.step != STOPPING_NOT || !health_declines(by) || !health_declines(node) ||
 	    sim.now - by->declines_from_ms < sim.profile.election_ms || sim.now - node->declines_from_ms < sim.profile.election_ms)
 		return;
 	if (++rounds > ROUNDS_MAX)

@@ -1,12 +1,14 @@
-/* sim [--nodes N] [--seed FIRST] [--seeds COUNT] [--jobs N] [--trace] [--expect-violation] [SCENARIO]
+/* sim [--nodes N] [--witness] [--seed FIRST] [--seeds COUNT] [--jobs N] [--trace] [--expect-violation] [SCENARIO]
  *
  * Runs COUNT seeds from FIRST on, each in a process of its own. Ends 0 if none found a violation; with
  * --expect-violation (for a build with a planted mistake) if one did. Without a scenario all kinds of faults are mixed.
+ * With --witness one of the nodes is a witness.
  *
  *	--leader-stops      only the leader is stopped, at each step of a proposal
  *	--far-learners      nothing goes wrong, and nothing is slower for learners that are far away
  *	--broken-link       one link to the leader at a time is closed and refused, and the leader stays
- *	--rolling-restart   nodes stop in order while leadership moves, and no apply barrier waits for a lease */
+ *	--rolling-restart   nodes stop in order while leadership moves, and no apply barrier waits for a lease
+ *	--witness-ahead     only the witness has the newest entries; it leads, and hands over. For 3, 5 or 7 nodes with --witness */
 #include "base/crypto/digest.h"
 #include "raft/types/engine.h"
 #include "tests/sim/sim.h"
@@ -24,11 +26,13 @@ struct options {
 	const char *program;
 	uint64_t first, count;
 	unsigned nodes, jobs;
-	bool trace, expect_violation;
+	bool has_witness, trace, expect_violation;
 	enum sim_scenario scenario;
 };
 
-static const char *const scenario_options[SCENARIOS] = { "", " --leader-stops", " --far-learners", " --broken-link", " --rolling-restart" };
+static const char *const scenario_options[SCENARIOS] = {
+	"", " --leader-stops", " --far-learners", " --broken-link", " --rolling-restart", " --witness-ahead",
+};
 
 static struct {
 	uint64_t done, failed, acked, packets, crashes, snapshots, installs, changes, transfers, reads, refusals, settles, pauses, breaks, declines, handovers, stops,
@@ -46,8 +50,8 @@ static void report(const struct options *options, uint64_t seed, int status)
 	total.failed++;
 	if (WIFSIGNALED(status))
 		printf("died of signal %d\n", WTERMSIG(status));
-	printf("seed %llu fails; to see it again: %s --nodes %u --seed %llu%s --trace\n", (unsigned long long)seed,
-	       options->program, options->nodes, (unsigned long long)seed, scenario_options[options->scenario]);
+	printf("seed %llu fails; to see it again: %s --nodes %u%s --seed %llu%s --trace\n", (unsigned long long)seed,
+	       options->program, options->nodes, options->has_witness ? " --witness" : "", (unsigned long long)seed, scenario_options[options->scenario]);
 	fflush(stdout);
 }
 
@@ -55,7 +59,7 @@ static void child(const struct options *options, uint64_t seed, struct job *jobs
 {
 	free(jobs);
 	alarm(SEED_SECONDS_MAX);
-	sim_run(seed, options->nodes, options->trace, options->scenario);
+	sim_run(seed, options->nodes, options->has_witness, options->trace, options->scenario);
 	if (write(out, &sim.count, sizeof sim.count) != (ssize_t)sizeof sim.count)
 		_exit(4);
 	close(out);
@@ -155,8 +159,8 @@ static void run_all(const struct options *options)
 
 static void usage(const char *program)
 {
-	fprintf(stderr, "usage: %s [--nodes 1..15] [--seed FIRST] [--seeds COUNT] [--jobs N] [--trace] [--expect-violation]\n"
-	                "       [--leader-stops | --far-learners | --broken-link | --rolling-restart]\n", program);
+	fprintf(stderr, "usage: %s [--nodes 1..15] [--witness] [--seed FIRST] [--seeds COUNT] [--jobs N] [--trace] [--expect-violation]\n"
+	                "       [--leader-stops | --far-learners | --broken-link | --rolling-restart | --witness-ahead]\n", program);
 	exit(2);
 }
 
@@ -167,7 +171,8 @@ static void parse(int argc, char **argv, struct options *options)
 		{ "seeds", required_argument, NULL, 'c' }, { "jobs", required_argument, NULL, 'j' },
 		{ "trace", no_argument, NULL, 't' }, { "expect-violation", no_argument, NULL, 'x' },
 		{ "leader-stops", no_argument, NULL, 'l' }, { "far-learners", no_argument, NULL, 'f' },
-		{ "broken-link", no_argument, NULL, 'b' }, { "rolling-restart", no_argument, NULL, 'r' }, { 0 },
+		{ "broken-link", no_argument, NULL, 'b' }, { "rolling-restart", no_argument, NULL, 'r' },
+		{ "witness", no_argument, NULL, 'w' }, { "witness-ahead", no_argument, NULL, 'a' }, { 0 },
 	};
 	for (int option; (option = getopt_long(argc, argv, "", names, NULL)) != -1;) {
 		switch (option) {
@@ -180,11 +185,17 @@ static void parse(int argc, char **argv, struct options *options)
 		case 'f': options->scenario = SCENARIO_FAR_LEARNERS; break;
 		case 'b': options->scenario = SCENARIO_BROKEN_LINK; break;
 		case 'r': options->scenario = SCENARIO_ROLLING_RESTART; break;
+		case 'a': options->scenario = SCENARIO_WITNESS_AHEAD; break;
+		case 'w': options->has_witness = true; break;
 		case 'x': options->expect_violation = true; break;
 		default: usage(argv[0]);
 		}
 	}
 	if (options->nodes < 1 || options->nodes > FOUNDERS_MAX || !options->jobs || !options->count || optind != argc)
+		usage(argv[0]);
+	if (options->has_witness && options->nodes < 3)
+		usage(argv[0]);
+	if (options->scenario == SCENARIO_WITNESS_AHEAD && (!options->has_witness || options->nodes % 2 == 0 || options->nodes > VOTERS_MAX))
 		usage(argv[0]);
 }
 

@@ -1,6 +1,6 @@
 # The cluster simulator: at least 2,000 seeds over 1 to 15 nodes, and one build for each mistake that it must find.
 sim_sources = files('access.c', 'client.c', 'connection.c', 'copies.c', 'disk.c', 'era.c', 'health.c', 'link.c', 'machine.c', 'main.c', 'nemesis.c', 'network.c', 'node.c', 'operator.c',
-  'oracle.c', 'oracle_configuration.c', 'random.c', 'restart.c', 'run.c', 'stop.c')
+  'oracle.c', 'oracle_configuration.c', 'random.c', 'restart.c', 'run.c', 'stop.c', 'witness.c')
 sim = executable('sim', sim_sources, dependencies: [raft_dep, quick_link])
 # what a sanitizer finds ends the seed
 sim_environment = ['UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1']
@@ -19,6 +19,12 @@ foreach plan : [
   ['5 nodes, one broken link deposes no leader', ['--broken-link', '--nodes', '5'], 10, 10],
   ['3 nodes, a rolling restart delays no apply barrier', ['--rolling-restart', '--nodes', '3'], 20, 20],
   ['5 nodes, a rolling restart delays no apply barrier', ['--rolling-restart', '--nodes', '5'], 10, 10],
+  ['3 nodes with a witness', ['--witness', '--nodes', '3'], 50, 400],
+  ['5 nodes with a witness', ['--witness', '--nodes', '5'], 10, 150],
+  ['3 nodes with a witness, the leader stopped at each step', ['--leader-stops', '--witness', '--nodes', '3'], 10, 60],
+  ['3 nodes with a witness, a rolling restart', ['--rolling-restart', '--witness', '--nodes', '3'], 10, 20],
+  ['3 nodes, only the witness has the newest entries', ['--witness-ahead', '--witness', '--nodes', '3'], 30, 200],
+  ['5 nodes, only the witness has the newest entries', ['--witness-ahead', '--witness', '--nodes', '5'], 10, 100],
 ]
   first_seeds = get_option('b_sanitize') == 'none' ? plan[2] : plan[2] / 10
   test('sim: ' + plan[0], sim, suite: ['sim', 'quick', 'asan'], timeout: 900, env: sim_environment, args: plan[1] + ['--seeds', first_seeds.to_string()])

@@ -356,7 +356,7 @@ bool node_all_follow(void)
 		if (!node_awake(node) || node->driver->leader != leader->id || node->driver->applied < leader->driver->snapshot.index)
 			return false;
 	}
-	return leader && driver_own_term_committed(leader->driver);
+	return leader && !leader->is_witness && driver_own_term_committed(leader->driver);
 }
 
 struct sim_node *node_leader(void)

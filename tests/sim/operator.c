@@ -48,12 +48,22 @@ static const struct consensus_node *any_member(const struct configuration *confi
 	return found;
 }
 
+static bool lacks_witness(const struct configuration *configuration)
+{
+	for (size_t i = 0; i < configuration->count; i++)
+		if (sim.nodes[configuration->nodes[i].id].is_witness)
+			return false;
+	return sim.has_witness;
+}
+
 static void add(struct sim_node *leader)
 {
 	if (sim.next_id > SIM_NODES_MAX || leader->driver->configuration.count >= sim.nodes_founding + 2 + roll(5))
 		return;
 	struct consensus_node address = node_address(sim.next_id);
-	node_boot(node_new(false));
+	struct sim_node *node = node_new(false);
+	node->is_witness = lacks_witness(&leader->driver->configuration);
+	node_boot(node);
 	begin(5000);
 	sim.count.changes++;
 	driver_add(leader->driver, node_moment(leader), pending, node_moment(leader).ms + 4000, &address);

@@ -264,11 +264,11 @@ static bool is_member(const struct configuration *configuration, const struct si
 	return node->id && !node->gone && configuration_find(configuration, node->id);
 }
 
-/* All that belong and live have applied all there is. */
+/* All that belong and live have applied all there is, and a member with a token leads. */
 bool oracle_converged(void)
 {
 	struct sim_node *leader = node_leader();
-	if (!leader || leader->driver->applied < committed_last ||
+	if (!leader || leader->is_witness || leader->driver->applied < committed_last ||
 	    leader->driver->applied != memory_log_last(&leader->driver->log))
 		return false;
 	for (uint64_t id = 1; id < sim.next_id; id++) {

@@ -46,7 +46,7 @@ static void choose_profile(void)
 	};
 	sim.profile.copies = !sim.profile.members && !sim.profile.damage && chance(600);
 	sim.profile.eras = sim.profile.members && sim.seed % 3 == 0 && sim.scenario == SCENARIO_FAULTS;
-	sim.profile.mixed = sim.scenario != SCENARIO_ROLLING_RESTART && chance(300);
+	sim.profile.mixed = sim.scenario != SCENARIO_ROLLING_RESTART && !sim.has_witness && chance(300);
 	if (sim.scenario == SCENARIO_LEADER_STOPS) {
 		sim.profile.copies = false;
 		sim.profile.reorder = sim.profile.damage = sim.profile.slow_disks = sim.profile.harsh = false;
@@ -59,6 +59,8 @@ static void choose_profile(void)
 		sim.profile.inflight = 512;
 		sim.profile.clients = 2 + roll(6);
 	}
+	if (sim.scenario == SCENARIO_WITNESS_AHEAD)
+		sim.profile.heal_ms = 60000; /* witness.c ends the run sooner */
 	sim.profile.far_learners = sim.scenario == SCENARIO_FAR_LEARNERS || (!sim.profile.calm && chance(300));
 	if (sim.profile.harsh) {
 		sim.profile.election_ms = 150 + roll(150);
@@ -83,6 +85,8 @@ static void begin(uint64_t seed, unsigned nodes)
 	choose_profile();
 	for (unsigned i = 0; i < nodes; i++)
 		node_new(true);
+	if (sim.has_witness)
+		sim.nodes[1 + roll((unsigned)operator_voters_wanted())].is_witness = true;
 	for (unsigned i = 0; i < nodes; i++)
 		node_boot(&sim.nodes[i + 1]);
 }
@@ -99,6 +103,7 @@ static int64_t next_moment(void)
 	sooner(&next, link_next());
 	sooner(&next, restart_next());
 	sooner(&next, era_next());
+	sooner(&next, witness_next());
 	for (uint64_t id = 1; id < sim.next_id; id++)
 		sooner(&next, node_next(&sim.nodes[id]));
 	return next > sim.now ? next : sim.now + 1;
@@ -117,6 +122,7 @@ static void happen(void)
 	link_events();
 	restart_events();
 	era_events();
+	witness_events();
 	oracle_contact();
 }
 
@@ -125,7 +131,7 @@ static void report_standstill(void)
 	for (uint64_t id = 1; id < sim.next_id; id++) {
 		const struct sim_node *node = &sim.nodes[id];
 		const struct driver *d = node->driver;
-		printf("node %llu %s", (unsigned long long)id, node->up ? "up" : node->gone ? "gone" : "down");
+		printf("%s %llu %s", node->is_witness ? "witness" : "node", (unsigned long long)id, node->up ? "up" : node->gone ? "gone" : "down");
 		if (d)
 			printf(" state=%d term=%llu last=%llu stored=%llu commit=%llu applied=%llu snapshot=%llu pending=%llu%s leader=%llu waiting=%zu sent=%zu voters=",
 			       d->raft.state, d->raft.current_term, (unsigned long long)memory_log_last(&d->log),
@@ -174,8 +180,9 @@ static void end(void)
 	secret_destroy(sim.secret);
 }
 
-void sim_run(uint64_t seed, unsigned nodes, bool trace_it, enum sim_scenario scenario)
+void sim_run(uint64_t seed, unsigned nodes, bool has_witness, bool trace_it, enum sim_scenario scenario)
 {
+	sim.has_witness = has_witness;
 	sim.trace = trace_it;
 	sim.scenario = scenario;
 	begin(seed, nodes);

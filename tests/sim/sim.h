@@ -11,6 +11,7 @@
  *	link      one link to a healthy leader breaks   restart   nodes stop in order, and return their leases
  *	access    addresses, and who is let in
  *	era       a cluster is recovered from one node, and the others return
+ *	witness   only the witness has the newest entries
  *	run       the clock */
 #pragma once
 #include "raft/log/chain.h"
@@ -61,6 +62,7 @@ struct sim_node {
 	bool is_old;             /* this life runs an earlier release: no early elections, no returned leases */
 	struct sim_stopping stopping;
 	bool founder;
+	bool is_witness;         /* it serves no client, and always declines to lead */
 	struct driver *driver;
 	struct disk disk;
 	struct machine machine;
@@ -106,6 +108,7 @@ enum sim_scenario {
 	SCENARIO_FAR_LEARNERS,   /* nothing of them must be noticed */
 	SCENARIO_BROKEN_LINK,    /* link.c */
 	SCENARIO_ROLLING_RESTART, /* restart.c; no apply barrier waits for a lease */
+	SCENARIO_WITNESS_AHEAD,  /* witness.c */
 	SCENARIOS
 };
 
@@ -113,6 +116,7 @@ struct sim {
 	uint64_t seed;
 	unsigned nodes_founding;
 	bool trace;
+	bool has_witness;        /* one voter is a witness, and so is the node that replaces it */
 	enum sim_scenario scenario;
 	int64_t now;
 	struct sim_profile profile;
@@ -140,7 +144,7 @@ struct consensus_node node_address(uint64_t id);
 void node_boot(struct sim_node *node);
 void node_end_process(struct sim_node *node);
 void node_power_off(struct sim_node *node); /* the process, and sometimes its host */
-bool node_all_follow(void); /* one leader, and none needs a snapshot before it can help to commit */
+bool node_all_follow(void); /* one leader with a token, and none needs a snapshot before it can help to commit */
 struct moment node_moment(const struct sim_node *node);
 bool node_awake(const struct sim_node *node); /* up and not paused */
 /* After any call of the driver: ends the turn, lets the oracle look, and notices a crash. */
@@ -266,9 +270,13 @@ void restart_finished(struct sim_node *node, uint64_t ticket, enum err err);
 void restart_events(void);
 int64_t restart_next(void);
 
+/* witness.c */
+void witness_events(void);
+int64_t witness_next(void);
+
 #define TICKET_RESTART (1ull << 60)
 #define TICKET_OPERATOR (1ull << 62)
 #define TICKET_HEALTH (1ull << 61)   /* others are a client's reads */
 
 /* run.c */
-void sim_run(uint64_t seed, unsigned nodes, bool trace_it, enum sim_scenario scenario);
+void sim_run(uint64_t seed, unsigned nodes, bool has_witness, bool trace_it, enum sim_scenario scenario);
