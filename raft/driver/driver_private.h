@@ -70,6 +70,7 @@ struct heard {
 	int64_t snapshot_until_ms; /* no other snapshot goes to it before */
 	unsigned snapshot_doublings; /* of the pause until then */
 	uint64_t snapshot_index; /* of the first snapshot sent to it since it last followed the log; 0: it does */
+	uint64_t snapshot_sent;  /* the index of the last snapshot sent to it */
 	uint64_t commit_told;    /* the highest commit index that was sent to it */
 	uint64_t large_index, large_term; /* of the last entries sent to it that take long */
 	unsigned large_times;

@@ -118,8 +118,12 @@ static void send_install(struct driver *d, const struct raft_message *from)
 	struct message m = { .kind = MESSAGE_INSTALL, .term = from->install_snapshot.term, .from = d->config.self };
 	if (!d->snapshot.index || d->snapshot.index != from->install_snapshot.last_index)
 		return;
+	raft_index match = 0;
+	if (raft_match_index(&d->raft, from->server_id, &match) == 0 && match >= peer->snapshot_sent && peer->snapshot_sent < d->snapshot.index)
+		peer->snapshot_until_ms = 0; /* it has restored the last one, but the entries after that are gone */
 	if (d->now.ms < peer->snapshot_until_ms)
 		return;
+	peer->snapshot_sent = d->snapshot.index;
 	peer->snapshot_until_ms = d->now.ms + snapshot_pause_ms(d, peer);
 	if (!peer->snapshot_index)
 		peer->snapshot_index = d->snapshot.index;

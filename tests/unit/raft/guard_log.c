@@ -218,6 +218,25 @@ static void the_driver_does_not_send_a_snapshot_again_for_each_refusal(void)
 	fake_destroy(world);
 }
 
+/* The leader's next snapshot was being written already, so it has not kept the entries after the one that it sent. */
+static void the_driver_sends_a_newer_snapshot_once_the_last_is_restored(void)
+{
+	struct fake_world *world = with_a_node_that_needs_the_snapshot();
+	for (uint8_t n = 1; n <= 10; n++)
+		fake_propose(world, n);
+	fake_followers_agree(world, 2);
+	driver_snapshot(world->driver, world->now, 5, world->now.ms + 5000);
+	fake_settle(world);
+	driver_snapshot_taken(world->driver, world->now, ERR_OK, world->machine_applied, malloc(1));
+	CU_ASSERT_EQUAL(snapshots_while_refusing(world, 500), 1);
+	fake_written_all(world);
+	CU_ASSERT_TRUE(world->driver->log.base > 50);
+	CU_ASSERT_EQUAL(snapshots_while_refusing(world, 500), 0);
+	fake_append_result(world, 3, 0, 50);
+	CU_ASSERT_EQUAL(snapshots_while_refusing(world, 1000), 1);
+	fake_destroy(world);
+}
+
 /* A node that is slow to put it down is not helped by the next one. */
 static void the_driver_sends_a_snapshot_again_ever_more_seldom(void)
 {
@@ -267,6 +286,7 @@ TESTS("raft guard log", SAY(the_engine_calls_a_snapshot_of_an_older_term_a_succe
       SAY(the_driver_ignores_a_rejection_of_what_is_known_to_match),
       SAY(the_driver_installs_one_snapshot_at_a_time),
       SAY(the_driver_does_not_send_a_snapshot_again_for_each_refusal),
+      SAY(the_driver_sends_a_newer_snapshot_once_the_last_is_restored),
       SAY(the_driver_sends_a_snapshot_again_ever_more_seldom),
       SAY(a_second_leader_in_our_own_term_stops_the_node),
       SAY(an_entry_in_the_place_of_a_committed_one_stops_the_node),
