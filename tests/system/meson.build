@@ -217,7 +217,7 @@ endforeach
 foreach profile : ['luna', 'luna-export', 'nshield', 'securosys', 'kryoptic', 'nss', 'opencryptoki', 'wolfpkcs11', 'strictest']
   system_soak_runs += { 'life on ' + profile: ['../standin/life', profile] }
 endforeach
-foreach profile : ['exact-length', 'sessions=4', 'lacks=0x210A', 'luna', 'luna-export', 'nshield', 'kryoptic', 'nss', 'opencryptoki', 'wolfpkcs11', 'strictest']
+foreach profile : ['exact-length', 'sessions=4', 'lacks=0x210A', 'luna', 'luna-export', 'nshield', 'securosys', 'kryoptic', 'nss', 'opencryptoki', 'wolfpkcs11', 'strictest']
   system_soak_runs += { 'seven commands on ' + profile: ['../standin/seven-commands', profile] }
 endforeach
 system_soak_runs += { 'makers, all replayed': ['../standin/report', 'real-nss-fips', 'luna', 'luna-export', 'nshield', 'opencryptoki', 'wolfpkcs11', 'strictest'] }
