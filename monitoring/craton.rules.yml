@@ -16,7 +16,24 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No node of {{ $labels.job }} serves applications"
-          description: "`craton status` says why for each node. Bring back any one of them."
+          description: "`craton status` says why for each node. Bring back any one that has a token."
+
+      # A node that is cut off sees only its own token.
+      - alert: CratonLastToken
+        expr: max by (job) (craton_findings{code="last_token"} and on (job, instance) craton_raft_contact == 1) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "One more token failure stops all keys of {{ $labels.job }}"
+          description: "A witness keeps the majority, but has no token. `craton status` names the missing token; bring it back or replace it."
+
+      - alert: CratonWitnessLeads
+        expr: max by (job) (craton_findings{code="witness_leads"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A witness of {{ $labels.job }} does not hand leadership over"
+          description: "Run `craton transfer NODE` with a member that has a token, and see the witness's log."
 
       - alert: CratonNoMajority
         expr: max by (job) (craton_raft_contact) == 0

@@ -17,14 +17,15 @@ static void add_peer(json_t *object, const Craton__PeerStatus *peer)
 		json_put_text(object, "clone", peer->clone);
 }
 
-static void add_standing(json_t *object, const struct view_answer *answer)
+static void add_standing(json_t *object, const struct view_member *member)
 {
+	const struct view_answer *answer = &member->answer;
 	const Craton__Status *status = answer->status;
 	char cluster[ID_TEXT_SIZE];
 	id_text(&answer->cluster, cluster);
 	json_put_text(object, "role", status->role);
-	json_put_text(object, "state", status->state);
-	json_put_text(object, "duty", view_name_duty(status->duty));
+	json_put_text(object, "state", member->is_witness ? view_name_own_state(node_state_parse(status->state), true) : status->state);
+	json_put_text(object, "duty", view_name_member_duty(member));
 	json_put_bool(object, "in_contact", status->in_contact);
 	json_put_bool(object, "abstains", status->abstains);
 	json_put_bool(object, "suspended", status->is_suspended);
@@ -99,11 +100,13 @@ void status_add_member_json(json_t *object, const struct cluster_view *view, con
 {
 	const Craton__Status *status = member->answer.status;
 	json_put_bool(object, "reachable", status != NULL);
+	if (member->is_witness)
+		json_put_bool(object, "witness", true);
 	if (!status) {
 		json_put_text(object, "complaint", member->answer.complaint ? member->answer.complaint : "");
 		return;
 	}
-	add_standing(object, &member->answer);
+	add_standing(object, member);
 	add_log(object, status);
 	add_resources(object, status);
 	json_put(object, "digest", json_from_bytes(status->digest.data, status->digest.len));
@@ -138,6 +141,10 @@ static void add_unlisted(json_t *object, const struct cluster_view *view, const 
 	add_peer(object, member->peer ? member->peer : &own);
 	json_put_text(object, "address", member->answer.address);
 	json_put_bool(object, "reachable", member->has_answered);
+	if (member->is_witness) {
+		json_put_bool(object, "witness", true);
+		json_put_text(object, "duty", view_name_member_duty(member));
+	}
 	json_put_text(object, "role", view_name_role(view, member));
 	json_put_text(object, "state", view_name_state(member));
 	add_trouble(object, view, member);
@@ -222,8 +229,20 @@ json_t *status_approvals_to_json(const Craton__Approvals *approvals)
 	return document;
 }
 
+static json_t *count_members(const struct cluster_view *view)
+{
+	json_t *object = json_object();
+	json_put_unsigned(object, "tokens", view->tokens);
+	json_put_unsigned(object, "tokens_working", view->tokens_working);
+	json_put_unsigned(object, "voters", view->voters);
+	json_put_unsigned(object, "voters_working", view->voters_working);
+	json_put_unsigned(object, "witnesses", view->witnesses);
+	return object;
+}
+
 static void add_facts(json_t *document, const struct cluster_view *view, const Craton__Status *facts)
 {
+	json_put(document, "counts", count_members(view));
 	if (facts->level_known >= OLD_TICKETS_LEVEL) /* an older node accepts them in every cluster, and does not say so */
 		json_put_bool(document, "accepts_old_tickets", facts->accepts_old_tickets);
 	if (*facts->protection_level)

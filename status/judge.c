@@ -15,9 +15,12 @@ void judge_report(const struct judging *judging, enum finding_id id, const char 
 
 /* ---- the cluster */
 
-static bool may_serve(const struct view_member *member)
+/* Beside a witness, the number of voters says nothing about the tokens. */
+static void judge_token_count(const struct judging *judging)
 {
-	return view_belongs(member) && member->is_running && (!member->has_vitals || member->vitals.numbers[VITAL_STATE] == NODE_SERVING);
+	const struct cluster_view *view = judging->view;
+	if (view->witnesses && view->tokens_working == 1)
+		judge_report(judging, view->tokens > 1 ? FINDING_LAST_TOKEN : FINDING_ONE_TOKEN, CLUSTER, DETAILS(NUMBER(view->tokens)));
 }
 
 static void judge_service(const struct judging *judging)
@@ -25,9 +28,11 @@ static void judge_service(const struct judging *judging)
 	const struct cluster_view *view = judging->view;
 	size_t serving = 0, needed = view->voters / 2 + 1;
 	for (size_t i = 0; i < view->count; i++)
-		serving += may_serve(&view->members[i]);
+		serving += view_may_serve(&view->members[i]);
 	if (!serving)
-		judge_report(judging, FINDING_NONE_SERVES, CLUSTER, NO_DETAILS);
+		judge_report(judging, FINDING_NONE_SERVES, CLUSTER, DETAILS(view->witnesses ? " that have a token" : ""));
+	else
+		judge_token_count(judging);
 	if (!view->has_majority || !view->voters || view->voters_working > needed)
 		return;
 	if (view->voters_working < view->voters)

@@ -40,7 +40,7 @@ static bool judge_reach(const struct judging *judging, const struct view_member 
 		             DETAILS(skip_name(answer->complaint, answer->name), informed));
 	else if (!member->is_running && member->peer)
 		judge_report(judging, FINDING_UNREACHABLE, answer->name, NO_DETAILS);
-	else if (!member->has_answered && member->peer && judging->view->file)
+	else if (!member->has_answered && member->peer && judging->view->file && !member->is_witness)
 		judge_report(judging, FINDING_UNLISTED, answer->name, DETAILS(informed));
 	return member->is_running;
 }
@@ -62,7 +62,7 @@ static void judge_state(const struct judging *judging, const struct view_member 
 	const Craton__Status *facts = judging->view->facts;
 	int64_t state = member->vitals.numbers[VITAL_STATE];
 	if (member->has_vitals && state != NODE_SERVING)
-		add_with_reason(judging, ids[state], member, VITAL_TOKEN_TROUBLE);
+		add_with_reason(judging, member->is_witness && state == NODE_STARTING ? FINDING_WITNESS_STARTING : ids[state], member, VITAL_TOKEN_TROUBLE);
 	if (member->is_suspended)
 		add_with_reason(judging, FINDING_WRITE_FAILED, member, VITAL_WRITE_FAILURE);
 	if (!member->has_vitals && facts && facts->vitals.len && facts->level >= VITALS_LEVEL)
@@ -79,7 +79,7 @@ static bool has_setting(const Craton__Status *status, const char *name, const ch
 
 static const char *describe_minority(const Craton__Status *status)
 {
-	if (!status)
+	if (!status || status->is_witness)
 		return "";
 	if (has_setting(status, "minority", "refuse") || has_setting(status, "reads", "linearizable"))
 		return ". It refuses to use keys";
@@ -211,6 +211,19 @@ static const char *find_clone(const struct cluster_view *view, const char *node)
 	return NULL;
 }
 
+/* A witness has to lead while no other voter can take over. The other findings then say why. */
+static void judge_witness(const struct judging *judging, const struct view_member *member)
+{
+	const struct cluster_view *view = judging->view;
+	if (member->is_isolated || strcmp(view_name_role(view, member), "leader") != 0)
+		return;
+	for (const struct view_member *other = view->members; other < view->members + view->count; other++)
+		if (other->is_voter && view_may_serve(other) && !other->is_isolated && !other->is_suspended) {
+			judge_report(judging, FINDING_WITNESS_LEADS, member->answer.name, DETAILS(view_get_node(other)));
+			return;
+		}
+}
+
 static void judge_running(const struct judging *judging, const struct view_member *member)
 {
 	const char *name = member->answer.name;
@@ -224,7 +237,9 @@ static void judge_running(const struct judging *judging, const struct view_membe
 		judge_report(judging, FINDING_BEHIND, name, DETAILS(NUMBER(member->lag)));
 	judge_digest(judging, member);
 	judge_resources(judging, member);
-	if (member->duty == CRATON__DUTY__DUTY_DRAINING)
+	if (member->is_witness)
+		judge_witness(judging, member);
+	else if (member->duty == CRATON__DUTY__DUTY_DRAINING)
 		judge_report(judging, FINDING_DRAINING, name, NO_DETAILS);
 }
 

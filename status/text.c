@@ -28,10 +28,12 @@ struct status_row status_format_row(const struct cluster_view *view, const struc
 	for (enum column column = 0; column < STATUS_COLUMNS; column++)
 		set_cell(&row, column, "-");
 	set_cell(&row, COLUMN_STATE, view_name_state(member));
-	if (!member->has_answered && (member->answer.is_listed || !member->is_running))
+	bool is_unreachable = !member->has_answered && (member->answer.is_listed || !member->is_running);
+	if (!is_unreachable || member->is_witness)
+		set_cell(&row, COLUMN_DUTY, view_name_member_duty(member));
+	if (is_unreachable)
 		return row;
 	set_cell(&row, COLUMN_ROLE, view_name_role(view, member));
-	set_cell(&row, COLUMN_DUTY, view_name_duty(member->duty));
 	set_cell(&row, COLUMN_VERSION, member->version);
 	if (member->answer.status)
 		set_numbers(&row, member->answer.status);
@@ -135,6 +137,9 @@ void status_print_lines(FILE *out, const struct cluster_view *view, bool is_dev)
 {
 	struct printing printing = { out, TRAIT_PAGE_ONLY | (is_dev ? TRAIT_NOT_DEV : 0), false };
 	status_judge(view, print_finding, &printing);
+	if (view->witnesses)
+		fprintf(out, "cluster: tokens: %zu of %zu working; voters: %zu of %zu working, %zu needed\n", view->tokens_working, view->tokens, view->voters_working,
+		        view->voters, view->voters / 2 + 1);
 	if (view->facts)
 		print_tokens(out, view);
 	if (view->facts && *status_describe_grace(view->facts).text)

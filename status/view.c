@@ -46,6 +46,11 @@ bool view_is_removed(const struct view_member *member)
 	return member->record && member->record->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 }
 
+bool view_may_serve(const struct view_member *member)
+{
+	return view_belongs(member) && !member->is_witness && member->is_running && (!member->has_vitals || member->vitals.numbers[VITAL_STATE] == NODE_SERVING);
+}
+
 /* ---- one member, from its own answer */
 
 static bool is_heard(const Craton__PeerStatus *peer)
@@ -73,6 +78,7 @@ static void read_status(const Craton__Status *status, struct view_member *member
 	if (!vitals_unpack(status->vitals.data, status->vitals.len, &member->vitals))
 		convert_status(status, &member->vitals);
 	member->is_voter = strcmp(status->role, "learner") != 0 && member->vitals.numbers[VITAL_IS_OUTSIDE] <= 0;
+	member->is_witness = status->is_witness;
 	member->is_suspended = status->is_suspended;
 	member->is_isolated = !*status->leader || !view_hears_leader(status);
 	member->lag = member->vitals.numbers[VITAL_LAG];
@@ -87,6 +93,7 @@ static void read_health(const Craton__NodeHealth *health, struct view_member *me
 {
 	begin_vitals(&member->vitals, health->state, health->in_contact);
 	member->vitals.numbers[VITAL_CERTIFICATE_S] = member->answer.certificate_s;
+	member->is_witness = health->is_witness;
 	member->is_suspended = health->is_suspended;
 	member->is_isolated = !health->in_contact;
 	member->version = health->version;
@@ -203,6 +210,9 @@ static void add_configuration(struct cluster_view *view)
 /* A client learns only the numbers. */
 static void count_voters_for_client(struct cluster_view *view, const Craton__NodeHealth *health)
 {
+	view->witnesses = health->witnesses;
+	view->tokens = health->tokens;
+	view->tokens_working = health->tokens_working;
 	view->voters = health->voters;
 	view->voters_working = health->voters_working;
 	if (!health->voters_working) /* release 0.2.0 */
@@ -223,6 +233,16 @@ static void add_informed(struct cluster_view *view, const struct view_member *in
 		count_voters_for_client(view, informed->answer.health);
 }
 
+/* Only the nodes of the configuration count: a craton.conf may list others. */
+static void count_token(struct cluster_view *view, const struct view_member *member)
+{
+	if (!view->facts || (!member->peer && member != view->informed))
+		return;
+	view->witnesses += member->is_witness;
+	view->tokens += !member->is_witness;
+	view->tokens_working += view_may_serve(member);
+}
+
 bool view_init(struct cluster_view *view, const struct view_answer *answers, size_t count, const Craton__MemberListReply *list, const char *file, int64_t wall_ms)
 {
 	size_t informed = find_informed(answers, count);
@@ -237,6 +257,9 @@ bool view_init(struct cluster_view *view, const struct view_answer *answers, siz
 		add_informed(view, &view->members[informed]);
 	for (struct view_member *member = view->members; member < view->members + view->count; member++) {
 		member->record = view_belongs(member) ? find_record(view, view_get_node(member)) : NULL;
+		if (!member->has_answered && member->record)
+			member->is_witness = member->record->is_witness;
+		count_token(view, member);
 		view->has_majority |= view_belongs(member) && member->vitals.numbers[VITAL_HAS_MAJORITY] && !member->is_isolated;
 	}
 	return true;
@@ -259,6 +282,11 @@ const Craton__Status *view_find_key_openers(const struct cluster_view *view)
 
 /* ---- words */
 
+const char *view_name_own_state(enum node_state state, bool is_witness)
+{
+	return is_witness && state == NODE_SERVING ? "running" : node_state_name(state);
+}
+
 const char *view_name_state(const struct view_member *member)
 {
 	int64_t state = member->vitals.numbers[VITAL_STATE];
@@ -270,7 +298,7 @@ const char *view_name_state(const struct view_member *member)
 		return "connected";
 	if (state == NODE_SERVING && member->is_isolated)
 		return "isolated";
-	return member->answer.status ? member->answer.status->state : node_state_name((enum node_state)state);
+	return member->answer.status && !member->is_witness ? member->answer.status->state : view_name_own_state((enum node_state)state, member->is_witness);
 }
 
 const char *view_name_role(const struct cluster_view *view, const struct view_member *member)
@@ -288,4 +316,9 @@ const char *view_name_duty(Craton__Duty duty)
 {
 	const char *name = duty_name(duty);
 	return name ? name : "unknown";
+}
+
+const char *view_name_member_duty(const struct view_member *member)
+{
+	return member->is_witness ? "witness" : view_name_duty(member->duty);
 }

@@ -24,6 +24,7 @@ struct view_member {
 	bool has_answered;
 	bool is_running;                /* it has answered, or the informed member hears it */
 	bool is_voter;
+	bool is_witness;                /* it has no token, and never serves applications */
 	bool is_suspended;              /* it cannot write to its disk */
 	bool is_isolated;               /* it has no contact with a majority, and is no distant learner */
 	bool has_vitals;                /* recent ones */
@@ -42,6 +43,8 @@ struct cluster_view {
 	Craton__Member *const *records;     /* the cluster's list of members, with invited and removed ones */
 	size_t record_count;
 	size_t voters, voters_working;      /* 0: not known. Working voters count towards the majority now. */
+	size_t tokens, tokens_working;      /* members with a token, voters or not. 0: not known. */
+	size_t witnesses;
 	bool has_majority;                  /* a member is in contact with one */
 	const char *file;                   /* the craton.conf of the answers; NULL on a node */
 	int64_t wall_ms;
@@ -65,7 +68,13 @@ const char *view_get_node(const struct view_member *member);
 /* Neither foreign nor left behind. */
 bool view_belongs(const struct view_member *member);
 bool view_is_removed(const struct view_member *member);
-/* A state of cratond(8), or "unreachable", "isolated", "connected" (it reports none), "another cluster", "left behind". */
+/* Whether it serves applications, as far as is known. */
+bool view_may_serve(const struct view_member *member);
+/* As node_state_name, but a witness is "running" where another node is "serving". */
+const char *view_name_own_state(enum node_state state, bool is_witness);
+/* Its own state, or "unreachable", "isolated", "connected" (it reports none), "another cluster", "left behind". */
 const char *view_name_state(const struct view_member *member);
 const char *view_name_role(const struct cluster_view *view, const struct view_member *member);
 const char *view_name_duty(Craton__Duty duty);
+/* The duty, or "witness". */
+const char *view_name_member_duty(const struct view_member *member);

@@ -39,6 +39,16 @@ static void describe_serving(const struct member_exam *exam, struct finding *fin
 	            duty ? duty : exam->health || exam->round_trip_us ? "serving" : "reachable", exam_version(exam), round_trip);
 }
 
+/* An administrator's file may name a witness, so that commands reach it. */
+static void describe_witness(const struct doctor *doctor, const struct member_exam *exam, struct finding *finding)
+{
+	bool is_for_admin = doctor->tls && tls_identity(doctor->tls)->kind == IDENTITY_ADMIN;
+	finding_set(finding, is_for_admin ? FINDING_OK : FINDING_WARNING, "%s, a witness: it has no token and serves no applications, version %s",
+	            exam->member.address_text, exam_version(exam));
+	if (!is_for_admin)
+		finding_advise(finding, "Applications need only the members with a token: take [member %s] out of %s.", exam->member.name, doctor->config.file);
+}
+
 static void copy_remedy(const struct cluster_finding *from, struct finding *to)
 {
 	finding_advise(to, "%s", finding_state_remedy(from).text);
@@ -76,6 +86,7 @@ static void take_member_finding(void *context, const struct cluster_finding *fin
 		copy_finding(finding, FINDING_WARNING, findings_add(findings, "certificate", check->exam->member.name));
 		break;
 	case FINDING_STARTING:
+	case FINDING_WITNESS_STARTING:
 	case FINDING_STOPPING:
 	case FINDING_TOKEN_OUT:
 	case FINDING_TOKEN_HANGS:
@@ -93,6 +104,8 @@ static void check_member(struct doctor *doctor, const struct cluster_view *view,
 	struct finding *line = findings_add(&doctor->findings, "member", exam->member.name);
 	if (exam->reach.problem.level == FINDING_ERROR)
 		describe_problem(doctor, exam, line);
+	else if (view->members[index].is_witness)
+		describe_witness(doctor, exam, line);
 	else
 		describe_serving(exam, line);
 	status_judge_member(view, &view->members[index], take_member_finding, &(struct member_check){ doctor, exam, line });
@@ -123,6 +136,24 @@ static void check_majority(struct doctor *doctor, const struct cluster_view *vie
 		finding_advise(line, "An administrator sees the missing nodes in `craton status`.");
 	}
 	status_judge(view, take_majority_finding, line);
+}
+
+/* ---- the tokens */
+
+static void take_token_finding(void *line, const struct cluster_finding *finding)
+{
+	if (finding->id == FINDING_LAST_TOKEN)
+		copy_finding(finding, FINDING_WARNING, line);
+	if (finding->id == FINDING_NONE_SERVES)
+		copy_finding(finding, FINDING_ERROR, line);
+}
+
+static void check_tokens(struct doctor *doctor, const struct cluster_view *view)
+{
+	struct finding *line = findings_add(&doctor->findings, "tokens", "");
+	finding_set(line, FINDING_OK, "%zu of %zu working, beside %zu witness%s%s", view->tokens_working, view->tokens, view->witnesses,
+	            view->witnesses == 1 ? "" : "es", view->tokens == 1 ? "; one token failure stops all keys" : "");
+	status_judge(view, take_token_finding, line);
 }
 
 /* ---- clocks and versions */
@@ -193,6 +224,8 @@ static void check_view(struct doctor *doctor, const struct cluster_view *view)
 		return;
 	if (view->informed) {
 		check_majority(doctor, view);
+		if (view->witnesses)
+			check_tokens(doctor, view);
 		check_clocks(doctor);
 	} else {
 		finding_set(findings_add(&doctor->findings, "majority", ""), FINDING_SKIPPED, "cratond 0.1.0 reports it only to `craton status`");

@@ -49,7 +49,10 @@ static void add_exam(json_t *object, const struct member_exam *exam)
 	if (exam->greeting)
 		put_escaped(object, "version", exam_version(exam));
 	if (exam->health) {
-		put_escaped(object, "state", exam->health->state);
+		const Craton__NodeHealth *health = exam->health;
+		put_escaped(object, "state", health->is_witness ? view_name_own_state(node_state_parse(health->state), true) : health->state);
+		if (health->is_witness)
+			json_put_bool(object, "witness", true);
 		json_put_bool(object, "in_contact", exam->health->in_contact);
 		json_put_signed(object, "clock_ahead_ms", exam->clock_ahead_ms);
 	}

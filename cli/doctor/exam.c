@@ -198,6 +198,8 @@ void *exam_run(void *item)
 		return NULL;
 	if (exam->health && node_state_parse(exam->health->state) != NODE_SERVING)
 		fail_serving(exam, exam->health->state);
+	if (exam->health && exam->health->is_witness)
+		return NULL;
 	if (exam->health) /* 0.1.0 does not know the request */
 		exam->members = fetch_body(exam, REQUEST_FOR_MEMBERS);
 	exam->slots = fetch_body(exam, REQUEST_FOR(slot_list, NULL));

@@ -2,17 +2,16 @@
 #include "base/log/log_history.h"
 #include "node/admin/admin_private.h"
 #include "status/view.h"
+#include "store/members.h"
 #include <stdlib.h>
 #include <string.h>
 
-static void count_voters(struct node *node, Craton__NodeHealth *health)
+static void count_voters(const struct consensus_status *status, Craton__NodeHealth *health)
 {
-	struct consensus_status status;
-	consensus_status(node->consensus, &status);
-	health->voters = health->voters_connected = status.self.voter;
-	health->voters_working = status.self.voter && !health->is_suspended;
-	for (size_t i = 0; i < status.peer_count; i++) {
-		const struct consensus_peer *peer = &status.peers[i];
+	health->voters = health->voters_connected = status->self.voter;
+	health->voters_working = status->self.voter && !health->is_suspended;
+	for (size_t i = 0; i < status->peer_count; i++) {
+		const struct consensus_peer *peer = &status->peers[i];
 		bool is_heard = peer->node.voter && view_is_heard(peer->connected, peer->heard_ms_ago);
 		health->voters += peer->node.voter;
 		health->voters_connected += is_heard;
@@ -20,9 +19,38 @@ static void count_voters(struct node *node, Craton__NodeHealth *health)
 	}
 }
 
+/* As view_may_serve: a peer that runs and has not reported yet counts as serving. */
+static bool may_serve(struct node *node, const struct consensus_peer *peer)
+{
+	struct peer_report report;
+	struct vitals vitals;
+	bool has_vitals = consensus_get_report(node->consensus, peer->node.id, &report) && vitals_unpack(report.data, report.size, &vitals);
+	return view_is_heard(peer->connected, peer->heard_ms_ago) && (!has_vitals || vitals.numbers[VITAL_STATE] == NODE_SERVING);
+}
+
+/* The numbers stay 0 if the directory can't be read. */
+static void count_tokens(struct node *node, const struct consensus_status *status, Craton__NodeHealth *health)
+{
+	struct members records;
+	if (members_read(node->directory, &records) != ERR_OK)
+		return;
+	health->witnesses = health->is_witness;
+	health->tokens = !health->is_witness;
+	health->tokens_working = !health->is_witness && node_state(node) == NODE_SERVING;
+	for (size_t i = 0; i < status->peer_count; i++) {
+		const Craton__MemberRecord *record = members_find_id(&records, status->peers[i].node.id);
+		bool is_witness = record && record->member->is_witness;
+		health->witnesses += is_witness;
+		health->tokens += !is_witness;
+		health->tokens_working += !is_witness && may_serve(node, &status->peers[i]);
+	}
+	members_release(&records);
+}
+
 bool diagnosis_add_health(struct node *node, const struct client *client, const Craton__Hello *hello, Craton__HelloReply *reply)
 {
 	char name[ACCESS_NAME_SIZE];
+	struct consensus_status status;
 	if (!hello->wants_health)
 		return true;
 	Craton__NodeHealth *health = reply->health = message_create(&craton__node_health__descriptor);
@@ -35,7 +63,10 @@ bool diagnosis_add_health(struct node *node, const struct client *client, const 
 	health->in_contact = consensus_has_majority(node->consensus);
 	health->is_suspended = consensus_is_suspended(node->consensus, NULL);
 	health->wall_ms = clock_wall_ms();
-	count_voters(node, health);
+	health->is_witness = node->config->is_witness;
+	consensus_status(node->consensus, &status);
+	count_voters(&status, health);
+	count_tokens(node, &status, health);
 	return health->client && health->version && health->state && tokens_add_own_kinds(node, health);
 }
 

@@ -69,6 +69,8 @@ static unsigned serve_ready(struct http_exchange *exchange)
 	bool needs_majority = MHD_lookup_connection_value_n(exchange->connection, MHD_GET_ARGUMENT_KIND, "majority", strlen("majority"), NULL, NULL) == MHD_YES;
 	if (state != NODE_SERVING)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, node_state_name(state));
+	if (node->config->is_witness && !needs_majority) /* a load balancer asks so; a rolling restart asks for the majority */
+		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "witness: serves no applications");
 	if (node->settings.duty == CRATON__DUTY__DUTY_DRAINING)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "draining");
 	if (consensus_has_majority(node->consensus))

@@ -69,10 +69,11 @@ static void write_node(struct exposition *to, struct node *node, const struct ov
 	write_sample(to, LABELS("node", self->answer.name, "version", self->version, "cluster_id", overview->cluster), 1);
 	begin_family(to, "gauge", "node_state", "1 for the state that the node is in, as in craton status.");
 	for (int state = 0; state < NODE_STATE_COUNT; state++)
-		write_sample(to, LABELS("state", node_state_name((enum node_state)state)), state == self->vitals.numbers[VITAL_STATE]);
+		write_sample(to, LABELS("state", view_name_own_state((enum node_state)state, self->is_witness)), state == self->vitals.numbers[VITAL_STATE]);
 	begin_family(to, "gauge", "node_duty", "1 for the duty that the cluster has given the node.");
 	for (int duty = 0; duty <= CRATON__DUTY__DUTY_DRAINING; duty++)
-		write_sample(to, LABELS("duty", duty_name((Craton__Duty)duty)), duty == (int)self->duty);
+		write_sample(to, LABELS("duty", duty_name((Craton__Duty)duty)), duty == (int)self->duty && !self->is_witness);
+	write_gauge(to, "node_witness", self->is_witness, "1 if the node is a witness: it has no token, and no metrics of one.");
 	write_gauge(to, "node_uptime_seconds", (clock_ms() - node->started_ms) / 1000, "Time since the process started.");
 }
 
@@ -182,6 +183,14 @@ static void write_peers(struct exposition *to, const struct overview *overview)
 			write_sample(to, LABELS("peer", peer->answer.name), (double)peer->peer->heard_ms_ago / 1000);
 }
 
+static void write_counts(struct exposition *to, const struct cluster_view *view)
+{
+	write_gauge(to, "tokens", (int64_t)view->tokens, "Members with a token.");
+	write_gauge(to, "tokens_working", (int64_t)view->tokens_working, "Members that serve applications, as this node sees them.");
+	write_gauge(to, "voters", (int64_t)view->voters, "Members that vote, with or without a token.");
+	write_gauge(to, "voters_working", (int64_t)view->voters_working, "Voters that count towards the majority, as this node sees them.");
+}
+
 static void write_resources(struct exposition *to, const struct overview *overview)
 {
 	const int64_t *numbers = overview->view.members[0].vitals.numbers;
@@ -238,6 +247,7 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
 	write_connections(&to, node);
 	write_raft(&to, overview);
 	write_peers(&to, overview);
+	write_counts(&to, &overview->view);
 	write_resources(&to, overview);
 	write_usage(&to, node);
 	write_findings(&to, &overview->view);

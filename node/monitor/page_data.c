@@ -79,7 +79,7 @@ static void add_member(json_t *object, const struct sampler *sampler, const stru
 	put_shown(object, "address", member->record ? member->record->address : "");
 	put_shown(object, "role", view_name_role(view, member));
 	put_shown(object, "state", view_name_state(member));
-	put_shown(object, "duty", view_name_duty(member->duty));
+	put_shown(object, "duty", view_name_member_duty(member));
 	put_shown(object, "version", member->version);
 	put_shown(object, "protection", find_protection(view->facts, member->answer.name));
 	json_put_signed(object, "heard_ms_ago", member->peer ? member->peer->heard_ms_ago : 0);
@@ -181,6 +181,8 @@ bool page_write_data(FILE *out, const struct sampler *sampler, const struct over
 	json_put_unsigned(document, "objects", overview->status->objects);
 	json_put_text(document, "grace", status_describe_grace(overview->status).text);
 	json_put_unsigned(document, "term", overview->status->term);
+	json_put_unsigned(document, "voters", view->voters);
+	json_put_unsigned(document, "voters_working", view->voters_working);
 	status_judge(view, add_finding, &(struct finding_list){ json_put(document, "findings", json_array()), sampler, clock_ms() });
 	json_t *members = json_put(document, "members", json_array());
 	for (size_t i = 0; i < view->count; i++)

@@ -59,6 +59,8 @@ function formatSpan(seconds) {
 
 // ---- members
 
+const isWitness = member => member.duty === 'witness';
+
 // Points below 0 are not known, and leave a gap.
 function findRuns(points) {
 	const runs = [];
@@ -96,13 +98,16 @@ function describeMember({ address, version, vitals, heard_ms_ago }) {
 }
 
 function drawMember(member, members) {
-	const tone = { serving: 'ok', connected: 'note', starting: 'warning', stopping: 'warning', isolated: 'warning' }[member.state] ?? 'critical';
+	const tone = { serving: 'ok', running: 'ok', connected: 'note', starting: 'warning', stopping: 'warning', isolated: 'warning' }[member.state] ?? 'critical';
 	return element('article.card.member',
 		element('div',
-			element('h3', member.name, badge(tone, member.state), badge('note', member.role), member.duty !== 'active' && badge('warning', member.duty)),
+			element('h3', member.name, badge(tone, member.state), badge('note', member.role),
+				member.duty !== 'active' && badge(isWitness(member) ? 'note' : 'warning', member.duty)),
 			element('p', ...describeMember(member).map(line => element('small', line)))),
-		drawPlot('Requests', members, member, 'requests_milli', formatRate),
-		drawPlot('Latency p99', members, member, 'latency_us', formatLatency),
+		...isWitness(member) ? [element('p.witness', 'Votes and stores the log. Has no token, and serves no applications.')] : [
+			drawPlot('Requests', members, member, 'requests_milli', formatRate),
+			drawPlot('Latency p99', members, member, 'latency_us', formatLatency),
+		],
 		drawPlot('Lag, entries', members, member, 'lag', rounded));
 }
 
@@ -163,10 +168,13 @@ function showVerdict(tone, headline, ...details) {
 	document.title = `${headline} · Craton HA`;
 }
 
-function summarize({ members, objects, backup_ms, wall_ms, grace }) {
-	const [serving, isolated, unknown] = ['serving', 'isolated', 'connected'].map(state => members.filter(member => member.state === state).length);
+function summarize({ members, voters, voters_working, objects, backup_ms, wall_ms, grace }) {
+	const servers = members.filter(member => !isWitness(member));
+	const [serving, isolated, unknown] = ['serving', 'isolated', 'connected'].map(state => servers.filter(member => member.state === state).length);
+	const hasWitness = servers.length < members.length;
 	const leader = members.find(member => member.role === 'leader');
-	return [`${serving + isolated} of ${counted(members.length, 'member')} serving`, isolated && `${isolated} isolated`, unknown && `${unknown} not reporting`,
+	return [`${serving + isolated} of ${counted(servers.length, hasWitness ? 'token' : 'member')} serving`, isolated && `${isolated} isolated`,
+		unknown && `${unknown} not reporting`, hasWitness && `${voters_working} of ${counted(voters, 'voter')} working`,
 		leader ? `leader ${leader.name}` : 'no leader', counted(objects, 'object'), backup_ms && `last backup ${formatSpan((wall_ms - backup_ms) / 1000)} ago`,
 		grace,
 	].filter(Boolean).join(' · ');
@@ -181,7 +189,7 @@ function showStatus(status) {
 	show('origin', element('span', `cluster ${status.cluster.slice(0, 8) || NONE}, seen from node ${status.node} · ${formatTime(status.wall_ms)}`));
 	show('findings', ...findings.map(finding => drawFinding(finding, status.wall_ms)));
 	show('members', ...members.map(member => drawMember(member, members)), ...status.invited.map(drawInvited));
-	show('tokens', table(['Node', 'Token', 'Protection', 'Busy'], members.map(tokenCells)));
+	show('tokens', table(['Node', 'Token', 'Protection', 'Busy'], members.filter(member => !isWitness(member)).map(tokenCells)));
 	show('spares', drawSpares(status.spares));
 	show('certificates', table(['Node', 'Its own', 'Authority'],
 		members.map(({ name, vitals }) => [name, expiryCell(vitals?.certificate_s), expiryCell(vitals?.authority_s)])));
