@@ -30,5 +30,8 @@ enum err spares_describe(struct node *node, Craton__Status *status);
 enum err trail_describe(struct node *node, Craton__Status *status);
 /* Adds the protection level, and for each member the kinds of keys that it does not make. Needs status->domain. */
 enum err tokens_describe(struct node *node, Craton__Status *status);
+struct proof_view;
+/* The part of tokens_describe that follows from the tokens' records. Pure. False without memory. */
+bool tokens_describe_view(const struct proof_view *view, Craton__Status *status);
 /* Adds the kinds of keys that this node's token shares with the members that make them. False without memory. */
 bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health);

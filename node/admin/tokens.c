@@ -57,23 +57,51 @@ static bool may_hold(const struct proof_view *view, const struct proof_member *m
 	return may && sample_kind_held(kind);
 }
 
+/* A node with node_generated for the kind publishes a held sample if its token takes one, and a node without it refuses those of the others. */
+static bool lacks_setting(const struct proof_view *view, size_t index, size_t kind, uint32_t makers)
+{
+	bool has_held = false, is_refused = false;
+	for (size_t i = 0; i < view->count; i++) {
+		has_held = has_held || view->members[i].samples[kind][SAMPLE_HELD];
+		is_refused = is_refused || ((i == index || makers & 1u << i) && is_forbidden(view, &view->members[i], kind));
+	}
+	return has_held ? is_refused : may_hold(view, &view->members[index], kind);
+}
+
+/* Whether a sample of these members has the result of an operation. A token may make and seal keys that it cannot use, as openCryptoki does with Ed448. */
+static bool has_used_kind(const struct proof_view *view, uint32_t set, size_t kind)
+{
+	for (size_t i = 0; i < view->count; i++)
+		for (size_t way = 0; set & 1u << i && way < SAMPLE_WAY_COUNT; way++)
+			if (view->members[i].samples[kind][way] && view->members[i].samples[kind][way]->result.len)
+				return true;
+	return false;
+}
+
+/* Tokens of which only one side can use the kind differ in what they offer, which no operator can change. */
+static bool is_disputed(const struct proof_view *view, size_t index, size_t kind, const struct proof_kind *judged)
+{
+	return judged->others & 1u << index && has_used_kind(view, 1u << index, kind) == has_used_kind(view, judged->makers, kind);
+}
+
 /* "": it makes them. */
 static void explain(const struct proof_view *view, size_t index, size_t kind, const struct proof_kind *judged, char *out, size_t size)
 {
 	uint32_t bit = 1u << index;
 	char makers[NAMES_SIZE];
 	name_members(view, judged->makers & ~bit, makers);
-	bool is_lacking = judged->lacking & bit, has_kind = (judged->makers | judged->others) & bit;
+	bool is_other = judged->others & bit, disputes = is_disputed(view, index, kind, judged);
+	bool is_lacking = judged->lacking & bit || (is_other && !disputes && !has_used_kind(view, bit, kind));
 	*out = '\0';
-	if ((is_lacking || judged->others & bit) && judged->makers && (may_hold(view, &view->members[index], kind) || is_forbidden(view, &view->members[index], kind)))
+	if ((is_lacking || is_other) && judged->makers && lacks_setting(view, index, kind, judged->makers))
 		snprintf(out, size, "its token does not seal them as the others' do; if it can use them, set node_generated under [token] alike in every node's cratond.conf, and all members make them");
 	else if (is_lacking && judged->is_made && sample_kind_is_post_quantum(kind))
 		snprintf(out, size, "its token or its release of cratond has no such keys; calls go to %s", makers);
 	else if (is_lacking && judged->is_made)
 		snprintf(out, size, "its token has no such keys; the tokens of %s have", makers);
-	else if (judged->others & bit)
+	else if (disputes)
 		snprintf(out, size, "its token and those of %s do not open each other's; compare the tokens' firmware and settings, and replace the one that differs", makers);
-	else if (has_kind && !judged->is_made)
+	else if (is_other || (judged->makers & bit && !judged->is_made))
 		snprintf(out, size, "no other member could open them");
 }
 
@@ -103,7 +131,7 @@ static bool add_troubles(const struct proof_view *view, const struct proof_kind 
 	for (size_t kind = 0; ok && kind < SAMPLE_KINDS_MAX; kind++) {
 		explain(view, index, kind, &judged[kind], why, sizeof why);
 		if (*why)
-			ok = add_kind(token, kind, why, judged[kind].others & 1u << index);
+			ok = add_kind(token, kind, why, is_disputed(view, index, kind, &judged[kind]));
 	}
 	return ok;
 }
@@ -169,7 +197,7 @@ static bool set_level(const struct proof_view *view, Craton__Status *status)
 	return status->protection_level;
 }
 
-static bool describe(const struct proof_view *view, Craton__Status *status)
+bool tokens_describe_view(const struct proof_view *view, Craton__Status *status)
 {
 	struct proof_kind judged[SAMPLE_KINDS_MAX];
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
@@ -208,7 +236,7 @@ enum err tokens_describe(struct node *node, Craton__Status *status)
 	enum err err = has_records ? proof_view_read(node->directory, status->domain.data, &view) : ERR_NOT_FOUND;
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? describe_calls(node, status) : err;
-	bool ok = describe(view, status);
+	bool ok = tokens_describe_view(view, status);
 	proof_view_free(view);
 	return ok ? describe_calls(node, status) : ERR_NO_MEMORY;
 }

@@ -1,4 +1,6 @@
 /* Which members make new keys of a kind, from what they have told of their tokens. */
+#include "backend/key/held.h"
+#include "node/admin/admin_private.h"
 #include "node/proof/proof_view.h"
 #include "tests/check.h"
 #include <string.h>
@@ -25,6 +27,7 @@ static void begin(size_t count)
 		craton__token_record__init(&records[i]);
 		records[i].refusals = refusal_lists[i];
 		view.members[i].id = i + 1;
+		view.members[i].name[0] = (char)('a' + i);
 		view.members[i].record = &records[i];
 	}
 }
@@ -132,7 +135,87 @@ static void tokens_that_differ_in_a_domain_key_make_no_keys_together(void)
 	CU_ASSERT_EQUAL(proof_judge(&view, KIND + 1).makers, 3);
 }
 
+/* ---- the words for an operator */
+
+static void uses(size_t member, enum sample_way way)
+{
+	samples[member][way].result = (ProtobufCBinaryData){ 1, macs[member][way] };
+}
+
+static void forbids(size_t member, size_t maker)
+{
+	refuses(member, maker, SAMPLE_HELD);
+	refusals[member][records[member].n_refusals - 1].rv = CKR_KEY_FUNCTION_NOT_PERMITTED;
+}
+
+/* The first words of the member's reason to make no such keys, if they are Ed448 keys. A reason that fails `craton status` begins with "!". */
+static const char *explain_ed448(size_t member)
+{
+	static char text[30];
+	struct proof_view moved = view;
+	size_t kind = 0;
+	while (sample_kind_held(kind) != HELD_ED448)
+		kind++;
+	for (size_t i = 0; i < view.count; i++) {
+		memset(moved.members[i].samples, 0, sizeof moved.members[i].samples);
+		for (size_t way = 0; way < SAMPLE_WAY_COUNT; way++)
+			moved.members[i].samples[kind][way] = view.members[i].samples[KIND][way];
+	}
+	Craton__Status *status = message_create(&craton__status__descriptor);
+	CU_ASSERT_FATAL(status && tokens_describe_view(&moved, status));
+	const Craton__KeyTrouble *trouble = status->tokens[member]->n_troubles ? status->tokens[member]->troubles[0] : NULL;
+	snprintf(text, sizeof text, "%s%.26s", trouble && trouble->needs_attention ? "!" : "", trouble ? trouble->why : "");
+	craton__status__free_unpacked(status, NULL);
+	return text;
+}
+
+/* The first `count` - 1 members hold and use the keys, as with SoftHSM. */
+static void begin_with_holders(size_t count)
+{
+	begin(count);
+	for (size_t i = 0; i + 1 < count; i++) {
+		makes(i, SAMPLE_HELD);
+		uses(i, SAMPLE_HELD);
+	}
+}
+
+static void node_generated_is_advised_only_while_a_node_lacks_it(void)
+{
+	begin_with_holders(3);
+	refuses(2, 0, SAMPLE_HELD);
+	CU_ASSERT_STRING_EQUAL(explain_ed448(2), "its token has no such keys");
+	begin_with_holders(3);
+	forbids(2, 0);
+	CU_ASSERT_STRING_EQUAL(explain_ed448(2), "its token does not seal th");
+	begin(3);
+	makes(0, SAMPLE_CLOSED);
+	makes(1, SAMPLE_CLOSED);
+	CU_ASSERT_STRING_EQUAL(explain_ed448(2), "its token does not seal th");
+	makes(2, SAMPLE_HELD);
+	forbids(0, 2);
+	CU_ASSERT_STRING_EQUAL(explain_ed448(2), "!its token does not seal th");
+}
+
+static void token_that_cannot_use_a_kind_does_not_disagree(void)
+{
+	begin_with_holders(3);
+	makes(2, SAMPLE_HELD);
+	refuses(2, 0, SAMPLE_HELD);
+	CU_ASSERT_STRING_EQUAL(explain_ed448(2), "its token has no such keys");
+	uses(2, SAMPLE_HELD);
+	CU_ASSERT_STRING_EQUAL(explain_ed448(2), "!its token and those of a a");
+	begin(2);
+	makes(0, SAMPLE_HELD);
+	makes(1, SAMPLE_HELD);
+	uses(1, SAMPLE_HELD);
+	refuses(0, 1, SAMPLE_HELD);
+	CU_ASSERT_STRING_EQUAL(explain_ed448(0), "no other member could open");
+	CU_ASSERT_STRING_EQUAL(explain_ed448(1), "no other member could open");
+}
+
 TESTS("node: proof",
+      SAY(node_generated_is_advised_only_while_a_node_lacks_it),
+      SAY(token_that_cannot_use_a_kind_does_not_disagree),
       SAY(all_make_what_all_open),
       SAY(the_larger_group_goes_on_where_tokens_disagree),
       SAY(a_key_that_one_member_alone_could_open_is_not_made),
