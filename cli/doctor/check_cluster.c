@@ -39,10 +39,10 @@ static void describe_serving(const struct member_exam *exam, struct finding *fin
 	            duty ? duty : exam->health || exam->round_trip_us ? "serving" : "reachable", exam_version(exam), round_trip);
 }
 
-/* An administrator's file may name a witness, so that commands reach it. */
+/* Only administrators learn of a witness, and their file may name it. */
 static void describe_witness(const struct doctor *doctor, const struct member_exam *exam, struct finding *finding)
 {
-	bool is_for_admin = doctor->tls && tls_identity(doctor->tls)->kind == IDENTITY_ADMIN;
+	bool is_for_admin = exam->is_learned || (doctor->tls && tls_identity(doctor->tls)->kind == IDENTITY_ADMIN);
 	finding_set(finding, is_for_admin ? FINDING_OK : FINDING_WARNING, "%s, a witness: it has no token and serves no applications, version %s",
 	            exam->member.address_text, exam_version(exam));
 	if (!is_for_admin)

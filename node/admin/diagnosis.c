@@ -34,7 +34,7 @@ static void count_tokens(struct node *node, const struct consensus_status *statu
 	struct members records;
 	if (members_read(node->directory, &records) != ERR_OK)
 		return;
-	health->witnesses = health->is_witness;
+	health->witnesses = node->config->is_witness;
 	health->tokens = !health->is_witness;
 	health->tokens_working = !health->is_witness && node_state(node) == NODE_SERVING;
 	for (size_t i = 0; i < status->peer_count; i++) {

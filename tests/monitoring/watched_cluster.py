@@ -24,9 +24,9 @@ class Cluster(DevCluster):
         super().__init__(folder, BUILD)
         self.environment = dict(os.environ)
 
-    def start(self):
-        self.create("--module", BUILD / "tests/fault/fault-token.so")
-        for node in NODES:
+    def start(self, *options, nodes=NODES):
+        self.create("--module", BUILD / "tests/fault/fault-token.so", *options)
+        for node in nodes:
             with open(self.folder / node / "cratond.conf", "a") as file:
                 file.write("\n[http]\nlisten = 0\n")
             (self.folder / node / "log").write_text("")
