@@ -116,7 +116,9 @@ enum err consensus_read_settled(struct consensus *consensus, deadline_ms deadlin
  * little more where the leader changed meanwhile), and no time at all for nodes that were out of contact already. ERR_TIMEOUT,
  * ERR_CLOSED when stopping. */
 enum err consensus_settle(struct consensus *consensus, uint64_t index, deadline_ms deadline);
-/* The same, but a node whose connection to the leader has ended is not waited for: its process has most likely ended, and it applies what it
+/* The same for a change or destruction of an object. Witnesses are not waited for, because they neither use objects nor show them. */
+enum err consensus_settle_object(struct consensus *consensus, uint64_t index, deadline_ms deadline);
+/* The same, and a node whose connection to the leader has ended is not waited for: its process has most likely ended, and it applies what it
  * missed before it serves again. Enough where nothing old may be found, but nothing is forbidden either: a new object. */
 enum err consensus_spread(struct consensus *consensus, uint64_t index, deadline_ms deadline);
 

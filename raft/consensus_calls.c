@@ -124,7 +124,8 @@ uint64_t consensus_applied(struct consensus *c)
 
 /* ------------------------------------------------------------------ tickets */
 
-enum ask { ASK_BARRIER, ASK_READ_SETTLED, ASK_SETTLE, ASK_SPREAD, ASK_ADD, ASK_PROMOTE, ASK_REMOVE, ASK_MOVE, ASK_TRANSFER, ASK_RETURN_LEASE, ASK_SNAPSHOT };
+enum ask { ASK_BARRIER, ASK_READ_SETTLED, ASK_SETTLE, ASK_SETTLE_OBJECT, ASK_SPREAD, ASK_ADD, ASK_PROMOTE, ASK_REMOVE, ASK_MOVE, ASK_TRANSFER,
+           ASK_RETURN_LEASE, ASK_SNAPSHOT };
 
 struct ask_event {
 	struct event event;
@@ -163,6 +164,8 @@ static void run_ask(struct consensus *c, struct driver *driver, struct moment no
 		driver_read_settled(driver, now, ask->ticket, deadline);
 	else if (ask->what == ASK_SETTLE)
 		driver_apply_barrier(driver, now, ask->ticket, deadline, ask->id);
+	else if (ask->what == ASK_SETTLE_OBJECT)
+		driver_object_barrier(driver, now, ask->ticket, deadline, ask->id);
 	else if (ask->what == ASK_SPREAD)
 		driver_spread_index(driver, now, ask->ticket, deadline, ask->id);
 	else if (ask->what == ASK_ADD)
@@ -224,6 +227,11 @@ enum err consensus_read_settled(struct consensus *c, deadline_ms deadline, uint6
 enum err consensus_settle(struct consensus *c, uint64_t index, deadline_ms deadline)
 {
 	return ask(c, ASK_SETTLE, index, NULL, deadline, NULL, NULL);
+}
+
+enum err consensus_settle_object(struct consensus *c, uint64_t index, deadline_ms deadline)
+{
+	return ask(c, ASK_SETTLE_OBJECT, index, NULL, deadline, NULL, NULL);
 }
 
 enum err consensus_spread(struct consensus *c, uint64_t index, deadline_ms deadline)

@@ -166,4 +166,5 @@ const struct machine_ops directory_machine = {
 	.suspend = directory_suspend,
 	.resume = directory_resume,
 	.revoked = get_revoked,
+	.is_witness = directory_is_witness,
 };

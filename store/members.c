@@ -107,6 +107,34 @@ enum err directory_take_members(struct directory *directory)
 	return ERR_OK;
 }
 
+/* After an error the list is empty, which only makes barriers wait for more nodes. */
+static void load_witnesses(struct directory *directory)
+{
+	struct witnesses *witnesses = &directory->witnesses;
+	struct members members;
+	witnesses->count = 0;
+	if (members_load(&directory->writer, &members) != ERR_OK)
+		return;
+	for (size_t i = 0; i < members.count; i++) {
+		const Craton__Member *member = members.list[i]->member;
+		if (member->is_witness && !member_is_removed(member) && witnesses->count < WITNESSES_MAX)
+			witnesses->ids[witnesses->count++] = member->id;
+	}
+	witnesses->version = directory->members;
+	members_release(&members);
+}
+
+bool directory_is_witness(void *machine, uint64_t id)
+{
+	struct directory *directory = machine;
+	if (directory->witnesses.version != directory->members)
+		load_witnesses(directory);
+	for (size_t i = 0; i < directory->witnesses.count; i++)
+		if (directory->witnesses.ids[i] == id)
+			return true;
+	return false;
+}
+
 /* ------------------------------------------------------------------ applying */
 
 enum err table_member_write(struct directory *directory, const Craton__Member *member, uint64_t index)

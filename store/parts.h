@@ -12,6 +12,15 @@
 
 #define DIRECTORY_FILE "directory.db"
 
+#define WITNESSES_MAX 8 /* further ones are only waited for */
+
+/* The present members that are witnesses, as of this version of the records. */
+struct witnesses {
+	uint64_t version;
+	uint64_t ids[WITNESSES_MAX];
+	size_t count;
+};
+
 /* What the watch will be told once the batch is visible. */
 struct news {
 	struct id *gone;
@@ -31,6 +40,7 @@ struct directory {
 	_Atomic uint32_t open_level; /* the same as of the last commit */
 	uint64_t members;         /* index of the last change of a member's record */
 	_Atomic uint64_t open_members; /* the same as of the last commit */
+	struct witnesses witnesses; /* the raft thread's cache */
 	uint64_t certificates, revocations; /* entries and revocations so far (certificates.h) */
 	_Atomic uint64_t open_revocations; /* as of the last commit */
 	_Atomic uint64_t open_era; /* the cluster's (refounding.h) */
@@ -150,6 +160,7 @@ enum err apply_level(struct directory *directory, const struct bytes *text, stru
 /* members.c */
 enum err directory_take_members(struct directory *directory); /* from the file, as directory_take_level */
 enum err directory_take_era(struct directory *directory);     /* and this */
+bool directory_is_witness(void *machine, uint64_t id);        /* machine_ops.is_witness */
 enum err table_member_write(struct directory *directory, const Craton__Member *member, uint64_t index);
 /* Notes in the record of the present member of that name, if there is one, what became of its certificates. Clients fetch the list when a record changes. */
 enum member_mark { MEMBER_MARK_RECORDED, MEMBER_MARK_KEY_REVOKED, MEMBER_MARK_REVOKED };

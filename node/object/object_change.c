@@ -150,7 +150,7 @@ static CK_RV change_until_it_fits(struct context *context, const struct attribut
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
 	if (rv == CKR_OK)
-		rv = change_settle(context, &record); /* it may have forbidden a use */
+		rv = change_settle_object(context, &record); /* it may have forbidden a use */
 	return rv == CKR_OK ? answer_brief(context) : rv;
 }
 

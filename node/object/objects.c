@@ -36,7 +36,7 @@ CK_RV answer_destroy_object(struct context *context)
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
 	if (rv == CKR_OK)
-		rv = change_settle(context, &record);
+		rv = change_settle_object(context, &record);
 	if (rv != CKR_OK)
 		return rv;
 	count_one(&context->node->counters, COUNTER_DESTROY);

@@ -185,6 +185,12 @@ CK_RV change_settle(struct context *context, const struct request_record *record
 	return context_fail_err(context, err, "the change is committed, but not confirmed by every member in contact");
 }
 
+CK_RV change_settle_object(struct context *context, const struct request_record *record)
+{
+	enum err err = consensus_settle_object(context->node->consensus, record->index, context->deadline);
+	return context_fail_err(context, err, "the change is committed, but not confirmed by every member in contact");
+}
+
 CK_RV change_spread(struct context *context, const struct request_record *record)
 {
 	enum err err = consensus_spread(context->node->consensus, record->index, context->deadline);

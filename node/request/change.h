@@ -24,7 +24,9 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv, struct request_record *out);
 /* Until every member in contact has applied what was done: from here on none of them acts on what was before. */
 CK_RV change_settle(struct context *context, const struct request_record *record);
-/* Until every member that is connected finds what was created. */
+/* The same for a change or destruction of an object, which does not wait for a witness. */
+CK_RV change_settle_object(struct context *context, const struct request_record *record);
+/* Until every member that has a token and is connected finds what was created. */
 CK_RV change_spread(struct context *context, const struct request_record *record);
 /* The whole walk of a change that is made of the request alone: done once, whoever asks again, everywhere, and answered. `out` may be
  * NULL; its outcome is 0 where nobody knows one. */

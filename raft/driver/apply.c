@@ -17,6 +17,11 @@ uint64_t driver_applied(const struct driver *d)
 	return d->applied > d->machine_floor ? d->applied : d->machine_floor;
 }
 
+bool driver_is_witness(const struct driver *d, uint64_t id)
+{
+	return d->config.machine_ops->is_witness && d->config.machine_ops->is_witness(d->config.machine, id);
+}
+
 bool driver_has_more_to_apply(const struct driver *d)
 {
 	return d->applied < apply_limit(d) && memory_log_get(&d->log, d->applied + 1);

@@ -1,5 +1,5 @@
 /* The apply barrier, on the leader. It is complete when every node has reported the index as applied, or its lease has expired. After that no node
- * in contact can act on an earlier state; contact.c has the proof. */
+ * in contact can act on an earlier state; contact.c has the proof. The barrier of an object leaves out witnesses, which never act on one. */
 #include "raft/driver/driver_private.h"
 #include <stdlib.h>
 
@@ -30,6 +30,8 @@ static int64_t get_lease_end_ms(struct driver *d, const struct barrier_wait *wai
 	const struct contact *contact = driver_contact_of(d, id);
 	int64_t last = contact->granted_ms < wait->since_ms ? contact->granted_ms : wait->since_ms;
 	if (contact->applied >= wait->index || ((wait->number & BARRIER_CONNECTED) && driver_heard(d, id)->gone_ms))
+		return NEVER_MS;
+	if ((wait->number & BARRIER_NO_WITNESS) && driver_is_witness(d, id))
 		return NEVER_MS;
 	if (last < earlier_ms && !contact->has_no_earlier_lease)
 		last = earlier_ms;

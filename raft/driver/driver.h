@@ -78,7 +78,9 @@ void driver_barrier(struct driver *driver, struct moment now, uint64_t ticket, i
 void driver_read_settled(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline);
 /* Done when every node has applied `index` or can not be in contact any more without it (consensus_settle). Any node. */
 void driver_apply_barrier(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index);
-/* The same without nodes whose connection to the leader has ended (consensus_spread). */
+/* The same without witnesses (consensus_settle_object). */
+void driver_object_barrier(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index);
+/* The same, and without nodes whose connection to the leader has ended (consensus_spread). */
 void driver_spread_index(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index);
 /* On the leader, one at a time; ERR_NOT_LEADER, ERR_BUSY, ERR_REFUSED with a sentence. Done when committed and applied here. */
 void driver_add(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, const struct consensus_node *node);

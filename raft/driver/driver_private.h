@@ -300,6 +300,7 @@ struct heard *driver_heard(struct driver *d, uint64_t id);
 /* apply.c */
 void driver_apply(struct driver *d);
 bool driver_has_more_to_apply(const struct driver *d);
+bool driver_is_witness(const struct driver *d, uint64_t id);
 uint64_t driver_applied(const struct driver *d); /* by the machine, perhaps before we started */
 /* snapshot.c */
 void driver_snapshot_install(struct driver *d, const struct step *step, struct raft_update *update);
@@ -378,6 +379,8 @@ bool driver_waits_for(const struct driver *d, const struct contact *contact); /*
 /* In the number of a wish: nodes whose connection to the leader has ended are not waited for. A leader of the first release, to which a number means
  * nothing, waits for all. The upper half of a number is drawn at each start, also by the first release, and the lower half counts up from 0. */
 #define BARRIER_CONNECTED (1ull << 31)
+/* Likewise: witnesses are not waited for. A cluster with a witness has no node that is too old to know this bit. */
+#define BARRIER_NO_WITNESS (1ull << 30)
 /* In the number of a read: what is settled will do, so a leader in contact answers at once. One of the first release asks its voters. */
 #define READ_SETTLED (1ull << 31)
 void driver_apply_barrier_add(struct driver *d, uint64_t origin, uint64_t number, uint64_t index);

@@ -44,13 +44,14 @@ void driver_timing_end(struct driver *d, struct contact *contact, uint64_t heard
 	}
 }
 
+/* A witness sets no bound, because changes of objects do not wait for it. */
 static int64_t slowest_voter_ms(struct driver *d)
 {
 	int64_t slowest_ms = 0;
 	for (size_t i = 0; i < d->configuration.count; i++) {
 		const struct consensus_node *node = &d->configuration.nodes[i];
 		const struct contact *contact = driver_contact_of(d, node->id);
-		if (node->voter && contact->smoothed_ms / SMOOTHING > slowest_ms)
+		if (node->voter && !driver_is_witness(d, node->id) && contact->smoothed_ms / SMOOTHING > slowest_ms)
 			slowest_ms = contact->smoothed_ms / SMOOTHING;
 	}
 	return slowest_ms;

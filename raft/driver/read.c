@@ -40,13 +40,13 @@ static void answer(struct driver *d, const struct reader *reader)
 		driver_send(d, reader->asker, &m);
 }
 
-/* All that is settled is applied on a leader in contact (contact.c). */
+/* All that is settled is applied on a leader in contact (contact.c), unless it is a witness: its lease may be older than a barrier that left it out. */
 static void read_asked(struct driver *d, uint64_t asker, uint64_t number)
 {
 	struct message m = { .kind = MESSAGE_READ_RESULT, .term = d->raft.current_term };
 	m.read.number = number;
 	m.read.index = driver_applied(d);
-	if (!(number & READ_SETTLED) || driver_contact_until(d) <= d->now.ms)
+	if (!(number & READ_SETTLED) || driver_contact_until(d) <= d->now.ms || driver_is_witness(d, d->raft.id))
 		add_reader(d, asker, number);
 	else if (asker == d->raft.id)
 		barrier_answered(d, number, m.read.index, false);
@@ -166,7 +166,7 @@ static void begin(struct driver *d, uint64_t ticket, int64_t deadline, uint64_t 
 		return;
 	}
 	*b = (struct barrier){ .next = d->barriers, .ticket = ticket, .deadline = deadline, .settles = settles,
-	                       .number = (++d->barrier_number & ~BARRIER_CONNECTED) | flags, .asked_ms = -1 };
+	                       .number = (++d->barrier_number & ~(BARRIER_CONNECTED | BARRIER_NO_WITNESS)) | flags, .asked_ms = -1 };
 	d->barriers = b;
 }
 
@@ -196,10 +196,16 @@ void driver_apply_barrier(struct driver *d, struct moment now, uint64_t ticket, 
 	begin_settle(d, ticket, deadline, index, 0);
 }
 
+void driver_object_barrier(struct driver *d, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index)
+{
+	d->now = now;
+	begin_settle(d, ticket, deadline, index, BARRIER_NO_WITNESS);
+}
+
 void driver_spread_index(struct driver *d, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index)
 {
 	d->now = now;
-	begin_settle(d, ticket, deadline, index, BARRIER_CONNECTED);
+	begin_settle(d, ticket, deadline, index, BARRIER_CONNECTED | BARRIER_NO_WITNESS);
 }
 
 void driver_read_again(struct driver *d)

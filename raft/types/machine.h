@@ -2,6 +2,7 @@
 #pragma once
 #include "base/err.h"
 #include "base/id.h"
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -40,4 +41,6 @@ struct machine_ops {
 	enum err (*resume)(void *machine, struct complaint *complaint);
 	/* An index at or above that of the last entry that took something back, such as a key or a login. NULL: any entry may have. */
 	uint64_t (*revoked)(void *machine);
+	/* Is that node a witness, as far as is applied here? A witness serves no application. Cheap. NULL: no node is. */
+	bool (*is_witness)(void *machine, uint64_t id);
 };

@@ -28,7 +28,7 @@ static int64_t read_at;
 struct settle {
 	uint64_t ticket, index;
 	int64_t begun_ms;
-	bool is_creation;
+	bool is_creation, is_of_object;
 	struct sim_node *node;
 	unsigned life;
 };
@@ -154,7 +154,7 @@ void client_finished(struct sim_node *node, uint64_t ticket, enum err err, uint6
 		if (err == ERR_OK && settles[i].is_creation)
 			oracle_created(settles[i].index, settles[i].begun_ms);
 		else if (err == ERR_OK)
-			oracle_settled(settles[i].index);
+			oracle_settled(settles[i].index, settles[i].is_of_object);
 		note_haste(&settles[i]);
 		return;
 	}
@@ -168,10 +168,13 @@ static void begin_settle(void)
 	settle_at = sim.now + 10 + roll(200);
 	if (!node || !oracle_acked_index() || (settle->ticket && settle->node->up && settle->node->life == settle->life))
 		return;
-	*settle = (struct settle){ .ticket = ++tickets, .index = oracle_acked_index(), .begun_ms = sim.now, .node = node,
-	                            .life = node->life, .is_creation = chance(200) };
+	tickets++;
+	*settle = (struct settle){ .ticket = tickets, .index = oracle_acked_index(), .begun_ms = sim.now, .node = node,
+	                            .life = node->life, .is_creation = chance(200), .is_of_object = tickets % 2 };
 	if (settle->is_creation)
 		driver_spread_index(node->driver, node_moment(node), settle->ticket, node_moment(node).ms + 4000, settle->index);
+	else if (settle->is_of_object)
+		driver_object_barrier(node->driver, node_moment(node), settle->ticket, node_moment(node).ms + 4000, settle->index);
 	else
 		driver_apply_barrier(node->driver, node_moment(node), settle->ticket, node_moment(node).ms + 4000, settle->index);
 	node_turn(node, ERR_OK);

@@ -113,4 +113,10 @@ static enum err flush(void *context, uint64_t index)
 	return ERR_OK;
 }
 
-const struct machine_ops sim_machine_ops = { .applied = applied, .apply = apply, .flush = flush };
+static bool is_witness(void *context, uint64_t id)
+{
+	(void)context;
+	return sim.nodes[id].is_witness;
+}
+
+const struct machine_ops sim_machine_ops = { .applied = applied, .apply = apply, .flush = flush, .is_witness = is_witness };

@@ -21,6 +21,7 @@ static uint64_t leader_of[SIM_TERM_MAX];
 static uint64_t vote_of[SIM_TERM_MAX][SIM_NODES_MAX + 1];
 static uint64_t acked[SIM_REQUESTS_MAX], acked_last;
 static uint64_t settled_last;
+static uint64_t witness_settled_last; /* without the barriers of objects */
 
 static unsigned long long u(uint64_t value)
 {
@@ -216,9 +217,10 @@ void oracle_contact(void)
 			node->has_majority_ms = sim.now;
 		if (!in_contact(node))
 			continue;
-		if (node->machine.flushed < settled_last)
+		uint64_t settled = node->is_witness ? witness_settled_last : settled_last;
+		if (node->machine.flushed < settled)
 			violation("IN CONTACT WITHOUT: node %llu has applied %llu, but %llu is settled", u(id),
-			          u(node->machine.flushed), u(settled_last));
+			          u(node->machine.flushed), u(settled));
 	}
 }
 
@@ -227,21 +229,23 @@ uint64_t oracle_settled_index(void)
 	return settled_last;
 }
 
-void oracle_settled(uint64_t index)
+void oracle_settled(uint64_t index, bool is_of_object)
 {
 	sim.count.settles++;
 	trace("settled to %llu", u(index));
 	if (index > settled_last)
 		settled_last = index;
+	if (index > witness_settled_last && !is_of_object)
+		witness_settled_last = index;
 	oracle_contact();
 }
 
-/* Only a node of which a connection has closed may be in contact without the new object. */
+/* Only a witness, or a node of which a connection has closed, may be in contact without the new object. */
 void oracle_created(uint64_t index, int64_t begun_ms)
 {
 	for (uint64_t id = 1; id < sim.next_id; id++) {
 		const struct sim_node *node = &sim.nodes[id];
-		if (in_contact(node) && node->machine.flushed < index && connection_have_all_held(id, begun_ms))
+		if (!node->is_witness && in_contact(node) && node->machine.flushed < index && connection_have_all_held(id, begun_ms))
 			violation("CONNECTED WITHOUT: node %llu has applied %llu, but %llu is created", u(id), u(node->machine.flushed), u(index));
 	}
 }

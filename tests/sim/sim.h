@@ -177,7 +177,7 @@ void oracle_acked(uint64_t request, uint64_t index);
 bool oracle_converged(void);
 void oracle_final(void);
 uint64_t oracle_acked_index(void); /* the highest that a client was told of */
-void oracle_settled(uint64_t index);
+void oracle_settled(uint64_t index, bool is_of_object);
 void oracle_created(uint64_t index, int64_t begun_ms); /* the apply barrier of a creation is complete */
 uint64_t oracle_settled_index(void);
 void oracle_contact(void);

@@ -138,8 +138,23 @@ static void a_leader_in_contact_answers_at_once_what_is_settled(void)
 	fake_destroy(world);
 }
 
+static void a_witness_that_leads_asks_the_voters_what_is_settled(void)
+{
+	struct fake_world *world = fake_settled_leader();
+	struct message contact = { .kind = MESSAGE_CONTACT, .term = 2 };
+	world->witness = 1;
+	contact.contact.applied = 2;
+	contact.contact.heard = (uint64_t)world->now.ms;
+	fake_receive(world, 3, &contact);
+	CU_ASSERT_TRUE(driver_contact_until(world->driver) > world->now.ms);
+	ask_for_settled(world, 7);
+	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_READ_RESULT, 2));
+	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_ROUND, 3));
+	fake_destroy(world);
+}
+
 TESTS("raft driver read", SAY(a_leader_answers_a_reader_once_a_majority_still_follows),
       SAY(a_follower_asks_the_leader_and_waits_to_have_applied_it), SAY(a_voter_confirms_its_own_term_only),
       SAY(a_read_without_a_majority_ends_at_its_deadline), SAY(a_sole_voter_needs_nobody),
       SAY(the_status_says_who_is_where),
-      SAY(a_leader_in_contact_answers_at_once_what_is_settled))
+      SAY(a_leader_in_contact_answers_at_once_what_is_settled), SAY(a_witness_that_leads_asks_the_voters_what_is_settled))

@@ -123,8 +123,13 @@ static uint64_t machine_size(void *machine)
 	return ((struct fake_world *)machine)->machine_size;
 }
 
+static bool machine_is_witness(void *machine, uint64_t id)
+{
+	return ((struct fake_world *)machine)->witness == id;
+}
+
 static const struct machine_ops machine_ops = {
-	.applied = machine_applied, .apply = machine_apply, .flush = machine_flush, .size = machine_size,
+	.applied = machine_applied, .apply = machine_apply, .flush = machine_flush, .size = machine_size, .is_witness = machine_is_witness,
 };
 
 struct consensus_node fake_node(uint64_t id)

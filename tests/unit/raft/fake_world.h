@@ -34,6 +34,7 @@ struct fake_world {
 	uint64_t applied_index;
 	/* the machine */
 	uint64_t machine_applied, machine_size;
+	uint64_t witness;        /* id; 0: none */
 	unsigned flushes;
 	uint64_t commands;
 	enum err apply_error, flush_error;

@@ -77,6 +77,30 @@ static void spreading_does_not_wait_for_a_node_whose_connection_has_ended(void)
 	fake_destroy(world);
 }
 
+/* Node 3 is a witness with a lease, and applies last. */
+static void only_barriers_of_objects_leave_out_a_witness(void)
+{
+	struct fake_world *world = fake_settled_leader();
+	world->witness = 3;
+	fake_pass(world, 2 * CONTACT_MS);
+	contact_say(world, 2, 1, true);
+	contact_say(world, 3, 1, true);
+	CU_ASSERT_TRUE(said_to(world, 3)->contact_result.granted);
+	driver_object_barrier(world->driver, world->now, 5, world->now.ms + 60000, 2);
+	fake_settle(world);
+	CU_ASSERT_EQUAL(world->ticket, 0);
+	contact_say(world, 2, 2, true);
+	CU_ASSERT_EQUAL(world->ticket, 5);
+	driver_spread_index(world->driver, world->now, 6, world->now.ms + 60000, 2);
+	fake_settle(world);
+	CU_ASSERT_EQUAL(world->ticket, 6);
+	settle(world, 7, 2);
+	CU_ASSERT_EQUAL(world->ticket, 6);
+	contact_say(world, 3, 2, true);
+	CU_ASSERT_EQUAL(world->ticket, 7);
+	fake_destroy(world);
+}
+
 static void a_node_long_gone_costs_nothing(void)
 {
 	struct fake_world *world = fake_settled_leader();
@@ -175,6 +199,19 @@ static void a_learner_that_is_near_is_waited_for(void)
 	contact_say(world, 4, 3, true);
 	CU_ASSERT_EQUAL(world->ticket, 5);
 	fake_destroy(world);
+}
+
+static void a_far_witness_gives_no_lease_to_a_far_learner(void)
+{
+	for (uint64_t witness = 0; witness <= 3; witness += 3) {
+		struct fake_world *world = with_learner(5, true);
+		struct contact *learner = driver_contact_of(world->driver, 4);
+		world->witness = witness;
+		driver_contact_of(world->driver, 3)->smoothed_ms = learner->smoothed_ms *= 40;
+		contact_say(world, 4, 0, true);
+		CU_ASSERT_EQUAL(said_to(world, 4)->contact_result.granted, !witness);
+		fake_destroy(world);
+	}
 }
 
 static void a_learner_that_would_not_ask_keeps_its_lease(void)
@@ -325,10 +362,10 @@ static void settling_ends_at_its_deadline(void)
 TESTS("raft settle", SAY(an_index_is_settled_when_all_have_said_that_they_applied_it),
       SAY(other_nodes_are_asked_with_an_entry_to_say_when_they_applied_it),
       SAY(of_a_node_that_is_gone_the_lease_is_waited_for), SAY(spreading_does_not_wait_for_a_node_whose_connection_has_ended),
-      SAY(of_a_node_that_is_gone_the_lease_is_waited_for), SAY(a_node_long_gone_costs_nothing),
+      SAY(only_barriers_of_objects_leave_out_a_witness), SAY(a_node_long_gone_costs_nothing),
       SAY(a_new_leader_waits_for_the_grants_of_those_before_it), SAY(a_new_leader_need_not_wait_for_grants_that_have_ended),
       SAY(a_node_that_applies_nothing_does_not_hold_things_up),
-      SAY(a_learner_that_is_far_away_has_no_lease_and_is_not_waited_for),
+      SAY(a_learner_that_is_far_away_has_no_lease_and_is_not_waited_for), SAY(a_far_witness_gives_no_lease_to_a_far_learner),
       SAY(a_learner_that_is_near_is_waited_for), SAY(a_learner_that_would_not_ask_keeps_its_lease),
       SAY(a_learner_that_becomes_slow_loses_its_lease), SAY(a_node_that_was_removed_is_waited_for_too), SAY(a_follower_asks_the_leader_and_the_next_one_anew),
       SAY(a_follower_that_voted_asks_the_new_leader_at_once), SAY(a_follower_is_told_once_it_is_settled), SAY(what_is_not_committed_is_not_settled),

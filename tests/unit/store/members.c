@@ -90,6 +90,34 @@ static void nothing_is_recorded_before_the_gate_is_open(void)
 	world_end(&world);
 }
 
+static uint64_t get_version(struct world *world, uint64_t id)
+{
+	struct members members;
+	CU_ASSERT_EQUAL_FATAL(members_read(world->directory, &members), ERR_OK);
+	uint64_t version = members_find_id(&members, id)->version;
+	members_release(&members);
+	return version;
+}
+
+static void consensus_learns_which_members_are_witnesses(void)
+{
+	struct world world;
+	Craton__Member witness = member_of(4, "w", "w:1", ADMITTED);
+	witness.is_witness = true;
+	begin_with_three(&world);
+	CU_ASSERT_EQUAL(world_setting(&world, SETTING_LEVEL, "4"), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(add(&world, "w", "w:1", 3), OUTCOME_DONE);
+	CU_ASSERT_FALSE(directory_machine.is_witness(world.directory, 4));
+	CU_ASSERT_EQUAL(write_member(&world, &witness, get_version(&world, 4), 0), OUTCOME_DONE);
+	for (uint64_t id = 1; id <= 5; id++)
+		CU_ASSERT_EQUAL(directory_machine.is_witness(world.directory, id), id == 4);
+	world_reopen(&world);
+	CU_ASSERT_TRUE(directory_machine.is_witness(world.directory, 4));
+	CU_ASSERT_EQUAL(set_stage(&world, 4, REMOVED), OUTCOME_DONE);
+	CU_ASSERT_FALSE(directory_machine.is_witness(world.directory, 4));
+	world_end(&world);
+}
+
 static void id_is_never_given_twice(void)
 {
 	struct world world;
@@ -209,6 +237,7 @@ static void snapshot_carries_the_records(void)
 
 TESTS("store: members",
 	SAY(nothing_is_recorded_before_the_gate_is_open),
+	SAY(consensus_learns_which_members_are_witnesses),
 	SAY(id_is_never_given_twice),
 	SAY(repeated_add_gives_the_same_id),
 	SAY(name_and_address_belong_to_one_present_member),
