@@ -1,8 +1,9 @@
-# A cluster of three nodes. docs/containers.md creates the secrets and adds the members.
+# A cluster of three nodes. docs/containers.md creates the secrets, adds the members and updates the pods.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: craton
+  # Not `craton`: the pods of release 0.3.0 need that one, with their paths, until they are replaced.
+  name: craton-settings
 data:
   # craton-prepare-pod replaces @NAME@ and @NAMESPACE@ when a pod is created.
   cratond.conf: |
@@ -24,7 +25,7 @@ data:
 
     [tls]
     authority = /etc/craton/cluster/authority.pem
-    certificate = /etc/craton/node/node.pem
+    certificate = /etc/craton/certificates/@NAME@.pem
     key = /etc/craton/node/node.key
 
     [token]
@@ -69,9 +70,12 @@ metadata:
 spec:
   serviceName: craton
   replicas: 3
-  # No pod is ready without a majority, so none may wait for another. An update still replaces one pod at a time.
+  # No pod is ready without a majority, so none may wait for another.
   podManagementPolicy: Parallel
-  # Applications need time to find a pod's new address: the cluster's DNS may cache the old one for 30 seconds.
+  # With Parallel, a rolling update deletes a pod while another is down, and ignores the disruption budget. container/update-pods evicts them instead.
+  # The null removes the default of an earlier RollingUpdate.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  # update-pods waits this long between two pods. Applications must find a pod's new address, and the cluster's DNS may cache the old one for 30 seconds.
   minReadySeconds: 45
   selector:
     matchLabels: {app.kubernetes.io/name: craton}
@@ -110,10 +114,10 @@ spec:
             - &data {name: data, mountPath: /var/lib/craton}
             - &run {name: run, mountPath: /run/craton}
             - &cluster {name: cluster, mountPath: /etc/craton/cluster}
-            # A pod sees only its own key and PIN.
-            - &certificate {name: nodes, mountPath: /etc/craton/node/node.pem, subPathExpr: node-$(POD_NAME).pem}
-            - &key {name: nodes, mountPath: /etc/craton/node/node.key, subPathExpr: node-$(POD_NAME).key}
-            - &pin {name: nodes, mountPath: /etc/craton/node/token.pin, subPathExpr: $(POD_NAME).pin}
+            # Kubernetes refreshes only whole volumes, so each pod gets all certificates, which are public, but only its own key and PIN.
+            - &certificates {name: certificates, mountPath: /etc/craton/certificates}
+            - &key {name: private, mountPath: /etc/craton/node/node.key, subPathExpr: $(POD_NAME).key}
+            - &pin {name: private, mountPath: /etc/craton/node/token.pin, subPathExpr: $(POD_NAME).pin}
             - {name: templates, mountPath: /etc/craton/templates}
             - {name: setup, mountPath: /etc/craton/setup}
       containers:
@@ -125,7 +129,7 @@ spec:
             - *pod-name
             - {name: CRATON_ADMIN_CONF, value: /run/craton/admin.conf}
           securityContext: *restricted
-          volumeMounts: [*data, *run, *cluster, *certificate, *key, *pin]
+          volumeMounts: [*data, *run, *cluster, *certificates, *key, *pin]
           ports:
             - {name: clients, containerPort: 7400}
             - {name: raft, containerPort: 7410}
@@ -144,9 +148,22 @@ spec:
             periodSeconds: 2
       volumes:
         - {name: run, emptyDir: {medium: Memory}}
-        - {name: templates, configMap: {name: craton}}
+        - {name: templates, configMap: {name: craton-settings}}
         - {name: cluster, secret: {secretName: craton-cluster, defaultMode: 0440}}
-        - {name: nodes, secret: {secretName: craton-nodes, defaultMode: 0440}}
+        # All pods share this template, so it names the secret of each. A further replica needs a line in both lists.
+        - name: certificates
+          projected:
+            sources:
+              - secret: {name: craton-0, items: [{key: tls.crt, path: craton-0.pem}]}
+              - secret: {name: craton-1, items: [{key: tls.crt, path: craton-1.pem}]}
+              - secret: {name: craton-2, items: [{key: tls.crt, path: craton-2.pem}]}
+        - name: private
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: craton-0, items: [{key: tls.key, path: craton-0.key}, {key: token.pin, path: craton-0.pin}]}
+              - secret: {name: craton-1, items: [{key: tls.key, path: craton-1.key}, {key: token.pin, path: craton-1.pin}]}
+              - secret: {name: craton-2, items: [{key: tls.key, path: craton-2.key}, {key: token.pin, path: craton-2.pin}]}
         - {name: setup, secret: {secretName: craton-setup, defaultMode: 0440, optional: true}}
   volumeClaimTemplates:
     - metadata:

@@ -15,19 +15,23 @@ SUBNET = "192.0.2"
 HOSTS, HOSTS_SIZE = WORK / "hosts", 1024
 NETWORK_OPTIONS = [f"--network={NETWORK}", "--dns=none", "--no-hosts", f"--volume={HOSTS}:/etc/hosts:ro"]
 GROUP_VOLUME_MODES = {"emptyDir": 0o2777, "claim": 0o2775}
+PROJECTION_NUMBERS = itertools.count()
 
 
 def write_projection(folder, files, mode, group):
-    """A secret or a ConfigMap: root's files, behind links through ..data."""
-    data = folder / "..2026_01_01_00_00_00.1"
+    """A secret or a ConfigMap: root's files, behind links through ..data. New files replace all earlier ones at once, and those are deleted."""
+    earlier, data = list(folder.glob("..2026*")), folder / f"..2026_01_01_00_00_00.{next(PROJECTION_NUMBERS)}"
     data.mkdir(parents=True)
-    (folder / "..data").symlink_to(data.name)
     for name, content in files.items():
         (data / name).write_bytes(content)
         (data / name).chmod(mode)
-        (folder / name).symlink_to("..data/" + name)
+        if not earlier:
+            (folder / name).symlink_to("..data/" + name)
     run("chgrp", "-R", str(group), folder)
     folder.chmod(0o3777)
+    (folder / "..data_tmp").symlink_to(data.name)
+    (folder / "..data_tmp").replace(folder / "..data")
+    run("rm", "-rf", *earlier)
 
 
 def apply_fs_group(folder, mode, group):
@@ -67,6 +71,9 @@ class Kubelet:
     def read_projected_files(self, volume):
         if "configMap" in volume:
             return {name: text.encode() for name, text in self.objects["ConfigMap"]["data"].items()}
+        if "projected" in volume:
+            secrets = [source["secret"] for source in volume["projected"]["sources"]]
+            return {item["path"]: self.secrets[secret["name"]][item["key"]] for secret in secrets for item in secret["items"]}
         name = volume["secret"]["secretName"]
         return self.secrets.get(name, {}) if volume["secret"].get("optional") else self.secrets[name]
 
@@ -75,11 +82,16 @@ class Kubelet:
         for claim in self.set["volumeClaimTemplates"]:
             apply_fs_group(self.locate_volume(pod, claim["metadata"]["name"]), GROUP_VOLUME_MODES["claim"], group)
         for volume in self.spec["volumes"]:
-            folder = self.locate_volume(pod, volume["name"])
             if "emptyDir" in volume:
-                apply_fs_group(folder, GROUP_VOLUME_MODES["emptyDir"], group)
-            else:
-                write_projection(folder, self.read_projected_files(volume), volume.get("secret", {}).get("defaultMode", 0o644), group)
+                apply_fs_group(self.locate_volume(pod, volume["name"]), GROUP_VOLUME_MODES["emptyDir"], group)
+        self.refresh_volumes(pod)
+
+    def refresh_volumes(self, pod):
+        """A mount of one file keeps the earlier file, as in Kubernetes."""
+        for volume in self.spec["volumes"]:
+            if source := volume.get("secret") or volume.get("projected") or volume.get("configMap"):
+                write_projection(self.locate_volume(pod, volume["name"]), self.read_projected_files(volume), source.get("defaultMode", 0o644),
+                                 self.spec["securityContext"]["fsGroup"])
 
     def format_mount(self, pod, mount, variables):
         part = re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], mount.get("subPathExpr", ""))
