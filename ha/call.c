@@ -70,6 +70,13 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 		group->hedge_credit++;
 }
 
+uint64_t call_take_census_index(struct call *call)
+{
+	if (!call->index_min)
+		call->index_min = call->group->index_seen;
+	return call->index_min;
+}
+
 /* ---- how long a member may take */
 
 /* No sign of life for so long: the member is silent, not only slow. */
@@ -228,9 +235,20 @@ static uint32_t members_at_it(const struct call *call)
 static struct member *pick_best(const struct call *call, const struct picking *picking)
 {
 	const struct group *group = call->group;
+	struct picking at_site = *picking;
+	at_site.tried |= distance_find_elsewhere(group->members, group->count, picking);
 	if (call->creation)
-		return leader_route_pick(group->members, group->count, picking, call->creation);
-	return cluster_choice_pick_member(group, picking, call->kind);
+		return leader_route_pick(group->members, group->count, &at_site, call->creation);
+	return cluster_choice_pick_member(group, &at_site, call->kind);
+}
+
+/* A call that has a stale reply does not wait again for the members that the census has just waited for. */
+static uint32_t find_absent(const struct call *call)
+{
+	uint32_t absent = 0;
+	for (size_t i = 0; i < call->group->count; i++)
+		absent |= call->group->members[i]->is_absent ? call->group->members[i]->bit : 0;
+	return absent;
 }
 
 /* A member that was lately unable comes last, and gets no hedge. */
@@ -251,6 +269,8 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 		return call->has_sent ? NULL : call->bound;
 	if (is_hedge && (!call->is_hedged || group->hedge_credit < HEDGE_PRICE))
 		return NULL;
+	if (call->stale)
+		picking.tried |= find_absent(call);
 	struct member *member = call->count ? NULL : pick_probe(call, now_us / 1000);
 	if (!member)
 		member = pick_able(call, &picking, is_hedge);
@@ -403,6 +423,23 @@ static struct call_step end_step(struct call *call, int64_t now_ms)
 	return (struct call_step){ .action = CALL_END };
 }
 
+static bool is_on_trial(const struct call *call)
+{
+	return call->count == 1 && call->attempts[0].trial_end_ms && !call->attempts[0].is_sent;
+}
+
+/* The member becomes suspect, so a probe measures it while calls go to the others. */
+static struct call_step trial_step(struct call *call, int64_t now_ms)
+{
+	struct attempt *attempt = &call->attempts[0];
+	if (now_ms < attempt->trial_end_ms)
+		return (struct call_step){ .action = CALL_WAIT, .until = min_of(attempt->trial_end_ms, call->deadline_ms) };
+	attempt->slow_at_ms = call->next_at_ms = now_ms;
+	call->tried &= ~attempt->member->bit;
+	call->is_replacement = true;
+	return (struct call_step){ .action = CALL_ABANDON };
+}
+
 struct call_step call_next(struct call *call, int64_t now_us)
 {
 	int64_t now_ms = now_us / 1000;
@@ -412,6 +449,8 @@ struct call_step call_next(struct call *call, int64_t now_us)
 	struct alive alive = find_alive(call, now_ms);
 	if (is_over(call, &alive, now_ms))
 		return end_step(call, now_ms);
+	if (is_on_trial(call))
+		return trial_step(call, now_ms);
 	if (now_ms < call->next_at_ms || now_ms >= call->deadline_ms)
 		return wait_step(call, &alive, now_ms);
 	forget_silent_connections(call, now_ms);
@@ -422,6 +461,16 @@ struct call_step call_next(struct call *call, int64_t now_us)
 }
 
 /* ---- what came of it */
+
+/* A connection takes three round trips. Without a thread to measure the member, the call has to wait for it. */
+static int64_t plan_trial(const struct call *call, const struct member *member, int64_t now_ms)
+{
+	const struct group *group = call->group;
+	if (!group->settings.may_start_threads || call->count > 1 || call->stale || member->is_lost || member->is_suspect)
+		return 0;
+	int64_t least_us = distance_find_least(group);
+	return least_us ? now_ms + TRIAL_MS + 4 * least_us / 1000 : 0;
+}
 
 struct attempt *call_take(struct call *call, const struct call_step *step, int64_t now_us)
 {
@@ -436,7 +485,10 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 	call->is_replacement = false;
 	group->turn++;
 	group->hedge_credit -= step->is_hedge ? HEDGE_PRICE : 0;
-	member->outstanding++;
+	attempt->depth = ++member->outstanding;
+	attempt->is_unmeasured = !member->distance.least_us;
+	if (attempt->is_unmeasured)
+		attempt->trial_end_ms = plan_trial(call, member, now_us / 1000);
 	call->checked |= member->bit;
 	if (call->outdated & member->bit)
 		member->release_check_at_ms = now_us / 1000 + RELEASE_CHECK_MS; /* one call checks, not all of them */
@@ -486,6 +538,13 @@ static void plan_replacement(struct call *call, int64_t now_ms)
 	call->next_at_ms = now_ms;
 }
 
+static bool has_proved_far(const struct call *call, const struct attempt *attempt, int64_t now_ms)
+{
+	const struct group *group = call->group;
+	struct picking picking = { 0, call->tried & ~attempt->member->bit, RANK_ANY, 0, now_ms * 1000, 0 };
+	return attempt->is_unmeasured && !attempt->is_probe && distance_find_elsewhere(group->members, group->count, &picking) & attempt->member->bit;
+}
+
 bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 {
 	const struct group *group = call->group;
@@ -495,7 +554,7 @@ bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 	struct picking picking = { call->index_min, call->tried | call->outdated, rank / RANKS_PER_DUTY * RANKS_PER_DUTY, 0, now_ms * 1000, 0 };
 	bool is_as_known = member->duty <= attempt->duty;
 	bool is_wanted = is_as_known || member->is_lost || member->is_suspect || call->bound || !members_pick(group->members, group->count, &picking);
-	if (is_wanted && !(call->outdated & member->bit))
+	if (is_wanted && !(call->outdated & member->bit) && !has_proved_far(call, attempt, now_ms))
 		return true;
 	end_attempt(call, attempt);
 	call->tried &= ~member->bit;
@@ -515,6 +574,12 @@ static void rest_member(const struct group *group, struct member *member, Craton
 	member->rests_until_ms = now_ms + rest_ms;
 }
 
+static void measure_attempt(const struct attempt *attempt, int64_t now_us)
+{
+	member_measured(attempt->member, now_us - attempt->sent_us, now_us);
+	distance_note_reply(&attempt->member->distance, now_us - attempt->sent_us, attempt->depth, now_us);
+}
+
 /* What a reply tells of its member. */
 static struct member_change learn_from_reply(struct call *call, const struct attempt *attempt, const Craton__Reply *reply, bool is_refused, int64_t now_us)
 {
@@ -531,7 +596,11 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 	else if (reply->fault == CRATON__FAULT__FAULT_NONE)
 		member->rests_until_ms = member->rest_ms = 0;
 	if (!rest_ms && !request_is_mutation(call->kind) && reply->fault != CRATON__FAULT__FAULT_UNABLE)
-		member_measured(member, now_us - attempt->sent_us, now_us);
+		measure_attempt(attempt, now_us);
+	if (member->distance.least_us)
+		distance_note_round_trip(&member->distance, now_us - attempt->taken_us);
+	if (now_us / 1000 >= group->measure_at_ms)
+		distance_plan_probes(group, now_us / 1000);
 	/* A reply that was on its way before the member was lost is no sign of life. */
 	bool is_recovered = member->is_suspect || (member->is_lost && attempt->sent_us / 1000 >= member->failed_at_ms);
 	return is_recovered ? member_recover(group, member) : (struct member_change){ .what = CHANGE_NONE };
@@ -653,8 +722,8 @@ struct member_change call_abandon(struct call *call, struct attempt *attempt, in
 	int64_t took_us = now_us - ended.sent_us;
 	bool is_slow = now_us / 1000 >= ended.slow_at_ms;
 	struct member_change change = { .what = CHANGE_NONE };
-	if (is_slow && !ended.is_idle && !request_is_mutation(call->kind) && took_us > member->latency_us)
-		member_measured(member, took_us, now_us); /* so long at least */
+	if (is_slow && !ended.is_idle && (ended.is_sent || !ended.trial_end_ms) && !request_is_mutation(call->kind) && took_us > member->latency_us)
+		measure_attempt(&ended, now_us); /* so long at least */
 	if (is_slow && !ended.is_working && !group->is_stopping)
 		change = member_suspect(group, member);
 	member_probe_again(group, member, now_us / 1000);

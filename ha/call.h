@@ -11,6 +11,7 @@
 #define HEARTBEAT_DUE_MS 225     /* so it should be here by then, but for the way; */
 #define HEARTBEAT_MISSED_MS 2500 /* the others follow every 2 s */
 #define SILENCE_MS 1000          /* without a heartbeat, before long work is given to a second member */
+#define TRIAL_MS 10              /* to connect to a member of unknown distance, beyond what the nearest known one would take */
 
 /* One request to one member. */
 struct attempt {
@@ -22,9 +23,12 @@ struct attempt {
 	int64_t hedge_ms;      /* that a reply may take before the member is slow, */
 	int64_t usual_ms;      /* and what it usually takes, as known when the member was chosen */
 	int64_t slow_at_ms;
+	int64_t trial_end_ms;  /* not 0: the member's distance is unknown, and the attempt is abandoned if it is not connected by then */
+	unsigned depth;        /* the member's requests in flight when it was chosen, including this one */
 	uint32_t timeout_ms;   /* that the member was told */
 	Craton__Duty duty;     /* of the member, as known when it was chosen */
 	bool is_probe;         /* the member was lost when it was chosen */
+	bool is_unmeasured;    /* the member's distance was unknown when it was chosen */
 	bool is_sent;          /* the member may have the request */
 	bool is_whole;         /* the request shows a session object whole */
 	bool is_new;           /* its connection was made for it */
@@ -87,6 +91,7 @@ struct call_step {
 		CALL_SEND,           /* to `member`: call_take, then call_sent or call_lost */
 		CALL_WAIT,           /* until a connection has an event, or `until` */
 		CALL_RECOVER,        /* every member is lost: wait for one to recover, then call_recovered */
+		CALL_ABANDON,        /* call_abandon for the only attempt, which has sent nothing */
 		CALL_END,            /* call->reply, call->rv or call->err */
 	} action;
 	struct member *member;
@@ -98,6 +103,9 @@ struct call_step {
 };
 
 void call_begin(struct call *call, struct group *group, const struct request *request, int64_t now_ms);
+/* After the census: returns the new index_min. A change returns only when the nodes in contact have applied it, so the members' highest index
+ * covers it. With an index of 0 the member would ask the leader, which may be far away or silent. */
+uint64_t call_take_census_index(struct call *call);
 /* Changes nothing but the call. */
 struct call_step call_next(struct call *call, int64_t now_us);
 
@@ -106,12 +114,12 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 /* Needs no lock. */
 void call_sent(struct call *call, struct attempt *attempt, enum connection_state state, int64_t now_us);
 void call_heartbeat(struct attempt *attempt, int64_t now_ms);
-/* The connection is made. False: the member has told that others should serve before it, or is outdated, so the attempt has ended and nothing is to be sent. */
+/* The connection is made. False: the member has told that others should serve before it, or is outdated or far, so the attempt has ended and nothing is to be sent. */
 bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms);
 /* The end of an attempt: gone from the call, whose others move up. The reply becomes the call's. is_refused: by the node's limit of connections. */
 struct member_change call_replied(struct call *call, struct attempt *attempt, Craton__Reply *reply, bool is_refused, int64_t now_us);
 struct member_change call_lost(struct call *call, struct attempt *attempt, enum err err, const struct connection_poll *poll, int64_t now_ms);
-/* After CALL_END, for each attempt that is left. */
+/* After CALL_END and CALL_ABANDON, for each attempt that is left. */
 struct member_change call_abandon(struct call *call, struct attempt *attempt, int64_t now_us);
 /* After CALL_RECOVER. */
 void call_recovered(struct call *call, bool is_recovered, int64_t now_ms);

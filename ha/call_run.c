@@ -158,19 +158,19 @@ static void send_request(struct run *run, struct attempt *attempt, enum connecti
 		end_lost(run, attempt, err, &(struct connection_poll){ .is_unsent = true });
 }
 
-static void end_connecting(struct run *run, struct attempt *attempt, Craton__Reply *welcome)
+static void end_connecting(struct run *run, struct attempt *attempt, const struct connection_poll *welcome)
 {
 	struct group *group = run->group;
 	struct attempt before = *attempt;
 	struct member_change change = { .what = CHANGE_NONE };
 	int64_t now_ms = clock_ms();
 	pthread_mutex_lock(&group->lock);
-	if (cluster_choice_claim(group, welcome))
+	if (cluster_choice_claim(group, welcome->reply))
 		cluster_choice_make(group, run->call.deadline_ms);
 	enum err err = member_welcome(group, attempt->member, welcome, now_ms, &change);
 	bool is_wanted = err != ERR_OK || call_connected(&run->call, attempt, now_ms);
 	pthread_mutex_unlock(&group->lock);
-	reply_free(welcome);
+	reply_free(welcome->reply);
 	member_change_report(&change);
 	if (err != ERR_OK)
 		end_lost(run, attempt, err, &(struct connection_poll){ .is_unsent = true });
@@ -237,7 +237,7 @@ static void receive_event(struct run *run, struct attempt *attempt, int64_t wait
 		attempt->poll_at = 0; /* more may be there */
 		break;
 	case CONNECTION_WELCOME:
-		end_connecting(run, attempt, poll.reply);
+		end_connecting(run, attempt, &poll);
 		break;
 	case CONNECTION_REFUSED:
 	case CONNECTION_REPLY:
@@ -288,12 +288,31 @@ static void wait_for_members(struct run *run, deadline_ms until)
 	pthread_mutex_unlock(&group->lock);
 }
 
+/* Another member has replied or is to be asked instead, or the time is up. */
+static void abandon_all(struct run *run)
+{
+	while (run->call.count) {
+		struct attempt ended = run->call.attempts[run->call.count - 1];
+		bool is_open = !ended.is_forgotten && !ended.is_idle && !run->request->multipart; /* a node ends an operation in parts with its connection */
+		pthread_mutex_lock(&run->group->lock);
+		struct member_change change = call_abandon(&run->call, &run->call.attempts[run->call.count - 1], clock_us());
+		pthread_mutex_unlock(&run->group->lock);
+		release_connection(ended.member, ended.connection, is_open ? RELEASE_OWING : RELEASE_BROKEN);
+		if (ended.is_forgotten) /* the way to a member has forgotten a connection, and so perhaps all on which nothing has come since, to any member */
+			group_close_free(run->group, ended.sent_us / 1000);
+		else if (ended.is_idle)
+			ended.member->ops->close_free(ended.member, ended.sent_us / 1000);
+		member_change_report(&change);
+	}
+}
+
 /* Called with the lock held, which it lets go of. */
 static void run_step(struct run *run, const struct call_step *step, int64_t now_us)
 {
 	struct group *group = run->group;
 	if (step->action == CALL_SEND && group->is_choice_due) {
 		cluster_choice_make(group, run->call.deadline_ms);
+		run->request->message.index_min = call_take_census_index(&run->call);
 		pthread_mutex_unlock(&group->lock);
 		return;
 	}
@@ -310,26 +329,10 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 		send_request(run, attempt, step->reuse);
 	else if (step->action == CALL_RECOVER)
 		wait_for_members(run, step->until);
+	else if (step->action == CALL_ABANDON)
+		abandon_all(run);
 	else if (!is_pause)
 		wait_for_event(run, step->until);
-}
-
-/* Another member has replied, or the time is up. */
-static void abandon_all(struct run *run)
-{
-	while (run->call.count) {
-		struct attempt ended = run->call.attempts[run->call.count - 1];
-		bool is_open = !ended.is_forgotten && !ended.is_idle && !run->request->multipart; /* a node ends an operation in parts with its connection */
-		pthread_mutex_lock(&run->group->lock);
-		struct member_change change = call_abandon(&run->call, &run->call.attempts[run->call.count - 1], clock_us());
-		pthread_mutex_unlock(&run->group->lock);
-		release_connection(ended.member, ended.connection, is_open ? RELEASE_OWING : RELEASE_BROKEN);
-		if (ended.is_forgotten) /* the way to a member has forgotten a connection, and so perhaps all on which nothing has come since, to any member */
-			group_close_free(run->group, ended.sent_us / 1000);
-		else if (ended.is_idle)
-			ended.member->ops->close_free(ended.member, ended.sent_us / 1000);
-		member_change_report(&change);
-	}
 }
 
 /* Called with the lock held, which it lets go of. True: the caller is to update the group's members. */

@@ -8,6 +8,7 @@
 
 #define EARLY_REQUESTS 32 /* most programs that run for one operation send fewer */
 #define HANDSHAKE_US 5000 /* a member that takes longer for a reply is not worth sparing a handshake */
+#define STRAGGLER_MS 50   /* a member that the census leaves unanswered after so long may be far: a probe measures it, not a call */
 
 struct census_attempt {
 	struct member *member;
@@ -90,7 +91,9 @@ static struct member_change judge_member(const struct cluster_choice *choice, co
 	}
 	if (attempt->poll.event != CONNECTION_SILENT)
 		return member_recover(group, member);
-	bool is_slow = now_ms - attempt->asked_ms >= group->settings.hedge_most_ms;
+	int64_t waited_ms = now_ms - attempt->asked_ms;
+	bool is_slow = waited_ms >= group->settings.hedge_most_ms || (waited_ms >= STRAGGLER_MS && group->settings.may_start_threads);
+	member->is_absent = is_slow && waited_ms >= CENSUS_GRACE_MS && !member->is_lost;
 	return is_slow ? member_suspect(group, member) : (struct member_change){ .what = CHANGE_NONE };
 }
 
@@ -100,7 +103,7 @@ static void end_attempt(const struct cluster_choice *choice, const struct census
 	struct member_change greeted = { .what = CHANGE_NONE };
 	bool is_welcome = attempt->err == ERR_OK && attempt->poll.event == CONNECTION_WELCOME;
 	pthread_mutex_lock(&group->lock);
-	enum err err = is_welcome ? member_welcome(group, attempt->member, attempt->poll.reply, clock_ms(), &greeted) : attempt->err;
+	enum err err = is_welcome ? member_welcome(group, attempt->member, &attempt->poll, clock_ms(), &greeted) : attempt->err;
 	struct member_change change = judge_member(choice, attempt, err);
 	pthread_mutex_unlock(&group->lock);
 	reply_free(attempt->poll.reply);

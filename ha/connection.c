@@ -276,9 +276,14 @@ static enum err resolve_address(struct node_member *node, struct member_connecti
 static enum err finish_dialing(struct node_member *node, struct member_connection *connection, short *events)
 {
 	char program[128];
+	int64_t before_us = clock_us();
 	enum err err = channel_dial_on(connection->channel, events);
+	if (*events == POLLIN && !connection->asked_us)
+		connection->asked_us = before_us;
 	if (err != ERR_OK || *events)
 		return err;
+	connection->handshake_us = connection->asked_us ? clock_us() - connection->asked_us : 0;
+	connection->asked_us = clock_us();
 	if (connection->endpoint->names)
 		names_prefer(connection->endpoint->names, channel_place(connection->channel));
 	connection->stage = STAGE_GREETING;
@@ -296,6 +301,13 @@ static enum err check_name(struct node_member *node, const Craton__HelloReply *h
 	return is_misnamed ? ERR_REFUSED : ERR_OK;
 }
 
+/* The lesser of two measurements, because a busy host delays either. */
+static int64_t measure_round_trip(const struct member_connection *connection)
+{
+	int64_t hello_us = clock_us() - connection->asked_us;
+	return connection->handshake_us && connection->handshake_us < hello_us ? connection->handshake_us : hello_us;
+}
+
 static enum err receive_hello(struct node_member *node, struct member_connection *connection, struct connection_poll *out)
 {
 	enum received received;
@@ -304,6 +316,7 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 		return err;
 	connection->stage = STAGE_READY;
 	connection->heard_ms = clock_ms();
+	out->round_trip_us = measure_round_trip(connection);
 	err = received == RECEIVED_REPLY ? call_judge_hello(out->reply) : ERR_MALFORMED;
 	if (revoked_keys_check_peer(connection->channel)) {
 		report_obstacle(node, &connection->endpoint->address, "its certificate is revoked");

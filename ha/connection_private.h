@@ -20,6 +20,8 @@ struct member_connection {
 	uint64_t era;              /* of the node's state, once it has greeted */
 	uint64_t tls_generation;   /* when it was begun */
 	int64_t heard_ms;          /* when something came last */
+	int64_t asked_us;          /* when the handshake began, then when Hello was sent; 0: not yet */
+	int64_t handshake_us;      /* the time of TLS's handshake; 0: there was none */
 	deadline_ms deadline;      /* until it must be ready */
 	struct member_connection *next, **place; /* in one of the pool's lists */
 };

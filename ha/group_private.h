@@ -54,6 +54,8 @@ struct group {
 	bool has_thread;
 	pthread_t thread;
 	struct wake wake;        /* of the thread */
+	int64_t measure_at_ms;   /* of the next distance_plan_probes */
+	int64_t measure_pause_ms;
 
 	struct membership membership;
 	struct settings_file *settings_file; /* craton.conf, to be read again; NULL: there is none */
@@ -95,7 +97,7 @@ void member_probe_again(struct group *group, struct member *member, int64_t now_
 /* Duty and index, which every reply tells. */
 void member_told(struct group *group, struct member *member, const Craton__Reply *reply, int64_t now_ms);
 /* The reply to Hello. ERR_REFUSED: it belongs to another cluster, or to an earlier era of this one, and *change says so if that is new. */
-enum err member_welcome(struct group *group, struct member *member, const Craton__Reply *reply, int64_t now_ms, struct member_change *change);
+enum err member_welcome(struct group *group, struct member *member, const struct connection_poll *welcome, int64_t now_ms, struct member_change *change);
 
 /* ---- ha/cluster_choice.c */
 

@@ -96,7 +96,8 @@ struct member_change member_lose(struct group *group, struct member *member, enu
 	if (member->is_lost || member->is_dropped)
 		return (struct member_change){ .what = CHANGE_NONE };
 	member->is_lost = true;
-	member->is_suspect = false;
+	member->is_suspect = member->is_absent = false;
+	member->distance = (struct distance){ .least_us = 0 }; /* it may come back at another place */
 	member->probes = 0;
 	group->losses++;
 	group->lost_count++;
@@ -137,13 +138,14 @@ static void restart_backoff(struct group *group)
 struct member_change member_recover(struct group *group, struct member *member)
 {
 	bool was_none = group->lost_count == group->count, was_all_lost = group->is_all_lost;
-	member->is_suspect = false;
+	member->is_suspect = member->is_absent = false;
 	if (!member->is_lost)
 		return (struct member_change){ .what = CHANGE_NONE };
 	member->is_lost = false;
 	member->rests_until_ms = member->rest_ms = 0;
 	group->lost_count--;
 	group->is_all_lost = false;
+	group->measure_at_ms = group->measure_pause_ms = 0;
 	if (was_none)
 		restart_backoff(group);
 	pthread_cond_broadcast(&group->changed);
@@ -262,9 +264,9 @@ static bool is_left_behind(struct group *group, uint64_t era)
 	return false;
 }
 
-enum err member_welcome(struct group *group, struct member *member, const Craton__Reply *reply, int64_t now_ms, struct member_change *change)
+enum err member_welcome(struct group *group, struct member *member, const struct connection_poll *welcome, int64_t now_ms, struct member_change *change)
 {
-	const Craton__HelloReply *hello = reply->hello;
+	const Craton__HelloReply *hello = welcome->reply->hello;
 	bool was_foreign = member->is_foreign, was_left_behind = member->is_left_behind;
 	member->is_foreign = is_foreign(group, &hello->cluster);
 	member->is_left_behind = !member->is_foreign && is_left_behind(group, hello->era);
@@ -276,7 +278,8 @@ enum err member_welcome(struct group *group, struct member *member, const Craton
 		return ERR_REFUSED;
 	member->release = hello->knows_pkcs11_3_2 ? MEMBER_CURRENT : MEMBER_OUTDATED;
 	member->release_check_at_ms = now_ms + RELEASE_CHECK_MS;
-	member_told(group, member, reply, now_ms);
+	member_told(group, member, welcome->reply, now_ms);
+	distance_note_round_trip(&member->distance, welcome->round_trip_us);
 	return ERR_OK;
 }
 

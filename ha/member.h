@@ -3,6 +3,7 @@
 #pragma once
 #include "base/clock.h"
 #include "base/err.h"
+#include "ha/distance.h"
 #include "ha/window.h"
 #include "wire/transport/address.h"
 #include "wire/craton.pb-c.h"
@@ -25,6 +26,7 @@ enum connection_event {
 struct connection_poll {
 	enum connection_event event;
 	Craton__Reply *reply;  /* of WELCOME, REFUSED and REPLY; the caller's (reply_free) */
+	int64_t round_trip_us; /* of WELCOME: the least while the connection was made */
 	int fd;                /* if SILENT: to be polled for `events` */
 	short events;
 	deadline_ms until;     /* and at the latest then */
@@ -98,6 +100,7 @@ struct member {
 	int64_t usual_us;             /* EWMA, which one slow reply changes little */
 	int64_t latency_at_ms;        /* when it was last measured; 0: never */
 	struct member_pace pace;
+	struct distance distance;
 
 	/* leader_route.c */
 	uint64_t quick_creation;      /* the kind of creation that it last made quickly, as the leader */
@@ -111,6 +114,7 @@ struct member {
 	/* whether it can serve */
 	bool is_lost;                 /* it can't be reached */
 	bool is_suspect;              /* it was silent while another replied: a probe will tell */
+	bool is_absent;               /* suspect since the census, which has waited for it in vain */
 	bool is_probed;               /* now */
 	enum err loss;                /* the last error in reaching it */
 	int64_t rests_until_ms;       /* it said that it can't serve just now */
@@ -139,7 +143,7 @@ int64_t member_expected(const struct member *member, int64_t floor_us, int64_t n
 /* Requests × expected time, and the time that those outstanding have taken already: so a long operation, which is not measured, moves the others
  * elsewhere while it lasts. */
 int64_t member_cost(const struct member *member, int64_t floor_us, int64_t now_us);
-/* latency_us: up at once, down slowly. usual_us: how far away the member is. */
+/* latency_us: up at once, down slowly. usual_us: the mean. */
 void member_measured(struct member *member, int64_t latency_us, int64_t now_us);
 void member_index_heard(struct member *member, uint64_t index, int64_t now_ms);
 bool member_is_behind(const struct member *member, uint64_t index_min, int64_t now_ms);
@@ -159,5 +163,5 @@ struct picking {
 	int64_t now_us;
 	uint32_t preferred; /* members that win against others of their rank, unless they are much busier */
 };
-/* NULL if there is none. Lost members are never picked. */
+/* NULL if there is none. Lost members are never picked. The caller leaves out those at other sites (distance_find_elsewhere). */
 struct member *members_pick(struct member *const *members, size_t count, const struct picking *picking);

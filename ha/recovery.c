@@ -24,6 +24,11 @@ struct probes {
 	struct probe list[MEMBERS_MAX];
 };
 
+static bool needs_probe(const struct member *member)
+{
+	return (member->is_lost || member->is_suspect || member->distance.is_probe_due) && !member->is_probed;
+}
+
 /* ---- one probe */
 
 static void probe_end(struct group *group, const struct probe *probe, enum err err)
@@ -31,7 +36,7 @@ static void probe_end(struct group *group, const struct probe *probe, enum err e
 	struct member *member = probe->member;
 	struct member_change change = { .what = CHANGE_NONE };
 	pthread_mutex_lock(&group->lock);
-	member->is_probed = false;
+	member->is_probed = member->distance.is_probe_due = false;
 	member->loss = err;
 	if (err == ERR_OK)
 		change = member_recover(group, member);
@@ -46,13 +51,14 @@ static void probe_end(struct group *group, const struct probe *probe, enum err e
 	pthread_mutex_unlock(&group->lock);
 }
 
-/* Before the cluster is chosen the member only counts as reachable, and its connection is not kept. */
-static enum err check_welcome(struct group *group, struct member *member, const Craton__Reply *reply, bool *is_kept)
+/* Before the cluster is chosen the member only counts as reachable, and its connection is not kept. Nor is one that was made only to measure. */
+static enum err check_welcome(struct group *group, struct member *member, const struct connection_poll *welcome, bool *is_kept)
 {
 	struct member_change change = { .what = CHANGE_NONE };
 	pthread_mutex_lock(&group->lock);
-	*is_kept = !cluster_choice_claim(group, reply);
-	enum err err = *is_kept ? member_welcome(group, member, reply, clock_ms(), &change) : ERR_OK;
+	bool is_claimed = cluster_choice_claim(group, welcome->reply);
+	enum err err = is_claimed ? ERR_OK : member_welcome(group, member, welcome, clock_ms(), &change);
+	*is_kept = !is_claimed && !member->distance.is_probe_due;
 	pthread_mutex_unlock(&group->lock);
 	member_change_report(&change);
 	return err;
@@ -67,7 +73,7 @@ static bool probe_continue(struct group *group, struct probe *probe)
 	if (err == ERR_OK && probe->poll.event == CONNECTION_SILENT)
 		return false;
 	if (err == ERR_OK && probe->poll.event != CONNECTION_REFUSED) /* which is a sign of life */
-		err = probe->poll.event == CONNECTION_WELCOME ? check_welcome(group, member, probe->poll.reply, &is_kept) : ERR_MALFORMED;
+		err = probe->poll.event == CONNECTION_WELCOME ? check_welcome(group, member, &probe->poll, &is_kept) : ERR_MALFORMED;
 	reply_free(probe->poll.reply);
 	if (probe->connection)
 		member->ops->release(member, probe->connection, err == ERR_OK && is_kept ? RELEASE_FREE : RELEASE_BROKEN);
@@ -94,7 +100,7 @@ static size_t take_due(struct group *group, struct probe *due)
 	pthread_mutex_lock(&group->lock);
 	for (size_t i = 0; i < group->count; i++) {
 		struct member *member = group->members[i];
-		if (!(member->is_lost || member->is_suspect) || member->is_probed || member->probe_at_ms > now_ms)
+		if (!needs_probe(member) || member->probe_at_ms > now_ms)
 			continue;
 		member->is_probed = true;
 		due[count++] = (struct probe){ .member = member, .losses = group->losses, .phase = members_hold(group) };
@@ -146,7 +152,7 @@ static int64_t next_due(const struct group *group)
 	int64_t next = DEADLINE_NEVER;
 	for (size_t i = 0; i < group->count; i++) {
 		const struct member *member = group->members[i];
-		if ((member->is_lost || member->is_suspect) && !member->is_probed && member->probe_at_ms < next)
+		if (needs_probe(member) && member->probe_at_ms < next)
 			next = member->probe_at_ms;
 	}
 	return next;

@@ -8,7 +8,7 @@
 #include "wire/client_config.h"
 #include "wire/craton.pb-c.h"
 
-#define CENSUS_WIDEN_MS 50     /* for the first majority of the members, before the others are asked too */
+#define CENSUS_WIDEN_MS 15     /* for the first majority of the members, before the others are asked too: these may be nearer */
 #define CENSUS_GRACE_MS 250    /* for silent members after the first reply, plus twice the time that this reply took */
 #define CENSUS_DISPUTE_MS 2000 /* in place of that, while members disagree and the silent ones would decide */
 

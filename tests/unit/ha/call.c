@@ -619,7 +619,7 @@ static enum err welcome_member(struct id cluster, uint64_t era)
 	hello.cluster = (ProtobufCBinaryData){ ID_SIZE, cluster.bytes };
 	hello.era = era;
 	reply.hello = &hello;
-	return member_welcome(&group, &members[0], &reply, now_ms, &change);
+	return member_welcome(&group, &members[0], &(struct connection_poll){ .reply = &reply }, now_ms, &change);
 }
 
 static void member_of_an_earlier_era_or_with_another_cluster_id_is_refused(void)

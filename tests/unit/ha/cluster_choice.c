@@ -76,6 +76,20 @@ static void third_member_generates_keys_at_once(void)
 	group_destroy(group);
 }
 
+static void first_request_names_the_highest_index_of_the_census(void)
+{
+	start(SAYS(AT_INDEX(9)), SAYS(AT_INDEX(9)));
+	a.cluster[0] = b.cluster[0] = 7;
+	a.probe_err = b.probe_err = ERR_OK;
+	a.hello_index = 8;
+	b.hello_index = 9;
+	struct group *group = group_of_two(&patient);
+	group_take_census(group);
+	CHECK_EQUAL(read_once(group), ERR_OK);
+	CHECK_EQUAL(a.index_min + b.index_min, 9);
+	group_destroy(group);
+}
+
 TESTS("ha: cluster_choice", SAY(third_member_is_used_only_after_the_first_requests), SAY(third_member_is_used_at_once_if_the_others_are_busy),
       SAY(third_member_is_used_at_once_if_the_others_are_slow), SAY(third_member_is_used_at_once_if_the_others_stand_by),
-      SAY(third_member_generates_keys_at_once))
+      SAY(third_member_generates_keys_at_once), SAY(first_request_names_the_highest_index_of_the_census))

@@ -50,6 +50,7 @@ struct fake {
 	atomic_bool is_full;            /* no room for a new connection */
 	Craton__Duty duty;
 	uint8_t cluster[16];
+	uint64_t hello_index;
 	struct address address;
 	const Craton__MemberListReply *list; /* its version comes with every reply */
 	atomic_uint lists;              /* how often it was asked for */
@@ -186,6 +187,7 @@ static inline Craton__Reply *fake_hello(struct fake *fake)
 	reply->hello = malloc(sizeof *reply->hello);
 	craton__hello_reply__init(reply->hello);
 	reply->duty = fake->duty;
+	reply->index = fake->hello_index;
 	reply->hello->cluster.data = malloc(sizeof fake->cluster);
 	reply->hello->cluster.len = sizeof fake->cluster;
 	memcpy(reply->hello->cluster.data, fake->cluster, sizeof fake->cluster);
