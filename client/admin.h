@@ -48,6 +48,7 @@ struct admin {
 
 	/* set by the command */
 	bool needs_current;               /* a stale reply is ERR_BUSY, once [timeouts] command has passed without a current one */
+	bool is_hasty;                    /* a read waits only for the census: neither for a leader, nor again for a member that was silent in it */
 	const struct client_member *only; /* NULL: a call may go to any member */
 	bool wants_events;                /* member_status_fetch also fetches each node's latest log lines */
 	bool checks_pin;                  /* member_status_fetch has each node check its token's PIN; not for commands that poll */
@@ -86,6 +87,8 @@ bool admin_is_learned(const struct admin *admin, const struct client_member *mem
 enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 /* Takes the census, for a command that chooses members itself. If the known members are no majority in contact, it appends those that they name. */
 void admin_take_census(struct admin *admin);
+/* Takes over `is_hasty` from another state of the same command, and which members it has found silent. */
+void admin_inherit_haste(struct admin *admin, const struct admin *from);
 /* Says on stderr if a stale reply was returned. */
 void admin_warn_if_stale(const struct admin *admin);
 

@@ -109,7 +109,7 @@ static bool check_if_stale(struct admin_call *call, const struct admin_connectio
 static struct retry_result note_stale(struct admin_call *call, const struct admin_connection *connection, struct complaint *complaint)
 {
 	const struct admin *admin = call->admin;
-	call->has_seen_election |= connection->standing == STANDING_ELECTING && !admin->is_stale && !admin->only;
+	call->has_seen_election |= connection->standing == STANDING_ELECTING && !admin->is_stale && !admin->is_hasty && !admin->only;
 	call->retry.deadline = call->begun_ms + (admin->needs_current ? admin->config.command_ms : call->has_seen_election ? ELECTION_MS : 0);
 	complain(complaint, ERR_BUSY, "%s " STALE_TEXT ", and this command needs the cluster's current state; see `craton status`", connection->member->name);
 	return (struct retry_result){ .err = ERR_BUSY };
@@ -146,7 +146,7 @@ static struct retry_result send_request(struct admin_call *call, struct admin_co
 	if (!call->is_mutation && connection->standing != STANDING_IN_CONTACT && (admin->needs_current || call->reply))
 		return note_stale(call, connection, complaint);
 	/* Without an index the node catches up with the leader, which says more than an index that it has. */
-	call->request.index_min = call->is_mutation || connection->hello->index >= admin->index ? 0 : admin->index;
+	call->request.index_min = call->is_mutation || (connection->hello->index >= admin->index && !admin->is_hasty) ? 0 : admin->index;
 	enum err err = admin_exchange(connection, &call->request, call->request.timeout_ms, &reply, complaint);
 	if (err != ERR_OK && err != ERR_REFUSED)
 		return (struct retry_result){ .err = err };

@@ -6,12 +6,14 @@
 #include "wire/transport/revoked_keys.h"
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 
 struct census_run {
 	struct admin *admin;
 	struct census census;
 	struct admin_connection connections[MEMBERS_MAX];
 	bool has_sent_hello[MEMBERS_MAX];
+	bool was_silent[MEMBERS_MAX]; /* in the last census */
 	short events[MEMBERS_MAX];
 };
 
@@ -77,10 +79,20 @@ static size_t count_standing(const struct admin *admin, enum standing standing)
 	return count;
 }
 
+static bool has_only_silent_left(const struct census_run *run)
+{
+	for (size_t i = 0; i < run->census.count; i++)
+		if (run->census.votes[i].state != CENSUS_DONE && !run->was_silent[i])
+			return false;
+	return run->census.has_reply;
+}
+
 /* A slow member may be the only one in contact, so it gets more time than the choice of the cluster needs. */
 static struct census_step choose_step(const struct census_run *run, int64_t now_ms)
 {
 	struct census_step step = census_next(&run->census, now_ms);
+	if (run->admin->is_hasty)
+		return step.action == CENSUS_WAIT && has_only_silent_left(run) ? (struct census_step){ .action = CENSUS_END } : step;
 	deadline_ms until = run->census.begun_ms + SUSPECT_MS;
 	bool lacks_contact = !run->admin->is_stale && !count_standing(run->admin, STANDING_IN_CONTACT) && count_standing(run->admin, STANDING_SUSPECT);
 	return step.action == CENSUS_END && lacks_contact && now_ms < until ? (struct census_step){ .action = CENSUS_WAIT, .until = until } : step;
@@ -92,6 +104,7 @@ static void connect_all(struct census_run *run)
 	struct census_step step;
 	for (size_t i = 0; i < run->census.count; i++) {
 		run->connections[i].member = &run->admin->config.members[i];
+		run->was_silent[i] = members[i].standing == STANDING_SUSPECT;
 		members[i] = (struct member_standing){ .standing = STANDING_SUSPECT, .is_foreign = members[i].is_foreign };
 	}
 	while ((step = choose_step(run, clock_ms())).action != CENSUS_END) {
@@ -216,6 +229,15 @@ void admin_take_census(struct admin *admin)
 	run_census(admin, admin->can_learn);
 	if (admin->config.member_count > count)
 		run_census(admin, false);
+}
+
+void admin_inherit_haste(struct admin *admin, const struct admin *from)
+{
+	admin->is_hasty = from->is_hasty;
+	for (size_t i = 0; i < admin->config.member_count && admin->is_hasty; i++)
+		for (size_t k = 0; k < from->config.member_count; k++)
+			if (from->standings[k].standing == STANDING_SUSPECT && strcmp(from->config.members[k].name, admin->config.members[i].name) == 0)
+				admin->standings[i].standing = STANDING_SUSPECT;
 }
 
 enum err census_check_member(struct admin *admin, const struct admin_connection *connection, struct complaint *complaint)

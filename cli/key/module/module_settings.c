@@ -100,10 +100,11 @@ static const Craton__SlotInfo *find_configured_in_list(const struct client_confi
 }
 
 /* The serial tells the slots of different clusters apart. */
-static bool sees_slot(struct admin *client, const Craton__SlotInfo *slot)
+static bool sees_slot(struct admin *client, const struct admin *admin, const Craton__SlotInfo *slot)
 {
 	Craton__Reply *reply = NULL;
 	bool is_seen = false;
+	admin_inherit_haste(client, admin);
 	if (slots_fetch(client, &reply, &(struct complaint){ "" }) != ERR_OK)
 		return false;
 	for (size_t i = 0; i < reply->slot_list->n_list; i++)
@@ -112,11 +113,11 @@ static bool sees_slot(struct admin *client, const Craton__SlotInfo *slot)
 	return is_seen;
 }
 
-static const Craton__SlotInfo *find_application_slot(const Craton__SlotListReply *list, bool takes_preset)
+static const Craton__SlotInfo *find_application_slot(const struct admin *admin, const Craton__SlotListReply *list, bool takes_preset)
 {
 	struct admin application;
 	const Craton__SlotInfo *slot = open_application(NULL, &application) ? find_configured_in_list(&application.config, list, takes_preset) : NULL;
-	if (slot && !sees_slot(&application, slot))
+	if (slot && !sees_slot(&application, admin, slot))
 		slot = NULL;
 	admin_close(&application);
 	return slot;
@@ -136,7 +137,7 @@ static const Craton__SlotInfo *choose_slot(struct admin *client, const Craton__S
 	}
 	if (list->n_list == 1)
 		return list->list[0];
-	slot = has_admin_certificate(client) ? find_application_slot(list, takes_preset) : find_configured_in_list(&client->config, list, takes_preset);
+	slot = has_admin_certificate(client) ? find_application_slot(client, list, takes_preset) : find_configured_in_list(&client->config, list, takes_preset);
 	if (slot)
 		return slot;
 	if (list->n_list)
@@ -162,14 +163,14 @@ enum err module_settings_choose_slot(struct admin *admin, const char *slot_name,
 /* ---- a client in place of the administrator */
 
 /* The user's own files count even if $CRATON_CONF names another file, so that the advice below holds in any shell. */
-static bool open_application_for(const Craton__SlotInfo *slot, struct admin *client)
+static bool open_application_for(const struct admin *admin, const Craton__SlotInfo *slot, struct admin *client)
 {
 	struct config_place place;
-	bool is_found = open_application(NULL, client) && sees_slot(client, slot);
+	bool is_found = open_application(NULL, client) && sees_slot(client, admin, slot);
 	for (size_t i = 0; !is_found && getenv("CRATON_CONF") && i < CONFIG_PLACES - 1; i++) {
 		admin_close(client);
 		is_found = config_place_look(i, &place, &(struct complaint){ "" }) == ERR_OK && !place.is_foreign && open_application(place.path, client) &&
-		           sees_slot(client, slot);
+		           sees_slot(client, admin, slot);
 	}
 	return is_found;
 }
@@ -178,10 +179,10 @@ static enum err replace_administrator(struct module_settings *settings, const Cr
 {
 	struct admin *admin = &settings->client;
 	struct admin client;
-	bool is_found = open_application_for(slot, &client);
+	bool is_found = open_application_for(admin, slot, &client);
 	if (!is_found) {
 		admin_close(&client);
-		is_found = open_sockets(admin, &client) && sees_slot(&client, slot);
+		is_found = open_sockets(admin, &client) && sees_slot(&client, admin, slot);
 	}
 	if (!is_found) {
 		admin_close(&client);
@@ -194,17 +195,10 @@ static enum err replace_administrator(struct module_settings *settings, const Cr
 	return ERR_OK;
 }
 
-enum err module_settings_find(const struct options *options, const char *slot_name, struct module_settings *out, struct complaint *complaint)
+static enum err find_slot(const char *slot_name, struct module_settings *out, struct complaint *complaint)
 {
-	char path[PATH_MAX], id[24];
 	Craton__Reply *reply = NULL;
-	*out = (struct module_settings){ .slot = 0 };
-	enum err err = open_client(admin_conf_find(options->conf, path), &out->client, complaint);
-	if (err != ERR_OK && !out->client.config.file)
-		return complain(complaint, err, "%s. On a node, use `sudo craton`", complaint->text);
-	if (err != ERR_OK || (!slot_name && !has_admin_certificate(&out->client) && find_configured_slot(&out->client.config, id)))
-		return err;
-	err = list_slots(&out->client, &reply, complaint);
+	enum err err = list_slots(&out->client, &reply, complaint);
 	if (err != ERR_OK)
 		return err;
 	const Craton__SlotInfo *slot = choose_slot(&out->client, reply->slot_list, slot_name, true, complaint);
@@ -215,6 +209,25 @@ enum err module_settings_find(const struct options *options, const char *slot_na
 	err = !slot ? ERR_NOT_FOUND : has_admin_certificate(&out->client) ? replace_administrator(out, slot, complaint) : ERR_OK;
 	reply_free(reply);
 	return err;
+}
+
+enum err module_settings_find(const struct options *options, const char *slot_name, struct module_settings *out, struct complaint *complaint)
+{
+	char path[PATH_MAX], id[24];
+	*out = (struct module_settings){ .slot = 0 };
+	enum err err = open_client(admin_conf_find(options->conf, path), &out->client, complaint);
+	if (err != ERR_OK && !out->client.config.file)
+		return complain(complaint, err, "%s. On a node, use `sudo craton`", complaint->text);
+	if (err != ERR_OK || (!slot_name && !has_admin_certificate(&out->client) && find_configured_slot(&out->client.config, id)))
+		return err;
+	/* The list of a member that is out of date will do if it has the slot: a key that is unwrapped at boot must not wait for a silent site. */
+	out->client.is_hasty = true;
+	err = find_slot(slot_name, out, complaint);
+	out->client.is_hasty = out->administrator.is_hasty = false;
+	if (err != ERR_NOT_FOUND && err != ERR_REFUSED)
+		return err;
+	out->client.is_stale = false;
+	return find_slot(slot_name, out, complaint);
 }
 
 void module_settings_close(struct module_settings *settings)

@@ -4,6 +4,7 @@
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
 #include "wire/cryptoki.h"
+#include "wire/transport/census.h"
 #include <unistd.h>
 
 #define NODES 3
@@ -246,6 +247,25 @@ static void silent_first_member_costs_no_connect_timeout(void)
 	close(listening);
 }
 
+static void hasty_command_waits_for_a_silent_member_once(void)
+{
+	struct address address = { .is_unix = true };
+	int listening = -1;
+	start_cluster(false);
+	stop_node(a);
+	stop_node(c);
+	cut_off(b, OLD);
+	snprintf(address.host, sizeof address.host, "%s", a->path);
+	CU_ASSERT_EQUAL_FATAL(address_listen(&address, 0600, &listening, &complaint), ERR_OK);
+	admin.is_hasty = true;
+	deadline_ms second_wait_end = deadline_in(2 * CENSUS_GRACE_MS);
+	for (int i = 0; i < 3; i++)
+		CU_ASSERT_STRING_EQUAL(read_slots(), "b?");
+	CU_ASSERT_FALSE(deadline_passed(second_wait_end));
+	CHECK_EQUAL(b->index_min, OLD);
+	close(listening);
+}
+
 static void listing_leaves_a_member_whose_pages_turn_stale(void)
 {
 	struct admin_connection connection = { .channel = NULL };
@@ -322,7 +342,7 @@ TESTS_WITH("client current", set_up, tear_down,
 	SAY(member_of_an_earlier_era_is_never_used),
 	SAY(read_without_majority_takes_the_longest_log_and_is_stale),
 	SAY(read_that_needs_a_current_reply_fails_without_one),
-	SAY(silent_first_member_costs_no_connect_timeout),
+	SAY(silent_first_member_costs_no_connect_timeout), SAY(hasty_command_waits_for_a_silent_member_once),
 	SAY(listing_leaves_a_member_whose_pages_turn_stale),
 	SAY(read_after_a_mutation_sees_it),
 	SAY(refusal_of_a_member_that_is_behind_is_not_final),
