@@ -74,6 +74,7 @@ struct options {
 	bool softhsm;            /* --softhsm */
 	bool ssh;                /* --ssh */
 	bool withdraw;           /* --withdraw */
+	bool witness;            /* --witness */
 	bool yes;                /* --yes */
 	bool help;               /* --help */
 	const char *operand;     /* NODE, SLOT or NAME; NULL if there was none */

@@ -76,6 +76,7 @@ const struct option command_options[] = {
 	OPTION(user, "user", "USER", "the user who owns the key, on the host that gets the files"),
 	OPTION(version, "version", "N|all", "one version of a master key, or all"),
 	OPTION(withdraw, "withdraw", NULL, "take back your vote, or the whole act if you have asked for it"),
+	OPTION(witness, "witness", NULL, "add the node w, which votes and has no token"),
 	OPTION(yes, "yes", NULL, "do not ask for confirmation"),
 	{ NULL, NULL, 0, NULL, false },
 };
@@ -306,12 +307,12 @@ const struct option_text command_option_texts[] = {
 	  "The domain keys in the token stay valid.") \
 	ROW(snapshot_run, ANY_VIEW, "snapshot", "[NODE]", "conf", "write a snapshot and shorten the Raft log, on NODE or on every member", NULL) \
 	ROW(transfer_run, CURRENT_VIEW, "transfer", "NODE", "conf", "make NODE the leader", NULL) \
-	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", "dir nodes module token transport", \
+	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", "dir nodes module token transport witness", \
 	  "create a cluster on this machine, or start an existing one (or one node of it)", \
 	  "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, so\n" \
 	  "`cratond -c DIR/NODE/cratond.conf` also runs a node. Source DIR/env to use the cluster from a shell.\n" \
 	  "One of the nodes serves a status page at http://localhost:9740/, if that port is free.") \
-	ROW(dev_add_run, PLAIN, "dev add", NULL, "dir module token", "add a node to the running cluster", \
+	ROW(dev_add_run, PLAIN, "dev add", NULL, "dir module token witness", "add a node to the running cluster", \
 	  "Uses `cratond join` and `craton member add`, as for a real host. Without --token the node gets the same kind of token as the last one.") \
 	ROW(dev_status_run, PLAIN, "dev status", NULL, "dir json", "show each node's process, role, state and log position", \
 	  "Exits with 1 unless every node is serving.") \

@@ -28,6 +28,7 @@ struct consensus_config {
 	const struct secret *secret; /* the cluster's, 32 bytes */
 	int64_t election_ms, heartbeat_ms;
 	int64_t message_age_ms_max;  /* 30000 */
+	bool is_witness;             /* only told to a node that admits this one (peer/introduction.h) */
 	uint32_t level;              /* what this program knows (store/level.h), told to the peers */
 	int64_t contact_ms;          /* how long contact with the leader counts once it was confirmed (a lease); the same on every
 	                              * node; 0: election_ms */

@@ -320,6 +320,7 @@ struct peers_config consensus_peers_config(struct consensus *c)
 		.tls = c->config.tls,
 		.secret = c->config.secret,
 		.message_age_ms_max = c->config.message_age_ms_max,
+		.is_witness = c->config.is_witness,
 		.incarnations = c->incarnations,
 		.snapshots = c->snapshots,
 		.arrived = on_arrived,

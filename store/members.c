@@ -79,15 +79,30 @@ enum err members_read(struct directory *directory, struct members *out)
 	return err;
 }
 
-bool directory_has_removed(struct directory *directory, uint64_t id)
+static bool test_member(struct directory *directory, uint64_t id, bool (*test)(const Craton__Member *member))
 {
 	struct members members;
 	if (members_read(directory, &members) != ERR_OK)
 		return false;
 	const Craton__MemberRecord *record = members_find_id(&members, id);
-	bool is = record && member_is_removed(record->member);
+	bool is = record && test(record->member);
 	members_release(&members);
 	return is;
+}
+
+static bool is_witness(const Craton__Member *member)
+{
+	return member->is_witness;
+}
+
+bool directory_has_removed(struct directory *directory, uint64_t id)
+{
+	return test_member(directory, id, member_is_removed);
+}
+
+bool directory_has_witness(struct directory *directory, uint64_t id)
+{
+	return test_member(directory, id, is_witness);
 }
 
 uint64_t directory_members_version(struct directory *directory)

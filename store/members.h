@@ -30,6 +30,8 @@ bool member_has_token(const Craton__Member *member);
 bool members_is_last_token(const struct members *members, const Craton__Member *member);
 /* Has the cluster removed the node of this id, as far as is applied here? */
 bool directory_has_removed(struct directory *directory, uint64_t id);
+/* Is the member of this id a witness, as far as is applied here? */
+bool directory_has_witness(struct directory *directory, uint64_t id);
 /* members.version, cheap: an atomic. */
 uint64_t directory_members_version(struct directory *directory);
 

@@ -14,11 +14,12 @@
 #define JOIN_CODE_SIZE 36
 #define JOIN_CODE_DIGITS 64
 #define JOIN_CODE_TEXT_SIZE (JOIN_CODE_DIGITS + JOIN_CODE_DIGITS / 8) /* with hyphens and NUL */
+#define JOIN_OFFER_WITNESS "witness"
 
 /* The properties of a host that its code commits to. */
 struct join_offer {
 	const char *name;
-	const char *level;          /* the protection level of its token; empty if the token holds the domain keys already */
+	const char *level;          /* the protection level of its token; empty if the token holds the domain keys already; or JOIN_OFFER_WITNESS */
 	struct bytes tls_key;       /* SHA-256 of the SubjectPublicKeyInfo */
 	struct bytes transport_key; /* the same for the token's transport key; empty if the token holds the domain keys already */
 };

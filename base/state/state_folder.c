@@ -349,6 +349,19 @@ enum err state_folder_ids(const char *path, const char *name, struct state_ids *
 	return err == ERR_OK ? read_id(path, NODE_FILE, name, &out->owner, complaint) : err;
 }
 
+struct path state_folder_name_owner(const char *path)
+{
+	struct buf text;
+	buf_init(&text, NODE_TEXT_SIZE);
+	enum err err = read_file(path, NODE_FILE, &text, NULL);
+	buf_add_u8(&text, 0);
+	const char *field = err == ERR_OK && !text.failed ? strstr((const char *)text.data, " name=") : NULL;
+	const char *name = field ? field + strlen(" name=") : "";
+	struct path owner = path_format("%.*s", (int)strcspn(name, "\n"), name);
+	buf_finish(&text);
+	return owner;
+}
+
 enum err state_folder_give_id(const char *path, uint64_t id, const char *name, struct complaint *complaint)
 {
 	return write_node_file(path, MEMBER_FILE, id, name, complaint);

@@ -4,6 +4,7 @@
  * id, the cluster and the folder's incarnation under an HMAC; its phase is "making" until the log has been created, then "ready". A file
  * that is missing after its step is damage. An interrupted step is repeated: nothing was promised to another node by then. */
 #pragma once
+#include "base/path.h"
 #include "base/err.h"
 #include "base/id.h"
 #include "base/secret.h"
@@ -63,6 +64,8 @@ struct state_ids {
 };
 /* ERR_IO, ERR_NO_MEMORY. */
 enum err state_folder_ids(const char *path, const char *name, struct state_ids *out, struct complaint *complaint);
+/* The name of the node that has claimed the folder; empty if it is not known. */
+struct path state_folder_name_owner(const char *path);
 /* Records the id that the cluster gave to this node. Call it with the folder locked. ERR_IO, ERR_NO_MEMORY. */
 enum err state_folder_give_id(const char *path, uint64_t id, const char *name, struct complaint *complaint);
 

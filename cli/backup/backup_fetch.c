@@ -20,11 +20,17 @@ static unsigned rank(const struct member_status *status)
 	return strcmp(body->role, "leader") == 0 ? 2 : 1;
 }
 
+/* It has no token to authenticate a backup with. */
+static bool is_witness(const struct member_status *status)
+{
+	return member_status(status) && member_status(status)->is_witness;
+}
+
 static void order(struct admin *admin, const struct member_status *statuses, struct backup_members *out)
 {
 	for (unsigned wanted = 1; wanted <= 4; wanted++)
 		for (size_t i = 0; i < admin->config.member_count; i++)
-			if (!statuses[i].is_excluded && rank(&statuses[i]) == wanted)
+			if (!statuses[i].is_excluded && !is_witness(&statuses[i]) && rank(&statuses[i]) == wanted)
 				out->list[out->count++] = &admin->config.members[i];
 }
 
@@ -41,7 +47,7 @@ enum err backup_members_find(struct admin *admin, struct backup_members *out, st
 	for (size_t i = 0; i < count; i++) {
 		if (!statuses[i].is_excluded && !id_is_zero(&statuses[i].cluster))
 			out->cluster = statuses[i].cluster;
-		if (member_is_serving(&statuses[i]))
+		if (member_is_serving(&statuses[i]) && !is_witness(&statuses[i]))
 			out->is_cut_off = false;
 	}
 	order(admin, statuses, out);

@@ -44,7 +44,7 @@ static bool add_member(struct member_addresses *members, const struct client_mem
 static void add_listed_member(struct member_addresses *members, const Craton__Member *listed, const struct client_config *settings)
 {
 	struct client_member member;
-	if (listed->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+	if (listed->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED || listed->is_witness)
 		return;
 	if (!add_member(members, client_member_from_list(listed, &member) ? &member : find_member(settings, listed->name)))
 		fprintf(stderr, "craton: member %s is left out: it has no address for clients; set [listen] tls and advertise in its cratond.conf\n", listed->name);

@@ -76,7 +76,7 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 }
 
 /* From nothing to a running cluster with a slot. A half-made one keeps made = no. */
-static enum err make(struct dev *dev, const struct dev_programs *programs, struct complaint *complaint)
+static enum err make(struct dev *dev, bool has_witness, const struct dev_programs *programs, struct complaint *complaint)
 {
 	enum err err = dev_save(dev, complaint);
 	if (err == ERR_OK)
@@ -89,6 +89,8 @@ static enum err make(struct dev *dev, const struct dev_programs *programs, struc
 		err = dev_wait(dev, NULL, complaint);
 	if (err == ERR_OK)
 		err = make_slot(dev, complaint);
+	if (err == ERR_OK && has_witness)
+		err = dev_add(dev, &(struct options){ .witness = true }, programs, complaint);
 	dev->is_made = err == ERR_OK;
 	return err == ERR_OK ? dev_save(dev, complaint) : err;
 }
@@ -113,7 +115,7 @@ static enum err make_new(const struct options *options, const char *dir, struct 
 		err = held_lock(dir, held, complaint);
 	if (err != ERR_OK)
 		return err;
-	err = make(&held->dev, programs, complaint);
+	err = make(&held->dev, options->witness, programs, complaint);
 	if (err != ERR_OK)
 		dev_halt(&held->dev, NULL);
 	return err;
@@ -132,6 +134,8 @@ static enum err start_existing(const struct options *options, struct held *held,
 		                shell_word_quote(dev->dir).text);
 	if (options->nodes || options->module || options->token || options->transport)
 		return complain(complaint, ERR_CONFIG, "%s has a cluster already, whose settings cannot be changed; leave out --nodes, --module, --token and --transport", dev->dir);
+	if (options->witness)
+		return complain(complaint, ERR_CONFIG, "%s has a cluster already; leave out --witness, or use `craton dev add --witness`", dev->dir);
 	if (!control_is_answered(dev))
 		err = dev_launch(dev, programs, complaint);
 	for (size_t i = 0; err == ERR_OK && i < dev->node_count; i++)
@@ -143,8 +147,14 @@ static enum err start_existing(const struct options *options, struct held *held,
 
 static void say_serving(const struct dev *dev)
 {
-	size_t count = dev_count_members(dev);
-	printf("%zu node%s serving; use it from a shell with\n  . %s\n", count, count == 1 ? " is" : "s are", shell_word_quote(dev_path(dev, NULL, "env")).text);
+	size_t count = dev_count_members(dev, false);
+	printf("%zu node%s serving%s; use it from a shell with\n  . %s\n", count, count == 1 ? " is" : "s are",
+	       dev_count_members(dev, true) ? ", beside a witness" : "", shell_word_quote(dev_path(dev, NULL, "env")).text);
+}
+
+static void say_node_serving(const struct dev_node *node)
+{
+	printf("node %s is %s\n", node->name, node->is_witness ? "running as a witness" : "serving");
 }
 
 COMMAND(dev_start_run)(const struct options *options)
@@ -166,7 +176,7 @@ COMMAND(dev_start_run)(const struct options *options)
 			err = start_existing(options, &held, &programs, &complaint);
 	}
 	if (err == ERR_OK && options->operand)
-		printf("node %s is serving\n", options->operand);
+		say_node_serving(dev_find_node(&held.dev, options->operand, NULL));
 	else if (err == ERR_OK)
 		say_serving(&held.dev);
 	return held_close(&held, err, &complaint);
@@ -182,6 +192,8 @@ COMMAND(dev_add_run)(const struct options *options)
 		err = held_open(options, &held, &complaint);
 	if (err == ERR_OK)
 		err = dev_add(&held.dev, options, &programs, &complaint);
+	if (err == ERR_OK)
+		say_node_serving(&held.dev.nodes[held.dev.node_count - 1]);
 	return held_close(&held, err, &complaint);
 }
 

@@ -17,7 +17,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#define DEV_NODES_MAX 9 /* one digit is enough; 7 of them vote */
+#define DEV_NODES_MAX 9 /* one digit is enough */
+#define DEV_VOTERS_MAX 7 /* cratond.conf(5), [founder NAME] */
 #define DEV_PATH_MAX 1024
 
 enum dev_transport { DEV_UNIX, DEV_TLS };
@@ -34,7 +35,8 @@ struct dev_node {
 	int64_t peer_port;       /* on 127.0.0.1, for the other nodes */
 	int64_t client_port;     /* on 127.0.0.1, for applications */
 	int origin;              /* enum dev_origin */
-	int token;               /* enum dev_token */
+	int token;               /* enum dev_token; a witness has that of the node before it, for the next one */
+	bool is_witness;
 };
 
 struct dev {
@@ -63,8 +65,8 @@ enum err dev_save(const struct dev *dev, struct complaint *complaint);
 enum err dev_open(const struct options *options, struct dev *dev, struct complaint *complaint);
 /* A new one from the options: names, free ports, module. Nothing is written. */
 enum err dev_plan(const struct options *options, const char *dir, struct dev *dev, struct complaint *complaint);
-/* One more node at the end, with a name and free ports. `token` is the value of --token; NULL: as the last node. `module` is as for dev_plan_nss. */
-enum err dev_plan_node(struct dev *dev, const char *token, const char *module, struct complaint *complaint);
+/* One more node at the end, with a name and free ports. Without --token it has the token of the last node. --module is as for dev_plan_nss. */
+enum err dev_plan_node(struct dev *dev, const struct options *options, struct complaint *complaint);
 /* Keeps other dev clusters from choosing the node's ports while it is down, until this process ends. */
 void dev_reserve_ports(const struct dev_node *node);
 void dev_release(struct dev *dev);
@@ -85,7 +87,7 @@ enum err dev_make_client(const struct dev *dev, const char *client, struct compl
 /* All that a node needs but the cluster secret: folders, certificate, PINs, configuration and token. */
 enum err dev_make_node(const struct dev *dev, const struct dev_node *node, struct complaint *complaint);
 enum err dev_make_token(const struct dev *dev, const struct dev_node *node, struct complaint *complaint);
-/* craton.conf and admin.conf, with every node. */
+/* craton.conf and admin.conf, with every node; only admin.conf has a witness. */
 enum err dev_write_clients(const struct dev *dev, struct complaint *complaint);
 
 /* NSS has no SO who could mark the domain keys as trusted, so its protection level is `user`. */

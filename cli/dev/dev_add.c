@@ -22,7 +22,7 @@ static enum err prepare(struct dev *dev, const struct options *options, struct c
 {
 	if (dev->nodes[dev->node_count - 1].origin == DEV_JOINING)
 		return ERR_OK;
-	enum err err = dev_plan_node(dev, options->token, options->module, complaint);
+	enum err err = dev_plan_node(dev, options, complaint);
 	if (err == ERR_OK)
 		err = dev_make_node(dev, &dev->nodes[dev->node_count - 1], complaint);
 	return err == ERR_OK ? dev_save(dev, complaint) : err;
@@ -39,7 +39,7 @@ static enum err find_running(const struct dev *dev, const struct dev_node **out,
 	member_status_fetch(&admin, statuses);
 	*out = NULL;
 	for (size_t i = 0; i < admin.config.member_count && i < dev->node_count && !*out; i++)
-		if (member_is_serving(&statuses[i]))
+		if (member_is_serving(&statuses[i]) && !dev->nodes[i].is_witness)
 			*out = &dev->nodes[i];
 	member_status_release(statuses, admin.config.member_count);
 	admin_close(&admin);
@@ -95,7 +95,8 @@ static enum err join(const struct dev *dev, const struct dev_programs *programs,
 	snprintf(log, sizeof log, "%s", dev_path(dev, node, "join.log"));
 	if (pipe2(code, O_CLOEXEC) != 0)
 		return complain(complaint, ERR_IO, "node %s: %s", node->name, strerror(errno));
-	const char *argv[] = { programs->cratond, "-c", conf, "join", "--so-pin-file", so_pin, dev_has_nss(node) ? "--level" : NULL, "user", NULL };
+	const char *argv[] = { programs->cratond, "-c", conf, "join", node->is_witness ? NULL : "--so-pin-file", so_pin,
+	                       dev_has_nss(node) ? "--level" : NULL, "user", NULL };
 	struct spawn spawn = { .argv = argv, .in = -1, .out = code[1], .log = log, .dies_with_us = true };
 	unlink(log);
 	pid_t pid = spawn_start(&spawn);
@@ -151,9 +152,5 @@ enum err dev_add(struct dev *dev, const struct options *options, const struct de
 		err = join(dev, programs, node, complaint);
 	if (err == ERR_OK)
 		err = hand_over(dev, node, complaint);
-	if (err == ERR_OK)
-		err = dev_wait(dev, node, complaint);
-	if (err == ERR_OK)
-		printf("node %s is serving\n", node->name);
-	return err;
+	return err == ERR_OK ? dev_wait(dev, node, complaint) : err;
 }

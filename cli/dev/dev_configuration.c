@@ -121,33 +121,39 @@ static enum err write_softhsm(const struct dev *dev, const struct dev_node *node
 	return dev_save_text(&text, dev_path(dev, node, "softhsm2.conf"), 0600, complaint);
 }
 
-static enum err write_node(const struct dev *dev, const struct dev_node *node, struct complaint *complaint)
+static void add_token_settings(struct buf *text, const struct dev *dev, const struct dev_node *node)
 {
 	const char *environment = dev_node_environment(dev, node);
+	buf_add_format(text, "[token]\nmodule = %s\nuri = pkcs11:token=craton-%s\npin_file = token.pin\n",
+	               dev_has_nss(node) ? dev->nss_module : dev->module, node->name);
+	if (dev_has_nss(node))
+		dev_add_nss_settings(text, dev, node);
+	buf_add_format(text, "# SoftHSM cannot seal these; a node for production has them in its memory only if you say so.\n"
+	                     "node_generated = ed25519, ed448, x25519, x448\n\n");
+	if (environment)
+		buf_add_format(text, "[environment %.*s]\nvalue = %s\n\n", (int)strcspn(environment, "="), environment, strchr(environment, '=') + 1);
+}
+
+static enum err write_node(const struct dev *dev, const struct dev_node *node, struct complaint *complaint)
+{
 	struct buf text = DEV_EMPTY_TEXT;
 	buf_add_format(&text, "# Node %s of a cluster made by `craton dev start`; see cratond.conf(5).\n", node->name);
 	buf_add_format(&text, "[node]\n");
 	if (node->origin == DEV_FOUNDER)
 		buf_add_format(&text, "id = %d\n", (int)(node - dev->nodes) + 1);
-	buf_add_format(&text, "name = %s\nstate = state\n\n", node->name);
+	buf_add_format(&text, "name = %s\nstate = state\n%s\n", node->name, node->is_witness ? "witness = yes\n" : "");
 	buf_add_format(&text, "[raft]\nlisten = 127.0.0.1:%d\nsecret_file = cluster.secret\n\n", (int)node->peer_port);
 	for (size_t i = 0; node->origin == DEV_FOUNDER && i < dev->node_count; i++)
 		buf_add_format(&text, "[founder %s]\nid = %d\naddress = 127.0.0.1:%d\n\n", dev->nodes[i].name, (int)i + 1,
 		               (int)dev->nodes[i].peer_port);
 	buf_add_format(&text, "[tls]\nauthority = ../authority/certificate.pem\ncertificate = certificate.pem\nkey = key.pem\n\n");
-	buf_add_format(&text, "[token]\nmodule = %s\nuri = pkcs11:token=craton-%s\npin_file = token.pin\n",
-	               dev_has_nss(node) ? dev->nss_module : dev->module, node->name);
-	if (dev_has_nss(node))
-		dev_add_nss_settings(&text, dev, node);
-	buf_add_format(&text, "# SoftHSM cannot seal these; a node for production has them in its memory only if you say so.\n"
-	                      "node_generated = ed25519, ed448, x25519, x448\n\n");
-	if (environment)
-		buf_add_format(&text, "[environment %.*s]\nvalue = %s\n\n", (int)strcspn(environment, "="), environment, strchr(environment, '=') + 1);
+	if (!node->is_witness)
+		add_token_settings(&text, dev, node);
 	buf_add_format(&text, "[listen]\nunix = socket\ntls = 127.0.0.1:%d\n", (int)node->client_port);
 	return dev_save_text(&text, dev_path(dev, node, "cratond.conf"), 0600, complaint);
 }
 
-/* craton.conf for applications and admin.conf for the command differ in the certificate only. */
+/* craton.conf for applications and admin.conf for the command differ in the certificate, and in a witness. */
 static enum err write_client(const struct dev *dev, const char *name, const char *identity, int transport,
                              struct complaint *complaint)
 {
@@ -158,6 +164,8 @@ static enum err write_client(const struct dev *dev, const char *name, const char
 		               dev_path(dev, NULL, "authority/certificate.pem"), dev->dir, identity, dev->dir, identity);
 	for (size_t i = 0; i < dev->node_count; i++) {
 		const struct dev_node *node = &dev->nodes[i];
+		if (node->is_witness && strcmp(identity, "admin") != 0)
+			continue;
 		if (transport == DEV_TLS)
 			buf_add_format(&text, "[member %s]\naddress = 127.0.0.1:%d\n\n", node->name, (int)node->client_port);
 		else
@@ -231,15 +239,16 @@ enum err dev_make_node(const struct dev *dev, const struct dev_node *node, struc
 	struct path uri = path_format("craton:node:%s", node->name);
 	enum err err = make_folder(dev_path(dev, node, "state"), complaint);
 	if (err == ERR_OK)
-		err = make_folder(dev_path(dev, node, "tokens"), complaint);
-	if (err == ERR_OK)
 		err = issue_files(dev, uri.text, dev_path(dev, node, "certificate.pem"), dev_path(dev, node, "key.pem"), complaint);
+	if (err == ERR_OK)
+		err = write_node(dev, node, complaint);
+	if (err != ERR_OK || node->is_witness)
+		return err;
+	err = make_folder(dev_path(dev, node, "tokens"), complaint);
 	if (err == ERR_OK)
 		err = make_pins(dev_path(dev, node, "token"), complaint);
 	if (err == ERR_OK)
 		err = write_softhsm(dev, node, complaint);
-	if (err == ERR_OK)
-		err = write_node(dev, node, complaint);
 	return err == ERR_OK ? dev_make_token(dev, node, complaint) : err;
 }
 

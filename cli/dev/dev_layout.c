@@ -25,6 +25,7 @@ static const struct config_key keys[] = {
 	ROW("node *", "client_port", CONFIG_NUMBER, dev_node, client_port, NULL, .min = 1, .max = 65535, .required = true, .hint = "a port"),
 	ROW("node *", "origin", CONFIG_CHOICE, dev_node, origin, "founder", .choices = origins, .hint = "founder, joining or joined"),
 	ROW("node *", "token", CONFIG_CHOICE, dev_node, token, "softhsm", .choices = dev_token_names, .hint = "softhsm, nss or nss-fips"),
+	ROW("node *", "witness", CONFIG_BOOL, dev_node, is_witness, "no", .hint = "yes or no"),
 	{ .section = NULL },
 };
 static const struct config_group groups[] = {
@@ -106,6 +107,8 @@ enum err dev_save(const struct dev *dev, struct complaint *complaint)
 			buf_add_format(&text, "origin = %s\n", origins[dev->nodes[i].origin]);
 		if (dev_has_nss(&dev->nodes[i]))
 			buf_add_format(&text, "token = %s\n", dev_token_names[dev->nodes[i].token]);
+		if (dev->nodes[i].is_witness)
+			buf_add_format(&text, "witness = yes\n");
 	}
 	return dev_save_text(&text, dev_path(dev, NULL, "dev.conf"), 0600, complaint);
 }

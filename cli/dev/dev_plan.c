@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define NODES_PRESET 3
+#define WITNESS_NAME "w"
 #define PORT_FIRST 10240
 #define RHEL_SOFTHSM "/usr/lib64/pkcs11/libsofthsm2.so"
 
@@ -156,31 +157,36 @@ static enum err plan_token_list(const struct options *options, int tokens[DEV_NO
 	return ERR_OK;
 }
 
-/* With the next letter as its name, and free ports. */
-static enum err append_node(struct dev *dev, enum dev_origin origin, int token, struct complaint *complaint)
+/* With the next letter as its name, or w for a witness, and free ports. */
+static enum err append_node(struct dev *dev, enum dev_origin origin, int token, bool is_witness, struct complaint *complaint)
 {
-	struct dev_node node = { NULL, find_port(dev), find_port(dev), (int)origin, token };
+	struct dev_node node = { NULL, find_port(dev), find_port(dev), (int)origin, token, is_witness };
 	if (!node.peer_port || !node.client_port)
 		return complain(complaint, ERR_BUSY, "no free ports on 127.0.0.1");
-	node.name = strdup((char[]){ (char)('a' + dev->node_count), '\0' });
+	node.name = strdup(is_witness ? WITNESS_NAME : (char[]){ (char)('a' + dev->node_count), '\0' });
 	if (node.name && ARRAY_APPEND(dev->nodes, dev->node_count, node))
 		return ERR_OK;
 	free(node.name);
 	return complain(complaint, ERR_NO_MEMORY, "out of memory");
 }
 
-enum err dev_plan_node(struct dev *dev, const char *token_name, const char *module, struct complaint *complaint)
+enum err dev_plan_node(struct dev *dev, const struct options *options, struct complaint *complaint)
 {
+	const char *token_name = options->token, *module = options->module;
 	size_t count;
 	int token = dev->nodes[dev->node_count - 1].token;
 	if (dev->node_count == DEV_NODES_MAX)
 		return complain(complaint, ERR_TOO_BIG, "%s has %d nodes already; it can't have more", dev->dir, DEV_NODES_MAX);
+	if (options->witness && (token_name || module))
+		return complain(complaint, ERR_CONFIG, "a witness has no token; leave out --token and --module");
+	if (options->witness && dev_find_node(dev, WITNESS_NAME, NULL))
+		return complain(complaint, ERR_CONFIG, "%s has a witness already", dev->dir);
 	enum err err = token_name ? parse_tokens(token_name, &token, 1, &count, complaint) : ERR_OK;
 	if (err == ERR_OK && module && token == DEV_SOFTHSM)
 		err = complain(complaint, ERR_CONFIG, "--module can name only an NSS for a further node; add --token nss, or leave it out");
 	if (err == ERR_OK)
 		err = plan_token(dev, token, module, complaint);
-	return err == ERR_OK ? append_node(dev, DEV_JOINING, token, complaint) : err;
+	return err == ERR_OK ? append_node(dev, DEV_JOINING, token, options->witness, complaint) : err;
 }
 
 static enum err plan_count(const char *text, size_t *count, struct complaint *complaint)
@@ -210,12 +216,14 @@ enum err dev_plan(const struct options *options, const char *dir, struct dev *de
 		err = plan_transport(options->transport, &dev->transport, complaint);
 	if (err == ERR_OK)
 		err = plan_token_list(options, tokens, &count, complaint);
+	if (err == ERR_OK && options->witness && count >= DEV_VOTERS_MAX)
+		err = complain(complaint, ERR_CONFIG, "at most %d nodes vote, so --witness needs fewer than %d others", DEV_VOTERS_MAX, DEV_VOTERS_MAX);
 	if (err == ERR_OK && module)
 		err = plan_module(module, dev, complaint);
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
 		err = plan_token(dev, tokens[i], options->module, complaint);
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
-		err = append_node(dev, DEV_FOUNDER, tokens[i], complaint);
+		err = append_node(dev, DEV_FOUNDER, tokens[i], false, complaint);
 	if (err == ERR_OK && strlen(dev_path(dev, dev->nodes, "socket")) >= sizeof ((struct sockaddr_un *)0)->sun_path)
 		err = complain(complaint, ERR_CONFIG, "%s is too long a path for Unix sockets; choose a shorter --dir", dev->dir);
 	if (err != ERR_OK)

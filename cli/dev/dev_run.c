@@ -17,7 +17,6 @@
 #define SURVEY_TEXT "the survey " /* in the reason of a node that waits for it */
 #define LOOK_EVERY_MS 20
 #define FAILURES_MAX 3   /* of a node that ends again and again: it will not serve */
-#define VOTERS_MAX 7     /* cratond.conf(5), [founder NAME] */
 
 enum err dev_launch(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint)
 {
@@ -65,7 +64,7 @@ static void say_why_not(const struct dev_node *node, const struct member_status 
 /* How many more nodes have to run before they can elect a leader. */
 static size_t count_missing(const struct dev *dev, const struct process_status *processes)
 {
-	size_t voters = dev->node_count < VOTERS_MAX ? dev->node_count : VOTERS_MAX, majority = voters / 2 + 1, running = 0;
+	size_t voters = dev->node_count < DEV_VOTERS_MAX ? dev->node_count : DEV_VOTERS_MAX, majority = voters / 2 + 1, running = 0;
 	for (size_t i = 0; i < voters; i++)
 		running += processes[i].state != PROCESS_STOPPED;
 	return running < majority ? majority - running : 0;
@@ -77,7 +76,7 @@ static enum err say_no_majority(const struct dev *dev, const struct dev_node *no
 {
 	char text[512] = "";
 	size_t size = 0, named = 0;
-	for (size_t i = 0; i < dev->node_count && i < VOTERS_MAX && named < missing && size < sizeof text; i++) {
+	for (size_t i = 0; i < dev->node_count && i < DEV_VOTERS_MAX && named < missing && size < sizeof text; i++) {
 		if (processes[i].state != PROCESS_STOPPED)
 			continue;
 		size += (size_t)snprintf(text + size, sizeof text - size, "%scraton dev start %s --dir %s", named ? "; " : "",
@@ -117,15 +116,14 @@ static enum err look(const struct dev *dev, struct admin *admin, const struct de
 	return err == ERR_OK && *done && is_stuck ? ERR_REFUSED : err;
 }
 
-size_t dev_count_members(const struct dev *dev)
+size_t dev_count_members(const struct dev *dev, bool are_witnesses)
 {
 	struct process_status processes[DEV_NODES_MAX];
 	struct complaint unheeded;
-	size_t count = dev->node_count;
-	if (control_status(dev, processes, &unheeded) != ERR_OK)
-		return count;
+	size_t count = 0;
+	bool is_known = control_status(dev, processes, &unheeded) == ERR_OK;
 	for (size_t i = 0; i < dev->node_count; i++)
-		count -= dev_has_left(dev, &dev->nodes[i], &processes[i]);
+		count += dev->nodes[i].is_witness == are_witnesses && !(is_known && dev_has_left(dev, &dev->nodes[i], &processes[i]));
 	return count;
 }
 

@@ -8,8 +8,8 @@
 enum err dev_launch(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint);
 /* Its process has ended because the cluster removed the node, which is for good. */
 bool dev_has_left(const struct dev *dev, const struct dev_node *node, const struct process_status *process);
-/* Nodes that were not removed from the cluster. */
-size_t dev_count_members(const struct dev *dev);
+/* Nodes with a token, or witnesses, that were not removed from the cluster. */
+size_t dev_count_members(const struct dev *dev, bool are_witnesses);
 /* A minute, and what nodes need to check their directories. */
 int64_t dev_patience_ms(const struct dev *dev);
 /* Until `only` (NULL: every one of them) is serving. ERR_IO with the reason once a node has failed

@@ -100,7 +100,7 @@ const char *member_role(const Craton__Member *member)
 	static const char *const stages[] = { [CRATON__MEMBER_STAGE__MEMBER_INVITED] = "invited", [CRATON__MEMBER_STAGE__MEMBER_REMOVED] = "removed" };
 	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
 		return member->stage <= CRATON__MEMBER_STAGE__MEMBER_REMOVED ? stages[member->stage] : "unknown";
-	return member->is_voter ? "voter" : "learner";
+	return !member->is_voter ? "learner" : member->is_witness ? "witness" : "voter";
 }
 
 json_t *member_to_json(const Craton__Member *member)
@@ -114,6 +114,7 @@ json_t *member_to_json(const Craton__Member *member)
 	json_put_bool(object, "stays_learner", member->learner);
 	json_put_bool(object, "configured", member->is_configured);
 	json_put_bool(object, "revoked", member->is_revoked);
+	json_put_bool(object, "witness", member->is_witness);
 	json_put_text(object, "waits_for", member->waits_for);
 	return object;
 }

@@ -89,7 +89,7 @@ void member_settings_add(struct member_task *task, const char *name);
 void member_settings_move(struct member_task *task, const char *name, const char *peer_address);
 void member_settings_remove(struct member_task *task, const char *name);
 
-/* "voter", "learner", "invited", "removed", or what it is about to be. */
+/* "voter", "witness", "learner", "invited", "removed", or what it is about to be. */
 const char *member_role(const Craton__Member *member);
 json_t *member_to_json(const Craton__Member *member);
 json_t *member_list_to_json(const Craton__MemberListReply *list);

@@ -188,7 +188,7 @@ static enum err admit_host(struct admission *admission, const Craton__MemberMeet
 	buf_init(&certificate, PKI_CERTIFICATES_SIZE_MAX);
 	enum err err = admission->needs_code ? member_code_certify(admission->task, admission->name, met, &certificate, complaint)
 	                                     : confirm_fingerprint(admission->task, admission->name, &met->transport_key, complaint);
-	if (err == ERR_OK && admission->needs_code && !met->is_enrolled)
+	if (err == ERR_OK && admission->needs_code && (!met->is_enrolled || met->is_witness))
 		retire_stored_pin(admission->task->admin, admission->name);
 	if (err == ERR_OK)
 		err = request_admission(admission, met, &certificate, complaint);

@@ -105,7 +105,9 @@ static enum err check_commitment(const struct secret *code, const char *name, co
                                  struct complaint *complaint)
 {
 	uint8_t key_hash[SHA256_SIZE];
-	const struct join_offer offer = { name, met->level, { key_hash, sizeof key_hash }, { met->transport_key.data, met->transport_key.len } };
+	const struct join_offer offer = {
+		name, met->is_witness ? JOIN_OFFER_WITNESS : met->level, { key_hash, sizeof key_hash }, { met->transport_key.data, met->transport_key.len },
+	};
 	if (pki_key_hash(key, key_hash) && join_code_matches(code, &offer))
 		return ERR_OK;
 	return complain(complaint, ERR_REFUSED, "the keys that the sponsoring node reports for %s are not those of the code; no certificate was issued. That node "

@@ -227,10 +227,13 @@ static void member_removal_check(struct member_task *task, const char *name)
 	reply_free(reply);
 }
 
-static void member_removal_advise(const char *name, bool is_revoked)
+static void member_removal_advise(const Craton__Member *member)
 {
-	fprintf(stderr, "craton: the token of %s keeps the domain keys, and with its PIN opens every backup: erase it, unless it joins again or becomes a spare\n", name);
-	if (!is_revoked)
+	const char *name = member->name;
+	if (!member->is_witness)
+		fprintf(stderr, "craton: the token of %s keeps the domain keys, and with its PIN opens every backup: erase it, unless it joins again or becomes a spare\n",
+		        name);
+	if (!member->is_revoked)
 		fprintf(stderr, "craton: the certificate of %s stays valid; if its host was lost or captured, run `craton certificate revoke node:%s`\n", name, name);
 }
 
@@ -265,7 +268,7 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 	if (err == ERR_OK && is_present)
 		err = change(task, REQUEST_FOR(member_remove, &body), &id, complaint);
 	if (err == ERR_OK) {
-		member_removal_advise(name, member->is_revoked);
+		member_removal_advise(member);
 		member_settings_remove(task, name);
 	}
 	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;

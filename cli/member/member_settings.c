@@ -64,10 +64,11 @@ void member_settings_add(struct member_task *task, const char *name)
 	if (!is_maintained(task) || find_listed(task, name))
 		return;
 	for (deadline_ms deadline = deadline_in(ADVERTISED_WITHIN_MS); !deadline_passed(deadline); poll(NULL, 0, LOOK_EVERY_MS)) {
-		if (fetch_client_address(task, name, address)) {
+		if (!fetch_client_address(task, name, address))
+			continue;
+		if (!member_find(task->list->member_list, name)->is_witness) /* a library may be given this file; craton learns the address from the cluster */
 			write_member(task, name, address);
-			return;
-		}
+		return;
 	}
 	fprintf(stderr, "craton: warning: %s has named no address for applications ([listen] advertise), so %s does not list it\n", name, task->admin->config.file);
 }

@@ -9,6 +9,7 @@
 #include "node/request/contact.h"
 #include "node/request/source.h"
 #include "node/usage/usage.h"
+#include "node/witness.h"
 #include "store/approvals.h"
 #include "wire/transport/tls_group.h"
 #include <inttypes.h>
@@ -57,7 +58,7 @@ static struct hex_text format_tls_key(const struct sponsor_call *call)
 
 static void describe_recipient(const struct export *export, struct buf *words)
 {
-	buf_add_format(words, "admit the %s ", export->call ? "member" : "spare token");
+	buf_add_format(words, "admit the %s ", !export->call ? "spare token" : export->call->is_witness ? "witness" : "member");
 	act_add_quoted(words, export->name);
 	if (export->call) {
 		buf_add_format(words, " (id %" PRIu64 ") at ", export->call->member->id);
@@ -184,6 +185,18 @@ struct admission {
 	bool is_approved; /* together with the export */
 };
 
+/* A member stays what it was admitted as, so a witness never gets the domain keys. */
+static enum err check_role(const struct admission *admission, struct complaint *complaint)
+{
+	const Craton__Member *member = admission->member;
+	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
+		return admission->call.is_witness ? witness_check_cluster(admission->context->node, complaint) : ERR_OK;
+	if (!member->is_witness)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED, "%s is a witness, and takes no keys. To give its host a token, run `craton member remove %s`, and let it join again",
+	                member->name, member->name);
+}
+
 static CK_RV begin_admission(struct admission *admission, struct context *context, const char *name, const ProtobufCBinaryData *code)
 {
 	struct complaint why = { "" };
@@ -196,6 +209,8 @@ static CK_RV begin_admission(struct admission *admission, struct context *contex
 		return CKR_HOST_MEMORY;
 	admission->call = (struct sponsor_call){ .node = context->node, .member = admission->member, .code = admission->code };
 	enum err err = sponsor_call_open(&admission->call, &why);
+	if (err == ERR_OK)
+		err = check_role(admission, &why);
 	if (err != ERR_OK)
 		return fail_request(context, err, &why);
 	if (admission->call.is_running && admission->member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
@@ -227,9 +242,12 @@ static CK_RV record_admission(struct admission *admission)
 	CK_RV rv = is_invited && !admission->is_approved ? approve_export(context, &nothing) : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
-	enum err err = is_invited ? member_admitted(context->node, admission->member->id, false, source_describe(context, &source), context->deadline) : ERR_OK;
-	if (err == ERR_OK)
+	bool is_witness = admission->call.is_witness;
+	enum err err = is_invited ? member_admitted(context->node, admission->member->id, is_witness, source_describe(context, &source), context->deadline) : ERR_OK;
+	if (err == ERR_OK && is_invited) {
 		admission->member->stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+		admission->member->is_witness = is_witness;
+	}
 	return context_fail_err(context, err, "recording that the member holds the domain's keys");
 }
 
@@ -263,6 +281,7 @@ static CK_RV set_meet_reply(struct admission *admission)
 	reply->member = admission->member;
 	admission->member = NULL;
 	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
+	reply->is_witness = call->is_witness;
 	reply->is_post_quantum = !tls_is_classical(call->introduction.stream.ssl);
 	reply->token_label = copy_token_label(context->node);
 	reply->token_level = strdup(domain_level_name(domain_level(context->node->domain)));

@@ -4,6 +4,7 @@
 #include "node/admin/settings.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
+#include "store/members.h"
 #include <string.h>
 
 Craton__Duty duty_of(struct node *node, uint64_t id)
@@ -33,7 +34,7 @@ static void list_others(struct node *node, const struct consensus_status *status
 	if (id != (uint64_t)node->config->id)
 		add_other(others, (uint64_t)node->config->id);
 	for (size_t i = 0; i < status->peer_count; i++)
-		if (status->peers[i].node.id != id)
+		if (status->peers[i].node.id != id && !directory_has_witness(node->directory, status->peers[i].node.id))
 			add_other(others, status->peers[i].node.id);
 }
 
@@ -55,6 +56,8 @@ static CK_RV give_duty(struct context *context, const struct consensus_status *s
 	uint64_t id;
 	if (!members_find(context->node, status, node, &id))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "there is no node %.64s in the cluster; craton status lists the nodes", node);
+	if (directory_has_witness(context->node->directory, id))
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%.64s is a witness, which serves no application and so has no duty", node);
 	if (duty == CRATON__DUTY__DUTY_DRAINING) {
 		list_others(context->node, status, id, &others);
 		if (!others.count)

@@ -17,6 +17,7 @@
 #include "store/backup_mark.h"
 #include "store/destroyed.h"
 #include "store/certificates.h"
+#include "store/members.h"
 #include "store/transfer/refounding.h"
 #include "store/size.h"
 #include <stdio.h>
@@ -387,6 +388,8 @@ CK_RV answer_transfer(struct context *context)
 	consensus_status(node->consensus, &status);
 	if (*name && !members_find(node, &status, name, &id))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "there is no node %s", name);
+	if (directory_has_witness(node->directory, id))
+		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s is a witness, which leads only while no other node can; name a node with a token", name);
 	enum err err = consensus_transfer(node->consensus, id, context->deadline, &why);
 	if (err == ERR_NOT_LEADER)
 		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node does not lead; ask %s",

@@ -7,6 +7,7 @@
 #define OWNERS_SIZE 256
 #define FROM_OPTIONS "from-pin-file from-so-pin-file accept-level" /* of domain enroll --from */
 #define JOIN_WITH_SETTINGS "config so-pin-file so-pin-fd level" /* the options of join -c; its others write the settings */
+#define TOKEN_OPTIONS "module token softhsm pin-file so-pin-file level environment init-arguments set allow"
 
 /* The options that a command ignores with a warning, although they are not its own. */
 static const struct {
@@ -74,6 +75,10 @@ static void list_owners(const char *option, char owners[OWNERS_SIZE])
 static bool check_option(const struct options *options, const char *option, const char *value, FILE *messages)
 {
 	char owners[OWNERS_SIZE];
+	if (value && options->setup.is_witness && is_taken(options, "witness") && command_lists(TOKEN_OPTIONS, option)) {
+		fprintf(messages, "cratond: a witness has no token; leave out --%s or --witness\n", option);
+		return false;
+	}
 	if (!value || is_taken(options, option))
 		return true;
 	bool is_refused = !is_ignored(options, option) || strncmp(value, "--", 2) == 0;

@@ -57,8 +57,8 @@ static int run_join(const struct options *options)
 		return run_setup(options, join_run);
 	int status = join_run(config, options->so_pin, options->domain.level);
 	if (status == EX_OK)
-		fprintf(stderr, "%s serves, as process %ld in the background, which logs to %s/cratond.log. Start its service now: it takes over from that "
-		        "process.\n", config->name, (long)takeover_find(config), config->state_folder);
+		fprintf(stderr, "%s %s, as process %ld in the background, which logs to %s/cratond.log. Start its service now: it takes over from that "
+		        "process.\n", config->name, config->is_witness ? "runs" : "serves", (long)takeover_find(config), config->state_folder);
 	return status;
 }
 
@@ -105,6 +105,7 @@ static const struct option option_rows[] = {
 	ROW(setup.module, "module", "FILE", "the token's PKCS#11 module; default: choose from a list"),
 	ROW(setup.token, "token", "LABEL", "the token's label; or a pkcs11: URI; default: choose from a list"),
 	ROW(setup.is_softhsm, "softhsm", NULL, "create a SoftHSM token with random PINs; for evaluation"),
+	ROW(setup.is_witness, "witness", NULL, "join without a token; the node only votes and stores the log"),
 	ROW(setup.pin_file, "pin-file", "FILE", "read the token's user PIN from this file; default: $CRATON_TOKEN_PIN, then ask"),
 	ROW(so_pin_file, "so-pin-file", "FILE", "read the token's SO PIN from this file; default: $CRATON_TOKEN_SO_PIN, then ask"),
 	ROW(level, "level", "trusted|user", "the protection level of the domain keys; user needs no SO PIN, but holders of the user PIN can read keys"),
@@ -160,7 +161,7 @@ static const struct command command_rows[] = {
 	{ "", NULL, "config check background", "run the node of -c FILE", NULL, false, run_node },
 	{ "init", NULL, SETUP " authority admin admin-certificate admin-key keep-destroyed settings-only", "set up the first node of a new cluster",
 	  "Writes /etc/craton/NAME and the authority's folder, creates the domain keys in the token, and starts the service.\n" REPEATABLE, false, run_init },
-	{ "join", NULL, SETUP " config so-pin-fd again", "set up a further node; it waits for `craton member add`",
+	{ "join", NULL, SETUP " config so-pin-fd again witness", "set up a further node; it waits for `craton member add`",
 	  "Writes /etc/craton/NAME, shows a code for `craton member add`, and starts the service when the node is a member.\n" REPEATABLE "\n"
 	  "With -c FILE it uses those settings, starts no service, and takes only --so-pin-file and --level.", false, run_join },
 	{ "found", NULL, "config yes", "let [founder] found a new cluster, although the token has served in an earlier one", NULL, false, found_run },

@@ -146,7 +146,7 @@ static enum err enrol_host(struct join *join)
 	if (err == ERR_OK)
 		err = start_listening(join);
 	if (err == ERR_OK)
-		err = prepare_token(join);
+		err = config->is_witness ? ERR_OK : prepare_token(join);
 	if (err == ERR_OK && join->uses_code)
 		err = show_code(join);
 	else if (err == ERR_OK)
@@ -156,7 +156,7 @@ static enum err enrol_host(struct join *join)
 
 static enum err become_member(struct join *join)
 {
-	join->applicant = (struct applicant){ .config = join->config, .keep = keep_membership, .context = join };
+	join->applicant = (struct applicant){ .config = join->config, .keep = keep_membership, .context = join, .is_enrolled = join->config->is_witness };
 	enum err err = enrol_host(join);
 	applicant_end(&join->applicant);
 	tls_destroy(join->tls);

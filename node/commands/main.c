@@ -23,6 +23,14 @@ static enum err follow_policy(const struct node_config *config, struct complaint
 	return err == ERR_OK ? err : complain(complaint, err, "%s:%d: [crypto] policy = host: %s", config->file, line, why.text);
 }
 
+static enum err check_witness(const struct node_config *config, const struct command_line *line, struct complaint *complaint)
+{
+	if (!config->is_witness || !line->word_count || !command_lists("domain pin found recover restore", line->words[0]))
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG, "%s: %s is a witness, and `cratond %s` needs a node with a token; see sites.md", config->file, config->name,
+	                line->words[0]);
+}
+
 /* A domain command also takes the settings of a spare token, which has no id. */
 static int run_with_settings(struct options *options)
 {
@@ -35,6 +43,8 @@ static int run_with_settings(struct options *options)
 	if (err != ERR_OK)
 		return exit_report(err, &complaint);
 	err = node_config_export(config.variables, config.variable_count) ? follow_policy(&config, &complaint) : ERR_NO_MEMORY;
+	if (err == ERR_OK)
+		err = check_witness(&config, line, &complaint);
 	if (err == ERR_OK && !is_domain)
 		err = node_id_find(&config, &complaint);
 	options->config = &config;

@@ -23,7 +23,9 @@ struct recovery {
 	char addresses[NODES_MAX][ADDRESS_TEXT_SIZE];
 	Craton__Member **members;  /* of both kinds */
 	size_t member_count;
+	uint64_t owner_id;         /* of the node that wrote the folder */
 	const Craton__Member *self;
+	Craton__Member heir;       /* this node as a new member, if the folder is a witness's */
 	char address[ADDRESS_TEXT_SIZE]; /* of this node, from now on */
 };
 
@@ -59,7 +61,7 @@ static enum err open_directory(struct recovery *recovery)
 static enum err replay_log(struct recovery *recovery)
 {
 	struct refound *refound = &recovery->refound;
-	enum err err = consensus_replay(refound->config->state_folder, (uint64_t)refound->config->id, refound->secret, &directory_machine, refound->directory,
+	enum err err = consensus_replay(refound->config->state_folder, recovery->owner_id, refound->secret, &directory_machine, refound->directory,
 	                                &recovery->past, &refound->complaint);
 	if (err != ERR_DAMAGED)
 		return err;
@@ -75,7 +77,7 @@ static enum err replay_log(struct recovery *recovery)
 static void add_member(struct recovery *recovery, Craton__Member *member)
 {
 	recovery->members[recovery->member_count++] = member;
-	if (member->id == (uint64_t)recovery->refound.config->id)
+	if (member->id == recovery->owner_id)
 		recovery->self = member;
 }
 
@@ -127,11 +129,38 @@ static enum err check_self(const struct recovery *recovery, struct complaint *co
 	if (!recovery->self)
 		return complain(complaint, ERR_CONFIG, "%s has no record of this node (id %lld): it never received the cluster's state. Recover from "
 		                "another node, or restore a backup", config->state_folder,
-		                (long long)config->id);
+		                (long long)recovery->owner_id);
 	if (member_is_removed(recovery->self))
 		return complain(complaint, ERR_REFUSED, "node %s (id %lld) " NODE_WAS_REMOVED ": it may lack what the others did since. Recover from a node that belonged "
-		                "to the cluster until the end", config->name, (long long)config->id);
+		                "to the cluster until the end", recovery->self->name, (long long)recovery->owner_id);
 	return ERR_OK;
+}
+
+/* The witness is removed with the others, and this node gets a new id. */
+static void succeed_witness(struct recovery *recovery)
+{
+	const struct node_config *config = recovery->refound.config;
+	craton__member__init(&recovery->heir);
+	recovery->heir.name = config->name;
+	recovery->heir.client_address = (char *)(uintptr_t)config->client_address; /* protobuf-c's strings are not const */
+	recovery->self = &recovery->heir;
+}
+
+/* The folder must be this node's own, or a witness's. Only its directory tells which, so `mismatch` is kept until that is open. */
+static enum err find_owner(struct recovery *recovery, struct complaint *mismatch)
+{
+	struct refound *refound = &recovery->refound;
+	const struct node_config *config = refound->config;
+	struct state_owner owner = { (uint64_t)config->id, config->name, refound->secret };
+	struct path name = state_folder_name_owner(config->state_folder);
+	struct state_ids ids = { 0 };
+	recovery->owner_id = owner.id;
+	enum err err = state_folder_compare(refound->folder, &owner, &refound->complaint);
+	if (err != ERR_CONFIG || state_folder_ids(config->state_folder, name.text, &ids, NULL) != ERR_OK || !ids.owner)
+		return err;
+	*mismatch = refound->complaint;
+	recovery->owner_id = ids.owner;
+	return state_folder_compare(refound->folder, &(struct state_owner){ ids.owner, name.text, refound->secret }, &refound->complaint);
 }
 
 /* ------------------------------------------------------------------ the command */
@@ -142,6 +171,9 @@ static enum err refuse_running(struct recovery *recovery)
 	const Craton__Member *running = running_member_find(&recovery->refound, recovery->members, recovery->member_count, recovery->self->id);
 	if (!running)
 		return ERR_OK;
+	if (recovery->self == &recovery->heir && running->id == recovery->owner_id)
+		return complain(&recovery->refound.complaint, ERR_REFUSED, "the witness %s runs at %s. Stop it for good, and copy its state folder again", running->name,
+		                running->address);
 	return complain(&recovery->refound.complaint, ERR_REFUSED, "node %s runs at %s. Start this node, too: if the two and others are a majority, nothing is lost and the "
 	                "cluster goes on. If they never will be, stop %s for good, and recover from the one of them that `craton status` shows with the highest "
 	                "applied entry", running->name, running->address, running->name);
@@ -160,7 +192,10 @@ static void show_cluster(struct recovery *recovery)
 	directory_digest(directory, digest, &index, &objects);
 	printf("This command is for a cluster that has lost the majority of its nodes for good. It goes on from this node alone, with what this node knows.\n\n");
 	refound_show("cluster", "%s", id);
-	refound_show("node", "%s, id %" PRIu64 ", %s", recovery->self->name, recovery->self->id, recovery->address);
+	if (recovery->self == &recovery->heir)
+		refound_show("new node", "%s, %s, from the state of a witness", recovery->self->name, recovery->address);
+	else
+		refound_show("node", "%s, id %" PRIu64 ", %s", recovery->self->name, recovery->self->id, recovery->address);
 	refound_show("entry", "%" PRIu64 ": what was changed after it is lost", last.index);
 	refound_show_time("time", last.time_ms);
 	refound_show("objects", "%" PRIu64, objects);
@@ -179,8 +214,8 @@ static enum err read_folder(struct recovery *recovery)
 	const struct node_config *config = refound->config;
 	if (!state_folder_is_claimed(config->state_folder))
 		return complain(&refound->complaint, ERR_CONFIG, "%s holds no node's state: name the folder of the surviving node in [node] state", config->state_folder);
-	struct state_owner owner = { (uint64_t)config->id, config->name, refound->secret };
-	enum err err = state_folder_compare(refound->folder, &owner, &refound->complaint);
+	struct complaint mismatch = { "" };
+	enum err err = find_owner(recovery, &mismatch);
 	if (err == ERR_OK || err == ERR_DAMAGED || err == ERR_NOT_FOUND) /* the directory is the cluster's if its rows verify */
 		err = left_behind_read(config->state_folder, &recovery->later_era, &refound->complaint);
 	if (err == ERR_OK)
@@ -189,13 +224,20 @@ static enum err read_folder(struct recovery *recovery)
 		err = replay_log(recovery);
 	if (err == ERR_OK)
 		err = list_members(recovery);
-	return err == ERR_OK ? check_self(recovery, &refound->complaint) : err;
+	bool is_witness = recovery->self && recovery->self->is_witness;
+	if (err == ERR_OK && *mismatch.text && !is_witness)
+		return complain(&refound->complaint, ERR_CONFIG, "%s", mismatch.text);
+	if (err == ERR_OK)
+		err = check_self(recovery, &refound->complaint);
+	if (err == ERR_OK && is_witness)
+		succeed_witness(recovery);
+	return err;
 }
 
 /* `wish`: NULL if the node has not moved. */
 static enum err choose_address(struct recovery *recovery, const char *wish)
 {
-	if (wish)
+	if (wish || recovery->self == &recovery->heir)
 		return config_find_address(recovery->refound.config, wish, recovery->address, &recovery->refound.complaint);
 	snprintf(recovery->address, sizeof recovery->address, "%s", recovery->self->address);
 	return ERR_OK;

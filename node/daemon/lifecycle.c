@@ -404,6 +404,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.election_ms = config->election_ms,
 		.heartbeat_ms = config->heartbeat_ms,
 		.message_age_ms_max = config->message_age_ms_max,
+		.is_witness = config->is_witness,
 		.level = LEVEL_KNOWN,
 		.contact_ms = config->contact_ms,
 		.snapshot_entries = (uint64_t)config->snapshot_entries,

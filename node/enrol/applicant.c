@@ -133,7 +133,7 @@ enum err applicant_create_code(struct applicant *applicant, struct complaint *co
 {
 	const struct join_offer offer = {
 		.name = applicant->config->name,
-		.level = applicant->is_enrolled ? "" : domain_level_name(applicant->request.level),
+		.level = applicant->config->is_witness ? JOIN_OFFER_WITNESS : applicant->is_enrolled ? "" : domain_level_name(applicant->request.level),
 		.tls_key = { applicant->tls_key_hash, SHA256_SIZE },
 		.transport_key = { applicant->request.fingerprint, applicant->is_enrolled ? 0 : SHA256_SIZE },
 	};
@@ -164,7 +164,10 @@ static enum err check_call(const struct applicant *applicant, const struct enrol
 		return refuse_lost_folder(config, call->id, complaint);
 	if (!applicant->id && !applicant->keep)
 		return complain(complaint, ERR_CONFIG, "%s has no state folder yet: run there, in place of domain enroll: cratond -c FILE join", config->name);
-	if (applicant->is_enrolled && memcmp(applicant->domain, call->domain, DOMAIN_ID_SIZE) != 0)
+	if (config->is_witness && !call->knows_witnesses)
+		return complain(complaint, ERR_CONFIG, "%s is a witness, and node %s is too old for that: upgrade every node, then run `craton cluster upgrade`",
+		                config->name, applicant->sponsor);
+	if (applicant->is_enrolled && !config->is_witness && memcmp(applicant->domain, call->domain, DOMAIN_ID_SIZE) != 0)
 		return complain(complaint, ERR_CONFIG, "the token of %s (%s) holds the keys of another domain: initialise it, or remove its domain keys "
 		                "(labelled \"craton domain …\", \"craton-user-…\" or \"craton-adopted-…\"), and repeat the command there", config->name, config->uri);
 	return ERR_OK;
@@ -186,6 +189,7 @@ static enum err exchange_request(struct applicant *applicant, struct introductio
 	enum err err = applicant->is_enrolled ? ERR_OK : enrol_request_write(applicant->tls, &applicant->request, &text, complaint);
 	const struct enrol_reply reply = {
 		.is_enrolled = applicant->is_enrolled,
+		.is_witness = applicant->config->is_witness,
 		.request = enrol_view_buf(&text),
 		.certificate = enrol_view_buf(&applicant->certificate),
 		.csr = enrol_view_buf(&applicant->csr),
@@ -239,7 +243,7 @@ static enum err answer_sponsor(struct applicant *applicant, struct introduction 
 	if (err == ERR_OK)
 		err = complete_call(applicant, introduction, &call, complaint);
 	if (err == ERR_OK)
-		send_reply(introduction, &(struct enrol_reply){ .is_enrolled = true });
+		send_reply(introduction, &(struct enrol_reply){ .is_enrolled = true, .is_witness = applicant->config->is_witness });
 	else if (*complaint->text)
 		send_reply(introduction, &(struct enrol_reply){ .complaint = *complaint });
 	return err;

@@ -16,7 +16,7 @@ struct applicant {
 	applicant_keeper *keep; /* NULL: the host cannot become a new member */
 	void *context;
 
-	bool is_enrolled; /* the token holds the keys of `domain` */
+	bool is_enrolled; /* the token holds the keys of `domain`; the caller sets it for a witness */
 	uint8_t domain[DOMAIN_ID_SIZE];
 	struct enrolment *enrolment;
 	struct enrol_request request;

@@ -251,6 +251,7 @@ void enrol_call_write(const struct enrol_call *call, struct buf *out)
 	buf_add_u64(out, call->id);
 	buf_add_u8(out, call->is_member);
 	buf_add(out, call->domain, sizeof call->domain);
+	buf_add_u8(out, call->knows_witnesses);
 }
 
 enum err enrol_call_parse(const struct bytes *message, struct enrol_call *out)
@@ -262,6 +263,7 @@ enum err enrol_call_parse(const struct bytes *message, struct enrol_call *out)
 	if (!domain || !out->id || out->id > INT32_MAX)
 		return ERR_MALFORMED;
 	memcpy(out->domain, domain, sizeof out->domain);
+	out->knows_witnesses = cursor.size && cursor_u8(&cursor);
 	return ERR_OK;
 }
 
@@ -272,6 +274,7 @@ void enrol_reply_write(const struct enrol_reply *reply, struct buf *out)
 	buf_add_block(out, reply->request.data, reply->request.size);
 	buf_add_block(out, reply->certificate.data, reply->certificate.size);
 	buf_add_block(out, reply->csr.data, reply->csr.size);
+	buf_add_u8(out, reply->is_witness);
 }
 
 enum err enrol_reply_parse(const struct bytes *message, struct enrol_reply *out)
@@ -284,6 +287,7 @@ enum err enrol_reply_parse(const struct bytes *message, struct enrol_reply *out)
 		out->certificate = read_block(&cursor);
 		out->csr = read_block(&cursor);
 	}
+	out->is_witness = cursor.size && cursor_u8(&cursor) && out->is_enrolled;
 	if (cursor.failed || complaint.size >= sizeof out->complaint.text)
 		return ERR_MALFORMED;
 	for (size_t i = 0; i < complaint.size; i++) {

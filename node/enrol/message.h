@@ -8,11 +8,13 @@
  *	sponsor     the answer, or with a join code a grant. It may also hang up, and call again when the administrator has confirmed
  *	applicant   reply   it has the keys, or a complaint
  *
- *	call  = u64 member id ‖ u8 is a member ‖ domain id (32)
- *	reply = u8 has the keys ‖ block complaint ‖ block request ‖ block certificate ‖ block CSR; the last two are absent up to release 0.2.0
+ *	call  = u64 member id ‖ u8 is a member ‖ domain id (32) ‖ u8 knows witnesses; the last is absent up to release 0.3.0
+ *	reply = u8 has the keys ‖ block complaint ‖ block request ‖ block certificate ‖ block CSR ‖ u8 is a witness; it ends after the request up to
+ *	        release 0.2.0, and after the CSR in 0.3.0
  *	grant = block answer ‖ block authorities ‖ block certificate ‖ block cluster secret ‖ block host
  *
  * A block is a u32 length, big endian, and that many bytes. The request of a host with a join code, or of a spare token, is unsigned.
+ * A witness takes the part of a host whose token holds the keys already.
  */
 #pragma once
 #include "backend/domain/domain.h"
@@ -54,10 +56,12 @@ struct enrol_call {
 	uint64_t id;    /* the member's */
 	bool is_member; /* it belongs to the cluster already, so it must have its state folder */
 	uint8_t domain[DOMAIN_ID_SIZE];
+	bool knows_witnesses; /* an earlier sponsor would take a witness for a node with a token */
 };
 
 struct enrol_reply {
-	bool is_enrolled;           /* the token holds the domain keys */
+	bool is_enrolled;           /* the token holds the domain keys, or the host is a witness */
+	bool is_witness;
 	struct complaint complaint; /* empty if the host can go on */
 	struct bytes request;
 	struct bytes certificate, csr; /* PEM, with a join code only; the certificate is empty if the host has none */

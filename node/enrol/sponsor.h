@@ -41,6 +41,7 @@ struct sponsor_call {
 	bool is_open;
 	struct introduction introduction;
 	bool is_running;              /* the member's node runs at the address */
+	bool is_witness;
 	struct enrol_reply reply;     /* valid until sponsor_call_send */
 	struct enrol_request request; /* unless is_running or reply.is_enrolled */
 	struct buf message;           /* from sponsor_call_prepare */

@@ -44,7 +44,7 @@ static enum err check_commitment(const struct sponsor_call *call, struct complai
 {
 	struct join_offer offer = {
 		.name = call->member->name,
-		.level = call->reply.is_enrolled ? "" : domain_level_name(call->request.level),
+		.level = call->is_witness ? JOIN_OFFER_WITNESS : call->reply.is_enrolled ? "" : domain_level_name(call->request.level),
 		.transport_key = { call->request.fingerprint, call->reply.is_enrolled ? 0 : SHA256_SIZE },
 	};
 	for (size_t i = 0; i < call->introduction.key.count; i++) { /* the host's key file may have another form than its certificate */
@@ -68,12 +68,13 @@ static enum err read_request(struct sponsor_call *call, struct complaint *compla
 
 static enum err fetch_request(struct sponsor_call *call, struct complaint *complaint)
 {
-	struct enrol_call first = { .id = call->member->id, .is_member = call->member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED };
+	struct enrol_call first = { .id = call->member->id, .is_member = call->member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED, .knows_witnesses = true };
 	struct buf message;
 	memcpy(first.domain, domain_id(call->node->domain), DOMAIN_ID_SIZE);
 	buf_init(&message, INTRODUCTION_SIZE_MAX);
 	enrol_call_write(&first, &message);
 	enum err err = exchange_message(call, &message, deadline_in(REPLY_MS), complaint);
+	call->is_witness = call->reply.is_witness;
 	if (err == ERR_OK && !call->reply.is_enrolled)
 		err = read_request(call, complaint);
 	return err == ERR_OK && call->code ? check_commitment(call, complaint) : err;
@@ -95,7 +96,8 @@ enum err sponsor_call_open(struct sponsor_call *call, struct complaint *complain
 	if (err != ERR_OK)
 		return err;
 	call->is_open = true;
-	call->is_running = !call->code && call->introduction.side == INTRODUCTION_RUNS;
+	call->is_witness = !call->code && call->introduction.side == INTRODUCTION_RUNS_WITNESS;
+	call->is_running = call->is_witness || (!call->code && call->introduction.side == INTRODUCTION_RUNS);
 	if (!call->code)
 		err = check_revocation(call, &call->introduction.key, complaint);
 	return err != ERR_OK || call->is_running ? err : fetch_request(call, complaint);

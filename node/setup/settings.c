@@ -80,13 +80,15 @@ static void print_token(struct buf *out, const struct setup *setup)
 static void print_settings(struct buf *out, const struct setup *setup)
 {
 	const char *name = setup->name;
-	buf_add_format(out, FIRST_LINE "[node]\nname = %s\nstate = %s\n\n[raft]\n", name, setup->is_system ? setup->state.text : "state");
+	buf_add_format(out, FIRST_LINE "[node]\nname = %s\nstate = %s\n", name, setup->is_system ? setup->state.text : "state");
+	buf_add_format(out, "%s\n[raft]\n", setup->is_witness ? "witness = yes\n" : "");
 	print_address(out, "listen", setup->raft_listen, setup->raft_listen.port);
 	if (!setup->has_systemd)
 		buf_add_format(out, "secret_file = cluster.secret\n");
 	print_listeners(out, setup);
 	buf_add_format(out, "\n[tls]\nauthority = authority.pem\ncertificate = node-%s.pem\nkey = node-%s.key\n", name, name);
-	print_token(out, setup);
+	if (!setup->is_witness)
+		print_token(out, setup);
 	if (!setup->is_init || setup->options->is_settings_only)
 		return;
 	buf_add_format(out, "\n[founder %s]\nid = 1\n", name);
@@ -121,7 +123,7 @@ static const char *find_changed_value(const struct setup *setup, const struct no
 		meant[3 + i] = setup->variables[i].value;
 		read[3 + i] = parsed && i < parsed->variable_count ? parsed->variables[i].value : NULL;
 	}
-	for (size_t i = 0; i < 3 + setup->variable_count; i++)
+	for (size_t i = 0; !setup->is_witness && i < 3 + setup->variable_count; i++)
 		if (meant[i] && (parsed ? !is_same_text(meant[i], read[i]) : !*meant[i] || strpbrk(meant[i], "\r\n")))
 			return meant[i];
 	return NULL;
@@ -198,6 +200,9 @@ enum err setup_adopt_settings(struct setup *setup)
 {
 	const struct node_config *config = &setup->config;
 	enum err err = ERR_OK;
+	setup->is_witness = config->is_witness;
+	if (setup->is_witness)
+		return ERR_OK;
 	setup->module = path_format("%s", config->module);
 	snprintf(setup->uri, sizeof setup->uri, "%s", config->uri);
 	setup->is_adopted = true;
@@ -227,6 +232,8 @@ const char *setup_compare_settings(const struct setup *setup)
 {
 	const struct setup_options *options = setup->options;
 	const struct node_config *config = &setup->config;
+	if (config->is_witness ? options->is_softhsm || options->module || options->token : options->is_witness)
+		return "choice of --witness";
 	if (options->is_softhsm && !has_own_softhsm(setup))
 		return "--softhsm";
 	if (options->module && strcmp(module_list_resolve(options->module).text, config->module) != 0)

@@ -181,6 +181,21 @@ static enum err set_grace(struct setup *setup)
 
 /* ---- the node's files */
 
+/* The unit loads this file as a credential, and would not start without it. */
+static enum err write_empty_pin(struct setup *setup)
+{
+	struct path file = setup_file(setup, "token.pin");
+	return setup->has_systemd && !path_exists(file) ? setup_write(setup, file, "", 0, 0600, false) : ERR_OK;
+}
+
+static enum err prepare_witness(struct setup *setup, bool keeps_settings)
+{
+	static setup_step *const choose[] = { setup_choose_addresses, setup_check_settings, setup_begin, setup_write_settings, NULL };
+	static setup_step *const write[] = { setup_adopt_settings, write_empty_pin, setup_write_certificates, NULL };
+	enum err err = keeps_settings ? ERR_OK : run_steps(setup, choose);
+	return err == ERR_OK ? run_steps(setup, write) : err;
+}
+
 /* Until the node is a member, other options replace the settings of an unfinished run. */
 static enum err prepare_node(struct setup *setup)
 {
@@ -198,9 +213,12 @@ static enum err prepare_node(struct setup *setup)
 		return complain(&setup->complaint, ERR_CONFIG, "%s is a member already, with another %s; leave it out, or edit %s", setup->name, option, setup->file.text);
 	if (is_member(setup))
 		return run_steps(setup, resume_member);
+	bool keeps_settings = setup->config.file && !option;
 	enum err err = setup_check_certificates(setup);
+	if (err == ERR_OK && (keeps_settings ? setup->config.is_witness : setup->is_witness))
+		return prepare_witness(setup, keeps_settings);
 	if (err == ERR_OK)
-		err = run_steps(setup, setup->config.file && !option ? resume : choose);
+		err = run_steps(setup, keeps_settings ? resume : choose);
 	return err == ERR_OK ? run_steps(setup, write) : err;
 }
 
@@ -257,11 +275,12 @@ static void print_result(const struct setup *setup)
 		printf("The files of %s are in %s. The node is no member yet, and was not started.\n", setup->name, setup->folder.text);
 		return;
 	}
+	const char *state = setup->is_witness ? "is a witness" : "serves";
 	if (setup->has_systemd)
-		printf("%s serves, as cratond@%s.service. Its settings are in %s.\n", setup->name, setup->name, setup->file.text);
+		printf("%s %s, as cratond@%s.service. Its settings are in %s.\n", setup->name, state, setup->name, setup->file.text);
 	else
-		printf("%s serves, as process %ld in the background, and logs to %s/cratond.log.\nTo run it in the foreground or from a service manager: %s\n",
-		       setup->name, (long)takeover_find(&setup->config), setup->config.state_folder, setup_format_start(setup).text);
+		printf("%s %s, as process %ld in the background, and logs to %s/cratond.log.\nTo run it in the foreground or from a service manager: %s\n",
+		       setup->name, state, (long)takeover_find(&setup->config), setup->config.state_folder, setup_format_start(setup).text);
 	if (setup->is_init)
 		print_next_steps(setup);
 }
@@ -307,6 +326,7 @@ void setup_release(struct setup *setup)
 int setup_run(const struct setup_options *options, struct so_pin_source *so_pin, enum domain_level level, setup_enrol *enrol, char **settings_file)
 {
 	struct setup setup = { .options = options, .so_pin = so_pin, .level = level, .is_init = !enrol, .command = enrol ? "join" : "init", .lock = -1 };
+	setup.is_witness = options->is_witness;
 	setup.is_founder = setup.is_init && !options->is_settings_only;
 	mode_t mask = umask(0022); /* the node's user must pass the folders; each file has its own mode */
 	int status = set_up_node(&setup, enrol);

@@ -17,7 +17,7 @@ struct setup_options {
 	bool has_level;           /* --level was given */
 	const char *authority, *passphrase_file, *admin, *keep_destroyed;
 	const char *authority_file, *certificate, *key, *admin_certificate, *admin_key;
-	bool is_softhsm, is_again, is_settings_only;
+	bool is_softhsm, is_witness, is_again, is_settings_only;
 };
 
 /* The part of `cratond join` that talks to the cluster. It returns an exit status, and on success leaves the node running in the background. */

@@ -41,7 +41,7 @@ struct setup {
 	/* The settings: from the options and answers, or from cratond.conf. */
 	struct address address; /* for other nodes; an empty host: not known */
 	struct address raft_listen, tls_listen;
-	bool is_softhsm;
+	bool is_softhsm, is_witness;
 	struct path module;
 	char uri[SETUP_URI_SIZE];
 	struct node_config given; /* the further settings of [token] that options give; given.file is NULL until they are parsed */

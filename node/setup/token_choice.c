@@ -204,7 +204,7 @@ static struct path find_stored_pin(const struct setup *setup, CK_USER_TYPE user)
 {
 	const struct node_config *config = &setup->config;
 	struct path file = setup_file(setup, user == CKU_SO ? "token.so-pin" : "token.pin");
-	bool is_same_token = config->file && strcmp(config->module, setup->module.text) == 0 && strcmp(config->uri, setup->uri) == 0;
+	bool is_same_token = config->module && strcmp(config->module, setup->module.text) == 0 && strcmp(config->uri, setup->uri) == 0;
 	return (setup->is_softhsm || (user == CKU_USER && is_same_token)) && path_exists(file) ? file : (struct path){ "" };
 }
 

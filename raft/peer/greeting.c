@@ -78,9 +78,9 @@ static enum err receive_confirmation(struct greeted *with, deadline_ms deadline,
 }
 
 /* To a node that takes this one for a host without a running node. */
-static void send_side(struct greeted *with)
+static void send_side(struct greeted *with, const struct greeter *greeter)
 {
-	uint8_t side = INTRODUCTION_RUNS;
+	uint8_t side = greeter->is_witness ? INTRODUCTION_RUNS_WITNESS : INTRODUCTION_RUNS;
 	struct bytes part = { &side, 1 };
 	struct buf frame;
 	buf_init(&frame, EARLY_FRAME_MAX);
@@ -235,7 +235,7 @@ enum err greeting_accept(const struct greeter *greeter, int fd, deadline_ms dead
 	if (err == ERR_OK)
 		err = receive_confirmation(out, deadline, &confirmation);
 	if (err == ERR_BUSY && out->access != ACCESS_REFUSED)
-		send_side(out);
+		send_side(out, greeter);
 	if (err == ERR_OK)
 		err = reply_to_caller(greeter, out, &confirmation, deadline);
 	return end(out, greeter, err);

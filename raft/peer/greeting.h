@@ -44,6 +44,7 @@ struct greeter {
 	struct tls *tls;
 	const struct secret *secret;
 	int64_t age_ms_max;
+	bool is_witness;
 	size_t payload_max;      /* of a frame, once greeted */
 	uint32_t level;          /* what our program knows (consensus_config) */
 	uint64_t (*era)(void *context); /* of this node's state; ERA_UNKNOWN */

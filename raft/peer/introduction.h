@@ -36,6 +36,7 @@ enum introduction_side {
 	INTRODUCTION_CALLS = 1,
 	INTRODUCTION_WAITS = 2,
 	INTRODUCTION_RUNS = 3,       /* there is a running node at this address: it has nothing to hear */
+	INTRODUCTION_RUNS_WITNESS = 4, /* the same, and that node has no token */
 };
 
 struct introduction {

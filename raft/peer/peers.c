@@ -287,6 +287,7 @@ static void fill_greeter(struct peers *peers)
 		.tls = peers->config.tls,
 		.secret = peers->config.secret,
 		.age_ms_max = peers->config.message_age_ms_max,
+		.is_witness = peers->config.is_witness,
 		.payload_max = MESSAGE_SIZE_MAX,
 		.level = peers->config.level,
 		.era = own_era,

@@ -24,6 +24,7 @@ struct peers_config {
 	struct tls *tls;
 	const struct secret *secret;
 	int64_t message_age_ms_max;
+	bool is_witness;
 	uint32_t level;          /* consensus_config.level */
 	struct incarnations *incarnations;
 	struct snapshots *snapshots; /* where what is received is put */

@@ -58,12 +58,12 @@ static void a_further_node_has_a_name_and_ports_of_its_own(void)
 	struct complaint complaint = { "" };
 	struct dev dev, again;
 	plan(&options, &dev);
-	CU_ASSERT_EQUAL_FATAL(dev_plan_node(&dev, NULL, NULL, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(dev_plan_node(&dev, &(struct options){ 0 }, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(dev.node_count, 9);
 	CU_ASSERT_STRING_EQUAL(dev.nodes[8].name, "i");
 	for (size_t i = 0; i < 8; i++)
 		CU_ASSERT_TRUE(dev.nodes[i].peer_port != dev.nodes[8].peer_port && dev.nodes[i].client_port != dev.nodes[8].client_port);
-	CU_ASSERT_EQUAL(dev_plan_node(&dev, NULL, NULL, &complaint), ERR_TOO_BIG);
+	CU_ASSERT_EQUAL(dev_plan_node(&dev, &(struct options){ 0 }, &complaint), ERR_TOO_BIG);
 	CU_ASSERT_EQUAL(dev_save(&dev, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(dev_load(folder, &again, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(again.nodes[7].origin, DEV_FOUNDER);
