@@ -6,7 +6,7 @@ import re
 
 from checks import Untrue, until
 
-LOSS = re.compile(r"(hsm-\w+(?:(?:, | and )hsm-\w+)*) loses? (?:power|(?:its|their) (disks?)?(?: and )?(tokens?)?)")
+LOSS = re.compile(r"([\w-]+(?:(?:, | and )[\w-]+)*) loses? (?:power|(?:its|their) (disks?)?(?: and )?(tokens?)?)")
 
 
 def have_noticed_loss(admin):

@@ -10,7 +10,7 @@ from pathlib import Path
 from checks import Untrue, until
 
 HERE = Path(__file__).resolve().parent
-NAMES = ("hsm-a", "hsm-b", "hsm-c", "hsm-d", "hsm-e", "admin", "app", "db", "bob")
+NAMES = ("hsm-a", "hsm-b", "hsm-c", "hsm-d", "hsm-e", "admin", "app", "db", "bob", "third")
 ADDRESSES = {name: f"10.77.0.{number}" for number, name in enumerate(NAMES, 1)}
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "HOME": "/root", "USER": "root", "TERM": "dumb", "SYSTEMD_PAGER": "",
                "DEBIAN_FRONTEND": "noninteractive"}

@@ -3,6 +3,7 @@ package_environment = ['CRATON_BUILD=' + meson.project_build_root()]
 host_tests = {
   'recovery': ['recovery', [], ['manual', 'integration']],
   'operations': ['operations', [], ['manual', 'integration']],
+  'sites': ['sites', [], ['manual', 'integration']],
   'certificates': ['certificates', [], ['manual', 'integration']],
   'access': ['access', [], ['manual', 'integration']],
   'audit': ['audit', [], ['manual', 'integration']],

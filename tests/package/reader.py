@@ -54,7 +54,7 @@ class Reader:
         return SO_PIN if is_officer else PIN
 
     def find_shown(self, name, pattern):
-        return pattern.search(self.terminals["hsm-" + name][1].text)[0]
+        return pattern.search(self.terminals[get_host(name)][1].text)[0]
 
     def start_terminal(self, host, step):
         script = BEFORE + step.command.replace("NODE=a", "NODE=" + host[-1]) + AFTER
@@ -113,7 +113,7 @@ class Reader:
         if WAITS_FOR_ADMINISTRATOR.search(step.command):
             self.wait_for_codes(step.hosts)
             return
-        for host in step.hosts + ["hsm-" + name for name in ADMITS.findall(step.command)]:
+        for host in step.hosts + [get_host(name) for name in ADMITS.findall(step.command)]:
             self.finish_command(host)
 
     def wait_for_codes(self, hosts):
@@ -143,6 +143,10 @@ class Reader:
     def show_unfinished(self):
         for host, (step, terminal) in self.terminals.items():
             show_command(host, step, terminal.text + "\n(still running)")
+
+
+def get_host(node):
+    return "third" if node == "w" else "hsm-" + node
 
 
 def has_result(machine, step):
