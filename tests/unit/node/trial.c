@@ -118,7 +118,7 @@ static void start_with(const char *control_text)
 static void status_tells_what_a_slow_token_is_doing(void)
 {
 	start_with("hang = yes\nhang_function = C_GenerateKeyPair\n");
-	AWAIT("the probe to reach RSA", status_says("starting", "CKM_RSA_PKCS_KEY_PAIR_GEN"));
+	AWAIT("the probe to reach RSA", status_says("starting", "(RSA keys)"));
 	CU_ASSERT_FALSE(node_await_token(house.node, deadline_in(0)));
 	order("");
 	AWAIT("the probe to end", node_await_token(house.node, deadline_in(0)));
@@ -131,7 +131,7 @@ static void status_tells_what_a_slow_token_is_doing(void)
 static void node_stops_while_its_token_is_tried(void)
 {
 	start_with("hang = yes\nhang_function = C_GenerateKeyPair\n");
-	AWAIT("the probe to reach RSA", status_says("starting", "CKM_RSA_PKCS_KEY_PAIR_GEN"));
+	AWAIT("the probe to reach RSA", status_says("starting", "(RSA keys)"));
 	node_stop(house.node, deadline_in(PATIENCE_MS));
 	CU_ASSERT_TRUE(node_close(house.node));
 	house.node = NULL;
