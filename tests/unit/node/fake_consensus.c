@@ -378,6 +378,11 @@ enum err consensus_settle(struct consensus *consensus, uint64_t index, deadline_
 	return err;
 }
 
+enum err consensus_settle_object(struct consensus *consensus, uint64_t index, deadline_ms deadline)
+{
+	return consensus_settle(consensus, index, deadline);
+}
+
 enum err consensus_spread(struct consensus *consensus, uint64_t index, deadline_ms deadline)
 {
 	return consensus_settle(consensus, index, deadline);
