@@ -23,7 +23,9 @@ must_run() { "$@" >"$dir/out" 2>&1 || { cat "$dir/out"; fail "${1##*/} ${*:2}"; 
 start_cluster() { # start_cluster NODES [craton dev start's options]
 	"$here/../support/with-prime-pool" "$craton" dev start --nodes "$1" --dir "$cluster" "${@:2}" >"$dir/start.out" 2>&1 || { cat "$dir/start.out"; fail "craton dev start"; }
 	. "$cluster/env"
-	[ "$craton" != "$CRATON_BUILD/craton" ] || until_true "the cluster has the records of its members" has_member_records "$1"
+	local count=$1
+	[ ! -d "$cluster/w" ] || count=$((count + 1))
+	[ "$craton" != "$CRATON_BUILD/craton" ] || until_true "the cluster has the records of its members" has_member_records "$count"
 }
 # Nodes serve before that, and a record needs a majority. Release 0.1.0 has none.
 has_member_records() { [ "$("$craton" -c "$cluster/admin.conf" member list --json 2>/dev/null | grep -o '"client_address":"[^"]' | wc -l)" = "$1" ]; }

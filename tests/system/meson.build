@@ -83,6 +83,9 @@ system_needs = {
   'vendor-interface': teller_program,
   'unreachable': unreachable_program,
   'upgrade': [keys_program, teller_program],
+  'witness': keys_program,
+  'witness-disasters': keys_program,
+  'witness-release': keys_program,
   '../standin/alone': [standin_token, standin_kinds],
   '../standin/cluster': [standin_token, standin_kinds],
   '../standin/first-try': standin_token,
@@ -183,6 +186,8 @@ system_tests = {
   'undelete, with the library of 0.1.0': { 'run': ['undelete', '0.1.0'], 'in': ['integration'] },
   'undelete, with the library of 0.2.0': { 'run': ['undelete', '0.2.0'], 'in': ['integration'] },
   'unreachable': { 'in': ['asan'], 'env': plain_env },
+  'witness': { 'waits': 10 },
+  'witness-disasters': { 'in': ['integration'], 'waits': 20 },
 
   'clients-issue': { 'in': ['integration'] },
   'key-faults': { 'in': ['integration'], 'waits': 30 },
@@ -233,6 +238,7 @@ system_tests += { 'revocation beside 0.3.0': { 'run': ['revocation-release', '0.
 system_tests += { 'master keys beside 0.3.0': { 'run': ['master-keys-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
 foreach release : ['0.1.0', '0.2.0', '0.3.0']
   system_tests += { 'approvals beside ' + release: { 'run': ['approvals-release', release], 'in': ['upgrade', 'integration'], 'waits': 20 } }
+  system_tests += { 'witness after ' + release: { 'run': ['witness-release', release], 'in': ['upgrade', 'integration'], 'waits': 20 } }
 endforeach
 system_soak_runs += { 'upgrade from 0.3.0, at full load': ['upgrade', '0.3.0'], 'going back to 0.3.0, at full load': ['going-back', '0.3.0'] }
 foreach release : ['0.1.0', '0.2.0']

@@ -196,6 +196,32 @@ static void reply_of_release_0_2_0_parses(void)
 	CHECK_EQUAL(reply.certificate.size + reply.csr.size, 0);
 }
 
+/* Release 0.3.0 writes both messages without their last byte. */
+static void messages_of_release_0_3_0_tell_of_no_witness(void)
+{
+	struct enrol_call call = { .id = 3, .knows_witnesses = true };
+	struct enrol_reply reply = { .is_enrolled = true, .is_witness = true };
+	buf_reset(&text);
+	buf_reset(&out);
+	enrol_call_write(&call, &text);
+	enrol_reply_write(&reply, &out);
+	for (size_t cut = 0; cut <= 1; cut++) {
+		CHECK_EQUAL(enrol_call_parse(&(struct bytes){ text.data, text.size - cut }, &call), ERR_OK);
+		CHECK_EQUAL(enrol_reply_parse(&(struct bytes){ out.data, out.size - cut }, &reply), ERR_OK);
+		CHECK_EQUAL(call.knows_witnesses, !cut);
+		CHECK_EQUAL(reply.is_witness, !cut);
+	}
+}
+
+static void host_that_asks_for_the_domain_keys_is_no_witness(void)
+{
+	struct enrol_reply reply = { .is_witness = true, .request = key };
+	buf_reset(&text);
+	enrol_reply_write(&reply, &text);
+	CHECK_EQUAL(enrol_reply_parse(&(struct bytes){ text.data, text.size }, &reply), ERR_OK);
+	CU_ASSERT_FALSE(reply.is_witness);
+}
+
 static void grant_cannot_add_a_line_to_the_settings(void)
 {
 	static const uint8_t secret[ENROL_SECRET_SIZE];
@@ -219,4 +245,6 @@ TESTS_WITH("node: enrolment", set_up, tear_down,
 	SAY(node_refuses_an_unsigned_answer),
 	SAY(other_text_is_malformed),
 	SAY(reply_of_release_0_2_0_parses),
+	SAY(messages_of_release_0_3_0_tell_of_no_witness),
+	SAY(host_that_asks_for_the_domain_keys_is_no_witness),
 	SAY(grant_cannot_add_a_line_to_the_settings))

@@ -1,6 +1,7 @@
 /* Tickets under the key of release 0.1.0, which comes from the cluster secret. */
 #include "store/old_tickets.h"
 #include "node/request/ticket_keys.h"
+#include "node/witness.h"
 #include "tests/unit/node/pin_asks.h"
 #include <stdatomic.h>
 #include <string.h>
@@ -87,6 +88,17 @@ static void cluster_founded_later_refuses_old_tickets(void)
 	CU_ASSERT_FALSE(is_reported());
 }
 
+static void cluster_refuses_a_witness_until_old_tickets_are_ended(void)
+{
+	struct complaint why = { "" };
+	begin_in_new_cluster();
+	is_upgraded = true;
+	CU_ASSERT_EQUAL(witness_check_cluster(house.node, &why), ERR_REFUSED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "craton cluster end-old-logins"));
+	CU_ASSERT_EQUAL(set_old_tickets(OLD_TICKETS_REFUSED), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_EQUAL(witness_check_cluster(house.node, &why), ERR_OK);
+}
+
 static void upgraded_cluster_accepts_old_tickets_until_they_are_ended(void)
 {
 	begin_in_new_cluster();
@@ -134,6 +146,7 @@ static void new_cluster_uses_old_tickets_only_beside_an_older_founder(void)
 
 TESTS_WITH("node: old_tickets", NULL, tear_down,
 	SAY(cluster_founded_later_refuses_old_tickets),
+	SAY(cluster_refuses_a_witness_until_old_tickets_are_ended),
 	SAY(upgraded_cluster_accepts_old_tickets_until_they_are_ended),
 	SAY(upgraded_cluster_issues_old_tickets_until_the_gate_opens),
 	SAY(new_cluster_uses_old_tickets_only_beside_an_older_founder))

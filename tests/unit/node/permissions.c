@@ -15,6 +15,7 @@ enum {
 	LOGIN = 128,  /* refused without a login where the slot requires one */
 	BACKUP = 256, /* not refused to the role `backup` */
 	AUDITOR = 512, /* not refused to the role `auditor` */
+	WITNESS = 1024, /* a witness answers it on its Unix socket */
 	READS_OBJECTS = SLOT | TICKET | TOKEN | CURRENT,
 	WRITES_OBJECTS = READS_OBJECTS | ID | LOGIN,
 	ADMIN_MUTATION = ADMIN | ID | AUDIT,
@@ -24,7 +25,7 @@ static const struct permission {
 	const char *request;
 	unsigned needs;
 } permissions[] = {
-	{ "member_list", BACKUP | AUDITOR },
+	{ "member_list", BACKUP | AUDITOR | WITNESS },
 	{ "slot_list", CURRENT | AUDITOR },
 	{ "slot_info", SLOT | CURRENT },
 	{ "mechanism_list", SLOT | CURRENT | TOKEN },
@@ -48,15 +49,15 @@ static const struct permission {
 	{ "decapsulate_key", WRITES_OBJECTS },
 	{ "destroy_object", WRITES_OBJECTS | AUDIT },
 	{ "set_attributes", WRITES_OBJECTS | AUDIT },
-	{ "status", ADMIN | BACKUP },
-	{ "snapshot", ADMIN | AUDIT },
-	{ "audit_read", ADMIN | AUDITOR },
-	{ "audit_extents", ADMIN | AUDITOR },
-	{ "tls_show", ADMIN },
-	{ "tls_request", ADMIN | AUDIT },
-	{ "tls_install", ADMIN | AUDIT },
-	{ "tls_trust", ADMIN | AUDIT },
-	{ "transfer", ADMIN | AUDIT },
+	{ "status", ADMIN | BACKUP | WITNESS },
+	{ "snapshot", ADMIN | AUDIT | WITNESS },
+	{ "audit_read", ADMIN | AUDITOR | WITNESS },
+	{ "audit_extents", ADMIN | AUDITOR | WITNESS },
+	{ "tls_show", ADMIN | WITNESS },
+	{ "tls_request", ADMIN | AUDIT | WITNESS },
+	{ "tls_install", ADMIN | AUDIT | WITNESS },
+	{ "tls_trust", ADMIN | AUDIT | WITNESS },
+	{ "transfer", ADMIN | AUDIT | WITNESS },
 	{ "backup_begin", ADMIN | AUDIT | BACKUP },
 	{ "backup_read", ADMIN | AUDIT | BACKUP },
 	{ "backup_end", ADMIN_MUTATION | BACKUP },
@@ -70,8 +71,8 @@ static const struct permission {
 	{ "purge", ADMIN_MUTATION | CURRENT },
 	{ "slot_set", ADMIN_MUTATION },
 	{ "slot_access_edit", ADMIN_MUTATION | CURRENT },
-	{ "client_list", ADMIN },
-	{ "usage_flush", ADMIN },
+	{ "client_list", ADMIN | WITNESS },
+	{ "usage_flush", ADMIN | WITNESS },
 	{ "inventory", ADMIN | AUDITOR },
 	{ "cluster_set", ADMIN_MUTATION },
 	{ "cluster_upgrade", ADMIN_MUTATION },
@@ -79,7 +80,7 @@ static const struct permission {
 	{ "member_add", ADMIN_MUTATION },
 	{ "member_promote", ADMIN_MUTATION },
 	{ "member_move", ADMIN_MUTATION },
-	{ "address_probe", ADMIN },
+	{ "address_probe", ADMIN | WITNESS },
 	{ "member_remove", ADMIN_MUTATION },
 	{ "member_probe", ADMIN | TOKEN },
 	{ "member_meet", ADMIN | AUDIT | TOKEN },
@@ -87,7 +88,7 @@ static const struct permission {
 	{ "spare_admit", ADMIN | AUDIT | TOKEN },
 	{ "certificate_record", ADMIN_MUTATION | CURRENT },
 	{ "certificate_forget", ADMIN_MUTATION },
-	{ "certificate_list", ADMIN | CURRENT },
+	{ "certificate_list", ADMIN | CURRENT | WITNESS },
 	{ "certificate_revoke", ADMIN_MUTATION | CURRENT },
 	{ "spare_set", ADMIN_MUTATION | CURRENT },
 	{ "approval_list", ADMIN | CURRENT },
@@ -247,6 +248,23 @@ static void auditor_role_may_only_read_the_trail_and_the_inventory(void)
 	check_limited_role((struct identity){ IDENTITY_AUDITOR, "carol" }, AUDITOR);
 }
 
+static void witness_serves_no_slot_and_takes_no_change_from_root(void)
+{
+	struct caller caller = privileged_caller();
+	const struct node_config *own = house.node->config;
+	static struct node_config witness;
+	witness = *own;
+	witness.is_witness = true;
+	house.node->config = &witness;
+	for (size_t i = 0; i < PERMISSION_COUNT; i++) {
+		struct result result = send_empty(&caller, permissions[i].request);
+		bool is_served = permissions[i].needs & WITNESS;
+		check_request(permissions[i].request, is_served ? "reaches its handler" : "refused",
+		              is_served ? result.reached_handler : !result.reached_handler && result.fault == CRATON__FAULT__FAULT_NOT_SERVING);
+	}
+	house.node->config = own;
+}
+
 static void every_request_for_a_slot_is_refused_to_an_admin_certificate(void)
 {
 	struct caller caller = privileged_caller();
@@ -376,6 +394,7 @@ TESTS_WITH("node: permissions", start_node, stop_node,
 	SAY(every_administrators_request_is_refused_to_another_local_user),
 	SAY(backup_role_may_only_send_the_requests_of_a_backup),
 	SAY(auditor_role_may_only_read_the_trail_and_the_inventory),
+	SAY(witness_serves_no_slot_and_takes_no_change_from_root),
 	SAY(every_request_for_a_slot_is_refused_to_an_admin_certificate),
 	SAY(every_request_for_a_slot_is_refused_to_a_client_that_is_not_on_its_list),
 	SAY(every_request_that_takes_a_ticket_refuses_an_altered_one),

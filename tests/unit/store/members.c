@@ -118,6 +118,44 @@ static void consensus_learns_which_members_are_witnesses(void)
 	world_end(&world);
 }
 
+static uint64_t admit_witness(struct world *world, const char *name, const char *address)
+{
+	CU_ASSERT_EQUAL(add(world, name, address, 3), OUTCOME_DONE);
+	Craton__Member witness = member_of(id_named(world, name), name, address, ADMITTED);
+	witness.is_witness = true;
+	CU_ASSERT_EQUAL(write_member(world, &witness, get_version(world, witness.id), 0), OUTCOME_DONE);
+	return witness.id;
+}
+
+static void member_keeps_the_role_of_its_admission(void)
+{
+	struct world world;
+	begin_with_three(&world);
+	CU_ASSERT_EQUAL(world_setting(&world, SETTING_LEVEL, "4"), OUTCOME_DONE);
+	Craton__Member witness = member_of(admit_witness(&world, "w", "w:1"), "w", "w:2", ADMITTED), other = member_of(1, "a", "a:2", ADMITTED);
+	other.is_witness = true;
+	CU_ASSERT_EQUAL(write_member(&world, &witness, get_version(&world, witness.id), 0), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(write_member(&world, &other, get_version(&world, other.id), 0), OUTCOME_DONE);
+	CU_ASSERT_TRUE(directory_has_witness(world.directory, witness.id));
+	CU_ASSERT_FALSE(directory_has_witness(world.directory, other.id));
+	world_end(&world);
+}
+
+static void last_token_stays_however_many_witnesses_vote(void)
+{
+	struct world world;
+	begin_with_three(&world);
+	CU_ASSERT_EQUAL(world_setting(&world, SETTING_LEVEL, "4"), OUTCOME_DONE);
+	uint64_t witness = admit_witness(&world, "v", "v:1");
+	admit_witness(&world, "w", "w:1");
+	CU_ASSERT_EQUAL(add(&world, "invited", "i:1", 3), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(set_stage(&world, 1, REMOVED), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(set_stage(&world, 2, REMOVED), OUTCOME_DONE);
+	CU_ASSERT_EQUAL(set_stage(&world, 3, REMOVED), OUTCOME_CONFLICT);
+	CU_ASSERT_EQUAL(set_stage(&world, witness, REMOVED), OUTCOME_DONE);
+	world_end(&world);
+}
+
 static void id_is_never_given_twice(void)
 {
 	struct world world;
@@ -238,6 +276,8 @@ static void snapshot_carries_the_records(void)
 TESTS("store: members",
 	SAY(nothing_is_recorded_before_the_gate_is_open),
 	SAY(consensus_learns_which_members_are_witnesses),
+	SAY(member_keeps_the_role_of_its_admission),
+	SAY(last_token_stays_however_many_witnesses_vote),
 	SAY(id_is_never_given_twice),
 	SAY(repeated_add_gives_the_same_id),
 	SAY(name_and_address_belong_to_one_present_member),
