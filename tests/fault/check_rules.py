@@ -11,7 +11,7 @@ CHANGES = {"C_DestroyObject": "destroy", "C_SetAttributeValue": "write"} | {name
 READS = {"C_FindObjects", "C_GetAttributeValue"}
 
 # After these a member may be out of contact and not know what was destroyed.
-CUTTING = ("partition", "stop", "half-open", "loss", "delay", "stall", "cut", "drip", "clock", "certificate")
+CUTTING = ("partition", "stop", "half-open", "loss", "delay", "stall", "cut", "drip", "clock", "certificate", "witness-ahead")
 
 
 class Rules:

@@ -39,8 +39,8 @@ class Clients:
         self.wait("prepare", self.launch("prepare", "prepare", self.cluster.folder + "/craton.conf", "--seed", str(self.seed)))
 
     def read_all(self):
-        """Every object that was ever attempted, through each node by itself."""
-        names = {"final-" + node.name: node.path("craton.conf") for node in self.cluster.nodes}
+        """Every object that was ever attempted, through each node with a token by itself."""
+        names = {"final-" + node.name: node.path("craton.conf") for node in self.cluster.with_tokens()}
         readers = [(name, self.launch("final", name, conf, "--seed", str(self.seed))) for name, conf in names.items()]
         for name, process in readers:
             self.wait(name, process)

@@ -19,6 +19,7 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../sup
 from clusters import DevCluster, Trouble, read, read_json, run, until, write  # noqa: E402
 
 QUICK = "[timeouts]\nconnect = 500ms\ncommand = 2s\n\n"     # for questions that are asked again
+WITNESS = "w"     # its name
 PATIENCE_SECONDS = 300    # for giving up, not for passing: other suites may have the processors
 
 
@@ -40,8 +41,9 @@ def statuses(program, conf):
 
 
 class Node:
-    def __init__(self, name, folder, build, inside):
-        self.name, self.folder, self.inside = name, folder, inside
+    def __init__(self, name, folder, build, inside, is_witness=False):
+        self.name, self.folder, self.inside, self.is_witness = name, folder, inside, is_witness
+        self.working_state = "running" if is_witness else "serving"
         self.cratond, self.craton = build + "/cratond", build + "/craton"
         self.process, self.ending, self.environment = None, None, {}     # ending: readable once the process has ended
         self.disk = None     # its state folder, if that can lose power (faults_power.py)
@@ -167,7 +169,7 @@ class Cluster(DevCluster):
     def write_members(self, names):
         """For all that `craton` is asked from now on."""
         write(self.folder + "/status.conf", QUICK + self.members(*names))
-        write(self.conf_of_all(), self.members(*names))
+        write(self.conf_of_all(), self.members(*(name for name in names if name != WITNESS)))
 
     def include(self, node):
         self.nodes.append(node)
@@ -176,6 +178,9 @@ class Cluster(DevCluster):
     def exclude(self, node):
         self.nodes.remove(node)
         self.write_members([node.name for node in self.nodes])
+
+    def with_tokens(self):
+        return [node for node in self.nodes if not node.is_witness]
 
     def conf_of_all(self):
         return self.folder + "/local.conf"
@@ -235,19 +240,24 @@ class Cluster(DevCluster):
         terms = self.until("there is a leader", self.terms_of_leaders)
         return terms[max(terms)]
 
+    def leader_with_token(self):
+        """A witness leads only for a moment."""
+        return self.until("a node with a token leads", lambda: not (leader := self.leader()).is_witness and leader)
+
     def terms_of_leaders(self):
         return {status["term"]: node for node, status in zip(self.nodes, self.statuses()) if status.get("role") == "leader"}
 
     def is_settled(self):
         said = self.statuses()
-        return (all(status.get("state") == "serving" and status["in_contact"] for status in said)
-                and len({status["leader"] for status in said}) == 1 and sum(status["role"] == "leader" for status in said) == 1)
+        return (all(status.get("state") == node.working_state and status["in_contact"] for node, status in zip(self.nodes, said))
+                and len({status["leader"] for status in said}) == 1 and sum(status["role"] == "leader" for status in said) == 1
+                and said[0]["leader"] != WITNESS)
 
     def settle(self):
         self.until("all nodes serve and follow one leader", self.is_settled)
 
     def serves(self, node):
-        return node.status().get("state") == "serving"
+        return node.status().get("state") == node.working_state
 
     def is_in_step(self):
         said = self.statuses()

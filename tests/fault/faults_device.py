@@ -47,7 +47,7 @@ def trouble_from_now(node):
 @fault("token-hang", "token")
 def token_hang(world, dice):
     """All calls, or only signatures, and those perhaps when the token has done its work."""
-    choose, seconds = world.pick("any", dice), dice.uniform(1, 5)
+    choose, seconds = world.pick("token", dice), dice.uniform(1, 5)
     which = dice.choice(("", "hang_function = C_Sign\n", "hang_function = C_Sign\nhang_when = after\n"))
     node = choose()
     world.lasts(node, seconds, token_is(node, "hang = yes\n" + which), " ".join(which.split()) or "all",
@@ -57,7 +57,7 @@ def token_hang(world, dice):
 @fault("token-stuck", "token")
 def token_stuck(world, dice):
     """Its calls never return: the node is to say so, and to restart itself."""
-    choose, seconds = world.pick("any", dice), dice.uniform(0.1, 1)
+    choose, seconds = world.pick("token", dice), dice.uniform(0.1, 1)
     node = choose()
     world.begins(node, "seconds=%.1f" % seconds)
     since = time.monotonic()
@@ -70,7 +70,7 @@ def token_stuck(world, dice):
 
 @fault("token-error", "token")
 def token_error(world, dice):
-    choose, seconds, error = world.pick("any", dice), dice.uniform(0.3, 3), dice.choice(TOKEN_ERRORS)
+    choose, seconds, error = world.pick("token", dice), dice.uniform(0.3, 3), dice.choice(TOKEN_ERRORS)
     node = choose()
     world.lasts(node, seconds, token_is(node, "error = 0x%x\n" % error), "error=0x%x" % error, trouble_from_now(node))
 
@@ -78,7 +78,7 @@ def token_error(world, dice):
 @fault("token-removed", "token")
 def token_removed(world, dice):
     """Pulled out of its slot, and put back; what sessions there were are gone."""
-    choose, seconds = world.pick("any", dice), dice.uniform(0.3, 3)
+    choose, seconds = world.pick("token", dice), dice.uniform(0.3, 3)
     node = choose()
     world.lasts(node, seconds, token_is(node, "removed = yes\n"), "", trouble_from_now(node))
 
@@ -86,7 +86,7 @@ def token_removed(world, dice):
 @fault("token-restart", "token")
 def token_restart(world, dice):
     """All its sessions and session objects are gone, and it works."""
-    choose, seconds = world.pick("any", dice), dice.uniform(0.5, 1.5)
+    choose, seconds = world.pick("token", dice), dice.uniform(0.5, 1.5)
     node = choose()
     number = world.injected["token-restart"] + 1
     world.lasts(node, seconds, token_is(node, "lose_sessions = %d\n" % number), "", trouble_from_now(node))
@@ -94,7 +94,7 @@ def token_restart(world, dice):
 
 @fault("slow-token", "token")
 def slow_token(world, dice):
-    choose, seconds, wait_us = world.pick("any", dice), dice.uniform(1, 3), dice.choice((20000, 200000, 1000000))
+    choose, seconds, wait_us = world.pick("token", dice), dice.uniform(1, 3), dice.choice((20000, 200000, 1000000))
     node = choose()
     world.lasts(node, seconds, token_is(node, "latency_us = %d\n" % wait_us), "latency_us=%d" % wait_us, orders_met_from_now(node.path("shim.conf")))
 
@@ -109,7 +109,7 @@ def slow_disk(world, dice):
 
 def end_by(world, dice, harm, status):
     """What harm(node) does ends the process of a node, in this way and no other: it is started again when all is put right."""
-    choose, seconds = world.pick("any", dice), dice.uniform(0.1, 1)
+    choose, seconds = world.pick("token", dice), dice.uniform(0.1, 1)
     node = choose()
     world.begins(node, "seconds=%.1f" % seconds)
     node.is_wanted = False

@@ -56,9 +56,17 @@ class Harm:
             world.note_meanwhile(self.kind, self.victim, self.began_us)
 
 
+class NoHarm:
+    def come(self, world, node, repeat):
+        pass
+
+    def note(self, world):
+        pass
+
+
 def join(world, node, harm):
     """Both commands succeed whatever happens; then the node's service starts."""
-    joining = Joining(world.hosts, node, world.cluster.leader())
+    joining = Joining(world.hosts, node, world.cluster.leader_with_token())
     joining.start()
     harm.come(world, node, {OF_COMMAND: joining.repeat_add, OF_HOST: joining.repeat_both})
     joining.must_succeed()
@@ -106,6 +114,7 @@ def member_replaced(world, dice):
     """A node has lost its disk, and perhaps its token: it is removed while it is down, and joins under a new id."""
     choose, harm, loses_token = world.pick("any", dice), Harm(dice, OF_COMMAND, OF_HOST), dice.random() < 0.5
     node = world.hosts.one_that_may_leave(choose())
+    loses_token = loses_token and not node.is_witness
     world.begins(node, "%s token=%s" % (harm, "lost" if loses_token else "kept"))
     node.end(signal.SIGKILL)
     leave(world, node, Harm(dice, OF_COMMAND))

@@ -90,7 +90,7 @@ def partition_one_way(world, dice):
 @fault("partition-clients", "network")
 def partition_clients(world, dice):
     """The clients lose sight of a node that the other nodes see."""
-    choose, seconds = world.pick("any", dice), dice.uniform(0.5, 4)
+    choose, seconds = world.pick("token", dice), dice.uniform(0.5, 4)
     node = choose()
     trouble(world, node, seconds, "", world.network.block, *both_ways(node.name, CLIENTS))
 
@@ -144,6 +144,7 @@ def by_relay(world, dice, order):
     """Clients or peers, or both, reach a node by a relay."""
     choose, seconds, way = world.pick("any", dice), dice.uniform(1, 4), dice.choice(("clients", "peers", "both"))
     node = choose()
+    way = "peers" if node.is_witness else way
     trouble(world, node, seconds, "way=%s %s" % (way, order), lead_by_relay, world, node, way, order)
 
 

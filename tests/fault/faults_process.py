@@ -9,13 +9,17 @@ from cluster import write
 from world import fault
 
 
-def kill_at_once(world, nodes, seconds):
-    """They are lost at the same moment, and started again after a while."""
-    world.begins(",".join(node.name for node in nodes), "seconds=%.1f" % seconds)
+def end_at_once(nodes):
     for node in nodes:
         node.tell_to_end(signal.SIGKILL)
     for node in nodes:
         node.await_end()
+
+
+def kill_at_once(world, nodes, seconds):
+    """They are lost at the same moment, and started again after a while."""
+    world.begins(",".join(node.name for node in nodes), "seconds=%.1f" % seconds)
+    end_at_once(nodes)
     world.hold(seconds)
     world.start_again(*nodes)
 

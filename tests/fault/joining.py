@@ -8,7 +8,7 @@ import shutil
 import subprocess
 
 from certificates import issue
-from cluster import QUICK, Node, Trouble, write
+from cluster import QUICK, WITNESS, Node, Trouble, read, write
 
 FINGERPRINT = re.compile(r"(?m)^ +([0-9a-f]{8}(?: [0-9a-f]{8}){7})$")
 KEPT_ID = "state/member"    # docs/disk-format.md, "Files"
@@ -56,7 +56,8 @@ class Joining:
 
     def __init__(self, hosts, node, through):
         self.hosts, self.node, self.through = hosts, node, through
-        self.join = Command(hosts.cluster, node.command("join", "--so-pin-file", node.path("token.so-pin")), node.path("join.log"))
+        options = [] if node.is_witness else ["--so-pin-file", node.path("token.so-pin")]
+        self.join = Command(hosts.cluster, node.command("join", *options), node.path("join.log"))
         self.add = None
 
     def start(self):
@@ -120,22 +121,36 @@ class Hosts:
         return self.spare.pop(0) if self.spare else self.make()
 
     def make(self):
-        name = chr(ord("a") + self.count)
+        node = self.make_host(chr(ord("a") + self.count))
         self.count += 1
-        self.cluster.network.add(name)
-        node = Node(name, os.path.join(self.cluster.folder, name), self.cluster.build, self.cluster.network.inside(name))
-        for folder in "", "state", "tokens":
-            os.mkdir(node.path(folder), 0o700)
-        for file in "cluster.secret", "token.pin", "token.so-pin":
+        os.mkdir(node.path("tokens"), 0o700)
+        for file in "token.pin", "token.so-pin":
             shutil.copy("%s/a/%s" % (self.cluster.folder, file), node.path(file))
-        write(node.path("softhsm2.conf"), self.as_of_a("softhsm2.conf", name))
+        write(node.path("softhsm2.conf"), self.as_of_a("softhsm2.conf", node.name))
+        self.write_craton_conf(node.name)
+        self.make_token(node)
+        return node
+
+    def make_witness(self):
+        """The cluster keeps at least its size with the witness."""
+        node = self.make_host(WITNESS)
+        self.size += 1
+        text = re.sub(r"(?ms)^\[token\].*?(?=^\[|\Z)", "", read(node.path("cratond.conf")))
+        write(node.path("cratond.conf"), text.replace("[node]\n", "[node]\nwitness = yes\n"))
+        return node
+
+    def make_host(self, name):
+        """With node a's settings, but no token yet."""
+        self.cluster.network.add(name)
+        node = Node(name, os.path.join(self.cluster.folder, name), self.cluster.build, self.cluster.network.inside(name), name == WITNESS)
+        for folder in "", "state":
+            os.mkdir(node.path(folder), 0o700)
+        shutil.copy(self.cluster.folder + "/a/cluster.secret", node.path("cluster.secret"))
         write(node.path("cratond.conf"), re.sub(r"(?ms)^\[founder .*?(?=^\[)", "", self.as_of_a("cratond.conf", name)))
         write(node.path("admin.conf"), QUICK + self.cluster.members(name))
         forget_id(node)
         self.set_peer_port(node)
-        self.write_craton_conf(name)
         issue(self.cluster, node, 86400)
-        self.make_token(node)
         self.equip(node)
         return node
 

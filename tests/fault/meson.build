@@ -33,6 +33,7 @@ fault_kinds = ['token-hang', 'token-stuck', 'token-error', 'token-removed', 'tok
   'partition-clients', 'loss', 'half-open', 'half-open-clients', 'reset', 'delay', 'stall', 'drip', 'cut', 'kill', 'kill-leader', 'kill-majority',
   'kill-all', 'kill-leaders', 'rolling-restart', 'stop', 'stop-leader', 'snapshot-restart', 'kill-client', 'clock', 'clock-stopped', 'certificate-expiry',
   'member-added', 'member-removed', 'member-replaced', 'member-moved', 'power-one', 'power-all', 'greedy-client']
+fault_witness_kinds = fault_kinds + ['witness-ahead']
 fault_cutting = ['partition-full', 'partition-minority', 'partition-leader', 'partition-kill', 'partition-bridge', 'partition-one-way', 'stop',
   'stop-leader', 'clock-stopped', 'half-open', 'half-open-clients', 'loss', 'stall', 'cut', 'kill-leader', 'kill-majority', 'reset']
 # Name: suites, seconds, seed, kinds, further arguments. A run of 0 seconds injects each kind once; together those cover every family of faults.
@@ -40,10 +41,15 @@ fault_cutting = ['partition-full', 'partition-minority', 'partition-leader', 'pa
 fault_runs = {
   'processes, tokens and power': [[], 0, 20261124, ['kill-leader', 'stop', 'token-error', 'token-restart', 'power-one', 'power-all', 'cut'], []],
   'network, disks, clocks and members': [[], 0, 20261222, ['partition-leader', 'half-open', 'fsync-error', 'disk-full', 'clock', 'member-replaced'], []],
+  'witness': [[], 0, 20261228, ['witness-ahead'], ['--witness']],
   'all disks full': [['integration'], 0, 20261226, ['disk-full-all'], []],
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
   'greedy client': [['integration'], 0, 20261227, ['greedy-client'], []],
   'mix': [['soak'], 300, 20261122, fault_kinds, []],
+  'mix, the witness suffers': [['soak'], 0, 20261228, fault_witness_kinds, ['--witness', '--victim', 'w']],
+  'mix beside a witness': [['soak'], 0, 20261229, fault_witness_kinds, ['--witness', '--victim', 'a']],
+  'mix, two sites and a witness': [['soak'], 0, 20261230, fault_witness_kinds, ['--witness', '--nodes', '4']],
+  'witness, refuse and linearizable': [['soak'], 0, 20261231, fault_cutting + ['witness-ahead'], ['--witness', '--minority', 'refuse', '--reads', 'linearizable']],
   'power mix': [['soak'], 90, 20261225, ['power-one', 'power-all', 'kill', 'kill-all'], []],
   'cut off, refuse and linearizable': [['soak'], 90, 20261123, fault_cutting, ['--minority', 'refuse', '--reads', 'linearizable']],
 }
@@ -56,5 +62,5 @@ endforeach
 # What judges the histories (check) and tells of them (report).
 test('fault: checker', find_program('python3'), args: files('check_test.py'), suite: ['soak', 'fault'], timeout: 120)
 test('fault: nodes', find_program('python3'), args: files('cluster_test.py'), suite: ['soak', 'fault'])
-test('fault: plan', find_program('python3'), args: files('plan_test.py'), suite: ['soak', 'fault'], env: ['FAULT_KINDS=' + ','.join(fault_kinds)])
+test('fault: plan', find_program('python3'), args: files('plan_test.py'), suite: ['soak', 'fault'], env: ['FAULT_KINDS=' + ','.join(fault_witness_kinds)])
 test('fault: report', find_program('python3'), args: files('report_test.py'), suite: ['soak', 'fault'], timeout: 120)

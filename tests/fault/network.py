@@ -66,6 +66,10 @@ class Network:
         self.blocked |= set(pairs)
         self.apply()
 
+    def unblock(self, *pairs):
+        self.blocked -= set(pairs)
+        self.apply()
+
     def lose(self, name, percent):
         self.loss[name] = percent
         self.apply()

@@ -137,9 +137,18 @@ class Program(unittest.TestCase):
 
     def test_what_is_expected_is_expected_of_such_runs_only(self):
         with tempfile.TemporaryDirectory() as of:
-            for others in {"load": "sign=2,create=1"}, {"members": 5}, {"minority": "refuse"}, {"reads": "linearizable"}:
+            for others in {"load": "sign=2,create=1"}, {"members": 5}, {"members": 2}, {"witnesses": 1}, {"minority": "refuse"}, {"reads": "linearizable"}:
                 self.folder(of, "CKR_OK", **others)
                 self.assertNotIn("expected", self.run_program("report", "--markdown", of).stdout, others)
+
+    def test_runs_with_a_witness_have_their_own_table(self):
+        with tempfile.TemporaryDirectory() as of:
+            self.folder(of + "/three", "CKR_OK")
+            self.folder(of + "/witness", "CKR_OK", members=2, witnesses=1)
+            said = self.run_program("report", "--markdown", of + "/three", of + "/witness").stdout
+            self.assertIn(": 2 members and a witness in ", said)
+            for part in said.partition("Two members and a witness, four threads")[::2]:
+                self.assertIn("| SIGKILL of the leader | 1 | creating |", part)
 
     def test_runs_of_another_pace_have_their_own_table(self):
         with tempfile.TemporaryDirectory() as of:

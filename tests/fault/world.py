@@ -15,7 +15,7 @@ def fault(name, *needs):
     """Marks a function as a kind of fault. act(world, dice) draws from the dice before it looks at the cluster, says
     world.begins(...) at the moment it does harm, and has put everything right when it returns. `needs` of: network (namespaces),
     token and disk (the shims), clock (libfaketime), space (a small file system for the state), power (a record of the state's syncs),
-    wait (applications that wait while more members are lost than may be)."""
+    wait (applications that wait while more members are lost than may be), witness (a run with --witness)."""
     def keep(act):
         KINDS[name] = Kind(name, set(needs), act)
         return act
@@ -27,20 +27,22 @@ def now_us():
 
 
 class World:
-    def __init__(self, cluster, network, clients, log_path, hosts=None):
+    def __init__(self, cluster, network, clients, log_path, hosts=None, victim=None):
         self.cluster, self.network, self.clients, self.hosts = cluster, network, clients, hosts
+        self.victim = victim     # the name of a node that is picked whenever it has the role
         self.log = open(log_path, "a", buffering=1)
         self.injected = collections.Counter()     # kind of fault: how often
         self.name, self.node, self.detail = "nothing", "-", ""
 
     def pick(self, role, dice):
-        """A way to choose a node, drawn now and resolved when it is called: `leader`, `follower` or `any`."""
+        """A way to choose a node, drawn now and resolved when it is called: `leader`, `follower`, `token` (not the witness) or `any`."""
         rank = dice.random()
 
         def resolve():
             leader = self.cluster.leader()
-            choice = {"leader": [leader], "any": self.cluster.nodes,
+            choice = {"leader": [leader], "any": self.cluster.nodes, "token": self.cluster.with_tokens(),
                       "follower": [node for node in self.cluster.nodes if node is not leader]}[role]
+            choice = [node for node in choice if node.name == self.victim] or choice
             return choice[int(rank * len(choice))]
         return resolve
 
