@@ -22,6 +22,7 @@ ROUND_TRIP_SECONDS = 0.040
 LAYOUTS = {"2+witness": 1, "2+2+witness": 2}    # members at each site
 HTTP_PORT = 9741        # of the first node
 STARTS = 5
+NEW_PROCESSES = 20
 CREATIONS = 10
 IDLE_APPLICATIONS, IDLE_CALLS = 5, 20
 
@@ -31,13 +32,13 @@ class Layout:
 
     def __init__(self, layers: Layers, members_per_site: int) -> None:
         self.layers, self.cluster = layers, layers.cluster(f"sites-{members_per_site}")
-        self.cluster.create("--nodes", 2 * members_per_site + 1, "--transport", "tls")
+        self.cluster.create("--nodes", 2 * members_per_site, "--witness", "--transport", "tls")
         settings = configparser.ConfigParser()
         settings.read(f"{self.cluster.folder}/dev.conf")
         nodes = {section.split()[1]: settings[section] for section in settings.sections() if section.startswith("node ")}
         self.near, self.far, self.third = sites = Site(), Site(), Site()
         self.sites = {name: sites[number // members_per_site] for number, name in enumerate(nodes)}
-        self.members = list(nodes)[:-1]
+        self.members = [name for name, node in nodes.items() if not node.getboolean("witness")]
         self.relay = Relay(ROUND_TRIP_SECONDS)
         self.processes: list[subprocess.Popen] = []
         for name, node in nodes.items():
@@ -128,6 +129,12 @@ def sign_each_second(layout: Layout) -> None:
             time.sleep(max(0, 1 / IDLE_APPLICATIONS - call()))
 
 
+def sign_in_new_processes(layout: Layout) -> None:
+    for _ in range(NEW_PROCESSES):
+        with layout.start_application(layout.near, "ecdsa", layout.far) as call:
+            call()
+
+
 def sign_without_pause(layout: Layout) -> None:
     layout.run(layout.near, [layout.layers.build + "/bench/bench", "ecdsa", "4", "1"])
 
@@ -140,9 +147,9 @@ def measure_near_share(layout: Layout, sign: Callable[[Layout], None]) -> float:
     return 100 * sum(count for name, count in counts.items() if layout.sites[name] is layout.near) / sum(counts.values())
 
 
-def measure_start(layout: Layout, first: Site) -> float:
+def measure_start(layout: Layout, site: Site, first: Site) -> float:
     def time_first_signature() -> float:
-        with layout.start_application(layout.near, "ecdsa", first) as call:
+        with layout.start_application(site, "ecdsa", first) as call:
             return call()
     return layout.count_round_trips(lambda: statistics.median(time_first_signature() for _ in range(STARTS)))
 
@@ -159,38 +166,44 @@ def measure_creation(layout: Layout, site: Site, witness_distance: float = 1) ->
     return round_trips
 
 
-def measure_unwrap(layout: Layout) -> float:
+def measure_unwrap(layout: Layout, site: Site, silent: Site) -> float:
     """The seconds that silence adds to the slowest command. The first one starts as the silence does."""
     def time_unwrap() -> float:
         begin = time.monotonic()
-        layout.run(layout.near, [craton, "key", "unwrap", "master"], wrapped)
+        layout.run(site, [craton, "key", "unwrap", "master"], wrapped)
         return time.monotonic() - begin
     craton = layout.layers.product + "/craton"
     wrapped = layout.run(layout.near, [craton, "key", "wrap", "master"], b"a password")
     usual = statistics.median(time_unwrap() for _ in range(3))
-    layout.far.is_silent = True
+    silent.is_silent = True
     longest = max(time_unwrap() for _ in range(3))
-    layout.far.is_silent = False
+    silent.is_silent = False
     return longest - usual
 
 
 # the title, the unit, the measurement
 ROWS: list[tuple[str, str, Callable[[Layout], float]]] = [
     ("signatures made at the application's site: one a second", " %", lambda layout: measure_near_share(layout, sign_each_second)),
+    ("the same, the first of each process", " %", lambda layout: measure_near_share(layout, sign_in_new_processes)),
     ("the same, 4 threads without pause", " %", lambda layout: measure_near_share(layout, sign_without_pause)),
-    ("round trips to a new process's first signature: near members first", "", lambda layout: measure_start(layout, layout.near)),
-    ("the same, far members first", "", lambda layout: measure_start(layout, layout.far)),
+    ("round trips to a new process's first signature: near members first", "", lambda layout: measure_start(layout, layout.near, layout.near)),
+    ("the same, far members first", "", lambda layout: measure_start(layout, layout.near, layout.far)),
+    ("the same, and the leader at the far site", "", lambda layout: measure_start(layout, layout.far, layout.near)),
     ("round trips to create a key: at the leader's site", "", lambda layout: measure_creation(layout, layout.near)),
     ("the same, at the other site", "", lambda layout: measure_creation(layout, layout.far)),
     ("at the leader's site, with the witness three times as far", "", lambda layout: measure_creation(layout, layout.near, 3)),
-    ("`craton key unwrap`: longer while the far site is silent", " s", measure_unwrap),
+    ("`craton key unwrap`: longer while the far site is silent", " s", lambda layout: measure_unwrap(layout, layout.near, layout.far)),
+    ("the same, if that site had the leader", " s", lambda layout: measure_unwrap(layout, layout.far, layout.near)),
 ]
 
 
 def measure_layout(layers: Layers, members_per_site: int, rounds: int) -> dict[str, float]:
     def measure_round() -> dict[str, float]:
-        layout.find_leader()
-        return {title: measure(layout) for title, _, measure in ROWS}
+        figures = {}
+        for title, _, measure in ROWS:
+            layout.find_leader()
+            figures[title] = measure(layout)
+        return figures
     layout = Layout(layers, members_per_site)
     try:
         layout.start()
