@@ -314,7 +314,7 @@ static void a_member_is_removed_once(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "run `craton certificate revoke node:d`\nd: id 4, hsm-d:7410, removed\n"));
 	CU_ASSERT_EQUAL(RUN("remove", "d", "--yes", "--json"), COMMAND_OK);
 	CU_ASSERT_STRING_EQUAL(strchr(said, '{'), "{\"id\":4,\"name\":\"d\",\"address\":\"hsm-d:7410\",\"client_address\":\"\",\"role\":\"removed\",\"stays_learner\":false,"
-	                             "\"configured\":false,\"revoked\":false,\"waits_for\":\"\"}\n");
+	                             "\"configured\":false,\"revoked\":false,\"witness\":false,\"waits_for\":\"\"}\n");
 	CU_ASSERT_EQUAL(cluster.removals, 1);
 	CU_ASSERT_EQUAL(RUN("remove", "x", "--yes"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("promote", "d"), COMMAND_FAILED);
