@@ -1,17 +1,27 @@
 #include "status/call_note.h"
 #include "status/render.h"
 #include "status/status_private.h"
+#include <string.h>
 
 /* ---- members */
 
-static void add_peer(json_t *object, const Craton__PeerStatus *peer)
+/* The cluster stores the duty "active" for a witness. */
+static const char *name_peer_duty(const struct cluster_view *view, const Craton__PeerStatus *peer)
+{
+	for (size_t i = 0; i < view->count; i++)
+		if (view->members[i].is_witness && strcmp(view_get_node(&view->members[i]), peer->name) == 0)
+			return view_name_member_duty(&view->members[i]);
+	return view_name_duty(peer->duty);
+}
+
+static void add_peer(json_t *object, const struct cluster_view *view, const Craton__PeerStatus *peer)
 {
 	json_put_text(object, "name", peer->name);
 	json_put_bool(object, "voter", peer->voter);
 	json_put_bool(object, "connected", peer->connected);
 	json_put_signed(object, "heard_ms_ago", peer->heard_ms_ago);
 	json_put_unsigned(object, "match_index", peer->match_index);
-	json_put_text(object, "duty", view_name_duty(peer->duty));
+	json_put_text(object, "duty", name_peer_duty(view, peer));
 	json_put_text(object, "version", view_name_version(peer->version));
 	if (*peer->clone)
 		json_put_text(object, "clone", peer->clone);
@@ -113,7 +123,7 @@ void status_add_member_json(json_t *object, const struct cluster_view *view, con
 	add_audit(object, status);
 	json_t *peers = json_put(object, "peers", json_array()), *counters = json_put(object, "counters", json_object());
 	for (size_t i = 0; i < status->n_peers; i++)
-		add_peer(json_append(peers, json_object()), status->peers[i]);
+		add_peer(json_append(peers, json_object()), view, status->peers[i]);
 	for (size_t i = 0; i < status->n_counters; i++)
 		json_put_unsigned(counters, status->counters[i]->name, status->counters[i]->value);
 	add_trouble(object, view, member);
@@ -138,13 +148,11 @@ static void add_unlisted(json_t *object, const struct cluster_view *view, const 
 	own.heard_ms_ago = member->is_running ? 0 : -1;
 	own.duty = member->duty;
 	own.version = (char *)(uintptr_t)member->version;
-	add_peer(object, member->peer ? member->peer : &own);
+	add_peer(object, view, member->peer ? member->peer : &own);
 	json_put_text(object, "address", member->answer.address);
 	json_put_bool(object, "reachable", member->has_answered);
-	if (member->is_witness) {
+	if (member->is_witness)
 		json_put_bool(object, "witness", true);
-		json_put_text(object, "duty", view_name_member_duty(member));
-	}
 	json_put_text(object, "role", view_name_role(view, member));
 	json_put_text(object, "state", view_name_state(member));
 	add_trouble(object, view, member);

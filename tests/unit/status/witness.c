@@ -128,6 +128,7 @@ static void witness_is_running_whether_it_is_asked_or_not(void)
 	reset_layout("ttw");
 	check_contains(print_all(3), "b follower serving active\nc follower running witness\n");
 	check_contains(output, "\"witness\":true,\"role\":\"follower\",\"state\":\"running\",\"duty\":\"witness\"");
+	check_contains(output, "\"match_index\":0,\"duty\":\"witness\"");
 	check_contains(print_all(2), "c follower running witness\n");
 	check_contains(output, "\"witness\":true,\"role\":\"follower\",\"state\":\"running\",\"healthy\":true");
 }
