@@ -24,14 +24,14 @@ static void add_option(struct argument_list *list, const char *option, const cha
 }
 
 /* cratond starts this program again for the cluster's side, and in an unpacked archive finds it only by $PATH. */
-static enum err become_cratond(const struct options *options, const char *conf, const char *domain, struct complaint *complaint)
+static enum err become_cratond(const struct options *options, const char *conf, const char *domain, const char *serial, struct complaint *complaint)
 {
 	struct argument_list list = { { "cratond", "create-spare", "--softhsm" }, options->softhsm ? 3 : 2 };
 	const char *const forwarded[][2] = {
 		{ "--name", options->operand }, { "--dir", options->dir ? options->dir : "." }, { "--domain", domain }, { "--from", conf },
 		{ "--module", options->module }, { "--token", options->token }, { "--level", options->level }, { "--accept-level", options->accept_level },
 		{ "--pin-file", options->pin_file }, { "--so-pin-file", options->so_pin_file }, { "--through", options->through },
-		{ "--from-pin-file", options->from_pin_file }, { "--from-so-pin-file", options->from_so_pin_file },
+		{ "--from-pin-file", options->from_pin_file }, { "--from-so-pin-file", options->from_so_pin_file }, { "--recorded-serial", serial },
 	};
 	const char *folders = getenv("PATH");
 	char program[PATH_MAX];
@@ -63,14 +63,15 @@ static const ProtobufCBinaryData *find_domain(const struct cluster_view *view)
 static enum err create_spare(struct admin *admin, const struct options *options, const struct cluster_view *view, struct complaint *complaint)
 {
 	const ProtobufCBinaryData *domain = find_domain(view);
+	const char *serial = NULL;
 	if (!domain || view->facts->level < SPARE_LEVEL)
 		return complain(complaint, ERR_CLOSED, "no reachable member can enrol a spare token; see `craton status`, and run `craton cluster upgrade` after an upgrade");
 	if (options->through && !admin_member(admin, options->through, complaint))
 		return ERR_NOT_FOUND;
 	for (size_t i = 0; i < view->facts->n_spares; i++)
 		if (strcmp(view->facts->spares[i]->name, options->operand) == 0)
-			return complain(complaint, ERR_CONFIG, "spare token %s exists already; nothing was changed. For another token choose another name", options->operand);
-	return become_cratond(options, admin->config.file, hex_format(domain->data, domain->len).text, complaint);
+			serial = view->facts->spares[i]->serial;
+	return become_cratond(options, admin->config.file, hex_format(domain->data, domain->len).text, serial, complaint);
 }
 
 ADMIN_COMMAND(spare_create_run)(struct admin *admin, const struct options *options, struct complaint *complaint)

@@ -144,6 +144,7 @@ static const struct option option_rows[] = {
 	ROW(new_pin_file, "new-pin-file", "FILE", "read the token's new user PIN from this file; mode 0600; default: ask twice"),
 	/* For processes that start this one: `domain enroll --from`, the node that admits a token, init, join and `craton spare create`. */
 	ROW(setup.spare_domain, "domain", "ID", NULL),
+	ROW(setup.spare_serial, "recorded-serial", "TEXT", NULL),
 	ROW(domain.through, "through", "NODE", NULL),
 	ROW(domain.is_paired, "paired", NULL, NULL),
 	ROW(so_pin_fd, "so-pin-fd", "N", NULL),
@@ -185,7 +186,7 @@ static const struct command command_rows[] = {
 	{ "certificate install", "FILE", "config passphrase-file", "adopt the certificate for that request", NULL, false, tls_install_run },
 	{ "reload", "PID", "config", "make the node with this process id load its TLS files, and report the result", NULL, false, tls_reload_run },
 	{ "create-spare", NULL, "name dir domain module token softhsm level pin-file so-pin-file environment set from from-pin-file from-so-pin-file "
-	  "accept-level through", "for `craton spare create`", NULL, true, run_create_spare },
+	  "accept-level through recorded-serial", "for `craton spare create`", NULL, true, run_create_spare },
 	{ "completion", "SHELL", NULL, "print the completion script for bash, zsh or fish", NULL, false, run_completion },
 	{ NULL, NULL, NULL, NULL, NULL, false, NULL },
 };

@@ -14,6 +14,7 @@ struct setup_options {
 	const char *module, *token, *init_arguments, *pin_file;
 	struct option_list environment, allow, settings;
 	const char *spare_domain; /* for a spare token: the id of the cluster's domain, in hex */
+	const char *spare_serial; /* the serial number in the cluster's record of this name; NULL: there is no record */
 	bool has_level;           /* --level was given */
 	const char *authority, *passphrase_file, *admin, *keep_destroyed;
 	const char *authority_file, *certificate, *key, *admin_certificate, *admin_key;

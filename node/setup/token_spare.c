@@ -47,9 +47,25 @@ static enum err check_authority_token(struct setup *setup)
 	                          "with --token", setup_describe_token(setup).text, file.text) : ERR_OK;
 }
 
+static enum err refuse_name(struct setup *setup)
+{
+	return complain(&setup->complaint, ERR_CONFIG, "spare token %s exists already, and %s has no settings for that token; nothing was changed. For "
+	                "another token choose another name", setup->name, setup->folder.text);
+}
+
+/* A name that is on record is only for a repeated command, which finds that token with the domain keys. */
+static enum err check_record(struct setup *setup)
+{
+	const CK_TOKEN_INFO *token = &setup->report.token;
+	struct path serial = path_format("%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber), token->serialNumber);
+	return setup->has_domain && strcmp(serial.text, setup->options->spare_serial) == 0 ? ERR_OK : refuse_name(setup);
+}
+
 static enum err prepare_token(struct setup *setup)
 {
-	bool keeps_settings = setup->config.file && !setup_compare_settings(setup);
+	bool keeps_settings = setup->config.file && !setup_compare_settings(setup), is_recorded = setup->options->spare_serial != NULL;
+	if (is_recorded && !keeps_settings)
+		return refuse_name(setup);
 	enum err err = keeps_settings ? setup_adopt_settings(setup) : setup_choose_token(setup);
 	if (err == ERR_OK && !keeps_settings)
 		err = setup_check_settings(setup);
@@ -59,6 +75,8 @@ static enum err prepare_token(struct setup *setup)
 		err = setup_check_token(setup);
 	if (err == ERR_OK)
 		err = setup->has_domain ? setup_verify_spare(setup) : check_authority_token(setup);
+	if (err == ERR_OK && is_recorded)
+		err = check_record(setup);
 	if (err == ERR_OK)
 		err = setup_begin(setup);
 	if (err == ERR_OK && !keeps_settings)
@@ -81,10 +99,14 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 	enum err err = ERR_OK;
 	for (setup_step *const *step = prepare; err == ERR_OK && *step; step++)
 		err = (*step)(&setup);
-	int status = err == ERR_OK ? enrol(context, &setup.config, setup.level, setup.has_domain ? &setup.report.token : NULL) : exit_report(err, &setup.complaint);
+	int status = exit_report(err, &setup.complaint);
+	if (status == EX_OK && !options->spare_serial)
+		status = enrol(context, &setup.config, setup.level, setup.has_domain ? &setup.report.token : NULL);
 	if (status == EX_OK)
 		status = exit_report(setup_finish(&setup), &setup.complaint);
-	if (status == EX_OK)
+	if (status == EX_OK && options->spare_serial)
+		printf("Spare token %s is there already, and holds the domain keys; nothing was changed.\n", setup.name);
+	else if (status == EX_OK)
 		printf("Spare token %s holds the domain keys. Its settings, for `cratond domain enroll --from`, are in %s.\nIts PINs are stored nowhere: keep "
 		       "them, apart from the token and the backups.\n", setup.name, setup.file.text);
 	setup_release(&setup);
