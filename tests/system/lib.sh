@@ -20,6 +20,14 @@ trap finish EXIT
 # must_run COMMAND...: its output is in $dir/out, and is shown if it fails.
 must_run() { "$@" >"$dir/out" 2>&1 || { cat "$dir/out"; fail "${1##*/} ${*:2}"; }; }
 
+# must_refuse TEXT COMMAND...: it fails, and its output has this text.
+must_refuse() {
+	if "${@:2}" >"$dir/out" 2>&1 </dev/null || ! grep -qF -- "$1" "$dir/out"; then
+		cat "$dir/out"
+		fail "not refused with \"$1\": ${*:2}"
+	fi
+}
+
 start_cluster() { # start_cluster NODES [craton dev start's options]
 	"$here/../support/with-prime-pool" "$craton" dev start --nodes "$1" --dir "$cluster" "${@:2}" >"$dir/start.out" 2>&1 || { cat "$dir/start.out"; fail "craton dev start"; }
 	. "$cluster/env"
