@@ -11,7 +11,7 @@
 #define HEARTBEAT_DUE_MS 225     /* so it should be here by then, but for the way; */
 #define HEARTBEAT_MISSED_MS 2500 /* the others follow every 2 s */
 #define SILENCE_MS 1000          /* without a heartbeat, before long work is given to a second member */
-#define TRIAL_MS 10              /* to connect to a member of unknown distance, beyond what the nearest known one would take */
+#define TRIAL_MS 10              /* a member of unknown distance may take this much longer to connect than the nearest known one */
 
 /* One request to one member. */
 struct attempt {

@@ -19,7 +19,7 @@ struct distance {
 	int64_t least_us;      /* 0: not measured yet */
 	int64_t each_us;       /* the time beyond it for each request in flight; falls at once, and at most doubles with one reply */
 	int64_t replied_at_us; /* when each_us was measured; 0: never */
-	bool is_probe_due;     /* to measure least_us again */
+	bool is_probe_due;     /* a probe must measure least_us again */
 };
 
 /* The clock must have been read before the message was sent: a round trip that is too short is never corrected. 0 is ignored. */

@@ -54,7 +54,7 @@ struct group {
 	bool has_thread;
 	pthread_t thread;
 	struct wake wake;        /* of the thread */
-	int64_t measure_at_ms;   /* of the next distance_plan_probes */
+	int64_t measure_at_ms;   /* when distance_plan_probes runs next */
 	int64_t measure_pause_ms;
 
 	struct membership membership;

@@ -26,7 +26,7 @@ enum connection_event {
 struct connection_poll {
 	enum connection_event event;
 	Craton__Reply *reply;  /* of WELCOME, REFUSED and REPLY; the caller's (reply_free) */
-	int64_t round_trip_us; /* of WELCOME: the least while the connection was made */
+	int64_t round_trip_us; /* with WELCOME: the shortest round trip while the connection was made */
 	int fd;                /* if SILENT: to be polled for `events` */
 	short events;
 	deadline_ms until;     /* and at the latest then */

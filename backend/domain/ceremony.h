@@ -3,7 +3,7 @@
 #include "backend/domain/domain_keys.h"
 #include "base/crypto/digest.h"
 
-#define CEREMONY_TRIAL_LABEL "craton-check" /* of the token objects that ceremony_try_storage makes */
+#define CEREMONY_TRIAL_LABEL "craton-check" /* ceremony_try_storage gives it to its token objects */
 
 struct ceremony {
 	struct module module;

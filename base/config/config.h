@@ -28,7 +28,7 @@ struct config_key {
 	const char *const *choices; /* CONFIG_CHOICE, NULL-terminated */
 	int64_t low;             /* CONFIG_MS: a time below it that has no unit gets a warning: 20 was hardly meant as 20 ms */
 	bool required;
-	size_t waiver_offset;    /* of a bool in the same struct that makes a required key optional; 0: none */
+	size_t waiver_offset;    /* locates a bool in the same struct that makes a required key optional; 0: none */
 	const char *hint;        /* what to write: "the PKCS#11 module's path, for example /usr/lib/softhsm/libsofthsm2.so" */
 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #define OWNERS_SIZE 256
-#define FROM_OPTIONS "from-pin-file from-so-pin-file accept-level" /* of domain enroll --from */
+#define FROM_OPTIONS "from-pin-file from-so-pin-file accept-level" /* these need domain enroll --from */
 #define JOIN_WITH_SETTINGS "config so-pin-file so-pin-fd level" /* the options of join -c; its others write the settings */
 #define TOKEN_OPTIONS "module token softhsm pin-file so-pin-file level environment init-arguments set allow"
 

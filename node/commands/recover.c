@@ -23,7 +23,7 @@ struct recovery {
 	char addresses[NODES_MAX][ADDRESS_TEXT_SIZE];
 	Craton__Member **members;  /* of both kinds */
 	size_t member_count;
-	uint64_t owner_id;         /* of the node that wrote the folder */
+	uint64_t owner_id;         /* the node that wrote the folder */
 	const Craton__Member *self;
 	Craton__Member heir;       /* this node as a new member, if the folder is a witness's */
 	char address[ADDRESS_TEXT_SIZE]; /* of this node, from now on */

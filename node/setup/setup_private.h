@@ -52,7 +52,7 @@ struct setup {
 
 	struct secret *pin;
 	bool has_domain;
-	struct requirements_report report; /* of the trials so far */
+	struct requirements_report report; /* the results of the trials so far */
 	char devices[SETUP_DEVICES_MAX][128]; /* devices that the module opens; unused ones are empty */
 
 	struct authority_files authority_files; /* init only */

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#define NAME_SIZE_MAX 56 /* of the cluster's record (node/admin/spare.c) */
+#define NAME_SIZE_MAX 56 /* the limit in the cluster's record (node/admin/spare.c) */
 
 static enum err check_name(struct setup *setup)
 {
