@@ -128,7 +128,7 @@ static CK_RV generate_key(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
 		return make_known(session, &template_, kind.type, size, out);
 	rv = real->C_GenerateKey(session, mechanism, template_.list, template_.count, out);
 	if (is_to_stay(&template_))
-		meter_wait_ms(switch_number(SLOW_STORAGE, 0));
+		meter_wait_for_storage();
 	if (rv == CKR_OK)
 		key_note(session, *out, NULL, 0, false);
 	return rv;

@@ -65,6 +65,14 @@ static void trace_call(const char *function, CK_SESSION_HANDLE session, CK_RV rv
 	close(fd);
 }
 
+void meter_wait_for_storage(void)
+{
+	CK_ULONG ms = switch_number(SLOW_STORAGE, 0);
+	if (ms && switch_on(TRACE))
+		trace_call("stored", CK_INVALID_HANDLE, CKR_OK);
+	meter_wait_ms(ms);
+}
+
 static CK_RV end_call(const char *function, CK_SESSION_HANDLE session, CK_RV rv)
 {
 	meter_wait_ms(switch_number(SLOW_CALLS, 0));

@@ -24,6 +24,8 @@ void replay_takes_place(CK_FUNCTION_LIST *list);    /* replay.c, in replay-token
 void meter_takes_place(CK_FUNCTION_LIST *list);     /* meter.c: around every call */
 
 void meter_wait_ms(CK_ULONG ms);
+/* The pause of the setting `slow-storage`. The trace shows its start as the function "stored". */
+void meter_wait_for_storage(void);
 /* Takes the time of an RSA generation, and marks the running call in the trace. */
 void meter_note_rsa(CK_ULONG bits);
 
