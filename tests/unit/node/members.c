@@ -230,6 +230,38 @@ static void clients_learn_where_applications_are_served_and_which_members_were_r
 	talk.client.may_administer = true;
 }
 
+/* As a node announces it. */
+static void set_client_address(uint64_t id, const char *address)
+{
+	struct members members;
+	CU_ASSERT_EQUAL_FATAL(members_read(house.node->directory, &members), ERR_OK);
+	const Craton__MemberRecord *record = members_find_id(&members, id);
+	Craton__Member member = *record->member;
+	member.client_address = TEXT(address);
+	CU_ASSERT_EQUAL(member_write(house.node, &member, record->version, deadline_in(PATIENCE_MS)), ERR_OK);
+	members_release(&members);
+}
+
+static void witness_has_no_address_for_any_library(void)
+{
+	begin_with_voters(2);
+	uint64_t id = add("w", "third:7410", false);
+	CU_ASSERT_EQUAL_FATAL(member_admitted(house.node, id, true, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	set_client_address(id, "third:7400");
+	for (unsigned administers = 0; administers <= 1; administers++) {
+		unsigned count = 0;
+		talk.client.may_administer = administers;
+		Craton__Reply *reply = list();
+		for (size_t i = 0; i < reply->member_list->n_members; i++) {
+			const Craton__Member *member = reply->member_list->members[i];
+			count += member->id == id;
+			CU_ASSERT(member->id != id || !member->client_address[0]);
+		}
+		CU_ASSERT_EQUAL(count, administers);
+		reply_free(reply);
+	}
+}
+
 static void node_without_majority_says_how_many_it_reaches(void)
 {
 	begin_with_voters(3);
@@ -261,4 +293,5 @@ TESTS_WITH("node: members", NULL, tear_down,
 	SAY(late_retry_of_a_removal_spares_the_successor),
 	SAY(names_and_addresses_are_checked),
 	SAY(clients_learn_where_applications_are_served_and_which_members_were_removed),
+	SAY(witness_has_no_address_for_any_library),
 	SAY(node_without_majority_says_how_many_it_reaches))
