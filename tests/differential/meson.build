@@ -4,6 +4,6 @@ differential = executable('differential',
   link_with: bench_module_lib, include_directories: top, dependencies: [wire_dep, cunit, crypto, threads, cc.find_library('dl')])
 
 # The most used mechanisms. `scripts/soak tokens` has all of them, new seeds and newer tokens.
-test('differential: SoftHSM and NSS', find_program('run'), suite: ['differential'],
+test('differential: SoftHSM and NSS', find_program('run'), suite: ['differential', 'integration'],
   args: ['--only', 'CKM_@(AES_@(GCM|CBC*|KEY_WRAP*)|ECDSA|ECDH1_DERIVE|RSA_PKCS?(_PSS|_OAEP)|SHA256_HMAC)', 'softhsm', 'softhsm', 'nss', 'nss-fips'],
   depends: [differential, prime_pool, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()], priority: 50, timeout: 600)

@@ -149,7 +149,7 @@ system_tests = {
   'makers, keys that never open': { 'run': ['../standin/alone'] },
   'makers, slow token': { 'run': ['../standin/slow'], 'waits': 20 },
   'makers, replayed': { 'run': ['../standin/report', 'cloudhsm', 'real-nss'] },
-  'life on cloudhsm': { 'run': ['../standin/life', 'cloudhsm'], 'waits': 10 },
+  'life on cloudhsm': { 'run': ['../standin/life', 'cloudhsm'], 'in': ['integration'], 'waits': 10 },
   'member-changes': { 'waits': 40 },
   'members-differ': { 'in': ['integration'], 'waits': 20 },
   'minority': { 'env': plain_env, 'waits': 50 },
