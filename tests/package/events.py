@@ -11,10 +11,11 @@ LOSS = re.compile(r"([\w-]+(?:(?:, | and )[\w-]+)*) loses? (?:power|(?:its|their
 
 def have_noticed_loss(admin):
     """Whether the remaining nodes know which nodes are away, and whether a majority is left."""
-    members = json.loads(admin.try_run("craton status --json 2>/dev/null", is_root=False).stdout)["members"]
-    alive = {member["name"]: member for member in members if member["reachable"]}
+    status = json.loads(admin.try_run("craton status --json 2>/dev/null", is_root=False).stdout)
+    alive = {member["name"] for member in status["members"] + status["unnamed"] if member["reachable"]}  # admin.conf names no witness
     return all(member["in_contact"] == (2 * len(alive) > 1 + len(member["peers"])) and
-               all(peer["connected"] == (peer["name"] in alive) for peer in member["peers"]) for member in alive.values())
+               all(peer["connected"] == (peer["name"] in alive) for peer in member["peers"])
+               for member in status["members"] if member["reachable"])
 
 
 def apply_event(reader, event):
