@@ -17,5 +17,5 @@ command_dep = declare_dependency(link_with: command_lib, include_directories: to
 sqlite_wal_lib = static_library('sqlite-wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite, threads])
 sqlite_wal_dep = declare_dependency(link_with: sqlite_wal_lib, include_directories: top, dependencies: [sqlite, threads])
 # For the programs that write JSON.
-json_output_lib = static_library('json-output', 'text/json_output.c', include_directories: top, dependencies: [base_dep, jansson])
+json_output_lib = static_library('json-output', 'text/json_output.c', 'text/json_result.c', include_directories: top, dependencies: [base_dep, jansson])
 json_output_dep = declare_dependency(link_with: json_output_lib, include_directories: top, dependencies: [base_dep, jansson])

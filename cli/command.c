@@ -101,5 +101,9 @@ int command_main(int argc, char **argv)
 	options.operands = line.words + line.first_operand;
 	options.operand_count = (size_t)(line.word_count - line.first_operand);
 	admin_conf_set_authority(options.authority);
-	return line.command->run(&options);
+	json_result_begin(options.json);
+	int status = line.command->run(&options);
+	if (status != COMMAND_OK)
+		json_result_drop();
+	return json_result_print() ? status : COMMAND_FAILED;
 }

@@ -1,6 +1,7 @@
 /* The commands of `craton` and their options (base/command/command.h). */
 #pragma once
 #include "base/command/command.h"
+#include "base/text/json_result.h"
 #include "client/member_status.h"
 #include <limits.h>
 
@@ -14,7 +15,7 @@ struct options {
 	const char *certificate; /* --certificate FILE */
 	const char *client;      /* --client NAME */
 	const char *code_file;   /* --code-file FILE */
-	const char *conf;        /* --conf FILE, -c FILE */
+	const char *conf;        /* --conf FILE, --config FILE, -c FILE */
 	const char *csr;         /* --csr FILE */
 	const char *date;        /* --date YYYY-MM-DD */
 	const char *days;        /* --days N */

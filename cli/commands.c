@@ -15,7 +15,7 @@ const struct option command_options[] = {
 	OPTION(certificate, "certificate", "FILE", "use this certificate from a company's PKI; with any intermediate certificates"),
 	OPTION(client, "client", "NAME", "only records of this client; such as web, admin:alice or uid:0"),
 	OPTION(code_file, "code-file", "FILE", "read the code that `cratond join` shows from this file; - is stdin"),
-	OPTION(conf, "conf", "FILE", "the craton.conf to use; also -c FILE; default: $CRATON_ADMIN_CONF (not for doctor), $CRATON_CONF, "
+	OPTION(conf, "conf", "FILE", "the craton.conf to use; also -c or --config; default: $CRATON_ADMIN_CONF (not for doctor), $CRATON_CONF, "
 	                             "admin.conf in the authority's folder, then the file that the library uses"),
 	OPTION(csr, "csr", "FILE", "issue for the key of this certificate request; the key stays on its host"),
 	OPTION(date, "date", "YYYY-MM-DD", "the day of the check; default: today"),
@@ -37,7 +37,7 @@ const struct option command_options[] = {
 	OPTION(help, "help", NULL, "show the help for this command"),
 	OPTION(id, "id", "HEX", "the CKA_ID of the key and its certificate; default: a hash of the public key, or the id in the other token"),
 	OPTION(install, "install", "DIR", "install the certificates that a company's PKI has signed; DIR/node-NAME.pem"),
-	OPTION(json, "json", NULL, "print JSON"),
+	OPTION(json, "json", NULL, "print JSON; other text goes to stderr"),
 	OPTION(keep, "keep", "N", "keep only the newest N backups of this cluster in the folder; default: all"),
 	OPTION(key, "key", "FILE", "use this private key instead of a new one; mode 0600"),
 	OPTION(label, "label", "TEXT", "the token label; at most 32 bytes"),
@@ -119,9 +119,9 @@ const struct option_text command_option_texts[] = {
  *   PLAIN, HIDDEN            the function is a COMMAND. A hidden one is only for other processes.
  *   ANY_VIEW, CURRENT_VIEW   it is an ADMIN_COMMAND (cli/command.h). */
 #define COMMANDS(ROW) \
-	ROW(status_run, ANY_VIEW, "status", NULL, "conf json", "show each member's role, state and log position", \
+	ROW(status_run, ANY_VIEW, "status", NULL, "conf", "show each member's role, state and log position", \
 	  "Exits with 1, and says why, unless every member in craton.conf is serving.") \
-	ROW(doctor_run, PLAIN, "doctor", NULL, "conf json login pin-file", "find out why an application cannot use its slot", \
+	ROW(doctor_run, PLAIN, "doctor", NULL, "conf login pin-file", "find out why an application cannot use its slot", \
 	  "Run it as the application's user, with the application's CRATON_CONF. It checks craton.conf, certificates, each member,\n" \
 	  "the majority, clocks, versions and the slot, and says what to do. Exits with 1 if it finds an error; warnings do not count.") \
 	ROW(debug_run, PLAIN, "debug", "FILE.tar", "conf force", "collect settings, status and logs for a bug report, without secrets", \
@@ -132,20 +132,20 @@ const struct option_text command_option_texts[] = {
 	  "The PINs come from the files, from $CRATON_PIN and $CRATON_SO_PIN, or from the terminal, as does a missing label.\n" \
 	  "On a terminal it offers to require a login and to set a quota, unless the options decide that.\n" \
 	  "If the command is interrupted, run it again: it makes no second slot.") \
-	ROW(slot_list_run, ANY_VIEW, "slot list", NULL, "conf json", "list the virtual slots, the clients that may use them, and their rights", NULL) \
+	ROW(slot_list_run, ANY_VIEW, "slot list", NULL, "conf", "list the virtual slots, the clients that may use them, and their rights", NULL) \
 	ROW(slot_access_run, CURRENT_VIEW, "slot access", "SLOT", "allow conf", "replace the list of clients that may use SLOT (an id or a label)", \
 	  "Clients that --allow does not name lose access. If any client loses access, all logins of the slot end.\n" \
 	  "A name without =all, =use or =sign keeps its present rights; a new one gets all.") \
 	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", "conf max-bytes max-objects require-login", \
 	  "set the quota of SLOT (an id or a label), or require a login for changes", \
 	  "Limits that are not named stay as they are. Beyond the quota applications get CKR_DEVICE_MEMORY; no object is removed.") \
-	ROW(slot_pin_run, CURRENT_VIEW, "slot pin", "SLOT", "conf json new-pin-file pin-file reset so so-pin-file", \
+	ROW(slot_pin_run, CURRENT_VIEW, "slot pin", "SLOT", "conf new-pin-file pin-file reset so so-pin-file", \
 	  "change the user PIN of SLOT (an id or a label), or the security officer's", \
 	  "Needs the current PIN: from its file, from $CRATON_PIN or $CRATON_SO_PIN, or from the terminal. The new one comes from\n" \
 	  "--new-pin-file, $CRATON_NEW_PIN or the terminal. Applications stay logged in, except after --reset.") \
-	ROW(slot_unlock_run, CURRENT_VIEW, "slot unlock", "SLOT", "conf json", "unlock the PINs of SLOT (an id or a label) for all clients", \
+	ROW(slot_unlock_run, CURRENT_VIEW, "slot unlock", "SLOT", "conf", "unlock the PINs of SLOT (an id or a label) for all clients", \
 	  "After 10 wrong PINs a client is locked out for 10 seconds to an hour. This command ends the wait.") \
-	ROW(slot_logout_run, CURRENT_VIEW, "slot logout", "SLOT", "conf json", "end all logins of SLOT (an id or a label)", \
+	ROW(slot_logout_run, CURRENT_VIEW, "slot logout", "SLOT", "conf", "end all logins of SLOT (an id or a label)", \
 	  "Applications that use its private keys must log in again.") \
 	ROW(slot_remove_run, CURRENT_VIEW, "slot remove", "SLOT", "conf yes", "remove SLOT (an id or a label) and destroy all its keys", \
 	  "Asks for confirmation on the terminal. This can be undone only during the period of `craton cluster set keep-destroyed`.") \
@@ -155,34 +155,34 @@ const struct option_text command_option_texts[] = {
 	  "If another slot has taken its label, --label gives it a new one.") \
 	ROW(slots_purge_run, PLAIN, "slot purge", "SLOT", "conf socket yes", "erase the destroyed keys of SLOT (an id or a label) before their grace period ends", \
 	  "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the terminal.") \
-	ROW(key_create_run, PLAIN, "key create", "LABEL", KEY_OPTIONS " escrow folder json mechanisms require type", "create a master key, or a key of another type", \
+	ROW(key_create_run, PLAIN, "key create", "LABEL", KEY_OPTIONS " escrow folder mechanisms require type", "create a master key, or a key of another type", \
 	  "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, rsa-3072, rsa-4096;\n" \
 	  "ec-p256, ec-p384, ec-p521, ec-secp256k1; ed25519, ed448; ml-dsa-44, ml-dsa-65, ml-dsa-87; ml-kem-512, ml-kem-768, ml-kem-1024;\n" \
 	  "slh-dsa-sha2-SIZE and slh-dsa-shake-SIZE, where SIZE is 128s, 128f, 192s, 192f, 256s or 256f.\n" \
 	  "The key is not extractable. A label that is in use is refused.") \
-	ROW(key_rotate_run, PLAIN, "key rotate", "LABEL", KEY_OPTIONS " escrow folder json mechanisms require", "give a master key a new version; the old ones go on decrypting", \
+	ROW(key_rotate_run, PLAIN, "key rotate", "LABEL", KEY_OPTIONS " escrow folder mechanisms require", "give a master key a new version; the old ones go on decrypting", \
 	  "If the command is interrupted, run it again. A key in escrow needs --escrow.") \
 	ROW(key_convert_run, PLAIN, "key convert", "LABEL", KEY_OPTIONS, "leave a master key's label to its newest version, as Java needs it", \
 	  "Earlier versions get the label \"LABEL (version N)\", now and at each rotation. Keys from `craton key create` need no conversion.\n" \
 	  "`craton key unwrap LABEL` and `rewrap` of release 0.3.0 then refuse the files of earlier versions. Its MariaDB plugin still works.") \
 	ROW(key_wrap_run, PLAIN, "key wrap", "LABEL", KEY_OPTIONS " force", "encrypt standard input with a master key", \
 	  "Takes up to 1 MiB, and prints one line of text. The encryption is authenticated. It needs a majority of the members.") \
-	ROW(key_unwrap_run, PLAIN, "key unwrap", "[LABEL]", KEY_OPTIONS, "decrypt a wrapped file from standard input", \
+	ROW(key_unwrap_run, PLAIN, "key unwrap", "[LABEL]", KEY_OPTIONS " no-json", "decrypt a wrapped file from standard input", \
 	  "Prints nothing unless the file is authentic. With LABEL, a file of another key is refused. Also reads the files of slot-secret.") \
-	ROW(key_rewrap_run, PLAIN, "key rewrap", "LABEL FILE...", KEY_OPTIONS " json", "move wrapped files to the newest version of their master key", \
+	ROW(key_rewrap_run, PLAIN, "key rewrap", "LABEL FILE...", KEY_OPTIONS, "move wrapped files to the newest version of their master key", \
 	  "Replaces each file atomically, and converts those of slot-secret. Exits with 1 if any file failed.\n" \
 	  "While no backup has the newest version, FILE.earlier keeps the earlier envelope; a later run removes it.") \
 	ROW(key_import_run, PLAIN, "key import", "FILE", \
-	  KEY_OPTIONS " certificate extractable force format from-module from-pin-file from-token id json label mechanisms passphrase-file type", \
+	  KEY_OPTIONS " certificate extractable force format from-module from-pin-file from-token id label mechanisms passphrase-file type", \
 	  "import a key with its certificates, or move a key from another token", \
 	  "FILE is PEM, DER, PKCS#12 or a key of OpenSSH; - is stdin. A certificate alone joins its key in the slot, and replaces an earlier one.\n" \
 	  "With --type, FILE is an AES or HMAC key. The key is sensitive and not extractable. If the command is interrupted, run it again.") \
-	ROW(key_list_run, PLAIN, "key list", NULL, KEY_OPTIONS " json", "list the keys with their state, creation and last use", \
+	ROW(key_list_run, PLAIN, "key list", NULL, KEY_OPTIONS, "list the keys with their state, creation and last use", \
 	  "An administrator or auditor needs no PIN, and sees all slots. A client sees its slot, without creation and last use.") \
-	ROW(key_show_run, PLAIN, "key show", "KEY", KEY_OPTIONS " json public ssh version", "show a key's attributes and history, or its public key", KEY_NAMES) \
-	ROW(key_retire_run, PLAIN, "key retire", "KEY", KEY_OPTIONS " json version", "stop a key from encrypting, wrapping and signing", \
+	ROW(key_show_run, PLAIN, "key show", "KEY", KEY_OPTIONS " public ssh version", "show a key's attributes and history, or its public key", KEY_NAMES) \
+	ROW(key_retire_run, PLAIN, "key retire", "KEY", KEY_OPTIONS " version", "stop a key from encrypting, wrapping and signing", \
 	  KEY_NAMES " It still decrypts, unwraps and verifies.\nThe label of a master key means all its versions.") \
-	ROW(key_destroy_run, PLAIN, "key destroy", "KEY", KEY_OPTIONS " json version yes", "destroy a key, or a pair with its certificates", \
+	ROW(key_destroy_run, PLAIN, "key destroy", "KEY", KEY_OPTIONS " version yes", "destroy a key, or a pair with its certificates", \
 	  KEY_NAMES " A master key with several versions needs --version.\n" \
 	  "Shows the last use and whether this can be undone, then asks. If the command is interrupted, run it again.") \
 	ROW(key_undelete_run, PLAIN, "key undelete", "KEY", "conf slot version", "bring back a destroyed key, or a pair with its certificates", \
@@ -193,7 +193,7 @@ const struct option_text command_option_texts[] = {
 	  "make the settings, certificate and key for an application's host", \
 	  "Adds the client to the access lists of the slots, and says what to do with the files. Run it again to renew the certificate.\n" \
 	  "Without the authority's key it writes a key and a certificate request; repeat it with --certificate.") \
-	ROW(client_list_run, ANY_VIEW, "client list", NULL, "conf json", "show each client's slots, rights, expiry, library version and last connection", \
+	ROW(client_list_run, ANY_VIEW, "client list", NULL, "conf", "show each client's slots, rights, expiry, library version and last connection", \
 	  "A client whose certificate was issued elsewhere appears once it has connected.") \
 	ROW(client_remove_run, CURRENT_VIEW, "client remove", "NAME", "conf force yes", "revoke all certificates of a client, and take it off all access lists", \
 	  "Its connections are closed, and other clients stay logged in. On a terminal it asks for confirmation.") \
@@ -209,15 +209,15 @@ const struct option_text command_option_texts[] = {
 	  "Then give all clients new files, and run `craton certificate renew` and `craton authority remove`.") \
 	ROW(authority_remove_run, ANY_VIEW, "authority remove", "[FILE]", "authority conf force passphrase-file", "withdraw the old authority, or those in FILE", \
 	  "Refuses if a node or you would be cut off, and without --force if a client would.") \
-	ROW(approve_run, ANY_VIEW, "approve", "[ID]", "conf json withdraw yes", "list the acts that wait for approval, or show the act ID and vote for it", \
+	ROW(approve_run, ANY_VIEW, "approve", "[ID]", "conf withdraw yes", "list the acts that wait for approval, or show the act ID and vote for it", \
 	  "When an act has its votes, the administrator who asked for it repeats the command. An act expires after a day.") \
 	ROW(approver_add_run, CURRENT_VIEW, "approver add", "NAME", "certificate conf", "let the key of an administrator's certificate vote", \
 	  "Needs --certificate. Approvers make their own keys: `craton certificate issue admin:NAME --csr FILE` signs their requests.") \
-	ROW(approver_list_run, ANY_VIEW, "approver list", NULL, "conf json", "list the approvers and their keys", NULL) \
+	ROW(approver_list_run, ANY_VIEW, "approver list", NULL, "conf", "list the approvers and their keys", NULL) \
 	ROW(approver_remove_run, CURRENT_VIEW, "approver remove", "NAME", "conf", "end an approver's votes; the certificate stays valid", NULL) \
 	ROW(approver_renew_run, CURRENT_VIEW, "approver renew", NULL, "certificate conf key passphrase-file", "pass your vote on to your new key", \
 	  "Needs --certificate and --key. Run it with your present files, then replace them. A new certificate for the same key needs nothing.") \
-	ROW(cluster_show_run, ANY_VIEW, "cluster show", NULL, "conf json", "show the settings of the cluster", NULL) \
+	ROW(cluster_show_run, ANY_VIEW, "cluster show", NULL, "conf", "show the settings of the cluster", NULL) \
 	ROW(cluster_set_run, CURRENT_VIEW, "cluster set", "NAME VALUE", "conf", "change a setting of the cluster, for all members at once", \
 	  "minority serve        a member that is cut off from the majority still uses the keys it knows (default)\n" \
 	  "minority refuse       such a member uses no keys\n" \
@@ -241,27 +241,27 @@ const struct option_text command_option_texts[] = {
 	  "decide that the slot gives the results of NODE's token for MECHANISM (a name, a number, or all)", \
 	  "For the calls that `craton status` lists as having two results, or as refused because no member gives the recorded one.\n" \
 	  "With --force also for calls that have one result. Applications may then get other keys or ciphertexts than before.") \
-	ROW(member_list_run, ANY_VIEW, "member list", NULL, "conf json", "list the cluster's members, including removed ones", NULL) \
+	ROW(member_list_run, ANY_VIEW, "member list", NULL, "conf", "list the cluster's members, including removed ones", NULL) \
 	ROW(member_add_run, CURRENT_VIEW, "member add", "NAME", \
-	  "accept-level address authority certificate code-file conf fingerprint json learner passphrase-file pin-file so-pin-file through", \
+	  "accept-level address authority certificate code-file conf fingerprint learner passphrase-file pin-file so-pin-file through", \
 	  "add a node to the cluster", \
 	  "Needs --address. Run `cratond join` on the new host, and paste here the code that it shows. A host without a certificate\n" \
 	  "gets one from the authority. A host that has its certificate and the cluster secret shows a fingerprint instead.\n" \
 	  "Returns when the node is a member. If the command is interrupted, run it again to continue." TOKEN_PINS) \
-	ROW(member_admit_run, ANY_VIEW, "member admit", "NAME", "accept-level conf fingerprint json pin-file so-pin-file through", \
+	ROW(member_admit_run, ANY_VIEW, "member admit", "NAME", "accept-level conf fingerprint pin-file so-pin-file through", \
 	  "give the domain keys to a member's new token", \
 	  "Run `cratond -c FILE domain enroll` on its host, and type here the fingerprint that it shows." TOKEN_PINS) \
-	ROW(member_promote_run, CURRENT_VIEW, "member promote", "NAME", "conf json", "make a learner a voter", NULL) \
-	ROW(member_move_run, ANY_VIEW, "member move", "NAME", "address conf force json", "change the address at which the other nodes reach a member", \
+	ROW(member_promote_run, CURRENT_VIEW, "member promote", "NAME", "conf", "make a learner a voter", NULL) \
+	ROW(member_move_run, ANY_VIEW, "member move", "NAME", "address conf force", "change the address at which the other nodes reach a member", \
 	  "Needs --address. First change [raft] listen in the member's cratond.conf, and restart it.\n" \
 	  "A member that runs must answer at the address, unless --force is given; a script only gets a warning.") \
-	ROW(member_remove_run, CURRENT_VIEW, "member remove", "NAME", "conf json yes", "remove a member permanently, whether it runs or not", \
+	ROW(member_remove_run, CURRENT_VIEW, "member remove", "NAME", "conf yes", "remove a member permanently, whether it runs or not", \
 	  "Asks for confirmation on the terminal. Its host may join again as a new member.") \
 	ROW(member_set_run, CURRENT_VIEW, "member set", "NODE DUTY", "conf", "make NODE active, standby or draining", \
 	  "active      serves\n" \
 	  "standby     serves when no active member is left\n" \
 	  "draining    finishes its current operations and gets no new ones") \
-	ROW(certificate_list_run, ANY_VIEW, "certificate list", NULL, "conf json", \
+	ROW(certificate_list_run, ANY_VIEW, "certificate list", NULL, "conf", \
 	  "list the authorities, the nodes' certificates, and the recorded and revoked ones", NULL) \
 	ROW(certificate_revoke_run, CURRENT_VIEW, "certificate revoke", "WHAT", "conf passphrase-file yes", "revoke an identity or one key on all members, open connections included", \
 	  "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that identity, recorded or not\n" \
@@ -273,7 +273,7 @@ const struct option_text command_option_texts[] = {
 	  "entries of that time, whoever made them. Only for root on a node. Asks for confirmation on the terminal.") \
 	ROW(certificate_record_run, CURRENT_VIEW, "certificate record", "FILE", "conf passphrase-file yes", "add a certificate that was issued elsewhere to the cluster's list", \
 	  "Under an identity that was revoked, only certificates with a new key that are recorded afterwards are accepted.") \
-	ROW(audit_run, PLAIN, "audit", NULL, "client conf follow json key since slot until", "show who has changed or used keys, and who has administered the cluster", \
+	ROW(audit_run, PLAIN, "audit", NULL, "client conf follow key since slot until", "show who has changed or used keys, and who has administered the cluster", \
 	  "Uses are sums for each minute. Times are in UTC, also in options that name no zone. With --json each record is one line.\n" \
 	  "It needs an administrator's or an auditor's rights, but no majority.") \
 	ROW(audit_export_run, PLAIN, "audit export", NULL, "conf follow format head output", "write the whole audit trail, or its new records, for a collector", \
@@ -283,20 +283,20 @@ const struct option_text command_option_texts[] = {
 	ROW(audit_verify_run, PLAIN, "audit verify", "FILE...", "after allow-gaps head", "check exported records against a head that was kept", \
 	  "Name the files in their order; - is stdin. Needs no node and no secret. Exits with 1, and names the file and the line, if a\n" \
 	  "record was changed, removed, added, repeated, moved or cut off.") \
-	ROW(backup_save_run, PLAIN, "backup save", "[FILE]", "conf folder force json keep", "back up all keys and settings while the cluster serves", \
+	ROW(backup_save_run, PLAIN, "backup save", "[FILE]", "conf folder force keep", "back up all keys and settings while the cluster serves", \
 	  "FILE appears when the backup is complete and verified. If the command is interrupted, run it again to continue.\n" \
 	  "The keys in it are encrypted: `cratond -c FILE restore` needs the backup and a token of the cluster's domain.") \
 	ROW(backup_follow_run, PLAIN, "backup follow", "FOLDER", "conf keep", "save a backup within seconds of each change to a key, slot or PIN", \
 	  "Runs until it is stopped. Older backups are thinned to one an hour, and then to one a day; --keep counts the daily ones.") \
-	ROW(backup_verify_run, PLAIN, "backup verify", "FILE", "json", "check a backup file and show what it contains", \
+	ROW(backup_verify_run, PLAIN, "backup verify", "FILE", NULL, "check a backup file and show what it contains", \
 	  "Needs no node, no token and no secret. Exits with 1 if the file is damaged or truncated.") \
-	ROW(spare_list_run, ANY_VIEW, "spare list", NULL, "conf json", "list the spare tokens; they hold the domain keys but belong to no node", NULL) \
+	ROW(spare_list_run, ANY_VIEW, "spare list", NULL, "conf", "list the spare tokens; they hold the domain keys but belong to no node", NULL) \
 	ROW(spare_create_run, ANY_VIEW, "spare create", "NAME", \
 	  "accept-level conf dir environment from-pin-file from-so-pin-file level module pin-file set so-pin-file softhsm through token", \
 	  "give the domain keys to a token of this host, and register it as a spare", \
 	  "Writes its settings to DIR/NAME/cratond.conf, and stores no PIN. Needs the package cratond. With approvals on, it waits for them.\n" \
 	  "Asks on the terminal for what is missing. If the command is interrupted, run it again.") \
-	ROW(spare_admit_run, ANY_VIEW, "spare admit", NULL, "accept-level conf fingerprint pin-file so-pin-file through", "give the domain keys to a spare token", \
+	ROW(spare_admit_run, ANY_VIEW, "spare admit", NULL, "accept-level conf fingerprint no-json pin-file so-pin-file through", "give the domain keys to a spare token", \
 	  "Reads the request of `cratond -c FILE domain enroll` from stdin and writes the answer to stdout.\n" \
 	  "Not needed if that command is run with --from and an administrator's craton.conf." TOKEN_PINS) \
 	ROW(spare_add_run, CURRENT_VIEW, "spare add", "NAME", "conf label serial", "register a spare token that already holds the domain keys", \
@@ -314,15 +314,15 @@ const struct option_text command_option_texts[] = {
 	  "One of the nodes serves a status page at http://localhost:9740/, if that port is free.") \
 	ROW(dev_add_run, PLAIN, "dev add", NULL, "dir module token witness", "add a node to the running cluster", \
 	  "Uses `cratond join` and `craton member add`, as for a real host. Without --token the node gets the same kind of token as the last one.") \
-	ROW(dev_status_run, PLAIN, "dev status", NULL, "dir json", "show each node's process, role, state and log position", \
+	ROW(dev_status_run, PLAIN, "dev status", NULL, "dir", "show each node's process, role, state and log position", \
 	  "Exits with 1 unless every node is serving.") \
 	ROW(dev_kill_run, PLAIN, "dev kill", "NODE", "dir", "kill NODE with SIGKILL and do not restart it", "`craton dev start NODE` starts it again.") \
 	ROW(dev_stop_run, PLAIN, "dev stop", "[NODE]", "dir", "shut down NODE, or the whole cluster", "`craton dev start` starts it again.") \
 	ROW(dev_client_run, PLAIN, "dev client", "NAME", "dir", "create a certificate for another client, and a craton.conf that uses it over TLS", \
 	  "Writes DIR/certificates/client-NAME.pem and .key, and DIR/certificates/client-NAME.conf.") \
 	ROW(dev_destroy_run, PLAIN, "dev destroy", NULL, "dir", "stop the cluster and remove DIR with all keys in it", NULL) \
-	ROW(dev_supervise_run, HIDDEN, "dev supervise", NULL, "dir", "keep the nodes running", NULL) \
-	ROW(completion_run, PLAIN, "completion", "SHELL", NULL, "print the completion script for bash, zsh or fish", \
+	ROW(dev_supervise_run, HIDDEN, "dev supervise", NULL, "dir no-json", "keep the nodes running", NULL) \
+	ROW(completion_run, PLAIN, "completion", "SHELL", "no-json", "print the completion script for bash, zsh or fish", \
 	  "The packages install these scripts. To load one into the running shell:\n" \
 	  "bash    source <(craton completion bash)\n" \
 	  "zsh     source <(craton completion zsh)    (after compinit)\n" \
@@ -360,6 +360,7 @@ const struct command_group command_groups[] = {
 
 const struct command_choice command_choices[] = {
 	{ "-c", "FILE" },
+	{ "--config", "FILE" },
 	{ "--accept-level", "user|adopted" },
 	{ "--allow", "everyone|none" },
 	{ "authority add", "FILE" },

@@ -1,6 +1,7 @@
 /* A program's commands and options as tables. The parser, the help text, shell completion and the checks of the man pages share them.
  *
- * Options may stand anywhere among the words, as --name VALUE or --name=VALUE; `--` ends them. -c and -h are the only short ones. */
+ * Options may stand anywhere among the words, as --name VALUE or --name=VALUE; `--` ends them. -c and -h are the only short ones.
+ * -c, --conf and --config are one option. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,7 +30,7 @@ struct option {
 struct command {
 	const char *name;    /* one or two words: "status", "slot create"; "" for a line without words, in the first row */
 	const char *operand; /* "NODE", "[NODE]", "NAME VALUE", "FILE..." (one or more), or NULL */
-	const char *takes;   /* the names of its options besides help, separated by blanks */
+	const char *takes;   /* its options besides help and json, separated by blanks; no-json if stdout carries other data */
 	const char *summary; /* one line */
 	const char *help;    /* further text for --help, or NULL */
 	bool hidden;         /* only for other processes */

@@ -25,6 +25,8 @@ bool command_lists(const char *list, const char *name)
 
 bool command_takes(const struct command *command, const char *option)
 {
+	if (strcmp(option, "json") == 0)
+		return !command_lists(command->takes, "no-json");
 	return strcmp(option, "help") == 0 || command_lists(command->takes, option);
 }
 
@@ -59,19 +61,20 @@ static const char *expand_abbreviation(const struct program *program, const char
 	return NULL;
 }
 
-static bool has_name(const struct option *option, const char *name, size_t size)
+static bool is_name(const char *wanted, const char *name, size_t size)
 {
-	return strlen(option->name) == size && memcmp(option->name, name, size) == 0;
+	return strlen(wanted) == size && memcmp(wanted, name, size) == 0;
 }
 
 static const struct option *find_option(const struct program *program, const char *name, size_t size)
 {
-	if (has_name(&help_option, name, size))
+	if (is_name(help_option.name, name, size))
 		return &help_option;
-	if (has_name(&version_option, name, size))
+	if (is_name(version_option.name, name, size))
 		return &version_option;
+	bool is_settings = is_name("conf", name, size) || is_name("config", name, size);
 	for (const struct option *option = program->options; option->name; option++)
-		if (has_name(option, name, size))
+		if (is_settings ? strcmp(option->name, program->settings_option) == 0 : is_name(option->name, name, size))
 			return option;
 	return NULL;
 }

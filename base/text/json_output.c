@@ -145,11 +145,3 @@ bool json_write(FILE *out, json_t *document, size_t flags)
 	free(text);
 	return true;
 }
-
-void json_print(json_t *document)
-{
-	if (json_write(stdout, document, 0))
-		return;
-	fputs("out of memory\n", stderr);
-	exit(EXIT_FAILURE);
-}

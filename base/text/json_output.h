@@ -27,5 +27,3 @@ void json_put_bool(json_t *object, const char *name, bool value);
 /* Writes the document and a line end, and releases it: one line without blanks, or with JSON_INDENT(n) in `flags` a line for each value. A character that
  * is not plain (base/escape.h) is written as \uNNNN. False without memory; the stream has its own errors. */
 bool json_write(FILE *out, json_t *document, size_t flags);
-/* One line on stdout, as the result of a command. Ends the process with status 1 without memory. */
-void json_print(json_t *document);

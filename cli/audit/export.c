@@ -92,6 +92,8 @@ static enum err choose_format(const struct options *options, enum line_format *o
 	const char *suffix = options->output ? strrchr(options->output, '.') : NULL;
 	const char *name = options->format ? options->format : suffix && strcasecmp(suffix, ".csv") == 0 ? "csv" : "json";
 	*out = strcasecmp(name, "csv") == 0 ? LINE_CSV : LINE_JSON;
+	if (*out == LINE_CSV && options->json && (!options->output || strcmp(options->output, "-") == 0))
+		return complain(complaint, ERR_CONFIG, "--json does not go with CSV on stdout; leave it out, or add --output FILE");
 	if (*out == LINE_CSV || strcasecmp(name, "json") == 0 || strcasecmp(name, "jsonl") == 0)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG, "--format %s: must be json or csv", name);
@@ -105,6 +107,10 @@ COMMAND(audit_export_run)(const struct options *options)
 	const char *path = options->output && strcmp(options->output, "-") != 0 ? options->output : NULL;
 	if (choose_format(options, &format, &complaint) != ERR_OK)
 		return command_failed(&complaint);
+	if (path)
+		json_put_text(json_result(), "file", path);
+	else
+		json_result_drop();
 	enum err err = target_open(&target, path, options->head, format, &complaint);
 	if (err == ERR_OK)
 		err = audit_session_run(options, path ? -1 : fileno(stdout), export_pass, &target, &complaint);

@@ -143,6 +143,7 @@ COMMAND(audit_run)(const struct options *options)
 	struct audit_listing listing = { .is_resolved = false };
 	if (selection_parse(&listing.selection, options, &complaint) != ERR_OK)
 		return command_failed(&complaint);
+	json_result_drop();
 	if (audit_session_run(options, fileno(stdout), list_pass, &listing, &complaint) != ERR_OK)
 		return *complaint.text ? command_failed(&complaint) : COMMAND_FAILED;
 	if (!listing.has_records && !options->json)

@@ -160,6 +160,7 @@ COMMAND(key_list_run)(const struct options *options)
 	struct complaint complaint = { "" };
 	struct catalog catalog;
 	struct listing listing = { .catalog = &catalog, .is_json = options->json, .cache.is_listing = true };
+	json_result_drop();
 	uint32_t slot = 0;
 	enum err err = catalog_open(options, CATALOG_ANY, NULL, &catalog, &complaint);
 	if (err == ERR_OK)

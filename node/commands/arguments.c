@@ -6,7 +6,7 @@
 
 #define OWNERS_SIZE 256
 #define FROM_OPTIONS "from-pin-file from-so-pin-file accept-level" /* these need domain enroll --from */
-#define JOIN_WITH_SETTINGS "config so-pin-file so-pin-fd level" /* the options of join -c; its others write the settings */
+#define JOIN_WITH_SETTINGS "config json so-pin-file so-pin-fd level" /* the options of join -c; its others write the settings */
 #define TOKEN_OPTIONS "module token softhsm pin-file so-pin-file level environment init-arguments set allow"
 
 /* The options that a command ignores with a warning, although they are not its own. */
@@ -31,8 +31,8 @@ static bool is_taken(const struct options *options, const char *option)
 	if (is_command(options, "join") && options->config_file)
 		return command_lists(JOIN_WITH_SETTINGS, option);
 	if (is_command(options, "domain enroll"))
-		return !command_lists(options->domain.from ? "wait paired so-pin-fd pin-fd" : FROM_OPTIONS, option);
-	return !options->is_check || strcmp(option, "background") != 0;
+		return !command_lists(options->domain.from ? "wait paired so-pin-fd pin-fd" : FROM_OPTIONS " json", option);
+	return !is_command(options, "") || strcmp(option, options->is_check ? "background" : "json") != 0;
 }
 
 static bool is_ignored(const struct options *options, const char *option)
@@ -58,7 +58,9 @@ static const char *describe_owner(const struct command *command, const char *opt
 static void list_owners(const char *option, char owners[OWNERS_SIZE])
 {
 	const char *last = NULL;
-	*owners = '\0';
+	snprintf(owners, OWNERS_SIZE, "%s", strcmp(option, "json") == 0 ? "commands that print a result" : "");
+	if (*owners)
+		return;
 	for (const struct command *command = cratond_program.commands;; command++) {
 		size_t size = strlen(owners);
 		if (command->name && (command->hidden || !command_takes(command, option)))
@@ -131,6 +133,7 @@ bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out)
 	bool is_valid = check_command(out, messages) && (!out->level || parse_level(out->level, messages, &out->domain.level));
 	for (size_t i = 0; is_valid && rows[i].name; i++)
 		is_valid = check_option(out, rows[i].name, out->line.given[i], messages);
+	out->domain.is_json &= is_taken(out, "json");
 	out->domain.pin_fd = out->pin_fd ? (int)strtol(out->pin_fd, NULL, 10) : -1;
 	out->domain.backup = out->restore.backup = out->line.operands[0];
 	out->setup.address = out->restore.address;

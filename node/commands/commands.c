@@ -98,7 +98,7 @@ static int run_completion(const struct options *options)
 #define LIST(field, name, value, summary) { name, value, offsetof(struct options, field), summary, true }
 
 static const struct option option_rows[] = {
-	ROW(config_file, "config", "FILE", "the node's cratond.conf; also -c FILE"),
+	ROW(config_file, "config", "FILE", "the node's cratond.conf; also -c or --conf"),
 	ROW(is_check, "check", NULL, "check the settings and exit"),
 	ROW(setup.name, "name", "NAME", "the node's name; default: the host's"),
 	ROW(restore.address, "address", "HOST[:PORT]", "where other hosts reach this node"),
@@ -135,7 +135,7 @@ static const struct option option_rows[] = {
 	ROW(domain.fingerprint, "fingerprint", "TEXT", "the fingerprint of the other token's transport key"),
 	ROW(domain.accept_level, "accept-level", "user|adopted", "admit a token with this lower protection level"),
 	ROW(domain.is_waiting, "wait", NULL, "wait for craton member admit without a limit; for a stdin that is /dev/null"),
-	ROW(domain.is_json, "json", NULL, "print JSON"),
+	ROW(domain.is_json, "json", NULL, "print JSON; other text goes to stderr"),
 	ROW(domain.report, "report", "FILE", "write the token's answers to this file, without secrets"),
 	ROW(restore.is_copy, "copy", NULL, "restore as a separate cluster; for a rehearsal"),
 	ROW(restore.ends_logins, "end-logins", NULL, "end the logins of all applications"),
@@ -172,12 +172,12 @@ static const struct command command_rows[] = {
 	  recover_run },
 	{ "restore", "BACKUP", "config address copy end-logins yes", "rebuild a cluster from a backup, on this node alone, after all nodes are lost", NULL, false,
 	  restore_run },
-	{ "domain check", NULL, "config json report pin-fd " SO_PIN, "test whether the token meets the requirements of a member", NULL, false, run_domain },
+	{ "domain check", NULL, "config report pin-fd " SO_PIN, "test whether the token meets the requirements of a member", NULL, false, run_domain },
 	{ "domain create", NULL, "config level pin-fd " SO_PIN, "create the domain keys in the token of the first node", NULL, false, run_domain },
 	{ "domain adopt", NULL, "config pin-fd", "check and use domain keys that were made with the vendor's tool", NULL, false, run_domain },
 	{ "domain enroll", NULL, "config level from from-pin-file from-so-pin-file accept-level wait paired pin-fd " SO_PIN,
 	  "import the domain keys into this node's token, or into a spare one", NULL, false, run_domain },
-	{ "domain admit", NULL, "config fingerprint accept-level pin-file pin-fd " SO_PIN, "export the domain keys to a token that runs domain enroll", NULL, false,
+	{ "domain admit", NULL, "config fingerprint accept-level no-json pin-file pin-fd " SO_PIN, "export the domain keys to a token that runs domain enroll", NULL, false,
 	  run_domain },
 	{ "domain renew", NULL, "config level pin-fd " SO_PIN, "update domain keys that an older version made", NULL, false, run_domain },
 	{ "domain show", "[BACKUP]", "config pin-fd", "show which domain the token is in, and whether it opens a backup", NULL, false, run_domain },
@@ -187,7 +187,7 @@ static const struct command command_rows[] = {
 	{ "reload", "PID", "config", "make the node with this process id load its TLS files, and report the result", NULL, false, tls_reload_run },
 	{ "create-spare", NULL, "name dir domain module token softhsm level pin-file so-pin-file environment set from from-pin-file from-so-pin-file "
 	  "accept-level through recorded-serial", "for `craton spare create`", NULL, true, run_create_spare },
-	{ "completion", "SHELL", NULL, "print the completion script for bash, zsh or fish", NULL, false, run_completion },
+	{ "completion", "SHELL", "no-json", "print the completion script for bash, zsh or fish", NULL, false, run_completion },
 	{ NULL, NULL, NULL, NULL, NULL, false, NULL },
 };
 
@@ -198,7 +198,7 @@ static const struct command_group groups[] = {
 };
 
 static const struct command_choice choices[] = {
-	{ "-c", "FILE" }, { "restore", "FILE" }, { "domain show", "FILE" }, { "certificate install", "FILE" },
+	{ "-c", "FILE" }, { "--conf", "FILE" }, { "restore", "FILE" }, { "domain show", "FILE" }, { "certificate install", "FILE" },
 	{ "completion", "bash|zsh|fish" }, { NULL, NULL },
 };
 

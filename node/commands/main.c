@@ -48,6 +48,7 @@ static int run_with_settings(struct options *options)
 	if (err == ERR_OK && !is_domain)
 		err = node_id_find(&config, &complaint);
 	options->config = &config;
+	json_put_text(json_result(), "name", config.name);
 	int status = err == ERR_OK ? line->command->run(options) : exit_report(err, &complaint);
 	options->config = NULL;
 	command_audit_log(line->words, line->word_count, config.file, caller, status);
@@ -74,7 +75,10 @@ int main(int argc, char **argv)
 	log_to_stderr(LOG_WARN_LINE);
 	struct so_pin_source so_pin = { .file = options.so_pin_file, .fd = options.so_pin_fd ? (int)strtol(options.so_pin_fd, NULL, 10) : -1 };
 	options.so_pin = &so_pin;
+	json_result_begin(options.domain.is_json);
 	int status = options.config_file ? run_with_settings(&options) : options.line.command->run(&options);
 	secret_destroy(so_pin.held);
-	return status;
+	if (status != EX_OK)
+		json_result_drop();
+	return json_result_print() ? status : EX_IOERR;
 }

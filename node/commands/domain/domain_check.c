@@ -6,7 +6,6 @@
 #include "backend/token/answer.h"
 #include "backend/worker/worker.h"
 #include "base/terminal/progress.h"
-#include "base/text/json_output.h"
 #include "node/commands/domain/domain_private.h"
 #include "node/commands/domain/domain_report.h"
 #include "status/call_note.h"

@@ -1,5 +1,6 @@
 /* cratond domain check | create | adopt | enroll | admit | show: what is done once to a token, a node's or a spare one. admit also works beside the running daemon. */
 #pragma once
+#include "base/text/json_result.h"
 #include "backend/domain/level.h"
 #include "node/config/so_pin.h"
 

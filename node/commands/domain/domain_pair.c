@@ -49,6 +49,7 @@ static pid_t start_side(const struct domain_options *options, int socket, bool i
 	pid_t pid = fork();
 	if (pid != 0)
 		return pid;
+	json_result_drop();
 	forget_pins(options, is_other);
 	if (dup2(socket, STDIN_FILENO) < 0 || dup2(socket, STDOUT_FILENO) < 0)
 		_exit(EX_OSERR);

@@ -103,10 +103,10 @@ static void every_option_that_a_command_takes_exists(void)
 	for (const struct command *command = commands; command->name; command++) {
 		size_t taken = 0, words = 0;
 		for (const struct option *option = command_options; option->name; option++)
-			taken += strcmp(option->name, "help") != 0 && command_takes(command, option->name);
+			taken += !command_lists("help json", option->name) && command_takes(command, option->name);
 		for (const char *at = command->takes; at; at = strchr(at + 1, ' '))
 			words++;
-		CU_ASSERT_EQUAL(taken, words);
+		CHECK_EQUAL(taken + !command_takes(command, "json"), words);
 	}
 }
 

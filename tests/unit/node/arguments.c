@@ -48,10 +48,10 @@ static void harmless_option_of_another_command_causes_a_warning(void)
 	CHECK_LINE("domain create --yes", "warned");
 	CU_ASSERT_STRING_EQUAL(messages, "cratond: warning: --yes is an option of found, recover and restore, not of this command; it is ignored\n");
 	CHECK_LINE("restore backup --so-pin-file so --level user", "warned");
-	CHECK_LINE("domain show --json", "warned");
+	CHECK_LINE("domain admit --json", "warned");
 	CHECK_LINE("domain admit --level user", "warned");
 	CHECK_LINE("domain enroll --from-so-pin-file so", "warned");
-	CHECK_LINE("--check --json", "warned");
+	CHECK_LINE("--json", "warned");
 	CHECK_LINE("--yes", "warned");
 }
 
