@@ -42,6 +42,8 @@ static void print_delay(struct admin *admin, const char *name)
 	if (!(is_grace || is_audit) || cluster_facts_fetch(admin, &reply, NULL) != ERR_OK)
 		return;
 	const Craton__Status *facts = reply->status;
+	if (is_grace ? facts->grace && facts->grace->next_period_at_ms : facts->audit_hold_seconds)
+		json_put_bool(json_result(), "delayed", true);
 	if (is_grace && facts->grace && facts->grace->next_period_at_ms)
 		printf("The present period runs out first: %s.\n", status_describe_grace(facts).text);
 	if (is_audit && facts->audit_hold_seconds)
@@ -61,6 +63,7 @@ static enum err change_setting(struct admin *admin, const char *name, const char
 ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
 	enum err err = change_setting(admin, options->operand, options->value, complaint);
+	json_put_text(json_result(), options->operand, options->value);
 	if (err == ERR_OK)
 		print_delay(admin, options->operand);
 	else if (admin->codes.waiting_act && !admin->tls && strcmp(options->operand, "approvals") == 0 && strcmp(options->value, "off") == 0)
@@ -71,6 +74,7 @@ ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *option
 ADMIN_COMMAND(cluster_end_old_logins_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
 	(void)options;
+	json_put_text(json_result(), "old-tickets", "refuse");
 	return change_setting(admin, "old-tickets", "refuse", complaint);
 }
 
@@ -79,13 +83,19 @@ ADMIN_COMMAND(cluster_choose_run)(struct admin *admin, const struct options *opt
 {
 	char name[128];
 	snprintf(name, sizeof name, "meaning %.80s%s", options->operand, options->force ? " forced" : "");
+	json_put_text(json_result(), "mechanism", options->operand);
+	json_put_text(json_result(), "node", options->value);
 	return change_setting(admin, name, options->value, complaint);
 }
 
 ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
-	(void)options;
-	return admin_mutate(admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, complaint);
+	Craton__Reply *reply = NULL;
+	enum err err = admin_mutate(admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, complaint);
+	if (err == ERR_OK && options->json && cluster_facts_fetch(admin, &reply, NULL) == ERR_OK)
+		json_put_unsigned(json_result(), "level", reply->status->level);
+	reply_free(reply);
+	return err;
 }
 
 ADMIN_COMMAND(member_set_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
@@ -94,5 +104,7 @@ ADMIN_COMMAND(member_set_run)(struct admin *admin, const struct options *options
 	if (!duty_named(options->value, &body.duty))
 		return complain(complaint, ERR_CONFIG, "member set: the duty must be active, standby or draining, not \"%s\"", options->value);
 	body.node = (char *)(uintptr_t)options->operand;
+	json_put_text(json_result(), "name", options->operand);
+	json_put_text(json_result(), "duty", options->value);
 	return admin_mutate(admin, REQUEST_FOR(member_set, &body), NULL, complaint);
 }

@@ -116,6 +116,7 @@ static enum err purge_listed(struct admin *admin, const struct options *options,
 	enum err err = options->operand ? choose_slot(slots, options->operand, &purge.slot, complaint) : ERR_OK;
 	if (purge.slot)
 		snprintf(subject, sizeof subject, "The destroyed keys of slot %" PRIu32 ", with those from before a removal or C_InitToken,", purge.slot);
+	json_put(json_result(), "slot", purge.slot ? json_integer(purge.slot) : json_null());
 	if (err == ERR_OK)
 		err = purge_confirm(admin, options, subject, complaint);
 	return err == ERR_OK ? purge_send(admin, &purge, complaint) : err;

@@ -1,4 +1,5 @@
 #include "base/text/json_result.h"
+#include "base/terminal/output.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,12 @@ json_t *json_result(void)
 	return facts ? facts : (facts = json_object());
 }
 
+json_t *json_result_list(const char *name)
+{
+	json_t *list = json_object_get(json_result(), name);
+	return list ? list : json_put(json_result(), name, json_array());
+}
+
 void json_result_drop(void)
 {
 	stdout = saved_stdout ? saved_stdout : stdout;
@@ -35,7 +42,8 @@ void json_result_drop(void)
 bool json_result_print(void)
 {
 	FILE *out = saved_stdout;
-	bool is_done = !out || (json_write(out, json_incref(json_result()), 0) && fflush(out) == 0 && !ferror(out));
+	bool is_written = out && json_write(out, json_incref(json_result()), 0) && fflush(out) == 0 && !ferror(out);
+	bool is_done = !out || (is_written && (output_sync(fileno(out), "/dev/stdout") || errno == EINVAL));
 	if (!is_done)
 		fprintf(stderr, "%s: the command is done, but its result cannot be written to stdout: %s\n", program_invocation_short_name, strerror(errno));
 	json_result_drop();

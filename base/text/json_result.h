@@ -8,6 +8,8 @@ void json_result_begin(bool wants_json);
 bool json_result_is_wanted(void);
 /* The object for the facts. It belongs to this module. */
 json_t *json_result(void);
+/* The array of this name in that object; the first call creates it. */
+json_t *json_result_list(const char *name);
 /* Ends the result, and prints it if it is wanted and has not ended before. False, after a line on stderr, if it cannot be written. */
 bool json_result_print(void);
 /* Ends the result without printing it: after a failure, or before a command writes JSON of its own to stdout. */

@@ -1,5 +1,6 @@
 /* craton approver add | list | remove | renew. */
 #include "cli/approval/approval.h"
+#include "cli/certificate/records.h"
 #include "cli/print.h"
 #include "status/render.h"
 #include "wire/transport/identity.h"
@@ -103,8 +104,9 @@ ADMIN_COMMAND(approver_add_run)(struct admin *admin, const struct options *optio
 	enum err err = pki_certificates_load_public(options->certificate, &chain, complaint);
 	if (err == ERR_OK)
 		err = check_chain(admin, chain, &(struct identity){ .kind = IDENTITY_ADMIN }, options->certificate, complaint);
-	if (err == ERR_OK)
-		err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_ADD, options->operand, sk_X509_value(chain, 0), complaint);
+	if (err == ERR_OK && (err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_ADD, options->operand, sk_X509_value(chain, 0), complaint)) == ERR_OK)
+		records_put_json(json_result(), sk_X509_value(chain, 0));
+	json_put_text(json_result(), "name", options->operand);
 	if (err == ERR_OK)
 		printf("%s is an approver.\n", options->operand);
 	pki_certificates_free(chain);
@@ -114,6 +116,7 @@ ADMIN_COMMAND(approver_add_run)(struct admin *admin, const struct options *optio
 ADMIN_COMMAND(approver_remove_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
 	enum err err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_REMOVE, options->operand, NULL, complaint);
+	json_put_text(json_result(), "name", options->operand);
 	if (err == ERR_OK)
 		printf("%s is no approver any more. That has revoked no certificate; `craton certificate revoke` does.\n", options->operand);
 	return err;
@@ -142,8 +145,8 @@ ADMIN_COMMAND(approver_renew_run)(struct admin *admin, const struct options *opt
 	enum err err = pki_certificates_load(options->certificate, options->passphrase_file, &chain, complaint);
 	if (err == ERR_OK)
 		err = check_successor(admin, options, chain, complaint);
-	if (err == ERR_OK)
-		err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_RENEW, "", sk_X509_value(chain, 0), complaint);
+	if (err == ERR_OK && (err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_RENEW, "", sk_X509_value(chain, 0), complaint)) == ERR_OK)
+		records_put_json(json_result(), sk_X509_value(chain, 0));
 	if (err == ERR_OK)
 		printf("From now on only the new key votes. Put the new files in place of %s and %s.\n", admin->config.certificate_file, admin->config.key_file);
 	pki_certificates_free(chain);

@@ -52,14 +52,19 @@ static enum err load_heads(struct verification *verification, const struct optio
 	return err;
 }
 
-static void print_count(const char *chain, uint64_t count, const char *what)
+static void print_count(const char *chain, const char *field, uint64_t count, const char *what)
 {
+	json_put_unsigned(json_object_get(json_result(), chain), field, count);
 	if (count)
 		printf("%s: %s: %" PRIu64 "\n", chain, what, count);
 }
 
 static void print_chain(const struct chain_check *state, const char *chain, bool has_head)
 {
+	json_t *object = json_put(json_result(), chain, json_object());
+	json_put_unsigned(object, "proven", state->proven);
+	json_put_unsigned(object, "proven_last", state->proven_last);
+	json_put_unsigned(object, "pending", state->pending);
 	if (state->proven && state->proven == state->proven_last - state->proven_first + 1 && !state->forked && !state->unconfirmed_forks)
 		printf("%s: records %" PRIu64 " to %" PRIu64 " match the head\n", chain, state->proven_first, state->proven_last);
 	else if (state->proven)
@@ -69,11 +74,11 @@ static void print_chain(const struct chain_check *state, const char *chain, bool
 	if (state->pending)
 		printf("%s: records %" PRIu64 " to %" PRIu64 " are consistent, but %s\n", chain, state->first, state->end.last,
 		       has_head ? "come after the head and are not proven" : "not proven");
-	print_count(chain, state->pruned, "records that are missing, and that the cluster had pruned when the head was taken");
-	print_count(chain, state->forked, "records that the cluster has lost in a restore, as the head confirms");
-	print_count(chain, state->missing, "records that are missing, for a reason that is not proven");
-	print_count(chain, state->unconfirmed_forks, "forks that the head does not confirm");
-	print_count(chain, state->unproven, "records before a gap or a fork, which are not proven");
+	print_count(chain, "pruned", state->pruned, "records that are missing, and that the cluster had pruned when the head was taken");
+	print_count(chain, "forked", state->forked, "records that the cluster has lost in a restore, as the head confirms");
+	print_count(chain, "missing", state->missing, "records that are missing, for a reason that is not proven");
+	print_count(chain, "unconfirmed_forks", state->unconfirmed_forks, "forks that the head does not confirm");
+	print_count(chain, "unproven", state->unproven, "records before a gap or a fork, which are not proven");
 }
 
 static enum err report_result(const struct export_check *check, struct complaint *complaint)

@@ -52,7 +52,9 @@ static enum err save_file(struct follower *follower, struct backup_fetch *fetch,
 		backup_file_discard(file);
 		return err;
 	}
-	if (!follower->is_quiet)
+	if (json_result_is_wanted())
+		json_print(backup_contents_to_json(file->path, contents));
+	else if (!follower->is_quiet)
 		backup_contents_print_line(stdout, file->path, contents);
 	fflush(stdout);
 	follower->is_quiet = !isatty(STDOUT_FILENO);

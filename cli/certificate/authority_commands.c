@@ -65,6 +65,7 @@ static enum err change_nodes(struct authority_job *job)
 		if (change_node(job, node, (const char *)text.data) == ERR_OK) {
 			printf("node:%s %s\n", node->name, job->added ? "trusts the new authority" : "no longer trusts the authority");
 			fflush(stdout);
+			json_append(json_result_list("nodes"), json_from_text(node->name));
 		} else if (job->view.admin->codes.waiting_act) { /* one approval serves all nodes */
 			err = ERR_REFUSED;
 		} else {
@@ -153,6 +154,7 @@ static enum err run_job(struct admin *admin, const struct options *options, enum
 {
 	struct authority_job job = { .options = options };
 	enum err err = trust_view_open(admin, options, &job.view, &job.complaint);
+	json_result_list("nodes");
 	if (err == ERR_OK)
 		err = open_folder(&job);
 	if (err == ERR_OK)

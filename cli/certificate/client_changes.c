@@ -212,7 +212,10 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 		err = issue_write(issuance, complaint);
 	if (err != ERR_OK)
 		return err;
+	json_put_text(json_result(), "name", issuance->identity.name);
 	issue_print_advice(issuance);
+	json_put_bool(json_result(), "recorded", issuance->records->certificate_list->keeps_entries);
+	json_put(json_result(), "slot", choice.configured ? json_integer(choice.configured->slot) : json_null());
 	if (issuance->output.form != OUTPUT_CERTIFICATE)
 		print_slots(&choice, slots, identity);
 	issue_warn_if_unrecorded(issuance);
@@ -303,6 +306,8 @@ ADMIN_COMMAND(client_remove_run)(struct admin *admin, const struct options *opti
 		err = records_revoke(admin, &target, complaint);
 	if (err == ERR_OK) {
 		printf("The certificates of %s are revoked.\n", text);
+		json_put_text(json_result(), "name", identity.name);
+		json_put_text(json_result(), "identity", text);
 		err = remove_from_slots(admin, text, complaint);
 	}
 	client_facts_release(&facts);

@@ -366,6 +366,7 @@ static enum err issue_with_or_without_cluster(struct issuance *issuance, struct 
 		return complain(complaint, cluster_err, "%s", cause.text);
 	if (err == ERR_OK)
 		err = issue_write(issuance, complaint);
+	json_put_bool(json_result(), "recorded", cluster_err == ERR_OK && issuance->records->certificate_list->keeps_entries);
 	if (err == ERR_OK && cluster_err == ERR_OK)
 		issue_warn_if_unrecorded(issuance);
 	else if (err == ERR_OK)

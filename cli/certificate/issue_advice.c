@@ -1,6 +1,7 @@
 /* The report after a certificate was issued, and the commands that put its files to use. */
 #include "base/text/shell_word.h"
 #include "cli/certificate/issue.h"
+#include "cli/certificate/records.h"
 #include "wire/transport/identity.h"
 #include <stdlib.h>
 #include <string.h>
@@ -55,6 +56,10 @@ static void print_summary(const struct issuance *issuance)
 	for (size_t i = 0; output->form != OUTPUT_CERTIFICATE && i < output->count; i++)
 		printf("%s%s", i ? ", " : ": ", output->files[i].name);
 	printf("\n");
+	records_put_json(json_result(), sk_X509_value(issuance->chain, 0));
+	json_put_text(json_result(), "output", output->path);
+	for (size_t i = 0; i < output->count; i++)
+		json_append(json_result_list("files"), json_from_text(output->form == OUTPUT_CERTIFICATE ? basename(output->path) : output->files[i].name));
 	if (issuance->keeps_previous)
 		printf("%s is still right, and was kept.\n", settings);
 	else if (settings && output->form != OUTPUT_CERTIFICATE && !issuance->settings_text.size)

@@ -1,4 +1,5 @@
 #include "cli/certificate/records.h"
+#include "base/text/format.h"
 #include "wire/encoding/bytes.h"
 #include <openssl/x509.h>
 
@@ -15,6 +16,16 @@ enum err records_add(struct admin *admin, const X509 *certificate, struct compla
 	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(certificate_record, &entry), NULL, complaint);
 	OPENSSL_free(key_info);
 	return admin->codes.is_unknown_request ? ERR_OK : err;
+}
+
+void records_put_json(json_t *object, const X509 *certificate)
+{
+	struct certificate_summary summary = { .identity = "" };
+	char serial[2 * CERTIFICATE_SERIAL_MAX + 1];
+	json_put(object, "identity", certificate_summarise(certificate, &summary) ? json_from_text(summary.identity) : NULL);
+	json_put_text(object, "serial", hex_write_upper(serial, summary.serial, summary.serial_size));
+	json_put(object, "key_hash", json_from_bytes(summary.key, sizeof summary.key));
+	json_put_signed(object, "expires_ms", summary.expires_ms);
 }
 
 static enum err make_empty_list(Craton__Reply **out, struct complaint *complaint)

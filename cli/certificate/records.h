@@ -13,6 +13,9 @@ enum err records_fetch(struct admin *admin, Craton__Reply **out, struct complain
 /* ERR_REFUSED, with the remedy, unless the cluster keeps the list. */
 enum err records_require(const Craton__CertificateListReply *list, struct complaint *complaint);
 
+/* Puts identity, serial, key_hash and expires_ms into `object`, as `craton certificate list` has them. */
+void records_put_json(json_t *object, const X509 *certificate);
+
 /* Revokes the key of `target`, or without a key every certificate of its identity, recorded or not. When it returns, no member in contact accepts one.
  * ERR_REFUSED: the cluster's upgrade is not finished, the list is full, or the cluster would lose its majority. */
 enum err records_revoke(struct admin *admin, const Craton__CertificateInfo *target, struct complaint *complaint);

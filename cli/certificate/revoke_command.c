@@ -86,6 +86,8 @@ static void warn_if_unknown(struct certificate_task *task, const char *identity)
 
 static void print_result(const Craton__CertificateInfo *target, const struct identity *identity, enum revocation_risk risk)
 {
+	json_put_text(json_result(), "identity", target->identity);
+	json_put(json_result(), "key_hash", target->key.len ? json_from_text(inventory_format_key(target).text) : json_null());
 	if (target->key.len)
 		printf("Revoked the key %.*s of %s. No member in contact accepts a certificate for it.\n", INVENTORY_KEY_DIGITS, inventory_format_key(target).text,
 		       target->identity);
@@ -172,6 +174,7 @@ static enum err record_certificate(struct certificate_task *task, struct complai
 	if (err == ERR_OK)
 		err = pki_chain_describe(chain, path, &description, complaint);
 	if (err == ERR_OK) {
+		records_put_json(json_result(), sk_X509_value(chain, 0));
 		identity_format_short(&description.identity, identity);
 		err = confirm_if_earlier(task, &description, identity, complaint);
 	}
@@ -198,6 +201,8 @@ static enum err send_forget(struct certificate_task *task, Craton__CertificateFo
 	for (size_t i = 0; i < list->n_entries; i++)
 		if (certificate_is_to_forget(list->entries[i], forget))
 			++*(list->entries[i]->revoked_ms ? &revocations : &records);
+	json_put_unsigned(json_result(), "records", records);
+	json_put_unsigned(json_result(), "revocations", revocations);
 	snprintf(question, sizeof question, "Forget %zu records, and undo %zu revocations? (yes/no)", records, revocations);
 	enum err err = task->options->yes ? ERR_OK : prompt_yes(question, complaint);
 	if (err == ERR_OK)

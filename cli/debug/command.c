@@ -53,6 +53,9 @@ static void collect_all(struct debug_collection *collection, const char *conf)
 static void print_summary(const struct debug_archive *archive, const char *path)
 {
 	const struct archive_file *missing = &archive->files[0];
+	json_put_text(json_result(), "file", path);
+	for (size_t i = 0; i < archive->count; i++)
+		json_append(json_result_list("files"), json_from_text(archive->files[i].name));
 	printf("Wrote %s: %zu files, without PINs, keys and secrets.\n", path, archive->count);
 	printf("It names hosts, users, slots and key labels. Read it before you send it: tar -xOf %s | less\n", shell_word_quote(path).text);
 	if (missing->size)

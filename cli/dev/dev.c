@@ -52,6 +52,8 @@ static enum err held_open(const struct options *options, struct held *held, stru
 
 static int held_close(struct held *held, enum err err, const struct complaint *complaint)
 {
+	if (err == ERR_OK)
+		json_put_text(json_result(), "dir", held->dev.dir);
 	dev_release(&held->dev);
 	held_let_go(held);
 	return err == ERR_OK ? COMMAND_OK : command_failed(complaint);
@@ -148,12 +150,14 @@ static enum err start_existing(const struct options *options, struct held *held,
 static void say_serving(const struct dev *dev)
 {
 	size_t count = dev_count_members(dev, false);
+	json_put_text(json_result(), "env", dev_path(dev, NULL, "env"));
 	printf("%zu node%s serving%s; use it from a shell with\n  . %s\n", count, count == 1 ? " is" : "s are",
 	       dev_count_members(dev, true) ? ", beside a witness" : "", shell_word_quote(dev_path(dev, NULL, "env")).text);
 }
 
 static void say_node_serving(const struct dev_node *node)
 {
+	json_put_text(json_result(), "name", node->name);
 	printf("node %s is %s\n", node->name, node->is_witness ? "running as a witness" : "serving");
 }
 
@@ -204,6 +208,7 @@ static int order(const struct options *options, const char *deed)
 	struct dev dev = { 0 };
 	const struct dev_node *node = dev_open(options, &dev, &complaint) == ERR_OK ? dev_find_node(&dev, options->operand, &complaint) : NULL;
 	enum err err = node ? control_ask(&dev, deed, node, &complaint) : ERR_NOT_FOUND;
+	json_put_text(json_result(), "name", options->operand);
 	dev_release(&dev);
 	return err == ERR_OK ? COMMAND_OK : command_failed(&complaint);
 }

@@ -224,6 +224,8 @@ enum err dev_make_client(const struct dev *dev, const char *client, struct compl
 	if (!identity_parse(&identity, uri.text, strlen(uri.text)))
 		return complain(complaint, ERR_CONFIG, "%s: a name has at most %d letters, digits, dots, dashes and underscores",
 		                client, IDENTITY_NAME_MAX);
+	json_put_text(json_result(), "name", client);
+	json_put_text(json_result(), "settings_file", dev_path(dev, NULL, path_format("certificates/%s.conf", name.text).text));
 	enum err err = issue(dev, uri.text, name.text, complaint);
 	return err == ERR_OK ? write_client(dev, path_format("certificates/%s.conf", name.text).text, name.text, DEV_TLS, complaint) : err;
 }

@@ -12,6 +12,8 @@ static enum err report_result(const char *name, const struct key_versions *versi
 	if (count > 1)
 		return complain(complaint, ERR_REFUSED, "%zu keys still have the label \"%s\", because one is pending or not modifiable; `craton key rotate %s` completes "
 		                "a pending one, and `craton key show` lists them", count, name, shell_word_quote(name).text);
+	json_put_text(json_result(), "label", name);
+	json_put_unsigned(json_result(), "version", version_find_current(versions)->number);
 	printf("The label \"%s\" now leads to one key, and earlier versions are labelled \"%s (version N)\".\n", name, name);
 	fflush(stdout);
 	fprintf(stderr, "craton: warning: `craton key unwrap LABEL` and `rewrap` of release 0.3.0 refuse the files of earlier versions; upgrade these hosts, or "

@@ -112,6 +112,16 @@ static enum err choose_parts(struct catalog *catalog, const struct found_key *ke
 	return err;
 }
 
+static void put_undeleted(struct catalog *catalog, struct key_member owner)
+{
+	struct found_key key = { .parts = &owner, .count = 1 };
+	struct version_cache cache = { .is_listing = false };
+	owner.object.is_destroyed = false;
+	key_lookup_state(catalog, &key, &cache, &(struct complaint){ "" });
+	json_append(json_result_list("keys"), key_describe_json(catalog, &key));
+	key_object_finish(&cache.sample);
+}
+
 static enum err undelete_parts(struct catalog *catalog, const struct found_key *key, struct complaint *complaint)
 {
 	Craton__Undelete body = CRATON__UNDELETE__INIT;
@@ -124,6 +134,8 @@ static enum err undelete_parts(struct catalog *catalog, const struct found_key *
 	if (err != ERR_OK)
 		return err;
 	print_result(key, "back");
+	if (json_result_is_wanted())
+		put_undeleted(catalog, key->parts[0]);
 	warn_of_namesakes(catalog, &key->parts[0].object);
 	return ERR_OK;
 }
@@ -182,9 +194,11 @@ static enum err purge_key(struct catalog *catalog, const struct options *options
 		if (!key->parts[i].is_shared)
 			err = purge_send(&catalog->admin, &purge, complaint);
 	}
-	if (err == ERR_OK)
-		print_result(key, "purged");
-	return err;
+	if (err != ERR_OK)
+		return err;
+	print_result(key, "purged");
+	json_append(json_result_list("keys"), key_describe_json(catalog, key));
+	return ERR_OK;
 }
 
 static enum err purge_keys(const struct options *options, struct catalog *catalog, struct key_search *search, struct found_keys *keys,

@@ -13,8 +13,12 @@ static enum err snapshot_member(struct admin *admin, const struct client_member 
 	Craton__Reply *reply;
 	request->timeout_ms = SNAPSHOT_MS;
 	enum err err = admin_call_member(admin, member, request, admin->config.command_ms, &reply, complaint);
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
+		json_t *object = json_append(json_result_list("members"), json_object());
+		json_put_text(object, "name", member->name);
+		json_put_unsigned(object, "index", reply->snapshot->index);
 		printf("%s: snapshot at index %" PRIu64 "\n", member->name, reply->snapshot->index);
+	}
 	reply_free(reply);
 	return err;
 }
@@ -63,6 +67,7 @@ ADMIN_COMMAND(transfer_run)(struct admin *admin, const struct options *options, 
 		return ERR_NOT_FOUND;
 	body.node = member->name;
 	enum err err = leader == member ? ERR_OK : admin_call_member(admin, leader, REQUEST_FOR(transfer, &body), admin->config.command_ms, NULL, complaint);
+	json_put_text(json_result(), "leader", member->name);
 	if (err == ERR_OK)
 		printf("%s leads\n", member->name);
 	return err;

@@ -56,6 +56,11 @@ static enum err spare_set(struct admin *admin, Craton__SpareToken *token, bool i
 	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
 	body.token = token;
 	body.is_removed = is_removed;
+	json_put_text(json_result(), "name", token->name);
+	if (!is_removed) {
+		json_put_text(json_result(), "label", token->label);
+		json_put_text(json_result(), "serial", token->serial);
+	}
 	return admin_mutate(admin, REQUEST_FOR(spare_set, &body), NULL, complaint);
 }
 
@@ -100,6 +105,7 @@ static enum err record_check(struct admin *admin, const Craton__Status *body, co
 		return complain(complaint, ERR_CONFIG, "spare token %s has serial %s; give the --serial that `cratond -c FILE domain show BACKUP` printed. "
 		                "If they differ, another token was checked", token.name, token.serial);
 	enum err err = parse_day(options->date, &token.passed_ms, complaint);
+	json_put_signed(json_result(), "passed_ms", token.passed_ms);
 	return err == ERR_OK ? spare_set(admin, &token, false, complaint) : err;
 }
 

@@ -37,6 +37,8 @@ static enum err become_cratond(const struct options *options, const char *conf, 
 	char program[PATH_MAX];
 	for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++)
 		add_option(&list, forwarded[i][0], forwarded[i][1]);
+	if (options->json)
+		list.words[list.count++] = "--json";
 	for (size_t i = 0; i < options->environment.count; i++)
 		add_option(&list, "--environment", options->environment.values[i]);
 	for (size_t i = 0; i < options->set.count; i++)

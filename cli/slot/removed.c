@@ -143,6 +143,7 @@ static void print_result(const Craton__Destroyed *slot, struct admin *admin)
 	Craton__Reply *reply = NULL;
 	char who[4096];
 	printf("Slot %" PRIu32 " is back with %" PRIu64 " object%s and its PINs. Applications must log in again.\n", slot->slot, slot->objects, slot->objects == 1 ? "" : "s");
+	slot_put_result(admin, slot->slot);
 	const Craton__SlotInfo *info = slots_fetch(admin, &reply, NULL) == ERR_OK ? find_slot(reply->slot_list, slot->slot) : NULL;
 	if (info) {
 		who_print(info, who, sizeof who);

@@ -1,7 +1,6 @@
 /* craton slot access | set | remove | unlock | logout. */
 #include "base/terminal/prompt.h"
 #include "base/text/quantity.h"
-#include "cli/print.h"
 #include "cli/slot/slots.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,6 +14,10 @@ enum err slot_run_action(struct admin *admin, const struct options *options, slo
 	if (err != ERR_OK)
 		return err;
 	const Craton__SlotInfo *slot = slot_named(list->slot_list, options->operand, complaint);
+	if (slot) {
+		json_put_unsigned(json_result(), "slot", slot->slot);
+		json_put_text(json_result(), "label", slot->label);
+	}
 	err = slot ? act(admin, options, slot, complaint) : ERR_NOT_FOUND;
 	reply_free(list);
 	return err;
@@ -32,6 +35,8 @@ static enum err set_access(struct admin *admin, const struct options *options, c
 		err = who_require_level(admin, &who, complaint);
 	if (err == ERR_OK)
 		err = admin_mutate(admin, REQUEST_FOR(slot_access, &body), NULL, complaint);
+	if (err == ERR_OK)
+		slot_put_result(admin, slot->slot);
 	free(who.copy);
 	return err;
 }
@@ -78,7 +83,9 @@ static enum err set_limits(struct admin *admin, const struct options *options, c
 	if (err == ERR_OK && !slot_sets_limits(&body))
 		return complain(complaint, ERR_CONFIG, "slot set: nothing to set; use --max-objects, --max-bytes or --require-login");
 	body.slot = slot->slot;
-	return err == ERR_OK ? admin_mutate(admin, REQUEST_FOR(slot_set, &body), NULL, complaint) : err;
+	if (err == ERR_OK && (err = admin_mutate(admin, REQUEST_FOR(slot_set, &body), NULL, complaint)) == ERR_OK)
+		slot_put_result(admin, slot->slot);
+	return err;
 }
 
 ADMIN_COMMAND(slot_set_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
@@ -95,6 +102,8 @@ static enum err remove_slot(struct admin *admin, const struct options *options, 
 	snprintf(question, sizeof question, "Slot %" PRIu32 " \"%s\" and all keys in it will be destroyed%s. Remove it? (yes/no)", slot->slot, slot->label, outlook);
 	enum err err = options->yes ? ERR_OK : prompt_yes(question, complaint);
 	body.slot = slot->slot;
+	json_put_text(json_result(), "serial", slot->serial);
+	json_put_unsigned(json_result(), "keep_destroyed_ms", slot->keep_destroyed_ms);
 	return err == ERR_OK ? admin_mutate(admin, REQUEST_FOR(slot_remove, &body), NULL, complaint) : err;
 }
 
@@ -103,24 +112,12 @@ ADMIN_COMMAND(slot_remove_run)(struct admin *admin, const struct options *option
 	return slot_run_action(admin, options, remove_slot, complaint);
 }
 
-static enum err change_logins(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot,
-                              const Craton__Request *request, struct complaint *complaint)
-{
-	enum err err = admin_mutate(admin, request, NULL, complaint);
-	if (err != ERR_OK || !options->json)
-		return err;
-	json_t *document = json_object();
-	json_put_unsigned(document, "slot", slot->slot);
-	json_put_text(document, "label", slot->label);
-	json_print(document);
-	return ERR_OK;
-}
-
 static enum err unlock(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	Craton__SlotUnlock body = CRATON__SLOT_UNLOCK__INIT;
+	(void)options;
 	body.slot = slot->slot;
-	return change_logins(admin, options, slot, REQUEST_FOR(slot_unlock, &body), complaint);
+	return admin_mutate(admin, REQUEST_FOR(slot_unlock, &body), NULL, complaint);
 }
 
 ADMIN_COMMAND(slot_unlock_run)(struct admin *admin, const struct options *options, struct complaint *complaint)
@@ -131,8 +128,9 @@ ADMIN_COMMAND(slot_unlock_run)(struct admin *admin, const struct options *option
 static enum err end_logins(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
+	(void)options;
 	body.slot = slot->slot;
-	return change_logins(admin, options, slot, REQUEST_FOR(slot_logout, &body), complaint);
+	return admin_mutate(admin, REQUEST_FOR(slot_logout, &body), NULL, complaint);
 }
 
 ADMIN_COMMAND(slot_logout_run)(struct admin *admin, const struct options *options, struct complaint *complaint)

@@ -152,7 +152,10 @@ static enum err complete_slot(struct admin *admin, const struct new_slot *slot, 
 		return complain(complaint, err, "slot %" PRIu32 " exists, but its limits may not be set: %s; `craton slot set` sets them", id, cause.text);
 	printf("slot %" PRIu32 " serial %s\n", id, serial);
 	fflush(stdout);
-	return ERR_OK;
+	slot_put_result(admin, id);
+	json_put_text(json_result(), "label", slot->label);
+	json_put_text(json_result(), "serial", serial);
+	return json_result_print() ? ERR_OK : complain(complaint, ERR_IO, "run the command again; it makes no second slot");
 }
 
 static enum err confirm_existing(struct admin *admin, const Craton__SlotInfo *existing, const struct new_slot *slot, struct complaint *complaint)

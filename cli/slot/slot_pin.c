@@ -124,18 +124,11 @@ enum err slot_pin_verify(struct admin *admin, const Craton__SlotInfo *slot, Crat
 
 /* ---- the command */
 
-static void print_result(const struct options *options, const struct pin_change *change)
+static void print_result(const struct pin_change *change)
 {
 	const Craton__SlotInfo *slot = change->slot;
-	if (options->json) {
-		json_t *document = json_object();
-		json_put_unsigned(document, "slot", slot->slot);
-		json_put_text(document, "label", slot->label);
-		json_put_text(document, "role", change->role == SO ? "so" : "user");
-		json_put_bool(document, "logins_ended", change->has_ended_logins);
-		json_print(document);
-		return;
-	}
+	json_put_text(json_result(), "role", change->role == SO ? "so" : "user");
+	json_put_bool(json_result(), "logins_ended", change->has_ended_logins);
 	printf("slot %" PRIu32 " \"%s\" has a new %s PIN\n", slot->slot, slot->label, name_role(change->role));
 	if (change->has_ended_logins)
 		printf("Logins have ended: applications must log in again.\n");
@@ -158,7 +151,7 @@ static enum err change_pin(struct admin *admin, const struct options *options, c
 	if (err == ERR_OK)
 		err = send_both_forms(admin, &change, complaint);
 	if (err == ERR_OK)
-		print_result(options, &change);
+		print_result(&change);
 	secret_destroy(new_pin);
 	secret_destroy(pin);
 	return err;

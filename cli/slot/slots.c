@@ -164,22 +164,36 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 	table_print(&table, out);
 }
 
+static void put_slot(json_t *object, const Craton__SlotInfo *slot)
+{
+	json_put_unsigned(object, "slot", slot->slot);
+	json_put_text(object, "label", slot->label);
+	json_put_text(object, "serial", slot->serial);
+	json_put_text(object, "model", slot->model);
+	json_put_unsigned(object, "flags", slot->token_flags);
+	json_put(object, "allowed", json_from_texts(slot->allowed, slot->n_allowed));
+	put_rights(object, slot);
+	put_limits(object, slot);
+}
+
 json_t *slots_to_json(const Craton__SlotListReply *list)
 {
 	json_t *document = json_object(), *slots = json_put(document, "slots", json_array());
-	for (size_t i = 0; i < list->n_list; i++) {
-		const Craton__SlotInfo *slot = list->list[i];
-		json_t *object = json_append(slots, json_object());
-		json_put_unsigned(object, "slot", slot->slot);
-		json_put_text(object, "label", slot->label);
-		json_put_text(object, "serial", slot->serial);
-		json_put_text(object, "model", slot->model);
-		json_put_unsigned(object, "flags", slot->token_flags);
-		json_put(object, "allowed", json_from_texts(slot->allowed, slot->n_allowed));
-		put_rights(object, slot);
-		put_limits(object, slot);
-	}
+	for (size_t i = 0; i < list->n_list; i++)
+		put_slot(json_append(slots, json_object()), list->list[i]);
 	return document;
+}
+
+void slot_put_result(struct admin *admin, uint32_t id)
+{
+	Craton__Reply *reply = NULL;
+	json_put_unsigned(json_result(), "slot", id);
+	if (!json_result_is_wanted() || slots_fetch(admin, &reply, NULL) != ERR_OK)
+		return;
+	for (size_t i = 0; i < reply->slot_list->n_list; i++)
+		if (reply->slot_list->list[i]->slot == id)
+			put_slot(json_result(), reply->slot_list->list[i]);
+	reply_free(reply);
 }
 
 static void print_list(const struct removed_slots *slots, bool is_json)

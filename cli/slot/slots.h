@@ -46,13 +46,15 @@ enum err slot_create(struct admin *admin, const struct new_slot *slot, Craton__R
 /* All slots, the caller's. */
 enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 json_t *slots_to_json(const Craton__SlotListReply *list);
+/* Describes the slot in the command's result, as it is after a change. If no member answers any more, only by its id. */
+void slot_put_result(struct admin *admin, uint32_t id);
 /* A name of digits alone is an id. */
 bool slot_is_named(uint32_t slot, const char *label, const char *name);
 /* The one with this id (all digits) or label. ERR_NOT_FOUND with a line, also where several have the label. */
 const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char *name, struct complaint *complaint);
 
 typedef enum err slot_action(struct admin *admin, const struct options *options, const Craton__SlotInfo *slot, struct complaint *complaint);
-/* Runs `act` on the slot that the operand names. */
+/* Runs `act` on the slot that the operand names, and puts its id and label into the command's result. */
 enum err slot_run_action(struct admin *admin, const struct options *options, slot_action *act, struct complaint *complaint);
 
 /* ---- removed.c: slots in their grace period: removed ones, and those that C_InitToken has replaced */

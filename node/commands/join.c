@@ -97,7 +97,7 @@ static void guess_address(const struct node_config *config, char text[ADDRESS_TE
 
 static enum err show_code(struct join *join)
 {
-	char code[JOIN_CODE_TEXT_SIZE], address[ADDRESS_TEXT_SIZE], fingerprint[ENROL_FINGERPRINT_TEXT_SIZE];
+	char code[JOIN_CODE_TEXT_SIZE], line[JOIN_CODE_TEXT_SIZE + 16], address[ADDRESS_TEXT_SIZE], fingerprint[ENROL_FINGERPRINT_TEXT_SIZE];
 	enum err err = applicant_create_code(&join->applicant, &join->complaint);
 	if (err != ERR_OK)
 		return err;
@@ -105,9 +105,10 @@ static enum err show_code(struct join *join)
 	fprintf(stderr, "On the administrator's machine, run this with the address at which the other nodes reach this host:\n\n"
 	        "    craton member add %s --address %s\n\nIt asks for this code, which is secret and valid while this command waits:\n\n", join->config->name, address);
 	join_code_format(join->applicant.code, code);
-	code[sizeof code - 1] = '\n';
-	bool is_shown = TEMP_FAILURE_RETRY(write(STDOUT_FILENO, code, sizeof code)) == (ssize_t)sizeof code; /* stdio would keep a copy */
+	int size = snprintf(line, sizeof line, json_result_is_wanted() ? "{\"code\":\"%s\"}\n" : "%s\n", code);
+	bool is_shown = TEMP_FAILURE_RETRY(write(STDOUT_FILENO, line, (size_t)size)) == size; /* stdio and jansson would keep a copy */
 	secret_wipe(code, sizeof code);
+	secret_wipe(line, sizeof line);
 	fprintf(stderr, "\n");
 	enrol_format_fingerprint(&join->applicant.request, fingerprint);
 	if (!join->applicant.is_enrolled)

@@ -1,5 +1,6 @@
 #include "base/path.h"
 #include "base/text/format.h"
+#include "base/text/json_result.h"
 #include "node/commands/refound.h"
 #include "backup/file.h"
 #include "node/tls/tls_files.h"
@@ -50,7 +51,9 @@ static void show_lost(struct revocation_search *search, Craton__CertificateListR
 			continue;
 		if (!shown++)
 			printf("\nThese revocations, found in %s, are undone. Repeat them as soon as the node runs:\n\n", source);
-		printf("    craton certificate revoke %s%s%s\n", entry->identity, entry->key.len ? "/" : "", hex_format(entry->key.data, entry->key.len).text);
+		struct path what = path_format("%s%s%s", entry->identity, entry->key.len ? "/" : "", hex_format(entry->key.data, entry->key.len).text);
+		printf("    craton certificate revoke %s\n", what.text);
+		json_append(json_result_list("lost_revocations"), json_from_text(what.text));
 		if (!entry->key.len && has_valid_record(later, entry->identity))
 			printf("    # That also shuts out the certificate that %s got afterwards: issue a new one.\n", entry->identity);
 		later->entries[i] = NULL;

@@ -49,6 +49,7 @@ static int run_with_settings(struct options *options)
 		err = node_id_find(&config, &complaint);
 	options->config = &config;
 	json_put_text(json_result(), "name", config.name);
+	json_put_text(json_result(), "settings_file", config.file);
 	int status = err == ERR_OK ? line->command->run(options) : exit_report(err, &complaint);
 	options->config = NULL;
 	command_audit_log(line->words, line->word_count, config.file, caller, status);

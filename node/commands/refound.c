@@ -4,6 +4,7 @@
 #include "base/terminal/prompt.h"
 #include "base/state/state_next.h"
 #include "base/text/format.h"
+#include "base/text/json_result.h"
 #include "node/daemon/daemon.h"
 #include "node/config/service_user.h"
 #include "node/last_run.h"
@@ -73,6 +74,7 @@ void refound_show_members(Craton__Member *const *members, size_t count, uint64_t
 			continue;
 		if (!shown++)
 			printf("\nThese nodes are removed from the cluster. They must never start again with the state folders they have now:\n\n");
+		json_append(json_result_list("removed"), json_from_text(members[i]->name));
 		printf("    %-16s id %-4" PRIu64 " %s\n", members[i]->name, members[i]->id, members[i]->address);
 	}
 	if (shown)
@@ -138,6 +140,8 @@ enum err refound_finish(struct refound *refound, struct refounding *refounding, 
 		err = state_folder_own(refound->next, &owner, complaint);
 	if (err == ERR_OK)
 		err = state_next_adopt(config->state_folder, complaint);
+	json_put_unsigned(json_result(), "id", id);
+	json_put_unsigned(json_result(), "era", refounding->era);
 	if (err == ERR_OK)
 		printf("\n%s (id %" PRIu64 ") is the cluster's only node now and goes on from entry %" PRIu64 ". Start its service.\n", config->name, id, refounding->era);
 	return err;

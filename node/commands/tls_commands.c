@@ -23,6 +23,7 @@ int tls_reload_run(const struct options *options)
 	enum err err = config_become_owner(options->config, &complaint);
 	if (err == ERR_OK)
 		err = reload_request(options->config, (pid_t)pid, &complaint);
+	json_put_bool(json_result(), "confirmed", err == ERR_OK);
 	if (err != ERR_TIMEOUT)
 		return exit_report(err, &complaint);
 	fprintf(stderr, "cratond: warning: %s\n", complaint.text);
@@ -40,7 +41,9 @@ int tls_request_run(const struct options *options)
 		tls_files_remove(options->config, TLS_FILE_NEXT_KEY);
 		err = tls_renewal_make_request(options->config, &request, &complaint);
 	}
-	if (err == ERR_OK && (fwrite(request.data, 1, request.size, stdout) != request.size || fflush(stdout) != 0))
+	if (err == ERR_OK && json_result_is_wanted())
+		json_put(json_result(), "request", json_stringn((const char *)request.data, request.size));
+	else if (err == ERR_OK && (fwrite(request.data, 1, request.size, stdout) != request.size || fflush(stdout) != 0))
 		err = complain(&complaint, ERR_IO, "the request cannot be written: %s", strerror(errno));
 	buf_finish(&request);
 	return exit_report(err, &complaint);

@@ -147,6 +147,7 @@ static void print_next_step(const struct pin_file *file, bool is_node_running)
 {
 	struct path folder = path_parent(file->path);
 	const char *verb = is_node_running ? "restart" : "start";
+	json_put_text(json_result(), "pin_file", file->path);
 	printf("The token and %s have the new PIN.\n", file->path);
 	if (file->kind == PIN_FILE_CREDENTIAL)
 		printf("The service reads it when it starts. Run: systemctl %s cratond@%s\n", verb, shell_word_quote(basename(folder.text)).text);

@@ -1,6 +1,7 @@
 /* The order of the steps. A marker in the node's folder tells an unfinished set-up, which is continued, from a finished one, which is left alone. */
 #include "base/array.h"
 #include "base/state/state_folder.h"
+#include "base/text/json_result.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
 #include "node/setup/setup_private.h"
@@ -331,6 +332,11 @@ int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
 	mode_t mask = umask(0022); /* the node's user must pass the folders; each file has its own mode */
 	int status = set_up_node(&setup, enrol);
 	umask(mask);
+	json_put_text(json_result(), "name", setup.name);
+	json_put_text(json_result(), "settings_file", setup.file.text);
+	json_put_bool(json_result(), "changed", !setup.is_finished);
+	if (*setup.authority_files.folder)
+		json_put_text(json_result(), "authority", setup.authority_files.folder);
 	if (setup.config.file)
 		*settings_file = strdup(setup.config.file);
 	setup_release(&setup);

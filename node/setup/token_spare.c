@@ -1,4 +1,5 @@
 /* The token's side of `craton spare create`: a folder with the settings of a spare token, made as a node's is. No PIN is stored in it. */
+#include "base/text/json_result.h"
 #include "node/daemon/daemon.h"
 #include "node/setup/setup_private.h"
 #include <p11-kit/uri.h>
@@ -109,6 +110,9 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 	else if (status == EX_OK)
 		printf("Spare token %s holds the domain keys. Its settings, for `cratond domain enroll --from`, are in %s.\nIts PINs are stored nowhere: keep "
 		       "them, apart from the token and the backups.\n", setup.name, setup.file.text);
+	json_put_text(json_result(), "name", setup.name);
+	json_put_text(json_result(), "settings_file", setup.file.text);
+	json_put_bool(json_result(), "changed", !options->spare_serial);
 	setup_release(&setup);
 	return status;
 }

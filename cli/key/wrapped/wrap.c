@@ -62,18 +62,24 @@ static enum err wrap_input(const struct options *options, const struct secret *p
 {
 	struct key_session session;
 	struct name_part label;
+	struct key_version version = { .handle = 0 };
 	char *line = NULL;
 	assert(plain);
 	enum err err = master_name_open(options, options->operand, !options->force, &session, &label, complaint);
 	if (err == ERR_OK && options->force)
 		key_session_warn_if_stale(&session);
 	if (err == ERR_OK)
-		err = wrap_encrypt(&session, label.data, plain, &line, &(struct key_version){ .handle = 0 }, complaint);
+		err = wrap_encrypt(&session, label.data, plain, &line, &version, complaint);
 	key_session_close(&session);
 	if (err == ERR_OK && !plain->size)
 		fprintf(stderr, "craton: warning: standard input was empty\n");
-	if (line)
+	if (line && options->json) {
+		json_put_text(json_result(), "label", label.data);
+		json_put_unsigned(json_result(), "version", version.number);
+		json_put_text(json_result(), "wrapped", line);
+	} else if (line) {
 		err = write_output((const uint8_t *)line, strlen(line), complaint);
+	}
 	free(line);
 	return err;
 }

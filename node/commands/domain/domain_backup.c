@@ -10,6 +10,9 @@
 static void show_backup(const char *name, const Craton__BackupHead *head)
 {
 	struct date_text taken = date_format(head->taken_ms, "%Y-%m-%d %H:%M UTC", "");
+	json_put_text(json_result(), "file", name);
+	json_put_signed(json_result(), "taken_ms", head->taken_ms);
+	json_put_unsigned(json_result(), "objects", backup_head_count_objects(head));
 	printf("opens:  %s, of %s, with %" PRIu64 " objects\n", name, taken.text, backup_head_count_objects(head));
 }
 
@@ -33,9 +36,7 @@ enum err domain_check_backup(struct domain *domain, int fd, const char *name, st
 static void show_record_command(const char *name, const CK_TOKEN_INFO *token)
 {
 	struct date_text day = date_format(clock_wall_ms(), "%Y-%m-%d", "");
-	char serial[sizeof token->serialNumber + 1];
-	snprintf(serial, sizeof serial, "%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber), (const char *)token->serialNumber);
-	printf("record: craton spare passed %s --serial %s --date %s\n", name, shell_word_quote(serial).text, day.text);
+	printf("record: craton spare passed %s --serial %s --date %s\n", name, shell_word_quote(TOKEN_TEXT(token->serialNumber)).text, day.text);
 }
 
 enum err domain_try_backup(struct domain_task *task, const CK_TOKEN_INFO *token)

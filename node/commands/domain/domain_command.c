@@ -62,9 +62,10 @@ static void finish(struct domain_task *task)
 		fclose(task->report);
 }
 
-static void show_text(const char *what, const CK_UTF8CHAR *text, size_t size)
+static void show_fact(const char *title, const char *field, const char *text)
 {
-	printf("%s%.*s\n", what, (int)token_text_size(text, size), text);
+	printf("%-8s%s\n", title, text);
+	json_put_text(json_result(), field, text);
 }
 
 static enum err show(struct domain_task *task)
@@ -77,10 +78,10 @@ static enum err show(struct domain_task *task)
 	CK_TOKEN_INFO info = token_info(token);
 	err = domain_open(token, &domain, &task->complaint);
 	if (err == ERR_OK) {
-		printf("domain: %s\n", hex_format(domain_id(domain), DOMAIN_ID_SIZE).text);
-		show_text("token:  ", info.label, sizeof info.label);
-		show_text("serial: ", info.serialNumber, sizeof info.serialNumber);
-		printf("level:  %s\n", domain_level_name(domain_level(domain)));
+		show_fact("domain:", "domain", hex_format(domain_id(domain), DOMAIN_ID_SIZE).text);
+		show_fact("token:", "label", TOKEN_TEXT(info.label));
+		show_fact("serial:", "serial", TOKEN_TEXT(info.serialNumber));
+		show_fact("level:", "protection_level", domain_level_name(domain_level(domain)));
 		if (task->options->backup)
 			err = domain_check_backup(domain, task->backup, task->options->backup, &task->complaint);
 		domain_close(domain);
@@ -118,10 +119,7 @@ static enum err adopt(struct domain_task *task)
 		err = show(task);
 	if (err != ERR_OK)
 		return err;
-	if (*lack.text)
-		printf("safety: less than level trusted: %s\n", lack.text);
-	else
-		printf("safety: as level trusted\n");
+	show_fact("safety:", "safety", *lack.text ? path_format("less than level trusted: %s", lack.text).text : "as level trusted");
 	return ERR_OK;
 }
 

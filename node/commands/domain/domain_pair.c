@@ -114,11 +114,9 @@ __attribute__((noreturn)) static void run_first(struct node_config *config, cons
 
 int domain_pair_register(const char *name, const CK_TOKEN_INFO *token, const struct domain_options *options)
 {
-	struct path label = path_format("%.*s", (int)token_text_size(token->label, sizeof token->label), token->label);
-	struct path serial = path_format("%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber), token->serialNumber);
 	pid_t pid = fork();
 	if (pid == 0)
-		become_program((const char *[]){ "craton", "-c", options->from, "spare", "add", name, "--label", label.text, "--serial", serial.text, NULL });
+		become_program((const char *[]){ "craton", "-c", options->from, "spare", "add", name, "--label", TOKEN_TEXT(token->label), "--serial", TOKEN_TEXT(token->serialNumber), NULL });
 	return pid < 0 ? EX_OSERR : await_end(pid);
 }
 

@@ -1,11 +1,15 @@
 /* Shared by the commands on a token: cratond domain enroll and admit (domain_enrolment.c), and the others (domain_command.c). */
 #pragma once
+#include "base/path.h"
 #include "backend/domain/domain.h"
 #include "backend/survey/question/question_answers.h"
 #include "base/state/state_folder.h"
 #include "node/commands/domain/domain_command.h"
 #include "node/config/config.h"
 #include <stdio.h>
+
+/* A field of CK_TOKEN_INFO without its padding, until the end of the statement. */
+#define TOKEN_TEXT(field) path_format("%.*s", (int)token_text_size(field, sizeof(field)), field).text
 
 /* One command on the token of the settings. */
 struct domain_task {
