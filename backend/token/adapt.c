@@ -5,6 +5,7 @@
 #define ADDED_MAX 4
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
+_Atomic uint64_t adapt_count;
 
 /* ---- templates */
 
@@ -51,6 +52,7 @@ static void set_flag(struct adapted *template_, CK_ATTRIBUTE_TYPE type, bool val
 void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_CLASS class, const CK_ATTRIBUTE *list, CK_ULONG count)
 {
 	assert(count <= ADAPTED_MAX - ADDED_MAX);
+	adapt_count++;
 	for (out->count = 0; out->count < count; out->count++)
 		out->list[out->count] = list[out->count];
 	class = adapted_get_number(out, CKA_CLASS, class);

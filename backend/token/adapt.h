@@ -14,7 +14,9 @@ struct adapted {
 	CK_ULONG count;
 };
 
-/* Pure. `class` applies if the template has no CKA_CLASS. */
+/* The templates that this process has adapted: about as many as the objects that it has made in its token, in whatever way. */
+extern _Atomic uint64_t adapt_count;
+/* `class` applies if the template has no CKA_CLASS. */
 void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_CLASS class, const CK_ATTRIBUTE *list, CK_ULONG count);
 bool adapted_has_flag(const struct adapted *template_, CK_ATTRIBUTE_TYPE type, bool value);
 CK_ULONG adapted_get_number(const struct adapted *template_, CK_ATTRIBUTE_TYPE type, CK_ULONG otherwise);

@@ -64,6 +64,7 @@ static struct token *token_create(const struct token_config *config)
 	pthread_cond_init(&token->returned, NULL);
 	pthread_cond_init(&token->keeper_left, NULL);
 	pthread_cond_init(&token->left, NULL);
+	pthread_cond_init(&token->pause_changed, NULL);
 	token->is_shut = true;
 	token->sessions_max = config->sessions_max ? config->sessions_max : TOKEN_SESSIONS_DEFAULT;
 	token->lease_max = config->may_grow && token->sessions_max < TOKEN_SESSIONS_GROWN ? TOKEN_SESSIONS_GROWN : token->sessions_max;
@@ -150,6 +151,7 @@ void token_close(struct token *token)
 	pthread_cond_destroy(&token->returned);
 	pthread_cond_destroy(&token->keeper_left);
 	pthread_cond_destroy(&token->left);
+	pthread_cond_destroy(&token->pause_changed);
 	pthread_mutex_destroy(&token->lock);
 	secret_destroy(token->pin);
 	free(token->leases);
@@ -208,6 +210,7 @@ CK_RV token_recognize(struct token *token)
 
 void token_begin_outside_login(struct token *token)
 {
+	token_begin_use(token, TOKEN_USE_LONG, 0);
 	deadline_ms deadline = deadline_in(INFO_READER_WAIT_MS);
 	pthread_mutex_lock(&token->lock);
 	token->outside_logins++;
@@ -221,6 +224,7 @@ void token_end_outside_login(struct token *token)
 	pthread_mutex_lock(&token->lock);
 	token->outside_logins--;
 	pthread_mutex_unlock(&token->lock);
+	token_end_use(token, TOKEN_USE_LONG);
 }
 
 /* Whatever is laid aside is void: its ticket is known to nobody any more. */

@@ -127,6 +127,17 @@ struct token_usage {
 };
 struct token_usage token_get_usage(struct token *token);
 
+/* A healthy token is paused to reinitialise its module. A pause begins only between uses, and new uses wait for its end, so none fails. A use spans the
+ * calls of one piece of work, such as a request; a long one may last for seconds. Work that can be left out needs none: it finds the token shut. */
+enum token_use { TOKEN_USE_SHORT, TOKEN_USE_LONG };
+enum token_pause { TOKEN_PAUSE_NONE, TOKEN_PAUSE_ANNOUNCED, TOKEN_PAUSE_BEGUN };
+/* A long use also waits while a pause is announced, but at most `patience_ms`. Uses may nest, and may end in another thread. */
+void token_begin_use(struct token *token, enum token_use use, int64_t patience_ms);
+void token_end_use(struct token *token, enum token_use use);
+/* False at once during a long use, and if a short one is left at the deadline. Set TOKEN_PAUSE_NONE after either result. */
+bool token_pause(struct token *token, deadline_ms deadline);
+void token_set_pause(struct token *token, enum token_pause state);
+
 /* Nobody gets in from here on; those who are in it are not disturbed. Never waits for the token. */
 void token_shut(struct token *token);
 void token_admit(struct token *token);

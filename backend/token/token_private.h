@@ -71,6 +71,9 @@ struct token {
 	bool has_unlike_waiters; /* waiters have differed in client or hold since the queue was last empty */
 	unsigned info_readers;     /* threads in token_recognize; `left` is signalled when the last has returned */
 	unsigned outside_logins;   /* between token_begin_outside_login and token_end_outside_login */
+	enum token_pause pause;
+	unsigned uses[TOKEN_USE_LONG + 1];
+	pthread_cond_t pause_changed; /* or the last use has ended in it */
 	uint64_t last_client;   /* that got a session */
 	uint64_t last_ticket;
 	uint64_t busy_us;     /* of all stays that have ended */

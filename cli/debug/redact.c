@@ -31,7 +31,7 @@ static const struct {
 } forms[FORM_COUNT] = {
 	[FORM_NUMBER] = { " id connect command least most retries interval wait replay election heartbeat contact message_age snapshot_entries "
 	                  "trailing_entries sessions keys answer_limit generate_limit restart_after wrap_mechanism unix_mode connections hello frame "
-	                  "catch_up stop pin_check rsa_bits dsa_bits dh_bits frame_memory ", "^(-?[0-9]{1,7} ?(ms|s|m|h)?|0x[0-9a-fA-F]{1,8}|auto)$" },
+	                  "catch_up stop pin_check reclaim_after rsa_bits dsa_bits dh_bits frame_memory ", "^(-?[0-9]{1,7} ?(ms|s|m|h)?|0x[0-9a-fA-F]{1,8}|auto)$" },
 	[FORM_CHOICE] = { " mode syslog learn level parameter policy witness ", "^(yes|no|true|false|auto|off|enhanced|basic|error|warn|info|debug|none|bytes|own|host)$" },
 	[FORM_NAMES] = { " name label users node_generated entry_point ", "^[A-Za-z_][A-Za-z0-9._-]{0,30}([, ]+[A-Za-z0-9._-]{1,31})*$" },
 	[FORM_ADDRESS] = { " address listen tls advertise ", "^(unix:/[^ ]*|([][A-Za-z0-9._:%-]*:)?[0-9]{1,5}|off)$" },

@@ -199,7 +199,9 @@ static enum err write_records(struct backups *backups, struct backup *backup, co
 
 static enum err authenticate(struct node *node, const uint8_t hash[SHA256_SIZE], uint8_t mac[SHA256_SIZE], struct complaint *complaint)
 {
+	token_begin_use(node->token, TOKEN_USE_SHORT, 0);
 	CK_RV rv = domain_mac(node->domain, BACKUP_PURPOSE, &(struct bytes){ hash, SHA256_SIZE }, 1, mac);
+	token_end_use(node->token, TOKEN_USE_SHORT);
 	if (rv == CKR_OK)
 		return ERR_OK;
 	health_tell(node->health);

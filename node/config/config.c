@@ -83,6 +83,8 @@ const struct config_key node_config_keys[] = {
 	  .min = 100, .max = 3600000, .low = 5000, .hint = "how long generating a key pair or parameters, or starting the module, may take, for example 120s" },
 	{ .section = "token", .key = "restart_after", .type = CONFIG_MS, .offset = FIELD(restart_after_ms), .preset = "30s",
 	  .min = 0, .max = 86400000, .low = 1000, .hint = "how long the token may hang before the node restarts itself, for example 30s; 0: never" },
+	{ .section = "token", .key = "reclaim_after", .type = CONFIG_NUMBER, .offset = FIELD(reclaim_after), .preset = "50000",
+	  .min = 0, .max = 9999999, .hint = "after how many objects SoftHSM is reinitialised to free memory, for example 50000; 0: never" },
 	{ .section = "token", .key = "pin_check", .type = CONFIG_MS, .offset = FIELD(pin_check_ms), .preset = "1h",
 	  .min = 0, .max = 2592000000, .low = 1000, .hint = "how often a further login checks that the PIN still fits, for example 1h; 0: never" },
 

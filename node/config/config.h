@@ -62,6 +62,7 @@ struct node_config {
 	int64_t sessions, keys;
 	bool may_grow_sessions; /* the file does not set `sessions` */
 	int64_t rsa_bits, dsa_bits, dh_bits; /* the largest sizes that are generated */
+	int64_t reclaim_after; /* objects made between two reinitialisations of SoftHSM; 0: never */
 	int64_t pin_check_ms; /* between two logins that check the PIN; 0: none */
 	int64_t answer_limit_ms, generate_limit_ms, restart_after_ms; /* of a call that stays in the token; 0: never */
 	/* [mechanism NUMBER]: a vendor's, and what its parameter is */

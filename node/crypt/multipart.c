@@ -90,6 +90,7 @@ static void release(struct multiparts *multiparts, struct multipart *multipart, 
 	parts_end(&multipart->parts, rv);
 	key_cache_return(multiparts->key_cache, multipart->key);
 	multipart->key = NULL;
+	token_end_use(key_cache_token(multiparts->key_cache), TOKEN_USE_LONG);
 }
 
 static struct multipart *find_silent_locked(struct multiparts *multiparts)
@@ -226,6 +227,7 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 	}
 	if (key_call_needs_whole(context, &call))
 		parts_keep_whole(&multipart->parts, has_own_iv(multipart));
+	token_begin_use(context->node->token, TOKEN_USE_LONG, 0);
 	pthread_mutex_lock(&multiparts->lock);
 	LIST_INSERT_HEAD(&multiparts->list, multipart, link);
 	pthread_mutex_unlock(&multiparts->lock);

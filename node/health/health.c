@@ -58,6 +58,7 @@ void health_take_out(struct health *health, enum node_state state, const char *w
 	token_shut(health->node->token);
 	key_cache_wake(health->node->key_cache);
 	health_say(health, state, why);
+	token_set_pause(health->node->token, TOKEN_PAUSE_NONE);
 }
 
 const uint8_t *health_token_identity(const struct health *health)

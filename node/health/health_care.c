@@ -156,6 +156,16 @@ static bool mend(struct health *health, bool is_open)
 	return false;
 }
 
+void health_reinitialise(struct health *health)
+{
+	int64_t begun_ms = clock_ms();
+	while (!is_left(health))
+		if (node_state(health->node) != NODE_SERVING)
+			return;
+	if (token_stop(health->node->token) == ERR_OK && mend(health, false))
+		log_info("node", "token module reinitialised paused_ms=%lld", (long long)(clock_ms() - begun_ms));
+}
+
 static void check(struct health *health)
 {
 	struct node *node = health->node;
@@ -163,6 +173,7 @@ static void check(struct health *health)
 	if (rv == CKR_OK) {
 		health_write_record(health);
 		token_trim_pool(node->token);
+		health_reclaim_memory(health);
 	} else if (!token_is_shut(node->token)) {
 		health_take_out(health, NODE_TOKEN_OUT, answer_describe(rv).text);
 	}

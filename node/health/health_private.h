@@ -17,6 +17,8 @@ struct health {
 	struct progress_lines survey_lines; /* in the log; the care's own */
 	struct id recorded_cluster;     /* in the token at the start; constant after the first attempt */
 	uint64_t recorded_generation;   /* of the token, in which its record was brought up to date; the care's own */
+	uint64_t reclaimed_count;       /* adapt_count after the last reinitialisation; the care's own */
+	int64_t reclaim_attempts;       /* since then; the care's own */
 	pthread_mutex_t lock;           /* guards all below */
 	pthread_cond_t changed;
 	bool is_told, is_tried, may_go_on, is_stopping, has_ended;
@@ -40,6 +42,10 @@ void health_write_record(struct health *health);
 /* health_lend.c, for the care: whether the token is asked for; and lends it until it is not. */
 bool health_is_asked_for(struct health *health);
 void health_lend_until_back(struct health *health);
+/* health_care.c: finalises and reopens the paused token, without a change of state unless that fails. */
+void health_reinitialise(struct health *health);
+/* health_reclaim.c, for the care, after a health check: reinitialises a module that leaks, if that is due. May wait for some seconds. */
+void health_reclaim_memory(struct health *health);
 /* The token's state is this from now on. */
 void health_say(struct health *health, enum node_state state, const char *why);
 /* The same, and nobody gets in any more, and nobody waits. */

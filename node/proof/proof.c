@@ -32,10 +32,12 @@ static bool is_told_to_stop(struct proofs *proofs)
 void proofs_enter_token(struct proofs *proofs)
 {
 	set_flag(proofs, &proofs->is_in_token, true);
+	token_begin_use(proofs->node->token, TOKEN_USE_LONG, 0);
 }
 
 bool proofs_leave_token(struct proofs *proofs)
 {
+	token_end_use(proofs->node->token, TOKEN_USE_LONG);
 	set_flag(proofs, &proofs->is_in_token, false);
 	return !is_told_to_stop(proofs);
 }

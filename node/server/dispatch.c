@@ -120,6 +120,12 @@ static bool check_needs(struct context *context, const struct request_type *type
 	return !(needs & MAY_NEED_LOGIN) || change_is_permitted(context);
 }
 
+static enum token_use classify_use(const Craton__Request *request)
+{
+	bool is_first_part = request->body_case == BODY(CRYPT) && request->crypt->stage == CRATON__CRYPT_STAGE__FIRST;
+	return is_first_part || request->body_case == BODY(GENERATE_KEY_PAIR) ? TOKEN_USE_LONG : TOKEN_USE_SHORT;
+}
+
 static void run_handler(struct context *context)
 {
 	const struct request_type *type = request_type(context->request);
@@ -139,7 +145,12 @@ static void run_handler(struct context *context)
 	if ((type->needs & NEEDS_REQUEST) && context->node->domain)
 		domain_set_cluster_level(context->node->domain, directory_level(context->node->directory));
 	context->since = consensus_applied(context->node->consensus);
+	struct token *token = type->needs & NEEDS_SERVING ? context->node->token : NULL;
+	if (token)
+		token_begin_use(token, classify_use(context->request), context->patience_ms / 4);
 	audit_answer(context, handling->answer, handling->log_request);
+	if (token)
+		token_end_use(token, classify_use(context->request));
 }
 
 int64_t dispatch_patience_ms(const struct node *node, const Craton__Request *request)
