@@ -18,7 +18,7 @@ const struct option command_options[] = {
 	OPTION(conf, "conf", "FILE", "the craton.conf to use; also -c or --config; default: $CRATON_ADMIN_CONF (not for doctor), $CRATON_CONF, "
 	                             "admin.conf in the authority's folder, then the file that the library uses"),
 	OPTION(csr, "csr", "FILE", "issue for the key of this certificate request; the key stays on its host"),
-	OPTION(date, "date", "YYYY-MM-DD", "the day of the check; default: today"),
+	OPTION(date, "date", "TIME", "the day of the check; such as 2026-03-02; default: today"),
 	OPTION(days, "days", "N", "how long the certificate is valid; default: 825"),
 	OPTION(dir, "dir", "DIR", "the folder of the cluster; default: $XDG_DATA_HOME/craton-dev or ~/.local/share/craton-dev"),
 	LIST(environment, "environment", "NAME=VALUE", "a variable for the token's module; may be repeated"),
@@ -61,7 +61,7 @@ const struct option command_options[] = {
 	OPTION(rights, "rights", "all|use|sign", "the client's rights in the slots; use changes no stored object, sign only signs and verifies; default: as before, or all"),
 	OPTION(serial, "serial", "TEXT", "the serial number of the spare token"),
 	LIST(set, "set", "KEY=VALUE", "a setting of [token] in cratond.conf; may be repeated"),
-	OPTION(since, "since", "TIME", "only records from this time on; such as 7d, 12h, 2026-03-02 or 2026-03-02T09:14:07+01:00"),
+	OPTION(since, "since", "TIME", "only records from this time on; such as 7d or 2026-03-02, or as date, journalctl or PostgreSQL print it"),
 	OPTION(slot, "slot", "SLOT[,SLOT...]", "the slots that the client may use, by id or label; its craton.conf names the first"),
 	OPTION(so, "so", NULL, "change the security officer's PIN"),
 	OPTION(so_pin_file, "so-pin-file", "FILE", "read the security officer's PIN from this file; mode 0600"),
@@ -274,8 +274,8 @@ const struct option_text command_option_texts[] = {
 	ROW(certificate_record_run, CURRENT_VIEW, "certificate record", "FILE", "conf passphrase-file yes", "add a certificate that was issued elsewhere to the cluster's list", \
 	  "Under an identity that was revoked, only certificates with a new key that are recorded afterwards are accepted.") \
 	ROW(audit_run, PLAIN, "audit", NULL, "client conf follow key since slot until", "show who has changed or used keys, and who has administered the cluster", \
-	  "Uses are sums for each minute. Times are in UTC, also in options that name no zone. With --json each record is one line.\n" \
-	  "It needs an administrator's or an auditor's rights, but no majority.") \
+	  "Uses are sums for each minute. Times are in UTC, also in options without a zone or a month's name.\n" \
+	  "With --json each record is one line. It needs an administrator's or an auditor's rights, but no majority.") \
 	ROW(audit_export_run, PLAIN, "audit export", NULL, "conf follow format head output", "write the whole audit trail, or its new records, for a collector", \
 	  "With --head and --output no record is lost or repeated, whenever the command is stopped. Records that were pruned before the\n" \
 	  "export, or lost in a restore, are reported on stderr and by a line of the type gap or fork.") \

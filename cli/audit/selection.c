@@ -12,9 +12,11 @@ enum err selection_parse_time(const char *option, const char *text, int64_t *out
 {
 	if (!text)
 		return ERR_OK;
-	if (!time_parse_option(text, clock_wall_ms(), out))
-		return complain(complaint, ERR_CONFIG, "--%s %.80s: write an age (30m, 12h, 7d, 2w), a date (2026-03-02) or a time (2026-03-02T09:14:07+01:00)",
-		                option, text);
+	enum err err = time_parse_option(text, clock_wall_ms(), out);
+	if (err != ERR_OK)
+		return complain(complaint, ERR_CONFIG, "--%s %.80s: %s (2026-03-02T09:14:07+01:00)", option, text,
+		                err == ERR_NOT_FOUND ? "this host's time zone does not give its offset from UTC; set TZ to its zone, or write the offset"
+		                                     : "write an age (30m, 12h, 7d, 2w), a date (2026-03-02) or a time");
 	if (*out < 1) /* a filter takes 0 for no limit */
 		*out = 1;
 	return ERR_OK;

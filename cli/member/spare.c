@@ -2,6 +2,7 @@
 #include "base/crypto/fingerprint.h"
 #include "base/text/armour.h"
 #include "base/text/shell_word.h"
+#include "cli/audit/selection.h"
 #include "cli/member/member.h"
 #include "cli/status.h"
 #include "wire/levels.h"
@@ -9,7 +10,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define REQUEST_MAX (64u << 10)
 #define DIGITS_MIN 32 /* of the fingerprint: no certificate speaks for a spare token */
@@ -83,12 +83,11 @@ ADMIN_COMMAND(spare_add_run)(struct admin *admin, const struct options *options,
 /* NULL: today. */
 static enum err parse_day(const char *text, int64_t *day_ms, struct complaint *complaint)
 {
-	struct tm date = { 0 };
-	int64_t now_ms = clock_wall_ms();
-	*day_ms = text && strptime(text, "%Y-%m-%d", &date) ? (int64_t)timegm(&date) * 1000 : now_ms - now_ms % DAY_MS;
-	if (text && (strcmp(text, status_format_date(*day_ms).text) != 0 || *day_ms <= 0 || *day_ms > now_ms + DAY_MS))
+	enum err err = selection_parse_time("date", text ? text : "today", day_ms, complaint);
+	*day_ms -= *day_ms % DAY_MS;
+	if (err == ERR_OK && (*day_ms <= 0 || *day_ms > clock_wall_ms() + DAY_MS))
 		return complain(complaint, ERR_CONFIG, "--date %s: must be the day of the check as YYYY-MM-DD, and not in the future", text);
-	return ERR_OK;
+	return err;
 }
 
 static enum err record_check(struct admin *admin, const Craton__Status *body, const struct options *options, struct complaint *complaint)

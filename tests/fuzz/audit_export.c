@@ -1,6 +1,5 @@
 /* Any bytes as lines of an export, as a head and as a time. A line that parses reads the same after it is written in either format. */
 #include "cli/audit/check.h"
-#include "cli/audit/times.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -28,14 +27,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static struct export_check check;
 	struct complaint complaint;
 	struct line_place place = { "input", 0 };
-	int64_t ms;
 	FILE *in = size ? fmemopen((void *)(uintptr_t)data, size, "r") : NULL;
 	if (!in)
 		return 0;
 	head_init(&head);
 	check_begin(&check, &head, NULL, size % 2);
 	for (size_t length; (length = line_read(in, text)) != 0; place.line++) {
-		time_parse_option(text, 0, &ms);
 		if (head_parse(text, length, &parsed, &complaint) == ERR_OK) {
 			head = parsed;
 			check_begin(&check, &head, NULL, size % 2);

@@ -36,6 +36,7 @@ fuzzers = {
   'secret_value': cli_dep,
   'state_record': base_dep,
   'template': wire_dep,
+  'time_option': cli_dep,
   'wrapped_file': cli_dep,
 }
 is_fuzzing = cc.get_id() == 'clang' and cc.links('int LLVMFuzzerTestOneInput(const void *d, unsigned long s); int LLVMFuzzerTestOneInput(const void *d, unsigned long s) { return !d && s; }',

@@ -161,25 +161,6 @@ static void tear_down(void)
 
 /* ---- craton audit */
 
-static void times_are_read_as_ages_dates_and_rfc_3339(void)
-{
-	static const struct {
-		const char *text, *expected; /* NULL: refused */
-	} cases[] = {
-		{ "7d", "2026-02-23T09:14:07.512Z" }, { "90m", "2026-03-02T07:44:07.512Z" }, { "yesterday", "2026-03-01T00:00:00.000Z" },
-		{ "2024-02-29", "2024-02-29T00:00:00.000Z" }, { "2026-01-01 10:30", "2026-01-01T10:30:00.000Z" },
-		{ "2026-01-01T00:30:01.2509+01:30", "2025-12-31T23:00:01.250Z" }, { "1969-12-31t23:59:59.999z", "1969-12-31T23:59:59.999Z" },
-		{ "2026-02-29", NULL }, { "2026-01-01T24:00", NULL }, { "2026-01-01T10:30Zx", NULL }, { "7", NULL }, { "-7d", NULL }, { "7dd", NULL },
-		{ "99999999999d", NULL }, { "", NULL },
-	};
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		char text[TIME_TEXT_SIZE];
-		int64_t ms;
-		const char *result = time_parse_option(cases[i].text, START_MS, &ms) ? time_format_exact(ms, text) : cases[i].text;
-		CU_ASSERT_STRING_EQUAL(result, cases[i].expected ? cases[i].expected : cases[i].text);
-	}
-}
-
 static void listing_is_in_order_of_time_and_goes_on_at_another_member(void)
 {
 	begin_trail();
@@ -644,7 +625,6 @@ static void verify_takes_files_that_were_saved_again(void)
 }
 
 TESTS_WITH("cli: audit", set_up, tear_down,
-	SAY(times_are_read_as_ages_dates_and_rfc_3339),
 	SAY(listing_is_in_order_of_time_and_goes_on_at_another_member),
 	SAY(member_that_has_failed_is_not_asked_for_pages),
 	SAY(key_selects_both_halves_of_its_pair_or_the_type_of_its_uri),
