@@ -139,6 +139,8 @@ system_tests = {
   'join-kills': { 'in': ['integration'] },
   'join-pki': { 'in': ['integration'] },
   'join-release': { 'run': ['join-release', '0.2.0'], 'in': ['integration'] },
+  'json': {},
+  'json, with every command': { 'run': ['json', '--all'], 'in': ['integration'], 'waits': 20 },
   'key-commands': {},
   'kinds-differ': {},
   'idle-connections': {},

@@ -110,6 +110,41 @@ static void every_option_that_a_command_takes_exists(void)
 	}
 }
 
+static void every_command_takes_json_unless_it_prints_other_data(void)
+{
+	char others[256] = "";
+	for (const struct command *command = commands; command->name; command++)
+		if (!command->hidden && !command_takes(command, "json"))
+			snprintf(others + strlen(others), sizeof others - strlen(others), "%s; ", command->name);
+	CU_ASSERT_STRING_EQUAL(others, "key unwrap; spare admit; completion; ");
+}
+
+/* With --help the line is parsed, and nothing is run. */
+static void settings_option_has_three_spellings_in_every_command(void)
+{
+	char *spellings[][2] = { { "-c", "FILE" }, { "--conf", "FILE" }, { "--config", "FILE" }, { "--conf=FILE", "-h" }, { "--config=FILE", "-h" } };
+	for (const struct command *command = commands; command->name; command++) {
+		char words[64], *second = words;
+		snprintf(words, sizeof words, "%s", command->name);
+		strsep(&second, " ");
+		int expected = command_takes(command, "conf") ? COMMAND_OK : COMMAND_USAGE;
+		for (size_t i = 0; i < sizeof spellings / sizeof *spellings; i++) {
+			CHECK_EQUAL(RUN("-h", spellings[i][0], spellings[i][1], words, second), expected);
+			CHECK_EQUAL(RUN("-h", words, second ? second : "-h", spellings[i][0], spellings[i][1]), expected);
+		}
+	}
+}
+
+/* tests/system/json gives each of them a time as `date` prints it. */
+static void options_that_take_a_time_are_known(void)
+{
+	char names[256] = "";
+	for (const struct option *option = command_options; option->name; option++)
+		if (option->value && (strstr(option->value, "TIME") || strstr(option->value, "DATE") || strstr(option->value, "YY")))
+			snprintf(names + strlen(names), sizeof names - strlen(names), "%s %s; ", option->name, option->value);
+	CU_ASSERT_STRING_EQUAL(names, "date TIME; since TIME; until TIME; ");
+}
+
 static void operand_may_begin_with_one_dash(void)
 {
 	CU_ASSERT_EQUAL(RUN("slot", "unlock", "-x"), COMMAND_FAILED);
@@ -141,6 +176,9 @@ TESTS_WITH("cli command", make_folder, remove_folder,
       SAY(help_is_an_answer),
       SAY(what_makes_no_sense_is_refused),
       SAY(a_cluster_that_is_not_there_is_not_touched),
+      SAY(every_command_takes_json_unless_it_prints_other_data),
+      SAY(settings_option_has_three_spellings_in_every_command),
+      SAY(options_that_take_a_time_are_known),
       SAY(operand_may_begin_with_one_dash),
       SAY(admin_conf_of_the_authority_follows_the_variables),
       SAY(every_option_that_a_command_takes_exists))

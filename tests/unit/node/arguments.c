@@ -132,10 +132,35 @@ static void tables_of_commands_and_options_agree(void)
 			taken += command_lists(command->takes, cratond_program.options[i].name);
 		for (const char *at = command->takes; at; at = strchr(at + 1, ' '))
 			words++;
-		CHECK_EQUAL(taken, words);
+		CHECK_EQUAL(taken + !command_takes(command, "json"), words);
 	}
 }
 
-TESTS("node/arguments", SAY(option_that_would_change_the_meaning_is_refused), SAY(harmless_option_of_another_command_causes_a_warning),
+static void every_command_takes_json_unless_it_prints_other_data(void)
+{
+	char others[256] = "";
+	for (const struct command *command = cratond_program.commands; command->name; command++)
+		if (!command_takes(command, "json"))
+			snprintf(others + strlen(others), sizeof others - strlen(others), "%s; ", command->name);
+	CU_ASSERT_STRING_EQUAL(others, "domain admit; completion; ");
+	CHECK_LINE("--check --json", "accepted");
+	CHECK_LINE("join --json", "accepted");
+	CHECK_LINE("domain enroll --from OTHER --json", "accepted");
+	CU_ASSERT_TRUE(arguments.domain.is_json);
+	CHECK_LINE("domain enroll --json", "warned");
+	CU_ASSERT_FALSE(arguments.domain.is_json);
+}
+
+static void settings_option_has_three_spellings(void)
+{
+	static const char *const lines[] = { "-c X pin", "pin -cX", "--conf X pin", "pin --conf=X", "--config=X pin", "pin --config X", "pin --co X", "pin --confi X" };
+	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+		CU_ASSERT_PTR_NOT_NULL(strstr(parse_line("", lines[i]), "accepted"));
+		CU_ASSERT_STRING_EQUAL(arguments.config_file ? arguments.config_file : lines[i], "X");
+	}
+}
+
+TESTS("node/arguments", SAY(every_command_takes_json_unless_it_prints_other_data), SAY(settings_option_has_three_spellings),
+      SAY(option_that_would_change_the_meaning_is_refused), SAY(harmless_option_of_another_command_causes_a_warning),
       SAY(each_command_takes_its_own_options), SAY(wrong_words_are_refused), SAY(released_forms_of_getopt_keep_their_meaning),
       SAY(only_init_and_join_run_without_settings), SAY(tables_of_commands_and_options_agree))
