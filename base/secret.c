@@ -35,12 +35,12 @@ static void hide(void *pages, size_t size)
 	madvise(pages, size, MADV_DONTDUMP);
 }
 
-struct secret *secret_create(const void *data, size_t size)
+struct secret *secret_create_from(const void *data, size_t size, const char *origin)
 {
-	size_t page = (size_t)sysconf(_SC_PAGESIZE);
-	if (size > SIZE_MAX - sizeof(struct room) - page)
+	size_t page = (size_t)sysconf(_SC_PAGESIZE), origin_size = origin ? strlen(origin) + 1 : 0;
+	if (size > SIZE_MAX - sizeof(struct room) - origin_size - page)
 		return NULL;
-	size_t mapped = (sizeof(struct room) + size + page - 1) / page * page;
+	size_t mapped = (sizeof(struct room) + size + origin_size + page - 1) / page * page;
 	struct room *room = mmap(NULL, mapped, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (room == MAP_FAILED)
 		return NULL;
@@ -49,7 +49,27 @@ struct secret *secret_create(const void *data, size_t size)
 	room->secret = (struct secret){ .data = (uint8_t *)room->bytes, .size = size };
 	if (data && size)
 		memcpy(room->secret.data, data, size);
+	if (origin) /* at the end, so that zeros still follow the data */
+		room->secret.origin = memcpy((char *)room + mapped - origin_size, origin, origin_size);
 	return &room->secret;
+}
+
+struct secret *secret_create(const void *data, size_t size)
+{
+	return secret_create_from(data, size, NULL);
+}
+
+struct secret *secret_copy(const struct secret *secret)
+{
+	return secret_create_from(secret->data, secret->size, secret->origin);
+}
+
+struct complaint secret_name_origin(const struct secret *secret)
+{
+	struct complaint words = { "" };
+	if (secret && secret->origin)
+		complain(&words, ERR_OK, " (PIN from %.400s)", secret->origin);
+	return words;
 }
 
 void secret_destroy(struct secret *secret)
@@ -90,7 +110,7 @@ static enum err keep(const struct source *source, const char *text, size_t size,
 	if (size < source->size_min || size > source->size_max)
 		return complain(source->complaint, ERR_CONFIG, "%s: holds %zu bytes, but must hold %zu to %zu",
 		                source->what, size, source->size_min, source->size_max);
-	*out = secret_create(text, size);
+	*out = secret_create_from(text, size, source->what);
 	return *out ? ERR_OK : complain(source->complaint, ERR_NO_MEMORY, "%s: no memory", source->what);
 }
 

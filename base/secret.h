@@ -8,11 +8,17 @@
 
 struct secret {
 	uint8_t *data;
-	size_t size; /* bytes */
+	size_t size;        /* bytes */
+	const char *origin; /* "file PATH" or "environment variable NAME"; NULL: it was typed, or is not known */
 };
 
 /* A copy of `data` (or zeros if NULL); NULL if there is no memory. */
 struct secret *secret_create(const void *data, size_t size);
+/* The same with an origin, which is copied and may be NULL. */
+struct secret *secret_create_from(const void *data, size_t size, const char *origin);
+struct secret *secret_copy(const struct secret *secret);
+/* For the message about a wrong PIN: " (PIN from ORIGIN)", or empty. Accepts NULL. */
+struct complaint secret_name_origin(const struct secret *secret);
 void secret_destroy(struct secret *secret); /* accepts NULL */
 /* Takes time that depends on the sizes alone. */
 bool secret_equal(const void *a, size_t a_size, const void *b, size_t b_size);

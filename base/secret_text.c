@@ -85,7 +85,7 @@ static bool find_line(const struct secret *text, struct secret *line)
 		begin--;
 	while (end < text->size && !is_line_end(text->data[end]))
 		end++;
-	*line = (struct secret){ text->data + begin, end - begin };
+	*line = (struct secret){ .data = text->data + begin, .size = end - begin };
 	return true;
 }
 
@@ -95,7 +95,7 @@ struct secret *secret_text_trim(const struct secret *raw)
 	struct secret line = *raw;
 	if (order == NOT_UTF16) {
 		find_line(raw, &line);
-		return secret_create(line.data, line.size);
+		return secret_create_from(line.data, line.size, raw->origin);
 	}
 	struct secret *text = secret_create(NULL, 2 * raw->size + 2);
 	if (!text)
@@ -103,7 +103,7 @@ struct secret *secret_text_trim(const struct secret *raw)
 	text->size = 0;
 	if (convert_utf16(raw, order, text))
 		find_line(text, &line);
-	struct secret *trimmed = secret_create(line.data, line.size);
+	struct secret *trimmed = secret_create_from(line.data, line.size, raw->origin);
 	secret_destroy(text);
 	return trimmed;
 }

@@ -19,7 +19,7 @@ static enum err judge_file(enum err err, const char *path)
 
 static enum err copy_secret(const struct secret *from, struct secret **out, struct complaint *complaint)
 {
-	*out = secret_create(from->data, from->size);
+	*out = secret_copy(from);
 	return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 }
 

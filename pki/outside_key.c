@@ -29,7 +29,8 @@ static const char *const domain_labels[] = { "craton domain closed", "craton-use
 static enum err explain_result(const struct outside_key *key, CK_RV rv, const char *what, struct complaint *complaint)
 {
 	if (rv == CKR_PIN_INCORRECT || rv == CKR_PIN_LEN_RANGE || rv == CKR_PIN_LOCKED)
-		return complain(complaint, ERR_CONFIG, "%s: the token's user PIN is %s", key->path.text, rv == CKR_PIN_LOCKED ? "locked" : "wrong");
+		return complain(complaint, ERR_CONFIG, "%s: the token's user PIN is %s%s", key->path.text, rv == CKR_PIN_LOCKED ? "locked" : "wrong",
+		                secret_name_origin(key->pin).text);
 	return rv == CKR_OK ? ERR_OK : complain(complaint, ERR_CONFIG, "%s: %s (PKCS#11 code 0x%lx); see the token's log and manual", key->path.text, what, rv);
 }
 

@@ -407,14 +407,14 @@ static bool is_wrong_pin(CK_RV rv)
 }
 
 /* The PIN is tried as it was given: a token's PIN may really have such bytes. */
-static enum err complain_of_addition(const struct module *module, CK_USER_TYPE user, CK_RV rv, const char *addition, struct complaint *complaint)
+static enum err complain_of_addition(const struct module *module, CK_USER_TYPE user, CK_RV rv, const struct secret *pin, struct complaint *complaint)
 {
-	return complain(complaint, ERR_CONFIG, "token \"%.*s\": the %s PIN is wrong (%s): it has %s, which counted as part of it; save the PIN alone, as one "
+	return complain(complaint, ERR_CONFIG, "token \"%.*s\": the %s PIN is wrong (%s)%s: it has %s, which counted as part of it; save the PIN alone, as one "
 	                "line of UTF-8. It was tried once", width(module->info.label, sizeof module->info.label), (const char *)module->info.label,
-	                user == CKU_SO ? "SO" : "user", answer_name(rv).text, addition);
+	                user == CKU_SO ? "SO" : "user", answer_name(rv).text, secret_name_origin(pin).text, secret_text_find_addition(pin));
 }
 
-static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_RV rv, struct complaint *complaint)
+static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_RV rv, const struct secret *pin, struct complaint *complaint)
 {
 	int label_width = width(module->info.label, sizeof module->info.label);
 	const char *label = (const char *)module->info.label;
@@ -423,9 +423,8 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 	case CKR_PIN_INCORRECT:
 	case CKR_PIN_INVALID:
 	case CKR_PIN_LEN_RANGE:
-		return complain(complaint, ERR_CONFIG, "token \"%.*s\": the %s PIN is wrong; it was tried once and won't be again, so that "
-		                "the token does not lock (%s)%s", label_width, label, whose, answer_name(rv).text,
-		                user == CKU_SO ? "" : ": give the right one, or correct the file that pin_file in [token] names");
+		return complain(complaint, ERR_CONFIG, "token \"%.*s\": the %s PIN is wrong%s; it was tried once and won't be again, so that "
+		                "the token does not lock (%s)", label_width, label, whose, secret_name_origin(pin).text, answer_name(rv).text);
 	case CKR_USER_PIN_NOT_INITIALIZED: /* CKF_USER_PIN_INITIALIZED does not tell: some tokens never set it */
 		return complain(complaint, ERR_NOT_FOUND, "token \"%.*s\": it has no %s PIN yet: set one with its own tool", label_width, label, whose);
 	case CKR_PIN_LOCKED:
@@ -464,10 +463,9 @@ static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, C
 	rv = *answer = module->p11->C_Login(session, user, pin ? pin->data : NULL, pin ? pin->size : 0);
 	if (rv == CKR_OK || (rv == CKR_USER_ALREADY_LOGGED_IN && user == CKU_USER))
 		return ERR_OK;
-	const char *addition = pin && is_wrong_pin(rv) ? secret_text_find_addition(pin) : NULL;
-	if (addition)
-		return complain_of_addition(module, user, rv, addition, complaint);
-	return login_failed(module, user, rv, complaint);
+	if (pin && is_wrong_pin(rv) && secret_text_find_addition(pin))
+		return complain_of_addition(module, user, rv, pin, complaint);
+	return login_failed(module, user, rv, pin, complaint);
 }
 
 enum err module_login(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user,

@@ -74,7 +74,7 @@ static struct token *token_create(const struct token_config *config)
 	token->entry_point = strdup(config->entry_point ? config->entry_point : "");
 	token->uri = strdup(config->uri ? config->uri : "");
 	token->init_arguments = strdup(config->init_arguments ? config->init_arguments : "");
-	token->pin = config->pin ? secret_create(config->pin->data, config->pin->size) : NULL;
+	token->pin = config->pin ? secret_copy(config->pin) : NULL;
 	if (token->leases && token->path && token->entry_point && token->uri && token->init_arguments && (token->pin || !config->pin))
 		return token;
 	token_close(token);
@@ -117,7 +117,7 @@ enum err token_open(const struct token_config *config, struct token **out, struc
 enum err token_set_pin(struct token *token, const struct secret *pin)
 {
 	assert(token_is_shut(token));
-	struct secret *copy = secret_create(pin->data, pin->size);
+	struct secret *copy = secret_copy(pin);
 	if (!copy)
 		return ERR_NO_MEMORY;
 	secret_destroy(token->pin);
@@ -263,7 +263,8 @@ static enum err open_keeper(struct token *token, struct complaint *complaint)
 	CK_SESSION_HANDLE keeper;
 	struct traits traits;
 	if (token->is_pin_refused)
-		return complain(complaint, ERR_CONFIG, "the token's user PIN was refused, and won't be tried again before the node is restarted");
+		return complain(complaint, ERR_CONFIG, "the token's user PIN was refused%s, and won't be tried again before the node is restarted",
+		                secret_name_origin(token->pin).text);
 	enum err err = module_session(&token->module, &keeper, complaint);
 	if (err != ERR_OK)
 		return err;

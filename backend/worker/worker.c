@@ -51,6 +51,7 @@ void worker_write_token(const struct token_config *token, struct buf *out)
 	worker_write_text(token->entry_point, out);
 	worker_write_text(token->uri, out);
 	worker_write_text(token->init_arguments, out);
+	worker_write_text(token->pin ? token->pin->origin : NULL, out);
 	buf_add_block(out, token->pin ? token->pin->data : NULL, token->pin ? token->pin->size : 0);
 }
 
@@ -63,8 +64,9 @@ struct secret *worker_read_token(struct cursor *cursor, struct token_config *out
 	out->entry_point = worker_read_text(cursor);
 	out->uri = worker_read_text(cursor);
 	out->init_arguments = worker_read_text(cursor);
+	const char *origin = worker_read_text(cursor);
 	const uint8_t *data = cursor_block(cursor, &size);
-	struct secret *pin = size ? secret_create(data, size) : NULL;
+	struct secret *pin = size ? secret_create_from(data, size, origin) : NULL;
 	cursor->failed = cursor->failed || (size && !pin);
 	out->pin = pin;
 	return pin;

@@ -72,7 +72,7 @@ static void describe_missing_slot(const struct doctor *doctor, const struct memb
 	               client.text);
 }
 
-static void describe_login(const struct member_exam *exam, uint64_t rv, struct finding *finding)
+static void describe_login(const struct member_exam *exam, uint64_t rv, const struct secret *pin, struct finding *finding)
 {
 	if (rv == CKR_OK) {
 		finding_set(finding, FINDING_OK, "accepted by member %s", exam->member.name);
@@ -86,11 +86,11 @@ static void describe_login(const struct member_exam *exam, uint64_t rv, struct f
 		finding_set(finding, FINDING_ERROR, "the slot has no user PIN (CKR_USER_PIN_NOT_INITIALIZED)");
 		finding_advise(finding, SET_PIN);
 	} else if (rv == CKR_PIN_INCORRECT) {
-		finding_set(finding, FINDING_ERROR, "wrong (CKR_PIN_INCORRECT); it was tried once, and 10 wrong PINs lock this client out");
+		finding_set(finding, FINDING_ERROR, "wrong (CKR_PIN_INCORRECT)%s; it was tried once, and 10 wrong PINs lock this client out", secret_name_origin(pin).text);
 		finding_advise(finding, "Use the user PIN given to `craton slot create`, not the PIN of a node's token. Is it lost? " SET_PIN);
 	} else {
 		finding_set(finding, FINDING_ERROR, "the login ended with PKCS#11 code 0x%" PRIx64, rv);
-		finding_advise(finding, "Run `journalctl -u cratond@%s` on that node's host.", exam->member.name);
+		finding_advise(finding, "See the log of %s on its host.", exam->member.name);
 	}
 }
 
@@ -104,7 +104,7 @@ static void try_pin(struct member_exam *exam, const struct secret *pin, struct f
 {
 	uint64_t rv;
 	if (exam_login(exam, pin, &rv)) {
-		describe_login(exam, rv, finding);
+		describe_login(exam, rv, pin, finding);
 		if (rv == CKR_PIN_INCORRECT && has_stray_bytes(pin))
 			finding_advise(finding, "A byte order mark, quote, blank or CR at its start or end counted as part of the PIN. Remove it.");
 		return;
@@ -117,9 +117,9 @@ static void check_pin(struct member_exam *exam, const struct secret *pin, struct
 {
 	uint64_t flags = exam->slot->slot_info->token_flags;
 	if (!(flags & CKF_USER_PIN_INITIALIZED)) {
-		describe_login(exam, CKR_USER_PIN_NOT_INITIALIZED, finding);
+		describe_login(exam, CKR_USER_PIN_NOT_INITIALIZED, NULL, finding);
 	} else if (flags & CKF_USER_PIN_LOCKED) {
-		describe_login(exam, CKR_PIN_LOCKED, finding);
+		describe_login(exam, CKR_PIN_LOCKED, NULL, finding);
 	} else if (pin) {
 		try_pin(exam, pin, finding);
 	} else if (flags & (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY)) {

@@ -73,7 +73,7 @@ static enum err explain_refusal(const struct pin_change *change, struct complain
 	uint32_t slot = change->slot->slot;
 	const char *role = name_role(change->shown_role);
 	if (change->rv == CKR_PIN_INCORRECT)
-		return complain(complaint, ERR_REFUSED, "slot %" PRIu32 ": the %s PIN is wrong (CKR_PIN_INCORRECT)%s", slot, role,
+		return complain(complaint, ERR_REFUSED, "slot %" PRIu32 ": the %s PIN is wrong (CKR_PIN_INCORRECT)%s%s", slot, role, secret_name_origin(change->pin).text,
 		                change->shown_role == USER && change->new_pin ? "; with the SO PIN, --reset sets a new one" : "");
 	if (change->rv == CKR_PIN_LOCKED)
 		return complain(complaint, ERR_REFUSED, "slot %" PRIu32 ": the %s PIN is locked after too many wrong PINs (CKR_PIN_LOCKED); wait, or run `craton slot unlock %" PRIu32 "`",

@@ -63,7 +63,7 @@ enum err so_pin_load(const struct node_config *config, const struct so_pin_sourc
 	if (source->fd >= 0)
 		return pin_read(source->fd, out, complaint);
 	if (source->held)
-		return (*out = secret_create(source->held->data, source->held->size)) ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+		return (*out = secret_copy(source->held)) ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	enum err err = secret_load(source->file, choose_variable(), "so-pin", 1, SIZE_MAX_PIN, out, &why);
 	if (config->is_spare)
 		snprintf(question, sizeof question, "SO PIN of token %s (%.180s)", config->name, config->uri);

@@ -69,8 +69,8 @@ struct id pin_file_stamp(const char *path)
 static enum pin_verdict recall_refusal(const struct trial *trial, struct complaint *why)
 {
 	const char *addition = trial->token.pin ? secret_text_find_addition(trial->token.pin) : NULL;
-	complain(why, ERR_CONFIG, "the user PIN is wrong: the token has refused it before, and it is not tried again, so that the token does not lock%s%s",
-	         addition ? "; it has " : "", addition ? addition : "");
+	complain(why, ERR_CONFIG, "the user PIN is wrong%s: the token has refused it before, and it is not tried again, so that the token does not lock%s%s",
+	         secret_name_origin(trial->token.pin).text, addition ? "; it has " : "", addition ? addition : "");
 	return PIN_REFUSED;
 }
 
@@ -109,7 +109,7 @@ static enum pin_verdict change_pin(struct trial *trial, struct complaint *why)
 	if (verdict != PIN_ACCEPTED)
 		return verdict;
 	if (trial->is_node_running) {
-		complain(why, ERR_BUSY, "the node is running, and logged in with the old PIN: stop it first (systemctl stop cratond@NAME)");
+		complain(why, ERR_BUSY, "the node is running, and logged in with the old PIN: stop it first");
 		return PIN_UNCHECKED;
 	}
 	if (provision_change_pin(&trial->module, trial->session, pin, new_pin, why) != ERR_OK)

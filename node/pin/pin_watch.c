@@ -63,7 +63,7 @@ static bool is_same_pin(const struct secret *a, const struct secret *b)
 
 static void replace_pin_locked(struct pin_watch *watch, const struct secret *pin)
 {
-	struct secret *copy = secret_create(pin->data, pin->size);
+	struct secret *copy = secret_copy(pin);
 	if (!copy)
 		return;
 	secret_destroy(watch->pin);
@@ -85,7 +85,7 @@ static struct turn begin_turn(struct pin_watch *watch)
 	int64_t now_ms = clock_ms();
 	bool is_asked = watch->refreshes_asked != watch->refreshes_done;
 	struct turn turn = {
-		.pin = watch->pin ? secret_create(watch->pin->data, watch->pin->size) : NULL,
+		.pin = watch->pin ? secret_copy(watch->pin) : NULL,
 		.is_refused = watch->is_refused,
 		.is_due = now_ms - watch->checked_ms >= watch->node->config->pin_check_ms || (is_asked && now_ms >= watch->next_check_ms),
 		.refreshes = watch->refreshes_asked,
@@ -322,7 +322,7 @@ struct secret *pin_watch_copy_new_pin(struct pin_watch *watch, const struct secr
 	if (!watch)
 		return NULL;
 	pthread_mutex_lock(&watch->lock);
-	struct secret *copy = watch->pin && !is_same_pin(watch->pin, pin) ? secret_create(watch->pin->data, watch->pin->size) : NULL;
+	struct secret *copy = watch->pin && !is_same_pin(watch->pin, pin) ? secret_copy(watch->pin) : NULL;
 	pthread_mutex_unlock(&watch->lock);
 	return copy;
 }

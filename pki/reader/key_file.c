@@ -201,7 +201,7 @@ static enum err decode_encrypted_key(struct key_file *file, const unsigned char 
 	bool is_taken = key_file_admit(file, KEY_FILE_PRIVATE_KEY);
 	enum err err = is_taken && file->use != KEY_FILE_FOR_KEY ? derivation_charge(file, scheme, NULL, complaint) : ERR_OK; /* the owner has chosen that work */
 	derivation_load_ciphers();
-	if (is_taken && err == ERR_OK && !decrypt_pkcs8(&encrypted, &(struct secret){ (uint8_t[]){ 0 }, 0 }))
+	if (is_taken && err == ERR_OK && !decrypt_pkcs8(&encrypted, &(struct secret){ .data = (uint8_t[]){ 0 } }))
 		err = pki_passphrase_try(file, decrypt_pkcs8, &encrypted, complaint);
 	X509_SIG_free(pkcs8);
 	if (!encrypted.info)

@@ -181,7 +181,7 @@ static enum err read_archive(struct archive *archive)
 	const struct key_file *file = archive->file;
 	static uint8_t empty[1];
 	derivation_load_ciphers();
-	bool is_open = open_archive(archive, &(struct secret){ empty, 0 }) || open_archive(archive, &(struct secret){ NULL, 0 });
+	bool is_open = open_archive(archive, &(struct secret){ .data = empty }) || open_archive(archive, &(struct secret){ .data = NULL });
 	if (!is_open && (file->use == KEY_FILE_FOR_RECIPIENT || file->use == KEY_FILE_FOR_REQUEST))
 		return complain(archive->complaint, ERR_CONFIG, "%s: is PKCS#12 with a passphrase, which this option does not take; this prints its certificates: "
 		                "openssl pkcs12 -legacy -nokeys -in %s", file->path, shell_word_quote(file->path).text);

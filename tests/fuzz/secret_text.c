@@ -5,7 +5,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	const struct secret raw = { (uint8_t *)(uintptr_t)data, size };
+	const struct secret raw = { .data = (uint8_t *)(uintptr_t)data, .size = size };
 	struct secret *trimmed = secret_text_trim(&raw);
 	assert(trimmed && trimmed->size <= 2 * size);
 	if (secret_text_find_addition(&raw))

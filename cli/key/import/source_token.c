@@ -1,4 +1,5 @@
 #include "cli/key/import/source_token.h"
+#include "base/path.h"
 #include "base/terminal/prompt.h"
 #include "base/secret_text.h"
 #include "pki/key_name.h"
@@ -73,8 +74,9 @@ static enum err log_in(const struct key_session *session, const char *pin_file, 
 	if (!pin_file && !(flags & CKF_PROTECTED_AUTHENTICATION_PATH) && prompt_secret(question, 1, PIN_SIZE_MAX, &pin, NULL) != ERR_OK)
 		return complain(complaint, ERR_CONFIG, "the token \"%s\" needs its user PIN; type it on a terminal, or give --from-pin-file FILE", session->slot_label);
 	CK_RV rv = session->p11->C_Login(session->handle, CKU_USER, pin ? pin->data : NULL, pin ? pin->size : 0);
+	struct path what = path_format("refuses the login%s", secret_name_origin(pin).text);
 	secret_destroy(pin);
-	return source_token_explain(rv, "refuses the login", complaint);
+	return source_token_explain(rv, what.text, complaint);
 }
 
 enum err source_token_open(const struct options *options, struct source_token *out, struct complaint *complaint)

@@ -54,9 +54,10 @@ static enum err log_in(const struct key_session *session, const char *file, stru
 	CK_RV rv = pin ? session->p11->C_Login(session->handle, CKU_USER, pin->data, pin->size) : CKR_HOST_MEMORY;
 	if (rv == CKR_PIN_INCORRECT && secret_text_find_addition(raw))
 		rv = session->p11->C_Login(session->handle, CKU_USER, raw->data, raw->size);
+	err = key_explain(rv, complaint, "the login to slot %lu \"%s\" failed%s", session->slot, session->slot_label, secret_name_origin(raw).text);
 	secret_destroy(pin);
 	secret_destroy(raw);
-	return key_explain(rv, complaint, "the login to slot %lu \"%s\" failed", session->slot, session->slot_label);
+	return err;
 }
 
 /* The slot for module_settings_find: options->slot, else that of the URI, else NULL. A number is written to `text`. */

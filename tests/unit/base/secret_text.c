@@ -2,7 +2,7 @@
 #include "base/secret_text.h"
 #include "tests/check.h"
 
-#define BYTES(text) (&(struct secret){ (uint8_t[]){ text }, sizeof(text) - 1 })
+#define BYTES(text) (&(struct secret){ .data = (uint8_t[]){ text }, .size = sizeof(text) - 1 })
 #define VARIABLE "CRATON_TEST_PIN"
 
 static void expect_trimmed(const struct secret *raw, const char *expected, const char *addition)

@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define TEXT(text) (&(struct secret){ (uint8_t *)(uintptr_t)(text), strlen(text) })
+#define TEXT(text) (&(struct secret){ .data = (uint8_t *)(uintptr_t)(text), .size = strlen(text) })
 #define STATE(name) CRATON__TOKEN_PIN_STATE__TOKEN_PIN_##name
 
 static struct shared_token {
