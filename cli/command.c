@@ -1,4 +1,5 @@
 /* From a command line to a command. */
+#include "base/terminal/advice.h"
 #include "cli/command.h"
 #include "pki/authority.h"
 #include <signal.h>
@@ -57,7 +58,7 @@ enum err admin_conf_open(const char *given, enum identity_kind other_role, struc
 	enum err err = admin_open(file, other_role, admin, complaint);
 	if (err == ERR_OK || file || getenv("CRATON_CONF"))
 		return err;
-	return complain(complaint, err, "%s. This user has no ~/craton-authority; after `sudo cratond init` it is root's: use `sudo craton`", complaint->text);
+	return complain(complaint, err, "%s. %s", complaint->text, advice_find_settings());
 }
 
 /* ---- commands */

@@ -11,7 +11,7 @@
 #define OUT      (TRAIT_OUT | TRAIT_FAILS)
 
 #define RENEW_CLIENT "renew a client's with `craton client add`, your own with `craton certificate renew`, others with `craton certificate issue`"
-#define SEE_LOG      "see `journalctl -u cratond@$N` on its host"
+#define SEE_LOG      "$L"
 #define LIST_CALLS   "`craton status --json` lists the calls"
 #define CHECK_SPARE  "run `cratond -c FILE domain show BACKUP` with it"
 #define SAVE_BACKUP  "`craton backup save FILE` takes one"
@@ -24,7 +24,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		"correct or remove [member $N] in $F: an application that reaches no other member uses that cluster" },
 	[FINDING_LEFT_BEHIND] = { "member_left_behind", WARNING, OUT,
 		"was left behind when the cluster was restored or recovered",
-		"run `systemctl disable --now cratond@$N` on its host, which can then join as a new member" },
+		"$E. The host can then join as a new member" },
 	[FINDING_REMOVED] = { "member_removed", WARNING, OUT | TRAIT_NOT_DEV,
 		"was removed from the cluster",
 		"take [member $N] out of $F" },
@@ -33,10 +33,10 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		"run `craton member remove $N`. Its host can then join as a new member" },
 	[FINDING_UNREACHABLE] = { "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV,
 		"is unreachable",
-		"on its host, run `systemctl status cratond@$N`. If it runs, check the network, the clocks and the certificates" },
+		"$C. If it runs, check the network, the clocks and the certificates" },
 	[FINDING_UNANSWERED] = { "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TRAIT_CLAUSE,
 		"$1",
-		"see `systemctl status cratond@$N` on its host" },
+		"$C" },
 	[FINDING_UNANSWERED_HERE] = { "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TRAIT_CLAUSE,
 		"$1",
 		"node $2 still hears it, so compare [member $N] in $F with its [listen], and check the firewall" },
@@ -56,7 +56,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		"if this lasts, " SEE_LOG },
 	[FINDING_STOPPING] = { "member_stopping", WARNING, OUT,
 		"is stopping",
-		"start it again with `systemctl start cratond@$N`" },
+		"$S" },
 	[FINDING_TOKEN_OUT] = { "token_out", WARNING, OUT,
 		"cannot use its token$1",
 		"check the HSM and the connection to it, and " SEE_LOG ". The node retries by itself" },
@@ -122,13 +122,13 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 	/* Its resources */
 	[FINDING_REQUESTS_FAILING] = { "requests_failing", WARNING, 0,
 		"answered an application with a token or device error in the last five minutes",
-		"its metric `craton_request_errors_total` has the return codes, and `journalctl -t craton` on the application's host the reasons" },
+		"its metric `craton_request_errors_total` has the return codes, and the syslog of the application's host the reasons" },
 	[FINDING_DISK_LOW] = { "disk_low", WARNING, 0,
 		"has $1 MiB of disk space left",
 		"free space on the file system of `[node] state`. A node with a full disk takes no changes" },
 	[FINDING_CONNECTIONS_HIGH] = { "connections_high", WARNING, 0,
 		"has $1 of at most $2 connections open",
-		"raise `[limits] connections`, then `systemctl restart cratond@$N`" },
+		"raise `[limits] connections`, then $R" },
 
 	/* Certificates and PINs */
 	[FINDING_CERTIFICATE_EXPIRED] = { "certificate_expired", CRITICAL, TRAIT_FAILS | TRAIT_CLAUSE,
@@ -166,7 +166,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		"on its host, run `cratond -c FILE --check` as root" },
 	[FINDING_PIN_OLD] = { "token_pin_changed", WARNING, 0,
 		"still runs with its token's old PIN",
-		"on its host, run `systemctl restart cratond@$N`" },
+		"$R" },
 
 	/* The cluster */
 	[FINDING_NONE_SERVES] = { "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_NOT_DEV | TRAIT_CLAUSE,
@@ -224,7 +224,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		SAVE_BACKUP ", and `craton-backup.timer` one each night" },
 	[FINDING_BACKUP_BEHIND] = { "backup_behind", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 		"a change of $1 ago is in no backup",
-		SAVE_BACKUP "; if a service takes them, see `journalctl -u 'craton-backup*'` on its host" },
+		SAVE_BACKUP "; if a service takes them, see its log" },
 	[FINDING_SPARE_MISSING] = { "spare_missing", NOTE, TRAIT_NOT_DEV,
 		"has no spare token: if the tokens of all nodes are lost, so is every key, backups included",
 		"see \"A spare token\" in recovery.md" },
@@ -251,7 +251,7 @@ const struct finding_rule *finding_get_rule(enum finding_id id)
 	return &rules[id];
 }
 
-#define PLACEHOLDERS "NF123"
+#define PLACEHOLDERS "NF123LCSRE" /* the last in the order of enum advised_step */
 
 /* In one pass, so that a $ in a value stays text. `values` has one for each of PLACEHOLDERS. */
 static void fill_in(char *out, size_t size_max, const char *pattern, const char *const *values)
@@ -272,11 +272,16 @@ static void fill_in(char *out, size_t size_max, const char *pattern, const char 
 	out[size] = '\0';
 }
 
-void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject, const char *file, const char *const *details)
+void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject, int64_t runner, const char *file, const char *const *details)
 {
+	struct advice steps[STEP_COUNT];
 	const char *values[sizeof PLACEHOLDERS] = { subject, file ? file : "craton.conf" };
 	for (size_t i = 0; i < FINDING_DETAILS_MAX && details[i]; i++)
 		values[2 + i] = details[i];
+	for (enum advised_step step = 0; step < STEP_COUNT; step++) {
+		steps[step] = advice_format_step(runner, step, subject);
+		values[2 + FINDING_DETAILS_MAX + step] = steps[step].text;
+	}
 	finding->id = id;
 	finding->rule = &rules[id];
 	snprintf(finding->subject, sizeof finding->subject, "%s", subject);

@@ -97,7 +97,8 @@ enum finding_id {
 	FINDING_ID_COUNT
 };
 
-/* In text and remedy, $N stands for the subject, $F for the craton.conf, and $1 to $3 for the finding's details. Commands stand in `backticks`. */
+/* In text and remedy, $N stands for the subject, $F for the craton.conf, and $1 to $3 for the finding's details. Commands stand in `backticks`.
+ * $L, $C, $S, $R and $E are the steps that read the subject's log, check, start, restart and end it, as its runner needs (base/terminal/advice.h). */
 struct finding_rule {
 	const char *code; /* for programs, and never changed: "member_unreachable" */
 	enum severity severity;
@@ -115,7 +116,7 @@ struct cluster_finding {
 	char text[1280], remedy[1024];      /* they may have any bytes of a name, label or path */
 };
 /* `details` ends with NULL. Texts that do not fit are cut. */
-void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject, const char *file, const char *const *details);
+void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject, int64_t runner, const char *file, const char *const *details);
 
 struct finding_words {
 	char text[1600];

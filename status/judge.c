@@ -9,7 +9,11 @@
 void judge_report(const struct judging *judging, enum finding_id id, const char *subject, const char *const *details)
 {
 	struct cluster_finding finding;
-	finding_init(&finding, id, subject, judging->view->file, details);
+	int64_t runner = 0;
+	for (size_t i = 0; i < judging->view->count; i++)
+		if (strcmp(judging->view->members[i].answer.name, subject) == 0)
+			runner = judging->view->members[i].vitals.numbers[VITAL_RUNNER];
+	finding_init(&finding, id, subject, runner, judging->view->file, details);
 	judging->visit(judging->context, &finding);
 }
 

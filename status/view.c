@@ -124,9 +124,10 @@ static void read_peer(const Craton__Status *facts, const Craton__PeerStatus *pee
 {
 	const int64_t *numbers = member->vitals.numbers;
 	member->is_running = is_heard(peer);
-	member->has_vitals = member->is_running && vitals_unpack(peer->vitals.data, peer->vitals.len, &member->vitals);
+	bool has_report = vitals_unpack(peer->vitals.data, peer->vitals.len, &member->vitals);
+	member->has_vitals = member->is_running && has_report;
 	if (!member->has_vitals)
-		member->vitals = (struct vitals){ .numbers = { 0 } };
+		member->vitals = (struct vitals){ .numbers = { [VITAL_RUNNER] = has_report ? numbers[VITAL_RUNNER] : 0 } };
 	member->is_suspended = member->is_running && peer->is_suspended;
 	member->is_isolated = member->has_vitals && !numbers[VITAL_HAS_MAJORITY] && numbers[VITAL_FOLLOWS_LEADER] <= 0;
 	member->duty = peer->duty;

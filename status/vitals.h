@@ -35,6 +35,7 @@ enum vital {
 	VITAL_FOLLOWS_LEADER, /* it is a learner, and connected to the leader */
 	VITAL_MISADDRESSED,   /* id of a running peer that does not answer this node at its recorded address; 0: none */
 	VITAL_PIN_STATE,      /* a TokenPinState */
+	VITAL_RUNNER,         /* an enum node_runner (base/terminal/advice.h) */
 	VITAL_COUNT
 };
 #define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX /* release 0.2.0 sends so many */

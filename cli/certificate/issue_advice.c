@@ -127,9 +127,9 @@ static void advise_person(const struct issuance *issuance, const struct destinat
 static void advise_backup(const struct issuance *issuance, const struct destination *place)
 {
 	if (issuance->output.form == OUTPUT_ARCHIVE) {
-		printf("\nCopy it to the host that takes the backups, which needs the package cratond, and run there as root:\n");
+		printf("\nCopy it to the host that takes the backups, which needs the package cratond and systemd, and run there as root:\n");
 		print_unpacking(issuance, SYSTEM_FOLDER);
-	} else if (place->is_default) {
+	} else if (place->is_default && path_exists(path_format("/run/systemd/system"))) {
 		printf("Start the nightly backup:\n");
 	} else {
 		printf("Take a backup:\n    craton -c %s backup save FILE\n", place->settings.text);

@@ -29,7 +29,7 @@ void doctor_print(FILE *out, const struct doctor *doctor)
 	fprintf(out, "\n%zu error%s, %zu warning%s. Applications of user %s %s.\n", errors, errors == 1 ? "" : "s", warnings, warnings == 1 ? "" : "s",
 	        doctor->user, describe_outcome(doctor, errors));
 	if (geteuid() == 0 && doctor->is_usable)
-		fprintf(out, "If the application does not run as root, check as its user: `sudo -u USER craton doctor`.\n");
+		fprintf(out, "If the application does not run as root, check as its user: `runuser -u USER -- craton doctor`.\n");
 }
 
 /* As in the findings' texts, a control character is shown as \xNN. */

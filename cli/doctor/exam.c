@@ -12,7 +12,7 @@
 #define ELECTION_MS 3000    /* a node that is connected to a majority has a leader by then */
 #define PAUSE_MS 200
 #define ROUND_TRIPS 5
-#define READ_LOG "On its host run `journalctl -u cratond@%s`; an administrator also sees the reason in `craton status`."
+#define READ_LOG "See the log of %s on its host; an administrator also sees the reason in `craton status`."
 
 static int64_t limit_timeout(int64_t ms)
 {
@@ -36,13 +36,13 @@ static bool check_greeting(struct member_exam *exam, const Craton__Reply *reply)
 		return strcmp(reply->hello->node, name) == 0 || reach_fail_misnamed(&exam->reach, reply->hello->node);
 	finding_set(problem, FINDING_ERROR, "the node at %s refuses this client: %s", exam->member.address_text, reply->complaint);
 	if (err == ERR_BUSY)
-		finding_advise(problem, "Raise [limits] connections in its cratond.conf, then run `systemctl restart cratond@%s`.", name);
+		finding_advise(problem, "Raise [limits] connections in its cratond.conf, then restart %s.", name);
 	else if (reply->revocation != CRATON__REVOCATION__NOT_REVOKED)
 		finding_advise(problem, "Install a certificate with a new key, which an administrator makes with `craton client add NAME`.");
 	else if (err == ERR_REFUSED && exam->member.address.is_unix)
-		finding_advise(problem, "Add this user to [listen] users in its cratond.conf, then run `systemctl restart cratond@%s`.", name);
+		finding_advise(problem, "Add this user to [listen] users in its cratond.conf, then restart %s.", name);
 	else
-		finding_advise(problem, "On its host run `journalctl -u cratond@%s`.", name);
+		finding_advise(problem, "See the log of %s on its host.", name);
 	return false;
 }
 

@@ -19,11 +19,11 @@ bool reach_fail_silent(struct reach *reach, enum err err)
 	if (err == ERR_TIMEOUT) {
 		finding_set(&reach->problem, FINDING_ERROR, "%s accepts connections but does not answer within %" PRId64 " ms", member->address_text,
 		            reach->timeout_ms);
-		finding_advise(&reach->problem, "The node hangs or is overloaded: on its host run `systemctl status cratond@%s`. If it is well, compare "
+		finding_advise(&reach->problem, "The node hangs or is overloaded: see the log of %s on its host. If it is well, compare "
 		               "the address with its %s.", member->name, setting);
 	} else {
 		finding_set(&reach->problem, FINDING_ERROR, "%s accepts connections but does not speak the client protocol", member->address_text);
-		finding_advise(&reach->problem, "The address must be the node's %s. If it is, run `journalctl -u cratond@%s` on its host.", setting,
+		finding_advise(&reach->problem, "The address must be the node's %s. If it is, see the log of %s on its host.", setting,
 		               member->name);
 	}
 	return false;
@@ -132,7 +132,7 @@ static bool fail_connecting(struct reach *reach, int error)
 		finding_advise(problem, "This user needs write access to the socket ([listen] unix_mode in cratond.conf) and search access to its folders: "
 		               "see `namei -l %s`.", shell_word_quote(member->address.host).text);
 	else if (member->address.is_unix || error == ECONNREFUSED)
-		finding_advise(problem, "Start the node: `systemctl start cratond@%s` on its host. If it runs, compare the address with its [listen] %s.",
+		finding_advise(problem, "Start the node %s on its host. If it runs, compare the address with its [listen] %s.",
 		               member->name, member->address.is_unix ? "unix" : "tls");
 	else
 		finding_advise(problem, "Check the address, that the host is up, and that firewalls allow TCP port %u from here.", member->address.port);
@@ -189,7 +189,7 @@ static bool fail_client_certificate(struct reach *reach, int alert)
 	finding_set(&reach->problem, FINDING_ERROR, "the node at %s rejects this client's certificate: %s", reach->member->address_text,
 	            SSL_alert_desc_string_long(alert));
 	finding_advise(&reach->problem, "It must be issued by the node's [tls] authority and be valid by the node's clock. On its host check "
-	               "`timedatectl` and `journalctl -u cratond@%s`.", reach->member->name);
+	               "the time and the log of %s.", reach->member->name);
 	return false;
 }
 

@@ -74,11 +74,12 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 	return ok;
 }
 
+/* The last report of a peer that is away still says what runs it. */
 static bool add_report(struct node *node, uint64_t id, Craton__PeerStatus *peer)
 {
 	struct peer_report report;
-	bool is_recent = consensus_get_report(node->consensus, id, &report) && clock_ms() - report.received_ms < REPORT_AGE_MS_MAX;
-	return !is_recent || wire_set_bytes(&peer->vitals, report.data, report.size);
+	bool is_useful = consensus_get_report(node->consensus, id, &report) && (!peer->connected || clock_ms() - report.received_ms < REPORT_AGE_MS_MAX);
+	return !is_useful || wire_set_bytes(&peer->vitals, report.data, report.size);
 }
 
 static bool add_vitals(struct node *node, const struct consensus_status *consensus, Craton__Status *body)

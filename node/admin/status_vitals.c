@@ -1,4 +1,5 @@
 #include "base/state/disk_budget.h"
+#include "base/terminal/advice.h"
 #include "node/admin/certificate.h"
 #include "node/admin/status.h"
 #include "node/pin/pin_watch.h"
@@ -62,6 +63,7 @@ void node_measure_vitals(struct node *node, const struct consensus_status *conse
 	int64_t failed_ms = node->stats.failed_ms, now_ms = clock_ms();
 	*out = (struct vitals){ .numbers = {
 		                        [VITAL_STATE] = node_state(node),
+		                        [VITAL_RUNNER] = advice_find_runner(node->config->name),
 		                        [VITAL_UPTIME_S] = (now_ms - node->started_ms) / 1000,
 		                        [VITAL_FAILED_AGO_S] = failed_ms ? (now_ms - failed_ms) / 1000 : -1,
 		                } };

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #define TOKEN_PIN_SIZE_MAX 255
@@ -149,7 +150,7 @@ static void print_next_step(const struct pin_file *file, bool is_node_running)
 	const char *verb = is_node_running ? "restart" : "start";
 	json_put_text(json_result(), "pin_file", file->path);
 	printf("The token and %s have the new PIN.\n", file->path);
-	if (file->kind == PIN_FILE_CREDENTIAL)
+	if (file->kind == PIN_FILE_CREDENTIAL && sd_booted() > 0)
 		printf("The service reads it when it starts. Run: systemctl %s cratond@%s\n", verb, shell_word_quote(basename(folder.text)).text);
 	else
 		printf("Now %s the node.\n", verb);

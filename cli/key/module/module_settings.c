@@ -1,4 +1,5 @@
 #include "cli/key/module/module_settings.h"
+#include "base/terminal/advice.h"
 #include "base/text/shell_word.h"
 #include "cli/slot/slots.h"
 #include "client/learned_members.h"
@@ -217,7 +218,7 @@ enum err module_settings_find(const struct options *options, const char *slot_na
 	*out = (struct module_settings){ .slot = 0 };
 	enum err err = open_client(admin_conf_find(options->conf, path), &out->client, complaint);
 	if (err != ERR_OK && !out->client.config.file)
-		return complain(complaint, err, "%s. On a node, use `sudo craton`", complaint->text);
+		return complain(complaint, err, "%s. %s", complaint->text, advice_find_settings());
 	if (err != ERR_OK || (!slot_name && !has_admin_certificate(&out->client) && find_configured_slot(&out->client.config, id)))
 		return err;
 	/* The list of a member that is out of date will do if it has the slot: a key that is unwrapped at boot must not wait for a silent site. */

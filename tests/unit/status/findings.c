@@ -443,10 +443,10 @@ static void details_stay_text_and_are_cut_to_fit(void)
 {
 	static char long_text[4000];
 	struct cluster_finding finding;
-	finding_init(&finding, FINDING_SPARE_IN_USE, "", NULL, (const char *[]){ "$2%s", "$N", NULL });
+	finding_init(&finding, FINDING_SPARE_IN_USE, "", 0, NULL, (const char *[]){ "$2%s", "$N", NULL });
 	CU_ASSERT_STRING_EQUAL(finding_state_text(&finding).text, "Token $2%s is spare no longer, node $N uses it");
 	memset(long_text, 'x', sizeof long_text - 1);
-	finding_init(&finding, FINDING_SPARE_IN_USE, long_text, NULL, (const char *[]){ long_text, NULL });
+	finding_init(&finding, FINDING_SPARE_IN_USE, long_text, 0, NULL, (const char *[]){ long_text, NULL });
 	CHECK_EQUAL(strlen(finding.text), sizeof finding.text - 1);
 	CHECK_EQUAL(strlen(finding.remedy), sizeof finding.remedy - 1);
 }
@@ -461,7 +461,7 @@ static void manual_lists_each_code_with_its_severity(void)
 	for (enum finding_id id = 0; id < FINDING_ID_COUNT; id++) {
 		struct cluster_finding finding;
 		char row[128];
-		finding_init(&finding, id, "a", NULL, (const char *[]){ "1", "2", "3", NULL });
+		finding_init(&finding, id, "a", 0, NULL, (const char *[]){ "1", "2", "3", NULL });
 		snprintf(row, sizeof row, "\n| `%s` | %s%s |", finding.rule->code, severity_name(finding.rule->severity), finding.rule->traits & TRAIT_FAILS ? ", fails" : "");
 		CU_ASSERT_STRING_EQUAL(strstr(manual, row) ? row : "missing", row);
 		CU_ASSERT(*finding.text && *finding.remedy);
@@ -472,8 +472,8 @@ static void onset_lasts_until_the_finding_ends(void)
 {
 	static struct onsets onsets;
 	struct cluster_finding of_b, of_c;
-	finding_init(&of_b, FINDING_DRAINING, "b", NULL, (const char *[]){ NULL });
-	finding_init(&of_c, FINDING_DRAINING, "c", NULL, (const char *[]){ NULL });
+	finding_init(&of_b, FINDING_DRAINING, "b", 0, NULL, (const char *[]){ NULL });
+	finding_init(&of_c, FINDING_DRAINING, "c", 0, NULL, (const char *[]){ NULL });
 	cluster_reset(3);
 	b->status.duty = CRATON__DUTY__DUTY_DRAINING;
 	onsets_update(&onsets, cluster_view_page(), 10);

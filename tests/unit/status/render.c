@@ -1,4 +1,5 @@
 /* The text and the JSON of a view. */
+#include "base/terminal/advice.h"
 #include "tests/check.h"
 #include "tests/unit/status/cluster.h"
 
@@ -84,11 +85,24 @@ static void problems_come_before_facts_and_notes(void)
 	a->status.backup_ms = 0;
 	cluster_stop(2);
 	c->answer.complaint = "c: no answer";
-	CU_ASSERT_STRING_EQUAL(print_lines(false), "c: no answer; see `systemctl status cratond@c` on its host\n"
+	CU_ASSERT_STRING_EQUAL(print_lines(false), "c: no answer; check that cratond runs on the host of c\n"
 	                                           "cluster: the next failure stops all changes: 2 of 3 voters work, and 2 are needed; bring back or replace the "
 	                                           "missing voter before you stop another node\n"
 	                                           "cluster: protection level trusted\n" SPARE_LINES
 	                                           "cluster: no backup was taken yet; `craton backup save FILE` takes one\n");
+}
+
+static void remedy_fits_what_last_ran_that_node(void)
+{
+	static const char *const remedies[] = { "check that cratond runs on the host of c", "see `systemctl status cratond@c` on its host",
+		                                "see `kubectl describe pod c`", "check that cratond runs on the host of c" };
+	for (int runner = RUNNER_UNKNOWN; runner <= RUNNER_COUNT; runner++) {
+		cluster_reset(3);
+		a->vitals.numbers[VITAL_RUNNER] = RUNNER_SYSTEMD;
+		c->vitals.numbers[VITAL_RUNNER] = runner;
+		cluster_stop(2);
+		check_contains(print_lines(false), remedies[runner]);
+	}
 }
 
 static void days_to_an_expiry_are_rounded_down(void)
@@ -200,7 +214,7 @@ TESTS("status render",
       SAY(unlisted_member_has_a_row_from_its_peers),
       SAY(unlisted_member_gets_no_invented_fields_while_all_are_down),
       SAY(problems_come_before_facts_and_notes),
-      SAY(days_to_an_expiry_are_rounded_down),
+      SAY(remedy_fits_what_last_ran_that_node), SAY(days_to_an_expiry_are_rounded_down),
       SAY(age_of_the_backup_is_shown_once),
       SAY(spare_token_has_a_check_only_from_level_3),
       SAY(tokens_levels_and_missing_kinds_are_shown),
