@@ -59,11 +59,15 @@ struct sponsor_token {
 	const char *applicant;
 	const char *lower_level; /* the applicant's, if it protects the keys less; else empty */
 	const char *classical_peer; /* the host to which the node sends the keys, if that is over TLS without ML-KEM; else NULL */
+	const char *serial, *folder; /* the token's, and that of the node's settings; empty: not known */
+	bool is_pin_stored;          /* result: the PIN is from a file that the operator did not name */
 };
 /* Warns of a classical connection. Gets the operator's consent to a lower level, and the token's PIN: the SO's, or the user's if its level is not trusted. The PIN comes
- * from an option's file, CRATON_TOKEN_SO_PIN, token-NODE.so-pin beside the settings, or the terminal. */
-enum err sponsor_token_prepare(struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
+ * from an option's file, CRATON_TOKEN_SO_PIN, token-NODE.so-pin beside the settings unless token-NODE.serial names another token, or the terminal. */
+enum err sponsor_token_prepare(struct admin *admin, const struct options *options, struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint);
+/* After a request with `pin` has given *err: adds a wrong PIN's origin to the complaint. A wrong stored PIN is set aside. True: another one was typed. */
+bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token, struct secret **pin, enum err *err, struct complaint *complaint);
 
 /* ---- move_check.c */
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define SO_PIN_VARIABLE "CRATON_TOKEN_SO_PIN" /* CRATON_SO_PIN is a virtual slot's, and a token may lock itself for good after a few wrong ones */
 #define PIN_SIZE_MIN 1
@@ -21,26 +22,57 @@ static bool find_stored_pin(const struct admin *admin, const char *node, struct 
 	return path_exists(*out);
 }
 
-/* A node that joins under that name with an empty token has another SO PIN. */
+static struct path locate_serial(const struct admin *admin, const char *node)
+{
+	return path_format("%s/token-%s.serial", path_parent(admin->config.file).text, node);
+}
+
+/* The file may have the only copy of another token's PIN, so it replaces no earlier one. */
 static void retire_stored_pin(struct admin *admin, const char *node)
 {
 	struct path path;
-	if (find_stored_pin(admin, node, &path) && rename(path.text, path_format("%s.old", path.text).text) != 0)
+	if (!find_stored_pin(admin, node, &path))
+		return;
+	unlink(locate_serial(admin, node).text);
+	struct path aside = path_format("%s.old-%lld", path.text, (long long)clock_wall_ms());
+	if (rename(path.text, aside.text) == 0)
+		fprintf(stderr, "The SO PIN in %s is not that of the present token of %s; the file is now %s.\n", path.text, node, aside.text);
+	else
 		fprintf(stderr, "craton: warning: %s has the SO PIN of the former token of %s; remove it\n", path.text, node);
 }
 
-static bool is_softhsm_label(const struct sponsor_token *token)
+/* Releases up to 0.3.0 neither store a serial number nor send one. */
+static bool is_of_other_token(const struct admin *admin, const struct path *stored, const struct sponsor_token *token)
 {
-	return strncmp(token->label, "craton-", 7) == 0 && strcmp(token->label + 7, token->node) == 0;
+	char serial[32];
+	struct path file = locate_serial(admin, token->node);
+	bool is_other = *token->serial && config_find(file.text, "token", "serial", serial, sizeof serial) && strcmp(serial, token->serial) != 0;
+	if (is_other)
+		fprintf(stderr, "The SO PIN in %s is not tried: it is for the token with serial %s, and %s has %s.\n", stored->text, serial, token->node, token->serial);
+	return is_other;
 }
 
-enum err sponsor_token_prepare(struct admin *admin, const struct options *options, const struct sponsor_token *token, struct secret **pin,
+static bool needs_so_pin(const struct sponsor_token *token)
+{
+	return !*token->level || strcmp(token->level, "trusted") == 0;
+}
+
+static enum err ask_pin(const struct sponsor_token *token, struct secret **pin, struct complaint *complaint)
+{
+	struct path folder = *token->folder ? path_format("%s", token->folder) : path_format("/etc/craton/%s", token->node);
+	struct path question = path_format("%s PIN of token %.32s (node %.64s)", needs_so_pin(token) ? "SO" : "User", token->label, token->node);
+	const char *kind = needs_so_pin(token) ? "so-pin" : "pin";
+	if (strcmp(token->label, path_format("craton-%.25s", token->node).text) == 0)
+		fprintf(stderr, "If --softhsm has chosen this PIN, it is in %s/token.%s on the host of %s.\n", folder.text, kind, token->node);
+	enum err err = prompt_secret(question.text, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
+	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s. Repeat the command with --%s-file FILE", complaint->text, kind);
+}
+
+enum err sponsor_token_prepare(struct admin *admin, const struct options *options, struct sponsor_token *token, struct secret **pin,
                                struct complaint *complaint)
 {
 	const struct lower_level lower = { token->applicant, token->lower_level, token->level };
-	bool is_of_so = !*token->level || strcmp(token->level, "trusted") == 0;
-	const char *file = !is_of_so && options->pin_file ? options->pin_file : options->so_pin_file;
-	char question[160];
+	const char *file = !needs_so_pin(token) && options->pin_file ? options->pin_file : options->so_pin_file;
 	struct path stored;
 	enum err err = *token->lower_level ? accept_level_confirm(options->accept_level, &lower, complaint) : ERR_OK;
 	if (err != ERR_OK)
@@ -48,15 +80,30 @@ enum err sponsor_token_prepare(struct admin *admin, const struct options *option
 	if (token->classical_peer)
 		fprintf(stderr, "craton: warning: node %s sends the domain keys to %s over TLS without ML-KEM, so a future quantum computer could read them from a "
 		        "recording. ML-KEM needs OpenSSL 3.5 and a release after 0.2.0 at both ends\n", token->node, token->classical_peer);
-	if (!file && !getenv(SO_PIN_VARIABLE) && is_of_so && find_stored_pin(admin, token->node, &stored))
-		file = stored.text;
 	if (file || getenv(SO_PIN_VARIABLE))
 		return secret_load(file, SO_PIN_VARIABLE, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
-	if (is_softhsm_label(token))
-		fprintf(stderr, "If --softhsm has chosen this PIN, it is in /etc/craton/%s/token.%s on the host of %s.\n", token->node, is_of_so ? "so-pin" : "pin",
-		        token->node);
-	snprintf(question, sizeof question, "%s PIN of token %.32s (node %.64s)", is_of_so ? "SO" : "User", token->label, token->node);
-	return prompt_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
+	token->is_pin_stored = needs_so_pin(token) && find_stored_pin(admin, token->node, &stored) && !is_of_other_token(admin, &stored, token);
+	return token->is_pin_stored ? secret_load(stored.text, NULL, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint) : ask_pin(token, pin, complaint);
+}
+
+/* The reply has no code for a wrong PIN, but all releases use these words. */
+bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token, struct secret **pin, enum err *err, struct complaint *complaint)
+{
+	struct secret *typed = NULL;
+	if (*err != ERR_REFUSED || !strstr(complaint->text, needs_so_pin(token) ? "SO PIN is wrong" : "user PIN is wrong"))
+		return false;
+	complain(complaint, *err, "%s%s", complaint->text, secret_name_origin(*pin).text);
+	if (!token->is_pin_stored)
+		return false;
+	token->is_pin_stored = false;
+	fprintf(stderr, "craton: %s\n", complaint->text);
+	retire_stored_pin(admin, token->node);
+	*err = ask_pin(token, &typed, complaint);
+	if (*err == ERR_OK && secret_equal(typed->data, typed->size, (*pin)->data, (*pin)->size))
+		*err = complain(complaint, ERR_REFUSED, "the token has just refused that PIN, so it was not tried again");
+	secret_destroy(*pin);
+	*pin = typed;
+	return *err == ERR_OK;
 }
 
 /* ---- one attempt */
@@ -153,28 +200,31 @@ static enum err confirm_fingerprint(struct member_task *task, const char *name, 
 	return ERR_OK;
 }
 
-/* Sent once, and only to the member that met the host: a wrong PIN counts against its token. */
+/* Sent once for each PIN, and only to the member that met the host: a wrong PIN counts against its token. */
 static enum err request_admission(struct admission *admission, const Craton__MemberMeetReply *met, const struct buf *certificate, struct complaint *complaint)
 {
 	struct member_task *task = admission->task;
 	const struct client_member *sponsor = &task->admin->config.members[task->admin->member];
 	const char *classical_peer = met->is_enrolled || met->is_post_quantum ? NULL : admission->name;
-	const struct sponsor_token token = { sponsor->name, met->token_label, met->token_level, admission->name, met->lower_level, classical_peer };
+	struct sponsor_token token = { sponsor->name, met->token_label, met->token_level, admission->name, met->lower_level, classical_peer,
+		                       met->token_serial, met->node_folder, false };
 	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
 	Craton__Request *request = REQUEST_FOR(member_admit, &body);
-	struct id request_id = id_random();
 	struct secret *pin = NULL;
 	enum err err = sponsor_token_prepare(task->admin, task->options, &token, &pin, complaint);
 	if (err != ERR_OK)
 		return err;
 	body.name = make_text_field(admission->name);
 	body.transport_key = met->transport_key;
-	body.so_pin = (ProtobufCBinaryData){ pin->size, pin->data };
 	body.accept_level = met->lower_level;
 	body.code = make_code_field(admission);
 	body.certificate = (ProtobufCBinaryData){ certificate->size, certificate->data };
-	request->request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
-	err = admin_call_member(task->admin, sponsor, request, task->admin->config.command_ms, NULL, complaint);
+	do {
+		struct id request_id = id_random();
+		request->request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
+		body.so_pin = (ProtobufCBinaryData){ pin->size, pin->data };
+		err = admin_call_member(task->admin, sponsor, request, task->admin->config.command_ms, NULL, complaint);
+	} while (sponsor_token_replace_pin(task->admin, &token, &pin, &err, complaint));
 	secret_destroy(pin);
 	return err;
 }

@@ -117,6 +117,16 @@ static enum err announce_id(struct member_task *task, uint64_t id, struct compla
 	return ERR_OK;
 }
 
+/* After `cratond init` on the wrong host, its authority's folder leads this command to the wrong cluster. */
+static void warn_of_own_cluster(struct member_task *task)
+{
+	const char *name = task->options->operand;
+	if (task->admin->config.member_count == 1 && strcmp(task->admin->config.members[0].name, name) == 0)
+		fprintf(stderr, "craton: warning: %s names only %s, so this command goes to the cluster of %s itself. If its host has founded its own cluster by "
+		        "mistake, run `cratond join --name %s --again` there, and this command with the other cluster's authority\n",
+		        task->admin->config.file, name, name, name);
+}
+
 static enum err add(struct member_task *task, struct complaint *complaint)
 {
 	const struct options *options = task->options;
@@ -125,6 +135,7 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 	body.name = (char *)(uintptr_t)options->operand; /* protobuf-c's strings are not const; packing only reads them */
 	body.address = (char *)(uintptr_t)options->address;
 	body.learner = options->learner;
+	warn_of_own_cluster(task);
 	enum err err = member_code_read_early(task, complaint);
 	if (err == ERR_OK)
 		err = change(task, REQUEST_FOR(member_add, &body), &id, complaint);
@@ -230,10 +241,10 @@ static void member_removal_check(struct member_task *task, const char *name)
 static void member_removal_advise(const Craton__Member *member)
 {
 	const char *name = member->name;
-	if (!member->is_witness)
+	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !member->is_witness)
 		fprintf(stderr, "craton: the token of %s keeps the domain keys, and with its PIN opens every backup: erase it, unless it joins again or becomes a spare\n",
 		        name);
-	if (!member->is_revoked)
+	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED && !member->is_revoked)
 		fprintf(stderr, "craton: the certificate of %s stays valid; if its host was lost or captured, run `craton certificate revoke node:%s`\n", name, name);
 }
 

@@ -174,9 +174,10 @@ static enum err take_keys(struct admin *admin, const struct options *options, co
 	struct secret *pin = NULL;
 	admin->only = &admin->config.members[admin->member];
 	const char *classical_peer = admin->is_classical ? "this host" : NULL;
-	const struct sponsor_token token = { admin->only->name, met->token_label, met->token_level, met->token->name, met->lower_level, classical_peer };
+	struct sponsor_token token = { admin->only->name, met->token_label, met->token_level, met->token->name, met->lower_level, classical_peer,
+		                       met->token_serial, met->node_folder, false };
 	enum err err = sponsor_token_prepare(admin, options, &token, &pin, complaint);
-	if (err == ERR_OK)
+	for (bool is_due = err == ERR_OK; is_due; is_due = sponsor_token_replace_pin(admin, &token, &pin, &err, complaint))
 		err = send_admission(admin, text, pin, met->lower_level, &reply, complaint);
 	while (err == ERR_REFUSED && admin->codes.waiting_act) {
 		if ((err = await_approval(admin, admin->codes.waiting_act, complaint)) == ERR_OK)

@@ -1,6 +1,7 @@
 /* Handlers for craton member add | admit and craton spare admit. The node that gets the request is the sponsor (node/enrol/sponsor.h). */
 #include "base/crypto/join_code.h"
 #include "base/log/log_text.h"
+#include "base/path.h"
 #include "base/text/format.h"
 #include "node/enrol/sponsor.h"
 #include "node/reconcile/member.h"
@@ -23,10 +24,14 @@ static CK_RV fail_request(struct context *context, enum err err, const struct co
 	return context_fail(context, may_pass ? CRATON__FAULT__FAULT_NOT_SERVING : CRATON__FAULT__FAULT_REFUSED, "%s", *why->text ? why->text : err_name(err));
 }
 
-static char *copy_token_label(struct node *node)
+/* For the choice of the PIN, and the question for it. False without memory. */
+static bool describe_token(struct node *node, char **label, char **serial, char **folder)
 {
 	CK_TOKEN_INFO info = token_info(node->token);
-	return strndup((const char *)info.label, token_text_size(info.label, sizeof info.label));
+	*label = strndup((const char *)info.label, token_text_size(info.label, sizeof info.label));
+	*serial = strndup((const char *)info.serialNumber, token_text_size(info.serialNumber, sizeof info.serialNumber));
+	*folder = strdup(path_absolute(path_parent(node->config->file).text).text);
+	return *label && *serial && *folder;
 }
 
 static char *copy_lower_level(const struct node *node, const struct enrol_request *request)
@@ -283,9 +288,9 @@ static CK_RV set_meet_reply(struct admission *admission)
 	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
 	reply->is_witness = call->is_witness;
 	reply->is_post_quantum = !tls_is_classical(call->introduction.stream.ssl);
-	reply->token_label = copy_token_label(context->node);
+	bool has_token = describe_token(context->node, &reply->token_label, &reply->token_serial, &reply->node_folder);
 	reply->token_level = strdup(domain_level_name(domain_level(context->node->domain)));
-	bool is_complete = reply->token_label && reply->token_level && (reply->is_enrolled || describe_request(context->node, call, reply)) &&
+	bool is_complete = has_token && reply->token_level && (reply->is_enrolled || describe_request(context->node, call, reply)) &&
 	                   (!call->code || describe_credentials(call, reply));
 	return is_complete ? CKR_OK : CKR_HOST_MEMORY;
 }
@@ -375,10 +380,10 @@ static bool describe_spare(struct node *node, const struct enrol_request *reques
 	token->name = strdup(request->name);
 	token->label = strdup(request->label);
 	token->serial = strdup(request->serial);
-	reply->token_label = copy_token_label(node);
+	bool has_token = describe_token(node, &reply->token_label, &reply->token_serial, &reply->node_folder);
 	reply->token_level = strdup(domain_level_name(domain_level(node->domain)));
 	reply->lower_level = copy_lower_level(node, request);
-	return token->name && token->label && token->serial && reply->token_label && reply->token_level && reply->lower_level &&
+	return token->name && token->label && token->serial && has_token && reply->token_level && reply->lower_level &&
 	       wire_set_bytes(&reply->transport_key, request->fingerprint, SHA256_SIZE);
 }
 

@@ -1,4 +1,5 @@
 /* `craton member` against a cluster of two nodes that share a record of one member, d. */
+#include "base/file.h"
 #include "cli/member/member.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
@@ -6,6 +7,7 @@
 #include "tests/unit/cli/runner.h"
 #include "wire/cryptoki.h"
 #include <fcntl.h>
+#include <glob.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -90,6 +92,7 @@ static void meet(struct fake_call *call, const char *node, Craton__Reply *reply)
 	reply->member_meet->is_post_quantum = !cluster.is_classical;
 	reply->member_meet->transport_key = fake_bytes(call, transport_key, sizeof transport_key);
 	reply->member_meet->token_label = text(call, node);
+	reply->member_meet->token_serial = text(call, "1234");
 	reply->member_meet->lower_level = text(call, cluster.is_weaker ? "user" : "");
 }
 
@@ -97,7 +100,7 @@ static void admit(struct fake_call *call, const Craton__MemberAdmit *request, Cr
 {
 	cluster.admissions++;
 	if (request->so_pin.len != 8 || memcmp(request->so_pin.data, "87654321", 8) != 0) {
-		reply->rv = CKR_PIN_INCORRECT;
+		fail(call, reply, CRATON__FAULT__FAULT_REFUSED, "token \"hsm-a\": the SO PIN is wrong");
 		return;
 	}
 	CU_ASSERT_EQUAL(request->transport_key.len, sizeof transport_key);
@@ -276,6 +279,39 @@ static void a_wrong_so_pin_is_tried_once(void)
 	setenv("CRATON_TOKEN_SO_PIN", "00000000", 1);
 	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(cluster.admissions, 1);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "wrong (PIN from environment variable CRATON_TOKEN_SO_PIN)"));
+}
+
+/* Meson runs each test in a session of its own, without a terminal to ask on. */
+static int add_with_stored_pin(const char *pin, const char *serial)
+{
+	unsetenv("CRATON_TOKEN_SO_PIN");
+	CHECK_EQUAL(file_write(in_folder("token-a.serial"), serial, strlen(serial), 0600), ERR_OK);
+	CU_ASSERT(!pin || file_write(in_folder("token-a.so-pin"), pin, strlen(pin), 0600) == ERR_OK);
+	return RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT);
+}
+
+static void stored_pin_of_another_token_uses_up_no_try(void)
+{
+	reset();
+	CHECK_EQUAL(add_with_stored_pin("87654321", "[token]\nserial = 5678\n"), COMMAND_FAILED);
+	CHECK_EQUAL(cluster.admissions, 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "token-a.so-pin is not tried"));
+	CHECK_EQUAL(add_with_stored_pin(NULL, "[token]\nserial = 1234\n"), COMMAND_OK);
+	CHECK_EQUAL(unlink(in_folder("token-a.so-pin")) + unlink(in_folder("token-a.serial")), 0);
+}
+
+static void wrong_stored_pin_is_named_and_never_tried_again(void)
+{
+	glob_t aside;
+	reset();
+	CHECK_EQUAL(add_with_stored_pin("00000000", ""), COMMAND_FAILED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "token-a.so-pin)"));
+	CHECK_EQUAL(add_with_stored_pin(NULL, ""), COMMAND_FAILED);
+	CHECK_EQUAL(cluster.admissions, 1);
+	CU_ASSERT_EQUAL_FATAL(glob(in_folder("token-a.so-pin.old-*"), 0, NULL, &aside), 0);
+	CHECK_EQUAL(unlink(aside.gl_pathv[0]) + unlink(in_folder("token-a.serial")), 0);
+	globfree(&aside);
 }
 
 static void a_token_with_the_keys_is_not_admitted(void)
@@ -302,6 +338,14 @@ static void admission_warns_of_a_classical_connection(void)
 	CU_ASSERT_EQUAL(RUN("admit", "d", "--through", "b", "--fingerprint", FINGERPRINT), COMMAND_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "warning: node b sends the domain keys to d over TLS without ML-KEM"));
 	CU_ASSERT_EQUAL(cluster.admissions, 1);
+}
+
+static void invited_member_leaves_without_advice_about_its_token(void)
+{
+	reset();
+	cluster.exists = true;
+	CHECK_EQUAL(RUN("remove", "d", "--yes"), COMMAND_OK);
+	CU_ASSERT_PTR_NULL(strstr(said, "erase"));
 }
 
 static void a_member_is_removed_once(void)
@@ -405,6 +449,9 @@ TESTS_WITH("cli member", start_nodes, stop_nodes,
 	SAY(add_goes_on_when_the_reply_to_the_admission_is_lost),
 	SAY(no_key_is_given_for_another_fingerprint),
 	SAY(a_wrong_so_pin_is_tried_once),
+	SAY(stored_pin_of_another_token_uses_up_no_try),
+	SAY(wrong_stored_pin_is_named_and_never_tried_again),
+	SAY(invited_member_leaves_without_advice_about_its_token),
 	SAY(a_token_with_the_keys_is_not_admitted),
 	SAY(admission_warns_of_a_classical_connection),
 	SAY(a_member_is_removed_once),
