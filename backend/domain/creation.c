@@ -183,6 +183,20 @@ enum err domain_discard_incomplete(const struct token_config *config, bool needs
 	return err;
 }
 
+enum err domain_discard(const struct token_config *config, struct complaint *complaint)
+{
+	struct ceremony ceremony;
+	struct domain_keys keys;
+	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
+	if (err == ERR_OK)
+		err = domain_keys_find(&ceremony.module, ceremony.session, &keys, complaint);
+	CK_RV rv = err == ERR_OK ? destroy_level(&ceremony, keys.level) : CKR_OK;
+	if (rv != CKR_OK)
+		err = module_complain(&ceremony.module, complaint, "the domain keys cannot be removed", rv);
+	ceremony_end(&ceremony);
+	return err;
+}
+
 /* ---- A trial of the token objects that a member keeps: a domain key and a record, made with the real templates under a label of their own. */
 
 /* Also those of an earlier trial that was cut short. */

@@ -25,6 +25,8 @@ enum err domain_add_pair(const struct token_config *config, const struct secret 
  * Destroys the domain keys of the levels trusted and user, unless they are complete. With `needs_pair`, keys without the RSA pair are incomplete.
  * Only for a token that had no domain keys before that attempt, and has not served since. ERR_CONFIG, ERR_TOKEN. */
 enum err domain_discard_incomplete(const struct token_config *config, bool needs_pair, struct complaint *complaint);
+/* Destroys the complete domain keys. Every key that was sealed under them is lost. */
+enum err domain_discard(const struct token_config *config, struct complaint *complaint);
 
 /* The enrolment of a further token, in three steps, each on its own side. The first and the last are one
  * process (`struct enrolment` holds the transport key's life, and borrows the PINs and the texts of `config`): */

@@ -128,7 +128,7 @@ static const struct option option_rows[] = {
 	ROW(setup.passphrase_file, "passphrase-file", "FILE", "read the passphrase of a key or PKCS#12, or the PIN of the authority's token, from this file; default: ask"),
 	ROW(setup.keep_destroyed, "keep-destroyed", "PERIOD", "how long destroyed keys can be undeleted; such as 7d, or off; default: ask, and off without a terminal"),
 	ROW(setup.is_settings_only, "settings-only", NULL, "write the node's files for a restore; create no domain and no cluster"),
-	ROW(setup.is_again, "again", NULL, "join as a new member; for a node that was stopped before it was removed"),
+	ROW(setup.is_again, "again", NULL, "move this host's node aside: it was set up by the wrong command, or stopped before its removal"),
 	ROW(domain.from, "from", "FILE", "the settings of a token that this host reaches too, and that has the domain keys"),
 	ROW(domain.from_pin_file, "from-pin-file", "FILE", "with --from, read that token's user PIN from this file"),
 	ROW(domain.from_so_pin_file, "from-so-pin-file", "FILE", "with --from, read that token's SO PIN from this file"),
@@ -160,7 +160,7 @@ static const struct option option_rows[] = {
 
 static const struct command command_rows[] = {
 	{ "", NULL, "config check background", "run the node of -c FILE", NULL, false, run_node },
-	{ "init", NULL, SETUP " authority admin admin-certificate admin-key keep-destroyed settings-only", "set up the first node of a new cluster",
+	{ "init", NULL, SETUP " again authority admin admin-certificate admin-key keep-destroyed settings-only", "set up the first node of a new cluster",
 	  "Writes /etc/craton/NAME and the authority's folder, creates the domain keys in the token, and starts the service.\n" REPEATABLE, false, run_init },
 	{ "join", NULL, SETUP " config so-pin-fd again witness", "set up a further node; it waits for `craton member add`",
 	  "Writes /etc/craton/NAME, shows a code for `craton member add`, and starts the service when the node is a member.\n" REPEATABLE "\n"

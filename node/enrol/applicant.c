@@ -168,8 +168,9 @@ static enum err check_call(const struct applicant *applicant, const struct enrol
 		return complain(complaint, ERR_CONFIG, "%s is a witness, and node %s is too old for that: upgrade every node, then run `craton cluster upgrade`",
 		                config->name, applicant->sponsor);
 	if (applicant->is_enrolled && !config->is_witness && memcmp(applicant->domain, call->domain, DOMAIN_ID_SIZE) != 0)
-		return complain(complaint, ERR_CONFIG, "the token of %s (%s) holds the keys of another domain: initialise it, or remove its domain keys "
-		                "(labelled \"craton domain …\", \"craton-user-…\" or \"craton-adopted-…\"), and repeat the command there", config->name, config->uri);
+		return complain(complaint, ERR_CONFIG, "the token of %s (%s) holds the keys of another domain: repeat the command there with another token "
+		                "(--token). Or, if no cluster or backup needs them, initialise it, or remove its domain keys "
+		                "(labelled \"craton domain …\", \"craton-user-…\" or \"craton-adopted-…\")", config->name, config->uri);
 	return ERR_OK;
 }
 

@@ -85,6 +85,14 @@ static enum err choose_listeners(struct setup *setup)
 	return err == ERR_OK ? read_port(setup, "--client-port", options->client_port, CLIENT_PORT, &setup->tls_listen.port) : err;
 }
 
+uint16_t setup_find_port(const struct setup *setup)
+{
+	struct address given = { .port = 0 };
+	if (setup->options->port)
+		return parse_port(setup->options->port);
+	return setup->options->address && parse_host(setup->options->address, &given) && given.port ? given.port : RAFT_PORT;
+}
+
 static enum err try_port(struct setup *setup, const struct address *address, const char *option)
 {
 	struct complaint why = { "" };

@@ -48,7 +48,7 @@ static struct path locate_in_authority(const struct setup *setup, const char *na
 
 /* ---- checks */
 
-static bool is_same_list(const pki_certificates *list, const char *file)
+bool setup_is_same_list(const pki_certificates *list, const char *file)
 {
 	pki_certificates *other = NULL;
 	bool is_same = list && pki_certificates_read(file, &other, NULL) == ERR_OK && authority_list_has_all(list, other) && authority_list_has_all(other, list);
@@ -95,8 +95,8 @@ static enum err check_authority_folder(struct setup *setup)
 	struct path copy = setup_file(setup, "authority.pem");
 	pki_certificates *trusted = NULL;
 	pki_certificates_read(files->certificates, &trusted, &(struct complaint){ "" });
-	bool is_copied = is_same_list(trusted, copy.text);
-	bool contradicts = setup->company && path_exists(path_format("%s", files->certificates)) && !is_same_list(setup->company, files->certificates);
+	bool is_copied = setup_is_same_list(trusted, copy.text);
+	bool contradicts = setup->company && path_exists(path_format("%s", files->certificates)) && !setup_is_same_list(setup->company, files->certificates);
 	pki_certificates_free(trusted);
 	if (contradicts || (has_cluster(setup) && !(setup->is_resumed && is_copied) && !setup->options->is_settings_only))
 		return complain(&setup->complaint, ERR_CONFIG, "%s holds the authority of another cluster, and was not changed. To add this host to that cluster, "
@@ -260,16 +260,20 @@ static enum err write_admin_conf(struct setup *setup, bool has_certificate)
 	return setup_write(setup, locate_in_authority(setup, "admin.conf"), text.text, strlen(text.text), 0600, false);
 }
 
-/* `craton member add` looks for it there. */
+/* `craton member add` looks for it there, and by the serial number knows when it is of no use. */
 static enum err copy_so_pin(struct setup *setup)
 {
 	struct path file = setup_file(setup, "token.so-pin");
 	struct secret *pin = NULL;
 	if (!setup->is_softhsm || !path_exists(file))
 		return ERR_OK;
+	const CK_UTF8CHAR *serial = setup->report.token.serialNumber;
+	struct path text = path_format("[token]\nserial = %.*s\n", (int)token_text_size(serial, sizeof setup->report.token.serialNumber), serial);
 	enum err err = secret_load(file.text, NULL, NULL, 1, SETUP_PIN_SIZE_MAX, &pin, &setup->complaint);
 	if (err == ERR_OK)
 		err = setup_write(setup, path_format("%s/token-%s.so-pin", setup->authority_files.folder, setup->name), pin->data, pin->size, 0600, false);
+	if (err == ERR_OK)
+		err = setup_write(setup, path_format("%s/token-%s.serial", setup->authority_files.folder, setup->name), text.text, strlen(text.text), 0600, false);
 	secret_destroy(pin);
 	return err;
 }
@@ -277,7 +281,9 @@ static enum err copy_so_pin(struct setup *setup)
 static enum err write_admin(struct setup *setup)
 {
 	struct holder admin = locate_admin(setup);
-	enum err err = copy_so_pin(setup);
+	enum err err = setup->is_founder ? setup_write_note(setup, NOTE_AUTHORITY, setup->authority_files.folder) : ERR_OK;
+	if (err == ERR_OK)
+		err = copy_so_pin(setup);
 	if (err != ERR_OK || (setup->options->is_settings_only && path_exists(locate_in_authority(setup, "admin.conf"))))
 		return err;
 	err = write_holder(setup, &admin, &setup->given_admin);

@@ -39,7 +39,37 @@ enum err setup_rename(struct setup *setup, struct path from, struct path to)
 	return complain(&setup->complaint, ERR_IO, "%s: cannot be renamed to %s: %s", from.text, to.text, strerror(errno));
 }
 
+enum err setup_set_aside(struct setup *setup, struct path path, struct path *aside)
+{
+	*aside = path_format("%s.old-%lld", path.text, (long long)clock_wall_ms());
+	enum err err = setup_rename(setup, path, *aside);
+	if (err == ERR_OK && path_exists(*aside))
+		fprintf(stderr, "Moved %s to %s.\n", path.text, aside->text);
+	return err;
+}
+
+struct path setup_read_note(const struct setup *setup, const char *name)
+{
+	struct buf text;
+	buf_init(&text, PATH_MAX);
+	bool is_read = file_read(setup_file(setup, name).text, &text) == ERR_OK && text.size;
+	struct path note = path_format("%.*s", is_read ? (int)text.size : 0, is_read ? (char *)text.data : "");
+	buf_finish(&text);
+	return note;
+}
+
+enum err setup_write_note(struct setup *setup, const char *name, const char *text)
+{
+	return setup_write(setup, setup_file(setup, name), text, strlen(text), 0644, false);
+}
+
 /* ---- questions */
+
+const char *setup_format_sudo(void)
+{
+	const char *command = getenv("SUDO_COMMAND");
+	return command && strstr(command, "cratond") ? "sudo " : "";
+}
 
 bool setup_has_terminal(void)
 {

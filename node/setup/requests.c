@@ -1,4 +1,5 @@
 /* The set-up's requests to its own node. The node's socket gives root and the node's user an administrator's rights. */
+#include "base/text/format.h"
 #include "client/request.h"
 #include "node/setup/setup_private.h"
 #include "status/vitals.h"
@@ -7,12 +8,12 @@
 #define STATUS_MS 3000
 #define MUTATION_MS 20000
 
-/* *has_cluster: the node knows its cluster's id. ERR_CLOSED: it does not listen. */
-static enum err send_request(const struct setup *setup, const Craton__Request *request, int64_t limit_ms, bool *has_cluster, Craton__Reply **reply)
+/* *cluster: zero until the node knows it. ERR_CLOSED: it does not listen. */
+static enum err send_request(const struct setup *setup, const Craton__Request *request, int64_t limit_ms, struct id *cluster, Craton__Reply **reply)
 {
 	struct local_call local = { .socket = &setup->config.unix_listen, .program = "cratond init", .connect_ms = limit_ms, .reply_ms = limit_ms };
 	enum err err = setup->config.listens_unix ? local_call_run(&local, request, reply) : ERR_CLOSED;
-	*has_cluster = !id_is_zero(&local.cluster);
+	*cluster = local.cluster;
 	return err == ERR_OK ? ERR_OK : local.is_connected ? ERR_BUSY : ERR_CLOSED;
 }
 
@@ -31,21 +32,42 @@ static enum node_progress judge_status(const struct setup *setup, const Craton__
 enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason)
 {
 	Craton__Reply *reply = NULL;
-	bool has_cluster = false;
-	enum err err = send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS, &has_cluster, &reply);
+	struct id cluster;
+	enum err err = send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS, &cluster, &reply);
 	enum node_progress progress = err == ERR_CLOSED ? NODE_IS_SILENT : NODE_IS_STARTING;
 	if (err == ERR_OK && reply->body_case == CRATON__REPLY__BODY_STATUS)
-		progress = judge_status(setup, reply->status, has_cluster, reason);
+		progress = judge_status(setup, reply->status, !id_is_zero(&cluster), reason);
 	reply_free(reply);
 	return progress;
+}
+
+bool setup_is_idle(const struct setup *setup)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS, &(struct id){ { 0 } }, &reply);
+	bool is_idle = err == ERR_OK && reply->body_case == CRATON__REPLY__BODY_STATUS && !reply->status->objects && !reply->status->n_peers;
+	reply_free(reply);
+	return is_idle;
+}
+
+/* Never replaced: a later cluster with the same domain keys does not know what the first one did with them. */
+enum err setup_note_cluster(struct setup *setup)
+{
+	Craton__Reply *reply = NULL;
+	struct id cluster;
+	if (!setup->is_founder || path_exists(setup_file(setup, NOTE_CLUSTER)))
+		return ERR_OK;
+	send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS, &cluster, &reply);
+	reply_free(reply);
+	return setup_write_note(setup, NOTE_CLUSTER, hex_format(cluster.bytes, ID_SIZE).text);
 }
 
 /* `failure` begins the complaint. */
 static enum err send_mutation(struct setup *setup, const Craton__Request *request, struct path failure)
 {
 	Craton__Reply *reply = NULL;
-	bool has_cluster;
-	enum err err = send_request(setup, request, MUTATION_MS, &has_cluster, &reply);
+	struct id cluster;
+	enum err err = send_request(setup, request, MUTATION_MS, &cluster, &reply);
 	if (err != ERR_OK || reply->fault != CRATON__FAULT__FAULT_NONE)
 		err = complain(&setup->complaint, ERR_CLOSED, "%s: %s; run this command again", failure.text, reply ? reply->complaint : "the node did not reply");
 	reply_free(reply);

@@ -122,6 +122,13 @@ void setup_stop_node(struct setup *setup)
 	takeover_take(&setup->config);
 }
 
+void setup_end_node(struct setup *setup)
+{
+	if (setup->has_systemd)
+		run_systemctl(setup, "disable");
+	setup_stop_node(setup);
+}
+
 /* ---- starting */
 
 /* The unit would repeat a start that cannot succeed. */

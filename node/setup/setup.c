@@ -25,7 +25,7 @@ static enum err run_steps(struct setup *setup, setup_step *const *steps)
 	return err;
 }
 
-static bool is_member(const struct setup *setup)
+bool setup_is_member(const struct setup *setup)
 {
 	return setup->config.file && (setup->config.has_joined || state_folder_is_claimed(setup->config.state_folder));
 }
@@ -35,7 +35,7 @@ static bool is_member(const struct setup *setup)
 static enum err set_state_aside(struct setup *setup)
 {
 	struct path state = path_absolute(setup->config.state_folder), aside = path_format("%s.old-%lld", state.text, (long long)time(NULL));
-	if (!is_member(setup))
+	if (!setup_is_member(setup))
 		return ERR_OK;
 	if (setup_rename(setup, state, aside) != ERR_OK)
 		return complain(&setup->complaint, ERR_IO, "%s cannot be renamed; empty it, and run this command again", state.text);
@@ -100,7 +100,7 @@ static enum err report_finished(struct setup *setup)
 	printf("%s is set up already, in %s; nothing was changed.\n", setup->name, setup->folder.text);
 	if (setup->options->keep_destroyed)
 		printf("--keep-destroyed was not applied; use `craton cluster set keep-destroyed %s`.\n", setup->options->keep_destroyed);
-	if (!is_member(setup) || setup_is_running(setup))
+	if (!setup_is_member(setup) || setup_is_running(setup))
 		return ERR_OK;
 	printf("It does not run. Start it with: %s\n", setup_format_start(setup).text);
 	if (!setup->is_init)
@@ -111,15 +111,15 @@ static enum err report_finished(struct setup *setup)
 /* Sets is_finished if nothing is left to do. */
 static enum err examine_node(struct setup *setup)
 {
-	bool is_again = setup->options->is_again && !has_joined_again(setup);
-	if (is_again && is_member(setup) && !setup->is_resumed && setup_is_running(setup))
+	bool is_again = setup->options->is_again && !setup->is_init && !has_joined_again(setup);
+	if (is_again && setup_is_member(setup) && !setup->is_resumed && setup_is_running(setup))
 		return complain(&setup->complaint, ERR_CONFIG, "%s runs; nothing was changed. Run `craton member remove %s` first, or stop it", setup->name, setup->name);
-	bool is_former = is_member(setup) ? node_id_is_removed(&setup->config) || is_again : !setup->is_resumed;
+	bool is_former = setup_is_member(setup) ? node_id_is_removed(&setup->config) || is_again : !setup->is_resumed;
 	if (is_former && !setup->is_init && setup_owns_settings(setup))
 		return retire_node(setup);
 	if (setup->is_resumed)
 		return ERR_OK;
-	if (is_former && (is_member(setup) || !setup->options->is_settings_only))
+	if (is_former && (setup_is_member(setup) || !setup->options->is_settings_only))
 		return refuse_settings(setup);
 	setup->is_finished = true;
 	return report_finished(setup);
@@ -127,10 +127,7 @@ static enum err examine_node(struct setup *setup)
 
 static enum err examine_host(struct setup *setup)
 {
-	const char *other = setup->is_init ? "join" : "init";
 	setup->is_resumed = path_exists(setup_marker(setup, setup->command));
-	if (path_exists(setup_marker(setup, other)))
-		return complain(&setup->complaint, ERR_CONFIG, "`cratond %s` has begun to set up %s; run that again, or remove that folder", other, setup->folder.text);
 	enum err err = setup->is_resumed ? setup_begin(setup) : ERR_OK;
 	if (err != ERR_OK || !path_exists(setup->file))
 		return err == ERR_OK ? check_new_node(setup) : err;
@@ -210,9 +207,9 @@ static enum err prepare_node(struct setup *setup)
 	};
 	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings, ask_grace, setup_open_sandbox, NULL };
 	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
-	if (is_member(setup) && option)
+	if (setup_is_member(setup) && option)
 		return complain(&setup->complaint, ERR_CONFIG, "%s is a member already, with another %s; leave it out, or edit %s", setup->name, option, setup->file.text);
-	if (is_member(setup))
+	if (setup_is_member(setup))
 		return run_steps(setup, resume_member);
 	bool keeps_settings = setup->config.file && !option;
 	enum err err = setup_check_certificates(setup);
@@ -226,7 +223,7 @@ static enum err prepare_node(struct setup *setup)
 /* A node that an interrupted run has started may still hold the token, or claim its state folder. */
 static enum err stop_starting_node(struct setup *setup)
 {
-	if (!setup->config.file || is_member(setup))
+	if (!setup->config.file || setup_is_member(setup))
 		return ERR_OK;
 	setup_stop_node(setup);
 	return setup_read_settings(setup);
@@ -247,10 +244,9 @@ static int enrol_node(struct setup *setup, setup_enrol *enrol)
 /* `craton` must run as the user who has the authority's folder. */
 static struct path format_craton(const struct setup *setup)
 {
-	const char *command = getenv("SUDO_COMMAND");
 	char usual[PATH_MAX] = "";
 	authority_default_folder(usual, &(struct complaint){ "" });
-	const char *folder = setup->authority_files.folder, *sudo = command && strstr(command, "cratond") ? "sudo " : "";
+	const char *folder = setup->authority_files.folder, *sudo = setup_format_sudo();
 	if (strcmp(folder, usual) == 0)
 		return path_format("%scraton", sudo);
 	return path_format("%sCRATON_AUTHORITY=%s craton", sudo, shell_word_quote(folder).text);
@@ -268,6 +264,26 @@ static void print_next_steps(const struct setup *setup)
 	else if (!setup->given_admin.chain)
 		printf("\n%s/admin.conf may use the node's socket. For another machine it needs [tls] with an administrator's certificate.\n",
 		       setup->authority_files.folder);
+}
+
+/* docs/recovery.md needs nothing else. */
+static void print_disaster_list(const struct setup *setup)
+{
+	const char *folder = setup->folder.text;
+	struct path craton = format_craton(setup);
+	if (setup->is_witness)
+		return;
+	printf("\nKeep these for a disaster, away from the nodes (see recovery.md):\n");
+	if (setup->is_softhsm)
+		printf("  * the user PIN of this node's token, %s/token.pin, and its SO PIN%s; a restore on this token needs the user PIN\n", folder,
+		       path_exists(setup_file(setup, "token.so-pin")) ? path_format(", %s/token.so-pin", folder).text : "");
+	else
+		printf("  * the PINs of this node's token, and a copy of %s, which says how to reach it\n", setup->file.text);
+	if (!setup->is_founder)
+		return;
+	printf("  * the folder %s, and the passphrase or token of its key if that has one\n", setup->authority_files.folder);
+	printf("  * a recent backup: %s backup save FILE\n", craton.text);
+	printf("  * a spare token, its folder and its PINs: %s spare create NAME --dir DIR%s\n", craton.text, setup->is_softhsm ? " --softhsm" : "");
 }
 
 static void print_result(const struct setup *setup)
@@ -288,12 +304,14 @@ static void print_result(const struct setup *setup)
 
 static int set_up_node(struct setup *setup, setup_enrol *enrol)
 {
-	static setup_step *const examine[] = { check_grace, setup_take_token_settings, setup_find_host, examine_host, NULL };
+	static setup_step *const examine[] = { check_grace, setup_take_token_settings, setup_find_host, setup_begin_again, examine_host, NULL };
 	static setup_step *const prepare[] = { stop_starting_node, prepare_node, NULL };
-	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_record_certificates, set_grace, setup_finish, NULL };
+	static setup_step *const start[] = { setup_read_settings, setup_start_node, setup_note_cluster, setup_record_certificates, set_grace, setup_finish, NULL };
 	enum err err = run_steps(setup, examine);
 	if (err == ERR_OK && !setup->is_finished)
 		err = run_steps(setup, prepare);
+	if (err == ERR_OK && !setup->is_finished && setup->options->is_again)
+		err = note_again(setup);
 	if (err != ERR_OK || setup->is_finished)
 		return exit_report(err, &setup->complaint);
 	/* A host that has got its id may still lack the files that come with it. */
@@ -301,8 +319,10 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 	if (status != EX_OK)
 		return status;
 	err = setup->options->is_settings_only ? setup_finish(setup) : run_steps(setup, start);
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
 		print_result(setup);
+		print_disaster_list(setup);
+	}
 	return exit_report(err, &setup->complaint);
 }
 

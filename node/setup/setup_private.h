@@ -13,6 +13,11 @@
 #define SETUP_MODULES_MAX 32
 #define SETUP_DEVICES_MAX 8
 
+/* Files in the node's folder, in which init notes what it has made: two ids in hex, and a path. */
+#define NOTE_DOMAIN "init.domain"
+#define NOTE_CLUSTER "init.cluster"
+#define NOTE_AUTHORITY "init.authority"
+
 /* A certificate of a company's PKI and its key; NULL: not given. */
 struct given_certificate {
 	pki_certificates *chain;
@@ -67,6 +72,19 @@ struct setup {
 
 typedef enum err setup_step(struct setup *setup);
 void setup_release(struct setup *setup);
+bool setup_is_member(const struct setup *setup);
+
+/* ---- again.c */
+
+/* Refuses join after init, and init after join. With --again it moves the mistaken node aside. */
+enum err setup_begin_again(struct setup *setup);
+
+/* ---- unused.c */
+
+/* The use of the cluster that the record shows, as words after "its cluster"; NULL: none. `number`: the one that it has in a complete trail. */
+const char *unused_judge_record(const Craton__AuditRecord *record, uint64_t number, const char *node);
+/* Removes the domain keys if the stopped founder's cluster was never used; a token of --softhsm keeps them. ERR_REFUSED: that is not proven. */
+enum err unused_discard_domain(const struct setup *setup, const struct token_config *token, struct complaint *why);
 
 /* ---- host.c: the node's name, user and folders */
 
@@ -75,6 +93,13 @@ struct path setup_file(const struct setup *setup, const char *name);
 enum err setup_write(struct setup *setup, struct path path, const void *data, size_t size, unsigned mode, bool is_nodes);
 /* Renames it if it exists. */
 enum err setup_rename(struct setup *setup, struct path from, struct path to);
+/* Renames it to *aside, which has the time in its name, and says so. Does nothing if it is missing. */
+enum err setup_set_aside(struct setup *setup, struct path path, struct path *aside);
+/* A short text in the node's folder; empty if there is none. */
+struct path setup_read_note(const struct setup *setup, const char *name);
+enum err setup_write_note(struct setup *setup, const char *name, const char *text);
+/* "sudo " if the operator has run this command so, else empty. */
+const char *setup_format_sudo(void);
 bool setup_has_terminal(void);
 /* Sets `answer` to the typed line, or to `preset` if that is empty or there is no terminal. */
 void setup_ask(const char *question, const char *preset, char *answer, size_t size);
@@ -89,6 +114,8 @@ struct path setup_marker(const struct setup *setup, const char *command);
 
 /* Chooses the addresses, and checks that the ports are free. */
 enum err setup_choose_addresses(struct setup *setup);
+/* The port for other nodes that the options choose. */
+uint16_t setup_find_port(const struct setup *setup);
 /* The first option that contradicts the addresses in setup->config, or NULL. */
 const char *setup_compare_addresses(const struct setup *setup);
 
@@ -145,14 +172,16 @@ enum err setup_list_tokens(struct setup *setup, struct token_list *out);
 enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin, bool *is_wrong);
 /* Adds findings to setup->report. `trials` has a bit for each enum requirement_id. */
 enum err setup_try_requirements(struct setup *setup, unsigned trials);
-/* Checks that the token's domain keys are the cluster's, and sets report.token. */
+/* Checks that the token's domain keys are the cluster's. */
 enum err setup_verify_spare(struct setup *setup);
-/* Sets has_domain, devices, and the level of a domain. ERR_REFUSED if a founder's token or a spare has served in a cluster. */
+/* Sets has_domain, devices, report.token, and the level of a domain. ERR_REFUSED if a founder's token or a spare has served in a cluster. */
 enum err setup_inspect_token(struct setup *setup);
 /* Records that the token has no domain keys, if so. After a kill, setup_inspect_token may then remove incomplete ones. */
 enum err setup_note_empty_token(struct setup *setup);
 /* For a founder, unless the token has domain keys. */
 enum err setup_create_domain(struct setup *setup);
+/* As unused_discard_domain. */
+enum err setup_discard_domain(struct setup *setup);
 /* Initialises SoftHSM's free token, or the one with this label that has no user PIN yet. */
 enum err setup_create_token(struct setup *setup, const char *label, const struct secret *so_pin);
 enum err setup_make_token_folder(struct setup *setup);
@@ -195,6 +224,7 @@ bool setup_advise_softhsm(const struct setup *setup, const char *label);
 
 /* ---- certificates.c */
 
+bool setup_is_same_list(const pki_certificates *list, const char *file);
 /* Sets authority_files for init. */
 enum err setup_locate_authority(struct setup *setup);
 /* Reads what the options name, and refuses the authority of another cluster. Writes nothing. */
@@ -224,6 +254,9 @@ enum node_progress { NODE_IS_SILENT, NODE_IS_STARTING, NODE_IS_SURVEYING, NODE_I
 enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason);
 /* Tells the new cluster of the node's and the administrator's certificate, for `craton certificate list`. */
 enum err setup_record_certificates(struct setup *setup);
+/* Whether the node says that it has neither objects nor peers. */
+bool setup_is_idle(const struct setup *setup);
+enum err setup_note_cluster(struct setup *setup);
 enum err setup_set_cluster(struct setup *setup, const char *name, const char *value);
 
 /* ---- service.c: the running node */
@@ -232,6 +265,8 @@ enum err setup_set_cluster(struct setup *setup, const char *name, const char *va
 bool setup_run_program(const char *const *arguments);
 bool setup_is_running(const struct setup *setup);
 void setup_stop_node(struct setup *setup);
+/* Also keeps it from starting at boot. */
+void setup_end_node(struct setup *setup);
 /* Starts the node, or restarts its service, and returns when it serves. */
 enum err setup_start_node(struct setup *setup);
 /* The command that starts the node. */

@@ -233,35 +233,46 @@ static enum err ask_pin(struct setup *setup, const struct pin_source *source, co
 	return complain(&setup->complaint, ERR_REFUSED, "that needs its SO PIN");
 }
 
-/* No PIN is tried twice: a token locks after a few wrong ones. */
-static enum err verify_pin(struct setup *setup, const struct pin_source *source, struct secret **pin)
+/* A repeated command must not try it again, but it may be the only copy of another token's PIN. */
+static enum err retire_pin(struct setup *setup, const struct pin_source *source)
+{
+	struct path aside;
+	fprintf(stderr, "The token no longer has the %s in %s.\n", source->title, source->stored.text);
+	return setup_set_aside(setup, source->stored, &aside);
+}
+
+/* No PIN is tried twice: a token locks after a few wrong ones. `refused` gets each of them. */
+static enum err verify_pin(struct setup *setup, const struct pin_source *source, struct secret **pin, struct secret *refused[SETUP_TRIES])
 {
 	struct path token = setup_describe_token(setup);
 	bool is_stored = !*pin && !source->file && *source->stored.text;
 	enum err err = *pin ? ERR_OK : load_pin(setup, source, pin);
-	bool is_typed = err == ERR_NOT_FOUND, is_wrong = false;
+	bool is_typed = err == ERR_NOT_FOUND;
 	if (is_typed && !setup_has_terminal())
 		return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is needed; give %s FILE%s%s", source->title, token.text, source->option,
 		                source->variable ? " or $" : "", source->variable ? source->variable : "");
-	for (int try = 1; is_typed || err == ERR_OK; try++) {
+	for (int try = 0; is_typed || err == ERR_OK; try++) {
+		bool is_wrong = false;
 		if (is_typed)
 			err = ask_pin(setup, source, token.text, pin);
-		if (err != ERR_OK || (err = setup_try_pin(setup, source->user, *pin, &is_wrong)) == ERR_OK || !is_wrong)
+		for (int i = 0; err == ERR_OK && i < try; i++)
+			is_wrong |= secret_equal(refused[i]->data, refused[i]->size, (*pin)->data, (*pin)->size);
+		if (err != ERR_OK || (!is_wrong && ((err = setup_try_pin(setup, source->user, *pin, &is_wrong)) == ERR_OK || !is_wrong)))
 			return err;
 		const char *addition = secret_text_find_addition(*pin);
-		secret_destroy(*pin);
+		const struct complaint origin = secret_name_origin(*pin);
+		refused[try] = *pin;
 		*pin = NULL;
 		if (addition)
-			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong: it has %s, which counted as part of it; give %s a file with the PIN "
-			                "alone, as one line of UTF-8", source->title, token.text, addition, source->option);
-		if (is_stored && !is_typed && setup_has_terminal()) {
-			fprintf(stderr, "The token no longer has the %s in %s.\n", source->title, source->stored.text);
+			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong%s: it has %s, which counted as part of it; give %s a file with the PIN "
+			                "alone, as one line of UTF-8", source->title, token.text, origin.text, addition, source->option);
+		if (is_stored && !is_typed && retire_pin(setup, source) == ERR_OK && setup_has_terminal()) {
 			is_typed = true;
 			continue;
 		}
-		if (!is_typed || try == SETUP_TRIES)
-			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong, and was not stored; run the command again with the right one%s%s",
-			                source->title, token.text, is_typed ? "" : " in ", is_typed ? "" : source->option);
+		if (!is_typed || try + 1 == SETUP_TRIES)
+			return complain(&setup->complaint, ERR_CONFIG, "the %s of token %s is wrong%s, and was not stored; run the command again with the right one%s%s",
+			                source->title, token.text, origin.text, is_typed ? "" : " in ", is_typed ? "" : source->option);
 		fprintf(stderr, "That %s is wrong. A token locks after a few wrong ones.\n", source->title);
 	}
 	return err;
@@ -273,7 +284,11 @@ static enum err check_pin(struct setup *setup, struct pin_source source, struct 
 	if (setup->is_spare)
 		source.variable = source.credential = NULL;
 	source.stored = find_stored_pin(setup, source.user);
-	return verify_pin(setup, &source, pin);
+	struct secret *refused[SETUP_TRIES] = { NULL };
+	enum err err = verify_pin(setup, &source, pin, refused);
+	for (int i = 0; i < SETUP_TRIES; i++)
+		secret_destroy(refused[i]);
+	return err;
 }
 
 enum err setup_check_so_pin(struct setup *setup)

@@ -27,6 +27,7 @@ struct job_result {
 	struct complaint complaint;
 	bool is_pin_wrong, has_domain;
 	enum domain_level level;
+	struct hex_text domain;
 	char devices[SETUP_DEVICES_MAX][128];
 	struct token_list tokens;
 	struct requirements_report report; /* its pointers are to static texts */
@@ -213,8 +214,10 @@ static enum err read_cluster_record(struct job *job, struct id *cluster)
 		err = token_reopen(token, true, &job->result.complaint);
 	if (err == ERR_OK && (job->setup->is_founder || job->setup->is_spare) && job->result.has_domain)
 		cluster_record_open(token, true, cluster, &(struct complaint){ "" }); /* as at a start, a token that keeps no record may found */
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
 		note_devices(&job->result);
+		job->result.report.token = token_info(token);
+	}
 	token_close(token);
 	return err;
 }
@@ -256,40 +259,27 @@ enum err setup_note_empty_token(struct setup *setup)
 	return setup_write(setup, setup_marker(setup, "domain"), token.text, strlen(token.text), 0600, false);
 }
 
-static bool was_token_empty(const struct setup *setup)
-{
-	struct path token = name_token(setup);
-	struct buf noted;
-	buf_init(&noted, sizeof token.text);
-	bool was_empty = file_read(setup_marker(setup, "domain").text, &noted) == ERR_OK && noted.size == strlen(token.text) &&
-	                 memcmp(noted.data, token.text, noted.size) == 0;
-	buf_finish(&noted);
-	return was_empty;
-}
-
 enum err setup_inspect_token(struct setup *setup)
 {
-	struct job job = { .run = inspect_token, .is_retry = was_token_empty(setup) };
+	struct job job = { .run = inspect_token, .is_retry = strcmp(setup_read_note(setup, "domain.unfinished").text, name_token(setup).text) == 0 };
 	enum err err = run_job(setup, &job, CALLS_MS);
 	setup->has_domain = job.result.has_domain;
+	setup->report.token = job.result.report.token;
 	if (setup->has_domain)
 		setup->level = job.result.level;
 	memcpy(setup->devices, job.result.devices, sizeof setup->devices);
 	return err;
 }
 
-static enum err verify_spare(struct job *job)
+static enum err read_domain_id(struct job *job)
 {
-	struct complaint *complaint = &job->result.complaint;
 	struct token *token = NULL;
 	struct domain *domain = NULL;
-	enum err err = token_open(&job->token, &token, complaint);
-	if (err != ERR_OK)
-		return err;
-	job->result.report.token = token_info(token);
-	err = domain_open(token, &domain, complaint);
-	if (err == ERR_OK && strcmp(hex_format(domain_id(domain), DOMAIN_ID_SIZE).text, job->setup->options->spare_domain) != 0)
-		err = complain(complaint, ERR_CONFIG, "the token %s holds the domain keys of another cluster, and keeps them; take another token", job->token.uri);
+	enum err err = token_open(&job->token, &token, &job->result.complaint);
+	if (err == ERR_OK)
+		err = domain_open(token, &domain, &job->result.complaint);
+	if (err == ERR_OK)
+		job->result.domain = hex_format(domain_id(domain), DOMAIN_ID_SIZE);
 	domain_close(domain);
 	token_close(token);
 	return err;
@@ -297,10 +287,11 @@ static enum err verify_spare(struct job *job)
 
 enum err setup_verify_spare(struct setup *setup)
 {
-	struct job job = { .run = verify_spare };
+	struct job job = { .run = read_domain_id };
 	enum err err = run_job(setup, &job, CALLS_MS);
-	setup->report.token = job.result.report.token;
-	return err;
+	if (err != ERR_OK || strcmp(job.result.domain.text, setup->options->spare_domain) == 0)
+		return err;
+	return complain(&setup->complaint, ERR_CONFIG, "the token %s holds the domain keys of another cluster, and keeps them; take another token", setup->uri);
 }
 
 /* ---- changes */
@@ -311,7 +302,7 @@ static enum err create_domain(struct job *job)
 	enum err err = domain_create(&job->token, job->pin, &job->result.complaint);
 	if (err == ERR_OK && domain_add_pair(&job->token, job->pin, &why) != ERR_OK)
 		fprintf(stderr, "cratond: unextractable secret keys of more than 64 bytes whose length is no multiple of eight may be refused: %s\n", why.text);
-	return err;
+	return err == ERR_OK ? read_domain_id(job) : err;
 }
 
 enum err setup_create_domain(struct setup *setup)
@@ -320,7 +311,21 @@ enum err setup_create_domain(struct setup *setup)
 	if (!setup->is_founder)
 		return ERR_OK;
 	fprintf(stderr, setup->has_domain ? "The token holds domain keys already; the cluster will use them.\n" : "Creating the domain keys in the token.\n");
-	return setup->has_domain ? ERR_OK : run_job(setup, &job, GENERATION_MS);
+	if (setup->has_domain)
+		return ERR_OK;
+	enum err err = run_job(setup, &job, GENERATION_MS);
+	return err == ERR_OK ? setup_write_note(setup, NOTE_DOMAIN, job.result.domain.text) : err;
+}
+
+static enum err discard_domain(struct job *job)
+{
+	return unused_discard_domain(job->setup, &job->token, &job->result.complaint);
+}
+
+enum err setup_discard_domain(struct setup *setup)
+{
+	struct job job = { .run = discard_domain };
+	return run_job(setup, &job, GENERATION_MS);
 }
 
 static enum err create_token(struct job *job)

@@ -87,7 +87,7 @@ static enum err prepare_token(struct setup *setup)
 
 static enum err export_token(struct setup *setup)
 {
-	setup->config.token_pin = secret_create(setup->pin->data, setup->pin->size);
+	setup->config.token_pin = secret_copy(setup->pin);
 	return setup->config.token_pin && node_config_export(setup->variables, setup->variable_count) ? ERR_OK
 	       : complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
 }

@@ -75,7 +75,8 @@ static enum err refuse_certificate(SSL *ssl, const struct identity *expected, co
 		                "--fingerprint, and with a craton of the same release", whom);
 	if (verdict != X509_V_OK)
 		return complain(complaint, ERR_REFUSED, "%s shows a certificate that is not valid under this node's authority (%s): compare [tls] "
-		                "authority and certificate on both hosts", whom, X509_verify_cert_error_string(verdict));
+		                "authority and certificate on both hosts. If one of them has founded its own cluster by mistake, run `cratond join --again` there",
+		                whom, X509_verify_cert_error_string(verdict));
 	if (!peer->name[0])
 		return complain(complaint, ERR_REFUSED, "%s refuses the connection, or is not a node: compare [tls] authority and certificate on both hosts", whom);
 	identity_text(peer, is);

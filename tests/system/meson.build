@@ -74,6 +74,7 @@ system_needs = {
   'restore-twice': [teller_program, clock_ahead],
   'revocation': teller_program,
   'rights': teller_program,
+  'setup-again': kill_at_program,
   'setup-join-kills': kill_at_program,
   'setup-kills': kill_at_program,
   'revoked-node-replaced': keys_program,
@@ -201,6 +202,7 @@ system_tests = {
   'new-authority': { 'in': ['integration'], 'waits': 30 },
   'join-repeated': { 'in': ['integration'], 'waits': 30 },
   'exports-approved': { 'in': ['integration'] },
+  'setup-again': { 'in': ['integration'], 'waits': 30 },
   'setup-cases': { 'in': ['integration', 'manual'], 'waits': 30 },
 }
 

@@ -248,7 +248,34 @@ static void softhsm_conf_that_the_service_cannot_see_is_refused(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(setup.complaint.text, "the service cannot see /tmp"));
 }
 
-TESTS_WITH("node/setup", set_up, tear_down, SAY(address_takes_each_form_of_host_and_port), SAY(address_that_no_host_can_reach_is_refused),
+static const char *judge_record(const char *action, const char *label, uint64_t number)
+{
+	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
+	record.action = (char *)(uintptr_t)action;
+	record.label = (char *)(uintptr_t)label;
+	record.number = number;
+	const char *use = unused_judge_record(&record, 1, "a");
+	return use ? use : "unused";
+}
+
+static void only_a_whole_trail_of_harmless_records_shows_no_use(void)
+{
+	static const char *const harmless[] = { "cluster.set", "certificate.record", "slot.create", "pin.set", "member.move", "node.command" };
+	static const char *const uses[][2] = {
+		{ "object.generate", "has had a key" }, { "backup.read", "has had a backup" }, { "spare.set", "has had a spare token" },
+		{ "token.admit", "has exported its domain keys" }, { "cluster.restore", "was restored or recovered" },
+		{ "cluster.recover", "was restored or recovered" }, { "later.action", "has been used" },
+	};
+	for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
+		CU_ASSERT_STRING_EQUAL(judge_record(harmless[i], "a", 1), "unused");
+	for (size_t i = 0; i < sizeof uses / sizeof *uses; i++)
+		CU_ASSERT_STRING_EQUAL(judge_record(uses[i][0], "a", 1), uses[i][1]);
+	CU_ASSERT_STRING_EQUAL(judge_record("member.add", "b", 1), "has had another member");
+	CU_ASSERT_STRING_EQUAL(judge_record("slot.create", "a", 2), "has lost a part of its audit trail");
+}
+
+TESTS_WITH("node/setup", set_up, tear_down, SAY(only_a_whole_trail_of_harmless_records_shows_no_use),
+           SAY(address_takes_each_form_of_host_and_port), SAY(address_that_no_host_can_reach_is_refused),
            SAY(each_key_of_the_token_is_an_option), SAY(option_for_the_token_is_checked_like_the_file),
            SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri), SAY(settings_keep_each_value_or_are_refused),
            SAY(option_that_contradicts_the_settings_is_named), SAY(removing_the_founder_keeps_the_operators_edits),
