@@ -18,6 +18,7 @@ static const char *const reply_fields[REQUEST_NUMBERS] = {
 	[BODY(MEMBER_ADD)] = "member", [BODY(MEMBER_MOVE)] = "member", [BODY(MEMBER_PROMOTE)] = "member", [BODY(MEMBER_REMOVE)] = "member",
 	[BODY(TLS_REQUEST)] = "tls_state", [BODY(TLS_SHOW)] = "tls_state", [BODY(AUDIT_READ)] = "audit_page",
 	[BODY(APPROVAL_LIST)] = "approvals", [BODY(BACKUP_BEGIN)] = "backup_state", [BODY(BACKUP_READ)] = "backup_piece",
+	[BODY(RENEWAL_REQUEST)] = "renewal_state",
 };
 
 bool request_matches_reply(const Craton__Request *request, const Craton__Reply *reply)

@@ -11,7 +11,8 @@
 #include <unistd.h>
 
 #define BACKDATED_S 3600 /* for clocks that differ */
-#define DAYS_MAX 36500
+#define BACKDATED_PART 10 /* but a short lifetime only by this part of it */
+#define DAY_S INT64_C(86400)
 
 /* Certificates */
 
@@ -38,13 +39,15 @@ static bool set_serial(X509 *certificate)
 }
 
 /* A list of one unsigned certificate with version, serial, dates and public key, or NULL. */
-static pki_certificates *begin_chain(EVP_PKEY *key, unsigned days)
+static pki_certificates *begin_chain(EVP_PKEY *key, int64_t lifetime_s)
 {
+	time_t now_s = time(NULL), backdated_s = lifetime_s / BACKDATED_PART < BACKDATED_S ? lifetime_s / BACKDATED_PART : BACKDATED_S;
 	pki_certificates *chain = sk_X509_new_null();
 	X509 *certificate = X509_new_ex(digest_context(), NULL);
 	if (chain && certificate && X509_set_version(certificate, X509_VERSION_3) && set_serial(certificate) &&
-	    X509_gmtime_adj(X509_getm_notBefore(certificate), -BACKDATED_S) &&
-	    X509_time_adj_ex(X509_getm_notAfter(certificate), (int)(days < DAYS_MAX ? days : DAYS_MAX), 0, NULL) && X509_set_pubkey(certificate, key) &&
+	    ASN1_TIME_set(X509_getm_notBefore(certificate), now_s - backdated_s) &&
+	    ASN1_TIME_set(X509_getm_notAfter(certificate), now_s + (lifetime_s < AUTHORITY_LIFETIME_MAX_S ? lifetime_s : AUTHORITY_LIFETIME_MAX_S)) &&
+	    X509_set_pubkey(certificate, key) &&
 	    add_extension(certificate, certificate, NID_subject_key_identifier, "hash") && sk_X509_push(chain, certificate))
 		return chain;
 	X509_free(certificate);
@@ -100,12 +103,12 @@ static bool fill_leaf(X509 *certificate, const struct authority *authority, cons
 	       (!X509_get0_subject_key_id(issuer) || add_extension(certificate, issuer, NID_authority_key_identifier, "keyid"));
 }
 
-enum err authority_issue(const struct authority *authority, const struct identity *identity, EVP_PKEY *public_key, unsigned days,
+enum err authority_issue(const struct authority *authority, const struct identity *identity, EVP_PKEY *public_key, int64_t lifetime_s,
                          pki_certificates **chain, struct complaint *complaint)
 {
 	char text[IDENTITY_TEXT_SIZE];
 	identity_text(identity, text);
-	*chain = begin_chain(public_key, days ? days : AUTHORITY_ISSUE_DAYS);
+	*chain = begin_chain(public_key, lifetime_s ? lifetime_s : AUTHORITY_ISSUE_DAYS * DAY_S);
 	enum err err = *chain && fill_leaf(sk_X509_value(*chain, 0), authority, identity) ? authority_sign_certificate(authority, *chain, complaint)
 	                                                                                  : pki_report_openssl(complaint, "issuing a certificate");
 	/* The verification adds the intermediates, and finds an authority whose constraints forbid this certificate. */
@@ -118,6 +121,15 @@ enum err authority_issue(const struct authority *authority, const struct identit
 	return err;
 }
 
+int64_t authority_find_lifetime_s(const pki_certificates *authorities, const struct pki_description *description)
+{
+	int64_t span_s = description->not_after_s - description->not_before_s, backdated_s = span_s / (BACKDATED_PART + 1);
+	for (int i = 0; i < sk_X509_num(authorities); i++)
+		if (ASN1_TIME_cmp_time_t(X509_get0_notAfter(sk_X509_value(authorities, i)), description->not_after_s) == 0)
+			return 0;
+	return span_s - (backdated_s < BACKDATED_S ? backdated_s : BACKDATED_S);
+}
+
 enum err authority_issue_files(const struct authority *authority, const struct identity *identity, unsigned days, const char *certificate_file,
                                const char *key_file, struct complaint *complaint)
 {
@@ -125,7 +137,7 @@ enum err authority_issue_files(const struct authority *authority, const struct i
 	pki_certificates *chain = NULL;
 	enum err err = pki_key_load_or_create(key_file, &key, complaint);
 	if (err == ERR_OK)
-		err = authority_issue(authority, identity, key, days, &chain, complaint);
+		err = authority_issue(authority, identity, key, days * DAY_S, &chain, complaint);
 	if (err == ERR_OK)
 		err = pki_certificates_save(chain, certificate_file, complaint);
 	pki_certificates_free(chain);
@@ -191,7 +203,7 @@ void authority_close(struct authority *authority)
 
 static enum err create_root(struct authority *authority, const char *path, struct complaint *complaint)
 {
-	pki_certificates *root = authority->trusted = begin_chain(authority->key, AUTHORITY_DAYS);
+	pki_certificates *root = authority->trusted = begin_chain(authority->key, AUTHORITY_DAYS * DAY_S);
 	enum err err = root && fill_root(sk_X509_value(root, 0)) ? authority_sign_certificate(authority, root, complaint)
 	                                                         : pki_report_openssl(complaint, "making the authority");
 	return err == ERR_OK ? pki_certificates_save(root, path, complaint) : err;

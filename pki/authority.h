@@ -7,6 +7,7 @@
 
 #define AUTHORITY_DAYS 3650
 #define AUTHORITY_ISSUE_DAYS 825 /* the default life of an issued certificate */
+#define AUTHORITY_LIFETIME_MAX_S (INT64_C(36500) * 86400)
 #define AUTHORITY_SIGNATURE_SIZE_MAX 4096 /* bytes */
 
 /* The files of an authority, which need not exist. */
@@ -51,10 +52,12 @@ bool authority_read_uri(const char *path, char uri[AUTHORITY_URI_SIZE]);
 /* Accepts one that is zeroed or has failed to open. */
 void authority_close(struct authority *authority);
 
-/* A verified chain for `identity` and `public_key`. It is valid from an hour ago for `days` (0: AUTHORITY_ISSUE_DAYS), but never beyond
- * the end of an authority above it. */
-enum err authority_issue(const struct authority *authority, const struct identity *identity, EVP_PKEY *public_key, unsigned days,
+/* A verified chain for `identity` and `public_key`. It is valid from up to an hour ago for `lifetime_s` from now (0: AUTHORITY_ISSUE_DAYS), but never
+ * beyond the end of an authority above it. */
+enum err authority_issue(const struct authority *authority, const struct identity *identity, EVP_PKEY *public_key, int64_t lifetime_s,
                          pki_certificates **chain, struct complaint *complaint);
-/* The same into `certificate_file`, for the key in `key_file`, which is created if it does not exist. */
+/* The lifetime that gives a successor the span of this certificate. 0 if that was cut short by the end of one of the authorities. */
+int64_t authority_find_lifetime_s(const pki_certificates *authorities, const struct pki_description *description);
+/* authority_issue into `certificate_file`, for the key in `key_file`, which is created if it does not exist. */
 enum err authority_issue_files(const struct authority *authority, const struct identity *identity, unsigned days, const char *certificate_file,
                                const char *key_file, struct complaint *complaint);

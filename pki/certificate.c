@@ -5,6 +5,7 @@
 #include "wire/transport/identity.h"
 #include "wire/transport/peer_certificate.h"
 #include "wire/transport/pem.h"
+#include "wire/transport/tls_texts.h"
 #include "wire/transport/tls_trust.h"
 #include <openssl/err.h>
 #include <string.h>
@@ -81,6 +82,16 @@ enum err pki_certificates_encode(const pki_certificates *certificates, struct bu
 {
 	pem_write_certificates(out, certificates);
 	return out->failed ? pki_report_openssl(complaint, "encoding certificates") : ERR_OK;
+}
+
+char *pki_certificates_format(const pki_certificates *certificates)
+{
+	struct buf text;
+	buf_init(&text, TLS_PEM_SIZE_MAX);
+	pem_write_certificates(&text, certificates);
+	char *copy = text.size && !text.failed ? strndup((const char *)text.data, text.size) : NULL;
+	buf_finish(&text);
+	return copy;
 }
 
 enum err pki_certificates_save(const pki_certificates *certificates, const char *path, struct complaint *complaint)

@@ -23,6 +23,8 @@ enum err pki_certificates_load_public(const char *path, pki_certificates **out, 
 enum err pki_certificates_read(const char *path, pki_certificates **out, struct complaint *complaint);
 /* Appends them to `out` in PEM form. */
 enum err pki_certificates_encode(const pki_certificates *certificates, struct buf *out, struct complaint *complaint);
+/* The same as a text for free(). NULL without memory, or for an empty list. */
+char *pki_certificates_format(const pki_certificates *certificates);
 /* The same as a file with mode 0644, which is replaced atomically. */
 enum err pki_certificates_save(const pki_certificates *certificates, const char *path, struct complaint *complaint);
 void pki_certificates_free(pki_certificates *certificates); /* accepts NULL */

@@ -3,6 +3,7 @@
 #include "base/secret_text.h"
 #include "pki/pki_private.h"
 #include "pki/reader/key_file.h"
+#include "wire/encoding/key_forms.h"
 #include <limits.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>
@@ -192,6 +193,15 @@ bool pki_key_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE])
 		sha256(&(struct bytes){ der, (size_t)size }, 1, out);
 	OPENSSL_free(der);
 	return size > 0;
+}
+
+bool pki_key_get_forms(EVP_PKEY *key, struct key_forms *out)
+{
+	uint8_t hash[SHA256_SIZE];
+	X509_PUBKEY *info = NULL;
+	bool is_known = X509_PUBKEY_set(&info, key) && key_forms_hash(info, hash, out);
+	X509_PUBKEY_free(info);
+	return is_known;
 }
 
 bool pki_key_sign(EVP_PKEY *key, const char *digest, struct bytes data, struct buf *out)

@@ -10,6 +10,7 @@
 #define PKI_PASSPHRASE_SIZE_MAX 1023 /* bytes; the limit of the openssl command */
 
 struct key_file;
+struct key_forms;
 
 /* A new EC P-256 key. */
 enum err pki_key_create(EVP_PKEY **out, struct complaint *complaint);
@@ -41,6 +42,8 @@ enum err pki_key_check(const EVP_PKEY *key, const char *source, struct complaint
 const struct parameter_set *pki_key_find_set(const X509_ALGOR *algorithm);
 /* SHA-256 of the SubjectPublicKeyInfo in DER (RFC 5280, 4.1.2.7). False without memory. */
 bool pki_key_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE]);
+/* False without memory. */
+bool pki_key_get_forms(EVP_PKEY *key, struct key_forms *out);
 /* Appends a signature to `out`, or checks one. `digest` is the name of a hash, or NULL for EdDSA. */
 bool pki_key_sign(EVP_PKEY *key, const char *digest, struct bytes data, struct buf *out);
 bool pki_key_has_signed(EVP_PKEY *key, const char *digest, struct bytes data, struct bytes signature);

@@ -1,4 +1,5 @@
 #include "status/findings.h"
+#include "base/crypto/digest.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,17 +33,37 @@ static int compare_records(const void *first, const void *second)
 	return order ? order : compare_numbers(a->expires_ms, b->expires_ms);
 }
 
+bool expiry_is_overdue(int64_t left_s, int64_t lifetime_s)
+{
+	return left_s > 0 && left_s < lifetime_s / 4;
+}
+
+bool expiry_is_entry_overdue(const Craton__CertificateInfo *entry, int64_t wall_ms)
+{
+	return expiry_is_overdue(entry->expires_ms / 1000 - wall_ms / 1000, entry->expires_ms / 1000 - entry->recorded_ms / 1000);
+}
+
+/* Until the holder has fetched it, its present certificate counts. */
+static void ignore_successor(const Craton__CertificateListReply *list, const Craton__Renewal *renewal)
+{
+	for (size_t i = 0; renewal->stage != CRATON__RENEWAL_STAGE__RENEWAL_IN_USE && i < list->n_entries; i++)
+		if (list->entries[i]->key.len == SHA256_SIZE && memcmp(list->entries[i]->key.data, renewal->successor->key.data, SHA256_SIZE) == 0)
+			list->entries[i]->recorded_ms = 0;
+}
+
 void expiry_keep_due(Craton__CertificateListReply *list, int64_t wall_ms)
 {
 	size_t kept = 0;
 	if (!list->n_entries)
 		return;
+	for (size_t i = 0; i < list->n_renewals; i++)
+		ignore_successor(list, list->renewals[i]);
 	qsort(list->entries, list->n_entries, sizeof(Craton__CertificateInfo *), compare_records);
 	for (size_t i = 0; i < list->n_entries; i++) {
 		Craton__CertificateInfo *entry = list->entries[i];
 		bool is_last = i + 1 == list->n_entries || strcmp(entry->identity, list->entries[i + 1]->identity) != 0;
-		bool is_due = entry->expires_ms < wall_ms + STATUS_EXPIRY_S * 1000 && strncmp(entry->identity, NODE_PREFIX, strlen(NODE_PREFIX)) != 0;
-		if (is_last && is_usable(entry) && is_due)
+		bool is_due = entry->expires_ms < wall_ms + STATUS_NOTICE_S * 1000 || expiry_is_entry_overdue(entry, wall_ms);
+		if (is_last && is_usable(entry) && is_due && strncmp(entry->identity, NODE_PREFIX, strlen(NODE_PREFIX)) != 0)
 			list->entries[kept++] = entry;
 		else
 			craton__certificate_info__free_unpacked(entry, NULL);

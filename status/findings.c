@@ -10,6 +10,8 @@
 #define CRITICAL SEVERITY_CRITICAL
 #define OUT      (TRAIT_OUT | TRAIT_FAILS)
 
+#define RENEW_TIMER "on the authority's machine, `craton certificate renew --due` must run regularly (craton-certificate-renew@USER.timer)"
+#define RENEW_TIMERS RENEW_TIMER ", and on a client's host `craton client renew` (craton-client-renew.timer)"
 #define RENEW_CLIENT "renew a client's with `craton client add`, your own with `craton certificate renew`, others with `craton certificate issue`"
 #define SEE_LOG      "$L"
 #define LIST_CALLS   "`craton status --json` lists the calls"
@@ -142,13 +144,31 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 		"an administrator renews it with `craton certificate renew`" },
 	[FINDING_AUTHORITY_EXPIRING] = { "certificate_expiring", WARNING, TRAIT_CLAUSE,
 		"its authority's certificate expires in $1",
-		"change to a new authority, beginning with `craton authority add`" },
+		"change to a new authority, beginning with `craton authority add --planned`" },
 	[FINDING_CLIENTS_EXPIRED] = { "client_certificate_expired", WARNING, TRAIT_CLAUSE,
 		"the certificate of $1 expired on $2$3",
 		RENEW_CLIENT ". `craton certificate revoke` ends one that is no longer used" },
 	[FINDING_CLIENTS_EXPIRING] = { "client_certificate_expiring", WARNING, TRAIT_CLAUSE,
 		"the certificate of $1 expires on $2$3",
 		RENEW_CLIENT },
+	[FINDING_CERTIFICATE_AGEING] = { "certificate_ageing", NOTE, TRAIT_CLAUSE,
+		"its certificate expires in $1",
+		RENEW_TIMER },
+	[FINDING_AUTHORITY_AGEING] = { "certificate_ageing", NOTE, TRAIT_CLAUSE,
+		"its authority's certificate expires in $1",
+		"change to a new authority, beginning with `craton authority add --planned`" },
+	[FINDING_CLIENTS_AGEING] = { "certificate_ageing", NOTE, TRAIT_CLAUSE,
+		"the certificate of $1 expires on $2$3",
+		RENEW_TIMERS },
+	[FINDING_RENEWAL_OVERDUE] = { "renewal_overdue", NOTE, TRAIT_CLAUSE,
+		"its certificate is overdue for automatic renewal, and expires in $1",
+		RENEW_TIMER },
+	[FINDING_CLIENTS_OVERDUE] = { "renewal_overdue", NOTE, TRAIT_CLAUSE,
+		"the certificate of $1 is overdue for automatic renewal: it expires on $2$3",
+		RENEW_TIMERS ". `craton certificate list` shows whether its renewal was requested, or issued" },
+	[FINDING_RENEWAL_CONTESTED] = { "renewal_contested", WARNING, TRAIT_CLAUSE,
+		"a key of $1 has asked for two successors, so two hosts have it, or it was stolen",
+		"give each rightful host its own new files with `craton client add` or `craton certificate issue`, then run `craton certificate revoke $1/$2`" },
 	[FINDING_RELOAD_FAILED] = { "reload_failed", WARNING, TRAIT_FAILS,
 		"cannot use its changed TLS files$1",
 		"correct the file, and the node loads it by itself. Until then it uses the earlier files, but would not start again" },

@@ -5,7 +5,8 @@
 #include "wire/craton.pb-c.h"
 
 #define STATUS_DAY_S    INT64_C(86400)
-#define STATUS_EXPIRY_S (14 * STATUS_DAY_S) /* a certificate with less time left is reported */
+#define STATUS_EXPIRY_S (14 * STATUS_DAY_S) /* a certificate with less time left is a warning */
+#define STATUS_NOTICE_S (90 * STATUS_DAY_S) /* and before that a note */
 
 enum severity {
 	SEVERITY_NOTE,     /* as the operator wants it, or passing */
@@ -64,6 +65,12 @@ enum finding_id {
 	FINDING_AUTHORITY_EXPIRING,
 	FINDING_CLIENTS_EXPIRED,
 	FINDING_CLIENTS_EXPIRING,
+	FINDING_CERTIFICATE_AGEING,
+	FINDING_AUTHORITY_AGEING,
+	FINDING_CLIENTS_AGEING,
+	FINDING_RENEWAL_OVERDUE,
+	FINDING_CLIENTS_OVERDUE,
+	FINDING_RENEWAL_CONTESTED,
 	FINDING_RELOAD_FAILED,
 	FINDING_PIN_REFUSED,
 	FINDING_PIN_BLOCKED,
@@ -146,6 +153,10 @@ int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_m
 
 /* The recorded certificates of clients, administrators and backups that need renewal. Pure. */
 
-/* Keeps for each identity the certificate that was recorded last and is not revoked, if it has less than STATUS_EXPIRY_S left; frees all other entries.
- * The earliest expiry comes first. Nodes are left out: each reports the certificate that it uses. */
+/* Renewal is due in the last third of a lifetime, and overdue in the last quarter. A lifetime that is not known is 0 or less. */
+bool expiry_is_overdue(int64_t left_s, int64_t lifetime_s);
+/* The same for an entry, which is recorded when it is issued. */
+bool expiry_is_entry_overdue(const Craton__CertificateInfo *entry, int64_t wall_ms);
+/* Keeps for each identity the certificate that was recorded last, is not revoked and does not wait for its holder in list->renewals, if it is overdue or has
+ * less than STATUS_NOTICE_S left; frees all other entries. The earliest expiry comes first. Nodes are left out: each reports the certificate that it uses. */
 void expiry_keep_due(Craton__CertificateListReply *list, int64_t wall_ms);

@@ -154,13 +154,16 @@ static void judge_digest(const struct judging *judging, const struct view_member
 		}
 }
 
-static void judge_expiry(const struct judging *judging, const struct view_member *member, enum vital which, enum finding_id expired, enum finding_id expiring)
+static void judge_expiry(const struct judging *judging, const struct view_member *member, enum vital which, enum finding_id expired, enum finding_id expiring,
+                         enum finding_id ageing)
 {
 	int64_t left_s = member->vitals.numbers[which], days = left_s / STATUS_DAY_S;
 	char left[32];
 	snprintf(left, sizeof left, "%" PRId64 " day%s", days, days == 1 ? "" : "s");
-	if (left_s && left_s < STATUS_EXPIRY_S)
-		judge_report(judging, left_s < 0 ? expired : expiring, member->answer.name, DETAILS(left));
+	if (left_s && left_s < STATUS_NOTICE_S)
+		judge_report(judging, left_s < 0 ? expired : left_s < STATUS_EXPIRY_S ? expiring : ageing, member->answer.name, DETAILS(left));
+	if (which == VITAL_CERTIFICATE_S && expiry_is_overdue(left_s, member->vitals.numbers[VITAL_LIFETIME_S]))
+		judge_report(judging, FINDING_RENEWAL_OVERDUE, member->answer.name, DETAILS(left));
 }
 
 static void judge_pin(const struct judging *judging, const struct view_member *member)
@@ -179,8 +182,8 @@ static void judge_pin(const struct judging *judging, const struct view_member *m
 
 static void judge_credentials(const struct judging *judging, const struct view_member *member)
 {
-	judge_expiry(judging, member, VITAL_CERTIFICATE_S, FINDING_CERTIFICATE_EXPIRED, FINDING_CERTIFICATE_EXPIRING);
-	judge_expiry(judging, member, VITAL_AUTHORITY_S, FINDING_AUTHORITY_EXPIRED, FINDING_AUTHORITY_EXPIRING);
+	judge_expiry(judging, member, VITAL_CERTIFICATE_S, FINDING_CERTIFICATE_EXPIRED, FINDING_CERTIFICATE_EXPIRING, FINDING_CERTIFICATE_AGEING);
+	judge_expiry(judging, member, VITAL_AUTHORITY_S, FINDING_AUTHORITY_EXPIRED, FINDING_AUTHORITY_EXPIRING, FINDING_AUTHORITY_AGEING);
 	if (*member->vitals.texts[VITAL_RELOAD_FAILURE])
 		add_with_reason(judging, FINDING_RELOAD_FAILED, member, VITAL_RELOAD_FAILURE);
 	judge_pin(judging, member);

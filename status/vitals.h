@@ -36,6 +36,7 @@ enum vital {
 	VITAL_MISADDRESSED,   /* id of a running peer that does not answer this node at its recorded address; 0: none */
 	VITAL_PIN_STATE,      /* a TokenPinState */
 	VITAL_RUNNER,         /* an enum node_runner (base/terminal/advice.h) */
+	VITAL_LIFETIME_S,     /* of its certificate */
 	VITAL_COUNT
 };
 #define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX /* release 0.2.0 sends so many */

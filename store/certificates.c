@@ -14,7 +14,7 @@
 
 /* ---- entries */
 
-static void append_hash(struct setting_name *name, const uint8_t *hash)
+void certificates_append_hash(struct setting_name *name, const uint8_t *hash)
 {
 	hex_write(name->text + strlen(name->text), hash, NAME_PART_SIZE);
 }
@@ -25,11 +25,11 @@ static struct setting_name name_entry(const uint8_t *key, const char *identity)
 	struct setting_name name = { SETTING_CERTIFICATE };
 	uint8_t hash[SHA256_SIZE];
 	if (key)
-		append_hash(&name, key);
+		certificates_append_hash(&name, key);
 	name.text[strlen(name.text)] = '.';
 	if (identity) {
 		sha256(&(struct bytes){ identity, strlen(identity) }, 1, hash);
-		append_hash(&name, hash);
+		certificates_append_hash(&name, hash);
 	}
 	return name;
 }
@@ -63,9 +63,13 @@ void certificates_release(Craton__CertificateListReply *list)
 {
 	for (size_t i = 0; i < list->n_entries; i++)
 		craton__certificate_info__free_unpacked(list->entries[i], NULL);
+	for (size_t i = 0; i < list->n_renewals; i++)
+		craton__renewal__free_unpacked(list->renewals[i], NULL);
 	free(list->entries);
+	free(list->renewals);
 	list->entries = NULL;
-	list->n_entries = 0;
+	list->renewals = NULL;
+	list->n_entries = list->n_renewals = 0;
 }
 
 enum err certificates_append(Craton__CertificateListReply *list, Craton__CertificateInfo *entry)
@@ -155,7 +159,7 @@ bool certificates_setting_is_well_formed(const char *name, const struct bytes *v
 	if (strcmp(name, SETTING_REVOKED_NODE_KEYS) == 0)
 		return value->size <= (size_t)REVOKED_KEYS_MAX * SHA256_SIZE;
 	if (!setting_is_of_type(name, SETTING_CERTIFICATE))
-		return true;
+		return !setting_is_of_type(name, SETTING_RENEWAL) || renewals_setting_is_well_formed(value);
 	Craton__CertificateInfo *entry = certificates_unpack_setting(name, value);
 	craton__certificate_info__free_unpacked(entry, NULL);
 	return entry != NULL;
@@ -230,6 +234,8 @@ static enum err write_entry(struct directory *directory, const Craton__Certifica
 	entry.key = from->key;
 	entry.serial = from->serial;
 	entry.expires_ms = from->expires_ms;
+	if (directory->level >= RENEWALS_LEVEL && from->issuers.len <= ISSUER_MARKS_SIZE_MAX)
+		entry.issuers = from->issuers;
 	entry.author = author;
 	entry.recorded_ms = recorded_ms;
 	entry.revoked_ms = revoked_ms;
@@ -260,7 +266,7 @@ static enum err take_room(struct directory *directory, ProtobufCBinaryData autho
 	record->outcome = added && total > limit ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
 	if (record->outcome == OUTCOME_DONE || !author.len || total > CERTIFICATES_SHARED_MAX)
 		return ERR_OK;
-	append_hash(&name, author.data);
+	certificates_append_hash(&name, author.data);
 	enum err err = setting_read_numbers(&directory->writer, name.text, &used, 1);
 	used += added;
 	if (err != ERR_OK || used > CERTIFICATES_SHARE)
@@ -293,14 +299,10 @@ static enum err drop_expired(struct directory *directory)
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
-/* OUTCOME_CONFLICT: the key is revoked. OUTCOME_OVER_QUOTA. */
-static enum err apply_certificate_recorded(struct directory *directory, const Craton__Event *event, struct request_record *record)
+enum err certificates_record(struct directory *directory, const Craton__Event *event, const Craton__CertificateInfo *entry, struct request_record *record)
 {
-	const Craton__CertificateInfo *entry = event->certificate_recorded;
 	Craton__Revocation revocation;
 	bool is_there = false;
-	if (directory->level < CERTIFICATES_LEVEL || !certificate_entry_is_well_formed(entry) || !get_key(entry))
-		return ERR_OK;
 	struct key_forms forms = get_known_forms(directory, entry);
 	enum err err = judge_key(&directory->writer, entry->identity, &forms, &revocation);
 	record->outcome = OUTCOME_CONFLICT;
@@ -318,6 +320,13 @@ static enum err apply_certificate_recorded(struct directory *directory, const Cr
 	if (err == ERR_OK && get_node_name(entry))
 		err = table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED, record->index);
 	return err == ERR_OK ? write_totals(directory) : err;
+}
+
+static enum err apply_certificate_recorded(struct directory *directory, const Craton__Event *event, struct request_record *record)
+{
+	const Craton__CertificateInfo *entry = event->certificate_recorded;
+	bool is_applicable = directory->level >= CERTIFICATES_LEVEL && certificate_entry_is_well_formed(entry) && get_key(entry);
+	return is_applicable ? certificates_record(directory, event, entry, record) : ERR_OK;
 }
 
 static enum err record_certificates(struct event_record *record, const char *action, Craton__CertificateInfo *const *list, size_t count)
@@ -366,6 +375,17 @@ static enum err revoke_target(struct directory *directory, const Craton__Certifi
 	return write_entry(directory, target, author, 0, get_entry_time_ms(directory));
 }
 
+/* Also one that was only requested: the authority may have signed it already. The renewals that end make room for the entries. */
+static enum err revoke_successors(struct directory *directory, const Craton__Event *event)
+{
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	enum err err = renewals_take_successors(directory, event->certificates_revoked, &list);
+	for (size_t i = 0; err == ERR_OK && i < list.n_renewals; i++)
+		err = revoke_target(directory, list.renewals[i]->successor, get_author(directory, event));
+	certificates_release(&list);
+	return err;
+}
+
 static enum err count_new_entries(struct directory *directory, const Craton__CertificatesRevoked *event, uint64_t *count)
 {
 	enum err err = ERR_OK;
@@ -408,6 +428,8 @@ static enum err apply_certificates_revoked(struct directory *directory, const Cr
 		if (err == ERR_OK && get_node_name(target))
 			err = table_member_mark(directory, get_node_name(target), mark, record->index);
 	}
+	if (err == ERR_OK)
+		err = revoke_successors(directory, event);
 	directory->revocations++;
 	return err == ERR_OK ? write_totals(directory) : err;
 }

@@ -29,7 +29,7 @@ enum err certificates_read(struct directory *directory, Craton__CertificateListR
 void certificates_read_folder(const char *folder, const struct bytes *cluster, Craton__CertificateListReply *out);
 /* Takes `entry`, also after ERR_NO_MEMORY. */
 enum err certificates_append(Craton__CertificateListReply *list, Craton__CertificateInfo *entry);
-/* Frees list->entries, of which some may be NULL. */
+/* Frees list->entries, of which some may be NULL, and list->renewals. */
 void certificates_release(Craton__CertificateListReply *list);
 /* The entry in a setting of that name, which the caller frees. NULL: the setting is not an entry, or no memory. */
 Craton__CertificateInfo *certificates_unpack_setting(const char *name, const struct bytes *value);

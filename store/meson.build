@@ -11,7 +11,7 @@ event_kinds = custom_target('event_kinds.h', input: 'events.proto', output: 'eve
   command: [find_program('awk'), '/oneof change/, /}/ { if ($3 == "=") print "EVENT_KIND(" toupper($2) ", " $2 ")" }', '@INPUT@'])
 
 store_lib = static_library('store', event_kinds,
-  'backup_mark.c', 'certificates.c', 'directory.c', 'era.c', 'guesses.c', 'level.c', 'members.c', 'setting_types.c', 'size.c', 'slot_access.c', 'suspend.c',
+  'backup_mark.c', 'certificates.c', 'directory.c', 'era.c', 'guesses.c', 'level.c', 'members.c', 'renewals.c', 'setting_types.c', 'size.c', 'slot_access.c', 'suspend.c',
   'grace.c', 'quantity_setting.c', 'retention.c', 'apply/destroyed.c', 'apply/destroyed_prune.c', 'read/destroyed.c', 'sql/destroyed.c', 'sql/shelf.c',
   'apply/audit_event.c', 'apply/audit_objects.c', 'apply/audit_trail.c', 'read/audit_query.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'transfer/audit_heads.c',
   'apply/apply.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c', 'apply/settings.c', 'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c',

@@ -178,6 +178,14 @@ enum err certificates_find_entry(struct database *database, const uint8_t *key, 
 enum err certificates_judge_entry(struct database *database, const Craton__CertificateInfo *entry, Craton__Revocation *out); /* it must have a key */
 bool certificates_revocation_is_applicable(const struct directory *directory, const Craton__CertificatesRevoked *event);
 enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor, bool *is_revoked); /* accepts NULL */
+void certificates_append_hash(struct setting_name *name, const uint8_t *hash); /* the digits that the name of a setting has of it */
+/* Writes the entry, which has a key, and sets the outcome. OUTCOME_CONFLICT: the key is revoked. OUTCOME_OVER_QUOTA. */
+enum err certificates_record(struct directory *directory, const Craton__Event *event, const Craton__CertificateInfo *entry, struct request_record *record);
+
+/* renewals.c */
+bool renewals_setting_is_well_formed(const struct bytes *value);
+/* Moves the renewals that this revocation ends from the directory to out->renewals. */
+enum err renewals_take_successors(struct directory *directory, const Craton__CertificatesRevoked *revoked, Craton__CertificateListReply *out);
 
 /* approval/state.c */
 bool approvals_setting_is_well_formed(const char *name, const struct bytes *value); /* an act's or an approver's */

@@ -19,6 +19,7 @@ static const struct setting_type types[] = {
 	{ SETTING_GUESSES,     LOGINS_LEVEL,       &craton__guesses__descriptor,          &cluster_set },
 	{ SETTING_MEANINGS,    AGREEMENT_LEVEL,    &craton__meanings__descriptor,         &cluster_set },
 	{ SETTING_MEMBER,      MEMBERS_LEVEL,      &craton__member_record__descriptor,    &cluster_set },
+	{ SETTING_RENEWAL,     RENEWALS_LEVEL,     &craton__renewal__descriptor,          &cluster_set },
 	{ SETTING_SPARE,       SPARE_LEVEL,        &craton__spare_token__descriptor,      &spare_set },
 	{ SETTING_TOKEN,       PROOF_LEVEL,        &craton__token_record__descriptor,     &cluster_set },
 };

@@ -102,6 +102,10 @@
 	X(CERTIFICATE_FORGET, answer_certificate_forget, NEEDS_ADMIN | NEEDS_REQUEST, audit_certificate_forget, .level = CERTIFICATE_AUTHORS_LEVEL) \
 	X(CERTIFICATE_LIST, answer_certificate_list, NEEDS_ADMIN | CATCHES_UP | SERVES_WITNESS, NOT_AUDITED) \
 	X(CERTIFICATE_REVOKE, answer_certificate_revoke, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_revoke) \
+	X(RENEWAL_REQUEST, answer_renewal_request, NEEDS_REQUEST | CATCHES_UP | SERVES_BACKUP | SERVES_AUDITOR, audit_renewal_request, \
+	  .level = RENEWALS_LEVEL, .action = "certificate.request") \
+	X(RENEWAL_ANSWER, answer_renewal_answer, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_renewal_answer, \
+	  .level = RENEWALS_LEVEL, .action = "certificate.renew") \
 	X(USAGE_FLUSH, answer_usage_flush, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
 	X(AUDIT_READ, answer_audit_read, NEEDS_ADMIN | SERVES_AUDITOR | SERVES_WITNESS, NOT_AUDITED) \
 	X(AUDIT_EXTENTS, answer_audit_extents, NEEDS_ADMIN | SERVES_AUDITOR | SERVES_WITNESS, NOT_AUDITED) \

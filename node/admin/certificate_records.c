@@ -2,11 +2,14 @@
 #include "node/access.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
+#include "pki/issuers.h"
 #include "store/certificates.h"
+#include "store/renewals.h"
 #include <openssl/x509.h>
 #include <string.h>
 
 #define SUBJECT_SIZE 256
+#define REQUESTS_SIZE_MAX (8u << 20) /* bytes in one reply */
 
 /* The request's own forms do not count: false ones would be revoked with its key. An older craton sends only the hash. */
 static bool read_forms(const Craton__CertificateInfo *entry, struct key_forms *out)
@@ -32,6 +35,7 @@ static CK_RV commit_record(struct context *context, struct key_forms *forms, str
 	event.level = directory_level(directory) >= KEY_FORMS_LEVEL ? KEY_FORMS_LEVEL : CERTIFICATES_LEVEL;
 	entry.forms = (ProtobufCBinaryData){ event.level == KEY_FORMS_LEVEL ? forms->count * SHA256_SIZE : 0, (uint8_t *)forms->hashes };
 	entry.key_info.len = 0;
+	entry.issuers.len = event.level >= RENEWALS_LEVEL ? entry.issuers.len : 0;
 	return change_once(context, &event, CKR_FUNCTION_FAILED, record);
 }
 
@@ -112,16 +116,20 @@ static bool add_nodes(struct node *node, Craton__CertificateListReply *list)
 	return is_done;
 }
 
-static bool add_authority(Craton__CertificateListReply *list, const X509 *certificate)
+static bool add_authority(Craton__CertificateListReply *list, X509 *certificate)
 {
 	struct certificate_summary summary;
+	struct issuer_marks marks = issuers_mark_authority(certificate);
+	struct tm begin;
 	char subject[SUBJECT_SIZE];
 	Craton__AuthorityInfo *authority = MESSAGE_APPEND(list, authorities);
 	if (!authority)
 		return false;
 	authority->subject = strdup(X509_NAME_oneline(X509_get_subject_name(certificate), subject, sizeof subject) ? subject : "");
 	authority->certificate = message_create(&craton__certificate_info__descriptor);
-	return authority->subject && certificate_summarise(certificate, &summary) && copy_summary(authority->certificate, &summary);
+	authority->begins_ms = ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &begin) ? (int64_t)timegm(&begin) * 1000 : 0;
+	return authority->subject && certificate_summarise(certificate, &summary) && copy_summary(authority->certificate, &summary) &&
+	       wire_set_bytes(&authority->certificate->issuers, marks.bytes, marks.size);
 }
 
 /* Those of the authority's file, and the intermediate ones that only the node's own certificate file has. */
@@ -137,6 +145,22 @@ static bool add_authorities(struct node *node, Craton__CertificateListReply *lis
 	return is_done;
 }
 
+static enum err add_renewals(struct directory *directory, bool with_requests, Craton__CertificateListReply *list)
+{
+	enum err err = renewals_read(directory, NULL, list);
+	size_t size = 0;
+	for (size_t i = 0; i < list->n_renewals; i++) {
+		Craton__Renewal *renewal = list->renewals[i];
+		craton__renewal_answer__free_unpacked(renewal->answer, NULL);
+		renewal->answer = NULL;
+		if (with_requests && renewal->holder->expires_ms > clock_wall_ms() && (size += craton__renewal__get_packed_size(renewal)) <= REQUESTS_SIZE_MAX)
+			continue;
+		craton__renewal_request__free_unpacked(renewal->request, NULL);
+		renewal->request = NULL;
+	}
+	return err;
+}
+
 CK_RV answer_certificate_list(struct context *context)
 {
 	struct node *node = context->node;
@@ -146,5 +170,8 @@ CK_RV answer_certificate_list(struct context *context)
 	list->keeps_entries = directory_level(node->directory) >= CERTIFICATES_LEVEL;
 	if (node->tls && !(add_nodes(node, list) && add_authorities(node, list)))
 		return CKR_HOST_MEMORY;
-	return context_fail_err(context, certificates_read(node->directory, list), "reading the certificates");
+	enum err err = certificates_read(node->directory, list);
+	if (err == ERR_OK)
+		err = add_renewals(node->directory, context->request->certificate_list->with_requests, list);
+	return context_fail_err(context, err, "reading the certificates");
 }

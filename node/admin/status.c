@@ -18,6 +18,7 @@
 #include "store/destroyed.h"
 #include "store/certificates.h"
 #include "store/members.h"
+#include "store/renewals.h"
 #include "store/transfer/refounding.h"
 #include "store/size.h"
 #include <stdio.h>
@@ -270,17 +271,24 @@ static bool add_approvals(struct node *node, Craton__Status *body)
 	return true;
 }
 
+/* A command of 0.3.0 takes every due certificate for one with less than 14 days left. */
 static bool add_due_certificates(struct node *node, Craton__Status *body)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	if (certificates_read(node->directory, &list) != ERR_OK) {
-		certificates_release(&list);
-		return false;
+	int64_t wall_ms = clock_wall_ms();
+	bool is_done = certificates_read(node->directory, &list) == ERR_OK && renewals_read(node->directory, NULL, &list) == ERR_OK;
+	expiry_keep_due(&list, wall_ms);
+	for (size_t i = 0; is_done && i < list.n_entries; i++) {
+		is_done = list.entries[i]->expires_ms < wall_ms + STATUS_EXPIRY_S * 1000
+		                  ? ARRAY_APPEND(body->due_certificates, body->n_due_certificates, list.entries[i])
+		                  : ARRAY_APPEND(body->later_certificates, body->n_later_certificates, list.entries[i]);
+		list.entries[i] = is_done ? NULL : list.entries[i];
 	}
-	expiry_keep_due(&list, clock_wall_ms());
-	body->due_certificates = list.entries;
-	body->n_due_certificates = list.n_entries;
-	return true;
+	for (size_t i = 0; is_done && i < list.n_renewals; i++)
+		if (list.renewals[i]->is_contested && (is_done = ARRAY_APPEND(body->contested_certificates, body->n_contested_certificates, list.renewals[i]->holder)))
+			list.renewals[i]->holder = NULL;
+	certificates_release(&list);
+	return is_done;
 }
 
 /* A witness knows the domain only from the directory, once it has caught up. */

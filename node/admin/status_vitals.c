@@ -42,6 +42,7 @@ static void describe_credentials(struct node *node, struct vitals *out)
 	vitals_set_text(out, VITAL_RELOAD_FAILURE, why.text, strlen(why.text));
 	out->numbers[VITAL_PIN_STATE] = pin_watch_get_state(node->pin_watch);
 	out->numbers[VITAL_CERTIFICATE_S] = certificate_seconds(node);
+	out->numbers[VITAL_LIFETIME_S] = tls_lifetime_seconds(node->tls);
 	out->numbers[VITAL_AUTHORITY_S] = certificate_authority_seconds(node);
 }
 

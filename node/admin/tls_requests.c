@@ -36,20 +36,12 @@ static char *take_text(struct buf *text)
 	return copy;
 }
 
-static char *encode_certificates(const pki_certificates *certificates)
-{
-	struct buf text;
-	buf_init(&text, TLS_PEM_SIZE_MAX);
-	pem_write_certificates(&text, certificates);
-	return take_text(&text);
-}
-
 static bool add_credentials(struct node *node, Craton__TlsState *state)
 {
 	struct tls_credentials credentials;
 	struct id challenge = tls_watch_get_challenge(node->tls_watch);
-	bool is_added = tls_get_credentials(node->tls, &credentials) && (state->chain = encode_certificates(credentials.chain)) &&
-	                (state->authorities = encode_certificates(credentials.authorities)) && wire_set_bytes(&state->challenge, challenge.bytes, ID_SIZE);
+	bool is_added = tls_get_credentials(node->tls, &credentials) && (state->chain = pki_certificates_format(credentials.chain)) &&
+	                (state->authorities = pki_certificates_format(credentials.authorities)) && wire_set_bytes(&state->challenge, challenge.bytes, ID_SIZE);
 	tls_release_credentials(&credentials);
 	return is_added;
 }

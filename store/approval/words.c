@@ -394,6 +394,7 @@ static describer *find_describer(const Craton__Event *event)
 	case CRATON__EVENT__CHANGE_TICK:
 	case CRATON__EVENT__CHANGE_PURGE: /* only root can send it, and the next */
 	case CRATON__EVENT__CHANGE_CERTIFICATE_FORGET:
+	case CRATON__EVENT__CHANGE_RENEWAL_CHANGED: /* an accepted key has asked for it, and the new key has signed that */
 	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
 	case CRATON__EVENT__CHANGE_APPROVAL_VOTED:
 	case CRATON__EVENT__CHANGE__NOT_SET:

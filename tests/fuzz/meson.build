@@ -31,6 +31,7 @@ fuzzers = {
   'raft_link': raft_dep,
   'raft_message': raft_dep,
   'redact': cli_dep,
+  'renewal_request': pki_dep,
   'request': node_house_fake_dep,
   'secret_text': base_dep,
   'secret_value': cli_dep,

@@ -95,6 +95,29 @@ bool certificate_is_to_forget(const Craton__CertificateInfo *entry, const Craton
 	return !is_about_author && entry->author.len == SHA256_SIZE && key_forms_has(&author, entry->author.data);
 }
 
+static size_t select_renewals_of(const Craton__CertificateInfo *target, Craton__Renewal **renewals, size_t selected, size_t count)
+{
+	struct key_forms key = certificate_get_forms(target);
+	for (size_t i = selected; i < count; i++) {
+		Craton__Renewal *renewal = renewals[i];
+		if (key.count ? key_forms_has(&key, renewal->holder->key.data) : strcmp(target->identity, renewal->holder->identity) == 0) {
+			renewals[i] = renewals[selected];
+			renewals[selected++] = renewal;
+		}
+	}
+	return selected;
+}
+
+size_t certificate_select_renewals(Craton__Renewal **renewals, size_t count, Craton__CertificateInfo *const *targets, size_t target_count)
+{
+	size_t selected = 0;
+	for (size_t i = 0; i < target_count; i++)
+		selected = select_renewals_of(targets[i], renewals, selected, count);
+	for (size_t i = 0; i < selected; i++)
+		selected = select_renewals_of(renewals[i]->successor, renewals, selected, count);
+	return selected;
+}
+
 enum err peer_certificate_take(const SSL *ssl, struct peer_certificate *out)
 {
 	STACK_OF(X509) *sent = SSL_get_peer_cert_chain(ssl);

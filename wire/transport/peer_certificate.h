@@ -7,6 +7,7 @@
 #include "wire/transport/tls.h"
 
 #define CERTIFICATE_SERIAL_MAX 32 /* bytes; RFC 5280 4.1.2.2 allows 20 */
+#define ISSUER_MARKS_SIZE_MAX 32  /* bytes of CertificateInfo.issuers */
 
 struct certificate_summary {
 	char identity[IDENTITY_TEXT_SIZE]; /* "client:web"; empty: the certificate has none */
@@ -28,6 +29,8 @@ struct key_forms certificate_get_forms(const Craton__CertificateInfo *message);
 /* The verdict of a list of entries (store/certificates.h) on a certificate. */
 Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries, size_t count, const char *identity, const struct key_forms *key);
 bool certificate_is_to_forget(const Craton__CertificateInfo *entry, const Craton__CertificateForget *forget);
+/* Moves to the front the renewals that end when `targets` are revoked: those of their keys or identities, of their successors, and so on. Returns their number. */
+size_t certificate_select_renewals(Craton__Renewal **renewals, size_t count, Craton__CertificateInfo *const *targets, size_t target_count);
 
 struct peer_certificate {
 	struct certificate_summary summary;

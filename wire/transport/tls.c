@@ -382,6 +382,16 @@ int64_t tls_seconds_left(struct tls *tls)
 	return left_s;
 }
 
+int64_t tls_lifetime_seconds(struct tls *tls)
+{
+	int days = 0, seconds = 0;
+	pthread_mutex_lock(&tls->lock);
+	const X509 *own = SSL_CTX_get0_certificate(tls->context);
+	ASN1_TIME_diff(&days, &seconds, X509_get0_notBefore(own), X509_get0_notAfter(own));
+	pthread_mutex_unlock(&tls->lock);
+	return (int64_t)days * DAY_S + seconds;
+}
+
 /* Our own is the first of the chain; the only one, if it is its own authority. */
 int64_t tls_issuer_seconds_left(struct tls *tls)
 {

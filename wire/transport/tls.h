@@ -66,6 +66,8 @@ void tls_release_credentials(struct tls_credentials *credentials);
 
 /* How long our own certificate is good; 0 or less: it has expired. */
 int64_t tls_seconds_left(struct tls *tls);
+/* From its beginning to its end. */
+int64_t tls_lifetime_seconds(struct tls *tls);
 /* The same of those that vouch for it: the authority's, and what leads from ours to that, whichever ends first. */
 int64_t tls_issuer_seconds_left(struct tls *tls);
 

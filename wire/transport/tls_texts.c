@@ -1,6 +1,9 @@
 #include "wire/transport/tls_texts.h"
 #include "base/file.h"
+#include "base/file_stamp.h"
 #include <stdlib.h>
+
+#define ATTEMPTS_MAX 3 /* a renewal changes the file twice */
 
 static bool read_certificates(const char *path, const struct buf *earlier, struct buf *out)
 {
@@ -24,7 +27,7 @@ static bool read_key(const char *path, const struct secret *earlier, struct secr
 	return *out || !earlier;
 }
 
-struct tls_texts *tls_texts_read(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *earlier)
+static struct tls_texts *read_texts(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *earlier)
 {
 	static const struct tls_texts none;
 	struct tls_texts *texts = calloc(1, sizeof *texts);
@@ -37,6 +40,19 @@ struct tls_texts *tls_texts_read(const char *authority_file, const char *certifi
 		return texts;
 	tls_texts_destroy(texts);
 	return NULL;
+}
+
+/* A renewal changes the certificate's file before the key's. So if the former is still the same after the key was read, the two belong together. */
+struct tls_texts *tls_texts_read(const char *authority_file, const char *certificate_file, const char *key_file, const struct tls_texts *earlier)
+{
+	for (int attempt = 1;; attempt++) {
+		struct file_stamp before = file_stamp_take(certificate_file);
+		struct tls_texts *texts = read_texts(authority_file, certificate_file, key_file, earlier);
+		struct file_stamp after = file_stamp_take(certificate_file);
+		if (attempt == ATTEMPTS_MAX || file_stamp_equal(&before, &after))
+			return texts;
+		tls_texts_destroy(texts);
+	}
 }
 
 bool tls_texts_equal(const struct tls_texts *a, const struct tls_texts *b)

@@ -90,6 +90,8 @@ static const struct permission {
 	{ "certificate_forget", ADMIN_MUTATION },
 	{ "certificate_list", ADMIN | CURRENT | WITNESS },
 	{ "certificate_revoke", ADMIN_MUTATION | CURRENT },
+	{ "renewal_request", ID | AUDIT | CURRENT | BACKUP | AUDITOR },
+	{ "renewal_answer", ADMIN_MUTATION | CURRENT },
 	{ "spare_set", ADMIN_MUTATION | CURRENT },
 	{ "approval_list", ADMIN | CURRENT },
 	{ "approval_vote", ADMIN_MUTATION },

@@ -123,7 +123,7 @@ static struct buf encode_certificates(const pki_certificates *certificates)
 static enum err install_for_key(const struct authority *issuer, const struct identity *identity, EVP_PKEY *key)
 {
 	pki_certificates *chain = NULL;
-	CU_ASSERT_EQUAL_FATAL(authority_issue(issuer, identity, key, RENEWED_DAYS, &chain, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(authority_issue(issuer, identity, key, (int64_t)RENEWED_DAYS * DAY_S, &chain, &complaint), ERR_OK);
 	struct buf text = encode_certificates(chain);
 	enum err err = tls_watch_install(watch, (struct bytes){ text.data, text.size }, &complaint);
 	buf_finish(&text);

@@ -31,7 +31,7 @@ static void reset_node(struct test_node *node, size_t index)
 	numbers[VITAL_HAS_MAJORITY] = 1;
 	numbers[VITAL_FAILED_AGO_S] = -1;
 	numbers[VITAL_CONNECTIONS_MAX] = 100;
-	numbers[VITAL_CERTIFICATE_S] = numbers[VITAL_AUTHORITY_S] = STATUS_EXPIRY_S;
+	numbers[VITAL_CERTIFICATE_S] = numbers[VITAL_AUTHORITY_S] = STATUS_NOTICE_S;
 	numbers[VITAL_DISK_FREE] = numbers[VITAL_DISK_SIZE] = 1 << 30;
 }
 

@@ -1,4 +1,5 @@
 /* Each finding, from a view of the cluster. */
+#include "base/crypto/digest.h"
 #include "status/findings.h"
 #include "status/onsets.h"
 #include "tests/check.h"
@@ -53,6 +54,10 @@ static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
 		{ VITAL_CONNECTIONS, 89, "" },
 		{ VITAL_CONNECTIONS, 90, "c:connections_high" },
 		{ VITAL_CERTIFICATE_S, STATUS_EXPIRY_S - 1, "c:certificate_expiring" },
+		{ VITAL_CERTIFICATE_S, STATUS_EXPIRY_S, "c:certificate_ageing" },
+		{ VITAL_AUTHORITY_S, STATUS_NOTICE_S - 1, "c:certificate_ageing" },
+		{ VITAL_LIFETIME_S, 4 * STATUS_NOTICE_S, "" },
+		{ VITAL_LIFETIME_S, 4 * STATUS_NOTICE_S + 4, "c:renewal_overdue" },
 		{ VITAL_CERTIFICATE_S, -1, "c:certificate_expired!" },
 		{ VITAL_AUTHORITY_S, 1, "c:certificate_expiring" },
 		{ VITAL_AUTHORITY_S, -1, "c:certificate_expired!" },
@@ -82,14 +87,14 @@ static void failed_reload_fails(void)
 	CHECK_BOTH("c:reload_failed!");
 }
 
-static void add_record(Craton__CertificateListReply *list, const char *identity, int64_t recorded_ms, int64_t left_days, bool is_revoked)
+static void add_record(Craton__CertificateListReply *list, const char *identity, int64_t age_days, int64_t left_days, bool is_revoked)
 {
 	Craton__CertificateInfo *entry = malloc(sizeof *entry);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(entry);
 	craton__certificate_info__init(entry);
 	entry->identity = strdup(identity);
-	entry->key = (ProtobufCBinaryData){ 1, calloc(1, 1) };
-	entry->recorded_ms = recorded_ms;
+	entry->key = (ProtobufCBinaryData){ SHA256_SIZE, memset(malloc(SHA256_SIZE), (int)list->n_entries, SHA256_SIZE) };
+	entry->recorded_ms = NOW_MS - age_days * DAY_MS;
 	entry->expires_ms = NOW_MS + left_days * DAY_MS;
 	entry->revoked_ms = is_revoked;
 	list->entries[list->n_entries++] = entry;
@@ -99,10 +104,10 @@ static void only_the_last_usable_certificate_of_an_identity_is_due(void)
 {
 	Craton__CertificateInfo *entries[8];
 	Craton__CertificateListReply list = { .entries = entries };
-	add_record(&list, "client:renewed", 2, 14, false);
+	add_record(&list, "client:renewed", 0, 90, false);
 	add_record(&list, "client:renewed", 1, 1, false);
 	add_record(&list, "admin:due", 1, 13, false);
-	add_record(&list, "admin:due", 2, 100, true);
+	add_record(&list, "admin:due", 0, 100, true);
 	add_record(&list, "client:revoked", 1, 1, true);
 	add_record(&list, "node:a", 1, 1, false);
 	add_record(&list, "client:expired", 1, -1, false);
@@ -116,6 +121,30 @@ static void only_the_last_usable_certificate_of_an_identity_is_due(void)
 	CHECK_BOTH("client_certificate_expired client_certificate_expiring");
 	entries[0]->expires_ms = NOW_MS + 1;
 	CHECK_BOTH("client_certificate_expiring");
+	for (size_t i = 0; i < list.n_entries; i++)
+		craton__certificate_info__free_unpacked(entries[i], NULL);
+}
+
+static void certificate_is_overdue_until_its_holder_has_fetched_the_successor(void)
+{
+	Craton__CertificateInfo *entries[8];
+	Craton__Renewal renewal = { .stage = CRATON__RENEWAL_STAGE__RENEWAL_ISSUED }, *renewals[] = { &renewal };
+	Craton__CertificateListReply list = { .entries = entries, .renewals = renewals, .n_renewals = 1 };
+	add_record(&list, "client:overdue", 620, 205, false);
+	add_record(&list, "client:overdue", 1, 824, false);
+	add_record(&list, "client:due", 618, 207, false);
+	add_record(&list, "client:ageing", 1, 89, false);
+	renewal.successor = entries[1];
+	expiry_keep_due(&list, NOW_MS);
+	CU_ASSERT_EQUAL_FATAL(list.n_entries, 2);
+	cluster_reset(3);
+	a->status.later_certificates = entries;
+	a->status.n_later_certificates = 1;
+	CHECK_BOTH("certificate_ageing");
+	a->status.later_certificates = a->status.contested_certificates = entries + 1;
+	CHECK_BOTH("renewal_overdue");
+	a->status.n_contested_certificates = 1;
+	CHECK_BOTH("renewal_overdue renewal_contested");
 	for (size_t i = 0; i < list.n_entries; i++)
 		craton__certificate_info__free_unpacked(entries[i], NULL);
 }
@@ -513,6 +542,7 @@ TESTS("status findings",
       SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
       SAY(failed_reload_fails),
       SAY(only_the_last_usable_certificate_of_an_identity_is_due),
+      SAY(certificate_is_overdue_until_its_holder_has_fetched_the_successor),
       SAY(member_that_is_down_leaves_no_redundancy),
       SAY(small_healthy_cluster_does_not_fail),
       SAY(unlisted_member_is_judged_by_its_peers),

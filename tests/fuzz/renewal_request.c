@@ -1,0 +1,19 @@
+/* A request for renewal, as a client sends it to a node and a node to the authority. */
+#include "pki/renewal_request.h"
+#include "pki/issuers.h"
+#include "tests/fuzz/fuzz.h"
+#include <assert.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct renewal_claim claim;
+	Craton__RenewalRequest *request = craton__renewal_request__unpack(NULL, size, data);
+	if (!request)
+		return 0;
+	if (renewal_request_verify(request, &claim, NULL) == ERR_OK)
+		assert(renewal_has_role(claim.holder.identity.kind) && !pki_chain_has_key(claim.chain, claim.next_key));
+	assert(issuers_mark_chain(claim.chain).size <= ISSUER_MARKS_SIZE_MAX);
+	renewal_claim_finish(&claim);
+	craton__renewal_request__free_unpacked(request, NULL);
+	return 0;
+}
