@@ -8,7 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
+
+#define ACL_ATTRIBUTE "system.posix_acl_access"
 
 #define BESIDE "XXXXXX"
 #define BESIDE_SIZE (sizeof BESIDE - 1)
@@ -86,13 +89,14 @@ enum err file_write(const char *path, const void *data, size_t size, unsigned mo
 	return file_write_owned(path, data, size, mode, (uid_t)-1, (gid_t)-1);
 }
 
-enum err file_write_owned(const char *path, const void *data, size_t size, unsigned mode, uid_t user, gid_t group)
+/* `acl` is the value of ACL_ATTRIBUTE, or empty. */
+static enum err write_beside(const char *path, const void *data, size_t size, unsigned mode, uid_t user, gid_t group, const void *acl, size_t acl_size)
 {
 	char *beside = NULL;
 	if (asprintf(&beside, "%s." BESIDE, path) < 0)
 		return ERR_NO_MEMORY;
 	int fd = mkostemp(beside, O_CLOEXEC);
-	bool written = fd >= 0 && file_fill(fd, data, size, mode, user, group);
+	bool written = fd >= 0 && (!acl_size || fsetxattr(fd, ACL_ATTRIBUTE, acl, acl_size, 0) == 0) && file_fill(fd, data, size, mode, user, group);
 	int saved = errno;
 	if (fd >= 0 && close(fd) < 0 && written) {
 		written = false;
@@ -107,6 +111,21 @@ enum err file_write_owned(const char *path, const void *data, size_t size, unsig
 	free(beside);
 	errno = saved;
 	return written ? ERR_OK : ERR_IO;
+}
+
+enum err file_write_owned(const char *path, const void *data, size_t size, unsigned mode, uid_t user, gid_t group)
+{
+	return write_beside(path, data, size, mode, user, group, NULL, 0);
+}
+
+enum err file_replace(const char *path, const void *data, size_t size)
+{
+	struct stat before;
+	uint8_t acl[4096];
+	if (stat(path, &before) != 0)
+		return ERR_IO;
+	ssize_t acl_size = getxattr(path, ACL_ATTRIBUTE, acl, sizeof acl);
+	return write_beside(path, data, size, before.st_mode & ACCESSPERMS, before.st_uid, before.st_gid, acl, acl_size > 0 ? (size_t)acl_size : 0);
 }
 
 enum err file_rename(const char *from, const char *to)

@@ -36,6 +36,7 @@ struct options {
 	const char *key;         /* --key FILE */
 	const char *label;       /* --label TEXT */
 	const char *level;       /* --level trusted|user */
+	const char *lifetime;    /* --lifetime DURATION */
 	const char *max_bytes;   /* --max-bytes SIZE */
 	const char *max_objects; /* --max-objects N */
 	const char *mechanisms;  /* --mechanisms NAME[,NAME...] */
@@ -51,6 +52,7 @@ struct options {
 	const char *rights;      /* --rights all|use|sign */
 	const char *serial;      /* --serial TEXT */
 	struct option_list set;  /* --set KEY=VALUE */
+	const char *sign_command; /* --sign-command COMMAND */
 	const char *since;       /* --since TIME */
 	const char *slot;        /* --slot SLOT[,SLOT...] */
 	const char *so_pin_file; /* --so-pin-file FILE */
@@ -62,6 +64,7 @@ struct options {
 	const char *until;       /* --until TIME */
 	const char *user;        /* --user USER */
 	bool allow_gaps;         /* --allow-gaps */
+	bool due;                /* --due */
 	bool extractable;        /* --extractable */
 	bool follow;             /* --follow */
 	const char *version;     /* --version N|all */
@@ -69,6 +72,7 @@ struct options {
 	bool json;               /* --json */
 	bool learner;            /* --learner */
 	bool login;              /* --login */
+	bool planned;            /* --planned */
 	bool public;             /* --public */
 	bool reset;              /* --reset */
 	bool so;                 /* --so */

@@ -21,6 +21,7 @@ const struct option command_options[] = {
 	OPTION(date, "date", "TIME", "the day of the check; such as 2026-03-02; default: today"),
 	OPTION(days, "days", "N", "how long the certificate is valid; default: 825"),
 	OPTION(dir, "dir", "DIR", "the folder of the cluster; default: $XDG_DATA_HOME/craton-dev or ~/.local/share/craton-dev"),
+	OPTION(due, "due", NULL, "only certificates in the last third of their lifetime, and the waiting requests of `craton client renew`"),
 	LIST(environment, "environment", "NAME=VALUE", "a variable for the token's module; may be repeated"),
 	OPTION(escrow, "escrow", "FILE", "also save the key, wrapped for this RSA public key or certificate; none ends the escrow"),
 	OPTION(extractable, "extractable", NULL, "let applications wrap the imported key; it stays sensitive"),
@@ -43,6 +44,7 @@ const struct option command_options[] = {
 	OPTION(label, "label", "TEXT", "the token label; at most 32 bytes"),
 	OPTION(learner, "learner", NULL, "the member holds every key and serves, but does not vote"),
 	OPTION(level, "level", "trusted|user", "the token's protection level; user needs no SO PIN, but holders of the user PIN can read keys"),
+	OPTION(lifetime, "lifetime", "DURATION", "as --days, with a unit; such as 12h"),
 	OPTION(login, "login", NULL, "try the user PIN once; from --pin-file, $CRATON_PIN or the terminal"),
 	OPTION(max_bytes, "max-bytes", "SIZE", "the most bytes that the slot's objects may take; such as 50000, 64KiB, 10MiB, or none"),
 	OPTION(max_objects, "max-objects", "N", "the most objects that the slot may hold; a number or none"),
@@ -54,12 +56,14 @@ const struct option command_options[] = {
 	OPTION(output, "output", "FILE", "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone"),
 	OPTION(passphrase_file, "passphrase-file", "FILE", "read the passphrase of a key or PKCS#12, or the PIN of the authority's token, from this file; mode 0600, default: ask"),
 	OPTION(pin_file, "pin-file", "FILE", "read the user PIN from this file; mode 0600"),
+	OPTION(planned, "planned", NULL, "the old authority's key is safe, so automatic renewal may go on to the new one"),
 	OPTION(public, "public", NULL, "print only the public key, as PEM"),
 	OPTION(require, "require", "all", "refuse unless every member is in contact and can open such keys"),
 	OPTION(require_login, "require-login", "yes|no", "whether creating, generating, changing and destroying any object needs a login"),
 	OPTION(reset, "reset", NULL, "set a new user PIN with the security officer's PIN"),
 	OPTION(rights, "rights", "all|use|sign", "the client's rights in the slots; use changes no stored object, sign only signs and verifies; default: as before, or all"),
 	OPTION(serial, "serial", "TEXT", "the serial number of the spare token"),
+	OPTION(sign_command, "sign-command", "COMMAND", "have each request signed by this shell command; it reads the request and writes the certificate"),
 	LIST(set, "set", "KEY=VALUE", "a setting of [token] in cratond.conf; may be repeated"),
 	OPTION(since, "since", "TIME", "only records from this time on; such as 7d or 2026-03-02, or as date, journalctl or PostgreSQL print it"),
 	OPTION(slot, "slot", "SLOT[,SLOT...]", "the slots that the client may use, by id or label; its craton.conf names the first"),
@@ -189,22 +193,25 @@ const struct option_text command_option_texts[] = {
 	  KEY_NAMES " For administrators; it needs no PIN.\nWorks during the period of `craton cluster set keep-destroyed`.") \
 	ROW(key_purge_run, PLAIN, "key purge", "KEY", "conf slot socket version yes", "erase a destroyed key before its grace period ends", \
 	  KEY_NAMES "\nOnly for root on a node. Asks for confirmation on the terminal.") \
-	ROW(client_add_run, PLAIN, "client add", "[NAME]", "authority certificate conf csr days force key output passphrase-file rights slot user", \
+	ROW(client_add_run, PLAIN, "client add", "[NAME]", "authority certificate conf csr days force key lifetime output passphrase-file rights slot user", \
 	  "make the settings, certificate and key for an application's host", \
-	  "Adds the client to the access lists of the slots, and says what to do with the files. Run it again to renew the certificate.\n" \
+	  "Adds the client to the access lists of the slots, and says what to do with the files. Run it again for new files.\n" \
 	  "Without the authority's key it writes a key and a certificate request; repeat it with --certificate.") \
+	ROW(client_renew_run, PLAIN, "client renew", NULL, "conf", "renew this host's certificates when they are due; also an auditor's or a backup's", \
+	  "One run leaves a request in the cluster, and a run after the authority's `craton certificate renew --due` installs the answer.\n" \
+	  "Without a named file, root renews all that are in /etc/craton and its folders. craton-client-renew.timer does that every hour.") \
 	ROW(client_list_run, ANY_VIEW, "client list", NULL, "conf", "show each client's slots, rights, expiry, library version and last connection", \
 	  "A client whose certificate was issued elsewhere appears once it has connected.") \
 	ROW(client_remove_run, CURRENT_VIEW, "client remove", "NAME", "conf force yes", "revoke all certificates of a client, and take it off all access lists", \
 	  "Its connections are closed, and other clients stay logged in. On a terminal it asks for confirmation.") \
-	ROW(certificate_issue_run, PLAIN, "certificate issue", "[KIND:NAME]", "authority certificate conf csr days force key output passphrase-file user", \
+	ROW(certificate_issue_run, PLAIN, "certificate issue", "[KIND:NAME]", "authority certificate conf csr days force key lifetime output passphrase-file user", \
 	  "issue a certificate for a node, a client, an administrator, an auditor or the backup", \
 	  "KIND is node, client, admin, auditor or backup. All but a node also get a settings file. It works while no node answers.") \
-	ROW(certificate_renew_run, PLAIN, "certificate renew", "[NODE]", "authority conf days force install output passphrase-file", \
+	ROW(certificate_renew_run, PLAIN, "certificate renew", "[NODE]", "authority conf days due force install lifetime output passphrase-file sign-command", \
 	  "give all nodes and yourself, or NODE, a new key and certificate", \
 	  "Applications keep working, and no key leaves its host. Exits with 1 if a node was left out; repeat the command then.\n" \
 	  "For a company's PKI, --output writes signing requests to a folder, and --install takes the certificates.") \
-	ROW(authority_add_run, ANY_VIEW, "authority add", "[FILE]", "authority conf passphrase-file", \
+	ROW(authority_add_run, ANY_VIEW, "authority add", "[FILE]", "authority conf passphrase-file planned", \
 	  "begin a change of authority: trust a new one, or the company's in FILE", \
 	  "Then give all clients new files, and run `craton certificate renew` and `craton authority remove`.") \
 	ROW(authority_remove_run, ANY_VIEW, "authority remove", "[FILE]", "authority conf force passphrase-file", "withdraw the old authority, or those in FILE", \
@@ -345,7 +352,7 @@ const struct command commands[] = { COMMANDS(DESCRIBE) { NULL, NULL, NULL, NULL,
 const struct command_group command_groups[] = {
 	{ "slot", "manage virtual slots" },
 	{ "key", "manage and use the keys of a slot" },
-	{ "client", "add, list and remove applications' hosts" },
+	{ "client", "add, renew, list and remove applications' hosts" },
 	{ "certificate", "issue, renew and revoke certificates" },
 	{ "authority", "change to a new certificate authority" },
 	{ "approver", "manage the administrators who vote on dangerous acts" },

@@ -7,6 +7,7 @@ cli_sources = files(
   'backup/backup_follow.c', 'backup/backup_plan.c',
   'certificate/inventory.c', 'certificate/list_command.c', 'certificate/records.c', 'certificate/revocation.c', 'certificate/revoke_command.c',
   'certificate/authority_commands.c', 'certificate/changeover.c', 'certificate/renew.c', 'certificate/renew_admin.c', 'certificate/trust_view.c',
+  'certificate/client_renew.c', 'certificate/renew_holder.c', 'certificate/renew_requests.c', 'certificate/renew_signer.c',
   'certificate/client_changes.c', 'certificate/client_facts.c', 'certificate/client_list.c', 'certificate/issue.c', 'certificate/issue_advice.c',
   'certificate/issue_output.c', 'certificate/issue_settings.c', 'tar.c',
   'debug/archive.c', 'debug/cluster.c', 'debug/command.c', 'debug/host.c', 'debug/redact.c',

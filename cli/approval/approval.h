@@ -7,6 +7,8 @@ enum err approvals_fetch(struct admin *admin, Craton__Reply **out, struct compla
 /* The approver who has this key, by its usual hash, and is not revoked; NULL if there is none. */
 const Craton__Approver *approver_find(const Craton__Approvals *approvals, struct bytes key);
 
+/* Whether the command's own key is an approver's. */
+enum err approver_check_key(struct admin *admin, EVP_PKEY *key, bool *is_approver, struct complaint *complaint);
 /* If `present`, the command's own key, is an approver's, it names the key of `successor` in its place. Call it when that key is on disk, and before the
  * present one is replaced, so that an interrupted command can be repeated. */
 enum err approver_hand_over(struct admin *admin, EVP_PKEY *present, const X509 *successor, struct complaint *complaint);

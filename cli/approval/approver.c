@@ -163,16 +163,20 @@ static bool has_vote(const Craton__Approvals *approvals, EVP_PKEY *key)
 	return is_hashed && approver_find(approvals, (struct bytes){ forms.hashes[0], SHA256_SIZE });
 }
 
-enum err approver_hand_over(struct admin *admin, EVP_PKEY *present, const X509 *successor, struct complaint *complaint)
+enum err approver_check_key(struct admin *admin, EVP_PKEY *key, bool *is_approver, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = approvals_fetch(admin, &reply, complaint);
-	if (admin->codes.is_unknown_request) /* an earlier release has no approvers */
-		err = ERR_OK;
-	else if (err == ERR_OK && has_vote(reply->approvals, present))
-		err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_RENEW, "", successor, complaint);
+	*is_approver = err == ERR_OK && has_vote(reply->approvals, key);
 	reply_free(reply);
-	return err;
+	return admin->codes.is_unknown_request ? ERR_OK : err; /* an earlier release has no approvers */
+}
+
+enum err approver_hand_over(struct admin *admin, EVP_PKEY *present, const X509 *successor, struct complaint *complaint)
+{
+	bool is_approver;
+	enum err err = approver_check_key(admin, present, &is_approver, complaint);
+	return is_approver ? send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_RENEW, "", successor, complaint) : err;
 }
 
 static bool is_own_key(const struct issuance *issuance, const EVP_PKEY *key)

@@ -86,8 +86,12 @@ static enum err add_authority(struct authority_job *job)
 		err = change_nodes(job);
 	if (err == ERR_OK)
 		err = changeover_begin(&job->changeover, job->added, &job->complaint);
+	if (err == ERR_OK && job->options->planned)
+		err = changeover_plan(&job->changeover, job->added, &job->complaint);
 	if (err == ERR_OK)
-		printf("Next: give every client and other administrator new files, then run `craton certificate renew` and `craton authority remove`.\n");
+		printf("Next: give every client and other administrator new files, then run `craton certificate renew` and `craton authority remove`.\n%s\n",
+		       job->options->planned ? "Hosts that run `craton client renew` fetch theirs by themselves."
+		                             : "Nothing is renewed automatically across this change. If the old key is safe, repeat this command with --planned.");
 	return err;
 }
 
@@ -157,6 +161,8 @@ static enum err run_job(struct admin *admin, const struct options *options, enum
 	json_result_list("nodes");
 	if (err == ERR_OK)
 		err = open_folder(&job);
+	if (err == ERR_OK && change == add_authority && !options->planned) /* after a theft this must not wait for a member */
+		err = changeover_plan(&job.changeover, NULL, &job.complaint);
 	if (err == ERR_OK)
 		err = trust_view_fetch(&job.view, &job.complaint);
 	if (err == ERR_OK)

@@ -2,6 +2,7 @@
 #include "base/file.h"
 #include "base/text/shell_word.h"
 #include "pki/authority_change.h"
+#include "wire/transport/tls_trust.h"
 #include <errno.h>
 #include <libgen.h>
 #include <openssl/x509v3.h>
@@ -47,6 +48,7 @@ enum err changeover_open(const struct authority_files *files, const char *passph
 	*out = (struct changeover){ .present = *files, .passphrase_file = passphrase_file };
 	name_files(files, "next-authority", &out->next);
 	name_files(files, "previous-authority", &out->previous);
+	name_files(files, "planned-authority", &out->planned);
 	enum err err = pki_certificates_read(files->certificates, &out->trusted, complaint);
 	if (err == ERR_OK && is_present(out->previous.certificates))
 		err = pki_certificates_read(out->previous.certificates, &out->old, complaint);
@@ -154,6 +156,26 @@ enum err changeover_begin(struct changeover *changeover, const pki_certificates 
 	return err == ERR_OK ? switch_keys(changeover, changeover->trusted, added, complaint) : err;
 }
 
+/* ---- automatic renewal */
+
+enum err changeover_plan(const struct changeover *changeover, const pki_certificates *added, struct complaint *complaint)
+{
+	return added ? pki_certificates_save(added, changeover->planned.certificates, complaint) : remove_file(changeover->planned.certificates, complaint);
+}
+
+/* The plan names its authorities, so one that an earlier change has left allows nothing. */
+enum changeover_step changeover_judge(const struct changeover *changeover, pki_certificates *chain)
+{
+	if (!is_under_way(changeover))
+		return CHANGEOVER_NONE;
+	pki_certificates *added = authority_list_combine(changeover->trusted, NULL, changeover->old), *planned = NULL;
+	bool is_new = tls_trust_covers(added, chain);
+	bool is_planned = added && pki_certificates_read(changeover->planned.certificates, &planned, NULL) == ERR_OK && authority_list_has_all(planned, added);
+	pki_certificates_free(added);
+	pki_certificates_free(planned);
+	return is_new ? CHANGEOVER_NONE : is_planned ? CHANGEOVER_PLANNED : CHANGEOVER_BARRED;
+}
+
 /* ---- removing */
 
 /* The key may be a company's only copy, so it is not deleted. */
@@ -192,6 +214,8 @@ static enum err end_change(const struct changeover *changeover, const pki_certif
 	if (!changeover->old || (!is_complete && !is_undone))
 		return ERR_OK;
 	enum err err = is_complete ? retire_key(changeover, changeover->previous.key, complaint) : restore_old_key(changeover, complaint);
+	if (err == ERR_OK)
+		err = changeover_plan(changeover, NULL, complaint);
 	return err == ERR_OK ? remove_file(changeover->previous.certificates, complaint) : err;
 }
 

@@ -25,7 +25,7 @@ struct client_row {
 	int64_t expires_ms;                /* the end of its newest certificate that is not revoked; 0: none is known */
 	int64_t recorded_ms;               /* when that certificate was recorded; 0: it is not recorded */
 	bool is_listed;                    /* an access list names it */
-	bool is_identity_revoked, has_revoked_key, is_last_revoked;
+	bool is_identity_revoked, has_revoked_key, is_last_revoked, is_untrusted;
 };
 /* The clients in the order of their names, including removed ones. The caller frees *rows. Pure. False without memory. */
 bool client_rows_merge(const struct client_facts *facts, struct client_row **rows, size_t *count);

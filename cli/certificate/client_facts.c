@@ -104,7 +104,7 @@ static void merge_slot(struct rows *rows, const Craton__SlotInfo *slot)
 	}
 }
 
-static void merge_record(struct rows *rows, const Craton__CertificateInfo *record)
+static void merge_record(struct rows *rows, const Craton__CertificateInfo *record, bool is_trusted)
 {
 	struct client_row *row = claim_identity(rows, record->identity);
 	if (!row)
@@ -116,6 +116,7 @@ static void merge_record(struct rows *rows, const Craton__CertificateInfo *recor
 	} else if (record->recorded_ms >= row->recorded_ms) {
 		row->recorded_ms = record->recorded_ms;
 		row->expires_ms = record->expires_ms;
+		row->is_untrusted = !is_trusted;
 	}
 }
 
@@ -162,8 +163,10 @@ static void judge_last_certificate(struct client_row *row, const Craton__Certifi
 	key_forms_add(&key, row->last->key.data);
 	row->is_last_revoked = certificate_find_revocation(records->entries, records->n_entries, identity, &key) != CRATON__REVOCATION__NOT_REVOKED;
 	row->has_revoked_key |= row->is_last_revoked;
-	if (!row->is_last_revoked && row->last->expires_ms > row->expires_ms && !is_recorded(records, &row->last->key))
+	if (!row->is_last_revoked && row->last->expires_ms > row->expires_ms && !is_recorded(records, &row->last->key)) {
 		row->expires_ms = row->last->expires_ms;
+		row->is_untrusted = false;
+	}
 }
 
 bool client_rows_merge(const struct client_facts *facts, struct client_row **out, size_t *count)
@@ -174,7 +177,7 @@ bool client_rows_merge(const struct client_facts *facts, struct client_row **out
 	for (size_t i = 0; i < slots->n_list; i++)
 		merge_slot(&rows, slots->list[i]);
 	for (size_t i = 0; i < records->n_entries; i++)
-		merge_record(&rows, records->entries[i]);
+		merge_record(&rows, records->entries[i], records_is_trusted(records, records->entries[i]));
 	for (size_t table = 0; table < facts->table_count; table++)
 		for (size_t i = 0; facts->tables[table] && i < facts->tables[table]->client_list->n_clients; i++)
 			merge_connection(&rows, facts->tables[table]->client_list->clients[i], table);

@@ -14,7 +14,7 @@ static bool is_removed(const struct client_row *row)
 static const char *name_state(const struct client_row *row)
 {
 	if (row->expires_ms)
-		return row->expires_ms > clock_wall_ms() ? "valid" : "expired";
+		return row->expires_ms <= clock_wall_ms() ? "expired" : row->is_untrusted ? "untrusted" : "valid";
 	return row->is_identity_revoked || row->has_revoked_key ? "revoked" : "unknown";
 }
 
@@ -59,7 +59,7 @@ static void add_table_row(struct table *table, const struct client_row *row, con
 	format_slots(row, slots, cell);
 	table_add(table, "%s", cell);
 	if (row->expires_ms)
-		table_add(table, "%s%s", issue_format_date(row->expires_ms).text, row->expires_ms > clock_wall_ms() ? "" : " (expired)");
+		table_add(table, "%s%s", issue_format_date(row->expires_ms).text, row->expires_ms <= clock_wall_ms() ? " (expired)" : row->is_untrusted ? " (untrusted)" : "");
 	else
 		table_add(table, "%s", name_state(row));
 	table_add(table, "%s", library ? library : "-");

@@ -49,8 +49,17 @@ static void add_shown(struct inventory *inventory, const Craton__CertificateInfo
 		i++;
 	inventory->count += i == inventory->count;
 	inventory->rows[i].certificate = certificate;
+	inventory->rows[i].is_untrusted = false;
 	inventory->rows[i].is_shown = true;
 	inventory->rows[i].revoked_ms = find_revocation_ms(inventory, certificate);
+}
+
+static bool has_whole_renewals(const Craton__CertificateListReply *list)
+{
+	for (size_t i = 0; i < list->n_renewals; i++)
+		if (!list->renewals[i]->holder || !list->renewals[i]->successor || list->renewals[i]->holder->key.len != SHA256_SIZE)
+			return false;
+	return true;
 }
 
 static int compare_rows(const void *left, const void *right)
@@ -71,6 +80,7 @@ enum err inventory_merge(struct inventory *inventory)
 	for (size_t i = 0; i < list->n_entries; i++) {
 		const Craton__CertificateInfo *entry = list->entries[i];
 		inventory->rows[inventory->count++] = (struct inventory_row){ .certificate = entry, .recorded_ms = entry->recorded_ms, .revoked_ms = entry->revoked_ms };
+		inventory->rows[i].is_untrusted = !records_is_trusted(list, entry);
 	}
 	for (size_t i = 0; i <= MEMBERS_MAX; i++)
 		if (inventory->replies[i] && inventory->replies[i]->certificate_list->n_nodes)
@@ -88,6 +98,8 @@ enum err inventory_fetch(struct admin *admin, struct inventory *out, struct comp
 	enum err err = records_fetch(admin, &out->replies[0], complaint);
 	if (err != ERR_OK)
 		return err;
+	if (!has_whole_renewals(out->replies[0]->certificate_list))
+		return complain(complaint, ERR_MALFORMED, "the node lists a renewal without its keys; compare the versions of craton and cratond");
 	admin_call_all(admin, REQUEST_FOR(certificate_list, NULL), MEMBER_PATIENCE_MS, true, results);
 	for (size_t i = 0; i < admin->config.member_count; i++)
 		out->replies[i + 1] = results[i].reply;

@@ -7,6 +7,7 @@
 struct inventory_row {
 	const Craton__CertificateInfo *certificate;
 	bool is_shown; /* a node shows it now, or did when it last connected */
+	bool is_untrusted; /* the nodes trust none of the authorities above it */
 	int64_t recorded_ms, revoked_ms; /* 0: it is not; revoked_ms also covers a revocation of its identity */
 };
 

@@ -28,16 +28,17 @@ bool issue_ask(const char *question, const char *preset, char *answer, size_t si
 	return true;
 }
 
-enum err issue_parse_days(const struct options *options, unsigned *days, struct complaint *complaint)
+enum err issue_parse_lifetime(const struct options *options, int64_t *lifetime_s, struct complaint *complaint)
 {
-	if (!options->days)
-		return ERR_OK;
-	if (options->certificate)
-		return complain(complaint, ERR_CONFIG, "--days does not go with --certificate, which has its own dates");
-	uint64_t number;
-	if (!quantity_parse(QUANTITY_COUNT, options->days, &number) || number < 1 || number > DAYS_MAX)
+	uint64_t number = 0;
+	if ((options->days != NULL) + (options->lifetime != NULL) + (options->certificate != NULL) > 1)
+		return complain(complaint, ERR_CONFIG, "%s does not go with %s", options->days ? "--days" : "--lifetime",
+		                options->certificate ? "--certificate, which has its own dates" : "--lifetime");
+	if (options->days && (!quantity_parse(QUANTITY_COUNT, options->days, &number) || number < 1 || number > DAYS_MAX))
 		return complain(complaint, ERR_CONFIG, "--days \"%s\": give a number from 1 to %d", options->days, DAYS_MAX);
-	*days = (unsigned)number;
+	if (options->lifetime && (!quantity_parse(QUANTITY_DURATION, options->lifetime, &number) || !number || number > DAYS_MAX * QUANTITY_DAY_MS))
+		return complain(complaint, ERR_CONFIG, "--lifetime \"%s\": give a number and s, m, h, d or w, up to %dd", options->lifetime, DAYS_MAX);
+	*lifetime_s = (int64_t)number * (options->days ? QUANTITY_DAY_MS : 1) / QUANTITY_SECOND_MS;
 	return ERR_OK;
 }
 
@@ -74,7 +75,7 @@ enum err issue_begin(struct issuance *issuance, const struct options *options, c
 	buf_init(&issuance->previous_text, SETTINGS_SIZE_MAX);
 	if (options->csr && options->key)
 		return complain(complaint, ERR_CONFIG, "--csr does not go with --key: with a request, the key stays on its host");
-	enum err err = issue_parse_days(options, &issuance->days, complaint);
+	enum err err = issue_parse_lifetime(options, &issuance->lifetime_s, complaint);
 	if (err == ERR_OK)
 		err = choose_output(issuance, complaint);
 	if (err == ERR_OK)
@@ -144,12 +145,9 @@ static Craton__Revocation find_revocation(const struct issuance *issuance, const
 /* Under a revoked identity the cluster may not know the earlier key. The certificate beside a key shows that it is not that of a pending request. */
 static bool is_key_revoked(const struct issuance *issuance)
 {
-	uint8_t hash[SHA256_SIZE];
 	struct key_forms key;
-	X509_PUBKEY *info = NULL;
 	pki_certificates *earlier = NULL;
-	bool is_known = issuance->records && X509_PUBKEY_set(&info, issuance->key) && key_forms_hash(info, hash, &key);
-	X509_PUBKEY_free(info);
+	bool is_known = issuance->records && pki_key_get_forms(issuance->key, &key);
 	Craton__Revocation revocation = is_known ? find_revocation(issuance, &key) : CRATON__REVOCATION__NOT_REVOKED;
 	if (revocation != CRATON__REVOCATION__REVOKED_IDENTITY)
 		return revocation == CRATON__REVOCATION__REVOKED_KEY;
@@ -216,7 +214,7 @@ static enum err sign_certificate(struct issuance *issuance, const struct authori
 	if (err == ERR_OK && !public_key)
 		err = obtain_key(issuance, complaint);
 	if (err == ERR_OK)
-		err = authority_issue(&authority, &issuance->identity, public_key ? public_key : issuance->key, issuance->days, &issuance->chain, complaint);
+		err = authority_issue(&authority, &issuance->identity, public_key ? public_key : issuance->key, issuance->lifetime_s, &issuance->chain, complaint);
 	authority_close(&authority);
 	if (err == ERR_OK && pki_chain_verify(issuance->chain, issuance->trusted, &issuance->identity, "", &cause) != ERR_OK)
 		return complain(complaint, ERR_CONFIG, "the authority in %s is not among those of this cluster in %s; name the right folder with --authority DIR",
@@ -291,7 +289,7 @@ bool issue_is_name_revoked(const struct issuance *issuance)
 enum err issue_record(struct issuance *issuance, struct complaint *complaint)
 {
 	const struct options *options = issuance->options;
-	enum err err = records_add(&issuance->admin, sk_X509_value(issuance->chain, 0), complaint);
+	enum err err = records_add(&issuance->admin, issuance->chain, complaint);
 	if (err != ERR_REFUSED || !issuance->admin.codes.waiting_act || !issuance->key || options->key || options->certificate)
 		return err;
 	enum err kept = output_make_folder(&issuance->output, complaint);

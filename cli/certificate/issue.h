@@ -9,7 +9,7 @@
 struct issuance {
 	const struct options *options;
 	struct identity identity;
-	unsigned days;
+	int64_t lifetime_s; /* 0: not given */
 	struct issue_output output;
 
 	struct admin admin;
@@ -47,8 +47,8 @@ enum err issue_write(struct issuance *issuance, struct complaint *complaint);
 /* Warns if the cluster keeps no records yet. Only after issue_connect has succeeded. */
 void issue_warn_if_unrecorded(const struct issuance *issuance);
 void issue_finish(struct issuance *issuance);
-/* Leaves *days alone without --days. */
-enum err issue_parse_days(const struct options *options, unsigned *days, struct complaint *complaint);
+/* From --days or --lifetime; 0 without them. */
+enum err issue_parse_lifetime(const struct options *options, int64_t *lifetime_s, struct complaint *complaint);
 
 /* issue_settings.c */
 

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#define DAY_S 86400
+#define DAY_S INT64_C(86400)
 
 /* Paths on the host that uses the files. */
 struct destination {
@@ -47,8 +47,8 @@ static void print_summary(const struct issuance *issuance)
 {
 	const struct issue_output *output = &issuance->output;
 	const char *settings = issue_name_settings(issuance->identity.kind);
-	int64_t end_s = issuance->description.not_after_s, wanted_days = issuance->days ? issuance->days : AUTHORITY_ISSUE_DAYS;
-	bool is_cut = !issuance->options->certificate && end_s < time(NULL) + (wanted_days - 1) * DAY_S;
+	int64_t end_s = issuance->description.not_after_s, wanted_s = issuance->lifetime_s ? issuance->lifetime_s : AUTHORITY_ISSUE_DAYS * DAY_S;
+	bool is_cut = !issuance->options->certificate && end_s < time(NULL) + wanted_s - DAY_S;
 	char identity[IDENTITY_TEXT_SIZE];
 	identity_format_short(&issuance->identity, identity);
 	printf("The certificate of %s is valid until %s%s.\nWrote %s", identity, issue_format_date(end_s * 1000).text, is_cut ? ", when its authority expires" : "",
@@ -108,6 +108,7 @@ static void advise_client(const struct issuance *issuance, const struct destinat
 		printf("    craton doctor\n");
 	else
 		printf("    CRATON_CONF=%s craton doctor\n", place->settings.text);
+	printf("Have it renewed automatically:\n    systemctl enable --now craton-client-renew.timer\n");
 }
 
 static void advise_person(const struct issuance *issuance, const struct destination *place, const char *role, const char *command)

@@ -12,7 +12,22 @@ static const char *name_state(const struct inventory_row *row)
 {
 	if (row->revoked_ms)
 		return "revoked";
-	return row->certificate->expires_ms <= clock_wall_ms() ? "expired" : "valid";
+	return row->certificate->expires_ms <= clock_wall_ms() ? "expired" : row->is_untrusted ? "untrusted" : "valid";
+}
+
+/* Empty unless the key has asked for a successor. */
+static const char *name_renewal(const struct inventory *inventory, const struct inventory_row *row)
+{
+	struct key_forms key = certificate_get_forms(row->certificate);
+	for (size_t i = 0; i < inventory->list->n_renewals; i++) {
+		const Craton__Renewal *renewal = inventory->list->renewals[i];
+		if (!key_forms_has(&key, renewal->holder->key.data))
+			continue;
+		if (renewal->is_contested || renewal->stage == CRATON__RENEWAL_STAGE__RENEWAL_REQUESTED)
+			return renewal->is_contested ? "contested" : "requested";
+		return renewal->stage == CRATON__RENEWAL_STAGE__RENEWAL_ISSUED ? "issued" : "done";
+	}
+	return "";
 }
 
 /* ---- text */
@@ -39,7 +54,9 @@ static void print_table(const struct inventory *inventory)
 	}
 	for (size_t i = 0; i < inventory->count; i++) {
 		const struct inventory_row *row = &inventory->rows[i];
-		const char *note = row->is_shown && !row->revoked_ms ? "in use" : "";
+		const char *renewal = name_renewal(inventory, row);
+		char note[32];
+		snprintf(note, sizeof note, "%s%s", *renewal ? "renewal " : row->is_shown && !row->revoked_ms ? "in use" : "", renewal);
 		add_cells(&table, row->certificate->identity, row, row->certificate->key.len ? note : "all keys that were not recorded later");
 	}
 	table_print(&table, stdout);
@@ -57,7 +74,7 @@ static void put_certificate(json_t *object, const struct inventory_row *row)
 	json_put_text(object, "state", name_state(row));
 }
 
-static void add_row(json_t *certificates, json_t *identities, const struct inventory_row *row)
+static void add_row(json_t *certificates, json_t *identities, const struct inventory_row *row, const char *renewal)
 {
 	json_t *object = json_append(row->certificate->key.len ? certificates : identities, json_object());
 	json_put_text(object, "identity", row->certificate->identity);
@@ -65,6 +82,7 @@ static void add_row(json_t *certificates, json_t *identities, const struct inven
 		put_certificate(object, row);
 		json_put_bool(object, "in_use", row->is_shown && !row->revoked_ms);
 		json_put_signed(object, "recorded_ms", row->recorded_ms);
+		json_put_text(object, "renewal", renewal);
 	}
 	json_put_signed(object, "revoked_ms", row->revoked_ms);
 	json_put_text(object, "author_key_hash", hex_format(row->certificate->author.data, row->certificate->author.len == SHA256_SIZE ? SHA256_SIZE : 0).text);
@@ -83,7 +101,7 @@ static void print_json(const struct inventory *inventory)
 		put_certificate(object, &(struct inventory_row){ .certificate = authority->certificate });
 	}
 	for (size_t i = 0; i < inventory->count; i++)
-		add_row(certificates, identities, &inventory->rows[i]);
+		add_row(certificates, identities, &inventory->rows[i], name_renewal(inventory, &inventory->rows[i]));
 	json_put_bool(document, "can_revoke", inventory->list->keeps_entries);
 	json_print(document);
 }

@@ -3,8 +3,10 @@
 #include "wire/encoding/bytes.h"
 #include <openssl/x509.h>
 
-enum err records_add(struct admin *admin, const X509 *certificate, struct complaint *complaint)
+enum err records_add(struct admin *admin, const pki_certificates *chain, struct complaint *complaint)
 {
+	const X509 *certificate = sk_X509_value(chain, 0);
+	struct issuer_marks issuers = issuers_mark_chain(chain);
 	struct certificate_summary summary;
 	unsigned char *key_info = NULL;
 	int size = certificate_summarise(certificate, &summary) ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &key_info) : 0;
@@ -12,6 +14,7 @@ enum err records_add(struct admin *admin, const X509 *certificate, struct compla
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	Craton__CertificateInfo entry = certificate_summary_message(&summary);
 	entry.forms.len = 0;
+	entry.issuers = (ProtobufCBinaryData){ issuers.size, issuers.bytes };
 	entry.key_info = (ProtobufCBinaryData){ (size_t)size, key_info };
 	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(certificate_record, &entry), NULL, complaint);
 	OPENSSL_free(key_info);
@@ -42,6 +45,20 @@ enum err records_fetch(struct admin *admin, Craton__Reply **out, struct complain
 {
 	enum err err = admin_read_retrying(admin, REQUEST_FOR(certificate_list, NULL), out, complaint);
 	return admin->codes.is_unknown_request ? make_empty_list(out, complaint) : err;
+}
+
+/* An entry from before level 4 names no issuers, but no authority has issued it that is younger than the entry. */
+bool records_is_trusted(const Craton__CertificateListReply *list, const Craton__CertificateInfo *entry)
+{
+	for (size_t i = 0; i < list->n_authorities; i++) {
+		const Craton__CertificateInfo *authority = list->authorities[i]->certificate;
+		if (!authority || !authority->issuers.len || !entry->recorded_ms)
+			return true;
+		bool may_be_above = entry->issuers.len ? issuers_match(entry->issuers, authority->issuers) : list->authorities[i]->begins_ms <= entry->recorded_ms;
+		if (may_be_above && authority->expires_ms > clock_wall_ms())
+			return true;
+	}
+	return !list->n_authorities;
 }
 
 enum err records_require(const Craton__CertificateListReply *list, struct complaint *complaint)

@@ -28,6 +28,7 @@ enum err renew_save_request(const struct renew_job *job, const struct identity *
 	    file_write(path.text, request.data, request.size, S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH) != ERR_OK)
 		return complain(complaint, ERR_IO, "%s: cannot be written: %s", path.text, strerror(errno));
 	printf("%s\n", path.text);
+	json_append(json_result_list("requests"), json_from_text(path.text));
 	return ERR_OK;
 }
 
@@ -44,7 +45,7 @@ enum err renew_read_chain(const struct renew_job *job, const struct identity *id
 	return complain(complaint, ERR_NOT_FOUND, "%s does not exist; save the signed certificate there", name_file(job->options->install, identity, suffixes[0]).text);
 }
 
-void renew_print_result(const pki_certificates *chain)
+void renew_print_line(const pki_certificates *chain)
 {
 	struct certificate_summary summary;
 	certificate_summarise(sk_X509_value(chain, 0), &summary);
@@ -52,10 +53,16 @@ void renew_print_result(const pki_certificates *chain)
 	fflush(stdout);
 }
 
+void renew_print_result(const pki_certificates *chain)
+{
+	renew_print_line(chain);
+	records_put_json(json_append(json_result_list("certificates"), json_object()), sk_X509_value(chain, 0));
+}
+
 /* ---- one node */
 
 struct node_job {
-	const struct renew_job *job;
+	struct renew_job *job;
 	const struct trust_member *node;
 	struct identity identity;
 	struct admin_connection connection;
@@ -76,22 +83,25 @@ static enum err connect_node(struct node_job *job)
 		err = trust_view_check_not_revoked(&job->job->view, job->node, &peer.summary, &job->complaint);
 	else
 		err = complain(&job->complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK && job->job->options->due && peer.certificate && X509_cmp(peer.certificate, sk_X509_value(job->node->chain, 0)) != 0)
+		err = complain(&job->complaint, ERR_REFUSED, "%s: it uses another certificate than it has reported; if that lasts, check its host", job->node->name);
 	peer_certificate_finish(&peer);
 	return err;
 }
 
-/* Only the key of the node's request is used. The request is saved only if it asks for the node's own name, since a company's PKI may copy that. */
+/* Only the key of the node's request is used. The request is passed on only if it asks for the node's own name, since a company's PKI may copy that. */
 static enum err use_request(struct node_job *job, const char *request)
 {
-	EVP_PKEY *key = NULL;
-	enum err err = pki_csr_parse(request, strlen(request), job->node->name, &key, &job->complaint);
-	if (err == ERR_OK && !job->job->options->output)
-		err = authority_issue(&job->job->authority, &job->identity, key, job->job->days, &job->chain, &job->complaint);
-	else if (err == ERR_OK && !pki_csr_is_for(request, strlen(request), &job->identity))
+	const struct options *options = job->job->options;
+	struct renew_order order = { &job->identity, job->node->chain, NULL, { request, strlen(request) } };
+	enum err err = pki_csr_parse(request, strlen(request), job->node->name, &order.key, &job->complaint);
+	if (err == ERR_OK && (options->output || options->sign_command) && !pki_csr_is_for(request, strlen(request), &job->identity))
 		err = complain(&job->complaint, ERR_REFUSED, "%s: its signing request asks for more than its own name; check its host", job->node->name);
+	else if (err == ERR_OK && options->output)
+		err = renew_save_request(job->job, &job->identity, order.request, &job->complaint);
 	else if (err == ERR_OK)
-		err = renew_save_request(job->job, &job->identity, (struct bytes){ request, strlen(request) }, &job->complaint);
-	EVP_PKEY_free(key);
+		err = renew_sign(job->job, &order, &job->chain, &job->complaint);
+	EVP_PKEY_free(order.key);
 	return err;
 }
 
@@ -129,7 +139,7 @@ static enum err check_change_of_authority(struct node_job *job)
 		if (err == ERR_OK)
 			err = trust_view_check_clients(view, before, after, "may refuse nodes of the new authority", &job->complaint);
 	}
-	job->stops_command = err != ERR_OK;
+	job->stops_command = err != ERR_OK && !job->job->options->due;
 	sk_X509_free(before);
 	sk_X509_free(after);
 	return err;
@@ -154,7 +164,7 @@ static enum err install_chain(struct node_job *job)
 	if (err == ERR_OK)
 		err = check_change_of_authority(job);
 	if (err == ERR_OK)
-		err = records_add(job->job->view.admin, sk_X509_value(job->chain, 0), &job->complaint);
+		err = records_add(job->job->view.admin, job->chain, &job->complaint);
 	if (err == ERR_OK)
 		err = send_chain(job);
 	if (err == ERR_OK)
@@ -168,7 +178,10 @@ static enum err renew_node(struct node_job *job)
 	if (!job->node->state)
 		return complain(&job->complaint, ERR_CLOSED, "%s", job->node->complaint.text);
 	snprintf(job->identity.name, sizeof job->identity.name, "%s", job->node->name);
-	enum err err = connect_node(job);
+	enum err err = options->due ? renew_check_due(job->job, job->node->chain, &job->identity, &job->complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return err == ERR_NOT_YET ? ERR_OK : err;
+	err = connect_node(job);
 	if (err == ERR_OK)
 		err = options->install ? renew_read_chain(job->job, &job->identity, job->node->authorities, &job->chain, &job->complaint) : fetch_request(job);
 	if (err == ERR_OK && !options->output)
@@ -180,7 +193,7 @@ static enum err renew_node(struct node_job *job)
 
 /* ---- the command */
 
-static enum err renew_all(const struct renew_job *job, struct complaint *complaint)
+static enum err renew_all(struct renew_job *job, struct complaint *complaint)
 {
 	const char *only = job->options->operand;
 	size_t tried = 0, failed = 0;
@@ -198,26 +211,45 @@ static enum err renew_all(const struct renew_job *job, struct complaint *complai
 	}
 	if (only)
 		return tried ? ERR_OK : complain(complaint, ERR_NOT_FOUND, "the cluster has no member %s; `craton member list` shows its members", only);
-	enum err err = failed < tried ? renew_admin(job, complaint) : ERR_OK;
+	enum err err = failed < tried || job->options->due ? renew_admin(job, complaint) : ERR_OK;
 	if (err != ERR_OK || !failed)
 		return err;
 	return complain(complaint, ERR_REFUSED, "%zu of %zu nodes failed; correct that, then repeat the command", failed, tried);
 }
 
+/* Requests come first: in a change of authority, the nodes wait for the clients. */
+static enum err renew_due(struct renew_job *job, struct complaint *complaint)
+{
+	struct complaint cause = { "" };
+	if (trust_view_check_list(&job->view, complaint) != ERR_OK)
+		return ERR_REFUSED;
+	enum err of_requests = job->options->operand ? ERR_OK : renew_requests(job, &cause), err = renew_all(job, complaint);
+	if (err == ERR_OK && of_requests == ERR_OK && !json_array_size(json_result_list("certificates")))
+		printf("No certificate is due.\n");
+	if (err != ERR_OK && of_requests != ERR_OK)
+		command_failed(&cause);
+	return err != ERR_OK || of_requests == ERR_OK ? err : complain(complaint, of_requests, "%s", cause.text);
+}
+
+/* With --due the key stays closed until a certificate needs it, so its token may be away at other times. */
 static enum err open_authority(struct renew_job *job, struct complaint *complaint)
 {
-	if (job->options->output || job->options->install)
+	const struct options *options = job->options;
+	if (options->output || options->install)
 		return ERR_OK;
-	if (job->view.has_folder && (access(job->view.folder.key, F_OK) == 0 || errno != ENOENT))
-		return authority_open(&job->view.folder, job->options->passphrase_file, &job->authority, complaint);
-	return complain(complaint, ERR_NOT_FOUND, "no authority's key was found; name its folder with --authority DIR, or for a company's PKI write signing "
-	                "requests with --output DIR");
+	if (!job->view.has_folder || (!options->sign_command && access(job->view.folder.key, F_OK) != 0 && errno == ENOENT))
+		return complain(complaint, ERR_NOT_FOUND, "no authority's key was found; name its folder with --authority DIR, or for a company's PKI write signing "
+		                "requests with --output DIR, or give --sign-command");
+	if (options->due || options->sign_command)
+		return changeover_open(&job->view.folder, options->passphrase_file, &job->changeover, complaint);
+	return renew_open_key(job, false, complaint);
 }
 
 static enum err renew_certificates(struct admin *admin, const struct options *options, struct complaint *complaint)
 {
 	struct renew_job job = { .options = options };
-	enum err err = issue_parse_days(options, &job.days, complaint);
+	json_t *done = json_result_list(options->output ? "requests" : "certificates");
+	enum err err = issue_parse_lifetime(options, &job.lifetime_s, complaint);
 	if (err == ERR_OK)
 		err = trust_view_open(admin, options, &job.view, complaint);
 	if (err == ERR_OK)
@@ -225,7 +257,10 @@ static enum err renew_certificates(struct admin *admin, const struct options *op
 	if (err == ERR_OK)
 		err = trust_view_fetch(&job.view, complaint);
 	if (err == ERR_OK)
-		err = renew_all(&job, complaint);
+		err = options->due ? renew_due(&job, complaint) : renew_all(&job, complaint);
+	if (err != ERR_OK && json_array_size(done))
+		json_result_print();
+	changeover_close(&job.changeover);
 	authority_close(&job.authority);
 	trust_view_close(&job.view);
 	return err;
@@ -234,8 +269,9 @@ static enum err renew_certificates(struct admin *admin, const struct options *op
 /* Each node decides about its own files, and recording a certificate needs a majority. */
 COMMAND(certificate_renew_run)(const struct options *options)
 {
-	if ((options->output != NULL) + (options->install != NULL) + (options->days != NULL) <= 1)
-		return command_run(options, ANY_VIEW, renew_certificates);
-	fprintf(stderr, "craton: give only one of --days, --output and --install\n");
+	bool signs = options->days || options->lifetime || options->due || options->sign_command;
+	if ((options->output != NULL) + (options->install != NULL) + signs <= 1)
+		return command_run(options, options->due ? CURRENT_VIEW : ANY_VIEW, renew_certificates);
+	fprintf(stderr, "craton: give only one of --days, --output and --install; the last two also exclude --due, --lifetime and --sign-command\n");
 	return COMMAND_USAGE;
 }

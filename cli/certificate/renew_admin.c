@@ -2,7 +2,6 @@
 #include "cli/approval/approval.h"
 #include "cli/certificate/records.h"
 #include "cli/certificate/renew_private.h"
-#include "pki/authority_change.h"
 #include "pki/csr.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +9,7 @@
 #include <unistd.h>
 
 struct admin_job {
-	const struct renew_job *job;
+	struct renew_job *job;
 	const struct client_config *config;
 	const struct identity *identity;
 	char next_file[PATH_MAX];
@@ -38,23 +37,26 @@ static enum err prepare_next_key(struct admin_job *task, struct complaint *compl
 	return err == ERR_OK ? pki_key_save(task->key, task->next_file, complaint) : err;
 }
 
-static enum err write_request(struct admin_job *task, struct complaint *complaint)
+/* Saves the request with --output, and else has it signed. A timer leaves an approver's key as it is, and task->key NULL: the vote would move to a key that
+ * no copy of the folder has. */
+static enum err make_request(struct admin_job *task, struct complaint *complaint)
 {
 	struct buf request;
 	buf_init(&request, PKI_CSR_SIZE_MAX);
-	enum err err = prepare_next_key(task, complaint);
+	bool keeps_key = false;
+	enum err err = task->job->options->due ? approver_check_key(task->job->view.admin, task->job->view.own.key, &keeps_key, complaint) : ERR_OK;
+	if (err == ERR_OK && !keeps_key)
+		err = prepare_next_key(task, complaint);
+	EVP_PKEY *key = keeps_key ? task->job->view.own.key : task->key;
 	if (err == ERR_OK)
-		err = pki_csr_create(task->key, task->identity, &request, complaint);
-	if (err == ERR_OK)
-		err = renew_save_request(task->job, task->identity, (struct bytes){ request.data, request.size }, complaint);
+		err = pki_csr_create(key, task->identity, &request, complaint);
+	struct renew_order order = { task->identity, task->job->view.own.chain, key, { request.data, request.size } };
+	if (err == ERR_OK && task->job->options->output)
+		err = renew_save_request(task->job, task->identity, order.request, complaint);
+	else if (err == ERR_OK)
+		err = renew_sign(task->job, &order, &task->chain, complaint);
 	buf_finish(&request);
 	return err;
-}
-
-static enum err issue_chain(struct admin_job *task, struct complaint *complaint)
-{
-	enum err err = prepare_next_key(task, complaint);
-	return err == ERR_OK ? authority_issue(&task->job->authority, task->identity, task->key, task->job->days, &task->chain, complaint) : err;
 }
 
 /* task->key stays NULL if the certificate is for the present key. */
@@ -70,30 +72,17 @@ static enum err read_chain(struct admin_job *task, struct complaint *complaint)
 	                task->identity->name);
 }
 
-/* Two files cannot be replaced at once. So the certificate's file holds both certificates while the key changes, and a kill leaves a pair that works. */
-static enum err replace_key(const struct admin_job *task, struct complaint *complaint)
-{
-	pki_certificates *both = authority_list_combine(task->job->view.own.chain, task->chain, NULL);
-	enum err err = both ? pki_certificates_save(both, task->config->certificate_file, complaint) : complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK)
-		err = pki_key_save(task->key, task->config->key_file, complaint);
-	if (err == ERR_OK)
-		unlink(task->next_file);
-	pki_certificates_free(both);
-	return err;
-}
-
 static enum err install_chain(struct admin_job *task, struct complaint *complaint)
 {
 	enum err err = trust_view_check_chain(&task->job->view, task->chain, task->config->certificate_file, complaint);
 	if (err == ERR_OK)
-		err = records_add(task->job->view.admin, sk_X509_value(task->chain, 0), complaint);
+		err = records_add(task->job->view.admin, task->chain, complaint);
 	if (err == ERR_OK && task->key)
 		err = approver_hand_over(task->job->view.admin, task->job->view.own.key, sk_X509_value(task->chain, 0), complaint);
-	if (err == ERR_OK && task->key)
-		err = replace_key(task, complaint);
 	if (err == ERR_OK)
-		err = pki_certificates_save(task->chain, task->config->certificate_file, complaint);
+		err = renew_replace_files(task->config->certificate_file, task->config->key_file, task->job->view.own.chain, task->chain, task->key, complaint);
+	if (err == ERR_OK && task->key)
+		unlink(task->next_file);
 	if (err == ERR_OK)
 		renew_print_result(task->chain);
 	return err;
@@ -103,8 +92,8 @@ static enum err run_job(struct admin_job *task, struct complaint *complaint)
 {
 	const struct options *options = task->job->options;
 	if (options->output)
-		return write_request(task, complaint);
-	enum err err = options->install ? read_chain(task, complaint) : issue_chain(task, complaint);
+		return make_request(task, complaint);
+	enum err err = options->install ? read_chain(task, complaint) : make_request(task, complaint);
 	if (err != ERR_NOT_FOUND)
 		return err == ERR_OK ? install_chain(task, complaint) : err;
 	printf("admin:%s not renewed: %s\n", task->identity->name, complaint->text);
@@ -118,19 +107,22 @@ static bool has_files_in_folder(const struct trust_view *view)
 	       strcmp(config->certificate_file, config->key_file) != 0;
 }
 
-enum err renew_admin(const struct renew_job *job, struct complaint *complaint)
+enum err renew_admin(struct renew_job *job, struct complaint *complaint)
 {
 	struct admin *admin = job->view.admin;
 	if (!admin->tls)
 		return ERR_OK;
 	struct admin_job task = { .job = job, .config = &admin->config, .identity = tls_identity(admin->tls) };
+	enum err err = job->options->due ? renew_check_due(job, job->view.own.chain, task.identity, complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return err == ERR_NOT_YET ? ERR_OK : err;
 	if (!has_files_in_folder(&job->view)) {
 		printf("admin:%s not renewed: its certificate and key are not two files in the authority's folder; use `craton certificate issue`\n",
 		       task.identity->name);
 		return ERR_OK;
 	}
 	snprintf(task.next_file, sizeof task.next_file, "%s.next", task.config->key_file);
-	enum err err = run_job(&task, complaint);
+	err = run_job(&task, complaint);
 	pki_certificates_free(task.chain);
 	EVP_PKEY_free(task.key);
 	return err;

@@ -83,7 +83,8 @@ static bool leaves_admin(const struct inventory *inventory, const struct revocat
 {
 	for (size_t i = 0; i < inventory->count; i++) {
 		const Craton__CertificateInfo *certificate = inventory->rows[i].certificate;
-		bool is_valid = certificate->key.len == SHA256_SIZE && !inventory->rows[i].revoked_ms && certificate->expires_ms > now_ms;
+		bool is_valid = certificate->key.len == SHA256_SIZE && !inventory->rows[i].revoked_ms && !inventory->rows[i].is_untrusted &&
+		                certificate->expires_ms > now_ms;
 		struct key_forms key = certificate_get_forms(certificate);
 		if (is_valid && is_admin(certificate->identity) && !hits_certificate(target, certificate->identity, &key))
 			return true;

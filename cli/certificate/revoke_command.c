@@ -8,6 +8,7 @@
 #include "wire/transport/identity.h"
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define QUESTION_SIZE 512
 #define WAY_BACK "Root on a node's Unix socket can still administer the cluster."
@@ -95,6 +96,8 @@ static void print_result(const Craton__CertificateInfo *target, const struct ide
 		printf("Revoked %s. No member in contact accepts its certificates; the name works again with a new key that is recorded from now on.\n", target->identity);
 	if (risk == REVOCATION_OF_MEMBER)
 		printf("Now run: craton member remove %s\nIts host still has the cluster secret, a copy of the directory, and a token with the domain keys.\n", identity->name);
+	else if (identity->kind == IDENTITY_NODE && target->key.len)
+		printf("The node's later keys stay valid. If its host was captured, run: craton certificate revoke node:%s\n", identity->name);
 	else if (identity->kind == IDENTITY_CLIENT)
 		printf("If its host was captured, also change the PINs that it knew: craton slot pin SLOT\n");
 }
@@ -111,6 +114,22 @@ static enum err revoke_key_if_unknown(struct admin *admin, const struct certific
 	return err == ERR_OK ? err : complain(complaint, err, "%s is revoked, but this key not yet under other names: %s", certificate->identity, complaint->text);
 }
 
+/* The host may have moved on to a successor long ago, which the operator may not know. A script is not asked. */
+static enum err confirm_successors(const struct certificate_task *task, const struct certificate_summary *certificate, struct complaint *complaint)
+{
+	const Craton__CertificateListReply *list = task->inventory.list;
+	Craton__CertificateInfo message = certificate_summary_message(certificate), *target = &message;
+	size_t count = certificate_select_renewals(list->renewals, list->n_renewals, &target, 1);
+	json_t *successors = json_result_list("successors");
+	for (size_t i = 0; i < count; i++) {
+		const Craton__CertificateInfo *successor = list->renewals[i]->successor;
+		printf("This also revokes its automatic successor %.*s of %s.\n", INVENTORY_KEY_DIGITS, inventory_format_key(successor).text, successor->identity);
+		json_append(successors, json_from_text(inventory_format_key(successor).text));
+	}
+	fflush(stdout);
+	return count && !task->options->yes && isatty(STDIN_FILENO) ? prompt_yes("Revoke them all? (yes/no)", complaint) : ERR_OK;
+}
+
 static enum err revoke_certificate(struct certificate_task *task, struct complaint *complaint)
 {
 	struct revocation_target target;
@@ -125,6 +144,8 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 		revocation_assess(&task->inventory, &target, certificate_summarise_own(task->admin->tls, &own) ? &own : NULL, has_member(task, &identity),
 		                  clock_wall_ms());
 	if (risk != REVOCATION_ROUTINE && !task->options->yes && (err = confirm_risk(risk, target.certificate.identity, complaint)) != ERR_OK)
+		return err;
+	if (target.has_key && (err = confirm_successors(task, &target.certificate, complaint)) != ERR_OK)
 		return err;
 	Craton__CertificateInfo message = certificate_summary_message(&target.certificate), whole = CRATON__CERTIFICATE_INFO__INIT;
 	whole.identity = message.identity;
@@ -179,7 +200,7 @@ static enum err record_certificate(struct certificate_task *task, struct complai
 		err = confirm_if_earlier(task, &description, identity, complaint);
 	}
 	if (err == ERR_OK)
-		err = records_add(task->admin, sk_X509_value(chain, 0), complaint);
+		err = records_add(task->admin, chain, complaint);
 	if (err == ERR_OK)
 		printf("Recorded the certificate of %s with serial %s.\n", identity, description.serial);
 	pki_certificates_free(chain);

@@ -92,11 +92,16 @@ static void fetch_member(const struct trust_view *view, struct trust_member *mem
 }
 
 /* A member of the settings that the list lacks may have joined after the node that gave it was cut off. */
+static bool is_left_out(const Craton__MemberListReply *list, const char *name)
+{
+	return member_find(list, name) && !find_admitted(list, name);
+}
+
 static void collect_members(struct trust_view *view, const Craton__MemberListReply *list)
 {
 	const struct client_config *config = &view->admin->config;
 	for (size_t i = 0; i < config->member_count; i++)
-		if (find_admitted(list, config->members[i].name) || !member_find(list, config->members[i].name))
+		if (!is_left_out(list, config->members[i].name))
 			view->members[view->count++] = (struct trust_member){ .name = config->members[i].name, .member = &config->members[i] };
 	for (size_t i = 0; i < list->n_members && view->count < MEMBERS_MAX; i++)
 		if (list->members[i]->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !admin_member(view->admin, list->members[i]->name, NULL))
@@ -124,22 +129,52 @@ enum err trust_view_require_all(const struct trust_view *view, struct complaint 
 	return ERR_OK;
 }
 
-static bool is_revoked(const struct trust_member *member, const struct certificate_summary *summary)
+enum err trust_view_check_list(const struct trust_view *view, struct complaint *complaint)
+{
+	struct admin *admin = view->admin;
+	for (const struct client_member *member = admin->config.members; member < admin->config.members + admin->config.member_count; member++) {
+		struct admin_connection connection;
+		if (!is_left_out(view->list->member_list, member->name) || admin_connect(admin, member, &connection, NULL) != ERR_OK)
+			continue;
+		bool is_in_contact = connection.standing == STANDING_IN_CONTACT;
+		admin_disconnect(&connection);
+		if (is_in_contact)
+			return complain(complaint, ERR_REFUSED, "%s is in contact with a majority, but %s lists it as no member; if that lasts, one of them is captured",
+			                member->name, admin->config.members[admin->member].name);
+	}
+	return ERR_OK;
+}
+
+static bool is_revoked(const struct trust_member *member, const char *identity, const struct key_forms *key)
 {
 	const Craton__CertificateListReply *list = member->records ? member->records->certificate_list : NULL;
-	return list && certificate_find_revocation(list->entries, list->n_entries, summary->identity, &summary->forms) != CRATON__REVOCATION__NOT_REVOKED;
+	return list && certificate_find_revocation(list->entries, list->n_entries, identity, key) != CRATON__REVOCATION__NOT_REVOKED;
+}
+
+bool trust_view_is_revoked(const struct trust_view *view, const char *identity, const struct key_forms *key)
+{
+	for (size_t i = 0; i < view->count; i++)
+		if (is_revoked(&view->members[i], identity, key))
+			return true;
+	return false;
+}
+
+bool trust_view_has_other(const struct trust_view *view, const struct trust_member *node)
+{
+	for (const struct trust_member *other = view->members; other < view->members + view->count; other++)
+		if (other != node && (other->records || other->is_outdated))
+			return true;
+	return view->count == 1;
 }
 
 enum err trust_view_check_not_revoked(const struct trust_view *view, const struct trust_member *node, const struct certificate_summary *shown,
                                       struct complaint *complaint)
 {
-	bool is_confirmed = view->count == 1;
-	for (const struct trust_member *other = view->members; other < view->members + view->count; other++) {
-		if (is_revoked(other, shown))
-			return complain(complaint, ERR_REFUSED, "%s: " IS_REVOKED, node->name);
-		is_confirmed |= other != node && (other->records || other->is_outdated);
-	}
-	return is_confirmed ? ERR_OK : complain(complaint, ERR_REFUSED, "%s: no other member confirms that its certificate is not revoked; start one", node->name);
+	if (trust_view_is_revoked(view, shown->identity, &shown->forms))
+		return complain(complaint, ERR_REFUSED, "%s: " IS_REVOKED, node->name);
+	if (!trust_view_has_other(view, node))
+		return complain(complaint, ERR_REFUSED, "%s: no other member confirms that its certificate is not revoked; start one", node->name);
+	return ERR_OK;
 }
 
 enum err trust_view_check_chain(const struct trust_view *view, pki_certificates *chain, const char *name, struct complaint *complaint)
@@ -167,7 +202,7 @@ static void judge_client(const struct trust_member *member, const pki_certificat
 	pki_certificates *chain = NULL;
 	if (parse_text(client->report->chain, member->name, &chain, NULL) == ERR_OK && certificate_summarise(sk_X509_value(chain, 0), &client->summary)) {
 		client->is_new = tls_trust_covers(after, chain);
-		client->is_old = !client->is_new && tls_trust_covers(before, chain) && !is_revoked(member, &client->summary);
+		client->is_old = !client->is_new && tls_trust_covers(before, chain) && !is_revoked(member, client->summary.identity, &client->summary.forms);
 	}
 	pki_certificates_free(chain);
 }
@@ -223,8 +258,8 @@ enum err trust_view_check_clients(const struct trust_view *view, const pki_certi
 	free(clients);
 	if (!listed)
 		return ERR_OK;
-	return complain(complaint, ERR_REFUSED, "these clients %s. Give each its new files (`craton client add`, `craton certificate issue`) and let it make "
-	                "a call, or repeat with --force", consequence);
+	return complain(complaint, ERR_REFUSED, "these clients %s. Give each its new files (`craton client add`, `craton certificate issue`), or after `craton "
+	                "authority add --planned` wait for its timer. Let it make a call, or repeat with --force", consequence);
 }
 
 enum err trust_encode_text(const pki_certificates *certificates, struct buf *out, struct complaint *complaint)

@@ -32,6 +32,12 @@ void trust_view_close(struct trust_view *view);
 
 /* ERR_REFUSED unless every member has answered. */
 enum err trust_view_require_all(const struct trust_view *view, struct complaint *complaint);
+/* ERR_REFUSED if a member of the settings that the list leaves out is in contact. A captured node could hide the members that would contradict it. */
+enum err trust_view_check_list(const struct trust_view *view, struct complaint *complaint);
+/* Whether any member says so. */
+bool trust_view_is_revoked(const struct trust_view *view, const char *identity, const struct key_forms *key);
+/* Whether a member other than `node` has told its revocations, or the cluster has no other. */
+bool trust_view_has_other(const struct trust_view *view, const struct trust_member *node);
 /* ERR_REFUSED if any member has `shown`, the certificate of `node`, as revoked, or if no other member has answered. A captured node would otherwise trade
  * its revoked certificate for a new one. */
 enum err trust_view_check_not_revoked(const struct trust_view *view, const struct trust_member *node, const struct certificate_summary *shown,

@@ -153,7 +153,7 @@ static enum err record_certificate(struct member_task *task, const pki_certifica
 		return complain(complaint, ERR_CONFIG, "%s: is not for craton:node:%s; have it issued with that URI as its subjectAltName", source, name);
 	if (!pki_chain_has_key(chain, key))
 		return complain(complaint, ERR_CONFIG, "%s: is not for the key of the host that showed the code; have that host's request signed", source);
-	return records_add(task->admin, sk_X509_value(chain, 0), complaint);
+	return records_add(task->admin, chain, complaint);
 }
 
 static enum err keep_own_certificate(struct member_task *task, const char *name, const Craton__MemberMeetReply *met, const EVP_PKEY *key,

@@ -1,9 +1,11 @@
 /* The files that `craton` writes, across a power failure and across a failed sync. Each is the old or the new one, whole; after status 0 it is the new one. */
+#include "base/path.h"
 #include "cli/backup/backup_file.h"
 #include "cli/certificate/changeover.h"
 #include "cli/debug/archive.h"
 #include "tests/check.h"
 #include "tests/power/scenario.h"
+#include "tests/unit/cli/fake_renewal.h"
 #include "tests/unit/cli/fake_slot.h"
 #include "tests/unit/cli/fake_trail.h"
 #include "tests/unit/cli/runner.h"
@@ -502,6 +504,40 @@ static void signing_request_survives_only_with_its_key(void)
 	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_company, .work = hand_out_request, .check = check_request });
 }
 
+/* ---- a renewed certificate */
+
+#define RENEW "client renew -c web/craton.conf"
+
+static void prepare_answer(void)
+{
+	enter_root("");
+	fake_renewal_begin(path_format("%s.socket", scenario_root).text);
+	REQUIRE(fake_renewal_run(RENEW) == 0 && fake_renewal_run("certificate renew --due -c admin.conf --authority ca") == 0);
+}
+
+static void install_answer(void)
+{
+	scenario_acknowledge(fake_renewal_run(RENEW) == 0);
+}
+
+/* The files work at once, and the next run completes the renewal. */
+static void check_installed(unsigned acknowledged)
+{
+	struct tls *tls = NULL;
+	CU_ASSERT_EQUAL_FATAL(tls_create("web/authority.pem", "web/web.pem", "web/web.key", NULL, &tls, NULL), ERR_OK);
+	bool is_new = tls_seconds_left(tls) > 50 * FAKE_DAY_S;
+	tls_destroy(tls);
+	CU_ASSERT_TRUE(is_new || !acknowledged);
+	if (!is_new)
+		CHECK_EQUAL(fake_renewal_run(RENEW) == 0 && strstr(runner_printed, "client:web renewed"), true);
+}
+
+static void renewed_key_and_certificate_are_a_pair_at_every_moment(void)
+{
+	run_everywhere(NULL, &(struct scenario){ .prepare = prepare_answer, .work = install_answer, .check = check_installed });
+	fake_renewal_end();
+}
+
 static void tear_down(void)
 {
 	authority_close(&first);
@@ -527,6 +563,7 @@ TESTS_WITH("power: commands", scenario_set_up, tear_down,
 	SAY(finished_change_of_authority_does_not_come_back),
 	SAY(withdrawn_next_authority_does_not_come_back),
 	SAY(replaced_key_and_certificate_are_old_or_new),
+	SAY(renewed_key_and_certificate_are_a_pair_at_every_moment),
 	SAY(new_folder_survives_with_all_files),
 	SAY(bundle_is_old_or_new),
 	SAY(signing_request_survives_only_with_its_key))

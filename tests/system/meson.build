@@ -30,6 +30,7 @@ paced_env = pooled_env + ['LOAD_PAUSE_MS=5']
 system_needs = {
   'application': application_program,
   'audit-trail': keys_program,
+  'automatic-renewal': [keys_program, clock_ahead, kill_at_rename],
   'backup': [keys_program, hold_backup],
   'balance': [bench, teller_program, fault_token],
   'bench': bench,
@@ -41,6 +42,7 @@ system_needs = {
   'domain-check': standin_token,
   'duty': [bench, craton_load, fault_token],
   'fips-host': approved_provider,
+  'five-lifetimes': keys_program,
   'full-disks': [teller_program, fault_relay],
   'going-back': keys_program,
   'join': [keys_program, fault_token],
@@ -113,6 +115,7 @@ system_tests = {
   'audit-trail': {},
   'audit-trail, through failures': { 'run': ['audit-trail', '--all'], 'in': ['integration'], 'waits': 30 },
   'authority-key': {},
+  'automatic-renewal': {},
   'backup': {},
   'backup-follow': {},
   'backup-follow, through failures': { 'run': ['backup-follow', '--all'], 'in': ['integration'], 'waits': 30 },
@@ -128,6 +131,7 @@ system_tests = {
   'duty': {},
   'exports': { 'waits': 20 },
   'fips-host': {},
+  'five-lifetimes': { 'in': ['renewal', 'integration'], 'waits': 650 },
   'out-of-date': {},
   'so-pin': {},
   'pins': {},
@@ -280,7 +284,7 @@ foreach name, about : system_tests
   endforeach
   suites = about.get('in', [])
   test('system: ' + name, find_program(script), args: arguments, suite: ['system'] + suites, env: about.get('env', paced_env),
-    depends: [prime_pool, craton, cratond, craton_pkcs11, system_needs.get(script, [])], timeout: 'soak' in suites ? 1800 : 600,
+    depends: [prime_pool, craton, cratond, craton_pkcs11, system_needs.get(script, [])], timeout: 'soak' in suites or 'renewal' in suites ? 1800 : 600,
     priority: about.get('waits', 0), is_parallel: name != 'balance') # which compares rates
 endforeach
 # These tests use CKM_DES3_CMAC, which is not on CloudHSM's list.

@@ -148,9 +148,34 @@ static void members_current_key_stands_for_the_member_and_an_earlier_one_does_no
 	CU_ASSERT_EQUAL(assess_target("node:removed", 0, NULL, false), REVOCATION_ROUTINE);
 }
 
+static bool is_untrusted(const char *issuers, int64_t recorded_ms)
+{
+	Craton__CertificateInfo certificate = { .issuers = { 8, (uint8_t[]){ "present!" } }, .expires_ms = INT64_MAX };
+	Craton__AuthorityInfo authority = { .certificate = &certificate, .begins_ms = 500 }, *authorities[] = { &authority };
+	clear_cluster();
+	Craton__CertificateInfo *entry = add_entry("client:web", 1, 1);
+	entry->issuers = (ProtobufCBinaryData){ strlen(issuers), (uint8_t *)(uintptr_t)issuers };
+	entry->recorded_ms = recorded_ms;
+	list.authorities = authorities;
+	list.n_authorities = 1;
+	merge_inventory();
+	list.authorities = NULL;
+	return inventory.rows[0].is_untrusted;
+}
+
+static void certificate_is_untrusted_without_a_present_authority_above_it(void)
+{
+	CU_ASSERT_FALSE(is_untrusted("present!", 1));
+	CU_ASSERT_FALSE(is_untrusted("between!present!", 1));
+	CU_ASSERT_TRUE(is_untrusted("earlier!", 900));
+	CU_ASSERT_FALSE(is_untrusted("", 500));
+	CU_ASSERT_TRUE(is_untrusted("", 499));
+}
+
 TESTS_WITH("cli: revocation", NULL, clear_cluster,
 	SAY(operand_is_an_identity_a_serial_or_a_key_hash),
 	SAY(unknown_short_or_ambiguous_operand_is_refused),
 	SAY(shown_certificate_takes_the_row_of_its_record_and_the_state_of_its_name),
+	SAY(certificate_is_untrusted_without_a_present_authority_above_it),
 	SAY(own_and_last_administrators_certificate_need_confirmation),
 	SAY(members_current_key_stands_for_the_member_and_an_earlier_one_does_not))
