@@ -20,6 +20,17 @@ foreach unit : ['craton-backup.service', 'craton-backup-follow.service']
   configure_file(input: unit + '.in', output: unit, configuration: paths, install_dir: get_option('prefix') / 'lib/systemd/system')
 endforeach
 install_data('craton-backup.timer', install_dir: get_option('prefix') / 'lib/systemd/system')
+foreach unit, about : {
+  'craton-certificate-renew@': ['certificate renew --due', '%i', 'Renewal of Craton HA certificates by the authority of %i',
+                                'Renews the nodes and the administrator, and answers waiting requests, with ~/craton-authority of the user after the @.'],
+  'craton-client-renew': ['client renew', 'root', 'Renewal of the Craton HA certificates of this host', 'Renews the certificates in /etc/craton and its folders.'],
+  'craton-client-renew@': ['client renew', '%i', 'Renewal of the Craton HA certificate of %i', 'Renews the certificate in the home folder of the user after the @.'],
+}
+  values = { 'bindir': paths.get('bindir'), 'command': about[0], 'user': about[1], 'description': about[2], 'purpose': about[3] }
+  foreach kind : ['.service', '.timer']
+    configure_file(input: 'craton-renew' + kind + '.in', output: unit + kind, configuration: values, install_dir: get_option('prefix') / 'lib/systemd/system')
+  endforeach
+endforeach
 # Settings that are there already stay.
 settings = is_system_prefix ? '/etc/default' : get_option('prefix') / 'etc/default'
 meson.add_install_script('sh', '-c', 'test -e "$DESTDIR$2" || install -D -m 644 "$1" "$DESTDIR$2"', 'sh',

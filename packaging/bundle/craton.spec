@@ -61,13 +61,18 @@ cp -a usr/share/doc/craton/examples/craton.conf usr/share/doc/craton/examples/da
 [ "$1" = 0 ] || exit 0
 %include %{_sourcedir}/packaging/tear-down-system
 
+%preun -n libcraton-pkcs11
+[ "$1" = 0 ] || exit 0
+%include %{_sourcedir}/packaging/tear-down-timers
+
 %postun
 [ "$1" != 0 ] || [ ! -d /run/systemd/system ] || systemctl daemon-reload || true
 
 %files
 %config(noreplace) /etc/default/craton-backup
 /usr/lib/cratond
-/usr/lib/systemd/system/*
+/usr/lib/systemd/system/craton-backup*
+/usr/lib/systemd/system/cratond*
 /usr/lib/sysusers.d/craton.conf
 /usr/lib/tmpfiles.d/craton.conf
 /usr/sbin/cratond
@@ -81,6 +86,7 @@ cp -a usr/share/doc/craton/examples/craton.conf usr/share/doc/craton/examples/da
 %dir /etc/craton
 /usr/bin/craton
 /usr/lib/craton
+/usr/lib/systemd/system/craton-*-renew*
 /usr/lib64/pkcs11/libcraton-pkcs11.so
 /usr/share/bash-completion/completions/craton
 /usr/share/fish/vendor_completions.d/craton.fish

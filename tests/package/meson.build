@@ -11,6 +11,7 @@ host_tests = {
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
   'apparmor': ['apparmor', [], ['package', 'integration']],
   'setup': ['setup', [], ['package', 'integration']],
+  'renewal': ['renewal', [], ['package', 'renewal', 'integration']],
   'by hand': ['by-hand', [], ['package', 'integration']],
   'operations, at full load': ['operations', [], ['manual', 'soak']],
   'recovery, interrupted': ['recovery', ['--interrupt'], ['manual', 'soak']],
