@@ -8,7 +8,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} does not answer Prometheus"
-          description: "Run `craton status`, then `systemctl status cratond@NAME` on its host. If it runs, check [http] listen."
+          description: "Run `craton status`, which says how to check the node. If it runs, check [http] listen."
 
       - alert: CratonNoMemberServes
         expr: max by (job) (up{job=~"craton.*"}) unless on (job) craton_node_state{state="serving"} == 1
@@ -111,7 +111,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} answers applications with token or device errors"
-          description: "craton_request_errors_total has the return codes, `journalctl -t craton` on the application's host the reasons."
+          description: "craton_request_errors_total has the return codes, the syslog of the application's host the reasons."
 
       - alert: CratonRequestsSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(craton_request_duration_seconds_bucket{kind=~"sign|verify|encrypt|decrypt"}[5m]))) > 0.5
@@ -148,7 +148,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} keeps restarting"
-          description: "See `journalctl -u cratond@NAME`. A token module that crashes or hangs is the usual cause."
+          description: "See the node's log. A token module that crashes or hangs is the usual cause."
 
       - alert: CratonApprovalsEnding
         expr: max by (job) (craton_findings{code="approvals_ending"}) > 0
@@ -216,7 +216,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has no backup of the last 8 days"
-          description: "Run `craton backup save FILE`, and see `systemctl status craton-backup`."
+          description: "Run `craton backup save FILE`, and see the log of the job that takes the backups."
 
       # The finding has the thresholds: 10 minutes for a cluster with `craton backup follow`, otherwise 2 days.
       - alert: CratonBackupBehind
@@ -226,4 +226,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A change to {{ $labels.job }} has been in no backup for {{ $value | humanizeDuration }}"
-          description: "On the host that takes the backups, see `journalctl -u 'craton-backup*'`: the service may have stopped, or its folder may be full."
+          description: "On the host that takes the backups, see the log of the service: it may have stopped, or its folder may be full."

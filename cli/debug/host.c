@@ -200,7 +200,7 @@ static void add_journal(struct debug_collection *collection, const char *filter,
 			waitpid(pid, &status, 0);
 	}
 	if (status != 0)
-		fprintf(collection->missing, "journal/%s: `journalctl %s` failed: there is no such log, or it needs root\n", name, filter);
+		fprintf(collection->missing, "journal/%s: this host has no journal with that log%s\n", name, geteuid() ? ", or it needs root" : "");
 }
 
 /* ---- the nodes of this host */

@@ -174,7 +174,7 @@ static void check_clocks(struct doctor *doctor)
 		struct finding *finding = findings_add(&doctor->findings, "clock", exam->member.name);
 		finding_set(finding, FINDING_WARNING, "the node's clock is %.0f s %s this host's", (double)imaxabs(exam->clock_ahead_ms) / 1000,
 		            exam->clock_ahead_ms > 0 ? "ahead of" : "behind");
-		finding_advise(finding, "Run `timedatectl set-ntp true` on both hosts. Certificates and the contact between nodes depend on the time.");
+		finding_advise(finding, "Switch on NTP on both hosts. Certificates and the contact between nodes depend on the time.");
 	}
 	if (doctor->findings.count == before)
 		finding_set(findings_add(&doctor->findings, "clock", ""), FINDING_OK, "within %d s of %zu node%s", CLOCK_WARNING_MS / 1000, compared,

@@ -177,7 +177,7 @@ static bool fail_node_certificate(struct reach *reach, long verdict, const char 
 	if (verdict == X509_V_ERR_CERT_HAS_EXPIRED)
 		finding_advise(problem, "If `date` is right here, the certificate of %s has to be renewed: see \"Expired certificates\" in certificates.md.", name);
 	else if (verdict == X509_V_ERR_CERT_NOT_YET_VALID)
-		finding_advise(problem, "This host's clock may be behind: check `timedatectl`.");
+		finding_advise(problem, "This host's clock may be behind: check `date`.");
 	else
 		finding_advise(problem, "[tls] authority must be the same certificate as in the node's cratond.conf. If it is, the address leads to another "
 		               "cluster or service.");

@@ -2,6 +2,7 @@
  * goes on as on a new host. `old` is that node; it may have another name. */
 #include "base/file.h"
 #include "node/config/service_user.h"
+#include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
 #include "node/setup/setup_private.h"
 #include <glob.h>
@@ -86,9 +87,11 @@ static enum err report_founder(struct setup *old)
 /* Without the proof, the node joins as a former member does: with its token as it is. */
 static enum err leave_cluster(struct setup *old)
 {
+	pid_t pid = takeover_find(&old->config);
+	struct path stop = pid ? path_format(" (kill %ld)", (long)pid) : old->has_systemd ? path_format(" (systemctl stop cratond@%s)", old->name) : (struct path){ "" };
 	if (setup_is_running(old) && !setup_is_idle(old))
 		return complain(&old->complaint, ERR_CONFIG, "%s runs, and its cluster has keys or other members, or does not say; nothing was changed. If no "
-		                "application needs %s, stop it and repeat this command. Its token will keep the domain keys", old->name, old->name);
+		                "application needs %s, stop it%s and repeat this command. Its token will keep the domain keys", old->name, old->name, stop.text);
 	setup_end_node(old);
 	service_user_hold_secrets(&old->config);
 	old->pin = old->config.token_pin ? secret_copy(old->config.token_pin) : NULL;
