@@ -125,7 +125,10 @@ enum err file_replace(const char *path, const void *data, size_t size)
 	if (stat(path, &before) != 0)
 		return ERR_IO;
 	ssize_t acl_size = getxattr(path, ACL_ATTRIBUTE, acl, sizeof acl);
-	return write_beside(path, data, size, before.st_mode & ACCESSPERMS, before.st_uid, before.st_gid, acl, acl_size > 0 ? (size_t)acl_size : 0);
+	bool is_root = geteuid() == 0; /* another user may be unable to give the file away, and need not where that changes no reader's access */
+	uid_t user = is_root || !(before.st_mode & S_IROTH) ? before.st_uid : (uid_t)-1;
+	gid_t group = is_root || !(before.st_mode & S_IRGRP) != !(before.st_mode & S_IROTH) ? before.st_gid : (gid_t)-1;
+	return write_beside(path, data, size, before.st_mode & ACCESSPERMS, user, group, acl, acl_size > 0 ? (size_t)acl_size : 0);
 }
 
 enum err file_rename(const char *from, const char *to)

@@ -10,7 +10,7 @@ enum err file_read(const char *path, struct buf *out);
 enum err file_write(const char *path, const void *data, size_t size, unsigned mode);
 /* The same for a file of this user and group; -1 leaves either to this process, as in chown(2). */
 enum err file_write_owned(const char *path, const void *data, size_t size, unsigned mode, uid_t user, gid_t group);
-/* The same for a file that exists, and keeps its owner, group, mode and access control list. */
+/* The same for a file that exists, and keeps its readers: owner, group, mode and access control list. */
 enum err file_replace(const char *path, const void *data, size_t size);
 /* Repeats write(2) until all is written. False with errno. */
 bool file_write_all(int fd, const uint8_t *data, size_t size);
