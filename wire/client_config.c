@@ -57,7 +57,7 @@ static enum err judge_addresses(struct client_config *config, struct complaint *
 		struct client_member *member = &config->members[i];
 		struct complaint why;
 		char section[80];
-		if (address_parse(&member->address, member->address_text, &why) == ERR_OK)
+		if (address_parse_given(&member->address, member->address_text, CLIENT_PORT, &why) == ERR_OK)
 			continue;
 		snprintf(section, sizeof section, "member %s", member->name);
 		return complain(complaint, ERR_CONFIG, "%s:%d: [%s] address = %s", config->file, line_of(config, section, "address"), section, why.text);

@@ -11,6 +11,7 @@
 #define FOUNDERS_MAX 32
 #define LISTEN_USERS_MAX 64
 #define VARIABLES_MAX 64
+#define HTTP_PORT          9740
 #define HTTP_LISTEN_PRESET "127.0.0.1:9740"
 
 struct node_founder {

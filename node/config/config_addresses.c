@@ -113,12 +113,12 @@ enum err config_find_address(const struct node_config *config, const char *wish,
 {
 	const struct address *found = wish ? NULL : find_founder_address(config);
 	struct address own = config->raft_listen;
-	enum err err = wish ? address_parse(&own, wish, complaint) : ERR_OK;
+	enum err err = wish ? address_parse_given(&own, wish, config->raft_listen.port, complaint) : ERR_OK;
 	if (err != ERR_OK)
 		return err;
 	if (found)
 		own = *found;
-	else if (!wish && reach_of(&own) == REACH_ANY && config->advertise_text && address_parse(&own, config->advertise_text, NULL) == ERR_OK)
+	else if (!wish && reach_of(&own) == REACH_ANY && config->advertise_text && address_parse(&own, config->client_address, NULL) == ERR_OK)
 		own.port = config->raft_listen.port;
 	address_text(&own, text);
 	if (!own.is_unix && own.port && reach_of(&own) != REACH_ANY)

@@ -26,10 +26,11 @@ static enum err check_name(const struct node_config *config, const char *what, c
 	             node_config_locate(config, "%s", what).text, name, IDENTITY_NAME_MAX);
 }
 
-static enum err parse_host_port(const struct node_config *config, const char *what, const char *text, struct address *out, struct complaint *complaint)
+static enum err parse_host_port(const struct node_config *config, const char *what, const char *text, uint16_t port, struct address *out,
+                                struct complaint *complaint)
 {
 	struct complaint why = { "" };
-	if (address_parse(out, text, &why) != ERR_OK)
+	if (address_parse_given(out, text, port, &why) != ERR_OK)
 		return WRONG(complaint, "%s: %s", node_config_locate(config, "%s", what).text, why.text);
 	if (out->is_unix)
 		return WRONG(complaint, "%s: \"%s\" is a Unix socket; write host:port", node_config_locate(config, "%s", what).text, text);
@@ -44,7 +45,7 @@ static enum err check_founder(struct node_config *config, size_t i, struct compl
 	if (err != ERR_OK)
 		return err;
 	snprintf(what, sizeof what, "[founder %s] address", founder->name);
-	if ((err = parse_host_port(config, what, founder->address_text, &founder->address, complaint)) != ERR_OK)
+	if ((err = parse_host_port(config, what, founder->address_text, RAFT_PORT, &founder->address, complaint)) != ERR_OK)
 		return err;
 	for (size_t j = 0; j < i; j++)
 		if (config->founders[j].id == founder->id)
@@ -74,7 +75,7 @@ static enum err check_founders(struct node_config *config, struct complaint *com
 
 static enum err check_raft(struct node_config *config, struct complaint *complaint)
 {
-	enum err err = parse_host_port(config, "[raft] listen", config->raft_listen_text, &config->raft_listen, complaint);
+	enum err err = parse_host_port(config, "[raft] listen", config->raft_listen_text, RAFT_PORT, &config->raft_listen, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (config->heartbeat_ms * 2 > config->election_ms)
@@ -141,7 +142,7 @@ static enum err check_advertised(struct node_config *config, struct complaint *c
 		return WRONG(complaint, "%s: has no effect without [listen] tls; set that too, or remove this line",
 		             node_config_locate(config, "[listen] advertise").text);
 	if (config->advertise_text)
-		err = parse_host_port(config, "[listen] advertise", config->advertise_text, &advertised, complaint);
+		err = parse_host_port(config, "[listen] advertise", config->advertise_text, config->tls_listen.port, &advertised, complaint);
 	if (err != ERR_OK)
 		return err;
 	bool is_reachable = advertised.port && !address_is_wildcard(&advertised);
@@ -163,7 +164,7 @@ static enum err check_listen(struct node_config *config, struct complaint *compl
 		err = check_unix(config, complaint);
 	if (err == ERR_OK && config->tls_listen_text) {
 		config->listens_tls = true;
-		err = parse_host_port(config, "[listen] tls", config->tls_listen_text, &config->tls_listen, complaint);
+		err = parse_host_port(config, "[listen] tls", config->tls_listen_text, CLIENT_PORT, &config->tls_listen, complaint);
 	}
 	return err == ERR_OK ? check_advertised(config, complaint) : err;
 }
@@ -177,7 +178,7 @@ static enum err check_http(struct node_config *config, struct complaint *complai
 	if (!config->listens_http)
 		return ERR_OK;
 	snprintf(on_loopback, sizeof on_loopback, "127.0.0.1:%.16s", port);
-	if (address_parse(&config->http_listen, port[strspn(port, "0123456789")] ? text : on_loopback, NULL) == ERR_OK && !config->http_listen.is_unix)
+	if (address_parse_given(&config->http_listen, port[strspn(port, "0123456789")] ? text : on_loopback, HTTP_PORT, NULL) == ERR_OK && !config->http_listen.is_unix)
 		return ERR_OK;
 	return WRONG(complaint, "%s: \"%.100s\" is not an address; write host:port like " HTTP_LISTEN_PRESET ", a port alone, or off",
 	             node_config_locate(config, "[http] listen").text, text);

@@ -1,4 +1,5 @@
 #include "wire/transport/address.h"
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,51 +7,67 @@
 
 static enum err wrong(const char *text, struct complaint *complaint, const char *why)
 {
-	return complain(complaint, ERR_CONFIG, "\"%.100s\": %s; write unix:/path/of/socket, host:port or [::1]:port", text, why);
+	return complain(complaint, ERR_CONFIG, "\"%.100s\": %s; write host, host:port or [::1]:port", text, why);
 }
 
 static enum err parse_unix(struct address *address, const char *path, const char *text, struct complaint *complaint)
 {
 	struct sockaddr_un un;
 	if (*path != '/')
-		return wrong(text, complaint, "a socket's path must begin with /");
+		return complain(complaint, ERR_CONFIG, "\"%.100s\": a socket's path must begin with /; write unix:/path/of/socket", text);
 	if (strlen(path) >= sizeof un.sun_path)
-		return wrong(text, complaint, "a socket's path has at most 107 characters");
+		return complain(complaint, ERR_CONFIG, "\"%.100s\": a socket's path has at most 107 characters; choose a shorter one", text);
 	address->is_unix = true;
 	strcpy(address->host, path);
 	return ERR_OK;
 }
 
-static bool parse_port(struct address *address, const char *text)
+bool address_parse_port(const char *text, uint16_t *out)
 {
 	size_t size = strspn(text, "0123456789");
 	if (!size || size > 5 || text[size])
 		return false;
 	unsigned long port = strtoul(text, NULL, 10);
-	address->port = (uint16_t)port;
+	*out = (uint16_t)port;
 	return port <= UINT16_MAX;
+}
+
+/* Without brackets, and perhaps with a zone. */
+static bool is_bare_ipv6(const char *text)
+{
+	char number[INET6_ADDRSTRLEN + 1];
+	snprintf(number, sizeof number, "%.*s", (int)strcspn(text, "%"), text);
+	return inet_pton(AF_INET6, number, &(struct in6_addr){ 0 }) == 1;
+}
+
+/* Releases have accepted almost any host before a port, so only a host without one is checked more closely. */
+static enum err parse_tcp(struct address *address, const char *text, bool needs_port, struct complaint *complaint)
+{
+	const char *host = text + (*text == '[');
+	size_t size = strcspn(host, *text == '[' ? "]" : is_bare_ipv6(text) ? "" : ":");
+	const char *rest = host + size + (host[size] == ']');
+	if (strstr(text, "://"))
+		return wrong(text, complaint, "a URL is not an address");
+	if (*rest ? *rest != ':' || !address_parse_port(rest + 1, &address->port) : needs_port)
+		return wrong(text, complaint, "not an address with a port");
+	if (!text[strspn(text, "0123456789")] && strtoul(text, NULL, 10) - 1 < 99999) /* other numbers, such as 0, are forms of an IPv4 address */
+		return wrong(text, complaint, "a port needs a host");
+	if (!size || size >= sizeof address->host || memchr(host, '/', size) || (!*rest && (strpbrk(host, " \t@,") || (*text == '[' && !host[size]))))
+		return wrong(text, complaint, *text == '/' ? "a socket's path needs unix: before it" : "not a host name or IP address");
+	memcpy(address->host, host, size);
+	return ERR_OK;
 }
 
 enum err address_parse(struct address *address, const char *text, struct complaint *complaint)
 {
 	*address = (struct address){ 0 };
-	if (strncmp(text, "unix:", 5) == 0)
-		return parse_unix(address, text + 5, text, complaint);
-	const char *host = text, *end = strrchr(text, ':');
-	if (*text == '[') {
-		host = text + 1;
-		end = strchr(text, ']');
-		if (!end || end[1] != ':' || !parse_port(address, end + 2))
-			return wrong(text, complaint, "not an address with a port");
-	} else if (!end || memchr(text, ':', (size_t)(end - text)) || !parse_port(address, end + 1)) {
-		return wrong(text, complaint, "not an address with a port");
-	}
-	size_t size = (size_t)(end - host);
-	if (!size || size >= sizeof address->host || memchr(host, '/', size))
-		return wrong(text, complaint, "not a host name or IP address");
-	memcpy(address->host, host, size);
-	address->host[size] = '\0';
-	return ERR_OK;
+	return strncmp(text, "unix:", 5) == 0 ? parse_unix(address, text + 5, text, complaint) : parse_tcp(address, text, true, complaint);
+}
+
+enum err address_parse_given(struct address *address, const char *text, uint16_t port, struct complaint *complaint)
+{
+	*address = (struct address){ .port = port };
+	return strncmp(text, "unix:", 5) == 0 ? address_parse(address, text, complaint) : parse_tcp(address, text, false, complaint);
 }
 
 void address_text(const struct address *address, char text[ADDRESS_TEXT_SIZE])

@@ -66,11 +66,14 @@ static struct sockaddr_un unix_name(const struct address *address)
 
 static enum err resolve(const struct address *address, int flags, struct resolved *out)
 {
-	char port[8];
+	char port[8], relative[sizeof address->host];
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = flags }, *names;
 	snprintf(port, sizeof port, "%u", address->port);
 	out->count = 0;
-	if (getaddrinfo(address->host, port, &hints, &names) != 0)
+	size_t size = (size_t)snprintf(relative, sizeof relative, "%s", address->host);
+	bool has_dot = size > 1 && relative[size - 1] == '.'; /* /etc/hosts knows no trailing dots */
+	relative[size - has_dot] = '\0';
+	if (getaddrinfo(address->host, port, &hints, &names) != 0 && (!has_dot || getaddrinfo(relative, port, &hints, &names) != 0))
 		return ERR_NOT_FOUND;
 	for (const struct addrinfo *name = names; name && out->count < PLACES_MAX; name = name->ai_next) {
 		struct place *place = &out->places[out->count++];

@@ -111,6 +111,8 @@ static void the_address_for_others_is_not_one_that_only_listens(void)
 	others_reach_a_node_at("listen = 127.0.0.1:7410", "listen = 0.0.0.0:7410", NULL, "127.0.0.1:7410");
 	others_reach_a_node_at("address = 127.0.0.1:7410", "address = 0.0.0.0:7410", NULL, "127.0.0.1:7410");
 	others_reach_a_node_at("listen = 127.0.0.1:7410", "listen = 0.0.0.0:7410", "hsm-x:7410", "hsm-x:7410");
+	others_reach_a_node_at("listen = 127.0.0.1:7410", "listen = 0.0.0.0:7415", "hsm-x", "hsm-x:7415");
+	others_reach_a_node_at("listen = 127.0.0.1:7410", "listen = ::1", NULL, "[::1]:7410");
 	others_reach_a_node_at("listen = 127.0.0.1:7410", "listen = 127.0.0.1:7410", "0.0.0.0:7410", NULL);
 	others_reach_a_node_at("listen = 127.0.0.1:7410", "listen = 127.0.0.1:7410", "unix:/socket", NULL);
 }
@@ -150,7 +152,7 @@ static void each_mistake_says_what_to_write(void)
 	refused("[token]\n", "[token]\nsessions = 0\n", "sessions");
 	refused("unix = /tmp/a.socket\ntls = 127.0.0.1:7400\n", "unix = /tmp/a.socket\nadvertise = hsm-a:7400\n", "[listen] tls");
 	refused("tls = 127.0.0.1:7400\n", "tls = 127.0.0.1:7400\nadvertise = 0.0.0.0:7400\n", "advertise");
-	refused("tls = 127.0.0.1:7400\n", "tls = 127.0.0.1:7400\nadvertise = hsm-a\n", "advertise");
+	refused("tls = 127.0.0.1:7400\n", "tls = 127.0.0.1:7400\nadvertise = https://hsm-a\n", "advertise");
 	refused("[listen]\n", "[log]\nlevel = loud\n[listen]\n", "level");
 	refused("[listen]\n", "[listening]\n", "listening");
 	refused("[token]\n", "[token]\nnode_generated = ed25519, rsa\n", "ed25519, ed448, x25519, x448");
@@ -223,6 +225,8 @@ static void advertised_address_is_that_of_tls_unless_a_wildcard(void)
 		{ "tls = 0.0.0.0:7400\n", "" },
 		{ "tls = [::]:7400\n", "" },
 		{ "tls = 127.0.0.1:0\n", "" },
+		{ "tls = 0.0.0.0:7401\nadvertise = hsm-a\n", "hsm-a:7401" },
+		{ "tls = 127.0.0.1\n", "127.0.0.1:7400" },
 		{ "tls = [::]:7400\nadvertise = [fe80::1]:7401\n", "[fe80::1]:7401" },
 		{ "", "" },
 	};
@@ -292,6 +296,7 @@ static void http_listens_on_loopback_unless_a_host_is_named(void)
 		{ GOOD "[http]\nlisten = 8000\n", "127.0.0.1:8000" },
 		{ GOOD "[http]\r\nlisten = \":8000\"\r\n", "127.0.0.1:8000" },
 		{ GOOD "[http]\nlisten = [::]:8000\n", "[::]:8000" },
+		{ GOOD "[http]\nlisten = ::1\n", "[::1]:9740" },
 		{ GOOD "[http]\nlisten = Off\n", "off" },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

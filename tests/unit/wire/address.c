@@ -43,7 +43,35 @@ static void anything_else_is_a_mistake_that_shows_the_forms(void)
 	for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
 		complaint.text[0] = '\0';
 		CU_ASSERT_EQUAL(address_parse(&address, wrong[i], &complaint), ERR_CONFIG);
-		CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "write unix:/path/of/socket, host:port or [::1]:port"));
+		CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, strncmp(wrong[i], "unix:", 5) == 0 ? "a socket's path" : "write host, host:port or [::1]:port"));
+	}
+}
+
+static void given_address_may_lack_its_port(void)
+{
+	static const char *const cases[][2] = {
+		{ "host", "host:9" }, { "HOST.example.", "HOST.example.:9" }, { "host:1", "host:1" }, { "192.0.2.1", "192.0.2.1:9" }, { "0", "0:9" },
+		{ "::", "[::]:9" }, { "::1", "[::1]:9" }, { "[::1]", "[::1]:9" }, { "[::1]:1", "[::1]:1" }, { "2001:DB8::1:80", "[2001:DB8::1:80]:9" },
+		{ "fe80::1%eth0", "[fe80::1%eth0]:9" }, { "unix:/a", "unix:/a" }, { "odd name:1", "odd name:1" },
+	};
+	char text[ADDRESS_TEXT_SIZE];
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		CHECK_EQUAL(address_parse_given(&address, cases[i][0], 9, &complaint), ERR_OK);
+		address_text(&address, text);
+		CU_ASSERT_STRING_EQUAL(text, cases[i][1]);
+	}
+}
+
+static void given_text_that_is_no_address_is_refused_with_its_cause(void)
+{
+	static const char *const cases[][2] = {
+		{ "https://host:1", "a URL" }, { "tcp://host", "a URL" }, { "7410", "a port needs a host" }, { "65536", "a port needs a host" },
+		{ "/run/socket", "unix:" }, { "me@host", "not a host" }, { "a,b", "not a host" }, { "a b", "not a host" }, { "192.0.2.1/24", "not a host" },
+		{ "[::1", "not a host" }, { "", "not a host" }, { "host:", "port" }, { "host:65536", "port" }, { "a:b:c", "port" },
+	};
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		CHECK_EQUAL(address_parse_given(&address, cases[i][0], 9, &complaint), ERR_CONFIG);
+		CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, cases[i][1]));
 	}
 }
 
@@ -60,4 +88,5 @@ static void wildcard_is_known_however_it_is_written(void)
 
 TESTS("wire/address", SAY(a_socket_has_a_path), SAY(a_host_has_a_port), SAY(an_ipv6_address_stands_in_brackets),
       SAY(anything_else_is_a_mistake_that_shows_the_forms),
+      SAY(given_address_may_lack_its_port), SAY(given_text_that_is_no_address_is_refused_with_its_cause),
       SAY(wildcard_is_known_however_it_is_written))

@@ -94,7 +94,8 @@ static void a_mistake_is_told(void)
 {
 	refuses("", "needs at least 1 section [member NAME]");
 	refuses("[member a]\n", "[member a] address: missing; write address = unix:/run/craton/a.sock or host:port");
-	refuses("[member a]\naddress = nowhere\n", "craton.conf:2: [member a] address = \"nowhere\": not an address with a port");
+	refuses("[member a]\naddress = tls://a\n", "craton.conf:2: [member a] address = \"tls://a\": a URL is not an address");
+	refuses("[member a]\naddress = h\n", "[tls] authority: missing; [member a] is not a unix: address");
 	refuses("[member a]\naddress = h:1\n", "[tls] authority: missing; [member a] is not a unix: address");
 	refuses("[member a]\naddress = unix:/a\n[tls]\nauthority = x\nkey = y\n", "[tls] certificate: missing");
 	refuses("[member a]\naddress = unix:/a\n[slot]\nid = 2\nlabel = payments\n", "[slot] id and label: write one of them");
