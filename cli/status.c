@@ -66,8 +66,7 @@ static bool has_outdated_members(const struct cluster_status *status)
 	return false;
 }
 
-/* As cluster_status_fetch, but first `admin` learns the members that its file does not list (client/learned_members.h). */
-static enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out, struct complaint *complaint)
+enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out, struct complaint *complaint)
 {
 	enum err err = cluster_status_fetch(admin, out, complaint);
 	if (err != ERR_OK || !admin->can_learn || !has_outdated_members(out))

@@ -13,6 +13,8 @@ struct cluster_status {
 
 /* Asks the members of `admin`. ERR_NO_MEMORY. Release it in any case. */
 enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out, struct complaint *complaint);
+/* The same, but first `admin` learns the members that its file does not list (client/learned_members.h). */
+enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out, struct complaint *complaint);
 void cluster_status_release(struct cluster_status *status);
 /* The status of one member, as admin_read chooses it, for all that concerns the whole cluster. */
 enum err cluster_facts_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint);

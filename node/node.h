@@ -74,7 +74,7 @@ struct node {
 	struct space space;
 	int certificate, authority; /* each an enum certificate, as it was last said of ours and of its authority's; the main thread's */
 	_Atomic bool is_cut_off; /* contact was waited for in vain, and is not back; contact.c */
-	_Atomic uint64_t misaddressed_id; /* node/monitor/addresses.c */
+	_Atomic uint64_t misaddressed_id, unheard_id; /* node/monitor/addresses.c */
 	_Atomic uint64_t hardware_verdict; /* node/health/hardware.c */
 	struct health *health;
 	struct pin_watch *pin_watch; /* node/pin/pin_watch.h */

@@ -135,7 +135,8 @@ enum err consensus_remove(struct consensus *consensus, uint64_t id, deadline_ms 
  * once where that is its address already. */
 enum err consensus_move(struct consensus *consensus, uint64_t id, const struct address *address, deadline_ms deadline,
                         struct complaint *complaint);
-/* On any node, also without a majority: this process looks for that peer at `address`, too, until the peer's configured address changes. */
+/* On any node, also without a majority: this process looks for that peer at `address`, too, until the peer's configured address changes.
+ * With its own id: it names that address to its peers, until the next change of the configuration. */
 void consensus_redirect(struct consensus *consensus, uint64_t id, const struct address *address);
 /* Connects to the address, and gives the name of the node whose [raft] listen it is; empty after an error. Waits for seconds, and for the name server. */
 enum err consensus_probe(struct consensus *consensus, const struct address *address, char name[IDENTITY_NAME_MAX + 1]);

@@ -18,6 +18,7 @@ static void add_what_the_world_knows(struct consensus *c, struct consensus_statu
 		status->peers[i].certificate = state.certificate;
 		status->peers[i].is_suspended = deferral_is_suspended(c, status->peers[i].node.id);
 	}
+	status->unreached_leader = peers_state(c->peers, status->leader).unreached;
 	status->frames_refused = peers_refused(c->peers);
 	if (c->log)
 		status->log_syncs = log_store_syncs(c->log);

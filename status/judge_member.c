@@ -17,6 +17,15 @@ static const char *skip_name(const char *complaint, const char *name)
 	return strncmp(complaint, name, size) == 0 && strncmp(complaint + size, ": ", 2) == 0 ? complaint + size + 2 : complaint;
 }
 
+/* The leader that has found that the member does not reach it; NULL: there is none. */
+static const Craton__Member *find_unreached_leader(const struct cluster_view *view, const struct view_member *member)
+{
+	for (const struct view_member *other = view->members; member->record && other < view->members + view->count; other++)
+		if (other->record && other->vitals.numbers[VITAL_UNHEARD] > 0 && (uint64_t)other->vitals.numbers[VITAL_UNHEARD] == member->record->id)
+			return other->record;
+	return NULL;
+}
+
 /* False if nothing else is known of the member. One that craton.conf does not list counts as reachable while its peers hear it. */
 static bool judge_reach(const struct judging *judging, const struct view_member *member)
 {
@@ -35,7 +44,10 @@ static bool judge_reach(const struct judging *judging, const struct view_member 
 		judge_report(judging, FINDING_REVOKED, answer->name, NO_DETAILS);
 		return false;
 	}
-	if (answer->complaint && (answer->is_listed || !member->is_running))
+	const Craton__Member *leader = member->is_running ? NULL : find_unreached_leader(judging->view, member);
+	if (leader)
+		judge_report(judging, FINDING_UNHEARD, answer->name, DETAILS(leader->name, leader->address));
+	else if (answer->complaint && (answer->is_listed || !member->is_running))
 		judge_report(judging, member->is_running ? FINDING_UNANSWERED_HERE : FINDING_UNANSWERED, answer->name,
 		             DETAILS(skip_name(answer->complaint, answer->name), informed));
 	else if (!member->is_running && member->peer)

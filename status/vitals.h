@@ -37,6 +37,7 @@ enum vital {
 	VITAL_PIN_STATE,      /* a TokenPinState */
 	VITAL_RUNNER,         /* an enum node_runner (base/terminal/advice.h) */
 	VITAL_LIFETIME_S,     /* of its certificate */
+	VITAL_UNHEARD,        /* of a leader: id of a peer that answers its probe, but does not connect to it; 0: none */
 	VITAL_COUNT
 };
 #define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX /* release 0.2.0 sends so many */

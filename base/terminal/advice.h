@@ -25,6 +25,9 @@ const char *advice_find_settings(void);
 	"To bring this host back as a new node, run `cratond join --name %s` here (with hand-written settings: empty %s, and run `cratond -c FILE join`), " \
 	"and then `craton member add %s --address HOST`"
 
+/* For a running node that another one cannot connect to. `name` is a string literal, such as "%s". */
+#define ADVICE_REACH(name) "open that port in the firewalls between them; or, if the address is wrong, run `craton member move " name " --address HOST:PORT`"
+
 /* For a second process that runs as a node, beside the original. */
 #define ADVICE_STOP_CLONE "stop the clone and empty its state folder; to use its host, add it under a name of its own with `craton member add`"
 

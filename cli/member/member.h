@@ -74,6 +74,8 @@ bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token,
 /* ERR_REFUSED if the node runs, and the address may be that of its clone; or if it does not answer there, unless `is_forced`. Prints a warning where the
  * address cannot be checked yet. Without a majority, and with nodes of an earlier release, any address passes. */
 enum err move_check(struct admin *admin, const char *name, const char *address, bool is_forced, struct complaint *complaint);
+/* Tries the member's links to the other running nodes, in both directions, and its address for clients. Prints a warning for each that fails. */
+void links_check(struct admin *admin, const char *name);
 
 /* ---- member_code.c */
 

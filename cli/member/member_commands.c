@@ -4,33 +4,22 @@
 #include "base/terminal/prompt.h"
 #include "cli/audit/flush.h"
 #include "cli/member/member.h"
-#include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define PEER_PORT 7410
 #define SHOW_AFTER_MS 1000
 
-/* --address with its port, which is PEER_PORT if the option has none. */
-static const char *complete_address(const char *given, char text[ADDRESS_TEXT_SIZE])
-{
-	struct address address;
-	if (!given || address_parse(&address, given, NULL) == ERR_OK)
-		return given;
-	struct in6_addr number;
-	int size = snprintf(text, ADDRESS_TEXT_SIZE, inet_pton(AF_INET6, given, &number) == 1 ? "[%s]:%d" : "%s:%d", given, PEER_PORT);
-	return size < ADDRESS_TEXT_SIZE && address_parse(&address, text, NULL) == ERR_OK ? text : given;
-}
-
-/* What is checked before any node is asked. */
-static enum err check_options(const struct options *options, struct complaint *complaint)
+/* What is checked before any node is asked. `text` gets --address with its port. */
+static enum err check_options(const struct options *options, char text[ADDRESS_TEXT_SIZE], struct complaint *complaint)
 {
 	struct fingerprint fingerprint;
 	struct address address;
-	enum err err = options->address ? address_parse(&address, options->address, complaint) : ERR_OK;
+	enum err err = options->address ? address_parse_given(&address, options->address, RAFT_PORT, complaint) : ERR_OK;
 	if (err == ERR_OK && options->address && address.is_unix)
 		err = complain(complaint, ERR_CONFIG, "--address %s: the other nodes need HOST:PORT, as in the node's [raft] listen", options->address);
+	if (err == ERR_OK && options->address)
+		address_text(&address, text);
 	if (err == ERR_OK && options->fingerprint && options->code_file)
 		err = complain(complaint, ERR_CONFIG, "--fingerprint and --code-file exclude each other; give the one that `cratond join` shows");
 	if (err == ERR_OK && options->fingerprint)
@@ -46,8 +35,8 @@ static enum err run_task(struct admin *admin, const struct options *given, membe
 	struct options options = *given;
 	struct member_task task = { .admin = admin, .options = &options, .show_after = deadline_in(SHOW_AFTER_MS) };
 	char address[ADDRESS_TEXT_SIZE];
-	options.address = complete_address(given->address, address);
-	enum err err = check_options(&options, complaint);
+	enum err err = check_options(given, address, complaint);
+	options.address = given->address ? address : NULL;
 	if (err == ERR_OK)
 		err = work(&task, complaint);
 	reply_free(task.list);
@@ -146,6 +135,7 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 	if (err != ERR_OK)
 		return err;
 	member_settings_add(task, options->operand);
+	links_check(task->admin, options->operand);
 	return show(task, id, complaint);
 }
 
@@ -207,7 +197,10 @@ static enum err move(struct member_task *task, struct complaint *complaint)
 		err = change(task, REQUEST_FOR(member_move, &body), &id, complaint);
 	if (err == ERR_OK)
 		member_settings_move(task, task->options->operand, task->options->address);
-	return err == ERR_OK ? await_and_show(task, MEMBER_MOVES, id, complaint) : err;
+	err = err == ERR_OK ? await_and_show(task, MEMBER_MOVES, id, complaint) : err;
+	if (err == ERR_OK && !task->options->force)
+		links_check(task->admin, task->options->operand);
+	return err;
 }
 
 ADMIN_COMMAND(member_move_run)(struct admin *admin, const struct options *options, struct complaint *complaint)

@@ -104,6 +104,31 @@ static enum err check_move(struct admin *admin, const struct cluster_view *view,
 	return ERR_OK;
 }
 
+static void try_links(struct admin *admin, const struct cluster_view *view, const struct view_member *from, const struct view_member *member)
+{
+	for (const struct view_member *to = view->members; to < view->members + view->count; to++) {
+		struct probe_result result = { .was_tried = false };
+		if ((from == member) != (to == member) && to->is_running && to->record && !view_is_removed(to))
+			probe_through(admin, &admin->config.members[from - view->members], to->record->address, &result);
+		if (result.was_tried && strcmp(result.node, to->record->name) != 0)
+			fprintf(stderr, "craton: warning: %s cannot reach node %s at %s; " ADVICE_REACH("%s") "\n", from->record->name, to->record->name,
+			        to->record->address, to->record->name);
+	}
+}
+
+void links_check(struct admin *admin, const char *name)
+{
+	struct cluster_status status;
+	const struct view_member *member = cluster_status_fetch_all(admin, &status, &(struct complaint){ "" }) == ERR_OK ? find_present(&status.view, name) : NULL;
+	for (size_t i = 0; member && i < status.count; i++)
+		if (status.view.members[i].has_answered && status.view.members[i].record)
+			try_links(admin, &status.view, &status.view.members[i], member);
+	if (member && member->is_running && member->answer.complaint)
+		fprintf(stderr, "craton: warning: %s. That is its address for applications: open the port, or repeat `cratond join` (on the first node: init) on "
+		        "its host with the right --address\n", member->answer.complaint);
+	cluster_status_release(&status);
+}
+
 enum err move_check(struct admin *admin, const char *name, const char *address, bool is_forced, struct complaint *complaint)
 {
 	struct cluster_status status;

@@ -62,7 +62,7 @@ static CK_RV check_free(struct context *context, const struct membership_view *v
 {
 	for (size_t i = 0; i < view->count; i++) {
 		const Craton__Member *other = view->nodes[i].member;
-		bool has_address = strcmp(other->address, wish->member.address) == 0;
+		bool has_address = strcasecmp(other->address, wish->member.address) == 0;
 		if (other->id == wish->member.id || (!has_address && strcmp(other->name, wish->member.name) != 0))
 			continue;
 		if (member_is_removed(other))

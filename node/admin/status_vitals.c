@@ -29,6 +29,7 @@ static void describe_consensus(struct node *node, const struct consensus_status 
 	numbers[VITAL_LAG] = committed > applied ? (int64_t)(committed - applied) : 0;
 	numbers[VITAL_IS_OUTSIDE] = !consensus->self.id;
 	numbers[VITAL_MISADDRESSED] = (int64_t)node->misaddressed_id;
+	numbers[VITAL_UNHEARD] = (int64_t)node->unheard_id;
 	for (size_t i = 0; i < consensus->peer_count; i++)
 		if (consensus->peers[i].node.id == consensus->leader)
 			numbers[VITAL_FOLLOWS_LEADER] = consensus->role == ROLE_LEARNER && consensus->peers[i].connected;

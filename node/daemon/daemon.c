@@ -2,6 +2,7 @@
 #include "base/log/log.h"
 #include "base/log/log_history.h"
 #include "base/log/reminder.h"
+#include "base/terminal/advice.h"
 #include "node/admin/certificate.h"
 #include "node/daemon/lifecycle.h"
 #include "node/monitor/monitor.h"
@@ -157,13 +158,31 @@ static bool await_token(struct node *node, const struct daemon_events *events)
 	return true;
 }
 
+/* A new node serves as soon as it reaches the leader, but needs the other nodes at the next election. */
+static void try_peers(struct node *node, const struct daemon_events *events)
+{
+	struct consensus_status status;
+	char name[IDENTITY_NAME_MAX + 1], address[ADDRESS_TEXT_SIZE], text[1024];
+	consensus_status(node->consensus, &status);
+	for (const struct consensus_peer *peer = status.peers; peer < status.peers + status.peer_count; peer++) {
+		if (peer->is_reached || (consensus_probe(node->consensus, &peer->node.address, name) == ERR_OK && strcmp(name, peer->node.name) == 0))
+			continue;
+		address_text(&peer->node.address, address);
+		snprintf(text, sizeof text, "cratond: warning: %s cannot reach node %s at %s. If that node runs, " ADVICE_REACH("%s"), node->config->name,
+		         peer->node.name, address, peer->node.name);
+		events->fails(events->context, text);
+	}
+}
+
 static void announce(struct node *node, const struct node_config *config, const struct daemon_events *events)
 {
 	if (!await_token(node, events))
 		return;
 	say_ready(config);
-	if (events)
+	if (events) {
+		try_peers(node, events);
 		events->serves(events->context);
+	}
 }
 
 /* Calls in progress first, then leadership. A thread that is lost in its token must not be pulled the ground from

@@ -6,7 +6,7 @@
 /* For a command that starts a node and waits until it serves. */
 struct daemon_events {
 	void (*waits)(void *context, const char *text); /* what it waits for before it serves; from several threads */
-	void (*fails)(void *context, const char *text); /* why it ends */
+	void (*fails)(void *context, const char *text); /* why it ends, or a warning */
 	void (*serves)(void *context);
 	void *context;
 };

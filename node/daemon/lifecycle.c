@@ -344,10 +344,14 @@ static void catch_up(struct node *node)
 
 static void show_progress(struct node *node)
 {
-	char text[160] = "waiting until the cluster has added this node";
+	char text[1024] = "waiting until the cluster has added this node", address[ADDRESS_TEXT_SIZE];
 	struct consensus_status status;
 	consensus_status(node->consensus, &status);
-	if (status.leader)
+	const struct consensus_node *leader = &status.unreached_leader;
+	address_text(&leader->address, address);
+	if (leader->id)
+		snprintf(text, sizeof text, "%s cannot reach node %s at %s; " ADVICE_REACH("%s"), node->config->name, leader->name, address, leader->name);
+	else if (status.leader)
 		snprintf(text, sizeof text, "fetching the cluster's state: %llu of %llu", (unsigned long long)status.applied_index,
 		         (unsigned long long)consensus_heard(node->consensus));
 	if (node->events)

@@ -66,10 +66,11 @@ bool http_is_own_host(const char *header);
 void peer_disks_update(struct node *node, const struct consensus_status *consensus);
 
 /* addresses.c: watches that each running peer answers at its recorded address. A peer that does not is still reached at the address that it names when it connects, so
- * the mistake would show only after later restarts. The result is node->misaddressed_id. */
+ * the mistake would show only after later restarts. The result is node->misaddressed_id, and for the other direction node->unheard_id. */
 struct address_check {
 	uint64_t id;
 	char address[ADDRESS_TEXT_SIZE];
+	bool is_heard;
 	unsigned failures; /* in a row */
 	deadline_ms due;
 };
@@ -80,5 +81,5 @@ struct address_watch {
 	struct address_check checks[NODES_MAX]; /* by the peer's place in the configuration */
 };
 
-/* One turn of a routine (base/routine.h). It connects only to peers that are heard, but not reached at their recorded address. */
+/* One turn of a routine (base/routine.h). It connects only to peers that are either heard or reached at their recorded address, but not both. */
 int64_t address_watch_take_turn(void *context);

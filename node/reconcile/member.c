@@ -1,5 +1,6 @@
 #include "node/reconcile/member.h"
 #include "base/array.h"
+#include "base/terminal/advice.h"
 #include "node/propose.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -97,13 +98,27 @@ static const char *reason_of(const struct membership_view *view, const struct me
 	return is_invited ? "its token has to be admitted to the domain: on its host run cratond join, and here craton member add" : "";
 }
 
+/* The leader, if it has found that the member does not reach it; else NULL. */
+static const Craton__Member *find_unreached_leader(struct node *node, const struct membership_view *view, uint64_t id)
+{
+	struct peer_report report;
+	struct vitals vitals = { .numbers = { [VITAL_UNHEARD] = (int64_t)node->unheard_id } };
+	size_t leader = membership_view_find(view, view->leader);
+	if (view->leader != view->self && !(consensus_get_report(node->consensus, view->leader, &report) && vitals_unpack(report.data, report.size, &vitals)))
+		return NULL;
+	return leader < view->count && vitals.numbers[VITAL_UNHEARD] == (int64_t)id ? view->nodes[leader].member : NULL;
+}
+
 static void explain(struct node *node, const struct membership_view *view, const struct membership_node *at, char text[WAITS_SIZE])
 {
 	struct complaint why;
 	const char *reason = reason_of(view, at);
+	const Craton__Member *leader = *reason ? find_unreached_leader(node, view, at->id) : NULL;
 	membership_refusal(node->membership, at->id, &why);
 	if (at->member && at->member->is_revoked && !member_is_removed(at->member))
 		snprintf(text, WAITS_SIZE, "its certificates are revoked: craton member remove %s", at->member->name);
+	else if (leader)
+		snprintf(text, WAITS_SIZE, "it runs, but cannot reach node %s at %s; " ADVICE_REACH("%s"), leader->name, leader->address, leader->name);
 	else if (*reason && !view->leader)
 		snprintf(text, WAITS_SIZE, "%s; no node leads now: a majority has to answer", reason);
 	else if (*reason && *why.text)

@@ -6,18 +6,13 @@
 #include <string.h>
 #include <strings.h>
 
-static bool is_same_address(const struct address *a, const struct address *b)
-{
-	return a->port == b->port && strcasecmp(a->host, b->host) == 0;
-}
-
 void moves_advise(struct node *node)
 {
 	const struct node_config *config = node->config;
 	struct consensus_status status;
 	char known[ADDRESS_TEXT_SIZE];
 	consensus_status(node->consensus, &status);
-	if (!status.self.id || is_same_address(&status.self.address, &config->raft_listen))
+	if (!status.self.id || (status.self.address.port == config->raft_listen.port && strcasecmp(status.self.address.host, config->raft_listen.host) == 0))
 		return;
 	address_text(&status.self.address, known);
 	log_warn("node", "node may have moved address=%s do=\"if the others no longer reach it there, run: craton member move %s --address %s\"", known,
@@ -28,6 +23,8 @@ void moves_begin(struct node *node, const char *name, const struct address *addr
 {
 	struct consensus_status status;
 	consensus_status(node->consensus, &status);
+	if (status.self.id && strcmp(status.self.name, name) == 0 && !consensus_has_majority(node->consensus))
+		consensus_redirect(node->consensus, status.self.id, address);
 	for (size_t i = 0; i < status.peer_count; i++) {
 		const struct consensus_peer *peer = &status.peers[i];
 		if (strcmp(peer->node.name, name) == 0 && (!consensus_has_majority(node->consensus) || peer->redirect.port))

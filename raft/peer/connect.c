@@ -191,6 +191,7 @@ void peer_report_if_lost(struct peer *peer)
 static void note_attempt(struct peer *peer, const struct broken_connection *broken, enum err err, const struct greeted *with)
 {
 	const struct peers_config *config = &peer->peers->config;
+	peer->has_failed = err != ERR_OK;
 	peer->is_refusing = err == ERR_CLOSED;
 	if (peer->is_refusing && !peer->inbound && !peer->peers->is_stopping)
 		config->connected(config->context, peer->id, false); /* also if it has ended before this node's start */

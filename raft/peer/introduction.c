@@ -1,5 +1,6 @@
 #include "raft/peer/introduction.h"
 #include "wire/transport/channel.h"
+#include "wire/transport/socket.h"
 #include "wire/transport/identity.h"
 #include "wire/transport/peer_certificate.h"
 #include "wire/transport/socket.h"
@@ -271,7 +272,11 @@ static enum err connect_host(const struct address *address, deadline_ms deadline
 		return ERR_OK;
 	stream->fd = -1;
 	address_text(address, text);
-	return complain(complaint, err == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_CLOSED, "nothing answers at %s yet", text);
+	const char *cause = err == ERR_TIMEOUT ? "a firewall drops the packets, or that host is down"
+	                    : socket_resolve(address, &(struct resolved){ 0 }) != ERR_OK ? "this node's host does not know that name"
+	                    : "nothing listens there, or a firewall or route is in the way";
+	return complain(complaint, err == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_CLOSED, "nothing answers at %s yet: %s. If the address is wrong, repeat `craton member "
+	                "add` with the one that `cratond join` shows", text, cause);
 }
 
 /* Another program at the address is no error here: introduction_open tells what is wrong with it. */

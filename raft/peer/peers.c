@@ -94,6 +94,18 @@ static void configure_one(struct peers *peers, const struct consensus_node *node
 	}
 }
 
+/* A node learns this one's address only from a greeting. So the nodes that do not reach this one get a new connection. */
+static void advertise(struct peers *peers, const struct address *address)
+{
+	pthread_mutex_lock(&peers->lock);
+	bool has_moved = peers->advertised.port && !peer_address_equal(&peers->advertised, address);
+	peers->advertised = *address;
+	for (size_t i = 0; has_moved && i < peers->count; i++)
+		if (!peers->all[i]->inbound)
+			peer_interrupt(peers->all[i]);
+	pthread_mutex_unlock(&peers->lock);
+}
+
 void peers_configure(struct peers *peers, const struct configuration *configuration)
 {
 	pthread_mutex_lock(&peers->lock);
@@ -101,10 +113,10 @@ void peers_configure(struct peers *peers, const struct configuration *configurat
 		peers->all[i]->belongs = configuration_find(configuration, peers->all[i]->id) != NULL;
 		peers->has_guests = peers->has_guests || !peers->all[i]->belongs;
 	}
+	pthread_mutex_unlock(&peers->lock);
 	const struct consensus_node *self = configuration_find(configuration, peers->config.self);
 	if (self)
-		peers->advertised = self->address;
-	pthread_mutex_unlock(&peers->lock);
+		advertise(peers, &self->address);
 	for (size_t i = 0; i < configuration->count; i++)
 		if (configuration->nodes[i].id != peers->config.self)
 			configure_one(peers, &configuration->nodes[i]);
@@ -114,6 +126,8 @@ void peers_configure(struct peers *peers, const struct configuration *configurat
 void peers_redirect(struct peers *peers, uint64_t id, const struct address *address)
 {
 	struct peer *peer = peers_find(peers, id);
+	if (id == peers->config.self)
+		advertise(peers, address);
 	if (!peer)
 		return;
 	pthread_mutex_lock(&peers->lock);
@@ -133,6 +147,8 @@ struct peer_state peers_state(struct peers *peers, uint64_t id)
 	state.connected = peer->is_connected || peer->inbound > 0;
 	pthread_mutex_unlock(&peer->lock);
 	pthread_mutex_lock(&peers->lock);
+	state.unreached = (struct consensus_node){ .id = peer->has_failed ? id : 0, .address = peer->address };
+	memcpy(state.unreached.name, peer->name, sizeof state.unreached.name);
 	state.redirect = peer->redirect;
 	state.certificate = peer->certificate;
 	state.is_reached = peer->is_reached && peer_address_equal(&peer->reached_at, &peer->address);

@@ -86,6 +86,7 @@ enum err peers_probe(struct peers *peers, const struct address *address, char na
 
 struct peer_state {
 	struct consensus_clone clone;
+	struct consensus_node unreached; /* the peer, if the last attempt to connect to it has failed; else id 0 */
 	struct address redirect;
 	bool connected;          /* in either direction */
 	bool is_reached;         /* consensus_peer.is_reached */

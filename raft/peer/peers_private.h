@@ -41,6 +41,7 @@ struct peer {
 	int wake;                /* an eventfd: there is something to do */
 	_Atomic int64_t heard_ms; /* 0: never */
 	atomic_int inbound;      /* accepted connections of it */
+	atomic_bool has_failed;  /* our last attempt to connect, for any reason */
 	atomic_bool is_refusing; /* our last attempt to connect was refused */
 	_Atomic uint32_t level;  /* it named when it last connected, or was connected to; 0: not yet */
 	atomic_bool is_refused;  /* and that has been said */

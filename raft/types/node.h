@@ -62,6 +62,7 @@ struct consensus_status {
 	uint64_t leader;         /* id, 0 if none is known */
 	bool abstains;           /* it has forgotten what it promised, and does not vote yet */
 	struct consensus_node self; /* this node as the configuration has it; id 0: it is not in it */
+	struct consensus_node unreached_leader; /* if the last attempt to connect to the leader has failed, also outside the configuration; else id 0 */
 	struct consensus_peer peers[NODES_MAX]; /* all nodes of the configuration but ourselves */
 	size_t peer_count;
 	uint64_t frames_refused; /* did not verify, too old, replayed */

@@ -195,6 +195,26 @@ static void member_that_only_this_host_cannot_reach_fails_only_if_listed(void)
 	CHECK_STATUS("c:member_unlisted");
 }
 
+static void keep_first(void *first, const struct cluster_finding *finding)
+{
+	if (!((struct cluster_finding *)first)->rule)
+		*(struct cluster_finding *)first = *finding;
+}
+
+static void member_that_cannot_reach_the_leader_is_told_from_one_that_is_down(void)
+{
+	static const struct { int64_t unheard_id; enum finding_id id; } cases[] = { { 3, FINDING_UNHEARD }, { 2, FINDING_UNANSWERED }, { -1, FINDING_UNANSWERED } };
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct cluster_finding first = { .rule = NULL };
+		cluster_reset(3);
+		cluster_stop(2);
+		a->vitals.numbers[VITAL_UNHEARD] = cases[i].unheard_id;
+		CHECK_BOTH("c:member_unreachable! no_redundancy");
+		status_judge(cluster_view_listed(3), keep_first, &first);
+		CHECK_EQUAL(first.id, cases[i].id);
+	}
+}
+
 static void frozen_member_with_open_connections_is_unreachable(void)
 {
 	cluster_reset(3);
@@ -547,6 +567,7 @@ TESTS("status findings",
       SAY(small_healthy_cluster_does_not_fail),
       SAY(unlisted_member_is_judged_by_its_peers),
       SAY(member_that_only_this_host_cannot_reach_fails_only_if_listed),
+      SAY(member_that_cannot_reach_the_leader_is_told_from_one_that_is_down),
       SAY(frozen_member_with_open_connections_is_unreachable),
       SAY(voters_that_do_not_hear_each_other_are_reported),
       SAY(node_under_another_name_is_recognised),
